@@ -8,6 +8,7 @@
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/checkpoint.h>
+#include <rocksdb/version.h>
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
@@ -289,6 +290,9 @@ class RocksKv final : public OrderedKv {
     const auto fill = [this] { return db_->Delete(WithoutLog(), Handle(Family::kMeta), "no such row"); };
     for (rocksdb::ColumnFamilyHandle* family : families_) {
       if (cancelled.load()) return absl::OkStatus();
+      // Not kForceOptimized: that ends at the first piece which has only files of its own making.
+      using enum rocksdb::BottommostLevelCompaction;
+      options.bottommost_level_compaction = family == Handle(Family::kRevisions) ? kForce : kSkip;
       const rocksdb::Status status =
           gate_->Guard(fill, [&] { return db_->CompactRange(options, family, nullptr, nullptr); });
       if (status.IsManualCompactionPaused()) return absl::OkStatus();  // Cancelled.
@@ -352,9 +356,13 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
   result.compression = rocksdb::kLZ4Compression;
   result.disable_auto_compactions = options.background_jobs == 0;
   if (family == Family::kRevisions) {
-    // Written in order: files do not overlap and move down unread. At the bottom each is rewritten once.
+    // Written in order: files do not overlap and move down unread.
     result.write_buffer_size = options.memtable_bytes;
     result.target_file_size_base = 32 << 20;
+    result.max_compaction_bytes = 128 << 20;  // What CompactAll() needs of a disk that may be nearly full.
+    // For deleted rows that a reader still saw when they reached the lowest level: nothing else may come
+    // there.
+    result.periodic_compaction_seconds = 7ULL * 24 * 3600;
     table.block_size = 16 << 10;
     // Most reads want one record. Its keys share little, so a restart for each costs next to nothing.
     table.block_restart_interval = 1;
@@ -393,6 +401,10 @@ rocksdb::DBOptions Options(const StoreOptions& options, std::shared_ptr<FlushGat
   result.listeners.push_back(std::move(gate));
   result.allow_concurrent_memtable_write = false;  // Only skip lists can.
   result.max_background_jobs = std::max(options.background_jobs, 1);
+  // Nothing is ingested. But without this RocksDB 7 rewrites every file that has reached the lowest level,
+  // only to clear its sequence numbers, as soon as any reader lets go of a snapshot. Later it came to mean
+  // more.
+  result.allow_ingest_behind = ROCKSDB_MAJOR == 7;
   result.max_open_files = 512;
   result.avoid_unnecessary_blocking_io = true;  // Else the last reader of a file removes it, a poller too.
   result.bytes_per_sync = 1 << 20;  // Spreads the writing of a large file instead of ending it with a stall.

@@ -2,6 +2,7 @@
 #include "kv/store/rocks_kv.h"
 
 #include <gtest/gtest.h>
+#include <rocksdb/db.h>
 
 #include <algorithm>
 #include <atomic>
@@ -11,6 +12,7 @@
 #include <stop_token>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "kv/model/errors.h"
 #include "tests/kv/store/temp_directory.h"
@@ -73,9 +75,29 @@ TEST(RocksKv, ACompactionBesideWritesLeavesWholeBatches) {
   }
 }
 
+// As they are: OrderedKv::CompactAll() would make one of them.
+void MoveFilesDown(const std::string& directory) {
+  std::vector<std::string> names;
+  ASSERT_TRUE(rocksdb::DB::ListColumnFamilies({}, directory, &names).ok());
+  rocksdb::ColumnFamilyOptions options;
+  options.compression = rocksdb::kLZ4Compression;
+  options.level_compaction_dynamic_level_bytes = true;
+  options.disable_auto_compactions = true;
+  std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
+  for (const std::string& name : names) descriptors.emplace_back(name, options);
+  std::vector<rocksdb::ColumnFamilyHandle*> families;
+  rocksdb::DB* opened = nullptr;
+  ASSERT_TRUE(rocksdb::DB::Open({}, directory, descriptors, &families, &opened).ok());
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  for (rocksdb::ColumnFamilyHandle* family : families) {
+    EXPECT_TRUE(db->CompactRange({}, family, nullptr, nullptr).ok());
+    EXPECT_TRUE(db->DestroyColumnFamilyHandle(family).ok());
+  }
+}
+
 // One level of files with one row each, "a", "b" and so on. Returns the path of the last one.
 std::string WriteFiles(const std::string& directory, int files) {
-  const std::unique_ptr<OrderedKv> kv = OpenRocksKv(directory, {}).value();
+  std::unique_ptr<OrderedKv> kv = OpenRocksKv(directory, {.background_jobs = 0}).value();
   std::string last;
   for (int file = 0; file < files; ++file) {
     const std::unique_ptr<WriteBatch> batch = kv->NewBatch();
@@ -83,9 +105,9 @@ std::string WriteFiles(const std::string& directory, int files) {
     EXPECT_TRUE(kv->Write(*batch).ok());
     EXPECT_TRUE(kv->FlushAll().ok());
     last = std::ranges::max(kv->Tables());
-    std::atomic<bool> cancelled = false;
-    EXPECT_TRUE(kv->CompactAll(cancelled).ok());  // Moves it down as it is.
   }
+  kv.reset();
+  MoveFilesDown(directory);
   return last;
 }
 
@@ -122,6 +144,23 @@ TEST(RocksKv, AReadInMemoryFindsNothingEmptyInAFileThatIsNotOpen) {
     EXPECT_EQ(kv->Get(Family::kRevisions, {&key, 1}, in_memory.get()).status(), errors::TooMuchForNow())
         << key;
   }
+}
+
+TEST(RocksKv, CompactingAllRemovesWhatAReaderHadKeptInTheLowestLevel) {
+  const TempDirectory directory;
+  WriteFiles(directory.path(), 1);
+  const std::unique_ptr<OrderedKv> kv = OpenRocksKv(directory.path(), {}).value();
+  std::unique_ptr<KvSnapshot> reader = kv->NewSnapshot();
+  const std::unique_ptr<WriteBatch> batch = kv->NewBatch();
+  batch->Delete(Family::kRevisions, "a");
+  ASSERT_TRUE(kv->Write(*batch).ok());
+  std::atomic<bool> cancelled = false;
+  ASSERT_TRUE(kv->CompactAll(cancelled).ok());
+  const std::vector<std::string> before = kv->Tables();
+
+  reader.reset();
+  ASSERT_TRUE(kv->CompactAll(cancelled).ok());
+  for (const std::string& table : kv->Tables()) EXPECT_EQ(std::ranges::count(before, table), 0) << table;
 }
 
 }  // namespace
