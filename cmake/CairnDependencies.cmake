@@ -32,6 +32,14 @@ set(CAIRN_ROCKSDB RocksDB::rocksdb)
 if(CAIRN_SANITIZE MATCHES "thread")
   set(CAIRN_ROCKSDB RocksDB::rocksdb-shared)
 endif()
+# For programs under load: much is allocated by one thread and freed by another, which costs glibc's allocator dearly
+# (docs/perf-log.md). Sanitizers bring their own.
+add_library(cairn_allocator INTERFACE)
+if(CAIRN_USE_ARCHIVES)
+  find_library(CAIRN_TCMALLOC libtcmalloc_minimal.a REQUIRED)
+  target_link_libraries(cairn_allocator INTERFACE ${CAIRN_TCMALLOC})
+  target_link_options(cairn_allocator INTERFACE LINKER:--require-defined=tc_malloc)  # Wherever it stands in the line.
+endif()
 find_package(fmt CONFIG REQUIRED)
 find_package(spdlog CONFIG REQUIRED)
 find_package(prometheus-cpp CONFIG REQUIRED)

@@ -5,8 +5,12 @@ cairn_library(cairn_node_config
   DEPS cairn_log cairn_kv_model cairn_core cairn_proto_command OpenSSL::Crypto spdlog::spdlog absl::synchronization)
 # What `cairnctl snapshot restore` needs to know of a member.
 cairn_library(cairn_node_restore SOURCES directory_check.cc restored_directory.cc DEPS cairn_node_config cairn_backup PCH grpc)
+cairn_library(cairn_node_heap SOURCES heap.cc DEPS cairn_allocator)
+if(CAIRN_TCMALLOC)
+  set_source_files_properties(heap.cc PROPERTIES COMPILE_DEFINITIONS CAIRN_WITH_TCMALLOC SKIP_PRECOMPILE_HEADERS ON)
+endif()
 cairn_binary(cairnd
   SOURCES join.cc main.cc news.cc node.cc scrubbed_log.cc node_options.cc peers_of.cc
   DEPS cairn_node_config cairn_api cairn_cluster cairn_apply cairn_integrity cairn_space cairn_watch cairn_replica cairn_transport cairn_log cairn_proto_command
-       cairn_version
+       cairn_node_heap cairn_version
   PCH grpc)

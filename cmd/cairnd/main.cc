@@ -15,6 +15,7 @@
 
 #include "cairn_version.h"
 #include "cmd/cairnd/flags.h"
+#include "cmd/cairnd/heap.h"
 #include "cmd/cairnd/log.h"
 #include "cmd/cairnd/node.h"
 #include "cmd/cairnd/settings.h"
@@ -101,6 +102,7 @@ int Run(const Settings& settings, const std::vector<std::string>& notices) {
   const std::chrono::milliseconds step_time = std::min(kStep, settings.election_timeout / 4);
   bool removed = false;
   while (!(*stop)->Wait(step_time)) {
+    TrimHeap();
     const absl::Status step = (*node)->Step(clock->Now());
     if (step.ok()) continue;
     removed = TellsOfRemoval(step);

@@ -141,6 +141,8 @@ class GiganticRangeTest(unittest.TestCase):
         self.assertLess(grown, ANSWERS + 64 * MIB)
         # The memory of those that were sent is free again.
         self.assertEqual(self.ask([fits]), [fits])
+        # And the system gets it back, but for what fills the caches.
+        wait_for(lambda: memory(self.node, "VmRSS") < peak.before + ANSWER, "the memory of the answers to be given back", 60)
 
     def test_those_of_transactions_that_write_are_served_or_dropped_within_the_bound(self):
         """They are admitted before anybody knows what they will read, and have happened when it is known."""

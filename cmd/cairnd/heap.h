@@ -1,0 +1,9 @@
+#pragma once
+
+namespace cairn::node {
+
+// Hands a little of what a burst has left free back to the system; tcmalloc alone would keep it for as long
+// as the node is idle. To be called several times a second.
+void TrimHeap();
+
+}  // namespace cairn::node
