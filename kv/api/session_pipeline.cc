@@ -1,5 +1,7 @@
 #include "kv/api/session_pipeline.h"
 
+#include <google/protobuf/arena.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -115,7 +117,8 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
 
   void OnRead(const grpc::ByteBuffer& message) override {
     const ReceivedMessage received = Contiguous(message);
-    PipelineRequest request;
+    google::protobuf::Arena arena;
+    auto& request = *google::protobuf::Arena::CreateMessage<PipelineRequest>(&arena);
     if (!request.ParseFromArray(received.bytes().data(), static_cast<int>(received.bytes().size()))) {
       return call_.Finish(MalformedRequest("PipelineRequest"));
     }

@@ -53,12 +53,13 @@ void SessionBook::Forget(SessionId id, std::uint64_t answered) {
   CAIRN_ASSERT(answered >= session.answered, "session {} was answered up to {}, not {}", id, session.answered,
                answered);
   session.answered = answered;
-  while (!session.answers.empty() && session.answers.begin()->first <= answered) {
-    const std::size_t bytes = RememberedBytes(session.answers.begin()->second.size());
+  auto kept = session.answers.begin();
+  for (; kept != session.answers.end() && kept->first <= answered; ++kept) {
+    const std::size_t bytes = RememberedBytes(kept->second.size());
     session.bytes -= bytes;
     answer_bytes_ -= bytes;
-    session.answers.erase(session.answers.begin());
   }
+  session.answers.erase(session.answers.begin(), kept);
 }
 
 void SessionBook::SetRow(SessionId id, std::size_t number, Session::Row row) {
