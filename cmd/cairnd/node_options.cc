@@ -5,6 +5,7 @@
 #include <random>
 
 #include "cairn_version.h"
+#include "kv/apply/command_lane.h"
 
 namespace cairn::node {
 namespace {
@@ -32,6 +33,7 @@ raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Identity& 
   options.cluster = identity.cluster;
   options.origin = RandomNonZero();
   options.tick = kTick;
+  options.lane_of = kv::LaneOfCommand;
   options.max_payload_bytes = settings.max_request_bytes + kCommandOverhead;
   options.snapshot_count = settings.snapshot_count;
   options.margin_entries = settings.snapshot_catchup_entries;

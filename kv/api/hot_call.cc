@@ -67,10 +67,12 @@ void HotCall::OnArrived(bool ok) {
   pool_.Arm(entry_);
   const HotService::Entry& entry = service_.entries()[entry_];
   Begin(entry.method, entry.service, *context_, request_);
+  request_.Clear();
 }
 
+void HotCall::OnWoken() { (Methods()[method()].reads ? poller_.reads() : poller_.writes()).Deliver(go_on_); }
+
 void HotCall::SendAndEnd(const grpc::ByteBuffer& response, const grpc::Status& status) {
-  request_.Clear();
   if (response.Length() >= kLargeAnswer) poller_.LargeAnswerMoves(*context_);
   if (status.ok()) {
     writer_->Finish(response, status, static_cast<raft::CompletionTag*>(&sent_tag_));

@@ -73,7 +73,17 @@ class HotCall final : public UnaryCall {
   [[nodiscard]] std::string Peer() const override { return context_->peer(); }
 
  private:
+  class GoOnMail final : public api::Mail {
+   public:
+    explicit GoOnMail(HotCall& call) : call_(call) {}
+    void OnMail() override { call_.GoOn(); }
+
+   private:
+    HotCall& call_;
+  };
+
   void SendAndEnd(const grpc::ByteBuffer& response, const grpc::Status& status) override;
+  void OnWoken() override;
   void OnArrived(bool ok);
   void OnSent(bool ok);
   void OnDone(bool ok);
@@ -90,6 +100,7 @@ class HotCall final : public UnaryCall {
   bool sent_ = false;
   bool done_ = false;
 
+  GoOnMail go_on_{*this};
   MemberTag<HotCall, &HotCall::OnArrived> arrived_tag_{this};
   MemberTag<HotCall, &HotCall::OnSent> sent_tag_{this};
   MemberTag<HotCall, &HotCall::OnDone> done_tag_{this};

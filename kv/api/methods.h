@@ -35,6 +35,7 @@ struct MethodInfo {
   bool by_unfit = false;     // So does a member whose data is wrong: what tells an operator about it.
   bool reads = false;        // It looks at the state and changes nothing.
   bool in_session = false;   // A client may ask for it again in a session: it is one command.
+  bool urgent = false;       // A sign of life: still taken when others are too many.
 
   [[nodiscard]] std::string Path() const;  // "/service/name"
   // By a StreamDriver, with the limits and the end of a stream.

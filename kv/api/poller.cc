@@ -19,6 +19,10 @@ constexpr int kChecksWithoutLeader = 3;
 // What is meant for Raft waits for so many other events at most, some microseconds each.
 constexpr int kEventsBeforeRaft = 128;
 
+// The next portion of answers waits until all that has come is taken in, so that it is counted against the
+// bounds; but a flood that never ends must not keep the answers back for good.
+constexpr int kEventsBeforeAnswers = 1024;
+
 // Monotonic: with the system's clock, one that is set back would keep a poller asleep.
 gpr_timespec NextTick() {
   return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
@@ -78,18 +82,25 @@ void Poller::Run() {
   gpr_timespec deadline = NextTick();
   raft::StandIn stand_in;
   int events_before_raft = kEventsBeforeRaft;
+  int events_before_answers = kEventsBeforeAnswers;
   for (;;) {
     void* tag = nullptr;
     bool ok = false;
     // What clients and peers have brought goes to Raft together, as soon as nothing else is there.
     const bool gathered = !raft_.empty() || stand_in.owes();
-    const auto next = queue_->AsyncNext(&tag, &ok, gathered ? gpr_time_0(GPR_CLOCK_MONOTONIC) : deadline);
+    const bool busy = gathered || !reads_.empty() || !writes_.empty();
+    const auto next = queue_->AsyncNext(&tag, &ok, busy ? gpr_time_0(GPR_CLOCK_MONOTONIC) : deadline);
     if (next == grpc::CompletionQueue::SHUTDOWN) return;
     if (next == grpc::CompletionQueue::GOT_EVENT) static_cast<raft::CompletionTag*>(tag)->Complete(ok);
     if (gathered && (next == grpc::CompletionQueue::TIMEOUT || --events_before_raft == 0)) {
       events_before_raft = kEventsBeforeRaft;
       if (!raft_.empty()) raft_.HandOver();
       stand_in.TakeTurn();
+    }
+    if (next == grpc::CompletionQueue::TIMEOUT || --events_before_answers == 0) {
+      events_before_answers = kEventsBeforeAnswers;
+      reads_.BeginPortion();
+      writes_.BeginPortion();
     }
     const auto now = std::chrono::steady_clock::now();
     if (now < next_tick) continue;

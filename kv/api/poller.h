@@ -12,6 +12,7 @@
 #include "kv/api/backend.h"
 #include "kv/api/gathered_requests.h"
 #include "kv/api/mailbox.h"
+#include "kv/api/paced_mail.h"
 
 namespace cairn::kv::api {
 
@@ -39,6 +40,9 @@ class Poller {
   [[nodiscard]] grpc::ServerCompletionQueue& queue() { return *queue_; }
   [[nodiscard]] Mailbox& mailbox() { return mailbox_; }
   [[nodiscard]] GatheredRequests& raft() { return raft_; }
+  // For the calls that come in floods. Apart, so that a probe's read does not wait for a flood of writes.
+  [[nodiscard]] PacedMail& reads() { return reads_; }
+  [[nodiscard]] PacedMail& writes() { return writes_; }
 
   // The calls of this poller; on its thread, or before it runs. Each is posted, and then either withdrawn
   // because the server shuts down, or begins and ends.
@@ -88,6 +92,8 @@ class Poller {
   std::unique_ptr<grpc::ServerCompletionQueue> queue_;
   Mailbox mailbox_{*queue_};
   GatheredRequests raft_{backend_.deps.group};
+  PacedMail reads_;
+  PacedMail writes_;
   EndStreamsMail end_streams_{*this};
   EndWithLastCallMail end_with_last_call_{*this};
   std::function<void(std::chrono::steady_clock::time_point)> on_tick_;

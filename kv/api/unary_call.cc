@@ -8,6 +8,7 @@
 
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
+#include "raft/replica/lane.h"
 
 namespace cairn::kv::api {
 namespace {
@@ -72,8 +73,9 @@ void UnaryCall::Begin(MethodIndex method, Step service, grpc::ServerContext& con
   backend_.metrics.Received(method, request_bytes_);
   // First: whoever is told to try again later should not be, by a server that stops.
   if (backend_.stopping.load()) return Refuse(errors::Stopped());
-  if (requests > backend_.options.max_requests_in_flight ||
-      bytes > backend_.options.max_request_bytes_in_flight) {
+  const raft::Lane lane = Methods()[method].urgent ? raft::Lane::kUrgent : raft::Lane::kOrdinary;
+  if (requests > raft::BoundFor(lane, backend_.options.max_requests_in_flight) ||
+      bytes > raft::BoundFor(lane, backend_.options.max_request_bytes_in_flight)) {
     return Refuse(errors::TooManyRequests());
   }
   if (Admit(context, request)) service(*this);
@@ -124,7 +126,9 @@ void UnaryCall::SetGone() {
 }
 
 void UnaryCall::Propose(CommandKind kind) {
-  ProposeThen(kind, [](UnaryCall& call) {
+  Payload command = CommandOf(kind, request_bytes());
+  DropRequest();  // Else what waits under load would be in memory three times.
+  ProposeCommand(std::move(command), [](UnaryCall& call) {
     // Not RefusedAfterWait(): a client whose deadline has just passed may still receive it, and there is
     // nothing left to save.
     if (!call.wait_status_.ok()) return call.Refuse(call.wait_status_);
@@ -137,8 +141,11 @@ void UnaryCall::Propose(CommandKind kind) {
 void UnaryCall::ProposeThen(CommandKind kind, Step next) { ProposeMade(kind, request_bytes(), next); }
 
 void UnaryCall::ProposeMade(CommandKind kind, std::string_view request, Step next) {
-  if (!in_session()) return ProposeBeside(kind, request, next);
-  ProposeCommand(EncodeInSession(place_, kind, request), next);
+  ProposeCommand(CommandOf(kind, request), next);
+}
+
+Payload UnaryCall::CommandOf(CommandKind kind, std::string_view request) const {
+  return in_session() ? EncodeInSession(place_, kind, request) : EncodeCommand(kind, request);
 }
 
 void UnaryCall::ProposeBeside(CommandKind kind, std::string_view request, Step next) {
@@ -178,8 +185,10 @@ void UnaryCall::OnMail() {
   CAIRN_ASSERT(next_ != nullptr, "woken without waiting");
   // What the result holds is this call's from here on, also when its body goes on as the answer.
   if (result_ != nullptr) share_.TakeOver(result().share);
-  std::exchange(next_, nullptr)(*this);
+  OnWoken();
 }
+
+void UnaryCall::GoOn() { std::exchange(next_, nullptr)(*this); }
 
 void UnaryCall::OnWorker(Worker& worker, absl::AnyInvocable<absl::StatusOr<KvResult>(Backend&)> job,
                          Step next) {
@@ -250,12 +259,16 @@ void UnaryCall::SendHeld() {
 void UnaryCall::Send(const grpc::ByteBuffer& response, const grpc::Status& status) {
   SendAndEnd(response, status);
   // A client that does not take its answer holds the answer, but neither a place nor its request.
-  parsed_ = nullptr;
-  request_ = {};
+  DropRequest();
   result_.reset();
-  arena_.Reset();
   backend_.request_bytes_in_flight.fetch_sub(std::exchange(request_bytes_, 0), std::memory_order_relaxed);
   backend_.unanswered.End();
+}
+
+void UnaryCall::DropRequest() {
+  parsed_ = nullptr;
+  arena_.Reset();
+  request_ = {};
 }
 
 void UnaryCall::End() {

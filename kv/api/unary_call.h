@@ -38,7 +38,7 @@ class UnaryCall : private Mail {
   [[nodiscard]] Backend& backend() { return backend_; }
   [[nodiscard]] MethodIndex method() const { return method_; }
 
-  // The request as the client encoded it. Until the end of the call.
+  // The request as the client encoded it. Like what Parse() returns, until Propose() or the end of the call.
   [[nodiscard]] std::string_view request_bytes() const { return request_.bytes(); }
 
   // The request as an object, in the call's arena; null, and the call refused, if it is malformed.
@@ -106,6 +106,9 @@ class UnaryCall : private Mail {
   void End();
 
   virtual void SendAndEnd(const grpc::ByteBuffer& response, const grpc::Status& status) = 0;
+  // What the call has waited for is there: GoOn() is due, now or later.
+  virtual void OnWoken() { GoOn(); }
+  void GoOn();
 
  private:
   void OnMail() final;
@@ -115,6 +118,8 @@ class UnaryCall : private Mail {
   void SendHeld();
   [[nodiscard]] bool DeadlineIsOver() const { return deadline_ <= std::chrono::steady_clock::now(); }
   [[nodiscard]] absl::Status StillWanted() const;  // Any thread, while the call waits.
+  [[nodiscard]] Payload CommandOf(CommandKind kind, std::string_view request) const;
+  void DropRequest();
   void ProposeCommand(Payload command, Step next);
 
   Backend& backend_;

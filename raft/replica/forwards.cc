@@ -7,6 +7,16 @@
 #include "raft/base/probe.h"
 
 namespace cairn::raft {
+namespace {
+
+std::size_t BytesOf(const Payload& payload) { return sizeof(Proposal) + payload.size(); }
+
+}  // namespace
+
+void Forwards::Add(NodeId from, ForwardedProposals batch) {
+  for (const auto& [id, payload] : batch.proposals) bytes_ += BytesOf(payload);
+  arrived_.push_back({.from = from, .batch = std::move(batch)});
+}
 
 std::vector<Forwards::Refusal> Forwards::ProposeTo(Core& core, ClusterTime now, Room room,
                                                    std::size_t& entries) {
@@ -49,6 +59,7 @@ std::vector<Proposal> Forwards::Take(std::size_t count, Arrived& arrived) {
   proposals.reserve(count);
   for (; proposals.size() < count; ++arrived.taken) {
     auto& [id, payload] = arrived.batch.proposals[arrived.taken];
+    bytes_ -= BytesOf(payload);
     proposals.push_back({.id = id, .payload = std::move(payload)});
   }
   return proposals;

@@ -18,10 +18,10 @@ class Forwards {
   };
   enum class Room : bool { kFull, kEnough };  // In this node's memory.
 
-  void Add(NodeId from, ForwardedProposals batch) {
-    arrived_.push_back({.from = from, .batch = std::move(batch)});
-  }
+  void Add(NodeId from, ForwardedProposals batch);
   [[nodiscard]] bool empty() const { return arrived_.empty(); }
+  // What those that wait here take in memory, roughly.
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
   // Gives what has arrived to the core, if it leads in the term that a batch names, and takes it off
   // `entries`, which is what the log may take now: what is beyond waits here. The rest is in no log, and
@@ -36,9 +36,10 @@ class Forwards {
   };
 
   // The next `count` proposals that were not taken yet.
-  static std::vector<Proposal> Take(std::size_t count, Arrived& arrived);
+  std::vector<Proposal> Take(std::size_t count, Arrived& arrived);
 
   std::vector<Arrived> arrived_;
+  std::size_t bytes_ = 0;
 };
 
 }  // namespace cairn::raft

@@ -27,8 +27,10 @@ bool Inbox::AddRequests(Requests& requests) {
   if (closed_) return false;
   for (Requests::Proposal& proposal : requests.proposals) {
     const std::size_t size = proposal.command.size();
-    const bool fits = batch_.proposals.size() < limits_.requests &&
-                      (batch_.proposals.empty() || proposal_bytes_ + size <= limits_.proposal_bytes);
+    const Lane lane = limits_.lane_of(proposal.command.bytes());
+    const bool fits =
+        batch_.proposals.size() < BoundFor(lane, limits_.requests) &&
+        (batch_.proposals.empty() || proposal_bytes_ + size <= BoundFor(lane, limits_.proposal_bytes));
     if (fits) {
       proposal_bytes_ += size;
       batch_.proposals.push_back(std::move(proposal));

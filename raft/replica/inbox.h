@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "raft/replica/lane.h"
 #include "raft/replica/ports.h"
 #include "raft/replica/replica.h"
 #include "raft/replica/stand_in.h"
@@ -86,6 +87,7 @@ class Inbox {
     std::size_t proposal_bytes = 0;
     std::size_t requests = 0;  // Proposals and reads, each.
     std::size_t peer_bytes = 0;
+    LaneOf lane_of = AllOrdinary;
   };
   struct Batch {
     std::vector<Requests::Proposal> proposals;

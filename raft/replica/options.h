@@ -6,6 +6,7 @@
 
 #include "raft/base/types.h"
 #include "raft/core/options.h"
+#include "raft/replica/lane.h"
 
 namespace cairn::raft {
 
@@ -23,11 +24,14 @@ struct ReplicaOptions {
   // A request that is not answered within this plus two election timeouts is answered kTimeout.
   std::chrono::milliseconds request_budget{5000};
 
+  LaneOf lane_of = AllOrdinary;
+
   std::size_t max_payload_bytes = 8 << 20;
   std::size_t max_pending_proposals = 65536;  // Of this node's clients; beyond: kOverloaded.
   std::size_t max_pending_bytes = 64 << 20;   // Payload bytes of those.
   std::size_t max_pending_reads = 65536;      // Of this node's clients; beyond: kOverloaded.
-  std::size_t max_forwarded_bytes = 8 << 20;  // On their way to the leader; the rest waits here.
+  // Given to a leader, this node or another, and not committed. The rest waits here, where it can be passed.
+  std::size_t max_sent_bytes = 8 << 20;
 
   // What is committed here and not applied, and what is given to the log and not durable. Beyond either, a
   // leader refuses proposals (kOverloaded), its own clients' and others', and a follower lets entries be

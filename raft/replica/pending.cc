@@ -21,9 +21,10 @@ constexpr std::size_t kWindowPerPending = 4;
 
 }  // namespace
 
-void PendingProposals::Add(Payload payload, ProposeDone done, std::uint64_t deadline) {
+void PendingProposals::Add(Payload payload, ProposeDone done, std::uint64_t deadline, Lane lane) {
   GiveUpStuckFront();
-  const bool full = count_ >= limits_.count || (count_ > 0 && bytes_ + payload.size() > limits_.bytes);
+  const bool full = count_ >= BoundFor(lane, limits_.count) ||
+                    (count_ > 0 && bytes_ + payload.size() > BoundFor(lane, limits_.bytes));
   if (full) {
     CAIRN_PROBE("replica_pending_overloaded");
     Refuse(std::move(done), MakeRaftError(RaftError::kOverloaded, "too many proposals are waiting"));
@@ -31,14 +32,26 @@ void PendingProposals::Add(Payload payload, ProposeDone done, std::uint64_t dead
   }
   Slot slot;
   slot.state = Slot::State::kQueued;
+  slot.lane = lane;
   slot.bytes = payload.size();
   slot.deadline = deadline;
   slot.payload = std::move(payload);
   slot.done = std::move(done);
   ++count_;
   bytes_ += slot.bytes;
-  queue_.push_back(first_ + slots_.size());
   slots_.push_back(std::move(slot));
+  Enqueue(first_ + slots_.size() - 1);
+}
+
+void PendingProposals::Enqueue(std::uint64_t sequence) {
+  const auto rank = [this](std::uint64_t of) { return std::pair(At(of).lane != Lane::kUrgent, of); };
+  if (queue_.empty() || rank(queue_.back()) < rank(sequence)) return queue_.push_back(sequence);
+  queue_.insert(std::ranges::lower_bound(queue_, rank(sequence), {}, rank), sequence);
+}
+
+std::size_t PendingProposals::urgent_queued() const {
+  const auto urgent = [this](std::uint64_t sequence) { return At(sequence).lane == Lane::kUrgent; };
+  return static_cast<std::size_t>(std::ranges::partition_point(queue_, urgent) - queue_.begin());
 }
 
 void PendingProposals::AddSent(Term term, ProposeDone done, std::uint64_t deadline) {
@@ -76,17 +89,15 @@ void PendingProposals::Sent(std::size_t count, Term term, std::optional<NodeId> 
     slot.state = Slot::State::kSent;
     slot.term = term;
     slot.forwarded_to = forwarded_to;
-    if (forwarded_to) {
-      forwarded_bytes_ += slot.bytes;
-    } else {
-      slot.payload = Payload();  // The core has it.
-    }
+    sent_bytes_ += slot.bytes;
+    if (!forwarded_to) slot.payload = Payload();  // The core has it.
   }
 }
 
 ForwardedProposals PendingProposals::Forward(std::size_t max_bytes, Term term, NodeId leader) {
   ForwardedProposals batch{.term = term, .proposals = {}};
-  for (Proposal& proposal : Queued(max_bytes)) {
+  const std::size_t urgent = urgent_queued();
+  for (Proposal& proposal : urgent > 0 ? Queued(max_bytes, urgent) : Queued(max_bytes)) {
     batch.proposals.emplace_back(proposal.id, std::move(proposal.payload));
   }
   Sent(batch.proposals.size(), term, leader);
@@ -98,27 +109,31 @@ bool PendingProposals::Refused(ProposalId id, Term term, RefusedFor reason) {
   Slot& slot = At(id.sequence);
   // Only what was forwarded can be refused from afar; a peer that says otherwise is not believed.
   if (slot.state != Slot::State::kSent || !slot.forwarded_to || slot.term != term) return false;
-  const bool again = reason != RefusedFor::kLoad || ++slot.overloads < kMaxOverloads;
+  const bool again =
+      reason != RefusedFor::kLoad || slot.lane == Lane::kUrgent || ++slot.overloads < kMaxOverloads;
   if (!again) {
     Fail(slot, RaftError::kOverloaded, "the leader is overloaded");
   } else {
     CAIRN_PROBE("replica_forward_retried");
-    forwarded_bytes_ -= slot.bytes;
+    sent_bytes_ -= slot.bytes;
     slot.forwarded_to.reset();
     slot.state = Slot::State::kQueued;
-    queue_.insert(std::lower_bound(queue_.begin(), queue_.end(), id.sequence), id.sequence);
+    Enqueue(id.sequence);
   }
   DropFreeFront();
   return again;
 }
 
-void PendingProposals::RefuseQueued(std::size_t count, RaftError error, std::string_view detail) {
-  CAIRN_ASSERT(count <= queue_.size(), "refused={} queued={}", count, queue_.size());
-  for (std::size_t i = 0; i < count; ++i) {
-    const std::uint64_t sequence = queue_.front();
-    queue_.pop_front();
-    Fail(At(sequence), error, detail);
-  }
+void PendingProposals::RefuseForLoad(std::size_t count, std::string_view detail) {
+  RefuseQueued(std::min(urgent_queued(), count), count, RaftError::kOverloaded, detail);
+}
+
+void PendingProposals::RefuseQueued(std::size_t from, std::size_t to, RaftError error,
+                                    std::string_view detail) {
+  CAIRN_ASSERT(to <= queue_.size(), "refused up to={} queued={}", to, queue_.size());
+  for (std::size_t i = from; i < to; ++i) Fail(At(queue_[i]), error, detail);
+  queue_.erase(queue_.begin() + static_cast<std::ptrdiff_t>(from),
+               queue_.begin() + static_cast<std::ptrdiff_t>(to));
   DropFreeFront();
 }
 
@@ -163,7 +178,7 @@ void PendingProposals::ConnectionLost(NodeId peer, std::uint64_t deadline) {
 }
 
 void PendingProposals::GiveUpWithoutLeader() {
-  RefuseQueued(queue_.size(), RaftError::kNoLeader, "no leader");
+  RefuseQueued(0, queue_.size(), RaftError::kNoLeader, "no leader");
   FailSentIf([](std::uint64_t, const Slot&) { return true; }, RaftError::kUnknown, "the leader was lost");
 }
 
@@ -213,7 +228,7 @@ ProposeDone PendingProposals::Free(Slot& slot) {
   CAIRN_ASSERT(count_ > 0 && bytes_ >= slot.bytes, "count={} bytes={} slot={}", count_, bytes_, slot.bytes);
   --count_;
   bytes_ -= slot.bytes;
-  if (slot.forwarded_to) forwarded_bytes_ -= slot.bytes;
+  if (slot.state == Slot::State::kSent) sent_bytes_ -= slot.bytes;
   ProposeDone done = std::move(slot.done);
   slot = Slot();
   return done;
@@ -238,7 +253,9 @@ void PendingProposals::GiveUpStuckFront() {
   while (slots_.size() >= kWindowPerPending * limits_.count) {
     CAIRN_PROBE("replica_stuck_proposal_given_up");
     if (slots_.front().state == Slot::State::kQueued) {
-      RefuseQueued(1, RaftError::kOverloaded, "no leader takes it, and many wait behind it");
+      // The oldest of all is the first of its lane.
+      const std::size_t place = slots_.front().lane == Lane::kUrgent ? 0 : urgent_queued();
+      RefuseQueued(place, place + 1, RaftError::kOverloaded, "no leader takes it, and many wait behind it");
     } else {
       Fail(slots_.front(), RaftError::kUnknown, "nothing was heard of it while many others were answered");
       DropFreeFront();

@@ -12,6 +12,7 @@
 #include "raft/core/core.h"
 #include "raft/core/entry.h"
 #include "raft/replica/group.h"
+#include "raft/replica/lane.h"
 #include "raft/replica/ports.h"
 
 namespace cairn::raft {
@@ -42,7 +43,7 @@ class PendingProposals {
 
   // Queues, or answers kOverloaded. `deadline` is in ticks. REQUIRES: deadlines never fall. An old one that
   // is stuck, with very many younger ones answered behind it, is given up for it: kUnknown, before its time.
-  void Add(Payload payload, ProposeDone done, std::uint64_t deadline);
+  void Add(Payload payload, ProposeDone done, std::uint64_t deadline, Lane lane = Lane::kOrdinary);
 
   // The id that AddSent() will use.
   [[nodiscard]] ProposalId next_id() const { return {.origin = origin_, .sequence = first_ + slots_.size()}; }
@@ -53,26 +54,32 @@ class PendingProposals {
   // Answers at once, without queueing.
   void Refuse(ProposeDone done, absl::Status status);
 
-  // The queued proposals in order of arrival, no more than `max_count` of them and `max_bytes` (but one
-  // always). They stay queued until Sent(). REQUIRES: max_count > 0.
+  // The queued proposals, the urgent ones first and else in order of arrival, no more than `max_count` of
+  // them and `max_bytes` (but one always). They stay queued until Sent(). REQUIRES: max_count > 0.
   [[nodiscard]] std::vector<Proposal> Queued(
       std::size_t max_bytes, std::size_t max_count = std::numeric_limits<std::size_t>::max()) const;
+
+  // How many of the queued ones may go: the urgent ones, and the others while less than `window` bytes are
+  // sent.
+  [[nodiscard]] std::size_t Sendable(std::size_t window) const {
+    return sent_bytes_ < window ? queue_.size() : urgent_queued();
+  }
 
   // The first `count` queued ones were given to the leader of `term`; `forwarded_to` is empty if that is this
   // node.
   void Sent(std::size_t count, Term term, std::optional<NodeId> forwarded_to);
 
-  // Takes as many as Queued() would say, for `leader` of `term`. They are Sent().
+  // Takes as many as Queued() would say, but of one lane, for `leader` of `term`. They are Sent().
   [[nodiscard]] ForwardedProposals Forward(std::size_t max_bytes, Term term, NodeId leader);
 
   // The leader of `term`, or who was taken for it, refused it: it is in no log, so it is queued again and the
-  // next leader may have it; for load too often it is answered kOverloaded. A late refusal of an earlier
-  // sending means nothing. Whether it is queued again.
+  // next leader may have it; for load too often an ordinary one is answered kOverloaded. A late refusal of an
+  // earlier sending means nothing. Whether it is queued again.
   enum class RefusedFor : std::uint8_t { kNotLeading, kLoad };
   bool Refused(ProposalId id, Term term, RefusedFor reason);
 
-  // The first `count` queued ones are refused for load.
-  void RefuseQueued(std::size_t count, RaftError error, std::string_view detail);
+  // The ordinary ones among the first `count` that are queued are answered kOverloaded.
+  void RefuseForLoad(std::size_t count, std::string_view detail);
 
   // The entry is committed: who waits for its result, if anybody does. Call for every committed entry in
   // order. What a leader wrote into it is not trusted: if it names a proposal that was not sent in its term,
@@ -97,14 +104,15 @@ class PendingProposals {
   [[nodiscard]] std::vector<Answer> TakeAnswers();
 
   [[nodiscard]] std::size_t count() const { return count_; }
-  [[nodiscard]] bool has_queued() const { return !queue_.empty(); }
-  [[nodiscard]] std::size_t forwarded_bytes() const { return forwarded_bytes_; }
+  [[nodiscard]] std::size_t urgent_queued() const;
+  [[nodiscard]] std::size_t sent_bytes() const { return sent_bytes_; }
   [[nodiscard]] std::uint64_t contradictions() const { return contradictions_; }
 
  private:
   // Legal combinations: kFree: nothing else is set. kQueued: `done`. kSent: `done`, `term`.
   struct Slot {
     enum class State : std::uint8_t { kFree, kQueued, kSent } state = State::kFree;
+    Lane lane = Lane::kOrdinary;
     Term term;                           // Of the leader that was given it.
     std::optional<NodeId> forwarded_to;  // Empty: that leader is this node.
     std::uint8_t overloads = 0;          // Refusals for load so far.
@@ -122,6 +130,9 @@ class PendingProposals {
   Slot& At(std::uint64_t sequence) { return slots_[sequence - first_]; }
   [[nodiscard]] const Slot& At(std::uint64_t sequence) const { return slots_[sequence - first_]; }
   [[nodiscard]] bool Holds(std::uint64_t sequence) const;
+  void Enqueue(std::uint64_t sequence);
+  // Those from the place `from` of the queue up to the one before `to`.
+  void RefuseQueued(std::size_t from, std::size_t to, RaftError error, std::string_view detail);
   ProposeDone Free(Slot& slot);
   void Fail(Slot& slot, RaftError error, std::string_view detail);
   // `matches` is given (sequence, slot).
@@ -137,11 +148,11 @@ class PendingProposals {
   // A window over the sequence numbers: slots_[i] is that of first_ + i. The front slot is never free.
   std::deque<Slot> slots_;
   std::uint64_t first_ = 1;
-  std::deque<std::uint64_t> queue_;  // Sequences of the queued slots, in order of arrival; no others.
+  std::deque<std::uint64_t> queue_;  // Sequences of the queued slots, in the order of Queued(); no others.
 
   std::size_t count_ = 0;  // Slots that are not free.
   std::size_t bytes_ = 0;  // Their payload bytes.
-  std::size_t forwarded_bytes_ = 0;
+  std::size_t sent_bytes_ = 0;
   std::uint64_t contradictions_ = 0;
   Term last_committed_term_;
   std::vector<LostConnection> lost_connections_;

@@ -34,6 +34,13 @@ std::uint64_t TicksOf(std::chrono::milliseconds duration, std::chrono::milliseco
   return static_cast<std::uint64_t>((duration + tick - std::chrono::milliseconds(1)) / tick);
 }
 
+Lane LaneOfAll(const ForwardedProposals& batch, LaneOf lane_of) {
+  for (const auto& [id, payload] : batch.proposals) {
+    if (lane_of(payload.bytes()) == Lane::kOrdinary) return Lane::kOrdinary;
+  }
+  return Lane::kUrgent;
+}
+
 }  // namespace
 
 Replica::Replica(const ReplicaOptions& options, const RestoredState& restored, const Ports& ports,
@@ -77,11 +84,12 @@ void Replica::Propose(Payload command, ProposeDone done) {
         MakeRaftError(RaftError::kTooLarge, fmt::format("a command of {} bytes; the limit is {}",
                                                         command.size(), options_.max_payload_bytes)));
   }
+  const Lane lane = options_.lane_of(command.bytes());
   // A follower's own backlog is nobody's reason: the leader takes what it can.
-  if (leader_ == self_ && TooFarBehind()) {
+  if (lane == Lane::kOrdinary && leader_ == self_ && TooFarBehind()) {
     return clients_.proposals.Refuse(std::move(done), MakeRaftError(RaftError::kOverloaded, kTooFarBehind));
   }
-  clients_.proposals.Add(std::move(command), std::move(done), tick_ + budget_ticks_);
+  clients_.proposals.Add(std::move(command), std::move(done), tick_ + budget_ticks_, lane);
 }
 
 void Replica::ReadBarrier(ReadDone done) {
@@ -206,7 +214,8 @@ void Replica::HandlePeerMessage(NodeId from, PeerMessage message) {
     }
     core_.Step(from, std::move(*raft_message));
   } else if (auto* forwarded = std::get_if<ForwardedProposals>(&message)) {
-    forwards_.Add(from, std::move(*forwarded));
+    const Lane lane = LaneOfAll(*forwarded, options_.lane_of);
+    forwards(lane).Add(from, std::move(*forwarded));
   } else if (auto* refused = std::get_if<ForwardRefused>(&message)) {
     metrics_.forwards_refused.fetch_add(1, std::memory_order_relaxed);
     const auto reason =
@@ -305,43 +314,55 @@ void Replica::NoteLeader(MonotonicTime now) {
 
 void Replica::ProposeWaiting(MonotonicTime now) {
   std::size_t room = backlog_.RoomBehind(log_end_);
-  // Where it is scarce, whoever comes first takes it all.
   own_first_ = !own_first_;
-  if (own_first_) ProposeOwn(now, room);
-  TakeForwarded(now, room);
-  if (!own_first_) ProposeOwn(now, room);
+  // Some is kept back: a flood of urgent ones must not stop all others.
+  std::size_t urgent_room = TooFarBehind() ? 0 : room - room / 4;
+  room -= urgent_room;
+  ProposeLane(Lane::kUrgent, now, urgent_room);
+  room += urgent_room;
+  ProposeLane(Lane::kOrdinary, now, room);
 }
 
-void Replica::TakeForwarded(MonotonicTime now, std::size_t& room) {
-  if (forwards_.empty()) return;
-  const auto memory = TooFarBehind() ? Forwards::Room::kFull : Forwards::Room::kEnough;
+// Where room is scarce, whoever comes first takes it all.
+void Replica::ProposeLane(Lane lane, MonotonicTime now, std::size_t& room) {
+  if (own_first_) ProposeOwn(lane, now, room);
+  TakeForwarded(lane, now, room);
+  if (!own_first_) ProposeOwn(lane, now, room);
+}
+
+void Replica::TakeForwarded(Lane lane, MonotonicTime now, std::size_t& room) {
+  Forwards& waiting = forwards(lane);
+  if (waiting.empty()) return;
+  // Followers give up on what waits here for long, and send more.
+  const bool piled_up = room == 0 && waiting.bytes() > options_.max_unapplied_bytes;
+  const bool full = piled_up || (lane == Lane::kOrdinary && TooFarBehind());
+  const auto memory = full ? Forwards::Room::kFull : Forwards::Room::kEnough;
   // Not even looked at: time that is asked for while it may not pass is lost for good (ClusterClock).
-  if (core_.is_leader() && room == 0 && memory == Forwards::Room::kEnough) return;
+  if (core_.is_leader() && room == 0 && !full) return;
   const ClusterTime time = core_.is_leader() ? clock_.Propose(now) : ClusterTime{};
-  for (auto& [to, refused] : forwards_.ProposeTo(core_, time, memory, room)) {
+  for (auto& [to, refused] : waiting.ProposeTo(core_, time, memory, room)) {
     sent_ = true;
     ports_.peers.Send(to, std::move(refused));
   }
 }
 
-void Replica::ProposeOwn(MonotonicTime now, std::size_t& room) {
-  if (!clients_.proposals.has_queued() || !leader_ || tick_ < hold_queue_until_) return;
+void Replica::ProposeOwn(Lane lane, MonotonicTime now, std::size_t& room) {
+  const std::size_t most = lane == Lane::kUrgent ? clients_.proposals.urgent_queued() : Sendable();
+  if (most == 0 || !leader_ || tick_ < hold_queue_until_) return;
   if (leader_ == self_) {
-    ProposeToOwnLog(now, room);
+    ProposeToOwnLog(most, now, room);
   } else {
     ForwardTo(*leader_);
   }
 }
 
-void Replica::ProposeToOwnLog(MonotonicTime now, std::size_t& room) {
+void Replica::ProposeToOwnLog(std::size_t most, MonotonicTime now, std::size_t& room) {
   if (room == 0) {
     CAIRN_PROBE("replica_proposals_wait_for_the_applier");
     return;
   }
-  std::vector<Proposal> proposals = clients_.proposals.Queued(kProposedBytes, room);
-  if (TooFarBehind()) {
-    return clients_.proposals.RefuseQueued(proposals.size(), RaftError::kOverloaded, kTooFarBehind);
-  }
+  std::vector<Proposal> proposals = clients_.proposals.Queued(kProposedBytes, std::min(room, most));
+  if (TooFarBehind()) return clients_.proposals.RefuseForLoad(proposals.size(), kTooFarBehind);
   const std::size_t count = proposals.size();
   const ProposeResult result = core_.Propose(proposals, clock_.Propose(now));
   clients_.proposals.Sent(result.accepted, core_.term(), std::nullopt);
@@ -350,8 +371,7 @@ void Replica::ProposeToOwnLog(MonotonicTime now, std::size_t& room) {
     case ProposeRefusal::kNone:
       break;
     case ProposeRefusal::kOverloaded:
-      clients_.proposals.RefuseQueued(count - result.accepted, RaftError::kOverloaded,
-                                      "too many entries wait to be replicated");
+      clients_.proposals.RefuseForLoad(count - result.accepted, "too many entries wait to be replicated");
       break;
     case ProposeRefusal::kTransferring:
     case ProposeRefusal::kNotLeader:
@@ -362,8 +382,7 @@ void Replica::ProposeToOwnLog(MonotonicTime now, std::size_t& room) {
 }
 
 void Replica::ForwardTo(NodeId leader) {
-  while (clients_.proposals.has_queued() &&
-         clients_.proposals.forwarded_bytes() < options_.max_forwarded_bytes) {
+  while (Sendable() > 0) {
     ForwardedProposals batch = clients_.proposals.Forward(kMaxForwardBytes, term_, leader);
     metrics_.proposals_forwarded.fetch_add(batch.proposals.size(), std::memory_order_relaxed);
     sent_ = true;

@@ -99,10 +99,11 @@ class Replica final : public ReplicaEvents {
   // The steps of Run(), in order.
   void NoteLeader(MonotonicTime now);
   void ProposeWaiting(MonotonicTime now);
-  // Both take what they put into the own log off `room`.
-  void TakeForwarded(MonotonicTime now, std::size_t& room);
-  void ProposeOwn(MonotonicTime now, std::size_t& room);
-  void ProposeToOwnLog(MonotonicTime now, std::size_t& room);
+  // These take what they put into the own log off `room`.
+  void ProposeLane(Lane lane, MonotonicTime now, std::size_t& room);
+  void TakeForwarded(Lane lane, MonotonicTime now, std::size_t& room);
+  void ProposeOwn(Lane lane, MonotonicTime now, std::size_t& room);
+  void ProposeToOwnLog(std::size_t most, MonotonicTime now, std::size_t& room);
   void ForwardTo(NodeId leader);
   void ChangeMembershipNow(MonotonicTime now);
   void StartReadRound();
@@ -117,6 +118,7 @@ class Replica final : public ReplicaEvents {
   void Apply(std::vector<Entry> committed);
 
   void HandlePeerMessage(NodeId from, PeerMessage message);
+  Forwards& forwards(Lane lane) { return lane == Lane::kUrgent ? urgent_forwards_ : ordinary_forwards_; }
   [[nodiscard]] bool MayStep(const Message& message) const;
   void InstalledAndReset(const SnapshotMeta& meta);
   void KeepLogShort();
@@ -125,6 +127,7 @@ class Replica final : public ReplicaEvents {
   [[nodiscard]] bool Refusing() const { return stopping_ || !failure_.ok(); }
   [[nodiscard]] absl::Status RefusalReason() const;
   [[nodiscard]] bool LeaderlessForLong() const;
+  [[nodiscard]] std::size_t Sendable() const { return clients_.proposals.Sendable(options_.max_sent_bytes); }
   // Applier or disk cannot follow: whatever is taken now would only wait in memory.
   [[nodiscard]] bool TooFarBehind() const {
     return backlog_.full() || log_.unpersisted_bytes() > options_.max_unpersisted_bytes;
@@ -147,7 +150,8 @@ class Replica final : public ReplicaEvents {
   OutgoingSnapshots snapshots_;
   Succession succession_;
   ApplyBacklog backlog_;
-  Forwards forwards_;           // Arrived since the last turn.
+  Forwards ordinary_forwards_;
+  Forwards urgent_forwards_;
   ReceivedSnapshots received_;  // Stepped into the core since the last turn.
 
   Index log_end_;           // The last entry that was given to the log.

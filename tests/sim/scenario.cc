@@ -50,6 +50,7 @@ MemberOptions OptionsOf(std::uint64_t seed) {
   // Every other seed has batches of the usual size.
   options.replica.core.max_append_entries = 4096;
   options.replica.core.max_committed_bytes = 4 << 20;
+  options.replica.max_sent_bytes = 8 << 20;
   options.replica.snapshot_count = 400;
   options.replica.margin_entries = 200;
   return options;

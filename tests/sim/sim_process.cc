@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "kv/apply/command_lane.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
@@ -84,6 +85,7 @@ void SimProcess::Begin(const raft::RestoredState& restored) {
   checked_at_ = reported_flush_.index.value();
   applied_ = restored.applied;
   raft::ReplicaOptions options = options_.replica;
+  options.lane_of = kv::LaneOfCommand;
   options.core.self = id_;
   options.core.seed = world_.rng.Next();
   options.origin = id_.value() * 1'000'000 + start_;

@@ -5,6 +5,7 @@
 #include <thread>
 #include <vector>
 
+#include "health/health.grpc.pb.h"
 #include "tests/kv/api/limits_test_base.h"
 
 namespace cairn::kv::api {
@@ -42,15 +43,19 @@ TEST_F(Limits, AMessageFarAboveIsRefusedWhileItArrives) {
   EXPECT_TRUE(Put("k", "the connection still serves").ok());
 }
 
-TEST_F(Limits, TooManyRequestsInFlight) {
-  options_.max_requests_in_flight = 2;
+TEST_F(Limits, TooManyRequestsInFlightLeaveRoomForAProbe) {
+  options_.max_requests_in_flight = 4;
   Start();
   group_.Hold();
   std::vector<std::thread> clients;
-  for (int i = 0; i < 2; ++i) {
+  for (int i = 0; i < 4; ++i) {
     clients.emplace_back([this] { EXPECT_TRUE(Put("k", "v").ok()); });
   }
-  group_.AwaitHeld(2);
+  group_.AwaitHeld(4);
+  grpc::ClientContext context;
+  SetDeadline(context);
+  grpc::health::v1::HealthCheckResponse health;
+  EXPECT_TRUE(grpc::health::v1::Health::NewStub(channel_)->Check(&context, {}, &health).ok());
   ExpectStatus(Put("k", "v"), grpc::StatusCode::UNKNOWN, "etcdserver: too many requests");
   group_.Release();
   for (std::thread& client : clients) client.join();

@@ -55,6 +55,17 @@ TEST(Inbox, BeyondTheBoundKeepsOnlyWhoIsOwedAnAnswer) {
   EXPECT_THAT(batch.proposals_refused, SizeIs(1));
 }
 
+TEST(Inbox, KeepsRoomForWhatIsUrgent) {
+  const LaneOf lane_of = [](std::string_view command) {
+    return command == "!" ? Lane::kUrgent : Lane::kOrdinary;
+  };
+  Inbox inbox({.proposal_bytes = 4, .requests = 4, .lane_of = lane_of});
+  for (const char* command : {"a", "b", "c", "d", "e", "!", "!"}) EXPECT_TRUE(Propose(inbox, command));
+  const Inbox::Batch batch = inbox.Take(Now());
+  ASSERT_THAT(batch.proposals, SizeIs(5));
+  EXPECT_EQ(batch.proposals.back().command.bytes(), "!");
+}
+
 TEST(Inbox, PeersMessagesBeyondTheBoundAreLostCompletionsNever) {
   Inbox inbox({.proposal_bytes = 100, .requests = 10, .peer_bytes = 1000});
   EXPECT_TRUE(AddAppend(inbox, 5000));  // One always fits.

@@ -51,12 +51,12 @@ TEST_F(PendingProposalsTest, RefusedOnesGoBackToTheirPlace) {
   Add("b");
   Add("c");
   pending_.Sent(2, Term{1}, kLeader);
-  EXPECT_EQ(pending_.forwarded_bytes(), 2U);
+  EXPECT_EQ(pending_.sent_bytes(), 2U);
   pending_.Refused(Id(2), Term{1}, RefusedFor::kNotLeading);
   EXPECT_THAT(QueuedSequences(), ElementsAre(2, 3));
   pending_.Refused(Id(1), Term{1}, RefusedFor::kNotLeading);
   EXPECT_THAT(QueuedSequences(), ElementsAre(1, 2, 3));
-  EXPECT_EQ(pending_.forwarded_bytes(), 0U);
+  EXPECT_EQ(pending_.sent_bytes(), 0U);
 }
 
 TEST_F(PendingProposalsTest, ARefusalOfWhatWasNotForwardedMeansNothing) {
@@ -143,7 +143,7 @@ TEST_F(PendingProposalsTest, AnEntryThatNamesWhatWasNotSentSoIsAnsweredUnknownAn
   EXPECT_THAT(Errors(), ElementsAre(RaftError::kUnknown, RaftError::kUnknown));
   EXPECT_EQ(pending_.contradictions(), 2U);
   EXPECT_EQ(pending_.count(), 0U);
-  EXPECT_EQ(pending_.forwarded_bytes(), 0U);
+  EXPECT_EQ(pending_.sent_bytes(), 0U);
 }
 
 TEST_F(PendingProposalsTest, OneLargerThanTheWholeBoundPassesAlone) {

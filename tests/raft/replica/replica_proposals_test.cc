@@ -314,8 +314,10 @@ TEST(Replica, ALongQueueBecomesSeveralWritesOfTheLeadersLog) {
   node.Lead();
   node.log.writes.clear();
   for (int i = 0; i < 30; ++i) node.Propose(std::string(kMebibyte, 'x'));
-  node.Turn();
-  node.Settle();
+  for (int round = 0; round < 8; ++round) {
+    node.AcknowledgeAll();
+    node.Settle();
+  }
   std::size_t entries = 0;
   for (const LogWrite& write : node.log.writes) {
     EXPECT_LE(write.entries.size(), 4U);
