@@ -54,7 +54,11 @@ absl::StatusOr<std::string> SparePool::Take(std::uint64_t bytes) {
 }
 
 absl::Status SparePool::Recycle(const std::string& name, std::uint64_t bytes) {
-  if (bytes != segment_bytes_ || ready_.size() >= target_) return disk_->Remove(name);
+  // A segment comes back a while after its successor was taken. With no spare to cover that while, each
+  // second one would be zero-filled anew and another removed, which holds up the log's syncs.
+  const std::size_t most = target_ == 0 ? 0 : target_ + 1;
+  const std::size_t spares = ready_.size() + (unfinished_ == nullptr ? 0 : 1);
+  if (bytes != segment_bytes_ || spares >= most) return disk_->Remove(name);
   std::string spare = NewName();
   CAIRN_RETURN_IF_ERROR(disk_->Rename(name, spare));
   ready_.push_back(std::move(spare));

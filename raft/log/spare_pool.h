@@ -24,8 +24,8 @@ class SparePool {
   // The name of a file with at least `bytes`. No longer in the pool.
   absl::StatusOr<std::string> Take(std::uint64_t bytes);
 
-  // Makes the file `name` a spare, or removes it if there are enough or its size is not that of the others.
-  // The caller syncs the directory before it calls Take() again.
+  // Makes the file `name` a spare, or removes it if there are more than the target already or its size is not
+  // that of the others. The caller syncs the directory before it calls Take() again.
   absl::Status Recycle(const std::string& name, std::uint64_t bytes);
 
   // Zero-fills one slice more if spares are missing. A disk without room for a spare is not an error: then

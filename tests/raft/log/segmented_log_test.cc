@@ -101,7 +101,7 @@ TEST_P(LogOnDisk, ReleasedSegmentsAreRecycledAndTheRestRemoved) {
   for (std::uint64_t index = 1; index <= 20; ++index) ASSERT_TRUE(Append(*opened.log, index, 1, 3000).ok());
   ASSERT_EQ(disk_->List().value().size(), 20U);
   ASSERT_TRUE(opened.log->ReleaseUpTo(Index{19}).ok());
-  EXPECT_EQ(disk_->List().value().size(), 2U);  // The current segment and one spare.
+  EXPECT_EQ(disk_->List().value().size(), 3U);  // The current segment, the spare, and the next spare.
   const LogContents contents = OpenLog(*disk_, kSmall).contents;
   EXPECT_EQ(contents.base.index, Index{19});
   EXPECT_EQ(contents.entries.size(), 1U);
@@ -158,6 +158,27 @@ TEST(SegmentedLog, ASpareIsPreparedAheadInSmallSteps) {
   ASSERT_TRUE(Append(*opened.log, 1, 2, 1 << 20).ok());
   ASSERT_TRUE(Append(*opened.log, 3, 2, 1 << 20).ok());
   EXPECT_EQ(CountOf(disk, SimDisk::Kind::kAllocate), allocated);
+}
+
+TEST(SegmentedLog, UnderSteadyLoadNoFileIsMadeOrRemoved) {
+  SimDisk disk;
+  const SegmentedLog::Opened opened = OpenLog(disk, kSmall);
+  const auto fill_segments = [&log = *opened.log](std::uint64_t first, std::uint64_t last) {
+    for (std::uint64_t index = first; index <= last; ++index) {
+      ASSERT_TRUE(Append(log, index, 1, 3000).ok());
+      ASSERT_TRUE(log.PrepareSpares().ok());  // As in a node: before the segment before is released.
+      ASSERT_TRUE(log.ReleaseUpTo(Index{index - 1}).ok());
+    }
+  };
+  fill_segments(1, 3);
+  const std::size_t made = CountOf(disk, SimDisk::Kind::kCreate);
+  const std::size_t removed = CountOf(disk, SimDisk::Kind::kRemove);
+
+  fill_segments(4, 20);
+
+  EXPECT_EQ(CountOf(disk, SimDisk::Kind::kCreate), made);
+  EXPECT_EQ(CountOf(disk, SimDisk::Kind::kRemove), removed);
+  EXPECT_EQ(opened.log->bytes_on_disk(), 3 * kSmall.segment_bytes);
 }
 
 TEST(SegmentedLog, ADiskWithoutRoomForASpareStillTakesWrites) {
