@@ -408,6 +408,8 @@ rocksdb::DBOptions Options(const StoreOptions& options, std::shared_ptr<FlushGat
   result.max_open_files = 512;
   result.avoid_unnecessary_blocking_io = true;  // Else the last reader of a file removes it, a poller too.
   result.bytes_per_sync = 1 << 20;  // Spreads the writing of a large file instead of ending it with a stall.
+  // Else each file gets the room of a whole memtable, and giving back the rest holds up the log's syncs.
+  result.allow_fallocate = false;
   result.info_log = MakeRocksLog(options.on_remark);
   result.max_manifest_file_size = 16 << 20;
   result.stats_dump_period_sec = 0;
