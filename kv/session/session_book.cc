@@ -35,7 +35,6 @@ void SessionBook::Remove(SessionId id) {
 }
 
 void SessionBook::Remember(SessionId id, std::uint64_t sequence, std::string answer) {
-  absl::MutexLock lock(&mu_);
   Session& session = Get(id);
   CAIRN_ASSERT(sequence > session.answered, "{} of session {} is answered up to {}", sequence, id,
                session.answered);
@@ -48,7 +47,6 @@ void SessionBook::Remember(SessionId id, std::uint64_t sequence, std::string ans
 }
 
 void SessionBook::Forget(SessionId id, std::uint64_t answered) {
-  absl::MutexLock lock(&mu_);
   Session& session = Get(id);
   CAIRN_ASSERT(answered >= session.answered, "session {} was answered up to {}, not {}", id, session.answered,
                answered);
@@ -63,7 +61,6 @@ void SessionBook::Forget(SessionId id, std::uint64_t answered) {
 }
 
 void SessionBook::SetRow(SessionId id, std::size_t number, Session::Row row) {
-  absl::MutexLock lock(&mu_);
   Session& session = Get(id);
   if (session.rows.size() <= number) session.rows.resize(number + 1);
   session.row_bytes += row.bytes - session.rows[number].bytes;
@@ -71,21 +68,19 @@ void SessionBook::SetRow(SessionId id, std::size_t number, Session::Row row) {
 }
 
 void SessionBook::SetOnlyRow(SessionId id, Session::Row row) {
-  absl::MutexLock lock(&mu_);
   Session& session = Get(id);
   session.rows = {row};
   session.row_bytes = row.bytes;
 }
 
 const Session* SessionBook::Find(SessionId id) const {
-  absl::MutexLock lock(&mu_);
   const auto found = sessions_.find(id);
   return found == sessions_.end() ? nullptr : found->second.get();
 }
 
 std::size_t SessionBook::size() const {
   absl::MutexLock lock(&mu_);
-  return sessions_.size();
+  return by_deadline_.size();
 }
 
 std::vector<SessionId> SessionBook::DueBy(ClusterTime time, std::size_t max) const {

@@ -37,8 +37,8 @@ struct Session {
 // What an answer counts for, its place in memory included.
 constexpr std::size_t RememberedBytes(std::size_t answer) { return answer + 64; }
 
-// The sessions there are. One thread changes it, the applier, and it alone may look at a session's answers;
-// any thread may ask which sessions are due.
+// The sessions there are. One thread changes it, the applier, and it alone may look at a session; any thread
+// may ask how many there are and which are due.
 class SessionBook {
  public:
   // REQUIRES: there is no session `id`.
@@ -65,11 +65,11 @@ class SessionBook {
   [[nodiscard]] std::vector<SessionId> DueBy(ClusterTime time, std::size_t max) const;
 
  private:
-  [[nodiscard]] Session& Get(SessionId id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  [[nodiscard]] Session& Get(SessionId id);
 
   std::size_t answer_bytes_ = 0;  // Invariant: the sum of the sessions' `bytes`.
+  absl::flat_hash_map<SessionId, std::unique_ptr<Session>> sessions_;  // The applier's.
   mutable absl::Mutex mu_;
-  absl::flat_hash_map<SessionId, std::unique_ptr<Session>> sessions_ ABSL_GUARDED_BY(mu_);
   // Invariant: has each of `sessions_` once.
   absl::btree_set<std::pair<ClusterTime, SessionId>> by_deadline_ ABSL_GUARDED_BY(mu_);
 };

@@ -57,7 +57,8 @@ RecordCache::RecordCache(std::size_t bytes)
     : block_bytes_(std::clamp(std::bit_floor(bytes / 32), kMinBlock, kMaxBlock)),
       max_blocks_(std::max<std::size_t>(bytes / block_bytes_, 2)),
       max_places_(std::bit_ceil(std::max(bytes / 128, kWays))),
-      contents_(std::make_shared<const Contents>()) {}
+      newest_(std::make_shared<const Contents>()),
+      contents_(newest_) {}
 
 const char* RecordCache::Contents::RowAt(const std::atomic<std::uint64_t>& place, std::uint64_t tag) const {
   const std::uint64_t at = place.load(std::memory_order_acquire);
@@ -97,7 +98,7 @@ std::shared_ptr<const RecordCache::Contents> RecordCache::Look() const {
 }
 
 void RecordCache::BeginBlock() {
-  const std::shared_ptr<const Contents> before = Look();
+  const std::shared_ptr<const Contents> before = newest_;  // Its oldest block is freed outside `mu_`.
   auto contents = std::make_shared<Contents>(*before);
   if (contents->places_ == nullptr) {
     contents->places_ = std::make_shared<std::vector<std::atomic<std::uint64_t>>>(max_places_);
@@ -108,6 +109,7 @@ void RecordCache::BeginBlock() {
   }
   contents->blocks_.push_back(std::make_shared_for_overwrite<char[]>(block_bytes_));
   used_ = 0;
+  newest_ = contents;
   absl::MutexLock lock(&mu_);
   contents_ = std::move(contents);
 }
@@ -120,25 +122,21 @@ void RecordCache::Insert(RevisionId id, std::string_view row) {
   const std::size_t needed = (sizeof(head) + row.size() + kAlignment - 1) / kAlignment * kAlignment;
 
   absl::MutexLock lock(&inserting_);
-  std::shared_ptr<const Contents> contents = Look();
-  if (!contents->Find(id).empty()) return;  // Two readers missed it at the same time.
-  if (contents->blocks_.empty() || used_ + needed > block_bytes_) {
-    BeginBlock();
-    contents = Look();
-  }
-  char* to = contents->blocks_.back().get() + used_;
+  if (!newest_->Find(id).empty()) return;  // Two readers missed it at the same time.
+  if (newest_->blocks_.empty() || used_ + needed > block_bytes_) BeginBlock();
+  char* to = newest_->blocks_.back().get() + used_;
   std::memcpy(to, &head, sizeof(head));
   std::memcpy(to + sizeof(head), row.data(), row.size());
 
   const Wanted wanted(id);
-  const std::span<std::atomic<std::uint64_t>> mine = wanted.In(*contents->places_);
+  const std::span<std::atomic<std::uint64_t>> mine = wanted.In(*newest_->places_);
   const auto block = [](const std::atomic<std::uint64_t>& place) {
     return BlockOf(place.load(std::memory_order_relaxed));
   };
-  const std::uint64_t newest = contents->first_block_ + contents->blocks_.size() - 1;
+  const std::uint64_t last_block = newest_->first_block_ + newest_->blocks_.size() - 1;
   // Readers that see the place see the row.
   std::ranges::min_element(mine, {}, block)
-      ->store(Place(newest, used_, wanted.tag), std::memory_order_release);
+      ->store(Place(last_block, used_, wanted.tag), std::memory_order_release);
   used_ += needed;
 }
 

@@ -61,7 +61,8 @@ class RecordCache {
   const std::size_t max_places_;
 
   absl::Mutex inserting_ ABSL_ACQUIRED_BEFORE(mu_);
-  std::size_t used_ ABSL_GUARDED_BY(inserting_) = 0;  // Bytes of the newest block.
+  std::shared_ptr<const Contents> newest_ ABSL_GUARDED_BY(inserting_);  // `contents_`, without a second lock.
+  std::size_t used_ ABSL_GUARDED_BY(inserting_) = 0;                    // Bytes of the newest block.
 
   mutable absl::Mutex mu_;
   std::shared_ptr<const Contents> contents_ ABSL_GUARDED_BY(mu_);  // Changed with inserting_ held.
