@@ -1,8 +1,15 @@
 #include "kv/apply/command_lane.h"
 
+#include <cstddef>
+
 #include "kv/model/command.h"
 
 namespace cairn::kv {
+namespace {
+
+constexpr std::size_t kAlarmBytes = 64;  // More than its three numbers take.
+
+}  // namespace
 
 raft::Lane LaneOfCommand(std::string_view command) {
   const absl::StatusOr<Command> decoded = DecodeCommand(command);
@@ -11,9 +18,10 @@ raft::Lane LaneOfCommand(std::string_view command) {
     case CommandKind::kLeaseRenew:
     case CommandKind::kLeaseExpire:
     case CommandKind::kSessionRenew:
-    case CommandKind::kAlarm:
     case CommandKind::kReportDisk:
       return raft::Lane::kUrgent;
+    case CommandKind::kAlarm:  // These are a client's own bytes, which it could pad.
+      return decoded->body.size() <= kAlarmBytes ? raft::Lane::kUrgent : raft::Lane::kOrdinary;
     default:
       return raft::Lane::kOrdinary;
   }

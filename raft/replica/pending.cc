@@ -68,10 +68,12 @@ void PendingProposals::Refuse(ProposeDone done, absl::Status status) {
   answers_.push_back({std::move(done), std::move(status)});
 }
 
-std::vector<Proposal> PendingProposals::Queued(std::size_t max_bytes, std::size_t max_count) const {
+std::vector<Proposal> PendingProposals::Queued(std::size_t max_bytes, std::size_t max_count,
+                                               std::size_t passed) const {
   std::vector<Proposal> proposals;
   std::size_t bytes = 0;
-  for (const std::uint64_t sequence : queue_) {
+  for (std::size_t place = passed; place < queue_.size(); ++place) {
+    const std::uint64_t sequence = queue_[place];
     const Slot& slot = At(sequence);
     if (proposals.size() == max_count) break;
     if (!proposals.empty() && bytes + slot.bytes > max_bytes) break;
@@ -81,17 +83,20 @@ std::vector<Proposal> PendingProposals::Queued(std::size_t max_bytes, std::size_
   return proposals;
 }
 
-void PendingProposals::Sent(std::size_t count, Term term, std::optional<NodeId> forwarded_to) {
-  CAIRN_ASSERT(count <= queue_.size(), "sent={} queued={}", count, queue_.size());
-  for (std::size_t i = 0; i < count; ++i) {
-    Slot& slot = At(queue_.front());
-    queue_.pop_front();
+void PendingProposals::Sent(std::size_t count, Term term, std::optional<NodeId> forwarded_to,
+                            std::size_t passed) {
+  CAIRN_ASSERT(passed + count <= queue_.size(), "passed={} sent={} queued={}", passed, count, queue_.size());
+  const auto begin = queue_.begin() + static_cast<std::ptrdiff_t>(passed);
+  const auto end = begin + static_cast<std::ptrdiff_t>(count);
+  for (auto it = begin; it != end; ++it) {
+    Slot& slot = At(*it);
     slot.state = Slot::State::kSent;
     slot.term = term;
     slot.forwarded_to = forwarded_to;
     sent_bytes_ += slot.bytes;
     if (!forwarded_to) slot.payload = Payload();  // The core has it.
   }
+  queue_.erase(begin, end);
 }
 
 ForwardedProposals PendingProposals::Forward(std::size_t max_bytes, Term term, NodeId leader) {

@@ -55,9 +55,11 @@ class PendingProposals {
   void Refuse(ProposeDone done, absl::Status status);
 
   // The queued proposals, the urgent ones first and else in order of arrival, no more than `max_count` of
-  // them and `max_bytes` (but one always). They stay queued until Sent(). REQUIRES: max_count > 0.
-  [[nodiscard]] std::vector<Proposal> Queued(
-      std::size_t max_bytes, std::size_t max_count = std::numeric_limits<std::size_t>::max()) const;
+  // them and `max_bytes` (but one always), without the first `passed`. They stay queued until Sent().
+  // REQUIRES: max_count > 0, and so many are there to be passed.
+  [[nodiscard]] std::vector<Proposal> Queued(std::size_t max_bytes,
+                                             std::size_t max_count = std::numeric_limits<std::size_t>::max(),
+                                             std::size_t passed = 0) const;
 
   // How many of the queued ones may go: the urgent ones, and the others while less than `window` bytes are
   // sent.
@@ -65,9 +67,9 @@ class PendingProposals {
     return sent_bytes_ < window ? queue_.size() : urgent_queued();
   }
 
-  // The first `count` queued ones were given to the leader of `term`; `forwarded_to` is empty if that is this
-  // node.
-  void Sent(std::size_t count, Term term, std::optional<NodeId> forwarded_to);
+  // `count` queued ones, behind the first `passed`, were given to the leader of `term`; `forwarded_to` is
+  // empty if that is this node.
+  void Sent(std::size_t count, Term term, std::optional<NodeId> forwarded_to, std::size_t passed = 0);
 
   // Takes as many as Queued() would say, but of one lane, for `leader` of `term`. They are Sent().
   [[nodiscard]] ForwardedProposals Forward(std::size_t max_bytes, Term term, NodeId leader);

@@ -347,31 +347,35 @@ void Replica::TakeForwarded(Lane lane, MonotonicTime now, std::size_t& room) {
 }
 
 void Replica::ProposeOwn(Lane lane, MonotonicTime now, std::size_t& room) {
-  const std::size_t most = lane == Lane::kUrgent ? clients_.proposals.urgent_queued() : Sendable();
+  const std::size_t urgent = clients_.proposals.urgent_queued();
+  const std::size_t most = lane == Lane::kUrgent ? urgent : Sendable();
   if (most == 0 || !leader_ || tick_ < hold_queue_until_) return;
   if (leader_ == self_) {
-    ProposeToOwnLog(most, now, room);
+    // Urgent ones that are left have had their share, and get more only if nobody else wants it.
+    const std::size_t passed = most > urgent ? urgent : 0;
+    ProposeToOwnLog(passed, most - passed, now, room);
   } else {
     ForwardTo(*leader_);
   }
 }
 
-void Replica::ProposeToOwnLog(std::size_t most, MonotonicTime now, std::size_t& room) {
+void Replica::ProposeToOwnLog(std::size_t passed, std::size_t most, MonotonicTime now, std::size_t& room) {
   if (room == 0) {
     CAIRN_PROBE("replica_proposals_wait_for_the_applier");
     return;
   }
-  std::vector<Proposal> proposals = clients_.proposals.Queued(kProposedBytes, std::min(room, most));
-  if (TooFarBehind()) return clients_.proposals.RefuseForLoad(proposals.size(), kTooFarBehind);
+  std::vector<Proposal> proposals = clients_.proposals.Queued(kProposedBytes, std::min(room, most), passed);
+  if (TooFarBehind()) return clients_.proposals.RefuseForLoad(passed + proposals.size(), kTooFarBehind);
   const std::size_t count = proposals.size();
   const ProposeResult result = core_.Propose(proposals, clock_.Propose(now));
-  clients_.proposals.Sent(result.accepted, core_.term(), std::nullopt);
+  clients_.proposals.Sent(result.accepted, core_.term(), std::nullopt, passed);
   room -= result.accepted;
   switch (result.refusal) {
     case ProposeRefusal::kNone:
       break;
     case ProposeRefusal::kOverloaded:
-      clients_.proposals.RefuseForLoad(count - result.accepted, "too many entries wait to be replicated");
+      clients_.proposals.RefuseForLoad(passed + count - result.accepted,
+                                       "too many entries wait to be replicated");
       break;
     case ProposeRefusal::kTransferring:
     case ProposeRefusal::kNotLeader:

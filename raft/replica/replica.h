@@ -103,7 +103,7 @@ class Replica final : public ReplicaEvents {
   void ProposeLane(Lane lane, MonotonicTime now, std::size_t& room);
   void TakeForwarded(Lane lane, MonotonicTime now, std::size_t& room);
   void ProposeOwn(Lane lane, MonotonicTime now, std::size_t& room);
-  void ProposeToOwnLog(std::size_t most, MonotonicTime now, std::size_t& room);
+  void ProposeToOwnLog(std::size_t passed, std::size_t most, MonotonicTime now, std::size_t& room);
   void ForwardTo(NodeId leader);
   void ChangeMembershipNow(MonotonicTime now);
   void StartReadRound();

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <string>
+
 #include "kv/model/command.h"
 
 namespace cairn::kv {
@@ -13,6 +15,10 @@ TEST(CommandLane, RenewalsExpiryAndAlarmsAreUrgent) {
   for (const CommandKind kind : {kLeaseRenew, kLeaseExpire, kSessionRenew, kAlarm, kReportDisk}) {
     EXPECT_EQ(LaneOfCommand(EncodeCommand(kind, "").bytes()), raft::Lane::kUrgent);
   }
+}
+
+TEST(CommandLane, AnAlarmThatAClientHasPaddedIsOrdinary) {
+  EXPECT_EQ(LaneOfCommand(EncodeCommand(kAlarm, std::string(1000, 'x')).bytes()), raft::Lane::kOrdinary);
 }
 
 // Those of a pipeline must not pass each other.

@@ -140,6 +140,21 @@ TEST(ReplicaLanes, ScarceRoomInTheLogGoesToUrgentOnes) {
   EXPECT_THAT(Logged(node), UnorderedElementsAre("!own", "!forwarded"));
 }
 
+TEST(ReplicaLanes, AFloodOfUrgentOnesLeavesAQuarterOfTheRoomToTheOthers) {
+  OneReplica node(WithLanes());
+  SlowDown(node);
+  node.Propose("own");
+  for (int i = 0; i < 10; ++i) node.Propose("!");
+  node.Apply();  // Room for two,
+  node.AcknowledgeAll();
+  node.Persist();
+  node.log.writes.clear();
+
+  node.Apply();  // then for four.
+
+  EXPECT_THAT(Logged(node), ElementsAre("!", "!", "!", "own"));
+}
+
 TEST(ReplicaLanes, AFollowerDoesNotGiveUpOnAnUrgentOneThatIsRefusedForLoad) {
   OneReplica node(WithLanes());
   node.Follow(Term{1});
