@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "kv/store/background_write.h"
 #include "kv/store/generation.h"
@@ -43,7 +44,12 @@ void AddPiece(WriteBatch& batch, std::string_view latest_row, KeyTable::Iterator
 absl::Status WriteKey(OrderedKv& kv, WriteBatch& batch, KeyTable::Iterator& it) {
   const std::string_view key = it.key();
   const std::string latest_row = schema::LatestKey(key);
-  CAIRN_ASSIGN_OR_RETURN(std::optional<VersionInfo> latest, LatestVersion(kv, nullptr, latest_row));
+  // What the applier found is what the family has now: older tables are written before this one, and a
+  // compaction leaves a version alone until the one that replaced it is written behind.
+  std::optional<VersionInfo> latest = it.predecessor();
+  if (!latest) {
+    CAIRN_ASSIGN_OR_RETURN(latest, LatestVersion(kv, nullptr, latest_row));
+  }
   absl::InlinedVector<KeyTable::Iterator, 1> pieces;  // At the newest version of each, newest first.
   for (std::size_t seen = 0; it.Valid() && it.key() == key; it.Next(), ++seen) {
     if (seen % kVersionsInAPiece == 0 && IsNew(it, latest)) pieces.push_back(it);
@@ -56,6 +62,14 @@ absl::Status WriteKey(OrderedKv& kv, WriteBatch& batch, KeyTable::Iterator& it) 
   return absl::OkStatus();
 }
 
+// A key that changed more than once while a table grew is likely to be wanted again soon. Those that did not
+// are left out, so loading many new keys leaves nothing in memory.
+bool IsPopular(KeyTable::Iterator it) {
+  const std::string_view key = it.key();
+  it.Next();
+  return it.Valid() && it.key() == key;
+}
+
 }  // namespace
 
 absl::Status WriteOldestBehind(Generation& generation) {
@@ -64,13 +78,18 @@ absl::Status WriteOldestBehind(Generation& generation) {
   OrderedKv& kv = generation.kv();
   const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
   KeyTable::Iterator it(*frozen->table);
+  std::shared_ptr<KeyTable> popular;
   for (it.SeekToFirst(); it.Valid();) {
+    if (IsPopular(it)) {
+      if (popular == nullptr) popular = std::make_shared<KeyTable>(frozen->table->bytes());
+      popular->Insert(it.key(), it.info());
+    }
     CAIRN_RETURN_IF_ERROR(WriteKey(kv, *batch, it));
   }
   batch->Put(Family::kMeta, schema::kWatermarkRow, schema::EncodeRevision(frozen->last));
   CAIRN_RETURN_IF_ERROR(kv.Write(*batch));
   // Only now: a reader that took the tables before finds the versions in both places, never in none.
-  generation.index().DropOldestFrozen();
+  generation.index().DropOldestFrozen(std::move(popular));
   return absl::OkStatus();
 }
 

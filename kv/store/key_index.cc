@@ -14,8 +14,9 @@ KeyIndex::KeyIndex(std::size_t table_bytes)
 
 void KeyIndex::Publish() {
   auto tables = std::make_shared<Tables>();
-  tables->push_back(active_);
-  for (auto it = frozen_.rbegin(); it != frozen_.rend(); ++it) tables->push_back(it->table);
+  tables->unwritten.push_back(active_);
+  for (auto it = frozen_.rbegin(); it != frozen_.rend(); ++it) tables->unwritten.push_back(it->table);
+  tables->popular = popular_;
   tables_ = std::move(tables);
 }
 
@@ -26,7 +27,7 @@ std::shared_ptr<const KeyIndex::Tables> KeyIndex::tables() const {
 
 bool KeyIndex::Empty() const {
   const std::shared_ptr<const Tables> all = tables();
-  return std::all_of(all->begin(), all->end(), [](const auto& table) { return table->size() == 0; });
+  return std::ranges::all_of(all->unwritten, [](const auto& table) { return table->size() == 0; });
 }
 
 void KeyIndex::Freeze(Revision last) {
@@ -58,12 +59,14 @@ std::optional<KeyIndex::Frozen> KeyIndex::OldestFrozen() const {
   return frozen_.front();
 }
 
-void KeyIndex::DropOldestFrozen() {
-  std::shared_ptr<const KeyTable> dropped;  // Freed outside the lock.
+void KeyIndex::DropOldestFrozen(std::shared_ptr<const KeyTable> popular) {
+  std::shared_ptr<const KeyTable> dropped;  // Freed outside the lock, as is what `popular` takes over.
   absl::MutexLock lock(&mu_);
   CAIRN_ASSERT(!frozen_.empty(), "no frozen table to drop");
   dropped = frozen_.front().table;
   frozen_.erase(frozen_.begin());
+  // In the same step: the dropped table may have had newer versions of the keys that were popular before.
+  popular_.swap(popular);
   Publish();
 }
 

@@ -22,8 +22,13 @@ namespace cairn::kv {
 // one, and waits when too many are frozen.
 class KeyIndex {
  public:
-  // Newest first. A holder keeps the tables alive, so that a reader is not affected by their being dropped.
-  using Tables = std::vector<std::shared_ptr<const KeyTable>>;
+  // A holder keeps the tables alive, so that a reader is not affected by their being dropped.
+  struct Tables {
+    std::vector<std::shared_ptr<const KeyTable>> unwritten;  // Newest first.
+    // Of some keys, the newest version that is older than all of `unwritten`: it saves asking the family. May
+    // be null.
+    std::shared_ptr<const KeyTable> popular;
+  };
 
   struct Frozen {
     std::shared_ptr<const KeyTable> table;
@@ -41,7 +46,10 @@ class KeyIndex {
   [[nodiscard]] bool Empty() const;
 
   // The applier only.
-  void Insert(std::string_view key, const VersionInfo& info) { active_->Insert(key, info); }
+  void Insert(std::string_view key, const VersionInfo& info,
+              const std::optional<VersionInfo>& replaced = {}) {
+    active_->Insert(key, info, replaced);
+  }
   [[nodiscard]] std::size_t active_bytes() const { return active_->bytes(); }
   [[nodiscard]] bool active_empty() const { return active_->size() == 0; }
   // REQUIRES: `last` is complete; nothing above the revision after it has been inserted.
@@ -53,13 +61,15 @@ class KeyIndex {
 
   // The worker only.
   [[nodiscard]] std::optional<Frozen> OldestFrozen() const;
-  void DropOldestFrozen();
+  // `popular`: null, or some of that table's keys, each with its newest version there.
+  void DropOldestFrozen(std::shared_ptr<const KeyTable> popular);
 
  private:
   const std::size_t table_bytes_;
   mutable absl::Mutex mu_;
   std::shared_ptr<KeyTable> active_;                 // Replaced by the applier under mu_; read by it without.
   std::vector<Frozen> frozen_ ABSL_GUARDED_BY(mu_);  // Oldest first.
+  std::shared_ptr<const KeyTable> popular_ ABSL_GUARDED_BY(mu_);
   bool given_up_ ABSL_GUARDED_BY(mu_) = false;
   std::shared_ptr<const Tables> tables_ ABSL_GUARDED_BY(mu_);
 

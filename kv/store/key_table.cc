@@ -1,6 +1,7 @@
 #include "kv/store/key_table.h"
 
 #include <absl/hash/hash.h>
+#include <absl/strings/string_view.h>
 
 #include <algorithm>
 #include <bit>
@@ -15,6 +16,11 @@ namespace {
 constexpr std::size_t kBlockBytes = std::size_t{256} << 10;
 constexpr std::size_t kBytesPerBucket = 96;  // Less than a key takes.
 constexpr std::size_t kMostBuckets = std::size_t{1} << 17;
+
+// Abseil's own view: with the standard one it would hash twice, first by the standard library.
+std::size_t HashOfKey(std::string_view key) {
+  return absl::HashOf(absl::string_view(key.data(), key.size()));
+}
 
 }  // namespace
 
@@ -57,8 +63,9 @@ struct KeyTable::Version {
 // The links follow the struct in memory, as many as the entry is high, and the key's bytes follow the links.
 struct KeyTable::Entry {
   std::atomic<const Version*> newest;
-  Entry* in_bucket;   // The next one with the same place in the hash table. Does not change.
-  std::uint32_t tag;  // Of the hash: spares comparing most of the other keys.
+  const Version* predecessor;  // Not in the list of versions; may be null. Does not change.
+  Entry* in_bucket;            // The next one with the same place in the hash table. Does not change.
+  std::uint32_t tag;           // Of the hash: spares comparing most of the other keys.
   std::uint32_t key_size;
   std::uint64_t height;
 
@@ -80,7 +87,9 @@ struct KeyTable::Entry {
 KeyTable::KeyTable(std::size_t expected_bytes)
     : head_(NewEntry({}, 0, kHeightMax)),
       buckets_(
-          std::bit_floor(std::min(std::max(expected_bytes, kBlockBytes) / kBytesPerBucket, kMostBuckets))) {}
+          std::bit_floor(std::min(std::max(expected_bytes, kBlockBytes) / kBytesPerBucket, kMostBuckets))) {
+  bytes_ = 0;  // Not the head: an empty table is never full.
+}
 
 KeyTable::~KeyTable() = default;
 
@@ -91,9 +100,10 @@ char* KeyTable::Allocate(std::size_t bytes) {
     blocks_.push_back(std::make_unique_for_overwrite<char[]>(block));
     free_ = blocks_.back().get();
     free_bytes_ = block;
-    // The first one does not count: what is nearly empty must not be full, however small the limit is.
     if (blocks_.size() > 1) bytes_.fetch_add(block, std::memory_order_relaxed);
   }
+  // The first block counts as it fills, so that limits below its size mean what they say.
+  if (blocks_.size() == 1) bytes_.fetch_add(bytes, std::memory_order_relaxed);
   char* result = free_;
   free_ += bytes;
   free_bytes_ -= bytes;
@@ -104,6 +114,7 @@ KeyTable::Entry* KeyTable::NewEntry(std::string_view key, std::size_t hash, int 
   const auto links = static_cast<std::size_t>(height);
   char* place = Allocate(sizeof(Entry) + links * sizeof(Entry::Link) + key.size());
   Entry* entry = new (place) Entry{.newest = nullptr,
+                                   .predecessor = nullptr,
                                    .in_bucket = nullptr,
                                    .tag = Entry::TagOf(hash),
                                    .key_size = static_cast<std::uint32_t>(key.size()),
@@ -168,8 +179,9 @@ KeyTable::Entry* KeyTable::FindNotBefore(std::string_view key, Entry** before) c
   }
 }
 
-void KeyTable::Insert(std::string_view key, const VersionInfo& info) {
-  const std::size_t hash = absl::HashOf(key);
+void KeyTable::Insert(std::string_view key, const VersionInfo& info,
+                      const std::optional<VersionInfo>& replaced) {
+  const std::size_t hash = HashOfKey(key);
   if (Entry* const entry = Find(key, hash); entry != nullptr) {
     const Version* const newest = entry->newest.load(std::memory_order_relaxed);
     CAIRN_ASSERT(newest->id() < info.id, "version {}.{} inserted after {}.{}", info.id.main, info.id.sub,
@@ -177,12 +189,13 @@ void KeyTable::Insert(std::string_view key, const VersionInfo& info) {
     // Release: whoever finds the version finds its fields.
     entry->newest.store(NewVersion(info, newest), std::memory_order_release);
   } else {
-    AddEntry(key, hash, info);
+    AddEntry(key, hash, info, replaced);
   }
   size_.fetch_add(1, std::memory_order_relaxed);
 }
 
-void KeyTable::AddEntry(std::string_view key, std::size_t hash, const VersionInfo& info) {
+void KeyTable::AddEntry(std::string_view key, std::size_t hash, const VersionInfo& info,
+                        const std::optional<VersionInfo>& replaced) {
   Entry* before[kHeightMax];
   (void)FindNotBefore(key, before);
   const int height = RandomHeight();
@@ -192,6 +205,7 @@ void KeyTable::AddEntry(std::string_view key, std::size_t hash, const VersionInf
   if (height > levels) height_.store(height, std::memory_order_relaxed);
   Entry* const entry = NewEntry(key, hash, height);
   entry->newest.store(NewVersion(info, nullptr), std::memory_order_relaxed);
+  if (replaced) entry->predecessor = NewVersion(*replaced, nullptr);
   std::atomic<Entry*>& bucket = buckets_[hash & (buckets_.size() - 1)];
   entry->in_bucket = bucket.load(std::memory_order_relaxed);
   for (int level = 0; level < height; ++level) {
@@ -203,7 +217,7 @@ void KeyTable::AddEntry(std::string_view key, std::size_t hash, const VersionInf
 }
 
 std::optional<VersionInfo> KeyTable::Newest(std::string_view key, RevisionId at) const {
-  const Entry* const entry = Find(key, absl::HashOf(key));
+  const Entry* const entry = Find(key, HashOfKey(key));
   if (entry == nullptr) return std::nullopt;
   const Version* const found = entry->newest.load(std::memory_order_acquire)->AtOrBelow(at);
   if (found == nullptr) return std::nullopt;
@@ -212,6 +226,11 @@ std::optional<VersionInfo> KeyTable::Newest(std::string_view key, RevisionId at)
 
 std::string_view KeyTable::Iterator::key() const { return entry_->key(); }
 VersionInfo KeyTable::Iterator::info() const { return version_->info(); }
+
+std::optional<VersionInfo> KeyTable::Iterator::predecessor() const {
+  if (entry_->predecessor == nullptr) return std::nullopt;
+  return entry_->predecessor->info();
+}
 
 void KeyTable::Iterator::Enter(const Entry* entry) {
   entry_ = entry;

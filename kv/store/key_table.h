@@ -40,8 +40,9 @@ class KeyTable {
   KeyTable(const KeyTable&) = delete;
   KeyTable& operator=(const KeyTable&) = delete;
 
-  // REQUIRES: newer than every version of `key` that is there. Copies the key.
-  void Insert(std::string_view key, const VersionInfo& info);
+  // REQUIRES: newer than every version of `key` that is there. Copies the key. `replaced`: the version just
+  // before `info`, if the caller has it at hand.
+  void Insert(std::string_view key, const VersionInfo& info, const std::optional<VersionInfo>& replaced = {});
 
   // The newest version of `key` at or below `at`.
   [[nodiscard]] std::optional<VersionInfo> Newest(std::string_view key, RevisionId at) const;
@@ -64,6 +65,9 @@ class KeyTable {
     [[nodiscard]] bool Valid() const { return entry_ != nullptr; }
     [[nodiscard]] std::string_view key() const;
     [[nodiscard]] VersionInfo info() const;
+    // The version before the key's oldest one in this table; nothing: there is none, or Insert() was not
+    // told.
+    [[nodiscard]] std::optional<VersionInfo> predecessor() const;
     void Next();
     // To the newest version of the next key.
     void NextKey();
@@ -91,7 +95,8 @@ class KeyTable {
   [[nodiscard]] Entry* Find(std::string_view key, std::size_t hash) const;
   // The first key not before `key`; `before`, if given, takes the last one before it on every level.
   [[nodiscard]] Entry* FindNotBefore(std::string_view key, Entry** before) const;
-  void AddEntry(std::string_view key, std::size_t hash, const VersionInfo& info);
+  void AddEntry(std::string_view key, std::size_t hash, const VersionInfo& info,
+                const std::optional<VersionInfo>& replaced);
 
   std::vector<std::unique_ptr<char[]>> blocks_;
   char* free_ = nullptr;

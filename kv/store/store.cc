@@ -67,7 +67,9 @@ void Store::FreezeIndex(Freeze when) {
   generation->ResetTail();
   worker_->Post(Worker::Urgency::kSoon, [this, generation] {
     if (generation->retired()) return;
-    const absl::Status status = WriteOldestBehind(*generation);
+    // Not after a failure: the oldest table would be one that is written in part.
+    absl::Status status = background_status();
+    if (status.ok()) status = WriteOldestBehind(*generation);
     Report(status);
     // The applier may wait for room; it finds the error before it applies anything more.
     if (!status.ok()) generation->index().GiveUpWriting();

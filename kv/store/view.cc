@@ -47,11 +47,15 @@ View View::OfWriter(std::shared_ptr<Generation> generation, const std::vector<Ev
 
 absl::StatusOr<std::optional<VersionInfo>> View::Lookup(std::string_view key, RevisionId at) const {
   // Newest table first: what a table has is newer than anything in the tables after it and in the family.
-  for (const auto& table : *tables_) {
-    const std::optional<VersionInfo> found = table->Newest(key, at);
-    if (found) return found->deletion ? std::nullopt : found;
+  std::optional<VersionInfo> found;
+  for (const auto& table : tables_->unwritten) {
+    found = table->Newest(key, at);
+    if (found) break;
   }
-  CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> found, LookupInFamily(key, at));
+  if (!found && tables_->popular != nullptr) found = tables_->popular->Newest(key, at);
+  if (!found) {
+    CAIRN_ASSIGN_OR_RETURN(found, LookupInFamily(key, at));
+  }
   return found && found->deletion ? std::nullopt : found;
 }
 

@@ -30,6 +30,10 @@ void Include(KeyRange& within, std::string_view key) {
   }
 }
 
+std::optional<RevisionId> IdOf(const std::optional<VersionInfo>& version) {
+  return version ? std::optional(version->id) : std::nullopt;
+}
+
 }  // namespace
 
 Writer::Writer(std::shared_ptr<Generation> generation, WriterOptions options)
@@ -53,15 +57,13 @@ absl::Status Writer::Put(std::string_view key, std::string_view value, LeaseId l
   VersionInfo info{.create = previous ? previous->create : revision,
                    .version = previous ? previous->version + 1 : 1,
                    .lease = lease};
-  std::optional<RevisionId> replaced;
-  if (previous) replaced = previous->id;
   const KeyValueView kv{.key = key,
                         .value = value,
                         .create = info.create,
                         .mod = revision,
                         .version = info.version,
                         .lease = lease};
-  std::string stored = schema::ChangeHead(schema::ChangeKind::kPut, replaced);
+  std::string stored = schema::ChangeHead(schema::ChangeKind::kPut, IdOf(previous));
   const std::size_t head = stored.size();
   stored.reserve(head + KeyValueSize(kv));
   AppendKeyValue(stored, kv);
@@ -71,7 +73,7 @@ absl::Status Writer::Put(std::string_view key, std::string_view value, LeaseId l
     if (!Sabotaged("leave-key-with-its-old-lease")) Detach(had, key);
     Attach(lease, key);
   }
-  sum_added_ += Change(key, std::move(stored), head, info, replaced) - replaced_hash;
+  sum_added_ += Change(key, std::move(stored), head, info, previous) - replaced_hash;
   return absl::OkStatus();
 }
 
@@ -82,7 +84,7 @@ absl::Status Writer::Delete(std::string_view key, const VersionInfo& previous) {
   AppendKeyValue(stored, {.key = key, .value = {}, .mod = Next(state_.revision)});
   --live_keys_added_;
   Detach(previous.lease, key);
-  Change(key, std::move(stored), head, {.deletion = true}, previous.id);
+  Change(key, std::move(stored), head, {.deletion = true}, previous);
   sum_added_ -= hash;
   return absl::OkStatus();
 }
@@ -238,7 +240,7 @@ absl::Status Writer::WriteAttachmentsOf(std::span<const LeaseId> ids) {
 }
 
 std::uint64_t Writer::Change(std::string_view key, std::string value, std::size_t head,
-                             const VersionInfo& info, std::optional<RevisionId> previous) {
+                             const VersionInfo& info, const std::optional<VersionInfo>& previous) {
   const Revision revision = Next(state_.revision);
   if (!open_) {
     open_.emplace();
@@ -251,7 +253,7 @@ std::uint64_t Writer::Change(std::string_view key, std::string value, std::size_
   if (!info.deletion) version.hash = checksum;
   batch_->Put(Family::kRevisions, schema::RevisionKey(version.id), value);
   generation_->records().Insert(version.id, value);
-  generation_->index().Insert(key, version);
+  generation_->index().Insert(key, version, previous);
   // One allocation carries the stored value to the batch, the watchers and later reads of this batch.
   auto owner = std::make_shared<const std::string>(std::move(value));
   const std::string_view record = std::string_view(*owner).substr(head);
@@ -259,7 +261,7 @@ std::uint64_t Writer::Change(std::string_view key, std::string value, std::size_
               .deletion = info.deletion,
               .record = Payload::FromParts(std::move(owner), record, checksum),
               .key = DecodeKeyValue(record)->key,
-              .previous = previous};
+              .previous = IdOf(previous)};
   pending_.push_back(event);
   Collect(std::move(event));
   return checksum;

@@ -141,7 +141,7 @@ class Writer {
   void Collect(Event event);
   // The record's hash.
   std::uint64_t Change(std::string_view key, std::string value, std::size_t head, const VersionInfo& info,
-                       std::optional<RevisionId> previous);
+                       const std::optional<VersionInfo>& previous);
   [[nodiscard]] absl::StatusOr<std::uint64_t> HashOfRecord(const VersionInfo& info) const;
   absl::Status WriteBatchOut();
   // Shows what has been written of complete entries.

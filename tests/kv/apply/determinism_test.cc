@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tests/kv/apply/member_under_test.h"
@@ -138,9 +139,13 @@ TEST_P(Determinism, AfterACrashAtAnyPointTheLogLeadsToTheSameStateAndAnswers) {
   std::uint64_t last_writes = 0;
   int crashes = 0;
   Answers others;
+  std::uint64_t durable = 0;
+  std::uint64_t in_vain = 0;  // Lives in a row that made nothing durable: the next request needs more writes.
   for (;; ++crashes) {
     MemberUnderTest member(home, options);
-    const std::uint64_t flush_write = home.current().writes() + rng.Between(1, 9);
+    in_vain = std::exchange(durable, member.applied().value()) == member.applied().value() ? in_vain + 1 : 0;
+    ASSERT_LT(in_vain, 1000U) << "never gets beyond entry " << durable;
+    const std::uint64_t flush_write = home.current().writes() + rng.Between(1, 9 + in_vain);
     home.current().FlushAfterWrite(flush_write);
     const std::size_t stop =
         std::min<std::size_t>(member.applied().value() + rng.Between(1, 25), entries_.size());

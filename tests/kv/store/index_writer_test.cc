@@ -37,7 +37,19 @@ void WriteBehind(Generation& generation) {
   ASSERT_TRUE(generation.index().Empty());
 }
 
+using Versions = std::vector<std::int64_t>;
+
+Versions VersionsIn(OrderedKv& kv, Family family) {
+  Versions versions;
+  const std::unique_ptr<Cursor> cursor = kv.NewCursor(family, {});
+  for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
+    versions.push_back(schema::DecodeVersion(cursor->value()).value().version);
+  }
+  return versions;
+}
+
 void ExpectEveryVersion(const std::shared_ptr<Generation>& generation, std::int64_t versions) {
+  ASSERT_EQ(VersionsIn(generation->kv(), Family::kIndex), Versions({versions}));
   const View view = View::Take(generation).value();
   for (std::int64_t version = 1; version <= versions; ++version) {
     const auto found = view.Lookup("k", schema::EndOf(Revision{version + 1})).value();
@@ -52,7 +64,9 @@ TEST(IndexWriter, APopularKeyIsWrittenInPiecesAndACrashBetweenThemLosesNoVersion
     MemoryHome home;
     {
       const std::shared_ptr<Generation> generation = Open(home);
-      Overwrite(generation, kVersions);
+      Overwrite(generation, 1);
+      WriteBehind(*generation);  // So that the next table knows what it replaces.
+      Overwrite(generation, kVersions - 1);
       const std::uint64_t before = home.current().writes();
       home.current().FlushAfterWrite(before + kept);
       WriteBehind(*generation);
@@ -67,15 +81,75 @@ TEST(IndexWriter, APopularKeyIsWrittenInPiecesAndACrashBetweenThemLosesNoVersion
   EXPECT_GE(writes, 5U) << "the applier would wait for all versions at once";
 }
 
-using Versions = std::vector<std::int64_t>;
+// So that whoever asks the family for the key is found out.
+void RemoveLatestRow(OrderedKv& kv) {
+  const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
+  batch->Delete(Family::kIndex, schema::LatestKey("k"));
+  ASSERT_TRUE(kv.Write(*batch).ok());
+}
 
-Versions VersionsIn(OrderedKv& kv, Family family) {
-  Versions versions;
-  const std::unique_ptr<Cursor> cursor = kv.NewCursor(family, {});
-  for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
-    versions.push_back(schema::DecodeVersion(cursor->value()).value().version);
-  }
-  return versions;
+std::int64_t VersionNow(const std::shared_ptr<Generation>& generation) {
+  const View view = View::Take(generation).value();
+  return view.Lookup("k", schema::EndOf(view.current())).value().value_or(VersionInfo{}).version;
+}
+
+TEST(IndexWriter, APopularKeyIsStillFoundInMemory) {
+  MemoryHome home;
+  const std::shared_ptr<Generation> generation = Open(home);
+  Overwrite(generation, 2);
+  WriteBehind(*generation);
+
+  RemoveLatestRow(generation->kv());
+
+  EXPECT_EQ(VersionNow(generation), 2);
+}
+
+TEST(IndexWriter, AKeyThatIsNoLongerPopularLeavesNothingInMemory) {
+  MemoryHome home;
+  const std::shared_ptr<Generation> generation = Open(home);
+  Overwrite(generation, 2);
+  WriteBehind(*generation);
+  Overwrite(generation, 1);
+  EXPECT_EQ(VersionNow(generation), 3);
+
+  WriteBehind(*generation);
+
+  EXPECT_EQ(VersionNow(generation), 3);
+  EXPECT_EQ(generation->index().tables()->popular, nullptr);
+}
+
+TEST(IndexWriter, WhatTheApplierFoundIsNotLookedUpAgain) {
+  MemoryHome home;
+  const std::shared_ptr<Generation> generation = Open(home);
+  Overwrite(generation, 2);
+  WriteBehind(*generation);
+  Overwrite(generation, 2);
+  OrderedKv& kv = generation->kv();
+  RemoveLatestRow(kv);
+
+  WriteBehind(*generation);
+
+  EXPECT_EQ(VersionsIn(kv, Family::kIndex), Versions({4}));
+  EXPECT_EQ(VersionsIn(kv, Family::kVersions), Versions({3, 2, 1}));
+}
+
+// To the applier a deleted key is one that was never there.
+TEST(IndexWriter, ADeletionBecomesHistoryWhenItsKeyIsPutAgain) {
+  MemoryHome home;
+  const std::shared_ptr<Generation> generation = Open(home);
+  Overwrite(generation, 2);
+  WriteBehind(*generation);
+  Writer writer(generation, {});
+  ASSERT_TRUE(writer.Delete("k", *writer.view().Lookup("k", writer.now()).value()).ok());
+  writer.EndEntry({.term = raft::Term{1}, .index = Next(writer.state().applied.index)}, {});
+  ASSERT_TRUE(writer.Commit().ok());
+  WriteBehind(*generation);
+
+  Overwrite(generation, 1);
+  WriteBehind(*generation);
+
+  EXPECT_EQ(VersionsIn(generation->kv(), Family::kIndex), Versions({1}));
+  EXPECT_EQ(VersionsIn(generation->kv(), Family::kVersions), Versions({0, 2, 1}));
 }
 
 TEST(IndexWriter, TakingBackLeavesTheRowsAsTheyWereAtThatRevision) {

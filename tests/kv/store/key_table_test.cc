@@ -43,6 +43,15 @@ TEST(KeyTable, IsAnOrderedMapOfKeyAndDescendingRevision) {
   EXPECT_EQ(seen, model.size());
 }
 
+// Tests and the simulator have tables frozen by limits of a few bytes.
+TEST(KeyTable, CountsItsBytesFromTheFirstKeyOn) {
+  KeyTable table(/*expected_bytes=*/0);
+  EXPECT_EQ(table.bytes(), 0U);
+  table.Insert(std::string(1000, 'k'), {.id = Id(1)});
+  EXPECT_GT(table.bytes(), 1000U);
+  EXPECT_LT(table.bytes(), 2000U);
+}
+
 // Every other revision changes the key, so that half of the look-ups fall between two versions.
 TEST(KeyTable, FindsEachOfManyVersionsOfOneKey) {
   KeyTable table(/*expected_bytes=*/0);
