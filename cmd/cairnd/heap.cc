@@ -19,4 +19,10 @@ void TrimHeap() {
 #endif
 }
 
+void TrimHeapAtOnce() {
+#ifdef CAIRN_WITH_TCMALLOC
+  MallocExtension::instance()->ReleaseFreeMemory();
+#endif
+}
+
 }  // namespace cairn::node

@@ -6,4 +6,8 @@ namespace cairn::node {
 // as the node is idle. To be called several times a second.
 void TrimHeap();
 
+// Hands back all that is free, while others wait: for after the start, which has read whole segments of the
+// log.
+void TrimHeapAtOnce();
+
 }  // namespace cairn::node

@@ -98,6 +98,7 @@ int Run(const Settings& settings, const std::vector<std::string>& notices) {
   }
   // Until here nothing was served: a signal simply ended us, however long recovery took.
   (*stop)->CatchNext();
+  TrimHeapAtOnce();
   // Cluster time is carried on by steps while there are leases, and may not wait for an election timeout.
   const std::chrono::milliseconds step_time = std::min(kStep, settings.election_timeout / 4);
   bool removed = false;

@@ -243,7 +243,8 @@ absl::Status Generation::RebuildIndex() {
   CAIRN_ASSIGN_OR_RETURN(const Revision watermark,
                          ReadMeta(kv(), schema::kWatermarkRow, schema::DecodeRevision, Revision{0}));
   const std::string from = schema::RevisionKey({.main = Next(watermark), .sub = 0});
-  const auto cursor = kv().NewCursor(Family::kRevisions, {.lower = from, .upper = std::nullopt});
+  const auto cursor =
+      kv().NewCursor(Family::kRevisions, {.lower = from, .upper = std::nullopt, .cache = CacheUse::kPassBy});
   for (cursor->Seek(from); cursor->Valid(); cursor->Next()) {
     CAIRN_ASSIGN_OR_RETURN(const RevisionId id, schema::DecodeRevisionKey(cursor->key()));
     CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(cursor->value()));
