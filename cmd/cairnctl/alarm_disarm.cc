@@ -3,7 +3,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kAlarmDisarmUsage = {
     .path = "alarm disarm",
     .arguments = "",
     .summary = "Disarms all alarms",
@@ -19,7 +19,7 @@ constexpr Usage kUsage = {
 
 class AlarmDisarmCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kAlarmDisarmUsage; }
   void AddFlags(FlagSet&) override {}
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {

@@ -3,7 +3,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kAlarmListUsage = {
     .path = "alarm list",
     .arguments = "",
     .summary = "Lists all alarms",
@@ -13,7 +13,7 @@ constexpr Usage kUsage = {
 
 class AlarmListCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kAlarmListUsage; }
   void AddFlags(FlagSet&) override {}
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {

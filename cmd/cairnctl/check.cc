@@ -16,7 +16,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kCheckUsage = {
     .path = "check",
     .arguments = "",
     .summary = "Checks that members have the same data, or that a stopped one's is whole",
@@ -125,7 +125,7 @@ class MemberComparison {
 
 class CheckCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kCheckUsage; }
   void AddFlags(FlagSet& flags) override {
     flags.Add("cluster", &cluster_, "use all endpoints from the cluster member list")
         .Add("data-dir", &data_directory_, "check the data directory of a member that does not run")

@@ -17,7 +17,7 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-constexpr Usage kUsage = {
+constexpr Usage kCheckPerfUsage = {
     .path = "check perf",
     .arguments = "",
     .summary = "Checks the performance of the cluster",
@@ -100,7 +100,7 @@ class Writers {
 
 class CheckPerfCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kCheckPerfUsage; }
   void AddFlags(FlagSet& flags) override {
     flags.Add("load", &load_, "the load: s(small), m(medium), l(large), xl(xLarge)", {"s", "m", "l", "xl"})
         .Add("prefix", &prefix_, "what the keys begin with; there must be none before")

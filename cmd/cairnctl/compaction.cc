@@ -6,7 +6,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kCompactionUsage = {
     .path = "compaction",
     .arguments = "<revision>",
     .summary = "Compacts the history of keys",
@@ -20,7 +20,7 @@ constexpr Usage kUsage = {
 
 class CompactionCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kCompactionUsage; }
   void AddFlags(FlagSet& flags) override {
     flags.Add("physical", &physical_, "wait until old versions are physically removed");
   }

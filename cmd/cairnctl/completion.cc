@@ -9,7 +9,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kCompletionUsage = {
     .path = "completion",
     .arguments = "bash",
     .summary = "Prints a script that completes commands and flags in bash",
@@ -106,7 +106,7 @@ class Tables {
 
 class CompletionCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kCompletionUsage; }
   void AddFlags(FlagSet&) override {}
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {

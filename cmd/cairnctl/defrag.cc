@@ -7,7 +7,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kDefragUsage = {
     .path = "defrag",
     .arguments = "",
     .summary = "Defragments the storage of the members with given endpoints",
@@ -22,7 +22,7 @@ constexpr Usage kUsage = {
 
 class DefragCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kDefragUsage; }
   void AddFlags(FlagSet& flags) override {
     flags.Add("cluster", &cluster_, "use all endpoints from the cluster member list")
         .Add("data-dir", &data_directory_, "a directory that no server uses; not supported");

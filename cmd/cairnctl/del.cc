@@ -4,7 +4,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kDelUsage = {
     .path = "del",
     .arguments = "<key> [range_end]",
     .summary = "Removes the specified key or range of keys [key, range_end)",
@@ -18,7 +18,7 @@ constexpr Usage kUsage = {
 
 class DelCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kDelUsage; }
   void AddFlags(FlagSet& flags) override { flags_.AddTo(flags); }
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {

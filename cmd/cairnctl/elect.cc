@@ -7,7 +7,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kElectUsage = {
     .path = "elect",
     .arguments = "<election-name> [proposal]",
     .summary = "Observes and participates in leader election",
@@ -22,7 +22,7 @@ constexpr Usage kUsage = {
 
 class ElectCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kElectUsage; }
   void AddFlags(FlagSet& flags) override { flags.Add("listen", &listen_, "observation mode", {}, 'l'); }
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {

@@ -7,7 +7,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kEndpointHashkvUsage = {
     .path = "endpoint hashkv",
     .arguments = "",
     .summary = "Prints the KV history hash for each endpoint",
@@ -19,7 +19,7 @@ constexpr Usage kUsage = {
 
 class EndpointHashKvCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kEndpointHashkvUsage; }
   void AddFlags(FlagSet& flags) override {
     flags.Add("cluster", &cluster_, "use all endpoints from the cluster member list")
         .Add("rev", &revision_, "maximum revision to hash; 0: all revisions");

@@ -8,7 +8,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kEndpointHealthUsage = {
     .path = "endpoint health",
     .arguments = "",
     .summary = "Checks whether endpoints can serve",
@@ -21,7 +21,7 @@ constexpr Usage kUsage = {
 
 class EndpointHealthCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kEndpointHealthUsage; }
   void AddFlags(FlagSet& flags) override {
     flags.Add("cluster", &cluster_, "use all endpoints from the cluster member list");
   }

@@ -9,7 +9,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kEndpointStatusUsage = {
     .path = "endpoint status",
     .arguments = "",
     .summary = "Prints out the status of endpoints",
@@ -24,7 +24,7 @@ constexpr Usage kUsage = {
 
 class EndpointStatusCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kEndpointStatusUsage; }
   void AddFlags(FlagSet& flags) override {
     flags.Add("cluster", &cluster_, "use all endpoints from the cluster member list");
   }

@@ -7,7 +7,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kGetUsage = {
     .path = "get",
     .arguments = "<key> [range_end]",
     .summary = "Gets the key or a range of keys",
@@ -33,7 +33,7 @@ constexpr std::chrono::milliseconds kStreamPatience{30'000};
 
 class GetCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kGetUsage; }
   void AddFlags(FlagSet& flags) override {
     flags_.AddTo(flags);
     flags.Add("stream", &stream_, "for results of any size: print them while they arrive");

@@ -8,7 +8,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kLeaseGrantUsage = {
     .path = "lease grant",
     .arguments = "<ttl>",
     .summary = "Creates leases",
@@ -25,7 +25,7 @@ constexpr Usage kUsage = {
 
 class LeaseGrantCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kLeaseGrantUsage; }
   void AddFlags(FlagSet& flags) override {
     flags.Add("id", &id_, "the lease's id (in hexadecimal); 0: the cluster chooses");
   }

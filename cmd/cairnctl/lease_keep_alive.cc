@@ -9,7 +9,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kLeaseKeepAliveUsage = {
     .path = "lease keep-alive",
     .arguments = "<leaseID>",
     .summary = "Keeps leases alive (renew)",
@@ -24,9 +24,9 @@ constexpr Usage kUsage = {
 };
 
 // Prints each renewal until there is no more to print.
-class Follower {
+class LeaseFollower {
  public:
-  Follower(Session& session, std::int64_t lease) : session_(session), lease_(lease) {}
+  LeaseFollower(Session& session, std::int64_t lease) : session_(session), lease_(lease) {}
 
   int Follow() {
     // What the lease has left is not known; until the first answer it is taken for this.
@@ -70,7 +70,7 @@ class Follower {
 
 class LeaseKeepAliveCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kLeaseKeepAliveUsage; }
   void AddFlags(FlagSet& flags) override { flags.Add("once", &once_, "renew the lease once and exit"); }
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {
@@ -78,7 +78,7 @@ class LeaseKeepAliveCommand final : public Command {
         LeaseArgument(parsed.arguments, "lease keep-alive command needs lease ID as argument");
     if (!lease.ok()) return session.Fail(lease.status());
     if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
-    if (!once_) return Follower(session, *lease).Follow();
+    if (!once_) return LeaseFollower(session, *lease).Follow();
     const absl::StatusOr<pb::LeaseKeepAliveResponse> response =
         session.client().lease().KeepAliveOnce(*lease, session.call_options());
     if (!response.ok()) return session.Fail(BadConnection(response.status()));

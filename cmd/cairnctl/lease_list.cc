@@ -3,7 +3,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kLeaseListUsage = {
     .path = "lease list",
     .arguments = "",
     .summary = "Lists all active leases",
@@ -13,7 +13,7 @@ constexpr Usage kUsage = {
 
 class LeaseListCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kLeaseListUsage; }
   void AddFlags(FlagSet&) override {}
 
   int Run(Session& session, const FlagSet::Parsed&) override {

@@ -4,7 +4,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kLeaseRevokeUsage = {
     .path = "lease revoke",
     .arguments = "<leaseID>",
     .summary = "Revokes leases",
@@ -16,7 +16,7 @@ constexpr Usage kUsage = {
 
 class LeaseRevokeCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kLeaseRevokeUsage; }
   void AddFlags(FlagSet&) override {}
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {

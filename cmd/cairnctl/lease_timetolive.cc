@@ -4,7 +4,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kLeaseTimetoliveUsage = {
     .path = "lease timetolive",
     .arguments = "<leaseID>",
     .summary = "Gets lease information",
@@ -17,7 +17,7 @@ constexpr Usage kUsage = {
 
 class LeaseTimeToLiveCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kLeaseTimetoliveUsage; }
   void AddFlags(FlagSet& flags) override { flags.Add("keys", &keys_, "get keys attached to this lease"); }
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {

@@ -11,7 +11,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kLockUsage = {
     .path = "lock",
     .arguments = "<lockname> [exec-command arg1 arg2 ...]",
     .summary = "Acquires a named lock",
@@ -29,7 +29,7 @@ constexpr Usage kUsage = {
 
 class LockCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kLockUsage; }
   void AddFlags(FlagSet& flags) override {
     flags.Add("ttl", &ttl_, "after how many seconds the lock of somebody who is not heard of is given on");
   }

@@ -7,7 +7,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kMakeMirrorUsage = {
     .path = "make-mirror",
     .arguments = "<destination>",
     .summary = "Makes a mirror at the destination cluster",
@@ -24,7 +24,7 @@ constexpr Usage kUsage = {
 
 class MakeMirrorCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kMakeMirrorUsage; }
   void AddFlags(FlagSet& flags) override {
     flags.Add("prefix", &prefix_, "the prefix of the keys to mirror")
         .Add("dest-prefix", &destination_prefix_, "the prefix that they have at the destination")

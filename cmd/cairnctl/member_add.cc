@@ -5,7 +5,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kMemberAddUsage = {
     .path = "member add",
     .arguments = "<memberName> [options]",
     .summary = "Adds a member into the cluster",
@@ -21,7 +21,7 @@ constexpr Usage kUsage = {
 
 class MemberAddCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kMemberAddUsage; }
   void AddFlags(FlagSet& flags) override {
     flags.Add("learner", &learner_, "it gets the data, and no vote yet")
         .Add("peer-urls", &peer_urls_, "comma separated peer URLs for the new member");

@@ -6,7 +6,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kMemberListUsage = {
     .path = "member list",
     .arguments = "",
     .summary = "Lists all members in the cluster",
@@ -20,7 +20,7 @@ constexpr Usage kUsage = {
 
 class MemberListCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kMemberListUsage; }
   void AddFlags(FlagSet& flags) override { flags_.AddTo(flags); }
 
   int Run(Session& session, const FlagSet::Parsed&) override {

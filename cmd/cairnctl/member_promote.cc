@@ -3,7 +3,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kMemberPromoteUsage = {
     .path = "member promote",
     .arguments = "<memberID>",
     .summary = "Promotes a non-voting member in the cluster",
@@ -17,7 +17,7 @@ constexpr Usage kUsage = {
 
 std::unique_ptr<Command> NewMemberPromoteCommand() {
   return std::make_unique<MemberIdCommand<pb::MemberPromoteResponse>>(
-      kUsage, &kv::client::Cluster::MemberPromote, "promoted in");
+      kMemberPromoteUsage, &kv::client::Cluster::MemberPromote, "promoted in");
 }
 
 }  // namespace cairn::ctl

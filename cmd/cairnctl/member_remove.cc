@@ -3,7 +3,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kMemberRemoveUsage = {
     .path = "member remove",
     .arguments = "<memberID>",
     .summary = "Removes a member from the cluster",
@@ -19,7 +19,7 @@ constexpr Usage kUsage = {
 
 std::unique_ptr<Command> NewMemberRemoveCommand() {
   return std::make_unique<MemberIdCommand<pb::MemberRemoveResponse>>(
-      kUsage, &kv::client::Cluster::MemberRemove, "removed from");
+      kMemberRemoveUsage, &kv::client::Cluster::MemberRemove, "removed from");
 }
 
 }  // namespace cairn::ctl

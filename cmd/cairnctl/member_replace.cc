@@ -20,7 +20,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-constexpr Usage kUsage = {
+constexpr Usage kMemberReplaceUsage = {
     .path = "member replace",
     .arguments = "<memberID or name> <new peer URL>",
     .summary = "Puts a new member in the place of an old one",
@@ -228,7 +228,7 @@ class Replacer {
 
 class MemberReplaceCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kMemberReplaceUsage; }
   void AddFlags(FlagSet& flags) override {
     flags.Add("name", &name_, "of the new member; else it gets that of the old one")
         .Add("timeout", &timeout_, "how long to wait for the new member to start and to get the data");

@@ -4,7 +4,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kMemberUpdateUsage = {
     .path = "member update",
     .arguments = "<memberID> [options]",
     .summary = "Updates a member in the cluster",
@@ -16,7 +16,7 @@ constexpr Usage kUsage = {
 
 class MemberUpdateCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kMemberUpdateUsage; }
   void AddFlags(FlagSet& flags) override {
     flags.Add("peer-urls", &peer_urls_, "comma separated peer URLs for the updated member");
   }

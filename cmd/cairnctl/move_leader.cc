@@ -9,7 +9,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kMoveLeaderUsage = {
     .path = "move-leader",
     .arguments = "<transferee-member-id>",
     .summary = "Transfers leadership to another member of the cluster",
@@ -21,7 +21,7 @@ constexpr Usage kUsage = {
 
 class MoveLeaderCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kMoveLeaderUsage; }
   void AddFlags(FlagSet&) override {}
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {

@@ -13,7 +13,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kPutUsage = {
     .path = "put",
     .arguments = "<key> [value]",
     .summary = "Puts the given key into the store",
@@ -43,7 +43,7 @@ absl::StatusOr<std::string> ReadAll(std::FILE* file) {
 
 class PutCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kPutUsage; }
   void AddFlags(FlagSet& flags) override {
     flags_.AddTo(flags);
     flags.Add("from-file", &file_, "put what is in this file; - is standard input");

@@ -1,8 +1,7 @@
 #include "cmd/cairnctl/requests.h"
 
+#include <absl/strings/ascii.h>
 #include <fmt/format.h>
-
-#include <cctype>
 
 #include "cmd/cairnctl/exit_code.h"
 #include "cmd/cairnctl/go_text.h"
@@ -16,13 +15,8 @@ constexpr char kPrefixAndFromKey[] = "`--prefix` and `--from-key` cannot be set 
 constexpr char kTooManyArguments[] =
     "too many arguments, only accept one argument when `--prefix` or `--from-key` is set";
 
-std::string Capitals(std::string text) {
-  for (char& c : text) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-  return text;
-}
-
 absl::StatusOr<pb::RangeRequest::SortOrder> SortOrder(const std::string& text) {
-  const std::string order = Capitals(text);
+  const std::string order = absl::AsciiStrToUpper(text);
   if (order.empty()) return pb::RangeRequest::NONE;
   if (order == "ASCEND") return pb::RangeRequest::ASCEND;
   if (order == "DESCEND") return pb::RangeRequest::DESCEND;
@@ -30,7 +24,7 @@ absl::StatusOr<pb::RangeRequest::SortOrder> SortOrder(const std::string& text) {
 }
 
 absl::StatusOr<pb::RangeRequest::SortTarget> SortTarget(const std::string& text) {
-  const std::string target = Capitals(text);
+  const std::string target = absl::AsciiStrToUpper(text);
   if (target.empty() || target == "KEY") return pb::RangeRequest::KEY;
   if (target == "CREATE") return pb::RangeRequest::CREATE;
   if (target == "MODIFY") return pb::RangeRequest::MOD;

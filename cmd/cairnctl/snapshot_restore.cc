@@ -11,7 +11,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kSnapshotRestoreUsage = {
     .path = "snapshot restore",
     .arguments = "<filename>",
     .summary = "Makes the data directory of a member of a new cluster from a backup",
@@ -30,7 +30,7 @@ constexpr Usage kUsage = {
 
 class SnapshotRestoreCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kSnapshotRestoreUsage; }
 
   void AddFlags(FlagSet& flags) override {
     flags.Add("name", &name_, "as cairnd's")

@@ -10,7 +10,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kSnapshotSaveUsage = {
     .path = "snapshot save",
     .arguments = "<filename>",
     .summary = "Stores a backup of a node's state in a file",
@@ -28,7 +28,7 @@ constexpr std::chrono::milliseconds kPatience{30'000};
 
 class SnapshotSaveCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kSnapshotSaveUsage; }
   void AddFlags(FlagSet& /*flags*/) override {}
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {

@@ -5,7 +5,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kSnapshotStatusUsage = {
     .path = "snapshot status",
     .arguments = "<filename>",
     .summary = "Says what a backup holds, and whether it is whole",
@@ -30,7 +30,7 @@ absl::StatusOr<SnapshotStatus> Examine(const std::string& path) {
 
 class SnapshotStatusCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kSnapshotStatusUsage; }
   void AddFlags(FlagSet& /*flags*/) override {}
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {

@@ -1,7 +1,8 @@
 #include "cmd/cairnctl/table.h"
 
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
-#include <cctype>
 #include <limits>
 
 #include "cmd/cairnctl/go_text.h"
@@ -28,11 +29,6 @@ std::string Right(const std::string& text, std::size_t width) {
 std::string Centred(const std::string& text, std::size_t width) {
   const std::size_t gap = width - std::min(width, Width(text));
   return std::string(gap / 2, ' ') + text + std::string(gap - gap / 2, ' ');
-}
-
-std::string Capitals(std::string text) {
-  for (char& c : text) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-  return text;
 }
 
 }  // namespace
@@ -95,7 +91,7 @@ std::string DrawTable(const Rows& rows) {
   border += '\n';
   std::string out = border + '|';
   for (std::size_t column = 0; column < columns; ++column) {
-    out += ' ' + Centred(Capitals(rows.header[column]), widths[column]) + " |";
+    out += ' ' + Centred(absl::AsciiStrToUpper(rows.header[column]), widths[column]) + " |";
   }
   out += '\n' + border;
   for (const auto& row : broken) {

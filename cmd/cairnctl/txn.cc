@@ -8,7 +8,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kTxnUsage = {
     .path = "txn",
     .arguments = "",
     .summary = "Processes all the requests in one transaction",
@@ -32,7 +32,7 @@ constexpr Usage kUsage = {
 
 class TxnCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kTxnUsage; }
   void AddFlags(FlagSet& flags) override {
     flags.Add("interactive", &interactive_, "ask for the parts of the transaction", {}, 'i');
   }

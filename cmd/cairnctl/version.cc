@@ -5,7 +5,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kVersionUsage = {
     .path = "version",
     .arguments = "",
     .summary = "Prints the version of cairnctl",
@@ -17,7 +17,7 @@ constexpr Usage kUsage = {
 
 class VersionCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kVersionUsage; }
   void AddFlags(FlagSet&) override {}
 
   int Run(Session& session, const FlagSet::Parsed&) override { return session.Out(VersionText()); }

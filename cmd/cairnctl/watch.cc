@@ -15,7 +15,7 @@
 namespace cairn::ctl {
 namespace {
 
-constexpr Usage kUsage = {
+constexpr Usage kWatchUsage = {
     .path = "watch",
     .arguments = "[key or prefix] [range_end] [--] [command arg1 arg2 ...]",
     .summary = "Watches events stream on keys or prefixes",
@@ -45,9 +45,9 @@ std::optional<std::string> Getenv(const std::string& name) {
 constexpr std::chrono::hours kAWhile{1};
 
 // One watch from its first event to its end.
-class Follower {
+class WatchFollower {
  public:
-  Follower(Session& session, WatchPlan plan)
+  WatchFollower(Session& session, WatchPlan plan)
       : session_(session),
         command_(std::move(plan.command)),
         watcher_(session.client().Watch(std::move(plan.options))) {}
@@ -130,7 +130,7 @@ class Interactive {
             // inside their own calls, so nothing is torn down.
             if (absl::IsAborted(follower.Follow())) std::_Exit(kError);
           }) {}
-    Follower follower;
+    WatchFollower follower;
     std::thread thread;
   };
 
@@ -160,7 +160,7 @@ class Interactive {
 
 class WatchCommand final : public Command {
  public:
-  const Usage& usage() const override { return kUsage; }
+  const Usage& usage() const override { return kWatchUsage; }
   void AddFlags(FlagSet& flags) override {
     flags.Add("interactive", &interactive_, "take watches from standard input", {}, 'i');
     flags_.AddTo(flags);
@@ -177,7 +177,7 @@ class WatchCommand final : public Command {
     if (!plan.ok()) return session.Fail(plan.status());
     if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
     plan->options.first_open_timeout = session.options().command_timeout;
-    Follower follower(session, *std::move(plan));
+    WatchFollower follower(session, *std::move(plan));
     const absl::Status end = follower.Follow();
     if (absl::IsAborted(end)) return kError;
     if (absl::IsUnavailable(end)) return session.Fail(end);

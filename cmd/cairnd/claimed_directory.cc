@@ -20,7 +20,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::uint64_t kFormat = 1;
+constexpr std::uint64_t kClaimFormat = 1;
 constexpr const char* kIdentityFile = "identity";
 constexpr const char* kLockFile = "LOCK";
 constexpr std::string_view kOfFlags = "cluster-of-flags";
@@ -66,7 +66,7 @@ absl::StatusOr<int> Lock(const std::string& path, std::string_view flag) {
 std::string Encode(const OwnerRecord& owner) {
   const Identity& identity = owner.identity;
   std::string text =
-      fmt::format("format {}\ncluster {:016x}\nmember {:016x}\nincarnation {:016x}\nstate {}\n", kFormat,
+      fmt::format("format {}\ncluster {:016x}\nmember {:016x}\nincarnation {:016x}\nstate {}\n", kClaimFormat,
                   identity.cluster.value(), identity.member.value(), identity.incarnation.value(),
                   owner.complete ? "complete" : "begun");
   if (owner.cluster_of_flags) text += fmt::format("{} {:016x}\n", kOfFlags, owner.cluster_of_flags->value());
@@ -75,7 +75,7 @@ std::string Encode(const OwnerRecord& owner) {
 }
 
 absl::StatusOr<OwnerRecord> Decode(std::string_view text, const std::string& path) {
-  CAIRN_ASSIGN_OR_RETURN(std::string_view rest, FieldsOf(text, kFormat, path));
+  CAIRN_ASSIGN_OR_RETURN(std::string_view rest, FieldsOf(text, kClaimFormat, path));
   std::uint64_t cluster = 0;
   std::uint64_t member = 0;
   std::uint64_t incarnation = 0;

@@ -11,8 +11,8 @@
 namespace cairn::node {
 namespace {
 
-constexpr std::uint64_t kFormat = 1;
-constexpr const char* kFile = "peers";
+constexpr std::uint64_t kPeersFormat = 1;
+constexpr const char* kPeersFile = "peers";
 
 absl::Status CheckSame(raft::NodeId member, raft::Incarnation recorded, raft::Incarnation incarnation) {
   if (recorded == incarnation) return absl::OkStatus();
@@ -26,9 +26,9 @@ absl::Status CheckSame(raft::NodeId member, raft::Incarnation recorded, raft::In
 absl::StatusOr<std::unique_ptr<SeenPeers>> SeenPeers::Open(const std::string& directory) {
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(directory));
   Seen seen;
-  const absl::StatusOr<std::string> text = ReadSealed(*disk, kFile);
+  const absl::StatusOr<std::string> text = ReadSealed(*disk, kPeersFile);
   if (text.ok()) {
-    CAIRN_ASSIGN_OR_RETURN(seen, Decode(*text, directory + "/" + kFile));
+    CAIRN_ASSIGN_OR_RETURN(seen, Decode(*text, directory + "/" + kPeersFile));
   } else if (!absl::IsNotFound(text.status())) {
     return text.status();
   }
@@ -56,7 +56,7 @@ absl::Status SeenPeers::Write(raft::NodeId member, raft::Incarnation incarnation
     next = seen_;
   }
   next[member] = incarnation;
-  CAIRN_RETURN_IF_ERROR(ReplaceSealed(*disk_, kFile, Encode(next)));
+  CAIRN_RETURN_IF_ERROR(ReplaceSealed(*disk_, kPeersFile, Encode(next)));
   const absl::MutexLock lock(&mu_);
   seen_.swap(next);
   return absl::OkStatus();
@@ -70,7 +70,7 @@ std::optional<raft::Incarnation> SeenPeers::IncarnationOf(raft::NodeId member) c
 
 // Two lines for each member: "peer ID", "incarnation ID".
 std::string SeenPeers::Encode(const Seen& seen) {
-  std::string text = fmt::format("format {}\n", kFormat);
+  std::string text = fmt::format("format {}\n", kPeersFormat);
   for (const auto& [member, incarnation] : seen) {
     text += fmt::format("peer {:016x}\nincarnation {:016x}\n", member.value(), incarnation.value());
   }
@@ -78,7 +78,7 @@ std::string SeenPeers::Encode(const Seen& seen) {
 }
 
 absl::StatusOr<SeenPeers::Seen> SeenPeers::Decode(std::string_view text, const std::string& path) {
-  CAIRN_ASSIGN_OR_RETURN(std::string_view rest, FieldsOf(text, kFormat, path));
+  CAIRN_ASSIGN_OR_RETURN(std::string_view rest, FieldsOf(text, kPeersFormat, path));
   Seen seen;
   std::uint64_t member = 0;
   std::uint64_t incarnation = 0;

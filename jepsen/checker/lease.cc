@@ -11,24 +11,24 @@
 namespace cairn::jepsen {
 namespace {
 
-using Kind = LeaseOperation::Kind;
+using LeaseCall = LeaseOperation::Kind;
 
 std::string Name(const LeaseOperation& operation) {
   std::string_view what;
   switch (operation.kind) {
-    case Kind::kGrant:
+    case LeaseCall::kGrant:
       what = "granted";
       break;
-    case Kind::kRenew:
+    case LeaseCall::kRenew:
       what = operation.alive ? "renewed" : "not found by a renewal";
       break;
-    case Kind::kRevoke:
+    case LeaseCall::kRevoke:
       what = "revoked";
       break;
-    case Kind::kAttach:
+    case LeaseCall::kAttach:
       what = operation.alive ? "given a key" : "not found by a put";
       break;
-    case Kind::kLook:
+    case LeaseCall::kLook:
       what = operation.alive ? "there" : "gone";
       break;
   }
@@ -57,25 +57,26 @@ class LeaseChecker {
  private:
   void Sort(const LeaseOperation& operation) {
     const Call& call = operation.call;
-    if (operation.kind == Kind::kRevoke && call.outcome != Outcome::kFail) {
+    if (operation.kind == LeaseCall::kRevoke && call.outcome != Outcome::kFail) {
       first_revoke_ = std::min(first_revoke_, call.start);
       if (call.ok()) gone_.push_back(&operation);
       return;
     }
     if (!call.ok()) {
       // It may still happen, so that nobody can say when the lease has to end.
-      if (operation.kind == Kind::kRenew && call.outcome == Outcome::kUnknown) may_be_renewed_ = true;
+      if (operation.kind == LeaseCall::kRenew && call.outcome == Outcome::kUnknown) may_be_renewed_ = true;
       return;
     }
     (operation.alive ? alive_ : gone_).push_back(&operation);
     if (!operation.alive) return;
-    if (operation.kind == Kind::kGrant || operation.kind == Kind::kRenew) extended_.push_back(&operation);
-    if (operation.kind == Kind::kAttach) attached_.try_emplace(operation.key, call.end);
+    if (operation.kind == LeaseCall::kGrant || operation.kind == LeaseCall::kRenew)
+      extended_.push_back(&operation);
+    if (operation.kind == LeaseCall::kAttach) attached_.try_emplace(operation.key, call.end);
   }
 
   // That a key is not there says something only if it was there before.
   bool IsEvidence(const LeaseOperation& gone) const {
-    if (gone.kind != Kind::kLook || gone.key.empty()) return true;
+    if (gone.kind != LeaseCall::kLook || gone.key.empty()) return true;
     const auto attached = attached_.find(gone.key);
     return attached != attached_.end() && attached->second < gone.call.start;
   }

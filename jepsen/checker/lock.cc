@@ -12,7 +12,7 @@
 namespace cairn::jepsen {
 namespace {
 
-using Kind = LockOperation::Kind;
+using LockCall = LockOperation::Kind;
 
 // One lock, without the others.
 class LockChecker {
@@ -21,9 +21,9 @@ class LockChecker {
       : judgement_(judgement) {
     for (const LockOperation* operation : operations) {
       if (!operation->call.ok()) continue;
-      if (operation->kind == Kind::kAcquire) acquired_.push_back(operation);
-      if (operation->kind == Kind::kWrite) written_.push_back(operation);
-      if (operation->kind == Kind::kRelease) released_.emplace(operation->token, operation);
+      if (operation->kind == LockCall::kAcquire) acquired_.push_back(operation);
+      if (operation->kind == LockCall::kWrite) written_.push_back(operation);
+      if (operation->kind == LockCall::kRelease) released_.emplace(operation->token, operation);
     }
     std::sort(acquired_.begin(), acquired_.end(),
               [](const auto* a, const auto* b) { return a->token < b->token; });

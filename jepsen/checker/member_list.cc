@@ -14,20 +14,20 @@
 namespace cairn::jepsen {
 namespace {
 
-using Kind = MemberOperation::Kind;
+using MemberCall = MemberOperation::Kind;
 
 // What happens to a member, as versions of it.
 enum : std::int64_t { kNotYet = 0, kMember = 1, kRemoved = 2 };
 
 std::string Show(const MemberOperation& operation) {
   switch (operation.kind) {
-    case Kind::kAdd:
+    case MemberCall::kAdd:
       return fmt::format("adds {}", operation.member);
-    case Kind::kRemove:
+    case MemberCall::kRemove:
       return fmt::format("{} {}", operation.removed ? "removes" : "finds no", operation.member);
-    case Kind::kPromote:
+    case MemberCall::kPromote:
       return fmt::format("promotes {}", operation.member);
-    case Kind::kList:
+    case MemberCall::kList:
       break;
   }
   std::string text = "lists";
@@ -52,13 +52,13 @@ class MembersChecker {
 
   Judgement Check() {
     for (std::uint32_t i = 0; i < history_.size(); ++i) {
-      if (history_[i].kind == Kind::kAdd) Added(i);
+      if (history_[i].kind == MemberCall::kAdd) Added(i);
     }
     for (std::uint32_t i = 0; i < history_.size(); ++i) {
       const MemberOperation& operation = history_[i];
-      if (operation.kind == Kind::kRemove) Removed(i);
+      if (operation.kind == MemberCall::kRemove) Removed(i);
       if (!operation.call.ok()) continue;
-      if (operation.kind == Kind::kPromote) Votes(i, operation.member);
+      if (operation.kind == MemberCall::kPromote) Votes(i, operation.member);
       for (const ListedMember& listed : operation.listed) Listed(i, listed);
     }
     TellChanges();
@@ -153,8 +153,8 @@ class MembersChecker {
     for (std::uint32_t i = 0; i < history_.size(); ++i) {
       const MemberOperation& operation = history_[i];
       if (!operation.call.ok()) continue;
-      if (operation.kind == Kind::kList) reads.push_back(i);
-      if (operation.kind == Kind::kRemove && !operation.removed) FoundNobody(i);
+      if (operation.kind == MemberCall::kList) reads.push_back(i);
+      if (operation.kind == MemberCall::kRemove && !operation.removed) FoundNobody(i);
     }
     std::ranges::sort(reads, {}, [&](std::uint32_t i) { return history_[i].call.end; });
     std::vector<std::int64_t> starts(reads.size());  // The earliest from each read on.

@@ -9,10 +9,10 @@
 namespace cairn::jepsen {
 namespace {
 
-using Kind = QueueOperation::Kind;
+using QueueCall = QueueOperation::Kind;
 
 // What happened to elements that are alike.
-struct Element {
+struct QueueElement {
   std::vector<const Call*> put;    // All that may have taken effect.
   std::vector<const Call*> taken;  // Those that were answered.
 };
@@ -24,12 +24,12 @@ class QueueChecker {
   void Add(const QueueOperation& operation) {
     const Call& call = operation.call;
     if (call.outcome == Outcome::kFail) return;
-    if (operation.kind == Kind::kDequeue && !call.ok()) ++unknown_takers_;
-    if (operation.kind == Kind::kDrain && !call.ok()) lost_drain_ = true;
-    if (operation.kind == Kind::kDrain && call.ok()) last_drain_ = std::max(last_drain_, call.start);
+    if (operation.kind == QueueCall::kDequeue && !call.ok()) ++unknown_takers_;
+    if (operation.kind == QueueCall::kDrain && !call.ok()) lost_drain_ = true;
+    if (operation.kind == QueueCall::kDrain && call.ok()) last_drain_ = std::max(last_drain_, call.start);
     for (const std::string& name : operation.elements) {
-      Element& element = elements_[name];
-      if (operation.kind == Kind::kEnqueue) {
+      QueueElement& element = elements_[name];
+      if (operation.kind == QueueCall::kEnqueue) {
         element.put.push_back(&call);
       } else if (call.ok()) {
         element.taken.push_back(&call);
@@ -59,7 +59,7 @@ class QueueChecker {
 
  private:
   // The earlier one is taken, the earlier it has to have been put in; so both are matched in their order.
-  void CheckTaken(std::string_view name, Element& element) {
+  void CheckTaken(std::string_view name, QueueElement& element) {
     std::ranges::sort(element.put, {}, &Call::start);
     std::ranges::sort(element.taken, {}, &Call::end);
     for (std::size_t i = 0; i < element.taken.size(); ++i) {
@@ -81,7 +81,7 @@ class QueueChecker {
   }
 
   Judgement& judgement_;
-  std::map<std::string_view, Element> elements_;
+  std::map<std::string_view, QueueElement> elements_;
   std::size_t unknown_takers_ = 0;
   bool lost_drain_ = false;       // One of unknown outcome, which may have taken everything.
   std::int64_t last_drain_ = -1;  // Its start.

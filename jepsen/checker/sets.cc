@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::int64_t kBefore = -1;  // A time before all others.
 
-struct Element {
+struct SetElement {
   const SetOperation* add = nullptr;
   // From this moment on everybody has to see it: its add, or a read that has it, had been answered.
   std::int64_t known = kNever;
@@ -85,7 +85,7 @@ class SetChecker {
             {&operation});
         continue;
       }
-      Element& element = elements_[number->second];
+      SetElement& element = elements_[number->second];
       if (element.add->call.outcome == Outcome::kFail) {
         Add("refused element",
             fmt::format("{} read {} in {}, whose add had been refused ({})", Describe(operation.call), value,
@@ -115,7 +115,7 @@ class SetChecker {
   // only then is it worth to look for it.
   void FindMissing() {
     std::vector<std::int64_t> known;
-    for (const Element& element : elements_) known.push_back(element.known);
+    for (const SetElement& element : elements_) known.push_back(element.known);
     std::sort(known.begin(), known.end());
     for (const Read& read : reads_) {
       const std::int64_t start = read.operation->call.start;
@@ -129,7 +129,7 @@ class SetChecker {
   void TellMissing(const Read& read) {
     const Call& call = read.operation->call;
     for (std::uint32_t number = 0; number < elements_.size(); ++number) {
-      const Element& element = elements_[number];
+      const SetElement& element = elements_[number];
       if (element.known >= call.start ||
           std::binary_search(read.elements.begin(), read.elements.end(), number)) {
         continue;
@@ -198,7 +198,7 @@ class SetChecker {
   std::int64_t CountNeverRead() const {
     std::int64_t last_start = kBefore;
     for (const Read& read : reads_) last_start = std::max(last_start, read.operation->call.start);
-    return std::count_if(elements_.begin(), elements_.end(), [&](const Element& element) {
+    return std::count_if(elements_.begin(), elements_.end(), [&](const SetElement& element) {
       return element.add->call.ok() && element.last_seen == kBefore && element.known >= last_start;
     });
   }
@@ -206,7 +206,7 @@ class SetChecker {
   const std::span<const SetOperation* const> operations_;  // In the order of their addresses.
   Judgement& judgement_;
   absl::flat_hash_map<std::int64_t, std::uint32_t> numbers_;
-  std::vector<Element> elements_;
+  std::vector<SetElement> elements_;
   std::vector<Read> reads_;
 };
 

@@ -9,7 +9,6 @@
 namespace cairn::jepsen {
 namespace {
 
-constexpr Nanoseconds kNever = KeyOperation::kNever;
 constexpr std::size_t kAll = std::numeric_limits<std::size_t>::max();
 
 // Some of the calls, and what the register may hold before them. RegisterCall::operation is the place in the
@@ -33,7 +32,7 @@ Part UpTo(const std::vector<RegisterCall>& calls, const std::vector<TextId>& ini
     call.operation = i;
     if (call.end > end) {
       if (call.step.observes()) continue;
-      call.end = kNever;
+      call.end = KeyOperation::kNever;
       call.must = false;
     }
     part.calls.push_back(call);

@@ -16,7 +16,7 @@ namespace {
 constexpr std::string_view kFree = "free";
 constexpr std::string_view kHeld = "held";
 
-std::optional<KeyCall> CallNamed(std::string_view f) {
+std::optional<KeyCall> CallOfFunction(std::string_view f) {
   if (f == "read" || f == "get") return KeyCall::kGet;
   if (f == "write" || f == "put" || f == "delete") return KeyCall::kPut;
   if (f == "cas" || f == "acquire" || f == "release") return KeyCall::kCas;
@@ -45,7 +45,7 @@ std::int32_t VersionIn(const EdnValue& value, JepsenModel model) {
 // What the call was to do.
 absl::StatusOr<KeyOperation> AskedBy(const JepsenCall& call, JepsenModel model, Texts& texts) {
   const EdnValue& asked = WithoutVersion(call.asked, model);
-  const std::optional<KeyCall> kind = CallNamed(call.f);
+  const std::optional<KeyCall> kind = CallOfFunction(call.f);
   if (!kind.has_value()) return absl::InvalidArgumentError(fmt::format("\"{}\" is no known call", call.f));
   KeyOperation operation{
       .start = call.start, .process = call.process, .key = texts.IdOf(call.key), .call = *kind};

@@ -12,7 +12,7 @@
 namespace cairn::jepsen {
 namespace {
 
-using Kind = JsonFields::Kind;
+using FieldKind = JsonFields::Kind;
 
 // The fields of a line, before it is clear what they mean together.
 struct Line {
@@ -48,46 +48,47 @@ std::optional<Outcome> OutcomeNamed(std::string_view name) {
 
 // A text, or a number in its place; kNoText for null.
 bool TakeText(const JsonFields& field, Texts& texts, std::optional<TextId>& id) {
-  if (field.kind() == Kind::kString) {
+  if (field.kind() == FieldKind::kString) {
     id = texts.IdOf(field.text());
-  } else if (field.kind() == Kind::kInteger) {
+  } else if (field.kind() == FieldKind::kInteger) {
     id = texts.IdOf(fmt::to_string(field.integer()));
-  } else if (field.kind() == Kind::kNull) {
+  } else if (field.kind() == FieldKind::kNull) {
     id = kNoText;
   }
   return id.has_value();
 }
 
 bool TakeInteger(const JsonFields& field, std::optional<std::int64_t>& integer) {
-  if (field.kind() == Kind::kInteger) integer = field.integer();
-  return field.kind() == Kind::kInteger || field.kind() == Kind::kNull;
+  if (field.kind() == FieldKind::kInteger) integer = field.integer();
+  return field.kind() == FieldKind::kInteger || field.kind() == FieldKind::kNull;
 }
 
 // A count or revision; absent and null are left as they are.
 bool TakeCount(const JsonFields& field, std::int64_t& integer) {
-  if (field.kind() == Kind::kInteger) integer = field.integer();
-  return (field.kind() == Kind::kInteger && integer >= 0) || field.kind() == Kind::kNull;
+  if (field.kind() == FieldKind::kInteger) integer = field.integer();
+  return (field.kind() == FieldKind::kInteger && integer >= 0) || field.kind() == FieldKind::kNull;
 }
 
 // False if the field has a value that it cannot have. Unknown fields are nobody's concern here.
 bool Take(const JsonFields& field, Texts& texts, Line& line) {
   const std::string_view name = field.name();
   if (name == "process") {
-    line.nemesis = field.kind() == Kind::kString;
+    line.nemesis = field.kind() == FieldKind::kString;
     return line.nemesis ||
            (TakeInteger(field, line.process) && std::in_range<std::uint32_t>(line.process.value_or(-1)));
   }
   if (name == "f") {
-    if (field.kind() == Kind::kString) line.call = CallNamed(field.text());
-    return field.kind() == Kind::kString;
+    if (field.kind() == FieldKind::kString) line.call = CallNamed(field.text());
+    return field.kind() == FieldKind::kString;
   }
   if (name == "outcome") {
-    if (field.kind() == Kind::kString) line.outcome = OutcomeNamed(field.text());
+    if (field.kind() == FieldKind::kString) line.outcome = OutcomeNamed(field.text());
     return line.outcome.has_value();
   }
   if (name == "swapped" || name == "deleted") {
-    if (field.kind() == Kind::kBool || field.kind() == Kind::kInteger) line.applied = field.integer() != 0;
-    return line.applied.has_value() || field.kind() == Kind::kNull;
+    if (field.kind() == FieldKind::kBool || field.kind() == FieldKind::kInteger)
+      line.applied = field.integer() != 0;
+    return line.applied.has_value() || field.kind() == FieldKind::kNull;
   }
   if (name == "start") return TakeInteger(field, line.start);
   if (name == "end") return TakeInteger(field, line.end);

@@ -18,7 +18,7 @@ constexpr int kFormat = 1;
 
 // Bytes that are no UTF-8 become U+FFFD: a store that answers with damaged text must not end the run that
 // wants to write it down.
-std::string Line(const Json& json) { return json.dump(-1, ' ', false, Json::error_handler_t::replace); }
+std::string AsLine(const Json& json) { return json.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
 std::string_view Name(Outcome outcome) {
   switch (outcome) {
@@ -51,7 +51,7 @@ absl::StatusOr<std::optional<Integer>> TakeInteger(Json& json, const char* name)
                         : value.is_number_integer() && std::in_range<Integer>(value.get<std::int64_t>());
   if (!fits) {
     return absl::InvalidArgumentError(
-        fmt::format("\"{}\" is {}, not an integer in its range", name, Line(value)));
+        fmt::format("\"{}\" is {}, not an integer in its range", name, AsLine(value)));
   }
   return std::optional<Integer>(value.get<Integer>());
 }
@@ -108,13 +108,13 @@ std::string ToJson(const Header& header) {
 std::string ToJson(const Operation& operation) {
   // By hand, so that each line begins with who, what and when: people read these files.
   std::string line = fmt::format(R"({{"process":{},"f":{},"start":{},"end":{},"outcome":"{}")",
-                                 operation.process, Line(operation.f), operation.start,
+                                 operation.process, AsLine(operation.f), operation.start,
                                  operation.end.has_value() ? fmt::to_string(*operation.end) : "null",
                                  Name(operation.outcome));
-  if (!operation.error.empty()) line += fmt::format(R"(,"error":{})", Line(operation.error));
+  if (!operation.error.empty()) line += fmt::format(R"(,"error":{})", AsLine(operation.error));
   if (operation.node.has_value()) line += fmt::format(R"(,"node":{})", *operation.node);
   if (operation.revision.has_value()) line += fmt::format(R"(,"revision":{})", *operation.revision);
-  if (!operation.fields.empty()) line += "," + Line(operation.fields).substr(1);
+  if (!operation.fields.empty()) line += "," + AsLine(operation.fields).substr(1);
   if (operation.fields.empty()) line += "}";
   return line;
 }

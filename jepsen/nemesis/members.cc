@@ -9,7 +9,7 @@
 namespace cairn::jepsen {
 namespace {
 
-constexpr std::chrono::milliseconds kPatience{20'000};
+constexpr std::chrono::milliseconds kChangePatience{20'000};
 
 // The disk is wiped under a running process, which is then gone: the member can only be replaced.
 class LostDisk final : public Nemesis {
@@ -40,7 +40,7 @@ class Churn final : public Nemesis {
   absl::Status End(Cluster& cluster) override {
     Node& node = cluster.node(node_);
     CAIRN_RETURN_IF_ERROR(cluster.CheckAlive());
-    if (node.running()) node.Stop(kPatience);
+    if (node.running()) node.Stop(kChangePatience);
     node.set_may_end(false);
     return cluster.AddMember(node_);
   }

@@ -7,7 +7,7 @@
 namespace cairn::jepsen {
 namespace {
 
-constexpr std::chrono::milliseconds kPatience{20'000};
+constexpr std::chrono::milliseconds kRestartPatience{20'000};
 
 class Restart final : public Nemesis {
  public:
@@ -16,10 +16,10 @@ class Restart final : public Nemesis {
     Node& node = cluster.node(node_);
     if (!node.running()) return StrikeAt({}, "nobody to stop");
     const bool can = node.disk_works();
-    const ProcessEnd end = node.Stop(kPatience);
+    const ProcessEnd end = node.Stop(kRestartPatience);
     if (!end.orderly() && can) {
       return absl::InternalError(fmt::format("n{} was asked to end and {} (it had {} ms)", node_ + 1,
-                                             end.words(), kPatience.count()));
+                                             end.words(), kRestartPatience.count()));
     }
     return StrikeAt({node_}, "stopped in order");
   }

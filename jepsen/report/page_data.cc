@@ -14,7 +14,7 @@
 namespace cairn::jepsen::report {
 namespace {
 
-using Json = nlohmann::ordered_json;
+using OrderedJson = nlohmann::ordered_json;
 
 constexpr std::size_t kMostFaults = 5000;  // On the page; the table by fault counts all of them.
 
@@ -28,8 +28,8 @@ std::string_view Name(Outcome outcome) {
   return kNames[static_cast<std::size_t>(outcome)];
 }
 
-Json Micros(std::optional<Nanoseconds> time) {
-  return time.has_value() ? Json((*time + 500) / 1000) : Json(nullptr);
+OrderedJson Micros(std::optional<Nanoseconds> time) {
+  return time.has_value() ? OrderedJson((*time + 500) / 1000) : OrderedJson(nullptr);
 }
 
 // Labels are short where all operations are about one key.
@@ -40,9 +40,9 @@ Naming NamingFor(const std::vector<Operation>& operations) {
   return same ? Naming::kWithoutKey : Naming::kWithKey;
 }
 
-Json WitnessData(const Witness& witness) {
+OrderedJson WitnessData(const Witness& witness) {
   const Naming naming = NamingFor(witness.operations);
-  Json operations = Json::array();
+  OrderedJson operations = OrderedJson::array();
   for (const Operation& operation : witness.operations) {
     operations.push_back({{"process", operation.process},
                           {"start", Micros(operation.start)},
@@ -58,8 +58,8 @@ Json WitnessData(const Witness& witness) {
           {"left_out", witness.left_out}};
 }
 
-Json ChecksData(const std::vector<Check>& checks) {
-  Json data = Json::array();
+OrderedJson ChecksData(const std::vector<Check>& checks) {
+  OrderedJson data = OrderedJson::array();
   for (const Check& check : checks) {
     data.push_back({{"name", check.name}, {"verdict", Name(check.judgement)}, {"reason", check.reason}});
     if (check.witness.has_value()) data.back()["witness"] = WitnessData(*check.witness);
@@ -67,15 +67,15 @@ Json ChecksData(const std::vector<Check>& checks) {
   return data;
 }
 
-Json Level(const Slices<Tally>& slices) {
-  Json ok = Json::array(), fail = Json::array(), unknown = Json::array();
-  Json p50 = Json::array(), p99 = Json::array(), max = Json::array();
+OrderedJson Level(const Slices<Tally>& slices) {
+  OrderedJson ok = OrderedJson::array(), fail = OrderedJson::array(), unknown = OrderedJson::array();
+  OrderedJson p50 = OrderedJson::array(), p99 = OrderedJson::array(), max = OrderedJson::array();
   for (const Tally& slice : slices.values()) {
     ok.push_back(slice.Count(Outcome::kOk));
     fail.push_back(slice.Count(Outcome::kFail));
     unknown.push_back(slice.Count(Outcome::kUnknown));
     const bool any = slice.Count(Outcome::kOk) > 0;
-    const auto latency = [&](Nanoseconds value) { return any ? Micros(value) : Json(nullptr); };
+    const auto latency = [&](Nanoseconds value) { return any ? Micros(value) : OrderedJson(nullptr); };
     p50.push_back(latency(slice.latencies().Percentile(0.5)));
     p99.push_back(latency(slice.latencies().Percentile(0.99)));
     max.push_back(latency(slice.latencies().max()));
@@ -90,17 +90,17 @@ Json Level(const Slices<Tally>& slices) {
 }
 
 // Fine ones to zoom in to, and as many as a screen has room for.
-Json Levels(const Slices<Tally>& slices) {
-  if (slices.values().empty()) return Json::array();
+OrderedJson Levels(const Slices<Tally>& slices) {
+  if (slices.values().empty()) return OrderedJson::array();
   return {Level(slices), Level(slices.Coarser(4))};
 }
 
-Json FaultsData(const RunReport& report) {
-  Json data = Json::array();
+OrderedJson FaultsData(const RunReport& report) {
+  OrderedJson data = OrderedJson::array();
   for (std::size_t i = 0; i < std::min(report.faults.size(), kMostFaults); ++i) {
     const Fault& fault = report.faults[i];
     data.push_back({{"fault", fault.name},
-                    {"node", fault.node.has_value() ? Json(*fault.node) : Json(nullptr)},
+                    {"node", fault.node.has_value() ? OrderedJson(*fault.node) : OrderedJson(nullptr)},
                     {"start", Micros(fault.start)},
                     {"end", Micros(fault.end.value_or(report.length))},
                     {"detail", fault.detail},
@@ -110,8 +110,8 @@ Json FaultsData(const RunReport& report) {
   return data;
 }
 
-Json RecoveryData(const RunReport& report) {
-  Json data = Json::array();
+OrderedJson RecoveryData(const RunReport& report) {
+  OrderedJson data = OrderedJson::array();
   for (const Standstills& row : ByFault(report)) {
     data.push_back(
         {{"fault", row.fault},
@@ -122,7 +122,7 @@ Json RecoveryData(const RunReport& report) {
   return data;
 }
 
-Json TallyData(const std::string& name, const Tally& tally) {
+OrderedJson TallyData(const std::string& name, const Tally& tally) {
   return {{"f", name},
           {"ok", tally.Count(Outcome::kOk)},
           {"fail", tally.Count(Outcome::kFail)},
@@ -132,15 +132,15 @@ Json TallyData(const std::string& name, const Tally& tally) {
           {"max", Micros(tally.latencies().max())}};
 }
 
-Json OperationsData(const RunReport& report) {
-  Json data = Json::array();
+OrderedJson OperationsData(const RunReport& report) {
+  OrderedJson data = OrderedJson::array();
   for (const auto& [f, tally] : report.by_f) data.push_back(TallyData(f, tally));
   if (report.by_f.size() != 1) data.push_back(TallyData("all", report.all));
   return data;
 }
 
-Json ErrorsData(const std::vector<ErrorText>& errors) {
-  Json data = Json::array();
+OrderedJson ErrorsData(const std::vector<ErrorText>& errors) {
+  OrderedJson data = OrderedJson::array();
   for (const ErrorText& error : errors) {
     data.push_back({{"text", error.text}, {"times", error.times}, {"first", Micros(error.first)}});
   }
@@ -148,10 +148,10 @@ Json ErrorsData(const std::vector<ErrorText>& errors) {
 }
 
 // Pairs of a name and a value, for people.
-Json Facts(const RunReport& report) {
+OrderedJson Facts(const RunReport& report) {
   const Ruling& ruling = report.ruling;
   const Header& header = report.scan.header;
-  Json facts = Json::array();
+  OrderedJson facts = OrderedJson::array();
   const auto add = [&](std::string_view name, const std::string& value) {
     if (!value.empty()) facts.push_back({name, value});
   };

@@ -19,7 +19,7 @@ constexpr std::size_t kMostErrors = 8;
 constexpr std::size_t kFirstColumn = 20;
 constexpr std::size_t kColumn = 13;
 
-std::string_view Name(Judgement judgement) {
+std::string_view Loudly(Judgement judgement) {
   constexpr std::array<std::string_view, 3> kNames = {"pass", "FAIL", "VOID"};
   return kNames[static_cast<std::size_t>(judgement)];
 }
@@ -50,7 +50,7 @@ void AddChecks(TextPage& page, const std::vector<Check>& checks) {
   page.Add("Checks");
   for (const Check& check : checks) {
     page.Add(
-        fmt::format("  {}  {}  {}", Name(check.judgement), PaddedRight(check.name, widest), check.reason),
+        fmt::format("  {}  {}  {}", Loudly(check.judgement), PaddedRight(check.name, widest), check.reason),
         widest + 10);
   }
 }
@@ -135,7 +135,7 @@ void AddErrors(TextPage& page, const RunReport& report) {
 std::string Summary(const RunReport& report) {
   TextPage page;
   const bool passed = report.ruling.judgement == Judgement::kPass;
-  page.Add(fmt::format("{}: {}", passed ? "PASS" : Name(report.ruling.judgement), Headline(report)), 6);
+  page.Add(fmt::format("{}: {}", passed ? "PASS" : Loudly(report.ruling.judgement), Headline(report)), 6);
   page.Add(WhatRan(report));
   AddStories(page, report.ruling.checks, Headline(report));
   AddChecks(page, report.ruling.checks);

@@ -22,7 +22,7 @@ constexpr seconds kShortestTtl{2};
 constexpr std::size_t kLeasesPerClient = 20;
 constexpr std::uint64_t kMostRenewals = 8;
 // A pause after each step: leases live by the second, so more questions would tell little more.
-constexpr std::chrono::milliseconds kPause{5};
+constexpr std::chrono::milliseconds kLeasePause{5};
 
 // A lease that a client looks after. It lives as long as this is renewed, and some seconds.
 struct Held {
@@ -39,7 +39,7 @@ class Lease final : public Workload {
       : stage_(stage),
         held_(stage.clients_per_node * stage.endpoints.size()),
         threads_(stage, [this](LoadClient& client) {
-          std::this_thread::sleep_for(kPause);
+          std::this_thread::sleep_for(kLeasePause);
           return Step(client, held_[client.number()][client.rng().Below(kLeasesPerClient)]);
         }) {}
 

@@ -17,7 +17,7 @@ namespace {
 
 using nlohmann::json;
 
-constexpr std::uint64_t kKeysAtATime = 5;
+constexpr std::uint64_t kListsAtATime = 5;
 // Lists are read again and again, so they are kept short.
 constexpr std::uint64_t kTransactionsPerKey = 40;
 constexpr std::uint64_t kMostOps = 4;
@@ -55,10 +55,10 @@ class ListAppend final : public Workload {
 };
 
 absl::Status ListAppend::Step(LoadClient& client) {
-  const std::uint64_t generation = transactions_++ / (kKeysAtATime * kTransactionsPerKey);
+  const std::uint64_t generation = transactions_++ / (kListsAtATime * kTransactionsPerKey);
   std::vector<Op> ops;
   for (std::uint64_t count = client.rng().Between(1, kMostOps); count > 0; --count) {
-    Op op{.key = KeyName(generation * kKeysAtATime + client.rng().Below(kKeysAtATime))};
+    Op op{.key = KeyName(generation * kListsAtATime + client.rng().Below(kListsAtATime))};
     // A transaction of etcd writes a key at most once.
     const bool written = std::any_of(
         ops.begin(), ops.end(), [&](const Op& other) { return other.key == op.key && other.element != 0; });
@@ -105,15 +105,15 @@ absl::Status ListAppend::Transact(LoadClient& client, const std::vector<Op>& ops
 
 // Every key, some at a time, at one node after the other.
 absl::Status ListAppend::ReadAtEnd() {
-  const std::uint64_t keys = (transactions_ / (kKeysAtATime * kTransactionsPerKey) + 1) * kKeysAtATime;
+  const std::uint64_t keys = (transactions_ / (kListsAtATime * kTransactionsPerKey) + 1) * kListsAtATime;
   std::vector<std::unique_ptr<LoadClient>> clients;
   for (std::size_t node = 0; node < stage_.endpoints.size(); ++node) {
     clients.push_back(std::make_unique<LoadClient>(stage_, node));
   }
-  for (std::uint64_t first = 0; first < keys; first += kKeysAtATime) {
+  for (std::uint64_t first = 0; first < keys; first += kListsAtATime) {
     std::vector<Op> ops;
-    for (std::uint64_t key = first; key < first + kKeysAtATime; ++key) ops.push_back({.key = KeyName(key)});
-    CAIRN_RETURN_IF_ERROR(Transact(*clients[first / kKeysAtATime % clients.size()], ops));
+    for (std::uint64_t key = first; key < first + kListsAtATime; ++key) ops.push_back({.key = KeyName(key)});
+    CAIRN_RETURN_IF_ERROR(Transact(*clients[first / kListsAtATime % clients.size()], ops));
   }
   return absl::OkStatus();
 }

@@ -21,7 +21,7 @@ namespace {
 namespace pb = kv::client::pb;
 
 // Each change of members is an entry that waits for the one before.
-constexpr std::chrono::milliseconds kPause{10};
+constexpr std::chrono::milliseconds kMemberPause{10};
 // Listed at the same time: every one of them is somebody whom the leader tries to reach.
 constexpr std::size_t kMost = 5;
 
@@ -61,7 +61,7 @@ class Members final : public Workload {
         last_(first_),
         seen_(stage.clients_per_node * stage.endpoints.size()),
         threads_(stage, [this](LoadClient& client) {
-          std::this_thread::sleep_for(kPause);
+          std::this_thread::sleep_for(kMemberPause);
           return Step(client, seen_[client.number()]);
         }) {}
 

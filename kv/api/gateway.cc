@@ -21,7 +21,7 @@ namespace {
 // Each holds a connection, so the limit of descriptors bounds them too.
 constexpr std::size_t kMaxCalls = 4096;
 
-constexpr std::chrono::milliseconds kLastAnswers{500};
+constexpr std::chrono::milliseconds kLastGatewayAnswers{500};
 
 void RespondError(const HttpServer::Exchange& exchange, const absl::Status& status) {
   exchange.Respond({.status = HttpStatusOf(status.code()),
@@ -140,7 +140,7 @@ bool Gateway::LeaveTurns(GatewayCall::Id id) { return std::erase(await_turn_, id
 
 void Gateway::Stop() {
   if (!thread_.joinable()) return;
-  inbox_.Push([this] { cancel_at_ = std::chrono::steady_clock::now() + kLastAnswers; });
+  inbox_.Push([this] { cancel_at_ = std::chrono::steady_clock::now() + kLastGatewayAnswers; });
   thread_.join();
 }
 

@@ -29,7 +29,7 @@ const std::vector<std::string>& ReadyzChecks() {
   return names;
 }
 
-HttpResponse Json(const nlohmann::ordered_json& json) {
+HttpResponse JsonResponse(const nlohmann::ordered_json& json) {
   return {.status = 200, .content_type = "application/json", .body = json.dump(), .headers = {}};
 }
 
@@ -87,15 +87,15 @@ void HttpRoutes::Handle(const HttpRequest& request, HttpServer::Respond respond)
 
 HttpResponse HttpRoutes::Version() const {
   const std::string& version = backend_.options.etcd_version;
-  return Json({{"etcdserver", version},
-               {"etcdcluster", version.substr(0, version.rfind('.')) + ".0"},
-               {"storage", version}});
+  return JsonResponse({{"etcdserver", version},
+                       {"etcdcluster", version.substr(0, version.rfind('.')) + ".0"},
+                       {"storage", version}});
 }
 
 HttpResponse HttpRoutes::HealthResponse(const std::string& reason) {
   const bool healthy = reason.empty();
   backend_.metrics.CountHealth(healthy);
-  HttpResponse response = Json({{"health", healthy ? "true" : "false"}, {"reason", reason}});
+  HttpResponse response = JsonResponse({{"health", healthy ? "true" : "false"}, {"reason", reason}});
   if (healthy) return response;
   response.status = 503;
   response.content_type = "text/plain; charset=utf-8";

@@ -28,7 +28,7 @@ constexpr std::size_t kMaxSkippedBodyBytes = 64 << 10;
 // How long a client that is being refused may go on sending: closed earlier, it would lose its answer.
 constexpr std::chrono::seconds kLinger{2};
 // How long answers may take to leave when the server stops.
-constexpr std::chrono::milliseconds kLastAnswers{500};
+constexpr std::chrono::milliseconds kLastHttpAnswers{500};
 
 }  // namespace
 
@@ -75,7 +75,7 @@ void HttpServer::Stop() {
   if (!thread_.joinable()) return;
   inbox_->Push([this] {
     stopping_ = true;
-    stop_at_ = Clock::now() + kLastAnswers;
+    stop_at_ = Clock::now() + kLastHttpAnswers;
   });
   thread_.join();
   const absl::MutexLock lock(&inbox_->mu);

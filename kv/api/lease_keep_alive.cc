@@ -15,7 +15,7 @@ namespace {
 
 // One client keeps all its leases alive on one stream: so many requests may be on their way at once, or wait
 // for a client that does not read.
-constexpr std::size_t kMaxUnanswered = 512;
+constexpr std::size_t kMaxUnansweredRenewals = 512;
 
 // Without a quorum etcd's members find no leader in this time, and its clients know that sentence.
 absl::Status ErrorOf(const absl::Status& status) {
@@ -87,7 +87,7 @@ class KeepAliveDriver final : public StreamDriver,
 
   void ReadOn() {
     if (call_.finished() || call_.gone() || call_.reading() || call_.half_closed()) return;
-    if (unanswered().size() < kMaxUnanswered) call_.Read();
+    if (unanswered().size() < kMaxUnansweredRenewals) call_.Read();
   }
 
   GenericCall& call_;

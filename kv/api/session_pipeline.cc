@@ -31,7 +31,7 @@ using etcdserverpb::RequestOp;
 using etcdserverpb::ResponseOp;
 
 // Of one stream; while there is more, the next message is not read, and gRPC lets the client wait.
-constexpr std::size_t kMaxUnanswered = 4096;
+constexpr std::size_t kMaxUnansweredCommands = 4096;
 constexpr std::size_t kMaxUnansweredBytes = std::size_t{4} << 20;
 // A response ends with the answer that reaches this.
 constexpr std::size_t kResponseBytes = std::size_t{256} << 10;
@@ -204,7 +204,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
 
   void ReadOn() {
     if (call_.finished() || call_.gone() || call_.reading() || call_.half_closed() || !end_.ok()) return;
-    if (unanswered().size() < kMaxUnanswered && bytes_ < kMaxUnansweredBytes) call_.Read();
+    if (unanswered().size() < kMaxUnansweredCommands && bytes_ < kMaxUnansweredBytes) call_.Read();
   }
 
   GenericCall& call_;

@@ -18,7 +18,7 @@ namespace {
 
 // A client that sends requests and takes no answers is not read from beyond this many, so that the answers it
 // is owed stay bounded.
-constexpr std::size_t kMaxUnanswered = 1024;
+constexpr std::size_t kMaxUnansweredRequests = 1024;
 
 class WatchDriver final : public StreamDriver, private Mail {
  public:
@@ -98,7 +98,7 @@ class WatchDriver final : public StreamDriver, private Mail {
   // That Take() has nothing does not say that nothing is owed: it may be searching between two pieces.
   void ReadOn() {
     if (stream_ == nullptr || call_.reading() || call_.half_closed()) return;
-    if (stream_->answers_waiting() < kMaxUnanswered) call_.Read();
+    if (stream_->answers_waiting() < kMaxUnansweredRequests) call_.Read();
   }
 
   GenericCall& call_;

@@ -31,9 +31,9 @@ constexpr std::uint32_t kTtls = 1;
 
 // What one entry deletes when several leases have ended: beyond it, only the keys of the first. The others
 // wait for another entry, and those who wait behind this one do not wait long.
-constexpr std::size_t kExpiredBytes = std::size_t{256} << 10;
+constexpr std::size_t kExpiredLeaseBytes = std::size_t{256} << 10;
 
-std::unique_ptr<KvResult> Undecodable(const ApplyContext& context) {
+std::unique_ptr<KvResult> UndecodableLeaseRequest(const ApplyContext& context) {
   return RefusedResult(context,
                        absl::InvalidArgumentError("the body of the lease request cannot be decoded"));
 }
@@ -54,7 +54,7 @@ absl::StatusOr<bool> ExpireAnother(Writer& writer, LeaseId id, std::size_t& budg
 
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseGrant(ApplyContext& context, std::string_view body) {
   const auto request = ParseBody<etcdserverpb::LeaseGrantRequest>(body);
-  if (!request || request->id() == 0 || request->ttl() <= 0) return Undecodable(context);
+  if (!request || request->id() == 0 || request->ttl() <= 0) return UndecodableLeaseRequest(context);
   if (request->ttl() > kMaxLeaseTtlSeconds) return RefusedResult(context, errors::LeaseTtlTooLarge());
   const LeaseId id{request->id()};
   if (context.writer.leases().Find(id)) return RefusedResult(context, errors::LeaseExists());
@@ -69,7 +69,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseGrant(ApplyContext& context,
 
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseRevoke(ApplyContext& context, std::string_view body) {
   const auto request = ParseBody<etcdserverpb::LeaseRevokeRequest>(body);
-  if (!request) return Undecodable(context);
+  if (!request) return UndecodableLeaseRequest(context);
   const LeaseId id{request->id()};
   Writer& writer = context.writer;
   if (!writer.leases().Find(id)) return RefusedResult(context, errors::LeaseNotFound());
@@ -82,7 +82,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseRevoke(ApplyContext& context
 
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseRenew(ApplyContext& context, std::string_view body) {
   const auto request = ParseBody<v1::RenewLeases>(body);
-  if (!request) return Undecodable(context);
+  if (!request) return UndecodableLeaseRequest(context);
   std::string ttls;
   for (const std::int64_t number : request->ids()) {
     const LeaseId id{number};
@@ -101,7 +101,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseRenew(ApplyContext& context,
 
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseExpire(ApplyContext& context, std::string_view body) {
   const auto request = ParseBody<v1::ExpireLeases>(body);
-  if (!request) return Undecodable(context);
+  if (!request) return UndecodableLeaseRequest(context);
   Writer& writer = context.writer;
   // Proposed before the alarm: the lease ends when that is disarmed.
   if (writer.alarms().Has(AlarmType::kCorrupt))
@@ -116,7 +116,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseExpire(ApplyContext& context
     if (over && named.insert(id).second) ended.push_back(id);
   }
   CAIRN_RETURN_IF_ERROR(writer.WriteAttachmentsOf(ended));
-  std::size_t budget = kExpiredBytes;
+  std::size_t budget = kExpiredLeaseBytes;
   for (std::size_t i = 0; i < ended.size(); ++i) {
     if (i == 0) {
       CAIRN_ASSIGN_OR_RETURN(const std::size_t bytes, DeleteAttached(writer, ended[i]));

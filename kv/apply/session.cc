@@ -38,9 +38,9 @@ constexpr Room kLeastRoom = {.answer = 1 << 10, .session = 1 << 10};
 constexpr std::size_t kMaxSessions = 100'000;
 
 // What one entry lets go when several sessions have ended: beyond it, only the first.
-constexpr std::size_t kExpiredBytes = std::size_t{1} << 20;
+constexpr std::size_t kExpiredSessionBytes = std::size_t{1} << 20;
 
-std::unique_ptr<KvResult> Undecodable(const ApplyContext& context) {
+std::unique_ptr<KvResult> UndecodableSessionRequest(const ApplyContext& context) {
   return RefusedResult(context,
                        absl::InvalidArgumentError("the body of the session's request cannot be decoded"));
 }
@@ -122,7 +122,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyAndRemember(ApplyContext& context
 
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyInSession(ApplyContext& context, std::string_view body) {
   const std::optional<SessionCommand> in = DecodeInSession(body);
-  if (!in) return Undecodable(context);
+  if (!in) return UndecodableSessionRequest(context);
   const SessionPlace& place = in->place;
   const SessionBook& sessions = context.writer.sessions();
   const Session* session = sessions.Find(place.session);
@@ -149,7 +149,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyInSession(ApplyContext& context, 
 absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionOpen(ApplyContext& context, std::string_view body) {
   const auto request = ParseBody<v1::OpenSession>(body);
   if (!request || request->id() == 0 || request->ttl() <= 0 || request->ttl() > kMaxLeaseTtlSeconds) {
-    return Undecodable(context);
+    return UndecodableSessionRequest(context);
   }
   const SessionId id{request->id()};
   if (context.writer.sessions().Find(id) != nullptr) return RefusedResult(context, errors::SessionExists());
@@ -166,7 +166,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionOpen(ApplyContext& context
 
 absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionClose(ApplyContext& context, std::string_view body) {
   const auto request = ParseBody<v1::CloseSession>(body);
-  if (!request) return Undecodable(context);
+  if (!request) return UndecodableSessionRequest(context);
   const SessionId id{request->id()};
   if (context.writer.sessions().Find(id) == nullptr) return RefusedResult(context, errors::SessionNotFound());
   context.writer.EndSession(id);
@@ -175,7 +175,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionClose(ApplyContext& contex
 
 absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionRenew(ApplyContext& context, std::string_view body) {
   const auto request = ParseBody<v1::RenewSession>(body);
-  if (!request) return Undecodable(context);
+  if (!request) return UndecodableSessionRequest(context);
   const SessionId id{request->id()};
   const Session* session = context.writer.sessions().Find(id);
   if (session == nullptr) return RefusedResult(context, errors::SessionNotFound());
@@ -194,7 +194,7 @@ void ExpireSessions(ApplyContext& context, const google::protobuf::RepeatedField
     const Session* session = context.writer.sessions().Find(id);
     // One that was used since this was proposed lives on.
     if (session == nullptr || session->deadline > context.time) continue;
-    if (let_go > kExpiredBytes) return;
+    if (let_go > kExpiredSessionBytes) return;
     let_go += session->bytes;
     context.writer.EndSession(id);
   }

@@ -20,7 +20,7 @@ constexpr std::size_t kMessageBytes = std::size_t{256} << 10;
 constexpr std::size_t kBatch = 128;
 
 // Whether the commands without an answer may be sent again to where the session is known.
-bool IsWorthResuming(const grpc::Status& status) {
+bool IsWorthSendingAgain(const grpc::Status& status) {
   const std::string message = status.error_message();
   switch (status.error_code()) {
     case grpc::StatusCode::OK:
@@ -166,7 +166,7 @@ absl::Status Pipeline::OnResponse() {
 absl::Status Pipeline::OnStreamEnd() {
   const grpc::Status status = stream_->status();
   stream_.reset();
-  if (!IsWorthResuming(status)) {
+  if (!IsWorthSendingAgain(status)) {
     ended_ = ToStatus({.code = static_cast<absl::StatusCode>(status.error_code()),
                        .message = status.error_message(),
                        .endpoint = endpoints_.name(rotation_.endpoint()),

@@ -6,13 +6,13 @@ namespace cairn::kv {
 namespace {
 
 constexpr std::size_t kHeaderBytes = 2;
-constexpr std::uint8_t kVersion = 1;
+constexpr std::uint8_t kCommandVersion = 1;
 
 }  // namespace
 
 void AppendCommandHeader(std::string& out, CommandKind kind) {
   out.push_back(static_cast<char>(kind));
-  out.push_back(static_cast<char>(kVersion));
+  out.push_back(static_cast<char>(kCommandVersion));
 }
 
 Payload EncodeCommand(CommandKind kind, std::string_view body) {

@@ -11,7 +11,7 @@ constexpr char kLease = 'l';
 constexpr char kAttached = 'k';
 constexpr std::size_t kHeadBytes = 9;  // The sort of the row and the id.
 
-std::string Head(char sort, LeaseId id) {
+std::string RowHead(char sort, LeaseId id) {
   std::string row(1, sort);
   const auto bits = static_cast<std::uint64_t>(id.value());
   for (int shift = 56; shift >= 0; shift -= 8) row.push_back(static_cast<char>(bits >> shift));
@@ -25,14 +25,14 @@ std::string After(std::string head) {
   return head;
 }
 
-absl::Status Damaged(std::string_view row, std::string_view value) {
+absl::Status DamagedLease(std::string_view row, std::string_view value) {
   return absl::DataLossError(
       fmt::format("store: a lease of {} and {} bytes cannot be decoded", row.size(), value.size()));
 }
 
 }  // namespace
 
-std::string LeaseRow(LeaseId id) { return Head(kLease, id); }
+std::string LeaseRow(LeaseId id) { return RowHead(kLease, id); }
 
 std::string EncodeLease(const Lease& lease) {
   std::string out;
@@ -42,30 +42,30 @@ std::string EncodeLease(const Lease& lease) {
 }
 
 absl::StatusOr<NamedLease> DecodeLease(std::string_view row, std::string_view value) {
-  if (row.size() != kHeadBytes || row.front() != kLease) return Damaged(row, value);
+  if (row.size() != kHeadBytes || row.front() != kLease) return DamagedLease(row, value);
   std::uint64_t bits = 0;
   for (const char byte : row.substr(1)) bits = bits << 8 | static_cast<std::uint8_t>(byte);
   NamedLease named{.id = LeaseId{static_cast<std::int64_t>(bits)}, .lease = {}};
   wire::Reader reader(value);
   while (reader.Next()) {
-    if (reader.type() != wire::Type::kVarint) return Damaged(row, value);
+    if (reader.type() != wire::Type::kVarint) return DamagedLease(row, value);
     if (reader.field() == 1) named.lease.ttl_seconds = static_cast<std::int64_t>(reader.varint());
     if (reader.field() == 2) named.lease.deadline = ClusterTime{reader.varint()};
   }
-  if (!reader.ok() || named.lease.ttl_seconds <= 0 || named.id == LeaseId{0}) return Damaged(row, value);
+  if (!reader.ok() || named.lease.ttl_seconds <= 0 || named.id == LeaseId{0}) return DamagedLease(row, value);
   return named;
 }
 
 CursorBounds LeaseRows() { return {.lower = std::string(1, kLease), .upper = After(std::string(1, kLease))}; }
 
 std::string AttachedRow(LeaseId id, std::string_view user_key) {
-  std::string row = Head(kAttached, id);
+  std::string row = RowHead(kAttached, id);
   row.append(user_key);
   return row;
 }
 
 CursorBounds AttachedRows(LeaseId id) {
-  std::string head = Head(kAttached, id);
+  std::string head = RowHead(kAttached, id);
   std::string after = After(head);
   return {.lower = std::move(head), .upper = std::move(after)};
 }

@@ -10,7 +10,7 @@ namespace cairn::kv {
 namespace {
 
 // What stands before each row in its block.
-struct Head {
+struct RecordHead {
   std::int64_t main;
   std::uint32_t sub;
   std::uint32_t size;
@@ -85,7 +85,7 @@ std::string_view RecordCache::Contents::Find(RevisionId id) const {
   for (const std::atomic<std::uint64_t>& place : wanted.In(*places_)) {
     const char* row = RowAt(place, wanted.tag);
     if (row == nullptr) continue;
-    Head head;
+    RecordHead head;
     std::memcpy(&head, row, sizeof(head));
     if (head.main == id.main.value() && head.sub == id.sub) return {row + sizeof(head), head.size};
   }
@@ -116,9 +116,9 @@ void RecordCache::BeginBlock() {
 
 void RecordCache::Insert(RevisionId id, std::string_view row) {
   if (row.size() > kMaxRow) return;
-  const Head head{.main = id.main.value(),
-                  .sub = static_cast<std::uint32_t>(id.sub),
-                  .size = static_cast<std::uint32_t>(row.size())};
+  const RecordHead head{.main = id.main.value(),
+                        .sub = static_cast<std::uint32_t>(id.sub),
+                        .size = static_cast<std::uint32_t>(row.size())};
   const std::size_t needed = (sizeof(head) + row.size() + kAlignment - 1) / kAlignment * kAlignment;
 
   absl::MutexLock lock(&inserting_);

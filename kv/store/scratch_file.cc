@@ -17,7 +17,7 @@
 namespace cairn::kv {
 namespace {
 
-absl::Status Failed(std::string_view doing, const std::string& path) {
+absl::Status ScratchFailed(std::string_view doing, const std::string& path) {
   const int error = errno;
   const std::string text = fmt::format("cannot {} a temporary file at {}: {}", doing, path,
                                        std::generic_category().message(error));
@@ -36,7 +36,7 @@ int OpenUnnamed(std::string path) {
 absl::StatusOr<std::unique_ptr<ScratchFile>> ScratchFile::Open(const std::string& path,
                                                                std::uint64_t reserve) {
   const int descriptor = path.empty() ? ::memfd_create("cairn-scratch", MFD_CLOEXEC) : OpenUnnamed(path);
-  if (descriptor < 0) return Failed("make", path);
+  if (descriptor < 0) return ScratchFailed("make", path);
   return std::unique_ptr<ScratchFile>(new ScratchFile(descriptor, path, reserve));
 }
 
@@ -45,7 +45,7 @@ ScratchFile::~ScratchFile() { ::close(descriptor_); }
 absl::Status ScratchFile::CheckRoomFor(std::size_t bytes) const {
   if (path_.empty()) return absl::OkStatus();
   struct statvfs disk{};
-  if (::fstatvfs(descriptor_, &disk) != 0) return Failed("measure the room for", path_);
+  if (::fstatvfs(descriptor_, &disk) != 0) return ScratchFailed("measure the room for", path_);
   const std::uint64_t free = disk.f_bavail * disk.f_frsize;
   if (free >= reserve_ + bytes) return absl::OkStatus();
   return absl::ResourceExhaustedError(fmt::format(
@@ -57,7 +57,7 @@ absl::Status ScratchFile::Append(std::string_view bytes) {
   while (!bytes.empty()) {
     const ssize_t put = ::pwrite(descriptor_, bytes.data(), bytes.size(), static_cast<off_t>(size_));
     if (put < 0 && errno == EINTR) continue;
-    if (put < 0) return Failed("write to", path_);
+    if (put < 0) return ScratchFailed("write to", path_);
     size_ += static_cast<std::uint64_t>(put);
     bytes.remove_prefix(static_cast<std::size_t>(put));
   }
@@ -65,7 +65,7 @@ absl::Status ScratchFile::Append(std::string_view bytes) {
 }
 
 absl::Status ScratchFile::ReadAt(std::uint64_t offset, std::size_t length, std::string& out) const {
-  return files::ReadAt(descriptor_, offset, length, out) ? absl::OkStatus() : Failed("read", path_);
+  return files::ReadAt(descriptor_, offset, length, out) ? absl::OkStatus() : ScratchFailed("read", path_);
 }
 
 void ScratchFile::Forget(std::uint64_t end) {

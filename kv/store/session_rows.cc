@@ -30,7 +30,7 @@ CursorBounds AllOf(char sort) {
   return {.lower = std::string(1, sort), .upper = std::string(1, static_cast<char>(sort + 1))};
 }
 
-absl::Status Damaged(std::string_view what, std::string_view row) {
+absl::Status DamagedSession(std::string_view what, std::string_view row) {
   return absl::DataLossError(fmt::format("store: {} of {} bytes cannot be decoded", what, row.size()));
 }
 
@@ -50,16 +50,17 @@ std::string EncodeSession(const Session& session) {
 }
 
 absl::StatusOr<NamedSession> DecodeSession(std::string_view row, std::string_view value) {
-  if (row.size() != 1 + kNumberBytes || row.front() != kSession) return Damaged("the row of a session", row);
+  if (row.size() != 1 + kNumberBytes || row.front() != kSession)
+    return DamagedSession("the row of a session", row);
   NamedSession named{.id = SessionId{static_cast<std::int64_t>(NumberAt(row, 1))}, .session = {}};
   wire::Reader reader(value);
   while (reader.Next()) {
-    if (reader.type() != wire::Type::kVarint) return Damaged("a session", value);
+    if (reader.type() != wire::Type::kVarint) return DamagedSession("a session", value);
     if (reader.field() == 1) named.session.ttl_seconds = static_cast<std::int64_t>(reader.varint());
     if (reader.field() == 2) named.session.deadline = ClusterTime{reader.varint()};
   }
   if (!reader.ok() || named.session.ttl_seconds <= 0 || named.id == SessionId{0}) {
-    return Damaged("a session", value);
+    return DamagedSession("a session", value);
   }
   return named;
 }
@@ -96,10 +97,10 @@ absl::StatusOr<std::vector<NumberedAnswer>> DecodeAnswers(std::string_view value
     } else if (is_answer && !answers.empty()) {
       answers.back().answer = reader.bytes();
     } else {
-      return Damaged("a row of answers", value);
+      return DamagedSession("a row of answers", value);
     }
   }
-  if (!reader.ok() || answers.empty()) return Damaged("a row of answers", value);
+  if (!reader.ok() || answers.empty()) return DamagedSession("a row of answers", value);
   return answers;
 }
 
@@ -121,7 +122,7 @@ absl::StatusOr<RememberedAnswer> DecodeAnswer(std::string_view value) {
   while (reader.Next()) {
     const bool is_bytes = reader.field() == 4 || reader.field() == 5;
     if (reader.type() != (is_bytes ? wire::Type::kBytes : wire::Type::kVarint)) {
-      return Damaged("a remembered answer", value);
+      return DamagedSession("a remembered answer", value);
     }
     if (reader.field() == 1) answer.answered = reader.varint();
     if (reader.field() == 2) answer.revision = Revision{static_cast<std::int64_t>(reader.varint())};
@@ -129,14 +130,14 @@ absl::StatusOr<RememberedAnswer> DecodeAnswer(std::string_view value) {
     if (reader.field() == 4) message = reader.bytes();
     if (reader.field() == 5) answer.body = std::string(reader.bytes());
   }
-  if (!reader.ok() || answer.revision < kFirstRevision) return Damaged("a remembered answer", value);
+  if (!reader.ok() || answer.revision < kFirstRevision) return DamagedSession("a remembered answer", value);
   answer.status = absl::Status(code, std::string(message));
   return answer;
 }
 
 absl::StatusOr<AnswersPlace> DecodeAnswersRow(std::string_view row) {
   if (row.size() != 1 + 2 * kNumberBytes || row.front() != kAnswers) {
-    return Damaged("the key of a row of answers", row);
+    return DamagedSession("the key of a row of answers", row);
   }
   return AnswersPlace{.session = SessionId{static_cast<std::int64_t>(NumberAt(row, 1))},
                       .number = NumberAt(row, 1 + kNumberBytes)};

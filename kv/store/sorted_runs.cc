@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t kBufferBytes = 16 << 10;
 
 // How a key begins in the file. Only this process reads it, so it is as it is in memory.
-struct Head {
+struct RunHead {
   std::int64_t number;
   std::uint64_t place;
   std::int64_t main;
@@ -41,15 +41,15 @@ class SortedRuns::RunReader {
   // The next key becomes the current one. False at the end.
   absl::StatusOr<bool> Next() {
     if (read_ == buffer_.size() && run_.begin == run_.end) return false;
-    CAIRN_RETURN_IF_ERROR(Need(sizeof(Head)));
-    Head head;
+    CAIRN_RETURN_IF_ERROR(Need(sizeof(RunHead)));
+    RunHead head;
     std::memcpy(&head, buffer_.data() + read_, sizeof(head));
-    CAIRN_RETURN_IF_ERROR(Need(sizeof(Head) + head.value_bytes));
+    CAIRN_RETURN_IF_ERROR(Need(sizeof(RunHead) + head.value_bytes));
     key_.number = head.number;
     key_.place = head.place;
     key_.id = {.main = Revision{head.main}, .sub = head.sub};
-    key_.value.assign(buffer_, read_ + sizeof(Head), head.value_bytes);
-    read_ += sizeof(Head) + head.value_bytes;
+    key_.value.assign(buffer_, read_ + sizeof(RunHead), head.value_bytes);
+    read_ += sizeof(RunHead) + head.value_bytes;
     return true;
   }
 
@@ -157,11 +157,11 @@ void SortedRuns::LowerBound() {
 }
 
 absl::Status SortedRuns::Write(const SortKey& key) {
-  const Head head{.number = key.number,
-                  .place = key.place,
-                  .main = key.id.main.value(),
-                  .sub = key.id.sub,
-                  .value_bytes = key.value.size()};
+  const RunHead head{.number = key.number,
+                     .place = key.place,
+                     .main = key.id.main.value(),
+                     .sub = key.id.sub,
+                     .value_bytes = key.value.size()};
   unwritten_.append(reinterpret_cast<const char*>(&head), sizeof(head));
   unwritten_ += key.value;
   if (unwritten_.size() < kBufferBytes) return absl::OkStatus();

@@ -11,11 +11,11 @@ namespace cairn::raft {
 namespace {
 
 // Roughly what an entry costs in memory beside its payload.
-constexpr std::size_t kEntryOverhead = 96;
+constexpr std::size_t kQueuedEntryOverhead = 96;
 
 std::size_t SizeOf(const std::vector<Entry>& entries) {
   std::size_t size = 0;
-  for (const Entry& entry : entries) size += kEntryOverhead + entry.payload.size();
+  for (const Entry& entry : entries) size += kQueuedEntryOverhead + entry.payload.size();
   return size;
 }
 

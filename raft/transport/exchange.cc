@@ -10,7 +10,7 @@
 namespace cairn::raft {
 namespace {
 
-constexpr char kMethod[] = "/cairn.raft.wire.Peer/Exchange";
+constexpr char kExchangeMethod[] = "/cairn.raft.wire.Peer/Exchange";
 
 // Nobody sends more before it has introduced itself; strangers get no memory from us.
 constexpr std::size_t kMaxGreetingBytes = 4096;
@@ -22,7 +22,8 @@ std::shared_ptr<Exchange> Exchange::Dial(const Environment& environment, Complet
                                          NodeId peer) {
   std::shared_ptr<Exchange> exchange(new Exchange(environment, loop, host, peer));
   exchange->StartTimer();
-  exchange->stream_ = DialledStream::Start(loop, channel, kMethod, DialledStream::Wait::kYes, exchange);
+  exchange->stream_ =
+      DialledStream::Start(loop, channel, kExchangeMethod, DialledStream::Wait::kYes, exchange);
   return exchange;
 }
 

@@ -8,7 +8,7 @@ namespace cairn::raft {
 namespace {
 
 // Nobody serves this; that a server says so is the answer.
-constexpr char kMethod[] = "/cairn.raft.wire.Peer/AreYouThere";
+constexpr char kProbeMethod[] = "/cairn.raft.wire.Peer/AreYouThere";
 
 // A refusal comes at once; who has not answered by then is busy or silent, and heartbeats will tell.
 constexpr std::chrono::milliseconds kPatience{500};
@@ -33,8 +33,9 @@ std::shared_ptr<Reachability> Reachability::Ask(const Environment& environment, 
   question->done_ = std::move(done);
   question->context_.set_wait_for_ready(false);
   question->context_.set_deadline(std::chrono::system_clock::now() + kPatience);
-  question->call_ = grpc::GenericStub(DialPeer(target, environment.options))
-                        .PrepareUnaryCall(&question->context_, kMethod, grpc::ByteBuffer(), loop.queue());
+  question->call_ =
+      grpc::GenericStub(DialPeer(target, environment.options))
+          .PrepareUnaryCall(&question->context_, kProbeMethod, grpc::ByteBuffer(), loop.queue());
   question->keep_ = question;
   question->call_->StartCall();
   question->call_->Finish(&question->response_, &question->status_,

@@ -62,7 +62,7 @@ absl::StatusOr<SnapshotPart> Read(const wire::SnapshotPart& in, FrameReader& fra
   return absl::DataLossError("a snapshot part of an unknown kind");
 }
 
-absl::StatusOr<SnapshotPart> Decode(FrameReader& frame) {
+absl::StatusOr<SnapshotPart> DecodePart(FrameReader& frame) {
   CAIRN_ASSIGN_OR_RETURN(const std::string_view bytes, frame.ReadHeader(FrameMagic::kSnapshot));
   wire::SnapshotPart header;
   if (!header.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
@@ -85,12 +85,12 @@ grpc::ByteBuffer EncodeSnapshotPart(const SnapshotPart& part) {
 
 absl::StatusOr<SnapshotPart> DecodeSnapshotPart(const grpc::ByteBuffer& buffer) {
   FrameReader frame(buffer);
-  return Decode(frame);
+  return DecodePart(frame);
 }
 
 absl::StatusOr<SnapshotPart> DecodeSnapshotPart(std::shared_ptr<const void> owner, std::string_view bytes) {
   FrameReader frame(std::move(owner), bytes);
-  return Decode(frame);
+  return DecodePart(frame);
 }
 
 }  // namespace cairn::raft

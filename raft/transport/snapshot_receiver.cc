@@ -16,7 +16,7 @@ namespace {
 constexpr std::size_t kMaxStreams = 32;
 
 // Of those, streams that are not introduced: for one more the oldest has to go (peers.cc says why).
-constexpr std::size_t kMaxStrangers = 16;
+constexpr std::size_t kMaxStrangeSenders = 16;
 
 // For the first message, which a stranger may have sent; a manifest is a list of file names.
 constexpr std::size_t kMaxBeginBytes = 1 << 20;
@@ -190,7 +190,7 @@ void SnapshotReceiver::OnAccepted(const std::shared_ptr<Incoming>& incoming) {
   streams_.insert(incoming);
   strangers_in_.push_back(incoming);
   if (closed_ || streams_.size() > kMaxStreams) incoming->Cancel();
-  if (strangers_in_.size() > kMaxStrangers) {
+  if (strangers_in_.size() > kMaxStrangeSenders) {
     CAIRN_PROBE("snapshot_stranger_pushed_out");
     strangers_in_.front()->Cancel();
     strangers_in_.pop_front();

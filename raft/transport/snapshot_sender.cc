@@ -13,7 +13,7 @@
 namespace cairn::raft {
 namespace {
 
-constexpr char kMethod[] = "/cairn.raft.wire.Snapshots/Send";
+constexpr char kSendMethod[] = "/cairn.raft.wire.Snapshots/Send";
 
 // Chunks to each period of silence, at least, however low the rate.
 constexpr std::uint64_t kChunksPerSilence = 4;
@@ -69,7 +69,7 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
     empty_sent_ = false;
     silent_ = false;
     --attempts_left_;
-    stream_ = DialledStream::Start(sender_.loop_, DialPeer(target, sender_.environment_.options), kMethod,
+    stream_ = DialledStream::Start(sender_.loop_, DialPeer(target, sender_.environment_.options), kSendMethod,
                                    DialledStream::Wait::kNo, std::make_shared<Attempted>(shared_from_this()));
     WatchFor(sender_.environment_.options.snapshot_silence);
   }

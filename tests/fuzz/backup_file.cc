@@ -55,7 +55,7 @@ std::string HeadOf(std::string_view description) {
   return head + kv::EncodeBackupChecksum(Checksum(head));
 }
 
-bool Run(std::string_view input) {
+bool RunBackupFile(std::string_view input) {
   [[maybe_unused]] static const bool silent = google::protobuf::SetLogHandler(nullptr) != nullptr;
   ReadAll(std::string(input)).IgnoreError();
   const std::string head = HeadOf(input);
@@ -72,7 +72,7 @@ bool Run(std::string_view input) {
   return true;
 }
 
-std::vector<std::string> Seeds() {
+std::vector<std::string> BackupFileSeeds() {
   std::vector<std::string> seeds;
   for (const std::uint64_t size :
        {std::uint64_t{0}, std::uint64_t{8}, std::uint64_t{5000}, std::uint64_t{1} << 40}) {
@@ -94,6 +94,6 @@ std::vector<std::string> Seeds() {
 
 }  // namespace
 
-extern const Target kBackupFile = {"backup_file", Run, Seeds};
+extern const Target kBackupFile = {"backup_file", RunBackupFile, BackupFileSeeds};
 
 }  // namespace cairn::fuzz

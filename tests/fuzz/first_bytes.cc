@@ -9,7 +9,7 @@
 namespace cairn::fuzz {
 namespace {
 
-bool Run(std::string_view bytes) {
+bool RunFirstBytes(std::string_view bytes) {
   using kv::api::Protocol;
   const Protocol whole = kv::api::ClassifyFirstBytes(bytes);
   if (bytes.size() >= kv::api::kFirstBytesNeeded)
@@ -31,7 +31,7 @@ bool Run(std::string_view bytes) {
   return true;
 }
 
-std::vector<std::string> Seeds() {
+std::vector<std::string> FirstBytesSeeds() {
   return {
       "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n",
       "GET /health?serializable=true&exclude=NO%53PACE HTTP/1.1\r\nHost: localhost:2379\r\n\r\n",
@@ -42,6 +42,6 @@ std::vector<std::string> Seeds() {
 
 }  // namespace
 
-extern const Target kFirstBytes = {"first_bytes", Run, Seeds};
+extern const Target kFirstBytes = {"first_bytes", RunFirstBytes, FirstBytesSeeds};
 
 }  // namespace cairn::fuzz

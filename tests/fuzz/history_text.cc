@@ -38,9 +38,11 @@ bool RunEdn(std::string_view bytes) {
   return any && reader.error().empty();
 }
 
-bool Run(std::string_view bytes) { return bytes.starts_with('{') && RunLine(bytes) ? true : RunEdn(bytes); }
+bool RunHistoryText(std::string_view bytes) {
+  return bytes.starts_with('{') && RunLine(bytes) ? true : RunEdn(bytes);
+}
 
-std::vector<std::string> Seeds() {
+std::vector<std::string> HistoryTextSeeds() {
   return {
       R"({"process":3,"f":"put","start":1,"end":9,"outcome":"ok","node":2,"revision":17,"key":"k1","value":"a\n\u00e9\ud83d\ude00"})",
       R"({"process":0,"f":"get","start":1,"end":9,"outcome":"ok","key":"k1","value":null,"version":0,"mod_revision":0})",
@@ -53,6 +55,6 @@ std::vector<std::string> Seeds() {
 
 }  // namespace
 
-extern const Target kHistoryText = {"history_text", Run, Seeds};
+extern const Target kHistoryText = {"history_text", RunHistoryText, HistoryTextSeeds};
 
 }  // namespace cairn::fuzz

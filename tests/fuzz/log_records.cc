@@ -22,7 +22,7 @@ constexpr LogOptions kOptions{.segment_bytes = 8192, .spare_segments = 0};
 constexpr std::size_t kHeaderInput = 128;
 const std::string kName = SegmentName(Generation{1});
 
-bool Run(std::string_view bytes) {
+bool RunLogRecords(std::string_view bytes) {
   if (bytes.size() < 1 + kHeaderInput) return false;
   const bool reseal = (bytes[0] & 1) != 0;
   bytes.remove_prefix(1);
@@ -43,7 +43,7 @@ bool Run(std::string_view bytes) {
   return true;
 }
 
-std::vector<std::string> Seeds() {
+std::vector<std::string> LogRecordsSeeds() {
   SimDisk disk;
   const SegmentedLog::Opened opened = SegmentedLog::Open(disk, kOptions).value();
   const auto write = [&](LogWrite write) { (void)opened.log->Write({&write, 1}); };
@@ -57,6 +57,6 @@ std::vector<std::string> Seeds() {
 
 }  // namespace
 
-extern const Target kLogRecords = {"log_records", Run, Seeds};
+extern const Target kLogRecords = {"log_records", RunLogRecords, LogRecordsSeeds};
 
 }  // namespace cairn::fuzz

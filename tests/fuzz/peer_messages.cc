@@ -15,7 +15,7 @@
 namespace cairn::fuzz {
 namespace {
 
-bool Run(std::string_view input) {
+bool RunPeerMessages(std::string_view input) {
   const std::string bytes = FrameFromInput(raft::FrameMagic::kExchange, input);
   const absl::StatusOr<raft::Frame> frame = raft::DecodeFrame(nullptr, bytes);
   if (!frame.ok()) return false;
@@ -27,7 +27,7 @@ bool Run(std::string_view input) {
   return true;
 }
 
-std::vector<std::string> Seeds() {
+std::vector<std::string> PeerMessagesSeeds() {
   Rng rng(1);
   std::vector<std::string> seeds;
   for (int i = 0; i < 16; ++i) {
@@ -40,6 +40,6 @@ std::vector<std::string> Seeds() {
 
 }  // namespace
 
-extern const Target kPeerMessages = {"peer_messages", Run, Seeds};
+extern const Target kPeerMessages = {"peer_messages", RunPeerMessages, PeerMessagesSeeds};
 
 }  // namespace cairn::fuzz

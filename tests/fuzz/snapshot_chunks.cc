@@ -13,7 +13,7 @@
 namespace cairn::fuzz {
 namespace {
 
-bool Run(std::string_view input) {
+bool RunSnapshotChunks(std::string_view input) {
   const std::string bytes = FrameFromInput(raft::FrameMagic::kSnapshot, input);
   const absl::StatusOr<raft::SnapshotPart> part = raft::DecodeSnapshotPart(nullptr, bytes);
   if (!part.ok()) return false;
@@ -27,7 +27,7 @@ bool Run(std::string_view input) {
   return true;
 }
 
-std::vector<std::string> Seeds() {
+std::vector<std::string> SnapshotChunksSeeds() {
   Rng rng(1);
   raft::SnapshotBegin begin;
   begin.meta.last = {raft::Term{3}, raft::Index{17}};
@@ -48,6 +48,6 @@ std::vector<std::string> Seeds() {
 
 }  // namespace
 
-extern const Target kSnapshotChunks = {"snapshot_chunks", Run, Seeds};
+extern const Target kSnapshotChunks = {"snapshot_chunks", RunSnapshotChunks, SnapshotChunksSeeds};
 
 }  // namespace cairn::fuzz

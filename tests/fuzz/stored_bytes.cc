@@ -119,7 +119,7 @@ absl::StatusOr<kv::Lease> DecodeLease(std::string_view value) {
   return named->lease;
 }
 
-bool Run(std::string_view input) {
+bool RunStoredBytes(std::string_view input) {
   // Protobuf says of each string that is not UTF-8 that it refuses it.
   [[maybe_unused]] static const bool silent = google::protobuf::SetLogHandler(nullptr) != nullptr;
   if (input.empty()) return false;
@@ -157,7 +157,7 @@ bool Run(std::string_view input) {
   CAIRN_ASSERT(false, "no decoder {}", static_cast<int>(decoder));
 }
 
-std::vector<std::string> Seeds() {
+std::vector<std::string> StoredBytesSeeds() {
   std::vector<std::string> seeds;
   const auto add = [&seeds](Decoder decoder, std::string_view bytes) {
     seeds.push_back(static_cast<char>(decoder) + std::string(bytes));
@@ -205,6 +205,6 @@ std::vector<std::string> Seeds() {
 
 }  // namespace
 
-extern const Target kStoredBytes = {"stored_bytes", Run, Seeds};
+extern const Target kStoredBytes = {"stored_bytes", RunStoredBytes, StoredBytesSeeds};
 
 }  // namespace cairn::fuzz

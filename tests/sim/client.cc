@@ -9,12 +9,12 @@
 #include "kv/model/errors.h"
 #include "kv/model/session_command.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/sim_clock.h"
 
 namespace cairn::sim {
 namespace {
 
-constexpr SimClock::Micros kSecond = 1'000'000;
-constexpr SimClock::Micros kPatience = 8 * kSecond;
+constexpr SimClock::Micros kClientPatience = 8 * kSecond;
 constexpr SimClock::Micros kShortRest = 20'000;
 constexpr SimClock::Micros kLongRest = 400'000;
 constexpr std::uint64_t kKeys = 16;
@@ -45,7 +45,7 @@ void Client::Begin() {
   at_ = cluster_.AnyMachine();
   if (!cluster_.member(at_).up()) return Rest();
   asks_ = true;
-  cluster_.clock().After(kPatience, [this, turn = turn_] {
+  cluster_.clock().After(kClientPatience, [this, turn = turn_] {
     if (turn == turn_) Rest();  // The member is paused; its answer may still come, and is judged then.
   });
   Choose();

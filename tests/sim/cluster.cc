@@ -9,6 +9,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 #include "tests/sim/client.h"
+#include "tests/sim/sim_clock.h"
 #include "tests/sim/watcher.h"
 
 namespace cairn::sim {
@@ -17,9 +18,6 @@ using raft::NodeId;
 using raft::Replica;
 
 namespace {
-
-constexpr SimClock::Micros kMillisecond = 1000;
-constexpr SimClock::Micros kSecond = 1'000'000;
 
 // It is full, or does not work.
 bool IsOfTheDisk(const absl::Status& status) {

@@ -10,11 +10,11 @@
 
 #include "raft/base/assert.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/sim_clock.h"
 
 namespace cairn::sim {
 namespace {
 
-constexpr SimClock::Micros kSecond = 1'000'000;
 constexpr SimClock::Micros kStorm = 45 * kSecond;
 constexpr SimClock::Micros kRound = 60 * kSecond;  // At most: a storm, and a calm that is over in time.
 constexpr int kClients = 4;

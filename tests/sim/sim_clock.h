@@ -66,4 +66,7 @@ class SimClock {
   std::vector<std::size_t> free_;
 };
 
+inline constexpr SimClock::Micros kMillisecond = 1000;
+inline constexpr SimClock::Micros kSecond = 1000 * kMillisecond;
+
 }  // namespace cairn::sim

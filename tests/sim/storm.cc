@@ -10,14 +10,13 @@
 #include "raft/base/status.h"
 #include "raft/log/recovery.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/sim_clock.h"
 
 namespace cairn::sim {
 namespace {
 
 using raft::NodeId;
 
-constexpr SimClock::Micros kMillisecond = 1000;
-constexpr SimClock::Micros kSecond = 1'000'000;
 // A leader looks every election timeout whether it has heard a majority since: two of them, and some
 // patience.
 constexpr SimClock::Micros kResigns = 1'200 * kMillisecond;

@@ -9,14 +9,10 @@
 
 #include "raft/base/assert.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/sim_clock.h"
 
 namespace cairn::sim {
-namespace {
-
-constexpr SimClock::Micros kMillisecond = 1000;
-constexpr SimClock::Micros kSecond = 1'000'000;
-
-}  // namespace
+namespace {}  // namespace
 
 // The first watches everything, the others a part.
 Watcher::Watcher(std::uint64_t number, Cluster& cluster) : number_(number), cluster_(cluster) {

@@ -8,6 +8,7 @@ set_tests_properties(tidy.includes tidy.sabotage tidy.one_definition PROPERTIES 
 
 # For `./dev lint`, which installs what this needs; clang-tidy loads it, so none of our sanitizers.
 if(CAIRN_FUZZERS)
-  add_library(cairn_own_declarations MODULE EXCLUDE_FROM_ALL own_declarations.cc)
-  target_include_directories(cairn_own_declarations SYSTEM PRIVATE /usr/lib/llvm-19/include)
+  add_library(cairn_tidy_plugins MODULE EXCLUDE_FROM_ALL own_declarations.cc sources_apart.cc)
+  target_include_directories(cairn_tidy_plugins SYSTEM PRIVATE /usr/lib/llvm-19/include)
+  target_compile_options(cairn_tidy_plugins PRIVATE -O0)
 endif()

@@ -13,13 +13,13 @@ namespace pb = kv::client::pb;
 
 constexpr std::size_t kVoters = 3;
 constexpr std::size_t kLearner = kVoters;  // Its place among the nodes.
-constexpr std::chrono::seconds kPatience{30};
+constexpr std::chrono::seconds kChorePatience{30};
 
 // Three members, and the place of a fourth.
 absl::StatusOr<std::unique_ptr<jepsen::Cluster>> StartWithVacancy(const TrialGround& ground) {
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<jepsen::Cluster> cluster,
                          StartCluster(ground.options.cairn, kVoters + 1, ground.options, ground.directory));
-  cluster->node(kLearner).Stop(kPatience);
+  cluster->node(kLearner).Stop(kChorePatience);
   CAIRN_RETURN_IF_ERROR(cluster->RemoveMember(kLearner));
   return cluster;
 }
@@ -33,7 +33,7 @@ absl::Status DoChores(jepsen::Cluster& cluster, std::size_t leader) {
   CAIRN_RETURN_IF_ERROR(client.kv().Compact(compaction).status());
   std::future<absl::Status> backup = std::async(std::launch::async, [&] {
     kv::client::CallOptions options;
-    options.timeout = kPatience;
+    options.timeout = kChorePatience;
     return client.maintenance().Snapshot(leader, options,
                                          [](const pb::SnapshotResponse&) { return absl::OkStatus(); });
   });
@@ -61,7 +61,7 @@ absl::Status TryChores(const TrialGround& ground) {
   calm.warm_up = 2 * options.duration;  // What the filling has left to do would make the chores look cheap.
   CAIRN_RETURN_IF_ERROR(meter.Measure(Load::kPutCalm, calm));
 
-  CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster->FindLeader(kPatience));
+  CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster->FindLeader(kChorePatience));
   const double others_cpu = ground.comparison.others_cpu;  // The learner would count as noise.
   std::future<absl::StatusOr<Measurement>> load =
       std::async(std::launch::async, [&] { return meter.Try(NameOf(Load::kPutBesideChores), paced); });

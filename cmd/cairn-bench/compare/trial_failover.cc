@@ -10,7 +10,7 @@
 namespace cairn::bench {
 namespace {
 
-constexpr std::chrono::seconds kPatience{30};
+constexpr std::chrono::seconds kFailoverPatience{30};
 constexpr std::chrono::milliseconds kSettle{200};  // For who is back to have a stream to everybody.
 
 absl::Status Strike(jepsen::Cluster& cluster, Load load, int signal, const TrialGround& ground) {
@@ -18,10 +18,11 @@ absl::Status Strike(jepsen::Cluster& cluster, Load load, int signal, const Trial
   const Clock::time_point began = Clock::now();
   std::vector<Clock::duration> times;
   for (int strike = 1; strike <= ground.options.failovers; ++strike) {
-    CAIRN_RETURN_IF_ERROR(cluster.WaitAllServing(kPatience));
+    CAIRN_RETURN_IF_ERROR(cluster.WaitAllServing(kFailoverPatience));
     if (!jepsen::Pause(kSettle)) return absl::CancelledError("interrupted");
-    CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster.FindLeader(kPatience));
-    CAIRN_ASSIGN_OR_RETURN(times.emplace_back(), jepsen::TimeFailover(cluster, leader, signal, kPatience));
+    CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster.FindLeader(kFailoverPatience));
+    CAIRN_ASSIGN_OR_RETURN(times.emplace_back(),
+                           jepsen::TimeFailover(cluster, leader, signal, kFailoverPatience));
     progress.Show(Clock::now() - began, strike, /*failed=*/0);
   }
   ground.comparison.measurements[{Contender::kCairn, load}].push_back(MeasurementOf(times));

@@ -10,7 +10,7 @@
 namespace cairn::bench {
 namespace {
 
-constexpr std::chrono::seconds kPatience{5};
+constexpr std::chrono::seconds kConnectPatience{5};
 
 // As cheap as gRPC allows. Its own retries keep a copy of each request, whether or not they happen, and cost
 // a seventh of a call's instructions; a request of ours that fails is to be counted, not repeated.
@@ -39,7 +39,7 @@ absl::StatusOr<std::vector<std::shared_ptr<grpc::Channel>>> Connect(
     channels.push_back(MakeLeanChannel(endpoint));
     channels.back()->GetState(/*try_to_connect=*/true);
   }
-  const auto deadline = std::chrono::system_clock::now() + kPatience;
+  const auto deadline = std::chrono::system_clock::now() + kConnectPatience;
   for (std::size_t i = 0; i < channels.size(); ++i) {
     if (channels[i]->WaitForConnected(deadline)) continue;
     return absl::UnavailableError(

@@ -56,13 +56,13 @@ Usages UsagesOf(const std::vector<pid_t>& processes) {
   return usages;
 }
 
-double Seconds(std::chrono::nanoseconds time) { return std::chrono::duration<double>(time).count(); }
+double InSeconds(std::chrono::nanoseconds time) { return std::chrono::duration<double>(time).count(); }
 
 void AddUsages(const Usages& before, const Usages& after, Measurement& measurement) {
   for (const auto& [process, usage] : after) {
     const auto earlier = before.find(process);
     if (earlier == before.end()) continue;
-    const double cpu = Seconds(usage.cpu - earlier->second.cpu);
+    const double cpu = InSeconds(usage.cpu - earlier->second.cpu);
     if (process == getpid()) {
       measurement.cpu_seconds = cpu;
       measurement.peak_bytes = usage.peak_bytes;
@@ -151,7 +151,7 @@ absl::StatusOr<Measurement> Measure(const LoadOptions& wanted, ProgressLine& pro
   AddUsages(before, UsagesOf(processes), measurement);
   measurement.total = measurement.tally.Total();
   const bool timed = phase.end() != Clock::time_point::max();
-  measurement.seconds = Seconds(timed ? phase.end() - phase.began() : measurement.tally.last_answer());
+  measurement.seconds = InSeconds(timed ? phase.end() - phase.began() : measurement.tally.last_answer());
   return measurement;
 }
 

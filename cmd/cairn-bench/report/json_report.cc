@@ -22,7 +22,7 @@ const char* NameOf(KeyOrder order) {
   return "sequential";
 }
 
-Json Load(const LoadOptions& options) {
+Json LoadAsJson(const LoadOptions& options) {
   Json json;
   json["operation"] = options.operation;
   json["clients"] = options.clients;
@@ -62,7 +62,7 @@ Json Series(const Tally::Series& series) {
 
 Json JsonReport(const Measurement& measurement) {
   const Histogram& latencies = measurement.total.latencies;
-  Json json = Load(measurement.options);
+  Json json = LoadAsJson(measurement.options);
   json["operations"] = latencies.count();
   json["seconds"] = measurement.seconds;
   json["per_second"] = measurement.PerSecond();

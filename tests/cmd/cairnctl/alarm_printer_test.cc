@@ -1,13 +1,12 @@
 #include <gtest/gtest.h>
 
 #include "cmd/cairnctl/printer.h"
+#include "tests/cmd/cairnctl/printing.h"
 
 // Golden strings: what etcdctl 3.4.23 printed for the same answers; with -w fields it ends with a panic,
 // since answers about alarms have no header.
 namespace cairn::ctl {
 namespace {
-
-std::unique_ptr<Printer> Of(const std::string& format) { return MakePrinter({.format = format}); }
 
 pb::AlarmResponse Two() {
   pb::AlarmResponse response;

@@ -1,12 +1,11 @@
 #include <gtest/gtest.h>
 
 #include "cmd/cairnctl/printer.h"
+#include "tests/cmd/cairnctl/printing.h"
 
 // Golden strings: what etcdctl 3.4.23 printed for the same answers.
 namespace cairn::ctl {
 namespace {
-
-constexpr std::int64_t kLease = 0x0568a226ef1e0c10;
 
 template <typename Response>
 Response Answer() {
@@ -18,20 +17,11 @@ Response Answer() {
   return response;
 }
 
-// Not with +: GCC 12 reports overlapping copies inside its own std::string (GCC bug 105651).
-std::string Cat(std::initializer_list<std::string_view> parts) {
-  std::string all;
-  for (const std::string_view part : parts) all += part;
-  return all;
-}
-
 constexpr char kFields[] =
     "\"ClusterID\" : 16128400632968936350\n\"MemberID\" : 17010963214147749224\n\"Revision\" : 3\n"
     "\"RaftTerm\" : 2\n";
 constexpr char kJson[] =
     R"("cluster_id":16128400632968936350,"member_id":17010963214147749224,"revision":3,"raft_term":2)";
-
-std::unique_ptr<Printer> Of(const std::string& format) { return MakePrinter({.format = format}); }
 
 TEST(LeasePrinter, AGrant) {
   auto response = Answer<pb::LeaseGrantResponse>();

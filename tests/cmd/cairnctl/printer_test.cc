@@ -4,6 +4,7 @@
 
 #include "cairn/ctl.pb.h"
 #include "cmd/cairnctl/table.h"
+#include "tests/cmd/cairnctl/printing.h"
 
 // Golden strings: what etcdctl 3.4.23 printed for the same answers.
 namespace cairn::ctl {
@@ -34,13 +35,6 @@ pb::RangeResponse TwoKeys() {
   *response.add_kvs() = Kv("c", "x\ty\"\xc3\xa9\x01\xff", 5, 5, 1);
   response.set_count(2);
   return response;
-}
-
-// Not with +: GCC 12 reports overlapping copies inside its own std::string (GCC bug 105651).
-std::string Cat(std::initializer_list<std::string_view> parts) {
-  std::string all;
-  for (const std::string_view part : parts) all += part;
-  return all;
 }
 
 std::string Print(const std::string& format, const pb::RangeResponse& response) {

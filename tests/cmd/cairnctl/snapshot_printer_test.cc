@@ -2,12 +2,11 @@
 
 #include "cairn/ctl.pb.h"
 #include "cmd/cairnctl/printer.h"
+#include "tests/cmd/cairnctl/printing.h"
 
 // Golden strings: what etcdctl 3.4.23 printed for a file of its own.
 namespace cairn::ctl {
 namespace {
-
-std::unique_ptr<Printer> Of(const std::string& format) { return MakePrinter({.format = format}); }
 
 TEST(SnapshotPrinter, StatusInEveryFormat) {
   const SnapshotStatus status{.hash = 0xbb322e8f, .revision = 2, .keys = 5, .bytes = 20480};

@@ -1,14 +1,13 @@
 #include <gtest/gtest.h>
 
 #include "cmd/cairnctl/printer.h"
+#include "tests/cmd/cairnctl/printing.h"
 
 // Of these answers etcdctl has no tables, so what is golden here is ours.
 namespace cairn::ctl {
 namespace {
 
-constexpr std::int64_t kLease = 0x0568a226ef1e0c10;
-
-mvccpb::KeyValue Kv(const std::string& key, const std::string& value, std::int64_t lease = 0) {
+mvccpb::KeyValue TableKv(const std::string& key, const std::string& value, std::int64_t lease = 0) {
   mvccpb::KeyValue kv;
   kv.set_key(key);
   kv.set_value(value);
@@ -28,14 +27,14 @@ constexpr std::string_view kTwoKeys =
 +-----+--------+-----------------+--------------+---------+------------------+
 )";
 
-pb::RangeResponse TwoKeys() {
+pb::RangeResponse TwoRows() {
   pb::RangeResponse response;
-  *response.add_kvs() = Kv("a", "4");
-  *response.add_kvs() = Kv("b", "x\ty", kLease);
+  *response.add_kvs() = TableKv("a", "4");
+  *response.add_kvs() = TableKv("b", "x\ty", kLease);
   return response;
 }
 
-TEST(TablePrinter, KeysWithAllThatIsKnownOfThem) { EXPECT_EQ(MakeTablePrinter()->Get(TwoKeys()), kTwoKeys); }
+TEST(TablePrinter, KeysWithAllThatIsKnownOfThem) { EXPECT_EQ(MakeTablePrinter()->Get(TwoRows()), kTwoKeys); }
 
 TEST(TablePrinter, APutAndWhatWasBefore) {
   pb::PutResponse response;
@@ -47,7 +46,7 @@ TEST(TablePrinter, APutAndWhatWasBefore) {
 +----------+
 )";
   EXPECT_EQ(MakeTablePrinter()->Put(response), kPut);
-  *response.mutable_prev_kv() = Kv("a", "4");
+  *response.mutable_prev_kv() = TableKv("a", "4");
   std::string expected(kPut);
   expected += R"(+-----+-------+-----------------+--------------+---------+-------+
 | KEY | VALUE | CREATE REVISION | MOD REVISION | VERSION | LEASE |
@@ -62,7 +61,7 @@ TEST(TablePrinter, ATransactionAndItsAnswersInTheirOrder) {
   pb::TxnResponse response;
   response.mutable_header()->set_revision(12);
   response.set_succeeded(true);
-  *response.add_responses()->mutable_response_range() = TwoKeys();
+  *response.add_responses()->mutable_response_range() = TwoRows();
   pb::DeleteRangeResponse& deleted = *response.add_responses()->mutable_response_delete_range();
   deleted.mutable_header()->set_revision(12);
   deleted.set_deleted(3);
@@ -85,8 +84,8 @@ TEST(TablePrinter, ATransactionAndItsAnswersInTheirOrder) {
 TEST(TablePrinter, EventsWithTheValueBefore) {
   pb::WatchResponse response;
   mvccpb::Event& put = *response.add_events();
-  *put.mutable_kv() = Kv("a", "5");
-  *put.mutable_prev_kv() = Kv("a", "4");
+  *put.mutable_kv() = TableKv("a", "5");
+  *put.mutable_prev_kv() = TableKv("a", "4");
   mvccpb::Event& deletion = *response.add_events();
   deletion.set_type(mvccpb::Event::DELETE);
   deletion.mutable_kv()->set_key("a");

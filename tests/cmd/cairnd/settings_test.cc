@@ -18,7 +18,7 @@ absl::StatusOr<Settings> Make(const std::vector<std::string>& arguments) {
   return MakeSettings(*flags);
 }
 
-std::string Refusal(const std::vector<std::string>& arguments) {
+std::string RefusedSettings(const std::vector<std::string>& arguments) {
   const auto settings = Make(arguments);
   EXPECT_FALSE(settings.ok());
   return settings.ok() ? "" : std::string(MessageOf(settings.status()));
@@ -39,7 +39,7 @@ TEST(Settings, HttpIsOpenUnlessItIsToldOtherwise) {
   EXPECT_THAT(settings->http_origins, ElementsAre("http://a:1", "http://b"));
   EXPECT_EQ(settings->listen_metrics_urls.at(0).port, 2381);
   EXPECT_FALSE(settings->gateway);
-  EXPECT_THAT(Refusal({"--listen-metrics-urls=here"}), HasSubstr("--listen-metrics-urls"));
+  EXPECT_THAT(RefusedSettings({"--listen-metrics-urls=here"}), HasSubstr("--listen-metrics-urls"));
 }
 
 TEST(Settings, WithoutFlagsOneNodeOnItsOwn) {
@@ -65,46 +65,53 @@ TEST(Settings, DataDirectoryIsNamedAfterTheMember) {
 TEST(Settings, WhatIsListenedOnIsAdvertisedUnlessNobodyCouldUseIt) {
   EXPECT_THAT(Make({"--listen-client-urls", "http://10.0.0.1:1,http://10.0.0.2:2"})->advertise_client_urls,
               ElementsAre("http://10.0.0.1:1", "http://10.0.0.2:2"));
-  EXPECT_THAT(Refusal({"--listen-client-urls", "http://0.0.0.0:2379"}),
+  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://0.0.0.0:2379"}),
               HasSubstr("--advertise-client-urls is needed"));
-  EXPECT_THAT(Refusal({"--listen-peer-urls", "http://[::]:2380"}),
+  EXPECT_THAT(RefusedSettings({"--listen-peer-urls", "http://[::]:2380"}),
               HasSubstr("--initial-advertise-peer-urls is needed"));
-  EXPECT_THAT(Refusal({"--advertise-client-urls", "http://0.0.0.0:2379"}), HasSubstr("name this host"));
+  EXPECT_THAT(RefusedSettings({"--advertise-client-urls", "http://0.0.0.0:2379"}),
+              HasSubstr("name this host"));
   EXPECT_TRUE(
       Make({"--listen-client-urls", "http://0.0.0.0:2379", "--advertise-client-urls", "http://h:2379"}).ok());
 }
 
 TEST(Settings, OwnEntryOfTheClusterMustBeThereAndAgree) {
-  EXPECT_THAT(Refusal({"--name", "a", "--initial-cluster", "b=http://h:1"}),
+  EXPECT_THAT(RefusedSettings({"--name", "a", "--initial-cluster", "b=http://h:1"}),
               HasSubstr("has no entry for this member, 'a'"));
-  EXPECT_THAT(Refusal({"--name", "a", "--initial-cluster", "a=http://h:1"}), HasSubstr("make them equal"));
+  EXPECT_THAT(RefusedSettings({"--name", "a", "--initial-cluster", "a=http://h:1"}),
+              HasSubstr("make them equal"));
   EXPECT_TRUE(Make({"--name", "a", "--initial-cluster", "a=http://h:2,a=http://h:1",
                     "--initial-advertise-peer-urls", "http://h:1,http://h:2"})
                   .ok());
 }
 
 TEST(Settings, ClusterEntriesMustBeWellFormed) {
-  EXPECT_THAT(Refusal({"--initial-cluster", "default"}), HasSubstr("should look like name=http://host:port"));
+  EXPECT_THAT(RefusedSettings({"--initial-cluster", "default"}),
+              HasSubstr("should look like name=http://host:port"));
   // As etcdctl prints a member that was added and has not started.
   const std::string others = "=http://h:1,=http://h:2,default=http://127.0.0.1:2380";
-  EXPECT_THAT(Refusal({"--initial-cluster", others}), HasSubstr("each of the first members has one"));
+  EXPECT_THAT(RefusedSettings({"--initial-cluster", others}), HasSubstr("each of the first members has one"));
   EXPECT_EQ(
       Make({"--initial-cluster", others, "--initial-cluster-state", "existing"})->initial_cluster[0].urls,
       (std::vector<std::string>{"http://h:1", "http://h:2"}));
-  EXPECT_THAT(Refusal({"--initial-cluster", "a=http://h:1,b=http://h:1"}), HasSubstr("to both a and b"));
-  EXPECT_THAT(Refusal({"--initial-cluster-state", "old"}), HasSubstr("either new or existing"));
+  EXPECT_THAT(RefusedSettings({"--initial-cluster", "a=http://h:1,b=http://h:1"}),
+              HasSubstr("to both a and b"));
+  EXPECT_THAT(RefusedSettings({"--initial-cluster-state", "old"}), HasSubstr("either new or existing"));
 }
 
 TEST(Settings, UrlsMustBeUsable) {
-  EXPECT_THAT(Refusal({"--listen-client-urls", "https://h:1"}), HasSubstr("only http:// is supported"));
-  EXPECT_THAT(Refusal({"--listen-client-urls", "h:1"}), HasSubstr("http://host:port"));
-  EXPECT_THAT(Refusal({"--listen-client-urls", "http://h"}), HasSubstr("port is missing"));
-  EXPECT_THAT(Refusal({"--listen-client-urls", "http://[::1]"}), HasSubstr("port is missing"));
-  EXPECT_THAT(Refusal({"--listen-client-urls", "http://::1:2379"}), HasSubstr("brackets"));
-  EXPECT_THAT(Refusal({"--listen-client-urls", "http://h:70000"}), HasSubstr("not a number up to 65535"));
-  EXPECT_THAT(Refusal({"--listen-client-urls", "http://h:"}), HasSubstr("not a number"));
-  EXPECT_THAT(Refusal({"--listen-client-urls", "http://h:1/path"}), HasSubstr("must not have a path"));
-  EXPECT_THAT(Refusal({"--listen-client-urls", "http://h:1,"}), HasSubstr("--listen-client-urls"));
+  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "https://h:1"}),
+              HasSubstr("only http:// is supported"));
+  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "h:1"}), HasSubstr("http://host:port"));
+  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://h"}), HasSubstr("port is missing"));
+  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://[::1]"}), HasSubstr("port is missing"));
+  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://::1:2379"}), HasSubstr("brackets"));
+  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://h:70000"}),
+              HasSubstr("not a number up to 65535"));
+  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://h:"}), HasSubstr("not a number"));
+  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://h:1/path"}),
+              HasSubstr("must not have a path"));
+  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://h:1,"}), HasSubstr("--listen-client-urls"));
   EXPECT_EQ(Make({"--listen-client-urls", "http://[::1]:5"})->listen_client_urls[0].host, "::1");
 }
 
@@ -113,17 +120,17 @@ TEST(Settings, TimesMustFitTogether) {
   ASSERT_TRUE(settings.ok());
   EXPECT_EQ(settings->heartbeat_interval.count(), 100);
   EXPECT_EQ(settings->election_timeout.count(), 1000);
-  EXPECT_THAT(Refusal({"--heartbeat-interval", "100"}), HasSubstr("at least five times"));
-  EXPECT_THAT(Refusal({"--heartbeat-interval", "0"}), HasSubstr("steps of 10 ms"));
-  EXPECT_THAT(Refusal({"--election-timeout", "999"}), HasSubstr("steps of 10 ms"));
-  EXPECT_THAT(Refusal({"--election-timeout", "60000"}), HasSubstr("up to 50000"));
+  EXPECT_THAT(RefusedSettings({"--heartbeat-interval", "100"}), HasSubstr("at least five times"));
+  EXPECT_THAT(RefusedSettings({"--heartbeat-interval", "0"}), HasSubstr("steps of 10 ms"));
+  EXPECT_THAT(RefusedSettings({"--election-timeout", "999"}), HasSubstr("steps of 10 ms"));
+  EXPECT_THAT(RefusedSettings({"--election-timeout", "60000"}), HasSubstr("up to 50000"));
 }
 
 TEST(Settings, LimitsMustMakeSense) {
-  EXPECT_THAT(Refusal({"--snapshot-count", "0"}), HasSubstr("above 0"));
-  EXPECT_THAT(Refusal({"--snapshot-catchup-entries=-1"}), HasSubstr("0 or more"));
-  EXPECT_THAT(Refusal({"--max-txn-ops", "0"}), HasSubstr("above 0"));
-  EXPECT_THAT(Refusal({"--max-request-bytes", "99999999999"}), HasSubstr("between"));
+  EXPECT_THAT(RefusedSettings({"--snapshot-count", "0"}), HasSubstr("above 0"));
+  EXPECT_THAT(RefusedSettings({"--snapshot-catchup-entries=-1"}), HasSubstr("0 or more"));
+  EXPECT_THAT(RefusedSettings({"--max-txn-ops", "0"}), HasSubstr("above 0"));
+  EXPECT_THAT(RefusedSettings({"--max-request-bytes", "99999999999"}), HasSubstr("between"));
   EXPECT_EQ(Make({"--experimental-watch-progress-notify-interval", "2s"})->watch_progress_interval.count(),
             2000);
   EXPECT_EQ(Make({"--watch-progress-notify-interval", "1ms"})->watch_progress_interval.count(), 100);
@@ -140,7 +147,7 @@ TEST(Settings, MarksOfTheDiskFollowItsSizeUnlessTheyAreGiven) {
   EXPECT_EQ(Make({})->disk_low_bytes, std::nullopt);
   EXPECT_EQ(Make({"--disk-low-bytes", "0"})->disk_low_bytes, 0U);
   EXPECT_EQ(Make({"--disk-reserve-bytes", "5"})->disk_reserve_bytes, 5U);
-  EXPECT_THAT(Refusal({"--disk-low-bytes", "-1"}), HasSubstr("not be below 0"));
+  EXPECT_THAT(RefusedSettings({"--disk-low-bytes", "-1"}), HasSubstr("not be below 0"));
 }
 
 TEST(Settings, HistoryIsKeptForATimeOrForANumberOfRevisions) {
@@ -157,9 +164,10 @@ TEST(Settings, HistoryIsKeptForATimeOrForANumberOfRevisions) {
             kv::Retention(kv::KeepRevisions{1000}));
   EXPECT_EQ(retention({"--auto-compaction-mode", "revision", "--auto-compaction-retention", "0"}),
             kv::Retention(kv::KeepAll()));
-  EXPECT_THAT(Refusal({"--auto-compaction-mode", "hourly"}), HasSubstr("either periodic or revision"));
-  EXPECT_THAT(Refusal({"--auto-compaction-retention", "-1"}), HasSubstr("hours or a duration"));
-  EXPECT_THAT(Refusal({"--auto-compaction-mode=revision", "--auto-compaction-retention=1h"}),
+  EXPECT_THAT(RefusedSettings({"--auto-compaction-mode", "hourly"}),
+              HasSubstr("either periodic or revision"));
+  EXPECT_THAT(RefusedSettings({"--auto-compaction-retention", "-1"}), HasSubstr("hours or a duration"));
+  EXPECT_THAT(RefusedSettings({"--auto-compaction-mode=revision", "--auto-compaction-retention=1h"}),
               HasSubstr("a number of revisions"));
 }
 
@@ -171,8 +179,8 @@ TEST(Settings, LogFlagsOfEtcdAreUnderstood) {
   EXPECT_EQ(Make({"--log-level", "warn"})->log.level, LogLevel::kWarning);
   EXPECT_THAT(Make({"--log-outputs", "default,stdout,/tmp/x"})->log.outputs,
               ElementsAre("stderr", "stdout", "/tmp/x"));
-  EXPECT_THAT(Refusal({"--log-level", "loud"}), HasSubstr("one of debug"));
-  EXPECT_THAT(Refusal({"--log-outputs", "stderr,"}), HasSubstr("empty entry"));
+  EXPECT_THAT(RefusedSettings({"--log-level", "loud"}), HasSubstr("one of debug"));
+  EXPECT_THAT(RefusedSettings({"--log-outputs", "stderr,"}), HasSubstr("empty entry"));
 }
 
 TEST(Identity, IdsAreThoseThatEtcdGivesTheSameCluster) {

@@ -4,7 +4,7 @@
 
 #include "tests/jepsen/checker/judgement_matchers.h"
 
-namespace cairn::jepsen {
+namespace cairn::jepsen::bank_test {
 namespace {
 
 using History = std::vector<BankOperation>;
@@ -95,4 +95,4 @@ TEST(Bank, RevisionsAreThoseThatTheWritersWereAnswered) {
 }
 
 }  // namespace
-}  // namespace cairn::jepsen
+}  // namespace cairn::jepsen::bank_test

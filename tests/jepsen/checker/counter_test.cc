@@ -8,7 +8,7 @@
 
 #include "tests/jepsen/checker/judgement_matchers.h"
 
-namespace cairn::jepsen {
+namespace cairn::jepsen::counter_test {
 namespace {
 
 using History = std::vector<CounterOperation>;
@@ -95,4 +95,4 @@ TEST(Counters, AgreesWithEveryOrderOfRandomHistories) {
 }
 
 }  // namespace
-}  // namespace cairn::jepsen
+}  // namespace cairn::jepsen::counter_test

@@ -4,7 +4,7 @@
 
 #include "tests/jepsen/checker/judgement_matchers.h"
 
-namespace cairn::jepsen {
+namespace cairn::jepsen::lease_test {
 namespace {
 
 using History = std::vector<LeaseOperation>;
@@ -94,4 +94,4 @@ TEST(Leases, EndInAClusterThatIsWhole) {
 }
 
 }  // namespace
-}  // namespace cairn::jepsen
+}  // namespace cairn::jepsen::lease_test

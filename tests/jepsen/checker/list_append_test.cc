@@ -9,7 +9,7 @@
 
 #include "tests/jepsen/checker/judgement_matchers.h"
 
-namespace cairn::jepsen {
+namespace cairn::jepsen::list_append_test {
 namespace {
 
 using List = std::vector<std::int64_t>;
@@ -273,4 +273,4 @@ TEST(ListAppend, FindsOneOldReadInALongHistory) {
 }
 
 }  // namespace
-}  // namespace cairn::jepsen
+}  // namespace cairn::jepsen::list_append_test

@@ -4,7 +4,7 @@
 
 #include "tests/jepsen/checker/judgement_matchers.h"
 
-namespace cairn::jepsen {
+namespace cairn::jepsen::lock_test {
 namespace {
 
 using History = std::vector<LockOperation>;
@@ -64,4 +64,4 @@ TEST(Locks, AHolderFromBeforeIsRefused) {
 }
 
 }  // namespace
-}  // namespace cairn::jepsen
+}  // namespace cairn::jepsen::lock_test

@@ -9,7 +9,7 @@
 
 #include "tests/jepsen/checker/judgement_matchers.h"
 
-namespace cairn::jepsen {
+namespace cairn::jepsen::member_list_test {
 namespace {
 
 using History = std::vector<MemberOperation>;
@@ -185,4 +185,4 @@ TEST(MemberList, AgreesWithEveryOrderOfRandomHistories) {
 }
 
 }  // namespace
-}  // namespace cairn::jepsen
+}  // namespace cairn::jepsen::member_list_test

@@ -6,7 +6,7 @@
 
 #include "tests/jepsen/checker/judgement_matchers.h"
 
-namespace cairn::jepsen {
+namespace cairn::jepsen::queue_test {
 namespace {
 
 using History = std::vector<QueueOperation>;
@@ -53,4 +53,4 @@ TEST(Queues, LoseNothing) {
 }
 
 }  // namespace
-}  // namespace cairn::jepsen
+}  // namespace cairn::jepsen::queue_test

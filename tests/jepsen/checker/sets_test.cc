@@ -8,7 +8,7 @@
 
 #include "tests/jepsen/checker/judgement_matchers.h"
 
-namespace cairn::jepsen {
+namespace cairn::jepsen::sets_test {
 namespace {
 
 using History = std::vector<SetOperation>;
@@ -127,4 +127,4 @@ TEST(Sets, AgreesWithEveryOrderOfRandomHistories) {
 }
 
 }  // namespace
-}  // namespace cairn::jepsen
+}  // namespace cairn::jepsen::sets_test

@@ -14,7 +14,7 @@
 namespace cairn::kv::api {
 namespace {
 
-constexpr std::string_view kPreface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+constexpr std::string_view kHttp2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 class AcceptorTest : public testing::Test {
  protected:
@@ -56,8 +56,8 @@ class AcceptorTest : public testing::Test {
 TEST_F(AcceptorTest, GivesEachProtocolItsConnectionsWithTheBytesRead) {
   Start();
   RawClient http2(port_);
-  http2.Send(kPreface);
-  EXPECT_TRUE(Await(http2_, 1).starts_with(kPreface));
+  http2.Send(kHttp2Preface);
+  EXPECT_TRUE(Await(http2_, 1).starts_with(kHttp2Preface));
   RawClient http1(port_);
   http1.Send("GET /");
   EXPECT_EQ(Await(http1_, 1), "GET /");
@@ -66,8 +66,8 @@ TEST_F(AcceptorTest, GivesEachProtocolItsConnectionsWithTheBytesRead) {
 TEST_F(AcceptorTest, WaitsForAPrefaceThatComesByteByByte) {
   Start();
   RawClient client(port_);
-  for (const char c : kPreface) client.Send(std::string(1, c));
-  EXPECT_EQ(Await(http2_, 1), kPreface);
+  for (const char c : kHttp2Preface) client.Send(std::string(1, c));
+  EXPECT_EQ(Await(http2_, 1), kHttp2Preface);
 }
 
 TEST_F(AcceptorTest, ClosesWhatSpeaksNeither) {
@@ -91,8 +91,8 @@ TEST_F(AcceptorTest, AFloodOfSilentConnectionsKeepsNobodyOut) {
   std::vector<std::unique_ptr<RawClient>> silent;
   for (int i = 0; i < 5; ++i) silent.push_back(std::make_unique<RawClient>(port_));
   RawClient client(port_);
-  client.Send(kPreface);
-  EXPECT_EQ(Await(http2_, 1), kPreface);
+  client.Send(kHttp2Preface);
+  EXPECT_EQ(Await(http2_, 1), kHttp2Preface);
   EXPECT_TRUE(silent[0]->AwaitClose());
   EXPECT_TRUE(silent[1]->AwaitClose());
   EXPECT_LE(acceptor_->half_open(), 3U);

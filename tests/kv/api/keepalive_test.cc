@@ -10,7 +10,7 @@ namespace cairn::kv::api {
 namespace {
 
 // gRPC's words to a client that it disconnects for its pings.
-constexpr char kTooMany[] = "too_many_pings";
+constexpr char kTooManyPings[] = "too_many_pings";
 
 // Clients ping to see whether their server is still there, and must not be disconnected for it. gRPC's own
 // limits allow a ping every five minutes beside an idle call and every two hours without one, and bear with
@@ -23,7 +23,7 @@ class Keepalive : public ApiTest {
       const std::string bytes = "pinged_" + std::to_string(i);
       client.Send(Http2Ping(bytes));
       const std::string seen = client.ReadUntil(bytes);
-      if (seen.find(kTooMany) != std::string::npos || seen.find(bytes) == std::string::npos) return i;
+      if (seen.find(kTooManyPings) != std::string::npos || seen.find(bytes) == std::string::npos) return i;
       client.Forget();
     }
     return 10;
@@ -50,7 +50,7 @@ TEST_F(Keepalive, WhoPingsWithoutAPauseIsDisconnected) {
   RawClient client(port_);
   client.Send(Http2Preface() + Http2SettingsAck());
   EXPECT_LT(Answered(client), 10);
-  EXPECT_NE(client.ReadUntil(kTooMany).find(kTooMany), std::string::npos);
+  EXPECT_NE(client.ReadUntil(kTooManyPings).find(kTooManyPings), std::string::npos);
 }
 
 }  // namespace

@@ -15,7 +15,7 @@ namespace cairn::kv::api {
 namespace {
 
 using etcdserverpb::RangeRequest;
-using Stream = std::unique_ptr<grpc::ClientReader<etcdserverpb::RangeStreamResponse>>;
+using RangeReader = std::unique_ptr<grpc::ClientReader<etcdserverpb::RangeStreamResponse>>;
 
 // All keys that begin with `letter`.
 RangeRequest Prefix(char letter) {
@@ -136,7 +136,7 @@ TEST_F(RangeStreams, ABadRequestIsRefusedBeforeAnybodyIsAsked) {
 
 class RangeStreamsOnDatabase : public ApiOnDatabase {
  protected:
-  Stream Begin(grpc::ClientContext& context, const RangeRequest& request) {
+  RangeReader Begin(grpc::ClientContext& context, const RangeRequest& request) {
     SetDeadline(context);
     return kv_->RangeStream(&context, request);
   }
@@ -170,7 +170,7 @@ TEST_F(RangeStreamsOnDatabase, EverySortFilterAndRevisionIsThatOfRange) {
   requests.push_back(count);
   for (const RangeRequest& request : requests) {
     grpc::ClientContext context;
-    const Stream stream = Begin(context, request);
+    const RangeReader stream = Begin(context, request);
     const etcdserverpb::RangeResponse merged = ReadAll(*stream);
     ASSERT_TRUE(stream->Finish().ok());
     etcdserverpb::RangeResponse whole;
@@ -185,7 +185,7 @@ TEST_F(RangeStreamsOnDatabase, ACompactionInTheMiddleDoesNotShow) {
   constexpr int kKeys = 150;
   for (int i = 0; i < kKeys; ++i) ASSERT_TRUE(Put("k" + std::to_string(i), std::string(200'000, 'v')).ok());
   grpc::ClientContext context;
-  const Stream stream = Begin(context, Prefix('k'));
+  const RangeReader stream = Begin(context, Prefix('k'));
   etcdserverpb::RangeStreamResponse chunk;
   ASSERT_TRUE(stream->Read(&chunk));
   Delete("k", "l");
@@ -205,7 +205,7 @@ TEST_F(RangeStreamsOnDatabase, ARevisionThatCannotBeReadIsRefusedBeforeTheFirstC
   RangeRequest request = Prefix('k');
   request.set_revision(3);
   grpc::ClientContext context;
-  const Stream stream = Begin(context, request);
+  const RangeReader stream = Begin(context, request);
   EXPECT_EQ(ReadAll(*stream).kvs_size(), 0);
   ExpectStatus(stream->Finish(), grpc::StatusCode::OUT_OF_RANGE,
                "etcdserver: mvcc: required revision is a future revision");

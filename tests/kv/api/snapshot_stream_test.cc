@@ -20,7 +20,7 @@
 namespace cairn::kv::api {
 namespace {
 
-using Stream = std::unique_ptr<grpc::ClientReader<etcdserverpb::SnapshotResponse>>;
+using SnapshotReader = std::unique_ptr<grpc::ClientReader<etcdserverpb::SnapshotResponse>>;
 
 constexpr std::uint64_t kEndless = std::uint64_t{1} << 40;
 
@@ -63,7 +63,7 @@ class SnapshotStreams : public ApiTest {
   }
   ~SnapshotStreams() override { server_.reset(); }  // Before what the images count in.
 
-  Stream Begin(grpc::ClientContext& context) {
+  SnapshotReader Begin(grpc::ClientContext& context) {
     SetDeadline(context);
     return maintenance_->Snapshot(&context, {});
   }
@@ -80,7 +80,7 @@ class SnapshotStreams : public ApiTest {
 TEST_F(SnapshotStreams, OneThatIsCancelledLetsGoOfItsCopyAndWasNotReadAhead) {
   Start();
   grpc::ClientContext context;
-  const Stream stream = Begin(context);
+  const SnapshotReader stream = Begin(context);
   etcdserverpb::SnapshotResponse part;
   ASSERT_TRUE(stream->Read(&part));
   EXPECT_GT(part.remaining_bytes(), kEndless);
@@ -98,13 +98,13 @@ TEST_F(SnapshotStreams, AThirdOneIsRefusedUntilAnotherHasEnded) {
   grpc::ClientContext first_context;
   grpc::ClientContext second_context;
   etcdserverpb::SnapshotResponse part;
-  const Stream first = Begin(first_context);
+  const SnapshotReader first = Begin(first_context);
   ASSERT_TRUE(first->Read(&part));
-  const Stream second = Begin(second_context);
+  const SnapshotReader second = Begin(second_context);
   ASSERT_TRUE(second->Read(&part));
   {
     grpc::ClientContext context;
-    const Stream third = Begin(context);
+    const SnapshotReader third = Begin(context);
     EXPECT_FALSE(third->Read(&part));
     ExpectStatus(
         third->Finish(), grpc::StatusCode::RESOURCE_EXHAUSTED,
@@ -117,7 +117,7 @@ TEST_F(SnapshotStreams, AThirdOneIsRefusedUntilAnotherHasEnded) {
   // The place is free a moment after the copy has gone.
   for (int i = 0; i < 1000 && !begun; ++i) {
     grpc::ClientContext next;
-    const Stream stream = Begin(next);
+    const SnapshotReader stream = Begin(next);
     begun = stream->Read(&part);
     next.TryCancel();
   }
@@ -129,7 +129,7 @@ TEST_F(SnapshotStreams, AStoreThatCannotBeReadEndsItWithTheReason) {
   seen_.reads_max = 3;
   Start();
   grpc::ClientContext context;
-  const Stream stream = Begin(context);
+  const SnapshotReader stream = Begin(context);
   etcdserverpb::SnapshotResponse part;
   while (stream->Read(&part)) EXPECT_GT(part.remaining_bytes(), 0U);
   ExpectStatus(stream->Finish(), grpc::StatusCode::DATA_LOSS, "a bad sector");
@@ -140,7 +140,7 @@ TEST_F(SnapshotStreams, AStoreThatCannotBeReadEndsItWithTheReason) {
 TEST_F(SnapshotStreams, AStoppingServerEndsThem) {
   Start();
   grpc::ClientContext context;
-  const Stream stream = Begin(context);
+  const SnapshotReader stream = Begin(context);
   etcdserverpb::SnapshotResponse part;
   ASSERT_TRUE(stream->Read(&part));
   Stop();
@@ -155,7 +155,7 @@ TEST_F(SnapshotStreams, AClientThatTakesNothingIsGivenUp) {
   options_.large_answer_deadline = std::chrono::milliseconds(100);
   Start();
   grpc::ClientContext context;
-  const Stream stream = Begin(context);
+  const SnapshotReader stream = Begin(context);
   AwaitImages(1);
   AwaitImages(0);
 }
@@ -166,7 +166,7 @@ TEST_F(SnapshotsOfADatabase, HoldTheStateInBlobsWithTheirDigestLast) {
   for (int i = 0; i < 30; ++i) ASSERT_TRUE(Put("k" + std::to_string(i), std::string(100'000, 'v')).ok());
   grpc::ClientContext context;
   SetDeadline(context);
-  const Stream stream = etcdserverpb::Maintenance::NewStub(channel_)->Snapshot(&context, {});
+  const SnapshotReader stream = etcdserverpb::Maintenance::NewStub(channel_)->Snapshot(&context, {});
   std::vector<etcdserverpb::SnapshotResponse> parts;
   etcdserverpb::SnapshotResponse part;
   while (stream->Read(&part)) parts.push_back(part);

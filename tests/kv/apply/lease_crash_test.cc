@@ -31,7 +31,7 @@ void Fill(MemberUnderTest& member) {
   member.SetTime(ClusterTime{5000});
 }
 
-std::string StateOf(MemberUnderTest& member) {
+std::string KeysAndLeasesOf(MemberUnderTest& member) {
   const auto hash = member.reader().HashKv(Revision{0});
   return fmt::format("hash {} at {} keys {} {} leases {}", hash->hash, hash->hashed,
                      member.reader().sizes().keys, Keys(member.Range(All()).body), LeasesOf(member));
@@ -44,9 +44,9 @@ void CrashEverywhere(Request&& request) {
   MemberUnderTest whole(whole_home);
   Fill(whole);
   const raft::Index filled = whole.applied();
-  const std::string before = StateOf(whole);
+  const std::string before = KeysAndLeasesOf(whole);
   request(whole);
-  const std::string after = StateOf(whole);
+  const std::string after = KeysAndLeasesOf(whole);
 
   std::uint64_t made = 2;
   int in_the_middle = 0;
@@ -64,13 +64,13 @@ void CrashEverywhere(Request&& request) {
     MemberUnderTest member(home, SplitOften());
     member.SetTime(ClusterTime{5000});
     if (member.applied() != filled) {  // What came after its last batch was the index alone.
-      EXPECT_EQ(StateOf(member), after);
+      EXPECT_EQ(KeysAndLeasesOf(member), after);
       continue;
     }
     ++in_the_middle;
-    EXPECT_EQ(StateOf(member), before);
+    EXPECT_EQ(KeysAndLeasesOf(member), before);
     request(member);
-    EXPECT_EQ(StateOf(member), after);
+    EXPECT_EQ(KeysAndLeasesOf(member), after);
   }
   EXPECT_GE(in_the_middle, 5) << "it was hardly split";
 }

@@ -12,7 +12,7 @@ namespace {
 using std::chrono::milliseconds;
 
 const Attempt kOk{.status = {}, .sent = true};
-const Attempt kNotSent{.status = {grpc::StatusCode::UNAVAILABLE, "cannot connect"}, .sent = false};
+const Attempt kUnreachable{.status = {grpc::StatusCode::UNAVAILABLE, "cannot connect"}, .sent = false};
 const Attempt kBroken{.status = {grpc::StatusCode::UNAVAILABLE, "Socket closed"}, .sent = true};
 const Attempt kSilent{.status = {grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline Exceeded"}, .sent = true};
 const Attempt kNoLeader{.status = {grpc::StatusCode::UNAVAILABLE, "etcdserver: no leader"}, .sent = true};
@@ -73,7 +73,7 @@ TEST(RunCall, AnswersFromTheFirstEndpointThatWorks) {
 }
 
 TEST(RunCall, AReadGoesOnToTheNextEndpointAtOnce) {
-  Script script(3, {kBroken, kNotSent, kOk});
+  Script script(3, {kBroken, kUnreachable, kOk});
   EXPECT_TRUE(script.Run(CallKind::kRead).ok());
   EXPECT_EQ(script.asked, (std::vector<std::size_t>{0, 1, 2}));
   EXPECT_EQ(script.sleeps, 0);
@@ -100,7 +100,7 @@ TEST(RunCall, AWriteWhoseConnectionBrokeIsNotSentAgainAndSaysSo) {
 }
 
 TEST(RunCall, AWriteGoesOnWhereNothingWasSent) {
-  Script script(3, {kNotSent, kNoLeader, kOk});
+  Script script(3, {kUnreachable, kNoLeader, kOk});
   EXPECT_TRUE(script.Run(CallKind::kWrite).ok());
   EXPECT_EQ(script.asked, (std::vector<std::size_t>{0, 1, 2}));
 }
@@ -113,10 +113,10 @@ TEST(RunCall, WhatDoesNoHarmTwiceGoesOnAtTheNextEndpoint) {
 }
 
 TEST(RunCall, WhatMayHaveHappenedInAnyAttemptIsSaid) {
-  Script script(2, {kBroken, kNotSent});
+  Script script(2, {kBroken, kUnreachable});
   const CallOptions options{.timeout = milliseconds(500)};
   EXPECT_EQ(OutcomeOf(script.Run(CallKind::kRepeatable, options)), Outcome::kUnknown);
-  Script read(2, {kBroken, kNotSent});
+  Script read(2, {kBroken, kUnreachable});
   EXPECT_EQ(OutcomeOf(read.Run(CallKind::kRead, options)), Outcome::kNotApplied);
 }
 
@@ -142,7 +142,7 @@ TEST(RunCall, WaitsBetweenRoundsAndTriesUntilItsTimeIsUp) {
 }
 
 TEST(RunCall, WhenNothingCanBeReachedItGivesUpAfterTheDialTimeout) {
-  Script script(1, {kNotSent});
+  Script script(1, {kUnreachable});
   const SteadyTime start = script.Now();
   const absl::Status status =
       script.Run(CallKind::kRead, {.timeout = milliseconds(60'000), .dial_timeout = milliseconds(500)});

@@ -2,13 +2,12 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/kv/client/made_up_time.h"
+
 namespace cairn::kv::client {
 namespace {
 
 using Order = std::vector<std::size_t>;
-const SteadyTime kStart = SteadyTime() + std::chrono::hours(1);
-
-SteadyTime After(int milliseconds) { return kStart + std::chrono::milliseconds(milliseconds); }
 
 TEST(HealthMemory, BeginsWithTheFirstAndGoesRound) {
   EXPECT_EQ(HealthMemory(3).Order(kStart), (Order{0, 1, 2}));

@@ -2,15 +2,13 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/kv/client/made_up_time.h"
+
 namespace cairn::kv::client {
 namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-const SteadyTime kStart = SteadyTime() + std::chrono::hours(1);
-
-SteadyTime After(int time) { return kStart + milliseconds(time); }
 
 // A lease of 9 s: asked every 3 s.
 KeepAliveSchedule NineSeconds(milliseconds answer_timeout = milliseconds(1000)) {

@@ -2,12 +2,12 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/kv/client/made_up_time.h"
+
 namespace cairn::kv::client {
 namespace {
 
 using std::chrono::milliseconds;
-
-const SteadyTime kStart = SteadyTime() + std::chrono::hours(1);
 
 TEST(Rotation, BeginsWithTheFirstAtOnce) {
   const Rotation rotation(3, 1, kStart, 7);

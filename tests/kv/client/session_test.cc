@@ -13,12 +13,12 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 using testing::FakeCluster;
 
-constexpr absl::Duration kLong = absl::Seconds(20);
+constexpr absl::Duration kLongWait = absl::Seconds(20);
 
 bool LostInTime(const Session& session) {
   absl::Notification lost;
   const std::stop_callback on_lost(session.lost(), [&] { lost.Notify(); });
-  return lost.WaitForNotificationWithTimeout(kLong);
+  return lost.WaitForNotificationWithTimeout(kLongWait);
 }
 
 TEST(Session, KeepsItsLeaseAliveAndRevokesItWhenClosed) {

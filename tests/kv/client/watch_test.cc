@@ -12,7 +12,7 @@ namespace {
 using std::chrono::milliseconds;
 using testing::FakeCluster;
 
-constexpr milliseconds kLong{20'000};
+constexpr milliseconds kLongSilence{20'000};
 
 // Everything below one prefix; fake servers send all keys anyway.
 WatchOptions From(std::int64_t revision) {
@@ -27,7 +27,7 @@ WatchOptions From(std::int64_t revision) {
 std::vector<std::int64_t> TakeUntil(Watcher& watcher, std::int64_t last) {
   std::vector<std::int64_t> revisions;
   while (revisions.empty() || revisions.back() < last) {
-    const auto response = watcher.Next(kLong);
+    const auto response = watcher.Next(kLongSilence);
     if (!response.ok()) {
       ADD_FAILURE() << MessageOf(response.status());
       return revisions;
@@ -46,7 +46,7 @@ std::vector<std::int64_t> Count(std::int64_t first, std::int64_t last) {
 // Next() does the watcher's work: it is called until `done` holds, and nothing comes out of it till then.
 template <typename Done>
 void DriveUntil(Watcher& watcher, const Done& done) {
-  const auto deadline = std::chrono::steady_clock::now() + kLong;
+  const auto deadline = std::chrono::steady_clock::now() + kLongSilence;
   while (!done()) {
     ASSERT_TRUE(absl::IsDeadlineExceeded(watcher.Next(milliseconds(1)).status()));
     ASSERT_LT(std::chrono::steady_clock::now(), deadline)
@@ -125,7 +125,7 @@ TEST(Watcher, ARevisionIsDeliveredWholeThoughItsPiecesWereBrokenOff) {
   cluster.FragmentNext(2);
   cluster.PutMany({"k1", "k2", "k3"}, "v");
   const auto watcher = client.Watch(From(2));
-  const auto response = watcher->Next(kLong);
+  const auto response = watcher->Next(kLongSilence);
   ASSERT_TRUE(response.ok()) << MessageOf(response.status());
   EXPECT_EQ(response->events_size(), 3);
   EXPECT_EQ(watcher->resumptions(), 1);
@@ -139,7 +139,7 @@ TEST(Watcher, ProgressMovesWhereItResumes) {
   const auto watcher = client.Watch(From(0));
   DriveUntil(*watcher, [&] { return watcher->next_revision() > 0; });
   cluster.SendProgress();
-  const auto progress = watcher->Next(kLong);
+  const auto progress = watcher->Next(kLongSilence);
   ASSERT_TRUE(progress.ok());
   EXPECT_TRUE(progress->events().empty());
   EXPECT_EQ(watcher->next_revision(), 7);
@@ -151,12 +151,12 @@ TEST(Watcher, CompactedHistoryEndsItAndSaysWhereToBegin) {
   for (int i = 0; i < 5; ++i) cluster.Put("k", "v");
   cluster.Compact(4);
   const auto watcher = client.Watch(From(2));
-  const absl::Status status = watcher->Next(kLong).status();
+  const absl::Status status = watcher->Next(kLongSilence).status();
   EXPECT_TRUE(absl::IsOutOfRange(status));
   EXPECT_EQ(CompactRevisionOf(status), 4);
   EXPECT_TRUE(watcher->cancellation().has_value());
   // It stays ended.
-  EXPECT_TRUE(absl::IsOutOfRange(watcher->Next(kLong).status()));
+  EXPECT_TRUE(absl::IsOutOfRange(watcher->Next(kLongSilence).status()));
 }
 
 TEST(Watcher, ARefusalByTheServerEndsIt) {
@@ -164,7 +164,7 @@ TEST(Watcher, ARefusalByTheServerEndsIt) {
   Client client(cluster.endpoints());
   cluster.FailWith(0, {grpc::StatusCode::PERMISSION_DENIED, "etcdserver: permission denied"});
   const auto watcher = client.Watch(From(2));
-  EXPECT_TRUE(absl::IsPermissionDenied(watcher->Next(kLong).status()));
+  EXPECT_TRUE(absl::IsPermissionDenied(watcher->Next(kLongSilence).status()));
 }
 
 TEST(Watcher, LeavesANodeThatDoesNotConfirm) {
@@ -189,7 +189,7 @@ TEST(Watcher, SaysWhenNothingCouldBeReachedFromTheBeginning) {
   WatchOptions options = From(2);
   options.first_open_timeout = milliseconds(100);
   const auto watcher = client.Watch(std::move(options));
-  const absl::Status status = watcher->Next(kLong).status();
+  const absl::Status status = watcher->Next(kLongSilence).status();
   EXPECT_TRUE(absl::IsUnavailable(status));
   EXPECT_EQ(EndpointOf(status), nobody[0].name);
 }
@@ -199,7 +199,7 @@ TEST(Watcher, StopEndsANextThatWaits) {
   Client client(cluster.endpoints());
   const auto watcher = client.Watch(From(2));
   std::thread stopper([&] { watcher->Stop(); });
-  EXPECT_TRUE(absl::IsCancelled(watcher->Next(kLong).status()));
+  EXPECT_TRUE(absl::IsCancelled(watcher->Next(kLongSilence).status()));
   stopper.join();
 }
 

@@ -8,10 +8,10 @@
 #include <thread>
 #include <vector>
 
+#include "tests/kv/store/shorthand.h"
+
 namespace cairn::kv {
 namespace {
-
-RevisionId Id(std::int64_t main, std::int64_t sub = 0) { return {.main = Revision{main}, .sub = sub}; }
 
 TEST(KeyTable, IsAnOrderedMapOfKeyAndDescendingRevision) {
   KeyTable table(/*expected_bytes=*/0);

@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "tests/kv/store/shorthand.h"
+
 namespace cairn::kv::test {
 namespace {
 
@@ -15,10 +17,6 @@ const std::vector<LeaseId> kIds = {LeaseId{1},
                                    LeaseId{-1},
                                    LeaseId{std::numeric_limits<std::int64_t>::max()},
                                    LeaseId{std::numeric_limits<std::int64_t>::min()}};
-
-bool Within(const CursorBounds& bounds, const std::string& row) {
-  return row >= bounds.lower && row < *bounds.upper;
-}
 
 TEST(LeaseRows, ALeaseComesBackAsItWasWritten) {
   for (const LeaseId id : kIds) {

@@ -8,12 +8,12 @@
 #include <thread>
 #include <vector>
 
+#include "tests/kv/store/shorthand.h"
+
 namespace cairn::kv {
 namespace {
 
 constexpr std::size_t kSmall = 256 << 10;
-
-RevisionId Id(std::int64_t main, std::int64_t sub = 0) { return {.main = Revision{main}, .sub = sub}; }
 
 // About 300 bytes that say whose they are.
 std::string RowOf(RevisionId id) { return fmt::format("{:0>100}.{:0>200}", id.main, id.sub); }

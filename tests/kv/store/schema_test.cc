@@ -14,11 +14,10 @@
 #include "kv/model/key_value.h"
 #include "kv/store/lease_rows.h"
 #include "kv/store/session_rows.h"
+#include "tests/kv/store/shorthand.h"
 
 namespace cairn::kv {
 namespace {
-
-RevisionId Id(std::int64_t main, std::int64_t sub = 0) { return {.main = Revision{main}, .sub = sub}; }
 
 TEST(Schema, RevisionKeysSortByTime) {
   const std::vector<RevisionId> ids = {Id(0),   Id(1),   Id(1, 1),        Id(1, 256),

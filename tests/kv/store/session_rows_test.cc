@@ -4,12 +4,10 @@
 
 #include <string>
 
+#include "tests/kv/store/shorthand.h"
+
 namespace cairn::kv::test {
 namespace {
-
-bool Within(const CursorBounds& bounds, const std::string& row) {
-  return row >= bounds.lower && row < *bounds.upper;
-}
 
 TEST(SessionRows, ComeBackAsTheyWereWritten) {
   for (const SessionId id : {SessionId{1}, SessionId{256}, SessionId{-1}}) {

@@ -8,15 +8,10 @@
 #include "raft/base/rng.h"
 #include "raft/core/core_state.h"
 #include "raft/core/invariants.h"
+#include "tests/raft/core/numbered_members.h"
 
 namespace cairn::raft {
 namespace {
-
-MemberConfig Voters(std::initializer_list<std::uint64_t> numbers) {
-  MemberConfig config;
-  config.voters = {numbers.begin(), numbers.end()};
-  return config;
-}
 
 Core MakeCore(const CoreOptions& options, MemberConfig config) {
   return Core(options, {.hard_state = {},

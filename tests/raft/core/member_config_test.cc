@@ -5,21 +5,12 @@
 #include <vector>
 
 #include "raft/base/rng.h"
+#include "tests/raft/core/numbered_members.h"
 
 namespace cairn::raft {
 namespace {
 
 using Kind = MembershipStep::Kind;
-
-std::vector<NodeId> Ids(std::initializer_list<std::uint64_t> numbers) {
-  return {numbers.begin(), numbers.end()};
-}
-
-MemberConfig Voters(std::initializer_list<std::uint64_t> numbers) {
-  MemberConfig config;
-  config.voters = Ids(numbers);
-  return config;
-}
 
 MembershipChange Change(std::initializer_list<MembershipStep> steps) {
   return {.steps = steps, .context = {}};

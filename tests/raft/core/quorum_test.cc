@@ -6,13 +6,10 @@
 #include <vector>
 
 #include "raft/base/rng.h"
+#include "tests/raft/core/numbered_members.h"
 
 namespace cairn::raft {
 namespace {
-
-std::vector<NodeId> Ids(std::initializer_list<std::uint64_t> numbers) {
-  return {numbers.begin(), numbers.end()};
-}
 
 std::uint64_t Reached(const MemberConfig& config, const std::map<std::uint64_t, std::uint64_t>& matches) {
   return QuorumReached(config, [&](NodeId id) {

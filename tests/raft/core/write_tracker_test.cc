@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "raft/core/config_history.h"
+#include "tests/raft/core/numbered_members.h"
 
 namespace cairn::raft {
 namespace {
@@ -61,12 +62,6 @@ TEST(WriteTracker, ASnapshotOutdatesAllWrites) {
   EXPECT_EQ(writes.durable(), Index{9});
   writes.Persisted(old_write);
   EXPECT_EQ(writes.durable(), Index{9});
-}
-
-MemberConfig Voters(std::initializer_list<std::uint64_t> numbers) {
-  MemberConfig config;
-  config.voters = {numbers.begin(), numbers.end()};
-  return config;
 }
 
 TEST(ConfigHistory, TheLastInTheLogIsInForceAndACutFallsBack) {

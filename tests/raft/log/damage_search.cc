@@ -19,8 +19,6 @@
 namespace cairn::raft {
 namespace {
 
-constexpr LogOptions kSmall{.segment_bytes = 8192, .spare_segments = 1};
-
 WriteStep Batch(std::vector<Entry> entries, std::optional<HardState> hard_state = {}) {
   return {{.number = WriteNumber{1}, .hard_state = hard_state, .entries = std::move(entries)}};
 }

@@ -78,10 +78,6 @@ std::string Difference(const LogModel& model, const LogContents& contents) {
 
 namespace {
 
-LogWrite Entries(std::vector<Entry> entries) {
-  return {.number = WriteNumber{1}, .hard_state = {}, .entries = std::move(entries)};
-}
-
 LogWrite Vote(std::uint64_t term, std::optional<NodeId> vote) {
   return {.number = WriteNumber{1}, .hard_state = HardState{Term{term}, vote}, .entries = {}};
 }

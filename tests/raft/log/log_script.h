@@ -23,6 +23,12 @@ Entry MakeEntry(std::uint64_t index, std::uint64_t term, std::size_t payload_byt
 std::vector<Entry> MakeEntries(std::uint64_t first, std::size_t count, std::uint64_t term,
                                std::size_t payload_bytes, std::uint64_t salt = 0);
 
+inline LogWrite Entries(std::vector<Entry> entries) {
+  return {.number = WriteNumber{1}, .hard_state = {}, .entries = std::move(entries)};
+}
+
+inline constexpr LogOptions kSmall{.segment_bytes = 8192, .spare_segments = 1};
+
 struct ReleaseStep {
   Index index;
 };

@@ -23,8 +23,6 @@ namespace {
 
 using ::testing::HasSubstr;
 
-constexpr LogOptions kSmall{.segment_bytes = 8192, .spare_segments = 1};
-
 // R51, R47: the power goes at each operation; the log is one of the two that are legal.
 TEST(LogCrash, EveryOperationMayBeTheLast) { EXPECT_EQ(CrashAtEveryOperation(), ""); }
 TEST(LogCrash, RecoveryAndWhatFollowsMayCrashToo) { EXPECT_EQ(CrashInRecoveryToo(), ""); }

@@ -20,11 +20,6 @@ namespace cairn::raft {
 namespace {
 
 constexpr LogOptions kScriptOptions{.segment_bytes = kScriptSegmentBytes, .spare_segments = 1};
-constexpr LogOptions kSmall{.segment_bytes = 8192, .spare_segments = 1};
-
-LogWrite Entries(std::vector<Entry> entries) {
-  return {.number = WriteNumber{1}, .hard_state = {}, .entries = std::move(entries)};
-}
 
 SegmentedLog::Opened OpenLog(Disk& disk, const LogOptions& options) {
   absl::StatusOr<SegmentedLog::Opened> opened = SegmentedLog::Open(disk, options);

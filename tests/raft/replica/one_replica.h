@@ -14,6 +14,16 @@
 // disk, the applier and the other members by hand.
 namespace cairn::raft {
 
+inline constexpr NodeId kSelf{1};
+inline constexpr NodeId kPeer{2};
+inline constexpr NodeId kOther{3};
+
+inline SnapshotMeta MetaAt(Term term, Index index) {
+  return {.last = {.term = term, .index = index},
+          .config = {.voters = {kSelf, kPeer, kOther}, .outgoing = {}, .learners = {}, .learners_next = {}},
+          .time = {}};
+}
+
 class TestResult final : public ApplyResult {
  public:
   explicit TestResult(Index applied_at) : index(applied_at) {}
@@ -121,9 +131,6 @@ class OneReplica {
                       const RestoredState& restored = Fresh({kSelf, kPeer, kOther}));
 
   // The node under test and two more.
-  static constexpr NodeId kSelf{1};
-  static constexpr NodeId kPeer{2};
-  static constexpr NodeId kOther{3};
 
   // Requests, answered into the returned outcome.
   std::shared_ptr<Outcome> Propose(std::string command);

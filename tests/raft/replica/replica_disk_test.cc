@@ -14,9 +14,6 @@ using testing::IsEmpty;
 using testing::Not;
 using testing::SizeIs;
 
-constexpr NodeId kPeer = OneReplica::kPeer;
-constexpr NodeId kOther = OneReplica::kOther;
-
 ReplicaOptions LittleRoom() {
   ReplicaOptions options = OneReplica::SmallOptions();
   options.max_unpersisted_bytes = 200;

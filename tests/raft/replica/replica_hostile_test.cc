@@ -17,16 +17,6 @@ namespace {
 using testing::IsEmpty;
 using testing::SizeIs;
 
-constexpr NodeId kSelf = OneReplica::kSelf;
-constexpr NodeId kPeer = OneReplica::kPeer;
-constexpr NodeId kOther = OneReplica::kOther;
-
-SnapshotMeta MetaAt(Term term, Index index) {
-  return {.last = {.term = term, .index = index},
-          .config = {.voters = {kSelf, kPeer, kOther}, .outgoing = {}, .learners = {}, .learners_next = {}},
-          .time = {}};
-}
-
 // An install comes with the bytes, by another door.
 TEST(Replica, ASnapshotThatIsOnlyAMessageIsDroppedAndCounted) {
   OneReplica node;

@@ -15,9 +15,6 @@ using testing::IsEmpty;
 using testing::SizeIs;
 using testing::UnorderedElementsAre;
 
-constexpr NodeId kPeer = OneReplica::kPeer;
-constexpr NodeId kOther = OneReplica::kOther;
-
 // What begins with "!" is urgent.
 ReplicaOptions WithLanes() {
   ReplicaOptions options = OneReplica::SmallOptions();

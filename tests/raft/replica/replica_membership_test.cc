@@ -10,9 +10,6 @@ namespace {
 using testing::ElementsAre;
 using testing::SizeIs;
 
-constexpr NodeId kPeer = OneReplica::kPeer;
-constexpr NodeId kOther = OneReplica::kOther;
-
 TEST(Replica, ANewMemberIsConnectedWhenItsEntryIsInTheLogAndARemovedOneDroppedWhenThatIsCommitted) {
   OneReplica node;
   const auto ids = [&] {

@@ -10,10 +10,6 @@ namespace {
 using testing::ElementsAre;
 using testing::SizeIs;
 
-constexpr NodeId kSelf = OneReplica::kSelf;
-constexpr NodeId kPeer = OneReplica::kPeer;
-constexpr NodeId kOther = OneReplica::kOther;
-
 // ---- Forwarding ----
 
 TEST(Replica, AFollowerForwardsOnceAndAnswersWhenItAppliesTheEntry) {

@@ -9,9 +9,6 @@ namespace {
 
 using testing::SizeIs;
 
-constexpr NodeId kPeer = OneReplica::kPeer;
-constexpr NodeId kOther = OneReplica::kOther;
-
 TEST(Replica, AReadWaitsUntilWhatItMayHaveMissedIsApplied) {
   OneReplica node;
   node.Lead();

@@ -18,10 +18,6 @@ namespace {
 using testing::IsEmpty;
 using testing::SizeIs;
 
-constexpr NodeId kSelf = OneReplica::kSelf;
-constexpr NodeId kPeer = OneReplica::kPeer;
-constexpr NodeId kOther = OneReplica::kOther;
-
 // ---- Batches at every hand-over ----
 
 TEST(Replica, ProposalsOfOneTurnAreOneWriteOneAppendAndOneApply) {

@@ -11,10 +11,6 @@ using testing::ElementsAre;
 using testing::IsEmpty;
 using testing::SizeIs;
 
-constexpr NodeId kSelf = OneReplica::kSelf;
-constexpr NodeId kPeer = OneReplica::kPeer;
-constexpr NodeId kOther = OneReplica::kOther;
-
 ReplicaOptions SnapshotOptions() {
   ReplicaOptions options = OneReplica::SmallOptions();
   options.snapshot_count = 10;
@@ -44,12 +40,6 @@ void TickAsLeader(OneReplica& node, int count) {
     node.DeliverInTerm(kPeer, node.term(), HeartbeatReply{});
     node.Tick();
   }
-}
-
-SnapshotMeta MetaAt(Term term, Index index) {
-  return {.last = {.term = term, .index = index},
-          .config = {.voters = {kSelf, kPeer, kOther}, .outgoing = {}, .learners = {}, .learners_next = {}},
-          .time = {}};
 }
 
 TEST(SnapshotPoints, ComeWhenEnoughEntriesAndEnoughBytesWereApplied) {

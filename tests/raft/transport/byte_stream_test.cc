@@ -17,7 +17,7 @@ namespace {
 
 constexpr int kMessages = 50;
 
-grpc::ByteBuffer Message() {
+grpc::ByteBuffer SomeBytes() {
   const grpc::Slice slice("a message");
   return {&slice, 1};
 }
@@ -42,7 +42,7 @@ class Talker final : public grpc::CallbackGenericService {
 
    private:
     Talker& talker_;
-    grpc::ByteBuffer message_ = Message();
+    grpc::ByteBuffer message_ = SomeBytes();
     int written_ = 0;
   };
 
@@ -87,7 +87,7 @@ TEST(ByteStream, EndsThoughMessagesWaitThatNobodyReads) {
   ASSERT_TRUE(events->opened.WaitForNotificationWithTimeout(absl::Seconds(20)));
   ASSERT_TRUE(talker.done.WaitForNotificationWithTimeout(absl::Seconds(20)));
   while (!events->ended.HasBeenNotified() && stream->ClaimWrite()) {
-    stream->Write(Message());
+    stream->Write(SomeBytes());
     events->ended.WaitForNotificationWithTimeout(absl::Milliseconds(20));
   }
   EXPECT_TRUE(events->ended.WaitForNotificationWithTimeout(absl::Seconds(20)));
