@@ -20,6 +20,7 @@ struct CompareOptions {
   std::chrono::milliseconds sync_delay{0};  // Added to every sync of every server: a slow disk.
 
   // Of the trials; those with 0 are left out.
+  int session_turns = 30;               // Of puts in sessions and without, a quarter of `duration` each.
   std::int64_t many_keys = 1'000'000;   // For memory, a restart, and latency beside chores.
   std::int64_t most_keys = 10'000'000;  // For the rate of a store that has grown.
   int failovers = 100;                  // Of each kind.

@@ -70,7 +70,7 @@ class Round {
   absl::Status MeasureLoads(std::span<const Load> loads, Meter& meter) {
     for (const Load load : InTurn(loads, number_)) {
       LoadOptions wanted = OptionsOf(load, options_);
-      if (load == Load::kPut || load == Load::kPutInSession) wanted.duration *= options_.longer_puts;
+      if (load == Load::kPut) wanted.duration *= options_.longer_puts;
       if (load == Load::kPutPaced) {
         // Forwards that is cairn's rate in this round, and backwards that of the round before; for all the
         // same.
@@ -92,7 +92,8 @@ struct Trial {
   absl::Status (*run)(const TrialGround& ground);
 };
 
-constexpr std::array kTrials = {Trial{"memory and a restart", TryRestart}, Trial{"fail-overs", TryFailover},
+constexpr std::array kTrials = {Trial{"puts in sessions", TrySessions},
+                                Trial{"memory and a restart", TryRestart}, Trial{"fail-overs", TryFailover},
                                 Trial{"puts beside chores", TryChores},
                                 Trial{"puts into a grown store", TryGrowth}};
 

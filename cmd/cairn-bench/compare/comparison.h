@@ -17,7 +17,7 @@ namespace cairn::bench {
 struct Comparison {
   using Key = std::pair<Contender, Load>;
 
-  std::map<Key, std::vector<Measurement>> measurements;  // One for each round.
+  std::map<Key, std::vector<Measurement>> measurements;  // One for each round, or turn.
   bool in_memory = false;                                // The data were on no disk.
   double others_cpu = 0;  // The highest share of the machine that others had during a measurement.
   absl::Status end;       // Why there are fewer rounds than wanted; OK: there are not.

@@ -21,6 +21,8 @@ std::string Disagreement(const Comparison& comparison) {
   double worst = kMostSpread;
   std::string text;
   for (const auto& [key, measurements] : comparison.measurements) {
+    // Their turns are short enough to differ by what the store does in the background.
+    if (key.second == Load::kPutInSession || key.second == Load::kPutWithoutSession) continue;
     std::vector<double> rates;
     for (const Measurement& measurement : measurements) rates.push_back(measurement.PerSecond());
     const Rounds rounds = Summarize(rates);

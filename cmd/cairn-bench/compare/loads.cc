@@ -12,9 +12,9 @@ namespace {
 constexpr std::array kEchoLoads = {Load::kPut, Load::kGet};  // It keeps nothing.
 constexpr std::array kFreshLoads = {Load::kTxn, Load::kPutLikeTxn};
 constexpr std::array kAloneLoads = {Load::kPut};
-constexpr std::array kClusterLoads = {Load::kPutInSession,    Load::kPut,       Load::kPutAlone,
-                                      Load::kPutPaced,        Load::kGet,       Load::kRange,
-                                      Load::kGetSerializable, Load::kWatchMany, Load::kWatchOften};
+constexpr std::array kClusterLoads = {Load::kPut,       Load::kPutAlone,  Load::kPutPaced,
+                                      Load::kGet,       Load::kRange,     Load::kGetSerializable,
+                                      Load::kWatchMany, Load::kWatchOften};
 
 // How a load differs from puts of 256 clients.
 struct Recipe {
@@ -50,6 +50,7 @@ constexpr std::array kRecipes = {
            .rate = 500,
            .watchers = 100},
     Recipe{.load = kPutInSession, .name = "Puts in sessions, 256 clients"},
+    Recipe{.load = kPutWithoutSession, .name = "Puts without sessions, in turns with those"},
     Recipe{.load = kPipeline, .name = "Puts by 8 sessions, 100 in a message"},
     Recipe{.load = kFillMany,
            .name = "Puts of many new keys, 256 clients",
@@ -100,11 +101,10 @@ std::span<const Load> LoadsOf(Contender contender) {
     case Contender::kEtcdAlone:
       return kAloneLoads;
     case Contender::kCairn:
-      return kClusterLoads;
     case Contender::kEtcd:
       break;
   }
-  return std::span(kClusterLoads).subspan(1);  // It has no such sessions.
+  return kClusterLoads;
 }
 
 LoadOptions Pipelined(LoadOptions puts) {

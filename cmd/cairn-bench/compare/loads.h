@@ -21,10 +21,11 @@ enum class Load {
   kRange,
   kWatchMany,
   kWatchOften,
-  kPutInSession,  // cairn only, as is the next.
-  kPipeline,
+  kPipeline,  // cairn only.
 
   // Those of the trials.
+  kPutInSession,
+  kPutWithoutSession,
   kFillMany,   // CompareOptions::many_keys, one node.
   kFirstRead,  // After a restart with them, from the start of the process.
   kLeaderKilled,

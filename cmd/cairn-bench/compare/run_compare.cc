@@ -50,6 +50,7 @@ void MakeQuick(CompareOptions& options) {
   options.warm_up = std::chrono::milliseconds(200);
   options.longer_puts = 1;
   options.key_space = 10'000;
+  options.session_turns = 0;
   options.many_keys = 0;
   options.most_keys = 0;
   options.failovers = 0;
@@ -77,6 +78,9 @@ void AddExtentFlags(CLI::App& app, CompareOptions& options) {
   app.add_option("--most-keys", options.most_keys,
                  "so many in the grown store, 1.5 KB of disk each (default: 10,000,000, quick: 0, left out)")
       ->check(keys);
+  app.add_option("--session-turns", options.session_turns,
+                 "how often puts in sessions and puts without take turns (default: 30, quick: 0, left out)")
+      ->check(CLI::Range(0, 10'000));
   app.add_option("--failovers", options.failovers,
                  "how often the leader is killed, and frozen (default: 100, quick: 0)")
       ->check(CLI::Range(0, 10'000));

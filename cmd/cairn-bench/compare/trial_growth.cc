@@ -36,6 +36,9 @@ absl::Status TryGrowth(const TrialGround& ground) {
   Meter meter("growth", Contender::kCairn, servers->endpoints(), ground.comparison);
   CompareOptions options = ground.options;
   options.duration *= 4;  // Long enough for the index to be written behind, which is part of the price.
+  // Else the first load after the filling pays for what that has left to do, and for reading the index from
+  // the disk.
+  options.warm_up = options.duration;
   CAIRN_RETURN_IF_ERROR(FillAndPut(meter, Load::kPutSmall, Load::kPutSmallZipf, options));
   return FillAndPut(meter, Load::kPutGrown, Load::kPutGrownZipf, options);
 }

@@ -3,13 +3,13 @@
 set -u
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
-ETCD_NAME=of-another-cluster "$1" compare --quick --duration 0.4 --many-keys 2000 --most-keys 20000 --failovers 1 \
+ETCD_NAME=of-another-cluster "$1" compare --quick --duration 0.4 --session-turns 2 --many-keys 2000 --most-keys 20000 --failovers 1 \
   --cairn "$2" --etcd "$2" --data "$folder" --html "$folder/page.html" >"$folder/text" ||
   { cat "$folder/text"; exit 1; }
 cat "$folder/text"
 
 failed=0
-for words in "puts, one node ÷ echo" "one-put transactions ÷ etcd" "ranges of 1,000 keys ÷ etcd" \
+for words in "puts, one node ÷ echo" "puts in sessions ÷ own puts" "one-put transactions ÷ etcd" "ranges of 1,000 keys ÷ etcd" \
   "puts by pipelined sessions ÷ etcd’s" "memory with many keys ÷ etcd" "restart with them to a read ÷ etcd" \
   "event p99, 10,000 watchers ÷ etcd" "puts, grown store ÷ small one" "leader frozen to a write, p99 ms"; do
   grep -q "^$words .* \(reached\|missed\)$" "$folder/text" || { echo "missing: $words"; failed=1; }

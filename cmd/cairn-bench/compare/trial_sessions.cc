@@ -1,0 +1,39 @@
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <utility>
+
+#include "cmd/cairn-bench/compare/meter.h"
+#include "cmd/cairn-bench/compare/trials.h"
+#include "raft/base/status.h"
+
+namespace cairn::bench {
+namespace {
+
+constexpr std::chrono::milliseconds kShortestTurn{400};  // A load without an answer is an error.
+
+}  // namespace
+
+// What is looked for is a few percent, and a shared machine changes its speed by more than that within a
+// minute. So the two loads take many short turns, and each is compared with its neighbour.
+absl::Status TrySessions(const TrialGround& ground) {
+  CompareOptions options = ground.options;
+  if (options.session_turns == 0) return absl::OkStatus();
+  options.duration = std::max(options.duration / 4, kShortestTurn);
+  options.warm_up /= 4;
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers,
+                         StartServers(Contender::kCairn, options, ground.directory));
+  Meter meter("sessions", Contender::kCairn, servers->endpoints(), ground.comparison);
+  CAIRN_RETURN_IF_ERROR(meter.Fill(Pipelined(OptionsOf(Load::kPut, options))).status());
+  std::array loads = {Load::kPutInSession, Load::kPutWithoutSession};
+  for (int turn = 0; turn < options.session_turns; ++turn) {
+    // Both or neither: they are paired by their places.
+    CAIRN_ASSIGN_OR_RETURN(Measurement first, meter.Try(NameOf(loads[0]), OptionsOf(loads[0], options)));
+    CAIRN_RETURN_IF_ERROR(meter.Measure(loads[1], OptionsOf(loads[1], options)));
+    meter.Keep(loads[0], std::move(first));
+    std::swap(loads[0], loads[1]);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace cairn::bench
