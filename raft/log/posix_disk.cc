@@ -22,6 +22,8 @@
 namespace cairn::raft {
 namespace {
 
+constexpr std::uint64_t kZeroesUnderWay = 4 << 20;
+
 absl::Status SystemError(int error, std::string_view call, std::string_view path) {
   const std::string what = fmt::format("{} {}", call, path);
   return absl::ErrnoToStatus(error, absl::string_view(what.data(), what.size()));
@@ -131,6 +133,8 @@ absl::Status PosixFile::Allocate(std::uint64_t size) {
     const std::string_view piece = std::string_view(zeroes).substr(
         0, static_cast<std::size_t>(std::min<std::uint64_t>(zeroes.size(), size - offset)));
     CAIRN_RETURN_IF_ERROR(WriteAt(offset, {&piece, 1}));
+    // All of it at once would hold up whoever else syncs on this disk for a tenth of a second.
+    if ((offset + piece.size()) % kZeroesUnderWay == 0) CAIRN_RETURN_IF_ERROR(Sync());
   }
   return absl::OkStatus();
 }
