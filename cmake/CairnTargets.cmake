@@ -162,7 +162,11 @@ function(cairn_proto_library name)
   # Generated code is not ours: it is built with the same sanitizers but not with our warnings.
   target_link_libraries(${name} PRIVATE $<BUILD_INTERFACE:cairn_flags> PUBLIC protobuf::libprotobuf ${ARG_DEPS})
   target_compile_options(${name} PRIVATE -w)
-  target_precompile_headers(${name} REUSE_FROM cairn_pch_grpc)
+  if(CAIRN_SANITIZE OR CAIRN_FUZZERS)
+    target_compile_options(${name} PRIVATE -O0)  # As for tests. The precompiled header does not go with that.
+  else()
+    target_precompile_headers(${name} REUSE_FROM cairn_pch_grpc)
+  endif()
   target_link_libraries(${name} PRIVATE absl::status fmt::fmt gRPC::grpc++)
   if(ARG_GRPC)
     target_link_libraries(${name} PUBLIC gRPC::grpc++)
