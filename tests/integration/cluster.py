@@ -228,6 +228,8 @@ def http_get(address, path, seconds=10):
         while chunk := connection.recv(65536):
             answer += chunk
     head, _, body = answer.partition(b"\r\n\r\n")
+    if not head:  # As a node does that stops after it has accepted the connection.
+        raise ConnectionResetError("the connection was closed without an answer")
     return int(head.split()[1]), body.decode(errors="replace")
 
 
