@@ -12,7 +12,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr milliseconds kLeaderComesBack{30'000};
+constexpr milliseconds kLongestRecovery{30'000};
 constexpr milliseconds kSettle{200};  // Between two strikes, the load alone.
 
 // REQUIRES: sorted, not empty.
@@ -29,11 +29,11 @@ absl::StatusOr<std::vector<double>> MeasureFailover(const Storm::Parts& parts,
   std::vector<double> times;
   for (int strike = 0; strike < options.times; ++strike) {
     parts.progress.Say(fmt::format("{} of {} fail-overs done", strike, options.times));
-    CAIRN_RETURN_IF_ERROR(cluster.WaitAllServing(kLeaderComesBack));
+    CAIRN_RETURN_IF_ERROR(cluster.WaitAllServing(kLongestRecovery));
     if (!Pause(kSettle)) return absl::CancelledError("interrupted");
-    CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster.FindLeader(kLeaderComesBack));
+    CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster.FindLeader(kLongestRecovery));
     const Nanoseconds start = parts.recorder.Now();
-    CAIRN_ASSIGN_OR_RETURN(const auto time, TimeFailover(cluster, leader, options.signal, kLeaderComesBack));
+    CAIRN_ASSIGN_OR_RETURN(const auto time, TimeFailover(cluster, leader, options.signal, kLongestRecovery));
     times.push_back(std::chrono::duration<double, std::milli>(time).count());
     parts.log.Write(kills ? "kill" : "pause",
                     {.node = leader, .detail = fmt::format("the leader; {:.0f} ms", times.back())}, start,

@@ -29,7 +29,7 @@ class File {
   // fdatasync: the file's bytes, and as much metadata as reading them back needs.
   virtual absl::Status Sync() = 0;
 
-  // Reserves and zeroes [0, size).
+  // Reserves and zeroes [0, size). May sync on its way, but is not durable before Sync().
   virtual absl::Status Allocate(std::uint64_t size) = 0;
 
   virtual absl::Status Truncate(std::uint64_t size) = 0;

@@ -12,7 +12,6 @@
 #include "tests/sim/sim_clock.h"
 
 namespace cairn::sim {
-namespace {}  // namespace
 
 // The first watches everything, the others a part.
 Watcher::Watcher(std::uint64_t number, Cluster& cluster) : number_(number), cluster_(cluster) {

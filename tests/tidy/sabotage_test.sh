@@ -12,7 +12,7 @@ if ! diff <(in_sources) <(in_tables); then
   echo "< only in the sources, > only in the tables of tests/sabotage/README.md and tests/RECORD.md"
   exit 1
 fi
-# A header's would be on in some sources and off in others (cmake/CairnTargets.cmake).
+# A header's would be on in some sources and off in others (cmake/CairnUnity.cmake).
 if grep -rln --include='*.h' 'Sabotaged(' raft kv cmd | grep -v '^raft/base/sabotage.h$'; then
   echo "switches belong into sources: the headers above have some"
   exit 1

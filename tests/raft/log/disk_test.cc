@@ -62,10 +62,10 @@ TEST_P(DiskContract, AllocateZeroesAndTruncateCuts) {
   const std::unique_ptr<File> file = disk_->Open("a", {.create = true}).value();
   const std::string_view text = "abcdef";
   ASSERT_TRUE(file->WriteAt(0, {&text, 1}).ok());
-  ASSERT_TRUE(file->Allocate(3'000'000).ok());
-  EXPECT_EQ(file->Size().value(), 3'000'000U);
+  ASSERT_TRUE(file->Allocate(5'000'000).ok());
+  EXPECT_EQ(file->Size().value(), 5'000'000U);
   std::string out;
-  ASSERT_TRUE(file->ReadAt(0, 3'000'000, out).ok());
+  ASSERT_TRUE(file->ReadAt(0, 5'000'000, out).ok());
   EXPECT_EQ(out.find_first_not_of('\0'), std::string::npos);
   ASSERT_TRUE(file->Truncate(10).ok());
   EXPECT_EQ(file->Size().value(), 10U);
