@@ -20,10 +20,12 @@ install(DIRECTORY ${CMAKE_BINARY_DIR}/generated/cairn DESTINATION ${headers} COM
 set_target_properties(cairn_client PROPERTIES EXPORT_NAME client)
 set_target_properties(cairn_base PROPERTIES EXPORT_NAME base)
 set_target_properties(cairn_proto_etcd PROPERTIES EXPORT_NAME proto_etcd)
+set_target_properties(cairn_proto_etcd_stubs PROPERTIES EXPORT_NAME proto_etcd_stubs)
 set_target_properties(cairn_proto_members PROPERTIES EXPORT_NAME proto_members)
 set_target_properties(cairn_proto_session PROPERTIES EXPORT_NAME proto_session)
 target_compile_features(cairn_client INTERFACE cxx_std_20)
-install(TARGETS cairn_client cairn_base cairn_proto_etcd cairn_proto_members cairn_proto_session EXPORT cairn
+install(TARGETS cairn_client cairn_base cairn_proto_etcd cairn_proto_etcd_stubs cairn_proto_members cairn_proto_session
+        EXPORT cairn
         ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT client
         INCLUDES DESTINATION ${headers})
 install(EXPORT cairn NAMESPACE cairn:: FILE cairn-targets.cmake DESTINATION ${package} COMPONENT client)

@@ -42,7 +42,8 @@ foreach(pch light grpc client)
   if(pch STREQUAL "client")
     foreach(host IN LISTS hosts)
       target_include_directories(${host} SYSTEM PRIVATE ${CMAKE_BINARY_DIR}/generated)
-      add_dependencies(${host} cairn_proto_etcd_sources cairn_proto_members_sources cairn_proto_session_sources)
+      add_dependencies(${host} cairn_proto_etcd_sources cairn_proto_etcd_stubs_sources cairn_proto_members_sources
+                       cairn_proto_session_sources)
     endforeach()
   endif()
 endforeach()
@@ -133,28 +134,31 @@ function(cairn_fuzzer name)
   set_property(GLOBAL APPEND PROPERTY CAIRN_ALL_FUZZERS ${name})
 endfunction()
 
-# cairn_proto_library(NAME PROTOS a.proto ... [GRPC] [DEPS ...]): files are named relative to proto/.
-function(cairn_proto_library name)
-  cmake_parse_arguments(ARG "GRPC" "" "PROTOS;DEPS" ${ARGN})
+# Appends to `generated` the files with this suffix that protoc makes of each proto, given these arguments.
+function(cairn_protoc_ protos suffix)
   set(out ${CMAKE_BINARY_DIR}/generated)
-  set(generated "")
-  foreach(proto ${ARG_PROTOS})
-    string(REGEX REPLACE "\\.proto$" "" stem ${proto})
-    set(files ${out}/${stem}.pb.cc ${out}/${stem}.pb.h)
-    set(plugin "")
-    if(ARG_GRPC)
-      list(APPEND files ${out}/${stem}.grpc.pb.cc ${out}/${stem}.grpc.pb.h)
-      set(plugin --grpc_out=${out} --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>)
-    endif()
+  foreach(proto IN LISTS protos)
+    string(REGEX REPLACE "\\.proto$" ${suffix} stem ${out}/${proto})
     add_custom_command(
-      OUTPUT ${files}
+      OUTPUT ${stem}.cc ${stem}.h
       COMMAND ${CMAKE_COMMAND} -E make_directory ${out}
-      COMMAND protobuf::protoc --proto_path=${CMAKE_SOURCE_DIR}/proto --cpp_out=${out} ${plugin} ${proto}
+      COMMAND protobuf::protoc --proto_path=${CMAKE_SOURCE_DIR}/proto ${ARGN} ${proto}
       WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}/proto
       DEPENDS ${CMAKE_SOURCE_DIR}/proto/${proto}
       VERBATIM)
-    list(APPEND generated ${files})
+    list(APPEND generated ${stem}.cc ${stem}.h)
   endforeach()
+  set(generated ${generated} PARENT_SCOPE)
+endfunction()
+
+# cairn_proto_library(NAME [MESSAGES a.proto ...] [STUBS a.proto ...] [DEPS ...]): the messages of some files, and gRPC's
+# stubs for the services of some. Files are named relative to proto/.
+function(cairn_proto_library name)
+  cmake_parse_arguments(ARG "" "" "MESSAGES;STUBS;DEPS" ${ARGN})
+  set(out ${CMAKE_BINARY_DIR}/generated)
+  set(generated "")
+  cairn_protoc_("${ARG_MESSAGES}" .pb --cpp_out=${out})
+  cairn_protoc_("${ARG_STUBS}" .grpc.pb --grpc_out=${out} --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>)
   add_custom_target(${name}_sources DEPENDS ${generated})
   add_library(${name} STATIC ${generated})
   add_dependencies(${name} ${name}_sources)
@@ -168,7 +172,7 @@ function(cairn_proto_library name)
     target_precompile_headers(${name} REUSE_FROM cairn_pch_grpc)
   endif()
   target_link_libraries(${name} PRIVATE absl::status fmt::fmt gRPC::grpc++)
-  if(ARG_GRPC)
+  if(ARG_STUBS)
     target_link_libraries(${name} PUBLIC gRPC::grpc++)
   endif()
 endfunction()

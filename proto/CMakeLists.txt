@@ -1,10 +1,13 @@
-cairn_proto_library(cairn_proto_etcd GRPC
-  PROTOS etcd/kv.proto etcd/auth.proto etcd/rpc.proto etcd/v3lock.proto etcd/v3election.proto)
-cairn_proto_library(cairn_proto_health GRPC PROTOS health/health.proto)
-cairn_proto_library(cairn_proto_members GRPC PROTOS cairn/members.proto DEPS cairn_proto_etcd)
-cairn_proto_library(cairn_proto_session GRPC PROTOS cairn/session.proto DEPS cairn_proto_etcd)
-cairn_proto_library(cairn_proto_member_changes GRPC PROTOS cairn/member_changes.proto DEPS cairn_proto_members)
-cairn_proto_library(cairn_proto_ctl PROTOS cairn/ctl.proto DEPS cairn_proto_etcd)
-cairn_proto_library(cairn_proto_command PROTOS cairn/command.proto)
-cairn_proto_library(cairn_proto_backup PROTOS cairn/backup.proto)
-cairn_proto_library(cairn_proto_raft GRPC PROTOS cairn/raft_wire.proto cairn/snapshot.proto)
+cairn_proto_library(cairn_proto_etcd MESSAGES etcd/kv.proto etcd/auth.proto etcd/rpc.proto etcd/v3lock.proto etcd/v3election.proto)
+# Apart, since they take longer to compile than the messages, and the store and what is around it call nobody.
+cairn_proto_library(cairn_proto_etcd_stubs STUBS etcd/rpc.proto etcd/v3lock.proto etcd/v3election.proto DEPS cairn_proto_etcd)
+cairn_proto_library(cairn_proto_health MESSAGES health/health.proto STUBS health/health.proto)
+cairn_proto_library(cairn_proto_members MESSAGES cairn/members.proto STUBS cairn/members.proto DEPS cairn_proto_etcd)
+cairn_proto_library(cairn_proto_session MESSAGES cairn/session.proto STUBS cairn/session.proto DEPS cairn_proto_etcd)
+cairn_proto_library(cairn_proto_member_changes MESSAGES cairn/member_changes.proto STUBS cairn/member_changes.proto
+  DEPS cairn_proto_members)
+cairn_proto_library(cairn_proto_ctl MESSAGES cairn/ctl.proto DEPS cairn_proto_etcd)
+cairn_proto_library(cairn_proto_command MESSAGES cairn/command.proto)
+cairn_proto_library(cairn_proto_backup MESSAGES cairn/backup.proto)
+cairn_proto_library(cairn_proto_raft MESSAGES cairn/raft_wire.proto cairn/snapshot.proto
+  STUBS cairn/raft_wire.proto cairn/snapshot.proto)
