@@ -14,7 +14,6 @@
 
 namespace cairn::kv {
 
-using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
 namespace {

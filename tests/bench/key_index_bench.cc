@@ -27,7 +27,6 @@ namespace {
 
 using cairn::Rng;
 using cairn::kv::KeyTable;
-using cairn::kv::LeaseId;
 using cairn::kv::Revision;
 using cairn::kv::RevisionId;
 using cairn::kv::VersionInfo;

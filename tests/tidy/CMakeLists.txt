@@ -4,7 +4,9 @@ add_test(NAME tidy.sabotage
   COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/sabotage_test.sh ${CMAKE_SOURCE_DIR})
 add_test(NAME tidy.one_definition
   COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/one_definition.py ${CMAKE_SOURCE_DIR})
-set_tests_properties(tidy.includes tidy.sabotage tidy.one_definition PROPERTIES TIMEOUT 30 LABELS tidy)
+add_test(NAME tidy.unused_usings
+  COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/unused_usings.py ${CMAKE_SOURCE_DIR})
+set_tests_properties(tidy.includes tidy.sabotage tidy.one_definition tidy.unused_usings PROPERTIES TIMEOUT 30 LABELS tidy)
 
 # For `./dev lint`, which installs what this needs; clang-tidy loads it, so none of our sanitizers.
 if(CAIRN_FUZZERS)
