@@ -28,6 +28,8 @@ class OrderedRequests : private Mail {
   explicit OrderedRequests(Mailbox& mailbox) : mailbox_(mailbox) {}
   ~OrderedRequests() = default;
 
+  // It has its result now, which may have to wait for others, or for the client.
+  virtual void OnArrival(Unanswered& /*one*/) {}
   // Some requests have their results now. May destroy the object.
   virtual void OnResults() = 0;
 
@@ -73,7 +75,9 @@ class OrderedRequests : private Mail {
       arrived.swap(arrived_);
     }
     for (Arrived& one : arrived) {
-      unanswered_[static_cast<std::size_t>(one.number - first_number_)].result = std::move(one.result);
+      Unanswered& waiting = unanswered_[static_cast<std::size_t>(one.number - first_number_)];
+      waiting.result = std::move(one.result);
+      OnArrival(waiting);
     }
     OnResults();
   }

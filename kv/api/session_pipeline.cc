@@ -1,5 +1,6 @@
 #include "kv/api/session_pipeline.h"
 
+#include <fmt/format.h>
 #include <google/protobuf/arena.h>
 
 #include <algorithm>
@@ -8,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "cairn/session.pb.h"
@@ -21,6 +23,8 @@
 #include "kv/model/errors.h"
 #include "kv/model/message_writer.h"
 #include "kv/model/session_command.h"
+#include "kv/model/wire.h"
+#include "kv/store/answer_memory.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::api {
@@ -33,6 +37,10 @@ using etcdserverpb::ResponseOp;
 // Of one stream; while there is more, the next message is not read, and gRPC lets the client wait.
 constexpr std::size_t kMaxUnansweredCommands = 4096;
 constexpr std::size_t kMaxUnansweredBytes = std::size_t{4} << 20;
+// All of a message is proposed in one go, while the poller hears nobody else.
+constexpr std::size_t kMaxCommandsInMessage = 4096;
+// About what a command takes beside its own bytes, on its way and as a result: an empty one is not for free.
+constexpr std::size_t kBytesBesideCommand = 512;
 // A response ends with the answer that reaches this.
 constexpr std::size_t kResponseBytes = std::size_t{256} << 10;
 
@@ -49,6 +57,7 @@ using Result = absl::StatusOr<std::unique_ptr<raft::ApplyResult>>;
 struct Proposed {
   std::size_t bytes;
   std::uint32_t field;  // Of ResponseOp.
+  std::size_t result_bytes = 0;
 };
 
 struct Encoded {
@@ -57,6 +66,19 @@ struct Encoded {
   std::string request;
   std::uint64_t cost = 0;
 };
+
+// Before parsing, which would make an object of each.
+absl::Status CheckNumberOfCommands(std::string_view request) {
+  wire::Reader fields(request);
+  std::size_t commands = 0;
+  while (fields.Next()) {
+    if (fields.field() == PipelineRequest::kCommandsFieldNumber && ++commands > kMaxCommandsInMessage) {
+      return absl::InvalidArgumentError(fmt::format(
+          "cairn: a message of a pipeline has at most {} commands: send several", kMaxCommandsInMessage));
+    }
+  }
+  return fields.ok() ? absl::OkStatus() : MalformedRequest("PipelineRequest");
+}
 
 absl::StatusOr<Encoded> Encode(const RequestOp& op, std::int64_t max_txn_ops) {
   if (op.has_request_put()) {
@@ -108,7 +130,8 @@ MessageWriter AnswerOf(const KvResult& result, std::uint32_t field) {
 // again, with what followed, and the session knows what has taken effect.
 class PipelineDriver final : public StreamDriver, private OrderedRequests<Proposed, Result> {
  public:
-  explicit PipelineDriver(GenericCall& call) : OrderedRequests(call.poller().mailbox()), call_(call) {}
+  explicit PipelineDriver(GenericCall& call)
+      : OrderedRequests(call.poller().mailbox()), call_(call), results_(call.backend().answers) {}
   ~PipelineDriver() override {
     call_.backend().request_bytes_in_flight.fetch_sub(bytes_, std::memory_order_relaxed);
   }
@@ -117,6 +140,8 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
 
   void OnRead(const grpc::ByteBuffer& message) override {
     const ReceivedMessage received = Contiguous(message);
+    end_ = CheckNumberOfCommands(received.bytes());
+    if (!end_.ok()) return Pump();
     google::protobuf::Arena arena;
     auto& request = *google::protobuf::Arena::CreateMessage<PipelineRequest>(&arena);
     if (!request.ParseFromArray(received.bytes().data(), static_cast<int>(received.bytes().size()))) {
@@ -155,7 +180,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     absl::StatusOr<Encoded> encoded = Encode(op, backend.options.max_txn_ops);
     if (!encoded.ok()) return encoded.status();
     if (encoded->request.size() > backend.options.max_request_bytes) return errors::RequestTooLarge();
-    const std::size_t bytes = encoded->request.size();
+    const std::size_t bytes = encoded->request.size() + kBytesBesideCommand;
     const std::size_t all = backend.request_bytes_in_flight.fetch_add(bytes, std::memory_order_relaxed);
     bytes_ += bytes;
     if (all > backend.options.max_request_bytes_in_flight) return errors::TooManyRequests();
@@ -163,6 +188,21 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     call_.poller().raft().Propose(EncodeInSession(place, encoded->kind, encoded->request),
                                   Add({.bytes = bytes, .field = encoded->field}));
     return absl::OkStatus();
+  }
+
+  // A client that does not read would have thousands of results kept, however many streams it has. One for
+  // which there is no room is as good as lost on its way.
+  void OnArrival(Unanswered& one) override {
+    if (!one.result->ok()) return;
+    auto& result = static_cast<KvResult&>(***one.result);
+    const std::size_t bytes = SizeOf(result.body);
+    if (bytes == 0) return;
+    result.share.Set(0);
+    if (results_.MaybeGrow(bytes)) {
+      one.request.result_bytes = bytes;
+    } else {
+      one.result = errors::TooManyRequests();
+    }
   }
 
   void OnResults() override {
@@ -199,18 +239,21 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     const std::size_t bytes = front().request.bytes;
     bytes_ -= bytes;
     call_.backend().request_bytes_in_flight.fetch_sub(bytes, std::memory_order_relaxed);
+    if (front().request.result_bytes > 0) results_.Shrink(front().request.result_bytes);
     Pop();
   }
 
   void ReadOn() {
     if (call_.finished() || call_.gone() || call_.reading() || call_.half_closed() || !end_.ok()) return;
-    if (unanswered().size() < kMaxUnansweredCommands && bytes_ < kMaxUnansweredBytes) call_.Read();
+    if (unanswered().size() < kMaxUnansweredCommands && bytes_ + results_.bytes() < kMaxUnansweredBytes)
+      call_.Read();
   }
 
   GenericCall& call_;
   SessionId session_;
   std::uint64_t next_ = 0;  // The sequence number to come, while something is unanswered.
   std::size_t bytes_ = 0;   // Of what is unanswered; in request_bytes_in_flight.
+  AnswerShare results_;     // Of those that have come and are not written yet.
   bool writing_ = false;
   absl::Status end_;  // Not OK: no more is taken, and the stream ends with this behind the last answer.
 };

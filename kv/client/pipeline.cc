@@ -14,8 +14,9 @@ using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
 // A message is written when the one before it has left; it takes everything that has come meanwhile, up to so
-// many bytes, which every server receives.
+// many bytes and commands, which every server takes.
 constexpr std::size_t kMessageBytes = std::size_t{256} << 10;
+constexpr std::size_t kMessageCommands = 4096;
 // So many commands are worth a look at the stream before there is a reason to wait.
 constexpr std::size_t kBatch = 128;
 
@@ -129,7 +130,8 @@ void Pipeline::WriteWhatWaits() {
   request.set_session(session_);
   request.set_first(first_ + written_);
   request.set_answered(first_ - 1);
-  for (std::size_t bytes = 0; written_ < unanswered_.size() && bytes < kMessageBytes; ++written_) {
+  const std::size_t end = std::min(unanswered_.size(), written_ + kMessageCommands);
+  for (std::size_t bytes = 0; written_ < end && bytes < kMessageBytes; ++written_) {
     *request.add_commands() = unanswered_[written_].command;
     bytes += unanswered_[written_].bytes;
   }

@@ -29,7 +29,7 @@ namespace cairn::kv::api {
 // The server on the real store, state machine and watch hub, in memory; only Raft is a fake.
 class ApiOnDatabase : public testing::Test {
  protected:
-  ApiOnDatabase() {
+  explicit ApiOnDatabase(ApiOptions options = {}) {
     Members members;
     members.config.voters = {raft::NodeId{1}};
     members.members.resize(1);
@@ -39,7 +39,6 @@ class ApiOnDatabase : public testing::Test {
     hub_ = Hub::Create(database_->reader(), identity, {});
     database_->SetFeed(hub_.get());
     group_ = std::make_unique<FakeGroup>([this](const Payload& command) { return Apply(command); });
-    ApiOptions options;
     options.listen = {{.host = "127.0.0.1", .port = 0}};
     options.election_timeout = std::chrono::milliseconds(100);
     options.pollers = 2;  // So that calls really are spread.

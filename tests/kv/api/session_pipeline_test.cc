@@ -26,8 +26,18 @@ etcdserverpb::RequestOp PutOf(const std::string& key, const std::string& value) 
   return op;
 }
 
+constexpr std::size_t kMostInMessage = 4096;  // Also of those that wait for their answers: docs/sessions.md.
+
+etcdserverpb::RequestOp DeletionOfNothing() {
+  etcdserverpb::RequestOp op;
+  op.mutable_request_delete_range()->set_key("x");
+  return op;
+}
+
 class SessionPipeline : public ApiOnDatabase {
  protected:
+  using ApiOnDatabase::ApiOnDatabase;
+
   struct Stream {
     grpc::ClientContext context;
     std::unique_ptr<grpc::ClientReaderWriter<PipelineRequest, PipelineResponse>> rpc;
@@ -45,6 +55,14 @@ class SessionPipeline : public ApiOnDatabase {
     SetDeadline(stream->context);
     stream->rpc = session_->Pipeline(&stream->context);
     return stream;
+  }
+  // The first message of a new session.
+  PipelineRequest Repeating(const etcdserverpb::RequestOp& command, std::size_t times) {
+    PipelineRequest request;
+    request.set_session(OpenSession());
+    request.set_first(1);
+    for (std::size_t i = 0; i < times; ++i) *request.add_commands() = command;
+    return request;
   }
   // The answers to so many commands.
   static std::vector<PipelineAnswer> Read(Stream& stream, std::size_t count) {
@@ -119,6 +137,93 @@ TEST_F(SessionPipeline, EndsWhereTheNumbersMakeNoSense) {
   ASSERT_TRUE(nobodys->rpc->Write(request));
   EXPECT_TRUE(Read(*nobodys, 1).empty());
   EXPECT_EQ(nobodys->rpc->Finish().error_code(), grpc::StatusCode::INVALID_ARGUMENT);
+}
+
+TEST_F(SessionPipeline, TakesNothingOfAMessageWithTooManyCommands) {
+  const PipelineRequest request = Repeating(DeletionOfNothing(), kMostInMessage + 1);
+  const std::size_t before = group_->proposals();
+  const auto stream = OpenStream();
+  ASSERT_TRUE(stream->rpc->Write(request));
+  ASSERT_TRUE(Read(*stream, 1).empty());
+  ExpectStatus(stream->rpc->Finish(), grpc::StatusCode::INVALID_ARGUMENT,
+               "cairn: a message of a pipeline has at most 4096 commands: send several");
+  EXPECT_EQ(group_->proposals(), before);
+}
+
+TEST_F(SessionPipeline, ReadsNoMoreWhileSoManyWaitForTheirAnswers) {
+  PipelineRequest request = Repeating(DeletionOfNothing(), kMostInMessage);
+  const std::size_t before = group_->proposals();
+  group_->Hold();
+  const auto stream = OpenStream();
+  ASSERT_TRUE(stream->rpc->Write(request));
+  request.set_first(kMostInMessage + 1);
+  request.mutable_commands()->DeleteSubrange(1, kMostInMessage - 1);
+  ASSERT_TRUE(stream->rpc->Write(request));
+  group_->AwaitHeld(kMostInMessage);
+  // Calls that come behind the second message on its connection are answered, by every poller.
+  etcdserverpb::RangeRequest range;
+  range.set_key("k");
+  range.set_serializable(true);
+  for (int i = 0; i < 20; ++i) {
+    grpc::ClientContext context;
+    SetDeadline(context);
+    etcdserverpb::RangeResponse response;
+    ASSERT_TRUE(kv_->Range(&context, range, &response).ok());
+  }
+  EXPECT_EQ(group_->proposals(), before + kMostInMessage);
+  group_->Release();
+  EXPECT_EQ(Read(*stream, kMostInMessage + 1).size(), kMostInMessage + 1);
+}
+
+class SessionPipelineWithLittleMemory : public SessionPipeline {
+ protected:
+  SessionPipelineWithLittleMemory() : SessionPipeline(LittleMemory()) {}
+
+  static ApiOptions LittleMemory() {
+    ApiOptions options;
+    options.max_request_bytes_in_flight = 1 << 20;
+    options.max_response_bytes_in_flight = 1 << 20;
+    return options;
+  }
+  // It ends before so many are answered.
+  static void ExpectRefused(Stream& stream, std::size_t commands) {
+    ASSERT_LT(Read(stream, commands).size(), commands);
+    ExpectStatus(stream.rpc->Finish(), grpc::StatusCode::UNKNOWN, "etcdserver: too many requests");
+  }
+};
+
+TEST_F(SessionPipelineWithLittleMemory, CountsCommandsThatHaveHardlyAnyBytes) {
+  const auto stream = OpenStream();
+  ASSERT_TRUE(stream->rpc->Write(Repeating(DeletionOfNothing(), kMostInMessage)));
+  ExpectRefused(*stream, kMostInMessage);
+}
+
+TEST_F(SessionPipelineWithLittleMemory, KeepsNoMoreAnswersForAClientThatDoesNotRead) {
+  constexpr std::size_t kReads = 1500;  // Their answers are more than any connection takes.
+  ASSERT_TRUE(Put("k", std::string(50 << 10, 'v')).ok());
+  etcdserverpb::RequestOp read;
+  read.mutable_request_txn()->add_success()->mutable_request_range()->set_key("k");
+  PipelineRequest request = Repeating(read, kReads);
+  *request.add_commands() = PutOf("last", "");
+  const auto stream = OpenStream();
+  ASSERT_TRUE(stream->rpc->Write(request));
+  ASSERT_TRUE(Await([this] { return CurrentRevision() == 3; }));
+  ExpectRefused(*stream, kReads);
+}
+
+TEST_F(SessionPipeline, AClientWithAWideWindowSendsItInSeveralMessages) {
+  constexpr std::size_t kCommands = kMostInMessage * 2;
+  std::size_t answered = 0;
+  const auto pipeline = client::Pipeline::Open(
+      client_, [&](std::uint64_t, const PipelineAnswer&) { ++answered; }, {.window = kCommands});
+  ASSERT_TRUE(pipeline.ok()) << pipeline.status();
+  group_->Hold();
+  answers_to_lose_ = 1;  // So all are sent again at once.
+  for (std::size_t i = 0; i < kCommands; ++i) ASSERT_TRUE((*pipeline)->Send(DeletionOfNothing()).ok());
+  group_->Release();
+  const absl::Status end = (*pipeline)->Flush();
+  EXPECT_TRUE(end.ok()) << end;
+  EXPECT_EQ(answered, kCommands);
 }
 
 // The client's side of it, over answers that are lost in the middle.
