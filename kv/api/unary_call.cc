@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "kv/api/wire.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
 #include "raft/replica/lane.h"
@@ -23,6 +24,13 @@ steady_clock::time_point ToSteadyClock(gpr_timespec deadline, steady_clock::time
   const gpr_timespec left = gpr_time_sub(deadline, gpr_now(deadline.clock_type));
   if (left.tv_sec >= kFarSeconds) return steady_clock::time_point::max();
   return now + std::chrono::seconds(left.tv_sec) + std::chrono::nanoseconds(left.tv_nsec);
+}
+
+// `etcdctl endpoint health` is a read of the key "health", and so is ours.
+bool IsSignOfLife(const MethodInfo& method, const grpc::ByteBuffer& request) {
+  constexpr std::string_view kHealthRead = "\x0a\x06health";
+  return method.urgent || (request.Length() == kHealthRead.size() && method.name == "Range" &&
+                           Contiguous(request).bytes() == kHealthRead);
 }
 
 }  // namespace
@@ -73,7 +81,8 @@ void UnaryCall::Begin(MethodIndex method, Step service, grpc::ServerContext& con
   backend_.metrics.Received(method, request_bytes_);
   // First: whoever is told to try again later should not be, by a server that stops.
   if (backend_.stopping.load()) return Refuse(errors::Stopped());
-  const raft::Lane lane = Methods()[method].urgent ? raft::Lane::kUrgent : raft::Lane::kOrdinary;
+  const raft::Lane lane =
+      IsSignOfLife(Methods()[method], request) ? raft::Lane::kUrgent : raft::Lane::kOrdinary;
   if (requests > raft::BoundFor(lane, backend_.options.max_requests_in_flight) ||
       bytes > raft::BoundFor(lane, backend_.options.max_request_bytes_in_flight)) {
     return Refuse(errors::TooManyRequests());

@@ -62,6 +62,28 @@ TEST_F(Limits, TooManyRequestsInFlightLeaveRoomForAProbe) {
   EXPECT_TRUE(Put("k", "v").ok());
 }
 
+TEST_F(Limits, TooManyRequestsInFlightLeaveRoomForTheReadOfHealth) {
+  options_.max_requests_in_flight = 4;
+  Start();
+  const auto read = [this](const std::string& key) {
+    etcdserverpb::RangeRequest request;
+    request.set_key(key);
+    etcdserverpb::RangeResponse response;
+    grpc::ClientContext context;
+    SetDeadline(context);
+    return kv_->Range(&context, request, &response);
+  };
+  group_.Hold();
+  std::vector<std::thread> clients;
+  for (int i = 0; i < 4; ++i) clients.emplace_back([this] { EXPECT_TRUE(Put("k", "v").ok()); });
+  group_.AwaitHeld(4);
+  ExpectStatus(read("wealth"), grpc::StatusCode::UNKNOWN, "etcdserver: too many requests");
+  clients.emplace_back([&] { EXPECT_TRUE(read("health").ok()); });
+  group_.AwaitHeld(5);
+  group_.Release();
+  for (std::thread& client : clients) client.join();
+}
+
 // gRPC compares its limit with the size on the wire: a few kilobytes of gzip would be gigabytes here before
 // anybody looked. Go's etcd knows no compression either.
 TEST_F(Limits, CompressedRequestsAreRefusedUnread) {
