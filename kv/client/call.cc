@@ -187,8 +187,10 @@ Caller::Caller(Endpoints& endpoints) : endpoints_(endpoints) {
 
 absl::Status Caller::Run(CallKind kind, const CallOptions& options, std::optional<std::size_t> only,
                          Invoke invoke) {
-  return kind == CallKind::kInSession ? RunInSession(options, only, invoke)
-                                      : RunAttempts(kind, options, only, invoke);
+  if (kind == CallKind::kInSession) return RunInSession(CallKind::kWrite, options, only, invoke);
+  if (kind == CallKind::kInSessionOrRepeatable)
+    return RunInSession(CallKind::kRepeatable, options, only, invoke);
+  return RunAttempts(kind, options, only, invoke);
 }
 
 absl::StatusOr<std::int64_t> Caller::OpenSession(const CallOptions& options,
@@ -205,8 +207,8 @@ absl::StatusOr<std::int64_t> Caller::OpenSession(const CallOptions& options,
   return opened->id();
 }
 
-absl::Status Caller::RunInSession(const CallOptions& options, std::optional<std::size_t> only,
-                                  Invoke invoke) {
+absl::Status Caller::RunInSession(CallKind without, const CallOptions& options,
+                                  std::optional<std::size_t> only, Invoke invoke) {
   const SteadyTime end = std::chrono::steady_clock::now() + options.timeout;
   CallOptions left = options;
   while (true) {
@@ -214,7 +216,7 @@ absl::Status Caller::RunInSession(const CallOptions& options, std::optional<std:
         session_.Get(left.timeout, [&] { return OpenSession(left, only); });
     if (!numbers.ok()) return numbers.status();
     left.timeout = LeftUntil(end);
-    if (*numbers == nullptr) return RunAttempts(CallKind::kWrite, left, only, invoke);
+    if (*numbers == nullptr) return RunAttempts(without, left, only, invoke);
     const std::uint64_t number = (*numbers)->Take();
     absl::Status status = RunAttempts(CallKind::kInSession, left, only,
                                       [&](std::size_t endpoint, grpc::ClientContext& context) {

@@ -96,8 +96,9 @@ class Caller {
   absl::Status Run(CallKind kind, const CallOptions& options, std::optional<std::size_t> only, Invoke invoke);
   absl::Status RunAttempts(CallKind kind, const CallOptions& options, std::optional<std::size_t> only,
                            Invoke invoke);
-  // As a plain write where the cluster has no sessions.
-  absl::Status RunInSession(const CallOptions& options, std::optional<std::size_t> only, Invoke invoke);
+  // As a call of the kind `without` where the cluster has no sessions.
+  absl::Status RunInSession(CallKind without, const CallOptions& options, std::optional<std::size_t> only,
+                            Invoke invoke);
 
   Endpoints& endpoints_;
   std::vector<Stubs> stubs_;  // One set per endpoint; fixed after construction.

@@ -9,7 +9,7 @@ absl::StatusOr<pb::LeaseGrantResponse> Lease::Grant(std::chrono::seconds ttl, st
   request.set_id(id);
   // Of one that is made twice without an id the first is never used, and ends. With an id it would be refused
   // because of itself.
-  const CallKind kind = id == 0 ? CallKind::kRepeatable : CallKind::kInSession;
+  const CallKind kind = id == 0 ? CallKind::kInSessionOrRepeatable : CallKind::kInSession;
   return caller_.Call(kind, options, std::nullopt, request, &pb::Lease::Stub::LeaseGrant);
 }
 

@@ -16,8 +16,8 @@ class Lease {
   explicit Lease(Caller& caller) : caller_(caller) {}  // `caller` must outlive it.
 
   // The answer says what was really granted: the server raises a short TTL. `id` 0: the server chooses one.
-  // Then a grant may be repeated, and one that nobody was told of ends by itself; with an id it is a write,
-  // whose error says by OutcomeOf() whether it may have happened.
+  // It is a write, whose error says by OutcomeOf() whether it may have happened. Without an id it is repeated
+  // even where the cluster has no sessions: a lease that nobody was told of ends by itself.
   absl::StatusOr<pb::LeaseGrantResponse> Grant(std::chrono::seconds ttl, std::int64_t id = 0,
                                                const CallOptions& options = {});
   // Deletes its keys. NotFound if there is no such lease; OutcomeOf() as above.

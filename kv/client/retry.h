@@ -15,6 +15,7 @@ enum class CallKind {
   kRepeatable,  // Changes something, but twice does no more harm than once: may be asked again, too.
   kWrite,       // Must not happen twice.
   kInSession,   // The same, but the cluster knows it when it comes again: may be asked again, too.
+  kInSessionOrRepeatable,  // For a Caller: the one where the cluster has sessions, else the other.
 };
 
 // What came of one attempt at one endpoint.

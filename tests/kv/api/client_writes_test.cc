@@ -67,5 +67,12 @@ TEST_F(ClientWrites, SayThatTheyDoNotKnowWhenTheSessionEndsMeanwhile) {
   EXPECT_EQ(Version(), 2);
 }
 
+TEST_F(ClientWrites, AGrantWhoseAnswerIsLostMakesOneLease) {
+  ASSERT_TRUE(client_.lease().Grant(std::chrono::seconds(60)).ok());  // It has a session now.
+  answers_to_lose_ = 1;
+  ASSERT_TRUE(client_.lease().Grant(std::chrono::seconds(60)).ok());
+  EXPECT_EQ(database_->leases().book->size(), 2U);
+}
+
 }  // namespace
 }  // namespace cairn::kv::api
