@@ -182,7 +182,7 @@ absl::Status Cluster::RemoveMember(std::size_t node) {
   });
 }
 
-absl::Status Cluster::AddMember(std::size_t node) {
+absl::StatusOr<std::uint64_t> Cluster::AddLearner(std::size_t node) {
   Node& comer = *nodes_[node];
   std::error_code error;
   std::filesystem::remove_all(comer.data(), error);
@@ -212,6 +212,11 @@ absl::Status Cluster::AddMember(std::size_t node) {
   }
   comer.Join({.initial_cluster = fmt::format("{}", fmt::join(members, ",")), .joins = true});
   CAIRN_RETURN_IF_ERROR(Start(node));
+  return id;
+}
+
+absl::Status Cluster::AddMember(std::size_t node) {
+  CAIRN_ASSIGN_OR_RETURN(const std::uint64_t id, AddLearner(node));
   // Refused until it has caught up.
   return Insist([&]() -> absl::Status {
     absl::Status promoted = client_->cluster().MemberPromote(id).status();

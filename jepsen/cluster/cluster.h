@@ -70,6 +70,8 @@ class Cluster {
   // It comes back with nothing, as a new member: a learner until it has caught up, then a voter. REQUIRES: it
   // is no member, and does not run.
   absl::Status AddMember(std::size_t node);
+  // The first half of that: returns its id when it has started, and it stays a learner.
+  absl::StatusOr<std::uint64_t> AddLearner(std::size_t node);
 
  private:
   Cluster() = default;

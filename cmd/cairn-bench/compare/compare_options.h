@@ -12,8 +12,8 @@ struct CompareOptions {
   std::string data = ".";  // On the disk that all servers use; a folder is made in it, and removed.
   int rounds = 3;
   std::chrono::milliseconds duration{5000};  // Of each load.
-  // The puts of 256 clients last so many times as long. cairn writes its index behind every 400,000 of them,
-  // and a short load would pay for all of that or for none.
+  // The puts of 256 clients and the pipelined ones last so many times as long. cairn writes its index behind
+  // every 400,000 of them, and a short load would pay for all of that or for none.
   int longer_puts = 5;
   std::chrono::milliseconds warm_up{1000};
   std::int64_t key_space = 100'000;

@@ -64,7 +64,9 @@ class Round {
     CAIRN_RETURN_IF_ERROR(MeasureLoads(loads, meter));
     // Last in every round: it writes as much as all the others, whose stores are to be like etcd's.
     if (contender != Contender::kCairn) return absl::OkStatus();
-    return meter.Measure(Load::kPipeline, OptionsOf(Load::kPipeline, options_));
+    LoadOptions pipelined = OptionsOf(Load::kPipeline, options_);
+    pipelined.duration *= options_.longer_puts;
+    return meter.Measure(Load::kPipeline, std::move(pipelined));
   }
 
   absl::Status MeasureLoads(std::span<const Load> loads, Meter& meter) {

@@ -1,5 +1,6 @@
 #include <chrono>
 #include <future>
+#include <thread>
 #include <utility>
 
 #include "cmd/cairn-bench/compare/meter.h"
@@ -14,6 +15,7 @@ namespace pb = kv::client::pb;
 constexpr std::size_t kVoters = 3;
 constexpr std::size_t kLearner = kVoters;  // Its place among the nodes.
 constexpr std::chrono::seconds kChorePatience{30};
+constexpr std::chrono::milliseconds kLearnerLag{200};
 
 // Three members, and the place of a fourth.
 absl::StatusOr<std::unique_ptr<jepsen::Cluster>> StartWithVacancy(const TrialGround& ground) {
@@ -22,6 +24,19 @@ absl::StatusOr<std::unique_ptr<jepsen::Cluster>> StartWithVacancy(const TrialGro
   cluster->node(kLearner).Stop(kChorePatience);
   CAIRN_RETURN_IF_ERROR(cluster->RemoveMember(kLearner));
   return cluster;
+}
+
+// Until the learner has applied what the leader had a moment before.
+absl::Status WaitForLearner(jepsen::Cluster& cluster, std::size_t leader) {
+  kv::client::Maintenance& maintenance = cluster.client().maintenance();
+  for (const auto end = Clock::now() + kChorePatience; Clock::now() < end;) {
+    CAIRN_RETURN_IF_ERROR(cluster.CheckAlive());
+    CAIRN_ASSIGN_OR_RETURN(const pb::StatusResponse ahead, maintenance.Status(leader));
+    std::this_thread::sleep_for(kLearnerLag);
+    const absl::StatusOr<pb::StatusResponse> behind = maintenance.Status(kLearner);
+    if (behind.ok() && behind->raftappliedindex() >= ahead.raftappliedindex()) return absl::OkStatus();
+  }
+  return absl::DeadlineExceededError("the learner did not catch up");
 }
 
 // Returns when the backup is read and the learner has caught up; the compaction goes on by itself.
@@ -37,7 +52,8 @@ absl::Status DoChores(jepsen::Cluster& cluster, std::size_t leader) {
     return client.maintenance().Snapshot(leader, options,
                                          [](const pb::SnapshotResponse&) { return absl::OkStatus(); });
   });
-  CAIRN_RETURN_IF_ERROR(cluster.AddMember(kLearner));
+  CAIRN_RETURN_IF_ERROR(cluster.AddLearner(kLearner).status());
+  CAIRN_RETURN_IF_ERROR(WaitForLearner(cluster, leader));
   return backup.get();
 }
 

@@ -17,6 +17,8 @@ namespace pb = kv::client::pb;
 
 enum Step { kOpened, kWritten, kRead };
 
+constexpr std::chrono::milliseconds kNoteBusyEvery{250};
+
 std::optional<Clock::time_point> StampOf(const std::string& value) {
   if (value.size() < Audience::kStampBytes) return std::nullopt;
   Clock::rep stamp = 0;
@@ -111,6 +113,7 @@ void Audience::OnRead(Stream& stream) {
         absl::UnavailableError(fmt::format("the server cancelled a watch: {}", response.cancel_reason())));
   }
   const Clock::time_point now = Clock::now();
+  if (phase_.measuring()) NoteBusy(now);
   const absl::MutexLock lock(&mu_);
   if (response.created()) ++created_;
   if (!phase_.measuring()) return;
@@ -121,6 +124,15 @@ void Audience::OnRead(Stream& stream) {
     if (now >= phase_.end()) tally_.Late();
     ++heard_;
   }
+}
+
+// Now and then, since the thread does not know which event is the last.
+void Audience::NoteBusy(Clock::time_point now) {
+  if (now < noted_busy_ + kNoteBusyEvery) return;
+  noted_busy_ = now;
+  if (!busy_.began()) return busy_.Begin();
+  busy_.End();
+  busy_value_ = busy_.value();
 }
 
 void Audience::Fail(absl::Status status) {

@@ -5,6 +5,7 @@
 #include <grpcpp/channel.h>
 #include <grpcpp/completion_queue.h>
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -12,6 +13,7 @@
 #include <thread>
 #include <vector>
 
+#include "cmd/cairn-bench/load/busy_share.h"
 #include "cmd/cairn-bench/load/load_options.h"
 #include "cmd/cairn-bench/load/phase.h"
 #include "cmd/cairn-bench/load/tally.h"
@@ -37,6 +39,8 @@ class Audience {
   // The delays, once every watcher has heard so many measured puts. An error if a watch has ended, or no
   // event has come for options.timeout: delays without the longest ones would flatter the server.
   absl::StatusOr<Tally> Hear(std::int64_t puts);
+  // As BusyShare has it, of its thread, from the first measured event until shortly before the last.
+  double busy() const { return busy_value_.load(); }
 
  private:
   struct Stream;
@@ -44,6 +48,7 @@ class Audience {
   Audience(const LoadOptions& options, const Phase& phase);
   void Run();
   void OnRead(Stream& stream);
+  void NoteBusy(Clock::time_point now);
   void Fail(absl::Status status);
   absl::Status WaitFor(const std::int64_t& count, std::int64_t wanted, std::string_view what)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -53,6 +58,9 @@ class Audience {
   grpc::CompletionQueue queue_;
   std::vector<std::unique_ptr<Stream>> streams_;
   std::thread thread_;
+  BusyShare busy_;  // The thread's, as is the next.
+  Clock::time_point noted_busy_;
+  std::atomic<double> busy_value_ = 0;
 
   absl::Mutex mu_;
   std::int64_t created_ ABSL_GUARDED_BY(mu_) = 0;

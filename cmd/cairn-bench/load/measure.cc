@@ -147,6 +147,7 @@ absl::StatusOr<Measurement> Measure(const LoadOptions& wanted, ProgressLine& pro
     CAIRN_ASSIGN_OR_RETURN(const Tally events, audience->Hear(phase.answered));
     measurement.tally.ForgetAnswers();
     measurement.tally.Merge(events);
+    measurement.busiest_thread = std::max(measurement.busiest_thread, audience->busy());
   }
   AddUsages(before, UsagesOf(processes), measurement);
   measurement.total = measurement.tally.Total();

@@ -35,6 +35,16 @@ TEST_F(AudienceTest, CountsEachMeasuredPutOnceForEachWatcher) {
   EXPECT_EQ(tally->Total().latencies.count(), 6);
 }
 
+TEST_F(AudienceTest, TellsHowBusyItsThreadIs) {
+  phase_.BeginMeasuring(/*total=*/0);
+  const Clock::time_point deadline = Clock::now() + std::chrono::seconds(20);
+  for (std::int64_t puts = 1; audience_->busy() == 0; ++puts) {
+    ASSERT_LT(Clock::now(), deadline);
+    Put();
+    ASSERT_TRUE(audience_->Hear(puts).ok());
+  }
+}
+
 TEST_F(AudienceTest, HasNoFiguresWhereEventsAreMissing) {
   phase_.BeginMeasuring(/*total=*/0);
   Put();
