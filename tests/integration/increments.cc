@@ -1,5 +1,6 @@
 // increments ENDPOINTS TOTAL: makes at least TOTAL increments, and goes on until its input ends; then prints
-// how many it made. Whatever goes wrong at the cluster meanwhile, each is to count once.
+// how many it made, and how often a stream had to send its unanswered ones again. Whatever goes wrong at the
+// cluster meanwhile, each is to count once.
 //
 // An increment is a put: the version of its key grows by one, also when the put is made twice. Half of the
 // writers call for each, the others have them under way one behind the other. Each has a key of its own below
@@ -50,6 +51,8 @@ class Increments {
     return made_.load();
   }
 
+  [[nodiscard]] std::int64_t resumptions() const { return resumptions_; }
+
  private:
   [[nodiscard]] bool Goes() const { return !failed_ && (made_ < total_ || !input_ended_); }
 
@@ -82,7 +85,9 @@ class Increments {
     pb::RequestOp command;
     *command.mutable_request_put() = PutOf(writer);
     while (Goes()) CAIRN_RETURN_IF_ERROR(pipeline->Send(command));
-    return pipeline->Flush();
+    absl::Status flushed = pipeline->Flush();
+    resumptions_ += pipeline->resumptions();
+    return flushed;
   }
 
   void Report(const absl::Status& status) {
@@ -94,6 +99,7 @@ class Increments {
   const std::vector<Endpoint> endpoints_;
   const std::int64_t total_;
   std::atomic<std::int64_t> made_ = 0;
+  std::atomic<std::int64_t> resumptions_ = 0;
   std::atomic<bool> failed_ = false;
   std::atomic<bool> input_ended_ = false;
 };
@@ -106,7 +112,7 @@ int Main(int argc, char** argv) {
   }
   Increments increments(*std::move(endpoints), std::atoll(argv[2]));
   const absl::StatusOr<std::int64_t> made = increments.Run();
-  if (made.ok()) fmt::print("{}\n", *made);
+  if (made.ok()) fmt::print("{} {}\n", *made, increments.resumptions());
   std::fflush(stdout);
   // The thread at the input may still be there.
   std::_Exit(made.ok() ? 0 : 1);

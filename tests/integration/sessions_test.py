@@ -17,6 +17,7 @@ TOTAL = int(os.environ.get("CAIRN_INCREMENTS", "30000"))
 ALL = TOTAL >= 1_000_000
 LEADER_CHANGES = 50 if ALL else 6
 SNAPSHOTS = 3 if ALL else 1
+SNAPSHOTS_BEFORE = [LEADER_CHANGES * (i + 1) // (SNAPSHOTS + 1) for i in range(SNAPSHOTS)]  # These changes: evenly spread.
 INSTALLED = "cairn_raft_snapshots_installed_total"
 MISSED = 160 << 20  # As in snapshot_test.py: for who missed more there is only a snapshot.
 
@@ -54,22 +55,25 @@ class SessionsTest(unittest.TestCase):
             driver = subprocess.Popen([os.environ["INCREMENTS"], cluster.endpoints, str(TOTAL)], stdin=subprocess.PIPE,
                                       stdout=subprocess.PIPE, text=True)
             try:
-                for number in range(SNAPSHOTS):
-                    self.install_snapshot(cluster, number)
                 for number in range(LEADER_CHANGES):
+                    if number in SNAPSHOTS_BEFORE:
+                        self.install_snapshot(cluster, number)
                     self.change_leader(cluster, number)
                     self.assertIsNone(driver.poll(), "the writers ended")
-                made, _ = driver.communicate(timeout=1500)  # Closes its input.
+                said, _ = driver.communicate(timeout=1500)  # Closes its input.
             finally:
                 driver.kill()
                 driver.wait()
             self.assertEqual(driver.returncode, 0)
+            made, resumptions = map(int, said.split())
             wait_for_equal_hashes(cluster.nodes)
             with Client(cluster.nodes[0]) as client:
                 counted = client.versions(b"count/")
-            print(f"{made.strip()} increments in {time.monotonic() - began:.0f} s, {LEADER_CHANGES} changes of leader, {SNAPSHOTS} snapshots")
-            self.assertGreaterEqual(int(made), TOTAL)
-            self.assertEqual(counted, int(made))
+            print(f"{made} increments in {time.monotonic() - began:.0f} s, {LEADER_CHANGES} changes of leader, {SNAPSHOTS} snapshots, "
+                  f"{resumptions} streams resumed")
+            self.assertGreaterEqual(made, TOTAL)
+            self.assertGreater(resumptions, 0, "nothing was sent again, so nothing is shown")
+            self.assertEqual(counted, made)
 
 
 if __name__ == "__main__":
