@@ -1,4 +1,4 @@
-# Real processes; each file is one test. They bring their own clusters on free ports, but want the machine for themselves.
+# Real processes; each file is one test. They bring their own clusters on free ports, but yield the processor to no other test.
 # A test that is skipped is the result of its whole file (suite.py), so those that may be have files of their own.
 function(cairn_integration_test name)
   cmake_parse_arguments(ARG "" "TIMEOUT" "" ${ARGN})
