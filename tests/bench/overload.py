@@ -1,9 +1,12 @@
 """Three nodes under three times the puts that they can take: do they keep their leader, their memory and their rate, and do
-renewals of leases and probes of health still get through? Ends with 1 if the leader was lost or one of those failed.
+renewals of leases and probes of health still get through? Ends with 1, and says why, if not.
 
-/usr/bin/python3 tests/bench/overload.py [--minutes 10] [--clients 20000] [--value-size 256] [--cairnd PATH]
+/usr/bin/python3 tests/bench/overload.py [--minutes 10] [--clients 20000] [--value-size 256] [--history 9000000] [--cairnd PATH]
 
-On two cores small puts pile up in the client. With --clients 1500 --value-size 200000 the nodes have to refuse.
+The caches of a new node fill under any load, that of blocks for eight million puts. So --history puts come first:
+what grows after them does so because of the overload.
+
+On two cores small puts pile up in the client. With --clients 1500 --value-size 200000 --history 0 the nodes have to refuse.
 """
 
 import argparse
@@ -11,6 +14,8 @@ import concurrent.futures
 import json
 import pathlib
 import re
+import shutil
+import statistics
 import subprocess
 import sys
 import time
@@ -25,6 +30,10 @@ PUTS = ["put", "--key-size", "32", "--channels", "8"]
 PEAK_SECONDS = 40  # Long enough for the index to be written behind once.
 LINES = 10
 LEASES = 30
+PIPELINE = 100
+LEAST_RATE = 0.9  # Of the peak.
+MOST_GROWTH = 15  # Megabytes, of any node's mean from the first half of the time to the second: a memtable is twice that.
+BYTES_ON_DISK = 2000  # For a put of the history: three times its own, and its share of what follows.
 
 
 def bench(cluster, seconds, *arguments):
@@ -33,26 +42,38 @@ def bench(cluster, seconds, *arguments):
     return json.loads(subprocess.run(map(str, command), capture_output=True, timeout=seconds + 120, check=False).stdout)
 
 
+def write_history(cluster, puts):
+    if shutil.disk_usage(cluster.directory).free < puts * BYTES_ON_DISK:
+        sys.exit(f"{puts * BYTES_ON_DISK / 1e9:.0f} GB are needed in {cluster.directory.parent}: free them, or set TMPDIR")
+    if puts >= PIPELINE:
+        command = [BIN / "cairn-bench", *PUTS, "--endpoints", cluster.endpoints, "--clients", 8, "--pipeline", PIPELINE]
+        subprocess.run(map(str, [*command, "--total", puts // PIPELINE]), stdout=subprocess.DEVNULL, timeout=3600, check=True)
+
+
 def own_megabytes(node):
     status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
     return int(re.search(r"RssAnon:\s*(\d+)", status).group(1)) * 1024 / 1e6
 
 
 def watch(cluster, seconds):
-    """Probes every node's health each second, and prints a line about that stretch. Returns how many probes failed."""
+    """Probes every node's health each second, and prints a line about that stretch. Returns how many probes failed, and the
+    mean megabytes of each node."""
     began = time.monotonic()
     applied = cluster.nodes[0].metric("etcd_server_proposals_applied_total")
-    slowest = unhealthy = memory = 0
+    slowest = unhealthy = 0
+    memory = {node: [] for node in cluster.nodes}
     while time.monotonic() < began + seconds:
         for node in cluster.nodes:
             asked = time.monotonic()
             unhealthy += not cluster.healthy(node)
             slowest = max(slowest, time.monotonic() - asked)
-            memory = max(memory, own_megabytes(node))
+            memory[node].append(own_megabytes(node))
         time.sleep(1)
     rate = (cluster.nodes[0].metric("etcd_server_proposals_applied_total") - applied) / (time.monotonic() - began)
-    print(f"{rate:7.0f} entries/s, at most {memory:4.0f} MB a node; /health at most {slowest * 1000:5.0f} ms, {unhealthy} failed", flush=True)
-    return unhealthy
+    means = [round(statistics.mean(samples)) for samples in memory.values()]
+    print(f"{rate:7.0f} entries/s; MB of the nodes {means}, at most {max(map(max, memory.values())):4.0f}; "
+          f"/health at most {slowest * 1000:5.0f} ms, {unhealthy} failed", flush=True)
+    return unhealthy, means
 
 
 def leaders_seen(cluster):
@@ -64,27 +85,40 @@ def main():
     parser.add_argument("--minutes", type=float, default=10)
     parser.add_argument("--clients", type=int, default=20000, help="the most requests under way")
     parser.add_argument("--value-size", type=int, default=256)
+    parser.add_argument("--history", type=int, default=9_000_000, help="small puts before anything is measured")
     parser.add_argument("--cairnd", default=BIN / "cairnd")
     options = parser.parse_args()
     load = [*PUTS, "--value-size", options.value_size]
     seconds = options.minutes * 60
     with concurrent.futures.ThreadPoolExecutor() as pool, Cluster(options.cairnd) as cluster:
-        peak = bench(cluster, min(PEAK_SECONDS, seconds / 4), *load, "--clients", 256)["per_second"]
+        write_history(cluster, options.history)
+        peak_seconds = min(PEAK_SECONDS, seconds / 4)
+        # What the history has left to do would make the peak look low.
+        peak = bench(cluster, peak_seconds, *load, "--clients", 256, "--warm-up", peak_seconds / 2)["per_second"]
         print(f"256 clients: {peak:.0f} puts/s; now {3 * peak:.0f} are wanted", flush=True)
         leaders = leaders_seen(cluster)
         # Before the flood: to be granted a lease is a write like any other.
         renewals = pool.submit(bench, cluster, seconds + 3, "keep-alive", "--clients", LEASES, "--rate", 10)
         wait_for(lambda: cluster.nodes[0].metric("etcd_debugging_lease_granted_total") >= LEASES, "the leases")
         flood = pool.submit(bench, cluster, seconds, *load, "--clients", options.clients, "--rate", 3 * peak)
-        unhealthy = sum(watch(cluster, seconds / LINES) for _ in range(LINES))
+        unhealthy, memory = zip(*(watch(cluster, seconds / LINES) for _ in range(LINES)))
         puts, renewed = flood.result(), renewals.result()
         print(f"puts: {puts['per_second']:.0f}/s, {puts['per_second'] / peak:.2f} of the peak; failed: {puts['error_texts']}")
         print(f"renewals: p50 {renewed['p50_us'] / 1000:.0f} ms, max {renewed['max_us'] / 1000:.0f} ms, {renewed['errors']} failed")
-        print(f"elections, or times that a member lost sight of its leader: {leaders_seen(cluster) - leaders:.0f}")
-        if leaders_seen(cluster) > leaders:
+        growth = max(statistics.mean(node[LINES // 2:]) - statistics.mean(node[:LINES // 2]) for node in zip(*memory))
+        print(f"memory from the first half to the second: at most {growth:+.0f} MB")
+        elections = leaders_seen(cluster) - leaders
+        print(f"elections, or times that a member lost sight of its leader: {elections:.0f}")
+        if elections > 0:
             cluster.print_logs()
-            return 1
-        return int(renewed["errors"] > 0 or unhealthy > 0)
+        failures = {
+            "the leader was lost": elections > 0,
+            "renewals failed": renewed["errors"] > 0,
+            "probes of health failed": any(unhealthy),
+            "memory grew": growth > MOST_GROWTH,
+            "the rate fell": puts["per_second"] < LEAST_RATE * peak,
+        }
+        return "; ".join(what for what, happened in failures.items() if happened) or 0
 
 
 if __name__ == "__main__":
