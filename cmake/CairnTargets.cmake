@@ -10,6 +10,9 @@ include(GoogleTest)
 
 # A test spends its time in what it tests. Under a sanitizer even -O1 makes it take three times as long to compile.
 set(CAIRN_TEST_OPTIMISATION $<IF:$<CONFIG:Release>,-Og,-O0>)
+if(CAIRN_SANITIZE MATCHES "thread")
+  set(CAIRN_TEST_OPTIMISATION -O1)  # There every call and every access to memory is dear: tests took minutes.
+endif()
 
 add_custom_target(cairn_precompiled_headers)
 function(cairn_pch_host name header)
