@@ -381,23 +381,27 @@ TEST_F(ReplicaRuntimeTest, ManyThreadsAreAnsweredOnceEachWhileTheLeaderIsHandedA
   constexpr int kThreads = 4;
   constexpr int kRequests = 400;
   Answers answers;
-  std::atomic<int> succeeded{0};
+  absl::Mutex mutex;
+  std::map<std::string, int> failures;
+  const auto answered = [&](const absl::Status& status) {
+    // What was forwarded to the old leader is lost, and known to be, if the new one commits before the
+    // refusal is here.
+    if (!status.ok() && RaftErrorOf(status) != RaftError::kLost) {
+      const absl::MutexLock lock(&mutex);
+      ++failures[std::string(MessageOf(status))];
+    }
+    answers.Add();
+  };
   std::vector<std::thread> threads;
   for (int thread = 0; thread < kThreads; ++thread) {
     threads.emplace_back([&, thread] {
       for (int i = 0; i < kRequests; ++i) {
         ReplicaRuntime& runtime = member(1 + static_cast<std::uint64_t>(i % 3)).runtime();
         if (i % 4 == 3) {
-          runtime.ReadBarrier([&](const absl::Status& status) {
-            succeeded += status.ok() ? 1 : 0;
-            answers.Add();
-          });
+          runtime.ReadBarrier(answered);
         } else {
           runtime.Propose(PutCommand("k" + std::to_string(thread), std::to_string(i)),
-                          [&](const auto& result) {
-                            succeeded += result.ok() ? 1 : 0;
-                            answers.Add();
-                          });
+                          [&](const auto& result) { answered(result.status()); });
         }
       }
     });
@@ -415,11 +419,11 @@ TEST_F(ReplicaRuntimeTest, ManyThreadsAreAnsweredOnceEachWhileTheLeaderIsHandedA
   }
   for (std::thread& thread : threads) thread.join();
   EXPECT_TRUE(answers.Await(kThreads * kRequests)) << answers.count();
-  // Who is handed the lead takes one term, and nothing fails. On a machine that is busy enough a leader may
-  // be lost as well; then what was on its way has no known outcome.
+  // Who is handed the lead takes one term, and nothing else fails. On a machine that is busy enough a leader
+  // may be lost as well; then what was on its way has no known outcome.
   const std::uint64_t terms = member(1).runtime().status().term.value() - first_term.value();
   if (terms == static_cast<std::uint64_t>(moves)) {
-    EXPECT_EQ(succeeded, kThreads * kRequests);
+    EXPECT_EQ(failures, (std::map<std::string, int>()));
   }
   for (const auto& member : members_) member->Stop(Leaving::kAtOnce);
   EXPECT_EQ(answers.count(), kThreads * kRequests);
