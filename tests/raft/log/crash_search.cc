@@ -153,24 +153,36 @@ std::string CrashAgain(const SimDisk& struck, const Life& first, std::span<const
 
 }  // namespace
 
-std::string CrashInRecoveryToo() {
+// Pairs that matter, not all pairs: a process killed and then the power lost is how a recovery builds on what
+// was never synced; the others take turns.
+std::string CrashInRecoveryAfterAKill() {
   const std::vector<LogStep> script = EverydayScript();
   const std::uint64_t operations = OperationsOf(script);
   const std::vector<Outcome> outcomes = Outcomes();
-  // Pairs that matter, not all pairs: a process killed and then the power lost is how a recovery builds on
-  // what was never synced; the others take turns.
   const std::vector<Outcome> names_or_writes_lost = {outcomes[1], outcomes[3], outcomes[4]};
+  for (std::uint64_t crash = 0; crash < operations; ++crash) {
+    SimDisk killed;
+    killed.CrashAt(crash);
+    const Life first = RunScript(killed, {}, script);
+    Strike(killed, outcomes[0]);
+    const std::string found = CrashAgain(killed, first, names_or_writes_lost);
+    if (!found.empty()) return fmt::format("killed at operation {}, {}", crash, found);
+  }
+  return "";
+}
+
+std::string CrashInRecoveryAfterAnyCrash() {
+  const std::vector<LogStep> script = EverydayScript();
+  const std::uint64_t operations = OperationsOf(script);
+  const std::vector<Outcome> outcomes = Outcomes();
   for (std::uint64_t crash = 0; crash < operations; ++crash) {
     SimDisk crashed;
     crashed.CrashAt(crash);
     const Life first = RunScript(crashed, {}, script);
     const Outcome& other = outcomes[crash % outcomes.size()];
-    const std::unique_ptr<SimDisk> killed = crashed.Clone();
-    Strike(*killed, outcomes[0]);
-    std::string found = CrashAgain(*killed, first, names_or_writes_lost);
-    if (!found.empty()) return fmt::format("killed at operation {}, {}", crash, found);
     Strike(crashed, other);
-    found = CrashAgain(crashed, first, std::span(outcomes).subspan(crash % (outcomes.size() - 1), 2));
+    const std::string found =
+        CrashAgain(crashed, first, std::span(outcomes).subspan(crash % (outcomes.size() - 1), 2));
     if (!found.empty()) return fmt::format("crash at operation {}, {}, {}", crash, other.name, found);
   }
   return "";

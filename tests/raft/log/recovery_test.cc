@@ -25,7 +25,8 @@ using ::testing::HasSubstr;
 
 // R51, R47: the power goes at each operation; the log is one of the two that are legal.
 TEST(LogCrash, EveryOperationMayBeTheLast) { EXPECT_EQ(CrashAtEveryOperation(), ""); }
-TEST(LogCrash, RecoveryAndWhatFollowsMayCrashToo) { EXPECT_EQ(CrashInRecoveryToo(), ""); }
+TEST(LogCrash, RecoveryAndWhatFollowsMayCrashToo) { EXPECT_EQ(CrashInRecoveryAfterAKill(), ""); }
+TEST(LogCrash, TheSameAfterACrashOfAnyKind) { EXPECT_EQ(CrashInRecoveryAfterAnyCrash(), ""); }
 TEST(LogCrash, AfterAnErrorNothingIsAcknowledgedAndNothingIsLost) { EXPECT_EQ(FailAtEveryOperation(), ""); }
 // R53, the log's part.
 TEST(LogCrash, AFullDiskLosesNothing) { EXPECT_EQ(FillTheDisk(), ""); }

@@ -13,7 +13,8 @@ namespace cairn::raft {
 std::string CrashAtEveryOperation();
 // As above, and then at every operation of the recovery and of what follows it. What an opened log has shown
 // stays.
-std::string CrashInRecoveryToo();
+std::string CrashInRecoveryAfterAKill();
+std::string CrashInRecoveryAfterAnyCrash();
 // Every operation fails once. The log says so for ever, and nothing acknowledged is lost. What is shown by
 // the recovery after that, or after another one that failed as well, stays.
 std::string FailAtEveryOperation();
