@@ -384,9 +384,7 @@ TEST_F(ReplicaRuntimeTest, ManyThreadsAreAnsweredOnceEachWhileTheLeaderIsHandedA
   absl::Mutex mutex;
   std::map<std::string, int> failures;
   const auto answered = [&](const absl::Status& status) {
-    // What was forwarded to the old leader is lost, and known to be, if the new one commits before the
-    // refusal is here.
-    if (!status.ok() && RaftErrorOf(status) != RaftError::kLost) {
+    if (!status.ok()) {
       const absl::MutexLock lock(&mutex);
       ++failures[std::string(MessageOf(status))];
     }
@@ -419,7 +417,7 @@ TEST_F(ReplicaRuntimeTest, ManyThreadsAreAnsweredOnceEachWhileTheLeaderIsHandedA
   }
   for (std::thread& thread : threads) thread.join();
   EXPECT_TRUE(answers.Await(kThreads * kRequests)) << answers.count();
-  // Who is handed the lead takes one term, and nothing else fails. On a machine that is busy enough a leader
+  // Who is handed the lead takes one term, and nothing fails. On a machine that is busy enough a leader
   // may be lost as well; then what was on its way has no known outcome.
   const std::uint64_t terms = member(1).runtime().status().term.value() - first_term.value();
   if (terms == static_cast<std::uint64_t>(moves)) {
