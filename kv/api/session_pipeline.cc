@@ -133,6 +133,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
   explicit PipelineDriver(GenericCall& call)
       : OrderedRequests(call.poller().mailbox()), call_(call), results_(call.backend().answers) {}
   ~PipelineDriver() override {
+    call_.poller().LargeAnswerOver(call_.context());
     call_.backend().request_bytes_in_flight.fetch_sub(bytes_, std::memory_order_relaxed);
   }
 
@@ -168,6 +169,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
 
   void OnWritten() override {
     writing_ = false;
+    call_.poller().LargeAnswerOver(call_.context());
     Pump();
     ReadOn();
   }
@@ -228,6 +230,8 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     }
     if (answers.bytes() > 0) {
       writing_ = true;
+      // However small: what waits behind it is memory that others cannot have.
+      call_.poller().LargeAnswerMoves(call_.context());
       return call_.Write(EncodeResponse(call_.backend().Header(revision), std::move(answers).Finish()));
     }
     if (!unanswered().empty()) return;

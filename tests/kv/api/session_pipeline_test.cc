@@ -3,6 +3,8 @@
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
 
+#include <chrono>
+#include <limits>
 #include <memory>
 #include <string>
 #include <vector>
@@ -209,6 +211,38 @@ TEST_F(SessionPipelineWithLittleMemory, KeepsNoMoreAnswersForAClientThatDoesNotR
   ASSERT_TRUE(stream->rpc->Write(request));
   ASSERT_TRUE(Await([this] { return CurrentRevision() == 3; }));
   ExpectRefused(*stream, kReads);
+}
+
+class SessionPipelineWithLittlePatience : public SessionPipeline {
+ protected:
+  SessionPipelineWithLittlePatience() : SessionPipeline(LittlePatience()) {}
+
+  static ApiOptions LittlePatience() {
+    ApiOptions options;
+    options.large_answer_deadline = std::chrono::seconds(1);
+    return options;
+  }
+};
+
+TEST_F(SessionPipelineWithLittlePatience, GivesUpAClientThatDoesNotReadButNotOneThatIsIdle) {
+  constexpr std::size_t kReads = 100;
+  ASSERT_TRUE(Put("k", std::string(50 << 10, 'v')).ok());
+  PipelineRequest rare = Repeating(DeletionOfNothing(), 1);
+  const auto idle = OpenStream();
+  ASSERT_TRUE(idle->rpc->Write(rare));
+  ASSERT_EQ(Read(*idle, 1).size(), 1U);
+
+  etcdserverpb::RequestOp read;
+  read.mutable_request_txn()->add_success()->mutable_request_range()->set_key("k");
+  PipelineRequest request = Repeating(read, kReads);
+  const auto deaf = OpenStream();
+  while (deaf->rpc->Write(request)) request.set_first(request.first() + kReads);
+  Read(*deaf, std::numeric_limits<std::size_t>::max());
+  EXPECT_EQ(deaf->rpc->Finish().error_code(), grpc::StatusCode::CANCELLED);
+
+  rare.set_first(2);
+  ASSERT_TRUE(idle->rpc->Write(rare));
+  EXPECT_EQ(Read(*idle, 1).size(), 1U);
 }
 
 TEST_F(SessionPipeline, AClientWithAWideWindowSendsItInSeveralMessages) {
