@@ -120,13 +120,18 @@ bool PendingProposals::Refused(ProposalId id, Term term, RefusedFor reason) {
     Fail(slot, RaftError::kOverloaded, "the leader is overloaded");
   } else {
     CAIRN_PROBE("replica_forward_retried");
-    sent_bytes_ -= slot.bytes;
-    slot.forwarded_to.reset();
-    slot.state = Slot::State::kQueued;
-    Enqueue(id.sequence);
+    QueueAgain(id.sequence);
   }
   DropFreeFront();
   return again;
+}
+
+void PendingProposals::QueueAgain(std::uint64_t sequence) {
+  Slot& slot = At(sequence);
+  sent_bytes_ -= slot.bytes;
+  slot.forwarded_to.reset();
+  slot.state = Slot::State::kQueued;
+  Enqueue(sequence);
 }
 
 void PendingProposals::RefuseForLoad(std::size_t count, std::string_view detail) {
@@ -145,8 +150,7 @@ void PendingProposals::RefuseQueued(std::size_t from, std::size_t to, RaftError 
 ProposeDone PendingProposals::Committed(const EntryId& entry, ProposalId id) {
   if (entry.term > last_committed_term_) {
     last_committed_term_ = entry.term;
-    FailSentIf([&](std::uint64_t, const Slot& slot) { return slot.term < entry.term; }, RaftError::kLost,
-               "the leader changed before the entry was replicated");
+    SettleTermsBefore(entry.term);
   }
   if (id.origin != origin_ || !Holds(id.sequence)) return nullptr;
   Slot& slot = At(id.sequence);
@@ -165,6 +169,21 @@ ProposeDone PendingProposals::Committed(const EntryId& entry, ProposalId id) {
   return done;
 }
 
+void PendingProposals::SettleTermsBefore(Term term) {
+  for (std::uint64_t sequence = first_; Holds(sequence); ++sequence) {
+    Slot& slot = At(sequence);
+    if (slot.state != Slot::State::kSent || slot.term >= term) continue;
+    if (slot.forwarded_to) {
+      // As if it were refused: in a hand-over the refusal is on its way, over another connection.
+      CAIRN_PROBE("replica_lost_forward_retried");
+      QueueAgain(sequence);
+    } else {
+      Fail(slot, RaftError::kLost, "the leader changed before the entry was replicated");
+    }
+  }
+  DropFreeFront();
+}
+
 void PendingProposals::Skipped(const EntryId& last) {
   last_committed_term_ = std::max(last_committed_term_, last.term);
   FailSentIf([&](std::uint64_t, const Slot& slot) { return slot.term <= last.term; }, RaftError::kUnknown,
@@ -175,11 +194,13 @@ void PendingProposals::ConnectionLost(NodeId peer, std::uint64_t deadline) {
   for (std::uint64_t at = first_; Sabotaged("send-again-what-may-be-in-the-log") && Holds(at); ++at) {
     if (At(at).forwarded_to == peer) Refused({origin_, at}, At(at).term, RefusedFor::kNotLeading);
   }
-  const bool concerned = std::any_of(slots_.begin(), slots_.end(), [&](const Slot& slot) {
-    return slot.state == Slot::State::kSent && slot.forwarded_to == peer;
-  });
-  if (!concerned) return;
-  lost_connections_.push_back({.peer = peer, .deadline = deadline, .before = first_ + slots_.size()});
+  std::optional<Term> term;
+  for (const Slot& slot : slots_) {
+    if (slot.forwarded_to == peer) term = std::max(term.value_or(slot.term), slot.term);
+  }
+  if (!term) return;
+  lost_connections_.push_back(
+      {.peer = peer, .deadline = deadline, .before = first_ + slots_.size(), .term = *term});
 }
 
 void PendingProposals::GiveUpWithoutLeader() {
@@ -190,9 +211,10 @@ void PendingProposals::GiveUpWithoutLeader() {
 void PendingProposals::Expire(std::uint64_t tick, RaftError why_queued) {
   for (const LostConnection& lost : lost_connections_) {
     if (lost.deadline > tick) continue;
-    FailSentIf([&](std::uint64_t sequence,
-                   const Slot& slot) { return sequence < lost.before && slot.forwarded_to == lost.peer; },
-               Sabotaged("deny-a-write-that-may-come") ? RaftError::kLost : RaftError::kUnknown,
+    const auto concerned = [&](std::uint64_t sequence, const Slot& slot) {
+      return sequence < lost.before && slot.forwarded_to == lost.peer && slot.term <= lost.term;
+    };
+    FailSentIf(concerned, Sabotaged("deny-a-write-that-may-come") ? RaftError::kLost : RaftError::kUnknown,
                "the connection to the leader was lost");
   }
   std::erase_if(lost_connections_, [&](const LostConnection& lost) { return lost.deadline <= tick; });

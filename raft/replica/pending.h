@@ -23,7 +23,8 @@ namespace cairn::raft {
 // given it once: it may be in the log). A sent one is answered
 //   - by the applier, when its entry is committed: Committed() hands the callback over;
 //   - kLost, when an entry of a later term is committed first: entries of one term stand together in the log,
-//     so an entry of the earlier term can no longer come (design 3.1, forwarding);
+//     so an entry of the earlier term can no longer come (design 3.1, forwarding). One that was forwarded
+//     still has its payload, and is queued again instead;
 //   - kUnknown or kTimeout, when nobody will say in time.
 //
 // No callback is called in here: answers gather until TakeAnswers(), so a callback may propose again.
@@ -85,7 +86,8 @@ class PendingProposals {
 
   // The entry is committed: who waits for its result, if anybody does. Call for every committed entry in
   // order. What a leader wrote into it is not trusted: if it names a proposal that was not sent in its term,
-  // that one is answered kUnknown, and counted in contradictions().
+  // that one is answered kUnknown, and counted in contradictions(). The first entry of a term settles what
+  // was sent in earlier ones: forwards are queued again.
   ProposeDone Committed(const EntryId& entry, ProposalId id);
 
   // Entries up to `last` were skipped by a snapshot; what was sent in its terms may be among them.
@@ -120,19 +122,24 @@ class PendingProposals {
     std::uint8_t overloads = 0;          // Refusals for load so far.
     std::size_t bytes = 0;
     std::uint64_t deadline = 0;
-    Payload payload;  // Until it is in our own log; a refused forward is sent again.
+    Payload payload;  // Until it is in our own log; a refused or lost forward is sent again.
     ProposeDone done;
   };
   struct LostConnection {
     NodeId peer;
     std::uint64_t deadline;
-    std::uint64_t before;  // Sequences below this one were sent before the loss.
+    std::uint64_t before;  // Sequences from this one on came after the loss.
+    Term term;             // And what was sent in a later one than this was sent after it.
   };
 
   Slot& At(std::uint64_t sequence) { return slots_[sequence - first_]; }
   [[nodiscard]] const Slot& At(std::uint64_t sequence) const { return slots_[sequence - first_]; }
   [[nodiscard]] bool Holds(std::uint64_t sequence) const;
   void Enqueue(std::uint64_t sequence);
+  // REQUIRES: it was forwarded, and that sending can never be committed.
+  void QueueAgain(std::uint64_t sequence);
+  // An entry of `term` is committed: what was sent in earlier ones and is not, never will be.
+  void SettleTermsBefore(Term term);
   // Those from the place `from` of the queue up to the one before `to`.
   void RefuseQueued(std::size_t from, std::size_t to, RaftError error, std::string_view detail);
   ProposeDone Free(Slot& slot);

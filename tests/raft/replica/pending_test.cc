@@ -74,7 +74,7 @@ TEST_F(PendingProposalsTest, ARefusalOfWhatWasNotForwardedMeansNothing) {
 
 TEST_F(PendingProposalsTest, ALaterCommittedTermLosesEarlierOnesAndSparesTheRest) {
   Add("old");
-  pending_.Sent(1, Term{1}, kLeader);
+  pending_.Sent(1, Term{1}, std::nullopt);
   Add("new");
   pending_.Sent(1, Term{3}, kLeader);
   Add("queued");
@@ -84,6 +84,45 @@ TEST_F(PendingProposalsTest, ALaterCommittedTermLosesEarlierOnesAndSparesTheRest
   EXPECT_THAT(Errors(), ElementsAre(RaftError::kLost));
   EXPECT_TRUE(pending_.Committed({.term = Term{3}, .index = Index{3}}, Id(2)));
   EXPECT_EQ(pending_.count(), 1U);
+}
+
+TEST_F(PendingProposalsTest, ALostForwardGoesBackToItsPlaceAndKeepsItsDeadline) {
+  Add("old", 10);
+  pending_.Sent(1, Term{1}, kLeader);
+  Add("new!");
+  pending_.Sent(1, Term{3}, kLeader);
+  Add("queued");
+  EXPECT_FALSE(pending_.Committed({.term = Term{1}, .index = Index{1}}, {}));
+  EXPECT_THAT(QueuedSequences(), ElementsAre(3));
+
+  EXPECT_FALSE(pending_.Committed({.term = Term{3}, .index = Index{2}}, {}));
+  EXPECT_THAT(Errors(), IsEmpty());
+  ASSERT_THAT(QueuedSequences(), ElementsAre(1, 3));
+  EXPECT_EQ(pending_.Queued(1).front().payload.bytes(), "old");
+  EXPECT_EQ(pending_.sent_bytes(), 4U);
+
+  pending_.Expire(10, RaftError::kNoLeader);
+  EXPECT_THAT(Errors(), ElementsAre(RaftError::kNoLeader));
+}
+
+TEST_F(PendingProposalsTest, ALostConnectionSaysNothingOfWhatIsSentAgainInALaterTerm) {
+  Add("a");
+  pending_.Sent(1, Term{1}, kLeader);
+  pending_.ConnectionLost(kLeader, 10);
+  EXPECT_FALSE(pending_.Committed({.term = Term{2}, .index = Index{1}}, {}));
+  pending_.Sent(1, Term{2}, kLeader);
+  pending_.Expire(10, RaftError::kNoLeader);
+  EXPECT_THAT(Errors(), IsEmpty());
+}
+
+TEST_F(PendingProposalsTest, ALostForwardThatIsLostAgainInOurOwnLogIsAnswered) {
+  Add("a");
+  pending_.Sent(1, Term{1}, kLeader);
+  EXPECT_FALSE(pending_.Committed({.term = Term{2}, .index = Index{1}}, {}));
+  pending_.Sent(1, Term{2}, std::nullopt);
+  EXPECT_FALSE(pending_.Committed({.term = Term{3}, .index = Index{2}}, {}));
+  EXPECT_THAT(Errors(), ElementsAre(RaftError::kLost));
+  EXPECT_THAT(QueuedSequences(), IsEmpty());
 }
 
 TEST_F(PendingProposalsTest, AnEntryOfAnotherLifeAnswersNobody) {

@@ -113,18 +113,37 @@ TEST(Replica, AnOverloadedLeaderIsTriedForAWhileAndThenPassedOnToTheClient) {
 
 // ---- Lost or unknown ----
 
-TEST(Replica, AProposalOfAnEarlierTermIsLostOnceALaterTermCommits) {
+TEST(Replica, AForwardOfAnEarlierTermIsSentAgainOnceALaterTermCommits) {
   OneReplica node;
   node.Follow(Term{1});
   const auto outcome = node.Propose("a");
   node.Turn();
+  const ProposalId id = node.Sent<ForwardedProposals>(kPeer).at(0).proposals.at(0).first;
 
   // A new leader alone proves nothing: the entry may be in its log.
   node.Follow(Term{2}, {CommandEntry(Term{2}, Index{1})}, Index{0}, kOther);
-  EXPECT_EQ(outcome->calls, 0);
+  node.Turn();
+  EXPECT_THAT(node.Sent<ForwardedProposals>(kOther), SizeIs(0));
   node.DeliverInTerm(kOther, Term{2}, HeartbeatRequest{.commit = Index{1}, .round = {}, .time = {}});
+  node.Turn();
+  EXPECT_THAT(node.Sent<ForwardedProposals>(kOther), SizeIs(1));
+
+  // The refusal that was overtaken.
+  node.Deliver(kPeer, ForwardRefused{.term = Term{1}, .proposals = {id}, .overloaded = false});
+  node.Tick(5);
+  const auto again = node.Sent<ForwardedProposals>(kOther);
+  ASSERT_THAT(again, SizeIs(1));
+  EXPECT_EQ(again[0].term, Term{2});
+  EXPECT_EQ(outcome->calls, 0);
+
+  node.DeliverInTerm(kOther, Term{2},
+                     AppendRequest{.previous = {.term = Term{2}, .index = Index{1}},
+                                   .entries = {CommandEntry(Term{2}, Index{2}, id)},
+                                   .commit = Index{2},
+                                   .time = {}});
+  node.Settle();
   EXPECT_EQ(outcome->calls, 1);
-  EXPECT_EQ(outcome->error(), RaftError::kLost);
+  EXPECT_TRUE(outcome->status.ok()) << outcome->status;
 }
 
 TEST(Replica, AProposalThatTheNewLeaderCarriedOnIsNotLost) {
