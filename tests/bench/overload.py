@@ -1,12 +1,12 @@
 """Three nodes under three times the puts that they can take: do they keep their leader, their memory and their rate, and do
 renewals of leases and probes of health still get through? Ends with 1, and says why, if not.
 
-/usr/bin/python3 tests/bench/overload.py [--minutes 10] [--clients 20000] [--value-size 256] [--history 9000000] [--cairnd PATH]
+/usr/bin/python3 tests/bench/overload.py [--minutes 10] [--large] [--cairnd PATH]
 
 The caches of a new node fill under any load, that of blocks for eight million puts. So --history puts come first:
 what grows after them does so because of the overload.
 
-On two cores small puts pile up in the client. With --clients 1500 --value-size 200000 --history 0 the nodes have to refuse.
+On two cores small puts pile up in the client. Those of --large the nodes have to refuse.
 """
 
 import argparse
@@ -33,6 +33,7 @@ LEASES = 30
 PIPELINE = 100
 LEAST_RATE = 0.9  # Of the peak.
 MOST_GROWTH = 15  # Megabytes, of any node's mean from the first half of the time to the second: a memtable is twice that.
+LARGE = {"clients": 1500, "value_size": 200_000, "key_space": 1000, "history": 0, "retention": "10s"}  # Or any disk fills.
 BYTES_ON_DISK = 2000  # For a put of the history: three times its own, and its share of what follows.
 
 
@@ -85,12 +86,18 @@ def main():
     parser.add_argument("--minutes", type=float, default=10)
     parser.add_argument("--clients", type=int, default=20000, help="the most requests under way")
     parser.add_argument("--value-size", type=int, default=256)
+    parser.add_argument("--key-space", type=int, default=100_000)
+    parser.add_argument("--retention", default="1h", help="of the nodes' history")
     parser.add_argument("--history", type=int, default=9_000_000, help="small puts before anything is measured")
     parser.add_argument("--cairnd", default=BIN / "cairnd")
+    parser.add_argument("--large", action="store_true", help=f"other defaults: {LARGE}")
+    if parser.parse_args().large:
+        parser.set_defaults(**LARGE)
     options = parser.parse_args()
-    load = [*PUTS, "--value-size", options.value_size]
+    load = [*PUTS, "--value-size", options.value_size, "--key-space", options.key_space]
+    flags = ["--auto-compaction-retention", options.retention]
     seconds = options.minutes * 60
-    with concurrent.futures.ThreadPoolExecutor() as pool, Cluster(options.cairnd) as cluster:
+    with concurrent.futures.ThreadPoolExecutor() as pool, Cluster(options.cairnd, extra=flags) as cluster:
         write_history(cluster, options.history)
         peak_seconds = min(PEAK_SECONDS, seconds / 4)
         # What the history has left to do would make the peak look low.
