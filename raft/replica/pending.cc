@@ -138,6 +138,12 @@ void PendingProposals::RefuseForLoad(std::size_t count, std::string_view detail)
   RefuseQueued(std::min(urgent_queued(), count), count, RaftError::kOverloaded, detail);
 }
 
+void PendingProposals::RefuseDueBy(std::uint64_t tick) {
+  std::size_t end = urgent_queued();
+  while (end < queue_.size() && At(queue_[end]).deadline <= tick) ++end;
+  RefuseForLoad(end, "it has waited too long to be committed in time");
+}
+
 void PendingProposals::RefuseQueued(std::size_t from, std::size_t to, RaftError error,
                                     std::string_view detail) {
   CAIRN_ASSERT(to <= queue_.size(), "refused up to={} queued={}", to, queue_.size());

@@ -84,6 +84,9 @@ class PendingProposals {
   // The ordinary ones among the first `count` that are queued are answered kOverloaded.
   void RefuseForLoad(std::size_t count, std::string_view detail);
 
+  // So are the ordinary queued ones whose time is up at `tick` or before.
+  void RefuseDueBy(std::uint64_t tick);
+
   // The entry is committed: who waits for its result, if anybody does. Call for every committed entry in
   // order. What a leader wrote into it is not trusted: if it names a proposal that was not sent in its term,
   // that one is answered kUnknown, and counted in contradictions(). The first entry of a term settles what

@@ -134,6 +134,9 @@ void Replica::Tick() {
   core_.Tick();
   succession_.WatchDisk(log_.waits_since(), tick_);
   clients_.Tick(tick_, election_ticks_, leader_, metrics_);
+  // Sent with its last ticks it would time out and be committed all the same: work for nobody, and an unknown
+  // outcome in place of a refusal. Under lasting overload all that leave the queue are that old.
+  if (leader_) clients_.proposals.RefuseDueBy(tick_ + budget_ticks_ / 3);
   if (LeaderlessForLong()) clients_.GiveUpWithoutLeader();
   KeepLogShort();
 }

@@ -155,6 +155,14 @@ TEST_F(PendingProposalsTest, AQueuedOneThatExpiresDidNotHappenASentOneMay) {
   EXPECT_THAT(QueuedSequences(), ElementsAre(3));
 }
 
+TEST_F(PendingProposalsTest, AnUrgentOneIsNotRefusedForHavingLittleTimeLeft) {
+  Add("ordinary", 10);
+  pending_.Add(Payload::FromString("urgent"), [](const auto&) {}, 10, Lane::kUrgent);
+  pending_.RefuseDueBy(10);
+  EXPECT_THAT(Errors(), ElementsAre(RaftError::kOverloaded));
+  EXPECT_THAT(QueuedSequences(), ElementsAre(2));
+}
+
 TEST_F(PendingProposalsTest, AnOldOneThatIsStuckIsGivenUpAndNobodyElseIsRefused) {
   Add("stuck", 1000);
   pending_.Sent(1, Term{1}, kLeader);

@@ -107,6 +107,32 @@ TEST(ReplicaLanes, AnUrgentOnePassesThoseThatWaitForCommitsOnLeaderAndFollower) 
   EXPECT_THAT(Logged(leader), ElementsAre("a", "!", "b"));
 }
 
+TEST(ReplicaLanes, AnOrdinaryOneIsNotSentWithTheLastThirdOfItsTime) {
+  ReplicaOptions options = WithLanes();
+  options.request_budget = 90 * options.tick - 2 * options.core.election_ticks * options.tick;  // In all 90.
+  options.max_sent_bytes = 1;
+  OneReplica node(options);
+  const auto wait = [&node](int ticks) {
+    for (int i = 0; i < ticks; ++i) {
+      node.DeliverInTerm(kPeer, Term{1}, HeartbeatRequest{});
+      node.Tick();
+    }
+  };
+  node.Follow(Term{1});
+  const auto sent = node.Propose("a");
+  node.Turn();
+  const auto old = node.Propose("b");
+  wait(59);
+  const auto young = node.Propose("c");
+  EXPECT_EQ(old->calls, 0);
+
+  wait(1);
+  EXPECT_EQ(old->error(), RaftError::kOverloaded);
+  EXPECT_EQ(sent->calls, 0);
+  EXPECT_EQ(young->calls, 0);
+  EXPECT_THAT(Forwarded(node), ElementsAre("a"));
+}
+
 TEST(ReplicaLanes, ALeaderThatIsFarBehindKeepsUrgentOnesUntilThereIsRoom) {
   ReplicaOptions options = WithLanes();
   options.max_unapplied_bytes = 1000;
