@@ -61,7 +61,7 @@ absl::StatusOr<pb::TxnResponse> Kv::Txn(const pb::TxnRequest& request, const Cal
 }
 
 absl::StatusOr<pb::TxnResponse> Kv::RepeatableTxn(const pb::TxnRequest& request, const CallOptions& options) {
-  return caller_.Call(CallKind::kRepeatable, options, std::nullopt, request, &pb::KV::Stub::Txn);
+  return caller_.Call(CallKind::kInSessionOrRepeatable, options, std::nullopt, request, &pb::KV::Stub::Txn);
 }
 
 absl::StatusOr<pb::CompactionResponse> Kv::Compact(const pb::CompactionRequest& request,

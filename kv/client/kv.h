@@ -19,7 +19,8 @@ class Kv {
                                                  const CallOptions& options = {});
   // A transaction that only reads is retried like a read.
   absl::StatusOr<pb::TxnResponse> Txn(const pb::TxnRequest& request, const CallOptions& options = {});
-  // For one whose comparisons see to it that nothing is done twice: it may be asked for again, as a read is.
+  // For one whose comparisons see to it that nothing is done twice: it is asked for again even of a
+  // cluster without sessions. With one, a copy that comes late cannot undo what the caller did next.
   absl::StatusOr<pb::TxnResponse> RepeatableTxn(const pb::TxnRequest& request,
                                                 const CallOptions& options = {});
   absl::StatusOr<pb::CompactionResponse> Compact(const pb::CompactionRequest& request,

@@ -67,6 +67,19 @@ TEST_F(ClientWrites, SayThatTheyDoNotKnowWhenTheSessionEndsMeanwhile) {
   EXPECT_EQ(Version(), 2);
 }
 
+TEST_F(ClientWrites, ARepeatableTransactionStandsInTheSessionToo) {
+  ASSERT_TRUE(client_.kv().Put(PutOf("one")).ok());
+  etcdserverpb::TxnRequest txn;
+  etcdserverpb::Compare& unchanged = *txn.add_compare();
+  unchanged.set_key("k");
+  unchanged.set_version(1);
+  *txn.add_success()->mutable_request_put() = PutOf("two");
+  answers_to_lose_ = 1;
+  const auto done = client_.kv().RepeatableTxn(txn);
+  ASSERT_TRUE(done.ok()) << done.status();
+  EXPECT_TRUE(done->succeeded()) << "the first attempt's answer";
+}
+
 TEST_F(ClientWrites, AGrantWhoseAnswerIsLostMakesOneLease) {
   ASSERT_TRUE(client_.lease().Grant(std::chrono::seconds(60)).ok());  // It has a session now.
   answers_to_lose_ = 1;
