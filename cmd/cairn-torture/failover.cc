@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
-#include <csignal>
 #include <string>
 
 #include "cmd/cairn-torture/run_flags.h"
@@ -15,6 +14,7 @@ int Failover(int argc, char** argv) {
   jepsen::RunOptions options = OptionsWithoutNemesis();
   jepsen::FailoverOptions& failover = options.failover.emplace();
   std::string signal = "KILL";
+  bool cut_off = false;
   double max_median_ms = 0;
   double max_ms = 0;
 
@@ -29,12 +29,15 @@ int Failover(int argc, char** argv) {
   app.add_option("--signal", signal, "KILL, or STOP (and CONT afterwards)")
       ->check(CLI::IsMember({"KILL", "STOP"}))
       ->capture_default_str();
+  app.add_flag("--cut-off", cut_off, "no signal: nothing passes between it and the other nodes")
+      ->excludes("--signal");
   app.add_option("--max-median-ms", max_median_ms, "a longer median is a failure (default: none is)")
       ->check(CLI::PositiveNumber);
   app.add_option("--max-ms", max_ms, "each that takes longer is a failure (default: none is)")
       ->check(CLI::PositiveNumber);
   return ParseAndRun(app, argc, argv, options, [&] {
-    failover.signal = signal == "STOP" ? SIGSTOP : SIGKILL;
+    if (signal == "STOP") failover.blow = jepsen::Blow::kFreeze;
+    if (cut_off) failover.blow = jepsen::Blow::kCutOff;
     if (max_median_ms > 0) failover.max_median_ms = max_median_ms;
     if (max_ms > 0) failover.max_ms = max_ms;
   });

@@ -16,6 +16,30 @@ constexpr milliseconds kInterval{5};
 constexpr milliseconds kProbeTimeout{5000};
 constexpr milliseconds kConnect{2000};
 
+void Deal(Cluster& cluster, std::size_t node, Blow blow) {
+  if (blow != Blow::kCutOff) return cluster.node(node).Signal(blow == Blow::kKill ? SIGKILL : SIGSTOP);
+  for (std::size_t other = 0; other < cluster.size(); ++other) {
+    if (other == node) continue;
+    cluster.network().SetLink(node, other, {.cut = true});
+    cluster.network().SetLink(other, node, {.cut = true});
+  }
+}
+
+absl::Status BringBack(Cluster& cluster, std::size_t node, Blow blow) {
+  switch (blow) {
+    case Blow::kKill:
+      cluster.node(node).Kill();
+      return cluster.Start(node);
+    case Blow::kFreeze:
+      cluster.node(node).Signal(SIGCONT);
+      break;
+    case Blow::kCutOff:
+      cluster.network().Heal();
+      break;
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 struct Prober::Probe {
@@ -81,18 +105,13 @@ absl::StatusOr<std::chrono::steady_clock::time_point> Prober::FirstAcknowledgeme
   return absl::DeadlineExceededError("no write was acknowledged any more");
 }
 
-absl::StatusOr<std::chrono::nanoseconds> TimeFailover(Cluster& cluster, std::size_t leader, int signal,
+absl::StatusOr<std::chrono::nanoseconds> TimeFailover(Cluster& cluster, std::size_t leader, Blow blow,
                                                       milliseconds patience) {
-  Prober prober(cluster, leader);  // Connected before the signal.
+  Prober prober(cluster, leader);  // Connected before the blow.
   const auto struck = std::chrono::steady_clock::now();
-  cluster.node(leader).Signal(signal);
+  Deal(cluster, leader, blow);
   CAIRN_ASSIGN_OR_RETURN(const auto answered, prober.FirstAcknowledgement(patience));
-  if (signal == SIGKILL) {
-    cluster.node(leader).Kill();
-    CAIRN_RETURN_IF_ERROR(cluster.Start(leader));
-  } else {
-    cluster.node(leader).Signal(SIGCONT);
-  }
+  CAIRN_RETURN_IF_ERROR(BringBack(cluster, leader, blow));
   return answered - struck;
 }
 

@@ -8,6 +8,7 @@
 #include <set>
 #include <vector>
 
+#include "jepsen/cluster/blow.h"
 #include "jepsen/cluster/cluster.h"
 
 namespace cairn::jepsen {
@@ -42,9 +43,9 @@ class Prober {
   std::set<Probe*> running_;  // Owned; deleted when they come out of the queue.
 };
 
-// Sends `signal`, SIGKILL or SIGSTOP, to the leader, and brings it back once another has taken over. From the
-// signal to the first acknowledgement of a write that began after it. Main thread only.
-absl::StatusOr<std::chrono::nanoseconds> TimeFailover(Cluster& cluster, std::size_t leader, int signal,
+// Strikes the leader, and brings it back once another has taken over. From the blow to the first
+// acknowledgement of a write that began after it. Main thread only.
+absl::StatusOr<std::chrono::nanoseconds> TimeFailover(Cluster& cluster, std::size_t leader, Blow blow,
                                                       std::chrono::milliseconds patience);
 
 }  // namespace cairn::jepsen

@@ -15,6 +15,12 @@ using std::chrono::milliseconds;
 constexpr milliseconds kLongestRecovery{30'000};
 constexpr milliseconds kSettle{200};  // Between two strikes, the load alone.
 
+// The nemesis that does the same.
+const char* FaultOf(Blow blow) {
+  if (blow == Blow::kCutOff) return "partition-leader";
+  return blow == Blow::kKill ? "kill" : "pause";
+}
+
 // REQUIRES: sorted, not empty.
 double Percentile(const std::vector<double>& sorted, double part) {
   return sorted[static_cast<std::size_t>(part * static_cast<double>(sorted.size() - 1) + 0.5)];
@@ -25,7 +31,6 @@ double Percentile(const std::vector<double>& sorted, double part) {
 absl::StatusOr<std::vector<double>> MeasureFailover(const Storm::Parts& parts,
                                                     const FailoverOptions& options) {
   Cluster& cluster = parts.cluster;
-  const bool kills = options.signal == SIGKILL;
   std::vector<double> times;
   for (int strike = 0; strike < options.times; ++strike) {
     parts.progress.Say(fmt::format("{} of {} fail-overs done", strike, options.times));
@@ -33,9 +38,9 @@ absl::StatusOr<std::vector<double>> MeasureFailover(const Storm::Parts& parts,
     if (!Pause(kSettle)) return absl::CancelledError("interrupted");
     CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster.FindLeader(kLongestRecovery));
     const Nanoseconds start = parts.recorder.Now();
-    CAIRN_ASSIGN_OR_RETURN(const auto time, TimeFailover(cluster, leader, options.signal, kLongestRecovery));
+    CAIRN_ASSIGN_OR_RETURN(const auto time, TimeFailover(cluster, leader, options.blow, kLongestRecovery));
     times.push_back(std::chrono::duration<double, std::milli>(time).count());
-    parts.log.Write(kills ? "kill" : "pause",
+    parts.log.Write(FaultOf(options.blow),
                     {.node = leader, .detail = fmt::format("the leader; {:.0f} ms", times.back())}, start,
                     parts.recorder.Now());
   }

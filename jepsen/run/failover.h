@@ -11,7 +11,7 @@
 namespace cairn::jepsen {
 
 // Strikes the leader options.times times, under load, and each time waits until all is well again. The result
-// is, for each, the time from the signal to the first acknowledgement of a write that began after it, in
+// is, for each, the time from the blow to the first acknowledgement of a write that began after it, in
 // milliseconds. Main thread only.
 absl::StatusOr<std::vector<double>> MeasureFailover(const Storm::Parts& parts,
                                                     const FailoverOptions& options);

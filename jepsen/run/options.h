@@ -1,18 +1,19 @@
 #pragma once
 
 #include <chrono>
-#include <csignal>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
+
+#include "jepsen/cluster/blow.h"
 
 namespace cairn::jepsen {
 
 // The leader is struck again and again, and the time taken until writes are acknowledged again.
 struct FailoverOptions {
   int times = 30;
-  int signal = SIGKILL;  // Or SIGSTOP: its connections stay.
+  Blow blow = Blow::kKill;
   // Longer ones are a failure: half of them, any of them.
   std::optional<double> max_median_ms;
   std::optional<double> max_ms;

@@ -108,12 +108,13 @@ absl::StatusOr<std::unique_ptr<Cluster>> Torture::MakeCluster() {
     }
     return Cluster::Join(std::move(endpoints));
   }
-  ClusterOptions cluster{.server = options_.server,
-                         .nodes = options_.nodes,
-                         .directory = PathOf("data"),
-                         .logs = PathOf("logs"),
-                         .seed = options_.seed,
-                         .bare = options_.failover || options_.kills};
+  ClusterOptions cluster{
+      .server = options_.server,
+      .nodes = options_.nodes,
+      .directory = PathOf("data"),
+      .logs = PathOf("logs"),
+      .seed = options_.seed,
+      .bare = options_.kills || (options_.failover && options_.failover->blow != Blow::kCutOff)};
   // A short log, so that a member which was away for some seconds needs a snapshot.
   if (options_.target == "cairn" && !cluster.bare)
     cluster.flags = {"--snapshot-count=500", "--snapshot-catchup-entries=100"};

@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -85,6 +86,12 @@ class TortureTest(unittest.TestCase):
             with self.subTest(signal):
                 run = self.torture("--kills", times, "--signal", signal, verb="failover", folder=signal)
                 self.assertEqual(run.returncode, 0, run)
+
+    def test_nothing_is_lost_when_leaders_are_cut_off(self):
+        run = self.torture("--kills", "3", "--cut-off", verb="failover")
+        self.assertEqual(run.returncode, 0, run)
+        # Only an election timeout ends such a silence: a leader that was not cut off would have answered at once.
+        self.assertGreater(int(re.search(r"median (\d+) ms", run.stdout)[1]), 100, run)
 
     def test_failover_is_measured_and_can_be_too_slow(self):
         run = self.torture("--kills", "2", "--max-ms", "0.001", verb="failover")

@@ -1,5 +1,4 @@
 #include <chrono>
-#include <csignal>
 #include <vector>
 
 #include "cmd/cairn-bench/compare/meter.h"
@@ -13,7 +12,7 @@ namespace {
 constexpr std::chrono::seconds kFailoverPatience{30};
 constexpr std::chrono::milliseconds kSettle{200};  // For who is back to have a stream to everybody.
 
-absl::Status Strike(jepsen::Cluster& cluster, Load load, int signal, const TrialGround& ground) {
+absl::Status Strike(jepsen::Cluster& cluster, Load load, jepsen::Blow blow, const TrialGround& ground) {
   ProgressLine progress{std::string(NameOf(load))};
   const Clock::time_point began = Clock::now();
   std::vector<Clock::duration> times;
@@ -22,7 +21,7 @@ absl::Status Strike(jepsen::Cluster& cluster, Load load, int signal, const Trial
     if (!jepsen::Pause(kSettle)) return absl::CancelledError("interrupted");
     CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster.FindLeader(kFailoverPatience));
     CAIRN_ASSIGN_OR_RETURN(times.emplace_back(),
-                           jepsen::TimeFailover(cluster, leader, signal, kFailoverPatience));
+                           jepsen::TimeFailover(cluster, leader, blow, kFailoverPatience));
     progress.Show(Clock::now() - began, strike, /*failed=*/0);
   }
   ground.comparison.measurements[{Contender::kCairn, load}].push_back(MeasurementOf(times));
@@ -35,8 +34,8 @@ absl::Status TryFailover(const TrialGround& ground) {
   if (ground.options.failovers == 0) return absl::OkStatus();
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<jepsen::Cluster> cluster,
                          StartCluster(ground.options.cairn, 3, ground.options, ground.directory));
-  CAIRN_RETURN_IF_ERROR(Strike(*cluster, Load::kLeaderKilled, SIGKILL, ground));
-  return Strike(*cluster, Load::kLeaderFrozen, SIGSTOP, ground);
+  CAIRN_RETURN_IF_ERROR(Strike(*cluster, Load::kLeaderKilled, jepsen::Blow::kKill, ground));
+  return Strike(*cluster, Load::kLeaderFrozen, jepsen::Blow::kFreeze, ground);
 }
 
 }  // namespace cairn::bench
