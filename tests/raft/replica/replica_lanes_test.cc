@@ -133,6 +133,15 @@ TEST(ReplicaLanes, AnOrdinaryOneIsNotSentWithTheLastThirdOfItsTime) {
   EXPECT_THAT(Forwarded(node), ElementsAre("a"));
 }
 
+TEST(ReplicaLanes, WaitingForALeaderIsNotCalledOverload) {
+  ReplicaOptions options = WithLanes();
+  options.request_budget = options.tick;
+  OneReplica node(options);
+  const auto outcome = node.Propose("a");
+  node.Tick(2 * options.core.election_ticks + 1);
+  EXPECT_EQ(outcome->error(), RaftError::kNoLeader);
+}
+
 TEST(ReplicaLanes, ALeaderThatIsFarBehindKeepsUrgentOnesUntilThereIsRoom) {
   ReplicaOptions options = WithLanes();
   options.max_unapplied_bytes = 1000;
