@@ -8,8 +8,10 @@
 #include <filesystem>
 #include <functional>
 #include <map>
+#include <mutex>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "raft/base/status.h"
@@ -77,16 +79,16 @@ struct Reply {
 class Switchboard {
  public:
   void Connect(NodeId id, ReplicaEvents* events, StateMachine* machine) {
-    const absl::MutexLock lock(&mutex_);
+    const std::lock_guard lock(mutex_);
     members_[id] = {.events = events, .machine = machine};
   }
   void Disconnect(NodeId id) {
-    const absl::MutexLock lock(&mutex_);
+    const std::lock_guard lock(mutex_);
     members_.erase(id);
   }
   // Calls `use` with the member if it is connected; it stays connected meanwhile.
   bool With(NodeId id, const std::function<void(ReplicaEvents&, StateMachine&)>& use) {
-    const absl::MutexLock lock(&mutex_);
+    const std::lock_guard lock(mutex_);
     const auto member = members_.find(id);
     if (member == members_.end()) return false;
     use(*member->second.events, *member->second.machine);
@@ -98,21 +100,22 @@ class Switchboard {
     ReplicaEvents* events;
     StateMachine* machine;
   };
-  absl::Mutex mutex_;
-  std::map<NodeId, Member> members_ ABSL_GUARDED_BY(mutex_);
+  std::recursive_mutex mutex_;  // A member that has stopped answers on the thread that brings it a message.
+  std::map<NodeId, Member> members_;
 };
 
 class InProcessPeers final : public PeerPort {
  public:
   InProcessPeers(NodeId self, Switchboard& board) : self_(self), board_(board) {}
 
-  void Send(NodeId to, PeerMessage message) override { queues_[to].push_back(std::move(message)); }
+  void Send(NodeId to, PeerMessage message) override {
+    const std::lock_guard lock(mutex_);
+    queues_[to].push_back(std::move(message));
+  }
   void Flush() override {
-    for (auto& [to, queue] : queues_) {
-      if (queue.empty()) continue;
+    for (auto& [to, queue] : TakeQueues()) {
       board_.With(
           to, [&](ReplicaEvents& events, StateMachine&) { events.OnPeerMessages(self_, std::move(queue)); });
-      queue.clear();
     }
   }
   void SendSnapshot(NodeId to, Term term) override {
@@ -136,9 +139,17 @@ class InProcessPeers final : public PeerPort {
   void SetPeers(std::vector<Peer>) override {}
 
  private:
+  using Queues = std::map<NodeId, std::vector<PeerMessage>>;
+
+  Queues TakeQueues() {
+    const std::lock_guard lock(mutex_);
+    return std::exchange(queues_, {});
+  }
+
   const NodeId self_;
   Switchboard& board_;
-  std::map<NodeId, std::vector<PeerMessage>> queues_;
+  std::mutex mutex_;
+  Queues queues_;
 };
 
 enum class Leaving : std::uint8_t { kHandOver, kAtOnce };
