@@ -4,6 +4,7 @@
 
 #include <csignal>
 
+#include "jepsen/cluster/cut_off.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
@@ -17,12 +18,8 @@ constexpr milliseconds kProbeTimeout{5000};
 constexpr milliseconds kConnect{2000};
 
 void Deal(Cluster& cluster, std::size_t node, Blow blow) {
-  if (blow != Blow::kCutOff) return cluster.node(node).Signal(blow == Blow::kKill ? SIGKILL : SIGSTOP);
-  for (std::size_t other = 0; other < cluster.size(); ++other) {
-    if (other == node) continue;
-    cluster.network().SetLink(node, other, {.cut = true});
-    cluster.network().SetLink(other, node, {.cut = true});
-  }
+  if (blow == Blow::kCutOff) return CutOff(cluster, node);
+  cluster.node(node).Signal(blow == Blow::kKill ? SIGKILL : SIGSTOP);
 }
 
 absl::Status BringBack(Cluster& cluster, std::size_t node, Blow blow) {

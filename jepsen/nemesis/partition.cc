@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "jepsen/cluster/cut_off.h"
 #include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/victims.h"
 
@@ -43,9 +44,7 @@ Strike Halves(Cluster& cluster, Rng& rng) {
 Strike LeaderAlone(Cluster& cluster, Rng& rng) {
   const auto leader = cluster.FindLeader(std::chrono::milliseconds(2000));
   const std::size_t alone = leader.ok() ? *leader : rng.Below(cluster.size());
-  for (std::size_t other = 0; other < cluster.size(); ++other) {
-    if (other != alone) CutBothWays(cluster, alone, other);
-  }
+  CutOff(cluster, alone);
   return {.node = alone,
           .detail = fmt::format("n{}, {}, alone", alone + 1, leader.ok() ? "the leader" : "no leader")};
 }
