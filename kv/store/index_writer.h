@@ -17,7 +17,7 @@ class WriteBatch;
 // there is one.
 //
 // `index` has one row for the newest version of a key, `versions` one for each older version. A new version
-// moves the one before it there, in the same batch.
+// moves the one before it there, in the same write.
 absl::Status WriteOldestBehind(Generation& generation);
 
 // Adds to `batch` what removes the versions of `key` above `at` from both families, if there are any: the

@@ -50,6 +50,25 @@ class MemoryKv::Batch final : public WriteBatch {
   std::size_t bytes_ = 0;
 };
 
+class MemoryKv::Bulk final : public BulkWrite {
+ public:
+  explicit Bulk(MemoryKv& kv) : kv_(kv) {}
+
+  absl::Status Put(Family family, std::string_view key, std::string_view value) override {
+    std::optional<std::string>& last = last_[static_cast<std::size_t>(family)];
+    CAIRN_ASSERT(last < key, "a bulk write is out of order in family {}", static_cast<int>(family));
+    last = key;
+    batch_.Put(family, key, value);
+    return absl::OkStatus();
+  }
+  absl::Status Finish() override { return kv_.Write(batch_); }
+
+ private:
+  MemoryKv& kv_;
+  Batch batch_;
+  std::array<std::optional<std::string>, kFamilies> last_;  // Keys.
+};
+
 class MemoryKv::Snapshot final : public KvSnapshot {
  public:
   Snapshot(MemoryKv& kv, std::uint64_t number) : number(number), kv_(kv) {}
@@ -147,6 +166,8 @@ class MemoryKv::MemoryCursor final : public Cursor {
 };
 
 std::unique_ptr<WriteBatch> MemoryKv::NewBatch() { return std::make_unique<Batch>(); }
+
+std::unique_ptr<BulkWrite> MemoryKv::NewBulkWrite() { return std::make_unique<Bulk>(*this); }
 
 const MemoryKv::Shared& MemoryKv::At(const History& history, std::uint64_t number) {
   static const Shared kNothing;

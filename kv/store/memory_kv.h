@@ -28,6 +28,8 @@ class MemoryKv final : public OrderedKv {
 
   std::unique_ptr<WriteBatch> NewBatch() override;
   absl::Status Write(WriteBatch& batch) override;
+  // It counts as one write.
+  std::unique_ptr<BulkWrite> NewBulkWrite() override;
   absl::StatusOr<std::unique_ptr<PinnedValue>> Get(Family family, std::string_view key,
                                                    const KvSnapshot* snapshot) override;
   absl::StatusOr<std::vector<std::unique_ptr<PinnedValue>>> GetAll(Family family,
@@ -61,6 +63,7 @@ class MemoryKv final : public OrderedKv {
 
  private:
   class Batch;
+  class Bulk;
   class Snapshot;
   class MemoryCursor;
   class Value;

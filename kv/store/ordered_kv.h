@@ -32,6 +32,18 @@ class WriteBatch {
   [[nodiscard]] virtual std::size_t bytes() const = 0;
 };
 
+// Rows in order, however many, that are written as one. Other writers wait for one sync at most, not for each
+// row. Dropped without Finish(), or after an error of Put(), it has changed nothing.
+class BulkWrite {
+ public:
+  virtual ~BulkWrite() = default;
+  // REQUIRES: `key` is above those that were put for its family.
+  virtual absl::Status Put(Family family, std::string_view key, std::string_view value) = 0;
+  // As OrderedKv::Write(). A crash that keeps these rows keeps all that was written before this call; what
+  // was written beside it may be lost.
+  virtual absl::Status Finish() = 0;
+};
+
 // Walks one family within bounds, in byte order. After each move check Valid(); when it turns false,
 // status().
 class Cursor {
@@ -77,6 +89,8 @@ class OrderedKv {
   // Atomic and at once visible; durable after the next FlushAll(). Thread-safe; batches that touch the same
   // keys come from one thread at a time.
   virtual absl::Status Write(WriteBatch& batch) = 0;
+  // REQUIRES: while it lives there is no other, and nobody else writes to the families that it has rows for.
+  virtual std::unique_ptr<BulkWrite> NewBulkWrite() = 0;
 
   // `snapshot` null: the state now. nullptr if there is no such key.
   virtual absl::StatusOr<std::unique_ptr<PinnedValue>> Get(Family family, std::string_view key,

@@ -20,7 +20,9 @@
 
 #include "kv/model/errors.h"
 #include "kv/store/flush_gate.h"
+#include "kv/store/rocks_bulk_write.h"
 #include "kv/store/rocks_log.h"
+#include "kv/store/rocks_status.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
@@ -38,15 +40,6 @@ constexpr std::size_t kBytesTogether = 256 << 10;
 
 rocksdb::Slice ToSlice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 std::string_view ToView(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
-
-absl::Status ToStatus(const rocksdb::Status& status, std::string_view doing) {
-  if (status.ok()) return absl::OkStatus();
-  if (status.IsIncomplete()) return errors::TooMuchForNow();  // Only reads that are kept from the disk.
-  const std::string text = fmt::format("RocksDB, {}: {}", doing, status.ToString());
-  if (status.IsCorruption()) return absl::DataLossError(text);
-  if (status.IsNoSpace()) return absl::ResourceExhaustedError(text);
-  return absl::InternalError(text);
-}
 
 class RocksSnapshot final : public KvSnapshot {
  public:
@@ -176,11 +169,12 @@ class RocksCursor final : public Cursor {
 class RocksKv final : public OrderedKv {
  public:
   RocksKv(std::unique_ptr<rocksdb::DB> db, std::vector<rocksdb::ColumnFamilyHandle*> families,
-          std::shared_ptr<FlushGate> gate, OnDamage on_damage)
+          std::shared_ptr<FlushGate> gate, const StoreOptions& options)
       : db_(std::move(db)),
         families_(std::move(families)),
         gate_(std::move(gate)),
-        on_damage_(std::move(on_damage)) {}
+        on_damage_(options.on_damage),
+        ingest_bytes_(options.ingest_bytes) {}
   ~RocksKv() override {
     for (rocksdb::ColumnFamilyHandle* family : families_) {
       if (!db_->DestroyColumnFamilyHandle(family).ok()) continue;  // It fails only for a null handle.
@@ -201,6 +195,10 @@ class RocksKv final : public OrderedKv {
         ToStatus(db_->Write(WithoutLog(), &static_cast<RocksBatch&>(batch).batch()), "writing a batch"));
     written_.fetch_add(bytes, std::memory_order_relaxed);
     return absl::OkStatus();
+  }
+
+  std::unique_ptr<BulkWrite> NewBulkWrite() override {
+    return MakeRocksBulkWrite(*this, *db_, families_, ingest_bytes_);
   }
 
   absl::StatusOr<std::unique_ptr<PinnedValue>> Get(Family family, std::string_view key,
@@ -337,6 +335,7 @@ class RocksKv final : public OrderedKv {
   std::vector<rocksdb::ColumnFamilyHandle*> families_;
   const std::shared_ptr<FlushGate> gate_;
   const OnDamage on_damage_;
+  const std::size_t ingest_bytes_;
   std::atomic<std::uint64_t> written_{0};  // Bytes of all batches since opening.
   // Of them known durable; RocksDB may have flushed more by itself. Invariant: flushed_ <= written_.
   std::atomic<std::uint64_t> flushed_{0};
@@ -401,9 +400,9 @@ rocksdb::DBOptions Options(const StoreOptions& options, std::shared_ptr<FlushGat
   result.listeners.push_back(std::move(gate));
   result.allow_concurrent_memtable_write = false;  // Only skip lists can.
   result.max_background_jobs = std::max(options.background_jobs, 1);
-  // Nothing is ingested. But without this RocksDB 7 rewrites every file that has reached the lowest level,
-  // only to clear its sequence numbers, as soon as any reader lets go of a snapshot. Later it came to mean
-  // more.
+  // Nothing is ingested behind. But without this RocksDB 7 rewrites every file that has reached the lowest
+  // level, only to clear its sequence numbers, as soon as any reader lets go of a snapshot. Later it came to
+  // mean more.
   result.allow_ingest_behind = ROCKSDB_MAJOR == 7;
   result.max_open_files = 512;
   result.avoid_unnecessary_blocking_io = true;  // Else the last reader of a file removes it, a poller too.
@@ -434,7 +433,7 @@ absl::StatusOr<std::unique_ptr<OrderedKv>> Open(const std::string& directory, co
   const rocksdb::Status status = open(Options(options, gate), directory, descriptors, &handles, &opened);
   CAIRN_RETURN_IF_ERROR(ToStatus(status, fmt::format("opening {}", directory)));
   std::unique_ptr<rocksdb::DB> db(opened);
-  return std::make_unique<RocksKv>(std::move(db), std::move(handles), gate, options.on_damage);
+  return std::make_unique<RocksKv>(std::move(db), std::move(handles), gate, options);
 }
 
 }  // namespace
@@ -449,7 +448,10 @@ absl::Status CheckTableFile(const std::string& path) {
 
 absl::StatusOr<std::unique_ptr<OrderedKv>> OpenRocksKv(const std::string& directory,
                                                        const StoreOptions& options) {
-  return Open(directory, options, [](const auto&... arguments) { return rocksdb::DB::Open(arguments...); });
+  const auto open = [](const auto&... arguments) { return rocksdb::DB::Open(arguments...); };
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<OrderedKv> kv, Open(directory, options, open));
+  CAIRN_RETURN_IF_ERROR(RemoveBulkFiles(directory));
+  return kv;
 }
 
 absl::StatusOr<std::unique_ptr<OrderedKv>> OpenRocksKvReadOnly(const std::string& directory,

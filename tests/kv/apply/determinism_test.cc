@@ -170,6 +170,7 @@ TEST_P(Determinism, RocksDbAndMemoryGiveTheSameThroughRestarts) {
   Answers others;
   DatabaseOptions options = SmallOptions();
   options.store.key_index_bytes = 1;
+  options.store.ingest_bytes = GetParam() % 2 == 0 ? 0 : 200;  // Every table, or some.
   options.store.compaction_pause = std::chrono::milliseconds(0);
   options.store.compaction_run = 2;
   for (std::size_t stop = 80;; stop += 80) {

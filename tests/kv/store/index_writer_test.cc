@@ -57,7 +57,7 @@ void ExpectEveryVersion(const std::shared_ptr<Generation>& generation, std::int6
   }
 }
 
-TEST(IndexWriter, APopularKeyIsWrittenInPiecesAndACrashBetweenThemLosesNoVersion) {
+TEST(IndexWriter, ACrashBetweenTheRowsAndTheirWatermarkLosesNoVersion) {
   std::uint64_t writes = 1;
   for (std::uint64_t kept = 1; kept <= writes; ++kept) {
     SCOPED_TRACE(fmt::format("flushed after write {}", kept));
@@ -74,11 +74,11 @@ TEST(IndexWriter, APopularKeyIsWrittenInPiecesAndACrashBetweenThemLosesNoVersion
       ExpectEveryVersion(generation, kVersions);
     }
     const std::shared_ptr<Generation> generation = Open(home);
-    Overwrite(generation, 7);  // Its pieces end elsewhere now.
+    Overwrite(generation, 7);  // The table has more now than the store.
     WriteBehind(*generation);
     ExpectEveryVersion(generation, kVersions + 7);
   }
-  EXPECT_GE(writes, 5U) << "the applier would wait for all versions at once";
+  EXPECT_EQ(writes, 2U) << "one bulk write, for which the applier does not wait, and the watermark";
 }
 
 // So that whoever asks the family for the key is found out.

@@ -58,6 +58,13 @@ std::vector<std::string> Values(absl::StatusOr<std::vector<std::unique_ptr<Pinne
   return values;
 }
 
+void WriteInBulk(OrderedKv& kv, const std::set<std::pair<std::string, Family>>& rows,
+                 std::string_view value) {
+  const std::unique_ptr<BulkWrite> bulk = kv.NewBulkWrite();
+  for (const auto& [key, family] : rows) ASSERT_TRUE(bulk->Put(family, key, value).ok());
+  ASSERT_TRUE(bulk->Finish().ok());
+}
+
 class OrderedKvModel : public testing::TestWithParam<std::uint64_t> {};
 
 TEST_P(OrderedKvModel, RocksDbAndMemoryAgree) {
@@ -65,6 +72,7 @@ TEST_P(OrderedKvModel, RocksDbAndMemoryAgree) {
   const std::string& root = directory.path();
   StoreOptions options;
   options.memtable_bytes = 1 << 20;
+  options.ingest_bytes = 20;
   auto rocks = *OpenRocksKv(root + "/db", options);
   auto memory = std::make_unique<MemoryKv>();
   Rng rng(GetParam());
@@ -95,6 +103,13 @@ TEST_P(OrderedKvModel, RocksDbAndMemoryAgree) {
       ASSERT_TRUE(rocks->FlushAll().ok());
       ASSERT_TRUE(memory->FlushAll().ok());
       EXPECT_EQ(rocks->unflushed_bytes(), 0U);
+    } else if (dice == 7 && rng.Chance(1, 2)) {
+      std::set<std::pair<std::string, Family>> rows;
+      for (std::uint64_t n = rng.Below(12); n > 0; --n) {
+        rows.emplace(RandomKey(rng), rng.Chance(1, 2) ? family : Family::kIndex);
+      }
+      WriteInBulk(*rocks, rows, std::to_string(step));
+      WriteInBulk(*memory, rows, std::to_string(step));
     } else {
       const std::string key = RandomKey(rng);
       EXPECT_EQ(Value(rocks->Get(family, key)), Value(memory->Get(family, key, nullptr)));
