@@ -12,6 +12,7 @@ import concurrent.futures
 import contextlib
 import json
 import pathlib
+import random
 import statistics
 import subprocess
 import sys
@@ -61,11 +62,11 @@ def fill(cluster, keys, order, puts):
         bench(cluster, keys, 8, *LOADS["pipeline"], "--keys", order, "--total", str(puts // 100))
 
 
-def measure(cluster, load, options):
+def measure(cluster, load, seed, options):
     """One short load: requests per second, and of each kind of thread its microseconds and switches for a request."""
     before = threads_of(cluster)
     clients = min(options.clients, FEWER_CLIENTS.get(load, options.clients))
-    result = bench(cluster, options.keys, clients, *LOADS[load], "--duration", str(options.seconds))
+    result = bench(cluster, options.keys, clients, *LOADS[load], "--duration", str(options.seconds), "--seed", str(seed))
     costs = {}
     for task, (name, time, switches) in threads_of(cluster).items():
         _, time_before, switches_before = before.get(task, (name, 0, 0))
@@ -120,7 +121,8 @@ def main():
             results = {name: [] for name in clusters}
             for number in range(options.rounds + 1):
                 names = list(clusters)[::1 if number % 2 else -1]
-                for name, result in zip(names, pool.map(lambda name: measure(clusters[name], load, options), names)):
+                seed = random.randrange(1 << 32)  # With the same one a round would find its keys in memory.
+                for name, result in zip(names, pool.map(lambda name: measure(clusters[name], load, seed, options), names)):
                     if number > 0:  # The first one warms up.
                         results[name].append(result)
             tell(load, results, options.threads)
