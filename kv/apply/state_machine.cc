@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
+#include "kv/apply/command_key.h"
 #include "kv/apply/membership.h"
 #include "kv/model/command.h"
 #include "kv/store/snapshot_transfer.h"
@@ -16,6 +18,9 @@ namespace {
 // A batch ends when its answers sum up to this: a span of reading transactions changes next to nothing, and
 // its answers would all be in memory before the first of them could leave.
 constexpr std::size_t kAnswersBytes = std::size_t{16} << 20;
+
+// Entries whose keys are looked for together. What is fetched for them has to fit into a core's own cache.
+constexpr std::size_t kLookAhead = 64;
 
 }  // namespace
 
@@ -35,7 +40,9 @@ raft::SnapshotMeta KvStateMachine::recovered() const {
 
 absl::Status KvStateMachine::Apply(std::span<raft::ApplyItem> items) {
   CAIRN_RETURN_IF_ERROR(store_.background_status());
-  for (raft::ApplyItem& item : items) {
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    if (i % kLookAhead == 0) LookAhead(items.subspan(i, std::min(kLookAhead, items.size() - i)));
+    raft::ApplyItem& item = items[i];
     const raft::Entry& entry = item.entry;
     CAIRN_ASSERT(entry.id.index == Next(writer_->state().applied.index), "entry {} after {}", entry.id.index,
                  writer_->state().applied.index);
@@ -49,6 +56,18 @@ absl::Status KvStateMachine::Apply(std::span<raft::ApplyItem> items) {
     if (writer_->full() || answers_bytes_ >= kAnswersBytes) CAIRN_RETURN_IF_ERROR(Commit());
   }
   return Commit();
+}
+
+void KvStateMachine::LookAhead(std::span<const raft::ApplyItem> items) {
+  if (items.size() == 1) return;
+  std::vector<std::string_view> keys;
+  keys.reserve(items.size());
+  for (const raft::ApplyItem& item : items) {
+    if (item.entry.kind != raft::EntryKind::kCommand) continue;
+    const std::string_view key = KeyOfCommand(item.entry.payload.bytes());
+    if (!key.empty()) keys.push_back(key);
+  }
+  writer_->LookAhead(std::move(keys));
 }
 
 void KvStateMachine::Hold(raft::ApplyItem& item, std::unique_ptr<KvResult> result) {

@@ -54,6 +54,7 @@ class KvStateMachine final : public raft::StateMachine {
     std::unique_ptr<KvResult> result;
   };
 
+  void LookAhead(std::span<const raft::ApplyItem> items);
   // The result of the entry, null if it has none.
   absl::StatusOr<std::unique_ptr<KvResult>> ApplyEntry(const raft::Entry& entry, bool answer);
   // Keeps the answer until the batch is visible.

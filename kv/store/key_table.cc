@@ -15,11 +15,24 @@ namespace {
 
 constexpr std::size_t kBlockBytes = std::size_t{256} << 10;
 constexpr std::size_t kBytesPerBucket = 96;  // Less than a key takes.
+constexpr std::size_t kCacheLine = 64;
 constexpr std::size_t kMostBuckets = std::size_t{1} << 17;
 
 // Abseil's own view: with the standard one it would hash twice, first by the standard library.
 std::size_t HashOfKey(std::string_view key) {
   return absl::HashOf(absl::string_view(key.data(), key.size()));
+}
+
+// Takes one step of each walk, round after round, until `step` has said false of all.
+template <typename Walk, typename Step>
+void InTurns(std::vector<Walk>& walks, Step step) {
+  while (!walks.empty()) {
+    std::size_t going = 0;
+    for (Walk& walk : walks) {
+      if (step(walk)) walks[going++] = walk;
+    }
+    walks.resize(going);
+  }
 }
 
 }  // namespace
@@ -80,6 +93,15 @@ struct KeyTable::Entry {
   [[nodiscard]] Entry* next(int level) const { return links()[level].load(std::memory_order_acquire); }
   [[nodiscard]] std::string_view key() const {
     return {reinterpret_cast<const char*>(links() + height), key_size};
+  }
+  [[nodiscard]] bool Is(std::string_view wanted, std::size_t hash) const {
+    return tag == TagOf(hash) && key() == wanted;
+  }
+  // Null is allowed. The second line has most of a short key.
+  static void Prefetch(const Entry* entry) {
+    if (entry == nullptr) return;
+    __builtin_prefetch(entry);
+    __builtin_prefetch(reinterpret_cast<const char*>(entry) + kCacheLine);
   }
   static std::uint32_t TagOf(std::size_t hash) { return static_cast<std::uint32_t>(hash >> 32); }
 };
@@ -157,10 +179,8 @@ int KeyTable::RandomHeight() {
 }
 
 KeyTable::Entry* KeyTable::Find(std::string_view key, std::size_t hash) const {
-  Entry* entry = buckets_[hash & (buckets_.size() - 1)].load(std::memory_order_acquire);
-  while (entry != nullptr && (entry->tag != Entry::TagOf(hash) || entry->key() != key)) {
-    entry = entry->in_bucket;
-  }
+  Entry* entry = buckets_[BucketOf(hash)].load(std::memory_order_acquire);
+  while (entry != nullptr && !entry->Is(key, hash)) entry = entry->in_bucket;
   return entry;
 }
 
@@ -206,7 +226,7 @@ void KeyTable::AddEntry(std::string_view key, std::size_t hash, const VersionInf
   Entry* const entry = NewEntry(key, hash, height);
   entry->newest.store(NewVersion(info, nullptr), std::memory_order_relaxed);
   if (replaced) entry->predecessor = NewVersion(*replaced, nullptr);
-  std::atomic<Entry*>& bucket = buckets_[hash & (buckets_.size() - 1)];
+  std::atomic<Entry*>& bucket = buckets_[BucketOf(hash)];
   entry->in_bucket = bucket.load(std::memory_order_relaxed);
   for (int level = 0; level < height; ++level) {
     entry->links()[level].store(before[level]->next(level), std::memory_order_relaxed);
@@ -222,6 +242,62 @@ std::optional<VersionInfo> KeyTable::Newest(std::string_view key, RevisionId at)
   const Version* const found = entry->newest.load(std::memory_order_acquire)->AtOrBelow(at);
   if (found == nullptr) return std::nullopt;
   return found->info();
+}
+
+void KeyTable::Sift(std::vector<std::string_view>& keys) const {
+  struct Probe {
+    std::string_view key;
+    std::size_t hash;
+    const Entry* entry = nullptr;
+  };
+  std::vector<Probe> probes;
+  probes.reserve(keys.size());
+  for (const std::string_view key : keys) {
+    probes.push_back({.key = key, .hash = HashOfKey(key)});
+    __builtin_prefetch(&buckets_[BucketOf(probes.back().hash)]);
+  }
+  keys.clear();
+  for (Probe& probe : probes) {
+    probe.entry = buckets_[BucketOf(probe.hash)].load(std::memory_order_acquire);
+    Entry::Prefetch(probe.entry);
+  }
+  InTurns(probes, [&keys](Probe& probe) {
+    if (probe.entry == nullptr) {
+      keys.push_back(probe.key);
+      return false;
+    }
+    if (probe.entry->Is(probe.key, probe.hash)) {
+      const Version* const newest = probe.entry->newest.load(std::memory_order_acquire);
+      __builtin_prefetch(newest);
+      __builtin_prefetch(&newest->jump);
+      return false;
+    }
+    probe.entry = probe.entry->in_bucket;
+    Entry::Prefetch(probe.entry);
+    return true;
+  });
+}
+
+void KeyTable::PrefetchPlaces(std::span<const std::string_view> keys) const {
+  struct Descent {
+    std::string_view key;
+    const Entry* before;
+    int level;
+  };
+  std::vector<Descent> descents;
+  descents.reserve(keys.size());
+  const int top = height_.load(std::memory_order_relaxed) - 1;
+  for (const std::string_view key : keys) descents.push_back({.key = key, .before = head_, .level = top});
+  InTurns(descents, [](Descent& descent) {
+    const Entry* const next = descent.before->next(descent.level);
+    if (next != nullptr && next->key() < descent.key) {
+      descent.before = next;
+    } else if (descent.level-- == 0) {
+      return false;
+    }
+    Entry::Prefetch(descent.before->next(descent.level));
+    return true;
+  });
 }
 
 std::string_view KeyTable::Iterator::key() const { return entry_->key(); }

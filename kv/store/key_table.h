@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -46,6 +47,14 @@ class KeyTable {
 
   // The newest version of `key` at or below `at`.
   [[nodiscard]] std::optional<VersionInfo> Newest(std::string_view key, RevisionId at) const;
+
+  // These two change no answer. They have the processor fetch what look-ups and inserts of some dozen keys
+  // will read: one after the other each step of each would wait for the memory, here all wait together.
+  //
+  // Leaves in `keys`, in no order, those that are not in the table.
+  void Sift(std::vector<std::string_view>& keys) const;
+  // For keys that are not in the table.
+  void PrefetchPlaces(std::span<const std::string_view> keys) const;
 
   // Versions.
   [[nodiscard]] std::size_t size() const { return size_.load(std::memory_order_relaxed); }
@@ -92,6 +101,7 @@ class KeyTable {
   [[nodiscard]] const Version* NewVersion(const VersionInfo& info, const Version* older);
   [[nodiscard]] char* Allocate(std::size_t bytes);
   [[nodiscard]] int RandomHeight();
+  [[nodiscard]] std::size_t BucketOf(std::size_t hash) const { return hash & (buckets_.size() - 1); }
   [[nodiscard]] Entry* Find(std::string_view key, std::size_t hash) const;
   // The first key not before `key`; `before`, if given, takes the last one before it on every level.
   [[nodiscard]] Entry* FindNotBefore(std::string_view key, Entry** before) const;

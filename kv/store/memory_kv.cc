@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <limits>
 #include <variant>
 
@@ -250,7 +251,10 @@ absl::StatusOr<std::unique_ptr<PinnedValue>> MemoryKv::Get(Family family, std::s
 
 absl::StatusOr<std::vector<std::unique_ptr<PinnedValue>>> MemoryKv::GetAll(Family family,
                                                                            std::span<const std::string> keys,
-                                                                           const KvSnapshot* snapshot) {
+                                                                           const KvSnapshot* snapshot,
+                                                                           CacheUse /*cache*/) {
+  CAIRN_ASSERT(std::ranges::adjacent_find(keys, std::greater_equal()) == keys.end(), "{} keys out of order",
+               keys.size());
   std::vector<std::unique_ptr<PinnedValue>> found;
   for (const std::string& key : keys) found.push_back(*Get(family, key, snapshot));
   return found;

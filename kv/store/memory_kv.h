@@ -34,7 +34,8 @@ class MemoryKv final : public OrderedKv {
                                                    const KvSnapshot* snapshot) override;
   absl::StatusOr<std::vector<std::unique_ptr<PinnedValue>>> GetAll(Family family,
                                                                    std::span<const std::string> keys,
-                                                                   const KvSnapshot* snapshot) override;
+                                                                   const KvSnapshot* snapshot,
+                                                                   CacheUse cache) override;
   std::unique_ptr<Cursor> NewCursor(Family family, CursorBounds bounds, const KvSnapshot* snapshot) override;
   std::unique_ptr<KvSnapshot> NewSnapshot() override;
   absl::Status FlushAll() override;

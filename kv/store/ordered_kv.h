@@ -72,7 +72,7 @@ class PinnedValue {
   [[nodiscard]] virtual std::string_view bytes() const = 0;
 };
 
-// Whether what a cursor reads stays in the cache: not where a long walk would push out what others need.
+// Whether what is read stays in the cache: not where it would only push out what others need.
 enum class CacheUse : std::uint8_t { kFill, kPassBy };
 
 struct CursorBounds {
@@ -95,10 +95,11 @@ class OrderedKv {
   // `snapshot` null: the state now. nullptr if there is no such key.
   virtual absl::StatusOr<std::unique_ptr<PinnedValue>> Get(Family family, std::string_view key,
                                                            const KvSnapshot* snapshot = nullptr) = 0;
-  // The values of `keys`, which ascend, in their order; null where there is none, or where those before it
-  // came to 256 KiB: ask for it alone. Cheaper than as many times Get().
+  // The values of `keys`, which strictly ascend, in their order; null where there is none, or where those
+  // before it came to 256 KiB: ask for it alone. Cheaper than as many times Get().
   virtual absl::StatusOr<std::vector<std::unique_ptr<PinnedValue>>> GetAll(
-      Family family, std::span<const std::string> keys, const KvSnapshot* snapshot = nullptr) = 0;
+      Family family, std::span<const std::string> keys, const KvSnapshot* snapshot = nullptr,
+      CacheUse cache = CacheUse::kFill) = 0;
   virtual std::unique_ptr<Cursor> NewCursor(Family family, CursorBounds bounds,
                                             const KvSnapshot* snapshot = nullptr) = 0;
   virtual std::unique_ptr<KvSnapshot> NewSnapshot() = 0;

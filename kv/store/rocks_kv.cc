@@ -214,7 +214,8 @@ class RocksKv final : public OrderedKv {
 
   absl::StatusOr<std::vector<std::unique_ptr<PinnedValue>>> GetAll(Family family,
                                                                    std::span<const std::string> keys,
-                                                                   const KvSnapshot* snapshot) override {
+                                                                   const KvSnapshot* snapshot,
+                                                                   CacheUse cache) override {
     std::vector<std::unique_ptr<PinnedValue>> found;
     found.reserve(keys.size());
     if (RocksSnapshot::IsInMemory(snapshot)) {
@@ -231,6 +232,7 @@ class RocksKv final : public OrderedKv {
       std::array<rocksdb::Status, kTogether> statuses;
       std::ranges::transform(some, slices.begin(), ToSlice);
       rocksdb::ReadOptions options = PointRead(snapshot);
+      options.fill_cache = cache == CacheUse::kFill;
       options.value_size_soft_limit = kBytesTogether;
       db_->MultiGet(options, Handle(family), some.size(), slices.data(), values.data(), statuses.data(),
                     /*sorted_input=*/true);
@@ -369,12 +371,12 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
   } else if (family == Family::kIndex) {
     result.write_buffer_size = options.memtable_bytes / 2;
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));  // Most new keys are answered by it.
-    // In pieces: the filter of a large file is more than a shard of the cache holds, and would be read from
-    // the file for every key. They stay in memory, under two bytes a row: RocksDB fetches a missing piece
-    // from the disk even for a read that was told not to.
+    // Filters and block indexes stay with their files, two bytes a row: those of a large file are more than a
+    // shard of the cache holds, and in pieces they make a look-up a third dearer.
+    table.cache_index_and_filter_blocks = false;
+    // Older files have pieces. RocksDB fetches a missing one from the disk even for a read that was told not
+    // to.
     table.metadata_cache_options.partition_pinning = rocksdb::PinningTier::kAll;
-    table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
-    table.partition_filters = true;
     // Few keys that are looked for are in the memtable, and its skip list takes long to say so.
     result.memtable_whole_key_filtering = true;
     result.memtable_prefix_bloom_size_ratio = 0.02;

@@ -60,10 +60,46 @@ absl::StatusOr<std::optional<VersionInfo>> View::Lookup(std::string_view key, Re
 }
 
 absl::StatusOr<std::optional<VersionInfo>> View::LookupInFamily(std::string_view key, RevisionId at) const {
-  CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> latest,
-                         LatestVersion(kv(), snapshot(), schema::LatestKey(key)));
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> latest, Latest(key));
   if (!latest || latest->id <= at) return latest;
   return OlderVersion(kv(), snapshot(), key, at);
+}
+
+absl::StatusOr<std::optional<VersionInfo>> View::Latest(std::string_view key) const {
+  const std::string row = schema::LatestKey(key);
+  const auto found = std::ranges::lower_bound(ahead_.rows, row);
+  if (found == ahead_.rows.end() || *found != row) return LatestVersion(kv(), snapshot(), row);
+  return ahead_.latest[static_cast<std::size_t>(found - ahead_.rows.begin())];
+}
+
+void View::LookAhead(std::vector<std::string_view> keys) {
+  const KeyTable& growing = *tables_->unwritten.front();
+  growing.Sift(keys);
+  if (keys.empty()) return;
+  const std::vector<std::string_view> fresh = keys;
+  for (const auto& frozen : std::span(tables_->unwritten).subspan(1)) frozen->Sift(keys);
+  if (tables_->popular != nullptr) tables_->popular->Sift(keys);
+  if (keys.size() > 1) ahead_ = ReadAhead(keys).value_or(RowsAhead{});
+  growing.PrefetchPlaces(fresh);  // Last: reading pushes much out of the processor's cache.
+}
+
+absl::StatusOr<View::RowsAhead> View::ReadAhead(std::span<const std::string_view> keys) const {
+  RowsAhead ahead;
+  ahead.rows.reserve(keys.size());
+  for (const std::string_view key : keys) ahead.rows.push_back(schema::LatestKey(key));
+  std::ranges::sort(ahead.rows);
+  const auto repeated = std::ranges::unique(ahead.rows);
+  ahead.rows.erase(repeated.begin(), repeated.end());
+  // These keys are about to be in the growing table, so their blocks are not wanted again. No value is left
+  // out for its size: they have some dozen bytes.
+  CAIRN_ASSIGN_OR_RETURN(const auto values,
+                         kv().GetAll(Family::kIndex, ahead.rows, snapshot(), CacheUse::kPassBy));
+  ahead.latest.resize(values.size());
+  for (std::size_t i = 0; i < values.size(); ++i) {
+    if (values[i] == nullptr) continue;
+    CAIRN_ASSIGN_OR_RETURN(ahead.latest[i], schema::DecodeVersion(values[i]->bytes()));
+  }
+  return ahead;
 }
 
 absl::StatusOr<std::optional<VersionInfo>> LatestVersion(OrderedKv& kv, const KvSnapshot* snapshot,

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -72,6 +73,10 @@ class View {
   // The newest version of `key` at or below `at`; nothing if the key was not alive then.
   [[nodiscard]] absl::StatusOr<std::optional<VersionInfo>> Lookup(std::string_view key, RevisionId at) const;
 
+  // Makes it cheaper to look up these keys, some dozen, and to give them new versions; until the next call.
+  // Changes no answer: an error is left for Lookup() to meet. The one call that is not thread-safe.
+  void LookAhead(std::vector<std::string_view> keys);
+
   // The change `id`; nothing if it is not there (any more).
   [[nodiscard]] absl::StatusOr<std::optional<FoundRecord>> Record(RevisionId id) const;
   // The same where the index says that it is there: data loss if it is not.
@@ -87,6 +92,14 @@ class View {
 
   [[nodiscard]] absl::StatusOr<std::optional<VersionInfo>> LookupInFamily(std::string_view key,
                                                                           RevisionId at) const;
+  [[nodiscard]] absl::StatusOr<std::optional<VersionInfo>> Latest(std::string_view key) const;
+
+  // Some rows of `index`, read after the tables were taken: whatever has changed them since is in those.
+  struct RowsAhead {
+    std::vector<std::string> rows;                   // Ascending.
+    std::vector<std::optional<VersionInfo>> latest;  // One for each.
+  };
+  [[nodiscard]] absl::StatusOr<RowsAhead> ReadAhead(std::span<const std::string_view> keys) const;
 
   // In the order in which they are taken; destroyed in the opposite one.
   std::shared_ptr<Generation> generation_;
@@ -97,6 +110,7 @@ class View {
   Revision current_;
   Revision compacted_ = kNeverCompacted;
   const std::vector<Event>* pending_ = nullptr;
+  RowsAhead ahead_;
 };
 
 // What `index` has in `row`, a schema::LatestKey(); it may be a deletion. `snapshot` may be null.

@@ -51,6 +51,7 @@ class Writer {
 
   // The state including everything changed so far; read at now().
   [[nodiscard]] const View& view() const { return view_; }
+  void LookAhead(std::vector<std::string_view> keys) { view_.LookAhead(std::move(keys)); }
   [[nodiscard]] RevisionId now() const { return schema::EndOf(Next(state_.revision)); }
   // The state before the present request.
   [[nodiscard]] RevisionId before() const { return schema::EndOf(state_.revision); }

@@ -2,8 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <map>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -41,6 +43,25 @@ TEST(KeyTable, IsAnOrderedMapOfKeyAndDescendingRevision) {
     id = it.info().id;
   }
   EXPECT_EQ(seen, model.size());
+}
+
+TEST(KeyTable, SiftingLeavesTheKeysThatItDoesNotHave) {
+  KeyTable table(/*expected_bytes=*/0);
+  table.PrefetchPlaces(std::vector<std::string_view>{"into an empty table"});
+  std::vector<std::string> all;
+  std::vector<std::string> missing;
+  for (std::int64_t i = 1; i <= 20'000; ++i) {  // Several in a bucket.
+    all.push_back(std::to_string(i));
+    if (i % 2 == 0) table.Insert(all.back(), {.id = Id(i)});
+    if (i % 2 != 0) missing.push_back(all.back());
+  }
+  std::vector<std::string_view> keys(all.begin(), all.end());
+
+  table.Sift(keys);
+  table.PrefetchPlaces(keys);
+
+  EXPECT_TRUE(std::ranges::equal(std::multiset(keys.begin(), keys.end()),
+                                 std::multiset(missing.begin(), missing.end())));
 }
 
 // Tests and the simulator have tables frozen by limits of a few bytes.

@@ -118,7 +118,9 @@ TEST_P(OrderedKvModel, RocksDbAndMemoryAgree) {
       const KvSnapshot* const old = snapshots.empty() ? nullptr : snapshots.front().first.get();
       const KvSnapshot* const same = snapshots.empty() ? nullptr : snapshots.front().second.get();
       const std::vector<std::string> keys(several.begin(), several.end());
-      EXPECT_EQ(Values(rocks->GetAll(family, keys, old)), Values(memory->GetAll(family, keys, same)));
+      const CacheUse cache = rng.Chance(1, 2) ? CacheUse::kFill : CacheUse::kPassBy;
+      EXPECT_EQ(Values(rocks->GetAll(family, keys, old, cache)),
+                Values(memory->GetAll(family, keys, same, cache)));
       CursorBounds bounds{.lower = RandomKey(rng), .upper = std::nullopt};
       if (rng.Chance(1, 2)) bounds.upper = bounds.lower + RandomKey(rng);
       const auto a = rocks->NewCursor(family, bounds);

@@ -10,6 +10,7 @@
 #include <thread>
 #include <utility>
 
+#include "kv/store/index_writer.h"
 #include "kv/store/lease_rows.h"
 #include "kv/store/memory_kv.h"
 
@@ -104,6 +105,73 @@ TEST(Writer, AnUnfinishedRequestLeavesNoKeyAttachedThatIsNot) {
 
   OpenGeneration(kv);
   EXPECT_EQ(rows(), "1:a ");
+}
+
+// "a" has two versions and "b" one, all written behind and none in memory.
+class WriterLookingAhead : public testing::Test {
+ protected:
+  void SetUp() override {
+    for (const char* key : {"a", "a", "b"}) {
+      Put(key);
+      WriteBehind();
+    }
+  }
+
+  void Put(std::string_view key) {
+    ASSERT_TRUE(writer_.Put(key, "", LeaseId{0}, writer_.view().Lookup(key, writer_.now()).value()).ok());
+    writer_.EndEntry(Entry(writer_.state().applied.index.value() + 1), {});
+  }
+  void WriteBehind() {
+    ASSERT_TRUE(writer_.Commit().ok());
+    generation_->index().Freeze(generation_->current());
+    ASSERT_TRUE(WriteOldestBehind(*generation_).ok());
+    writer_.RefreshView();
+  }
+  void DamageRow(std::string_view key) {
+    const std::unique_ptr<WriteBatch> batch = generation_->kv().NewBatch();
+    batch->Put(Family::kIndex, schema::LatestKey(key), "\xff");
+    ASSERT_TRUE(generation_->kv().Write(*batch).ok());
+  }
+  std::int64_t VersionOf(std::string_view key, std::optional<Revision> at = std::nullopt) {
+    const RevisionId id = at ? schema::EndOf(*at) : writer_.now();
+    return writer_.view().Lookup(key, id).value().value_or(VersionInfo{}).version;
+  }
+
+  const std::shared_ptr<Generation> generation_ = OpenGeneration(std::make_shared<MemoryKv>());
+  Writer writer_{generation_, {}};
+};
+
+TEST_F(WriterLookingAhead, ReadsEachRowOnceAndAnswersAsWithout) {
+  writer_.LookAhead({"c", "a", "c", "a"});
+  DamageRow("a");
+  DamageRow("c");
+
+  EXPECT_EQ(VersionOf("a"), 2);
+  EXPECT_EQ(VersionOf("a", Revision{2}), 1);
+  EXPECT_EQ(VersionOf("b"), 1);
+  EXPECT_EQ(VersionOf("c"), 0);
+}
+
+TEST_F(WriterLookingAhead, HidesNoLaterVersion) {
+  writer_.LookAhead({"a", "c"});
+  Put("a");
+  Put("c");
+  EXPECT_EQ(VersionOf("a"), 3);
+  EXPECT_EQ(VersionOf("c"), 1);
+
+  WriteBehind();
+
+  EXPECT_EQ(VersionOf("a"), 3);
+  EXPECT_EQ(VersionOf("c"), 1);
+}
+
+TEST_F(WriterLookingAhead, LeavesDamageToWhoeverNeedsThatRow) {
+  DamageRow("a");
+
+  writer_.LookAhead({"a", "b"});
+
+  EXPECT_EQ(writer_.view().Lookup("a", writer_.now()).status().code(), absl::StatusCode::kDataLoss);
+  EXPECT_EQ(VersionOf("b"), 1);
 }
 
 TEST(WriterDeathTest, AnEntryWithAnEndedLeaseIsNotSplitAnyMore) {

@@ -1,0 +1,50 @@
+#include "kv/apply/command_key.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "etcd/rpc.pb.h"
+#include "kv/model/command.h"
+#include "kv/model/session_command.h"
+
+namespace cairn::kv {
+namespace {
+
+std::string KeyOfRequest(CommandKind kind, const google::protobuf::Message& request) {
+  return std::string(KeyOfCommand(EncodeCommand(kind, request.SerializeAsString()).bytes()));
+}
+
+etcdserverpb::PutRequest PutOfKey(const std::string& key) {
+  etcdserverpb::PutRequest put;
+  put.set_key(key);
+  put.set_value("value");
+  return put;
+}
+
+TEST(CommandKey, IsThatOfAPut) { EXPECT_EQ(KeyOfRequest(CommandKind::kPut, PutOfKey("put")), "put"); }
+
+TEST(CommandKey, IsTheFirstThatATransactionComparesOrElsePuts) {
+  etcdserverpb::TxnRequest txn;
+  EXPECT_EQ(KeyOfRequest(CommandKind::kTxn, txn), "");
+  *txn.add_success()->mutable_request_put() = PutOfKey("put");
+  EXPECT_EQ(KeyOfRequest(CommandKind::kTxn, txn), "put");
+  txn.add_compare()->set_target(etcdserverpb::Compare::MOD);
+  txn.mutable_compare(0)->set_key("compared");
+  txn.add_compare()->set_key("compared later");
+  EXPECT_EQ(KeyOfRequest(CommandKind::kTxn, txn), "compared");
+}
+
+TEST(CommandKey, IsFoundInASessionAndNotInWhatIsCutShort) {
+  const Payload command = EncodeInSession({.session = SessionId{7}, .sequence = 1}, CommandKind::kPut,
+                                          PutOfKey("put").SerializeAsString());
+  const std::size_t end_of_key = command.bytes().find("put") + 3;
+  for (std::size_t size = 0; size <= command.size(); ++size) {
+    EXPECT_EQ(KeyOfCommand(command.bytes().substr(0, size)), size < end_of_key ? "" : "put") << size;
+  }
+}
+
+TEST(CommandKey, OtherKindsHaveNone) { EXPECT_EQ(KeyOfRequest(CommandKind::kCompact, PutOfKey("put")), ""); }
+
+}  // namespace
+}  // namespace cairn::kv
