@@ -37,8 +37,10 @@ struct TransportOptions {
   // thread of the peers' streams; must not block. What it refers to outlives the transport.
   std::function<void(UnaryRequest request)> answer_unary;
 
-  std::size_t max_queue_bytes = 32 << 20;    // Waiting for one peer; a message that does not fit is dropped.
-  std::size_t max_frame_bytes = 8 << 20;     // A frame takes no further message beyond this.
+  std::size_t max_queue_bytes = 32 << 20;  // Waiting for one peer; a message that does not fit is dropped.
+  // A frame takes no further message beyond this. Until all of it has arrived the peer hears nothing, so it
+  // has to pass a slow link or two busy pollers well within an election timeout.
+  std::size_t max_frame_bytes = 1 << 20;
   std::size_t max_message_bytes = 64 << 20;  // One message; larger ones are dropped with a notice.
 
   std::chrono::milliseconds reconnect_min{

@@ -27,13 +27,14 @@ from cluster import Cluster, wait_for  # noqa: E402
 
 BIN = ROOT / "build" / "release" / "bin"
 PUTS = ["put", "--key-size", "32", "--channels", "8"]
-PEAK_SECONDS = 40  # Long enough for the index to be written behind once.
 LINES = 10
 LEASES = 30
 PIPELINE = 100
 LEAST_RATE = 0.9  # Of the peak.
 MOST_GROWTH = 15  # Megabytes, of any node's mean from the first half of the time to the second: a memtable is twice that.
-LARGE = {"clients": 1500, "value_size": 200_000, "key_space": 1000, "history": 0, "retention": "10s"}  # Or any disk fills.
+LARGE = {"clients": 1500, "value_size": 200_000, "key_space": 1000, "history": 0,
+         "retention": "10s",  # Or any disk fills.
+         "peak_seconds": 150}  # The rate swings by a third within two minutes.
 BYTES_ON_DISK = 2000  # For a put of the history: three times its own, and its share of what follows.
 
 
@@ -89,6 +90,7 @@ def main():
     parser.add_argument("--key-space", type=int, default=100_000)
     parser.add_argument("--retention", default="1h", help="of the nodes' history")
     parser.add_argument("--history", type=int, default=9_000_000, help="small puts before anything is measured")
+    parser.add_argument("--peak-seconds", type=float, default=40, help="long enough for the index to be written behind")
     parser.add_argument("--cairnd", default=BIN / "cairnd")
     parser.add_argument("--large", action="store_true", help=f"other defaults: {LARGE}")
     if parser.parse_args().large:
@@ -99,7 +101,7 @@ def main():
     seconds = options.minutes * 60
     with concurrent.futures.ThreadPoolExecutor() as pool, Cluster(options.cairnd, extra=flags) as cluster:
         write_history(cluster, options.history)
-        peak_seconds = min(PEAK_SECONDS, seconds / 4)
+        peak_seconds = min(options.peak_seconds, seconds / 4)
         # What the history has left to do would make the peak look low.
         peak = bench(cluster, peak_seconds, *load, "--clients", 256, "--warm-up", peak_seconds / 2)["per_second"]
         print(f"256 clients: {peak:.0f} puts/s; now {3 * peak:.0f} are wanted", flush=True)

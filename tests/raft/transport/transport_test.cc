@@ -113,6 +113,18 @@ TEST(Transport, LargeBacklogIsSplitIntoFramesOfBoundedSize) {
   EXPECT_GE(a.StatsOf(b.id()).frames_sent, 100u * 10000 / (64 << 10));
 }
 
+// Eight in one frame kept a busy follower from hearing its leader for as long as its election timeout.
+TEST(Transport, FullAppendsArriveOneByOne) {
+  TestMember a(1);
+  TestMember b(2);
+  Connect({&a, &b});
+  const std::uint64_t before = a.StatsOf(b.id()).frames_sent;
+  for (std::uint64_t i = 1; i <= 8; ++i) a.transport->Send(b.id(), Numbered(i, 1'000'000));
+  a.transport->Flush();
+  EXPECT_TRUE(b.recorder.WaitFor([](const Seen& seen) { return seen.messages.size() == 8; }));
+  EXPECT_EQ(a.StatsOf(b.id()).frames_sent, before + 8);
+}
+
 TEST(Transport, AMessageLargerThanAFrameStillGoes) {
   TestMember a(1);
   TestMember b(2);
