@@ -24,21 +24,14 @@ std::string_view BytesAt(std::string_view message, std::initializer_list<std::ui
   return message;
 }
 
-std::string_view KeyOfTxn(std::string_view body) {
-  using etcdserverpb::TxnRequest;
-  const std::string_view compared =
-      BytesAt(body, {TxnRequest::kCompareFieldNumber, etcdserverpb::Compare::kKeyFieldNumber});
-  if (!compared.empty()) return compared;
-  return BytesAt(body, {TxnRequest::kSuccessFieldNumber, etcdserverpb::RequestOp::kRequestPutFieldNumber,
-                        etcdserverpb::PutRequest::kKeyFieldNumber});
-}
-
 std::string_view KeyIn(const Command& command) {
   switch (command.kind) {
     case CommandKind::kPut:
       return BytesAt(command.body, {etcdserverpb::PutRequest::kKeyFieldNumber});
     case CommandKind::kTxn:
-      return KeyOfTxn(command.body);
+      return BytesAt(command.body, {etcdserverpb::TxnRequest::kSuccessFieldNumber,
+                                    etcdserverpb::RequestOp::kRequestPutFieldNumber,
+                                    etcdserverpb::PutRequest::kKeyFieldNumber});
     case CommandKind::kInSession: {
       const std::optional<SessionCommand> in = DecodeInSession(command.body);
       return in ? KeyIn(in->command) : std::string_view();

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "kv/apply/command_key.h"
 #include "kv/apply/membership.h"

@@ -32,7 +32,7 @@ class WriteBatch {
   [[nodiscard]] virtual std::size_t bytes() const = 0;
 };
 
-// Rows in order, however many, that are written as one. Other writers wait for one sync at most, not for each
+// Rows in order, however many, that are written as one. Other writers wait for about a sync, not for each
 // row. Dropped without Finish(), or after an error of Put(), it has changed nothing.
 class BulkWrite {
  public:
@@ -40,7 +40,8 @@ class BulkWrite {
   // REQUIRES: `key` is above those that were put for its family.
   virtual absl::Status Put(Family family, std::string_view key, std::string_view value) = 0;
   // As OrderedKv::Write(). A crash that keeps these rows keeps all that was written before this call; what
-  // was written beside it may be lost.
+  // was written beside it may be lost. After an error the store may have all rows or none when it is opened
+  // again.
   virtual absl::Status Finish() = 0;
 };
 

@@ -5,15 +5,19 @@
 #include <rocksdb/sst_file_writer.h>
 
 #include <algorithm>
+#include <atomic>
+#include <cstdint>
 #include <filesystem>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "kv/store/files.h"
 #include "kv/store/rocks_status.h"
+#include "raft/base/assert.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -21,11 +25,44 @@ namespace {
 
 constexpr std::string_view kBulkExtension = ".bulk";  // Not one that RocksDB knows.
 
+// No name is used twice: one that could not be removed may be that of a table, too.
+std::string NewBulkName() {
+  static std::atomic<std::uint64_t> last{0};
+  return fmt::format("{}{}", ++last, kBulkExtension);
+}
+
+// RocksDB removes the tables of an ingestion that has failed. Where only the sync of its manifest did, that
+// names them all the same, and the store could never be opened again. Those that it does not name go when
+// the store is opened.
+class TableKeeper final : public rocksdb::FileSystemWrapper {
+ public:
+  using FileSystemWrapper::FileSystemWrapper;
+
+  static rocksdb::Status Ingest(rocksdb::DB& db, const std::vector<rocksdb::IngestExternalFileArg>& files) {
+    CAIRN_ASSERT(db.GetFileSystem()->IsInstanceOf(kName), "opened with {}", db.GetFileSystem()->Name());
+    ingesting_ = true;
+    rocksdb::Status status = db.IngestExternalFiles(files);
+    ingesting_ = false;
+    return status;
+  }
+
+  [[nodiscard]] const char* Name() const override { return kName; }
+  rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
+                               rocksdb::IODebugContext* debug) override {
+    if (ingesting_ && path.ends_with(".sst")) return rocksdb::IOStatus::OK();
+    return target()->DeleteFile(path, options, debug);
+  }
+
+ private:
+  static constexpr const char* kName = "TableKeeper";
+  static inline thread_local bool ingesting_ = false;
+};
+
 // The rows of one family, in files of the size that a flush would make.
 class FamilyFiles {
  public:
   FamilyFiles(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family)
-      : directory_(db.GetName()),
+      : db_(db),
         family_(family),
         options_(db.GetOptions(family)),
         writer_(rocksdb::EnvOptions(options_), options_, family, /*invalidate_page_cache=*/false) {}
@@ -36,7 +73,7 @@ class FamilyFiles {
   FamilyFiles& operator=(const FamilyFiles&) = delete;
 
   absl::Status Put(std::string_view key, std::string_view value) {
-    if (!room_) CAIRN_RETURN_IF_ERROR(BeginFile());
+    if (!room_) CAIRN_RETURN_IF_ERROR(BeginFile(key));
     CAIRN_RETURN_IF_ERROR(ToStatus(writer_.Put(key, value), "writing a table"));
     *room_ -= std::min(*room_, key.size() + value.size());
     return *room_ == 0 ? EndFile() : absl::OkStatus();
@@ -49,13 +86,27 @@ class FamilyFiles {
     closed.external_files = paths_;
     closed.options.move_files = true;
     closed.options.write_global_seqno = false;  // A table never changes.
+    // Else a file whose first block cannot be read is taken for one without keys, and no error is given.
+    closed.options.verify_checksums_before_ingest = true;
     return closed;
   }
 
+  // To find the level of a file, RocksDB seeks its first key in the tables that are there: holding the lock
+  // that every reader needs, a poller too. After this it finds them in the cache.
+  void WarmPlaces() {
+    for (const std::string& key : first_keys_) {
+      const std::string after = key + '\0';
+      const rocksdb::Slice upper(after);
+      rocksdb::ReadOptions options;
+      options.iterate_upper_bound = &upper;  // Or it would walk over all that is deleted.
+      std::unique_ptr<rocksdb::Iterator>(db_.NewIterator(options, family_))->Seek(key);
+    }
+  }
+
  private:
-  absl::Status BeginFile() {
-    paths_.push_back(
-        fmt::format("{}/{}-{}{}", directory_, family_->GetName(), paths_.size(), kBulkExtension));
+  absl::Status BeginFile(std::string_view first_key) {
+    paths_.push_back(db_.GetName() + "/" + NewBulkName());
+    first_keys_.emplace_back(first_key);
     room_ = options_.write_buffer_size;
     return ToStatus(writer_.Open(paths_.back()), "beginning a table");
   }
@@ -65,12 +116,13 @@ class FamilyFiles {
     return ToStatus(writer_.Finish(), "ending a table");
   }
 
-  const std::string directory_;
+  rocksdb::DB& db_;
   rocksdb::ColumnFamilyHandle* const family_;
   const rocksdb::Options options_;
   rocksdb::SstFileWriter writer_;
   std::vector<std::string> paths_;
-  std::optional<std::size_t> room_;  // Bytes that the last file still takes. Nothing: it is not open.
+  std::vector<std::string> first_keys_;  // One for each path.
+  std::optional<std::size_t> room_;      // Bytes that the last file still takes. Nothing: it is not open.
 };
 
 class RocksBulkWrite final : public BulkWrite {
@@ -117,9 +169,10 @@ class RocksBulkWrite final : public BulkWrite {
     }
     // What is ingested is durable at once, and must not be so before the writes that came first.
     CAIRN_RETURN_IF_ERROR(kv_.FlushAll());
+    for (auto& [family, files] : files_) files.WarmPlaces();
     // While nobody has a snapshot, files of new keys count as older than any: also than one taken meanwhile.
     const rocksdb::ManagedSnapshot keeps_order(&db_);
-    return ToStatus(db_.IngestExternalFiles(closed), "ingesting tables");
+    return ToStatus(TableKeeper::Ingest(db_, closed), "ingesting tables");
   }
 
   OrderedKv& kv_;
@@ -132,6 +185,10 @@ class RocksBulkWrite final : public BulkWrite {
 };
 
 }  // namespace
+
+std::unique_ptr<rocksdb::Env> NewEnvForBulkWrites(const std::shared_ptr<rocksdb::FileSystem>& below) {
+  return rocksdb::NewCompositeEnv(std::make_shared<TableKeeper>(below));
+}
 
 std::unique_ptr<BulkWrite> MakeRocksBulkWrite(OrderedKv& kv, rocksdb::DB& db,
                                               std::span<rocksdb::ColumnFamilyHandle* const> families,

@@ -1,6 +1,8 @@
 #pragma once
 
+#include <absl/status/status.h>
 #include <rocksdb/db.h>
+#include <rocksdb/file_system.h>
 
 #include <cstddef>
 #include <memory>
@@ -10,6 +12,9 @@
 #include "kv/store/ordered_kv.h"
 
 namespace cairn::kv {
+
+// What a RocksDB that takes bulk writes has to be opened with; it does what `below` does.
+std::unique_ptr<rocksdb::Env> NewEnvForBulkWrites(const std::shared_ptr<rocksdb::FileSystem>& below);
 
 // Makes table files of the rows and has `db` ingest them, past its memtables. Fewer than `least_bytes` are
 // not worth the syncs, and become a batch. `kv` is what stands before `db`; both and `families` outlive the

@@ -395,7 +395,9 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
 }
 
 rocksdb::DBOptions Options(const StoreOptions& options, std::shared_ptr<FlushGate> gate) {
+  static rocksdb::Env* const kEnv = NewEnvForBulkWrites(rocksdb::FileSystem::Default()).release();
   rocksdb::DBOptions result;
+  result.env = kEnv;
   result.create_if_missing = true;
   result.create_missing_column_families = true;
   result.atomic_flush = true;

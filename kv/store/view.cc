@@ -90,8 +90,8 @@ absl::StatusOr<View::RowsAhead> View::ReadAhead(std::span<const std::string_view
   std::ranges::sort(ahead.rows);
   const auto repeated = std::ranges::unique(ahead.rows);
   ahead.rows.erase(repeated.begin(), repeated.end());
-  // These keys are about to be in the growing table, so their blocks are not wanted again. No value is left
-  // out for its size: they have some dozen bytes.
+  // Most of these keys are about to be in the growing table, so their blocks are not wanted again. No value
+  // is left out for its size: they have some dozen bytes.
   CAIRN_ASSIGN_OR_RETURN(const auto values,
                          kv().GetAll(Family::kIndex, ahead.rows, snapshot(), CacheUse::kPassBy));
   ahead.latest.resize(values.size());

@@ -73,8 +73,8 @@ class View {
   // The newest version of `key` at or below `at`; nothing if the key was not alive then.
   [[nodiscard]] absl::StatusOr<std::optional<VersionInfo>> Lookup(std::string_view key, RevisionId at) const;
 
-  // Makes it cheaper to look up these keys, some dozen, and to give them new versions; until the next call.
-  // Changes no answer: an error is left for Lookup() to meet. The one call that is not thread-safe.
+  // Makes it cheaper to look up these keys next, some dozen, and to give them new versions. Changes no
+  // answer: an error is left for Lookup() to meet. The one call that is not thread-safe.
   void LookAhead(std::vector<std::string_view> keys);
 
   // The change `id`; nothing if it is not there (any more).

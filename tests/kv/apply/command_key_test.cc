@@ -24,15 +24,13 @@ etcdserverpb::PutRequest PutOfKey(const std::string& key) {
 
 TEST(CommandKey, IsThatOfAPut) { EXPECT_EQ(KeyOfRequest(CommandKind::kPut, PutOfKey("put")), "put"); }
 
-TEST(CommandKey, IsTheFirstThatATransactionComparesOrElsePuts) {
+TEST(CommandKey, IsWhatATransactionPutsFirstAndNotWhatGuardsIt) {
   etcdserverpb::TxnRequest txn;
+  txn.add_compare()->set_key("lock");
   EXPECT_EQ(KeyOfRequest(CommandKind::kTxn, txn), "");
-  *txn.add_success()->mutable_request_put() = PutOfKey("put");
-  EXPECT_EQ(KeyOfRequest(CommandKind::kTxn, txn), "put");
-  txn.add_compare()->set_target(etcdserverpb::Compare::MOD);
-  txn.mutable_compare(0)->set_key("compared");
-  txn.add_compare()->set_key("compared later");
-  EXPECT_EQ(KeyOfRequest(CommandKind::kTxn, txn), "compared");
+  *txn.add_success()->mutable_request_put() = PutOfKey("first");
+  *txn.add_success()->mutable_request_put() = PutOfKey("second");
+  EXPECT_EQ(KeyOfRequest(CommandKind::kTxn, txn), "first");
 }
 
 TEST(CommandKey, IsFoundInASessionAndNotInWhatIsCutShort) {

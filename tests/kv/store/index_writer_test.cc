@@ -78,7 +78,7 @@ TEST(IndexWriter, ACrashBetweenTheRowsAndTheirWatermarkLosesNoVersion) {
     WriteBehind(*generation);
     ExpectEveryVersion(generation, kVersions + 7);
   }
-  EXPECT_EQ(writes, 2U) << "one bulk write, for which the applier does not wait, and the watermark";
+  EXPECT_EQ(writes, 2U) << "one bulk write and the watermark";
 }
 
 // So that whoever asks the family for the key is found out.

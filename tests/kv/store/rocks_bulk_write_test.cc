@@ -6,6 +6,7 @@
 #include <array>
 #include <atomic>
 #include <filesystem>
+#include <fstream>
 #include <memory>
 #include <set>
 #include <stop_token>
@@ -58,8 +59,12 @@ class RocksBulk : public testing::Test {
     kv_ = OpenRocksKv(store_, options).value();
   }
 
-  [[nodiscard]] std::set<std::filesystem::path> Files() const {
-    return {std::filesystem::directory_iterator(store_), std::filesystem::directory_iterator()};
+  [[nodiscard]] std::set<std::filesystem::path> BulkFiles() const {
+    std::set<std::filesystem::path> paths;
+    for (const auto& file : std::filesystem::directory_iterator(store_)) {
+      if (file.path().extension() == ".bulk") paths.insert(file.path());
+    }
+    return paths;
   }
 
   const TempDirectory directory_;
@@ -98,33 +103,43 @@ TEST_F(RocksBulk, NoTableIsLargerThanAFlushWouldMakeIt) {
 }
 
 TEST_F(RocksBulk, OneThatIsDroppedLeavesNothing) {
-  const auto before = Files();
+  std::unique_ptr<BulkWrite> bulk = BeginBulk(*kv_, kManyRows, "new");
+  ASSERT_FALSE(BulkFiles().empty());
 
-  BeginBulk(*kv_, kManyRows, "new");
+  bulk.reset();
 
-  EXPECT_EQ(Files(), before);
+  EXPECT_TRUE(BulkFiles().empty());
   EXPECT_TRUE(ValuesIn(*kv_, Family::kIndex).empty());
 }
 
 // RocksDB links a file under a name of its own, makes that durable, and then removes the first name.
-TEST_F(RocksBulk, ANameThatACrashLeftDoesNotLeadToATableBeingOverwritten) {
-  const auto before = Files();
+TEST_F(RocksBulk, AFirstNameThatIsLeftIsNotUsedAgainAndGoesAtTheNextStart) {
   std::unique_ptr<BulkWrite> bulk = BeginBulk(*kv_, kManyRows, "old");
+  const std::filesystem::path first_name = *BulkFiles().begin();
   const std::filesystem::path kept = directory_.path() + "/kept";
-  std::filesystem::path first_name;
-  for (const std::filesystem::path& path : Files()) {
-    if (!before.contains(path)) first_name = path;
-  }
   std::filesystem::create_hard_link(first_name, kept);
   ASSERT_TRUE(bulk->Finish().ok());
   bulk.reset();
   std::filesystem::rename(kept, first_name);
 
-  Reopen();
   BeginBulk(*kv_, kManyRows, "new");
+  Reopen();
 
   EXPECT_EQ(ValuesIn(*kv_, Family::kIndex).count("old"), kManyRows);
   EXPECT_EQ(ValuesIn(*kv_, Family::kVersions).count("old"), kManyRows);
+  EXPECT_TRUE(BulkFiles().empty());
+}
+
+TEST_F(RocksBulk, ADamagedFileIsAnErrorAndNotOneWithoutKeys) {
+  Reopen({.memtable_bytes = 256 << 10});
+  const std::unique_ptr<BulkWrite> bulk = BeginBulk(*kv_, 2 * kManyRows, "new");
+  for (const std::filesystem::path& path : BulkFiles()) {
+    if (std::filesystem::file_size(path) > 0) std::fstream(path).seekp(3).put('!');
+  }
+
+  EXPECT_EQ(bulk->Finish().code(), absl::StatusCode::kDataLoss);
+
+  EXPECT_TRUE(kv_->Tables().empty());
 }
 
 void WriteRecordsAndRows(const std::stop_token& stop, OrderedKv& kv) {
@@ -152,25 +167,120 @@ TEST_F(RocksBulk, ACheckpointOrACompactionBesideThemFindsAllRowsOrNoneAndTheirRe
   }
 }
 
-TEST(RocksBulkFiles, AreNewerThanASnapshotThatIsTakenWhileTheyAreIngested) {
-  const TempDirectory directory;
-  rocksdb::Options options;
-  options.create_if_missing = true;
-  rocksdb::DB* opened = nullptr;
-  ASSERT_TRUE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
-  const std::unique_ptr<rocksdb::DB> db(opened);
-  const std::array families = {db->DefaultColumnFamily()};
-  MemoryKv kv;
-  const std::unique_ptr<BulkWrite> bulk = MakeRocksBulkWrite(kv, *db, families, 0);
-  ASSERT_TRUE(bulk->Put(Family::kRevisions, "key", "value").ok());
-  const rocksdb::SequenceNumber of_such_a_snapshot = db->GetLatestSequenceNumber();
+// Tells what happens once a file has been linked: from there on RocksDB ingests with its lock held.
+class IngestingDisk final : public rocksdb::FileSystemWrapper {
+ public:
+  IngestingDisk() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+  [[nodiscard]] const char* Name() const override { return "IngestingDisk"; }
 
-  ASSERT_TRUE(bulk->Finish().ok());
+  rocksdb::IOStatus LinkFile(const std::string& from, const std::string& to,
+                             const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) override {
+    linked = true;
+    return target()->LinkFile(from, to, options, debug);
+  }
+  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                    rocksdb::IODebugContext* debug) override {
+    rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);
+    if (status.ok()) *file = std::make_unique<Written>(*this, std::move(*file));
+    return status;
+  }
+  rocksdb::IOStatus NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& options,
+                                        std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                                        rocksdb::IODebugContext* debug) override {
+    rocksdb::IOStatus status = target()->NewRandomAccessFile(path, options, file, debug);
+    if (status.ok() && !linked) *file = std::make_unique<OldTable>(*this, std::move(*file));
+    return status;
+  }
+
+  std::atomic<bool> linked = false;
+  std::atomic<bool> fails_syncs = false;
+  std::atomic<int> reads_of_old_tables = 0;
+
+ private:
+  struct Written final : rocksdb::FSWritableFileOwnerWrapper {
+    Written(IngestingDisk& disk, std::unique_ptr<rocksdb::FSWritableFile> file)
+        : FSWritableFileOwnerWrapper(std::move(file)), disk(disk) {}
+    rocksdb::IOStatus Sync(const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) override {
+      return disk.linked && disk.fails_syncs ? rocksdb::IOStatus::IOError("sync")
+                                             : target()->Sync(options, debug);
+    }
+    IngestingDisk& disk;
+  };
+  struct OldTable final : rocksdb::FSRandomAccessFileOwnerWrapper {
+    OldTable(IngestingDisk& disk, std::unique_ptr<rocksdb::FSRandomAccessFile> file)
+        : FSRandomAccessFileOwnerWrapper(std::move(file)), disk(disk) {}
+    rocksdb::IOStatus Read(std::uint64_t offset, std::size_t size, const rocksdb::IOOptions& options,
+                           rocksdb::Slice* result, char* scratch,
+                           rocksdb::IODebugContext* debug) const override {
+      if (disk.linked) ++disk.reads_of_old_tables;
+      return target()->Read(offset, size, options, result, scratch, debug);
+    }
+    IngestingDisk& disk;
+  };
+};
+
+// On a RocksDB of its own.
+class RocksIngestion : public testing::Test {
+ protected:
+  void SetUp() override { Reopen(); }
+
+  void Reopen() {
+    db_.reset();
+    rocksdb::Options options;
+    options.create_if_missing = true;
+    options.env = env_.get();
+    rocksdb::DB* opened = nullptr;
+    const rocksdb::Status status = rocksdb::DB::Open(options, directory_.path(), &opened);
+    ASSERT_TRUE(status.ok()) << status.ToString();
+    db_.reset(opened);
+  }
+
+  absl::Status IngestRow(std::string_view key) {
+    const std::array families = {db_->DefaultColumnFamily()};
+    MemoryKv kv;
+    const std::unique_ptr<BulkWrite> bulk = MakeRocksBulkWrite(kv, *db_, families, 0);
+    EXPECT_TRUE(bulk->Put(Family::kRevisions, key, "value").ok());
+    return bulk->Finish();
+  }
+
+  const TempDirectory directory_;
+  const std::shared_ptr<IngestingDisk> disk_ = std::make_shared<IngestingDisk>();
+  const std::unique_ptr<rocksdb::Env> env_ = NewEnvForBulkWrites(disk_);
+  std::unique_ptr<rocksdb::DB> db_;
+};
+
+TEST_F(RocksIngestion, ItsRowsAreNewerThanASnapshotThatIsTakenMeanwhile) {
+  const rocksdb::SequenceNumber of_such_a_snapshot = db_->GetLatestSequenceNumber();
+
+  ASSERT_TRUE(IngestRow("key").ok());
 
   std::vector<rocksdb::LiveFileMetaData> tables;
-  db->GetLiveFilesMetaData(&tables);
+  db_->GetLiveFilesMetaData(&tables);
   ASSERT_EQ(tables.size(), 1U);
   EXPECT_GT(tables.front().smallest_seqno, of_such_a_snapshot);
+}
+
+TEST_F(RocksIngestion, AfterAFailedSyncOfTheManifestTheStoreCanBeOpened) {
+  disk_->fails_syncs = true;
+  ASSERT_FALSE(IngestRow("key").ok());
+  disk_->fails_syncs = false;
+
+  ASSERT_NO_FATAL_FAILURE(Reopen());
+
+  std::string value;
+  EXPECT_TRUE(db_->Get({}, "key", &value).ok());
+}
+
+TEST_F(RocksIngestion, ReadsNoOldTableWhileReadersWait) {
+  ASSERT_TRUE(db_->Put({}, "a", "value").ok());
+  ASSERT_TRUE(db_->Put({}, "c", "value").ok());
+  ASSERT_TRUE(db_->Flush({}).ok());
+
+  ASSERT_TRUE(IngestRow("b").ok());
+
+  EXPECT_TRUE(disk_->linked);
+  EXPECT_EQ(disk_->reads_of_old_tables, 0);
 }
 
 }  // namespace
