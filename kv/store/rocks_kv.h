@@ -11,8 +11,8 @@
 namespace cairn::kv {
 
 // The ordered-KV port on RocksDB. Its own log is off: the Raft log is the log, and a crash brings back the
-// state of the last flush, all families at one point between two writes. Thread-safe. Everything it handed
-// out is gone before it is.
+// state of the last flush, all families at one point between two writes; a large bulk write is durable at
+// once. Thread-safe. Everything it handed out is gone before it is.
 absl::StatusOr<std::unique_ptr<OrderedKv>> OpenRocksKv(const std::string& directory,
                                                        const StoreOptions& options);
 
