@@ -40,22 +40,22 @@ class TableKeeper final : public rocksdb::FileSystemWrapper {
 
   static rocksdb::Status Ingest(rocksdb::DB& db, const std::vector<rocksdb::IngestExternalFileArg>& files) {
     CAIRN_ASSERT(db.GetFileSystem()->IsInstanceOf(kName), "opened with {}", db.GetFileSystem()->Name());
-    ingesting_ = true;
+    ingesting = true;
     rocksdb::Status status = db.IngestExternalFiles(files);
-    ingesting_ = false;
+    ingesting = false;
     return status;
   }
 
   [[nodiscard]] const char* Name() const override { return kName; }
   rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
                                rocksdb::IODebugContext* debug) override {
-    if (ingesting_ && path.ends_with(".sst")) return rocksdb::IOStatus::OK();
+    if (ingesting && path.ends_with(".sst")) return rocksdb::IOStatus::OK();
     return target()->DeleteFile(path, options, debug);
   }
 
  private:
   static constexpr const char* kName = "TableKeeper";
-  static inline thread_local bool ingesting_ = false;
+  static inline thread_local bool ingesting = false;
 };
 
 // The rows of one family, in files of the size that a flush would make.
