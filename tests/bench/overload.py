@@ -32,9 +32,7 @@ LEASES = 30
 PIPELINE = 100
 LEAST_RATE = 0.9  # Of the peak.
 MOST_GROWTH = 15  # Megabytes, of any node's mean from the first half of the time to the second: a memtable is twice that.
-LARGE = {"clients": 1500, "value_size": 200_000, "key_space": 1000, "history": 0,
-         "retention": "10s",  # Or any disk fills.
-         "peak_seconds": 150}  # The rate swings by a third within two minutes.
+LARGE = {"clients": 1500, "value_size": 200_000, "key_space": 1000, "history": 0, "retention": "10s"}  # Or any disk fills.
 BYTES_ON_DISK = 2000  # For a put of the history: three times its own, and its share of what follows.
 
 
