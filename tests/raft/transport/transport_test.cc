@@ -113,7 +113,7 @@ TEST(Transport, LargeBacklogIsSplitIntoFramesOfBoundedSize) {
   EXPECT_GE(a.StatsOf(b.id()).frames_sent, 100u * 10000 / (64 << 10));
 }
 
-// Eight in one frame kept a busy follower from hearing its leader for as long as its election timeout.
+// Eight in one frame kept a busy follower from hearing its leader for nearly its election timeout.
 TEST(Transport, FullAppendsArriveOneByOne) {
   TestMember a(1);
   TestMember b(2);
