@@ -6,12 +6,20 @@
 
 namespace cairn::jepsen {
 
-// Nothing passes between `node` and the others, either way, until the network is healed. Main thread only.
+// Nothing passes in that direction until the network is healed. Main thread only, as the next two.
+inline void Cut(Cluster& cluster, std::size_t from, std::size_t to) {
+  cluster.network().SetLink(from, to, {.cut = true});
+}
+
+inline void CutBothWays(Cluster& cluster, std::size_t a, std::size_t b) {
+  Cut(cluster, a, b);
+  Cut(cluster, b, a);
+}
+
+// Both ways, between `node` and all others.
 inline void CutOff(Cluster& cluster, std::size_t node) {
   for (std::size_t other = 0; other < cluster.size(); ++other) {
-    if (other == node) continue;
-    cluster.network().SetLink(node, other, {.cut = true});
-    cluster.network().SetLink(other, node, {.cut = true});
+    if (other != node) CutBothWays(cluster, node, other);
   }
 }
 

@@ -11,15 +11,6 @@
 namespace cairn::jepsen {
 namespace {
 
-void Cut(Cluster& cluster, std::size_t from, std::size_t to) {
-  cluster.network().SetLink(from, to, {.cut = true});
-}
-
-void CutBothWays(Cluster& cluster, std::size_t a, std::size_t b) {
-  Cut(cluster, a, b);
-  Cut(cluster, b, a);
-}
-
 std::vector<std::size_t> Shuffled(std::size_t count, Rng& rng) {
   std::vector<std::size_t> nodes(count);
   std::iota(nodes.begin(), nodes.end(), std::size_t{0});
