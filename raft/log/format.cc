@@ -83,6 +83,7 @@ std::string EncodeSegmentHeader(const SegmentHeader& header) {
   Put(bytes.data(), 40, header.before.index.value());
   Put(bytes.data(), 48, header.previous_end);
   PutHardState(header.hard_state, bytes.data(), /*term_at=*/56, /*voted_at=*/13);
+  Put(bytes.data(), 72, header.salt.value());
   Seal(bytes.data(), bytes.size());
   return bytes;
 }
@@ -95,12 +96,13 @@ absl::StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
   if (Get<std::uint64_t>(bytes, 0) != kSegmentMagic) return Wrong("the segment header has no magic number");
   if (!SealHolds(bytes)) return Wrong("the segment header does not match its checksum");
   const auto version = Get<std::uint32_t>(bytes, 8);
-  if (version != kFormatVersion) {
-    return absl::FailedPreconditionError(
-        fmt::format("log format {}; this program reads {}", version, kFormatVersion));
+  if (version < kOldestFormatVersion || version > kFormatVersion) {
+    return absl::FailedPreconditionError(fmt::format("log format {}; this program reads {} to {}", version,
+                                                     kOldestFormatVersion, kFormatVersion));
   }
   const SegmentHeader header{
       .generation = Generation{Get<std::uint64_t>(bytes, 16)},
+      .salt = Salt{Get<std::uint64_t>(bytes, 72)},
       .starts_anew = Get<std::uint8_t>(bytes, 12) != 0,
       .first_batch = BatchNumber{Get<std::uint64_t>(bytes, 24)},
       .before = GetEntryId(bytes, 32),
@@ -125,6 +127,7 @@ void EncodeFrameHeader(const FrameHeader& header, char* out) {
   Put(out, 24, header.body_bytes);
   Put(out, 32, header.records);
   Put(out, 40, header.chain);
+  Put(out, 48, header.salt.value());
   Seal(out, kFrameHeaderBytes);
 }
 
@@ -139,6 +142,7 @@ absl::StatusOr<FrameHeader> DecodeFrameHeader(std::string_view bytes) {
   const FrameHeader header{
       .kind = static_cast<FrameHeader::Kind>(Get<std::uint8_t>(bytes, 4)),
       .generation = Generation{Get<std::uint64_t>(bytes, 8)},
+      .salt = Salt{Get<std::uint64_t>(bytes, 48)},
       .batch = BatchNumber{Get<std::uint64_t>(bytes, 16)},
       .body_bytes = Get<std::uint64_t>(bytes, 24),
       .records = Get<std::uint32_t>(bytes, 32),

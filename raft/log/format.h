@@ -21,7 +21,13 @@ using Generation = Strong<struct GenerationTag>;
 // Counts the batches of a log, from 1, across its segments.
 using BatchNumber = Strong<struct BatchNumberTag>;
 
-inline constexpr std::uint32_t kFormatVersion = 1;
+// A number that a segment's header and all its frames carry and that no client knows. Recovery looks for
+// frame headers in places that hold payloads, or held them in the file's earlier life: without it a value
+// could pass for one.
+using Salt = Strong<struct SaltTag>;
+
+inline constexpr std::uint32_t kFormatVersion = 2;
+inline constexpr std::uint32_t kOldestFormatVersion = 1;  // The same, with zeroes where the salt stands.
 // A page of its own, never written again: rewriting a frame beside it cannot harm it.
 inline constexpr std::uint64_t kSegmentHeaderBytes = 4096;
 inline constexpr std::uint64_t kFrameHeaderBytes = 64;
@@ -43,6 +49,7 @@ constexpr std::uint64_t FrameBytes(std::uint64_t body_bytes) {
 // durable when it was begun.
 struct SegmentHeader {
   Generation generation;
+  Salt salt{};
   // Everything in earlier segments is void: the log was reset to `before`, or is new.
   bool starts_anew = false;
   BatchNumber first_batch;
@@ -65,6 +72,7 @@ struct FrameHeader {
   };
   Kind kind = Kind::kBatch;
   Generation generation;
+  Salt salt{};
   BatchNumber batch;             // Of a mark: the number of the batch to come.
   std::uint64_t body_bytes = 0;  // Records with their padding, without the padding of the frame.
   std::uint32_t records = 0;

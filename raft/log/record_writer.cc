@@ -46,12 +46,13 @@ void RecordWriter::Add(const Entry& entry) {
   Count(checksum, kEntryHeaderBytes + padded);
 }
 
-std::span<const std::string_view> RecordWriter::Finish(Generation generation, BatchNumber batch,
+std::span<const std::string_view> RecordWriter::Finish(Generation generation, Salt salt, BatchNumber batch,
                                                        std::uint64_t end_bytes) {
   CAIRN_ASSERT(records_ > 0, "batch {} is empty", batch);
   Extend(FrameBytes(body_bytes_) - kFrameHeaderBytes - body_bytes_ + end_bytes);
   EncodeFrameHeader({.kind = FrameHeader::Kind::kBatch,
                      .generation = generation,
+                     .salt = salt,
                      .batch = batch,
                      .body_bytes = body_bytes_,
                      .records = records_,

@@ -30,7 +30,8 @@ class RecordWriter {
 
   // Completes the frame; with `end_bytes` zeroes behind it (see the README: "the end of a segment"). The
   // pieces are good until the next Begin().
-  std::span<const std::string_view> Finish(Generation generation, BatchNumber batch, std::uint64_t end_bytes);
+  std::span<const std::string_view> Finish(Generation generation, Salt salt, BatchNumber batch,
+                                           std::uint64_t end_bytes);
 
  private:
   // Copying less than this is cheaper than one more piece for the kernel to walk.

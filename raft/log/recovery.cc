@@ -62,7 +62,7 @@ struct Frames {
   bool marked = false;                      // A mark stands behind the chain.
   std::uint64_t end = kSegmentHeaderBytes;  // Behind the chain.
   std::optional<std::string> end_damage;    // Neither a frame, nor a mark, nor the zeroes that mean the end.
-  BatchNumber highest;                      // Of all valid headers of this generation, in the chain or not.
+  BatchNumber highest;                      // Of all valid headers of this segment, in the chain or not.
   std::uint64_t highest_at = 0;
 };
 
@@ -72,12 +72,18 @@ void Notice(Frames& frames, std::uint64_t offset, const FrameHeader& header) {
   frames.highest_at = offset;
 }
 
+// Neither left from the file's earlier life, nor a payload that looks like a header.
+bool Belongs(const FrameHeader& header, const SegmentHeader& segment) {
+  return (header.generation == segment.generation || Sabotaged("log-reads-earlier-life-of-file")) &&
+         (header.salt == segment.salt || Sabotaged("log-takes-payload-for-frame"));
+}
+
 // Where the chain breaks, a valid header of a later batch proves that there was more. Any place may hold it.
-void SearchBehind(std::string_view file, Generation generation, Frames& frames) {
+void SearchBehind(std::string_view file, const SegmentHeader& segment, Frames& frames) {
   if (Sabotaged("log-cuts-rot-like-torn-tail")) return;
   for (std::uint64_t at = frames.end; at + kFrameHeaderBytes <= file.size(); at += kFrameAlignment) {
     const absl::StatusOr<FrameHeader> header = DecodeFrameHeader(file.substr(at));
-    if (header.ok() && header->generation == generation) Notice(frames, at, *header);
+    if (header.ok() && Belongs(*header, segment)) Notice(frames, at, *header);
   }
 }
 
@@ -91,14 +97,14 @@ Frames FollowFrames(std::string_view file, const SegmentHeader& segment) {
       if (place.find_first_not_of('\0') != std::string_view::npos) {
         frames.end_damage = std::string(MessageOf(header.status()));
       }
-      SearchBehind(file, segment.generation, frames);
+      SearchBehind(file, segment, frames);
       return frames;
     }
-    const bool own = header->generation == segment.generation || Sabotaged("log-reads-earlier-life-of-file");
-    if (!own || header->batch != expected) {
-      frames.end_damage = fmt::format("batch {} of generation {:x} where {} of {:x} belongs", header->batch,
-                                      header->generation.value(), expected, segment.generation.value());
-      SearchBehind(file, segment.generation, frames);
+    if (!Belongs(*header, segment) || header->batch != expected) {
+      frames.end_damage = fmt::format(
+          "batch {} of generation {:x}{} where {} of {:x} belongs", header->batch, header->generation.value(),
+          header->salt == segment.salt ? "" : " and another salt", expected, segment.generation.value());
+      SearchBehind(file, segment, frames);
       return frames;
     }
     Notice(frames, frames.end, *header);
@@ -214,6 +220,7 @@ absl::Status Replay::ReadLast(Disk& disk, const Found& segment) {
   file->shrink_to_fit();
 
   recovery_.end = frames.end;
+  recovery_.salt = segment.header.salt;
   for (const auto& [offset, header] : frames.chain) {
     auto batch = ReadBatch(file, offset, header);
     if (const auto* damage = std::get_if<BatchDamage>(&batch)) {

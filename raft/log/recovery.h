@@ -26,9 +26,10 @@ struct Recovery {
   std::vector<SegmentInfo> segments;  // Oldest first; empty: there is no log yet.
   // Older than the last reset; may be recycled.
   std::vector<SegmentInfo> void_segments;
-  // Of the last segment: where the next batch goes, and its number.
+  // Of the last segment: where the next batch goes, its number, and the salt that it has to carry.
   std::uint64_t end = 0;
   BatchNumber next_batch;
+  Salt salt;
   bool clear_tail = false;  // What stands behind `end` is not zero there.
   // Of the last segment, as it was read and believed: its last batch and what says that it is the last one.
   // Empty if there is no batch, or if a mark says that it was synced.

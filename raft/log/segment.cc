@@ -51,7 +51,7 @@ absl::StatusOr<std::unique_ptr<Segment>> Segment::Begin(Disk& disk, const std::s
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<File> file, disk.Open(name, {}));  // Its errors carry the new name.
   CAIRN_ASSIGN_OR_RETURN(const std::uint64_t bytes, file->Size());
   return std::unique_ptr<Segment>(
-      new Segment(std::move(file), header.generation, kSegmentHeaderBytes, bytes));
+      new Segment(std::move(file), header.generation, header.salt, kSegmentHeaderBytes, bytes));
 }
 
 absl::StatusOr<std::unique_ptr<Segment>> Segment::Continue(Disk& disk, const Recovered& recovered) {
@@ -68,7 +68,8 @@ absl::StatusOr<std::unique_ptr<Segment>> Segment::Continue(Disk& disk, const Rec
     CAIRN_RETURN_IF_ERROR(file->WriteAt(offset, {&piece, 1}));
   }
   if (!Sabotaged("log-shows-unsynced-tail")) CAIRN_RETURN_IF_ERROR(file->Sync());
-  return std::unique_ptr<Segment>(new Segment(std::move(file), recovered.generation, recovered.end, bytes));
+  return std::unique_ptr<Segment>(
+      new Segment(std::move(file), recovered.generation, recovered.salt, recovered.end, bytes));
 }
 
 absl::Status Segment::Append(RecordWriter& batch, BatchNumber number) {
@@ -78,7 +79,7 @@ absl::Status Segment::Append(RecordWriter& batch, BatchNumber number) {
       Sabotaged("log-leaves-old-bytes-behind-batch")
           ? 0
           : std::min(ZeroesBehind(end_, end_ + frame_bytes), room() - frame_bytes);
-  CAIRN_RETURN_IF_ERROR(file_->WriteAt(end_, batch.Finish(generation_, number, end_bytes)));
+  CAIRN_RETURN_IF_ERROR(file_->WriteAt(end_, batch.Finish(generation_, salt_, number, end_bytes)));
   if (!Sabotaged("log-answers-before-sync")) CAIRN_RETURN_IF_ERROR(file_->Sync());
   end_ += frame_bytes;
   marked_ = false;
@@ -88,8 +89,9 @@ absl::Status Segment::Append(RecordWriter& batch, BatchNumber number) {
 absl::Status Segment::WriteMark(BatchNumber next) {
   if (marked_ || room() < kFrameHeaderBytes || Sabotaged("log-never-marks-synced")) return absl::OkStatus();
   std::array<char, kFrameHeaderBytes> mark;
-  EncodeFrameHeader({.kind = FrameHeader::Kind::kMark, .generation = generation_, .batch = next},
-                    mark.data());
+  EncodeFrameHeader(
+      {.kind = FrameHeader::Kind::kMark, .generation = generation_, .salt = salt_, .batch = next},
+      mark.data());
   const std::string_view piece(mark.data(), mark.size());
   CAIRN_RETURN_IF_ERROR(file_->WriteAt(end_, {&piece, 1}));
   marked_ = true;

@@ -29,6 +29,7 @@ class Segment {
   // that nothing of a batch that was cut can come back.
   struct Recovered {
     Generation generation;
+    Salt salt;
     std::uint64_t end = 0;
     bool clear_tail = false;
     Recovery::LastBatch last_batch;
@@ -47,11 +48,13 @@ class Segment {
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
 
  private:
-  Segment(std::unique_ptr<File> file, Generation generation, std::uint64_t end, std::uint64_t bytes)
-      : file_(std::move(file)), generation_(generation), end_(end), bytes_(bytes) {}
+  Segment(std::unique_ptr<File> file, Generation generation, Salt salt, std::uint64_t end,
+          std::uint64_t bytes)
+      : file_(std::move(file)), generation_(generation), salt_(salt), end_(end), bytes_(bytes) {}
 
   std::unique_ptr<File> file_;
   Generation generation_;
+  Salt salt_;
   std::uint64_t end_;  // Of the last frame. Invariant: a multiple of kFrameAlignment, at most bytes_.
   std::uint64_t bytes_;
   bool marked_ = false;

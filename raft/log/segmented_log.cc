@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <random>
 #include <utility>
 
 #include "raft/base/assert.h"
@@ -18,16 +19,26 @@
 #include "raft/log/spare_pool.h"
 
 namespace cairn::raft {
+namespace {
+
+Salt DrawSalt() {
+  std::random_device device;
+  return Salt{std::uniform_int_distribution<std::uint64_t>()(device)};
+}
+
+}  // namespace
 
 struct SegmentedLog::State {
-  State(Disk& disk_in, SparePool pool_in, const LogContents& contents)
+  State(Disk& disk_in, SparePool pool_in, Salt salt_in, const LogContents& contents)
       : disk(disk_in),
         pool(std::move(pool_in)),
+        salt(salt_in),
         hard_state(contents.hard_state),
         tail(contents.base, contents.entries) {}
 
   Disk& disk;
   SparePool pool;
+  const Salt salt;  // Of new segments; `current` may be older and have another.
   std::unique_ptr<Segment> current;
   std::deque<SegmentInfo> segments;  // Oldest first. Invariant: the last one describes `current`.
   HardState hard_state;              // As written, as `tail` is.
@@ -63,7 +74,8 @@ absl::StatusOr<SegmentedLog::Opened> SegmentedLog::Open(Disk& disk, const LogOpt
   CAIRN_ASSIGN_OR_RETURN(
       SparePool pool,
       SparePool::Open(disk, RoundUp(options.segment_bytes, kSegmentHeaderBytes), options.spare_segments));
-  auto state = std::make_unique<State>(disk, std::move(pool), found.contents);
+  auto state = std::make_unique<State>(disk, std::move(pool), options.salt ? *options.salt : DrawSalt(),
+                                       found.contents);
   if (found.segments.empty()) {
     CAIRN_RETURN_IF_ERROR(state->BeginSegment(/*starts_anew=*/true, found.contents.base,
                                               found.contents.hard_state,
@@ -73,6 +85,7 @@ absl::StatusOr<SegmentedLog::Opened> SegmentedLog::Open(Disk& disk, const LogOpt
     state->next_batch = found.next_batch;
     CAIRN_ASSIGN_OR_RETURN(state->current,
                            Segment::Continue(disk, {.generation = found.segments.back().generation,
+                                                    .salt = found.salt,
                                                     .end = found.end,
                                                     .clear_tail = found.clear_tail,
                                                     .last_batch = std::move(found.last_batch)}));
@@ -164,6 +177,7 @@ absl::Status SegmentedLog::State::BeginSegment(bool starts_anew, EntryId before,
                          pool.Take(RoundUp(kSegmentHeaderBytes + frame_bytes, kSegmentHeaderBytes)));
   CAIRN_ASSIGN_OR_RETURN(current, Segment::Begin(disk, spare,
                                                  {.generation = generation,
+                                                  .salt = salt,
                                                   .starts_anew = starts_anew,
                                                   .first_batch = next_batch,
                                                   .before = before,

@@ -13,6 +13,7 @@
 #include "raft/base/types.h"
 #include "raft/core/entry.h"
 #include "raft/log/disk.h"
+#include "raft/log/format.h"
 
 namespace cairn::raft {
 
@@ -31,6 +32,9 @@ struct LogOptions {
   // There was a log in this directory: that it is gone is a loss of votes and entries, and no reason to begin
   // one.
   bool must_exist = false;
+  // Of the segments that are begun. Left unset it is drawn at random, as it must be wherever clients write;
+  // a simulation sets it, to get the same bytes each time.
+  std::optional<Salt> salt{};
 };
 
 // What recovery found. The payloads keep the buffers alive that their segments were read into.

@@ -87,7 +87,7 @@ void BM_Encode(benchmark::State& state) {
   for (auto _ : state) {
     batch.Begin();
     for (const Entry& entry : entries) batch.Add(entry);
-    benchmark::DoNotOptimize(batch.Finish(Generation{1}, BatchNumber{1}, kFrameHeaderBytes).data());
+    benchmark::DoNotOptimize(batch.Finish(Generation{1}, Salt{1}, BatchNumber{1}, kFrameHeaderBytes).data());
   }
   state.SetItemsProcessed(state.iterations() * state.range(0));
 }

@@ -18,7 +18,7 @@ namespace {
 
 using namespace raft;  // NOLINT(google-build-using-namespace): this file is about nothing else.
 
-constexpr LogOptions kOptions{.segment_bytes = 8192, .spare_segments = 0};
+constexpr LogOptions kOptions{.segment_bytes = 8192, .spare_segments = 0, .salt = kSmall.salt};
 constexpr std::size_t kHeaderInput = 128;
 const std::string kName = SegmentName(Generation{1});
 

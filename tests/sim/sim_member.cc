@@ -34,7 +34,8 @@ absl::Status SimMember::Start() {
   CAIRN_ASSIGN_OR_RETURN(raft::SegmentedLog::Opened opened,
                          raft::SegmentedLog::Open(disk_, {.segment_bytes = options_.log_segment_bytes,
                                                           .spare_segments = 1,
-                                                          .must_exist = complete_}));
+                                                          .must_exist = complete_,
+                                                          .salt = raft::Salt{starts_}}));
   complete_ = true;
   const raft::SnapshotMeta state = database->state_machine().recovered();
   CAIRN_ASSIGN_OR_RETURN(const raft::RestoredState restored,

@@ -20,7 +20,7 @@
 namespace cairn::raft {
 namespace {
 
-constexpr LogOptions kOptions{.segment_bytes = kScriptSegmentBytes, .spare_segments = 1};
+constexpr LogOptions kOptions{.segment_bytes = kScriptSegmentBytes, .spare_segments = 1, .salt = kSmall.salt};
 
 struct Outcome {
   std::string name;

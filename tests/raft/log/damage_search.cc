@@ -258,7 +258,7 @@ namespace {
 
 // Attempts at batch(1), batch(2), ... as a log's first one, each torn by page, until one arrives whole.
 std::string TearByPage(const std::function<LogStep(std::uint64_t)>& batch) {
-  constexpr LogOptions kOptions{.segment_bytes = 64 << 10, .spare_segments = 0};
+  constexpr LogOptions kOptions{.segment_bytes = 64 << 10, .spare_segments = 0, .salt = kSmall.salt};
   int cut = 0;
   for (std::uint64_t seed = 1; seed <= 400; ++seed) {
     SimDisk disk(/*page_bytes=*/4096);

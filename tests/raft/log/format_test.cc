@@ -37,7 +37,7 @@ std::string Undump(const std::string& text, std::size_t size) {
   return bytes;
 }
 
-constexpr LogOptions kGolden{.segment_bytes = 8192, .spare_segments = 0};
+constexpr LogOptions kGolden{.segment_bytes = 8192, .spare_segments = 0, .salt = Salt{0x0807060504030201}};
 
 std::string GoldenPath(std::string_view name) {
   return fmt::format("{}/tests/raft/log/golden/{}", CAIRN_SOURCE_DIR, name);
@@ -102,8 +102,20 @@ TEST(LogFormat, GoldenFileIsWrittenAndRead) {
   EXPECT_EQ(Difference(model, opened->contents), "");
 }
 
+TEST(LogFormat, ASegmentOfFormat1IsReadAndWrittenOn) {
+  LogModel model;
+  for (const LogStep& step : GoldenScript()) model.Apply(step);
+  SimDisk disk;
+  disk.Put(SegmentName(Generation{2}), Undump(ReadText(GoldenPath("segment_of_format_1.hex")), 8192));
+  absl::StatusOr<SegmentedLog::Opened> opened = SegmentedLog::Open(disk, kGolden);
+  ASSERT_TRUE(opened.ok()) << opened.status();
+  EXPECT_EQ(Difference(model, opened->contents), "");
+  EXPECT_EQ(AppendAndReopen(disk, kGolden, *std::move(opened)), "");
+}
+
 TEST(LogFormat, SegmentHeadersComeBackAsTheyWent) {
   const SegmentHeader header{.generation = Generation{7},
+                             .salt = Salt{0x5a17},
                              .starts_anew = true,
                              .first_batch = BatchNumber{99},
                              .before = {Term{3}, Index{12}},

@@ -27,7 +27,7 @@ inline LogWrite Entries(std::vector<Entry> entries) {
   return {.number = WriteNumber{1}, .hard_state = {}, .entries = std::move(entries)};
 }
 
-inline constexpr LogOptions kSmall{.segment_bytes = 8192, .spare_segments = 1};
+inline constexpr LogOptions kSmall{.segment_bytes = 8192, .spare_segments = 1, .salt = Salt{0x5a17}};
 
 struct ReleaseStep {
   Index index;

@@ -169,6 +169,59 @@ TEST(OpenSegment, IsWholeWhileItIsWritten) {
   while (!written) ASSERT_EQ(CheckOpenSegment(*disk, OpenSegment(*disk).value()), absl::OkStatus());
 }
 
+// A value that is full of marks with a high number, of each generation and with the salt that a client might
+// guess, at every alignment that it may get in the file.
+Entry EntryThatLooksLikeFrames(std::uint64_t index) {
+  std::string value;
+  for (std::uint64_t generation = 1; generation <= 4; ++generation) {
+    std::string mark(kFrameHeaderBytes + kRecordAlignment, '\0');
+    EncodeFrameHeader(
+        {.kind = FrameHeader::Kind::kMark, .generation = Generation{generation}, .batch = BatchNumber{1000}},
+        mark.data());
+    for (std::uint64_t i = 0; i < kFrameAlignment / kRecordAlignment; ++i) value += mark;
+  }
+  Entry entry = MakeEntry(index, 1, 0);
+  entry.payload = Payload::FromString(std::move(value));
+  return entry;
+}
+
+TEST(LogRecovery, AValueOfTheFilesEarlierLifeIsNoFrame) {
+  SimDisk disk;
+  const SegmentedLog::Opened opened = SegmentedLog::Open(disk, kSmall).value();
+  const auto write = [&](Entry entry) {
+    const LogWrite batch{.number = {}, .hard_state = {}, .entries = {std::move(entry)}};
+    return opened.log->Write({&batch, 1});
+  };
+  ASSERT_EQ(write(EntryThatLooksLikeFrames(1)), absl::OkStatus());
+  ASSERT_EQ(write(MakeEntry(2, 1, 3900)), absl::OkStatus());  // Fills the second segment.
+  ASSERT_EQ(opened.log->ReleaseUpTo(Index{1}), absl::OkStatus());
+  ASSERT_EQ(write(MakeEntry(3, 1, 10)), absl::OkStatus());
+  const std::string recycled = disk.Contents(SegmentName(Generation{3}));
+  ASSERT_NE(recycled.find("fram", kSegmentHeaderBytes + 2000), std::string::npos) << "the value is gone";
+  EXPECT_EQ(Recover(disk).status(), absl::OkStatus());
+  EXPECT_EQ(CheckOpenSegment(disk, SegmentName(Generation{3})), absl::OkStatus());
+}
+
+TEST(LogRecovery, AValueInATornBatchIsNoFrame) {
+  SimDisk disk;
+  const SegmentedLog::Opened opened = SegmentedLog::Open(disk, kSmall).value();
+  const LogWrite batch{.number = {}, .hard_state = {}, .entries = {EntryThatLooksLikeFrames(1)}};
+  ASSERT_EQ(opened.log->Write({&batch, 1}), absl::OkStatus());
+  disk.FlipBit(SegmentName(Generation{1}), kSegmentHeaderBytes, 0);
+  const absl::StatusOr<Recovery> recovery = Recover(disk);
+  ASSERT_EQ(recovery.status(), absl::OkStatus());
+  EXPECT_TRUE(recovery->contents.cut_tail.has_value());
+}
+
+TEST(LogRecovery, TwoLogsHaveDifferentSalts) {
+  const auto salt_of_a_new_log = [] {
+    SimDisk disk;
+    EXPECT_TRUE(SegmentedLog::Open(disk, {.segment_bytes = 8192}).ok());
+    return Recover(disk).value().salt;
+  };
+  EXPECT_NE(salt_of_a_new_log(), salt_of_a_new_log());
+}
+
 TEST(LogRecovery, ANewerFormatIsRefusedAndNotTakenForRot) {
   SimDisk disk;
   ASSERT_TRUE(SegmentedLog::Open(disk, kSmall).ok());
