@@ -110,7 +110,9 @@ Frames FollowFrames(std::string_view file, const SegmentHeader& segment) {
     Notice(frames, frames.end, *header);
     if (header->kind == FrameHeader::Kind::kMark) {
       frames.marked = true;
-      return frames;  // Nothing was written behind a mark.
+      // Nothing was written behind a mark, unless the disk has lost the write that replaced it.
+      if (!Sabotaged("log-believes-stale-mark")) SearchBehind(file, segment, frames);
+      return frames;
     }
     if (header->body_bytes > file.size() || frames.end + FrameBytes(header->body_bytes) > file.size()) {
       frames.end_damage = fmt::format("batch {} goes on behind the end of the file", header->batch);
@@ -334,7 +336,7 @@ absl::Status CheckBesideWriter(Disk& disk, const std::string& name, Generation g
       frames.chain.empty() ? header.first_batch : Next(frames.chain.back().header.batch);
   if (frames.highest > missing) {
     CAIRN_ASSIGN_OR_RETURN(const Frames again, ReadFrames(*file, header));
-    if (again.end == frames.end && !again.marked) {
+    if (again.end == frames.end) {
       return Corruption(name, again.end, again.end_damage.value_or("batches are missing"));
     }
   }

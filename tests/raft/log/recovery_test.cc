@@ -130,11 +130,14 @@ TEST(SealedSegments, OneThatWasReleasedMeanwhileIsNotDamaged) {
   EXPECT_EQ(CheckSealedSegment(disk, segments[0]), absl::OkStatus());
 }
 
+absl::Status Write(SegmentedLog& log, Entry entry) {
+  const LogWrite write{.number = {}, .hard_state = {}, .entries = {std::move(entry)}};
+  return log.Write({&write, 1});
+}
+
 void WriteBatches(SegmentedLog& log, std::uint64_t count) {
   for (std::uint64_t index = 1; index <= count; ++index) {
-    const LogWrite write{
-        .number = WriteNumber{index}, .hard_state = {}, .entries = MakeEntries(index, 1, 1, 200)};
-    EXPECT_TRUE(log.Write({&write, 1}).ok());
+    EXPECT_TRUE(Write(log, MakeEntry(index, 1, 200)).ok());
   }
 }
 
@@ -157,16 +160,43 @@ TEST(OpenSegment, IsDamagedExactlyWhereARestartWouldSaySo) {
   }
 }
 
+// With marks between the batches: a read may see one that is gone by the time it gets to a later batch.
 TEST(OpenSegment, IsWholeWhileItIsWritten) {
   TestDisk disk(DiskKind::kPosix);
   const SegmentedLog::Opened opened =
       SegmentedLog::Open(*disk, {.segment_bytes = 64 << 10, .spare_segments = 1}).value();
   std::atomic<bool> written = false;
   const std::jthread writer([&] {
-    WriteBatches(*opened.log, 500);
+    for (std::uint64_t index = 1; index <= 500; ++index) {
+      EXPECT_TRUE(Write(*opened.log, MakeEntry(index, 1, 200)).ok());
+      EXPECT_TRUE(index % 2 == 0 || opened.log->PrepareSpares().ok());
+    }
     written = true;
   });
   while (!written) ASSERT_EQ(CheckOpenSegment(*disk, OpenSegment(*disk).value()), absl::OkStatus());
+}
+
+// The disk has lost the write of the second batch, so the mark that it was to overwrite still stands.
+TEST(LogDamage, AMarkWithLaterFramesBehindItIsRot) {
+  for (const bool idle : {false, true}) {
+    SimDisk disk;
+    const SegmentedLog::Opened opened = SegmentedLog::Open(disk, kSmall).value();
+    const std::string name = SegmentName(Generation{1});
+    WriteBatches(*opened.log, 1);
+    ASSERT_EQ(opened.log->PrepareSpares(), absl::OkStatus());
+    const std::string marked = disk.Contents(name);
+    const std::uint64_t begin = Recover(disk).value().end;
+    ASSERT_EQ(Write(*opened.log, MakeEntry(2, 1, 200)), absl::OkStatus());
+    const std::uint64_t bytes = Recover(disk).value().end - begin;
+    ASSERT_EQ(idle ? opened.log->PrepareSpares() : Write(*opened.log, MakeEntry(3, 1, 200)),
+              absl::OkStatus());
+    disk.Put(name, std::string(disk.Contents(name)).replace(begin, bytes, marked, begin, bytes));
+
+    for (const absl::Status& status : {Recover(disk).status(), CheckOpenSegment(disk, name)}) {
+      EXPECT_TRUE(IsCorruption(status)) << status;
+      EXPECT_THAT(std::string(MessageOf(status)), HasSubstr("offset " + std::to_string(begin)));
+    }
+  }
 }
 
 // A value that is full of marks with a high number, of each generation and with the salt that a client might
@@ -188,14 +218,10 @@ Entry EntryThatLooksLikeFrames(std::uint64_t index) {
 TEST(LogRecovery, AValueOfTheFilesEarlierLifeIsNoFrame) {
   SimDisk disk;
   const SegmentedLog::Opened opened = SegmentedLog::Open(disk, kSmall).value();
-  const auto write = [&](Entry entry) {
-    const LogWrite batch{.number = {}, .hard_state = {}, .entries = {std::move(entry)}};
-    return opened.log->Write({&batch, 1});
-  };
-  ASSERT_EQ(write(EntryThatLooksLikeFrames(1)), absl::OkStatus());
-  ASSERT_EQ(write(MakeEntry(2, 1, 3900)), absl::OkStatus());  // Fills the second segment.
+  ASSERT_EQ(Write(*opened.log, EntryThatLooksLikeFrames(1)), absl::OkStatus());
+  ASSERT_EQ(Write(*opened.log, MakeEntry(2, 1, 3900)), absl::OkStatus());  // Fills the second segment.
   ASSERT_EQ(opened.log->ReleaseUpTo(Index{1}), absl::OkStatus());
-  ASSERT_EQ(write(MakeEntry(3, 1, 10)), absl::OkStatus());
+  ASSERT_EQ(Write(*opened.log, MakeEntry(3, 1, 10)), absl::OkStatus());
   const std::string recycled = disk.Contents(SegmentName(Generation{3}));
   ASSERT_NE(recycled.find("fram", kSegmentHeaderBytes + 2000), std::string::npos) << "the value is gone";
   EXPECT_EQ(Recover(disk).status(), absl::OkStatus());
@@ -205,8 +231,7 @@ TEST(LogRecovery, AValueOfTheFilesEarlierLifeIsNoFrame) {
 TEST(LogRecovery, AValueInATornBatchIsNoFrame) {
   SimDisk disk;
   const SegmentedLog::Opened opened = SegmentedLog::Open(disk, kSmall).value();
-  const LogWrite batch{.number = {}, .hard_state = {}, .entries = {EntryThatLooksLikeFrames(1)}};
-  ASSERT_EQ(opened.log->Write({&batch, 1}), absl::OkStatus());
+  ASSERT_EQ(Write(*opened.log, EntryThatLooksLikeFrames(1)), absl::OkStatus());
   disk.FlipBit(SegmentName(Generation{1}), kSegmentHeaderBytes, 0);
   const absl::StatusOr<Recovery> recovery = Recover(disk);
   ASSERT_EQ(recovery.status(), absl::OkStatus());
