@@ -5,8 +5,9 @@
 namespace cairn::kv::wire {
 namespace {
 
-// A tag is a number of 32 bits; protobuf refuses one that is written in more bytes than that takes.
-constexpr std::size_t kMaxTagBytes = 5;
+// Tags and lengths are numbers of 32 bits; protobuf refuses one that is written in more bytes than that
+// takes.
+constexpr std::size_t kMaxVarint32Bytes = 5;
 
 // These two take a number off the front and say how long it was; 0: there is none. Not an optional: GCC 12
 // passes that through memory in a way that stalls the processor, for each field of each message.
@@ -45,7 +46,7 @@ bool Reader::Next() {
   if (!ok_ || rest_.empty()) return false;
   std::uint64_t value = 0;
   std::size_t taken = TakeVariable(rest_, value);
-  if (taken == 0 || taken > kMaxTagBytes) return Fail();
+  if (taken == 0 || taken > kMaxVarint32Bytes) return Fail();
   // What a fifth byte has beyond 32 bits is dropped, as protobuf drops it.
   const auto tag = static_cast<std::uint32_t>(value);
   field_ = tag >> 3;
@@ -68,7 +69,7 @@ bool Reader::Next() {
   if (taken == 0) return Fail();
   varint_ = value;
   if (type_ == Type::kBytes) {
-    if (value > rest_.size()) return Fail();
+    if (taken > kMaxVarint32Bytes || value > rest_.size()) return Fail();
     bytes_ = rest_.substr(0, value);
     rest_.remove_prefix(value);
   }

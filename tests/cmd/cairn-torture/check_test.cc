@@ -83,6 +83,9 @@ TEST(Check, WhatCannotBeReadIsNamedWithLineAndReason) {
               HasSubstr("line 2: \"f\" is none of"));
   EXPECT_THAT(refusal(Lines({R"({"process":0,"f":"get","start":9,"end":5,"outcome":"ok","key":"a"})"})),
               HasSubstr("ends before it starts"));
+  EXPECT_THAT(refusal(Lines({R"({"process":0,"f":"put","start":1,"end":9223372036854775807,)"
+                             R"("outcome":"ok","key":"a","value":"v"})"})),
+              HasSubstr("\"end\" is too large"));
   EXPECT_THAT(refusal("[{:process 0, :type :invoke, :f :read}\n{:process 0"),
               HasSubstr("line 2: the file ends"));
   EXPECT_THAT(refusal("{:process 1, :type :invoke, :f :read}\n{:process 0, :type :ok, :f :read, :value 1}"),

@@ -87,6 +87,14 @@ TEST(KeyValue, ATagThatIsLongerThanItNeedsToBeIsTakenAsFarAsProtobufTakesIt) {
   }
 }
 
+TEST(KeyValue, ALengthThatIsLongerThanItNeedsToBeIsTakenAsFarAsProtobufTakesIt) {
+  for (std::size_t bytes = 1; bytes <= 10; ++bytes) {
+    const std::string encoded = '\x0a' + std::string(bytes - 1, '\x80') + '\0';  // An empty key.
+    mvccpb::KeyValue message;
+    EXPECT_EQ(DecodeKeyValue(encoded).has_value(), message.ParseFromString(encoded)) << bytes << " bytes";
+  }
+}
+
 TEST(KeyValue, EveryTruncationIsRefusedOrShorter) {
   std::string encoded;
   AppendKeyValue(encoded, {.key = "key", .value = "value", .create = Revision{1}, .mod = Revision{300}});
