@@ -17,7 +17,6 @@ static_assert(std::endian::native == std::endian::little, "the format is little 
 constexpr std::uint64_t kSegmentMagic = 0x676f6c6e72696163;  // "cairnlog"
 constexpr std::uint32_t kFrameMagic = 0x6d617266;            // "fram"
 constexpr std::uint64_t kChecksumBytes = 8;
-constexpr std::uint64_t kLargestCount = std::uint64_t{1} << 62;
 
 template <typename T>
 void Put(char* out, std::uint64_t offset, T value) {
@@ -84,6 +83,7 @@ std::string EncodeSegmentHeader(const SegmentHeader& header) {
   Put(bytes.data(), 48, header.previous_end);
   PutHardState(header.hard_state, bytes.data(), /*term_at=*/56, /*voted_at=*/13);
   Put(bytes.data(), 72, header.salt.value());
+  Put(bytes.data(), 80, header.bytes);
   Seal(bytes.data(), bytes.size());
   return bytes;
 }
@@ -108,8 +108,9 @@ absl::StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
       .before = GetEntryId(bytes, 32),
       .previous_end = Get<std::uint64_t>(bytes, 48),
       .hard_state = GetHardState(bytes, /*term_at=*/56, /*voted_at=*/13),
+      .bytes = Get<std::uint64_t>(bytes, 80),
   };
-  // What counts from 1 by single steps does not get there; whoever says so would have us count round to 0.
+  // Or we would count round to 0.
   for (const std::uint64_t count :
        {header.generation.value(), header.first_batch.value(), header.before.index.value() + 1}) {
     if (count == 0 || count > kLargestCount)
@@ -131,13 +132,14 @@ void EncodeFrameHeader(const FrameHeader& header, char* out) {
   Seal(out, kFrameHeaderBytes);
 }
 
+bool HasFrameMagic(std::string_view bytes) { return Get<std::uint32_t>(bytes, 0) == kFrameMagic; }
+
 absl::StatusOr<FrameHeader> DecodeFrameHeader(std::string_view bytes) {
   if (bytes.size() < kFrameHeaderBytes) {
     return Wrong(fmt::format("the frame header is cut to {} bytes", bytes.size()));
   }
   bytes = bytes.substr(0, kFrameHeaderBytes);
-  // Before the checksum, because a search for frames asks this of a million places.
-  if (Get<std::uint32_t>(bytes, 0) != kFrameMagic) return Wrong("the frame header has no magic number");
+  if (!HasFrameMagic(bytes)) return Wrong("the frame header has no magic number");
   if (!SealHolds(bytes)) return Wrong("the frame header does not match its checksum");
   const FrameHeader header{
       .kind = static_cast<FrameHeader::Kind>(Get<std::uint8_t>(bytes, 4)),

@@ -25,9 +25,12 @@ using BatchNumber = Strong<struct BatchNumberTag>;
 // frame headers in places that hold payloads, or held them in the file's earlier life: without it a value
 // could pass for one.
 using Salt = Strong<struct SaltTag>;
+inline constexpr Salt kNoSalt{0};  // Of a segment of format 1.
 
 inline constexpr std::uint32_t kFormatVersion = 2;
-inline constexpr std::uint32_t kOldestFormatVersion = 1;  // The same, with zeroes where the salt stands.
+inline constexpr std::uint32_t kOldestFormatVersion = 1;  // The same, with zeroes for the salt and the size.
+// What counts from 1 by single steps does not get there; a segment header that says more is refused.
+inline constexpr std::uint64_t kLargestCount = std::uint64_t{1} << 62;
 // A page of its own, never written again: rewriting a frame beside it cannot harm it.
 inline constexpr std::uint64_t kSegmentHeaderBytes = 4096;
 inline constexpr std::uint64_t kFrameHeaderBytes = 64;
@@ -56,6 +59,7 @@ struct SegmentHeader {
   EntryId before;                  // The log's last entry when the segment was begun.
   std::uint64_t previous_end = 0;  // Where the frames of the segment before end; 0 if starts_anew.
   HardState hard_state;            // At the same moment.
+  std::uint64_t bytes = 0;         // Of the file, which keeps its size.
 
   friend bool operator==(const SegmentHeader&, const SegmentHeader&) = default;
 };
@@ -89,6 +93,8 @@ std::uint64_t Seal(char* header, std::uint64_t header_bytes);
 void EncodeFrameHeader(const FrameHeader& header, char* out);
 // InvalidArgument says what is wrong. `bytes` is what follows in the file, kFrameHeaderBytes at least.
 absl::StatusOr<FrameHeader> DecodeFrameHeader(std::string_view bytes);
+// False for nearly all that DecodeFrameHeader() refuses, and cheap: a search asks this of a million places.
+bool HasFrameMagic(std::string_view bytes);
 
 std::uint64_t ChainChecksum(std::uint64_t chain, std::uint64_t record_checksum);
 

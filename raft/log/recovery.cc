@@ -24,7 +24,8 @@ struct Found {
   SegmentHeader header;
 };
 
-// The header was durable before the file got its name, so no crash explains a bad one.
+// The header was durable before the file got its name, so no crash explains a bad one. Nor does one explain a
+// file that is shorter than its header says.
 absl::StatusOr<SegmentHeader> ReadHeader(const File& file, const std::string& name, Generation generation) {
   std::string page;
   CAIRN_RETURN_IF_ERROR(file.ReadAt(0, kSegmentHeaderBytes, page));
@@ -35,6 +36,9 @@ absl::StatusOr<SegmentHeader> ReadHeader(const File& file, const std::string& na
     return Corruption(name, 0,
                       fmt::format("the segment header is of generation {:x}", header->generation.value()));
   }
+  CAIRN_ASSIGN_OR_RETURN(const std::uint64_t bytes, file.Size());
+  if (bytes < header->bytes)
+    return Corruption(name, bytes, fmt::format("the file is cut, it had {} bytes", header->bytes));
   return header;
 }
 
@@ -82,6 +86,7 @@ bool Belongs(const FrameHeader& header, const SegmentHeader& segment) {
 void SearchBehind(std::string_view file, const SegmentHeader& segment, Frames& frames) {
   if (Sabotaged("log-cuts-rot-like-torn-tail")) return;
   for (std::uint64_t at = frames.end; at + kFrameHeaderBytes <= file.size(); at += kFrameAlignment) {
+    if (!HasFrameMagic(file.substr(at))) continue;
     const absl::StatusOr<FrameHeader> header = DecodeFrameHeader(file.substr(at));
     if (header.ok() && Belongs(*header, segment)) Notice(frames, at, *header);
   }
@@ -110,8 +115,10 @@ Frames FollowFrames(std::string_view file, const SegmentHeader& segment) {
     Notice(frames, frames.end, *header);
     if (header->kind == FrameHeader::Kind::kMark) {
       frames.marked = true;
-      // Nothing was written behind a mark, unless the disk has lost the write that replaced it.
-      if (!Sabotaged("log-believes-stale-mark")) SearchBehind(file, segment, frames);
+      // Nothing was written behind a mark, unless the disk has lost the write that replaced it. Without a
+      // salt, what is found there is as likely a client's value.
+      if (segment.salt != kNoSalt && !Sabotaged("log-believes-stale-mark"))
+        SearchBehind(file, segment, frames);
       return frames;
     }
     if (header->body_bytes > file.size() || frames.end + FrameBytes(header->body_bytes) > file.size()) {

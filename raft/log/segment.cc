@@ -33,14 +33,18 @@ std::uint64_t ZeroesBehind(std::uint64_t begin, std::uint64_t end) {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Segment>> Segment::Begin(Disk& disk, const std::string& spare,
-                                                        const SegmentHeader& header) {
+                                                        SegmentHeader header) {
   {
     CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<File> file, disk.Open(spare, {}));
+    CAIRN_ASSIGN_OR_RETURN(header.bytes, file->Size());
     // A recycled file holds old frames right behind the header; zeroes there say that no batch was written
     // yet.
     const std::string encoded = EncodeSegmentHeader(header) + std::string(kFrameHeaderBytes, '\0');
     const std::string_view piece = encoded;
     CAIRN_RETURN_IF_ERROR(file->WriteAt(0, {&piece, 1}));
+    // The header vouches for the size, and the sync that was to make it durable may have failed in another
+    // process.
+    CAIRN_RETURN_IF_ERROR(ZeroFrom(*file, header.bytes - 1, header.bytes));
     // Before the rename: a segment with a name has a header. One without, or with an old one, is damage.
     if (!Sabotaged("log-names-segment-before-header-is-synced")) CAIRN_RETURN_IF_ERROR(file->Sync());
   }
@@ -49,9 +53,8 @@ absl::StatusOr<std::unique_ptr<Segment>> Segment::Begin(Disk& disk, const std::s
   // Before the first batch: a batch that was acknowledged in a file without a name is lost with the power.
   if (!Sabotaged("log-writes-segment-before-name-is-synced")) CAIRN_RETURN_IF_ERROR(disk.SyncDirectory());
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<File> file, disk.Open(name, {}));  // Its errors carry the new name.
-  CAIRN_ASSIGN_OR_RETURN(const std::uint64_t bytes, file->Size());
   return std::unique_ptr<Segment>(
-      new Segment(std::move(file), header.generation, header.salt, kSegmentHeaderBytes, bytes));
+      new Segment(std::move(file), header.generation, header.salt, kSegmentHeaderBytes, header.bytes));
 }
 
 absl::StatusOr<std::unique_ptr<Segment>> Segment::Continue(Disk& disk, const Recovered& recovered) {

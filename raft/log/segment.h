@@ -18,10 +18,10 @@ namespace cairn::raft {
 // thread-safe; the disk must outlive it.
 class Segment {
  public:
-  // Makes the file `spare` the segment of `header`. When OK is returned, name and header are durable, so that
-  // a batch may rely on both.
+  // Makes the file `spare` the segment of `header`, whose `bytes` become the file's. When OK is returned,
+  // name and header are durable, so that a batch may rely on both.
   static absl::StatusOr<std::unique_ptr<Segment>> Begin(Disk& disk, const std::string& spare,
-                                                        const SegmentHeader& header);
+                                                        SegmentHeader header);
 
   // Goes on with a recovered segment at `end`, and makes what was found before it durable: whoever was killed
   // between a write and its sync left it to us. A sync alone is not enough for the last batch: if it failed
@@ -43,6 +43,7 @@ class Segment {
   // process that is killed. `next` is the number of the batch to come, which overwrites it.
   absl::Status WriteMark(BatchNumber next);
 
+  [[nodiscard]] Salt salt() const { return salt_; }
   [[nodiscard]] std::uint64_t room() const { return bytes_ - end_; }
   [[nodiscard]] std::uint64_t end() const { return end_; }
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }

@@ -23,7 +23,7 @@ namespace {
 
 Salt DrawSalt() {
   std::random_device device;
-  return Salt{std::uniform_int_distribution<std::uint64_t>()(device)};
+  return Salt{std::uniform_int_distribution<std::uint64_t>(1)(device)};
 }
 
 }  // namespace
@@ -60,12 +60,12 @@ struct SegmentedLog::State {
                             std::uint64_t frame_bytes);
   absl::Status ReleaseUpTo(Index index);
   absl::Status Reset(EntryId base);
-  absl::Status PrepareSpares();
 };
 
 absl::StatusOr<SegmentedLog::Opened> SegmentedLog::Open(Disk& disk, const LogOptions& options) {
   CAIRN_ASSERT(options.segment_bytes >= 2 * kSegmentHeaderBytes, "segment_bytes={}", options.segment_bytes);
   CAIRN_ASSERT(options.spare_segments >= 0, "spare_segments={}", options.spare_segments);
+  CAIRN_ASSERT(options.salt != kNoSalt, "a salt of {}", kNoSalt);
   CAIRN_ASSIGN_OR_RETURN(Recovery found, Recover(disk));
   if (found.segments.empty() && options.must_exist) return absl::NotFoundError("there is no segment");
   // What was found may be in the system's cache alone, if our predecessor was killed and not the machine.
@@ -117,9 +117,14 @@ absl::Status SegmentedLog::Reset(EntryId base) {
   return state_->Remember(state_->Reset(base));
 }
 
-absl::Status SegmentedLog::PrepareSpares() {
+absl::Status SegmentedLog::Mark() {
   CAIRN_RETURN_IF_ERROR(state_->failed);
-  return state_->Remember(state_->PrepareSpares());
+  return state_->Remember(state_->current->WriteMark(state_->next_batch));
+}
+
+absl::Status SegmentedLog::PrepareSpares() {
+  CAIRN_RETURN_IF_ERROR(Mark());
+  return state_->Remember(state_->pool.PrepareSlice());
 }
 
 std::uint64_t SegmentedLog::bytes_on_disk() const {
@@ -136,7 +141,7 @@ absl::Status SegmentedLog::State::Write(std::span<const LogWrite> writes) {
   for (const LogWrite& write : writes) Encode(write, lowest_kept);
   if (batch.empty()) return absl::OkStatus();
 
-  if (batch.frame_bytes() > current->room()) {
+  if (batch.frame_bytes() > current->room() || current->salt() == kNoSalt) {
     CAIRN_RETURN_IF_ERROR(
         BeginSegment(/*starts_anew=*/false, before, hard_state_before, batch.frame_bytes()));
   }
@@ -211,11 +216,6 @@ absl::Status SegmentedLog::State::Reset(EntryId base) {
     segments.pop_front();
   }
   return disk.SyncDirectory();
-}
-
-absl::Status SegmentedLog::State::PrepareSpares() {
-  CAIRN_RETURN_IF_ERROR(current->WriteMark(next_batch));
-  return pool.PrepareSlice();
 }
 
 }  // namespace cairn::raft

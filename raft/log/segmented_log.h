@@ -32,8 +32,8 @@ struct LogOptions {
   // There was a log in this directory: that it is gone is a loss of votes and entries, and no reason to begin
   // one.
   bool must_exist = false;
-  // Of the segments that are begun. Left unset it is drawn at random, as it must be wherever clients write;
-  // a simulation sets it, to get the same bytes each time.
+  // Of the segments that are begun; not 0. Left unset it is drawn at random, as it must be wherever clients
+  // write; a simulation sets it, to get the same bytes each time.
   std::optional<Salt> salt{};
 };
 
@@ -73,9 +73,12 @@ class SegmentedLog {
   // Keeps the hard state. Durable when OK is returned.
   absl::Status Reset(EntryId base);
 
+  // Marks the last batch as synced, so that damage to it is told from a torn tail (docs/adr/0002-own-log.md).
+  // One small write and no sync; to be called before an orderly stop.
+  absl::Status Mark();
+
   // To be called whenever idle, from the owner's thread. Does I/O, one small step a call (at most 1 MiB):
-  // marks the last batch as synced, so that damage to it is told from a torn tail (docs/adr/0002-own-log.md),
-  // and prepares spare segments. A disk too full for a spare is not an error.
+  // Mark(), and prepares spare segments. A disk too full for a spare is not an error.
   absl::Status PrepareSpares();
 
   // Of all segments and spares.

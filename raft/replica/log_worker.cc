@@ -72,7 +72,10 @@ void LogWorker::Loop() {
   idle_preparations_left_ = kIdlePreparations;
   while (true) {
     const Wake wake = Take(tasks);
-    if (wake == Wake::kStop) return;
+    if (wake == Wake::kStop) {
+      log_->Mark().IgnoreError();  // All that was asked for is durable without it.
+      return;
+    }
     const absl::Status status = wake == Wake::kTasks ? Do(tasks) : Prepare();
     tasks.clear();
     if (!status.ok()) {

@@ -3,6 +3,7 @@
 //
 // Input: a byte of flags; the segment header, 120 bytes of its beginning and 8 of its end; the frames. With
 // flag 1 the checksums of all headers are put right first, so that what is behind them is reached.
+#include <algorithm>
 #include <cstdint>
 
 #include "raft/base/assert.h"
@@ -22,6 +23,13 @@ constexpr LogOptions kOptions{.segment_bytes = 8192, .spare_segments = 0, .salt 
 constexpr std::size_t kHeaderInput = 128;
 const std::string kName = SegmentName(Generation{1});
 
+// Such a log is opened, and one more write takes it past what may be opened. Any limit has this edge.
+bool CountsUpToTheLimit(std::string_view file) {
+  const absl::StatusOr<SegmentHeader> header = DecodeSegmentHeader(file);
+  return header.ok() &&
+         std::max(header->first_batch.value(), header->before.index.value()) > kLargestCount - file.size();
+}
+
 bool RunLogRecords(std::string_view bytes) {
   if (bytes.size() < 1 + kHeaderInput) return false;
   const bool reseal = (bytes[0] & 1) != 0;
@@ -31,6 +39,7 @@ bool RunLogRecords(std::string_view bytes) {
   file.replace(kSegmentHeaderBytes - 8, 8, bytes.substr(kHeaderInput - 8, 8));
   file += bytes.substr(kHeaderInput);
   if (reseal) ResealSegment(file);
+  if (CountsUpToTheLimit(file)) return false;
   SimDisk disk;
   disk.Put(kName, std::move(file));
 
@@ -51,8 +60,8 @@ std::vector<std::string> LogRecordsSeeds() {
   write({.number = {}, .hard_state = {}, .entries = MakeEntries(2, 2, 3, 0)});  // Rewrites.
   (void)opened.log->PrepareSpares();
   const std::string& file = disk.Contents(kName);
-  const std::string input = file.substr(0, kHeaderInput - 8) + file.substr(kSegmentHeaderBytes - 8, 8 + 1024);
-  return {'\0' + input, '\1' + input};
+  const std::string input = file.substr(0, kHeaderInput - 8) + file.substr(kSegmentHeaderBytes - 8);
+  return {'\0' + input, '\1' + input.substr(0, kHeaderInput + 1024)};
 }
 
 }  // namespace

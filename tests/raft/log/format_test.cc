@@ -102,11 +102,15 @@ TEST(LogFormat, GoldenFileIsWrittenAndRead) {
   EXPECT_EQ(Difference(model, opened->contents), "");
 }
 
-TEST(LogFormat, ASegmentOfFormat1IsReadAndWrittenOn) {
+// Without a salt, what stands behind its mark may be a client's value; so it gets no more batches either.
+TEST(LogFormat, ASegmentOfFormat1IsReadUpToItsMarkAndLeft) {
   LogModel model;
   for (const LogStep& step : GoldenScript()) model.Apply(step);
   SimDisk disk;
-  disk.Put(SegmentName(Generation{2}), Undump(ReadText(GoldenPath("segment_of_format_1.hex")), 8192));
+  std::string file = Undump(ReadText(GoldenPath("segment_of_format_1.hex")), 8192);
+  EncodeFrameHeader({.generation = Generation{2}, .batch = BatchNumber{1000}},
+                    &file[file.size() - kFrameHeaderBytes]);
+  disk.Put(SegmentName(Generation{2}), std::move(file));
   absl::StatusOr<SegmentedLog::Opened> opened = SegmentedLog::Open(disk, kGolden);
   ASSERT_TRUE(opened.ok()) << opened.status();
   EXPECT_EQ(Difference(model, opened->contents), "");
@@ -120,7 +124,8 @@ TEST(LogFormat, SegmentHeadersComeBackAsTheyWent) {
                              .first_batch = BatchNumber{99},
                              .before = {Term{3}, Index{12}},
                              .previous_end = 8128,
-                             .hard_state = {Term{4}, NodeId{2}}};
+                             .hard_state = {Term{4}, NodeId{2}},
+                             .bytes = 8192};
   const std::string bytes = EncodeSegmentHeader(header);
   ASSERT_EQ(bytes.size(), kSegmentHeaderBytes);
   EXPECT_EQ(DecodeSegmentHeader(bytes).value(), header);

@@ -47,6 +47,7 @@ std::uint64_t ResealRecords(std::string& file, std::size_t at, std::size_t end, 
 void ResealSegment(std::string& file) {
   if (file.size() < kSegmentHeaderBytes) return;
   Put(file, 16, std::uint64_t{1});
+  Put(file, 80, std::uint64_t{file.size()});
   Seal(file.data(), kSegmentHeaderBytes);
   std::size_t at = kSegmentHeaderBytes;
   while (file.size() - at >= kFrameHeaderBytes) {

@@ -88,6 +88,18 @@ TEST(LogRecovery, ASealedSegmentThatWasCutIsRot) {
   EXPECT_THAT(std::string(MessageOf(status)), HasSubstr("offset 5000"));
 }
 
+TEST(LogRecovery, ALastSegmentThatWasCutIsRot) {
+  SimDisk disk;
+  const std::string last = WriteSegments(disk).back();
+  const std::string whole = disk.Contents(last);
+  for (std::uint64_t size = kSegmentHeaderBytes; size < whole.size(); size += kFrameAlignment) {
+    disk.Put(last, whole.substr(0, size));
+    const absl::Status status = Recover(disk).status();
+    ASSERT_TRUE(IsCorruption(status)) << size << ": " << status;
+    EXPECT_THAT(std::string(MessageOf(status)), HasSubstr("offset " + std::to_string(size)));
+  }
+}
+
 TEST(LogRecovery, RotChangesNothingOnDisk) {
   SimDisk disk;
   const std::vector<std::string> segments = WriteSegments(disk);

@@ -49,6 +49,14 @@ TEST_F(LogWorkerTest, StoppingWritesWhatWaits) {
   EXPECT_EQ(SegmentedLog::Open(disk_, {}).value().contents.hard_state.term, Term{3});
 }
 
+TEST_F(LogWorkerTest, AfterAStopDamageToTheLastBatchIsNoTornTail) {
+  worker_.Write(Vote(3));
+  worker_.Start(listener_);
+  EXPECT_TRUE(worker_.Stop().ok());
+  disk_.FlipBit(SegmentName(Generation{1}), kSegmentHeaderBytes + kFrameHeaderBytes, 0);
+  EXPECT_TRUE(IsCorruption(SegmentedLog::Open(disk_, {}).status()));
+}
+
 // The runtime has closed its inbox by then, so OnFatal() goes nowhere.
 TEST_F(LogWorkerTest, StoppingSaysThatTheLastWriteFailed) {
   disk_.FailAt(disk_.operations().size(), absl::DataLossError("input/output error"));
