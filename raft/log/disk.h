@@ -29,7 +29,8 @@ class File {
   // fdatasync: the file's bytes, and as much metadata as reading them back needs.
   virtual absl::Status Sync() = 0;
 
-  // Reserves and zeroes [0, size). May sync on its way, but is not durable before Sync().
+  // Makes the file at least `size` long and reserves the room, where the file system can. What is new reads
+  // as zeroes but is not written. Not durable before Sync().
   virtual absl::Status Allocate(std::uint64_t size) = 0;
 
   virtual absl::Status Truncate(std::uint64_t size) = 0;

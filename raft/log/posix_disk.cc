@@ -22,8 +22,6 @@
 namespace cairn::raft {
 namespace {
 
-constexpr std::uint64_t kZeroesUnderWay = 4 << 20;
-
 absl::Status SystemError(int error, std::string_view call, std::string_view path) {
   const std::string what = fmt::format("{} {}", call, path);
   return absl::ErrnoToStatus(error, absl::string_view(what.data(), what.size()));
@@ -121,22 +119,11 @@ absl::Status PosixFile::Sync() {
 }
 
 absl::Status PosixFile::Allocate(std::uint64_t size) {
-  // First the space as a whole, so that it is contiguous and a full disk shows before anything is written...
   const int error = ::posix_fallocate(fd_, 0, static_cast<off_t>(size));
-  if (error != 0 && error != EOPNOTSUPP && error != EINVAL) {
-    return SystemError(error, "posix_fallocate", path_);
-  }
-  // ...then real zeroes: a block that was only reserved costs a journal entry at the first fdatasync after it
-  // is written, which is what preallocation is to avoid.
-  const std::string zeroes(1 << 20, '\0');
-  for (std::uint64_t offset = 0; offset < size; offset += zeroes.size()) {
-    const std::string_view piece = std::string_view(zeroes).substr(
-        0, static_cast<std::size_t>(std::min<std::uint64_t>(zeroes.size(), size - offset)));
-    CAIRN_RETURN_IF_ERROR(WriteAt(offset, {&piece, 1}));
-    // All of it at once would hold up whoever else syncs on this disk for a tenth of a second.
-    if ((offset + piece.size()) % kZeroesUnderWay == 0) CAIRN_RETURN_IF_ERROR(Sync());
-  }
-  return absl::OkStatus();
+  if (error == 0) return absl::OkStatus();
+  if (error != EOPNOTSUPP && error != EINVAL) return SystemError(error, "posix_fallocate", path_);
+  CAIRN_ASSIGN_OR_RETURN(const std::uint64_t now, Size());
+  return now < size ? Truncate(size) : absl::OkStatus();
 }
 
 absl::Status PosixFile::Truncate(std::uint64_t size) {

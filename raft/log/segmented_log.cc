@@ -77,6 +77,7 @@ absl::StatusOr<SegmentedLog::Opened> SegmentedLog::Open(Disk& disk, const LogOpt
   auto state = std::make_unique<State>(disk, std::move(pool), options.salt ? *options.salt : DrawSalt(),
                                        found.contents);
   if (found.segments.empty()) {
+    CAIRN_RETURN_IF_ERROR(state->pool.PrepareOne());
     CAIRN_RETURN_IF_ERROR(state->BeginSegment(/*starts_anew=*/true, found.contents.base,
                                               found.contents.hard_state,
                                               /*frame_bytes=*/0));

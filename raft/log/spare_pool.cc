@@ -34,23 +34,25 @@ absl::StatusOr<SparePool> SparePool::Open(Disk& disk, std::uint64_t segment_byte
 
 std::string SparePool::NewName() { return SpareName(next_number_++); }
 
+absl::StatusOr<std::unique_ptr<SparePool::Unfinished>> SparePool::Create() {
+  std::string name = NewName();
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<File> file, disk_->Open(name, {.create = true, .exclusive = true}));
+  return std::make_unique<Unfinished>(Unfinished{std::move(name), std::move(file)});
+}
+
 absl::StatusOr<std::string> SparePool::Take(std::uint64_t bytes) {
-  if (bytes <= segment_bytes_) {
-    if (ready_.empty() && unfinished_ != nullptr) {
-      while (unfinished_ != nullptr) CAIRN_RETURN_IF_ERROR(ZeroSlice());
-    }
-    if (!ready_.empty()) {
-      std::string name = std::move(ready_.front());
-      ready_.pop_front();
-      return name;
-    }
+  if (bytes <= segment_bytes_ && !ready_.empty()) {
+    std::string name = std::move(ready_.front());
+    ready_.pop_front();
+    return name;
   }
   CAIRN_PROBE("log_segment_without_spare");
-  std::string name = NewName();
-  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
-                         disk_->Open(name, {.create = true, .exclusive = true}));
-  CAIRN_RETURN_IF_ERROR(file->Allocate(std::max(bytes, segment_bytes_)));
-  return name;
+  std::unique_ptr<Unfinished> spare = std::move(unfinished_);
+  if (spare == nullptr) {
+    CAIRN_ASSIGN_OR_RETURN(spare, Create());
+  }
+  CAIRN_RETURN_IF_ERROR(spare->file->Allocate(std::max(bytes, segment_bytes_)));
+  return std::move(spare->name);
 }
 
 absl::Status SparePool::Recycle(const std::string& name, std::uint64_t bytes) {
@@ -71,17 +73,15 @@ absl::Status SparePool::PrepareSlice() {
     // Twice the size: a spare is a reserve against a full disk, not what fills it.
     CAIRN_ASSIGN_OR_RETURN(const std::uint64_t free, disk_->FreeBytes());
     if (free < 2 * segment_bytes_) return absl::OkStatus();
-    std::string name = NewName();
-    absl::StatusOr<std::unique_ptr<File>> file = disk_->Open(name, {.create = true, .exclusive = true});
+    absl::StatusOr<std::unique_ptr<Unfinished>> spare = Create();
     // No inode, or no room for the name.
-    if (absl::IsResourceExhausted(file.status())) {
+    if (absl::IsResourceExhausted(spare.status())) {
       CAIRN_PROBE("log_spare_given_up_on_full_disk");
       return absl::OkStatus();
     }
-    CAIRN_RETURN_IF_ERROR(file.status());
-    unfinished_ = std::make_unique<Unfinished>(Unfinished{std::move(name), *std::move(file)});
+    CAIRN_ASSIGN_OR_RETURN(unfinished_, std::move(spare));
   }
-  absl::Status status = ZeroSlice();
+  absl::Status status = Zero(kSliceBytes);
   if (absl::IsResourceExhausted(status)) {
     CAIRN_PROBE("log_spare_given_up_on_full_disk");
     const std::string name = unfinished_->name;
@@ -91,14 +91,27 @@ absl::Status SparePool::PrepareSlice() {
   return status;
 }
 
-absl::Status SparePool::ZeroSlice() {
+absl::Status SparePool::PrepareOne() {
+  if (ready_.empty() && unfinished_ == nullptr) {
+    CAIRN_ASSIGN_OR_RETURN(unfinished_, Create());
+    // First the room as a whole, so that a full disk shows before anything is written.
+    CAIRN_RETURN_IF_ERROR(unfinished_->file->Allocate(segment_bytes_));
+  }
+  while (ready_.empty()) CAIRN_RETURN_IF_ERROR(Zero(kZeroesUnderWay));
+  return absl::OkStatus();
+}
+
+// A block that was only reserved costs a journal entry at the first sync after it is written.
+absl::Status SparePool::Zero(std::uint64_t bytes) {
   static const std::string zeroes(kSliceBytes, '\0');
-  const std::string_view slice = std::string_view(zeroes).substr(
-      0, static_cast<std::size_t>(std::min(kSliceBytes, segment_bytes_ - unfinished_->zeroed)));
-  CAIRN_RETURN_IF_ERROR(unfinished_->file->WriteAt(unfinished_->zeroed, {&slice, 1}));
-  // Slice by slice, so that the first batch in the new segment does not pay for all of it.
+  const std::uint64_t end = std::min(unfinished_->zeroed + bytes, segment_bytes_);
+  for (std::uint64_t at = unfinished_->zeroed; at < end; at += kSliceBytes) {
+    const std::string_view slice = std::string_view(zeroes).substr(0, end - at);
+    CAIRN_RETURN_IF_ERROR(unfinished_->file->WriteAt(at, {&slice, 1}));
+  }
+  // Step by step, so that the first batch in the new segment does not pay for all of it.
   CAIRN_RETURN_IF_ERROR(unfinished_->file->Sync());
-  unfinished_->zeroed += slice.size();
+  unfinished_->zeroed = end;
   if (unfinished_->zeroed == segment_bytes_) {
     ready_.push_back(std::move(unfinished_->name));
     unfinished_.reset();

@@ -21,7 +21,8 @@ class SparePool {
   // last change, or a power loss could give a spare its old name back after it was overwritten.
   static absl::StatusOr<SparePool> Open(Disk& disk, std::uint64_t segment_bytes, int target);
 
-  // The name of a file with at least `bytes`. No longer in the pool.
+  // The name of a file with at least `bytes`. No longer in the pool. A write waits for this, so no zeroes are
+  // written here: if no spare is ready, the file has its room and only dearer syncs.
   absl::StatusOr<std::string> Take(std::uint64_t bytes);
 
   // Makes the file `name` a spare, or removes it if there are more than the target already or its size is not
@@ -32,10 +33,15 @@ class SparePool {
   // there is none, and the next call looks again.
   absl::Status PrepareSlice();
 
+  // Sees to it that one spare is ready, whatever the target: for a new log, which nobody waits for yet.
+  absl::Status PrepareOne();
+
   [[nodiscard]] std::uint64_t bytes() const;
 
  private:
   static constexpr std::uint64_t kSliceBytes = 1 << 20;  // What a write that comes meanwhile has to wait for.
+  // Of PrepareOne(). A whole segment would hold up whoever else syncs on this disk for a tenth of a second.
+  static constexpr std::uint64_t kZeroesUnderWay = 4 * kSliceBytes;
 
   struct Unfinished {
     std::string name;
@@ -46,7 +52,9 @@ class SparePool {
   SparePool(Disk& disk, std::uint64_t segment_bytes, int target)
       : disk_(&disk), segment_bytes_(segment_bytes), target_(static_cast<std::size_t>(target)) {}
   std::string NewName();
-  absl::Status ZeroSlice();
+  absl::StatusOr<std::unique_ptr<Unfinished>> Create();
+  // Of `unfinished_`, with one sync; it is ready if those were its last bytes.
+  absl::Status Zero(std::uint64_t bytes);
 
   Disk* disk_;
   std::uint64_t segment_bytes_;

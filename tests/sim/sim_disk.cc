@@ -94,8 +94,6 @@ class SimDisk::SimFile final : public File {
     if (fate == Fate::kFails) return status;
     CAIRN_RETURN_IF_ERROR(Room(size));
     const std::uint64_t kept = std::max<std::uint64_t>(size, inode_->live.size());
-    const std::uint64_t old = std::min<std::uint64_t>(size, inode_->live.size());
-    inode_->Add({.sequence = disk_.sequence_++, .offset = 0, .bytes = std::string(old, '\0'), .resize = {}});
     inode_->Add({.sequence = disk_.sequence_++, .offset = 0, .bytes = {}, .resize = kept});
     return status;
   }

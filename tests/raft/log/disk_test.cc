@@ -58,7 +58,7 @@ TEST_P(DiskContract, ReadsAreShortOnlyAtTheEndOfTheFile) {
   EXPECT_EQ(out, "");
 }
 
-TEST_P(DiskContract, AllocateZeroesAndTruncateCuts) {
+TEST_P(DiskContract, AllocateAddsZeroesAndTruncateCuts) {
   const std::unique_ptr<File> file = disk_->Open("a", {.create = true}).value();
   const std::string_view text = "abcdef";
   ASSERT_TRUE(file->WriteAt(0, {&text, 1}).ok());
@@ -66,7 +66,8 @@ TEST_P(DiskContract, AllocateZeroesAndTruncateCuts) {
   EXPECT_EQ(file->Size().value(), 5'000'000U);
   std::string out;
   ASSERT_TRUE(file->ReadAt(0, 5'000'000, out).ok());
-  EXPECT_EQ(out.find_first_not_of('\0'), std::string::npos);
+  EXPECT_TRUE(out.starts_with(text));
+  EXPECT_EQ(out.find_first_not_of('\0', text.size()), std::string::npos);
   ASSERT_TRUE(file->Truncate(10).ok());
   EXPECT_EQ(file->Size().value(), 10U);
   EXPECT_TRUE(file->Sync().ok());

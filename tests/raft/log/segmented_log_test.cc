@@ -155,6 +155,26 @@ TEST(SegmentedLog, ASpareIsPreparedAheadInSmallSteps) {
   EXPECT_EQ(CountOf(disk, SimDisk::Kind::kAllocate), allocated);
 }
 
+// Large batches fill a segment before the next one is zero-filled. On a busy disk the rest of that takes
+// seconds.
+TEST(SegmentedLog, NoWriteWaitsForZeroes) {
+  constexpr std::uint64_t kSegment = 8 << 20;
+  constexpr std::size_t kPayload = 5 << 20;
+  for (const int steps : {0, 2}) {
+    SimDisk disk;
+    const SegmentedLog::Opened opened = OpenLog(disk, {.segment_bytes = kSegment, .spare_segments = 1});
+    ASSERT_TRUE(Append(*opened.log, 1, 1, kPayload).ok());
+    for (int step = 0; step < steps; ++step) ASSERT_TRUE(opened.log->PrepareSpares().ok());
+    const std::size_t syncs = CountOf(disk, SimDisk::Kind::kSync);
+    ASSERT_TRUE(Append(*opened.log, 2, 1, kPayload).ok());
+    EXPECT_EQ(CountOf(disk, SimDisk::Kind::kSync) - syncs, 2U) << "the header and the batch";
+    EXPECT_EQ(opened.log->bytes_on_disk(), 2 * kSegment);
+    EXPECT_EQ(disk.List().value().size(), 2U);
+    disk.LosePower({});
+    EXPECT_EQ(OpenLog(disk, {.segment_bytes = kSegment}).contents.entries.size(), 2U);
+  }
+}
+
 TEST(SegmentedLog, UnderSteadyLoadNoFileIsMadeOrRemoved) {
   SimDisk disk;
   const SegmentedLog::Opened opened = OpenLog(disk, kSmall);
