@@ -16,7 +16,7 @@ struct LogField {
   std::string value;
 };
 
-// From here on log lines go where the settings say. Until then they go to standard error as text.
+// From here on log lines go where the settings say. Until then they go to standard output as text.
 // InvalidArgument: a file that cannot be opened. To be called before threads that log are started.
 absl::Status SetUpLog(const LogSettings& settings);
 

@@ -7,6 +7,14 @@
 namespace cairn::node {
 
 void News::Tell(const raft::GroupStatus& status, std::uint64_t snapshots) {
+  if (status.disk_stalled != disk_stalled_) {
+    disk_stalled_ = status.disk_stalled;
+    if (disk_stalled_) {
+      LogWarning("the log's disk does not answer; until it does, this member leaves the lead to others");
+    } else {
+      LogInfo("the log's disk answers again");
+    }
+  }
   if (status.leader != leader_) {
     leader_ = status.leader;
     LogInfo(status.is_leader() ? "leading"

@@ -25,8 +25,9 @@ class News {
   const std::string client_urls_;
   const std::string peer_urls_;
   bool announced_ = false;              // That it serves.
-  std::optional<raft::NodeId> leader_;  // As last logged, as is the next.
+  std::optional<raft::NodeId> leader_;  // As last logged, as are the next two.
   std::uint64_t snapshots_ = 0;
+  bool disk_stalled_ = false;
   std::set<raft::NodeId> told_of_lost_;  // Members that lost what they had acknowledged.
 };
 

@@ -76,6 +76,7 @@ struct GroupStatus {
   // Followers whose log lacks what they had acknowledged: their disks cannot be trusted. Known to the leader.
   std::vector<NodeId> lost_acknowledged;
   std::vector<FollowerStatus> followers = {};  // On the leader; else empty.
+  bool disk_stalled = false;  // The log's disk has not answered for so long that this member will not lead.
   [[nodiscard]] bool is_leader() const { return leader == self; }
 };
 

@@ -542,7 +542,8 @@ GroupStatus Replica::Describe() const {
           .pending_proposals = clients_.proposals.count(),
           .leader_changes = metrics_.leader_changes.load(std::memory_order_relaxed),
           .lost_acknowledged = std::move(lost_acknowledged),
-          .followers = std::move(followers)};
+          .followers = std::move(followers),
+          .disk_stalled = succession_.disk_stalled()};
 }
 
 void Replica::UpdateMetrics() {

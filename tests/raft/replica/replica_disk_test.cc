@@ -112,8 +112,10 @@ TEST(Replica, ALeaderWhoseDiskHangsHandsOverToTheBestFollower) {
   node.AcknowledgeAll(kOther);
   TickHearing(node, 79);
   EXPECT_THAT(node.Sent<TimeoutNow>(kOther), IsEmpty());
+  EXPECT_FALSE(node.replica.Describe().disk_stalled);
   node.AcknowledgeAll(kOther);
   TickHearing(node, 1);
+  EXPECT_TRUE(node.replica.Describe().disk_stalled);
   EXPECT_THAT(node.Sent<TimeoutNow>(kOther), SizeIs(1));
   EXPECT_TRUE(node.replica.core().is_leader());
 }
