@@ -152,6 +152,9 @@ void AddServer(const Backend& backend, MetricFamilies& out) {
   out.Gauge("cairn_raft_followers_lost_entries",
             "On the leader: followers whose log lacks what they had acknowledged.",
             static_cast<double>(raft.lost_acknowledged.size()));
+  out.Gauge("cairn_raft_throttled",
+            "On the leader: 1 while writes are slowed for a follower that is far behind.",
+            static_cast<double>(replica.throttled.load(std::memory_order_relaxed)));
   out.Counter("cairn_raft_commits_contradicting_total",
               "Committed entries that claim to be proposals of this member and are not.",
               replica.commits_contradicting);

@@ -69,6 +69,13 @@ std::vector<NodeId> LogKeeper::OverdrawnPins() const {
   return overdrawn;
 }
 
+bool LogKeeper::FarBehind(NodeId peer, Index match) const {
+  if (const auto pin = pins_.find(peer); pin != pins_.end() && match < pin->second) {
+    return BytesBetween(pin->second, last()) > options_.max_pinned_bytes / 2;
+  }
+  return match >= first_kept_ && match < last() && BytesBetween(match, last()) > options_.max_lag_bytes;
+}
+
 std::optional<Index> LogKeeper::Release() {
   const Index safe =
       Sabotaged("truncate-log-past-the-flushed-state") ? applied_ : std::min(flushed_, applied_);

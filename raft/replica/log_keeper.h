@@ -40,6 +40,10 @@ class LogKeeper {
   // Pins that keep more than ReplicaOptions::max_pinned_bytes.
   [[nodiscard]] std::vector<NodeId> OverdrawnPins() const;
 
+  // Whether `peer`, which has the log up to `match`, can still get the rest from it and is about to lose that
+  // chance: see ReplicaOptions::max_lag_bytes.
+  [[nodiscard]] bool FarBehind(NodeId peer, Index match) const;
+
   // Up to where the log may go now, if that is further than before. The caller lets it go.
   std::optional<Index> Release();
 

@@ -59,6 +59,7 @@ struct ReplicaMetrics {
   // The inbox was full, applier or disk too far behind, or it was nothing that a peer may send.
   Counter peer_messages_dropped{0};
   Counter commits_contradicting{0};  // Entries that claim to be our clients' and were not sent so.
+  Counter throttled{0};              // A gauge: 1 while writes are slowed for a follower that is far behind.
   Counter snapshot_points{0};
   Counter snapshots_sent{0};
   Counter snapshots_failed{0};  // To a peer; includes those aborted at ReplicaOptions::max_pinned_bytes.

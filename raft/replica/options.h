@@ -56,6 +56,11 @@ struct ReplicaOptions {
   // What may be kept for the receiver of a snapshot. A transfer that would need more is aborted, and the next
   // one to that peer waits, longer each time.
   std::uint64_t max_pinned_bytes = 512 << 20;
+
+  // While a follower that answers lacks more of the log than this, or the receiver of a snapshot has used
+  // half of what may be kept for it, a leader takes ordinary commands no faster than that.
+  std::uint64_t max_lag_bytes = 32 << 20;
+  std::uint64_t throttled_bytes_per_second = 16 << 20;
 };
 
 }  // namespace cairn::raft

@@ -72,8 +72,12 @@ void OutgoingSnapshots::Tick(const std::vector<PeerStatus>& peers, Term term, In
     const auto peer = std::ranges::find(peers, to, &PeerStatus::id);
     const auto pin = log_.pins().find(to);
     const bool member = peer != peers.end();
-    const bool caught_up = member && peer->state == PeerStatus::State::kReplicate && !transfer.sending &&
-                           (pin == log_.pins().end() || peer->match >= pin->second);
+    const bool replicates = member && peer->state == PeerStatus::State::kReplicate && !transfer.sending;
+    const bool pinned = pin != log_.pins().end();
+    // Not only the snapshot's index: during a long transfer the state was flushed again, and the log would go
+    // up to there.
+    const bool caught_up = replicates && (!pinned || peer->match >= flushed);
+    if (replicates && pinned) log_.Pin(to, std::max(pin->second, peer->match));
     if (!member || caught_up) log_.Unpin(to);
     if (!member && transfer.sending) Cancel(to, transfer);
     it = caught_up || (!member && !transfer.sending) ? transfers_.erase(it) : std::next(it);

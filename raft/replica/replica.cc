@@ -63,6 +63,7 @@ Replica::Replica(const ReplicaOptions& options, const RestoredState& restored, c
       backlog_(restored.applied, {.entries = options.max_unapplied_entries,
                                   .bytes = options.max_unapplied_bytes,
                                   .wait_ticks = std::max<std::uint64_t>(election_ticks_ / 2, 1)}),
+      throttle_(options.throttled_bytes_per_second * static_cast<std::uint64_t>(options.tick.count()) / 1000),
       log_end_(restored.entries.empty() ? restored.base.last.index : restored.entries.back().id.index) {
   CAIRN_ASSERT(options.origin != 0, "an origin of 0 names nobody");
   clock_.Applied(restored.base.time);
@@ -139,6 +140,17 @@ void Replica::Tick() {
   if (leader_) clients_.proposals.RefuseDueBy(tick_ + budget_ticks_ / 3);
   if (LeaderlessForLong()) clients_.GiveUpWithoutLeader();
   KeepLogShort();
+  ThrottleForFollowers();
+}
+
+void Replica::ThrottleForFollowers() {
+  const auto far_behind = [this](const PeerStatus& peer) {
+    return peer.recently_active && log_keeper_.FarBehind(peer.id, peer.match);
+  };
+  const bool wanted = core_.is_leader() && std::ranges::any_of(core_.status().peers, far_behind);
+  if (wanted) CAIRN_PROBE("replica_throttled_for_a_follower");
+  throttle_.Tick(wanted);
+  metrics_.throttled.store(wanted ? 1 : 0, std::memory_order_relaxed);
 }
 
 void Replica::KeepLogShort() {
@@ -322,7 +334,7 @@ void Replica::ProposeWaiting(MonotonicTime now) {
   std::size_t urgent_room = TooFarBehind() ? 0 : room - room / 4;
   room -= urgent_room;
   ProposeLane(Lane::kUrgent, now, urgent_room);
-  room += urgent_room;
+  room = throttle_.Room(room + urgent_room);
   ProposeLane(Lane::kOrdinary, now, room);
 }
 
@@ -448,13 +460,18 @@ void Replica::Install(const SnapshotMeta& meta) {
 }
 
 void Replica::StartWrite(WriteNumber write, std::optional<HardState> hard_state, std::vector<Entry> entries) {
+  std::size_t bytes = 0;
   for (const Entry& entry : entries) {
+    bytes += entry.payload.size();
     if (entry.kind != EntryKind::kMembership) continue;
     // In force from now on, committed or not: whoever is new must be reachable to count.
     if (auto membership = DecodeMembership(entry.payload.bytes()); membership.ok())
       peers_.Appended(entry.id.index, *membership);
   }
-  if (!entries.empty()) log_end_ = entries.back().id.index;
+  if (!entries.empty()) {
+    log_end_ = entries.back().id.index;
+    throttle_.Took(entries.size(), bytes);
+  }
   log_.Write(write, hard_state, std::move(entries), tick_);
 }
 

@@ -24,6 +24,7 @@
 #include "raft/replica/ports.h"
 #include "raft/replica/received_snapshots.h"
 #include "raft/replica/succession.h"
+#include "raft/replica/throttle.h"
 
 namespace cairn::raft {
 
@@ -121,6 +122,7 @@ class Replica final : public ReplicaEvents {
   Forwards& forwards(Lane lane) { return lane == Lane::kUrgent ? urgent_forwards_ : ordinary_forwards_; }
   [[nodiscard]] bool MayStep(const Message& message) const;
   void InstalledAndReset(const SnapshotMeta& meta);
+  void ThrottleForFollowers();
   void KeepLogShort();
   void ReleaseLog();
 
@@ -150,6 +152,7 @@ class Replica final : public ReplicaEvents {
   OutgoingSnapshots snapshots_;
   Succession succession_;
   ApplyBacklog backlog_;
+  Throttle throttle_;
   Forwards ordinary_forwards_;
   Forwards urgent_forwards_;
   ReceivedSnapshots received_;  // Stepped into the core since the last turn.

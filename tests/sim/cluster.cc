@@ -42,6 +42,8 @@ MemberOptions Cluster::SmallOptions() {
   options.replica.snapshot_count = 40;
   options.replica.snapshot_bytes = 1;
   options.replica.margin_entries = 20;
+  options.replica.max_lag_bytes = 4 << 10;
+  options.replica.throttled_bytes_per_second = 8 << 10;
   options.replica.core.max_append_entries = 8;
   options.replica.core.max_committed_bytes = 64;
   options.replica.max_sent_bytes = 256;

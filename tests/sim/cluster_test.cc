@@ -421,7 +421,7 @@ TEST(Simulation, ReachesTheRareBranches) {
         "replica_read_round_asked_again", "replica_log_pinned_for_snapshot", "replica_snapshot_backed_off",
         "reconcile_state_ahead_of_log", "append_cut_tail", "peer_needs_snapshot", "check_quorum_stepped_down",
         "transfer_timed_out", "broken_stream_pre_vote", "replica_disk_stalled_hands_over",
-        "replica_append_dropped_for_backlog"}) {
+        "replica_append_dropped_for_backlog", "replica_throttled_for_a_follower"}) {
     EXPECT_GT(hits[name], 0U) << name;
   }
 }

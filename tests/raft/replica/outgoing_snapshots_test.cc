@@ -90,6 +90,32 @@ TEST_F(OutgoingSnapshotsTest, ToAMemberThatIsRemovedIsForgottenIfItHasEnded) {
   EXPECT_TRUE(sender_.idle());
 }
 
+// The state was flushed again during the transfer. Or the receiver would need the next snapshot at once.
+TEST_F(OutgoingSnapshotsTest, TheLogIsKeptUntilTheReceiverHasWhatIsFlushed) {
+  sender_.Ended(kTo, OutgoingSnapshots::Outcome::kReceived, 5);
+  for (const Index match : {Index{20}, Index{34}}) {
+    sender_.Tick({Peer(PeerStatus::State::kReplicate, match)}, Term{5}, Index{35}, 6);
+    EXPECT_THAT(log_.pins(), ElementsAre(std::pair(kTo, match)));
+  }
+  sender_.Tick({Peer(PeerStatus::State::kReplicate, Index{35})}, Term{5}, Index{35}, 7);
+  EXPECT_THAT(log_.pins(), IsEmpty());
+  EXPECT_TRUE(sender_.idle());
+}
+
+TEST(LogKeeper, TheReceiverOfASnapshotIsFarBehindAtHalfOfWhatMayBeKeptForIt) {
+  ReplicaOptions options = OneReplica::SmallOptions();
+  options.max_lag_bytes = 1;
+  options.max_pinned_bytes = 10'000;
+  LogKeeper log(options, OneReplica::Fresh({NodeId{1}, kTo}));
+  for (std::uint64_t index = 1; index <= 10; ++index) {
+    log.Committed(CommandEntry(Term{5}, Index{index}, {}, std::string(1000, 'x')));
+  }
+  log.Pin(kTo, Index{6});
+  EXPECT_FALSE(log.FarBehind(kTo, Index{0}));
+  log.Pin(kTo, Index{5});
+  EXPECT_TRUE(log.FarBehind(kTo, Index{0}));
+}
+
 TEST_F(OutgoingSnapshotsTest, AFailedOneIsRepeatedAfterAPause) {
   sender_.Ended(kTo, OutgoingSnapshots::Outcome::kFailed, 2);
   EXPECT_THAT(log_.pins(), IsEmpty());  // Nobody waits for the log behind it.
