@@ -69,11 +69,23 @@ std::vector<NodeId> LogKeeper::OverdrawnPins() const {
   return overdrawn;
 }
 
-bool LogKeeper::FarBehind(NodeId peer, Index match) const {
-  if (const auto pin = pins_.find(peer); pin != pins_.end() && match < pin->second) {
-    return BytesBetween(pin->second, last()) > options_.max_pinned_bytes / 2;
+bool LogKeeper::WatchFollowers(const std::vector<PeerStatus>& peers) {
+  const std::uint64_t half = options_.max_pinned_bytes / 2;
+  bool far_behind = false;
+  lagging_at_.reset();
+  for (const PeerStatus& peer : peers) {
+    if (!peer.recently_active) continue;
+    if (const auto pin = pins_.find(peer.id); pin != pins_.end() && peer.match < pin->second) {
+      if (BytesBetween(pin->second, last()) > half) far_behind = true;
+      continue;
+    }
+    if (peer.match < first_kept_ || peer.match >= last()) continue;
+    const std::uint64_t lag = BytesBetween(peer.match, last());
+    if (lag <= options_.max_lag_bytes) continue;
+    far_behind = true;
+    if (lag <= half) lagging_at_ = std::min(lagging_at_.value_or(peer.match), peer.match);
   }
-  return match >= first_kept_ && match < last() && BytesBetween(match, last()) > options_.max_lag_bytes;
+  return far_behind;
 }
 
 std::optional<Index> LogKeeper::Release() {
@@ -84,6 +96,7 @@ std::optional<Index> LogKeeper::Release() {
     if (from < to) CAIRN_PROBE("replica_log_pinned_for_snapshot");
     to = std::min(to, from);
   }
+  if (lagging_at_) to = std::min(to, *lagging_at_);
   if (to <= first_kept_) return std::nullopt;
   const auto count = static_cast<std::ptrdiff_t>(to.value() - first_kept_.value());
   total_before_ = TotalThrough(to);

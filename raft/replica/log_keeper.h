@@ -40,9 +40,9 @@ class LogKeeper {
   // Pins that keep more than ReplicaOptions::max_pinned_bytes.
   [[nodiscard]] std::vector<NodeId> OverdrawnPins() const;
 
-  // Whether `peer`, which has the log up to `match`, can still get the rest from it and is about to lose that
-  // chance: see ReplicaOptions::max_lag_bytes.
-  [[nodiscard]] bool FarBehind(NodeId peer, Index match) const;
+  // `peers`: the leader's view of its followers, now; empty on others. Whether one that answers is far behind
+  // and can still catch up (ReplicaOptions::max_lag_bytes). What such ones lack stays until the next call.
+  [[nodiscard]] bool WatchFollowers(const std::vector<PeerStatus>& peers);
 
   // Up to where the log may go now, if that is further than before. The caller lets it go.
   std::optional<Index> Release();
@@ -68,6 +68,7 @@ class LogKeeper {
   bool flushing_ = false;
   std::uint64_t last_flush_tick_ = 0;
   std::map<NodeId, Index> pins_;
+  std::optional<Index> lagging_at_;  // The least match of the followers for which the log is kept.
 };
 
 }  // namespace cairn::raft

@@ -37,7 +37,8 @@ struct ReplicaOptions {
   // leader refuses proposals (kOverloaded), its own clients' and others', and a follower lets entries be
   // lost.
   std::size_t max_unapplied_entries = 65536;
-  std::size_t max_unapplied_bytes = 128 << 20;
+  std::size_t max_unapplied_bytes = 32
+                                    << 20;  // A follower's reads wait for it, and its leader does not see it.
   std::size_t max_unpersisted_bytes = 128 << 20;
 
   // A snapshot point (flush of the state, release of the log) comes when `snapshot_count` entries have been
@@ -57,8 +58,9 @@ struct ReplicaOptions {
   // one to that peer waits, longer each time.
   std::uint64_t max_pinned_bytes = 512 << 20;
 
-  // While a follower that answers lacks more of the log than this, or the receiver of a snapshot has used
-  // half of what may be kept for it, a leader takes ordinary commands no faster than that.
+  // While a follower that answers lacks more of the log than this, a leader takes ordinary commands no faster
+  // than that, and keeps the log for it up to half of `max_pinned_bytes`. It slows down for the receiver of a
+  // snapshot, too, once that has used the same half.
   std::uint64_t max_lag_bytes = 32 << 20;
   std::uint64_t throttled_bytes_per_second = 16 << 20;
 };

@@ -144,10 +144,8 @@ void Replica::Tick() {
 }
 
 void Replica::ThrottleForFollowers() {
-  const auto far_behind = [this](const PeerStatus& peer) {
-    return peer.recently_active && log_keeper_.FarBehind(peer.id, peer.match);
-  };
-  const bool wanted = core_.is_leader() && std::ranges::any_of(core_.status().peers, far_behind);
+  const bool wanted =
+      log_keeper_.WatchFollowers(core_.is_leader() ? core_.status().peers : std::vector<PeerStatus>{});
   if (wanted) CAIRN_PROBE("replica_throttled_for_a_follower");
   throttle_.Tick(wanted);
   metrics_.throttled.store(wanted ? 1 : 0, std::memory_order_relaxed);

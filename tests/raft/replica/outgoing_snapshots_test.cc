@@ -102,7 +102,7 @@ TEST_F(OutgoingSnapshotsTest, TheLogIsKeptUntilTheReceiverHasWhatIsFlushed) {
   EXPECT_TRUE(sender_.idle());
 }
 
-TEST(LogKeeper, TheReceiverOfASnapshotIsFarBehindAtHalfOfWhatMayBeKeptForIt) {
+TEST_F(OutgoingSnapshotsTest, AReceiverIsFarBehindAtHalfOfWhatMayBeKeptForIt) {
   ReplicaOptions options = OneReplica::SmallOptions();
   options.max_lag_bytes = 1;
   options.max_pinned_bytes = 10'000;
@@ -111,9 +111,9 @@ TEST(LogKeeper, TheReceiverOfASnapshotIsFarBehindAtHalfOfWhatMayBeKeptForIt) {
     log.Committed(CommandEntry(Term{5}, Index{index}, {}, std::string(1000, 'x')));
   }
   log.Pin(kTo, Index{6});
-  EXPECT_FALSE(log.FarBehind(kTo, Index{0}));
+  EXPECT_FALSE(log.WatchFollowers({Peer(PeerStatus::State::kSnapshot, Index{0})}));
   log.Pin(kTo, Index{5});
-  EXPECT_TRUE(log.FarBehind(kTo, Index{0}));
+  EXPECT_TRUE(log.WatchFollowers({Peer(PeerStatus::State::kSnapshot, Index{0})}));
 }
 
 TEST_F(OutgoingSnapshotsTest, AFailedOneIsRepeatedAfterAPause) {

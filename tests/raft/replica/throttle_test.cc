@@ -1,5 +1,6 @@
 #include "raft/replica/throttle.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <string>
@@ -44,6 +45,7 @@ class ReplicaThrottle : public ::testing::Test {
     };
     options.max_lag_bytes = 20 * kCommandBytes;
     options.throttled_bytes_per_second = 100 * kCommandBytes;
+    options.max_pinned_bytes = 100 * kCommandBytes;
     options.snapshot_count = 1;
     options.margin_entries = 1;
     return options;
@@ -92,10 +94,14 @@ TEST_F(ReplicaThrottle, OneThatIsSilentSlowsNobody) {
   EXPECT_EQ(Flood(5, /*other_answers=*/false), 50U);
 }
 
-TEST_F(ReplicaThrottle, OneThatTheLogHasLeftBehindSlowsNobody) {
+TEST_F(ReplicaThrottle, TheLogIsKeptForItUpToABoundAndThenItSlowsNobody) {
+  const auto flush = [&] { node_.replica.OnFlushed({.term = node_.term(), .index = node_.last()}); };
   Flood(5);
-  ASSERT_EQ(node_.metrics.throttled, 1U);
-  node_.replica.OnFlushed({.term = node_.term(), .index = node_.last()});
+  flush();
+  EXPECT_THAT(node_.log.releases, ::testing::ElementsAre(Index{1}));
+  EXPECT_EQ(Flood(30), 30U);
+  flush();
+  EXPECT_EQ(node_.log.releases.back(), Previous(node_.last()));
   Flood(1);
   EXPECT_EQ(Flood(5), 50U);
 }
