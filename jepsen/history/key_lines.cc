@@ -109,13 +109,13 @@ std::string_view WrongWith(const Line& line) {
   if (!line.outcome.has_value()) return "\"outcome\" is missing";
   if (line.key.value_or(kNoText) == kNoText) return "\"key\" is missing";
   if (line.end.has_value() && *line.end < *line.start) return "it ends before it starts";
-  if (line.end == KeyOperation::kNever) return "\"end\" is too large";
   if (line.version > std::numeric_limits<std::int32_t>::max()) return "\"version\" is too large";
   const bool writes = line.call == KeyCall::kPut || line.call == KeyCall::kCas;
   if (writes && line.value.value_or(kNoText) == kNoText) return "it writes no \"value\"";
   if (line.call == KeyCall::kCas && !line.from.has_value()) return "a cas has no \"from\"";
   if (*line.outcome != Outcome::kOk) return "";
   if (!line.end.has_value()) return "it was answered, and has no \"end\"";
+  if (line.end == KeyOperation::kNever) return "\"end\" is too large";
   if (line.call == KeyCall::kGet && !line.value.has_value())
     return "a get was answered, and has no \"value\"";
   if (line.call == KeyCall::kCas && !line.applied.has_value())

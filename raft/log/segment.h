@@ -18,8 +18,8 @@ namespace cairn::raft {
 // thread-safe; the disk must outlive it.
 class Segment {
  public:
-  // Makes the file `spare` the segment of `header`, whose `bytes` become the file's. When OK is returned,
-  // name and header are durable, so that a batch may rely on both.
+  // Makes the file `spare` the segment of `header`, in which it fills in `bytes`. When OK is returned, name
+  // and header are durable, so that a batch may rely on both.
   static absl::StatusOr<std::unique_ptr<Segment>> Begin(Disk& disk, const std::string& spare,
                                                         SegmentHeader header);
 

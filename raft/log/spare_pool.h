@@ -17,12 +17,12 @@ namespace cairn::raft {
 // the directory knows its new name, see Recycle(). Not thread-safe; the disk must outlive it.
 class SparePool {
  public:
-  // Adopts the spares that are there and removes the unfinished. REQUIRES: the directory was synced since its
-  // last change, or a power loss could give a spare its old name back after it was overwritten.
+  // Adopts the spares that have their full size and removes the others. REQUIRES: the directory was synced
+  // since its last change, or a power loss could give a spare its old name back after it was overwritten.
   static absl::StatusOr<SparePool> Open(Disk& disk, std::uint64_t segment_bytes, int target);
 
   // The name of a file with at least `bytes`. No longer in the pool. A write waits for this, so no zeroes are
-  // written here: if no spare is ready, the file has its room and only dearer syncs.
+  // written here: if no spare is ready, the file is only allocated, and its syncs are dearer.
   absl::StatusOr<std::string> Take(std::uint64_t bytes);
 
   // Makes the file `name` a spare, or removes it if there are more than the target already or its size is not

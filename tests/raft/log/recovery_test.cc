@@ -88,6 +88,15 @@ TEST(LogRecovery, ASealedSegmentThatWasCutIsRot) {
   EXPECT_THAT(std::string(MessageOf(status)), HasSubstr("offset 5000"));
 }
 
+TEST(LogRecovery, SoIsOneWhoseHeaderDoesNotSayItsSize) {
+  SimDisk disk;
+  const std::string name = WriteSegments(disk)[1];
+  SegmentHeader header = DecodeSegmentHeader(disk.Contents(name)).value();
+  header.bytes = 0;  // As in format 1.
+  disk.Put(name, EncodeSegmentHeader(header) + disk.Contents(name).substr(kSegmentHeaderBytes, 904));
+  EXPECT_THAT(std::string(MessageOf(Recover(disk).status())), HasSubstr("offset 5000: the file is cut"));
+}
+
 TEST(LogRecovery, ALastSegmentThatWasCutIsRot) {
   SimDisk disk;
   const std::string last = WriteSegments(disk).back();
