@@ -37,8 +37,7 @@ struct ReplicaOptions {
   // leader refuses proposals (kOverloaded), its own clients' and others', and a follower lets entries be
   // lost.
   std::size_t max_unapplied_entries = 65536;
-  std::size_t max_unapplied_bytes = 32
-                                    << 20;  // A follower's reads wait for it, and its leader does not see it.
+  std::size_t max_unapplied_bytes = 32 << 20;  // A follower's reads wait for it, unseen by its leader.
   std::size_t max_unpersisted_bytes = 128 << 20;
 
   // A snapshot point (flush of the state, release of the log) comes when `snapshot_count` entries have been
