@@ -38,6 +38,7 @@
 #include "kv/space/quota.h"
 #include "kv/store/schema.h"
 #include "kv/watch/hub.h"
+#include "raft/base/entropy.h"
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"
 #include "raft/log/recovery.h"

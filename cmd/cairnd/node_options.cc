@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <chrono>
-#include <random>
 
 #include "cairn_version.h"
 #include "kv/apply/command_lane.h"
+#include "raft/base/entropy.h"
 
 namespace cairn::node {
 namespace {
@@ -15,14 +15,6 @@ constexpr std::chrono::milliseconds kTick{10};
 constexpr std::size_t kCommandOverhead = 512 << 10;
 
 }  // namespace
-
-std::uint64_t RandomNonZero() {
-  std::random_device device;
-  while (true) {
-    const std::uint64_t value = std::uint64_t{device()} << 32 | device();
-    if (value != 0) return value;
-  }
-}
 
 raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Identity& identity) {
   raft::ReplicaOptions options;

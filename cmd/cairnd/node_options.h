@@ -15,7 +15,4 @@ raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Identity& 
 kv::ApiOptions ApiOptionsOf(const Settings& settings);
 kv::WatchOptions WatchOptionsOf(const Settings& settings);
 
-// From the system's source of randomness: for ids and seeds that no other start shall have.
-std::uint64_t RandomNonZero();
-
 }  // namespace cairn::node

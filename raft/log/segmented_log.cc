@@ -4,10 +4,10 @@
 
 #include <algorithm>
 #include <deque>
-#include <random>
 #include <utility>
 
 #include "raft/base/assert.h"
+#include "raft/base/entropy.h"
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
@@ -19,14 +19,6 @@
 #include "raft/log/spare_pool.h"
 
 namespace cairn::raft {
-namespace {
-
-Salt DrawSalt() {
-  std::random_device device;
-  return Salt{std::uniform_int_distribution<std::uint64_t>(1)(device)};
-}
-
-}  // namespace
 
 struct SegmentedLog::State {
   State(Disk& disk_in, SparePool pool_in, Salt salt_in, const LogContents& contents)
@@ -74,8 +66,8 @@ absl::StatusOr<SegmentedLog::Opened> SegmentedLog::Open(Disk& disk, const LogOpt
   CAIRN_ASSIGN_OR_RETURN(
       SparePool pool,
       SparePool::Open(disk, RoundUp(options.segment_bytes, kSegmentHeaderBytes), options.spare_segments));
-  auto state = std::make_unique<State>(disk, std::move(pool), options.salt ? *options.salt : DrawSalt(),
-                                       found.contents);
+  auto state = std::make_unique<State>(disk, std::move(pool),
+                                       options.salt ? *options.salt : Salt{RandomNonZero()}, found.contents);
   if (found.segments.empty()) {
     CAIRN_RETURN_IF_ERROR(state->pool.PrepareOne());
     CAIRN_RETURN_IF_ERROR(state->BeginSegment(/*starts_anew=*/true, found.contents.base,
