@@ -5,7 +5,7 @@
 
 #include "cairn_version.h"
 #include "kv/apply/command_lane.h"
-#include "raft/base/entropy.h"
+#include "raft/log/entropy.h"
 
 namespace cairn::node {
 namespace {

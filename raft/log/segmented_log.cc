@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "raft/base/assert.h"
-#include "raft/base/entropy.h"
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
+#include "raft/log/entropy.h"
 #include "raft/log/format.h"
 #include "raft/log/log_tail.h"
 #include "raft/log/record_writer.h"
