@@ -27,12 +27,18 @@ absl::Status Compactor::Load() {
       const schema::Compaction stored,
       ReadMeta(generation_.kv(), schema::kCompactionRow, schema::DecodeCompaction, schema::Compaction{}));
   done_.store(stored.done.value());
+  target_.store(stored.target.value());
   if (stored.target != stored.done) {
     CAIRN_PROBE("compaction_resumed");
     progress_ = stored;
     next_ = stored.next;
   }
   return absl::OkStatus();
+}
+
+bool Compactor::overtaken() const {
+  const Revision target{target_.load()};
+  return done() < target && target < generation_.compacted();
 }
 
 absl::StatusOr<bool> Compactor::Step() {
@@ -42,7 +48,7 @@ absl::StatusOr<bool> Compactor::Step() {
     // Begins at the old mark itself: a deletion there was kept for the watchers.
     next_ = {.main = std::max(done(), Revision{0}), .sub = 0};
     progress_ = schema::Compaction{.done = done(), .target = target, .next = next_};
-    window_.clear();
+    target_.store(target.value());
   }
   CAIRN_ASSIGN_OR_RETURN(const Revision watermark, ReadMeta(generation_.kv(), schema::kWatermarkRow,
                                                             schema::DecodeRevision, Revision{0}));
@@ -96,7 +102,7 @@ absl::Status Compactor::Look(RevisionId id, const schema::Change& change, WriteB
   window_.push_back({.id = id, .dead = dead_itself});
   if (change.previous && IsDue(id, *change.previous)) {
     CAIRN_RETURN_IF_ERROR(DropIndexRow(kv->key, *change.previous, Dead::kReplaced, batch));
-    MarkDead(*change.previous, batch);
+    MarkDead(*change.previous);
   }
   if (dead_itself) return DropIndexRow(kv->key, id, Dead::kDeletion, batch);
   return absl::OkStatus();
@@ -121,13 +127,13 @@ absl::Status Compactor::DropIndexRow(std::string_view key, RevisionId id, Dead d
   return absl::OkStatus();
 }
 
-void Compactor::MarkDead(RevisionId id, WriteBatch& batch) {
+void Compactor::MarkDead(RevisionId id) {
   const auto found = std::lower_bound(window_.begin(), window_.end(), id,
                                       [](const Seen& seen, RevisionId wanted) { return seen.id < wanted; });
   if (found != window_.end() && found->id == id) {
     found->dead = true;
   } else {
-    batch.Delete(Family::kRevisions, schema::RevisionKey(id));  // From before the window.
+    dead_before_.push_back(id);
   }
 }
 
@@ -136,6 +142,11 @@ void Compactor::MarkDead(RevisionId id, WriteBatch& batch) {
 absl::Status Compactor::EndWindow(RevisionId next, bool finished) {
   OrderedKv& kv = generation_.kv();
   const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
+  std::ranges::sort(dead_before_);
+  for (const RevisionId id : dead_before_) {
+    batch->Delete(Family::kRevisions, schema::RevisionKey(id));
+    CAIRN_RETURN_IF_ERROR(WriteIfLarge(kv, *batch));
+  }
   for (auto it = window_.begin(); it != window_.end();) {
     const auto end =
         std::find_if(it, window_.end(), [it](const Seen& seen) { return seen.dead != it->dead; });
@@ -156,6 +167,7 @@ absl::Status Compactor::EndWindow(RevisionId next, bool finished) {
   batch->Put(Family::kMeta, schema::kCompactionRow, schema::EncodeCompaction(*progress_));
   CAIRN_RETURN_IF_ERROR(kv.Write(*batch));
   window_.clear();
+  dead_before_.clear();
   if (finished) {
     done_.store(progress_->done.value());
     progress_.reset();

@@ -22,9 +22,10 @@ class WriteBatch;
 // version it replaced: that one is dead, and so is a deletion older than the new mark. All changes *at* the
 // mark are still shown to a watcher, and go with the next compaction. The walk is cut into windows; the index
 // rows of a step go at once, the records of a window at its end, together with the progress, so that an
-// interrupted window is simply walked again. Long runs of dead neighbours cost one range deletion.
+// interrupted window is simply walked again. Records wait for that also because each flush
+// with deletions of them is dear (ADR 20). Long runs of dead neighbours cost one range deletion.
 //
-// One thread, the worker's, except for done().
+// One thread, the worker's, except for done() and overtaken().
 class Compactor {
  public:
   explicit Compactor(Generation& generation) : generation_(generation) {}
@@ -35,6 +36,9 @@ class Compactor {
 
   // History is removed up to here. Thread-safe.
   [[nodiscard]] Revision done() const { return Revision{done_.load()}; }
+
+  // The mark has moved on before the walk came to it: history may be made faster than it goes. Thread-safe.
+  [[nodiscard]] bool overtaken() const;
 
   // Reads how far an earlier life came. Before any other call.
   absl::Status Load();
@@ -51,14 +55,16 @@ class Compactor {
   // A version that was replaced has a row among the older ones; a deletion may be the newest of its key.
   enum class Dead : std::uint8_t { kReplaced, kDeletion };
   absl::Status DropIndexRow(std::string_view key, RevisionId id, Dead dead, WriteBatch& batch) const;
-  void MarkDead(RevisionId id, WriteBatch& batch);
+  void MarkDead(RevisionId id);
   absl::Status EndWindow(RevisionId next, bool finished);
 
   Generation& generation_;
   std::atomic<std::int64_t> done_{kNeverCompacted.value()};
+  std::atomic<std::int64_t> target_{kNeverCompacted.value()};  // Of the last walk that began.
   std::optional<schema::Compaction> progress_;  // Nothing: idle. `next` moves with the windows.
   RevisionId next_{};                           // Within the window.
   std::vector<Seen> window_;                    // Records of the window so far, ascending.
+  std::vector<RevisionId> dead_before_;         // Older ones that they have replaced.
 };
 
 }  // namespace cairn::kv

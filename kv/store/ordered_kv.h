@@ -125,6 +125,8 @@ class OrderedKv {
 
   // Written since the last FlushAll() began. Cheap.
   [[nodiscard]] virtual std::uint64_t unflushed_bytes() const = 0;
+  // Its own work in the background is so far behind that writes will soon have to wait for it. Never waits.
+  [[nodiscard]] virtual bool upkeep_lags() const { return false; }
   [[nodiscard]] virtual std::uint64_t bytes_on_disk() const = 0;
 };
 

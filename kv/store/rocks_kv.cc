@@ -2,13 +2,9 @@
 
 #include <rocksdb/cache.h>
 #include <rocksdb/db.h>
-#include <rocksdb/filter_policy.h>
-#include <rocksdb/memtablerep.h>
 #include <rocksdb/options.h>
 #include <rocksdb/sst_file_reader.h>
-#include <rocksdb/table.h>
 #include <rocksdb/utilities/checkpoint.h>
-#include <rocksdb/version.h>
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
@@ -19,9 +15,8 @@
 #include <vector>
 
 #include "kv/model/errors.h"
-#include "kv/store/flush_gate.h"
 #include "kv/store/rocks_bulk_write.h"
-#include "kv/store/rocks_log.h"
+#include "kv/store/rocks_options.h"
 #include "kv/store/rocks_status.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
@@ -102,14 +97,22 @@ class RocksBatch final : public WriteBatch {
   }
   void Delete(Family family, std::string_view key) override {
     Check(batch_.Delete(Handle(family), ToSlice(key)));
+    if (family == Family::kRevisions) last_deleted_ = key;
   }
   void DeleteRange(Family family, std::string_view from, std::string_view to) override {
     Check(batch_.DeleteRange(Handle(family), ToSlice(from), ToSlice(to)));
+    // Tables are cut only between rows (DeletionFront).
+    if (from < to) Delete(family, from);
   }
-  void Clear() override { batch_.Clear(); }
+  void Clear() override {
+    batch_.Clear();
+    last_deleted_.clear();
+  }
   [[nodiscard]] std::size_t bytes() const override { return batch_.GetDataSize(); }
 
   rocksdb::WriteBatch& batch() { return batch_; }
+  // Of `revisions`. Empty: none.
+  [[nodiscard]] std::string_view last_deleted() const { return last_deleted_; }
 
  private:
   rocksdb::ColumnFamilyHandle* Handle(Family family) { return families_[static_cast<std::size_t>(family)]; }
@@ -119,6 +122,7 @@ class RocksBatch final : public WriteBatch {
 
   const std::vector<rocksdb::ColumnFamilyHandle*>& families_;
   rocksdb::WriteBatch batch_;
+  std::string last_deleted_;
 };
 
 class RocksValue final : public PinnedValue {
@@ -169,13 +173,16 @@ class RocksCursor final : public Cursor {
 class RocksKv final : public OrderedKv {
  public:
   RocksKv(std::unique_ptr<rocksdb::DB> db, std::vector<rocksdb::ColumnFamilyHandle*> families,
-          std::shared_ptr<FlushGate> gate, const StoreOptions& options)
+          RocksHooks hooks, const StoreOptions& options)
       : db_(std::move(db)),
         families_(std::move(families)),
-        gate_(std::move(gate)),
+        hooks_(std::move(hooks)),
         on_damage_(options.on_damage),
-        ingest_bytes_(options.ingest_bytes) {}
+        ingest_bytes_(options.ingest_bytes) {
+    hooks_.debt->Watch(families_);
+  }
   ~RocksKv() override {
+    hooks_.debt->Watch({});
     for (rocksdb::ColumnFamilyHandle* family : families_) {
       if (!db_->DestroyColumnFamilyHandle(family).ok()) continue;  // It fails only for a null handle.
     }
@@ -190,9 +197,10 @@ class RocksKv final : public OrderedKv {
 
   absl::Status Write(WriteBatch& batch) override {
     const std::size_t bytes = batch.bytes();
-    const auto admitted = gate_->AdmitWrite();
-    CAIRN_RETURN_IF_ERROR(
-        ToStatus(db_->Write(WithoutLog(), &static_cast<RocksBatch&>(batch).batch()), "writing a batch"));
+    auto& ours = static_cast<RocksBatch&>(batch);
+    if (!ours.last_deleted().empty()) hooks_.front->MoveTo(ours.last_deleted());
+    const auto admitted = hooks_.gate->AdmitWrite();
+    CAIRN_RETURN_IF_ERROR(ToStatus(db_->Write(WithoutLog(), &ours.batch()), "writing a batch"));
     written_.fetch_add(bytes, std::memory_order_relaxed);
     return absl::OkStatus();
   }
@@ -263,7 +271,7 @@ class RocksKv final : public OrderedKv {
     const std::uint64_t covered = written_.load(std::memory_order_relaxed);
     rocksdb::FlushOptions options;
     options.wait = true;
-    const auto admitted = gate_->AdmitFlush();
+    const auto admitted = hooks_.gate->AdmitFlush();
     // All families in one call: that, with atomic_flush, is what makes them durable as of one point.
     CAIRN_RETURN_IF_ERROR(ToStatus(db_->Flush(options, families_), "flushing"));
     std::uint64_t flushed = flushed_.load(std::memory_order_relaxed);
@@ -294,7 +302,7 @@ class RocksKv final : public OrderedKv {
       using enum rocksdb::BottommostLevelCompaction;
       options.bottommost_level_compaction = family == Handle(Family::kRevisions) ? kForce : kSkip;
       const rocksdb::Status status =
-          gate_->Guard(fill, [&] { return db_->CompactRange(options, family, nullptr, nullptr); });
+          hooks_.gate->Guard(fill, [&] { return db_->CompactRange(options, family, nullptr, nullptr); });
       if (status.IsManualCompactionPaused()) return absl::OkStatus();  // Cancelled.
       CAIRN_RETURN_IF_ERROR(ToStatus(status, "compacting everything"));
     }
@@ -321,6 +329,8 @@ class RocksKv final : public OrderedKv {
     return written_.load() - flushed;
   }
 
+  [[nodiscard]] bool upkeep_lags() const override { return hooks_.debt->high(); }
+
   [[nodiscard]] std::uint64_t bytes_on_disk() const override {
     std::uint64_t sum = 0;
     for (rocksdb::ColumnFamilyHandle* family : families_) {
@@ -335,7 +345,7 @@ class RocksKv final : public OrderedKv {
 
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<rocksdb::ColumnFamilyHandle*> families_;
-  const std::shared_ptr<FlushGate> gate_;
+  const RocksHooks hooks_;
   const OnDamage on_damage_;
   const std::size_t ingest_bytes_;
   std::atomic<std::uint64_t> written_{0};  // Bytes of all batches since opening.
@@ -343,101 +353,23 @@ class RocksKv final : public OrderedKv {
   std::atomic<std::uint64_t> flushed_{0};
 };
 
-rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& options,
-                                           const std::shared_ptr<rocksdb::Cache>& cache) {
-  rocksdb::BlockBasedTableOptions table;
-  table.block_cache = cache;
-  table.format_version = 5;
-  table.cache_index_and_filter_blocks = true;  // Else they would grow with the data, beside the cache.
-  table.pin_l0_filter_and_index_blocks_in_cache = true;
-  rocksdb::ColumnFamilyOptions result;
-  result.write_buffer_size = std::max<std::size_t>(options.memtable_bytes / 8, 256 << 10);
-  result.max_write_buffer_number = 3;
-  result.level_compaction_dynamic_level_bytes = true;
-  result.compression = rocksdb::kLZ4Compression;
-  result.disable_auto_compactions = options.background_jobs == 0;
-  if (family == Family::kRevisions) {
-    // Written in order: files do not overlap and move down unread.
-    result.write_buffer_size = options.memtable_bytes;
-    result.target_file_size_base = 32 << 20;
-    result.max_compaction_bytes = 128 << 20;  // What CompactAll() needs of a disk that may be nearly full.
-    // For deleted rows that a reader still saw when they reached the lowest level: nothing else may come
-    // there.
-    result.periodic_compaction_seconds = 7ULL * 24 * 3600;
-    table.block_size = 16 << 10;
-    // Most reads want one record. Its keys share little, so a restart for each costs next to nothing.
-    table.block_restart_interval = 1;
-    table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
-  } else if (family == Family::kIndex) {
-    result.write_buffer_size = options.memtable_bytes / 2;
-    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));  // Most new keys are answered by it.
-    // Filters and block indexes stay with their files, two bytes a row: those of a large file are more than a
-    // shard of the cache holds, and in pieces they make a look-up a third dearer.
-    table.cache_index_and_filter_blocks = false;
-    // Older files have pieces. RocksDB fetches a missing one from the disk even for a read that was told not
-    // to.
-    table.metadata_cache_options.partition_pinning = rocksdb::PinningTier::kAll;
-    // Few keys that are looked for are in the memtable, and its skip list takes long to say so.
-    result.memtable_whole_key_filtering = true;
-    result.memtable_prefix_bloom_size_ratio = 0.02;
-  } else if (family == Family::kVersions) {
-    // Only reads of the past come here, by seeking: no filters, and nothing of it stays in memory.
-    result.write_buffer_size = options.memtable_bytes / 2;
-    result.target_file_size_base = 16 << 20;  // The index of a file's blocks fits into a shard of the cache.
-    table.block_size = 8 << 10;
-  } else if (family == Family::kSession) {
-    // Written with every request of a session and read only on opening: it need not be in order before a
-    // flush.
-    result.memtable_factory = std::make_shared<rocksdb::VectorRepFactory>();
-  }
-  result.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  return result;
-}
-
-rocksdb::DBOptions Options(const StoreOptions& options, std::shared_ptr<FlushGate> gate) {
-  static rocksdb::Env* const kEnv = NewEnvForBulkWrites(rocksdb::FileSystem::Default()).release();
-  rocksdb::DBOptions result;
-  result.env = kEnv;
-  result.create_if_missing = true;
-  result.create_missing_column_families = true;
-  result.atomic_flush = true;
-  result.listeners.push_back(std::move(gate));
-  result.allow_concurrent_memtable_write = false;  // Only skip lists can.
-  result.max_background_jobs = std::max(options.background_jobs, 1);
-  // Nothing is ingested behind. But without this RocksDB 7 rewrites every file that has reached the lowest
-  // level, only to clear its sequence numbers, as soon as any reader lets go of a snapshot. Later it came to
-  // mean more.
-  result.allow_ingest_behind = ROCKSDB_MAJOR == 7;
-  result.max_open_files = 512;
-  result.avoid_unnecessary_blocking_io = true;  // Else the last reader of a file removes it, a poller too.
-  result.bytes_per_sync = 1 << 20;  // Spreads the writing of a large file instead of ending it with a stall.
-  // Else each file gets the room of a whole memtable, and giving back the rest holds up the log's syncs.
-  result.allow_fallocate = false;
-  result.info_log = MakeRocksLog(options.on_remark);
-  result.max_manifest_file_size = 16 << 20;
-  result.stats_dump_period_sec = 0;
-  result.stats_persist_period_sec = 0;
-  // Closing is not a flush: what is durable is what FlushAll() said, in a crash and in a test.
-  result.avoid_flush_during_shutdown = true;
-  return result;
-}
-
 // Opens all families with `open(options, directory, descriptors, &handles, &db)`.
 template <typename OpenDb>
 absl::StatusOr<std::unique_ptr<OrderedKv>> Open(const std::string& directory, const StoreOptions& options,
                                                 OpenDb&& open) {
   const std::shared_ptr<rocksdb::Cache> cache = rocksdb::NewLRUCache(options.block_cache_bytes);
+  const RocksHooks hooks;
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
   for (std::size_t i = 0; i < kFamilies; ++i) {
-    descriptors.emplace_back(kNames[i], FamilyOptions(static_cast<Family>(i), options, cache));
+    descriptors.emplace_back(kNames[i], FamilyOptions(static_cast<Family>(i), options, hooks, cache));
   }
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* opened = nullptr;
-  const auto gate = std::make_shared<FlushGate>();
-  const rocksdb::Status status = open(Options(options, gate), directory, descriptors, &handles, &opened);
+  const rocksdb::Status status =
+      open(DatabaseOptions(options, hooks), directory, descriptors, &handles, &opened);
   CAIRN_RETURN_IF_ERROR(ToStatus(status, fmt::format("opening {}", directory)));
   std::unique_ptr<rocksdb::DB> db(opened);
-  return std::make_unique<RocksKv>(std::move(db), std::move(handles), gate, options);
+  return std::make_unique<RocksKv>(std::move(db), std::move(handles), hooks, options);
 }
 
 }  // namespace
