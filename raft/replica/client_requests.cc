@@ -16,8 +16,10 @@ void ClientRequests::Tick(std::uint64_t tick, std::uint64_t election_ticks, std:
                           ReplicaMetrics& metrics) {
   proposals.Expire(tick, leader ? RaftError::kOverloaded : RaftError::kNoLeader);
   if (tick % kReadExpiryTicks == 0) reads.Expire(tick);
-  const std::size_t late = reads.Retry(tick > election_ticks ? tick - election_ticks : 0);
-  metrics.slow_read_indexes.fetch_add(late, std::memory_order_relaxed);
+  reads.Retry();
+  if (tick >= election_ticks) {
+    metrics.slow_read_indexes.fetch_add(reads.UnansweredOf(tick - election_ticks), std::memory_order_relaxed);
+  }
   transfers.Expire(tick);
 }
 

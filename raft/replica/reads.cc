@@ -50,18 +50,19 @@ void PendingReads::Applied(Index applied) {
   confirmed_.erase(confirmed_.begin(), end);
 }
 
-std::size_t PendingReads::Retry(std::uint64_t asked_before) {
+void PendingReads::Retry() {
   std::move(unconfirmed_.begin(), unconfirmed_.end(), std::back_inserter(waiting_));
   unconfirmed_.clear();
-  std::size_t late = 0;
-  for (auto it = rounds_.begin(); it != rounds_.end();) {
-    if (it->second.asked >= asked_before) break;  // Tokens rise with time.
-    CAIRN_PROBE("replica_read_round_asked_again");
-    std::move(it->second.reads.begin(), it->second.reads.end(), std::back_inserter(waiting_));
-    it = rounds_.erase(it);
-    ++late;
+}
+
+std::size_t PendingReads::UnansweredOf(std::uint64_t tick) const {
+  std::size_t count = 0;
+  for (const auto& [token, round] : rounds_) {
+    if (round.asked > tick) break;  // Tokens rise with time.
+    if (round.asked == tick) ++count;
   }
-  return late;
+  if (count > 0) CAIRN_PROBE("replica_read_round_slow");
+  return count;
 }
 
 void PendingReads::Expire(std::uint64_t tick) {

@@ -15,8 +15,8 @@ namespace cairn::raft {
 // The read barriers of this node's clients, from their arrival to their answer (thesis 6.4).
 //
 // All reads that wait at one moment share one token, the round. Confirmed at an index, a round waits until
-// that index is applied here. A read has no effect, so a round that was not confirmed, or was not answered
-// for long, is simply asked for anew: its readers wait for the next round, and the old token means nothing.
+// that index is applied here. A read has no effect, so one that was not confirmed simply waits for the next
+// round. A slow round is not given up: the core answers each, and the next would be as slow.
 //
 // Like PendingProposals, it calls nobody: answers gather until TakeAnswers(). Not thread-safe.
 class PendingReads {
@@ -35,13 +35,16 @@ class PendingReads {
   // Starts a round for everybody who waits: the token to ask with; nothing if nobody waits.
   [[nodiscard]] std::optional<ReadToken> StartRound(std::uint64_t tick);
 
-  // The core's answer. Unknown tokens are those of rounds given up.
+  // The core's answer. Unknown tokens are those of rounds that nobody waits for.
   void Ready(const ReadReady& ready, Index applied);
 
   void Applied(Index applied);
 
-  // Whoever was not confirmed, or asked before `asked_before`, asks again. Returns how many rounds were late.
-  std::size_t Retry(std::uint64_t asked_before);
+  // Whoever was not confirmed asks again.
+  void Retry();
+
+  // How many of the rounds that began at `tick` the core has not answered.
+  [[nodiscard]] std::size_t UnansweredOf(std::uint64_t tick) const;
 
   // Answers kTimeout to everybody whose deadline is reached.
   void Expire(std::uint64_t tick);

@@ -317,7 +317,7 @@ void Replica::NoteLeader(MonotonicTime now) {
     metrics_.leader_changes.fetch_add(1, std::memory_order_relaxed);
     if (leader == self_) clock_.StartLeading(core_.status().time, now);
     clients_.transfers.LeaderIs(*leader);
-    clients_.reads.Retry(0);
+    clients_.reads.Retry();
     hold_queue_until_ = 0;
   }
   if (!leader && leader_) leaderless_since_ = tick_;

@@ -42,15 +42,16 @@ TEST_F(PendingReadsTest, ConfirmedOnesAreAnsweredWhenTheirIndexIsApplied) {
   EXPECT_EQ(reads_.count(), 0U);
 }
 
-TEST_F(PendingReadsTest, ALateRoundIsAskedForAgainAndItsLateAnswerMeansNothing) {
+TEST_F(PendingReadsTest, OnlyWhatWasNotConfirmedIsAskedForAgain) {
   Add();
-  const ReadToken late = *reads_.StartRound(1);
-  EXPECT_EQ(reads_.Retry(1), 0U);
-  EXPECT_EQ(reads_.Retry(2), 1U);
-  const ReadToken again = *reads_.StartRound(5);
-  reads_.Ready({.token = late, .confirmed = true, .index = Index{1}}, Index{9});
+  const ReadToken slow = *reads_.StartRound(1);
+  reads_.Retry();
+  EXPECT_FALSE(reads_.has_waiting());
+  EXPECT_EQ(reads_.UnansweredOf(1), 1U);
+  reads_.Ready({.token = slow, .confirmed = false, .index = {}}, Index{9});
   EXPECT_THAT(reads_.TakeAnswers(), IsEmpty());
-  reads_.Ready({.token = again, .confirmed = true, .index = Index{1}}, Index{9});
+  reads_.Retry();
+  reads_.Ready({.token = *reads_.StartRound(5), .confirmed = true, .index = Index{1}}, Index{9});
   EXPECT_THAT(reads_.TakeAnswers(), SizeIs(1));
 }
 

@@ -72,6 +72,21 @@ TEST(Replica, AReadThatIsNotConfirmedIsAskedForAgain) {
   EXPECT_TRUE(read->status.ok()) << read->status;
 }
 
+TEST(Replica, AConfirmationThatTakesLongerThanAnElectionTimeoutStillCounts) {
+  OneReplica node;
+  node.Follow(Term{1});
+  const auto read = node.Read();
+  node.Turn();
+  for (int tick = 0; tick < 3 * node.options.core.election_ticks; ++tick) {
+    node.Follow(Term{1});
+    node.Tick();
+  }
+  const ReadToken asked = node.Sent<ReadIndexRequest>(kPeer).front().token;
+  node.DeliverInTerm(kPeer, Term{1}, ReadIndexReply{.token = asked, .confirmed = true, .index = {}});
+  EXPECT_TRUE(read->status.ok()) << read->status;
+  EXPECT_EQ(node.metrics.slow_read_indexes, 1U);
+}
+
 TEST(Replica, AReadInFlightMovesToTheNewLeader) {
   OneReplica node;
   node.Follow(Term{1});
