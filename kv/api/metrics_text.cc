@@ -117,7 +117,7 @@ void AddServer(const Backend& backend, MetricFamilies& out) {
               replica.proposals_failed);
   out.Counter("etcd_server_heartbeat_send_failures_total", "Heartbeats sent too late by a leader.",
               replica.heartbeat_send_failures);
-  out.Counter("etcd_server_slow_read_indexes_total", "Read confirmations that had to be asked for again.",
+  out.Counter("etcd_server_slow_read_indexes_total", "Read confirmations that took over an election timeout.",
               replica.slow_read_indexes);
   out.Counter("etcd_server_read_indexes_failed_total", "Reads that could not be confirmed.",
               replica.reads_failed);
@@ -153,7 +153,7 @@ void AddServer(const Backend& backend, MetricFamilies& out) {
             "On the leader: followers whose log lacks what they had acknowledged.",
             static_cast<double>(raft.lost_acknowledged.size()));
   out.Gauge("cairn_raft_throttled",
-            "On the leader: 1 while writes are slowed for a follower that is far behind.",
+            "On the leader: 1 while writes are slowed, for a follower or its own upkeep that is far behind.",
             static_cast<double>(replica.throttled.load(std::memory_order_relaxed)));
   out.Counter("cairn_raft_commits_contradicting_total",
               "Committed entries that claim to be proposals of this member and are not.",

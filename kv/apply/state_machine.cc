@@ -146,6 +146,11 @@ void KvStateMachine::TellCourt() {
 
 std::uint64_t KvStateMachine::unflushed_bytes() const { return store_.generation()->kv().unflushed_bytes(); }
 
+bool KvStateMachine::upkeep_lags() const {
+  const std::shared_ptr<Generation> generation = store_.generation();
+  return generation->compactor().overtaken() || generation->kv().upkeep_lags();
+}
+
 absl::StatusOr<std::unique_ptr<raft::SnapshotSource>> KvStateMachine::OpenSnapshot() {
   return store_.OpenSnapshot();
 }

@@ -42,6 +42,7 @@ class KvStateMachine final : public raft::StateMachine {
   void StartFlush() override { store_.StartFlush(); }
   [[nodiscard]] raft::EntryId flushed() const override { return store_.flushed(); }
   [[nodiscard]] std::uint64_t unflushed_bytes() const override;
+  [[nodiscard]] bool upkeep_lags() const override;
   absl::StatusOr<std::unique_ptr<raft::SnapshotSource>> OpenSnapshot() override;
   absl::StatusOr<std::unique_ptr<raft::SnapshotSink>> ReceiveSnapshot(const raft::SnapshotMeta& meta,
                                                                       std::string_view manifest) override;

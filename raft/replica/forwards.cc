@@ -13,22 +13,21 @@ std::size_t BytesOf(const Payload& payload) { return sizeof(Proposal) + payload.
 
 }  // namespace
 
-void Forwards::Add(NodeId from, ForwardedProposals batch) {
+void Forwards::Add(NodeId from, ForwardedProposals batch, std::uint64_t tick) {
   for (const auto& [id, payload] : batch.proposals) bytes_ += BytesOf(payload);
-  arrived_.push_back({.from = from, .batch = std::move(batch)});
+  arrived_.push_back({.from = from, .batch = std::move(batch), .tick = tick});
 }
 
-std::vector<Forwards::Refusal> Forwards::ProposeTo(Core& core, ClusterTime now, Room room,
-                                                   std::size_t& entries) {
+std::vector<Forwards::Refusal> Forwards::ProposeTo(Core& core, ClusterTime now, std::uint64_t refused_before,
+                                                   LogRoom& room) {
   std::vector<Refusal> refusals;
   for (Arrived& arrived : std::exchange(arrived_, {})) {
     const Term term = arrived.batch.term;
     const bool leads = core.is_leader() && core.term() == term;
-    std::size_t count = arrived.batch.proposals.size() - arrived.taken;
-    if (leads && room == Room::kEnough && count > entries) {
-      CAIRN_PROBE("replica_forward_waits_for_the_applier");
-      count = entries;
-    }
+    const bool wanted = arrived.tick >= refused_before;
+    const std::size_t left = arrived.batch.proposals.size() - arrived.taken;
+    const std::size_t count = leads && wanted ? Fit(arrived, room) : left;
+    if (count < left) CAIRN_PROBE("replica_forward_waits_for_the_applier");
     std::vector<Proposal> proposals = Take(count, arrived);
     std::vector<ProposalId> ids;
     ids.reserve(proposals.size());
@@ -40,9 +39,8 @@ std::vector<Forwards::Refusal> Forwards::ProposeTo(Core& core, ClusterTime now, 
     ProposeResult result{.accepted = 0, .refusal = ProposeRefusal::kNotLeader};
     if (leads) {
       result.refusal = ProposeRefusal::kOverloaded;
-      if (room == Room::kEnough) result = core.Propose(proposals, now);
+      if (wanted) result = core.Propose(proposals, now);
     }
-    entries -= result.accepted;
     if (result.accepted == ids.size()) continue;
     CAIRN_PROBE("replica_forward_refused");
     ids.erase(ids.begin(), ids.begin() + static_cast<std::ptrdiff_t>(result.accepted));
@@ -52,6 +50,14 @@ std::vector<Forwards::Refusal> Forwards::ProposeTo(Core& core, ClusterTime now, 
                                     .overloaded = result.refusal == ProposeRefusal::kOverloaded}});
   }
   return refusals;
+}
+
+std::size_t Forwards::Fit(const Arrived& arrived, LogRoom& room) {
+  std::size_t end = arrived.taken;
+  for (; end < arrived.batch.proposals.size() && !room.empty(); ++end) {
+    room.Take(arrived.batch.proposals[end].second.size());
+  }
+  return end - arrived.taken;
 }
 
 std::vector<Proposal> Forwards::Take(std::size_t count, Arrived& arrived) {

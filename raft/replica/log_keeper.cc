@@ -81,8 +81,7 @@ bool LogKeeper::WatchFollowers(const std::vector<PeerStatus>& peers) {
     }
     if (peer.match < first_kept_ || peer.match >= last()) continue;
     const std::uint64_t lag = BytesBetween(peer.match, last());
-    if (lag <= options_.max_lag_bytes) continue;
-    far_behind = true;
+    if (lag > options_.max_lag_bytes) far_behind = true;
     if (lag <= half) lagging_at_ = std::min(lagging_at_.value_or(peer.match), peer.match);
   }
   return far_behind;

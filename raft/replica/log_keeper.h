@@ -41,7 +41,8 @@ class LogKeeper {
   [[nodiscard]] std::vector<NodeId> OverdrawnPins() const;
 
   // `peers`: the leader's view of its followers, now; empty on others. Whether one that answers is far behind
-  // and can still catch up (ReplicaOptions::max_lag_bytes). What such ones lack stays until the next call.
+  // and can still catch up (ReplicaOptions::max_lag_bytes). What those that answer lack stays until the next
+  // call, up to a bound.
   [[nodiscard]] bool WatchFollowers(const std::vector<PeerStatus>& peers);
 
   // Up to where the log may go now, if that is further than before. The caller lets it go.

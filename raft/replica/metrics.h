@@ -51,7 +51,7 @@ struct ReplicaMetrics {
   Counter is_learner{0};  // A gauge: 0 or 1.
   Counter heartbeat_send_failures{0};
   Counter read_indexes{0};         // Rounds of confirmation asked for by this node.
-  Counter slow_read_indexes{0};    // Of those: not answered within an election timeout, and asked again.
+  Counter slow_read_indexes{0};    // Of those: not answered within an election timeout.
   Counter failed_read_indexes{0};  // Of those: answered "not confirmed", and asked again.
   Counter reads_failed{0};
   Counter proposals_forwarded{0};
@@ -59,7 +59,7 @@ struct ReplicaMetrics {
   // The inbox was full, applier or disk too far behind, or it was nothing that a peer may send.
   Counter peer_messages_dropped{0};
   Counter commits_contradicting{0};  // Entries that claim to be our clients' and were not sent so.
-  Counter throttled{0};              // A gauge: 1 while writes are slowed for a follower that is far behind.
+  Counter throttled{0};              // A gauge: 1 while writes are slowed (Throttle).
   Counter snapshot_points{0};
   Counter snapshots_sent{0};
   Counter snapshots_failed{0};  // To a peer; includes those aborted at ReplicaOptions::max_pinned_bytes.

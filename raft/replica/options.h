@@ -58,8 +58,8 @@ struct ReplicaOptions {
   std::uint64_t max_pinned_bytes = 512 << 20;
 
   // While a follower that answers lacks more of the log than this, a leader takes ordinary commands no faster
-  // than that, and keeps the log for it up to half of `max_pinned_bytes`. It slows down for the receiver of a
-  // snapshot, too, once that has used the same half.
+  // than that. So it does while the upkeep of its state lags, and for the receiver of a snapshot that has
+  // used half of `max_pinned_bytes`. Up to the same half the log is kept for every follower that answers.
   std::uint64_t max_lag_bytes = 32 << 20;
   std::uint64_t throttled_bytes_per_second = 16 << 20;
 };

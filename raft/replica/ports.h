@@ -59,6 +59,8 @@ class StateMachine {
   [[nodiscard]] virtual EntryId flushed() const = 0;
   // Bytes a flush would write now; thread-safe and cheap.
   [[nodiscard]] virtual std::uint64_t unflushed_bytes() const = 0;
+  // What it does in the background has fallen behind, and a leader should slow down; thread-safe and cheap.
+  [[nodiscard]] virtual bool upkeep_lags() const { return false; }
 
   // Opens a consistent image of the flushed state for sending. Any thread but the replica's: may take
   // milliseconds.

@@ -140,13 +140,15 @@ void Replica::Tick() {
   if (leader_) clients_.proposals.RefuseDueBy(tick_ + budget_ticks_ / 3);
   if (LeaderlessForLong()) clients_.GiveUpWithoutLeader();
   KeepLogShort();
-  ThrottleForFollowers();
+  SetThrottle();
+  ReleaseLog();
 }
 
-void Replica::ThrottleForFollowers() {
-  const bool wanted =
+void Replica::SetThrottle() {
+  const bool follower_lags =
       log_keeper_.WatchFollowers(core_.is_leader() ? core_.status().peers : std::vector<PeerStatus>{});
-  if (wanted) CAIRN_PROBE("replica_throttled_for_a_follower");
+  if (follower_lags) CAIRN_PROBE("replica_throttled_for_a_follower");
+  const bool wanted = follower_lags || (core_.is_leader() && ports_.machine.upkeep_lags());
   throttle_.Tick(wanted);
   metrics_.throttled.store(wanted ? 1 : 0, std::memory_order_relaxed);
 }
@@ -163,7 +165,6 @@ void Replica::KeepLogShort() {
   } else {
     snapshots_.Stop();
   }
-  ReleaseLog();
 }
 
 void Replica::ReleaseLog() {
@@ -228,7 +229,7 @@ void Replica::HandlePeerMessage(NodeId from, PeerMessage message) {
     core_.Step(from, std::move(*raft_message));
   } else if (auto* forwarded = std::get_if<ForwardedProposals>(&message)) {
     const Lane lane = LaneOfAll(*forwarded, options_.lane_of);
-    forwards(lane).Add(from, std::move(*forwarded));
+    forwards(lane).Add(from, std::move(*forwarded), tick_);
   } else if (auto* refused = std::get_if<ForwardRefused>(&message)) {
     metrics_.forwards_refused.fetch_add(1, std::memory_order_relaxed);
     const auto reason =
@@ -326,40 +327,44 @@ void Replica::NoteLeader(MonotonicTime now) {
 }
 
 void Replica::ProposeWaiting(MonotonicTime now) {
-  std::size_t room = backlog_.RoomBehind(log_end_);
-  own_first_ = !own_first_;
+  const std::size_t entries = backlog_.RoomBehind(log_end_);
   // Some is kept back: a flood of urgent ones must not stop all others.
-  std::size_t urgent_room = TooFarBehind() ? 0 : room - room / 4;
-  room -= urgent_room;
-  ProposeLane(Lane::kUrgent, now, urgent_room);
-  room = throttle_.Room(room + urgent_room);
-  ProposeLane(Lane::kOrdinary, now, room);
+  const std::size_t kept_back = TooFarBehind() ? entries : entries / 4;
+  LogRoom urgent{.entries = entries - kept_back};
+  ProposeLane(Lane::kUrgent, now, urgent);
+  LogRoom ordinary = throttle_.Room(kept_back + urgent.entries);
+  ProposeLane(Lane::kOrdinary, now, ordinary);
 }
 
-// Where room is scarce, whoever comes first takes it all.
-void Replica::ProposeLane(Lane lane, MonotonicTime now, std::size_t& room) {
-  if (own_first_) ProposeOwn(lane, now, room);
+// Where room is scarce, whoever comes first takes it all; so the other is first when there is some again.
+void Replica::ProposeLane(Lane lane, MonotonicTime now, LogRoom& room) {
+  bool& own_first = lane == Lane::kUrgent ? own_urgent_first_ : own_ordinary_first_;
+  const std::size_t before = room.entries;
+  if (own_first) ProposeOwn(lane, now, room);
   TakeForwarded(lane, now, room);
-  if (!own_first_) ProposeOwn(lane, now, room);
+  if (!own_first) ProposeOwn(lane, now, room);
+  if (room.entries != before) own_first = !own_first;
 }
 
-void Replica::TakeForwarded(Lane lane, MonotonicTime now, std::size_t& room) {
+void Replica::TakeForwarded(Lane lane, MonotonicTime now, LogRoom& room) {
   Forwards& waiting = forwards(lane);
   if (waiting.empty()) return;
   // Followers give up on what waits here for long, and send more.
-  const bool piled_up = room == 0 && waiting.bytes() > options_.max_unapplied_bytes;
+  const bool piled_up = room.empty() && waiting.bytes() > options_.max_unapplied_bytes;
   const bool full = piled_up || (lane == Lane::kOrdinary && TooFarBehind());
-  const auto memory = full ? Forwards::Room::kFull : Forwards::Room::kEnough;
+  // An ordinary one may have come with a third of its time (Tick()), and needs some of that to be committed.
+  const std::uint64_t patience = lane == Lane::kOrdinary ? budget_ticks_ / 6 : tick_;
+  const std::uint64_t refused_before = full ? tick_ + 1 : tick_ - std::min(tick_, patience);
   // Not even looked at: time that is asked for while it may not pass is lost for good (ClusterClock).
-  if (core_.is_leader() && room == 0 && !full) return;
+  if (core_.is_leader() && room.empty() && waiting.waits_since() >= refused_before) return;
   const ClusterTime time = core_.is_leader() ? clock_.Propose(now) : ClusterTime{};
-  for (auto& [to, refused] : waiting.ProposeTo(core_, time, memory, room)) {
+  for (auto& [to, refused] : waiting.ProposeTo(core_, time, refused_before, room)) {
     sent_ = true;
     ports_.peers.Send(to, std::move(refused));
   }
 }
 
-void Replica::ProposeOwn(Lane lane, MonotonicTime now, std::size_t& room) {
+void Replica::ProposeOwn(Lane lane, MonotonicTime now, LogRoom& room) {
   const std::size_t urgent = clients_.proposals.urgent_queued();
   const std::size_t most = lane == Lane::kUrgent ? urgent : Sendable();
   if (most == 0 || !leader_ || tick_ < hold_queue_until_) return;
@@ -372,17 +377,18 @@ void Replica::ProposeOwn(Lane lane, MonotonicTime now, std::size_t& room) {
   }
 }
 
-void Replica::ProposeToOwnLog(std::size_t passed, std::size_t most, MonotonicTime now, std::size_t& room) {
-  if (room == 0) {
+void Replica::ProposeToOwnLog(std::size_t passed, std::size_t most, MonotonicTime now, LogRoom& room) {
+  if (room.empty()) {
     CAIRN_PROBE("replica_proposals_wait_for_the_applier");
     return;
   }
-  std::vector<Proposal> proposals = clients_.proposals.Queued(kProposedBytes, std::min(room, most), passed);
+  std::vector<Proposal> proposals =
+      clients_.proposals.Queued(std::min(kProposedBytes, room.bytes), std::min(room.entries, most), passed);
   if (TooFarBehind()) return clients_.proposals.RefuseForLoad(passed + proposals.size(), kTooFarBehind);
   const std::size_t count = proposals.size();
+  for (const Proposal& proposal : proposals) room.Take(proposal.payload.size());
   const ProposeResult result = core_.Propose(proposals, clock_.Propose(now));
   clients_.proposals.Sent(result.accepted, core_.term(), std::nullopt, passed);
-  room -= result.accepted;
   switch (result.refusal) {
     case ProposeRefusal::kNone:
       break;
@@ -466,10 +472,8 @@ void Replica::StartWrite(WriteNumber write, std::optional<HardState> hard_state,
     if (auto membership = DecodeMembership(entry.payload.bytes()); membership.ok())
       peers_.Appended(entry.id.index, *membership);
   }
-  if (!entries.empty()) {
-    log_end_ = entries.back().id.index;
-    throttle_.Took(entries.size(), bytes);
-  }
+  if (!entries.empty()) log_end_ = entries.back().id.index;
+  throttle_.Took(bytes);
   log_.Write(write, hard_state, std::move(entries), tick_);
 }
 

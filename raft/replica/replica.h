@@ -39,7 +39,7 @@ namespace cairn::raft {
 // Not thread-safe. Ports must not call back from inside a call; their answers are events of a later turn.
 class Replica final : public ReplicaEvents {
  public:
-  // All must outlive the replica. `machine` is only asked for flushed() and unflushed_bytes().
+  // All must outlive the replica. `machine` is only asked for flushed(), unflushed_bytes() and upkeep_lags().
   struct Ports {
     LogPort& log;
     ApplyPort& apply;
@@ -101,10 +101,10 @@ class Replica final : public ReplicaEvents {
   void NoteLeader(MonotonicTime now);
   void ProposeWaiting(MonotonicTime now);
   // These take what they put into the own log off `room`.
-  void ProposeLane(Lane lane, MonotonicTime now, std::size_t& room);
-  void TakeForwarded(Lane lane, MonotonicTime now, std::size_t& room);
-  void ProposeOwn(Lane lane, MonotonicTime now, std::size_t& room);
-  void ProposeToOwnLog(std::size_t passed, std::size_t most, MonotonicTime now, std::size_t& room);
+  void ProposeLane(Lane lane, MonotonicTime now, LogRoom& room);
+  void TakeForwarded(Lane lane, MonotonicTime now, LogRoom& room);
+  void ProposeOwn(Lane lane, MonotonicTime now, LogRoom& room);
+  void ProposeToOwnLog(std::size_t passed, std::size_t most, MonotonicTime now, LogRoom& room);
   void ForwardTo(NodeId leader);
   void ChangeMembershipNow(MonotonicTime now);
   void StartReadRound();
@@ -122,7 +122,7 @@ class Replica final : public ReplicaEvents {
   Forwards& forwards(Lane lane) { return lane == Lane::kUrgent ? urgent_forwards_ : ordinary_forwards_; }
   [[nodiscard]] bool MayStep(const Message& message) const;
   void InstalledAndReset(const SnapshotMeta& meta);
-  void ThrottleForFollowers();
+  void SetThrottle();
   void KeepLogShort();
   void ReleaseLog();
 
@@ -157,8 +157,10 @@ class Replica final : public ReplicaEvents {
   Forwards urgent_forwards_;
   ReceivedSnapshots received_;  // Stepped into the core since the last turn.
 
-  Index log_end_;           // The last entry that was given to the log.
-  bool own_first_ = false;  // Whose proposals were first to take room in the last turn.
+  Index log_end_;  // The last entry that was given to the log.
+  // Whose proposals are first to take room, in each lane.
+  bool own_ordinary_first_ = true;
+  bool own_urgent_first_ = true;
 
   std::uint64_t tick_ = 0;
   std::optional<NodeId> leader_;        // As of the last turn.

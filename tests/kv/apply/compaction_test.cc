@@ -405,6 +405,33 @@ TEST_F(SteppedCompaction, ALargeStepIsManyWritesAndACrashMayComeBetweenAnyTwo) {
   EXPECT_GT(writes, 10U);
 }
 
+TEST_F(SteppedCompaction, RecordsFromBeforeTheWindowGoAtItsEndToo) {
+  options_.compaction_window = 1000;
+  Open();
+  Fill();
+  Compact(10);
+  worker_->RunAll();
+  const std::size_t before = Records();
+  Compact(31);
+  while (store_->generation()->compactor().done() != Revision{31}) {
+    EXPECT_EQ(Records(), before);
+    ASSERT_TRUE(worker_->RunOne());
+  }
+  EXPECT_EQ(Records(), 3U);
+}
+
+TEST_F(SteppedCompaction, UpkeepLagsFromASecondMarkUntilTheFirstIsReached) {
+  Open();
+  Fill();
+  Compact(10);
+  for (int i = 0; i < 3; ++i) worker_->RunOne();
+  EXPECT_FALSE(machine_->upkeep_lags());
+  Compact(31);
+  do {
+    EXPECT_EQ(machine_->upkeep_lags(), store_->generation()->compactor().done() < Revision{10});
+  } while (worker_->RunOne());
+}
+
 TEST_F(SteppedCompaction, ASecondMarkDuringTheFirstRemovalIsReachedToo) {
   Open();
   Fill();

@@ -83,6 +83,7 @@ struct TestMachine final : StateMachine {
   void StartFlush() override {}
   EntryId flushed() const override { return flushed_id; }
   std::uint64_t unflushed_bytes() const override { return unflushed; }
+  bool upkeep_lags() const override { return lags; }
   absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenSnapshot() override {
     return absl::UnimplementedError("no snapshots here");
   }
@@ -95,6 +96,7 @@ struct TestMachine final : StateMachine {
   absl::Status applying;  // What Apply() says.
   EntryId flushed_id;
   std::uint64_t unflushed = 0;
+  bool lags = false;
 };
 
 // A received snapshot; `dropped` is set when it dies.

@@ -4,6 +4,7 @@
 #include <absl/time/time.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <filesystem>
 #include <functional>
@@ -543,6 +544,10 @@ TEST_F(ReplicaRuntimeTest, AFollowerThatWasAwayTooLongGetsASnapshot) {
   }
   ASSERT_NE(leader, nullptr);
   ASSERT_TRUE(leader->AwaitFlushBeyond(Index{900}));
+  while (std::ranges::all_of(leader->runtime().status().followers, &FollowerStatus::active)) {
+    ASSERT_TRUE(leader->runtime().status().is_leader());
+    ASSERT_TRUE(leader->Put("k", "again").ok);
+  }
   away.Start();
   // A read waits until what the leader has committed is applied here, by whatever way it comes.
   EXPECT_EQ(away.Get("k").value, leader->machine().Read("k").value);

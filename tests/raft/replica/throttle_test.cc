@@ -4,6 +4,8 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "raft/replica/replica.h"
 #include "tests/raft/replica/one_replica.h"
@@ -14,23 +16,21 @@ namespace {
 TEST(Throttle, WhatWasTakenBeyondTheCreditIsOwedUntilItIsLetGo) {
   Throttle throttle(100);
   throttle.Tick(true);
-  throttle.Took(1, 350);
+  throttle.Took(350);
   throttle.Tick(true);
   throttle.Tick(true);
-  EXPECT_EQ(throttle.Room(99), 0U);
+  EXPECT_TRUE(throttle.Room(99).empty());
   throttle.Tick(true);
-  EXPECT_EQ(throttle.Room(99), 1U);
-  throttle.Took(1, 350);
+  EXPECT_EQ(throttle.Room(99).bytes, 50U);
+  throttle.Took(350);
   throttle.Tick(false);
-  EXPECT_EQ(throttle.Room(99), 99U);
+  EXPECT_EQ(throttle.Room(99).bytes, LogRoom().bytes);
 }
 
-TEST(Throttle, NeitherAPauseNorOneSmallEntryLetsAFloodIn) {
+TEST(Throttle, APauseLetsNoFloodIn) {
   Throttle throttle(100);
-  throttle.Took(2, 400);
-  throttle.Took(1, 1);
   for (int tick = 0; tick < 1000; ++tick) throttle.Tick(true);
-  EXPECT_EQ(throttle.Room(9999), 11U);
+  EXPECT_EQ(throttle.Room(99).bytes, 1000U);
 }
 
 // A leader whose entries kPeer acknowledges, and kOther does not.
@@ -69,6 +69,37 @@ class ReplicaThrottle : public ::testing::Test {
     return node_.last().value() - before.value();
   }
 
+  // A tick in which both followers get all.
+  void KeepUp() {
+    node_.Tick();
+    node_.AcknowledgeAll(kPeer);
+    node_.AcknowledgeAll(kOther);
+    node_.Settle();
+  }
+
+  void Forward(std::size_t commands) {
+    ForwardedProposals batch{.term = node_.term(), .proposals = {}};
+    while (batch.proposals.size() < commands) {
+      batch.proposals.emplace_back(ProposalId{.origin = 9, .sequence = ++forwarded_},
+                                   Payload::FromString(std::string(kCommandBytes, 'f')));
+    }
+    node_.Deliver(kPeer, std::move(batch));
+  }
+
+  // The first letters of the commands in the log, but for urgent ones.
+  [[nodiscard]] std::string Logged() const {
+    std::string letters;
+    for (const LogWrite& write : node_.log.writes) {
+      for (const Entry& entry : write.entries) {
+        if (entry.payload.size() == kCommandBytes) letters += entry.payload.bytes().front();
+      }
+    }
+    return letters;
+  }
+
+  void Flush() { node_.replica.OnFlushed({.term = node_.term(), .index = node_.last()}); }
+
+  std::uint64_t forwarded_ = 0;
   OneReplica node_{OneCommandATick()};
 };
 
@@ -95,15 +126,65 @@ TEST_F(ReplicaThrottle, OneThatIsSilentSlowsNobody) {
 }
 
 TEST_F(ReplicaThrottle, TheLogIsKeptForItUpToABoundAndThenItSlowsNobody) {
-  const auto flush = [&] { node_.replica.OnFlushed({.term = node_.term(), .index = node_.last()}); };
   Flood(5);
-  flush();
+  Flush();
   EXPECT_THAT(node_.log.releases, ::testing::ElementsAre(Index{1}));
-  EXPECT_EQ(Flood(30), 30U);
-  flush();
-  EXPECT_EQ(node_.log.releases.back(), Previous(node_.last()));
-  Flood(1);
+  EXPECT_EQ(Flood(20), 20U);
+  Flush();
+  const Index flushed = node_.last();
+  EXPECT_THAT(node_.log.releases, ::testing::ElementsAre(Index{1}));
+  Flood(10);
+  EXPECT_EQ(node_.log.releases.back(), Previous(flushed));
   EXPECT_EQ(Flood(5), 50U);
+}
+
+TEST_F(ReplicaThrottle, TheLogIsKeptForOneThatIsALittleBehindAndGoesWhenItHasCaughtUp) {
+  Flood(2);
+  Flush();
+  EXPECT_THAT(node_.log.releases, ::testing::ElementsAre(Index{1}));
+  KeepUp();
+  KeepUp();
+  EXPECT_EQ(node_.log.releases.back(), Previous(node_.last()));
+}
+
+TEST_F(ReplicaThrottle, WritesAreSlowedWhileTheUpkeepOfTheStateLags) {
+  node_.machine.lags = true;
+  KeepUp();
+  Forward(10);
+  KeepUp();
+  EXPECT_EQ(Logged(), "ff");
+  node_.machine.lags = false;
+  KeepUp();
+  EXPECT_EQ(Logged(), "ffffffffff");
+}
+
+TEST_F(ReplicaThrottle, OwnAndForwardedCommandsTakeTurnsAndUrgentOnesLetNoMoreIn) {
+  node_.machine.lags = true;
+  KeepUp();
+  for (int i = 0; i < 10; ++i) node_.Propose(std::string(kCommandBytes, 'o'));
+  Forward(10);
+  for (int tick = 0; tick < 5; ++tick) {
+    for (int i = 0; i < 20; ++i) {
+      node_.Propose("!");
+      node_.Turn();
+    }
+    KeepUp();
+  }
+  EXPECT_EQ(Logged(), "ofofof");
+}
+
+TEST_F(ReplicaThrottle, ForwardedCommandsAreRefusedWhileTheirSendersStillWait) {
+  node_.machine.lags = true;
+  KeepUp();
+  Forward(100);
+  for (int tick = 0; tick < 20; ++tick) KeepUp();  // A sixth of their time.
+  EXPECT_THAT(node_.Sent<ForwardRefused>(kPeer), ::testing::IsEmpty());
+  Forward(1);
+  KeepUp();
+  const std::vector<ForwardRefused> refused = node_.Sent<ForwardRefused>(kPeer);
+  ASSERT_EQ(refused.size(), 1U);
+  EXPECT_TRUE(refused[0].overloaded);
+  EXPECT_EQ(refused[0].proposals.size() + Logged().size(), 101U) << "the one that came last is taken";
 }
 
 }  // namespace
