@@ -22,8 +22,8 @@ class WriteBatch;
 // version it replaced: that one is dead, and so is a deletion older than the new mark. All changes *at* the
 // mark are still shown to a watcher, and go with the next compaction. The walk is cut into windows; the index
 // rows of a step go at once, the records of a window at its end, together with the progress, so that an
-// interrupted window is simply walked again. Records wait for that also because each flush
-// with deletions of them is dear (ADR 20). Long runs of dead neighbours cost one range deletion.
+// interrupted window is simply walked again. It also makes few flushes have deletions of records, which are
+// dear (ADR 20). Long runs of dead neighbours cost one range deletion.
 //
 // One thread, the worker's, except for done() and overtaken().
 class Compactor {
