@@ -15,6 +15,7 @@ Quota::Quota(raft::Group& group, QuotaOptions options, std::function<std::uint64
 
 void Quota::Step() {
   if (options_.bytes == 0) return;
+  const absl::MutexLock lock(&looking_);
   const std::uint64_t size = size_();
   expected_.store(size);
   if (size <= options_.bytes || alarm_is_on() || raising_->exchange(true)) return;

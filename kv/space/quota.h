@@ -1,5 +1,7 @@
 #pragma once
 
+#include <absl/synchronization/mutex.h>
+
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -26,7 +28,7 @@ class Quota {
         std::function<std::shared_ptr<const Alarms>()> alarms);
 
   // Looks how large the store is, and raises the alarm if it has outgrown the quota, by whatever got past
-  // HasRoomFor(). To be called a few times a second, from one thread.
+  // HasRoomFor(). To be called a few times a second, and when room was made. Any thread.
   void Step();
 
   // Whether a request of this cost may be proposed. Counts what it admits, until the next look shows it. Any
@@ -43,6 +45,7 @@ class Quota {
   const QuotaOptions options_;
   const std::function<std::uint64_t()> size_;
   const std::function<std::shared_ptr<const Alarms>()> alarms_;
+  absl::Mutex looking_;                     // So that no look ends after a later one.
   std::atomic<std::uint64_t> expected_{0};  // The size at the last look and what was admitted since.
   // A proposal has not been answered yet. Shared with its callback, which may come after this has gone.
   const std::shared_ptr<std::atomic<bool>> raising_ = std::make_shared<std::atomic<bool>>(false);
