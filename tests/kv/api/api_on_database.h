@@ -12,7 +12,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -22,6 +21,7 @@
 #include "kv/lease/lease_book.h"
 #include "kv/model/message_writer.h"
 #include "kv/watch/hub.h"
+#include "tests/eventually.h"
 #include "tests/kv/api/fake_group.h"
 
 namespace cairn::kv::api {
@@ -193,19 +193,9 @@ class ApiOnDatabase : public testing::Test {
 
   std::int64_t CurrentRevision() { return database_->reader().current_revision().value(); }
 
-  // True as soon as it holds; false if it does not in time.
-  static bool Await(const std::function<bool()>& condition) {
-    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
-    while (!condition()) {
-      if (std::chrono::steady_clock::now() >= deadline) return false;
-      std::this_thread::yield();
-    }
-    return true;
-  }
-
   // That so many calls wait for a lock or to lead: each watches its own key and the one before it.
   testing::AssertionResult AwaitWaiters(std::size_t count) {
-    if (Await([&] { return hub_->counts().watchers == 2 * count; })) return testing::AssertionSuccess();
+    if (Eventually([&] { return hub_->counts().watchers == 2 * count; })) return testing::AssertionSuccess();
     return testing::AssertionFailure() << hub_->counts().watchers << " watches";
   }
 

@@ -10,6 +10,7 @@
 
 #include "etcd/v3election.grpc.pb.h"
 #include "raft/replica/group.h"
+#include "tests/eventually.h"
 #include "tests/kv/api/api_on_database.h"
 #include "tests/kv/api/pending_call.h"
 
@@ -143,7 +144,7 @@ TEST_F(ElectionService, ACancelledCandidateLeavesNoKey) {
   ASSERT_TRUE(AwaitWaiters(1));
   candidate->Cancel();
   EXPECT_EQ(candidate->Await().error_code(), StatusCode::CANCELLED);
-  EXPECT_TRUE(Await([&] { return KeysBelow("e") == Keys{"e/a"}; }));
+  EXPECT_TRUE(Eventually([&] { return KeysBelow("e") == Keys{"e/a"}; }));
 }
 
 TEST_F(ElectionService, ACandidateWhoseLeaseEndsDoesNotLead) {
@@ -259,7 +260,7 @@ class Observe : public ElectionService {
   void MustPut(const std::string& key, const std::string& value) { ASSERT_TRUE(Put(key, value).ok()); }
 
   bool AwaitWatches(std::size_t count) {
-    return Await([&] { return hub_->counts().watchers == count; });
+    return Eventually([&] { return hub_->counts().watchers == count; });
   }
 
   grpc::ClientContext context_;
@@ -293,7 +294,7 @@ TEST_F(Observe, TellsOfTheSuccessor) {
   Start("e");
   EXPECT_EQ(Next(), "e/a=a1 2/2@2");
   const auto candidate = Campaign("e", 0xb, "b1");
-  ASSERT_TRUE(Await([&] { return KeysBelow("e").size() == 2; }));
+  ASSERT_TRUE(Eventually([&] { return KeysBelow("e").size() == 2; }));
   ASSERT_TRUE(Proclaim(leader, "a2").ok());
   EXPECT_EQ(Next(), "e/a=a2 2/4@4");
   ASSERT_TRUE(Resign(leader).ok());

@@ -5,10 +5,10 @@
 #include <chrono>
 #include <memory>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
+#include "tests/eventually.h"
 #include "tests/kv/api/api_test_base.h"
 
 namespace cairn::kv::api {
@@ -23,11 +23,8 @@ class GatewayLimits : public ApiTest {
                 std::string(body));
   }
   void AwaitMetric(const std::string& wanted) const {
-    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
-    while (HttpGet(port_, "/metrics").find("\n" + wanted) == std::string::npos) {
-      ASSERT_LT(std::chrono::steady_clock::now(), deadline) << wanted;
-      std::this_thread::yield();
-    }
+    const auto shown = [&] { return HttpGet(port_, "/metrics").find("\n" + wanted) != std::string::npos; };
+    ASSERT_TRUE(Eventually(shown)) << wanted;
   }
   [[nodiscard]] std::string BodyOfPost(const std::string& path, std::string_view body) const {
     return BodyOf(HttpPost(port_, path, std::string(body)));

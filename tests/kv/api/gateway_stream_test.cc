@@ -6,9 +6,9 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
-#include <thread>
 #include <vector>
 
+#include "tests/eventually.h"
 #include "tests/kv/api/api_on_database.h"
 #include "tests/kv/api/raw_client.h"
 
@@ -81,7 +81,7 @@ TEST_F(GatewayStream, WatchEndsWhenItsClientGoes) {
     client.ReadUntil("created");
     EXPECT_EQ(hub_->counts().watchers, 1U);
   }
-  EXPECT_TRUE(Await([&] { return hub_->counts().streams == 0; }));
+  EXPECT_TRUE(Eventually([&] { return hub_->counts().streams == 0; }));
 }
 
 TEST_F(GatewayStream, WatchEndsWhenItsClientGoesBeforeItIsBegun) {
@@ -93,7 +93,7 @@ TEST_F(GatewayStream, WatchEndsWhenItsClientGoesBeforeItIsBegun) {
   RawClient last(port());
   Send(last, "/v3/watch", kWatchFoo);
   last.ReadUntil("created");
-  EXPECT_TRUE(Await([&] { return hub_->counts().streams == 1; })) << hub_->counts().streams;
+  EXPECT_TRUE(Eventually([&] { return hub_->counts().streams == 1; })) << hub_->counts().streams;
 }
 
 TEST_F(GatewayStream, ARefusedWatchSaysWhyInItsStream) {
@@ -182,7 +182,7 @@ TEST_F(GatewayStream, AClientThatDoesNotReadStopsNobody) {
   RawClient quick(port());
   Send(quick, "/v3/watch", kWatchFoo);
   quick.ReadUntil("created");
-  ASSERT_TRUE(Await([&] { return hub_->counts().watchers == 2; }));
+  ASSERT_TRUE(Eventually([&] { return hub_->counts().watchers == 2; }));
   const std::string value(100'000, 'v');
   for (int i = 0; i < kPuts; ++i) {
     ASSERT_TRUE(Put("foo", value).ok());

@@ -9,6 +9,7 @@
 #include <thread>
 #include <vector>
 
+#include "tests/eventually.h"
 #include "tests/kv/api/api_on_database.h"
 #include "tests/kv/api/raw_client.h"
 
@@ -280,7 +281,7 @@ TEST_F(GatewayTest, AClientThatGoesLeavesTheQueueForALock) {
     ASSERT_TRUE(AwaitWaiters(1));
   }
   EXPECT_TRUE(AwaitWaiters(0));
-  EXPECT_TRUE(Await([&] { return KeysBelow("l") == std::vector<std::string>{"l/5"}; }));
+  EXPECT_TRUE(Eventually([&] { return KeysBelow("l") == std::vector<std::string>{"l/5"}; }));
 }
 
 TEST_F(GatewayTest, WhatWasAskedBeforeTheEndIsAnsweredAndNoMore) {
@@ -292,7 +293,7 @@ TEST_F(GatewayTest, WhatWasAskedBeforeTheEndIsAnsweredAndNoMore) {
   waiting.Send("POST /v3/kv/put HTTP/1.1\r\nContent-Length: 14\r\n\r\n{\"key\":\"Zm9v\"}");
   group_->AwaitHeld(1);
   std::thread drain([&] { server_->Drain(std::chrono::steady_clock::now() + std::chrono::seconds(20)); });
-  ASSERT_TRUE(Await([&] {
+  ASSERT_TRUE(Eventually([&] {
     late.Forget();
     late.Send("GET /health?serializable=true HTTP/1.1\r\n\r\n");
     return late.ReadUntil("\"reason\":").starts_with("HTTP/1.1 503");

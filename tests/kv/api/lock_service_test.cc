@@ -11,6 +11,7 @@
 
 #include "etcd/v3lock.grpc.pb.h"
 #include "raft/replica/group.h"
+#include "tests/eventually.h"
 #include "tests/kv/api/api_on_database.h"
 #include "tests/kv/api/pending_call.h"
 
@@ -135,7 +136,7 @@ TEST_F(LockService, ACancelledWaiterLeavesNoKey) {
   ASSERT_TRUE(AwaitWaiters(1));
   waiter->Cancel();
   EXPECT_EQ(waiter->Await().error_code(), StatusCode::CANCELLED);
-  EXPECT_TRUE(Await([&] { return KeysBelow("foo") == Keys{"foo/a"}; }));
+  EXPECT_TRUE(Eventually([&] { return KeysBelow("foo") == Keys{"foo/a"}; }));
   EXPECT_TRUE(AwaitWaiters(0));
 }
 
@@ -147,7 +148,7 @@ TEST_F(LockService, ACallThatIsCancelledWhileItsKeyIsOnItsWayLeavesNone) {
   waiter->Cancel();
   EXPECT_EQ(waiter->Await().error_code(), StatusCode::CANCELLED);
   group_->Release();
-  EXPECT_TRUE(Await([&] { return CurrentRevision() == 4; }));  // Put and deleted.
+  EXPECT_TRUE(Eventually([&] { return CurrentRevision() == 4; }));  // Put and deleted.
   EXPECT_EQ(KeysBelow("foo"), Keys{"foo/a"});
 }
 
@@ -157,7 +158,7 @@ TEST_F(LockService, AWaiterWhoseDeadlinePassesLeavesNoKey) {
     context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(1));
   });
   EXPECT_EQ(waiter->Await().error_code(), StatusCode::DEADLINE_EXCEEDED);
-  EXPECT_TRUE(Await([&] { return CurrentRevision() == 4; }));  // Put and deleted.
+  EXPECT_TRUE(Eventually([&] { return CurrentRevision() == 4; }));  // Put and deleted.
   EXPECT_EQ(KeysBelow("foo"), Keys{"foo/a"});
 }
 
@@ -167,8 +168,9 @@ TEST_F(LockService, TheLeaseThatWasGrantedForAWaiterEndsWithIt) {
   ASSERT_TRUE(AwaitWaiters(1));
   EXPECT_EQ(database_->reader().Leases().size(), 4U);
   waiter->Cancel();
-  EXPECT_TRUE(Await([&] { return database_->reader().Leases().size() == 3U; }));
-  EXPECT_TRUE(Await([&] { return KeysBelow("foo") == Keys{"foo/a"}; }));  // With the batch, a moment later.
+  EXPECT_TRUE(Eventually([&] { return database_->reader().Leases().size() == 3U; }));
+  EXPECT_TRUE(
+      Eventually([&] { return KeysBelow("foo") == Keys{"foo/a"}; }));  // With the batch, a moment later.
 }
 
 TEST_F(LockService, WhoWaitedBehindACancelledWaiterStillWaits) {
@@ -178,7 +180,7 @@ TEST_F(LockService, WhoWaitedBehindACancelledWaiterStillWaits) {
   const auto third = Lock("foo", 0xc);
   ASSERT_TRUE(AwaitWaiters(2));
   second->Cancel();
-  ASSERT_TRUE(Await([&] { return KeysBelow("foo") == Keys({"foo/a", "foo/c"}); }));
+  ASSERT_TRUE(Eventually([&] { return KeysBelow("foo") == Keys({"foo/a", "foo/c"}); }));
   ASSERT_TRUE(AwaitWaiters(1));
   EXPECT_FALSE(third->done());
   ASSERT_TRUE(Unlock("foo/a").ok());

@@ -11,6 +11,7 @@
 
 #include "cairn/session.grpc.pb.h"
 #include "kv/client/pipeline.h"
+#include "tests/eventually.h"
 #include "tests/kv/api/api_on_database.h"
 
 namespace cairn::kv::api {
@@ -209,7 +210,7 @@ TEST_F(SessionPipelineWithLittleMemory, KeepsNoMoreAnswersForAClientThatDoesNotR
   *request.add_commands() = PutOf("last", "");
   const auto stream = OpenStream();
   ASSERT_TRUE(stream->rpc->Write(request));
-  ASSERT_TRUE(Await([this] { return CurrentRevision() == 3; }));
+  ASSERT_TRUE(Eventually([this] { return CurrentRevision() == 3; }));
   ExpectRefused(*stream, kReads);
 }
 

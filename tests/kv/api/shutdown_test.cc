@@ -12,6 +12,7 @@
 #include "health/health.grpc.pb.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
+#include "tests/eventually.h"
 #include "tests/kv/api/api_test_base.h"
 
 namespace cairn::kv::api {
@@ -201,7 +202,7 @@ TEST_F(Shutdown, ClientsThatAreNeverIdleAreAnsweredToTheEnd) {
         EXPECT_TRUE(status.error_message().starts_with("failed to connect")) << status.error_message();
       });
     }
-    while (answered < kClients) std::this_thread::yield();
+    EXPECT_TRUE(Eventually([&answered] { return answered >= kClients; }));
     Stop();
     for (std::thread& client : clients) client.join();
   }

@@ -6,11 +6,11 @@
 #include <atomic>
 #include <memory>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "kv/backup/backup_reader.h"
 #include "kv/backup/sha256.h"
+#include "tests/eventually.h"
 #include "tests/kv/api/api_on_database.h"
 #include "tests/kv/api/api_test_base.h"
 #include "tests/kv/api/raw_client.h"
@@ -69,9 +69,7 @@ class SnapshotStreams : public ApiTest {
   }
 
   void AwaitImages(int alive) {
-    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
-    while (seen_.alive != alive && std::chrono::steady_clock::now() < deadline) std::this_thread::yield();
-    EXPECT_EQ(seen_.alive, alive);
+    EXPECT_TRUE(Eventually([&] { return seen_.alive == alive; })) << seen_.alive << ", not " << alive;
   }
 
   Seen seen_;

@@ -1,12 +1,12 @@
 #include "kv/store/rocks_debt.h"
 
-#include <absl/time/clock.h>
 #include <gtest/gtest.h>
 
 #include <atomic>
 #include <memory>
 
 #include "kv/store/rocks_kv.h"
+#include "tests/eventually.h"
 #include "tests/kv/store/temp_directory.h"
 
 namespace cairn::kv::test {
@@ -14,9 +14,7 @@ namespace {
 
 // RocksDB tells who waits for a job that it has ended before it tells its listeners.
 bool UpkeepComesToLag(const OrderedKv& kv, bool lags) {
-  const absl::Time deadline = absl::Now() + absl::Seconds(20);
-  while (kv.upkeep_lags() != lags && absl::Now() < deadline) absl::SleepFor(absl::Milliseconds(1));
-  return kv.upkeep_lags() == lags;
+  return Eventually([&] { return kv.upkeep_lags() == lags; });
 }
 
 TEST(CompactionDebt, IsToldHalfWayToAStallAndUntilItIsPaid) {

@@ -1,6 +1,5 @@
 #include "kv/store/rocks_deletions.h"
 
-#include <absl/time/clock.h>
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -14,6 +13,7 @@
 
 #include "kv/store/rocks_kv.h"
 #include "raft/base/rng.h"
+#include "tests/eventually.h"
 #include "tests/kv/store/temp_directory.h"
 
 namespace cairn::kv::test {
@@ -56,11 +56,8 @@ class DeletedHistory : public testing::Test {
     batch_->Put(Family::kRevisions, Key('d', 0), Noise());
     ASSERT_TRUE(kv_->Write(*batch_).ok());
     ASSERT_TRUE(kv_->FlushAll().ok());
-    const absl::Time deadline = absl::Now() + absl::Seconds(20);
-    while (kv_->bytes_on_disk() > 3 * kTableBytes / 2) {
-      ASSERT_LT(absl::Now(), deadline) << "what was deleted stays on the disk";
-      absl::SleepFor(absl::Milliseconds(1));
-    }
+    ASSERT_TRUE(Eventually([this] { return kv_->bytes_on_disk() <= 3 * kTableBytes / 2; }))
+        << "what was deleted stays on the disk";
     EXPECT_THAT(kv_->Tables(), testing::Contains(staying_));
   }
 

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "kv/model/errors.h"
+#include "tests/eventually.h"
 #include "tests/kv/store/temp_directory.h"
 
 namespace cairn::kv::test {
@@ -67,7 +68,7 @@ TEST(RocksKv, ACompactionBesideWritesLeavesWholeBatches) {
     {
       const std::unique_ptr<OrderedKv> kv = OpenRocksKv(directory.path(), {}).value();
       const std::jthread writer(WritePairs, std::ref(*kv));
-      while (kv->unflushed_bytes() == 0) std::this_thread::yield();
+      ASSERT_TRUE(Eventually([&kv] { return kv->unflushed_bytes() > 0; }));
       std::atomic<bool> cancelled = false;
       ASSERT_TRUE(kv->CompactAll(cancelled).ok());
     }  // Closing is a crash.

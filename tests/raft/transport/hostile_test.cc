@@ -15,6 +15,7 @@
 
 #include "raft/base/rng.h"
 #include "raft/transport/codec.h"
+#include "tests/eventually.h"
 #include "tests/raft/transport/memory_snapshot.h"
 #include "tests/raft/transport/random_frame.h"
 #include "tests/raft/transport/raw_call.h"
@@ -168,8 +169,7 @@ TEST_P(Crowd, OfManyThatSayNothingOnlySixteenStay) {
   const auto ended = [&calls] {
     return std::ranges::count_if(calls, [](const auto& call) { return call->HasEnded(); });
   };
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(8);
-  while (ended() < 24 && std::chrono::steady_clock::now() < deadline) std::this_thread::yield();
+  EXPECT_TRUE(Eventually([&ended] { return ended() >= 24; }, std::chrono::seconds(8)));
   EXPECT_EQ(ended(), 24);
   a.transport->SetPeers({c.AsPeer()});
   c.transport->SetPeers({a.AsPeer()});

@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "tests/cmd/cairn-bench/load/one_node.h"
+#include "tests/eventually.h"
 
 namespace cairn::bench {
 namespace {
@@ -54,7 +55,7 @@ TEST_F(ClosedLoopTest, PausesLongerAndLongerAfterErrors) {
 TEST_F(ClosedLoopTest, GoesOnWhenErrorsEnd) {
   node_.FailWith(0, {grpc::StatusCode::UNAVAILABLE, "no leader"});
   std::thread healer([this] {
-    while (node_.calls(0) < 2) std::this_thread::yield();
+    EXPECT_TRUE(Eventually([this] { return node_.calls(0) >= 2; }));
     node_.FailWith(0, grpc::Status::OK);
   });
   RunUntil(500);

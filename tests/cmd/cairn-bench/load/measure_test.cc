@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "jepsen/cluster/interrupt.h"
+#include "tests/eventually.h"
 #include "tests/kv/client/fake_cluster.h"
 
 namespace cairn::bench {
@@ -26,7 +27,7 @@ TEST(Measure, CountsWhatWasAnsweredWithinTheDuration) {
 TEST(Measure, EndsSoonWhenInterrupted) {
   const kv::client::testing::FakeCluster cluster(1);
   std::thread hand([&cluster] {
-    while (cluster.calls(0) < 10) std::this_thread::yield();
+    EXPECT_TRUE(Eventually([&cluster] { return cluster.calls(0) >= 10; }));
     jepsen::interrupted = true;
   });
   ProgressLine progress("");

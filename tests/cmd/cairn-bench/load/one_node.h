@@ -3,12 +3,12 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
-#include <chrono>
 #include <memory>
 #include <string>
 #include <thread>
 
 #include "cmd/cairn-bench/load/load_loop.h"
+#include "tests/eventually.h"
 #include "tests/kv/client/fake_cluster.h"
 
 namespace cairn::bench::testing {
@@ -43,9 +43,7 @@ class OneNode : public ::testing::Test {
   }
 
   void WaitForCalls(int calls) {
-    const Clock::time_point deadline = Clock::now() + std::chrono::seconds(30);
-    while (node_.calls(0) < calls && Clock::now() < deadline) std::this_thread::yield();
-    EXPECT_GE(node_.calls(0), calls);
+    EXPECT_TRUE(Eventually([&] { return node_.calls(0) >= calls; })) << node_.calls(0) << " of " << calls;
   }
 
   Stretch total() const { return loop_->tally().Total(); }

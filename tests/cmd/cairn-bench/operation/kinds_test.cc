@@ -9,6 +9,7 @@
 
 #include "cmd/cairn-bench/load/measure.h"
 #include "tests/cmd/cairn-bench/load/one_node.h"
+#include "tests/eventually.h"
 
 namespace cairn::bench {
 namespace {
@@ -25,9 +26,7 @@ class KindsTest : public testing::OneNode, public ::testing::WithParamInterface<
 
   // Until there is one.
   static void WaitFor(const std::atomic<std::int64_t>& requests) {
-    const Clock::time_point deadline = Clock::now() + std::chrono::seconds(30);
-    while (requests == 0 && Clock::now() < deadline) std::this_thread::yield();
-    EXPECT_GT(requests, 0);
+    EXPECT_TRUE(Eventually([&requests] { return requests > 0; }));
   }
 };
 
