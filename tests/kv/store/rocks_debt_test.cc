@@ -3,7 +3,9 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <cstdint>
 #include <memory>
+#include <string>
 
 #include "kv/store/rocks_kv.h"
 #include "tests/eventually.h"
@@ -32,6 +34,28 @@ TEST(CompactionDebt, IsToldHalfWayToAStallAndUntilItIsPaid) {
   std::atomic<bool> cancelled = false;
   ASSERT_TRUE(kv->CompactAll(cancelled).ok());
   EXPECT_TRUE(UpkeepComesToLag(*kv, false));
+}
+
+TEST(CompactionDebt, SoIsOneOfBytesInFewFiles) {
+  constexpr std::uint64_t kTableBytes = 100'000;
+  const TempDirectory directory;
+  rocksdb::Options options;
+  options.create_if_missing = true;
+  options.compression = rocksdb::kNoCompression;
+  options.disable_auto_compactions = true;
+  options.level0_file_num_compaction_trigger = 1;  // Each table is owed.
+  options.soft_pending_compaction_bytes_limit = 5 * kTableBytes;
+  rocksdb::DB* opened = nullptr;
+  ASSERT_TRUE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  CompactionDebt debt;
+  debt.Watch({db->DefaultColumnFamily()});
+  for (int tables = 1; tables <= 3; ++tables) {
+    ASSERT_TRUE(db->Put({}, "key", std::string(kTableBytes, 'v')).ok());
+    ASSERT_TRUE(db->Flush({}).ok());
+    debt.OnFlushCompleted(db.get(), {});
+    EXPECT_EQ(debt.high(), tables == 3) << tables;
+  }
 }
 
 }  // namespace

@@ -19,6 +19,16 @@
 namespace cairn::kv::test {
 namespace {
 
+TEST(DeletionFront, CutsBehindTheLastDeletedKeyAndNeverMovesBack) {
+  DeletionFront front;
+  front.MoveTo("c");
+  front.MoveTo("a");
+  const std::unique_ptr<rocksdb::SstPartitioner> cut = front.CreatePartitioner({});
+  EXPECT_TRUE(cut->CanDoTrivialMove("a", "c"));
+  EXPECT_FALSE(cut->CanDoTrivialMove("c", "d"));
+  EXPECT_TRUE(cut->CanDoTrivialMove("d", "e"));
+}
+
 // Two tables at the lowest level, each far larger than the first: one of old rows, and one that stays.
 class DeletedHistory : public testing::Test {
  protected:
