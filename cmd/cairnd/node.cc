@@ -482,7 +482,6 @@ absl::Status Member::RecordIncarnations() {
 absl::Status Member::Defragment() {
   absl::Status status = database_->Defragment();
   if (!status.ok()) LogWarning("defragmenting has failed", {{"reason", std::string(MessageOf(status))}});
-  quota_->Step();  // Or a put right after NOSPACE is disarmed would raise it again, by the size of before.
   return status;
 }
 

@@ -83,6 +83,8 @@ absl::Status Defragment(Backend& backend) {
   const auto began = std::chrono::steady_clock::now();
   absl::Status status = backend.deps.defragment();
   backend.defragmentations.Add(std::chrono::steady_clock::now() - began);
+  // Or a put right after NOSPACE is disarmed would raise it again, by the size of before.
+  if (backend.deps.quota != nullptr) backend.deps.quota->Step();
   return status;
 }
 

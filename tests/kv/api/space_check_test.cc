@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
+#include <cstdint>
 #include <memory>
 #include <string>
 
@@ -40,9 +42,10 @@ class SpaceCheck : public ApiTest {
     return etcdserverpb::Lease::NewStub(channel_)->LeaseGrant(&context, request, &response);
   }
 
+  std::atomic<std::uint64_t> size_ = 9'000;
   Quota room_{group_,
               {.bytes = 10'000, .self = raft::NodeId{kMemberId}},
-              [] { return 9'000; },
+              [this] { return size_.load(); },
               [this] { return alarms_; }};
 };
 
@@ -62,6 +65,19 @@ TEST_F(SpaceCheck, WhereTheAlarmIsOnNothingIsProposed) {
   ExpectNoSpace(Put("k", std::string(1000, 'v')));
   ExpectNoSpace(PutInTxn("k", std::string(1000, 'v')));
   EXPECT_EQ(group_.proposals(), 0U);
+}
+
+TEST_F(SpaceCheck, TheRoomThatADefragmentationMakesIsThereWithItsAnswer) {
+  defragment_ = [this] {
+    size_ = 1'000;
+    return absl::OkStatus();
+  };
+  Start();
+  etcdserverpb::DefragmentResponse response;
+  grpc::ClientContext context;
+  SetDeadline(context);
+  ASSERT_TRUE(maintenance_->Defragment(&context, {}, &response).ok());
+  EXPECT_TRUE(Put("k", std::string(1000, 'v')).ok());
 }
 
 TEST_F(SpaceCheck, LeasesTakeRoomAndDeletionsNone) {
