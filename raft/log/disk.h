@@ -38,6 +38,9 @@ class File {
   [[nodiscard]] virtual const std::string& name() const = 0;
 };
 
+// Over the bytes from `begin` up to `end`. Not durable before Sync().
+absl::Status WriteZeroes(File& file, std::uint64_t begin, std::uint64_t end);
+
 struct OpenOptions {
   bool create = false;  // Create if missing; with exclusive, fail if present.
   bool exclusive = false;

@@ -12,16 +12,6 @@
 namespace cairn::raft {
 namespace {
 
-absl::Status ZeroFrom(File& file, std::uint64_t begin, std::uint64_t end) {
-  const std::string zeroes(std::min<std::uint64_t>(end - begin, 1 << 20), '\0');
-  for (std::uint64_t at = begin; at < end; at += zeroes.size()) {
-    const std::string_view piece = std::string_view(zeroes).substr(
-        0, static_cast<std::size_t>(std::min<std::uint64_t>(end - at, zeroes.size())));
-    CAIRN_RETURN_IF_ERROR(file.WriteAt(at, {&piece, 1}));
-  }
-  return absl::OkStatus();
-}
-
 // Zeroes behind a frame say that it is the last. Where they reach a new page they fill it: the kernel reads a
 // page that is not in its cache from the disk before it lets a part of it be written.
 std::uint64_t ZeroesBehind(std::uint64_t begin, std::uint64_t end) {
@@ -44,7 +34,7 @@ absl::StatusOr<std::unique_ptr<Segment>> Segment::Begin(Disk& disk, const std::s
     CAIRN_RETURN_IF_ERROR(file->WriteAt(0, {&piece, 1}));
     // The header vouches for the size, and the sync that was to make it durable may have failed in another
     // process.
-    CAIRN_RETURN_IF_ERROR(ZeroFrom(*file, header.bytes - 1, header.bytes));
+    CAIRN_RETURN_IF_ERROR(WriteZeroes(*file, header.bytes - 1, header.bytes));
     // Before the rename: a segment with a name has a header. One without, or with an old one, is damage.
     if (!Sabotaged("log-names-segment-before-header-is-synced")) CAIRN_RETURN_IF_ERROR(file->Sync());
   }
@@ -61,7 +51,7 @@ absl::StatusOr<std::unique_ptr<Segment>> Segment::Continue(Disk& disk, const Rec
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<File> file, disk.Open(SegmentName(recovered.generation), {}));
   CAIRN_ASSIGN_OR_RETURN(const std::uint64_t bytes, file->Size());
   if (recovered.clear_tail && !Sabotaged("log-leaves-cut-tail"))
-    CAIRN_RETURN_IF_ERROR(ZeroFrom(*file, recovered.end, bytes));
+    CAIRN_RETURN_IF_ERROR(WriteZeroes(*file, recovered.end, bytes));
   // After a failed fdatasync Linux takes the pages for clean: whoever reads sees the batch, the disk has it
   // not, and the next fdatasync has nothing to do and says OK. Our predecessor may have died of just that. No
   // batch before the last one can be meant, since each was synced before the next was written.

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <string_view>
 #include <utility>
 
 #include "raft/base/probe.h"
@@ -103,12 +102,8 @@ absl::Status SparePool::PrepareOne() {
 
 // A block that was only reserved costs a journal entry at the first sync after it is written.
 absl::Status SparePool::Zero(std::uint64_t bytes) {
-  static const std::string zeroes(kSliceBytes, '\0');
   const std::uint64_t end = std::min(unfinished_->zeroed + bytes, segment_bytes_);
-  for (std::uint64_t at = unfinished_->zeroed; at < end; at += kSliceBytes) {
-    const std::string_view slice = std::string_view(zeroes).substr(0, end - at);
-    CAIRN_RETURN_IF_ERROR(unfinished_->file->WriteAt(at, {&slice, 1}));
-  }
+  CAIRN_RETURN_IF_ERROR(WriteZeroes(*unfinished_->file, unfinished_->zeroed, end));
   // Step by step, so that the first batch in the new segment does not pay for all of it.
   CAIRN_RETURN_IF_ERROR(unfinished_->file->Sync());
   unfinished_->zeroed = end;

@@ -73,6 +73,18 @@ TEST_P(DiskContract, AllocateAddsZeroesAndTruncateCuts) {
   EXPECT_TRUE(file->Sync().ok());
 }
 
+TEST_P(DiskContract, ZeroesAreWrittenToTheByte) {
+  constexpr std::size_t kZeroes = 2'500'000;  // Several writes.
+  const std::unique_ptr<File> file = disk_->Open("a", {.create = true}).value();
+  const std::string before(kZeroes + 2, 'x');
+  const std::string_view piece = before;
+  ASSERT_TRUE(file->WriteAt(0, {&piece, 1}).ok());
+  ASSERT_TRUE(WriteZeroes(*file, 1, 1 + kZeroes).ok());
+  std::string out;
+  ASSERT_TRUE(file->ReadAt(0, 2 * kZeroes, out).ok());
+  EXPECT_TRUE(out == 'x' + std::string(kZeroes, '\0') + 'x');
+}
+
 TEST_P(DiskContract, NamesAreMadeRenamedAndRemoved) {
   EXPECT_TRUE(absl::IsNotFound(disk_->Open("a", {}).status()));
   ASSERT_TRUE(disk_->Open("b", {.create = true}).ok());
