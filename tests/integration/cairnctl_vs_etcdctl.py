@@ -25,22 +25,15 @@ import re
 import select
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
 
-from cluster import dies_with_parent
+from cluster import dies_with_parent, free_ports
 
 SKIPPED = 77
 TIMEOUT = 20
-
-
-def free_port():
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
 
 
 class Server:
@@ -48,7 +41,7 @@ class Server:
 
     def __init__(self, binary):
         self.directory = tempfile.mkdtemp(prefix="cairnctl-vs-")
-        client, peer = free_port(), free_port()
+        client, peer = free_ports(2)
         self.endpoint = f"127.0.0.1:{client}"
         self.log = open(os.path.join(self.directory, "log"), "wb")
         self.process = subprocess.Popen(

@@ -4,7 +4,6 @@ Every node is ended by its own pid or with the script, everything is bounded in 
 fails (for clusters of a whole class by suite.py).
 """
 
-import contextlib
 import ctypes
 import os
 import pathlib
@@ -36,14 +35,19 @@ def dies_with_parent(preexec=None):
 
 
 def free_ports(count):
-    """Ports that were free a moment ago: bound together, so that they differ, then released."""
-    with contextlib.ExitStack() as stack:
-        ports = []
-        for _ in range(count):
-            probe = stack.enter_context(socket.socket())
-            probe.bind(("127.0.0.1", 0))
-            ports.append(probe.getsockname()[1])
-        return ports
+    """Ports that are this script's until it ends, also while their node is down.
+
+    Each stays bound, so that the kernel gives it to no other test and to no outgoing connection. Nobody listens there, so
+    a server that asks for it by number, with SO_REUSEADDR as all do, gets it.
+    """
+    ports = []
+    for _ in range(count):
+        holder = socket.socket()
+        holder.bind(("127.0.0.1", 0))
+        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        ports.append(holder.getsockname()[1])
+        holder.detach()
+    return ports
 
 
 class Node:

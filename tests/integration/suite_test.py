@@ -1,12 +1,13 @@
 """What the other tests rest on: a skip and a failure show in the exit code, a failure in what nodes logged, and no process is left."""
 
 import pathlib
+import socket
 import subprocess
 import sys
 import unittest
 
 import suite
-from cluster import wait_for
+from cluster import free_ports, wait_for
 
 HERE = pathlib.Path(__file__).resolve().parent
 
@@ -59,6 +60,14 @@ class SuiteTest(unittest.TestCase):
                      "os.kill(os.getpid(), signal.SIGKILL)\n")
         child = int(result.stdout)
         wait_for(lambda: ended(child), f"process {child} to end with its parent", 10)
+
+    def test_a_port_is_held_for_the_server_that_asks_for_it(self):
+        address = ("127.0.0.1", free_ports(1)[0])
+        with socket.socket() as stranger, self.assertRaises(OSError):
+            stranger.bind(address)
+        with self.assertRaises(ConnectionRefusedError):
+            socket.create_connection(address)
+        socket.create_server(address).close()
 
 
 if __name__ == "__main__":
