@@ -1,5 +1,6 @@
 cairn_library(cairn_replica
   SOURCES
+    admission.cc
     apply_worker.cc
     client_requests.cc
     cluster_clock.cc
@@ -17,5 +18,5 @@ cairn_library(cairn_replica
     replica.cc
     runtime.cc
     stand_in.cc
-          succession.cc
+    succession.cc
   DEPS cairn_core cairn_log cairn_base absl::synchronization absl::strings)

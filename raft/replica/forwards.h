@@ -11,7 +11,7 @@
 
 namespace cairn::raft {
 
-// Proposals of other members' clients, on their way into our log. Not thread-safe; owned by Replica.
+// Proposals of other members' clients, on their way into our log. Not thread-safe; owned by Admission.
 class Forwards {
  public:
   struct Refusal {

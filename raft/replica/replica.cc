@@ -18,27 +18,8 @@ namespace {
 // that goes well needs one; a split vote needs two.
 constexpr std::uint64_t kHoldTimeouts = 2;
 
-// Of what a turn proposes to the own log, which is one write and answered as one: a slow disk has to show in
-// time that it does not hang.
-constexpr std::size_t kProposedBytes = 4 << 20;
-
-// Of one message of forwarded proposals.
-constexpr std::size_t kMaxForwardBytes = 1 << 20;
-
-// After a refused forward: until the next try at the same leader.
-constexpr std::uint64_t kRefusedPauseTicks = 4;
-
-constexpr const char* kTooFarBehind = "too much waits to be written or applied";
-
 std::uint64_t TicksOf(std::chrono::milliseconds duration, std::chrono::milliseconds tick) {
   return static_cast<std::uint64_t>((duration + tick - std::chrono::milliseconds(1)) / tick);
-}
-
-Lane LaneOfAll(const ForwardedProposals& batch, LaneOf lane_of) {
-  for (const auto& [id, payload] : batch.proposals) {
-    if (lane_of(payload.bytes()) == Lane::kOrdinary) return Lane::kOrdinary;
-  }
-  return Lane::kUrgent;
 }
 
 }  // namespace
@@ -64,6 +45,13 @@ Replica::Replica(const ReplicaOptions& options, const RestoredState& restored, c
                                   .bytes = options.max_unapplied_bytes,
                                   .wait_ticks = std::max<std::uint64_t>(election_ticks_ / 2, 1)}),
       throttle_(options.throttled_bytes_per_second * static_cast<std::uint64_t>(options.tick.count()) / 1000),
+      admission_({.options = options_,
+                  .core = core_,
+                  .clock = clock_,
+                  .own = clients_.proposals,
+                  .peers = ports.peers,
+                  .metrics = metrics},
+                 budget_ticks_),
       log_end_(restored.entries.empty() ? restored.base.last.index : restored.entries.back().id.index) {
   CAIRN_ASSERT(options.origin != 0, "an origin of 0 names nobody");
   clock_.Applied(restored.base.time);
@@ -228,19 +216,9 @@ void Replica::HandlePeerMessage(NodeId from, PeerMessage message) {
     }
     core_.Step(from, std::move(*raft_message));
   } else if (auto* forwarded = std::get_if<ForwardedProposals>(&message)) {
-    const Lane lane = LaneOfAll(*forwarded, options_.lane_of);
-    forwards(lane).Add(from, std::move(*forwarded), tick_);
+    admission_.Forwarded(from, std::move(*forwarded), tick_);
   } else if (auto* refused = std::get_if<ForwardRefused>(&message)) {
-    metrics_.forwards_refused.fetch_add(1, std::memory_order_relaxed);
-    const auto reason =
-        refused->overloaded ? PendingProposals::RefusedFor::kLoad : PendingProposals::RefusedFor::kNotLeading;
-    bool queued_again = false;
-    for (const ProposalId& id : refused->proposals) {
-      if (clients_.proposals.Refused(id, refused->term, reason)) queued_again = true;
-    }
-    // The leader hands over, does not lead, has too much to do, or the connection is down. Except for the
-    // load, NoteLeader() will end the wait. Who is no leader to us cannot make us wait.
-    if (queued_again && from == leader_) hold_queue_until_ = tick_ + kRefusedPauseTicks;
+    admission_.Refused(*refused, from == leader_, tick_);
   }
 }
 
@@ -319,7 +297,7 @@ void Replica::NoteLeader(MonotonicTime now) {
     if (leader == self_) clock_.StartLeading(core_.status().time, now);
     clients_.transfers.LeaderIs(*leader);
     clients_.reads.Retry();
-    hold_queue_until_ = 0;
+    admission_.NewLeader();
   }
   if (!leader && leader_) leaderless_since_ = tick_;
   leader_ = leader;
@@ -327,90 +305,12 @@ void Replica::NoteLeader(MonotonicTime now) {
 }
 
 void Replica::ProposeWaiting(MonotonicTime now) {
-  const std::size_t entries = backlog_.RoomBehind(log_end_);
-  // Some is kept back: a flood of urgent ones must not stop all others.
-  const std::size_t kept_back = TooFarBehind() ? entries : entries / 4;
-  LogRoom urgent{.entries = entries - kept_back};
-  ProposeLane(Lane::kUrgent, now, urgent);
-  LogRoom ordinary = throttle_.Room(kept_back + urgent.entries);
-  ProposeLane(Lane::kOrdinary, now, ordinary);
-}
-
-// Where room is scarce, whoever comes first takes it all; so the other is first when there is some again.
-void Replica::ProposeLane(Lane lane, MonotonicTime now, LogRoom& room) {
-  bool& own_first = lane == Lane::kUrgent ? own_urgent_first_ : own_ordinary_first_;
-  const std::size_t before = room.entries;
-  if (own_first) ProposeOwn(lane, now, room);
-  TakeForwarded(lane, now, room);
-  if (!own_first) ProposeOwn(lane, now, room);
-  if (room.entries != before) own_first = !own_first;
-}
-
-void Replica::TakeForwarded(Lane lane, MonotonicTime now, LogRoom& room) {
-  Forwards& waiting = forwards(lane);
-  if (waiting.empty()) return;
-  // Followers give up on what waits here for long, and send more.
-  const bool piled_up = room.empty() && waiting.bytes() > options_.max_unapplied_bytes;
-  const bool full = piled_up || (lane == Lane::kOrdinary && TooFarBehind());
-  // An ordinary one may have come with a third of its time (Tick()), and needs some of that to be committed.
-  const std::uint64_t patience = lane == Lane::kOrdinary ? budget_ticks_ / 6 : tick_;
-  const std::uint64_t refused_before = full ? tick_ + 1 : tick_ - std::min(tick_, patience);
-  // Not even looked at: time that is asked for while it may not pass is lost for good (ClusterClock).
-  if (core_.is_leader() && room.empty() && waiting.waits_since() >= refused_before) return;
-  const ClusterTime time = core_.is_leader() ? clock_.Propose(now) : ClusterTime{};
-  for (auto& [to, refused] : waiting.ProposeTo(core_, time, refused_before, room)) {
-    sent_ = true;
-    ports_.peers.Send(to, std::move(refused));
-  }
-}
-
-void Replica::ProposeOwn(Lane lane, MonotonicTime now, LogRoom& room) {
-  const std::size_t urgent = clients_.proposals.urgent_queued();
-  const std::size_t most = lane == Lane::kUrgent ? urgent : Sendable();
-  if (most == 0 || !leader_ || tick_ < hold_queue_until_) return;
-  if (leader_ == self_) {
-    // Urgent ones that are left have had their share, and get more only if nobody else wants it.
-    const std::size_t passed = most > urgent ? urgent : 0;
-    ProposeToOwnLog(passed, most - passed, now, room);
-  } else {
-    ForwardTo(*leader_);
-  }
-}
-
-void Replica::ProposeToOwnLog(std::size_t passed, std::size_t most, MonotonicTime now, LogRoom& room) {
-  if (room.empty()) {
-    CAIRN_PROBE("replica_proposals_wait_for_the_applier");
-    return;
-  }
-  std::vector<Proposal> proposals =
-      clients_.proposals.Queued(std::min(kProposedBytes, room.bytes), std::min(room.entries, most), passed);
-  if (TooFarBehind()) return clients_.proposals.RefuseForLoad(passed + proposals.size(), kTooFarBehind);
-  const std::size_t count = proposals.size();
-  for (const Proposal& proposal : proposals) room.Take(proposal.payload.size());
-  const ProposeResult result = core_.Propose(proposals, clock_.Propose(now));
-  clients_.proposals.Sent(result.accepted, core_.term(), std::nullopt, passed);
-  switch (result.refusal) {
-    case ProposeRefusal::kNone:
-      break;
-    case ProposeRefusal::kOverloaded:
-      clients_.proposals.RefuseForLoad(passed + count - result.accepted,
-                                       "too many entries wait to be replicated");
-      break;
-    case ProposeRefusal::kTransferring:
-    case ProposeRefusal::kNotLeader:
-      // They stay queued: the next leader takes them, or we do when the transfer has failed.
-      hold_queue_until_ = tick_ + 1;
-      break;
-  }
-}
-
-void Replica::ForwardTo(NodeId leader) {
-  while (Sendable() > 0) {
-    ForwardedProposals batch = clients_.proposals.Forward(kMaxForwardBytes, term_, leader);
-    metrics_.proposals_forwarded.fetch_add(batch.proposals.size(), std::memory_order_relaxed);
-    sent_ = true;
-    ports_.peers.Send(leader, std::move(batch));
-  }
+  sent_ |= admission_.Admit({.now = now,
+                             .tick = tick_,
+                             .leader = leader_,
+                             .term = term_,
+                             .room = throttle_.Room(backlog_.RoomBehind(log_end_)),
+                             .too_far_behind = TooFarBehind()});
 }
 
 void Replica::ChangeMembershipNow(MonotonicTime now) {

@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "raft/core/core.h"
+#include "raft/replica/admission.h"
 #include "raft/replica/apply_backlog.h"
 #include "raft/replica/client_requests.h"
 #include "raft/replica/cluster_clock.h"
-#include "raft/replica/forwards.h"
 #include "raft/replica/group.h"
 #include "raft/replica/log_keeper.h"
 #include "raft/replica/log_queue.h"
@@ -100,12 +100,6 @@ class Replica final : public ReplicaEvents {
   // The steps of Run(), in order.
   void NoteLeader(MonotonicTime now);
   void ProposeWaiting(MonotonicTime now);
-  // These take what they put into the own log off `room`.
-  void ProposeLane(Lane lane, MonotonicTime now, LogRoom& room);
-  void TakeForwarded(Lane lane, MonotonicTime now, LogRoom& room);
-  void ProposeOwn(Lane lane, MonotonicTime now, LogRoom& room);
-  void ProposeToOwnLog(std::size_t passed, std::size_t most, MonotonicTime now, LogRoom& room);
-  void ForwardTo(NodeId leader);
   void ChangeMembershipNow(MonotonicTime now);
   void StartReadRound();
   void UpdateMetrics();
@@ -119,7 +113,6 @@ class Replica final : public ReplicaEvents {
   void Apply(std::vector<Entry> committed);
 
   void HandlePeerMessage(NodeId from, PeerMessage message);
-  Forwards& forwards(Lane lane) { return lane == Lane::kUrgent ? urgent_forwards_ : ordinary_forwards_; }
   [[nodiscard]] bool MayStep(const Message& message) const;
   void InstalledAndReset(const SnapshotMeta& meta);
   void SetThrottle();
@@ -129,7 +122,6 @@ class Replica final : public ReplicaEvents {
   [[nodiscard]] bool Refusing() const { return stopping_ || !failure_.ok(); }
   [[nodiscard]] absl::Status RefusalReason() const;
   [[nodiscard]] bool LeaderlessForLong() const;
-  [[nodiscard]] std::size_t Sendable() const { return clients_.proposals.Sendable(options_.max_sent_bytes); }
   // Applier or disk cannot follow: whatever is taken now would only wait in memory.
   [[nodiscard]] bool TooFarBehind() const {
     return backlog_.full() || log_.unpersisted_bytes() > options_.max_unpersisted_bytes;
@@ -153,21 +145,15 @@ class Replica final : public ReplicaEvents {
   Succession succession_;
   ApplyBacklog backlog_;
   Throttle throttle_;
-  Forwards ordinary_forwards_;
-  Forwards urgent_forwards_;
+  Admission admission_;
   ReceivedSnapshots received_;  // Stepped into the core since the last turn.
 
   Index log_end_;  // The last entry that was given to the log.
-  // Whose proposals are first to take room, in each lane.
-  bool own_ordinary_first_ = true;
-  bool own_urgent_first_ = true;
 
   std::uint64_t tick_ = 0;
   std::optional<NodeId> leader_;        // As of the last turn.
   Term term_;                           // As of the last turn.
   std::uint64_t leaderless_since_ = 0;  // The tick. Meaningful while leader_ is empty.
-  std::uint64_t hold_queue_until_ =
-      0;  // The core takes no proposals now (a transfer): the tick of the next try.
 
   std::vector<Envelope> released_;  // Their writes are durable; sent by the next turn.
 
