@@ -35,7 +35,7 @@ def dies_with_parent(preexec=None):
 
 
 def free_ports(count):
-    """Ports that are this script's until it ends, also while their node is down.
+    """Ports that are held until this script ends, also while their node is down.
 
     Each stays bound, so that the kernel gives it to no other test and to no outgoing connection. Nobody listens there, so
     a server that asks for it by number, with SO_REUSEADDR as all do, gets it.
