@@ -112,6 +112,13 @@ class ApiTest : public testing::Test {
     return kv_->Put(&context, request, response != nullptr ? response : &ignored);
   }
 
+  grpc::Status Defragment() {
+    etcdserverpb::DefragmentResponse ignored;
+    grpc::ClientContext context;
+    SetDeadline(context);
+    return maintenance_->Defragment(&context, {}, &ignored);
+  }
+
   grpc::Status Get(const std::string& key, etcdserverpb::RangeResponse* response = nullptr,
                    bool serializable = false) {
     etcdserverpb::RangeRequest request;

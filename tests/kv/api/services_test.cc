@@ -198,9 +198,7 @@ TEST_F(Services, AClientApiVersionIsText) {
 
 TEST_F(Services, DefragmentHasNothingToDo) {
   Start();
-  etcdserverpb::DefragmentResponse response;
-  grpc::ClientContext context;
-  EXPECT_TRUE(maintenance_->Defragment(&context, {}, &response).ok());
+  EXPECT_TRUE(Defragment().ok());
 }
 
 // NOSPACE is disarmed next, and would come back if the room were not there.
@@ -209,11 +207,7 @@ TEST_F(Services, WithAQuotaDefragmentIsAnsweredWhenItHasEnded) {
   store_.allocated = std::uint64_t{1} << 30;
   defragment_ = [] { return absl::ResourceExhaustedError("the disk is full"); };
   Start();
-  etcdserverpb::DefragmentResponse response;
-  grpc::ClientContext context;
-  SetDeadline(context);
-  ExpectStatus(maintenance_->Defragment(&context, {}, &response), grpc::StatusCode::RESOURCE_EXHAUSTED,
-               "the disk is full");
+  ExpectStatus(Defragment(), grpc::StatusCode::RESOURCE_EXHAUSTED, "the disk is full");
 }
 
 TEST_F(Services, WithoutOneNobodyWaitsForALargeStore) {
@@ -224,10 +218,7 @@ TEST_F(Services, WithoutOneNobodyWaitsForALargeStore) {
     return absl::OkStatus();
   };
   Start();
-  etcdserverpb::DefragmentResponse response;
-  grpc::ClientContext context;
-  SetDeadline(context);
-  EXPECT_TRUE(maintenance_->Defragment(&context, {}, &response).ok());
+  EXPECT_TRUE(Defragment().ok());
   may_end.Notify();
   server_.reset();
 }

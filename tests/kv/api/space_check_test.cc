@@ -73,10 +73,7 @@ TEST_F(SpaceCheck, TheRoomThatADefragmentationMakesIsThereWithItsAnswer) {
     return absl::OkStatus();
   };
   Start();
-  etcdserverpb::DefragmentResponse response;
-  grpc::ClientContext context;
-  SetDeadline(context);
-  ASSERT_TRUE(maintenance_->Defragment(&context, {}, &response).ok());
+  ASSERT_TRUE(Defragment().ok());
   EXPECT_TRUE(Put("k", std::string(1000, 'v')).ok());
 }
 
