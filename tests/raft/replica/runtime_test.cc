@@ -22,7 +22,7 @@
 #include "tests/sim/sim_disk.h"
 #include "tests/sim/toy_machine.h"
 
-// The replica with its real threads and a real disk.
+// The replica with its real threads.
 namespace cairn::raft {
 namespace {
 
@@ -155,20 +155,17 @@ class InProcessPeers final : public PeerPort {
 
 enum class Leaving : std::uint8_t { kHandOver, kAtOnce };
 
-// A member: directories that outlive it, and the running part.
+// A member: disks that outlive it, and the running part.
 class Member {
  public:
-  Member(NodeId id, std::vector<NodeId> voters, Switchboard& board, std::string directory)
-      : id_(id), board_(board), directory_(std::move(directory)) {
+  Member(NodeId id, std::vector<NodeId> voters, Switchboard& board, std::unique_ptr<Disk> disk)
+      : id_(id), alone_(voters.size() == 1), board_(board), disk_(std::move(disk)) {
     toy_disk_.state.meta.config.voters = std::move(voters);
   }
   ~Member() { Stop(Leaving::kAtOnce); }
 
   void Start() {
     ++starts_;
-    auto disk = PosixDisk::Open(directory_);
-    ASSERT_TRUE(disk.ok()) << disk.status();
-    disk_ = *std::move(disk);
     auto opened = SegmentedLog::Open(*disk_, {.segment_bytes = 1 << 16, .spare_segments = 1});
     ASSERT_TRUE(opened.ok()) << opened.status();
     machine_ = std::make_unique<ToyMachine>(toy_disk_, nullptr, [this](const std::function<void()>& flush) {
@@ -236,7 +233,8 @@ class Member {
     options.core.self = id_;
     options.core.seed = id_.value() * 100 + starts_;
     options.core.heartbeat_ticks = 3;
-    options.core.election_ticks = 15;
+    // Who is alone campaigns at once, so the timeout only says how long its disk may take.
+    options.core.election_ticks = alone_ ? static_cast<int>(kPatience / options.tick) : 15;
     options.origin = id_.value() * 1000 + starts_;
     options.snapshot_count = 100;
     options.snapshot_bytes = 1;
@@ -245,11 +243,11 @@ class Member {
   }
 
   const NodeId id_;
+  const bool alone_;
   Switchboard& board_;
-  const std::string directory_;
+  const std::unique_ptr<Disk> disk_;
   ToyDisk toy_disk_;
   std::uint64_t starts_ = 0;
-  std::unique_ptr<PosixDisk> disk_;
   std::unique_ptr<ToyMachine> machine_;
   std::unique_ptr<InProcessPeers> peers_;
   std::unique_ptr<ReplicaRuntime> runtime_;
@@ -265,15 +263,20 @@ class ReplicaRuntimeTest : public testing::Test {
     std::filesystem::remove_all(directory_);
   }
 
-  void StartMembers(std::uint64_t count) {
-    std::vector<NodeId> voters;
-    for (std::uint64_t id = 1; id <= count; ++id) voters.emplace_back(id);
-    for (const NodeId id : voters) {
-      const std::filesystem::path path = directory_ / std::to_string(id.value());
-      std::filesystem::create_directories(path);
-      members_.push_back(std::make_unique<Member>(id, voters, board_, path.string()));
-      members_.back()->Start();
-    }
+  // On a real disk.
+  void StartOne() {
+    std::filesystem::create_directories(directory_);
+    Start(NodeId{1}, {NodeId{1}}, PosixDisk::Open(directory_.string()).value());
+  }
+  // On disks in memory. A real one of a busy machine hangs for longer than requests are held during an
+  // election; what a group does then is for replica_disk_test.cc and the simulator to say.
+  void StartThree() {
+    const std::vector voters{NodeId{1}, NodeId{2}, NodeId{3}};
+    for (const NodeId id : voters) Start(id, voters, std::make_unique<SimDisk>());
+  }
+  void Start(NodeId id, std::vector<NodeId> voters, std::unique_ptr<Disk> disk) {
+    members_.push_back(std::make_unique<Member>(id, std::move(voters), board_, std::move(disk)));
+    members_.back()->Start();
   }
   Member& member(std::uint64_t id) { return *members_.at(id - 1); }
   Member* Leader() {
@@ -291,7 +294,7 @@ class ReplicaRuntimeTest : public testing::Test {
 };
 
 TEST_F(ReplicaRuntimeTest, ASingleNodeServesAndComesBackWithWhatItAcknowledged) {
-  StartMembers(1);
+  StartOne();
   EXPECT_TRUE(member(1).Put("k", "1").ok);
   EXPECT_TRUE(member(1).Put("k", "2").ok);
   EXPECT_EQ(member(1).Get("k").value, "2");
@@ -368,7 +371,7 @@ TEST(ReplicaRuntime, AForwardThatComesAfterTheStopIsRefused) {
 }
 
 TEST_F(ReplicaRuntimeTest, ThreeNodesServeThroughEachAndOutliveTheirLeader) {
-  StartMembers(3);
+  StartThree();
   for (std::uint64_t id = 1; id <= 3; ++id) {
     ASSERT_TRUE(member(id).Put("k", "from" + std::to_string(id)).ok);
     for (std::uint64_t reader = 1; reader <= 3; ++reader) {
@@ -387,7 +390,7 @@ TEST_F(ReplicaRuntimeTest, ThreeNodesServeThroughEachAndOutliveTheirLeader) {
 
 // Every request of every thread is answered exactly once, whatever happens to the leader meanwhile.
 TEST_F(ReplicaRuntimeTest, ManyThreadsAreAnsweredOnceEachWhileTheLeaderIsHandedAround) {
-  StartMembers(3);
+  StartThree();
   ASSERT_TRUE(member(1).Put("warm", "up").ok);
   const Term first_term = member(1).runtime().status().term;
   constexpr int kThreads = 4;
@@ -440,7 +443,7 @@ TEST_F(ReplicaRuntimeTest, ManyThreadsAreAnsweredOnceEachWhileTheLeaderIsHandedA
 }
 
 TEST_F(ReplicaRuntimeTest, WritesThatArriveTogetherShareTheDisk) {
-  StartMembers(1);
+  StartOne();
   ASSERT_TRUE(member(1).Put("warm", "up").ok);
   constexpr int kRequests = 5000;
   Answers answers;
@@ -459,7 +462,7 @@ TEST_F(ReplicaRuntimeTest, WritesThatArriveTogetherShareTheDisk) {
 }
 
 TEST_F(ReplicaRuntimeTest, StoppingAnswersEverybodyAtOnce) {
-  StartMembers(3);
+  StartThree();
   ASSERT_TRUE(member(1).Put("warm", "up").ok);
   member(2).Stop(Leaving::kAtOnce);
   member(3).Stop(Leaving::kAtOnce);
@@ -481,7 +484,7 @@ TEST_F(ReplicaRuntimeTest, StoppingAnswersEverybodyAtOnce) {
 }
 
 TEST_F(ReplicaRuntimeTest, AnApplyErrorStopsTheNodeAndTellsItsOwner) {
-  StartMembers(1);
+  StartOne();
   ASSERT_TRUE(member(1).Put("k", "1").ok);
   member(1).machine().FailApplyFrom(member(1).runtime().status().applied);
   EXPECT_EQ(member(1).Put("k", "2").error, RaftError::kStopped);
@@ -527,7 +530,7 @@ TEST_F(ReplicaRuntimeTest, ALogErrorStopsTheNode) {
 }
 
 TEST_F(ReplicaRuntimeTest, AFollowerThatWasAwayTooLongGetsASnapshot) {
-  StartMembers(3);
+  StartThree();
   ASSERT_TRUE(member(1).Put("k", "0").ok);
   Member& away = member(Leader()->id() == NodeId{1} ? 2 : 1);
   away.Stop(Leaving::kAtOnce);
