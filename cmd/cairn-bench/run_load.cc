@@ -32,8 +32,7 @@ int RunLoad(const Kind& kind, int argc, char** argv) {
     return kFailed;
   }
   if (command.json) {
-    using Json = nlohmann::ordered_json;
-    fmt::print("{}\n", JsonReport(*measurement).dump(-1, ' ', false, Json::error_handler_t::replace));
+    fmt::print("{}", JsonLine(JsonReport(*measurement)));
   } else {
     fmt::print("{}", TextReport(*measurement));
   }

@@ -16,6 +16,7 @@
 
 #include "cmd/cairn-bench/compare/compare_report.h"
 #include "cmd/cairn-bench/compare/comparison.h"
+#include "cmd/cairn-bench/report/json_report.h"
 #include "cmd/cairn-bench/report/write_page.h"
 #include "cmd/cairn-bench/verbs.h"
 #include "jepsen/cluster/interrupt.h"
@@ -97,14 +98,15 @@ absl::Status CheckPrograms(const CompareOptions& options) {
   return absl::OkStatus();
 }
 
-absl::Status CompareAndTell(const CompareOptions& options, const std::string& html) {
+absl::Status CompareAndTell(const CompareOptions& options, const std::string& html, bool json) {
   CAIRN_RETURN_IF_ERROR(CheckPrograms(options));
   CAIRN_ASSIGN_OR_RETURN(const Comparison comparison, Compare(options));
   const std::string text = CompareText(comparison);
-  fmt::print("{}", text);
+  const nlohmann::ordered_json data = CompareData(comparison);
+  fmt::print("{}", json ? JsonLine(data) : text);
   if (html.empty()) return comparison.end;
-  CAIRN_RETURN_IF_ERROR(WritePage(html, CompareData(comparison), text));
-  fmt::print("\nThe curves are in {}\n", html);
+  CAIRN_RETURN_IF_ERROR(WritePage(html, data, text));
+  if (!json) fmt::print("\nThe curves are in {}\n", html);
   return comparison.end;
 }
 
@@ -113,6 +115,7 @@ absl::Status CompareAndTell(const CompareOptions& options, const std::string& ht
 int RunCompare(int argc, char** argv) {
   CompareOptions options{.cairn = OwnServer()};
   std::string html = "cairn-bench.html";
+  bool json = false;
   CLI::App app(
       "Starts a server that only answers, cairn and etcd in turn on this machine, puts the same loads on\n"
       "each, and says how far cairn is from what it wants to reach.",
@@ -127,6 +130,7 @@ int RunCompare(int argc, char** argv) {
       ->capture_default_str();
   app.add_option("--cairn", options.cairn, "the path of cairnd")->capture_default_str();
   app.add_option("--etcd", options.etcd, "the path of etcd")->capture_default_str();
+  app.add_flag("--json", json, "print what the page has as one line of JSON");
   app.add_option("--html", html, "the page to write; an empty name: none")
       ->take_last()
       ->capture_default_str();
@@ -140,7 +144,7 @@ int RunCompare(int argc, char** argv) {
   signal(SIGINT, OnSignal);
   signal(SIGTERM, OnSignal);
   if (signal(SIGHUP, OnSignal) == SIG_IGN) signal(SIGHUP, SIG_IGN);  // As nohup wants it.
-  const absl::Status status = CompareAndTell(options, html);
+  const absl::Status status = CompareAndTell(options, html, json);
   if (status.ok()) return kOk;
   fmt::print(stderr, "Error: {}\n", MessageOf(status));
   return kFailed;

@@ -90,4 +90,8 @@ Json JsonReport(const Measurement& measurement) {
   return json;
 }
 
+std::string JsonLine(const nlohmann::ordered_json& json) {
+  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + '\n';
+}
+
 }  // namespace cairn::bench

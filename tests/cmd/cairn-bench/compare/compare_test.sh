@@ -17,5 +17,9 @@ done
 # Not its goal: that is left out where a busy machine does not keep the pace.
 grep -q "^Those puts beside a compaction" "$folder/text" || { echo "missing: puts beside chores"; failed=1; }
 [ -s "$folder/page.html" ] || { echo "there is no page"; failed=1; }
+"$1" compare --quick --rounds 0 --duration 0.4 --session-turns 1 --json --cairn "$2" --etcd "$2" --data "$folder" \
+  --html "$folder/page.html" |
+  /usr/bin/python3 -c 'import json, sys; [goal] = json.load(sys.stdin)["goals"]; assert goal["ratio"] > 0' ||
+  { echo "--json has not printed the one goal, or not that alone"; failed=1; }
 [ -z "$(find "$folder" -name 'cairn-bench-*')" ] || { echo "data are left in $folder"; failed=1; }
 exit $failed
