@@ -18,6 +18,8 @@
 namespace cairn::kv {
 namespace {
 
+constexpr Revision kFirstFormatWithVersions{3};
+
 // Leaves the last ones in `batch`.
 absl::Status MoveOlderVersions(OrderedKv& kv, WriteBatch& batch) {
   const auto cursor =
@@ -48,6 +50,7 @@ absl::Status UpgradeFormat(OrderedKv& kv) {
   CAIRN_PROBE("store_of_an_older_format");
   const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
   batch->Put(Family::kMeta, schema::kFormatRow, schema::EncodeRevision(Revision{schema::kFormat}));
+  if (format >= kFirstFormatWithVersions && interrupted == nullptr) return kv.Write(*batch);
   batch->Put(Family::kMeta, schema::kUpgradingRow, {});
   CAIRN_RETURN_IF_ERROR(MoveOlderVersions(kv, *batch));
   CAIRN_RETURN_IF_ERROR(kv.Write(*batch));

@@ -10,8 +10,9 @@ class OrderedKv;
 // older program refuses it. Failed precondition if this program does not know its format. Before anything
 // else reads or writes it.
 //
-// Up to format 2 the rows of `versions` stood in `index`. Format 1 had a row for every answer of a session;
-// those are gathered when they are loaded.
+// Up to format 3 answers had no journal, which is as good as an empty one. Up to format 2 the rows of
+// `versions` stood in `index`. Format 1 had a row for every answer of a session; those are gathered when they
+// are loaded.
 absl::Status UpgradeFormat(OrderedKv& kv);
 
 }  // namespace cairn::kv

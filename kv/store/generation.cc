@@ -1,6 +1,5 @@
 #include "kv/store/generation.h"
 
-#include <absl/container/btree_map.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -181,46 +180,7 @@ absl::Status Generation::LoadSessions() {
   }
   CAIRN_RETURN_IF_ERROR(sessions->status());
   if (Sabotaged("forget-answers-at-a-restart")) return absl::OkStatus();
-  return LoadAnswers();
-}
-
-absl::Status Generation::LoadAnswers() {
-  const std::unique_ptr<WriteBatch> batch = kv().NewBatch();
-  absl::btree_map<SessionId, std::string> moved;  // Answers that had rows of their own.
-  const auto rows = kv().NewCursor(Family::kSession, schema::AnswersRows());
-  for (rows->Seek(schema::AnswersRows().lower); rows->Valid(); rows->Next()) {
-    CAIRN_ASSIGN_OR_RETURN(const schema::AnswersPlace place, schema::DecodeAnswersRow(rows->key()));
-    if (sessions_.Find(place.session) == nullptr) {
-      return absl::DataLossError(
-          fmt::format("store: row {} of answers of session {} is left over", place.number, place.session));
-    }
-    if (schema::IsOneAnswer(rows->value())) {
-      schema::AppendAnswer(moved[place.session], place.number, rows->value());
-      batch->Delete(Family::kSession, rows->key());
-    } else {
-      CAIRN_RETURN_IF_ERROR(LoadRowOfAnswers(place, rows->value()));
-    }
-  }
-  CAIRN_RETURN_IF_ERROR(rows->status());
-  for (const auto& [session, answers] : moved) {
-    CAIRN_PROBE("store_answers_moved_to_one_row");
-    CAIRN_RETURN_IF_ERROR(LoadRowOfAnswers({.session = session, .number = 0}, answers));
-    batch->Put(Family::kSession, schema::AnswersRow(session, 0), answers);
-  }
-  return moved.empty() ? absl::OkStatus() : kv().Write(*batch);
-}
-
-absl::Status Generation::LoadRowOfAnswers(const schema::AnswersPlace& place, std::string_view value) {
-  CAIRN_ASSIGN_OR_RETURN(const std::vector<schema::NumberedAnswer> answers, schema::DecodeAnswers(value));
-  for (const auto& [sequence, encoded] : answers) {
-    CAIRN_ASSIGN_OR_RETURN(const schema::RememberedAnswer answer, schema::DecodeAnswer(encoded));
-    const std::uint64_t answered = std::max(sessions_.Find(place.session)->answered, answer.answered);
-    sessions_.Forget(place.session, answered);
-    // The row may be older than what was said since.
-    if (sequence > answered) sessions_.Remember(place.session, sequence, std::string(encoded));
-  }
-  sessions_.SetRow(place.session, place.number, {.last = answers.back().sequence, .bytes = value.size()});
-  return absl::OkStatus();
+  return answers_.Load(kv());
 }
 
 absl::Status Generation::LoadDigest(const std::shared_ptr<Generation>& self) {

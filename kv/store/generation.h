@@ -23,8 +23,8 @@
 #include "kv/store/options.h"
 #include "kv/store/record_cache.h"
 #include "kv/store/schema.h"
-#include "kv/store/session_rows.h"
 #include "kv/store/store_home.h"
+#include "kv/store/stored_answers.h"
 
 namespace cairn::kv {
 
@@ -51,6 +51,7 @@ class Generation {
   // As of what has been applied, which may be ahead of what is visible.
   LeaseBook& leases() { return leases_; }
   SessionBook& sessions() { return sessions_; }
+  StoredAnswers& answers() { return answers_; }
   [[nodiscard]] const StoreOptions& options() const { return options_; }
 
   // What is visible to readers. Thread-safe.
@@ -100,8 +101,6 @@ class Generation {
   absl::Status RebuildIndex();
   absl::Status LoadLeases();
   absl::Status LoadSessions();
-  absl::Status LoadAnswers();
-  absl::Status LoadRowOfAnswers(const schema::AnswersPlace& place, std::string_view value);
   // Begins the ring of digests. `self` is this one.
   absl::Status LoadDigest(const std::shared_ptr<Generation>& self);
 
@@ -112,6 +111,7 @@ class Generation {
   Compactor compactor_{*this};
   LeaseBook leases_;
   SessionBook sessions_;
+  StoredAnswers answers_{sessions_, options_.answer_journal_bytes};
   DigestRing digests_;
   Members genesis_;  // Constant once open.
   std::atomic<std::int64_t> current_{kFirstRevision.value()};

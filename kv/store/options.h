@@ -20,7 +20,8 @@ struct StoreOptions {
   std::size_t key_index_frozen_max = 2;       // Frozen tables that wait; then the applier waits too.
   std::size_t record_cache_bytes = 48 << 20;  // Of records in memory, beside those caches.
   std::size_t ingest_bytes = 64 << 10;        // A bulk write goes past the memtables from this size on.
-  int background_jobs = 2;                    // Flushes and compactions at the same time. 0: no compactions.
+  std::size_t answer_journal_bytes = 128 << 10;  // Of sessions' answers, before they are settled.
+  int background_jobs = 2;  // Flushes and compactions at the same time. 0: no compactions.
 
   std::size_t compaction_step = 2048;                      // Records of history looked at between two pauses.
   std::size_t compaction_step_bytes = 4 << 20;             // A step ends here too.

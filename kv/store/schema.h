@@ -16,7 +16,7 @@
 // What the families of the store hold, byte by byte. The page that draws it: kv/store/README.md.
 namespace cairn::kv::schema {
 
-inline constexpr std::int64_t kFormat = 3;
+inline constexpr std::int64_t kFormat = 4;
 // Opening a store of an older format makes it one of today's (format_upgrade.h).
 inline constexpr std::int64_t kOldestFormat = 1;
 inline constexpr std::int64_t kSubMax = 0xffffffff;  // A sub revision has four bytes.

@@ -10,11 +10,13 @@ namespace {
 
 constexpr char kSession = 's';
 constexpr char kAnswers = 'a';
+constexpr char kJournal = 'j';
 constexpr std::size_t kNumberBytes = 8;
 
 // Fields of a row of answers, in turn. Not among those of an answer (IsOneAnswer).
 constexpr std::uint32_t kSequence = 6;
 constexpr std::uint32_t kAnswer = 7;
+constexpr std::uint32_t kOfSession = 8;  // In the journal.
 
 void AppendNumber(std::string& row, std::uint64_t number) {
   for (int shift = 56; shift >= 0; shift -= 8) row.push_back(static_cast<char>(number >> shift));
@@ -92,10 +94,13 @@ absl::StatusOr<std::vector<NumberedAnswer>> DecodeAnswers(std::string_view value
   while (reader.Next()) {
     const bool is_number = reader.field() == kSequence && reader.type() == wire::Type::kVarint;
     const bool is_answer = reader.field() == kAnswer && reader.type() == wire::Type::kBytes;
+    const bool is_session = reader.field() == kOfSession && reader.type() == wire::Type::kVarint;
     if (is_number) {
       answers.push_back({.sequence = reader.varint()});
     } else if (is_answer && !answers.empty()) {
       answers.back().answer = reader.bytes();
+    } else if (is_session && !answers.empty()) {
+      answers.back().session = SessionId{static_cast<std::int64_t>(reader.varint())};
     } else {
       return DamagedSession("a row of answers", value);
     }
@@ -144,5 +149,18 @@ absl::StatusOr<AnswersPlace> DecodeAnswersRow(std::string_view row) {
 }
 
 CursorBounds AnswersRows() { return AllOf(kAnswers); }
+
+std::string JournalRow(std::uint64_t number) {
+  std::string row(1, kJournal);
+  AppendNumber(row, number);
+  return row;
+}
+
+void AppendAnswerOf(std::string& row, SessionId id, std::uint64_t sequence, std::string_view answer) {
+  AppendAnswer(row, sequence, answer);
+  wire::AppendInt(row, kOfSession, id.value());
+}
+
+CursorBounds JournalRows() { return AllOf(kJournal); }
 
 }  // namespace cairn::kv::schema

@@ -12,7 +12,8 @@
 #include "kv/session/session_book.h"
 #include "kv/store/ordered_kv.h"
 
-// What the session family holds: a row for each session, and rows of answers that it remembers.
+// What the session family holds: a row for each session, rows of answers that it remembers, and a journal of
+// the latest answers of all.
 namespace cairn::kv::schema {
 
 // --- session id -> time to live and deadline ---
@@ -28,7 +29,7 @@ absl::StatusOr<NamedSession> DecodeSession(std::string_view row, std::string_vie
 // Where these rows are.
 CursorBounds SessionRows();
 
-// --- (session id, number of the row) -> answers, those of one batch ---
+// --- (session id, number of the row) -> answers, those that were settled together ---
 
 // What a request was answered, the same for whoever asks at whichever member.
 struct RememberedAnswer {
@@ -54,6 +55,7 @@ struct AnswersPlace {
 absl::StatusOr<AnswersPlace> DecodeAnswersRow(std::string_view row);
 
 struct NumberedAnswer {
+  SessionId session = {};  // In the journal; else 0.
   std::uint64_t sequence = 0;
   std::string_view answer = {};  // Encoded; inside the row.
 };
@@ -63,5 +65,11 @@ bool IsOneAnswer(std::string_view value);
 
 // Where the answers of all sessions are.
 CursorBounds AnswersRows();
+
+// --- number of the row -> answers of one batch, each with its session; read by DecodeAnswers() ---
+
+std::string JournalRow(std::uint64_t number);
+void AppendAnswerOf(std::string& row, SessionId id, std::uint64_t sequence, std::string_view answer);
+CursorBounds JournalRows();
 
 }  // namespace cairn::kv::schema

@@ -1,6 +1,5 @@
 #include "kv/store/writer.h"
 
-#include <algorithm>
 #include <iterator>
 #include <string>
 #include <utility>
@@ -14,12 +13,6 @@
 
 namespace cairn::kv {
 namespace {
-
-// Of a session's answers in the store, beyond twice what it remembers.
-constexpr std::size_t kForgottenBytes = std::size_t{16} << 10;
-
-// What is gathered of it in one batch; more has to wait for the next ones.
-constexpr std::size_t kGatheredBytes = std::size_t{1} << 20;
 
 // Widens `within` to a range that contains `key`.
 void Include(KeyRange& within, std::string_view key) {
@@ -155,9 +148,7 @@ void Writer::EndSession(SessionId id) {
   CAIRN_ASSERT(session != nullptr, "no session {} to end", id);
   sum_added_ -= HashOf(id, *session);
   for (const auto& [sequence, answer] : session->answers) sum_added_ -= HashOfAnswer(id, sequence, answer);
-  for (std::size_t row = 0; row < session->rows.size(); ++row) {
-    batch_->Delete(Family::kSession, schema::AnswersRow(id, row));
-  }
+  generation_->answers().EndSession(id, *batch_);
   generation_->sessions().Remove(id);
   batch_->Delete(Family::kSession, schema::SessionRow(id));
 }
@@ -173,62 +164,8 @@ void Writer::Remember(SessionId id, std::uint64_t sequence, const schema::Rememb
   generation_->sessions().Forget(id, answer.answered);
   std::string encoded = schema::EncodeAnswer(answer);
   sum_added_ += HashOfAnswer(id, sequence, encoded);
-  remembered_.emplace_back(id, sequence);
-  remembered_bytes_ += encoded.size();
+  generation_->answers().Add(id, sequence, encoded);
   generation_->sessions().Remember(id, sequence, std::move(encoded));
-}
-
-void Writer::PutRemembered() {
-  // Sorted, and each once: a session that ended in this batch may have begun anew with the same numbers.
-  std::ranges::sort(remembered_);
-  const auto repeated = std::ranges::unique(remembered_);
-  remembered_.erase(repeated.begin(), repeated.end());
-  const std::size_t most = batch_->bytes() + remembered_bytes_ + kGatheredBytes;
-  for (auto it = remembered_.begin(); it != remembered_.end();) {
-    const SessionId id = it->first;
-    const auto end =
-        std::find_if(it, remembered_.end(), [id](const auto& other) { return other.first != id; });
-    if (const Session* session = sessions().Find(id))
-      PutAnswers(id, *session, {it, end}, batch_->bytes() < most);
-    it = end;
-  }
-  remembered_.clear();
-  remembered_bytes_ = 0;
-}
-
-void Writer::PutAnswers(SessionId id, const Session& session,
-                        std::span<const std::pair<SessionId, std::uint64_t>> remembered, bool may_gather) {
-  std::string answers;
-  std::uint64_t last = 0;
-  for (const auto& [same, sequence] : remembered) {
-    const auto found = session.answers.find(sequence);
-    if (found == session.answers.end()) continue;  // Forgotten in the same batch.
-    schema::AppendAnswer(answers, sequence, found->second);
-    last = sequence;
-  }
-  if (last == 0) return;
-  const auto row =
-      std::ranges::find_if(session.rows, [&](const auto& old) { return old.last <= session.answered; });
-  const std::size_t others = session.row_bytes - (row == session.rows.end() ? 0 : row->bytes);
-  if (may_gather && others + answers.size() > 2 * session.bytes + kForgottenBytes)
-    return GatherAnswers(id, session);
-  const auto number = static_cast<std::size_t>(row - session.rows.begin());
-  batch_->Put(Family::kSession, schema::AnswersRow(id, number), answers);
-  generation_->sessions().SetRow(id, number, {.last = last, .bytes = answers.size()});
-}
-
-// One answer that is remembered keeps its whole row. A client that sees to it that there are many such rows
-// must not fill the disk with what is forgotten.
-void Writer::GatherAnswers(SessionId id, const Session& session) {
-  CAIRN_PROBE("writer_gathers_answers");
-  std::string answers;
-  for (const auto& [sequence, answer] : session.answers) schema::AppendAnswer(answers, sequence, answer);
-  batch_->Put(Family::kSession, schema::AnswersRow(id, 0), answers);
-  for (std::size_t number = 1; number < session.rows.size(); ++number) {
-    batch_->Delete(Family::kSession, schema::AnswersRow(id, number));
-  }
-  const std::uint64_t last = session.answers.rbegin()->first;
-  generation_->sessions().SetOnlyRow(id, {.last = last, .bytes = answers.size()});
 }
 
 absl::Status Writer::WriteAttachmentsOf(std::span<const LeaseId> ids) {
@@ -344,7 +281,7 @@ void Writer::EndEntry(raft::EntryId id, ClusterTime time) {
 }
 
 absl::Status Writer::WriteBatchOut() {
-  PutRemembered();
+  generation_->answers().PutInto(*batch_);
   schema::State stored = state_;
   if (open_ && Sabotaged("save-applied-index-before-the-changes"))
     stored.applied.index = Next(stored.applied.index);

@@ -115,7 +115,9 @@ class Writer {
   [[nodiscard]] bool between_entries() const { return !open_ && !in_one_batch_; }
 
   // Whether Commit() is due because of the batch's size.
-  [[nodiscard]] bool full() const { return batch_->bytes() + remembered_bytes_ >= options_.batch_bytes; }
+  [[nodiscard]] bool full() const {
+    return batch_->bytes() + generation_->answers().pending_bytes() >= options_.batch_bytes;
+  }
 
   // Writes the batch and publishes it. An error leaves a state that must not be used further.
   absl::Status Commit();
@@ -133,12 +135,6 @@ class Writer {
  private:
   void Attach(LeaseId lease, std::string_view key);
   void Detach(LeaseId lease, std::string_view key);
-  // Adds to the batch what was remembered in it and still is: a row for each session.
-  void PutRemembered();
-  void PutAnswers(SessionId id, const Session& session,
-                  std::span<const std::pair<SessionId, std::uint64_t>> remembered, bool may_gather);
-  // Puts all that the session remembers into one row, and takes its others away.
-  void GatherAnswers(SessionId id, const Session& session);
   void Collect(Event event);
   // The record's hash.
   std::uint64_t Change(std::string_view key, std::string value, std::size_t head, const VersionInfo& info,
@@ -164,10 +160,8 @@ class Writer {
   std::int64_t live_keys_added_ = 0;  // By the present request.
   std::uint64_t sum_added_ = 0;       // The same.
   bool in_one_batch_ = false;         // The present entry has got so far that it must be written as a whole.
-  absl::flat_hash_set<LeaseId> attached_in_batch_;               // Leases with rows of keys in `batch_`.
-  std::vector<std::pair<SessionId, std::uint64_t>> remembered_;  // Since the last batch: sequence numbers.
-  std::size_t remembered_bytes_ = 0;                             // Of those answers.
-  bool compacted_moved_ = false;  // Since it was last published, as is the next.
+  absl::flat_hash_set<LeaseId> attached_in_batch_;  // Leases with rows of keys in `batch_`.
+  bool compacted_moved_ = false;                    // Since it was last published, as is the next.
   bool members_moved_ = false;
   bool alarms_moved_ = false;
   std::vector<std::shared_ptr<const RevisionEvents>> complete_;  // Not yet published.

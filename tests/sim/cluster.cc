@@ -51,6 +51,7 @@ MemberOptions Cluster::SmallOptions() {
   options.database.batch_bytes = 2 << 10;
   options.database.store.key_index_bytes = 8 << 10;
   options.database.store.record_cache_bytes = 128 << 10;
+  options.database.store.answer_journal_bytes = 512;
   // Whoever waits for room in the index would wait for ever, in one thread.
   options.database.store.key_index_frozen_max = 1'000'000;
   return options;

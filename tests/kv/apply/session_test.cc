@@ -28,6 +28,8 @@ PutRequest PutOf(std::string key, std::string value) {
 
 class Sessions : public testing::Test {
  protected:
+  explicit Sessions(const DatabaseOptions& options = SmallOptions()) : member_(home_, options) {}
+
   Answered<PutResponse> Put(MemberUnderTest& member, std::uint64_t sequence, std::uint64_t answered,
                             const std::string& value = "v") {
     return member.DoInSession<PutResponse>({SessionId{7}, sequence, answered}, CommandKind::kPut,
@@ -57,7 +59,19 @@ class Sessions : public testing::Test {
   }
 
   MemoryHome home_;
-  MemberUnderTest member_{home_};
+  MemberUnderTest member_;
+};
+
+// For what is said of a session's own rows: each batch is settled at once.
+class SettledSessions : public Sessions {
+ protected:
+  SettledSessions() : Sessions(WithoutJournal()) {}
+
+  static DatabaseOptions WithoutJournal() {
+    DatabaseOptions options = SmallOptions();
+    options.store.answer_journal_bytes = 0;
+    return options;
+  }
 };
 
 TEST_F(Sessions, AnswerARequestThatComesAgainAsTheFirstTime) {
@@ -206,7 +220,7 @@ TEST_F(Sessions, SurviveRestartsAndLeaveNothingBehind) {
   EXPECT_EQ(Rows(), 0);
 }
 
-TEST_F(Sessions, TakeOneRowForOneRequestAfterTheOther) {
+TEST_F(SettledSessions, TakeOneRowForOneRequestAfterTheOther) {
   member_.OpenSession(7, 60);
   for (std::uint64_t sequence = 1; sequence <= 100; ++sequence) Put(sequence, sequence - 1);
   EXPECT_EQ(Rows(), 2) << "the session and its last answer";
@@ -214,7 +228,7 @@ TEST_F(Sessions, TakeOneRowForOneRequestAfterTheOther) {
   EXPECT_EQ(Rows(), 11);
   Put(111, 110);
   ASSERT_TRUE(member_.database().Close().ok());
-  MemberUnderTest restarted(home_);
+  MemberUnderTest restarted(home_, WithoutJournal());
   EXPECT_EQ(Put(restarted, 110, 0).status, errors::SequenceIsOver()) << "its row is still there";
   EXPECT_TRUE(Put(restarted, 111, 0).ok());
   EXPECT_EQ(VersionOf(restarted), 111);
@@ -223,7 +237,7 @@ TEST_F(Sessions, TakeOneRowForOneRequestAfterTheOther) {
 }
 
 // Each batch has a large answer, which the client lets go at once, and a small one that it never does.
-TEST_F(Sessions, KeepLittleThatIsForgottenOnTheDisk) {
+TEST_F(SettledSessions, KeepLittleThatIsForgottenOnTheDisk) {
   member_.OpenSession(7, 60);
   const std::string value(std::size_t{8} << 10, 'v');
   constexpr std::uint64_t kFar = 1'000'000;
@@ -241,7 +255,7 @@ TEST_F(Sessions, KeepLittleThatIsForgottenOnTheDisk) {
     ASSERT_LT(BytesOfRows(), std::size_t{64} << 10) << "round " << round;
   }
   ASSERT_TRUE(member_.database().Close().ok());
-  MemberUnderTest restarted(home_);
+  MemberUnderTest restarted(home_, WithoutJournal());
   EXPECT_EQ(Put(restarted, 99, 0).status, errors::SequenceIsOver());
   EXPECT_EQ(Put(restarted, 100, 0).body.prev_kv().value(), value);
   EXPECT_EQ(Put(restarted, kFar + 1, 0).body.prev_kv().version(), 0);
@@ -279,7 +293,7 @@ TEST_F(Sessions, BegunAnewInTheSameBatchHaveNoAnswerOfTheOldOne) {
   EXPECT_EQ(Put(restarted, 2, 0).body.prev_kv().value(), "one, anew") << "never asked in this session";
 }
 
-TEST_F(Sessions, OfBeforeRowsHeldSeveralAnswersAreRead) {
+TEST_F(SettledSessions, OfBeforeRowsHeldSeveralAnswersAreRead) {
   member_.OpenSession(7, 60);
   Put(1, 0, "one");
   Put(2, 0, "two");
@@ -298,7 +312,7 @@ TEST_F(Sessions, OfBeforeRowsHeldSeveralAnswersAreRead) {
   ASSERT_TRUE(home_.current().Write(*batch).ok());
   ASSERT_TRUE(home_.current().FlushAll().ok());
   for (int start = 0; start < 2; ++start) {
-    MemberUnderTest restarted(home_);
+    MemberUnderTest restarted(home_, WithoutJournal());
     EXPECT_EQ(restarted.database().digest().value, digest);
     EXPECT_EQ(Rows(), 2);
     EXPECT_EQ((*home_.current().Get(Family::kMeta, schema::kFormatRow, nullptr))->bytes(),

@@ -53,6 +53,15 @@ TEST(FormatUpgrade, EndsWithTheRowsOfTodayWhereverACrashInterruptsIt) {
   EXPECT_GE(writes, 3U);
 }
 
+TEST(FormatUpgrade, OfAStoreWithoutAJournalOfAnswersIsOneWrite) {
+  const std::unique_ptr<MemoryKv> kv = StoreWithHistory(3);
+  const std::uint64_t before = kv->writes();
+  ASSERT_TRUE(UpgradeFormat(*kv).ok());
+  EXPECT_EQ(kv->writes(), before + 1);
+  ASSERT_TRUE(kv->FlushAll().ok());
+  EXPECT_TRUE(kv->Serialize() == StoreWithHistory()->Serialize());
+}
+
 TEST(FormatUpgrade, WritesNothingToAStoreOfToday) {
   const std::unique_ptr<MemoryKv> kv = StoreWithHistory();
   EXPECT_TRUE(UpgradeFormat(*kv).ok());

@@ -159,6 +159,9 @@ std::string GoldenRows() {
       schema::EncodeAnswer({.answered = 7, .revision = Revision{300}, .status = {}, .body = "body"}));
   schema::AppendAnswer(answers, 10, schema::EncodeAnswer({.answered = 7, .revision = Revision{301}}));
   row("session/answers", schema::AnswersRow(SessionId{258}, 1), answers);
+  std::string journal;
+  schema::AppendAnswerOf(journal, SessionId{258}, 11, schema::EncodeAnswer({.revision = Revision{302}}));
+  row("session/journal", schema::JournalRow(2), journal);
   return out;
 }
 
