@@ -3,8 +3,8 @@ renewals of leases and probes of health still get through? Ends with 1, and says
 
 /usr/bin/python3 tests/bench/overload.py [--minutes 10] [--large] [--cairnd PATH]
 
-The caches of a new node fill under any load, that of blocks for eight million puts. So --history puts come first:
-what grows after them does so because of the overload.
+The caches of a new node fill under any load, that of blocks for eight million small puts or an hour of large ones. So
+--history puts come first, and reads of all keys: what grows after them does so because of the overload.
 
 On two cores small puts pile up in the client. Those of --large the nodes have to refuse.
 """
@@ -26,7 +26,8 @@ sys.path.insert(0, str(ROOT / "tests" / "integration"))
 from cluster import Cluster, wait_for  # noqa: E402
 
 BIN = ROOT / "build" / "release" / "bin"
-PUTS = ["put", "--key-size", "32", "--channels", "8"]
+KEYS = ["--key-size", "32", "--channels", "8"]
+PUTS = ["put", *KEYS]
 LINES = 10
 LEASES = 30
 PIPELINE = 100
@@ -103,6 +104,7 @@ def main():
         # What the history has left to do would make the peak look low.
         peak = bench(cluster, peak_seconds, *load, "--clients", 256, "--warm-up", peak_seconds / 2)["per_second"]
         print(f"256 clients: {peak:.0f} puts/s; now {3 * peak:.0f} are wanted", flush=True)
+        bench(cluster, 5, "get", *KEYS, "--key-space", options.key_space, "--clients", 24)
         leaders = leaders_seen(cluster)
         # Before the flood: to be granted a lease is a write like any other.
         renewals = pool.submit(bench, cluster, seconds + 3, "keep-alive", "--clients", LEASES, "--rate", 10)
