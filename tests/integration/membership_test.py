@@ -331,7 +331,7 @@ class ReplaceTest(ClusterTest):
             wiped.run([self.cluster.binary, *replacing.start_command()[1:], "--data-dir", str(wiped.data)])
             code, out = replacing.end()
             self.assertEqual(code, 0, replacing.lines)
-            self.assertRegex(out, rf"\AMember +{old_id} replaced by [0-9a-f]+ in cluster [0-9a-f]+\n\Z")
+            self.assertRegex(out, rf"\AMember +{old_id} replaced by [0-9a-f]+ in cluster +[0-9a-f]+\n\Z")
             self.cluster.wait_ready()
             writers.wait_for_more(100)
         self.assertEqual(writers.errors, {})
