@@ -1,14 +1,20 @@
 # A library, so that its parts can be tested, and the program.
 cairn_library(cairnctl_parts
-  SOURCES alarm_disarm.cc alarm_list.cc check.cc check_perf.cc child_process.cc compaction.cc completion.cc defrag.cc del.cc
-          elect.cc endpoint_hashkv.cc endpoint_health.cc endpoint_set.cc endpoint_status.cc exec_hook.cc exit_code.cc
-          flags.cc get.cc global_options.cc go_json.cc go_text.cc held_key.cc help.cc interrupt.cc lease_arguments.cc
-          lease_grant.cc lease_keep_alive.cc lease_list.cc lease_revoke.cc lease_timetolive.cc lock.cc make_mirror.cc
-          member_add.cc member_arguments.cc member_list.cc member_promote.cc member_remove.cc member_replace.cc
-          member_update.cc mirror.cc move_leader.cc new_member.cc perf_report.cc printer.cc printer_fields.cc
-          printer_json.cc printer_protobuf.cc printer_simple.cc printer_table.cc put.cc put_file.cc registry.cc replacement.cc
-          requests.cc rows.cc session.cc snapshot_file.cc snapshot_restore.cc snapshot_save.cc snapshot_status.cc state_verdict.cc
-          table.cc txn.cc txn_grammar.cc version.cc watch.cc watch_arguments.cc
-  DEPS cairn_client cairn_proto_ctl cairn_node_restore cairn_version
+  SOURCES cli/completion.cc cli/exit_code.cc cli/flags.cc cli/global_options.cc cli/help.cc cli/interrupt.cc cli/session.cc
+          commands/alarm_disarm.cc commands/alarm_list.cc commands/check.cc commands/check_perf.cc commands/compaction.cc
+          commands/defrag.cc commands/del.cc commands/elect.cc commands/endpoint_hashkv.cc commands/endpoint_health.cc
+          commands/endpoint_status.cc commands/get.cc commands/lease_grant.cc commands/lease_keep_alive.cc
+          commands/lease_list.cc commands/lease_revoke.cc commands/lease_timetolive.cc commands/lock.cc
+          commands/make_mirror.cc commands/member_add.cc commands/member_list.cc commands/member_promote.cc
+          commands/member_remove.cc commands/member_replace.cc commands/member_update.cc commands/move_leader.cc
+          commands/put.cc commands/registry.cc commands/snapshot_restore.cc commands/snapshot_save.cc
+          commands/snapshot_status.cc commands/txn.cc commands/version.cc commands/watch.cc output/go_json.cc
+          output/go_text.cc output/perf_report.cc output/printer.cc output/printer_fields.cc output/printer_json.cc
+          output/printer_protobuf.cc output/printer_simple.cc output/printer_table.cc output/rows.cc output/table.cc
+          support/child_process.cc support/endpoint_set.cc support/exec_hook.cc support/held_key.cc
+          support/lease_arguments.cc support/member_arguments.cc support/mirror.cc support/new_member.cc support/put_file.cc
+          support/replacement.cc support/requests.cc support/snapshot_file.cc support/state_verdict.cc
+          support/txn_grammar.cc support/watch_arguments.cc
+  DEPS cairn_client cairn_proto_ctl cairn_datadir cairn_version
   PCH client)
 cairn_binary(cairnctl SOURCES main.cc DEPS cairnctl_parts PCH client)

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "cmd/cairnctl/command.h"
-#include "cmd/cairnctl/help.h"
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/help.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

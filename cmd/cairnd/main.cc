@@ -14,13 +14,13 @@
 #include <vector>
 
 #include "cairn_version.h"
-#include "cmd/cairnd/flags.h"
 #include "cmd/cairnd/heap.h"
-#include "cmd/cairnd/log.h"
-#include "cmd/cairnd/node.h"
-#include "cmd/cairnd/settings.h"
 #include "cmd/cairnd/stop_signal.h"
 #include "cmd/cairnd/test_clock.h"
+#include "kv/config/flags.h"
+#include "kv/config/settings.h"
+#include "kv/node/log.h"
+#include "kv/node/node.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {

@@ -5,7 +5,7 @@
 #include <fstream>
 #include <utility>
 
-#include "cmd/cairnd/log.h"
+#include "kv/node/log.h"
 
 namespace cairn::node {
 namespace {

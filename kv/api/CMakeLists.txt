@@ -1,67 +1,12 @@
+# A folder includes only those before it.
+add_subdirectory(net)
+add_subdirectory(http)
+add_subdirectory(rpc)
+add_subdirectory(services)
+add_subdirectory(gateway)
+add_subdirectory(admin)
+
 cairn_library(cairn_api
-  SOURCES
-    acceptor.cc
-    answer_gate.cc
-    auth_service.cc
-    backend.cc
-    call_count.cc
-    cluster_service.cc
-    cq_server.cc
-    cut_connections.cc
-    dispatch.cc
-    downgrade.cc
-    election_service.cc
-    errors.cc
-    first_bytes.cc
-    gateway.cc
-    gateway_call.cc
-    gateway_channel.cc
-    gateway_json.cc
-    gateway_paths.cc
-    gateway_prune.cc
-    generic_call.cc
-    health_service.cc
-    hot_call.cc
-    http_access.cc
-    http_chunks.cc
-    http_exchange.cc
-    http_request.cc
-    http_response.cc
-    http_routes.cc
-    http_server.cc
-    key_watch.cc
-    kv_service.cc
-    lease_keep_alive.cc
-    lease_renewals.cc
-    lease_service.cc
-    lock_service.cc
-    mailbox.cc
-    maintenance_service.cc
-    methods.cc
-    metric_families.cc
-    metrics_text.cc
-    observe_stream.cc
-    own_request.cc
-    peer_services.cc
-    poller.cc
-    probe_port.cc
-    process_stats.cc
-    queue_call.cc
-    queue_key.cc
-    range_stream.cc
-    results.cc
-    rpc_metrics.cc
-    server.cc
-    session_metadata.cc
-    session_pipeline.cc
-    session_service.cc
-    snapshot_stream.cc
-    space_check.cc
-    unary_call.cc
-    unimplemented.cc
-    watch_service.cc
-    wire.cc
-    worker.cc
-  DEPS cairn_apply cairn_backup cairn_cluster cairn_space cairn_kv_model cairn_replica cairn_transport cairn_proto_etcd cairn_proto_health cairn_proto_session gRPC::grpc++ prometheus-cpp::core
-       nlohmann_json::nlohmann_json
+  SOURCES server.cc
+  DEPS cairn_api_admin cairn_api_gateway
   PCH grpc)

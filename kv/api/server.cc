@@ -6,14 +6,15 @@
 #include <limits>
 #include <utility>
 
-#include "kv/api/acceptor.h"
-#include "kv/api/backend.h"
-#include "kv/api/cq_server.h"
-#include "kv/api/gateway.h"
-#include "kv/api/gateway_paths.h"
-#include "kv/api/http_routes.h"
-#include "kv/api/http_server.h"
-#include "kv/api/probe_port.h"
+#include "kv/api/admin/http_routes.h"
+#include "kv/api/admin/probe_port.h"
+#include "kv/api/gateway/gateway.h"
+#include "kv/api/gateway/gateway_paths.h"
+#include "kv/api/http/http_server.h"
+#include "kv/api/net/acceptor.h"
+#include "kv/api/rpc/backend.h"
+#include "kv/api/rpc/cq_server.h"
+#include "kv/api/services/dispatch.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
@@ -59,7 +60,8 @@ class OnePortServer final : public ApiServer {
       CAIRN_ASSIGN_OR_RETURN(probes_,
                              ProbePort::Start(backend_, AcceptorOptions(backend_.options.listen_probes)));
     }
-    CAIRN_ASSIGN_OR_RETURN(grpc_, CqServer::Start(backend_));
+    CAIRN_ASSIGN_OR_RETURN(
+        grpc_, CqServer::Start(backend_, {.hot = api::HotMethods(), .make_driver = &api::MakeDriver}));
     if (backend_.options.gateway) {
       gateway_ = std::make_unique<Gateway>(
           backend_, [this](UniqueFd socket) { grpc_->AddConnection(std::move(socket), ""); });

@@ -60,8 +60,8 @@ absl::Status CheckAlarms(const Writer& writer, CommandKind kind) {
   return absl::OkStatus();
 }
 
-// Nobody proposes to list them: that is a linearizable read (kv/api/maintenance_service.cc). An entry that
-// asks for anything unknown changes nothing.
+// Nobody proposes to list them: that is a linearizable read (kv/api/services/maintenance_service.cc). An
+// entry that asks for anything unknown changes nothing.
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyAlarm(ApplyContext& context, std::string_view body) {
   etcdserverpb::AlarmRequest request;
   if (!request.ParseFromArray(body.data(), static_cast<int>(body.size()))) {

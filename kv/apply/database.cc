@@ -4,7 +4,6 @@
 
 #include "kv/apply/state_machine.h"
 #include "kv/store/disk_home.h"
-#include "kv/store/memory_home.h"
 #include "kv/store/store.h"
 #include "kv/store/worker.h"
 #include "raft/base/status.h"
@@ -96,12 +95,6 @@ absl::StatusOr<std::unique_ptr<KvDatabase>> KvDatabase::OpenInMemory(StoreHome& 
                                                                      const DatabaseOptions& options,
                                                                      const Members& bootstrap) {
   return Make(home, nullptr, std::move(worker), options, bootstrap);
-}
-
-absl::StatusOr<std::unique_ptr<KvDatabase>> KvDatabase::OpenInMemory(const Members& bootstrap) {
-  auto home = std::make_unique<MemoryHome>();
-  StoreHome& reference = *home;
-  return Make(reference, std::move(home), MakeInlineWorker(), {}, bootstrap);
 }
 
 }  // namespace cairn::kv

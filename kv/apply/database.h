@@ -57,8 +57,8 @@ class KvDatabase {
                                                           const Members& bootstrap);
 
   // Without a disk and without threads: deterministic, all background work is done at once by whoever caused
-  // it. The state is in `home` (kv/store/memory_home.h), which outlives the database; opening it again brings
-  // back what was flushed. For tests and simulation.
+  // it. The state is in `home` (tests/kv/store/memory/memory_home.h), which outlives the database; opening it
+  // again brings back what was flushed. For tests and simulation.
   static absl::StatusOr<std::unique_ptr<KvDatabase>> OpenInMemory(StoreHome& home,
                                                                   const DatabaseOptions& options,
                                                                   const Members& bootstrap);
@@ -67,8 +67,6 @@ class KvDatabase {
                                                                   std::unique_ptr<Worker> worker,
                                                                   const DatabaseOptions& options,
                                                                   const Members& bootstrap);
-  // With a home of its own, forgotten with the database.
-  static absl::StatusOr<std::unique_ptr<KvDatabase>> OpenInMemory(const Members& bootstrap);
 
   virtual ~KvDatabase() = default;
 

@@ -4,7 +4,7 @@
 #include "kv/apply/request.h"
 #include "kv/apply/validate.h"
 #include "kv/model/range.h"
-#include "kv/store/range_iterator.h"
+#include "kv/store/range/range_iterator.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

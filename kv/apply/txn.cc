@@ -7,7 +7,7 @@
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 #include "kv/store/compare.h"
-#include "kv/store/range_query.h"
+#include "kv/store/range/range_query.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 

@@ -13,7 +13,7 @@
 #include "kv/store/disk_home.h"
 #include "kv/store/generation.h"
 #include "kv/store/schema.h"
-#include "kv/store/snapshot_transfer.h"
+#include "kv/store/snapshot/snapshot_transfer.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 

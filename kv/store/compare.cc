@@ -10,7 +10,7 @@
 #include "kv/model/errors.h"
 #include "kv/model/key_value.h"
 #include "kv/model/range.h"
-#include "kv/store/range_iterator.h"
+#include "kv/store/range/range_iterator.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

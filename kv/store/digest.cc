@@ -7,7 +7,7 @@
 
 #include "kv/store/key_budget.h"
 #include "kv/store/lease_rows.h"
-#include "kv/store/range_iterator.h"
+#include "kv/store/range/range_iterator.h"
 #include "kv/store/session_rows.h"
 #include "kv/store/view.h"
 #include "raft/base/assert.h"

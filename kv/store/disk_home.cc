@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "kv/store/files.h"
-#include "kv/store/incoming_files.h"
-#include "kv/store/rocks_kv.h"
+#include "kv/store/rocksdb/rocks_kv.h"
+#include "kv/store/snapshot/incoming_files.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 

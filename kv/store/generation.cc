@@ -9,7 +9,7 @@
 
 #include "kv/model/key_value.h"
 #include "kv/store/format_upgrade.h"
-#include "kv/store/index_writer.h"
+#include "kv/store/index/index_writer.h"
 #include "kv/store/lease_rows.h"
 #include "kv/store/session_rows.h"
 #include "kv/store/view.h"

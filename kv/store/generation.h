@@ -19,7 +19,7 @@
 #include "kv/session/session_book.h"
 #include "kv/store/compactor.h"
 #include "kv/store/digest.h"
-#include "kv/store/key_index.h"
+#include "kv/store/index/key_index.h"
 #include "kv/store/options.h"
 #include "kv/store/record_cache.h"
 #include "kv/store/schema.h"

@@ -11,7 +11,7 @@
 #include "kv/model/errors.h"
 #include "kv/model/key_value.h"
 #include "kv/store/crc32c.h"
-#include "kv/store/range_query.h"
+#include "kv/store/range/range_query.h"
 #include "kv/store/schema.h"
 #include "raft/base/checksum.h"
 #include "raft/base/probe.h"

@@ -14,8 +14,8 @@
 
 // The ordered-KV port under the store: several named families of ordered byte strings, written in atomic
 // batches, without a log of its own (the Raft log is the log), made durable as a whole by FlushAll(). Two
-// implementations: RocksDB (kv/store/rocks_kv.h) and a deterministic in-memory one (kv/store/memory_kv.h); a
-// model test holds them equal.
+// implementations: RocksDB (kv/store/rocksdb/rocks_kv.h) and a deterministic in-memory one
+// (tests/kv/store/memory/memory_kv.h); a model test holds them equal.
 namespace cairn::kv {
 
 enum class Family : std::uint8_t { kRevisions, kIndex, kLease, kAuth, kSession, kMeta, kVersions };

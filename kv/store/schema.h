@@ -10,7 +10,7 @@
 #include "kv/model/alarm.h"
 #include "kv/model/member.h"
 #include "kv/model/revision.h"
-#include "kv/store/key_table.h"
+#include "kv/store/index/key_table.h"
 #include "raft/core/entry.h"
 
 // What the families of the store hold, byte by byte. The page that draws it: kv/store/README.md.

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "kv/store/compactor.h"
-#include "kv/store/index_writer.h"
-#include "kv/store/snapshot_transfer.h"
+#include "kv/store/index/index_writer.h"
+#include "kv/store/snapshot/snapshot_transfer.h"
 #include "kv/store/store_reader.h"
 #include "raft/base/assert.h"
 #include "raft/base/sabotage.h"

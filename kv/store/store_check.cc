@@ -6,7 +6,7 @@
 #include <system_error>
 
 #include "kv/store/disk_home.h"
-#include "kv/store/rocks_kv.h"
+#include "kv/store/rocksdb/rocks_kv.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

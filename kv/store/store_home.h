@@ -15,7 +15,7 @@
 #include "raft/replica/ports.h"
 
 // Where stores live: one is current; others come in beside it as snapshots and take its place, or are copied
-// out. On disk (kv/store/disk_home.h) or in memory (kv/store/memory_home.h).
+// out. On disk (kv/store/disk_home.h) or in memory (tests/kv/store/memory/memory_home.h).
 namespace cairn::kv {
 
 struct OpenedStore {

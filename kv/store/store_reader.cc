@@ -10,7 +10,7 @@
 #include "kv/store/attached_keys.h"
 #include "kv/store/compare.h"
 #include "kv/store/history.h"
-#include "kv/store/range_query.h"
+#include "kv/store/range/range_query.h"
 #include "kv/store/view.h"
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"

@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "kv/store/generation.h"
-#include "kv/store/range_cursor.h"
+#include "kv/store/range/range_cursor.h"
 #include "kv/store/reader.h"
 
 namespace cairn::kv {

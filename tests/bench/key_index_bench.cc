@@ -20,7 +20,7 @@
 #include <string>
 #include <string_view>
 
-#include "kv/store/key_table.h"
+#include "kv/store/index/key_table.h"
 #include "raft/base/rng.h"
 
 namespace {

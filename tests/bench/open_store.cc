@@ -19,7 +19,7 @@
 #include "kv/apply/database.h"
 #include "kv/model/command.h"
 #include "kv/store/disk_home.h"
-#include "kv/store/rocks_kv.h"
+#include "kv/store/rocksdb/rocks_kv.h"
 #include "kv/store/schema.h"
 #include "raft/base/rng.h"
 #include "raft/base/status.h"

@@ -2,8 +2,8 @@
 set(fuzz_log_sources log_records.cc ${CMAKE_SOURCE_DIR}/tests/raft/log/log_reseal.cc
     ${CMAKE_SOURCE_DIR}/tests/raft/log/log_script.cc)
 # The two parsers alone, not the API with gRPC and RocksDB behind it.
-set(fuzz_first_bytes_sources first_bytes.cc ${CMAKE_SOURCE_DIR}/kv/api/first_bytes.cc
-    ${CMAKE_SOURCE_DIR}/kv/api/http_request.cc)
+set(fuzz_first_bytes_sources first_bytes.cc ${CMAKE_SOURCE_DIR}/kv/api/net/first_bytes.cc
+    ${CMAKE_SOURCE_DIR}/kv/api/http/http_request.cc)
 set(fuzz_wire_sources wrapped_frame.cc ${CMAKE_SOURCE_DIR}/tests/raft/transport/random_frame.cc)
 # The codecs without the streams.
 foreach(source codec framing snapshot_codec wire_convert)

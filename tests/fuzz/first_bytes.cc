@@ -1,8 +1,8 @@
 // The first bytes that a client sends: which protocol, and the head of an HTTP/1.1 request. However they are
 // cut into pieces, the answer is that for the whole.
-#include "kv/api/first_bytes.h"
+#include "kv/api/net/first_bytes.h"
 
-#include "kv/api/http_request.h"
+#include "kv/api/http/http_request.h"
 #include "raft/base/assert.h"
 #include "tests/fuzz/target.h"
 

@@ -6,8 +6,8 @@
 #include <memory>
 
 #include "kv/model/member.h"
-#include "kv/store/memory_home.h"
 #include "raft/base/types.h"
+#include "tests/kv/store/memory/memory_home.h"
 #include "tests/sim/sim_disk.h"
 #include "tests/sim/sim_process.h"
 

@@ -11,11 +11,11 @@
 #include <variant>
 #include <vector>
 
-#include "cmd/cairnd/publisher.h"
 #include "kv/apply/database.h"
 #include "kv/cluster/member_changes.h"
 #include "kv/lease/expiry.h"
 #include "kv/model/member.h"
+#include "kv/node/publisher.h"
 #include "kv/watch/hub.h"
 #include "raft/base/rng.h"
 #include "raft/replica/replica.h"

@@ -14,7 +14,7 @@ rule() {
       echo "$folder: there is no such folder; the rule '$3' watches nothing"
       continue
     fi
-    lines=$(cd "$root" && grep -rnE --include='*.h' --include='*.cc' "^[[:space:]]*#[[:space:]]*include[[:space:]]*$2" "$folder")
+    lines=$(cd "$root" && grep -rnP --include='*.h' --include='*.cc' "^[[:space:]]*#[[:space:]]*include[[:space:]]*$2" "$folder")
     [ -n "$lines" ] && sed "s|\$|    <- $3|" <<<"$lines"
   done
 }
@@ -28,7 +28,18 @@ rules() {
   rule "raft" '"(kv|cmd|tests)/' "raft replicates opaque bytes"
   rule "kv" '"(cmd|tests)/' "kv is a library"
   rule "cmd" '"tests/' "programs do not need tests"
-  rule "jepsen" '"(cmd|tests|raft/(core|log|replica|transport)|kv/(api|apply|backup|cluster|lease|model|space|store|watch))/' "jepsen knows servers from outside"
+  local above=server folder
+  for folder in admin gateway services rpc http net; do
+    rule "kv/api/$folder" "\"kv/api/($above)[/.]" "a folder of kv/api includes only those below it"
+    above+="|$folder"
+  done
+  rule "kv/api kv/apply kv/store" '"kv/(node|datadir|config)/' "the node is made of these"
+  rule "kv/config kv/datadir" '"kv/(node|api)/' "cairnctl uses these without a server"
+  rule "kv/client" '"(kv/(?!client/)|raft/(?!base/))' "the client includes nothing of the server"
+  for folder in cairnd cairnctl cairn-bench cairn-torture; do
+    rule "cmd/$folder" "\"cmd/(?!$folder/)" "programs share code through libraries"
+  done
+  rule "jepsen" '"(cmd|tests|raft/(core|log|replica|transport)|kv/(api|apply|backup|cluster|config|datadir|lease|model|node|space|store|watch))/' "jepsen knows servers from outside"
 }
 
 root=$1
@@ -48,12 +59,21 @@ plant raft/core/b.h '#include "raft/replica/ports.h"'
 plant raft/base/b.h '#include "raft/core/entry.h"'
 plant raft/log/a.cc '#include "raft/transport/frame.h"'
 plant raft/transport/a.cc '#include "kv/model/command.h"'
-plant kv/store/a.h '#include "cmd/cairnd/flags.h"'
+plant kv/store/a.h '#include "cmd/cairnd/heap.h"'
 plant cmd/cairnd/a.cc '#include "tests/sim/sim_disk.h"'
 plant jepsen/run/a.cc '#include "kv/store/writer.h"'
+above=server.h
+for folder in admin gateway services rpc http net; do
+  plant "kv/api/$folder/a.h" "#include \"kv/api/$above\""
+  above=$folder/a.h
+done
+plant kv/apply/a.h '#include "kv/node/log.h"'
+plant kv/config/a.h '#include "kv/api/server.h"'
+plant kv/client/a.h '#include "kv/api/rpc/wire.h"'
+plant cmd/cairnctl/a.h '#include "cmd/cairnd/heap.h"'
 noticed=$(rules | grep -c -- '<-')
-if [ "$noticed" -ne 9 ]; then
-  echo "of 9 broken includes planted in an empty tree, $noticed were noticed:"
+if [ "$noticed" -ne 19 ]; then
+  echo "of 19 broken includes planted in an empty tree, $noticed were noticed:"
   rules
   exit 1
 fi

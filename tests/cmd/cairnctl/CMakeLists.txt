@@ -1,8 +1,9 @@
 cairn_test(cairnctl_test
-  SOURCES alarm_printer_test.cc child_process_test.cc flags_test.cc go_text_test.cc lease_arguments_test.cc
-          lease_printer_test.cc member_commands_test.cc mirror_test.cc perf_report_test.cc printer_test.cc
-          replacement_test.cc requests_test.cc snapshot_file_test.cc snapshot_printer_test.cc state_verdict_test.cc
-          table_printer_test.cc txn_grammar_test.cc
+  SOURCES cli/flags_test.cc commands/member_commands_test.cc output/alarm_printer_test.cc output/go_text_test.cc
+          output/lease_printer_test.cc output/perf_report_test.cc output/printer_test.cc output/snapshot_printer_test.cc
+          output/table_printer_test.cc support/child_process_test.cc support/lease_arguments_test.cc support/mirror_test.cc
+          support/replacement_test.cc support/requests_test.cc support/snapshot_file_test.cc support/state_verdict_test.cc
+          support/txn_grammar_test.cc
           ${CMAKE_SOURCE_DIR}/tests/kv/client/fake_cluster.cc
   DEPS cairnctl_parts
   PCH client

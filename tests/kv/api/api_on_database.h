@@ -23,6 +23,7 @@
 #include "kv/watch/hub.h"
 #include "tests/eventually.h"
 #include "tests/kv/api/fake_group.h"
+#include "tests/kv/store/memory/memory_home.h"
 
 namespace cairn::kv::api {
 
@@ -34,7 +35,7 @@ class ApiOnDatabase : public testing::Test {
     members.config.voters = {raft::NodeId{1}};
     members.members.resize(1);
     members.members[0].id = raft::NodeId{1};
-    database_ = KvDatabase::OpenInMemory(members).value();
+    database_ = KvDatabase::OpenInMemory(home_, {}, members).value();
     const MemberIdentity identity = {.cluster_id = 9, .member_id = 1, .raft_term = [] { return 1; }};
     hub_ = Hub::Create(database_->reader(), identity, {});
     database_->SetFeed(hub_.get());
@@ -210,6 +211,7 @@ class ApiOnDatabase : public testing::Test {
   std::function<void()> after_loss_;       // On the group's thread; set before.
   Fitness fitness_;
   std::shared_ptr<const Members> others_;  // Of a cluster that is larger than this one. Null: it is alone.
+  MemoryHome home_;
   std::unique_ptr<KvDatabase> database_;
   std::unique_ptr<Hub> hub_;
   std::unique_ptr<FakeGroup> group_;

@@ -18,8 +18,8 @@
 #include "kv/model/command.h"
 #include "kv/model/message_writer.h"
 #include "kv/model/session_command.h"
-#include "kv/store/memory_home.h"
 #include "raft/base/status.h"
+#include "tests/kv/store/memory/memory_home.h"
 
 // One member's database with a log in front of it: requests become entries, answers become messages again.
 namespace cairn::kv::test {

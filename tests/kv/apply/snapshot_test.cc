@@ -11,7 +11,7 @@
 #include "cairn/command.pb.h"
 #include "kv/apply/database.h"
 #include "kv/store/disk_home.h"
-#include "kv/store/incoming_files.h"
+#include "kv/store/snapshot/incoming_files.h"
 #include "raft/base/rng.h"
 #include "raft/core/member_config.h"
 #include "tests/kv/apply/member_under_test.h"

@@ -5,10 +5,10 @@
 #include <utility>
 #include <vector>
 
-#include "kv/store/memory_kv.h"
 #include "kv/store/schema.h"
 #include "kv/store/store_home.h"
 #include "raft/base/status.h"
+#include "tests/kv/store/memory/memory_kv.h"
 
 namespace cairn::kv::test {
 

@@ -15,8 +15,8 @@
 #include "kv/apply/database.h"
 #include "kv/apply/kv_result.h"
 #include "kv/model/command.h"
-#include "kv/store/memory_home.h"
 #include "tests/kv/scripted_group.h"
+#include "tests/kv/store/memory/memory_home.h"
 
 namespace cairn::kv::test {
 namespace {

@@ -7,8 +7,8 @@
 #include <string>
 
 #include "kv/store/generation.h"
-#include "kv/store/memory_kv.h"
 #include "kv/store/schema.h"
+#include "tests/kv/store/memory/memory_kv.h"
 #include "tests/kv/store/older_format.h"
 
 namespace cairn::kv::test {

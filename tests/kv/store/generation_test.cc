@@ -8,12 +8,12 @@
 #include <utility>
 
 #include "etcd/rpc.pb.h"
-#include "kv/store/memory_kv.h"
-#include "kv/store/range_cursor.h"
+#include "kv/store/range/range_cursor.h"
 #include "kv/store/store.h"
 #include "kv/store/view.h"
 #include "kv/store/worker.h"
 #include "kv/store/writer.h"
+#include "tests/kv/store/memory/memory_kv.h"
 
 namespace cairn::kv::test {
 namespace {

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "kv/model/errors.h"
-#include "kv/store/memory_kv.h"
-#include "kv/store/rocks_kv.h"
+#include "kv/store/rocksdb/rocks_kv.h"
 #include "raft/base/rng.h"
+#include "tests/kv/store/memory/memory_kv.h"
 #include "tests/kv/store/temp_directory.h"
 
 namespace cairn::kv {

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <utility>
 
-#include "kv/store/memory_home.h"
 #include "kv/store/schema.h"
 #include "kv/store/writer.h"
+#include "tests/kv/store/memory/memory_home.h"
 
 namespace cairn::kv::test {
 namespace {

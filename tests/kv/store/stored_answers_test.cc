@@ -6,8 +6,8 @@
 #include <memory>
 #include <string>
 
-#include "kv/store/memory_kv.h"
 #include "raft/base/rng.h"
+#include "tests/kv/store/memory/memory_kv.h"
 
 namespace cairn::kv::test {
 namespace {

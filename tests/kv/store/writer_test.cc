@@ -10,9 +10,9 @@
 #include <thread>
 #include <utility>
 
-#include "kv/store/index_writer.h"
+#include "kv/store/index/index_writer.h"
 #include "kv/store/lease_rows.h"
-#include "kv/store/memory_kv.h"
+#include "tests/kv/store/memory/memory_kv.h"
 
 namespace cairn::kv::test {
 namespace {

@@ -1,0 +1,74 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cmd/cairnctl/cli/flags.h"
+#include "cmd/cairnctl/cli/session.h"
+
+namespace cairn::ctl {
+
+// What --help says.
+struct Usage {
+  std::string_view path;       // "get", "endpoint status".
+  std::string_view arguments;  // "<key> [range_end]".
+  std::string_view summary;    // One line.
+  std::string_view details;    // May be empty.
+  std::string_view examples;   // Lines a reader can paste.
+};
+
+// One command. Made for one run: its members are what its flags set.
+class Command {
+ public:
+  virtual ~Command() = default;
+  virtual const Usage& usage() const = 0;
+  virtual void AddFlags(FlagSet& flags) = 0;
+  // Does it. Errors go through Session::Fail().
+  virtual int Run(Session& session, const FlagSet::Parsed& parsed) = 0;
+};
+
+// One per file.
+std::unique_ptr<Command> NewGetCommand();
+std::unique_ptr<Command> NewPutCommand();
+std::unique_ptr<Command> NewDelCommand();
+std::unique_ptr<Command> NewTxnCommand();
+std::unique_ptr<Command> NewWatchCommand();
+std::unique_ptr<Command> NewCompactionCommand();
+std::unique_ptr<Command> NewLeaseGrantCommand();
+std::unique_ptr<Command> NewLeaseRevokeCommand();
+std::unique_ptr<Command> NewLeaseTimeToLiveCommand();
+std::unique_ptr<Command> NewLeaseListCommand();
+std::unique_ptr<Command> NewLeaseKeepAliveCommand();
+std::unique_ptr<Command> NewLockCommand();
+std::unique_ptr<Command> NewElectCommand();
+std::unique_ptr<Command> NewMemberListCommand();
+std::unique_ptr<Command> NewMemberAddCommand();
+std::unique_ptr<Command> NewMemberRemoveCommand();
+std::unique_ptr<Command> NewMemberUpdateCommand();
+std::unique_ptr<Command> NewMemberPromoteCommand();
+std::unique_ptr<Command> NewMemberReplaceCommand();
+std::unique_ptr<Command> NewEndpointStatusCommand();
+std::unique_ptr<Command> NewEndpointHealthCommand();
+std::unique_ptr<Command> NewEndpointHashKvCommand();
+std::unique_ptr<Command> NewAlarmListCommand();
+std::unique_ptr<Command> NewAlarmDisarmCommand();
+std::unique_ptr<Command> NewDefragCommand();
+std::unique_ptr<Command> NewCheckCommand();
+std::unique_ptr<Command> NewCheckPerfCommand();
+std::unique_ptr<Command> NewMakeMirrorCommand();
+std::unique_ptr<Command> NewMoveLeaderCommand();
+std::unique_ptr<Command> NewSnapshotSaveCommand();
+std::unique_ptr<Command> NewSnapshotStatusCommand();
+std::unique_ptr<Command> NewSnapshotRestoreCommand();
+std::unique_ptr<Command> NewVersionCommand();
+std::unique_ptr<Command> NewCompletionCommand();
+
+// What `cairnctl version` and `cairnctl --version` print.
+std::string VersionText();
+
+// All of them, in the order of the help page.
+std::vector<std::unique_ptr<Command>> AllCommands();
+
+}  // namespace cairn::ctl

@@ -1,0 +1,35 @@
+#include "cmd/cairnctl/cli/command.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kAlarmListUsage = {
+    .path = "alarm list",
+    .arguments = "",
+    .summary = "Lists all alarms",
+    .details = "While NOSPACE is on, keys can be read and deleted but not written, on all nodes.",
+    .examples = "cairnctl alarm list",
+};
+
+class AlarmListCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kAlarmListUsage; }
+  void AddFlags(FlagSet&) override {}
+
+  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+    if (!parsed.arguments.empty()) {
+      return session.Fail(BadArguments("alarm list command accepts no arguments"));
+    }
+    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
+    const absl::StatusOr<pb::AlarmResponse> response =
+        session.client().maintenance().Alarms(session.call_options());
+    if (!response.ok()) return session.Fail(response.status());
+    return session.Out(session.printer().Alarms(*response));
+  }
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewAlarmListCommand() { return std::make_unique<AlarmListCommand>(); }
+
+}  // namespace cairn::ctl

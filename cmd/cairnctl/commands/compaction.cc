@@ -1,0 +1,51 @@
+#include <fmt/format.h>
+
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/output/go_text.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kCompactionUsage = {
+    .path = "compaction",
+    .arguments = "<revision>",
+    .summary = "Compacts the history of keys",
+    .details =
+        "Afterwards reads and watches from before the revision are refused; the present state is untouched.",
+    .examples =
+        "cairnctl compaction 1234\n"
+        "cairnctl compaction --physical 1234   waits until the node that answers has removed the old "
+        "versions",
+};
+
+class CompactionCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kCompactionUsage; }
+  void AddFlags(FlagSet& flags) override {
+    flags.Add("physical", &physical_, "wait until old versions are physically removed");
+  }
+
+  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+    if (parsed.arguments.size() != 1)
+      return session.Fail(BadArguments("compaction command needs 1 argument"));
+    const absl::StatusOr<std::int64_t> revision = ParseInt(parsed.arguments[0], 10);
+    if (!revision.ok()) return session.Fail(revision.status());
+    if (absl::Status status = session.PrepareClient(); !status.ok()) return session.Fail(status);
+    pb::CompactionRequest request;
+    request.set_revision(*revision);
+    request.set_physical(physical_);
+    const absl::StatusOr<pb::CompactionResponse> response =
+        session.client().kv().Compact(request, session.call_options());
+    if (!response.ok()) return session.Fail(response.status());
+    return session.Out(fmt::format("compacted revision {}\n", *revision));
+  }
+
+ private:
+  bool physical_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewCompactionCommand() { return std::make_unique<CompactionCommand>(); }
+
+}  // namespace cairn::ctl

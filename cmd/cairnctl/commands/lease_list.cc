@@ -1,0 +1,32 @@
+#include "cmd/cairnctl/cli/command.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kLeaseListUsage = {
+    .path = "lease list",
+    .arguments = "",
+    .summary = "Lists all active leases",
+    .details = "The node that answers tells those it knows.",
+    .examples = "cairnctl lease list",
+};
+
+class LeaseListCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kLeaseListUsage; }
+  void AddFlags(FlagSet&) override {}
+
+  int Run(Session& session, const FlagSet::Parsed&) override {
+    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
+    const absl::StatusOr<pb::LeaseLeasesResponse> response =
+        session.client().lease().List(session.call_options());
+    if (!response.ok()) return session.Fail(BadConnection(response.status()));
+    return session.Out(session.printer().LeaseList(*response));
+  }
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewLeaseListCommand() { return std::make_unique<LeaseListCommand>(); }
+
+}  // namespace cairn::ctl

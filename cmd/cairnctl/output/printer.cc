@@ -1,0 +1,21 @@
+#include "cmd/cairnctl/output/printer.h"
+
+namespace cairn::ctl {
+
+std::string Printer::Answer(const pb::ResponseOp& op) const {
+  if (op.has_response_range()) return Get(op.response_range());
+  if (op.has_response_put()) return Put(op.response_put());
+  if (op.has_response_delete_range()) return Del(op.response_delete_range());
+  return op.has_response_txn() ? Txn(op.response_txn()) : "";
+}
+
+std::unique_ptr<Printer> MakePrinter(const PrinterOptions& options) {
+  if (options.format == "simple") return MakeSimplePrinter(options.hex, options.value_only);
+  if (options.format == "fields") return MakeFieldsPrinter();
+  if (options.format == "json") return MakeJsonPrinter();
+  if (options.format == "table") return MakeTablePrinter();
+  if (options.format == "protobuf") return MakeProtobufPrinter();
+  return nullptr;
+}
+
+}  // namespace cairn::ctl

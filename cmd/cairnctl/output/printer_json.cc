@@ -1,0 +1,123 @@
+#include <fmt/format.h>
+
+#include "cmd/cairnctl/output/go_json.h"
+#include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/output/printer.h"
+
+namespace cairn::ctl {
+namespace {
+
+std::string Line(const google::protobuf::Message& message) { return GoJson(message) + "\n"; }
+
+// etcdctl's own types for answers about leases: the fields of the header come first, not wrapped, and those
+// of the answer after them, even when zero.
+std::string WithHeader(const pb::ResponseHeader& header, std::string_view fields) {
+  std::string out = GoJson(header);
+  out.pop_back();
+  if (out.size() > 1) out += ',';
+  out += fields;
+  return out + "}\n";
+}
+
+template <typename T, typename Format>
+std::string List(const std::vector<T>& items, Format format) {
+  std::string out = "[";
+  for (const T& item : items) {
+    if (out.size() > 1) out += ',';
+    out += format(item);
+  }
+  return out + "]\n";
+}
+
+class JsonPrinter final : public Printer {
+ public:
+  std::string Get(const pb::RangeResponse& response) const override { return Line(response); }
+  std::string Put(const pb::PutResponse& response) const override { return Line(response); }
+  std::string Del(const pb::DeleteRangeResponse& response) const override { return Line(response); }
+  std::string Txn(const pb::TxnResponse& response) const override { return Line(response); }
+  std::string MemberList(const pb::MemberListResponse& response) const override { return Line(response); }
+  std::string MemberChange(std::string_view, const google::protobuf::Message& answer) const override {
+    return Line(answer);
+  }
+  std::string Alarms(const pb::AlarmResponse& response) const override { return Line(response); }
+  std::string MoveLeader(std::uint64_t, std::uint64_t,
+                         const pb::MoveLeaderResponse& response) const override {
+    return Line(response);
+  }
+
+  std::string LeaseGrant(const pb::LeaseGrantResponse& response) const override {
+    return WithHeader(response.header(), fmt::format("\"ID\":{},\"TTL\":{},\"Error\":{}", response.id(),
+                                                     response.ttl(), JsonString(response.error())));
+  }
+  std::string LeaseRevoke(std::int64_t, const pb::LeaseRevokeResponse& response) const override {
+    return Line(response);
+  }
+  std::string LeaseTimeToLive(const LeaseTime& time) const override {
+    const pb::LeaseTimeToLiveResponse& left = time.left;
+    std::string keys;
+    for (const std::string& key : left.keys()) {
+      keys += keys.empty() ? '[' : ',';
+      keys += '"' + Base64(key) + '"';
+    }
+    keys += keys.empty() ? "null" : "]";
+    return WithHeader(left.header(), fmt::format("\"id\":{},\"ttl\":{},\"granted-ttl\":{},\"keys\":{}",
+                                                 left.id(), left.ttl(), left.grantedttl(), keys));
+  }
+  std::string LeaseList(const pb::LeaseLeasesResponse& response) const override {
+    std::string leases;
+    for (const pb::LeaseStatus& lease : response.leases()) {
+      if (!leases.empty()) leases += ',';
+      leases += fmt::format("{{\"id\":{}}}", lease.id());
+    }
+    return WithHeader(response.header(), fmt::format("\"leases\":[{}]", leases));
+  }
+  std::string LeaseKeepAlive(const pb::LeaseKeepAliveResponse& response) const override {
+    return WithHeader(response.header(), fmt::format("\"ID\":{},\"TTL\":{}", response.id(), response.ttl()));
+  }
+  std::string LeaseGone(std::int64_t) const override { return ""; }
+
+  // etcdctl prints a type of its own here, not the message.
+  std::string Watch(const pb::WatchResponse& response) const override {
+    std::string events;
+    for (const mvccpb::Event& event : response.events()) {
+      if (!events.empty()) events += ',';
+      events += GoJson(event);
+    }
+    return fmt::format(
+        "{{\"Header\":{},\"Events\":[{}],\"CompactRevision\":{},\"Canceled\":{},\"Created\":{}}}\n",
+        GoJson(response.header()), events, response.compact_revision(), response.canceled(),
+        response.created());
+  }
+
+  std::string Status(const std::vector<EndpointStatus>& endpoints) const override {
+    return List(endpoints, [](const EndpointStatus& item) {
+      return fmt::format("{{\"Endpoint\":{},\"Status\":{}}}", JsonString(item.endpoint), GoJson(item.status));
+    });
+  }
+
+  std::string Hash(const std::vector<EndpointHash>& endpoints) const override {
+    return List(endpoints, [](const EndpointHash& item) {
+      return fmt::format("{{\"Endpoint\":{},\"HashKV\":{}}}", JsonString(item.endpoint), GoJson(item.hash));
+    });
+  }
+
+  std::string Snapshot(const SnapshotStatus& snapshot) const override {
+    return fmt::format("{{\"hash\":{},\"revision\":{},\"totalKey\":{},\"totalSize\":{}}}\n", snapshot.hash,
+                       snapshot.revision, snapshot.keys, snapshot.bytes);
+  }
+
+  std::string Health(const std::vector<EndpointHealth>& endpoints) const override {
+    return List(endpoints, [](const EndpointHealth& item) {
+      std::string out = fmt::format("{{\"endpoint\":{},\"health\":{},\"took\":{}", JsonString(item.endpoint),
+                                    item.healthy, JsonString(item.took));
+      if (!item.error.empty()) out += ",\"error\":" + JsonString(item.error);
+      return out + '}';
+    });
+  }
+};
+
+}  // namespace
+
+std::unique_ptr<Printer> MakeJsonPrinter() { return std::make_unique<JsonPrinter>(); }
+
+}  // namespace cairn::ctl

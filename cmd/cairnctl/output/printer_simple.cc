@@ -1,0 +1,148 @@
+#include <fmt/format.h>
+
+#include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/output/printer.h"
+#include "cmd/cairnctl/output/rows.h"
+
+namespace cairn::ctl {
+namespace {
+
+// For people: keys and values on lines of their own.
+class SimplePrinter final : public Printer {
+ public:
+  SimplePrinter(bool hex, bool value_only) : hex_(hex), value_only_(value_only) {}
+
+  std::string Get(const pb::RangeResponse& response) const override {
+    std::string out;
+    for (const mvccpb::KeyValue& kv : response.kvs()) Append(out, kv);
+    return out;
+  }
+
+  std::string Put(const pb::PutResponse& response) const override {
+    std::string out = "OK\n";
+    if (response.has_prev_kv()) Append(out, response.prev_kv());
+    return out;
+  }
+
+  std::string Del(const pb::DeleteRangeResponse& response) const override {
+    std::string out = fmt::format("{}\n", response.deleted());
+    for (const mvccpb::KeyValue& kv : response.prev_kvs()) Append(out, kv);
+    return out;
+  }
+
+  std::string Txn(const pb::TxnResponse& response) const override {
+    std::string out = response.succeeded() ? "SUCCESS\n" : "FAILURE\n";
+    for (const pb::ResponseOp& op : response.responses()) out += '\n' + Answer(op);
+    return out;
+  }
+
+  std::string Watch(const pb::WatchResponse& response) const override {
+    std::string out;
+    for (const mvccpb::Event& event : response.events()) {
+      out += event.type() == mvccpb::Event::DELETE ? "DELETE\n" : "PUT\n";
+      if (event.has_prev_kv()) Append(out, event.prev_kv());
+      Append(out, event.kv());
+    }
+    return out;
+  }
+
+  std::string LeaseGrant(const pb::LeaseGrantResponse& response) const override {
+    return fmt::format("lease {:016x} granted with TTL({}s)\n", response.id(), response.ttl());
+  }
+
+  std::string LeaseRevoke(std::int64_t lease, const pb::LeaseRevokeResponse&) const override {
+    return fmt::format("lease {:016x} revoked\n", lease);
+  }
+
+  std::string LeaseTimeToLive(const LeaseTime& time) const override {
+    const pb::LeaseTimeToLiveResponse& left = time.left;
+    if (left.ttl() == -1 && left.grantedttl() == 0) {
+      return fmt::format("lease {:016x} already expired\n", left.id());
+    }
+    std::string out = fmt::format("lease {:016x} granted with TTL({}s), remaining({}s)", left.id(),
+                                  left.grantedttl(), left.ttl());
+    // As they are, even with --hex.
+    if (time.keys_asked) out += fmt::format(", attached keys([{}])", fmt::join(left.keys(), " "));
+    return out + '\n';
+  }
+
+  std::string LeaseList(const pb::LeaseLeasesResponse& response) const override {
+    std::string out = fmt::format("found {} leases\n", response.leases_size());
+    for (const pb::LeaseStatus& lease : response.leases()) out += fmt::format("{:016x}\n", lease.id());
+    return out;
+  }
+
+  std::string LeaseKeepAlive(const pb::LeaseKeepAliveResponse& response) const override {
+    return fmt::format("lease {:016x} keepalived with TTL({})\n", response.id(), response.ttl());
+  }
+
+  std::string LeaseGone(std::int64_t lease) const override {
+    return fmt::format("lease {:016x} expired or revoked.\n", lease);
+  }
+
+  std::string MoveLeader(std::uint64_t leader, std::uint64_t target,
+                         const pb::MoveLeaderResponse&) const override {
+    return fmt::format("Leadership transferred from {:x} to {:x}\n", leader, target);
+  }
+
+  std::string MemberList(const pb::MemberListResponse& response) const override {
+    return Lines(MemberRows(response));
+  }
+  std::string MemberChange(std::string_view sentence, const google::protobuf::Message&) const override {
+    return fmt::format("{}\n", sentence);
+  }
+  // As Go's protobuf prints a message on one line: each field with a space behind it, none that is zero.
+  std::string Alarms(const pb::AlarmResponse& response) const override {
+    std::string out;
+    for (const pb::AlarmMember& alarm : response.alarms()) {
+      if (alarm.memberid() != 0) out += fmt::format("memberID:{} ", alarm.memberid());
+      if (alarm.alarm() != pb::NONE) out += fmt::format("alarm:{} ", pb::AlarmType_Name(alarm.alarm()));
+      out += '\n';
+    }
+    return out;
+  }
+
+  std::string Status(const std::vector<EndpointStatus>& endpoints) const override {
+    return Lines(StatusRows(endpoints));
+  }
+  std::string Hash(const std::vector<EndpointHash>& endpoints) const override {
+    return Lines(HashRows(endpoints));
+  }
+  std::string Snapshot(const SnapshotStatus& snapshot) const override {
+    return Lines(SnapshotRows(snapshot));
+  }
+
+  std::string Health(const std::vector<EndpointHealth>& endpoints) const override {
+    std::string out;
+    for (const EndpointHealth& endpoint : endpoints) {
+      out += endpoint.healthy ? fmt::format("{} is healthy: successfully committed proposal: took = {}\n",
+                                            endpoint.endpoint, endpoint.took)
+                              : fmt::format("{} is unhealthy: failed to commit proposal: {}\n",
+                                            endpoint.endpoint, endpoint.error);
+    }
+    return out;
+  }
+
+ private:
+  void Append(std::string& out, const mvccpb::KeyValue& kv) const {
+    if (!value_only_) out += (hex_ ? HexBytes(kv.key()) : kv.key()) + "\n";
+    out += (hex_ ? HexBytes(kv.value()) : kv.value()) + "\n";
+  }
+
+  static std::string Lines(const Rows& rows) {
+    std::string out;
+    for (const std::vector<std::string>& row : rows.rows) out += Join(row, ", ") + "\n";
+    return out;
+  }
+
+  const bool hex_;
+  const bool value_only_;
+};
+
+}  // namespace
+
+std::unique_ptr<Printer> MakeSimplePrinter(bool hex, bool value_only) {
+  return std::make_unique<SimplePrinter>(hex, value_only);
+}
+
+}  // namespace cairn::ctl

@@ -1,0 +1,31 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cmd/cairnctl/output/printer.h"
+
+namespace cairn::ctl {
+
+// Answers as rows of cells, which `simple` joins with commas and `table` draws.
+struct Rows {
+  std::vector<std::string> header;
+  std::vector<std::vector<std::string>> rows;
+};
+
+Rows KeyValueRows(const google::protobuf::RepeatedPtrField<mvccpb::KeyValue>& kvs);
+Rows EventRows(const pb::WatchResponse& response);
+Rows LeaseTimeRows(const LeaseTime& time);
+Rows AlarmRows(const pb::AlarmResponse& response);
+Rows MemberRows(const pb::MemberListResponse& response);
+Rows StatusRows(const std::vector<EndpointStatus>& endpoints);
+Rows HealthRows(const std::vector<EndpointHealth>& endpoints);
+Rows HashRows(const std::vector<EndpointHash>& endpoints);
+Rows SnapshotRows(const SnapshotStatus& snapshot);
+
+// The members that an answer to a change of them names; REQUIRES: it has the fields `header` and `members`.
+pb::MemberListResponse MembersOf(const google::protobuf::Message& answer);
+
+std::string Join(const std::vector<std::string>& parts, std::string_view separator);
+
+}  // namespace cairn::ctl

@@ -1,0 +1,114 @@
+#include "cmd/cairnctl/support/child_process.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cctype>
+#include <cerrno>
+#include <csignal>
+#include <cstring>
+#include <string_view>
+
+#include "cmd/cairnctl/output/go_text.h"
+
+namespace cairn::ctl {
+namespace {
+
+std::string SmallLetters(std::string text) {
+  for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return text;
+}
+
+std::vector<char*> Pointers(std::vector<std::string>& strings) {
+  std::vector<char*> pointers;
+  for (std::string& string : strings) pointers.push_back(string.data());
+  pointers.push_back(nullptr);
+  return pointers;
+}
+
+std::string_view NameOf(std::string_view variable) { return variable.substr(0, variable.find('=')); }
+
+std::vector<std::string> EnvironmentWith(const std::vector<std::string>& variables) {
+  std::vector<std::string> all = variables;
+  for (char** variable = environ; *variable != nullptr; ++variable) {
+    const bool replaced = std::any_of(variables.begin(), variables.end(), [&](const std::string& mine) {
+      return NameOf(mine) == NameOf(*variable);
+    });
+    if (!replaced) all.emplace_back(*variable);
+  }
+  return all;
+}
+
+// What posix_spawn() is to do in the child.
+class SpawnSetup {
+ public:
+  SpawnSetup() {
+    posix_spawn_file_actions_init(&actions_);
+    posix_spawn_file_actions_addopen(&actions_, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    posix_spawnattr_init(&attributes_);
+    // We may wait for these signals ourselves (interrupt.h); the child is to die of them as ever.
+    sigset_t mask;
+    pthread_sigmask(SIG_SETMASK, nullptr, &mask);
+    sigdelset(&mask, SIGINT);
+    sigdelset(&mask, SIGTERM);
+    posix_spawnattr_setsigmask(&attributes_, &mask);
+    posix_spawnattr_setflags(&attributes_, POSIX_SPAWN_SETSIGMASK);
+  }
+  ~SpawnSetup() {
+    posix_spawn_file_actions_destroy(&actions_);
+    posix_spawnattr_destroy(&attributes_);
+  }
+  SpawnSetup(const SpawnSetup&) = delete;
+  SpawnSetup& operator=(const SpawnSetup&) = delete;
+
+  const posix_spawn_file_actions_t* actions() const { return &actions_; }
+  const posix_spawnattr_t* attributes() const { return &attributes_; }
+
+ private:
+  posix_spawn_file_actions_t actions_;
+  posix_spawnattr_t attributes_;
+};
+
+std::string NotStarted(const std::string& program, int error) {
+  if (program.find('/') == std::string::npos) {
+    return fmt::format("exec: {}: executable file not found in $PATH", Quoted(program));
+  }
+  return fmt::format("fork/exec {}: {}", program, SmallLetters(strerrordesc_np(error)));
+}
+
+ChildEnd EndOf(int status) {
+  if (WIFSIGNALED(status)) {
+    const int signal = WTERMSIG(status);
+    const char* known = sigdescr_np(signal);  // Null for those without a name.
+    return {.code = 128 + signal,
+            .text = fmt::format("signal: {}{}",
+                                known == nullptr ? fmt::format("signal {}", signal) : SmallLetters(known),
+                                WCOREDUMP(status) ? " (core dumped)" : "")};
+  }
+  const int code = WEXITSTATUS(status);
+  return {.code = code, .text = code == 0 ? "" : fmt::format("exit status {}", code)};
+}
+
+}  // namespace
+
+absl::StatusOr<ChildEnd> RunChild(const std::vector<std::string>& command,
+                                  const std::vector<std::string>& variables) {
+  std::vector<std::string> arguments = command;
+  std::vector<std::string> environment = EnvironmentWith(variables);
+  const SpawnSetup setup;
+  pid_t pid = 0;
+  const int error = posix_spawnp(&pid, arguments[0].c_str(), setup.actions(), setup.attributes(),
+                                 Pointers(arguments).data(), Pointers(environment).data());
+  if (error != 0) return absl::UnknownError(NotStarted(command[0], error));
+  int status = 0;
+  while (waitpid(pid, &status, 0) < 0) {
+    if (errno != EINTR) return absl::UnknownError("lost sight of it");
+  }
+  return EndOf(status);
+}
+
+}  // namespace cairn::ctl

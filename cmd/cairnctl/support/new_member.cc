@@ -1,0 +1,68 @@
+#include "cmd/cairnctl/support/new_member.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+#include <functional>
+
+#include "cmd/cairnctl/output/go_text.h"
+
+namespace cairn::ctl {
+namespace {
+
+// "n1=http://10.0.0.1:2380,n2=…", with the names that `name_of` has for the others.
+std::string InitialCluster(const NewMember& member, const MemberViews& members,
+                           const std::function<std::string(const pb::Member&)>& name_of) {
+  std::string list;
+  for (const pb::Member& each : members) {
+    for (const std::string& url : each.peerurls()) {
+      if (!list.empty()) list += ',';
+      list += (each.id() == member.id ? member.name : name_of(each)) + "=" + url;
+    }
+  }
+  return list;
+}
+
+}  // namespace
+
+std::string SettingsOf(const NewMember& member, const MemberViews& members) {
+  return fmt::format(
+      "\nETCD_NAME={}\nETCD_INITIAL_CLUSTER={}\nETCD_INITIAL_ADVERTISE_PEER_URLS={}\n"
+      "ETCD_INITIAL_CLUSTER_STATE=\"existing\"\n",
+      Quoted(member.name),
+      Quoted(InitialCluster(member, members, [](const pb::Member& other) { return other.name(); })),
+      Quoted(member.peer_urls));
+}
+
+std::string StartCommandOf(const NewMember& member, const MemberViews& members,
+                           std::string_view client_port) {
+  // What takes the place of another often has its name, and who never started has none; but in the list a
+  // name stands for one member.
+  const auto name_of = [&](const pb::Member& other) {
+    const auto same = [&](const pb::Member& each) { return each.name() == other.name(); };
+    const bool unique = std::count_if(members.begin(), members.end(), same) == 1;
+    return unique && IsPlainName(other.name()) && other.name() != member.name
+               ? other.name()
+               : fmt::format("{:x}", other.id());
+  };
+  const std::string& url = member.peer_urls;
+  const std::string client_url = fmt::format("{}:{}", url.substr(0, url.rfind(':')), client_port);
+  return fmt::format(
+      "cairnd --name {} --listen-peer-urls {} --initial-advertise-peer-urls {} --listen-client-urls {} "
+      "--advertise-client-urls {} --initial-cluster {} --initial-cluster-state existing",
+      member.name, url, url, client_url, client_url, InitialCluster(member, members, name_of));
+}
+
+bool IsPlainName(std::string_view name) {
+  return !name.empty() && name.front() != '-' && std::all_of(name.begin(), name.end(), [](char c) {
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '.' || c == '-' || c == '_';
+  });
+}
+
+std::string PortOf(std::string_view url) {
+  const std::size_t colon = url.rfind(':');
+  return std::string(colon == std::string_view::npos ? url : url.substr(colon + 1));
+}
+
+}  // namespace cairn::ctl

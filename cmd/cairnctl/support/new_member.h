@@ -1,0 +1,33 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "cmd/cairnctl/output/printer.h"
+
+// How a member that was just added is to be started.
+namespace cairn::ctl {
+
+using MemberViews = google::protobuf::RepeatedPtrField<pb::Member>;
+
+struct NewMember {
+  std::uint64_t id = 0;
+  std::string name;
+  std::string peer_urls;  // Separated by commas, as the user wrote them.
+};
+
+// As variables of its environment, byte for byte what etcdctl prints below the answer of `member add`.
+std::string SettingsOf(const NewMember& member, const MemberViews& members);
+
+// As a command line for a shell. `client_port` is where it is to take clients, at the host of its peer URL.
+// REQUIRES: IsPlainName(member.name).
+std::string StartCommandOf(const NewMember& member, const MemberViews& members, std::string_view client_port);
+
+// Whether a name means itself in a shell and in --initial-cluster: letters, digits, dots, dashes,
+// underscores.
+bool IsPlainName(std::string_view name);
+
+// "2379" of "http://10.0.0.3:2379".
+std::string PortOf(std::string_view url);
+
+}  // namespace cairn::ctl

@@ -1,0 +1,41 @@
+#include "kv/api/admin/probe_port.h"
+
+#include <string_view>
+#include <utility>
+
+#include "raft/base/status.h"
+
+namespace cairn::kv::api {
+namespace {
+
+bool IsForProbes(std::string_view path) {
+  return path == "/metrics" || path == "/health" || path == "/livez" || path == "/readyz" ||
+         path.starts_with("/livez/") || path.starts_with("/readyz/");
+}
+
+}  // namespace
+
+ProbePort::ProbePort(Backend& backend)
+    : routes_(backend),
+      http_({.max_connections = backend.options.max_http_connections},
+            [this](const HttpRequest& request, const HttpBody& /*body*/, HttpServer::Exchange exchange) {
+              if (!IsForProbes(request.path)) return exchange.Respond(HttpRoutes::NotFound());
+              routes_.Handle(request, [exchange = std::move(exchange)](HttpResponse response) {
+                exchange.Respond(std::move(response));
+              });
+            }) {
+  routes_.SetPost(http_.poster());
+}
+
+absl::StatusOr<std::unique_ptr<ProbePort>> ProbePort::Start(Backend& backend, Acceptor::Options options) {
+  std::unique_ptr<ProbePort> port(new ProbePort(backend));
+  CAIRN_ASSIGN_OR_RETURN(port->acceptor_, Acceptor::Bind(std::move(options)));
+  port->acceptor_->Start(
+      [](const UniqueFd& /*socket*/, const std::string& /*bytes*/) {},  // gRPC is for the client port.
+      [&http = port->http_](UniqueFd socket, std::string bytes) {
+        http.Add(std::move(socket), std::move(bytes));
+      });
+  return port;
+}
+
+}  // namespace cairn::kv::api

@@ -1,0 +1,4 @@
+cairn_library(cairn_api_gateway
+  SOURCES gateway.cc gateway_call.cc gateway_channel.cc gateway_json.cc gateway_paths.cc gateway_prune.cc
+  DEPS cairn_api_rpc cairn_api_http nlohmann_json::nlohmann_json
+  PCH grpc)

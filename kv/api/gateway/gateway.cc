@@ -1,0 +1,203 @@
+#include "kv/api/gateway/gateway.h"
+
+#include <grpc/grpc.h>
+#include <grpcpp/support/slice.h>
+#include <pthread.h>
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "kv/api/gateway/gateway_json.h"
+#include "kv/api/gateway/gateway_paths.h"
+#include "kv/api/rpc/errors.h"
+#include "kv/model/errors.h"
+
+namespace cairn::kv::api {
+namespace {
+
+// Each holds a connection, so the limit of descriptors bounds them too.
+constexpr std::size_t kMaxCalls = 4096;
+
+constexpr std::chrono::milliseconds kLastGatewayAnswers{500};
+
+void RespondError(const HttpServer::Exchange& exchange, const absl::Status& status) {
+  exchange.Respond({.status = HttpStatusOf(status.code()),
+                    .content_type = "application/json",
+                    .body = ErrorJson(status),
+                    .headers = {}});
+}
+
+bool IsLegalValue(const std::string& value) {
+  const grpc::Slice slice(value);
+  const grpc_slice c_slice = slice.c_slice();
+  const bool legal = grpc_header_nonbin_value_is_legal(c_slice) != 0;
+  grpc_slice_unref(c_slice);
+  return legal;
+}
+
+// Only what the server looks at: a name of the client's choice could be one that HTTP/2 needs for itself.
+std::vector<std::pair<std::string, std::string>> MetadataOf(const HttpRequest& request) {
+  constexpr std::string_view kPrefix = "grpc-metadata-";
+  constexpr std::array<std::string_view, 4> kNames = {"authorization", "token", "hasleader",
+                                                      "client-api-version"};
+  std::vector<std::pair<std::string, std::string>> metadata;
+  for (const auto& [header, value] : request.headers) {
+    std::string_view name = header;
+    if (name.starts_with(kPrefix)) {
+      name.remove_prefix(kPrefix.size());
+    } else if (name != "authorization") {
+      continue;
+    }
+    if (std::find(kNames.begin(), kNames.end(), name) == kNames.end() || !IsLegalValue(value)) continue;
+    metadata.emplace_back(name, value);
+  }
+  return metadata;
+}
+
+// Our calls end at a poller of this process, which does their I/O at both ends: a thread that waits at an
+// ordinary queue would be woken for that of all clients (raft/transport/completion_loop.h). gRPC allows this
+// for a channel that was made from a socket; with others it aborts.
+std::unique_ptr<grpc::CompletionQueue> MakeUnpolledQueue() {
+  const grpc_completion_queue_attributes attributes{GRPC_CQ_CURRENT_VERSION, GRPC_CQ_NEXT,
+                                                    GRPC_CQ_NON_POLLING, nullptr};
+  return std::make_unique<grpc::CompletionQueue>(
+      grpc_completion_queue_create(grpc_completion_queue_factory_lookup(&attributes), &attributes, nullptr));
+}
+
+absl::Status RefusalOf(const HttpBody& body, const HttpRequest& request, const Backend& backend) {
+  if (backend.draining.load()) return errors::Stopped();
+  if (!body.refused) return absl::OkStatus();
+  if (*body.refused == HttpBody::Refused::kNoRoom) return errors::TooManyRequests();
+  return MessageTooLarge(request.body_bytes, backend.options.receive_limit());
+}
+
+}  // namespace
+
+Gateway::Gateway(Backend& backend, GatewayChannel::Connect connect)
+    : backend_(backend), channel_(std::move(connect)), queue_(MakeUnpolledQueue()) {
+  thread_ = std::thread([this] { Run(); });
+  pthread_setname_np(thread_.native_handle(), "cairn-gateway");
+}
+
+Gateway::~Gateway() { Stop(); }
+
+void Gateway::Handle(const HttpRequest& request, HttpBody body, const HttpServer::Exchange& exchange) {
+  const std::optional<MethodIndex> method = FindGatewayMethod(request.path);
+  if (!method) return exchange.Respond({.status = 404, .body = "Not Found\n", .headers = {}});
+  if (request.method != "POST") {
+    return exchange.Respond({.status = 405, .body = "Method Not Allowed\n", .headers = {{"Allow", "POST"}}});
+  }
+  const absl::Status refusal = RefusalOf(body, request, backend_);
+  if (!refusal.ok()) return RespondError(exchange, refusal);
+  if (calls_in_all_.fetch_add(1) >= kMaxCalls) {
+    calls_in_all_.fetch_sub(1);
+    return RespondError(exchange, errors::TooManyRequests());
+  }
+  const GatewayCall::Id id = next_id_++;
+  inbox_.Push([this, id,
+               started = GatewayCall::Request{.method = *method,
+                                              .body = std::move(body),
+                                              .metadata = MetadataOf(request),
+                                              .exchange = exchange}]() mutable {
+    auto call = std::make_unique<GatewayCall>(*this, id, std::move(started));
+    calls_.emplace(id, std::move(call)).first->second->Begin();
+  });
+  // Afterwards: a client may have gone by now, and the call must be there to hear of it.
+  exchange.TakeOver(Wake(id, &GatewayCall::Cancel));
+}
+
+absl::AnyInvocable<void()> Gateway::Wake(GatewayCall::Id id, void (GatewayCall::*method)()) {
+  return [this, id, method] {
+    inbox_.Push([this, id, method] {
+      const auto found = calls_.find(id);
+      if (found != calls_.end()) (found->second.get()->*method)();
+    });
+  };
+}
+
+void Gateway::Over(GatewayCall::Id id) {
+  calls_.erase(id);
+  calls_in_all_.fetch_sub(1);
+}
+
+void Gateway::AwaitTurn(GatewayCall::Id id) {
+  await_turn_.push_back(id);
+  if (!has_turn_) NextTurn();
+}
+
+void Gateway::NextTurn() {
+  has_turn_.reset();
+  if (await_turn_.empty()) return;
+  has_turn_ = await_turn_.front();
+  await_turn_.pop_front();
+  calls_.at(*has_turn_)->ReadAnswer();
+}
+
+bool Gateway::LeaveTurns(GatewayCall::Id id) { return std::erase(await_turn_, id) > 0; }
+
+void Gateway::Stop() {
+  if (!thread_.joinable()) return;
+  inbox_.Push([this] { cancel_at_ = std::chrono::steady_clock::now() + kLastGatewayAnswers; });
+  thread_.join();
+}
+
+void Gateway::Run() {
+  for (;;) {
+    void* tag = nullptr;
+    bool ok = false;
+    const gpr_timespec deadline =
+        cancel_at_ ? gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_millis(20, GPR_TIMESPAN))
+                   : gpr_inf_future(GPR_CLOCK_MONOTONIC);
+    switch (queue_->AsyncNext(&tag, &ok, deadline)) {
+      case grpc::CompletionQueue::SHUTDOWN:
+        return;
+      case grpc::CompletionQueue::GOT_EVENT:
+        static_cast<raft::CompletionTag*>(tag)->Complete(ok);
+        break;
+      case grpc::CompletionQueue::TIMEOUT:
+        break;
+    }
+    if (cancel_at_) CheckEnd();
+  }
+}
+
+void Gateway::CheckEnd() {
+  if (over_) return;
+  if (calls_.empty()) {
+    over_ = true;
+    inbox_.Close();
+    queue_->Shutdown();
+    return;
+  }
+  if (std::chrono::steady_clock::now() < *cancel_at_) return;
+  std::vector<GatewayCall*> calls;
+  for (const auto& [id, call] : calls_) calls.push_back(call.get());
+  for (GatewayCall* const call : calls) call->Cancel();  // None ends within: each has a tag in the queue.
+}
+
+void Gateway::Inbox::Push(absl::AnyInvocable<void()> job) {
+  const absl::MutexLock lock(&mu_);
+  if (closed_) return;
+  jobs_.push_back(std::move(job));
+  if (!std::exchange(in_mailbox_, true)) mailbox_.Push(*this);
+}
+
+void Gateway::Inbox::OnMail() {
+  std::vector<absl::AnyInvocable<void()>> jobs;
+  {
+    const absl::MutexLock lock(&mu_);
+    in_mailbox_ = false;
+    jobs.swap(jobs_);
+  }
+  for (auto& job : jobs) job();
+}
+
+void Gateway::Inbox::Close() {
+  const absl::MutexLock lock(&mu_);
+  closed_ = true;
+}
+
+}  // namespace cairn::kv::api

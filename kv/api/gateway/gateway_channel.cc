@@ -1,0 +1,40 @@
+#include "kv/api/gateway/gateway_channel.h"
+
+#include <grpcpp/create_channel_posix.h>
+#include <grpcpp/support/channel_arguments.h>
+#include <sys/socket.h>
+
+#include <array>
+
+namespace cairn::kv::api {
+namespace {
+
+// What becomes JSON in one piece, on a thread that all clients of the gateway share: some tenths of a second.
+constexpr int kMaxAnswerBytes = 64 << 20;
+
+}  // namespace
+
+std::shared_ptr<grpc::Channel> GatewayChannel::Get() {
+  const absl::MutexLock lock(&mu_);
+  if (channel_ != nullptr || closed_) return channel_;
+  std::array<int, 2> ends{};
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0) return nullptr;
+  grpc::ChannelArguments arguments;
+  arguments.SetMaxReceiveMessageSize(kMaxAnswerBytes);
+  arguments.SetMaxSendMessageSize(-1);  // The server refuses what is too large, with the right words.
+  connect_(UniqueFd(ends[0]));
+  channel_ = grpc::CreateCustomInsecureChannelFromFd("gateway", ends[1], arguments);
+  return channel_;
+}
+
+void GatewayChannel::Drop(const std::shared_ptr<grpc::Channel>& channel) {
+  const absl::MutexLock lock(&mu_);
+  if (channel_ == channel) channel_ = nullptr;
+}
+
+void GatewayChannel::Close() {
+  const absl::MutexLock lock(&mu_);
+  closed_ = true;
+}
+
+}  // namespace cairn::kv::api

@@ -1,0 +1,216 @@
+#include "kv/api/gateway/gateway_json.h"
+
+#include <fmt/format.h>
+#include <google/protobuf/descriptor.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+#include <google/protobuf/util/json_util.h>
+#include <google/protobuf/util/type_resolver.h>
+#include <google/protobuf/util/type_resolver_util.h>
+#include <grpcpp/support/proto_buffer_reader.h>
+
+#include <algorithm>
+#include <array>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "etcd/rpc.pb.h"
+#include "etcd/v3election.pb.h"
+#include "etcd/v3lock.pb.h"
+#include "kv/api/gateway/gateway_prune.h"
+#include "kv/api/http/http_response.h"
+#include "kv/model/errors.h"
+#include "raft/base/assert.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv::api {
+namespace {
+
+namespace pb = google::protobuf;
+
+constexpr std::string_view kUrlPrefix = "type.googleapis.com";
+
+// The linker would leave out a file of messages that nobody mentions.
+void LinkDescriptors() {
+  etcdserverpb::RangeRequest::descriptor();
+  v3lockpb::LockRequest::descriptor();
+  v3electionpb::LeaderRequest::descriptor();
+}
+
+struct Types {
+  const pb::Descriptor* request_type = nullptr;
+  std::string request;  // As URLs.
+  std::string answer;
+};
+
+std::string UrlOf(const pb::Descriptor& message) {
+  return fmt::format("{}/{}", kUrlPrefix, message.full_name());
+}
+
+const Types& TypesOf(MethodIndex method) {
+  static const auto* const all = [] {
+    LinkDescriptors();
+    auto* types = new std::array<Types, kMethods>;
+    const pb::DescriptorPool& pool = *pb::DescriptorPool::generated_pool();
+    for (MethodIndex i = 0; i < kMethods; ++i) {
+      const MethodInfo& info = Methods()[i];
+      const pb::ServiceDescriptor* service = pool.FindServiceByName(std::string(info.service));
+      if (service == nullptr) continue;  // Health: not in the gateway.
+      const pb::MethodDescriptor* found = service->FindMethodByName(std::string(info.name));
+      CAIRN_ASSERT(found != nullptr, "{} is not in its .proto", info.Path());
+      (*types)[i] = {.request_type = found->input_type(),
+                     .request = UrlOf(*found->input_type()),
+                     .answer = UrlOf(*found->output_type())};
+    }
+    return types;
+  }();
+  const Types& types = (*all)[method];
+  CAIRN_ASSERT(!types.request.empty(), "{} is not in the gateway", Methods()[method].Path());
+  return types;
+}
+
+pb::util::TypeResolver& Resolver() {
+  static auto* const resolver = pb::util::NewTypeResolverForDescriptorPool(
+      std::string(kUrlPrefix), pb::DescriptorPool::generated_pool());
+  return *resolver;
+}
+
+absl::Status UnexpectedEnd() { return absl::InvalidArgumentError("unexpected EOF"); }
+
+absl::Status NotAMessage() { return absl::InvalidArgumentError("expected a JSON object"); }
+
+// The parser's message names the place on lines of its own, which are the client's bytes.
+std::string FirstLine(std::string_view text) { return std::string(text.substr(0, text.find('\n'))); }
+
+// Refuses members that nobody knows.
+absl::StatusOr<std::string> Encode(const Types& types, std::string_view json) {
+  pb::io::ArrayInputStream in(json.data(), static_cast<int>(json.size()));
+  std::string bytes;
+  pb::io::StringOutputStream out(&bytes);
+  const auto status =
+      pb::util::JsonToBinaryStream(&Resolver(), types.request, &in, &out, pb::util::JsonParseOptions());
+  if (status.ok()) return bytes;
+  return absl::InvalidArgumentError(FirstLine({status.message().data(), status.message().size()}));
+}
+
+bool IsSpace(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
+
+// Behind the object or array at the beginning; npos if it does not end.
+std::size_t EndOfBrackets(std::string_view text) {
+  std::size_t depth = 0;
+  bool in_string = false;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    if (in_string) {
+      if (c == '\\') ++i;
+      if (c == '"') in_string = false;
+    } else if (c == '"') {
+      in_string = true;
+    } else if (c == '{' || c == '[') {
+      ++depth;
+    } else if (c == '}' || c == ']') {
+      if (--depth == 0) return i + 1;
+    }
+  }
+  return std::string_view::npos;
+}
+
+// What clients sent comes back in messages, so it may be anything.
+std::string Dump(const nlohmann::ordered_json& json) {
+  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+}
+
+}  // namespace
+
+absl::StatusOr<grpc::ByteBuffer> RequestFromJson(MethodIndex method, std::string_view json) {
+  if (json == "null") return grpc::ByteBuffer(nullptr, 0);  // The empty message, to etcd's gateway too.
+  if (!json.starts_with('{')) return NotAMessage();
+  const Types& types = TypesOf(method);
+  absl::StatusOr<std::string> bytes = Encode(types, json);
+  if (!bytes.ok()) {  // Perhaps only for a member that nobody knows.
+    const absl::StatusOr<std::string> pruned = WithoutUnknownMembers(json, *types.request_type);
+    if (pruned.ok()) bytes = Encode(types, *pruned);
+  }
+  if (!bytes.ok()) return bytes.status();
+  const grpc::Slice slice(*bytes);
+  return grpc::ByteBuffer(&slice, 1);
+}
+
+absl::Status AppendAnswerJson(MethodIndex method, grpc::ByteBuffer answer, std::string& out) {
+  // Bytes become a third longer, and most of a large answer is bytes.
+  out.reserve(out.size() + answer.Length() + answer.Length() / 2 + 256);
+  pb::util::JsonPrintOptions options;
+  options.preserve_proto_field_names = true;
+  grpc::ProtoBufferReader in(&answer);
+  pb::io::StringOutputStream text(&out);
+  const auto status = pb::util::BinaryToJsonStream(&Resolver(), TypesOf(method).answer, &in, &text, options);
+  if (status.ok()) return absl::OkStatus();
+  return absl::InternalError(FirstLine({status.message().data(), status.message().size()}));
+}
+
+absl::StatusOr<std::optional<std::string_view>> JsonValues::Next() {
+  while (!rest_.empty() && IsSpace(rest_.front())) rest_.remove_prefix(1);
+  if (rest_.empty()) return std::nullopt;
+  std::size_t end = 0;
+  if (rest_.front() == '{' || rest_.front() == '[') {
+    end = EndOfBrackets(rest_);
+    if (end == std::string_view::npos) return UnexpectedEnd();
+  } else {
+    constexpr std::string_view kNull = "null";  // No message is any other plain value.
+    if (!rest_.starts_with(kNull)) return NotAMessage();
+    end = kNull.size();
+  }
+  const std::string_view value = rest_.substr(0, end);
+  rest_.remove_prefix(end);
+  return value;
+}
+
+int HttpStatusOf(absl::StatusCode code) {
+  switch (code) {
+    case absl::StatusCode::kOk:
+      return 200;
+    case absl::StatusCode::kInvalidArgument:
+    case absl::StatusCode::kOutOfRange:
+    case absl::StatusCode::kFailedPrecondition:
+      return 400;
+    case absl::StatusCode::kUnauthenticated:
+      return 401;
+    case absl::StatusCode::kPermissionDenied:
+      return 403;
+    case absl::StatusCode::kNotFound:
+      return 404;
+    case absl::StatusCode::kAlreadyExists:
+    case absl::StatusCode::kAborted:
+      return 409;
+    case absl::StatusCode::kResourceExhausted:
+      return 429;
+    case absl::StatusCode::kCancelled:
+      return 499;
+    case absl::StatusCode::kUnimplemented:
+      return 501;
+    case absl::StatusCode::kUnavailable:
+      return 503;
+    case absl::StatusCode::kDeadlineExceeded:
+      return 504;
+    default:
+      return 500;
+  }
+}
+
+std::string ErrorJson(const absl::Status& status) {
+  const std::string message(MessageOf(status));
+  return Dump({{"error", message}, {"code", static_cast<int>(status.code())}, {"message", message}});
+}
+
+std::string StreamErrorJson(const absl::Status& status) {
+  const int code = static_cast<int>(status.code());
+  const int http = HttpStatusOf(status.code());
+  return Dump({{"error",
+                {{"grpc_code", code},
+                 {"http_code", http},
+                 {"message", std::string(MessageOf(status))},
+                 {"http_status", std::string(HttpReason(http))},
+                 {"code", code}}}}) +
+         "\n";
+}
+
+}  // namespace cairn::kv::api

@@ -1,0 +1,79 @@
+#pragma once
+
+#include <absl/status/status.h>
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+
+#include "kv/api/rpc/answer_gate.h"
+#include "kv/api/rpc/call_count.h"
+#include "kv/api/rpc/dependencies.h"
+#include "kv/api/rpc/lease_renewals.h"
+#include "kv/api/rpc/methods.h"
+#include "kv/api/rpc/options.h"
+#include "kv/api/rpc/rpc_metrics.h"
+#include "kv/api/rpc/wire.h"
+#include "kv/api/rpc/worker.h"
+#include "raft/replica/metrics.h"
+
+namespace cairn::kv::api {
+
+// Each holds files that would have been removed, and reads the disk that everybody waits for.
+inline constexpr int kBackupsMax = 2;
+
+// What every call works with: what the node is made of, the limits, and the counters that the limits are
+// compared with. One per ApiServer; outlives all its calls. Thread-safe.
+struct Backend {
+  Backend(ApiOptions the_options, ApiDependencies the_dependencies)
+      : options(std::move(the_options)), deps(std::move(the_dependencies)) {}
+
+  [[nodiscard]] HeaderFields Header(Revision revision) const {
+    return {.cluster_id = deps.identity.cluster_id,
+            .member_id = deps.identity.member_id,
+            .revision = revision.value(),
+            .raft_term = deps.identity.raft_term()};
+  }
+
+  [[nodiscard]] bool IsLearner() const { return deps.is_learner && deps.is_learner(); }
+
+  // Why this member may not answer a method: what its data says is wrong. Where nobody else has that data,
+  // damage ends the changes and not the reads: what can be read is right.
+  [[nodiscard]] absl::Status CheckFitness(const MethodInfo& method) const;
+
+  [[nodiscard]] std::size_t ReaderCount() const;  // ApiOptions::readers, or what stands for 0.
+
+  const ApiOptions options;
+  ApiDependencies deps;
+  AnswerMemory own_answers{options.max_response_bytes_in_flight};  // For a server that counts for itself.
+  // Of answers being made and those that have not left.
+  AnswerMemory& answers = deps.answers != nullptr ? *deps.answers : own_answers;
+  RpcMetrics metrics;
+  LeaseRenewals lease_renewals{deps.group};
+  Worker history_worker{16};  // For the few calls that walk the whole history, and may run for seconds.
+  Worker range_worker{256, ReaderCount()};  // For reads that are too much for a poller.
+  // For single keys that are not in memory: after a start, all requests in flight, which are bounded.
+  Worker key_worker{std::numeric_limits<std::size_t>::max(), ReaderCount()};
+  Worker stream_worker{256};  // For streamed ranges, which come back again and again.
+  // For what Lock, Campaign and Observe look at while they wait. A call has one such read at a time, so the
+  // calls bound them; one that was refused would lose its place in the queue.
+  Worker recipe_worker{std::numeric_limits<std::size_t>::max()};
+  std::atomic<int> backups{0};  // Being made, or cleared up after.
+  Worker backup_worker{kBackupsMax};
+  raft::DurationHistogram backup_durations;  // Of those that were sent to their end.
+  raft::DurationHistogram defragmentations;
+  Worker members_worker{16};  // For changes of membership, which wait for one another.
+
+  std::atomic<bool> draining{false};  // No new streams; unary requests that come are answered still.
+  // Order: a request is counted before it looks at `stopping`, so whoever sets `stopping` and then sees none
+  // unanswered knows that all others will be refused.
+  std::atomic<bool> stopping{false};
+  AnswerGate gate;
+  CallCount unanswered;  // Unary requests begun and not yet answered.
+  CallCount live_calls;  // Calls that have begun and not yet left, streams included.
+  std::atomic<std::size_t> streams{0};
+  std::atomic<std::size_t> request_bytes_in_flight{0};  // Of unanswered requests.
+};
+
+}  // namespace cairn::kv::api

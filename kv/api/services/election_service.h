@@ -1,0 +1,17 @@
+#pragma once
+
+#include <memory>
+
+#include "kv/api/rpc/generic_call.h"
+#include "kv/api/rpc/unary_call.h"
+
+// v3electionpb.Election: the leader is the front of a queue (queue_key.h), and says something with its value.
+namespace cairn::kv::api {
+
+std::unique_ptr<StreamDriver> MakeCampaign(GenericCall& call);
+// Any candidate may: what it says counts once it leads.
+void ServeProclaim(UnaryCall& call);
+void ServeLeader(UnaryCall& call);
+void ServeResign(UnaryCall& call);
+
+}  // namespace cairn::kv::api

@@ -1,0 +1,48 @@
+#include "kv/api/services/key_watch.h"
+
+#include <utility>
+
+#include "kv/model/message_writer.h"
+#include "kv/watch/hub.h"
+#include "raft/base/assert.h"
+
+namespace cairn::kv::api {
+
+using etcdserverpb::WatchResponse;
+
+KeyWatch::KeyWatch(GenericCall& call, absl::AnyInvocable<void()> on_wake)
+    : call_(call),
+      on_wake_(std::move(on_wake)),
+      waker_(std::make_shared<Waker>(call.poller().mailbox(), static_cast<Mail&>(*this))) {}
+
+void KeyWatch::Open(std::span<const etcdserverpb::WatchCreateRequest> watches) {
+  // A stream for each turn: what the old one still had to say needs not be told from the new one's.
+  stream_ = call_.backend().deps.hub.OpenStream([waker = waker_] { waker->Wake(); });
+  for (const etcdserverpb::WatchCreateRequest& watch : watches) {
+    etcdserverpb::WatchRequest request;
+    *request.mutable_create_request() = watch;
+    stream_->Handle(request);
+  }
+}
+
+std::optional<WatchResponse> KeyWatch::Take() {
+  while (stream_ != nullptr) {
+    const std::optional<EncodedMessage> message = stream_->Take();
+    if (!message) return std::nullopt;
+    WatchResponse response;
+    const bool decoded = response.ParseFromString(Flatten(*message));
+    CAIRN_ASSERT(decoded, "the hub made a response that is none");
+    if (response.canceled() || response.events_size() > 0) return response;
+  }
+  return std::nullopt;
+}
+
+void KeyWatch::OnMail() {
+  waker_->Delivered();
+  on_wake_();
+  call_.EndIfOver();  // May destroy this.
+}
+
+bool IsCompacted(const WatchResponse& canceled) { return canceled.compact_revision() != 0; }
+
+}  // namespace cairn::kv::api

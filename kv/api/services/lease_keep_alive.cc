@@ -1,0 +1,103 @@
+#include "kv/api/services/lease_keep_alive.h"
+
+#include <cstddef>
+#include <cstdint>
+
+#include "etcd/rpc.pb.h"
+#include "kv/api/rpc/errors.h"
+#include "kv/api/rpc/header.h"
+#include "kv/api/rpc/ordered_requests.h"
+#include "kv/api/rpc/wire.h"
+#include "kv/model/errors.h"
+
+namespace cairn::kv::api {
+namespace {
+
+// One client keeps all its leases alive on one stream: so many requests may be on their way at once, or wait
+// for a client that does not read.
+constexpr std::size_t kMaxUnansweredRenewals = 512;
+
+// Without a quorum etcd's members find no leader in this time, and its clients know that sentence.
+absl::Status ErrorOf(const absl::Status& status) {
+  if (raft::RaftErrorOf(status) == raft::RaftError::kTimeout) return errors::NoLeader();
+  return ToEtcdError(status);
+}
+
+struct Renewal {
+  std::int64_t id;
+  Revision revision;
+};
+
+// Answers in the order of the requests, whatever the order in which the renewals come back.
+class KeepAliveDriver final : public StreamDriver,
+                              private OrderedRequests<Renewal, absl::StatusOr<std::int64_t>> {
+ public:
+  explicit KeepAliveDriver(GenericCall& call) : OrderedRequests(call.poller().mailbox()), call_(call) {}
+
+  void Start() override { call_.Read(); }
+
+  void OnRead(const grpc::ByteBuffer& message) override {
+    const ReceivedMessage received = Contiguous(message);
+    etcdserverpb::LeaseKeepAliveRequest request;
+    if (!request.ParseFromArray(received.bytes().data(), static_cast<int>(received.bytes().size()))) {
+      return call_.Finish(MalformedRequest("LeaseKeepAliveRequest"));
+    }
+    Backend& backend = call_.backend();
+    // The header speaks of the time before the renewal, as etcd's.
+    const Renewal renewal{.id = request.id(), .revision = backend.deps.reader.current_revision()};
+    backend.lease_renewals.Renew(LeaseId{request.id()}, Add(renewal));
+    ReadOn();
+  }
+
+  void OnHalfClosed() override { Pump(); }
+
+  void OnWritten() override {
+    writing_ = false;
+    Pump();
+    ReadOn();
+  }
+
+  [[nodiscard]] bool Retire() override { return settled(); }
+
+ private:
+  void OnResults() override {
+    Pump();
+    ReadOn();
+    call_.EndIfOver();  // May destroy this.
+  }
+
+  void Pump() {
+    if (writing_ || call_.finished() || call_.gone()) return;
+    if (unanswered().empty()) {
+      // A client that has no more to ask waits for the end of the stream.
+      if (call_.half_closed()) call_.Finish(absl::OkStatus());
+      return;
+    }
+    const auto& [renewal, ttl] = front();
+    if (!ttl) return;
+    if (!ttl->ok()) return call_.Finish(ErrorOf(ttl->status()));
+    etcdserverpb::LeaseKeepAliveResponse response;
+    FillHeader(call_.backend(), renewal.revision, response);
+    response.set_id(renewal.id);
+    response.set_ttl(**ttl);
+    Pop();
+    writing_ = true;
+    call_.Write(EncodeMessage(response));
+  }
+
+  void ReadOn() {
+    if (call_.finished() || call_.gone() || call_.reading() || call_.half_closed()) return;
+    if (unanswered().size() < kMaxUnansweredRenewals) call_.Read();
+  }
+
+  GenericCall& call_;
+  bool writing_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<StreamDriver> MakeLeaseKeepAlive(GenericCall& call) {
+  return std::make_unique<KeepAliveDriver>(call);
+}
+
+}  // namespace cairn::kv::api

@@ -1,0 +1,55 @@
+#include "kv/api/services/lock_service.h"
+
+#include <utility>
+
+#include "etcd/v3lock.pb.h"
+#include "kv/api/rpc/errors.h"
+#include "kv/api/rpc/header.h"
+#include "kv/api/services/own_request.h"
+#include "kv/api/services/queue_call.h"
+#include "kv/apply/validate.h"
+
+namespace cairn::kv::api {
+namespace {
+
+absl::StatusOr<QueueRequest> DecodeLock(std::string_view bytes) {
+  v3lockpb::LockRequest request;
+  if (!request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
+    return MalformedRequest("LockRequest");
+  }
+  return QueueRequest{
+      .name = std::move(*request.mutable_name()), .lease = LeaseId{request.lease()}, .value = {}};
+}
+
+grpc::ByteBuffer AnswerLock(const Backend& backend, const QueueFront& front) {
+  v3lockpb::LockResponse response;
+  FillHeader(backend, front.revision, response);
+  response.set_key(front.key.key());
+  return EncodeMessage(response);
+}
+
+constexpr QueueRecipe kLock = {
+    .decode = &DecodeLock,
+    .answer = &AnswerLock,
+    .old_value = QueueRecipe::OldValue::kStays,
+    .key_is_gone = [] { return absl::UnknownError("mutex: session is expired"); },
+};
+
+}  // namespace
+
+std::unique_ptr<StreamDriver> MakeLock(GenericCall& call) { return MakeQueueCall(call, kLock); }
+
+void ServeUnlock(UnaryCall& call) {
+  const auto* request = call.Parse<v3lockpb::UnlockRequest>();
+  if (request == nullptr) return;
+  etcdserverpb::DeleteRangeRequest deletion;
+  deletion.set_key(request->key());
+  if (const absl::Status valid = CheckDeleteRange(deletion); !valid.ok()) {
+    return call.Refuse(InnerError(valid));
+  }
+  call.ProposeMade(CommandKind::kDeleteRange, deletion.SerializeAsString(), [](UnaryCall& waited) {
+    if (!RefusedInside(waited)) waited.Answer(waited.result().revision, {});
+  });
+}
+
+}  // namespace cairn::kv::api

@@ -1,0 +1,145 @@
+#include "kv/api/services/observe_stream.h"
+
+#include <array>
+#include <string>
+#include <utility>
+
+#include "etcd/rpc.pb.h"
+#include "etcd/v3election.pb.h"
+#include "kv/api/rpc/errors.h"
+#include "kv/api/rpc/header.h"
+#include "kv/api/rpc/wire.h"
+#include "kv/api/services/key_watch.h"
+#include "kv/api/services/own_request.h"
+#include "kv/api/services/queue_key.h"
+
+namespace cairn::kv::api {
+namespace {
+
+// Follows the leader's key with a watch; when it is deleted, looks who led at that very revision and follows
+// that key from there on. So every change is told, in its order, also those that happen meanwhile, and never
+// one that is older than what was told before. Only when compaction has passed the place of a client that
+// reads too slowly does it go on with the present.
+//
+// What is kept is one response of the hub, and the hub keeps a cursor.
+class ObserveStream final : public StreamDriver {
+ public:
+  explicit ObserveStream(GenericCall& call) : call_(call), own_(call), watch_(call, [this] { Pump(); }) {}
+
+  void Start() override { call_.Read(); }
+
+  void OnRead(const grpc::ByteBuffer& message) override {
+    const ReceivedMessage received = Contiguous(message);
+    v3electionpb::LeaderRequest request;
+    if (!request.ParseFromArray(received.bytes().data(), static_cast<int>(received.bytes().size()))) {
+      return call_.Finish(MalformedRequest("LeaderRequest"));
+    }
+    name_ = std::move(*request.mutable_name());
+    own_.ReadBarrier([this](const absl::StatusOr<KvResult>& answer) {
+      if (!Over(answer.status())) ReadFront(Revision{0});
+    });
+  }
+
+  // Nothing is read after the one message, so this says that there was none.
+  void OnHalfClosed() override { call_.Finish(RequestMissing()); }
+
+  void OnWritten() override {
+    writing_ = false;
+    Pump();
+  }
+
+  void OnGone() override {
+    own_.Abandon();
+    Forget();
+  }
+
+  [[nodiscard]] bool Retire() override { return !own_.pending() && watch_.MaybeDetach(); }
+
+ private:
+  [[nodiscard]] bool Over(const absl::Status& status) {
+    if (call_.finished() || call_.gone()) return true;
+    if (status.ok()) return false;
+    call_.Finish(InnerError(status));
+    return true;
+  }
+
+  // Revision{0}: the present one.
+  void ReadFront(Revision at) {
+    Forget();
+    own_.Read([range = FrontOf(name_, at)](Reader& reader,
+                                           const ReadLimits& limits) { return reader.Range(range, limits); },
+              [this, at](const absl::StatusOr<KvResult>& answer) { OnFront(at, answer); });
+  }
+
+  void OnFront(Revision at, const absl::StatusOr<KvResult>& answer) {
+    const bool compacted = at != Revision{0} && absl::IsOutOfRange(answer.status());
+    if (compacted && !Over(absl::OkStatus())) return ReadFront(Revision{0});
+    const auto front = DecodeAnswer<etcdserverpb::RangeResponse>(answer);
+    if (Over(front.status())) return;
+    const Revision seen = at != Revision{0} ? at : answer->revision;
+    followed_.clear();
+    if (front->kvs().empty()) return Follow(PutsInto(name_, Next(seen)));
+    followed_ = front->kvs(0).key();
+    Follow(ChangesOf(followed_, Next(seen)));
+    Send(front->kvs(0), seen);
+  }
+
+  void Follow(const etcdserverpb::WatchCreateRequest& watch) { watch_.Open({&watch, 1}); }
+
+  void Forget() {
+    watch_.Close();
+    response_.Clear();
+    next_event_ = 0;
+  }
+
+  void Pump() {
+    while (!writing_ && !own_.pending() && !call_.finished() && !call_.gone()) {
+      if (next_event_ == response_.events_size()) {
+        std::optional<etcdserverpb::WatchResponse> response = watch_.Take();
+        if (!response) return;
+        if (response->canceled()) return OnCanceled(*response);
+        response_ = *std::move(response);
+        next_event_ = 0;
+      }
+      const mvccpb::Event& event = response_.events(next_event_++);
+      const Revision revision{event.kv().mod_revision()};
+      if (followed_.empty() || event.type() == mvccpb::Event::DELETE) return ReadFront(revision);
+      Send(event.kv(), revision);
+    }
+  }
+
+  void OnCanceled(const etcdserverpb::WatchResponse& response) {
+    if (IsCompacted(response)) return ReadFront(Revision{0});
+    call_.Finish(absl::UnknownError(response.cancel_reason()));
+  }
+
+  void Send(const mvccpb::KeyValue& kv, Revision revision) {
+    // After compaction the present may be what was told last.
+    if (kv.mod_revision() == sent_revision_ && kv.key() == sent_key_) return;
+    sent_revision_ = kv.mod_revision();
+    sent_key_ = kv.key();
+    v3electionpb::LeaderResponse response;
+    FillHeader(call_.backend(), revision, response);
+    *response.mutable_kv() = kv;
+    writing_ = true;
+    call_.Write(EncodeMessage(response));
+  }
+
+  GenericCall& call_;
+  OwnRequest own_;
+  KeyWatch watch_;
+
+  std::string name_;
+  std::string followed_;                  // The leader's key; empty: there is none.
+  etcdserverpb::WatchResponse response_;  // Invariant: events before next_event_ were told.
+  int next_event_ = 0;
+  std::string sent_key_;
+  std::int64_t sent_revision_ = 0;
+  bool writing_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<StreamDriver> MakeObserve(GenericCall& call) { return std::make_unique<ObserveStream>(call); }
+
+}  // namespace cairn::kv::api

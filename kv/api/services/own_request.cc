@@ -1,0 +1,94 @@
+#include "kv/api/services/own_request.h"
+
+#include <memory>
+#include <utility>
+
+#include "kv/api/rpc/errors.h"
+#include "kv/model/errors.h"
+#include "raft/base/assert.h"
+
+namespace cairn::kv::api {
+namespace {
+
+// The errors of the way and of the state machine, in one place.
+absl::StatusOr<KvResult> Unwrap(absl::StatusOr<std::unique_ptr<raft::ApplyResult>> answer) {
+  if (!answer.ok()) return answer.status();
+  auto& result = static_cast<KvResult&>(**answer);
+  if (!result.status.ok()) return result.status;
+  return std::move(result);
+}
+
+absl::StatusOr<KvResult> Unwrap(absl::StatusOr<ReadAnswer> answer) {
+  if (!answer.ok()) return answer.status();
+  return ResultOf(*std::move(answer));
+}
+
+}  // namespace
+
+absl::Status InnerError(const absl::Status& status) {
+  absl::Status known = ToEtcdError(status);
+  if (known == errors::Stopped()) return known;
+  return absl::UnknownError(known.message());
+}
+
+bool RefusedInside(UnaryCall& call) {
+  // Not RefusedAfterWait(): what was written is written, and a client whose deadline has just passed may
+  // still hear of it.
+  const absl::Status& status = call.wait_status().ok() ? call.result().status : call.wait_status();
+  if (status.ok()) return false;
+  call.Refuse(InnerError(status));
+  return true;
+}
+
+void OwnRequest::Propose(CommandKind kind, const google::protobuf::MessageLite& request, Next next) {
+  Backend& backend = call_.backend();
+  Payload command = EncodeCommand(kind, request.SerializeAsString());
+  if (command.size() > backend.options.max_request_bytes) return next(errors::RequestTooLarge());
+  Begin(std::move(next));
+  backend.deps.group.Propose(std::move(command),
+                             [this](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> answer) {
+                               Answered(Unwrap(std::move(answer)));
+                             });
+}
+
+void OwnRequest::ReadBarrier(Next next) {
+  Begin(std::move(next));
+  call_.backend().deps.group.ReadBarrier([this](absl::Status status) {
+    if (status.ok()) return Answered(KvResult());
+    Answered(std::move(status));
+  });
+}
+
+void OwnRequest::Read(ReadJob job, Next next) {
+  CAIRN_ASSERT(!pending(), "a driver waits for one request at a time");
+  Backend& backend = call_.backend();
+  absl::StatusOr<ReadAnswer> answer = job(backend.deps.reader, kSmallRead);
+  if (!IsTooMuch(answer.status())) return next(Unwrap(std::move(answer)));
+  Begin(std::move(next));
+  const bool accepted = backend.recipe_worker.Run([this, &backend, job = std::move(job)] {
+    if (backend.stopping.load()) return Answered(errors::Stopped());
+    Answered(Unwrap(job(backend.deps.reader,
+                        {.max_bytes = backend.options.max_response_bytes, .abandoned = &abandoned_})));
+  });
+  CAIRN_ASSERT(accepted, "the worker's queue has no bound of its own");
+}
+
+void OwnRequest::Begin(Next next) {
+  CAIRN_ASSERT(!pending(), "a driver waits for one request at a time");
+  next_ = std::move(next);
+}
+
+void OwnRequest::Answered(absl::StatusOr<KvResult> answer) {
+  answer_ = std::move(answer);
+  call_.poller().mailbox().Push(*this);
+}
+
+void OwnRequest::OnMail() {
+  Next next = std::exchange(next_, nullptr);
+  // Taken out first: `next` may begin another request.
+  absl::StatusOr<KvResult> answer = std::exchange(answer_, KvResult());
+  next(std::move(answer));
+  call_.EndIfOver();  // May destroy this.
+}
+
+}  // namespace cairn::kv::api

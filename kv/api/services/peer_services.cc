@@ -1,0 +1,121 @@
+#include "kv/api/services/peer_services.h"
+
+#include <absl/time/clock.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "cairn/member_changes.pb.h"
+#include "kv/api/rpc/backend.h"
+#include "kv/api/rpc/errors.h"
+#include "kv/api/rpc/wire.h"
+#include "kv/api/services/cluster_service.h"
+#include "kv/api/services/maintenance_service.h"
+#include "kv/cluster/member_changes.h"
+#include "kv/model/errors.h"
+
+namespace cairn::kv {
+namespace {
+
+template <typename Message>
+void Respond(raft::UnaryRequest& request, const absl::Status& status, const Message& message) {
+  request.answer(api::ToGrpcStatus(api::ToEtcdError(status)),
+                 status.ok() ? api::EncodeMessage(message) : grpc::ByteBuffer());
+}
+
+class StatusAndMembers final : public PeerServices {
+ public:
+  StatusAndMembers(ApiOptions options, ApiDependencies dependencies)
+      : backend_(std::move(options), std::move(dependencies)) {}
+
+  void Answer(raft::UnaryRequest request) override {
+    if (request.method == "/etcdserverpb.Maintenance/Status") {
+      return Respond(request, absl::OkStatus(), api::DescribeStatus(backend_));
+    }
+    if (request.method == "/etcdserverpb.Cluster/MemberList") return ListMembers(request);
+    if (request.method == "/cairn.kv.v1.MemberChanges/Make") return Make(std::move(request));
+    if (request.method == "/cairn.kv.v1.MemberChanges/Join") return Join(std::move(request));
+    request.answer({grpc::StatusCode::UNIMPLEMENTED, "not answered on the peer port"}, {});
+  }
+
+ private:
+  void ListMembers(raft::UnaryRequest& request) const {
+    if (backend_.IsLearner()) {
+      return request.answer(api::ToGrpcStatus(errors::NotSupportedForLearner()), {});
+    }
+    Respond(request, absl::OkStatus(), api::ListMembers(backend_));
+  }
+
+  void Make(raft::UnaryRequest request) {
+    v1::MemberChange change;
+    if (!Parse(request, change)) return;
+    const auto call = std::make_shared<raft::UnaryRequest>(std::move(request));
+    const bool accepted = backend_.members_worker.Run([this, call, change = std::move(change)] {
+      const absl::Time latest = absl::Now() + absl::FromChrono(backend_.options.membership_budget);
+      const absl::StatusOr<v1::MemberChanged> changed =
+          backend_.deps.member_changes->Make(change, std::min(absl::FromChrono(call->deadline), latest));
+      Respond(*call, changed.status(), changed.ok() ? *changed : v1::MemberChanged());
+    });
+    if (!accepted) call->answer(api::ToGrpcStatus(errors::TooManyRequests()), {});
+  }
+
+  void Join(raft::UnaryRequest request) {
+    v1::JoinRequest joining;
+    if (!Parse(request, joining)) return;
+    // A member that is behind would give away a place that is taken, or gone.
+    backend_.deps.group.ReadBarrier(
+        [this, call = std::move(request), joining = std::move(joining)](absl::Status status) mutable {
+          v1::JoinReply reply;
+          if (status.ok()) status = FindPlace(joining, reply);
+          Respond(call, status, reply);
+        });
+  }
+
+  // False: it has been answered.
+  static bool Parse(raft::UnaryRequest& request, google::protobuf::MessageLite& message) {
+    const api::ReceivedMessage received = api::Contiguous(request.message);
+    const std::string_view bytes = received.bytes();
+    if (message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return true;
+    request.answer({grpc::StatusCode::INTERNAL, "the request cannot be parsed"}, {});
+    return false;
+  }
+
+  // The member that was added for the node with these peer URLs.
+  absl::Status FindPlace(const v1::JoinRequest& request, v1::JoinReply& reply) const {
+    const std::multiset<std::string> urls(request.peer_urls().begin(), request.peer_urls().end());
+    const std::shared_ptr<const Members> members = backend_.deps.members();
+    const auto member = std::ranges::find_if(members->members, [&](const MemberInfo& info) {
+      return std::multiset<std::string>(info.peer_urls.begin(), info.peer_urls.end()) == urls;
+    });
+    if (member == members->members.end()) {
+      return absl::NotFoundError(fmt::format(
+          "no member has the peer URLs {}: add it first ('cairnctl member add')", fmt::join(urls, ",")));
+    }
+    if (member->incarnation) {
+      return absl::FailedPreconditionError(fmt::format(
+          "member {:x} with the peer URLs {} has had data, and what it promised is lost with them: put a new "
+          "member in its place ('cairnctl member replace {:x} NEW-URL')",
+          member->id, fmt::join(urls, ","), member->id));
+    }
+    reply.set_cluster(backend_.deps.identity.cluster_id);
+    reply.set_member(member->id.value());
+    reply.set_genesis(backend_.deps.genesis());
+    return absl::OkStatus();
+  }
+
+  api::Backend backend_;
+};
+
+}  // namespace
+
+std::unique_ptr<PeerServices> PeerServices::Create(ApiOptions options, ApiDependencies dependencies) {
+  return std::make_unique<StatusAndMembers>(std::move(options), std::move(dependencies));
+}
+
+}  // namespace cairn::kv

@@ -1,0 +1,150 @@
+#include "kv/api/services/queue_key.h"
+
+#include <absl/status/status.h>
+#include <fmt/format.h>
+
+#include "raft/base/status.h"
+
+namespace cairn::kv::api {
+namespace {
+
+using etcdserverpb::Compare;
+using etcdserverpb::RangeRequest;
+using etcdserverpb::TxnRequest;
+using etcdserverpb::TxnResponse;
+using etcdserverpb::WatchCreateRequest;
+
+constexpr char kSeparator = '/';
+
+std::string QueueBegin(std::string_view name) { return std::string(name) + kSeparator; }
+std::string QueueEnd(std::string_view name) { return std::string(name) + static_cast<char>(kSeparator + 1); }
+
+// etcd prints the number with its sign.
+std::string Hex(LeaseId lease) { return fmt::format("{:x}", lease.value()); }
+
+void AddCreatedAt(TxnRequest& txn, const std::string& key, Revision created) {
+  Compare& compare = *txn.add_compare();
+  compare.set_key(key);
+  compare.set_target(Compare::CREATE);
+  compare.set_result(Compare::EQUAL);
+  compare.set_create_revision(created.value());
+}
+
+// By creation; the rest of the queue is not wanted.
+void TakeFirst(RangeRequest& range, std::string_view name, RangeRequest::SortOrder order) {
+  range.set_key(QueueBegin(name));
+  range.set_range_end(QueueEnd(name));
+  range.set_sort_target(RangeRequest::CREATE);
+  range.set_sort_order(order);
+  range.set_limit(1);
+}
+
+// Bytes that this process has made; still, what is not there must not be looked at.
+absl::Status Unexpected() {
+  return absl::DataLossError("an answer of this member is not one to its own request");
+}
+
+absl::StatusOr<const etcdserverpb::RangeResponse*> RangeAt(const TxnResponse& response, int index) {
+  if (index >= response.responses_size() || !response.responses(index).has_response_range()) {
+    return Unexpected();
+  }
+  return &response.responses(index).response_range();
+}
+
+WatchCreateRequest WatchFrom(Revision from) {
+  WatchCreateRequest watch;
+  watch.set_start_revision(from.value());
+  watch.set_fragment(true);  // So that what is taken at once is bounded.
+  return watch;
+}
+
+}  // namespace
+
+QueueKey::QueueKey(std::string_view name, LeaseId lease)
+    : key_(QueueBegin(name) + Hex(lease)), name_bytes_(name.size()), lease_(lease) {}
+
+TxnRequest JoinQueue(const QueueKey& key, const std::string& value) {
+  TxnRequest txn;
+  AddCreatedAt(txn, key.key(), Revision{0});  // How a comparison says that there is none.
+  etcdserverpb::PutRequest& put = *txn.add_success()->mutable_request_put();
+  put.set_key(key.key());
+  put.set_value(value);
+  put.set_lease(key.lease().value());
+  txn.add_failure()->mutable_request_range()->set_key(key.key());
+  return txn;
+}
+
+absl::StatusOr<Joined> ReadJoined(const TxnResponse& response, Revision revision) {
+  if (response.succeeded()) return Joined{.created = revision, .found = {}};
+  CAIRN_ASSIGN_OR_RETURN(const etcdserverpb::RangeResponse* const range, RangeAt(response, 0));
+  if (range->kvs().empty()) return Unexpected();
+  return Joined{.created = Revision{range->kvs(0).create_revision()}, .found = range->kvs(0)};
+}
+
+TxnRequest PutIfCreatedAt(const std::string& key, Revision created, const std::string& value, LeaseId lease) {
+  TxnRequest txn;
+  AddCreatedAt(txn, key, created);
+  etcdserverpb::PutRequest& put = *txn.add_success()->mutable_request_put();
+  put.set_key(key);
+  put.set_value(value);
+  put.set_lease(lease.value());
+  return txn;
+}
+
+TxnRequest DeleteIfCreatedAt(const std::string& key, Revision created) {
+  TxnRequest txn;
+  AddCreatedAt(txn, key, created);
+  txn.add_success()->mutable_request_delete_range()->set_key(key);
+  return txn;
+}
+
+TxnRequest LookBefore(const QueueKey& key, Revision created) {
+  TxnRequest txn;
+  RangeRequest& before = *txn.add_success()->mutable_request_range();
+  TakeFirst(before, key.name(), RangeRequest::DESCEND);
+  before.set_max_create_revision(created.value() - 1);
+  before.set_keys_only(true);
+  RangeRequest& mine = *txn.add_success()->mutable_request_range();
+  mine.set_key(key.key());
+  mine.set_keys_only(true);
+  return txn;
+}
+
+absl::StatusOr<QueueView> ReadQueueView(const TxnResponse& response, Revision created) {
+  CAIRN_ASSIGN_OR_RETURN(const etcdserverpb::RangeResponse* const before, RangeAt(response, 0));
+  CAIRN_ASSIGN_OR_RETURN(const etcdserverpb::RangeResponse* const mine, RangeAt(response, 1));
+  QueueView view;
+  // A key of the same name that was created later is somebody else's turn, although of the same lease.
+  view.mine_is_there = !mine->kvs().empty() && Revision{mine->kvs(0).create_revision()} == created;
+  if (!before->kvs().empty()) view.before = before->kvs(0).key();
+  return view;
+}
+
+RangeRequest FrontOf(std::string_view name, Revision at) {
+  RangeRequest range;
+  TakeFirst(range, name, RangeRequest::ASCEND);
+  range.set_revision(at.value());
+  return range;
+}
+
+WatchCreateRequest DeletionOf(const std::string& key, Revision from) {
+  WatchCreateRequest watch = ChangesOf(key, from);
+  watch.add_filters(WatchCreateRequest::NOPUT);
+  return watch;
+}
+
+WatchCreateRequest ChangesOf(const std::string& key, Revision from) {
+  WatchCreateRequest watch = WatchFrom(from);
+  watch.set_key(key);
+  return watch;
+}
+
+WatchCreateRequest PutsInto(std::string_view name, Revision from) {
+  WatchCreateRequest watch = WatchFrom(from);
+  watch.set_key(QueueBegin(name));
+  watch.set_range_end(QueueEnd(name));
+  watch.add_filters(WatchCreateRequest::NODELETE);
+  return watch;
+}
+
+}  // namespace cairn::kv::api

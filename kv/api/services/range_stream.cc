@@ -1,0 +1,214 @@
+#include "kv/api/services/range_stream.h"
+
+#include <google/protobuf/arena.h>
+#include <grpc/support/time.h>
+#include <grpcpp/alarm.h>
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "etcd/rpc.pb.h"
+#include "kv/api/rpc/errors.h"
+#include "kv/api/rpc/member_tag.h"
+#include "kv/api/rpc/wire.h"
+#include "kv/apply/validate.h"
+#include "kv/model/errors.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv::api {
+namespace {
+
+using etcdserverpb::RangeRequest;
+
+constexpr std::size_t kChunkBytes = 1 << 20;
+
+// What one job on the worker looks at: some tens of milliseconds, after which others have their turn.
+constexpr std::uint64_t kKeysOfAJob = 16 << 10;
+
+// How long a stream that finds no room waits before it looks again.
+constexpr std::chrono::milliseconds kNoRoomPause{10};
+
+// RangeStreamResponse{range_response = `message`}.
+EncodedMessage Wrap(EncodedMessage message) {
+  std::string prefix(1, static_cast<char>(1 << 3 | 2));
+  std::size_t size = SizeOf(message);
+  for (; size >= 0x80; size >>= 7) prefix.push_back(static_cast<char>(size | 0x80));
+  prefix.push_back(static_cast<char>(size));
+  message.insert(message.begin(), Bytes::Own(std::move(prefix)));
+  return message;
+}
+
+// Reads a chunk when the one before it has left: what is held for a client is one chunk, and the cursor,
+// which is the store's. A job on the worker ends with its chunk, so that no client's pace is anybody else's.
+class RangeStream final : public StreamDriver, private Mail {
+ public:
+  explicit RangeStream(GenericCall& call) : call_(call) {}
+  ~RangeStream() override {
+    ChunkHasLeft();
+    call_.backend().request_bytes_in_flight.fetch_sub(request_bytes_, std::memory_order_relaxed);
+  }
+
+  void Start() override { call_.Read(); }
+
+  void OnRead(const grpc::ByteBuffer& message) override {
+    Backend& backend = call_.backend();
+    request_bytes_ = message.Length();
+    const std::size_t all =
+        backend.request_bytes_in_flight.fetch_add(request_bytes_, std::memory_order_relaxed);
+    if (all + request_bytes_ > backend.options.max_request_bytes_in_flight) {
+      return call_.Finish(errors::TooManyRequests());
+    }
+    const ReceivedMessage received = Contiguous(message);
+    if (!request_->ParseFromArray(received.bytes().data(), static_cast<int>(received.bytes().size()))) {
+      return call_.Finish(MalformedRequest("RangeRequest"));
+    }
+    if (const absl::Status valid = CheckRange(*request_); !valid.ok()) return call_.Finish(valid);
+    if (request_->serializable()) return ReadOnWorker();
+    waiting_ = true;
+    backend.deps.group.ReadBarrier([this](absl::Status status) {
+      wait_status_ = std::move(status);
+      call_.poller().mailbox().Push(*this);
+    });
+  }
+
+  void OnHalfClosed() override { call_.Finish(RequestMissing()); }
+  void OnWritten() override {
+    ChunkHasLeft();
+    ReadOnWorker();
+  }
+  void OnGone() override {
+    call_.backend().metrics.CountGone();
+    ChunkHasLeft();
+    Abandon();
+  }
+  // It does not, but what it holds need not wait for the client to take the end.
+  [[nodiscard]] bool EndsItself(const absl::Status& /*reason*/) override {
+    Abandon();
+    return false;
+  }
+  [[nodiscard]] bool Retire() override { return !waiting_; }
+
+ private:
+  void OnMail() override {
+    Resume();
+    call_.EndIfOver();  // May destroy this.
+  }
+  void OnAlarm(bool /*ok*/) {
+    Resume();
+    call_.EndIfOver();  // May destroy this.
+  }
+
+  void Resume() {
+    waiting_ = false;
+    if (call_.finished() || call_.gone()) {  // Meanwhile.
+      if (std::exchange(piece_, std::nullopt)) ChunkHasLeft();
+      return Abandon();
+    }
+    if (!wait_status_.ok()) return call_.Finish(ToEtcdError(wait_status_));
+    if (!piece_) return ReadOnWorker();
+    Send(*std::exchange(piece_, std::nullopt));
+  }
+
+  void ReadOnWorker() {
+    waiting_ = call_.backend().stream_worker.Run([this] {
+      piece_ = ReadPiece();
+      call_.poller().mailbox().Push(*this);
+    });
+    if (waiting_) return;
+    if (!begun_) return call_.Finish(errors::TooManyRequests());
+    WaitForRoom();
+  }
+
+  // What has begun is not cut because others ask for much.
+  void WaitForRoom() {
+    waiting_ = true;
+    const auto pause = gpr_time_from_millis(kNoRoomPause.count(), GPR_TIMESPAN);
+    alarm_.Set(&call_.poller().queue(), gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), pause),
+               static_cast<raft::CompletionTag*>(&alarm_tag_));
+  }
+
+  // On the worker's thread. There is one: nobody else reads a chunk between the look at the sum and its
+  // growth.
+  absl::StatusOr<RangePiece> ReadPiece() {
+    Backend& backend = call_.backend();
+    if (backend.stopping.load()) return errors::Stopped();
+    if (abandoned_) return RequestCanceled();
+    no_room_ = begun_ && share_.bytes() == 0 && backend.answers.full();
+    if (no_room_) return RangePiece{};
+    if (cursor_ == nullptr) {
+      CAIRN_ASSIGN_OR_RETURN(cursor_, backend.deps.reader.OpenRange(*request_, {.abandoned = &abandoned_}));
+    }
+    CAIRN_ASSIGN_OR_RETURN(RangePiece piece, cursor_->Next({.bytes = kChunkBytes, .keys = kKeysOfAJob}));
+    // What is collected between two jobs counts as the chunk that it will be, so that the chunk can be made
+    // whatever others hold by then.
+    const std::size_t bytes =
+        piece.collected > 0 ? std::max(piece.collected, kChunkBytes) : SizeOf(piece.body);
+    // As everywhere: clients that do not take large answers must not stop small ones.
+    const bool grows = bytes > share_.bytes();
+    if (!begun_ && grows && !share_.MaybeGrow(bytes - share_.bytes())) return errors::TooManyRequests();
+    share_.Set(bytes);
+    return piece;
+  }
+
+  void Send(absl::StatusOr<RangePiece> piece) {
+    if (!piece.ok()) {
+      cursor_.reset();
+      return call_.Finish(ToEtcdError(piece.status()));
+    }
+    if (no_room_) return WaitForRoom();
+    if (piece->body.empty() && !piece->last) return ReadOnWorker();
+    begun_ = true;
+    // Only while it is the client's turn: nobody is given up for the time that we take.
+    call_.poller().LargeAnswerMoves(call_.context());
+    if (!piece->last) return call_.Write(EncodePieces(Wrap(std::move(piece->body))));
+    const Revision revision = cursor_->revision();
+    cursor_.reset();  // Not when the client has taken the end.
+    EncodedMessage last = std::move(piece->body);
+    last.insert(last.begin(), Bytes::Own(EncodeHeader(call_.backend().Header(revision))));
+    call_.WriteAndFinish(EncodePieces(Wrap(std::move(last))));
+  }
+
+  // Or never will.
+  void ChunkHasLeft() {
+    call_.poller().LargeAnswerOver(call_.context());
+    if (waiting_) return;  // Then it has left before, and the next one is the worker's to count.
+    share_.Set(0);
+  }
+
+  // Nobody wants the rest.
+  void Abandon() {
+    abandoned_ = true;
+    if (!waiting_) cursor_.reset();  // Else the worker may be using it.
+  }
+
+  GenericCall& call_;
+  google::protobuf::Arena arena_;
+  RangeRequest* request_ = google::protobuf::Arena::CreateMessage<RangeRequest>(&arena_);
+  std::size_t request_bytes_ = 0;  // In request_bytes_in_flight.
+  // For Raft, for the worker or for room. The worker has what stands below it meanwhile.
+  bool waiting_ = false;
+  std::atomic<bool> abandoned_{false};  // Also at the client's deadline: gRPC cancels then.
+  absl::Status wait_status_;
+  std::unique_ptr<RangeCursor> cursor_;
+  std::optional<absl::StatusOr<RangePiece>> piece_;
+  bool no_room_ = false;                        // Why `piece_` is empty.
+  bool begun_ = false;                          // A chunk was sent.
+  AnswerShare share_{call_.backend().answers};  // Of the chunk, until it has left.
+  grpc::Alarm alarm_;
+  MemberTag<RangeStream, &RangeStream::OnAlarm> alarm_tag_{this};
+};
+
+}  // namespace
+
+std::unique_ptr<StreamDriver> MakeRangeStream(GenericCall& call) {
+  return std::make_unique<RangeStream>(call);
+}
+
+}  // namespace cairn::kv::api

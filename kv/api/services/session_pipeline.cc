@@ -1,0 +1,271 @@
+#include "kv/api/services/session_pipeline.h"
+
+#include <fmt/format.h>
+#include <google/protobuf/arena.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "cairn/session.pb.h"
+#include "kv/api/rpc/errors.h"
+#include "kv/api/rpc/header.h"
+#include "kv/api/rpc/ordered_requests.h"
+#include "kv/api/rpc/wire.h"
+#include "kv/api/services/space_check.h"
+#include "kv/apply/space_cost.h"
+#include "kv/apply/validate.h"
+#include "kv/model/errors.h"
+#include "kv/model/message_writer.h"
+#include "kv/model/session_command.h"
+#include "kv/model/wire.h"
+#include "kv/store/answer_memory.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv::api {
+namespace {
+
+using cairn::v1::PipelineRequest;
+using etcdserverpb::RequestOp;
+using etcdserverpb::ResponseOp;
+
+// Of one stream; while there is more, the next message is not read, and gRPC lets the client wait.
+constexpr std::size_t kMaxUnansweredCommands = 4096;
+constexpr std::size_t kMaxUnansweredBytes = std::size_t{4} << 20;
+// All of a message is proposed in one go, while the poller hears nobody else.
+constexpr std::size_t kMaxCommandsInMessage = 4096;
+// About what a command takes beside its own bytes, on its way and as a result: an empty one is not for free.
+constexpr std::size_t kBytesBesideCommand = 512;
+// A response ends with the answer that reaches this.
+constexpr std::size_t kResponseBytes = std::size_t{256} << 10;
+
+// Numbers of the fields of PipelineResponse and PipelineAnswer.
+constexpr std::uint32_t kAnswers = 2;
+constexpr std::uint32_t kRevision = 1;
+constexpr std::uint32_t kCode = 2;
+constexpr std::uint32_t kMessage = 3;
+constexpr std::uint32_t kResponse = 4;
+
+using Result = absl::StatusOr<std::unique_ptr<raft::ApplyResult>>;
+
+// A command without an answer.
+struct Proposed {
+  std::size_t bytes;
+  std::uint32_t field;  // Of ResponseOp.
+  std::size_t result_bytes = 0;
+};
+
+struct Encoded {
+  CommandKind kind;
+  std::uint32_t field;  // Of ResponseOp.
+  std::string request;
+  std::uint64_t cost = 0;
+};
+
+// Before parsing, which would make an object of each.
+absl::Status CheckNumberOfCommands(std::string_view request) {
+  wire::Reader fields(request);
+  std::size_t commands = 0;
+  while (fields.Next()) {
+    if (fields.field() == PipelineRequest::kCommandsFieldNumber && ++commands > kMaxCommandsInMessage) {
+      return absl::InvalidArgumentError(fmt::format(
+          "cairn: a message of a pipeline has at most {} commands: send several", kMaxCommandsInMessage));
+    }
+  }
+  return fields.ok() ? absl::OkStatus() : MalformedRequest("PipelineRequest");
+}
+
+absl::StatusOr<Encoded> Encode(const RequestOp& op, std::int64_t max_txn_ops) {
+  if (op.has_request_put()) {
+    const etcdserverpb::PutRequest& put = op.request_put();
+    return Encoded{.kind = CommandKind::kPut,
+                   .field = ResponseOp::kResponsePutFieldNumber,
+                   .request = put.SerializeAsString(),
+                   .cost = CostOf(put)};
+  }
+  if (op.has_request_delete_range()) {
+    return Encoded{.kind = CommandKind::kDeleteRange,
+                   .field = ResponseOp::kResponseDeleteRangeFieldNumber,
+                   .request = op.request_delete_range().SerializeAsString()};
+  }
+  if (op.has_request_txn()) {
+    const etcdserverpb::TxnRequest& txn = op.request_txn();
+    if (absl::Status valid = CheckTxn(txn, max_txn_ops); !valid.ok()) return valid;
+    return Encoded{.kind = CommandKind::kTxn,
+                   .field = ResponseOp::kResponseTxnFieldNumber,
+                   .request = txn.SerializeAsString(),
+                   .cost = CostOf(txn)};
+  }
+  return absl::InvalidArgumentError("cairn: a pipeline takes puts, deletions and transactions");
+}
+
+// OK if the result is what became of the command, now and whenever it is sent again.
+absl::Status WhyInDoubt(const Result& result) {
+  if (!result.ok()) return ToEtcdError(result.status());
+  const absl::Status& status = static_cast<const KvResult&>(**result).status;
+  return errors::IsOfSession(status) ? status : absl::OkStatus();
+}
+
+MessageWriter AnswerOf(const KvResult& result, std::uint32_t field) {
+  MessageWriter answer;
+  answer.Int(kRevision, result.revision.value());
+  answer.Int(kCode, static_cast<std::int64_t>(result.status.code()));
+  if (!result.status.ok()) {
+    answer.Message(kMessage, MessageOf(result.status));
+    return answer;
+  }
+  MessageWriter response;
+  response.Message(field, Flatten(result.body));
+  answer.Message(kResponse, std::move(response));
+  return answer;
+}
+
+// Proposes what comes at once, and answers in the order of the sequence numbers, whatever the order in which
+// the results come back. What has no result that is known for certain ends the stream: the client sends it
+// again, with what followed, and the session knows what has taken effect.
+class PipelineDriver final : public StreamDriver, private OrderedRequests<Proposed, Result> {
+ public:
+  explicit PipelineDriver(GenericCall& call)
+      : OrderedRequests(call.poller().mailbox()), call_(call), results_(call.backend().answers) {}
+  ~PipelineDriver() override {
+    call_.poller().LargeAnswerOver(call_.context());
+    call_.backend().request_bytes_in_flight.fetch_sub(bytes_, std::memory_order_relaxed);
+  }
+
+  void Start() override { call_.Read(); }
+
+  void OnRead(const grpc::ByteBuffer& message) override {
+    const ReceivedMessage received = Contiguous(message);
+    end_ = CheckNumberOfCommands(received.bytes());
+    if (!end_.ok()) return Pump();
+    google::protobuf::Arena arena;
+    auto& request = *google::protobuf::Arena::CreateMessage<PipelineRequest>(&arena);
+    if (!request.ParseFromArray(received.bytes().data(), static_cast<int>(received.bytes().size()))) {
+      return call_.Finish(MalformedRequest("PipelineRequest"));
+    }
+    if (request.session() != 0) session_ = SessionId{request.session()};
+    SessionPlace place{
+        .session = session_, .sequence = request.first(), .answered = request.answered(), .in_order = true};
+    if (unanswered().empty()) next_ = place.sequence;
+    if (session_ == SessionId{0} || place.sequence == 0 || place.sequence != next_) {
+      end_ = absl::InvalidArgumentError(
+          "cairn: a pipeline names its session, and its commands have numbers from 1 on without gaps");
+    }
+    for (auto op = request.commands().begin(); end_.ok() && op != request.commands().end(); ++op) {
+      end_ = Propose(place, *op);
+      ++place.sequence;
+    }
+    next_ = place.sequence;
+    Pump();
+    ReadOn();
+  }
+
+  void OnHalfClosed() override { Pump(); }
+
+  void OnWritten() override {
+    writing_ = false;
+    call_.poller().LargeAnswerOver(call_.context());
+    Pump();
+    ReadOn();
+  }
+
+  [[nodiscard]] bool Retire() override { return settled(); }
+
+ private:
+  absl::Status Propose(const SessionPlace& place, const RequestOp& op) {
+    Backend& backend = call_.backend();
+    absl::StatusOr<Encoded> encoded = Encode(op, backend.options.max_txn_ops);
+    if (!encoded.ok()) return encoded.status();
+    if (encoded->request.size() > backend.options.max_request_bytes) return errors::RequestTooLarge();
+    const std::size_t bytes = encoded->request.size() + kBytesBesideCommand;
+    const std::size_t all = backend.request_bytes_in_flight.fetch_add(bytes, std::memory_order_relaxed);
+    bytes_ += bytes;
+    if (all > backend.options.max_request_bytes_in_flight) return errors::TooManyRequests();
+    RaiseIfFull(backend.deps, encoded->cost);
+    call_.poller().raft().Propose(EncodeInSession(place, encoded->kind, encoded->request),
+                                  Add({.bytes = bytes, .field = encoded->field}));
+    return absl::OkStatus();
+  }
+
+  // A client that does not read would have thousands of results kept, however many streams it has. One for
+  // which there is no room is as good as lost on its way.
+  void OnArrival(Unanswered& one) override {
+    if (!one.result->ok()) return;
+    auto& result = static_cast<KvResult&>(***one.result);
+    const std::size_t bytes = SizeOf(result.body);
+    if (bytes == 0) return;
+    result.share.Set(0);
+    if (results_.MaybeGrow(bytes)) {
+      one.request.result_bytes = bytes;
+    } else {
+      one.result = errors::TooManyRequests();
+    }
+  }
+
+  void OnResults() override {
+    Pump();
+    ReadOn();
+    call_.EndIfOver();  // May destroy this.
+  }
+
+  void Pump() {
+    if (writing_ || call_.finished() || call_.gone()) return;
+    MessageWriter answers;
+    Revision revision;
+    while (!unanswered().empty() && front().result && answers.bytes() < kResponseBytes) {
+      absl::Status in_doubt = WhyInDoubt(*front().result);
+      if (!in_doubt.ok()) {
+        if (answers.bytes() > 0) break;  // What is certain is sent first.
+        return call_.Finish(in_doubt);
+      }
+      auto& result = static_cast<KvResult&>(***front().result);
+      revision = std::max(revision, result.revision);
+      answers.Message(kAnswers, AnswerOf(result, front().request.field));
+      Forget();
+    }
+    if (answers.bytes() > 0) {
+      writing_ = true;
+      // However small: what waits behind it is memory that others cannot have.
+      call_.poller().LargeAnswerMoves(call_.context());
+      return call_.Write(EncodeResponse(call_.backend().Header(revision), std::move(answers).Finish()));
+    }
+    if (!unanswered().empty()) return;
+    // A client that has no more to ask waits for the end of the stream.
+    if (!end_.ok() || call_.half_closed()) call_.Finish(end_);
+  }
+
+  void Forget() {  // The front.
+    const std::size_t bytes = front().request.bytes;
+    bytes_ -= bytes;
+    call_.backend().request_bytes_in_flight.fetch_sub(bytes, std::memory_order_relaxed);
+    if (front().request.result_bytes > 0) results_.Shrink(front().request.result_bytes);
+    Pop();
+  }
+
+  void ReadOn() {
+    if (call_.finished() || call_.gone() || call_.reading() || call_.half_closed() || !end_.ok()) return;
+    if (unanswered().size() < kMaxUnansweredCommands && bytes_ + results_.bytes() < kMaxUnansweredBytes)
+      call_.Read();
+  }
+
+  GenericCall& call_;
+  SessionId session_;
+  std::uint64_t next_ = 0;  // The sequence number to come, while something is unanswered.
+  std::size_t bytes_ = 0;   // Of what is unanswered; in request_bytes_in_flight.
+  AnswerShare results_;     // Of those that have come and are not written yet.
+  bool writing_ = false;
+  absl::Status end_;  // Not OK: no more is taken, and the stream ends with this behind the last answer.
+};
+
+}  // namespace
+
+std::unique_ptr<StreamDriver> MakeSessionPipeline(GenericCall& call) {
+  return std::make_unique<PipelineDriver>(call);
+}
+
+}  // namespace cairn::kv::api

@@ -1,0 +1,173 @@
+#include "kv/api/services/snapshot_stream.h"
+
+#include <absl/functional/any_invocable.h>
+#include <fmt/format.h>
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "etcd/rpc.pb.h"
+#include "kv/api/rpc/errors.h"
+#include "kv/api/rpc/wire.h"
+#include "kv/backup/backup_source.h"
+#include "kv/model/errors.h"
+#include "raft/base/assert.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv::api {
+namespace {
+
+// Of one message, as in etcd.
+constexpr std::size_t kBlobBytes = 32 << 10;
+
+absl::Status TooManyBackups() {
+  return absl::ResourceExhaustedError(fmt::format(
+      "cairn: this member is making {} backups already; wait for one of them to end, or ask another "
+      "member",
+      kBackupsMax));
+}
+
+// The worker reads one piece ahead of what is being sent, so a client holds two of them however slowly it
+// reads, and with them the copy of the store until it is given up.
+class SnapshotStream final : public StreamDriver, private Mail {
+ public:
+  explicit SnapshotStream(GenericCall& call) : call_(call) {}
+
+  ~SnapshotStream() override {
+    call_.poller().LargeAnswerOver(call_.context());
+    if (!counted_) return;
+    // Closing a source removes a tree of files; until that is done it counts.
+    OnWorker([&backend = call_.backend(), source = std::move(source_)]() mutable {
+      source.reset();
+      backend.backups.fetch_sub(1);
+    });
+  }
+  SnapshotStream(const SnapshotStream&) = delete;
+  SnapshotStream& operator=(const SnapshotStream&) = delete;
+
+  void Start() override { call_.Read(); }
+
+  void OnRead(const grpc::ByteBuffer& /*message*/) override {  // It has no fields.
+    if (!call_.backend().deps.make_image) {
+      return call_.Finish(NotImplemented("backups", "this server keeps nothing on a disk"));
+    }
+    if (call_.backend().backups.fetch_add(1) >= kBackupsMax) {
+      call_.backend().backups.fetch_sub(1);
+      return call_.Finish(TooManyBackups());
+    }
+    counted_ = true;
+    ReadAhead();
+  }
+
+  void OnHalfClosed() override { call_.Finish(RequestMissing()); }
+  void OnWritten() override { SendNext(); }
+  void OnGone() override {
+    call_.backend().metrics.CountGone();
+    abandoned_ = true;
+  }
+  [[nodiscard]] bool EndsItself(const absl::Status& /*reason*/) override {
+    abandoned_ = true;
+    return false;
+  }
+  [[nodiscard]] bool Retire() override { return !reading_; }
+
+ private:
+  // What the worker made of one job. All of it is the worker's until the mail has come.
+  struct Piece {
+    std::string bytes;
+    bool last = false;  // The digest.
+  };
+
+  void OnMail() override {
+    reading_ = false;
+    if (!call_.finished() && !call_.gone() && idle_) SendNext();
+    call_.EndIfOver();  // May destroy this.
+  }
+
+  void OnWorker(absl::AnyInvocable<void()> job) {
+    const bool taken = call_.backend().backup_worker.Run(std::move(job));
+    CAIRN_ASSERT(taken, "a backup has one job at a time, and there are {} at most", kBackupsMax);
+  }
+
+  void ReadAhead() {
+    reading_ = true;
+    OnWorker([this] {
+      next_ = ReadPiece();
+      call_.poller().mailbox().Push(*this);
+    });
+  }
+
+  // On the worker's thread.
+  absl::StatusOr<Piece> ReadPiece() {
+    Backend& backend = call_.backend();
+    if (backend.stopping.load()) return errors::Stopped();
+    if (abandoned_) return RequestCanceled();
+    if (source_ == nullptr) {
+      began_ = std::chrono::steady_clock::now();
+      CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<StoreImage> image, backend.deps.make_image());
+      CAIRN_ASSIGN_OR_RETURN(
+          source_, BackupSource::Open(std::move(image), {.program = backend.options.build_version,
+                                                         .cluster_id = backend.deps.identity.cluster_id,
+                                                         .member_id = backend.deps.identity.member_id}));
+      remaining_ = source_->bytes();
+    }
+    CAIRN_ASSIGN_OR_RETURN(std::string bytes, source_->Next());
+    if (!bytes.empty()) return Piece{.bytes = std::move(bytes)};
+    backend.backup_durations.Add(std::chrono::steady_clock::now() - began_);
+    return Piece{.bytes = source_->Digest(), .last = true};
+  }
+
+  // One message of the present piece; when it is used up, the next piece takes its place, and the one after
+  // that is asked for.
+  void SendNext() {
+    idle_ = false;
+    if (sent_ == present_.bytes.size()) {
+      if (reading_ || !next_) {
+        idle_ = true;                                     // OnMail() goes on.
+        call_.poller().LargeAnswerOver(call_.context());  // It is not the client that lets us wait.
+        return;
+      }
+      absl::StatusOr<Piece> next = *std::exchange(next_, std::nullopt);
+      if (!next.ok()) return call_.Finish(ToEtcdError(next.status()));
+      present_ = *std::move(next);
+      sent_ = 0;
+      if (!present_.last) ReadAhead();
+    }
+    call_.poller().LargeAnswerMoves(call_.context());
+    etcdserverpb::SnapshotResponse message;
+    message.set_version(call_.backend().options.etcd_version);
+    message.set_blob(present_.bytes.substr(sent_, kBlobBytes));
+    sent_ += message.blob().size();
+    if (present_.last) return call_.WriteAndFinish(EncodeMessage(message));
+    remaining_ -= message.blob().size();
+    message.set_remaining_bytes(remaining_);
+    call_.Write(EncodeMessage(message));
+  }
+
+  GenericCall& call_;
+  bool counted_ = false;                // In Backend::backups.
+  std::atomic<bool> abandoned_{false};  // Nobody wants the rest.
+  Piece present_;                       // Being sent.
+  std::size_t sent_ = 0;                // Of its bytes.
+  bool idle_ = true;                    // Nothing is being sent, for want of the next piece.
+  std::uint64_t remaining_ = 0;         // Not yet sent. The worker sets it, before the first piece.
+
+  bool reading_ = false;  // The worker has what follows.
+  std::unique_ptr<BackupSource> source_;
+  std::chrono::steady_clock::time_point began_;
+  std::optional<absl::StatusOr<Piece>> next_;
+};
+
+}  // namespace
+
+std::unique_ptr<StreamDriver> MakeSnapshotStream(GenericCall& call) {
+  return std::make_unique<SnapshotStream>(call);
+}
+
+}  // namespace cairn::kv::api

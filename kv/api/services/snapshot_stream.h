@@ -1,0 +1,12 @@
+#pragma once
+
+#include <memory>
+
+#include "kv/api/rpc/generic_call.h"
+
+// etcdserverpb.Maintenance/Snapshot: a backup of this member (kv/backup/README.md).
+namespace cairn::kv::api {
+
+std::unique_ptr<StreamDriver> MakeSnapshotStream(GenericCall& call);
+
+}  // namespace cairn::kv::api

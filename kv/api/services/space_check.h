@@ -1,0 +1,21 @@
+#pragma once
+
+#include <cstdint>
+
+#include "kv/api/rpc/unary_call.h"
+
+namespace cairn::kv::api {
+
+// Whether there is no room for a request of this cost (kv/apply/space_cost.h). Then the call is refused, or
+// will be when the alarm that this raises is on.
+bool RefusedForSpace(UnaryCall& call, std::uint64_t cost);
+
+// For a request in a session, which may have been made before: only applying it tells. If there is no room
+// for it, the alarm is proposed before it, and refuses it unless it is an old one.
+void RaiseIfFull(const ApiDependencies& deps, std::uint64_t cost);
+
+// The quota as clients are told. Without one it is what the store could grow to on this disk: whoever warns
+// of a quota that is nearly used up then warns of a disk that is nearly full.
+std::int64_t QuotaToShow(const Backend& backend);
+
+}  // namespace cairn::kv::api

@@ -1,0 +1,117 @@
+#include "kv/api/services/watch_service.h"
+
+#include <google/protobuf/arena.h>
+
+#include <cstddef>
+#include <optional>
+#include <utility>
+
+#include "etcd/rpc.pb.h"
+#include "kv/api/rpc/errors.h"
+#include "kv/api/rpc/waker.h"
+#include "kv/api/rpc/wire.h"
+#include "kv/watch/hub.h"
+#include "kv/watch/watch_stream.h"
+
+namespace cairn::kv::api {
+namespace {
+
+// A client that sends requests and takes no answers is not read from beyond this many, so that the answers it
+// is owed stay bounded.
+constexpr std::size_t kMaxUnansweredRequests = 1024;
+
+class WatchDriver final : public StreamDriver, private Mail {
+ public:
+  explicit WatchDriver(GenericCall& call)
+      : call_(call), waker_(std::make_shared<Waker>(call.poller().mailbox(), static_cast<Mail&>(*this))) {}
+  ~WatchDriver() override { NothingIsOnItsWay(); }
+
+  void Start() override {
+    stream_ = call_.backend().deps.hub.OpenStream([waker = waker_] { waker->Wake(); });
+    call_.Read();
+    Pump();
+  }
+
+  void OnRead(const grpc::ByteBuffer& message) override {
+    const ReceivedMessage received = Contiguous(message);
+    google::protobuf::Arena arena;
+    auto* request = google::protobuf::Arena::CreateMessage<etcdserverpb::WatchRequest>(&arena);
+    if (!request->ParseFromArray(received.bytes().data(), static_cast<int>(received.bytes().size()))) {
+      return call_.Finish(MalformedRequest("WatchRequest"));
+    }
+    stream_->Handle(*request);
+    if (!writing_) Pump();
+    ReadOn();
+  }
+
+  void OnWritten() override {
+    writing_ = false;
+    NothingIsOnItsWay();
+    Pump();
+    ReadOn();
+  }
+
+  // OnHalfClosed(): nothing. A client that has no more to ask still wants its events.
+
+  void OnGone() override {
+    NothingIsOnItsWay();
+    next_.reset();
+    stream_.reset();
+  }
+
+  [[nodiscard]] bool Retire() override { return waker_->DetachUnlessPending(); }
+
+ private:
+  void OnMail() override {
+    waker_->Delivered();
+    if (!writing_) Pump();
+    ReadOn();
+    call_.EndIfOver();  // May destroy this.
+  }
+
+  // Sends the next response if there is one; otherwise the hub will wake us. We know one response ahead: an
+  // event of a hundred watches is a hundred messages, and all but the last may share a packet.
+  void Pump() {
+    if (stream_ == nullptr || call_.finished()) return;
+    if (!next_) next_ = Take();
+    if (!next_) return;
+    const grpc::ByteBuffer message = *std::exchange(next_, std::nullopt);
+    next_ = Take();
+    writing_ = true;
+    // Who takes nothing must not keep the budget of large responses (WatchOptions) from the others for ever.
+    // A smaller one costs no more than the watch itself.
+    if (IsLarge(message) || (next_ && IsLarge(*next_))) call_.poller().LargeAnswerMoves(call_.context());
+    call_.Write(message, next_ ? GenericCall::Leaves::kWithTheNext : GenericCall::Leaves::kNow);
+  }
+
+  [[nodiscard]] std::optional<grpc::ByteBuffer> Take() {
+    const std::optional<EncodedMessage> response = stream_->Take();
+    if (!response) return std::nullopt;
+    return EncodePieces(*response);
+  }
+  [[nodiscard]] bool IsLarge(const grpc::ByteBuffer& message) const {
+    return message.Length() > call_.backend().options.receive_limit();
+  }
+
+  void NothingIsOnItsWay() { call_.poller().LargeAnswerOver(call_.context()); }
+
+  // That Take() has nothing does not say that nothing is owed: it may be searching between two pieces.
+  void ReadOn() {
+    if (stream_ == nullptr || call_.reading() || call_.half_closed()) return;
+    if (stream_->answers_waiting() < kMaxUnansweredRequests) call_.Read();
+  }
+
+  GenericCall& call_;
+  std::shared_ptr<Waker> waker_;
+  std::unique_ptr<WatchStream> stream_;   // Null once the client has gone.
+  std::optional<grpc::ByteBuffer> next_;  // Goes out after the one that is being written.
+  bool writing_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<StreamDriver> MakeWatchStream(GenericCall& call) {
+  return std::make_unique<WatchDriver>(call);
+}
+
+}  // namespace cairn::kv::api

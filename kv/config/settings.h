@@ -1,0 +1,69 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "kv/config/flags.h"
+#include "kv/config/urls.h"
+#include "kv/model/retention.h"
+
+namespace cairn::node {
+
+enum class LogLevel : std::uint8_t { kDebug, kInfo, kWarning, kError, kFatal };
+enum class LogFormat : std::uint8_t { kText, kJson };
+
+struct LogSettings {
+  LogLevel level = LogLevel::kInfo;
+  LogFormat format = LogFormat::kText;
+  std::vector<std::string> outputs = {"stderr"};  // "stderr", "stdout", or the path of a file.
+};
+
+// What one node is told to be. Values only: nothing here has looked at a disk or a network.
+struct Settings {
+  std::string name;
+  std::string data_directory;
+  std::string log_directory;  // The Raft log's.
+
+  std::vector<Url> listen_client_urls;
+  std::vector<std::string> advertise_client_urls;
+  std::vector<Url> listen_peer_urls;
+  std::vector<std::string> advertise_peer_urls;  // Sorted.
+
+  std::vector<Url> listen_metrics_urls;
+  std::vector<std::string> http_hosts;  // As kv::ApiOptions, both.
+  std::vector<std::string> http_origins;
+  bool gateway = true;
+
+  std::vector<ClusterEntry> initial_cluster;  // Sorted by name; has an entry for `name`.
+  std::string cluster_token;
+  bool joins = false;  // --initial-cluster-state existing: the cluster runs, and knows who this member is.
+
+  std::chrono::milliseconds heartbeat_interval{50};
+  std::chrono::milliseconds election_timeout{300};
+  std::uint64_t snapshot_count = 10000;
+  std::uint64_t snapshot_catchup_entries = 5000;
+
+  std::size_t max_request_bytes = 1536 << 10;
+  std::int64_t max_txn_ops = 128;
+  std::size_t max_learners = std::numeric_limits<std::size_t>::max();
+  std::int64_t quota_bytes = 0;                 // 0: none.
+  std::optional<std::uint64_t> disk_low_bytes;  // As DiskWatchOptions, both.
+  std::optional<std::uint64_t> disk_reserve_bytes;
+  kv::Retention retention = kv::KeepFor{std::chrono::hours(1)};
+  std::chrono::milliseconds watch_progress_interval = std::chrono::minutes(10);
+
+  LogSettings log;
+};
+
+// Fills in the defaults and checks that all of it fits together. InvalidArgument with a sentence that names
+// the flag.
+absl::StatusOr<Settings> MakeSettings(const FlagValues& flags);
+
+}  // namespace cairn::node

@@ -1,0 +1,135 @@
+#include "kv/datadir/data_directory.h"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "raft/base/status.h"
+
+namespace cairn::node {
+namespace {
+
+namespace fs = std::filesystem;
+
+template <typename... Arguments>
+absl::Status Refuse(fmt::format_string<Arguments...> format, Arguments&&... arguments) {
+  return absl::FailedPreconditionError(fmt::format(format, std::forward<Arguments>(arguments)...));
+}
+
+// Nothing of this member may be there yet.
+absl::Status CheckEmpty(const std::string& path, const std::vector<std::string>& parts) {
+  std::error_code error;
+  if (fs::exists(path + "/" + ClaimedDirectory::kRestoring, error)) {
+    return Refuse("a backup was being restored into {}, and that has not ended: restore it again", path);
+  }
+  for (const std::string& part : parts) {
+    if (!ClaimedDirectory::HasContent(part)) continue;
+    return Refuse("{} has data in it, but {} has no identity file; give a directory that is empty or whole",
+                  part, path);
+  }
+  if (ClaimedDirectory::HasContent(path + "/member")) {
+    return Refuse("{} looks like a data directory of etcd, which cairn cannot read; give another --data-dir",
+                  path);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckSameMember(const std::string& path, const OwnerRecord& owner, const Identity& wanted) {
+  const Identity& recorded = owner.identity;
+  const raft::ClusterId of_flags = owner.cluster_of_flags.value_or(recorded.cluster);
+  const bool same_cluster = wanted.cluster == recorded.cluster || wanted.cluster == of_flags;
+  if (same_cluster && recorded.member == wanted.member) return absl::OkStatus();
+  return Refuse(
+      "{} belongs to member {:016x} of cluster {:016x}, and the flags describe member {:016x} of cluster "
+      "{:016x}; give the flags it was made with, or another --data-dir; --initial-cluster-state existing "
+      "takes the directory's word for it",
+      path, recorded.member.value(), of_flags.value(), wanted.member.value(), wanted.cluster.value());
+}
+
+absl::Status CheckWhole(const std::vector<std::string>& parts) {
+  for (const std::string& part : parts) {
+    if (ClaimedDirectory::HasContent(part)) continue;
+    return Refuse(
+        "{} is missing or empty: this member has forgotten what it voted for and what it acknowledged; "
+        "bring it back, or put a new member in its place ('cairnctl member replace')",
+        part);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(const Wanted& wanted) {
+  std::unique_ptr<DataDirectory> directory(new DataDirectory());
+  CAIRN_ASSIGN_OR_RETURN(directory->data_, ClaimedDirectory::Open(wanted.path, "--data-dir"));
+  CAIRN_RETURN_IF_ERROR(directory->TakeIdentity(wanted));
+  return directory;
+}
+
+absl::Status DataDirectory::TakeIdentity(const Wanted& wanted) {
+  const std::vector<std::string> parts = {wanted.log_path, store_path()};
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<OwnerRecord> owner, data_->ReadOwner());
+  is_new_ = !owner || !owner->complete;
+  Identity identity = wanted.identity;
+  if (wanted.ask && is_new_) {
+    // Whatever else is wrong with the directory is said before anybody is asked.
+    if (!owner) CAIRN_RETURN_IF_ERROR(CheckEmpty(path(), parts));
+    CAIRN_ASSIGN_OR_RETURN(identity, wanted.ask());
+  } else if (wanted.ask) {
+    identity = owner->identity;
+  }
+  identity_ = owner ? owner->identity : identity;
+  if (owner) {
+    CAIRN_RETURN_IF_ERROR(CheckSameMember(path(), *owner, identity));
+    // A first start that was cut short may have made any of them: nobody has relied on it.
+    if (owner->complete) CAIRN_RETURN_IF_ERROR(CheckWhole(parts));
+  } else {
+    CAIRN_RETURN_IF_ERROR(CheckEmpty(path(), parts));
+  }
+  std::error_code error;
+  if (fs::equivalent(path(), wanted.log_path, error)) {
+    return Refuse("--wal-dir is {}, the data directory itself; give a directory of its own", wanted.log_path);
+  }
+  CAIRN_ASSIGN_OR_RETURN(log_, ClaimedDirectory::Open(wanted.log_path, "--wal-dir"));
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<OwnerRecord> log_owner, log_->ReadOwner());
+  log_made_by_ = owner ? owner->log : std::nullopt;
+  CAIRN_RETURN_IF_ERROR(CheckLogOwner(log_owner));
+  // A first start that is repeated goes on with whatever log it is given: nobody has relied on any of them.
+  if (is_new_) log_made_by_ = log_owner ? log_owner->log : identity.incarnation;
+  // In this order: a log without its member's data directory is refused, the other way round it is made.
+  if (!owner) CAIRN_RETURN_IF_ERROR(data_->WriteOwner({.identity = identity_, .complete = false}));
+  if (log_owner) return absl::OkStatus();
+  return log_->WriteOwner({.identity = identity_, .complete = true, .log = log_made_by_});
+}
+
+absl::Status DataDirectory::CheckLogOwner(const std::optional<OwnerRecord>& owner) const {
+  if (owner && owner->identity == identity_) {
+    if (is_new_ || owner->log == log_made_by_) return absl::OkStatus();
+    return Refuse(
+        "{} is a log that a first start of this member began and did not finish; what it voted for and "
+        "acknowledged since is in another one: give the --wal-dir that it was last started with",
+        log_path());
+  }
+  if (owner) {
+    return Refuse(
+        "{} is the log of member {:016x} of cluster {:016x} with another data directory than {}; give the "
+        "--wal-dir that goes with this one",
+        log_path(), owner->identity.member.value(), owner->identity.cluster.value(), path());
+  }
+  if (is_new_ && !ClaimedDirectory::HasContent(log_path())) return absl::OkStatus();
+  // Of before logs had identities, and inside what is ours.
+  if (!is_new_ && log_path() == path() + "/log") return absl::OkStatus();
+  return Refuse(
+      "{} has no identity file, so it cannot be told whose log it is; bring back the whole directory",
+      log_path());
+}
+
+absl::Status DataDirectory::MarkComplete() {
+  if (!is_new_) return absl::OkStatus();
+  return data_->WriteOwner({.identity = identity_, .complete = true, .log = log_made_by_});
+}
+
+}  // namespace cairn::node

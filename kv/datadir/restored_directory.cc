@@ -1,0 +1,115 @@
+#include "kv/datadir/restored_directory.h"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <filesystem>
+#include <memory>
+#include <random>
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include "kv/datadir/claimed_directory.h"
+#include "kv/store/files.h"
+#include "raft/base/checksum.h"
+#include "raft/base/status.h"
+#include "raft/log/posix_disk.h"
+#include "raft/log/segmented_log.h"
+
+namespace cairn::node {
+namespace {
+
+namespace fs = std::filesystem;
+
+raft::Incarnation NewIncarnation() {
+  std::random_device device;
+  const std::uint64_t value = std::uint64_t{device()} << 32 | device();
+  return raft::Incarnation{value == 0 ? 1 : value};
+}
+
+// Only members that begin with the same state may meet: neither one of the cluster that was backed up, which
+// may have the same flags, nor one that was restored from another file or otherwise.
+//
+// Who begins alone has nobody to agree with, and is of a cluster that there has never been. Several are
+// restored one by one and have nothing in common but what they are given, so a second restore of the same is
+// the same cluster, unless it gets another token (docs/adr/0010-backups.md).
+raft::ClusterId ClusterIdAfter(const Bootstrap& bootstrap, std::uint64_t backup, std::int64_t revision_bump,
+                               raft::Incarnation incarnation) {
+  std::string begins_with = fmt::format("{:x} {}", bootstrap.cluster.value(), revision_bump);
+  if (bootstrap.members.members.size() == 1) begins_with += fmt::format(" {:x}", incarnation.value());
+  return raft::ClusterId{Checksum(begins_with, backup)};
+}
+
+std::string MarkOf(const std::string& path) { return path + "/" + ClaimedDirectory::kRestoring; }
+
+absl::Status CheckUnused(const std::string& path, std::string_view flag) {
+  std::error_code error;
+  const bool interrupted = fs::exists(MarkOf(path), error) && !fs::exists(path + "/identity", error);
+  if (interrupted || !ClaimedDirectory::HasContent(path)) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      fmt::format("{} exists and is not empty; give another {}, or move this one away", path, flag));
+}
+
+// For one restore, which has marked it as its own and has removed what an earlier one left.
+absl::StatusOr<std::unique_ptr<ClaimedDirectory>> Begin(const std::string& path, std::string_view flag) {
+  CAIRN_RETURN_IF_ERROR(CheckUnused(path, flag));  // Before a lock is made in what is somebody else's.
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<ClaimedDirectory> directory, ClaimedDirectory::Open(path, flag));
+  CAIRN_RETURN_IF_ERROR(CheckUnused(path, flag));
+  CAIRN_RETURN_IF_ERROR(kv::files::Append(MarkOf(path), "a backup is being restored here\n"));
+  CAIRN_RETURN_IF_ERROR(kv::files::Sync(path));
+  std::error_code error;
+  for (const fs::directory_entry& entry : fs::directory_iterator(path, error)) {
+    const std::string name = entry.path().filename();
+    if (name != ClaimedDirectory::kRestoring && name != "LOCK") kv::files::RemoveTree(entry.path());
+  }
+  return directory;
+}
+
+absl::Status End(const std::string& path) {
+  kv::files::RemoveTree(MarkOf(path));
+  return kv::files::Sync(path);
+}
+
+// One that has let go of everything up to where the store stands.
+absl::Status BeginLog(const std::string& path, const raft::EntryId& base) {
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(path));
+  // The next segment has the usual size.
+  CAIRN_ASSIGN_OR_RETURN(const raft::SegmentedLog::Opened opened,
+                         raft::SegmentedLog::Open(*disk, {.segment_bytes = 64 << 10, .spare_segments = 0}));
+  std::array<raft::LogWrite, 1> writes;
+  writes[0].number = raft::WriteNumber{1};
+  writes[0].hard_state = raft::HardState{.term = base.term, .vote = std::nullopt};
+  CAIRN_RETURN_IF_ERROR(opened.log->Write(writes));
+  return opened.log->Reset(base);
+}
+
+}  // namespace
+
+absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, kv::BackupReader& backup,
+                                                std::int64_t revision_bump) {
+  const Bootstrap bootstrap = MakeBootstrap(settings);
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<ClaimedDirectory> data,
+                         Begin(settings.data_directory, "--data-dir"));
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<ClaimedDirectory> log,
+                         Begin(settings.log_directory, "--wal-dir"));
+  CAIRN_ASSIGN_OR_RETURN(const kv::RestoredStore store,
+                         kv::RestoreStore(backup, data->path() + "/store",
+                                          {.members = bootstrap.members, .revision_bump = revision_bump}));
+  CAIRN_RETURN_IF_ERROR(BeginLog(log->path(), store.meta.last));
+  const raft::Incarnation incarnation = NewIncarnation();
+  const OwnerRecord owner{
+      .identity = {.cluster = ClusterIdAfter(bootstrap, backup.checksum(), revision_bump, incarnation),
+                   .member = bootstrap.self,
+                   .incarnation = incarnation},
+      .complete = true,
+      .cluster_of_flags = bootstrap.cluster};
+  CAIRN_RETURN_IF_ERROR(log->WriteOwner(owner));
+  CAIRN_RETURN_IF_ERROR(End(log->path()));
+  CAIRN_RETURN_IF_ERROR(data->WriteOwner(owner));
+  // It is a member from here on, with the mark or without.
+  CAIRN_RETURN_IF_ERROR(End(data->path()));
+  return RestoredMember{.identity = owner.identity, .store = store};
+}
+
+}  // namespace cairn::node

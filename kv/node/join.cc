@@ -1,0 +1,82 @@
+#include "kv/node/join.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <grpcpp/grpcpp.h>
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "cairn/member_changes.grpc.pb.h"
+#include "kv/cluster/peer_channel.h"
+#include "kv/node/log.h"
+#include "kv/store/schema.h"
+#include "raft/base/status.h"
+
+namespace cairn::node {
+namespace {
+
+using std::chrono::steady_clock;
+
+// A member that was asked a moment too early has not applied the change that added us.
+constexpr std::chrono::seconds kPatience{10};
+constexpr std::chrono::seconds kForOneAnswer{2};
+constexpr std::chrono::milliseconds kBetweenRounds{200};
+
+std::vector<std::string> OthersOf(const Settings& settings) {
+  std::vector<std::string> urls;
+  for (const ClusterEntry& entry : settings.initial_cluster) {
+    if (entry.name != settings.name) urls.insert(urls.end(), entry.urls.begin(), entry.urls.end());
+  }
+  return urls;
+}
+
+absl::StatusOr<Bootstrap> Ask(const std::string& peer_url, const Settings& settings) {
+  CAIRN_ASSIGN_OR_RETURN(const std::shared_ptr<grpc::Channel> channel, kv::DialMember(peer_url));
+  const auto stub = kv::v1::MemberChanges::NewStub(channel);
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + kForOneAnswer);
+  kv::v1::JoinRequest request;
+  for (const std::string& own : settings.advertise_peer_urls) request.add_peer_urls(own);
+  kv::v1::JoinReply reply;
+  const grpc::Status status = stub->Join(&context, request, &reply);
+  if (!status.ok()) {
+    return absl::Status(static_cast<absl::StatusCode>(status.error_code()),
+                        fmt::format("{} says: {}", peer_url, status.error_message()));
+  }
+  absl::StatusOr<kv::Members> genesis = kv::schema::DecodeMembers(reply.genesis());
+  if (!genesis.ok()) return Annotate(genesis.status(), fmt::format("the answer of {}", peer_url));
+  return Bootstrap{.cluster = raft::ClusterId{reply.cluster()},
+                   .self = raft::NodeId{reply.member()},
+                   .members = *std::move(genesis)};
+}
+
+}  // namespace
+
+absl::StatusOr<Bootstrap> AskToJoin(const Settings& settings) {
+  const std::vector<std::string> others = OthersOf(settings);
+  if (others.empty()) {
+    return absl::InvalidArgumentError(
+        "--initial-cluster-state is 'existing', and there is no data: --initial-cluster has to name members "
+        "of the cluster that this one joins, beside itself ('cairnctl member add' prints it)");
+  }
+  LogInfo("asking the cluster who this member is", {{"peers", fmt::format("{}", fmt::join(others, ","))}});
+  const steady_clock::time_point deadline = steady_clock::now() + kPatience;
+  absl::Status last;
+  while (true) {
+    for (const std::string& url : others) {
+      absl::StatusOr<Bootstrap> answer = Ask(url, settings);
+      if (answer.ok() || absl::IsFailedPrecondition(answer.status())) return answer;
+      // "You are not known" says more than silence.
+      if (!absl::IsNotFound(last)) last = answer.status();
+    }
+    if (steady_clock::now() >= deadline) return last;
+    std::this_thread::sleep_for(kBetweenRounds);
+  }
+}
+
+}  // namespace cairn::node

@@ -1,0 +1,66 @@
+#include "kv/node/node_options.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "cairn_version.h"
+#include "kv/apply/command_lane.h"
+#include "raft/log/entropy.h"
+
+namespace cairn::node {
+namespace {
+
+constexpr std::chrono::milliseconds kTick{10};
+// What a command costs beside the client's request: header, kind, version.
+constexpr std::size_t kCommandOverhead = 512 << 10;
+
+}  // namespace
+
+raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Identity& identity) {
+  raft::ReplicaOptions options;
+  options.core.self = identity.member;
+  options.core.seed = RandomNonZero();
+  options.core.heartbeat_ticks = static_cast<int>(settings.heartbeat_interval / kTick);
+  options.core.election_ticks = static_cast<int>(settings.election_timeout / kTick);
+  options.cluster = identity.cluster;
+  options.origin = RandomNonZero();
+  options.tick = kTick;
+  options.lane_of = kv::LaneOfCommand;
+  options.max_payload_bytes = settings.max_request_bytes + kCommandOverhead;
+  options.snapshot_count = settings.snapshot_count;
+  options.margin_entries = settings.snapshot_catchup_entries;
+  return options;
+}
+
+kv::ApiOptions ApiOptionsOf(const Settings& settings) {
+  kv::ApiOptions options;
+  for (const Url& url : settings.listen_client_urls) {
+    options.listen.push_back({.host = url.host, .port = url.port});
+  }
+  for (const Url& url : settings.listen_metrics_urls) {
+    options.listen_probes.push_back({.host = url.host, .port = url.port});
+  }
+  options.http_hosts = settings.http_hosts;
+  options.http_origins = settings.http_origins;
+  options.gateway = settings.gateway;
+  options.build_version = CAIRN_VERSION;
+  options.max_request_bytes = settings.max_request_bytes;
+  options.max_txn_ops = settings.max_txn_ops;
+  options.quota_bytes = settings.quota_bytes;
+  options.election_timeout = 2 * settings.election_timeout;
+  // So that a lease outlives an election, as etcd reckons it.
+  const auto election = std::chrono::ceil<std::chrono::seconds>(settings.election_timeout * 3 / 2);
+  options.min_lease_ttl_seconds = std::max<std::int64_t>(options.min_lease_ttl_seconds, election.count());
+  return options;
+}
+
+kv::WatchOptions WatchOptionsOf(const Settings& settings) {
+  kv::WatchOptions options;
+  options.fragment_bytes = ApiOptionsOf(settings).receive_limit();
+  options.seed = RandomNonZero();
+  options.max_key_bytes = settings.max_request_bytes;
+  options.progress_interval = settings.watch_progress_interval;
+  return options;
+}
+
+}  // namespace cairn::node

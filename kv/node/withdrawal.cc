@@ -1,0 +1,46 @@
+#include "kv/node/withdrawal.h"
+
+#include <absl/status/status.h>
+
+#include <optional>
+#include <string_view>
+
+#include "kv/datadir/finding_file.h"
+#include "kv/node/log.h"
+#include "raft/base/sabotage.h"
+#include "raft/base/status.h"
+
+namespace cairn::node {
+
+bool Withdrawal::IsFit(std::chrono::steady_clock::time_point now) {
+  if (!fitness_.lost()) return true;
+  Remember();
+  if (Sabotaged("unfit-member-leads-on")) return false;
+  if (now >= next_hand_over_ && group_.status().is_leader() && !options_.is_alone()) {
+    next_hand_over_ = now + options_.patience;
+    LogInfo("handing leadership over, because of the damaged data");
+    group_.TransferLeadership(std::nullopt, [](const absl::Status& /*result*/) {});
+  }
+  return false;
+}
+
+void Withdrawal::Remember() {
+  if (!fitness_.lost() || std::exchange(told_, true)) return;
+  const Finding finding{.fault = fitness_.fault(), .text = fitness_.finding()};
+  const std::string_view consequence = options_.is_alone() && finding.fault == kv::Fault::kDamage
+                                           ? "the data of this member is damaged, and no other one has it: "
+                                             "from now on it answers reads of what is "
+                                             "whole and changes nothing; save what can be read, then restore "
+                                             "a backup ('cairnctl snapshot restore')"
+                                           : "the data of this member is wrong: it answers nobody from now "
+                                             "on, and the others go on; put a new "
+                                             "member in its place ('cairnctl member replace')";
+  LogError(consequence, {{"finding", finding.text}});
+  if (Sabotaged("forget-damage-after-a-restart")) return;
+  if (const absl::Status recorded = RecordFinding(options_.directory, finding); !recorded.ok()) {
+    LogWarning("could not record that; after a restart it has to be found again",
+               {{"reason", std::string(MessageOf(recorded))}});
+  }
+}
+
+}  // namespace cairn::node

@@ -1,0 +1,94 @@
+#include "kv/store/index/index_writer.h"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "kv/store/generation.h"
+#include "kv/store/schema.h"
+#include "kv/store/view.h"
+#include "raft/base/probe.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv {
+namespace {
+
+// All versions of one key; leaves `it` at the next key.
+absl::Status WriteKey(OrderedKv& kv, BulkWrite& rows, KeyTable::Iterator& it) {
+  const std::string_view key = it.key();
+  const std::string latest_row = schema::LatestKey(key);
+  // What the applier found is what the family has now: older tables are written before this one, and a
+  // compaction leaves a version alone until the one that replaced it is written behind.
+  std::optional<VersionInfo> latest = it.predecessor();
+  if (!latest) {
+    CAIRN_ASSIGN_OR_RETURN(latest, LatestVersion(kv, nullptr, latest_row));
+  }
+  // A crash may have kept the rows of a table and lost its watermark.
+  const auto is_new = [&] { return it.Valid() && it.key() == key && (!latest || it.info().id > latest->id); };
+  const auto add_history = [&](const VersionInfo& info) {
+    return rows.Put(Family::kVersions, schema::HistoryKey(key, info.id), schema::EncodeVersion(info));
+  };
+  if (is_new()) {
+    CAIRN_RETURN_IF_ERROR(rows.Put(Family::kIndex, latest_row, schema::EncodeVersion(it.info())));
+    for (it.Next(); is_new(); it.Next()) CAIRN_RETURN_IF_ERROR(add_history(it.info()));
+    if (latest) CAIRN_RETURN_IF_ERROR(add_history(*latest));
+  }
+  if (it.Valid() && it.key() == key) it.NextKey();
+  return absl::OkStatus();
+}
+
+// A key that changed more than once while a table grew is likely to be wanted again soon. Those that did not
+// are left out, so loading many new keys leaves nothing in memory.
+bool IsPopular(KeyTable::Iterator it) {
+  const std::string_view key = it.key();
+  it.Next();
+  return it.Valid() && it.key() == key;
+}
+
+}  // namespace
+
+absl::Status WriteOldestBehind(Generation& generation) {
+  const std::optional<KeyIndex::Frozen> frozen = generation.index().OldestFrozen();
+  if (!frozen) return absl::OkStatus();
+  OrderedKv& kv = generation.kv();
+  const std::unique_ptr<BulkWrite> rows = kv.NewBulkWrite();
+  KeyTable::Iterator it(*frozen->table);
+  std::shared_ptr<KeyTable> popular;
+  for (it.SeekToFirst(); it.Valid();) {
+    if (IsPopular(it)) {
+      if (popular == nullptr) popular = std::make_shared<KeyTable>(frozen->table->bytes());
+      popular->Insert(it.key(), it.info());
+    }
+    CAIRN_RETURN_IF_ERROR(WriteKey(kv, *rows, it));
+  }
+  CAIRN_RETURN_IF_ERROR(rows->Finish());
+  // Not among the rows: the applier writes to this family all the time.
+  const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
+  batch->Put(Family::kMeta, schema::kWatermarkRow, schema::EncodeRevision(frozen->last));
+  CAIRN_RETURN_IF_ERROR(kv.Write(*batch));
+  // Only now: a reader that took the tables before finds the versions in both places, never in none.
+  generation.index().DropOldestFrozen(std::move(popular));
+  return absl::OkStatus();
+}
+
+absl::Status TakeBack(OrderedKv& kv, WriteBatch& batch, std::string_view key, RevisionId at) {
+  const std::string latest_row = schema::LatestKey(key);
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> latest, LatestVersion(kv, nullptr, latest_row));
+  if (!latest || latest->id <= at) return absl::OkStatus();
+  CAIRN_PROBE("index_unfinished_request_removed");
+  batch.Delete(Family::kIndex, latest_row);
+  const auto cursor =
+      kv.NewCursor(Family::kVersions, {.lower = latest_row, .upper = schema::IndexAfter(key)});
+  for (cursor->Seek(latest_row); cursor->Valid(); cursor->Next()) {  // Descending.
+    CAIRN_ASSIGN_OR_RETURN(const VersionInfo info, schema::DecodeVersion(cursor->value()));
+    batch.Delete(Family::kVersions, cursor->key());
+    if (info.id > at) continue;
+    batch.Put(Family::kIndex, latest_row, cursor->value());
+    break;
+  }
+  return cursor->status();
+}
+
+}  // namespace cairn::kv

@@ -1,0 +1,335 @@
+#include "kv/store/index/key_table.h"
+
+#include <absl/hash/hash.h>
+#include <absl/strings/string_view.h>
+
+#include <algorithm>
+#include <bit>
+#include <cstring>
+#include <new>
+
+#include "raft/base/assert.h"
+
+namespace cairn::kv {
+namespace {
+
+constexpr std::size_t kBlockBytes = std::size_t{256} << 10;
+constexpr std::size_t kBytesPerBucket = 96;  // Less than a key takes.
+constexpr std::size_t kCacheLine = 64;
+constexpr std::size_t kMostBuckets = std::size_t{1} << 17;
+
+// Abseil's own view: with the standard one it would hash twice, first by the standard library.
+std::size_t HashOfKey(std::string_view key) {
+  return absl::HashOf(absl::string_view(key.data(), key.size()));
+}
+
+// Takes one step of each walk, round after round, until `step` has said false of all.
+template <typename Walk, typename Step>
+void InTurns(std::vector<Walk>& walks, Step step) {
+  while (!walks.empty()) {
+    std::size_t going = 0;
+    for (Walk& walk : walks) {
+      if (step(walk)) walks[going++] = walk;
+    }
+    walks.resize(going);
+  }
+}
+
+}  // namespace
+
+// Nothing in it changes. 64 bytes: reading one version touches one cache line or two.
+struct KeyTable::Version {
+  std::int64_t main;
+  std::int64_t create;
+  std::int64_t version;
+  std::int64_t lease;
+  std::uint64_t hash;
+  std::uint32_t sub;
+  std::uint32_t deletion : 1;
+  std::uint32_t depth : 31;  // How many are older.
+  const Version* older;      // Null for the oldest one.
+  // One further down, or itself for the oldest: with these an old version of a key that changes all the time
+  // is found in a logarithm of steps (E. Myers, An applicative random-access stack, 1983).
+  const Version* jump;
+
+  [[nodiscard]] RevisionId id() const {
+    return {.main = Revision{main}, .sub = static_cast<std::int64_t>(sub)};
+  }
+  [[nodiscard]] VersionInfo info() const {
+    return {.id = id(),
+            .create = Revision{create},
+            .version = version,
+            .lease = LeaseId{lease},
+            .deletion = deletion != 0,
+            .hash = hash};
+  }
+  // The first one from here on, down, that is at or below `at`; null if there is none.
+  [[nodiscard]] const Version* AtOrBelow(RevisionId at) const {
+    const Version* found = this;
+    while (found != nullptr && found->id() > at) {
+      found = found->jump != found && found->jump->id() > at ? found->jump : found->older;
+    }
+    return found;
+  }
+};
+
+// The links follow the struct in memory, as many as the entry is high, and the key's bytes follow the links.
+struct KeyTable::Entry {
+  std::atomic<const Version*> newest;
+  const Version* predecessor;  // Not in the list of versions; may be null. Does not change.
+  Entry* in_bucket;            // The next one with the same place in the hash table. Does not change.
+  std::uint32_t tag;           // Of the hash: spares comparing most of the other keys.
+  std::uint32_t key_size;
+  std::uint64_t height;
+
+  using Link = std::atomic<Entry*>;
+
+  Link* links() {
+    return std::launder(reinterpret_cast<Link*>(reinterpret_cast<char*>(this) + sizeof(Entry)));
+  }
+  [[nodiscard]] const Link* links() const {
+    return std::launder(reinterpret_cast<const Link*>(reinterpret_cast<const char*>(this) + sizeof(Entry)));
+  }
+  [[nodiscard]] Entry* next(int level) const { return links()[level].load(std::memory_order_acquire); }
+  [[nodiscard]] std::string_view key() const {
+    return {reinterpret_cast<const char*>(links() + height), key_size};
+  }
+  [[nodiscard]] bool Is(std::string_view wanted, std::size_t hash) const {
+    return tag == TagOf(hash) && key() == wanted;
+  }
+  // Null is allowed. The second line has most of a short key.
+  static void Prefetch(const Entry* entry) {
+    if (entry == nullptr) return;
+    __builtin_prefetch(entry);
+    __builtin_prefetch(reinterpret_cast<const char*>(entry) + kCacheLine);
+  }
+  static std::uint32_t TagOf(std::size_t hash) { return static_cast<std::uint32_t>(hash >> 32); }
+};
+
+KeyTable::KeyTable(std::size_t expected_bytes)
+    : head_(NewEntry({}, 0, kHeightMax)),
+      buckets_(
+          std::bit_floor(std::min(std::max(expected_bytes, kBlockBytes) / kBytesPerBucket, kMostBuckets))) {
+  bytes_ = 0;  // Not the head: an empty table is never full.
+}
+
+KeyTable::~KeyTable() = default;
+
+char* KeyTable::Allocate(std::size_t bytes) {
+  bytes = (bytes + alignof(Entry) - 1) & ~(alignof(Entry) - 1);
+  if (bytes > free_bytes_) {
+    const std::size_t block = std::max(bytes, kBlockBytes);
+    blocks_.push_back(std::make_unique_for_overwrite<char[]>(block));
+    free_ = blocks_.back().get();
+    free_bytes_ = block;
+    if (blocks_.size() > 1) bytes_.fetch_add(block, std::memory_order_relaxed);
+  }
+  // The first block counts as it fills, so that limits below its size mean what they say.
+  if (blocks_.size() == 1) bytes_.fetch_add(bytes, std::memory_order_relaxed);
+  char* result = free_;
+  free_ += bytes;
+  free_bytes_ -= bytes;
+  return result;
+}
+
+KeyTable::Entry* KeyTable::NewEntry(std::string_view key, std::size_t hash, int height) {
+  const auto links = static_cast<std::size_t>(height);
+  char* place = Allocate(sizeof(Entry) + links * sizeof(Entry::Link) + key.size());
+  Entry* entry = new (place) Entry{.newest = nullptr,
+                                   .predecessor = nullptr,
+                                   .in_bucket = nullptr,
+                                   .tag = Entry::TagOf(hash),
+                                   .key_size = static_cast<std::uint32_t>(key.size()),
+                                   .height = links};
+  for (std::size_t i = 0; i < links; ++i) {
+    new (place + sizeof(Entry) + i * sizeof(Entry::Link)) Entry::Link(nullptr);
+  }
+  if (!key.empty()) {
+    std::memcpy(place + sizeof(Entry) + links * sizeof(Entry::Link), key.data(), key.size());
+  }
+  return entry;
+}
+
+const KeyTable::Version* KeyTable::NewVersion(const VersionInfo& info, const Version* older) {
+  auto* version = new (Allocate(sizeof(Version))) Version{.main = info.id.main.value(),
+                                                          .create = info.create.value(),
+                                                          .version = info.version,
+                                                          .lease = info.lease.value(),
+                                                          .hash = info.hash,
+                                                          .sub = static_cast<std::uint32_t>(info.id.sub),
+                                                          .deletion = info.deletion ? 1U : 0U,
+                                                          .depth = 0,
+                                                          .older = older,
+                                                          .jump = nullptr};
+  if (older == nullptr) {
+    version->jump = version;
+    return version;
+  }
+  version->depth = (older->depth + 1) & 0x7fffffffU;
+  const Version* const jump = older->jump;
+  const bool two_alike = older->depth - jump->depth == jump->depth - jump->jump->depth;
+  version->jump = two_alike ? jump->jump : older;
+  return version;
+}
+
+int KeyTable::RandomHeight() {
+  int height = 1;
+  while (height < kHeightMax && rng_.Below(4) == 0) ++height;
+  return height;
+}
+
+KeyTable::Entry* KeyTable::Find(std::string_view key, std::size_t hash) const {
+  Entry* entry = buckets_[BucketOf(hash)].load(std::memory_order_acquire);
+  while (entry != nullptr && !entry->Is(key, hash)) entry = entry->in_bucket;
+  return entry;
+}
+
+KeyTable::Entry* KeyTable::FindNotBefore(std::string_view key, Entry** before) const {
+  Entry* entry = head_;
+  const Entry* known_not_before = nullptr;  // Spares comparing the same successor again one level down.
+  for (int level = height_.load(std::memory_order_relaxed) - 1;; --level) {
+    Entry* next = entry->next(level);
+    while (next != nullptr && next != known_not_before && next->key() < key) {
+      entry = next;
+      next = entry->next(level);
+    }
+    if (before != nullptr) before[level] = entry;
+    if (level == 0) return next;
+    known_not_before = next;
+  }
+}
+
+void KeyTable::Insert(std::string_view key, const VersionInfo& info,
+                      const std::optional<VersionInfo>& replaced) {
+  const std::size_t hash = HashOfKey(key);
+  if (Entry* const entry = Find(key, hash); entry != nullptr) {
+    const Version* const newest = entry->newest.load(std::memory_order_relaxed);
+    CAIRN_ASSERT(newest->id() < info.id, "version {}.{} inserted after {}.{}", info.id.main, info.id.sub,
+                 newest->main, newest->sub);
+    // Release: whoever finds the version finds its fields.
+    entry->newest.store(NewVersion(info, newest), std::memory_order_release);
+  } else {
+    AddEntry(key, hash, info, replaced);
+  }
+  size_.fetch_add(1, std::memory_order_relaxed);
+}
+
+void KeyTable::AddEntry(std::string_view key, std::size_t hash, const VersionInfo& info,
+                        const std::optional<VersionInfo>& replaced) {
+  Entry* before[kHeightMax];
+  (void)FindNotBefore(key, before);
+  const int height = RandomHeight();
+  const int levels = height_.load(std::memory_order_relaxed);
+  for (int level = levels; level < height; ++level) before[level] = head_;
+  // Readers that see the new height early find null links in the head and go one level down.
+  if (height > levels) height_.store(height, std::memory_order_relaxed);
+  Entry* const entry = NewEntry(key, hash, height);
+  entry->newest.store(NewVersion(info, nullptr), std::memory_order_relaxed);
+  if (replaced) entry->predecessor = NewVersion(*replaced, nullptr);
+  std::atomic<Entry*>& bucket = buckets_[BucketOf(hash)];
+  entry->in_bucket = bucket.load(std::memory_order_relaxed);
+  for (int level = 0; level < height; ++level) {
+    entry->links()[level].store(before[level]->next(level), std::memory_order_relaxed);
+    // Release: whoever finds the entry finds its fields and links.
+    before[level]->links()[level].store(entry, std::memory_order_release);
+  }
+  bucket.store(entry, std::memory_order_release);
+}
+
+std::optional<VersionInfo> KeyTable::Newest(std::string_view key, RevisionId at) const {
+  const Entry* const entry = Find(key, HashOfKey(key));
+  if (entry == nullptr) return std::nullopt;
+  const Version* const found = entry->newest.load(std::memory_order_acquire)->AtOrBelow(at);
+  if (found == nullptr) return std::nullopt;
+  return found->info();
+}
+
+void KeyTable::Sift(std::vector<std::string_view>& keys) const {
+  struct Probe {
+    std::string_view key;
+    std::size_t hash;
+    const Entry* entry = nullptr;
+  };
+  std::vector<Probe> probes;
+  probes.reserve(keys.size());
+  for (const std::string_view key : keys) {
+    probes.push_back({.key = key, .hash = HashOfKey(key)});
+    __builtin_prefetch(&buckets_[BucketOf(probes.back().hash)]);
+  }
+  keys.clear();
+  for (Probe& probe : probes) {
+    probe.entry = buckets_[BucketOf(probe.hash)].load(std::memory_order_acquire);
+    Entry::Prefetch(probe.entry);
+  }
+  InTurns(probes, [&keys](Probe& probe) {
+    if (probe.entry == nullptr) {
+      keys.push_back(probe.key);
+      return false;
+    }
+    if (probe.entry->Is(probe.key, probe.hash)) {
+      const Version* const newest = probe.entry->newest.load(std::memory_order_acquire);
+      __builtin_prefetch(newest);
+      __builtin_prefetch(&newest->jump);
+      return false;
+    }
+    probe.entry = probe.entry->in_bucket;
+    Entry::Prefetch(probe.entry);
+    return true;
+  });
+}
+
+void KeyTable::PrefetchPlaces(std::span<const std::string_view> keys) const {
+  struct Descent {
+    std::string_view key;
+    const Entry* before;
+    int level;
+  };
+  std::vector<Descent> descents;
+  descents.reserve(keys.size());
+  const int top = height_.load(std::memory_order_relaxed) - 1;
+  for (const std::string_view key : keys) descents.push_back({.key = key, .before = head_, .level = top});
+  InTurns(descents, [](Descent& descent) {
+    const Entry* const next = descent.before->next(descent.level);
+    if (next != nullptr && next->key() < descent.key) {
+      descent.before = next;
+    } else if (descent.level-- == 0) {
+      return false;
+    }
+    Entry::Prefetch(descent.before->next(descent.level));
+    return true;
+  });
+}
+
+std::string_view KeyTable::Iterator::key() const { return entry_->key(); }
+VersionInfo KeyTable::Iterator::info() const { return version_->info(); }
+
+std::optional<VersionInfo> KeyTable::Iterator::predecessor() const {
+  if (entry_->predecessor == nullptr) return std::nullopt;
+  return entry_->predecessor->info();
+}
+
+void KeyTable::Iterator::Enter(const Entry* entry) {
+  entry_ = entry;
+  if (entry != nullptr) version_ = entry->newest.load(std::memory_order_acquire);
+}
+
+void KeyTable::Iterator::Next() {
+  version_ = version_->older;
+  if (version_ == nullptr) NextKey();
+}
+
+void KeyTable::Iterator::NextKey() { Enter(entry_->next(0)); }
+
+void KeyTable::Iterator::SkipNewerThan(RevisionId at) {
+  version_ = version_->AtOrBelow(at);
+  if (version_ == nullptr) NextKey();
+}
+
+void KeyTable::Iterator::SeekToFirst() { Enter(table_->head_->next(0)); }
+
+void KeyTable::Iterator::Seek(std::string_view key, RevisionId at) {
+  Enter(table_->FindNotBefore(key, nullptr));
+  if (entry_ != nullptr && entry_->key() == key) SkipNewerThan(at);
+}
+
+}  // namespace cairn::kv

@@ -1,0 +1,71 @@
+#include "kv/store/range/range_answer.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "etcd/rpc.pb.h"
+
+namespace cairn::kv {
+namespace {
+
+using etcdserverpb::RangeRequest;
+
+bool HasFilter(const RangeRequest& request) {
+  return request.min_mod_revision() != 0 || request.max_mod_revision() != 0 ||
+         request.min_create_revision() != 0 || request.max_create_revision() != 0;
+}
+
+}  // namespace
+
+bool Passes(const RangeRequest& request, const VersionInfo& info) {
+  const auto within = [](Revision revision, std::int64_t min, std::int64_t max) {
+    return (min == 0 || revision.value() >= min) && (max == 0 || revision.value() <= max);
+  };
+  return within(info.id.main, request.min_mod_revision(), request.max_mod_revision()) &&
+         within(info.create, request.min_create_revision(), request.max_create_revision());
+}
+
+bool IsInKeyOrder(const RangeRequest& request) {
+  return request.sort_target() == RangeRequest::KEY && request.sort_order() != RangeRequest::DESCEND;
+}
+
+bool SortsAll(const RangeRequest& request) {
+  return request.sort_order() != RangeRequest::NONE || HasFilter(request) || LimitOf(request) == 0;
+}
+
+std::uint64_t LimitOf(const RangeRequest& request) {
+  return request.limit() > 0 ? static_cast<std::uint64_t>(request.limit()) : 0;
+}
+
+absl::StatusOr<KeyValueView> KeyValueOf(const FoundRecord& record, RevisionId id) {
+  if (const std::optional<KeyValueView> kv = DecodeKeyValue(record.bytes())) return *kv;
+  return absl::DataLossError(fmt::format("store: the record {}.{} is not a key and value", id.main, id.sub));
+}
+
+void AppendRecord(MessageWriter& out, FoundRecord record, const View& view) {
+  if (record.bytes().size() < out.pin_bytes()) {
+    out.Message(kRangeKvs, record.bytes());
+  } else {
+    out.Message(kRangeKvs, std::move(record).Share(view.generation()));
+  }
+}
+
+void AppendKeyValue(MessageWriter& out, const KeyValueView& kv) {
+  std::string encoded;
+  AppendKeyValue(encoded, kv);
+  out.Message(kRangeKvs, encoded);
+}
+
+KeyValueView WithoutValue(std::string_view key, const VersionInfo& info) {
+  return {.key = key,
+          .value = {},
+          .create = info.create,
+          .mod = info.id.main,
+          .version = info.version,
+          .lease = info.lease};
+}
+
+}  // namespace cairn::kv

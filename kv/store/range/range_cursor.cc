@@ -1,0 +1,460 @@
+#include "kv/store/range/range_cursor.h"
+
+#include <absl/cleanup/cleanup.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "etcd/rpc.pb.h"
+#include "kv/model/errors.h"
+#include "kv/model/message_writer.h"
+#include "kv/model/range.h"
+#include "kv/model/wire.h"
+#include "kv/store/range/range_answer.h"
+#include "kv/store/range/range_iterator.h"
+#include "kv/store/range/range_query.h"
+#include "kv/store/range/scratch_file.h"
+#include "kv/store/range/sorted_runs.h"
+#include "kv/store/view.h"
+#include "raft/base/assert.h"
+#include "raft/base/probe.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv {
+namespace {
+
+using etcdserverpb::RangeRequest;
+
+// Of StreamLimits::sort_bytes for keys descending, which remembers little of each.
+constexpr std::size_t kDescendingShare = 4;
+
+// Keys of a block that is read forwards to be sent backwards, unless there are so many that it must be more.
+constexpr std::size_t kBlockKeys = 4096;
+
+absl::Status TooMuchToSort(std::size_t sort_bytes) {
+  return absl::ResourceExhaustedError(
+      fmt::format("etcdserver: the range is too large to be sorted with {} bytes: ask for it in the order of "
+                  "keys, with a limit, or in parts",
+                  sort_bytes));
+}
+
+// A share of SortMemory, held while the object lives, or less of it once that is enough.
+class SortShare {
+ public:
+  SortShare(std::shared_ptr<SortMemory> memory, std::size_t bytes)
+      : memory_(std::move(memory)), bytes_(memory_->MaybeTake(bytes) ? bytes : 0) {}
+  ~SortShare() { memory_->GiveBack(bytes_); }
+  SortShare(const SortShare&) = delete;
+  SortShare& operator=(const SortShare&) = delete;
+
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }  // 0: there was none left.
+  // Keeps no more than `bytes`.
+  void ShrinkTo(std::size_t bytes) {
+    if (bytes >= bytes_) return;
+    memory_->GiveBack(bytes_ - bytes);
+    bytes_ = bytes;
+  }
+
+ private:
+  const std::shared_ptr<SortMemory> memory_;
+  std::size_t bytes_;
+};
+
+// What the orders have in common: the view, the walk over the range, and the piece that is being made.
+class CursorBase : public RangeCursor {
+ public:
+  using Generations = std::function<std::shared_ptr<Generation>()>;
+
+  CursorBase(Generations generation, const RangeRequest& request, const StreamLimits& limits)
+      : request_(request),
+        limit_(LimitOf(request)),
+        range_(KeyRange::FromRequest(request.key(), request.range_end())),
+        generation_(std::move(generation)),
+        budget_(0, limits.abandoned) {}
+
+  absl::Status Begin() {
+    CAIRN_ASSIGN_OR_RETURN(View view, View::Take(generation_()));
+    // A negative revision means now.
+    CAIRN_RETURN_IF_ERROR(CheckReadable(Revision{std::max<std::int64_t>(request_.revision(), 0)},
+                                        view.current(), view.compacted()));
+    revision_ = view.current();
+    at_ = schema::EndOf(request_.revision() > 0 ? Revision{request_.revision()} : revision_);
+    pin_bytes_ = view.generation()->options().pin_bytes;
+    out_ = MessageWriter(pin_bytes_);
+    view_.emplace(std::move(view));
+    view_->LetGoOfRecords();
+    return absl::OkStatus();
+  }
+
+  [[nodiscard]] Revision revision() const final { return revision_; }
+
+  absl::StatusOr<RangePiece> Next(const PieceLimits& limits) final {
+    budget_.Refill(limits.keys);
+    piece_bytes_ = limits.bytes;
+    if (!walk_) {
+      CAIRN_RETURN_IF_ERROR(RenewView());
+    }
+    // The client may take a minute for each piece, and what was in memory then must not stay that long.
+    view_->LookAtRecords();
+    const absl::Cleanup let_go = [this] { view_->LetGoOfRecords(); };
+    CAIRN_ASSIGN_OR_RETURN(const Progress progress, Advance());
+    if (progress == Progress::kPaused) return RangePiece{.collected = out_.bytes()};
+    if (progress == Progress::kFull) {
+      CAIRN_ASSERT(!walk_, "a walk would be held while the client takes its time");
+      return RangePiece{.body = std::exchange(out_, MessageWriter(pin_bytes_)).Finish()};
+    }
+    out_.Int(kRangeMore, more_ ? 1 : 0);
+    out_.Int(kRangeCount, static_cast<std::int64_t>(count_));
+    return RangePiece{.body = std::move(out_).Finish(), .last = true};
+  }
+
+ protected:
+  enum class Progress : std::uint8_t { kPaused, kFull, kDone };
+
+  // Goes on until the budget is spent, the piece is full, or nothing is left. A walk is held only by the
+  // first.
+  virtual absl::StatusOr<Progress> Advance() = 0;
+
+  // Calls `take(key, info)`, which returns absl::StatusOr<bool>, for the keys of `range_` at the moment, from
+  // where the last call paused or from the start. kFull when it returned false; it is asked again, in the
+  // next walk, only if `range_` still has the key. kDone at the end.
+  template <typename Take>
+  absl::StatusOr<Progress> Walk(Take&& take) {
+    if (!walk_) {
+      walk_.emplace(*view_, range_, at_, budget_);
+    } else {
+      walk_->Resume();
+    }
+    for (; walk_->Valid(); walk_->Next()) {
+      CAIRN_ASSIGN_OR_RETURN(const bool go_on, take(walk_->key(), walk_->info()));
+      if (go_on) continue;
+      walk_.reset();
+      return Progress::kFull;
+    }
+    absl::Status status = walk_->status();
+    if (status.ok()) {
+      walk_.reset();
+      return Progress::kDone;
+    }
+    if (status == errors::TooMuchForNow() && !budget_.IsAbandoned()) return Progress::kPaused;
+    return status;
+  }
+
+  // False: there is no room, and it belongs to the next piece.
+  absl::StatusOr<bool> MaybeAppend(std::string_view key, const VersionInfo& info) {
+    if (!request_.keys_only()) return MaybeAppend(info.id);
+    return MaybeAppend(WithoutValue(key, info));
+  }
+  // The same where only the record's place is known.
+  absl::StatusOr<bool> MaybeAppend(RevisionId id) {
+    if (budget_.IsAbandoned()) return errors::TooMuchForNow();
+    CAIRN_ASSIGN_OR_RETURN(FoundRecord record, view_->RecordOf({.id = id}));
+    if (request_.keys_only()) {
+      CAIRN_ASSIGN_OR_RETURN(KeyValueView kv, KeyValueOf(record, id));
+      kv.value = {};
+      return MaybeAppend(kv);
+    }
+    if (!HasRoomFor(record.bytes().size())) return false;
+    AppendRecord(out_, std::move(record), *view_);
+    return true;
+  }
+
+  [[nodiscard]] const View& view() const { return *view_; }
+  KeyBudget& budget() { return budget_; }
+  void CountOne() { ++count_; }
+  // Large values take time as well, and it is that of everybody who waits for the thread.
+  void PayFor(std::string_view value) { budget_.Charge(value.size() / KeyBudget::kBytesOfAKey); }
+
+  const RangeRequest& request_;
+  const std::uint64_t limit_;  // 0: none.
+  KeyRange range_;             // What is walked over; the answer's in the first walk.
+  bool more_ = false;
+
+ private:
+  bool MaybeAppend(const KeyValueView& kv) {
+    if (!HasRoomFor(KeyValueSize(kv))) return false;
+    AppendKeyValue(out_, kv);
+    return true;
+  }
+  [[nodiscard]] bool HasRoomFor(std::size_t size) const {
+    const std::size_t field = 1 + wire::VarintSize(size) + size;
+    return out_.bytes() == 0 || out_.bytes() + field <= piece_bytes_;
+  }
+
+  // Any view shows the revision read as long as no compaction has passed it. The newest one keeps the least
+  // alive: RocksDB can drop what was overwritten since, and the key index its old tables.
+  absl::Status RenewView() {
+    CAIRN_ASSIGN_OR_RETURN(View view, View::Take(generation_()));
+    if (view.compacted() > at_.main || view.current() < at_.main) {
+      CAIRN_PROBE("range_cursor_overtaken_by_compaction");
+      return absl::OkStatus();
+    }
+    view_.emplace(std::move(view));  // Not assigned: a snapshot must go before its generation.
+    return absl::OkStatus();
+  }
+
+  const Generations generation_;
+  std::optional<View> view_;  // Of the walk, if there is one.
+  Revision revision_{};
+  RevisionId at_{};
+  KeyBudget budget_;
+  std::optional<RangeIterator> walk_;
+  std::size_t pin_bytes_ = 0;
+  std::size_t piece_bytes_ = 0;
+  MessageWriter out_;
+  std::uint64_t count_ = 0;
+};
+
+// Also those who only count.
+class InKeyOrder final : public CursorBase {
+ public:
+  using CursorBase::CursorBase;
+
+ private:
+  absl::StatusOr<Progress> Advance() override {
+    return Walk([this](std::string_view key, const VersionInfo& info) -> absl::StatusOr<bool> {
+      if (!request_.count_only() && Passes(request_, info)) {
+        if (limit_ > 0 && taken_ == limit_) {
+          more_ = true;  // The walk goes on all the same: `count` is of the whole range.
+        } else {
+          CAIRN_ASSIGN_OR_RETURN(const bool fits, MaybeAppend(key, info));
+          if (!fits) {
+            range_.begin.assign(key);
+            return false;
+          }
+          ++taken_;
+        }
+      }
+      CountOne();
+      return true;
+    });
+  }
+
+  std::uint64_t taken_ = 0;
+};
+
+// The index is made to be walked forwards. So the first walk counts, and remembers every so many keys where a
+// block begins; then the blocks are read one by one, the last first, and each is sent from its end.
+class Descending final : public CursorBase {
+ public:
+  Descending(Generations generation, const RangeRequest& request, const StreamLimits& limits,
+             std::unique_ptr<SortShare> share)
+      : CursorBase(std::move(generation), request, limits),
+        share_(std::move(share)),
+        block_keys_(std::clamp<std::size_t>(Half() / sizeof(RevisionId) / 4, 1, kBlockKeys)) {}
+
+ private:
+  absl::StatusOr<Progress> Advance() override {
+    if (!counted_) {
+      CAIRN_ASSIGN_OR_RETURN(
+          const Progress progress,
+          Walk([this](std::string_view key, const VersionInfo& info) { return Count(key, info); }));
+      if (progress != Progress::kDone) return progress;
+      counted_ = true;
+      more_ = limit_ > 0 && seen_ > limit_;
+      left_ = more_ ? limit_ : seen_;
+      // The client may take its time over the rest.
+      share_->ShrinkTo(begin_bytes_ + std::min<std::uint64_t>(block_keys_, seen_) * sizeof(RevisionId));
+    }
+    while (left_ > 0) {
+      if (!block_is_read_) {
+        CAIRN_ASSIGN_OR_RETURN(const Progress progress, ReadBlock());
+        if (progress != Progress::kDone) return progress;
+      }
+      CAIRN_ASSIGN_OR_RETURN(const bool fits, MaybeAppend(block_.back()));
+      if (!fits) return Progress::kFull;
+      block_.pop_back();
+      block_is_read_ = !block_.empty();
+      --left_;
+    }
+    return Progress::kDone;
+  }
+
+  absl::StatusOr<bool> Count(std::string_view key, const VersionInfo& info) {
+    CountOne();
+    if (!Passes(request_, info)) return true;
+    if (seen_++ % block_keys_ != 0) return true;
+    begin_bytes_ += BytesOf(begins_.emplace_back(key));
+    while (begin_bytes_ > Half() && begins_.size() > 1) {
+      CAIRN_PROBE("range_cursor_descends_in_larger_blocks");
+      block_keys_ *= 2;
+      if (block_keys_ * sizeof(RevisionId) > Half()) return TooMuchToSort(share_->bytes());
+      DropEverySecond();
+    }
+    return true;
+  }
+
+  // The first stays: it is where the first block begins.
+  void DropEverySecond() {
+    begin_bytes_ = 0;
+    for (std::size_t i = 0; 2 * i < begins_.size(); ++i) {
+      if (i > 0) begins_[i] = std::move(begins_[2 * i]);
+      begin_bytes_ += BytesOf(begins_[i]);
+    }
+    begins_.resize((begins_.size() + 1) / 2);
+  }
+
+  // The last of those that are left. It may pause, and then goes on in the middle.
+  absl::StatusOr<Progress> ReadBlock() {
+    CAIRN_ASSERT(!begins_.empty(), "{} keys are in no block", left_);
+    range_.begin = begins_.back();
+    block_.reserve(std::min<std::uint64_t>(block_keys_, seen_));
+    CAIRN_ASSIGN_OR_RETURN(
+        const Progress progress,
+        Walk([this](std::string_view /*key*/, const VersionInfo& info) -> absl::StatusOr<bool> {
+          if (Passes(request_, info)) block_.push_back(info.id);
+          return true;
+        }));
+    if (progress != Progress::kDone) return progress;
+    CAIRN_ASSERT(!block_.empty(), "a block begins with a key that is not there: {} left", left_);
+    CAIRN_ASSERT(block_.size() <= block_keys_, "a block of {} keys, not of {}", block_.size(), block_keys_);
+    block_is_read_ = true;
+    range_.end = std::move(begins_.back());
+    range_.unbounded = false;
+    begins_.pop_back();
+    return Progress::kDone;
+  }
+
+  static std::size_t BytesOf(const std::string& begin) { return sizeof(begin) + begin.size(); }
+  // For the places where blocks begin, and for a block.
+  [[nodiscard]] std::size_t Half() const { return share_->bytes() / 2; }
+
+  const std::unique_ptr<SortShare> share_;
+  std::size_t block_keys_;
+  bool counted_ = false;
+  std::uint64_t seen_ = 0;           // Keys that pass.
+  std::uint64_t left_ = 0;           // Of them not sent yet.
+  std::vector<std::string> begins_;  // Of the blocks not read yet, `block_keys_` keys each.
+  std::size_t begin_bytes_ = 0;
+  std::vector<RevisionId> block_;  // The last that was begun to be read; not empty if `block_is_read_`.
+  bool block_is_read_ = false;
+};
+
+// By anything but the key: one walk that collects what to sort by, and then the records in that order.
+class Sorted final : public CursorBase {
+ public:
+  Sorted(Generations generation, const RangeRequest& request, const StreamLimits& limits,
+         std::unique_ptr<SortShare> share)
+      : CursorBase(std::move(generation), request, limits),
+        share_(std::move(share)),
+        sorts_all_(SortsAll(request)),
+        runs_({.direction = request.sort_order() == RangeRequest::DESCEND ? SortDirection::kDescending
+                                                                          : SortDirection::kAscending,
+               .limit = limit_,
+               .bytes = share_->bytes(),
+               .open_file = [this] { return OpenScratch(); }}) {}
+
+ private:
+  enum class Phase : std::uint8_t { kCollecting, kSorting, kSending };
+
+  absl::StatusOr<Progress> Advance() override {
+    if (phase_ == Phase::kCollecting) {
+      CAIRN_ASSIGN_OR_RETURN(
+          const Progress progress,
+          Walk([this](std::string_view /*key*/, const VersionInfo& info) { return Collect(info); }));
+      if (progress == Progress::kPaused) return progress;
+      more_ = limit_ > 0 && seen_ > limit_;
+      phase_ = Phase::kSorting;
+    }
+    if (phase_ == Phase::kSorting) {
+      CAIRN_ASSIGN_OR_RETURN(const bool sorted, runs_.Finish(budget()));
+      if (!sorted && budget().IsAbandoned()) return errors::TooMuchForNow();
+      if (!sorted) return Progress::kPaused;
+      phase_ = Phase::kSending;
+      share_->ShrinkTo(runs_.bytes());  // The client may take its time over the rest.
+    }
+    for (const SortKey* key = runs_.front(); key != nullptr && (limit_ == 0 || sent_ < limit_);
+         key = runs_.front()) {
+      CAIRN_ASSIGN_OR_RETURN(const bool fits, MaybeAppend(key->id));
+      if (!fits) return Progress::kFull;
+      ++sent_;
+      CAIRN_RETURN_IF_ERROR(runs_.PopFront());
+    }
+    return Progress::kDone;
+  }
+
+  absl::StatusOr<std::unique_ptr<ScratchFile>> OpenScratch() const {
+    CAIRN_PROBE("range_cursor_sorts_on_disk");
+    const Generation& generation = *view().generation();
+    return ScratchFile::Open(generation.store().scratch, generation.options().scratch_reserve_bytes);
+  }
+
+  absl::StatusOr<bool> Collect(const VersionInfo& info) {
+    CountOne();
+    if (!Passes(request_, info)) return true;
+    if (!sorts_all_ && seen_ > limit_) return true;  // Only to count.
+    ++seen_;
+    CAIRN_ASSIGN_OR_RETURN(SortKey key, SortKeyOf(info));
+    CAIRN_RETURN_IF_ERROR(runs_.Add(std::move(key)));
+    return true;
+  }
+
+  absl::StatusOr<SortKey> SortKeyOf(const VersionInfo& info) {
+    SortKey key{.place = seen_, .id = info.id};
+    switch (request_.sort_target()) {
+      case RangeRequest::VERSION:
+        key.number = info.version;
+        break;
+      case RangeRequest::CREATE:
+        key.number = info.create.value();
+        break;
+      case RangeRequest::MOD:
+        key.number = info.id.main.value();
+        break;
+      default: {
+        CAIRN_ASSERT(request_.sort_target() == RangeRequest::VALUE, "sorted by {}",
+                     static_cast<int>(request_.sort_target()));
+        CAIRN_ASSIGN_OR_RETURN(const FoundRecord record, view().RecordOf(info));
+        CAIRN_ASSIGN_OR_RETURN(const KeyValueView kv, KeyValueOf(record, info.id));
+        key.value.assign(kv.value);
+        PayFor(kv.value);
+      }
+    }
+    return key;
+  }
+
+  const std::unique_ptr<SortShare> share_;
+  const bool sorts_all_;
+  SortedRuns runs_;
+  Phase phase_ = Phase::kCollecting;
+  std::uint64_t seen_ = 0;  // Keys that pass, as far as they matter.
+  std::uint64_t sent_ = 0;
+};
+
+template <typename Cursor, typename... Arguments>
+absl::StatusOr<std::unique_ptr<RangeCursor>> Begun(Arguments&&... arguments) {
+  auto cursor = std::make_unique<Cursor>(std::forward<Arguments>(arguments)...);
+  CAIRN_RETURN_IF_ERROR(cursor->Begin());
+  return cursor;
+}
+
+}  // namespace
+
+bool SortMemory::MaybeTake(std::size_t bytes) {
+  std::size_t left = left_.load(std::memory_order_relaxed);
+  do {
+    if (left < bytes) return false;
+  } while (!left_.compare_exchange_weak(left, left - bytes, std::memory_order_relaxed));
+  return true;
+}
+
+absl::StatusOr<std::unique_ptr<RangeCursor>> OpenRangeCursor(
+    std::function<std::shared_ptr<Generation>()> generation, std::shared_ptr<SortMemory> memory,
+    const RangeRequest& request, const StreamLimits& limits) {
+  if (request.count_only() || IsInKeyOrder(request)) {
+    return Begun<InKeyOrder>(std::move(generation), request, limits);
+  }
+  const bool by_key = request.sort_target() == RangeRequest::KEY;
+  auto share = std::make_unique<SortShare>(std::move(memory),
+                                           by_key ? limits.sort_bytes / kDescendingShare : limits.sort_bytes);
+  if (share->bytes() == 0) return errors::TooManyRequests();
+  if (by_key) return Begun<Descending>(std::move(generation), request, limits, std::move(share));
+  return Begun<Sorted>(std::move(generation), request, limits, std::move(share));
+}
+
+}  // namespace cairn::kv

@@ -1,0 +1,172 @@
+#include "kv/store/range/range_iterator.h"
+
+#include <optional>
+#include <utility>
+
+#include "kv/model/errors.h"
+#include "kv/store/schema.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv {
+
+class RangeIterator::Source {
+ public:
+  virtual ~Source() = default;
+  [[nodiscard]] virtual bool Valid() const = 0;
+  [[nodiscard]] virtual std::string_view key() const = 0;
+  [[nodiscard]] virtual const VersionInfo& info() const = 0;
+  virtual void NextKey() = 0;
+  // Goes on where the budget was spent, if it was.
+  virtual void Resume() = 0;
+  [[nodiscard]] virtual absl::Status status() const = 0;
+};
+
+class RangeIterator::TableSource final : public Source {
+ public:
+  TableSource(const KeyTable& table, const KeyRange& range, RevisionId at, KeyBudget& budget)
+      : it_(table), range_(range), at_(at), budget_(budget) {
+    it_.Seek(range.begin, at);
+    Settle();
+  }
+  [[nodiscard]] bool Valid() const override { return valid_; }
+  [[nodiscard]] std::string_view key() const override { return it_.key(); }
+  [[nodiscard]] const VersionInfo& info() const override { return info_; }
+  void NextKey() override {
+    it_.NextKey();
+    Settle();
+  }
+  void Resume() override {
+    if (status_.ok()) return;  // It knows no other error.
+    status_ = absl::OkStatus();
+    Settle();
+  }
+  [[nodiscard]] absl::Status status() const override { return status_; }
+
+ private:
+  // From the first version of a key to one that is not too new.
+  void Settle() {
+    valid_ = false;
+    while (it_.Valid() && (range_.unbounded || it_.key() < range_.end)) {
+      if (!budget_.MaybeTakeOne()) {
+        status_ = errors::TooMuchForNow();
+        return;
+      }
+      info_ = it_.info();
+      if (info_.id <= at_) {
+        valid_ = true;
+        return;
+      }
+      it_.SkipNewerThan(at_);
+    }
+  }
+
+  KeyTable::Iterator it_;
+  const KeyRange& range_;
+  RevisionId at_;
+  KeyBudget& budget_;
+  VersionInfo info_;
+  bool valid_ = false;
+  absl::Status status_;
+};
+
+class RangeIterator::FamilySource final : public Source {
+ public:
+  FamilySource(const View& view, const KeyRange& range, RevisionId at, KeyBudget& budget)
+      : kv_(view.kv()), snapshot_(view.snapshot()), at_(at), budget_(budget) {
+    CursorBounds bounds{.lower = schema::IndexLower(range.begin), .upper = std::nullopt};
+    if (!range.unbounded) bounds.upper = schema::IndexLower(range.end);
+    const std::string from = bounds.lower;
+    cursor_ = kv_.NewCursor(Family::kIndex, std::move(bounds), snapshot_);
+    cursor_->Seek(from);
+    Settle();
+  }
+  [[nodiscard]] bool Valid() const override { return valid_; }
+  [[nodiscard]] std::string_view key() const override { return key_; }
+  [[nodiscard]] const VersionInfo& info() const override { return info_; }
+  void NextKey() override {
+    cursor_->Next();
+    Settle();
+  }
+  void Resume() override {
+    if (!std::exchange(spent_, false)) return;
+    status_ = absl::OkStatus();
+    Settle();
+  }
+  [[nodiscard]] absl::Status status() const override { return status_; }
+
+ private:
+  // Passes over keys whose versions are all too new.
+  void Settle() {
+    valid_ = false;
+    for (; cursor_->Valid(); cursor_->Next()) {
+      if (!budget_.MaybeTakeOne()) {
+        spent_ = true;
+        status_ = errors::TooMuchForNow();
+        return;
+      }
+      status_ = ReadKey();
+      if (valid_ || !status_.ok()) return;
+    }
+    status_ = cursor_->status();  // Asked once: a range asks status() for each key.
+  }
+
+  absl::Status ReadKey() {
+    CAIRN_ASSIGN_OR_RETURN(key_, schema::UserKeyOf(cursor_->key(), scratch_));
+    CAIRN_ASSIGN_OR_RETURN(info_, schema::DecodeVersion(cursor_->value()));
+    if (info_.id > at_) {
+      CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> older, OlderVersion(kv_, snapshot_, key_, at_));
+      if (older) info_ = *older;
+    }
+    valid_ = info_.id <= at_;
+    return absl::OkStatus();
+  }
+
+  OrderedKv& kv_;
+  const KvSnapshot* snapshot_;
+  RevisionId at_;
+  KeyBudget& budget_;
+  std::unique_ptr<Cursor> cursor_;
+  std::string scratch_;
+  std::string_view key_;  // In the cursor's row, or in `scratch_`.
+  VersionInfo info_;
+  bool valid_ = false;
+  bool spent_ = false;  // `status_` says so; else it is an error.
+  absl::Status status_;
+};
+
+RangeIterator::RangeIterator(const View& view, KeyRange range, RevisionId at, KeyBudget& budget)
+    : range_(std::move(range)), tables_(view.tables()) {
+  if (range_.IsEmpty()) return;
+  for (const auto& table : tables_->unwritten) {
+    if (table->size() > 0) sources_.push_back(std::make_unique<TableSource>(*table, range_, at, budget));
+  }
+  sources_.push_back(std::make_unique<FamilySource>(view, range_, at, budget));
+  FindLive();
+}
+
+RangeIterator::~RangeIterator() = default;
+
+void RangeIterator::Resume() {
+  for (const auto& source : sources_) source->Resume();
+  FindLive();
+}
+
+void RangeIterator::FindLive() {
+  while (true) {
+    Source* first = nullptr;
+    for (const auto& source : sources_) {
+      if (status_ = source->status(); !status_.ok()) break;
+      if (source->Valid() && (first == nullptr || source->key() < first->key())) first = source.get();
+    }
+    valid_ = status_.ok() && first != nullptr;
+    if (!valid_) return;
+    key_.assign(first->key());
+    info_ = first->info();
+    for (const auto& source : sources_) {
+      if (source->Valid() && source->key() == key_) source->NextKey();
+    }
+    if (!info_.deletion) return;
+  }
+}
+
+}  // namespace cairn::kv

@@ -1,0 +1,263 @@
+#include "kv/store/range/range_query.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "etcd/rpc.pb.h"
+#include "kv/model/errors.h"
+#include "kv/model/key_value.h"
+#include "kv/model/range.h"
+#include "kv/model/wire.h"
+#include "kv/store/range/range_answer.h"
+#include "kv/store/range/range_iterator.h"
+#include "raft/base/sabotage.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv {
+namespace {
+
+using etcdserverpb::RangeRequest;
+
+constexpr std::uint32_t kHeaderRevision = 3;  // Of ResponseHeader.
+
+// Records are read when so many are known to be wanted, or all: whoever may look at few keys only, and gives
+// up over a longer range (kv_service.cc), has read none in vain.
+constexpr std::size_t kRecordsAtOnce = 1024;
+
+// Of those, so many are read together.
+constexpr std::size_t kRecordsTogether = 64;
+
+absl::Status TooLarge(std::size_t max_bytes) {
+  return absl::ResourceExhaustedError(fmt::format(
+      "etcdserver: the answer exceeds {} bytes: ask for fewer keys with limit, or for parts of the range",
+      max_bytes));
+}
+
+// What they take in the text of an answer, which only refers to those of `pin_bytes` or more. Each with the
+// tag and the length that go before it.
+std::size_t TextBytesOf(std::span<const std::optional<FoundRecord>> records, std::size_t pin_bytes) {
+  std::size_t bytes = 0;
+  for (const std::optional<FoundRecord>& record : records) {
+    if (record) bytes += 4 + (record->bytes().size() < pin_bytes ? record->bytes().size() : 0);
+  }
+  return bytes;
+}
+
+// One range being answered.
+class RangeQuery {
+ public:
+  RangeQuery(const View& view, const RangeRequest& request, RevisionId at, const RangeLimits& limits,
+             MessageWriter& out)
+      : view_(view),
+        request_(request),
+        at_(at),
+        max_bytes_(limits.max_bytes),
+        budget_(limits.budget),
+        share_(limits.share),
+        out_(out),
+        limit_(LimitOf(request)) {}
+
+  absl::Status Run() {
+    absl::Status status;
+    if (request_.count_only()) {
+      status = ForEach([](std::string_view, const VersionInfo&) { return absl::OkStatus(); });
+    } else if (IsInKeyOrder(request_)) {
+      status = RunInKeyOrder();
+    } else {
+      status = RunSorted();
+    }
+    CAIRN_RETURN_IF_ERROR(status);
+    out_.Int(kRangeMore, more_ ? 1 : 0);
+    out_.Int(kRangeCount, static_cast<std::int64_t>(count_));
+    return absl::OkStatus();
+  }
+
+ private:
+  // What a sorted answer remembers of a key until all have been seen.
+  struct Candidate {
+    std::string key;
+    VersionInfo info;
+    std::string value;  // Only if sorted by it.
+
+    [[nodiscard]] std::size_t bytes() const { return sizeof(Candidate) + key.size() + value.size(); }
+  };
+
+  // Calls `take(key, info)` for every key of the range at the moment, counting them.
+  template <typename Take>
+  absl::Status ForEach(Take&& take) {
+    const KeyRange range = KeyRange::FromRequest(request_.key(), request_.range_end());
+    if (request_.range_end().empty()) {
+      if (!budget_.MaybeTakeOne()) return errors::TooMuchForNow();
+      CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> info, view_.Lookup(range.begin, at_));
+      if (!info) return absl::OkStatus();
+      ++count_;
+      return take(range.begin, *info);
+    }
+    RangeIterator it(view_, range, at_, budget_);
+    for (; it.Valid(); it.Next()) {
+      ++count_;
+      CAIRN_RETURN_IF_ERROR(take(it.key(), it.info()));
+    }
+    return it.status();
+  }
+
+  absl::Status RunInKeyOrder() {
+    std::uint64_t taken = 0;
+    std::vector<VersionInfo> wanted;
+    CAIRN_RETURN_IF_ERROR(ForEach([&](std::string_view key, const VersionInfo& info) {
+      if (!Passes(request_, info)) return absl::OkStatus();
+      if (limit_ > 0 && taken == limit_) {
+        more_ = true;  // The walk goes on all the same: `count` is of the whole range.
+        return absl::OkStatus();
+      }
+      ++taken;
+      if (request_.keys_only() || request_.range_end().empty()) return Append(key, info);
+      wanted.push_back(info);
+      return wanted.size() < kRecordsAtOnce ? absl::OkStatus() : AppendAll(wanted);
+    }));
+    return AppendAll(wanted);
+  }
+
+  absl::Status AppendAll(std::vector<VersionInfo>& wanted) {
+    std::span<const VersionInfo> left = wanted;
+    while (!left.empty()) {
+      if (budget_.IsAbandoned()) return errors::TooMuchForNow();
+      const std::span<const VersionInfo> some = left.first(std::min(kRecordsTogether, left.size()));
+      left = left.subspan(some.size());
+      CAIRN_ASSIGN_OR_RETURN(std::vector<std::optional<FoundRecord>> records, view_.RecordsOf(some));
+      if (some.data() == wanted.data())
+        out_.Expect(TextBytesOf(records, out_.pin_bytes()) / some.size() * wanted.size());
+      for (std::size_t i = 0; i < some.size(); ++i) {
+        CAIRN_RETURN_IF_ERROR(records[i] ? AppendFound(*std::move(records[i])) : Append({}, some[i]));
+      }
+    }
+    wanted.clear();
+    return absl::OkStatus();
+  }
+
+  absl::Status AppendFound(FoundRecord record) {
+    const std::size_t before = out_.bytes();
+    if (before + record.bytes().size() > max_bytes_) return TooLarge(max_bytes_);
+    AppendRecord(out_, std::move(record), view_);
+    return Account(before);
+  }
+
+  // For what was appended since the message had so many bytes.
+  absl::Status Account(std::size_t before) {
+    if (out_.bytes() > max_bytes_) return TooLarge(max_bytes_);
+    return share_.MaybeGrow(out_.bytes() - before) ? absl::OkStatus() : errors::TooManyRequests();
+  }
+
+  absl::Status RunSorted() {
+    const bool sorts_all = SortsAll(request_);
+    const auto before = [this](const Candidate& a, const Candidate& b) { return Before(a, b); };
+    std::vector<Candidate> best;  // A heap whose front is the worst, once it has `limit_` members.
+    std::uint64_t seen = 0;
+    std::size_t bytes = 0;
+    CAIRN_RETURN_IF_ERROR(ForEach([&](std::string_view key, const VersionInfo& info) -> absl::Status {
+      if (!Passes(request_, info)) return absl::OkStatus();
+      if (!sorts_all && seen > limit_) return absl::OkStatus();
+      ++seen;
+      Candidate candidate{.key = std::string(key), .info = info, .value = {}};
+      if (request_.sort_target() == RangeRequest::VALUE) {
+        CAIRN_ASSIGN_OR_RETURN(candidate.value, ValueOf(info));
+      }
+      if (limit_ > 0 && best.size() == limit_) {
+        if (!before(candidate, best.front())) return absl::OkStatus();
+        std::pop_heap(best.begin(), best.end(), before);
+        bytes -= best.back().bytes();
+        share_.Shrink(best.back().bytes());
+        best.pop_back();
+      }
+      if (!share_.MaybeGrow(candidate.bytes())) return errors::TooManyRequests();
+      bytes += candidate.bytes();
+      best.push_back(std::move(candidate));
+      if (limit_ > 0) std::push_heap(best.begin(), best.end(), before);
+      return bytes > max_bytes_ ? TooLarge(max_bytes_) : absl::OkStatus();
+    }));
+    std::sort(best.begin(), best.end(), before);
+    more_ = limit_ > 0 && seen > limit_;
+    for (const Candidate& candidate : best) {
+      if (budget_.IsAbandoned()) return errors::TooMuchForNow();
+      CAIRN_RETURN_IF_ERROR(Append(candidate.key, candidate.info));
+    }
+    share_.Shrink(bytes);
+    return absl::OkStatus();
+  }
+
+  // The order asked for; equals go by key, so that every member gives the same answer.
+  [[nodiscard]] bool Before(const Candidate& a, const Candidate& b) const {
+    const std::strong_ordering order = Compare(a, b);
+    if (order == 0) return a.key < b.key;
+    return request_.sort_order() == RangeRequest::DESCEND ? order > 0 : order < 0;
+  }
+  [[nodiscard]] std::strong_ordering Compare(const Candidate& a, const Candidate& b) const {
+    switch (request_.sort_target()) {
+      case RangeRequest::VERSION:
+        return a.info.version <=> b.info.version;
+      case RangeRequest::CREATE:
+        return a.info.create <=> b.info.create;
+      case RangeRequest::MOD:
+        return a.info.id.main <=> b.info.id.main;
+      case RangeRequest::VALUE:
+        return a.value <=> b.value;
+      default:
+        return a.key <=> b.key;
+    }
+  }
+
+  absl::StatusOr<std::string> ValueOf(const VersionInfo& info) const {
+    CAIRN_ASSIGN_OR_RETURN(const FoundRecord record, view_.RecordOf(info));
+    CAIRN_ASSIGN_OR_RETURN(const KeyValueView kv, KeyValueOf(record, info.id));
+    return std::string(kv.value);
+  }
+
+  absl::Status Append(std::string_view key, const VersionInfo& info) {
+    if (request_.keys_only()) {
+      const std::size_t before = out_.bytes();
+      AppendKeyValue(out_, WithoutValue(key, info));
+      return Account(before);
+    }
+    CAIRN_ASSIGN_OR_RETURN(FoundRecord record, view_.RecordOf(info));
+    return AppendFound(std::move(record));
+  }
+
+  const View& view_;
+  const RangeRequest& request_;
+  const RevisionId at_;
+  const std::size_t max_bytes_;
+  KeyBudget& budget_;
+  AnswerShare& share_;
+  MessageWriter& out_;
+  const std::uint64_t limit_;  // 0: none.
+  std::uint64_t count_ = 0;
+  bool more_ = false;
+};
+
+}  // namespace
+
+absl::Status CheckReadable(Revision revision, Revision current, Revision compacted) {
+  if (revision.value() == 0) return absl::OkStatus();
+  if (revision > current) return errors::FutureRevision();
+  if (revision < compacted && !Sabotaged("read-what-is-compacted")) return errors::Compacted();
+  return absl::OkStatus();
+}
+
+absl::Status AppendRange(const View& view, const RangeRequest& request, RevisionId now,
+                         const RangeLimits& limits, MessageWriter& out) {
+  const RevisionId at = request.revision() > 0 ? schema::EndOf(Revision{request.revision()}) : now;
+  return RangeQuery(view, request, at, limits, out).Run();
+}
+
+std::string InnerHeader(Revision revision) {
+  std::string header;
+  wire::AppendInt(header, kHeaderRevision, revision.value());
+  return header;
+}
+
+}  // namespace cairn::kv

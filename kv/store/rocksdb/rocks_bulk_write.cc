@@ -1,0 +1,210 @@
+#include "kv/store/rocksdb/rocks_bulk_write.h"
+
+#include <fmt/format.h>
+#include <rocksdb/snapshot.h>
+#include <rocksdb/sst_file_writer.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <filesystem>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "kv/store/files.h"
+#include "kv/store/rocksdb/rocks_status.h"
+#include "raft/base/assert.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv {
+namespace {
+
+constexpr std::string_view kBulkExtension = ".bulk";  // Not one that RocksDB knows.
+
+// No name is used twice: one that could not be removed may be that of a table, too.
+std::string NewBulkName() {
+  static std::atomic<std::uint64_t> last{0};
+  return fmt::format("{}{}", ++last, kBulkExtension);
+}
+
+// RocksDB removes the tables of an ingestion that has failed. Where only the sync of its manifest did, that
+// names them all the same, and the store could never be opened again. Those that it does not name go when
+// the store is opened.
+class TableKeeper final : public rocksdb::FileSystemWrapper {
+ public:
+  using FileSystemWrapper::FileSystemWrapper;
+
+  static rocksdb::Status Ingest(rocksdb::DB& db, const std::vector<rocksdb::IngestExternalFileArg>& files) {
+    CAIRN_ASSERT(db.GetFileSystem()->IsInstanceOf(kName), "opened with {}", db.GetFileSystem()->Name());
+    ingesting = true;
+    rocksdb::Status status = db.IngestExternalFiles(files);
+    ingesting = false;
+    return status;
+  }
+
+  [[nodiscard]] const char* Name() const override { return kName; }
+  rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
+                               rocksdb::IODebugContext* debug) override {
+    if (ingesting && path.ends_with(".sst")) return rocksdb::IOStatus::OK();
+    return target()->DeleteFile(path, options, debug);
+  }
+
+ private:
+  static constexpr const char* kName = "TableKeeper";
+  static inline thread_local bool ingesting = false;
+};
+
+// The rows of one family, in files of the size that a flush would make.
+class FamilyFiles {
+ public:
+  FamilyFiles(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family)
+      : db_(db),
+        family_(family),
+        options_(db.GetOptions(family)),
+        writer_(rocksdb::EnvOptions(options_), options_, family, /*invalidate_page_cache=*/false) {}
+  ~FamilyFiles() {
+    for (const std::string& path : paths_) files::RemoveTree(path);
+  }
+  FamilyFiles(const FamilyFiles&) = delete;
+  FamilyFiles& operator=(const FamilyFiles&) = delete;
+
+  absl::Status Put(std::string_view key, std::string_view value) {
+    if (!room_) CAIRN_RETURN_IF_ERROR(BeginFile(key));
+    CAIRN_RETURN_IF_ERROR(ToStatus(writer_.Put(key, value), "writing a table"));
+    *room_ -= std::min(*room_, key.size() + value.size());
+    return *room_ == 0 ? EndFile() : absl::OkStatus();
+  }
+
+  absl::StatusOr<rocksdb::IngestExternalFileArg> Close() {
+    if (room_) CAIRN_RETURN_IF_ERROR(EndFile());
+    rocksdb::IngestExternalFileArg closed;
+    closed.column_family = family_;
+    closed.external_files = paths_;
+    closed.options.move_files = true;
+    closed.options.write_global_seqno = false;  // A table never changes.
+    // Else a file whose first block cannot be read is taken for one without keys, and no error is given.
+    closed.options.verify_checksums_before_ingest = true;
+    return closed;
+  }
+
+  // To find the level of a file, RocksDB seeks its first key in the tables that are there: holding the lock
+  // that every reader needs, a poller too. After this it finds them in the cache.
+  void WarmPlaces() {
+    for (const std::string& key : first_keys_) {
+      const std::string after = key + '\0';
+      const rocksdb::Slice upper(after);
+      rocksdb::ReadOptions options;
+      options.iterate_upper_bound = &upper;  // Or it would walk over all that is deleted.
+      std::unique_ptr<rocksdb::Iterator>(db_.NewIterator(options, family_))->Seek(key);
+    }
+  }
+
+ private:
+  absl::Status BeginFile(std::string_view first_key) {
+    paths_.push_back(db_.GetName() + "/" + NewBulkName());
+    first_keys_.emplace_back(first_key);
+    room_ = options_.write_buffer_size;
+    return ToStatus(writer_.Open(paths_.back()), "beginning a table");
+  }
+
+  absl::Status EndFile() {
+    room_.reset();
+    return ToStatus(writer_.Finish(), "ending a table");
+  }
+
+  rocksdb::DB& db_;
+  rocksdb::ColumnFamilyHandle* const family_;
+  const rocksdb::Options options_;
+  rocksdb::SstFileWriter writer_;
+  std::vector<std::string> paths_;
+  std::vector<std::string> first_keys_;  // One for each path.
+  std::optional<std::size_t> room_;      // Bytes that the last file still takes. Nothing: it is not open.
+};
+
+class RocksBulkWrite final : public BulkWrite {
+ public:
+  RocksBulkWrite(OrderedKv& kv, rocksdb::DB& db, std::span<rocksdb::ColumnFamilyHandle* const> families,
+                 std::size_t least_bytes)
+      : kv_(kv), db_(db), families_(families), least_bytes_(least_bytes) {}
+
+  absl::Status Put(Family family, std::string_view key, std::string_view value) override {
+    if (!files_.empty()) return PutInFile(family, key, value);
+    few_.push_back({.family = family, .key = std::string(key), .value = std::string(value)});
+    few_bytes_ += key.size() + value.size();
+    if (few_bytes_ < least_bytes_) return absl::OkStatus();
+    for (const Row& row : std::exchange(few_, {})) {
+      CAIRN_RETURN_IF_ERROR(PutInFile(row.family, row.key, row.value));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Finish() override { return files_.empty() ? WriteFew() : Ingest(); }
+
+ private:
+  struct Row {
+    Family family;
+    std::string key;
+    std::string value;
+  };
+
+  absl::Status PutInFile(Family family, std::string_view key, std::string_view value) {
+    const auto place = files_.try_emplace(family, db_, families_[static_cast<std::size_t>(family)]).first;
+    return place->second.Put(key, value);
+  }
+
+  absl::Status WriteFew() {
+    const std::unique_ptr<WriteBatch> batch = kv_.NewBatch();
+    for (const Row& row : few_) batch->Put(row.family, row.key, row.value);
+    return kv_.Write(*batch);
+  }
+
+  absl::Status Ingest() {
+    std::vector<rocksdb::IngestExternalFileArg> closed;
+    for (auto& [family, files] : files_) {
+      CAIRN_ASSIGN_OR_RETURN(closed.emplace_back(), files.Close());
+    }
+    // What is ingested is durable at once, and must not be so before the writes that came first.
+    CAIRN_RETURN_IF_ERROR(kv_.FlushAll());
+    for (auto& [family, files] : files_) files.WarmPlaces();
+    // While nobody has a snapshot, files of new keys count as older than any: also than one taken meanwhile.
+    const rocksdb::ManagedSnapshot keeps_order(&db_);
+    return ToStatus(TableKeeper::Ingest(db_, closed), "ingesting tables");
+  }
+
+  OrderedKv& kv_;
+  rocksdb::DB& db_;
+  const std::span<rocksdb::ColumnFamilyHandle* const> families_;
+  const std::size_t least_bytes_;
+  std::vector<Row> few_;  // Until there are files.
+  std::size_t few_bytes_ = 0;
+  std::map<Family, FamilyFiles> files_;
+};
+
+}  // namespace
+
+std::unique_ptr<rocksdb::Env> NewEnvForBulkWrites(const std::shared_ptr<rocksdb::FileSystem>& below) {
+  return rocksdb::NewCompositeEnv(std::make_shared<TableKeeper>(below));
+}
+
+std::unique_ptr<BulkWrite> MakeRocksBulkWrite(OrderedKv& kv, rocksdb::DB& db,
+                                              std::span<rocksdb::ColumnFamilyHandle* const> families,
+                                              std::size_t least_bytes) {
+  return std::make_unique<RocksBulkWrite>(kv, db, families, least_bytes);
+}
+
+absl::Status RemoveBulkFiles(const std::string& directory) {
+  std::error_code error;
+  for (std::filesystem::directory_iterator it(directory, error), end; !error && it != end;) {
+    if (it->path().extension() == kBulkExtension) std::filesystem::remove(it->path(), error);
+    if (!error) it.increment(error);
+  }
+  if (!error) return absl::OkStatus();
+  return absl::InternalError(
+      fmt::format("cannot remove the files *{} in {}: {}", kBulkExtension, directory, error.message()));
+}
+
+}  // namespace cairn::kv

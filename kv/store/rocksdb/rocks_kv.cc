@@ -1,0 +1,399 @@
+#include "kv/store/rocksdb/rocks_kv.h"
+
+#include <rocksdb/cache.h>
+#include <rocksdb/db.h>
+#include <rocksdb/options.h>
+#include <rocksdb/sst_file_reader.h>
+#include <rocksdb/utilities/checkpoint.h>
+#include <rocksdb/write_batch.h>
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <limits>
+#include <span>
+#include <vector>
+
+#include "kv/model/errors.h"
+#include "kv/store/rocksdb/rocks_bulk_write.h"
+#include "kv/store/rocksdb/rocks_options.h"
+#include "kv/store/rocksdb/rocks_status.h"
+#include "raft/base/assert.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv {
+namespace {
+
+// `versions` is the family that every RocksDB has. So all formats have the same families, and a program that
+// is too old gets as far as saying so.
+constexpr std::array<const char*, kFamilies> kNames = {"revisions", "index", "lease",  "auth",
+                                                       "session",   "meta",  "default"};
+
+// RocksDB reads so many keys together.
+constexpr std::size_t kTogether = 32;
+constexpr std::size_t kBytesTogether = 256 << 10;
+
+rocksdb::Slice ToSlice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
+std::string_view ToView(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
+
+class RocksSnapshot final : public KvSnapshot {
+ public:
+  RocksSnapshot(rocksdb::DB& db, rocksdb::ReadTier tier)
+      : db_(db), tier_(tier), snapshot_(db.GetSnapshot()) {}
+  ~RocksSnapshot() override { db_.ReleaseSnapshot(snapshot_); }
+  RocksSnapshot(const RocksSnapshot&) = delete;
+  RocksSnapshot& operator=(const RocksSnapshot&) = delete;
+  static bool IsInMemory(const KvSnapshot* snapshot) {
+    return snapshot != nullptr &&
+           static_cast<const RocksSnapshot&>(*snapshot).tier_ == rocksdb::kBlockCacheTier;
+  }
+  // What a read through `snapshot`, which may be null, sees, and how far it goes for that.
+  static void Apply(const KvSnapshot* snapshot, rocksdb::ReadOptions& options) {
+    if (snapshot == nullptr) return;
+    const auto& self = static_cast<const RocksSnapshot&>(*snapshot);
+    options.snapshot = self.snapshot_;
+    options.read_tier = self.tier_;
+  }
+
+ private:
+  rocksdb::DB& db_;
+  const rocksdb::ReadTier tier_;
+  const rocksdb::Snapshot* snapshot_;
+};
+
+// There are two ways to read and no other ReadOptions in this file. A range walks the whole order within
+// bounds; a point is a Get, which may use the filters.
+rocksdb::ReadOptions PointRead(const KvSnapshot* snapshot) {
+  rocksdb::ReadOptions options;
+  RocksSnapshot::Apply(snapshot, options);
+  return options;
+}
+rocksdb::ReadOptions RangeRead(const KvSnapshot* snapshot, const rocksdb::Slice* lower,
+                               const rocksdb::Slice* upper, CacheUse cache) {
+  rocksdb::ReadOptions options;
+  RocksSnapshot::Apply(snapshot, options);
+  options.total_order_seek = true;
+  // The code that merges them in forgets an error at the beginning of a file, and goes on without the rest of
+  // that level (until RocksDB 8.7). It does so where there is no such deletion, too.
+  options.ignore_range_deletions = true;
+  options.iterate_lower_bound = lower;
+  options.iterate_upper_bound = upper;
+  options.fill_cache = cache == CacheUse::kFill;
+  return options;
+}
+
+rocksdb::WriteOptions WithoutLog() {
+  rocksdb::WriteOptions options;
+  options.disableWAL = true;
+  return options;
+}
+
+class RocksBatch final : public WriteBatch {
+ public:
+  explicit RocksBatch(const std::vector<rocksdb::ColumnFamilyHandle*>& families) : families_(families) {}
+
+  void Put(Family family, std::string_view key, std::string_view value) override {
+    Check(batch_.Put(Handle(family), ToSlice(key), ToSlice(value)));
+  }
+  void Delete(Family family, std::string_view key) override {
+    Check(batch_.Delete(Handle(family), ToSlice(key)));
+    if (family == Family::kRevisions) last_deleted_ = key;
+  }
+  void DeleteRange(Family family, std::string_view from, std::string_view to) override {
+    Check(batch_.DeleteRange(Handle(family), ToSlice(from), ToSlice(to)));
+    // Tables are cut only between rows (DeletionFront).
+    if (from < to) Delete(family, from);
+  }
+  void Clear() override {
+    batch_.Clear();
+    last_deleted_.clear();
+  }
+  [[nodiscard]] std::size_t bytes() const override { return batch_.GetDataSize(); }
+
+  rocksdb::WriteBatch& batch() { return batch_; }
+  // Of `revisions`. Empty: none.
+  [[nodiscard]] std::string_view last_deleted() const { return last_deleted_; }
+
+ private:
+  rocksdb::ColumnFamilyHandle* Handle(Family family) { return families_[static_cast<std::size_t>(family)]; }
+  static void Check(const rocksdb::Status& status) {
+    CAIRN_ASSERT(status.ok(), "a batch in memory refused a step: {}", status.ToString());
+  }
+
+  const std::vector<rocksdb::ColumnFamilyHandle*>& families_;
+  rocksdb::WriteBatch batch_;
+  std::string last_deleted_;
+};
+
+class RocksValue final : public PinnedValue {
+ public:
+  rocksdb::PinnableSlice slice;
+  [[nodiscard]] std::string_view bytes() const override { return ToView(slice); }
+};
+
+using OnDamage = std::function<void(const absl::Status&)>;
+
+// Passes `status` on, and tells who wants to know if it is damage.
+absl::Status Told(const OnDamage& on_damage, absl::Status status) {
+  if (on_damage && absl::IsDataLoss(status)) on_damage(status);
+  return status;
+}
+
+class RocksCursor final : public Cursor {
+ public:
+  RocksCursor(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, CursorBounds bounds,
+              const KvSnapshot* snapshot, const OnDamage& on_damage)
+      : on_damage_(on_damage), bounds_(std::move(bounds)), lower_(bounds_.lower) {
+    if (bounds_.upper) upper_ = *bounds_.upper;
+    it_.reset(db.NewIterator(RangeRead(snapshot, &lower_, bounds_.upper ? &upper_ : nullptr, bounds_.cache),
+                             family));
+  }
+  RocksCursor(const RocksCursor&) = delete;
+  RocksCursor& operator=(const RocksCursor&) = delete;
+
+  void Seek(std::string_view key) override { it_->Seek(ToSlice(key)); }
+  void SeekForPrev(std::string_view key) override { it_->SeekForPrev(ToSlice(key)); }
+  void Next() override { it_->Next(); }
+  void Prev() override { it_->Prev(); }
+  [[nodiscard]] bool Valid() const override { return it_->Valid(); }
+  [[nodiscard]] std::string_view key() const override { return ToView(it_->key()); }
+  [[nodiscard]] std::string_view value() const override { return ToView(it_->value()); }
+  [[nodiscard]] absl::Status status() const override {
+    return Told(on_damage_, ToStatus(it_->status(), "reading a range"));
+  }
+
+ private:
+  const OnDamage& on_damage_;
+  CursorBounds bounds_;
+  rocksdb::Slice lower_;  // Into `bounds_`, and looked at by the iterator as long as it lives.
+  rocksdb::Slice upper_;
+  std::unique_ptr<rocksdb::Iterator> it_;
+};
+
+class RocksKv final : public OrderedKv {
+ public:
+  RocksKv(std::unique_ptr<rocksdb::DB> db, std::vector<rocksdb::ColumnFamilyHandle*> families,
+          RocksHooks hooks, const StoreOptions& options)
+      : db_(std::move(db)),
+        families_(std::move(families)),
+        hooks_(std::move(hooks)),
+        on_damage_(options.on_damage),
+        ingest_bytes_(options.ingest_bytes) {
+    hooks_.debt->Watch(families_);
+  }
+  ~RocksKv() override {
+    hooks_.debt->Watch({});
+    for (rocksdb::ColumnFamilyHandle* family : families_) {
+      if (!db_->DestroyColumnFamilyHandle(family).ok()) continue;  // It fails only for a null handle.
+    }
+    // Closing tells nothing that the flushes did not.
+    const rocksdb::Status closed = db_->Close();
+    static_cast<void>(closed);
+  }
+  RocksKv(const RocksKv&) = delete;
+  RocksKv& operator=(const RocksKv&) = delete;
+
+  std::unique_ptr<WriteBatch> NewBatch() override { return std::make_unique<RocksBatch>(families_); }
+
+  absl::Status Write(WriteBatch& batch) override {
+    const std::size_t bytes = batch.bytes();
+    auto& ours = static_cast<RocksBatch&>(batch);
+    if (!ours.last_deleted().empty()) hooks_.front->MoveTo(ours.last_deleted());
+    const auto admitted = hooks_.gate->AdmitWrite();
+    CAIRN_RETURN_IF_ERROR(ToStatus(db_->Write(WithoutLog(), &ours.batch()), "writing a batch"));
+    written_.fetch_add(bytes, std::memory_order_relaxed);
+    return absl::OkStatus();
+  }
+
+  std::unique_ptr<BulkWrite> NewBulkWrite() override {
+    return MakeRocksBulkWrite(*this, *db_, families_, ingest_bytes_);
+  }
+
+  absl::StatusOr<std::unique_ptr<PinnedValue>> Get(Family family, std::string_view key,
+                                                   const KvSnapshot* snapshot) override {
+    auto value = std::make_unique<RocksValue>();
+    const rocksdb::Status status = db_->Get(PointRead(snapshot), Handle(family), ToSlice(key), &value->slice);
+    if (status.IsNotFound()) return std::unique_ptr<PinnedValue>();
+    CAIRN_RETURN_IF_ERROR(Told(on_damage_, ToStatus(status, "reading a key")));
+    // That is what it says of a file that is not open (until RocksDB 9.1).
+    if (value->slice.empty() && RocksSnapshot::IsInMemory(snapshot)) return errors::TooMuchForNow();
+    return value;
+  }
+
+  absl::StatusOr<std::vector<std::unique_ptr<PinnedValue>>> GetAll(Family family,
+                                                                   std::span<const std::string> keys,
+                                                                   const KvSnapshot* snapshot,
+                                                                   CacheUse cache) override {
+    std::vector<std::unique_ptr<PinnedValue>> found;
+    found.reserve(keys.size());
+    if (RocksSnapshot::IsInMemory(snapshot)) {
+      // MultiGet says that what is on the disk alone is there and empty (RocksDB 7.8).
+      for (const std::string& key : keys) {
+        CAIRN_ASSIGN_OR_RETURN(found.emplace_back(), Get(family, key, snapshot));
+      }
+      return found;
+    }
+    for (std::size_t from = 0; from < keys.size(); from += kTogether) {
+      const std::span<const std::string> some = keys.subspan(from, std::min(kTogether, keys.size() - from));
+      std::array<rocksdb::Slice, kTogether> slices;
+      std::array<rocksdb::PinnableSlice, kTogether> values;
+      std::array<rocksdb::Status, kTogether> statuses;
+      std::ranges::transform(some, slices.begin(), ToSlice);
+      rocksdb::ReadOptions options = PointRead(snapshot);
+      options.fill_cache = cache == CacheUse::kFill;
+      options.value_size_soft_limit = kBytesTogether;
+      db_->MultiGet(options, Handle(family), some.size(), slices.data(), values.data(), statuses.data(),
+                    /*sorted_input=*/true);
+      for (std::size_t i = 0; i < some.size(); ++i) {
+        found.emplace_back();
+        if (statuses[i].IsNotFound() || statuses[i].IsAborted()) continue;  // Aborted: beyond the soft limit.
+        CAIRN_RETURN_IF_ERROR(Told(on_damage_, ToStatus(statuses[i], "reading keys")));
+        auto value = std::make_unique<RocksValue>();
+        value->slice = std::move(values[i]);
+        found.back() = std::move(value);
+      }
+    }
+    return found;
+  }
+
+  std::unique_ptr<Cursor> NewCursor(Family family, CursorBounds bounds, const KvSnapshot* snapshot) override {
+    return std::make_unique<RocksCursor>(*db_, Handle(family), std::move(bounds), snapshot, on_damage_);
+  }
+
+  std::unique_ptr<KvSnapshot> NewSnapshot() override {
+    return std::make_unique<RocksSnapshot>(*db_, rocksdb::kReadAllTier);
+  }
+  std::unique_ptr<KvSnapshot> NewSnapshotInMemory() override {
+    return std::make_unique<RocksSnapshot>(*db_, rocksdb::kBlockCacheTier);
+  }
+
+  absl::Status FlushAll() override {
+    const std::uint64_t covered = written_.load(std::memory_order_relaxed);
+    rocksdb::FlushOptions options;
+    options.wait = true;
+    const auto admitted = hooks_.gate->AdmitFlush();
+    // All families in one call: that, with atomic_flush, is what makes them durable as of one point.
+    CAIRN_RETURN_IF_ERROR(ToStatus(db_->Flush(options, families_), "flushing"));
+    std::uint64_t flushed = flushed_.load(std::memory_order_relaxed);
+    while (flushed < covered && !flushed_.compare_exchange_weak(flushed, covered)) {
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Checkpoint(const std::string& directory) override {
+    CAIRN_RETURN_IF_ERROR(FlushAll());
+    rocksdb::Checkpoint* made = nullptr;
+    CAIRN_RETURN_IF_ERROR(ToStatus(rocksdb::Checkpoint::Create(db_.get(), &made), "preparing a checkpoint"));
+    const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
+    // The copy is that of the flush above, or a later one. A flush of its own might tear a batch (FlushGate).
+    constexpr std::uint64_t kNeverFlush = std::numeric_limits<std::uint64_t>::max();
+    return ToStatus(checkpoint->CreateCheckpoint(directory, kNeverFlush), "making a checkpoint");
+  }
+
+  absl::Status CompactAll(std::atomic<bool>& cancelled) override {
+    rocksdb::CompactRangeOptions options;
+    options.exclusive_manual_compaction = false;  // Flushes and what is due by itself go on meanwhile.
+    options.canceled = &cancelled;
+    options.allow_write_stall = true;  // Else it may wait for other compactions while the gate is closed.
+    const auto fill = [this] { return db_->Delete(WithoutLog(), Handle(Family::kMeta), "no such row"); };
+    for (rocksdb::ColumnFamilyHandle* family : families_) {
+      if (cancelled.load()) return absl::OkStatus();
+      // Not kForceOptimized: that ends at the first piece which has only files of its own making.
+      using enum rocksdb::BottommostLevelCompaction;
+      options.bottommost_level_compaction = family == Handle(Family::kRevisions) ? kForce : kSkip;
+      const rocksdb::Status status =
+          hooks_.gate->Guard(fill, [&] { return db_->CompactRange(options, family, nullptr, nullptr); });
+      if (status.IsManualCompactionPaused()) return absl::OkStatus();  // Cancelled.
+      CAIRN_RETURN_IF_ERROR(ToStatus(status, "compacting everything"));
+    }
+    return absl::OkStatus();
+  }
+
+  [[nodiscard]] std::vector<std::string> Tables() const override {
+    std::vector<rocksdb::LiveFileMetaData> files;
+    db_->GetLiveFilesMetaData(&files);
+    std::vector<std::string> paths;
+    for (const rocksdb::LiveFileMetaData& file : files) paths.push_back(file.db_path + file.name);
+    return paths;
+  }
+
+  absl::Status CheckTable(const std::string& path) override {
+    absl::Status status = CheckTableFile(path);
+    if (status.ok()) return status;
+    const std::vector<std::string> tables = Tables();
+    return std::ranges::find(tables, path) == tables.end() ? absl::OkStatus() : status;
+  }
+
+  [[nodiscard]] std::uint64_t unflushed_bytes() const override {
+    const std::uint64_t flushed = flushed_.load();  // First: it never passes the other.
+    return written_.load() - flushed;
+  }
+
+  [[nodiscard]] bool upkeep_lags() const override { return hooks_.debt->high(); }
+
+  [[nodiscard]] std::uint64_t bytes_on_disk() const override {
+    std::uint64_t sum = 0;
+    for (rocksdb::ColumnFamilyHandle* family : families_) {
+      std::uint64_t bytes = 0;
+      if (db_->GetIntProperty(family, rocksdb::DB::Properties::kLiveSstFilesSize, &bytes)) sum += bytes;
+    }
+    return sum;
+  }
+
+ private:
+  rocksdb::ColumnFamilyHandle* Handle(Family family) { return families_[static_cast<std::size_t>(family)]; }
+
+  std::unique_ptr<rocksdb::DB> db_;
+  std::vector<rocksdb::ColumnFamilyHandle*> families_;
+  const RocksHooks hooks_;
+  const OnDamage on_damage_;
+  const std::size_t ingest_bytes_;
+  std::atomic<std::uint64_t> written_{0};  // Bytes of all batches since opening.
+  // Of them known durable; RocksDB may have flushed more by itself. Invariant: flushed_ <= written_.
+  std::atomic<std::uint64_t> flushed_{0};
+};
+
+// Opens all families with `open(options, directory, descriptors, &handles, &db)`.
+template <typename OpenDb>
+absl::StatusOr<std::unique_ptr<OrderedKv>> Open(const std::string& directory, const StoreOptions& options,
+                                                OpenDb&& open) {
+  const std::shared_ptr<rocksdb::Cache> cache = rocksdb::NewLRUCache(options.block_cache_bytes);
+  const RocksHooks hooks;
+  std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
+  for (std::size_t i = 0; i < kFamilies; ++i) {
+    descriptors.emplace_back(kNames[i], FamilyOptions(static_cast<Family>(i), options, hooks, cache));
+  }
+  std::vector<rocksdb::ColumnFamilyHandle*> handles;
+  rocksdb::DB* opened = nullptr;
+  const rocksdb::Status status =
+      open(DatabaseOptions(options, hooks), directory, descriptors, &handles, &opened);
+  CAIRN_RETURN_IF_ERROR(ToStatus(status, fmt::format("opening {}", directory)));
+  std::unique_ptr<rocksdb::DB> db(opened);
+  return std::make_unique<RocksKv>(std::move(db), std::move(handles), hooks, options);
+}
+
+}  // namespace
+
+// Through a reader of its own: neither the cache nor whoever has the file open is disturbed.
+absl::Status CheckTableFile(const std::string& path) {
+  rocksdb::SstFileReader reader{rocksdb::Options()};
+  rocksdb::Status status = reader.Open(path);
+  if (status.ok()) status = reader.VerifyChecksum();
+  return ToStatus(status, fmt::format("checking {}", path));
+}
+
+absl::StatusOr<std::unique_ptr<OrderedKv>> OpenRocksKv(const std::string& directory,
+                                                       const StoreOptions& options) {
+  const auto open = [](const auto&... arguments) { return rocksdb::DB::Open(arguments...); };
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<OrderedKv> kv, Open(directory, options, open));
+  CAIRN_RETURN_IF_ERROR(RemoveBulkFiles(directory));
+  return kv;
+}
+
+absl::StatusOr<std::unique_ptr<OrderedKv>> OpenRocksKvReadOnly(const std::string& directory,
+                                                               const StoreOptions& options) {
+  return Open(directory, options,
+              [](const auto&... arguments) { return rocksdb::DB::OpenForReadOnly(arguments...); });
+}
+
+}  // namespace cairn::kv

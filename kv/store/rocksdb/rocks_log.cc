@@ -1,0 +1,39 @@
+#include "kv/store/rocksdb/rocks_log.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdarg>
+#include <cstdio>
+#include <utility>
+
+namespace cairn::kv {
+namespace {
+
+class RocksLog final : public rocksdb::Logger {
+ public:
+  explicit RocksLog(std::function<void(std::string_view)> on_remark)
+      : rocksdb::Logger(rocksdb::WARN_LEVEL), on_remark_(std::move(on_remark)) {}
+
+  using rocksdb::Logger::Logv;
+  void Logv(const rocksdb::InfoLogLevel level, const char* format, va_list values) override {
+    if (level < GetInfoLogLevel() || !on_remark_) return;  // Its options at the start come as information.
+    std::array<char, 1024> line{};                         // What is longer is cut.
+    const int length = std::vsnprintf(line.data(), line.size(), format, values);
+    if (length <= 0) return;
+    std::string_view remark(line.data(),
+                            std::min<std::size_t>(static_cast<std::size_t>(length), line.size() - 1));
+    while (remark.ends_with('\n')) remark.remove_suffix(1);
+    on_remark_(remark);
+  }
+
+ private:
+  const std::function<void(std::string_view)> on_remark_;
+};
+
+}  // namespace
+
+std::shared_ptr<rocksdb::Logger> MakeRocksLog(std::function<void(std::string_view remark)> on_remark) {
+  return std::make_shared<RocksLog>(std::move(on_remark));
+}
+
+}  // namespace cairn::kv

@@ -1,0 +1,175 @@
+#include "kv/store/index/index_writer.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "kv/store/generation.h"
+#include "kv/store/view.h"
+#include "kv/store/writer.h"
+#include "tests/kv/store/memory/memory_home.h"
+
+namespace cairn::kv::test {
+namespace {
+
+constexpr std::int64_t kVersions = 2000;
+
+std::shared_ptr<Generation> Open(MemoryHome& home) {
+  Members members;
+  members.config.voters = {raft::NodeId{1}};
+  return Generation::Open(home.OpenCurrent().value(), {}, &members).value();
+}
+
+void Overwrite(const std::shared_ptr<Generation>& generation, std::int64_t times) {
+  Writer writer(generation, {});
+  for (std::int64_t i = 0; i < times; ++i) {
+    ASSERT_TRUE(writer.Put("k", "v", LeaseId{0}, writer.view().Lookup("k", writer.now()).value()).ok());
+    writer.EndEntry({.term = raft::Term{1}, .index = Next(writer.state().applied.index)}, {});
+  }
+  ASSERT_TRUE(writer.Commit().ok());
+}
+
+void WriteBehind(Generation& generation) {
+  generation.index().Freeze(generation.current());
+  ASSERT_TRUE(WriteOldestBehind(generation).ok());
+  ASSERT_TRUE(generation.index().Empty());
+}
+
+using Versions = std::vector<std::int64_t>;
+
+Versions VersionsIn(OrderedKv& kv, Family family) {
+  Versions versions;
+  const std::unique_ptr<Cursor> cursor = kv.NewCursor(family, {});
+  for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
+    versions.push_back(schema::DecodeVersion(cursor->value()).value().version);
+  }
+  return versions;
+}
+
+void ExpectEveryVersion(const std::shared_ptr<Generation>& generation, std::int64_t versions) {
+  ASSERT_EQ(VersionsIn(generation->kv(), Family::kIndex), Versions({versions}));
+  const View view = View::Take(generation).value();
+  for (std::int64_t version = 1; version <= versions; ++version) {
+    const auto found = view.Lookup("k", schema::EndOf(Revision{version + 1})).value();
+    ASSERT_EQ(found.value_or(VersionInfo{}).version, version);
+  }
+}
+
+TEST(IndexWriter, ACrashBetweenTheRowsAndTheirWatermarkLosesNoVersion) {
+  std::uint64_t writes = 1;
+  for (std::uint64_t kept = 1; kept <= writes; ++kept) {
+    SCOPED_TRACE(fmt::format("flushed after write {}", kept));
+    MemoryHome home;
+    {
+      const std::shared_ptr<Generation> generation = Open(home);
+      Overwrite(generation, 1);
+      WriteBehind(*generation);  // So that the next table knows what it replaces.
+      Overwrite(generation, kVersions - 1);
+      const std::uint64_t before = home.current().writes();
+      home.current().FlushAfterWrite(before + kept);
+      WriteBehind(*generation);
+      writes = home.current().writes() - before;
+      ExpectEveryVersion(generation, kVersions);
+    }
+    const std::shared_ptr<Generation> generation = Open(home);
+    Overwrite(generation, 7);  // The table has more now than the store.
+    WriteBehind(*generation);
+    ExpectEveryVersion(generation, kVersions + 7);
+  }
+  EXPECT_EQ(writes, 2U) << "one bulk write and the watermark";
+}
+
+// So that whoever asks the family for the key is found out.
+void RemoveLatestRow(OrderedKv& kv) {
+  const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
+  batch->Delete(Family::kIndex, schema::LatestKey("k"));
+  ASSERT_TRUE(kv.Write(*batch).ok());
+}
+
+std::int64_t VersionNow(const std::shared_ptr<Generation>& generation) {
+  const View view = View::Take(generation).value();
+  return view.Lookup("k", schema::EndOf(view.current())).value().value_or(VersionInfo{}).version;
+}
+
+TEST(IndexWriter, APopularKeyIsStillFoundInMemory) {
+  MemoryHome home;
+  const std::shared_ptr<Generation> generation = Open(home);
+  Overwrite(generation, 2);
+  WriteBehind(*generation);
+
+  RemoveLatestRow(generation->kv());
+
+  EXPECT_EQ(VersionNow(generation), 2);
+}
+
+TEST(IndexWriter, AKeyThatIsNoLongerPopularLeavesNothingInMemory) {
+  MemoryHome home;
+  const std::shared_ptr<Generation> generation = Open(home);
+  Overwrite(generation, 2);
+  WriteBehind(*generation);
+  Overwrite(generation, 1);
+  EXPECT_EQ(VersionNow(generation), 3);
+
+  WriteBehind(*generation);
+
+  EXPECT_EQ(VersionNow(generation), 3);
+  EXPECT_EQ(generation->index().tables()->popular, nullptr);
+}
+
+TEST(IndexWriter, WhatTheApplierFoundIsNotLookedUpAgain) {
+  MemoryHome home;
+  const std::shared_ptr<Generation> generation = Open(home);
+  Overwrite(generation, 2);
+  WriteBehind(*generation);
+  Overwrite(generation, 2);
+  OrderedKv& kv = generation->kv();
+  RemoveLatestRow(kv);
+
+  WriteBehind(*generation);
+
+  EXPECT_EQ(VersionsIn(kv, Family::kIndex), Versions({4}));
+  EXPECT_EQ(VersionsIn(kv, Family::kVersions), Versions({3, 2, 1}));
+}
+
+// To the applier a deleted key is one that was never there.
+TEST(IndexWriter, ADeletionBecomesHistoryWhenItsKeyIsPutAgain) {
+  MemoryHome home;
+  const std::shared_ptr<Generation> generation = Open(home);
+  Overwrite(generation, 2);
+  WriteBehind(*generation);
+  Writer writer(generation, {});
+  ASSERT_TRUE(writer.Delete("k", *writer.view().Lookup("k", writer.now()).value()).ok());
+  writer.EndEntry({.term = raft::Term{1}, .index = Next(writer.state().applied.index)}, {});
+  ASSERT_TRUE(writer.Commit().ok());
+  WriteBehind(*generation);
+
+  Overwrite(generation, 1);
+  WriteBehind(*generation);
+
+  EXPECT_EQ(VersionsIn(generation->kv(), Family::kIndex), Versions({1}));
+  EXPECT_EQ(VersionsIn(generation->kv(), Family::kVersions), Versions({0, 2, 1}));
+}
+
+TEST(IndexWriter, TakingBackLeavesTheRowsAsTheyWereAtThatRevision) {
+  MemoryHome home;
+  const std::shared_ptr<Generation> generation = Open(home);
+  Overwrite(generation, 4);  // At the revisions 2 to 5.
+  WriteBehind(*generation);
+  OrderedKv& kv = generation->kv();
+  const auto expect_after = [&kv](Revision revision, const Versions& latest, const Versions& older) {
+    SCOPED_TRACE(revision.value());
+    const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
+    ASSERT_TRUE(TakeBack(kv, *batch, "k", schema::EndOf(revision)).ok());
+    ASSERT_TRUE(kv.Write(*batch).ok());
+    EXPECT_EQ(VersionsIn(kv, Family::kIndex), latest);
+    EXPECT_EQ(VersionsIn(kv, Family::kVersions), older);
+  };
+  expect_after(Revision{5}, {4}, {3, 2, 1});
+  expect_after(Revision{3}, {2}, {1});
+  expect_after(Revision{1}, {}, {});
+}
+
+}  // namespace
+}  // namespace cairn::kv::test

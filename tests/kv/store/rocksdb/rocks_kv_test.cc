@@ -1,0 +1,168 @@
+// What RocksDB 7.8 gets wrong unless it is kept from it.
+#include "kv/store/rocksdb/rocks_kv.h"
+
+#include <gtest/gtest.h>
+#include <rocksdb/db.h>
+
+#include <algorithm>
+#include <atomic>
+#include <filesystem>
+#include <fstream>
+#include <memory>
+#include <stop_token>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "kv/model/errors.h"
+#include "tests/eventually.h"
+#include "tests/kv/store/temp_directory.h"
+
+namespace cairn::kv::test {
+namespace {
+
+constexpr int kRounds = 10;
+
+std::string ValueOf(OrderedKv& kv, Family family, const std::string& key) {
+  const std::unique_ptr<PinnedValue> value = kv.Get(family, key).value();
+  return value == nullptr ? "" : std::string(value->bytes());
+}
+
+// Each batch writes one row to `meta` and to another family, which is mostly empty until then. It takes long
+// between the two, so that is where a flush begins.
+void WritePairs(const std::stop_token& stop, OrderedKv& kv) {
+  const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
+  for (std::size_t number = 0; !stop.stop_requested(); ++number) {
+    const std::string key = std::to_string(number % kFamilies);
+    const std::string value = std::to_string(number);
+    for (int i = 0; i < 10'000; ++i) batch->Put(Family::kMeta, key, value);
+    batch->Put(static_cast<Family>(number % kFamilies), key, value);
+    ASSERT_TRUE(kv.Write(*batch).ok());
+    batch->Clear();
+  }
+}
+
+void ExpectWholeBatches(const std::string& directory) {
+  const std::unique_ptr<OrderedKv> kv = OpenRocksKvReadOnly(directory, {}).value();
+  for (std::size_t family = 0; family < kFamilies; ++family) {
+    const std::string key = std::to_string(family);
+    EXPECT_EQ(ValueOf(*kv, static_cast<Family>(family), key), ValueOf(*kv, Family::kMeta, key));
+  }
+}
+
+TEST(RocksKv, ACheckpointBesideWritesHasWholeBatches) {
+  const TempDirectory directory;
+  const std::string copy = directory.path() + "/copy";
+  const std::unique_ptr<OrderedKv> kv = OpenRocksKv(directory.path() + "/store", {}).value();
+  const std::jthread writer(WritePairs, std::ref(*kv));
+  for (int round = 0; round < kRounds; ++round) {
+    ASSERT_TRUE(kv->Checkpoint(copy).ok());
+    ExpectWholeBatches(copy);
+    std::filesystem::remove_all(copy);
+  }
+}
+
+TEST(RocksKv, ACompactionBesideWritesLeavesWholeBatches) {
+  const TempDirectory directory;
+  for (int round = 0; round < kRounds; ++round) {
+    {
+      const std::unique_ptr<OrderedKv> kv = OpenRocksKv(directory.path(), {}).value();
+      const std::jthread writer(WritePairs, std::ref(*kv));
+      ASSERT_TRUE(Eventually([&kv] { return kv->unflushed_bytes() > 0; }));
+      std::atomic<bool> cancelled = false;
+      ASSERT_TRUE(kv->CompactAll(cancelled).ok());
+    }  // Closing is a crash.
+    ExpectWholeBatches(directory.path());
+  }
+}
+
+// As they are: OrderedKv::CompactAll() would make one of them.
+void MoveFilesDown(const std::string& directory) {
+  std::vector<std::string> names;
+  ASSERT_TRUE(rocksdb::DB::ListColumnFamilies({}, directory, &names).ok());
+  rocksdb::ColumnFamilyOptions options;
+  options.compression = rocksdb::kLZ4Compression;
+  options.level_compaction_dynamic_level_bytes = true;
+  options.disable_auto_compactions = true;
+  std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
+  for (const std::string& name : names) descriptors.emplace_back(name, options);
+  std::vector<rocksdb::ColumnFamilyHandle*> families;
+  rocksdb::DB* opened = nullptr;
+  ASSERT_TRUE(rocksdb::DB::Open({}, directory, descriptors, &families, &opened).ok());
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  for (rocksdb::ColumnFamilyHandle* family : families) {
+    EXPECT_TRUE(db->CompactRange({}, family, nullptr, nullptr).ok());
+    EXPECT_TRUE(db->DestroyColumnFamilyHandle(family).ok());
+  }
+}
+
+// One level of files with one row each, "a", "b" and so on. Returns the path of the last one.
+std::string WriteFiles(const std::string& directory, int files) {
+  std::unique_ptr<OrderedKv> kv = OpenRocksKv(directory, {.background_jobs = 0}).value();
+  std::string last;
+  for (int file = 0; file < files; ++file) {
+    const std::unique_ptr<WriteBatch> batch = kv->NewBatch();
+    batch->Put(Family::kRevisions, std::string(1, static_cast<char>('a' + file)), "value");
+    EXPECT_TRUE(kv->Write(*batch).ok());
+    EXPECT_TRUE(kv->FlushAll().ok());
+    last = std::ranges::max(kv->Tables());
+  }
+  kv.reset();
+  MoveFilesDown(directory);
+  return last;
+}
+
+absl::Status StepIntoTheSecondFile(OrderedKv& kv, const KvSnapshot* snapshot) {
+  EXPECT_EQ(ValueOf(kv, Family::kRevisions, "a"), "value");  // Now it is in the cache.
+  const std::unique_ptr<Cursor> cursor = kv.NewCursor(Family::kRevisions, {}, snapshot);
+  int rows = 0;
+  for (cursor->Seek("a"); cursor->Valid(); cursor->Next()) ++rows;
+  EXPECT_EQ(rows, 1);
+  return cursor->status();
+}
+
+TEST(RocksKv, ACursorInMemoryDoesNotTakeAColdFileForTheEnd) {
+  const TempDirectory directory;
+  WriteFiles(directory.path(), 2);
+  const std::unique_ptr<OrderedKv> kv = OpenRocksKv(directory.path(), {.background_jobs = 0}).value();
+  EXPECT_EQ(StepIntoTheSecondFile(*kv, kv->NewSnapshotInMemory().get()), errors::TooMuchForNow());
+}
+
+TEST(RocksKv, ACursorDoesNotTakeADamagedFileForTheEnd) {
+  const TempDirectory directory;
+  ASSERT_TRUE(std::fstream(WriteFiles(directory.path(), 2)).seekp(3).put('!').good());
+  const std::unique_ptr<OrderedKv> kv = OpenRocksKv(directory.path(), {.background_jobs = 0}).value();
+  EXPECT_EQ(StepIntoTheSecondFile(*kv, nullptr).code(), absl::StatusCode::kDataLoss);
+}
+
+TEST(RocksKv, AReadInMemoryFindsNothingEmptyInAFileThatIsNotOpen) {
+  constexpr int kFiles = 20;  // It opens sixteen at the start.
+  const TempDirectory directory;
+  WriteFiles(directory.path(), kFiles);
+  const std::unique_ptr<OrderedKv> kv = OpenRocksKv(directory.path(), {.background_jobs = 0}).value();
+  const std::unique_ptr<KvSnapshot> in_memory = kv->NewSnapshotInMemory();
+  for (char key = 'a'; key < 'a' + kFiles; ++key) {
+    EXPECT_EQ(kv->Get(Family::kRevisions, {&key, 1}, in_memory.get()).status(), errors::TooMuchForNow())
+        << key;
+  }
+}
+
+TEST(RocksKv, CompactingAllRemovesWhatAReaderHadKeptInTheLowestLevel) {
+  const TempDirectory directory;
+  WriteFiles(directory.path(), 1);
+  const std::unique_ptr<OrderedKv> kv = OpenRocksKv(directory.path(), {}).value();
+  std::unique_ptr<KvSnapshot> reader = kv->NewSnapshot();
+  const std::unique_ptr<WriteBatch> batch = kv->NewBatch();
+  batch->Delete(Family::kRevisions, "a");
+  ASSERT_TRUE(kv->Write(*batch).ok());
+  std::atomic<bool> cancelled = false;
+  ASSERT_TRUE(kv->CompactAll(cancelled).ok());
+  const std::vector<std::string> before = kv->Tables();
+
+  reader.reset();
+  ASSERT_TRUE(kv->CompactAll(cancelled).ok());
+  for (const std::string& table : kv->Tables()) EXPECT_EQ(std::ranges::count(before, table), 0) << table;
+}
+
+}  // namespace
+}  // namespace cairn::kv::test

@@ -1,0 +1,48 @@
+#include "kv/store/rocksdb/rocks_log.h"
+
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include "kv/store/rocksdb/rocks_kv.h"
+#include "tests/kv/store/temp_directory.h"
+
+namespace cairn::kv {
+namespace {
+
+TEST(RocksLog, PassesOnWarningsAndErrorsOnly) {
+  std::vector<std::string> remarks;
+  const auto log = MakeRocksLog([&](std::string_view remark) { remarks.emplace_back(remark); });
+  rocksdb::Header(log, "options");
+  rocksdb::Info(log, "opened %d files", 3);
+  rocksdb::Warn(log, "slow: %d ms\n", 17);
+  rocksdb::Error(log, "%s", std::string(5000, 'x').c_str());
+  ASSERT_EQ(remarks.size(), 2U);
+  EXPECT_EQ(remarks[0], "slow: 17 ms");
+  EXPECT_EQ(remarks[1], std::string(1023, 'x'));
+}
+
+TEST(RocksLog, NobodyHasToListen) { rocksdb::Warn(MakeRocksLog({}), "slow"); }
+
+// A file of RocksDB's own that cannot grow, as on a full disk, would end the process.
+TEST(RocksLog, IsNoFileBesideTheData) {
+  const test::TempDirectory directory;
+  const std::string path = directory.path() + "/db";
+  {
+    ASSERT_TRUE(OpenRocksKv(path, {}).ok());
+  }
+  {
+    ASSERT_TRUE(OpenRocksKv(path, {}).ok());
+  }
+  {
+    ASSERT_TRUE(OpenRocksKvReadOnly(path, {}).ok());
+  }
+  for (const auto& file : std::filesystem::directory_iterator(path)) {
+    EXPECT_FALSE(file.path().filename().string().starts_with("LOG")) << file.path();
+  }
+}
+
+}  // namespace
+}  // namespace cairn::kv

@@ -1,0 +1,33 @@
+#include "kv/store/rocksdb/rocks_options.h"
+
+#include <gtest/gtest.h>
+#include <rocksdb/db.h>
+
+#include <memory>
+#include <string>
+
+#include "tests/eventually.h"
+#include "tests/kv/store/temp_directory.h"
+
+namespace cairn::kv::test {
+namespace {
+
+// There it would be rewritten with the next table that has deletions (ADR 20).
+TEST(RocksOptions, NoTableOfRevisionsWaitsAtLevelZeroForOthers) {
+  const TempDirectory directory;
+  const RocksHooks hooks;
+  const rocksdb::Options options(DatabaseOptions({}, hooks),
+                                 FamilyOptions(Family::kRevisions, {}, hooks, rocksdb::NewLRUCache(1 << 20)));
+  rocksdb::DB* opened = nullptr;
+  ASSERT_TRUE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  ASSERT_TRUE(db->Put({}, "key", "value").ok());
+  ASSERT_TRUE(db->Flush({}).ok());
+  EXPECT_TRUE(Eventually([&db] {
+    std::string tables;
+    return db->GetProperty(rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &tables) && tables == "0";
+  }));
+}
+
+}  // namespace
+}  // namespace cairn::kv::test
