@@ -1,7 +1,7 @@
 # Everything comes from Debian 12; nothing is vendored or downloaded.
 
 # gRPC, Protobuf and Abseil become part of each program: a request passes their functions and thread-local variables
-# thousands of times, and each costs less there than in a shared library (docs/perf-log.md, 2026-12-23). Sanitizers are told
+# thousands of times, and each costs less there than in a shared library (docs/optimizations.md). Sanitizers are told
 # to look away from shared libraries only (tests/tsan.supp).
 set(CAIRN_USE_ARCHIVES ON)
 if(CAIRN_SANITIZE OR CAIRN_FUZZERS)
@@ -33,7 +33,7 @@ if(CAIRN_SANITIZE MATCHES "thread")
   set(CAIRN_ROCKSDB RocksDB::rocksdb-shared)
 endif()
 # For programs under load: much is allocated by one thread and freed by another, which costs glibc's allocator dearly
-# (docs/perf-log.md). Sanitizers bring their own.
+# (docs/optimizations.md). Sanitizers bring their own.
 add_library(cairn_allocator INTERFACE)
 if(CAIRN_USE_ARCHIVES)
   find_library(CAIRN_TCMALLOC libtcmalloc_minimal.a REQUIRED)
