@@ -3,7 +3,8 @@ set(fuzz_log_sources log_records.cc ${CMAKE_SOURCE_DIR}/tests/raft/log/log_resea
     ${CMAKE_SOURCE_DIR}/tests/raft/log/log_script.cc)
 # The two parsers alone, not the API with gRPC and RocksDB behind it.
 set(fuzz_first_bytes_sources first_bytes.cc ${CMAKE_SOURCE_DIR}/kv/api/net/first_bytes.cc
-    ${CMAKE_SOURCE_DIR}/kv/api/http/http_request.cc)
+    ${CMAKE_SOURCE_DIR}/kv/api/http/http_parser.cc ${CMAKE_SOURCE_DIR}/kv/api/http/http_request.cc)
+find_package(Boost 1.81 CONFIG REQUIRED)
 set(fuzz_wire_sources wrapped_frame.cc ${CMAKE_SOURCE_DIR}/tests/raft/transport/random_frame.cc)
 # The codecs without the streams.
 foreach(source codec framing snapshot_codec wire_convert)
@@ -33,7 +34,7 @@ endfunction()
 cairn_fuzz_target(log_records kLogRecords SOURCES ${fuzz_log_sources} DEPS cairn_log cairn_sim_disk)
 cairn_fuzz_target(peer_messages kPeerMessages SOURCES peer_messages.cc ${fuzz_wire_sources} DEPS ${fuzz_wire_deps})
 cairn_fuzz_target(snapshot_chunks kSnapshotChunks SOURCES snapshot_chunks.cc ${fuzz_wire_sources} DEPS ${fuzz_wire_deps})
-cairn_fuzz_target(first_bytes kFirstBytes SOURCES ${fuzz_first_bytes_sources} DEPS cairn_base)
+cairn_fuzz_target(first_bytes kFirstBytes SOURCES ${fuzz_first_bytes_sources} DEPS cairn_base Boost::headers)
 cairn_fuzz_target(stored_bytes kStoredBytes SOURCES ${fuzz_stored_sources} DEPS ${fuzz_stored_deps})
 cairn_fuzz_target(backup_file kBackupFile SOURCES ${fuzz_backup_sources} ${CMAKE_SOURCE_DIR}/kv/store/store_home.cc
   DEPS ${fuzz_backup_deps})

@@ -1,13 +1,42 @@
-// The first bytes that a client sends: which protocol, and the head of an HTTP/1.1 request. However they are
-// cut into pieces, the answer is that for the whole.
+// The first bytes that a client sends: which protocol, and an HTTP/1.1 request. However they are
+// cut into pieces, the result is that for the whole.
 #include "kv/api/net/first_bytes.h"
 
-#include "kv/api/http/http_request.h"
+#include <algorithm>
+#include <optional>
+
+#include "kv/api/http/http_parser.h"
 #include "raft/base/assert.h"
 #include "tests/fuzz/target.h"
 
 namespace cairn::fuzz {
 namespace {
+
+// The body of the first request when the bytes arrive `step` at a time; nothing if it is incomplete or
+// refused.
+std::optional<std::string> ParseHttpInSteps(std::string_view bytes, std::size_t step) {
+  using Result = kv::api::HttpParser::Result;
+  constexpr std::size_t kBodyLimit = 100;
+  kv::api::HttpParser parser;
+  std::string input;
+  std::string body;
+  bool has_head = false;
+  Result result = Result::kMore;
+  for (std::size_t at = 0; at < bytes.size() && result == Result::kMore; at += step) {
+    input += bytes.substr(at, step);
+    if (!has_head) {
+      result = parser.ParseHead(input);
+      has_head = result == Result::kDone;
+    }
+    if (has_head) result = parser.ParseBody(input, body, kBodyLimit);
+    CAIRN_ASSERT(body.size() <= kBodyLimit, "a body of {} bytes", body.size());
+    if (result == Result::kMore) {
+      CAIRN_ASSERT(input.size() < kv::api::kMaxHttpHeadBytes, "{} bytes buffered", input.size());
+    }
+  }
+  if (result != Result::kDone) return std::nullopt;
+  return body;
+}
 
 bool RunFirstBytes(std::string_view bytes) {
   using kv::api::Protocol;
@@ -20,15 +49,9 @@ bool RunFirstBytes(std::string_view bytes) {
       CAIRN_ASSERT(part == whole, "settled after {} bytes, and differently", length);
   }
 
-  const kv::api::HttpParsed parsed = kv::api::ParseHttpHead(bytes);
-  const auto* head = std::get_if<kv::api::HttpHead>(&parsed);
-  if (head == nullptr) return whole == Protocol::kHttp2;
-  CAIRN_ASSERT(head->bytes <= bytes.size(), "a head of {} bytes in {}", head->bytes, bytes.size());
-  CAIRN_ASSERT(head->bytes <= kv::api::kMaxHttpHeadBytes, "a head of {} bytes", head->bytes);
-  CAIRN_ASSERT(head->request.body_bytes <= kv::api::kMaxHttpBodyBytes, "body={}", head->request.body_bytes);
-  const kv::api::HttpParsed alone = kv::api::ParseHttpHead(bytes.substr(0, head->bytes));
-  CAIRN_ASSERT(std::holds_alternative<kv::api::HttpHead>(alone), "the head alone is not a head");
-  return true;
+  const std::optional<std::string> body = ParseHttpInSteps(bytes, bytes.size());
+  CAIRN_ASSERT(body == ParseHttpInSteps(bytes, 1), "parsed differently byte by byte");
+  return body.has_value() || whole == Protocol::kHttp2;
 }
 
 std::vector<std::string> FirstBytesSeeds() {
@@ -36,6 +59,7 @@ std::vector<std::string> FirstBytesSeeds() {
       "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n",
       "GET /health?serializable=true&exclude=NO%53PACE HTTP/1.1\r\nHost: localhost:2379\r\n\r\n",
       "POST /v3/kv/range HTTP/1.1\r\nContent-Length: 17\r\nConnection: close\r\n\r\n{\"key\": \"Zm9v\"}\r\n",
+      "\r\nPUT / HTTP/1.1\nTransfer-Encoding: chunked\n\n2;a=\"b\"\r\n{}\r\n0\r\nA: b\r\n\r\n",
       "HEAD /metrics HTTP/1.0\r\nconnection: keep-alive\r\n\r\n",
       "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03"};
 }

@@ -71,8 +71,12 @@ void HttpRoutes::Handle(const HttpRequest& request, HttpServer::Respond respond)
                      path == "/readyz" || (livez && Contains(LivezChecks(), *livez)) ||
                      (readyz && Contains(ReadyzChecks(), *readyz));
   if (!known) return respond(NotFound());
-  if (request.method != "GET") {
-    return respond({.status = 405, .body = "Method Not Allowed\n", .headers = {{"Allow", "GET"}}});
+  // As in etcd, HEAD is allowed on /metrics only. The server omits the body.
+  const bool allows_head = path == "/metrics";
+  if (request.method != "GET" && !(allows_head && request.method == "HEAD")) {
+    return respond({.status = 405,
+                    .body = "Method Not Allowed\n",
+                    .headers = {{"Allow", allows_head ? "GET, HEAD" : "GET"}}});
   }
   if (path == "/version") return respond(Version());
   if (path == "/health") return Health(request, std::move(respond));

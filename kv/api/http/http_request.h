@@ -4,7 +4,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <variant>
 #include <vector>
 
 namespace cairn::kv::api {
@@ -21,7 +20,7 @@ struct HttpRequest {
   bool keep_alive = true;
   bool knows_chunks = true;       // HTTP/1.1.
   bool expects_continue = false;  // Sends its body only when it is told to.
-  bool chunked = false;           // Its body comes in chunks (HttpChunks).
+  bool chunked = false;           // Its body comes in chunks.
   std::size_t body_bytes = 0;     // Otherwise: follow the head.
 
   // Of the first with this name in small letters; empty if there is none.
@@ -30,17 +29,7 @@ struct HttpRequest {
   [[nodiscard]] std::vector<std::string> QueryValues(std::string_view name) const;
 };
 
-struct HttpNeedMore {};
-struct HttpBad {
-  int status = 400;  // What to answer before closing.
-};
-struct HttpHead {
-  HttpRequest request;
-  std::size_t bytes = 0;  // Of the head; the body follows.
-};
-using HttpParsed = std::variant<HttpNeedMore, HttpBad, HttpHead>;
-
-// Looks for one request head at the beginning of `bytes`. Pure, and safe for any bytes.
-HttpParsed ParseHttpHead(std::string_view bytes);
+// Sets `path` and `query` from the target of a request line. Safe for any bytes.
+void ParseHttpTarget(std::string_view target, HttpRequest& request);
 
 }  // namespace cairn::kv::api

@@ -1,69 +1,42 @@
 #include "kv/api/http/http_response.h"
 
-#include <fmt/format.h>
+#include <boost/beast/core/buffers_to_string.hpp>
+#include <boost/beast/http/fields.hpp>
+#include <boost/beast/http/message.hpp>
+#include <boost/beast/http/status.hpp>
 
 namespace cairn::kv::api {
 
 std::string_view HttpReason(int status) {
-  switch (status) {
-    case 200:
-      return "OK";
-    case 400:
-      return "Bad Request";
-    case 401:
-      return "Unauthorized";
-    case 403:
-      return "Forbidden";
-    case 404:
-      return "Not Found";
-    case 405:
-      return "Method Not Allowed";
-    case 409:
-      return "Conflict";
-    case 411:
-      return "Length Required";
-    case 413:
-      return "Content Too Large";
-    case 421:
-      return "Misdirected Request";
-    case 429:
-      return "Too Many Requests";
-    case 431:
-      return "Request Header Fields Too Large";
-    case 499:
-      return "Client Closed Request";
-    case 500:
-      return "Internal Server Error";
-    case 501:
-      return "Not Implemented";
-    case 503:
-      return "Service Unavailable";
-    case 504:
-      return "Gateway Timeout";
-    case 505:
-      return "HTTP Version Not Supported";
-    default:
-      return "Error";
-  }
+  namespace http = boost::beast::http;
+  if (status == 499) return "Client Closed Request";  // gRPC's CANCELLED; not a registered status.
+  const http::status known = http::int_to_status(static_cast<unsigned>(status));
+  if (known == http::status::unknown) return "Error";
+  return http::obsolete_reason(known);
 }
 
-std::string EncodeHttpHead(const HttpResponse& response, HttpFraming framing, bool keep_alive,
-                           std::string_view allowed_origin) {
-  std::string out = fmt::format("HTTP/1.1 {} {}\r\nContent-Type: {}\r\n", response.status,
-                                HttpReason(response.status), response.content_type);
-  if (framing == HttpFraming::kLength) out += fmt::format("Content-Length: {}\r\n", response.body.size());
-  if (framing == HttpFraming::kChunked) out += "Transfer-Encoding: chunked\r\n";
-  if (!allowed_origin.empty()) {
-    out += fmt::format(
-        "Access-Control-Allow-Methods: POST, GET, OPTIONS, PUT, DELETE\r\n"
-        "Access-Control-Allow-Origin: {}\r\n"
-        "Access-Control-Allow-Headers: accept, content-type, authorization\r\n",
-        allowed_origin);
+std::string EncodeHttpHead(const HttpResponse& response, HttpFraming framing,
+                           const HttpResponseContext& context) {
+  namespace http = boost::beast::http;
+  using http::field;
+  http::response_header<> head;
+  head.reason(HttpReason(response.status));
+  head.set(field::content_type, response.content_type);
+  if (framing == HttpFraming::kLength) head.set(field::content_length, std::to_string(response.body.size()));
+  if (framing == HttpFraming::kChunked) head.set(field::transfer_encoding, "chunked");
+  if (!context.allowed_origin.empty()) {
+    head.set(field::access_control_allow_methods, "POST, GET, OPTIONS, PUT, DELETE");
+    head.set(field::access_control_allow_origin, context.allowed_origin);
+    head.set(field::access_control_allow_headers, "accept, content-type, authorization");
   }
-  for (const auto& [name, value] : response.headers) out += fmt::format("{}: {}\r\n", name, value);
-  if (!keep_alive || framing == HttpFraming::kClose) out += "Connection: close\r\n";
-  out += "\r\n";
-  return out;
+  for (const auto& [name, value] : response.headers) head.insert(name, value);
+  if (!context.keep_alive) {
+    head.set(field::connection, "close");
+  } else if (!context.http_1_1) {
+    head.set(field::connection, "keep-alive");  // An HTTP/1.0 client would otherwise wait for the close.
+  }
+  const http::fields::writer writer(head, head.version(), static_cast<unsigned>(response.status));
+  return boost::beast::buffers_to_string(writer.get());
 }
 
 }  // namespace cairn::kv::api

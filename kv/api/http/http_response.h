@@ -28,9 +28,16 @@ enum class HttpFraming : std::uint8_t {
   kClose,    // By the end of the connection: for clients that know no chunks.
 };
 
-// Status line and headers, with the empty line. The body, if its length is to be told, is the response's.
-// `allowed_origin` as HttpAccess::AllowedOrigin() gives it.
-std::string EncodeHttpHead(const HttpResponse& response, HttpFraming framing, bool keep_alive,
-                           std::string_view allowed_origin);
+// What a request determines about its response.
+struct HttpResponseContext {
+  bool http_1_1 = true;
+  bool keep_alive = false;
+  bool head_only = false;           // The method is HEAD.
+  std::string allowed_origin = {};  // From HttpAccess::AllowedOrigin().
+};
+
+// Status line and headers, with the empty line. Content-Length is the size of `response.body`.
+std::string EncodeHttpHead(const HttpResponse& response, HttpFraming framing,
+                           const HttpResponseContext& context);
 
 }  // namespace cairn::kv::api

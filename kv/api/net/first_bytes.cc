@@ -1,5 +1,7 @@
 #include "kv/api/net/first_bytes.h"
 
+#include <algorithm>
+
 namespace cairn::kv::api {
 namespace {
 
@@ -15,9 +17,14 @@ constexpr std::string_view kHttpMethods[] = {"GET ",     "HEAD ",    "POST ",  "
 Protocol ClassifyFirstBytes(std::string_view bytes) {
   if (bytes.starts_with(kHttp2Preface)) return Protocol::kHttp2;
   if (kHttp2Preface.starts_with(bytes)) return Protocol::kNeedMore;
+  // Empty lines may precede a request (RFC 9112 §2.2). If they use up the bytes that we look at, the HTTP
+  // server checks the rest.
+  const Protocol undecided = bytes.size() < kFirstBytesNeeded ? Protocol::kNeedMore : Protocol::kHttp1;
+  bytes = bytes.substr(0, kFirstBytesNeeded);
+  bytes.remove_prefix(std::min(bytes.find_first_not_of("\r\n"), bytes.size()));
   for (const std::string_view method : kHttpMethods) {
     if (bytes.starts_with(method)) return Protocol::kHttp1;
-    if (method.starts_with(bytes)) return Protocol::kNeedMore;
+    if (method.starts_with(bytes)) return undecided;
   }
   return Protocol::kUnknown;
 }

@@ -11,7 +11,7 @@ namespace cairn::kv::api {
 enum class Protocol : std::uint8_t {
   kNeedMore,  // Every protocol we know is still possible; never for kFirstBytesNeeded bytes or more.
   kHttp2,     // The whole connection preface (RFC 9113, 3.4) is there.
-  kHttp1,     // A request method and the space after it.
+  kHttp1,     // A request method and the space after it, possibly after empty lines.
   kUnknown,   // Neither: TLS, another protocol, noise.
 };
 

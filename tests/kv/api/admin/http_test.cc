@@ -179,6 +179,35 @@ TEST_F(Http, OtherPathsAndMethodsAreRefused) {
   EXPECT_NE(answer.find("Allow: GET\r\n"), std::string::npos);
 }
 
+TEST_F(Http, HeadIsAllowedOnMetricsAndNeverGetsABody) {
+  Start();
+  EXPECT_EQ(StatusOf(HttpGet(port_, "/metrics", "HEAD")), 200);
+  EXPECT_EQ(StatusOf(HttpGet(port_, "/health", "HEAD")), 405);
+  for (const std::string path : {"/metrics", "/health", "/nowhere", "/v3/kv/range"}) {
+    EXPECT_TRUE(HttpGet(port_, path, "HEAD").ends_with("\r\n\r\n")) << path;
+  }
+}
+
+TEST_F(Http, TheFirstRequestMayFollowAnEmptyLineAndUseBareLf) {
+  Start();
+  RawClient client(port_);
+  client.Send("\r\nGET /livez HTTP/1.1\nHost: test\n\n");
+  EXPECT_EQ(StatusOf(client.ReadUntil("ok\n")), 200);
+}
+
+TEST_F(Http, HundredsOfIdleConnectionsStayUsableByDefault) {
+  Start();
+  std::vector<std::unique_ptr<RawClient>> clients(300);
+  for (int round = 0; round < 2; ++round) {
+    for (auto& client : clients) {
+      if (client == nullptr) client = std::make_unique<RawClient>(port_);
+      client->Forget();
+      client->Send("GET /livez HTTP/1.1\r\n\r\n");
+      ASSERT_TRUE(client->ReadUntil("ok\n").ends_with("ok\n")) << "round " << round;
+    }
+  }
+}
+
 TEST_F(Http, OneConnectionServesManyRequests) {
   Start();
   RawClient client(port_);

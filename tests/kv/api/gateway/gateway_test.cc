@@ -258,7 +258,7 @@ TEST_F(GatewayTest, IsCountedAsTheRpcThatItIs) {
 TEST_F(GatewayTest, ProbesAreAnsweredWhileManyRequestsWait) {
   group_->Hold();
   std::vector<std::unique_ptr<RawClient>> waiting;
-  for (int i = 0; i < 300; ++i) {  // More than there may be connections of probes.
+  for (int i = 0; i < 300; ++i) {
     waiting.push_back(std::make_unique<RawClient>(port()));
     waiting.back()->Send("POST /v3/kv/put HTTP/1.1\r\nContent-Length: 14\r\n\r\n{\"key\":\"Zm9v\"}");
   }

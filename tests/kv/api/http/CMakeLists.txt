@@ -1,3 +1,3 @@
 cairn_test(kv_http_test
-  SOURCES http_chunks_test.cc http_request_test.cc
-  DEPS cairn_api_http cairn_raw_client)
+  SOURCES http_parser_test.cc http_server_test.cc
+  DEPS cairn_api_http)

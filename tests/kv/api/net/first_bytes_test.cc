@@ -38,6 +38,15 @@ TEST(FirstBytes, MethodsOfHttp1) {
   }
 }
 
+TEST(FirstBytes, EmptyLinesMayPrecedeHttp1Only) {
+  EXPECT_EQ(ClassifyFirstBytes("\r\n"), Protocol::kNeedMore);
+  EXPECT_EQ(ClassifyFirstBytes("\r\nGET /"), Protocol::kHttp1);
+  for (std::size_t lines = 1; lines < 2 * kFirstBytesNeeded; ++lines) {
+    EXPECT_EQ(ClassifyFirstBytes(std::string(lines, '\n') + "GET /"), Protocol::kHttp1) << lines;
+  }
+  EXPECT_EQ(ClassifyFirstBytes("\r\n" + std::string(kPreface)), Protocol::kUnknown);
+}
+
 TEST(FirstBytes, TlsAndNoiseAreUnknown) {
   EXPECT_EQ(ClassifyFirstBytes("\x16\x03\x01\x02"), Protocol::kUnknown);
   EXPECT_EQ(ClassifyFirstBytes("SSH-2.0-OpenSSH\r\n"), Protocol::kUnknown);

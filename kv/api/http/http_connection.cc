@@ -1,0 +1,339 @@
+#include "kv/api/http/http_connection.h"
+
+#include <fmt/format.h>
+#include <poll.h>
+
+#include <algorithm>
+#include <array>
+#include <tuple>
+#include <utility>
+
+#include "raft/base/assert.h"
+
+namespace cairn::kv::api {
+namespace {
+
+constexpr std::size_t kHttpReadBytes = 16 << 10;
+constexpr std::size_t kMaxDiscardedBodyBytes = 64 << 10;
+constexpr std::size_t kWriteProgressBytes = 1 << 20;  // Restarts the write timeout.
+constexpr std::chrono::seconds kLingerTimeout{2};
+constexpr std::chrono::milliseconds kDisconnectPollInterval{250};
+
+}  // namespace
+
+void HttpConnection::Start(UniqueFd socket, std::string first_bytes) {
+  ErrorCode error;
+  // Asio needs the address family only to open sockets.
+  socket_.assign(boost::asio::generic::stream_protocol(AF_UNSPEC, 0), socket.get(), error);
+  if (error) return;
+  std::ignore = socket.release();
+  socket_.non_blocking(true, error);
+  if (error) return;
+  position_ = shared_.table.Insert(shared_from_this());
+  input_ = std::move(first_bytes);
+  SetTimeout(shared_.options.read_deadline);
+  ProcessInput();
+}
+
+void HttpConnection::Close() {
+  if (std::exchange(state_, State::kClosed) == State::kClosed) return;
+  const auto self = shared_from_this();  // The table may hold the last reference.
+  shared_.table.Remove(position_);
+  body_ = {};
+  keep_.reset();
+  ErrorCode ignored;
+  socket_.close(ignored);
+  timeout_.cancel();
+  disconnect_poll_.cancel();
+  if (on_gone_) std::exchange(on_gone_, nullptr)();
+}
+
+// Waits for readiness instead of starting a read, so that an idle connection needs no buffer.
+void HttpConnection::AwaitReadable() {
+  if (std::exchange(awaiting_readable_, true)) return;
+  socket_.async_wait(boost::asio::socket_base::wait_read,
+                     [self = shared_from_this()](const ErrorCode& error) {
+                       self->awaiting_readable_ = false;
+                       if (error || self->state_ == State::kClosed) return self->Close();
+                       self->OnReadable();
+                     });
+}
+
+void HttpConnection::OnReadable() {
+  if (taken_over_ || state_ == State::kStreaming) return CheckForDisconnect();
+  if (!IsReading() && state_ != State::kLingering) return;  // OnFlushed() resumes reading.
+  std::array<char, kHttpReadBytes> buffer;
+  ErrorCode error;
+  const std::size_t bytes = socket_.read_some(boost::asio::buffer(buffer), error);
+  if (error == boost::asio::error::would_block) return AwaitReadable();
+  if (error) return Close();
+  if (state_ == State::kLingering) return AwaitReadable();
+  input_.append(buffer.data(), bytes);
+  ProcessInput();
+}
+
+// A half-close counts as a disconnect, as in Go's HTTP server.
+void HttpConnection::CheckForDisconnect() {
+  pollfd status{.fd = socket_.native_handle(), .events = POLLIN | POLLRDHUP, .revents = 0};
+  if (::poll(&status, 1, 0) <= 0) return AwaitReadable();
+  if (status.revents != POLLIN) return Close();
+  // Pipelined input keeps the socket readable, and Asio cannot wait for a disconnect alone.
+  disconnect_poll_.expires_after(kDisconnectPollInterval);
+  disconnect_poll_.async_wait([self = shared_from_this()](const ErrorCode& error) {
+    if (!error && self->state_ != State::kClosed) self->AwaitReadable();
+  });
+}
+
+void HttpConnection::ProcessInput() {
+  if (state_ != State::kReadingBody) ReadHead();
+  if (state_ == State::kReadingBody) ReadBody();
+  if (input_.empty()) input_.shrink_to_fit();
+  if (IsReading()) AwaitReadable();
+  UpdateTable();
+}
+
+void HttpConnection::ReadHead() {
+  const std::size_t discarded = std::min(discard_bytes_, input_.size());
+  input_.erase(0, discarded);
+  discard_bytes_ -= discarded;
+  if (input_.empty()) return;
+  if (!parser_) parser_.emplace();
+  const HttpParser::Result result = parser_->ParseHead(input_);
+  if (result == HttpParser::Result::kMore) {
+    if (input_.empty()) return parser_.reset();  // Empty lines do not begin a request.
+    if (std::exchange(state_, State::kReadingHead) == State::kIdle) SetTimeout(shared_.options.read_deadline);
+    return;
+  }
+  ++request_number_;
+  response_ = {.head_only = parser_->is_head_method()};
+  if (result == HttpParser::Result::kBad) return Refuse(parser_->error_status());
+  StartRequest();
+}
+
+void HttpConnection::StartRequest() {
+  const HttpServer::Options& options = shared_.options;
+  const HttpRequest& request = parser_->request();
+  if (!options.access.AllowsHost(request)) return Refuse(421);
+  response_.http_1_1 = request.knows_chunks;
+  response_.keep_alive = request.keep_alive;
+  response_.allowed_origin = options.access.AllowedOrigin(request);
+  const bool awaits_continue =
+      request.expects_continue && (request.chunked || input_.size() < request.body_bytes);
+  if (!options.keeps_body || !options.keeps_body(request)) {
+    if (request.chunked) return Refuse(411);
+    if (request.body_bytes > kMaxDiscardedBodyBytes) return Refuse(413);
+    // The client may or may not send the body now, so the start of the next request is unknown.
+    if (awaits_continue) response_.keep_alive = false;
+    discard_bytes_ = request.body_bytes;
+    return CallHandler();
+  }
+  if (request.body_bytes > options.max_body_bytes) return RefuseBody(HttpBody::Refused::kTooLarge);
+  if (*shared_.bodies_bytes + request.body_bytes > options.max_all_bodies_bytes) {
+    return RefuseBody(HttpBody::Refused::kNoRoom);
+  }
+  state_ = State::kReadingBody;
+  SetTimeout(options.body_deadline);
+  if (awaits_continue) {
+    output_.emplace_back("HTTP/1.1 100 Continue\r\n\r\n");
+    WriteSome();
+  }
+}
+
+void HttpConnection::ReadBody() {
+  const HttpParser::Result result = parser_->ParseBody(input_, body_.bytes, shared_.options.max_body_bytes);
+  if (result == HttpParser::Result::kBad) return Refuse(parser_->error_status());
+  if (result == HttpParser::Result::kBodyTooLarge) return RefuseBody(HttpBody::Refused::kTooLarge);
+  if (!MaybeReserveBody()) return RefuseBody(HttpBody::Refused::kNoRoom);
+  if (result == HttpParser::Result::kDone) CallHandler();
+}
+
+// Only received bytes count, so that announcing a large body does not use up the budget.
+bool HttpConnection::MaybeReserveBody() {
+  const std::size_t bytes = body_.bytes.size();
+  body_.reservation.reset();
+  if (*shared_.bodies_bytes + bytes > shared_.options.max_all_bodies_bytes) return false;
+  *shared_.bodies_bytes += bytes;
+  body_.reservation = {nullptr, [all = shared_.bodies_bytes, bytes](const void* /*none*/) { *all -= bytes; }};
+  return true;
+}
+
+void HttpConnection::Refuse(int status) {
+  response_.keep_alive = false;
+  parser_.reset();
+  std::ignore = std::exchange(body_, {});  // Assignment would keep the string's capacity.
+  state_ = State::kHandling;
+  Respond({.status = status, .body = std::string(HttpReason(status)) + "\n", .headers = {}});
+}
+
+void HttpConnection::RefuseBody(HttpBody::Refused reason) {
+  response_.keep_alive = false;
+  body_ = {.refused = reason, .bytes = ""};
+  CallHandler();
+}
+
+void HttpConnection::CallHandler() {
+  state_ = State::kHandling;
+  SetTimeout(shared_.options.handler_deadline);
+  shared_.handler(parser_->request(), std::exchange(body_, {}),
+                  HttpServer::Exchange(shared_.inbox, weak_from_this(), request_number_));
+  parser_.reset();
+}
+
+void HttpConnection::TakeOver(absl::AnyInvocable<void()> on_gone) {
+  CAIRN_ASSERT(state_ == State::kHandling, "taken over outside the handler");
+  CAIRN_ASSERT(!taken_over_, "taken over twice");
+  taken_over_ = true;
+  on_gone_ = std::move(on_gone);
+  ClearTimeout();
+  AwaitReadable();
+}
+
+void HttpConnection::Respond(HttpResponse response) {
+  if (state_ != State::kHandling) return;
+  StartFinishing();
+  keep_ = std::move(response.keep);
+  output_.push_back(EncodeHttpHead(response, HttpFraming::kLength, response_));
+  if (!response_.head_only) output_.push_back(std::move(response.body));
+  Flush();
+}
+
+void HttpConnection::Begin(const HttpResponse& head) {
+  if (state_ != State::kHandling) return;
+  state_ = State::kStreaming;
+  if (!response_.http_1_1) response_.keep_alive = false;
+  const HttpFraming framing = response_.http_1_1 ? HttpFraming::kChunked : HttpFraming::kClose;
+  output_.push_back(EncodeHttpHead(head, framing, response_));
+  AwaitReadable();
+  Flush();
+}
+
+void HttpConnection::Write(std::string piece, std::shared_ptr<const void> keep,
+                           absl::AnyInvocable<void()> on_written) {
+  if (state_ != State::kStreaming) return;
+  QueuePiece(std::move(piece));
+  keep_ = std::move(keep);
+  on_written_ = std::move(on_written);
+  Flush();
+}
+
+void HttpConnection::End(std::string last_piece) {
+  if (state_ != State::kStreaming) return;
+  StartFinishing();
+  QueuePiece(std::move(last_piece));
+  if (response_.http_1_1 && !response_.head_only) output_.emplace_back("0\r\n\r\n");
+  Flush();
+}
+
+void HttpConnection::StartFinishing() {
+  state_ = State::kFinishing;
+  on_gone_ = nullptr;
+  on_written_ = nullptr;
+  // The connection counts against the limit again.
+  if (std::exchange(taken_over_, false) && shared_.table.IsFull()) response_.keep_alive = false;
+}
+
+void HttpConnection::QueuePiece(std::string piece) {
+  if (piece.empty() || response_.head_only) return;  // An empty chunk would end the body.
+  if (response_.http_1_1) output_.push_back(fmt::format("{:x}\r\n", piece.size()));
+  output_.push_back(std::move(piece));
+  if (response_.http_1_1) output_.emplace_back("\r\n");
+}
+
+void HttpConnection::Flush() {
+  SetWriteTimeout();
+  UpdateTable();
+  WriteSome();
+}
+
+// Asio completes an empty write too, so every Flush() leads to OnFlushed().
+void HttpConnection::WriteSome() {
+  if (std::exchange(write_in_flight_, true)) return;
+  std::array<boost::asio::const_buffer, 8> buffers;
+  auto part = output_.cbegin();
+  for (std::size_t i = 0; i < buffers.size() && part != output_.cend(); ++i, ++part) {
+    buffers[i] = boost::asio::buffer(*part);
+  }
+  if (written_bytes_ > 0) buffers[0] += written_bytes_;
+  socket_.async_write_some(buffers, [self = shared_from_this()](const ErrorCode& error, std::size_t bytes) {
+    self->write_in_flight_ = false;
+    if (error || self->state_ == State::kClosed) return self->Close();
+    self->OnWritten(bytes);
+  });
+}
+
+void HttpConnection::OnWritten(std::size_t bytes) {
+  written_bytes_ += bytes;
+  while (!output_.empty() && written_bytes_ >= output_.front().size()) {
+    written_bytes_ -= output_.front().size();
+    output_.pop_front();
+  }
+  if (output_.empty()) return OnFlushed();
+  progress_bytes_ += bytes;
+  if (progress_bytes_ >= kWriteProgressBytes) SetWriteTimeout();
+  WriteSome();
+}
+
+void HttpConnection::OnFlushed() {
+  keep_.reset();
+  if (state_ == State::kStreaming) {
+    ClearTimeout();
+    UpdateTable();
+    if (on_written_) std::exchange(on_written_, nullptr)();
+    return;
+  }
+  if (state_ != State::kFinishing) return;  // It was "100 Continue".
+  if (response_.keep_alive) {
+    state_ = State::kIdle;
+    SetTimeout(shared_.options.idle_timeout);
+    return ProcessInput();
+  }
+  // RFC 9112 §9.6: closing with unread input resets the connection, and the client may lose the response.
+  ErrorCode ignored;
+  socket_.shutdown(boost::asio::socket_base::shutdown_send, ignored);
+  state_ = State::kLingering;
+  SetTimeout(kLingerTimeout);
+  UpdateTable();
+  AwaitReadable();
+}
+
+void HttpConnection::SetTimeout(std::chrono::milliseconds timeout) {
+  timeout_.expires_after(timeout);
+  timeout_.async_wait([self = shared_from_this()](const ErrorCode& error) {
+    // The timer may have been set again after this completion was queued.
+    if (!error && self->timeout_.expiry() <= std::chrono::steady_clock::now()) self->Close();
+  });
+}
+
+void HttpConnection::ClearTimeout() { timeout_.expires_at(std::chrono::steady_clock::time_point::max()); }
+
+void HttpConnection::SetWriteTimeout() {
+  const HttpServer::Options& options = shared_.options;
+  progress_bytes_ = 0;
+  if (OutputBytes() - written_bytes_ >= options.large_bytes) return SetTimeout(options.large_write_deadline);
+  if (state_ == State::kStreaming) return ClearTimeout();
+  SetTimeout(options.write_deadline);
+}
+
+void HttpConnection::UpdateTable() {
+  using Group = HttpConnectionTable::Group;
+  Group group = taken_over_ ? Group::kTakenOver : Group::kBusy;
+  if (state_ == State::kIdle || state_ == State::kReadingHead || state_ == State::kLingering)
+    group = Group::kIdle;
+  std::size_t bytes = input_.empty() ? 0 : input_.capacity();
+  if (parser_) bytes += parser_->buffered_bytes();
+  // Output with `keep` counts in the handler's budget. It may own a null pointer, hence use_count().
+  if (keep_.use_count() == 0) bytes += OutputBytes();
+  shared_.table.Update(position_, group, bytes);
+}
+
+bool HttpConnection::IsReading() const {
+  return state_ == State::kIdle || state_ == State::kReadingHead || state_ == State::kReadingBody;
+}
+
+std::size_t HttpConnection::OutputBytes() const {
+  std::size_t bytes = 0;
+  for (const std::string& part : output_) bytes += part.size();
+  return bytes;
+}
+
+}  // namespace cairn::kv::api

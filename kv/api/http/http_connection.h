@@ -1,0 +1,120 @@
+#pragma once
+
+#include <absl/functional/any_invocable.h>
+
+#include <atomic>
+#include <boost/asio/generic/stream_protocol.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "kv/api/http/http_connection_table.h"
+#include "kv/api/http/http_parser.h"
+#include "kv/api/http/http_server.h"
+
+namespace cairn::kv::api {
+
+// One client connection: reads a request, calls the handler, writes the response, and repeats. Used on the
+// server's thread only. Internal to kv/api/http.
+class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
+ public:
+  // Common to the connections of one server; outlives them.
+  struct Shared {
+    const HttpServer::Options options;
+    const HttpServer::Handler handler;
+    const std::shared_ptr<HttpInbox> inbox;
+    HttpConnectionTable table{options.max_connections, options.max_buffered_bytes};
+    // Shared with every HttpBody::reservation, which any thread may release.
+    const std::shared_ptr<std::atomic<std::size_t>> bodies_bytes =
+        std::make_shared<std::atomic<std::size_t>>(0);
+  };
+
+  HttpConnection(boost::asio::io_context& io, Shared& shared)
+      : shared_(shared), socket_(io), timeout_(io), disconnect_poll_(io) {}
+
+  // Joins the table, which keeps the connection alive until Close().
+  void Start(UniqueFd socket, std::string first_bytes);
+  void Close();
+
+  // As in HttpServer::Exchange.
+  void TakeOver(absl::AnyInvocable<void()> on_gone);
+  void Respond(HttpResponse response);
+  void Begin(const HttpResponse& head);
+  void Write(std::string piece, std::shared_ptr<const void> keep, absl::AnyInvocable<void()> on_written);
+  void End(std::string last_piece);
+
+  [[nodiscard]] std::uint64_t request_number() const { return request_number_; }
+  [[nodiscard]] bool is_finishing_response() const { return state_ == State::kFinishing; }
+
+ private:
+  using ErrorCode = boost::system::error_code;
+  enum class State : std::uint8_t {
+    kIdle,  // Between requests.
+    kReadingHead,
+    kReadingBody,
+    kHandling,   // The handler has not begun its response.
+    kStreaming,  // Between Begin() and End().
+    kFinishing,  // The rest of the response is in output_.
+    kLingering,  // After the last response; input is discarded.
+    kClosed,
+  };
+
+  void AwaitReadable();
+  void OnReadable();
+  void CheckForDisconnect();
+  void ProcessInput();
+  void ReadHead();
+  void StartRequest();
+  void ReadBody();
+  [[nodiscard]] bool MaybeReserveBody();
+  // After either, the connection closes with the response. RefuseBody() leaves the response to the handler.
+  void Refuse(int status);
+  void RefuseBody(HttpBody::Refused reason);
+  void CallHandler();
+
+  void StartFinishing();
+  void QueuePiece(std::string piece);
+  void Flush();
+  void WriteSome();
+  void OnWritten(std::size_t bytes);
+  void OnFlushed();
+
+  void SetTimeout(std::chrono::milliseconds timeout);
+  void ClearTimeout();
+  void SetWriteTimeout();
+  void UpdateTable();
+  [[nodiscard]] bool IsReading() const;
+  [[nodiscard]] std::size_t OutputBytes() const;
+
+  Shared& shared_;
+  HttpConnectionTable::Position position_;
+  boost::asio::generic::stream_protocol::socket socket_;
+  boost::asio::steady_timer timeout_;
+  boost::asio::steady_timer disconnect_poll_;
+  State state_ = State::kReadingHead;
+  std::uint64_t request_number_ = 0;
+  bool taken_over_ = false;
+  absl::AnyInvocable<void()> on_gone_;
+
+  bool awaiting_readable_ = false;
+  std::string input_;
+  std::size_t discard_bytes_ = 0;     // The rest of a body that the handler does not want.
+  std::optional<HttpParser> parser_;  // Only while a request is being read.
+  HttpBody body_;
+
+  bool write_in_flight_ = false;
+  HttpResponseContext response_;
+  std::list<std::string> output_;     // A list, because the write in flight points into its elements.
+  std::size_t written_bytes_ = 0;     // Of output_.front().
+  std::size_t progress_bytes_ = 0;    // Written since the timeout was set.
+  std::shared_ptr<const void> keep_;  // Until output_ is empty.
+  absl::AnyInvocable<void()> on_written_;
+};
+
+}  // namespace cairn::kv::api
