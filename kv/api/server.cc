@@ -55,7 +55,9 @@ class OnePortServer final : public ApiServer {
   }
 
   absl::Status Start() {
-    CAIRN_ASSIGN_OR_RETURN(acceptor_, Acceptor::Bind(AcceptorOptions(backend_.options.listen)));
+    Acceptor::Options clients = AcceptorOptions(backend_.options.listen);
+    clients.tls_threads = std::clamp(std::thread::hardware_concurrency() / 4, 1U, 8U);
+    CAIRN_ASSIGN_OR_RETURN(acceptor_, Acceptor::Bind(std::move(clients)));
     if (!backend_.options.listen_probes.empty()) {
       CAIRN_ASSIGN_OR_RETURN(probes_,
                              ProbePort::Start(backend_, AcceptorOptions(backend_.options.listen_probes)));
@@ -108,7 +110,7 @@ class OnePortServer final : public ApiServer {
     if (gateway_) gateway_->Stop();
     if (http_) http_->Stop();
     probes_.reset();
-    if (grpc_) grpc_->Shutdown(acceptor_->ports());
+    if (grpc_) grpc_->Shutdown(*acceptor_);
   }
 
  private:
@@ -127,7 +129,10 @@ class OnePortServer final : public ApiServer {
     const ApiOptions& options = backend_.options;
     HttpServer::Options http;
     http.access = {.hosts = options.http_hosts, .origins = options.http_origins};
-    http.max_connections = options.max_http_connections;
+    // Idle ones must leave descriptors for gRPC clients; with TLS each takes three.
+    http.max_connections =
+        std::min(options.max_http_connections,
+                 std::max<std::size_t>(384, static_cast<std::size_t>(MaxDescriptor()) / 6));
     if (options.gateway) http.keeps_body = &IsForGateway;
     // A message up to twice the limit is refused by the service, with its words; base64 is a third longer.
     http.max_body_bytes = 2 * options.receive_limit() / 3 * 4 + (64 << 10);

@@ -51,9 +51,9 @@ bool WasNotTaken(const absl::Status& status) {
 
 // To the first of the member's addresses that answers; null if none does. Not all need be reachable from
 // here.
-std::shared_ptr<grpc::Channel> Connect(const MemberInfo& member) {
+std::shared_ptr<grpc::Channel> Connect(const MemberInfo& member, const raft::TlsCredentialsFor& tls) {
   for (const std::string& url : member.peer_urls) {
-    const absl::StatusOr<std::shared_ptr<grpc::Channel>> channel = DialMember(url);
+    const absl::StatusOr<std::shared_ptr<grpc::Channel>> channel = DialMember(url, tls);
     if (channel.ok() && (*channel)->WaitForConnected(std::chrono::system_clock::now() + kToConnect)) {
       return *channel;
     }
@@ -208,7 +208,8 @@ absl::StatusOr<v1::MemberChanged> MemberChanges::AskLeader(raft::NodeId leader,
                                                            absl::Time deadline) {
   const std::shared_ptr<const Members> members = members_();
   const MemberInfo* const member = members->Find(leader);
-  const std::shared_ptr<grpc::Channel> channel = member == nullptr ? nullptr : Connect(*member);
+  const std::shared_ptr<grpc::Channel> channel =
+      member == nullptr ? nullptr : Connect(*member, options_.tls_credentials);
   if (channel == nullptr) return errors::NotLeader();  // Nobody was asked anything: look again.
   const auto stub = v1::MemberChanges::NewStub(channel);
   grpc::ClientContext context;

@@ -16,6 +16,7 @@
 #include "cairn/member_changes.pb.h"
 #include "kv/model/member.h"
 #include "raft/replica/group.h"
+#include "raft/transport/peer_url.h"
 
 namespace grpc {
 class ClientContext;
@@ -32,6 +33,7 @@ class MemberChanges {
  public:
   struct Options {
     std::size_t max_learners;  // That stay learners.
+    raft::TlsCredentialsFor tls_credentials = nullptr;
   };
   // `group` and what `members` needs outlive this, and this outlives what it has asked of the group
   // (Group::Stop).

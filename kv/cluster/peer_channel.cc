@@ -5,15 +5,17 @@
 #include <grpcpp/support/channel_arguments.h>
 
 #include "raft/base/status.h"
+#include "raft/transport/channel.h"
 #include "raft/transport/peer_url.h"
 
 namespace cairn::kv {
 
-absl::StatusOr<std::shared_ptr<grpc::Channel>> DialMember(const std::string& peer_url) {
+absl::StatusOr<std::shared_ptr<grpc::Channel>> DialMember(const std::string& peer_url,
+                                                          const raft::TlsCredentialsFor& tls) {
   CAIRN_ASSIGN_OR_RETURN(const raft::PeerUrl url, raft::ParsePeerUrl(peer_url));
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // Members do not talk through a web proxy.
-  return grpc::CreateCustomChannel(url.host_and_port(), grpc::InsecureChannelCredentials(), arguments);
+  return grpc::CreateCustomChannel(url.host_and_port(), raft::CredentialsOf(url, tls), arguments);
 }
 
 }  // namespace cairn::kv

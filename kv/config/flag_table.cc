@@ -5,8 +5,6 @@
 namespace cairn::node {
 namespace {
 
-constexpr std::string_view kNoTls =
-    "cairn does not encrypt connections yet, and would serve in the clear what was meant to be protected";
 constexpr std::string_view kNoDiscovery = "members are named by --initial-cluster only";
 
 using enum FlagKind;
@@ -14,36 +12,71 @@ using enum FlagKind;
 constexpr auto kTable = std::to_array<FlagSpec>({
     // This member.
     {"name", kText, "NAME", "default", "name of this member, unique in its cluster"},
-    {"data-dir", kText, "DIR", "NAME.cairn", "where everything is kept"},
+    {"data-dir", kText, "DIR", "NAME.cairn", "directory of the store, the Raft log and the member identity"},
     {"wal-dir", kText, "DIR", "inside the data directory",
      "where the Raft log is kept, for a disk of its own"},
     {"listen-client-urls", kText, "URLS", "http://127.0.0.1:2379", "where to serve clients; comma-separated"},
     {"advertise-client-urls", kText, "URLS", "the listen URLs", "how clients reach this member"},
-    {"listen-peer-urls", kText, "URLS", "http://127.0.0.1:2380", "where to talk to the other members"},
+    {"listen-peer-urls", kText, "URLS", "http://127.0.0.1:2380", "where to listen for other members"},
     {"listen-metrics-urls", kText, "URLS", "none",
      "where to serve /metrics, /health, /livez and /readyz as well, and nothing else"},
 
     // HTTP on the client URLs, which is what browsers speak.
-    {"host-whitelist", kText, "NAME,...", "*", "by which names in the Host header it may be asked"},
-    {"cors", kText, "ORIGIN,...", "*", "whose pages may read the answers"},
+    {"host-whitelist", kText, "NAME,...", "*", "accepted values of the HTTP Host header"},
+    {"cors", kText, "ORIGIN,...", "*", "origins allowed to read HTTP responses (CORS)"},
     {"enable-grpc-gateway", kSwitch, "true|false", "true", "serve the JSON gateway below /v3"},
 
+    {"listen-client-http-urls", kText, "URLS", "none", "serve HTTP here, and only gRPC on the client URLs"},
+    // TLS on https:// client and metrics URLs.
+    {"cert-file", kText, "FILE", "none", "server certificate for clients, followed by any intermediates"},
+    {"key-file", kText, "FILE", "none", "private key of --cert-file"},
+    {"trusted-ca-file", kText, "FILE", "none", "require client certificates signed by one of these CAs"},
+    {"client-cert-auth", kSwitch, "", "", "require client certificates; needs --trusted-ca-file"},
+    {"client-crl-file", kText, "FILE", "none", "revocation lists for client certificates, PEM or DER"},
+    {"client-cert-allowed-hostname", kText, "NAME,...", "any",
+     "a client certificate must be valid for one of these hosts"},
+    {"auto-tls", kSwitch, "", "", "serve clients with a self-signed certificate"},
+    // TLS between members.
+    {"peer-cert-file", kText, "FILE", "none", "certificate for peers, followed by any intermediates"},
+    {"peer-key-file", kText, "FILE", "none", "private key of --peer-cert-file"},
+    {"peer-client-cert-file", kText, "FILE", "--peer-cert-file",
+     "certificate presented when connecting to peers"},
+    {"peer-client-key-file", kText, "FILE", "--peer-key-file", "private key of --peer-client-cert-file"},
+    {"peer-trusted-ca-file", kText, "FILE", "none", "require peer certificates signed by one of these CAs"},
+    {"peer-client-cert-auth", kSwitch, "", "", "require peer certificates; needs --peer-trusted-ca-file"},
+    {"peer-crl-file", kText, "FILE", "none", "revocation lists for peer certificates, PEM or DER"},
+    {"peer-cert-allowed-cn", kText, "NAME,...", "any",
+     "a peer certificate must have one of these common names"},
+    {"peer-cert-allowed-hostname", kText, "NAME,...", "any",
+     "a peer certificate must be valid for one of these hosts"},
+    {"peer-skip-client-san-verification", kSwitch, "", "",
+     "do not match a peer's certificate against its source address"},
+    {"experimental-peer-skip-client-san-verification", kSwitch, "", "", "the same, by its older name"},
+    {"peer-auto-tls", kSwitch, "", "",
+     "encrypt peer traffic with self-signed certificates, without authentication"},
+    // TLS on all listeners.
+    {"tls-min-version", kText, "VERSION", "TLS1.2", "lowest TLS version accepted: TLS1.2 or TLS1.3"},
+    {"tls-max-version", kText, "VERSION", "TLS1.3", "highest TLS version accepted"},
+    {"cipher-suites", kText, "NAME,...", "ECDHE with AES-GCM or ChaCha20",
+     "TLS 1.2 cipher suites accepted, by IANA name"},
+    {"self-signed-cert-validity", kText, "YEARS", "1", "lifetime of a self-signed certificate"},
     // The cluster, when the data directory is made.
     {"initial-advertise-peer-urls", kText, "URLS", "the listen URLs",
      "how the other members reach this one; as in --initial-cluster"},
     {"initial-cluster", kText, "NAME=URL,...", "this member alone",
-     "the first members, the same on each; or whom to ask when joining"},
+     "initial members, the same on each; when joining, the members to contact"},
     {"initial-cluster-state", kText, "new|existing", "new",
      "'existing': the cluster runs already, and this member was added to it"},
     {"initial-cluster-token", kText, "TOKEN", "etcd-cluster", "tells clusters with equal addresses apart"},
 
     // Raft.
-    {"heartbeat-interval", kNumber, "MS", "50", "how often a leader speaks"},
-    {"election-timeout", kNumber, "MS", "300", "silence of one to two times this calls an election"},
+    {"heartbeat-interval", kNumber, "MS", "50", "leader heartbeat interval"},
+    {"election-timeout", kNumber, "MS", "300",
+     "a follower starts an election after one to two times this without a heartbeat"},
     {"snapshot-catchup-entries", kNumber, "ENTRIES", "5000",
-     "entries kept behind a snapshot point, 64 MiB at most; who lacks more gets a snapshot"},
+     "log entries kept after a snapshot, 64 MiB at most; a follower further behind gets the snapshot"},
     {"snapshot-count", kNumber, "ENTRIES", "10000",
-     "applied entries from one snapshot point to the next, once 16 MiB or 5 s have passed, too"},
+     "applied entries between snapshots; 16 MiB or 5 s must also have passed"},
 
     // History.
     {"auto-compaction-mode", kText, "periodic|revision", "periodic",
@@ -54,20 +87,21 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     // Limits.
     {"max-request-bytes", kNumber, "BYTES", "1572864", "largest request"},
     {"max-txn-ops", kNumber, "N", "128", "operations in one list of a transaction"},
-    {"max-learners", kNumber, "N", "any number", "members that are to stay learners"},
+    {"max-learners", kNumber, "N", "any number",
+     "maximum number of learners, apart from those promoted automatically"},
     {"quota-backend-bytes", kNumber, "BYTES", "0",
      "size of the store at which NOSPACE is raised and growth refused; 0: none"},
     {"disk-low-bytes", kNumber, "BYTES", "a tenth of the disk, 256 MiB at most",
      "free space below which a member's disk is low; 0: never"},
     {"disk-reserve-bytes", kNumber, "BYTES", "an eighth of it, 64 MiB at most",
-     "kept in the data directory for when others have filled the disk"},
+     "space reserved in the data directory, released when the disk fills"},
     {"watch-progress-notify-interval", kDuration, "DURATION", "10m",
      "between progress notifications of a watch that asks for them"},
     {"experimental-watch-progress-notify-interval", kOlderName, "", "", "watch-progress-notify-interval"},
 
     // Logs.
     {"log-level", kText, "LEVEL", "info", "debug, info, warn, error, panic or fatal"},
-    {"log-format", kText, "text|json", "text", "how a line of the log looks"},
+    {"log-format", kText, "text|json", "text", "format of log lines"},
     {"logger", kText, "zap", "", "etcd's choice of logger; text and json mean --log-format"},
     {"log-outputs", kText, "WHERE,...", "stderr", "default, stderr, stdout, or paths of files"},
     {"log-output", kOlderName, "", "", "log-outputs"},
@@ -76,25 +110,6 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"version", kSwitch, "", "", "print version and commit, and exit"},
 
     // Refused: ignoring them would expose or lose something.
-    {"cert-file", kRefused, "", "", kNoTls},
-    {"key-file", kRefused, "", "", kNoTls},
-    {"client-cert-file", kRefused, "", "", kNoTls},
-    {"client-key-file", kRefused, "", "", kNoTls},
-    {"client-cert-auth", kRefusedSwitch, "", "", kNoTls},
-    {"client-crl-file", kRefused, "", "", kNoTls},
-    {"client-cert-allowed-hostname", kRefused, "", "", kNoTls},
-    {"trusted-ca-file", kRefused, "", "", kNoTls},
-    {"auto-tls", kRefusedSwitch, "", "", kNoTls},
-    {"peer-cert-file", kRefused, "", "", kNoTls},
-    {"peer-key-file", kRefused, "", "", kNoTls},
-    {"peer-client-cert-file", kRefused, "", "", kNoTls},
-    {"peer-client-key-file", kRefused, "", "", kNoTls},
-    {"peer-client-cert-auth", kRefusedSwitch, "", "", kNoTls},
-    {"peer-crl-file", kRefused, "", "", kNoTls},
-    {"peer-trusted-ca-file", kRefused, "", "", kNoTls},
-    {"peer-cert-allowed-cn", kRefused, "", "", kNoTls},
-    {"peer-cert-allowed-hostname", kRefused, "", "", kNoTls},
-    {"peer-auto-tls", kRefusedSwitch, "", "", kNoTls},
     {"discovery", kRefused, "", "", kNoDiscovery},
     {"discovery-srv", kRefused, "", "", kNoDiscovery},
     {"discovery-srv-name", kRefused, "", "", kNoDiscovery},
@@ -103,7 +118,6 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"config-file", kRefused, "", "", "there is no configuration file; give flags or environment variables"},
     {"force-new-cluster", kRefusedSwitch, "", "",
      "making one member's state the cluster's by force is not supported"},
-    {"listen-client-http-urls", kRefused, "", "", "HTTP is served on the client URLs, beside gRPC"},
 
     // Accepted, without effect.
     {"auth-token", kIgnored, "", "", ""},
@@ -113,7 +127,8 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"backend-bbolt-freelist-type", kIgnored, "", "", ""},
     {"bcrypt-cost", kIgnored, "", "", ""},
     {"bootstrap-defrag-threshold-megabytes", kIgnored, "", "", ""},
-    {"cipher-suites", kIgnored, "", "", ""},
+    {"client-cert-file", kIgnored, "", "", ""},  // The gateway does not dial the client port.
+    {"client-key-file", kIgnored, "", "", ""},
     {"compact-hash-check-time", kIgnored, "", "", ""},
     {"compaction-batch-limit", kIgnored, "", "", ""},
     {"compaction-sleep-interval", kIgnored, "", "", ""},
@@ -160,7 +175,6 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"experimental-initial-corrupt-check", kIgnoredSwitch, "", "", ""},
     {"experimental-max-learners", kOlderName, "", "", "max-learners"},
     {"experimental-memory-mlock", kIgnoredSwitch, "", "", ""},
-    {"experimental-peer-skip-client-san-verification", kIgnoredSwitch, "", "", ""},
     {"experimental-snapshot-catchup-entries", kIgnored, "", "", ""},
     {"experimental-stop-grpc-service-on-defrag", kIgnoredSwitch, "", "", ""},
     {"experimental-txn-mode-write-with-shared-buffer", kIgnoredSwitch, "", "", ""},
@@ -180,7 +194,6 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"memory-mlock", kIgnoredSwitch, "", "", ""},
     {"metrics", kIgnored, "", "", ""},
     {"next-cluster-version-compatible", kIgnoredSwitch, "", "", ""},
-    {"peer-skip-client-san-verification", kIgnoredSwitch, "", "", ""},
     {"pre-vote", kIgnoredSwitch, "", "", ""},
     {"proxy", kIgnored, "", "", ""},
     {"proxy-dial-timeout", kIgnored, "", "", ""},
@@ -190,12 +203,9 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"proxy-write-timeout", kIgnored, "", "", ""},
     {"raft-read-timeout", kIgnored, "", "", ""},
     {"raft-write-timeout", kIgnored, "", "", ""},
-    {"self-signed-cert-validity", kIgnored, "", "", ""},
     {"socket-reuse-address", kIgnoredSwitch, "", "", ""},
     {"socket-reuse-port", kIgnoredSwitch, "", "", ""},
     {"strict-reconfig-check", kIgnoredSwitch, "", "", ""},
-    {"tls-max-version", kIgnored, "", "", ""},
-    {"tls-min-version", kIgnored, "", "", ""},
     {"unsafe-no-fsync", kIgnoredSwitch, "", "", ""},
     {"v2-deprecation", kIgnored, "", "", ""},
     {"warning-apply-duration", kIgnored, "", "", ""},

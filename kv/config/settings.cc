@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "kv/config/tls_settings.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {
@@ -70,6 +71,9 @@ absl::Status TakeHttp(const FlagValues& flags, Settings& settings) {
   // Empty means the default, as in etcd.
   if (!flags.Text("listen-metrics-urls", "").empty()) {
     CAIRN_ASSIGN_OR_RETURN(settings.listen_metrics_urls, UrlsOf(flags, "listen-metrics-urls", ""));
+  }
+  if (!flags.Text("listen-client-http-urls", "").empty()) {
+    CAIRN_ASSIGN_OR_RETURN(settings.listen_client_http_urls, UrlsOf(flags, "listen-client-http-urls", ""));
   }
   const auto list = [&flags](std::string_view flag) -> std::vector<std::string> {
     const std::string text = flags.Text(flag, "");
@@ -264,6 +268,7 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags) {
   if (settings.log_directory.empty()) settings.log_directory = settings.data_directory + "/log";
   CAIRN_RETURN_IF_ERROR(TakeAddresses(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeHttp(flags, settings));
+  CAIRN_RETURN_IF_ERROR(TakeTls(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeCluster(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeTiming(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeLimits(flags, settings));

@@ -13,6 +13,7 @@
 #include "kv/config/flags.h"
 #include "kv/config/urls.h"
 #include "kv/model/retention.h"
+#include "kv/tls/policy.h"
 
 namespace cairn::node {
 
@@ -37,9 +38,14 @@ struct Settings {
   std::vector<std::string> advertise_peer_urls;  // Sorted.
 
   std::vector<Url> listen_metrics_urls;
-  std::vector<std::string> http_hosts;  // As kv::ApiOptions, both.
+  std::vector<Url> listen_client_http_urls;  // If there are any, the client URLs serve only gRPC.
+  std::vector<std::string> http_hosts;       // As kv::ApiOptions, both.
   std::vector<std::string> http_origins;
   bool gateway = true;
+
+  std::optional<tls::Policy> client_tls;  // Also of the metrics URLs.
+  std::optional<tls::Policy> peer_tls;
+  int self_signed_days = 365;
 
   std::vector<ClusterEntry> initial_cluster;  // Sorted by name; has an entry for `name`.
   std::string cluster_token;

@@ -34,11 +34,12 @@ absl::StatusOr<Url> ParseUrl(std::string_view text) {
     return absl::InvalidArgumentError(fmt::format("'{}' is not usable as a URL: {}", text, why));
   };
   std::string_view rest = text;
-  for (const std::string_view scheme : {"https://", "unix://", "unixs://"}) {
-    if (rest.starts_with(scheme)) return wrong("only http:// is supported yet");
+  for (const std::string_view scheme : {"unix://", "unixs://"}) {
+    if (rest.starts_with(scheme)) return wrong("only http:// and https:// are supported");
   }
-  if (!rest.starts_with("http://")) return wrong("it should look like http://host:port");
-  rest.remove_prefix(std::string_view("http://").size());
+  const bool tls = rest.starts_with("https://");
+  if (!tls && !rest.starts_with("http://")) return wrong("it should look like http://host:port");
+  rest.remove_prefix(std::string_view(tls ? "https://" : "http://").size());
   if (rest.ends_with('/')) rest.remove_suffix(1);
   if (rest.find('/') != std::string_view::npos) return wrong("it must not have a path");
 
@@ -51,7 +52,7 @@ absl::StatusOr<Url> ParseUrl(std::string_view text) {
   } else if (host.find(':') != std::string_view::npos) {
     return wrong("an IPv6 address stands in brackets");
   }
-  Url url{.host = std::string(host), .text = std::string(text)};
+  Url url{.host = std::string(host), .text = std::string(text), .tls = tls};
   const char* const end = port_text.data() + port_text.size();
   const auto [stopped, error] = std::from_chars(port_text.data(), end, url.port);
   if (error != std::errc() || stopped != end || port_text.empty())

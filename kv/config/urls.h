@@ -9,11 +9,12 @@
 
 namespace cairn::node {
 
-// http://host:port, the only kind there is for now.
+// http://host:port or https://host:port.
 struct Url {
   std::string host;  // Without the brackets of an IPv6 address; may be empty when listening.
   std::uint16_t port = 0;
   std::string text;  // As it was given.
+  bool tls = false;
 
   // Whether it means every interface, and so is nothing to advertise.
   [[nodiscard]] bool IsWildcard() const { return host.empty() || host == "0.0.0.0" || host == "::"; }

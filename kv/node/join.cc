@@ -35,8 +35,9 @@ std::vector<std::string> OthersOf(const Settings& settings) {
   return urls;
 }
 
-absl::StatusOr<Bootstrap> Ask(const std::string& peer_url, const Settings& settings) {
-  CAIRN_ASSIGN_OR_RETURN(const std::shared_ptr<grpc::Channel> channel, kv::DialMember(peer_url));
+absl::StatusOr<Bootstrap> Ask(const std::string& peer_url, const Settings& settings,
+                              const raft::TlsCredentialsFor& tls) {
+  CAIRN_ASSIGN_OR_RETURN(const std::shared_ptr<grpc::Channel> channel, kv::DialMember(peer_url, tls));
   const auto stub = kv::v1::MemberChanges::NewStub(channel);
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + kForOneAnswer);
@@ -57,7 +58,7 @@ absl::StatusOr<Bootstrap> Ask(const std::string& peer_url, const Settings& setti
 
 }  // namespace
 
-absl::StatusOr<Bootstrap> AskToJoin(const Settings& settings) {
+absl::StatusOr<Bootstrap> AskToJoin(const Settings& settings, const raft::TlsCredentialsFor& tls) {
   const std::vector<std::string> others = OthersOf(settings);
   if (others.empty()) {
     return absl::InvalidArgumentError(
@@ -69,7 +70,7 @@ absl::StatusOr<Bootstrap> AskToJoin(const Settings& settings) {
   absl::Status last;
   while (true) {
     for (const std::string& url : others) {
-      absl::StatusOr<Bootstrap> answer = Ask(url, settings);
+      absl::StatusOr<Bootstrap> answer = Ask(url, settings, tls);
       if (answer.ok() || absl::IsFailedPrecondition(answer.status())) return answer;
       // "You are not known" says more than silence.
       if (!absl::IsNotFound(last)) last = answer.status();

@@ -4,6 +4,7 @@
 
 #include "kv/config/settings.h"
 #include "kv/datadir/identity.h"
+#include "raft/transport/peer_url.h"
 
 namespace cairn::node {
 
@@ -11,6 +12,6 @@ namespace cairn::node {
 // cluster ('member add'), and that counts, not the flags. Waits for them some seconds. Unavailable: nobody
 // answers. NotFound: nobody knows of it. FailedPrecondition: that member has been started before, with data
 // that are not here.
-absl::StatusOr<Bootstrap> AskToJoin(const Settings& settings);
+absl::StatusOr<Bootstrap> AskToJoin(const Settings& settings, const raft::TlsCredentialsFor& tls);
 
 }  // namespace cairn::node

@@ -29,6 +29,8 @@
 #include "kv/node/log.h"
 #include "kv/node/news.h"
 #include "kv/node/node_options.h"
+#include "kv/node/node_tls.h"
+#include "kv/node/peer_listener.h"
 #include "kv/node/peers_of.h"
 #include "kv/node/publisher.h"
 #include "kv/node/scrubbed_log.h"
@@ -104,6 +106,7 @@ class Member final : public Node {
   Bootstrap bootstrap_;  // From the flags, or from the cluster that this member joins.
 
   // In the order in which they are made; each uses only what stands above it.
+  NodeTls tls_;
   std::unique_ptr<DataDirectory> directory_;
   std::unique_ptr<DiskWatch> disk_watch_;
   std::unique_ptr<SeenPeers> seen_peers_;
@@ -123,6 +126,7 @@ class Member final : public Node {
   std::unique_ptr<kv::PeerServices> peer_services_;
   std::unique_ptr<raft::Transport> transport_;
   std::unique_ptr<kv::ApiServer> api_;
+  std::unique_ptr<kv::api::Acceptor> tls_peers_;
   std::unique_ptr<Publisher> publisher_;
   std::optional<Withdrawal> withdrawal_;
   std::optional<News> news_;
@@ -140,6 +144,7 @@ class Member final : public Node {
 // --- Start ---
 
 absl::Status Member::Start() {
+  CAIRN_ASSIGN_OR_RETURN(tls_, NodeTls::Open(settings_));
   CAIRN_RETURN_IF_ERROR(OpenDirectory());
   CAIRN_RETURN_IF_ERROR(OpenStore());
   CAIRN_ASSIGN_OR_RETURN(raft::RestoredState restored, OpenLog());
@@ -161,7 +166,7 @@ absl::Status Member::OpenDirectory() {
                                .ask = nullptr};
   if (settings_.joins) {
     wanted.ask = [this, as_told]() -> absl::StatusOr<Identity> {
-      absl::StatusOr<Bootstrap> joined = AskToJoin(settings_);
+      absl::StatusOr<Bootstrap> joined = AskToJoin(settings_, tls_.outbound());
       if (!joined.ok()) return Annotate(joined.status(), "cannot join the cluster");
       bootstrap_ = *std::move(joined);
       return as_told();
@@ -264,7 +269,7 @@ void Member::MakeReplica(raft::RestoredState restored) {
       clock_);
   member_changes_ = std::make_unique<kv::MemberChanges>(
       *replica_, [this] { return database_->members(); },
-      kv::MemberChanges::Options{.max_learners = settings_.max_learners});
+      kv::MemberChanges::Options{.max_learners = settings_.max_learners, .tls_credentials = tls_.outbound()});
   disk_report_ = std::make_unique<kv::DiskReport>(*replica_, self, [this] { return database_->alarms(); });
   state_comparison_ = std::make_unique<kv::StateComparison>(
       *replica_, *court_, fitness_,
@@ -291,7 +296,11 @@ void Member::MakeTransport() {
   options.self = identity.member;
   options.cluster = identity.cluster;
   options.incarnation = identity.incarnation;
-  options.listen_urls = TextsOf(settings_.listen_peer_urls);
+  for (const Url& url : settings_.listen_peer_urls) {
+    if (!url.tls) options.listen_urls.push_back(url.text);
+  }
+  options.external_listeners = options.listen_urls.size() < settings_.listen_peer_urls.size();
+  options.tls_credentials = tls_.outbound();
   options.answer_unary = [services = peer_services_.get()](raft::UnaryRequest request) {
     services->Answer(std::move(request));
   };
@@ -353,13 +362,14 @@ kv::ApiDependencies Member::MakeApiDependencies() {
           .disk_free = [this] { return disk_watch_->free_bytes(); },
           .lease_counts = &database_->lease_counts(),
           .replica_metrics = &replica_->metrics(),
-          .transport_stats = [this] { return transport_->stats(); }};
+          .transport_stats = [this] { return transport_->stats(); },
+          .tls_sources = {tls_.client(), tls_.peer()}};
 }
 
 // The replica begins when both ports are bound: an address in use is the likeliest reason not to start.
 absl::Status Member::StartServers() {
   absl::StatusOr<std::unique_ptr<kv::ApiServer>> api =
-      kv::ApiServer::Start(ApiOptionsOf(settings_), MakeApiDependencies());
+      kv::ApiServer::Start(ListeningApiOptionsOf(settings_, tls_.client()), MakeApiDependencies());
   if (!api.ok()) {
     return CannotListen(api.status(), "client port",
                         settings_.listen_metrics_urls.empty()
@@ -369,6 +379,9 @@ absl::Status Member::StartServers() {
   api_ = *std::move(api);
   CAIRN_RETURN_IF_ERROR(
       CannotListen(transport_->Start(*replica_, &api_->queue()), "peer port", "listen-peer-urls"));
+  auto tls_peers = ListenForTlsPeers(settings_.listen_peer_urls, tls_.peer(), *transport_);
+  if (!tls_peers.ok()) return CannotListen(tls_peers.status(), "peer port", "listen-peer-urls");
+  tls_peers_ = *std::move(tls_peers);
   replica_->Start(*transport_);
   StartScrub();
 
@@ -394,7 +407,9 @@ absl::Status Member::StartServers() {
             return database_->members()->IsOnlyVoter(directory_->identity().member);
           }});
   news_.emplace(fmt::format("{}", fmt::join(TextsOf(settings_.listen_client_urls), ",")),
-                fmt::format("{}", fmt::join(transport_->listen_urls(), ",")));
+                fmt::format("{}", fmt::join(tls_peers_ ? TextsOf(settings_.listen_peer_urls)
+                                                       : transport_->listen_urls(),
+                                            ",")));
   return absl::OkStatus();
 }
 
@@ -402,6 +417,7 @@ absl::Status Member::StartServers() {
 
 absl::Status Member::Step(steady_clock::time_point now) {
   CAIRN_RETURN_IF_ERROR(NoteMembers());
+  if (tls_.Step(now)) transport_->RedialTls();
   state_comparison_->Step(now);
   news_->Tell(replica_->status(), replica_->metrics().snapshots_installed);
   // All that follows is proposed because of what this member believes to be the state.
@@ -545,6 +561,7 @@ absl::Status Member::Stop(milliseconds patience) {
   publisher_.reset();
   if (withdrawal_) withdrawal_->Remember();  // It may be what ends this process.
   withdrawal_.reset();
+  tls_peers_.reset();
   if (transport_ != nullptr) transport_->Stop();
   api_.reset();
   transport_.reset();

@@ -5,6 +5,7 @@
 
 #include "cairn_version.h"
 #include "kv/apply/command_lane.h"
+#include "raft/base/assert.h"
 #include "raft/log/entropy.h"
 
 namespace cairn::node {
@@ -34,12 +35,6 @@ raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Identity& 
 
 kv::ApiOptions ApiOptionsOf(const Settings& settings) {
   kv::ApiOptions options;
-  for (const Url& url : settings.listen_client_urls) {
-    options.listen.push_back({.host = url.host, .port = url.port});
-  }
-  for (const Url& url : settings.listen_metrics_urls) {
-    options.listen_probes.push_back({.host = url.host, .port = url.port});
-  }
   options.http_hosts = settings.http_hosts;
   options.http_origins = settings.http_origins;
   options.gateway = settings.gateway;
@@ -51,6 +46,21 @@ kv::ApiOptions ApiOptionsOf(const Settings& settings) {
   // So that a lease outlives an election, as etcd reckons it.
   const auto election = std::chrono::ceil<std::chrono::seconds>(settings.election_timeout * 3 / 2);
   options.min_lease_ttl_seconds = std::max<std::int64_t>(options.min_lease_ttl_seconds, election.count());
+  return options;
+}
+
+kv::ApiOptions ListeningApiOptionsOf(const Settings& settings, const std::shared_ptr<tls::Source>& tls) {
+  const auto address = [&tls](const Url& url) {
+    if (url.tls) CAIRN_ASSERT(tls != nullptr, "{} has no credentials", url.text);
+    return kv::ListenAddress{.host = url.host, .port = url.port, .tls = url.tls ? tls : nullptr};
+  };
+  kv::ApiOptions options = ApiOptionsOf(settings);
+  for (const Url& url : settings.listen_client_urls) {
+    options.listen.emplace_back(address(url)).serves_http = settings.listen_client_http_urls.empty();
+  }
+  for (const Url& url : settings.listen_client_http_urls)
+    options.listen.emplace_back(address(url)).serves_grpc = false;
+  for (const Url& url : settings.listen_metrics_urls) options.listen_probes.push_back(address(url));
   return options;
 }
 

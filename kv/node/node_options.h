@@ -12,7 +12,8 @@ namespace cairn::node {
 
 // What a member's settings mean to each of its parts. Seeds and origin are new in every call.
 raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Identity& identity);
-kv::ApiOptions ApiOptionsOf(const Settings& settings);
+kv::ApiOptions ApiOptionsOf(const Settings& settings);  // Without listeners.
+kv::ApiOptions ListeningApiOptionsOf(const Settings& settings, const std::shared_ptr<tls::Source>& tls);
 kv::WatchOptions WatchOptionsOf(const Settings& settings);
 
 }  // namespace cairn::node

@@ -71,7 +71,18 @@ std::shared_ptr<grpc::Channel> DialPeer(const std::string& target, const Transpo
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetInt(GRPC_ARG_SERVICE_CONFIG_DISABLE_RESOLUTION, 1);
+  if (const absl::StatusOr<PeerUrl> url = ParsePeerUrl(target); url.ok()) {
+    PeerUrl address = *url;
+    address.tls = false;
+    return grpc::CreateCustomChannel(DialTargets({address}).front(),
+                                     CredentialsOf(*url, options.tls_credentials), arguments);
+  }
   return grpc::CreateCustomChannel(target, grpc::InsecureChannelCredentials(), arguments);
+}
+
+std::shared_ptr<grpc::ChannelCredentials> CredentialsOf(const PeerUrl& url, const TlsCredentialsFor& tls) {
+  if (!url.tls) return grpc::InsecureChannelCredentials();
+  return tls ? tls(url) : grpc::SslCredentials({});
 }
 
 void ConfigurePeerServer(const TransportOptions& options, grpc::ServerBuilder& builder) {

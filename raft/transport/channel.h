@@ -14,6 +14,9 @@ namespace cairn::raft {
 // bulk on one does not delay heartbeats on another.
 std::shared_ptr<grpc::Channel> DialPeer(const std::string& target, const TransportOptions& options);
 
+// Plaintext for http://. For https:// those of `tls`, or, if that is empty, the system's CAs.
+std::shared_ptr<grpc::ChannelCredentials> CredentialsOf(const PeerUrl& url, const TlsCredentialsFor& tls);
+
 // The same limits and timings for the end that listens.
 void ConfigurePeerServer(const TransportOptions& options, grpc::ServerBuilder& builder);
 

@@ -36,12 +36,18 @@ void Dialer::AskAgain() {
   Dial();
 }
 
+void Dialer::RedialTls() {
+  if (exchange_ != nullptr && dialled_tls_) exchange_->Cancel();
+}
+
 void Dialer::Dial() {
   CAIRN_ASSERT(exchange_ == nullptr && !timer_, "peer={}", peer_);
   if (targets_.empty()) return;
   if (waits_to_be_called() && host_.IsConnected(peer_))
     return DialAfter(environment_.options.late_dial_pause);
-  if (channel_ == nullptr) channel_ = DialPeer(targets_[target_], environment_.options);
+  // A channel keeps the certificate that it was made with.
+  dialled_tls_ = IsTlsTarget(targets_[target_]);
+  if (channel_ == nullptr || dialled_tls_) channel_ = DialPeer(targets_[target_], environment_.options);
   exchange_ = Exchange::Dial(environment_, loop_, host_, channel_, peer_);
 }
 

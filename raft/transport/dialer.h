@@ -32,6 +32,8 @@ class Dialer {
 
   // The membership changed: whoever refused us may think otherwise now.
   void AskAgain();
+  // Breaks the stream if it was dialled with TLS.
+  void RedialTls();
 
  private:
   [[nodiscard]] bool waits_to_be_called() const { return peer_ < environment_.self.self; }
@@ -42,6 +44,7 @@ class Dialer {
   CompletionLoop& loop_;
   ExchangeHost& host_;
   const NodeId peer_;
+  bool dialled_tls_ = false;  // Of the last attempt.
   std::vector<std::string> targets_;
   std::size_t target_ = 0;                      // Index of the one to dial.
   std::shared_ptr<grpc::Channel> channel_;      // To targets_[target_]; null before it is dialled.

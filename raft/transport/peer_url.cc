@@ -40,11 +40,9 @@ std::string PeerUrl::host_and_port() const {
 
 absl::StatusOr<PeerUrl> ParsePeerUrl(std::string_view text) {
   std::string_view rest = text;
-  if (rest.starts_with(kHttps)) {
-    return Refuse(text, "https between members is not supported yet; use http on a network you trust");
-  }
-  if (!rest.starts_with(kHttp)) return Refuse(text, "it has to begin with http://");
-  rest.remove_prefix(kHttp.size());
+  const bool tls = rest.starts_with(kHttps);
+  if (!tls && !rest.starts_with(kHttp)) return Refuse(text, "it has to begin with http:// or https://");
+  rest.remove_prefix(tls ? kHttps.size() : kHttp.size());
   if (rest.ends_with('/')) rest.remove_suffix(1);
   if (rest.find('/') != std::string_view::npos) return Refuse(text, "nothing may follow the port");
 
@@ -53,6 +51,7 @@ absl::StatusOr<PeerUrl> ParsePeerUrl(std::string_view text) {
   const std::string_view port = rest.substr(colon + 1);
   std::string_view host = rest.substr(0, colon);
   PeerUrl url;
+  url.tls = tls;
   const auto [end, error] = std::from_chars(port.data(), port.data() + port.size(), url.port);
   if (error != std::errc() || end != port.data() + port.size()) {
     return Refuse(text, "the port has to be a number from 0 to 65535");
@@ -74,10 +73,13 @@ absl::StatusOr<PeerUrl> ParsePeerUrl(std::string_view text) {
 
 std::vector<std::string> DialTargets(const std::vector<PeerUrl>& urls) {
   std::vector<std::string> targets;
+  for (const PeerUrl& url : urls) {
+    if (url.tls) targets.push_back(std::string(kHttps) + url.host_and_port());
+  }
   const auto join = [&](PeerUrl::HostKind kind, std::string_view scheme) {
     std::string target;
     for (const PeerUrl& url : urls) {
-      if (url.kind != kind) continue;
+      if (url.tls || url.kind != kind) continue;
       target += target.empty() ? std::string(scheme) : ",";
       target += url.host_and_port();
     }
@@ -86,7 +88,7 @@ std::vector<std::string> DialTargets(const std::vector<PeerUrl>& urls) {
   join(PeerUrl::HostKind::kIpv4, "ipv4:");
   join(PeerUrl::HostKind::kIpv6, "ipv6:");
   for (const PeerUrl& url : urls) {
-    if (url.kind == PeerUrl::HostKind::kName) targets.push_back("dns:///" + url.host_and_port());
+    if (!url.tls && url.kind == PeerUrl::HostKind::kName) targets.push_back("dns:///" + url.host_and_port());
   }
   return targets;
 }

@@ -304,6 +304,10 @@ void Peers::Reconcile() {
   }
 }
 
+void Peers::RedialTls() {
+  for (const auto& [id, dialer] : dialers_) dialer->RedialTls();
+}
+
 void Peers::Close() {
   closed_ = true;
   dialers_.clear();  // Cancels what they have under way.

@@ -53,6 +53,7 @@ class Peers final : public ExchangeHost {
 
   // In the loop's turn. Cancels everything; nothing new begins.
   void Close();
+  void RedialTls();
 
  private:
   struct Introduced {

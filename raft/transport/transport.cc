@@ -30,10 +30,10 @@ struct Listener {
 };
 
 absl::StatusOr<std::vector<Listener>> ParseListeners(const std::vector<std::string>& texts) {
-  if (texts.empty()) return absl::InvalidArgumentError("no peer URL to listen on");
   std::vector<Listener> listeners;
   for (const std::string& text : texts) {
     CAIRN_ASSIGN_OR_RETURN(PeerUrl url, ParsePeerUrl(text));
+    if (url.tls) return absl::InvalidArgumentError(text + ": https needs an external listener");
     listeners.push_back({.url = std::move(url)});
   }
   return listeners;
@@ -75,6 +75,7 @@ struct Transport::State {
   wire::Peer::WithRawMethod_Exchange<wire::Peer::Service> peer_service;
   wire::Snapshots::WithRawMethod_Send<wire::Snapshots::Service> snapshot_service;
   grpc::AsyncGenericService other_service;
+  std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> external;
   grpc::ServerCompletionQueue* arrivals = nullptr;  // The peer loop's own queue.
   std::unique_ptr<grpc::Server> server;             // Destroyed first: its calls refer to what is above.
 };
@@ -82,6 +83,13 @@ struct Transport::State {
 absl::Status Transport::State::Listen(grpc::CompletionQueue* busy) {
   CAIRN_ASSIGN_OR_RETURN(listeners, ParseListeners(environment.options.listen_urls));
   grpc::ServerBuilder builder;
+  if (environment.options.external_listeners) {
+    external = builder.experimental().AddExternalConnectionAcceptor(
+        grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
+        grpc::InsecureServerCredentials());
+  } else if (listeners.empty()) {
+    return absl::InvalidArgumentError("no peer URL to listen on");
+  }
   ConfigurePeerServer(environment.options, builder);
   for (Listener& listener : listeners) {
     builder.AddListeningPort(listener.url.host_and_port(), grpc::InsecureServerCredentials(), &listener.port);
@@ -99,6 +107,10 @@ absl::Status Transport::State::Listen(grpc::CompletionQueue* busy) {
     return absl::UnavailableError(
         fmt::format("cannot listen for peers on {}: the address is in use or not one of this machine's",
                     listener.url.host_and_port()));
+  }
+  if (server == nullptr) {
+    Discard(*queue);
+    return absl::InternalError("gRPC did not start; its log says why");
   }
   arrivals = queue.get();
   peer_loop.Start(std::move(queue), CompletionLoop::Arrivals::kYes, busy);
@@ -151,6 +163,18 @@ void Transport::Stop() {
   state_->server->Shutdown(std::chrono::system_clock::now());
   state_->snapshot_loop.Stop();  // First: the other one tells it of arrivals, and does its I/O.
   state_->peer_loop.Stop();
+}
+
+void Transport::AddConnection(int socket, const std::string& first_bytes) {
+  const grpc::Slice slice(first_bytes);
+  grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
+  connection.fd = socket;
+  connection.read_buffer = grpc::ByteBuffer(&slice, 1);
+  state_->external->HandleNewConnection(&connection);
+}
+
+void Transport::RedialTls() {
+  if (state_->running) state_->peer_loop.Post([this] { state_->peers.RedialTls(); });
 }
 
 void Transport::Send(NodeId to, PeerMessage message) {

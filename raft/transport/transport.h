@@ -15,6 +15,7 @@
 #include "raft/base/types.h"
 #include "raft/core/message.h"
 #include "raft/replica/ports.h"
+#include "raft/transport/peer_url.h"
 #include "raft/transport/stats.h"
 #include "raft/transport/unary_request.h"
 
@@ -29,9 +30,11 @@ struct TransportOptions {
   ClusterId cluster;
   Incarnation incarnation;
 
-  // Where to listen: http://host:port. Port 0 takes a free one; see Transport::listen_urls(). https is
-  // refused for now.
+  // Where to listen: http://host:port. Port 0 takes a free one; see Transport::listen_urls().
   std::vector<std::string> listen_urls;
+  // The owner has listeners of its own, for TLS, and calls AddConnection(). listen_urls may then be empty.
+  bool external_listeners = false;
+  TlsCredentialsFor tls_credentials;
 
   // Answers the unary calls that come to the peer port; empty: they are refused as unimplemented. On the
   // thread of the peers' streams; must not block. What it refers to outlives the transport.
@@ -133,6 +136,12 @@ class Transport final : public PeerPort {
   // Breaks all streams, stops listening and joins the threads; no event comes afterwards. Drains nothing.
   // Idempotent.
   void Stop();
+
+  // Takes over a non-blocking socket from which `first_bytes` were read. Any thread.
+  // REQUIRES: external_listeners; after Start() and before Stop().
+  void AddConnection(int socket, const std::string& first_bytes);
+  // Breaks the streams that this member dialled with TLS, so that they are verified anew. Any thread.
+  void RedialTls();
 
   void Send(NodeId to, PeerMessage message) override;
   void Flush() override;

@@ -62,21 +62,23 @@ class Node:
         self.log = cluster.directory / f"{name}.log"
         self.extra = []  # Flags of this node alone.
         self.joins = None  # The members that it was told of, if it came to a cluster that was there already.
+        self.scheme = "http"  # Of both ports.
+        self.context = None  # The ssl.SSLContext of a client, for https.
         self.process = None
 
     @property
     def peer_url(self):
-        return f"http://{self.peer}"
+        return f"{self.scheme}://{self.peer}"
 
     def start(self, preexec=None):
         self.run([
             self.cluster.binary,
             "--name", self.name,
             "--data-dir", str(self.data),
-            "--listen-client-urls", f"http://{self.client}",
-            "--advertise-client-urls", f"http://{self.client}",
-            "--listen-peer-urls", f"http://{self.peer}",
-            "--initial-advertise-peer-urls", f"http://{self.peer}",
+            "--listen-client-urls", f"{self.scheme}://{self.client}",
+            "--advertise-client-urls", f"{self.scheme}://{self.client}",
+            "--listen-peer-urls", f"{self.scheme}://{self.peer}",
+            "--initial-advertise-peer-urls", f"{self.scheme}://{self.peer}",
             "--initial-cluster", self.joins or self.cluster.founders,
             "--initial-cluster-token", "integration",
             "--initial-cluster-state", "existing" if self.joins else "new",
@@ -113,7 +115,7 @@ class Node:
     def metric(self, name):
         """A metric without labels, from /metrics; None if the node does not answer or has none of that name."""
         try:
-            status, body = http_get(self.client, "/metrics", seconds=5)
+            status, body = http_get(self.client, "/metrics", seconds=5, context=self.context)
         except OSError:
             return None
         for line in body.splitlines():
@@ -191,7 +193,7 @@ class Cluster:
     def healthy(self, node):
         """Whether the node answers a linearizable read, by its own word on /health."""
         try:
-            status, body = http_get(node.client, "/health", seconds=2)
+            status, body = http_get(node.client, "/health", seconds=2, context=node.context)
         except OSError:
             return False
         return status == 200 and '"true"' in body
@@ -223,10 +225,11 @@ def wait_for(condition, what, seconds=30):
         time.sleep(0.05)
 
 
-def http_get(address, path, seconds=10):
+def http_get(address, path, seconds=10, context=None):
     """Status code and body of one HTTP/1.1 GET, by hand: the tests should see the bytes as they are."""
     host, port = address.rsplit(":", 1)
-    with socket.create_connection((host, int(port)), timeout=seconds) as connection:
+    plain = socket.create_connection((host, int(port)), timeout=seconds)
+    with context.wrap_socket(plain, server_hostname=host) if context else plain as connection:
         connection.sendall(f"GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n".encode())
         answer = b""
         while chunk := connection.recv(65536):

@@ -9,6 +9,7 @@
 
 #include "kv/api/admin/metric_families.h"
 #include "kv/api/admin/process_stats.h"
+#include "kv/api/admin/tls_metrics.h"
 #include "kv/api/services/space_check.h"
 
 namespace cairn::kv::api {
@@ -333,6 +334,7 @@ std::string MetricsText(const Backend& backend) {
   AddLeases(backend, out);
   AddPeers(backend, out);
   AddRpc(backend, out);
+  AddTlsMetrics(backend.deps.tls_sources, out);
   AddProcess(backend, out);
   return out.Serialize();
 }

@@ -1,5 +1,6 @@
 #include "kv/api/admin/probe_port.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -7,6 +8,8 @@
 
 namespace cairn::kv::api {
 namespace {
+
+constexpr std::size_t kMaxProbeConnections = 256;
 
 bool IsForProbes(std::string_view path) {
   return path == "/metrics" || path == "/health" || path == "/livez" || path == "/readyz" ||
@@ -17,7 +20,7 @@ bool IsForProbes(std::string_view path) {
 
 ProbePort::ProbePort(Backend& backend)
     : routes_(backend),
-      http_({.max_connections = backend.options.max_http_connections},
+      http_({.max_connections = std::min(backend.options.max_http_connections, kMaxProbeConnections)},
             [this](const HttpRequest& request, const HttpBody& /*body*/, HttpServer::Exchange exchange) {
               if (!IsForProbes(request.path)) return exchange.Respond(HttpRoutes::NotFound());
               routes_.Handle(request, [exchange = std::move(exchange)](HttpResponse response) {

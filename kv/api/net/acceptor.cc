@@ -77,7 +77,23 @@ absl::StatusOr<std::unique_ptr<Acceptor>> Acceptor::Bind(Options options) {
   for (const ListenAddress& address : acceptor->options_.listen) {
     CAIRN_RETURN_IF_ERROR(acceptor->BindOne(address));
   }
+  CAIRN_RETURN_IF_ERROR(acceptor->StartRelays());
   return acceptor;
+}
+
+absl::Status Acceptor::StartRelays() {
+  if (std::ranges::all_of(options_.listen, [](const ListenAddress& each) { return each.tls == nullptr; })) {
+    return absl::OkStatus();
+  }
+  const TlsRelay::Options options{
+      .max_half_open = std::max<std::size_t>(1, options_.max_half_open / options_.tls_threads),
+      .half_open_timeout = options_.half_open_deadline,
+      .max_descriptor = options_.max_descriptor};
+  while (relays_.size() < options_.tls_threads) {
+    CAIRN_ASSIGN_OR_RETURN(relays_.emplace_back(),
+                           TlsRelay::Start(options, std::bind_front(&Acceptor::Deliver, this)));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Acceptor::BindOne(const ListenAddress& address) {
@@ -136,6 +152,13 @@ void Acceptor::Stop() {
   half_open_.clear();
   by_fd_.clear();
   half_open_count_.store(0, std::memory_order_relaxed);
+  const absl::MutexLock lock(&deliver_mu_);
+  stopped_ = true;
+}
+
+void Acceptor::CloseTlsConnections(Clock::time_point deadline) {
+  for (const auto& relay : relays_) relay->Drain(deadline);
+  relays_.clear();
 }
 
 void Acceptor::SetListening(bool on) {
@@ -171,9 +194,9 @@ void Acceptor::Run() {
       if (fd == stop_event_.get()) return;
       if (by_fd_.contains(fd)) {
         ReadFirstBytes(fd);
-      } else if (std::any_of(listeners_.begin(), listeners_.end(),
-                             [fd](const UniqueFd& listener) { return listener.get() == fd; })) {
-        AcceptAll(fd);
+      } else if (const auto listener = std::ranges::find(listeners_, fd, &UniqueFd::get);
+                 listener != listeners_.end()) {
+        AcceptAll(static_cast<std::size_t>(listener - listeners_.begin()));
       }
       // Otherwise an earlier event of this round closed it.
     }
@@ -183,12 +206,12 @@ void Acceptor::Run() {
   }
 }
 
-void Acceptor::AcceptAll(int listener) {
+void Acceptor::AcceptAll(std::size_t listener) {
   for (;;) {
-    UniqueFd socket(::accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    UniqueFd socket(::accept4(listeners_[listener].get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (socket.valid() && socket.get() >= options_.max_descriptor) continue;
     if (socket.valid()) {
-      Admit(std::move(socket));
+      Admit(options_.listen[listener], std::move(socket));
       continue;
     }
     if (errno == EINTR || errno == ECONNABORTED) continue;
@@ -202,14 +225,18 @@ void Acceptor::AcceptAll(int listener) {
   }
 }
 
-void Acceptor::Admit(UniqueFd socket) {
+void Acceptor::Admit(const ListenAddress& listener, UniqueFd socket) {
   const int on = 1;
   ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+  if (listener.tls != nullptr)
+    return relays_[next_relay_++ % relays_.size()]->Add(listener, std::move(socket));
   if (half_open_.size() >= options_.max_half_open) Take(half_open_.begin());
   const int fd = socket.get();
   if (!Watch(epoll_.get(), fd)) return;  // Closes it; the others live.
-  half_open_.push_back(
-      {.socket = std::move(socket), .bytes = {}, .deadline = Clock::now() + options_.half_open_deadline});
+  half_open_.push_back({.listener = &listener,
+                        .socket = std::move(socket),
+                        .bytes = {},
+                        .deadline = Clock::now() + options_.half_open_deadline});
   by_fd_[fd] = std::prev(half_open_.end());
   half_open_count_.store(half_open_.size(), std::memory_order_relaxed);
   ReadFirstBytes(fd);  // Usually they are there already, and epoll is not needed.
@@ -232,9 +259,19 @@ void Acceptor::ReadFirstBytes(int fd) {
   if (protocol == Protocol::kNeedMore) return;
   ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, fd, nullptr);
   HalfOpen ready = Take(connection);
-  if (protocol == Protocol::kHttp2) http2_(std::move(ready.socket), std::move(ready.bytes));
-  if (protocol == Protocol::kHttp1) http1_(std::move(ready.socket), std::move(ready.bytes));
-  // kUnknown: closed on leaving.
+  Deliver(*ready.listener, protocol, std::move(ready.socket), std::move(ready.bytes));
+}
+
+// A socket that nobody takes is closed on leaving.
+void Acceptor::Deliver(const ListenAddress& listener, Protocol protocol, UniqueFd socket,
+                       std::string first_bytes) {
+  const absl::MutexLock lock(&deliver_mu_);
+  if (stopped_) return;
+  if (protocol == Protocol::kHttp2 && listener.serves_grpc) {
+    http2_(std::move(socket), std::move(first_bytes));
+  } else if (protocol == Protocol::kHttp1 && listener.serves_http) {
+    http1_(std::move(socket), std::move(first_bytes));
+  }
 }
 
 Acceptor::HalfOpen Acceptor::Take(std::list<HalfOpen>::iterator connection) {

@@ -2,6 +2,7 @@
 
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
+#include <absl/synchronization/mutex.h>
 
 #include <atomic>
 #include <chrono>
@@ -17,6 +18,7 @@
 #include <vector>
 
 #include "kv/api/net/listen_address.h"
+#include "kv/api/net/tls_relay.h"
 #include "kv/api/net/unique_fd.h"
 
 namespace cairn::kv::api {
@@ -24,7 +26,8 @@ namespace cairn::kv::api {
 // The listening sockets of the client port. One thread accepts, reads the first bytes of each connection and
 // hands it on to whoever speaks its protocol, together with what was read. Connections that stay silent are
 // closed after a deadline; when there are too many of those, the oldest is closed first, so that a flood of
-// silent connections cannot keep out a client that speaks.
+// silent connections cannot keep out a client that speaks. A connection to a TLS listener goes through a
+// TlsRelay, which does the same with the decrypted bytes.
 class Acceptor {
  public:
   struct Options {
@@ -34,8 +37,9 @@ class Acceptor {
     // A connection whose descriptor would have this number or a greater one is closed at once: what is above
     // belongs to the log, the store and the other members.
     int max_descriptor = std::numeric_limits<int>::max();
+    std::size_t tls_threads = 1;
   };
-  // Called on the acceptor's thread with a non-blocking socket; must not block.
+  // Called on the acceptor's or a relay's thread with a non-blocking socket; must not block.
   using Receiver = std::function<void(UniqueFd socket, std::string first_bytes)>;
 
   // Binds all addresses. Unavailable, with address and reason, if one cannot be bound.
@@ -47,6 +51,9 @@ class Acceptor {
   void Start(Receiver http2, Receiver http1);
   // Closes the sockets and joins the thread; no receiver is called afterwards. May be called again.
   void Stop();
+  // Closes the TLS connections after what was written to them, waiting until `deadline` at most.
+  // REQUIRES: Stop().
+  void CloseTlsConnections(std::chrono::steady_clock::time_point deadline);
 
   [[nodiscard]] const std::vector<std::uint16_t>& ports() const { return ports_; }
 
@@ -56,6 +63,7 @@ class Acceptor {
  private:
   using Clock = std::chrono::steady_clock;
   struct HalfOpen {
+    const ListenAddress* listener;
     UniqueFd socket;
     std::string bytes;
     Clock::time_point deadline;
@@ -64,8 +72,10 @@ class Acceptor {
   explicit Acceptor(Options options) : options_(std::move(options)) {}
   absl::Status BindOne(const ListenAddress& address);
   void Run();
-  void AcceptAll(int listener);
-  void Admit(UniqueFd socket);
+  void AcceptAll(std::size_t listener);
+  absl::Status StartRelays();
+  void Admit(const ListenAddress& listener, UniqueFd socket);
+  void Deliver(const ListenAddress& listener, Protocol protocol, UniqueFd socket, std::string first_bytes);
   void ReadFirstBytes(int fd);
   HalfOpen Take(std::list<HalfOpen>::iterator connection);  // Dropping the result closes it.
   void DropExpired(Clock::time_point now);
@@ -87,6 +97,11 @@ class Acceptor {
   Clock::time_point resume_at_{};  // Out of descriptors: accept again then.
   bool listening_ = false;
   std::atomic<std::size_t> half_open_count_{0};
+
+  absl::Mutex deliver_mu_;  // Held while a receiver runs, so that Stop() waits for it.
+  bool stopped_ ABSL_GUARDED_BY(deliver_mu_) = false;
+  std::size_t next_relay_ = 0;
+  std::vector<std::unique_ptr<TlsRelay>> relays_;  // Last: their threads use what is above.
 };
 
 }  // namespace cairn::kv::api

@@ -1,13 +1,21 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
+
+namespace cairn::tls {
+class Source;
+}
 
 namespace cairn::kv {
 
 struct ListenAddress {
-  std::string host;        // A name or a literal address; empty: all interfaces.
-  std::uint16_t port = 0;  // 0: any free one (see ApiServer::ports()).
+  std::string host;                            // A name or a literal address; empty: all interfaces.
+  std::uint16_t port = 0;                      // 0: any free one (see ApiServer::ports()).
+  std::shared_ptr<tls::Source> tls = nullptr;  // Null: plaintext.
+  bool serves_grpc = true;
+  bool serves_http = true;
 };
 
 }  // namespace cairn::kv

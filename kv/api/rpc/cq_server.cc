@@ -167,11 +167,14 @@ void CqServer::LetAnswersGo(const std::vector<std::uint16_t>& ports) {
 // costs the whole deadline. Cancelling all calls before tells each client that the connection ends, and
 // closes it as soon as what is being written is written: never, if the client does not read. So the kernel is
 // told as well.
-void CqServer::Shutdown(const std::vector<std::uint16_t>& ports) {
+void CqServer::Shutdown(Acceptor& listeners) {
   if (std::exchange(shut_down_, true)) return;
   if (server_ == nullptr) return;
   const auto deadline = std::chrono::steady_clock::now() + kLastAnswers;
   backend_.live_calls.AwaitNone(deadline);
+  // First: a relay may still hold responses for the sockets that are shut down next.
+  listeners.CloseTlsConnections(deadline);
+  const std::vector<std::uint16_t>& ports = listeners.ports();
   AwaitCloses(ports, deadline);
   grpc_server_cancel_all_calls(server_->c_server());
   CutConnections(ports);

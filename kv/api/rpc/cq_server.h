@@ -10,6 +10,7 @@
 #include <thread>
 #include <vector>
 
+#include "kv/api/net/acceptor.h"
 #include "kv/api/net/unique_fd.h"
 #include "kv/api/rpc/backend.h"
 #include "kv/api/rpc/generic_call.h"
@@ -48,7 +49,7 @@ class CqServer {
 
   // Gives answers that are on their way a moment to leave, then closes all connections. REQUIRES: no
   // AddConnection() at the same time or later.
-  void Shutdown(const std::vector<std::uint16_t>& ports);
+  void Shutdown(Acceptor& listeners);
 
  private:
   CqServer(Backend& backend, Services services);

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "kv/integrity/fitness.h"
 #include "kv/lease/lease_counts.h"
@@ -24,6 +25,10 @@
 #include "raft/replica/group.h"
 #include "raft/replica/metrics.h"
 #include "raft/transport/stats.h"
+
+namespace cairn::tls {
+class Source;
+}
 
 namespace cairn::kv {
 
@@ -66,6 +71,7 @@ struct ApiDependencies {
   const LeaseCounts* lease_counts = nullptr;
   const raft::ReplicaMetrics* replica_metrics = nullptr;
   std::function<raft::TransportStats()> transport_stats;
+  std::vector<std::shared_ptr<tls::Source>> tls_sources = {};
 };
 
 }  // namespace cairn::kv

@@ -57,7 +57,7 @@ struct ApiOptions {
   // Large connections are bounded by the file limit; these have not yet said what they speak.
   std::size_t max_half_open_connections = 1024;
   std::chrono::milliseconds half_open_deadline = std::chrono::seconds(10);
-  std::size_t max_http_connections = 256;
+  std::size_t max_http_connections = 4096;
 
   // How long Drain(), whatever its deadline, holds answers back before it says goodbye. What clients sent
   // before has arrived after this time, on any network that a cluster's clients are near to; what has not is

@@ -1,3 +1,3 @@
 cairn_test(kv_config_test
-  SOURCES flags_test.cc settings_test.cc
+  SOURCES flags_test.cc settings_test.cc tls_settings_test.cc
   DEPS cairn_datadir)

@@ -190,10 +190,11 @@ TEST(Flags, RetiredNamesAreNotSuggested) {
 }
 
 TEST(Flags, ThoseWhoseSilenceWouldExposeSomethingAreRefusedUnlessTheyAreOff) {
-  EXPECT_THAT(Refusal({"--cert-file", "server.pem"}), HasSubstr("--cert-file is refused"));
-  EXPECT_THAT(Refusal({"--client-cert-auth"}), HasSubstr("does not encrypt"));
-  EXPECT_THAT(Refusal({}, {{"ETCD_PEER_AUTO_TLS", "true"}}), HasSubstr("ETCD_PEER_AUTO_TLS is refused"));
-  EXPECT_TRUE(Parse({"--client-cert-auth=false", "--cert-file="}).ok());
+  EXPECT_THAT(Refusal({"--config-file", "etcd.yaml"}), HasSubstr("--config-file is refused"));
+  EXPECT_THAT(Refusal({"--force-new-cluster"}), HasSubstr("not supported"));
+  EXPECT_THAT(Refusal({}, {{"ETCD_FORCE_NEW_CLUSTER", "true"}}),
+              HasSubstr("ETCD_FORCE_NEW_CLUSTER is refused"));
+  EXPECT_TRUE(Parse({"--force-new-cluster=false", "--config-file="}).ok());
 }
 
 TEST(Flags, NumbersAndDurationsAreChecked) {

@@ -100,8 +100,8 @@ TEST(Settings, ClusterEntriesMustBeWellFormed) {
 }
 
 TEST(Settings, UrlsMustBeUsable) {
-  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "https://h:1"}),
-              HasSubstr("only http:// is supported"));
+  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "unix://h:1"}),
+              HasSubstr("only http:// and https://"));
   EXPECT_THAT(RefusedSettings({"--listen-client-urls", "h:1"}), HasSubstr("http://host:port"));
   EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://h"}), HasSubstr("port is missing"));
   EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://[::1]"}), HasSubstr("port is missing"));

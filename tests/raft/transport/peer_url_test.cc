@@ -21,11 +21,17 @@ TEST(PeerUrl, RefusesEverythingElseNamingIt) {
   for (const char* text : {"", "127.0.0.1:2380", "http://", "http://host", "http://host:", "http://host:x",
                            "http://host:65536", "http://host:-1", "http://:2380", "http://a,b:1",
                            "http://host:1/path", "http://::1:2380", "http://[host]:1", "http://[]:1",
-                           "http://ho st:1", "https://host:1", "unix://socket:1", "http://host:1 "}) {
+                           "http://ho st:1", "https://host", "unix://socket:1", "http://host:1 "}) {
     const auto url = ParsePeerUrl(text);
     EXPECT_EQ(url.status().code(), absl::StatusCode::kInvalidArgument) << text;
     EXPECT_NE(MessageOf(url.status()).find(text), std::string_view::npos) << url.status();
   }
+}
+
+TEST(PeerUrl, HttpsIsDialledFirstAndNeverInPlaintext) {
+  EXPECT_EQ(DialTargets({*ParsePeerUrl("http://10.0.0.1:1"), *ParsePeerUrl("https://10.0.0.1:2"),
+                         *ParsePeerUrl("https://name:3")}),
+            (std::vector<std::string>{"https://10.0.0.1:2", "https://name:3", "ipv4:10.0.0.1:1"}));
 }
 
 TEST(PeerUrl, AddressesOfOneFamilyAreDialledTogether) {

@@ -1,0 +1,14 @@
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "kv/api/admin/metric_families.h"
+#include "kv/tls/source.h"
+
+namespace cairn::kv::api {
+
+// Null sources are skipped.
+void AddTlsMetrics(std::vector<std::shared_ptr<tls::Source>> sources, MetricFamilies& out);
+
+}  // namespace cairn::kv::api

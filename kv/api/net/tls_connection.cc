@@ -1,0 +1,218 @@
+#include "kv/api/net/tls_connection.h"
+
+#include <fmt/format.h>
+#include <netdb.h>
+#include <openssl/err.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <array>
+
+#include "kv/tls/names.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv::api {
+namespace {
+
+// For a client to take what is left after the server has closed.
+constexpr std::chrono::seconds kFlushTimeout{30};
+// For a client to close its side after we have closed ours.
+constexpr std::chrono::seconds kLingerTimeout{5};
+
+constexpr std::uint32_t EventIf(bool wanted, std::uint32_t event) { return wanted ? event : 0; }
+bool WouldBlock() { return errno == EAGAIN || errno == EINTR; }
+
+}  // namespace
+
+TlsConnection::TlsConnection(Host& host, const ListenAddress& listener, UniqueFd socket,
+                             Clock::time_point deadline)
+    : host_(host),
+      listener_(listener),
+      client_(std::move(socket)),
+      credentials_(listener.tls->current()),
+      session_(credentials_->NewServerSession(rejection_)),
+      deadline_(deadline) {
+  sockaddr_storage storage{};
+  auto* const address = reinterpret_cast<sockaddr*>(&storage);
+  socklen_t length = sizeof(storage);
+  std::array<char, NI_MAXHOST> ip{};
+  std::array<char, NI_MAXSERV> port{};
+  if (session_ == nullptr || SSL_set_fd(session_.get(), client_.get()) != 1 ||
+      ::getpeername(client_.get(), address, &length) != 0 ||
+      ::getnameinfo(address, length, ip.data(), ip.size(), port.data(), port.size(),
+                    NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
+    state_ = State::kClosed;
+    return;
+  }
+  address_ = ip.data();
+  constexpr std::string_view kMapped = "::ffff:";  // An IPv4 client of a dual-stack listener.
+  if (address_.starts_with(kMapped) && address_.find('.') != std::string::npos)
+    address_.erase(0, kMapped.size());
+  const bool is_ipv6 = address_.find(':') != std::string::npos;
+  peer_ = fmt::format("{}:{}", is_ipv6 ? "[" + address_ + "]" : address_, port.data());
+}
+
+std::uint32_t TlsConnection::client_interest() const {
+  if (state_ == State::kLinger) return EPOLLIN;
+  if (state_ == State::kLookup) return 0;
+  const bool reads = !relaying() || (to_server_.empty() && !client_ended_);
+  return EventIf(reads, read_needs_write_ ? EPOLLOUT : EPOLLIN) | EventIf(!to_client_.empty(), EPOLLOUT);
+}
+
+std::uint32_t TlsConnection::server_interest() const {
+  return EventIf(to_client_.empty(), EPOLLIN) | EventIf(!to_server_.empty() || more_buffered_, EPOLLOUT);
+}
+
+void TlsConnection::OnClientReady(std::uint32_t events) {
+  if (state_ == State::kHandshake) return Handshake();
+  if (state_ == State::kLinger) return Discard();
+  if ((events & (EPOLLERR | EPOLLHUP)) != 0) state_ = State::kClosed;
+  if (state_ == State::kDetect) return Detect();
+  if (relaying() && !to_client_.empty()) RelayToClient();
+  if (relaying() && ((events & EPOLLIN) != 0 || read_needs_write_)) RelayToServer();
+}
+
+void TlsConnection::OnServerReady(std::uint32_t events) {
+  if ((events & (EPOLLERR | EPOLLHUP)) != 0) deadline_ = std::min(deadline_, Clock::now() + kFlushTimeout);
+  if (relaying() && (!to_server_.empty() || more_buffered_)) RelayToServer();
+  if (relaying() && events != EPOLLOUT) RelayToClient();
+}
+
+void TlsConnection::Handshake() {
+  ERR_clear_error();
+  const int error = SSL_get_error(session_.get(), SSL_do_handshake(session_.get()));
+  read_needs_write_ = error == SSL_ERROR_WANT_WRITE;
+  if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) return;
+  if (error == SSL_ERROR_NONE) return CheckAddress();
+  if (!rejection_.ok()) return Reject(MessageOf(rejection_));
+  // A TCP health check connects and closes.
+  if (BIO_number_read(SSL_get_rbio(session_.get())) == 0) return Linger();
+  if (error != SSL_ERROR_SSL) return Reject("the client closed the connection during the handshake");
+  const int reason = ERR_GET_REASON(ERR_peek_error());
+  const bool plain = reason == SSL_R_HTTP_REQUEST || reason == SSL_R_WRONG_VERSION_NUMBER;
+  Reject(plain ? "the client does not speak TLS; it needs an https:// URL" : tls::TakeOpenSslError());
+}
+
+void TlsConnection::CheckAddress() {
+  X509* const leaf = SSL_get0_peer_certificate(session_.get());
+  if (leaf == nullptr || !credentials_->policy().check_client_address) return Detect();
+  tls::HostNames names = tls::HostNamesOf(*leaf);
+  if ((names.dns.empty() && !names.has_addresses) || tls::NamesHost(*leaf, address_)) return Detect();
+  lookup_ = host_.Resolve(std::move(names.dns), address_);
+  if (!lookup_.valid()) return Reject("too many DNS lookups of certificate names are in flight");
+  state_ = State::kLookup;
+}
+
+void TlsConnection::Detect() {
+  state_ = State::kDetect;
+  to_server_ += Decrypt();
+  if (state_ != State::kDetect) return;
+  const Protocol protocol = ClassifyFirstBytes(to_server_);
+  if (protocol == Protocol::kNeedMore && !client_ended_) return;
+  if (protocol == Protocol::kNeedMore || protocol == Protocol::kUnknown) return Linger();
+  // A client could hold its handshake open across a reload.
+  Tick(Clock::now());
+  if (state_ != State::kDetect) return;
+  server_ = host_.Connect(listener_, protocol, std::exchange(to_server_, {}));
+  if (!server_.valid()) return Reject("the limit of open files is reached");
+  state_ = State::kRelay;
+  deadline_ = Clock::time_point::max();
+  RelayToServer();
+}
+
+std::string_view TlsConnection::Decrypt() {
+  const std::span<char> buffer = host_.scratch();
+  std::size_t size = 0;
+  do {
+    std::size_t got = 0;
+    ERR_clear_error();
+    const int result = SSL_read_ex(session_.get(), buffer.data() + size, buffer.size() - size, &got);
+    const int error = SSL_get_error(session_.get(), result);
+    if (result == 1) size += got;
+    more_buffered_ = result == 1 && SSL_has_pending(session_.get()) == 1;
+    read_needs_write_ = error == SSL_ERROR_WANT_WRITE;
+    if (error == SSL_ERROR_ZERO_RETURN) client_ended_ = true;
+    if (error == SSL_ERROR_SSL || error == SSL_ERROR_SYSCALL) state_ = State::kClosed;
+  } while (more_buffered_ && size < buffer.size());
+  return {buffer.data(), size};
+}
+
+void TlsConnection::RelayToServer() {
+  std::string_view bytes = to_server_.empty() && !client_ended_ ? Decrypt() : std::string_view(to_server_);
+  if (!bytes.empty()) {
+    const ssize_t sent = ::send(server_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    if (sent >= 0) bytes.remove_prefix(static_cast<std::size_t>(sent));
+    // The server has closed, but its last responses still go out.
+    if (sent < 0 && !WouldBlock()) bytes = "";
+  }
+  std::string(bytes).swap(to_server_);
+  if (client_ended_ && to_server_.empty()) ::shutdown(server_.get(), SHUT_WR);
+}
+
+void TlsConnection::RelayToClient() {
+  std::string_view bytes = to_client_;
+  ERR_clear_error();
+  if (bytes.empty()) {
+    const std::span<char> buffer = host_.scratch();
+    const ssize_t got = ::recv(server_.get(), buffer.data(), buffer.size(), 0);
+    if (got < 0 && WouldBlock()) return;
+    if (got <= 0) {
+      SSL_shutdown(session_.get());
+      return Linger();
+    }
+    bytes = {buffer.data(), static_cast<std::size_t>(got)};
+  }
+  std::size_t sent = 0;
+  while (!bytes.empty() && SSL_write_ex(session_.get(), bytes.data(), bytes.size(), &sent) == 1)
+    bytes.remove_prefix(sent);
+  if (!bytes.empty() && SSL_get_error(session_.get(), 0) != SSL_ERROR_WANT_WRITE) state_ = State::kClosed;
+  std::string(bytes).swap(to_client_);
+}
+
+void TlsConnection::Tick(Clock::time_point now) {
+  if (now >= deadline_) {
+    if (state_ == State::kHandshake) Reject("the handshake timed out");
+    if (state_ == State::kLookup) Reject("the DNS lookup of the certificate's names timed out");
+    state_ = State::kClosed;
+  }
+  if (state_ == State::kLookup && lookup_.wait_for(Clock::duration::zero()) == std::future_status::ready) {
+    return lookup_.get() ? Detect()
+                         : Reject("no subject alternative name of the certificate matches " + address_);
+  }
+  if (state_ != State::kDetect && !relaying()) return;
+  std::shared_ptr<const tls::Credentials> current = listener_.tls->current();
+  if (current == credentials_) return;
+  credentials_ = std::move(current);
+  if (const absl::Status trusted = credentials_->RecheckClient(*session_); !trusted.ok())
+    Reject(MessageOf(trusted));
+}
+
+void TlsConnection::Drain() {
+  if (relaying()) {
+    ::shutdown(server_.get(), SHUT_RD);
+  } else if (state_ != State::kLinger) {
+    state_ = State::kClosed;
+  }
+}
+
+void TlsConnection::Reject(std::string_view cause) {
+  listener_.tls->NoteFailure(peer_, cause);
+  Linger();
+}
+
+// Closing with unread input would reset the connection, and the client would lose responses or our alert.
+void TlsConnection::Linger() {
+  server_.reset();
+  ::shutdown(client_.get(), SHUT_WR);
+  state_ = State::kLinger;
+  deadline_ = Clock::now() + kLingerTimeout;
+}
+
+void TlsConnection::Discard() {
+  const std::span<char> buffer = host_.scratch();
+  const ssize_t got = ::recv(client_.get(), buffer.data(), buffer.size(), 0);
+  if (got == 0 || (got < 0 && !WouldBlock())) state_ = State::kClosed;
+}
+
+}  // namespace cairn::kv::api

@@ -1,0 +1,85 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <future>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "kv/api/net/first_bytes.h"
+#include "kv/api/net/listen_address.h"
+#include "kv/api/net/unique_fd.h"
+#include "kv/tls/source.h"
+
+namespace cairn::kv::api {
+
+// One accepted TLS connection: handshake, protocol detection, and then a relay between the client's socket
+// and a socket pair whose other end the gRPC or HTTP server has. It buffers at most one read in each
+// direction, so backpressure passes through. Never blocks; not thread-safe.
+class TlsConnection {
+ public:
+  using Clock = std::chrono::steady_clock;
+
+  class Host {
+   public:
+    virtual ~Host() = default;
+    virtual std::span<char> scratch() = 0;
+    // tls::ResolvesTo() on another thread; not valid() if too many lookups are in flight.
+    virtual std::shared_future<bool> Resolve(std::vector<std::string> names, std::string address) = 0;
+    // Gives the server its end of a new socket pair and returns ours; invalid if descriptors are short.
+    virtual UniqueFd Connect(const ListenAddress& listener, Protocol protocol, std::string first_bytes) = 0;
+  };
+
+  // `deadline` is for the handshake and the first bytes. `host` and `listener` outlive this.
+  TlsConnection(Host& host, const ListenAddress& listener, UniqueFd socket, Clock::time_point deadline);
+  TlsConnection(const TlsConnection&) = delete;
+  TlsConnection& operator=(const TlsConnection&) = delete;
+
+  // With the events of level-triggered epoll.
+  void OnClientReady(std::uint32_t events);
+  void OnServerReady(std::uint32_t events);
+  void Tick(Clock::time_point now);  // Timeouts, finished lookups and reloaded credentials.
+  void Drain();                      // Sends what the server has written so far, then closes.
+
+  [[nodiscard]] int client_fd() const { return client_.get(); }
+  [[nodiscard]] int server_fd() const { return server_.get(); }  // Negative unless relaying.
+  [[nodiscard]] std::uint32_t client_interest() const;
+  [[nodiscard]] std::uint32_t server_interest() const;
+  [[nodiscard]] bool relaying() const { return state_ == State::kRelay; }
+  [[nodiscard]] bool closed() const { return state_ == State::kClosed; }
+
+ private:
+  enum class State : std::uint8_t { kHandshake, kLookup, kDetect, kRelay, kLinger, kClosed };
+
+  void Handshake();
+  void CheckAddress();
+  void Detect();
+  void RelayToServer();
+  void RelayToClient();
+  std::string_view Decrypt();  // In the host's scratch space.
+  void Reject(std::string_view cause);
+  void Linger();
+  void Discard();
+
+  Host& host_;
+  const ListenAddress& listener_;
+  UniqueFd client_;
+  UniqueFd server_;
+  std::string address_;                                  // The client's IP address.
+  std::string peer_;                                     // With its port.
+  std::shared_ptr<const tls::Credentials> credentials_;  // That the client was last checked against.
+  absl::Status rejection_;
+  tls::Owned<SSL> session_;
+  std::shared_future<bool> lookup_;
+  State state_ = State::kHandshake;
+  Clock::time_point deadline_;
+  std::string to_server_;
+  std::string to_client_;
+  bool more_buffered_ = false;     // OpenSSL holds input that the socket will not signal again.
+  bool read_needs_write_ = false;  // OpenSSL has a message of its own to send first.
+  bool client_ended_ = false;
+};
+
+}  // namespace cairn::kv::api

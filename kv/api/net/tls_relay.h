@@ -1,0 +1,40 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <chrono>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "kv/api/net/first_bytes.h"
+#include "kv/api/net/listen_address.h"
+#include "kv/api/net/unique_fd.h"
+
+namespace cairn::kv::api {
+
+// A thread that terminates TLS, so that the servers behind it see plain sockets
+// (docs/adr/0021-tls-termination.md).
+class TlsRelay {
+ public:
+  struct Options {
+    std::size_t max_half_open;  // Connections not yet delivered; beyond it the oldest is closed.
+    std::chrono::milliseconds half_open_timeout;
+    int max_descriptor;
+  };
+  // On the relay's thread, with a non-blocking socket; must not block.
+  using Deliver = std::function<void(const ListenAddress& listener, Protocol protocol, UniqueFd socket,
+                                     std::string first_bytes)>;
+
+  static absl::StatusOr<std::unique_ptr<TlsRelay>> Start(const Options& options, Deliver deliver);
+  // Waits for the end of Drain() if that was called, else closes all connections at once.
+  virtual ~TlsRelay() = default;
+
+  // Thread-safe, both. `listener` outlives the relay.
+  virtual void Add(const ListenAddress& listener, UniqueFd socket) = 0;
+  // Begins to close every connection after what its server has written, until `deadline` at the latest.
+  virtual void Drain(std::chrono::steady_clock::time_point deadline) = 0;
+};
+
+}  // namespace cairn::kv::api

@@ -1,0 +1,161 @@
+#include "kv/config/tls_settings.h"
+
+#include <absl/strings/str_split.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "raft/base/status.h"
+
+namespace cairn::node {
+namespace {
+
+// The names of one port's flags; empty where it has no such flag.
+struct PortFlags {
+  std::string_view port, certificate, key, outbound_certificate, outbound_key, ca, require, crl, allowed_cn,
+      allowed_host, automatic;
+};
+constexpr PortFlags kClientFlags = {.port = "client",
+                                    .certificate = "cert-file",
+                                    .key = "key-file",
+                                    .outbound_certificate = "",
+                                    .outbound_key = "",
+                                    .ca = "trusted-ca-file",
+                                    .require = "client-cert-auth",
+                                    .crl = "client-crl-file",
+                                    .allowed_cn = "",
+                                    .allowed_host = "client-cert-allowed-hostname",
+                                    .automatic = "auto-tls"};
+constexpr PortFlags kPeerFlags = {.port = "peer",
+                                  .certificate = "peer-cert-file",
+                                  .key = "peer-key-file",
+                                  .outbound_certificate = "peer-client-cert-file",
+                                  .outbound_key = "peer-client-key-file",
+                                  .ca = "peer-trusted-ca-file",
+                                  .require = "peer-client-cert-auth",
+                                  .crl = "peer-crl-file",
+                                  .allowed_cn = "peer-cert-allowed-cn",
+                                  .allowed_host = "peer-cert-allowed-hostname",
+                                  .automatic = "peer-auto-tls"};
+
+bool IsGiven(const FlagValues& flags, const PortFlags& names, std::string_view flag) {
+  return flag == names.require || flag == names.automatic ? flags.Switch(flag)
+                                                          : !flags.Text(flag, "").empty();
+}
+
+absl::StatusOr<std::vector<std::string>> NameList(const FlagValues& flags, std::string_view flag) {
+  const std::string text = flags.Text(flag, "");
+  std::vector<std::string> names = absl::StrSplit(text, ',', absl::SkipWhitespace());
+  for (std::string& name : names) absl::StripAsciiWhitespace(&name);
+  // An empty list would allow everything.
+  if (names.empty() && !text.empty())
+    return absl::InvalidArgumentError(fmt::format("--{} lists no name", flag));
+  return names;
+}
+
+absl::StatusOr<tls::Version> VersionOf(const FlagValues& flags, std::string_view flag,
+                                       tls::Version fallback) {
+  const std::string text = flags.Text(flag, "");
+  if (text.empty()) return fallback;
+  if (text == "TLS1.2") return tls::Version::k12;
+  if (text == "TLS1.3") return tls::Version::k13;
+  return absl::InvalidArgumentError(fmt::format("--{} is '{}'; it is either TLS1.2 or TLS1.3", flag, text));
+}
+
+absl::Status TakeProtocol(const FlagValues& flags, tls::Policy& policy) {
+  CAIRN_ASSIGN_OR_RETURN(policy.min_version, VersionOf(flags, "tls-min-version", policy.min_version));
+  CAIRN_ASSIGN_OR_RETURN(policy.max_version, VersionOf(flags, "tls-max-version", policy.max_version));
+  CAIRN_ASSIGN_OR_RETURN(policy.cipher_suites, NameList(flags, "cipher-suites"));
+  if (policy.min_version > policy.max_version)
+    return absl::InvalidArgumentError("--tls-min-version is above --tls-max-version");
+  if (policy.min_version == tls::Version::k13 && !policy.cipher_suites.empty()) {
+    return absl::InvalidArgumentError("--cipher-suites applies to TLS 1.2, which --tls-min-version excludes");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckCombination(const FlagValues& flags, const PortFlags& names, bool listens) {
+  const auto given = [&](std::string_view flag) { return IsGiven(flags, names, flag); };
+  for (const auto& [flag, needed] : {std::pair{names.certificate, names.key},
+                                     {names.key, names.certificate},
+                                     {names.outbound_certificate, names.outbound_key},
+                                     {names.outbound_key, names.outbound_certificate},
+                                     {names.require, names.ca},
+                                     {names.crl, names.ca},
+                                     {names.allowed_cn, names.ca},
+                                     {names.allowed_host, names.ca}}) {
+    if (given(flag) && !given(needed))
+      return absl::InvalidArgumentError(fmt::format("--{} needs --{}", flag, needed));
+  }
+  if (given(names.allowed_cn) && given(names.allowed_host)) {
+    return absl::InvalidArgumentError(
+        fmt::format("give either --{} or --{}", names.allowed_cn, names.allowed_host));
+  }
+  if (listens) {
+    if (given(names.certificate) || given(names.automatic)) return absl::OkStatus();
+    return absl::InvalidArgumentError(fmt::format("an https:// {} URL needs --{} and --{}, or --{}",
+                                                  names.port, names.certificate, names.key, names.automatic));
+  }
+  // While a cluster moves to TLS, a member that listens in plaintext dials others with its certificate and
+  // CA.
+  std::vector<std::string_view> unenforced = {names.require, names.allowed_cn, names.allowed_host};
+  if (&names == &kClientFlags)
+    unenforced.insert(unenforced.end(), {names.certificate, names.automatic, names.ca});
+  const auto flag = std::ranges::find_if(unenforced, given);
+  if (flag == unenforced.end()) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      fmt::format("--{} would protect nothing: --listen-{}-urls has no https:// URL", *flag, names.port));
+}
+
+absl::StatusOr<std::optional<tls::Policy>> PolicyOf(const FlagValues& flags, const PortFlags& names,
+                                                    bool listens, const std::string& data_directory) {
+  CAIRN_RETURN_IF_ERROR(CheckCombination(flags, names, listens));
+  tls::Policy policy;
+  policy.certificate_file = flags.Text(names.certificate, "");
+  policy.key_file = flags.Text(names.key, "");
+  policy.outbound_certificate_file = flags.Text(names.outbound_certificate, "");
+  policy.outbound_key_file = flags.Text(names.outbound_key, "");
+  policy.ca_file = flags.Text(names.ca, "");
+  policy.crl_file = flags.Text(names.crl, "");
+  CAIRN_ASSIGN_OR_RETURN(policy.allowed_common_names, NameList(flags, names.allowed_cn));
+  CAIRN_ASSIGN_OR_RETURN(policy.allowed_hosts, NameList(flags, names.allowed_host));
+  // As in etcd, a certificate that is given wins.
+  policy.self_signed = flags.Switch(names.automatic) && policy.certificate_file.empty();
+  if (policy.self_signed) {
+    policy.certificate_file = fmt::format("{}/fixtures/{}.crt", data_directory, names.port);
+    policy.key_file = fmt::format("{}/fixtures/{}.key", data_directory, names.port);
+  }
+  if (policy.certificate_file.empty() && policy.outbound_certificate_file.empty() && policy.ca_file.empty())
+    return std::nullopt;
+  CAIRN_RETURN_IF_ERROR(TakeProtocol(flags, policy));
+  return policy;
+}
+
+bool HasHttps(const std::vector<Url>& urls) { return std::ranges::any_of(urls, &Url::tls); }
+
+}  // namespace
+
+absl::Status TakeTls(const FlagValues& flags, Settings& settings) {
+  const bool clients = HasHttps(settings.listen_client_urls) || HasHttps(settings.listen_client_http_urls) ||
+                       HasHttps(settings.listen_metrics_urls);
+  CAIRN_ASSIGN_OR_RETURN(settings.client_tls,
+                         PolicyOf(flags, kClientFlags, clients, settings.data_directory));
+  CAIRN_ASSIGN_OR_RETURN(settings.peer_tls, PolicyOf(flags, kPeerFlags, HasHttps(settings.listen_peer_urls),
+                                                     settings.data_directory));
+  if (settings.peer_tls) {
+    if (settings.peer_tls->self_signed && !settings.peer_tls->ca_file.empty()) {
+      return absl::InvalidArgumentError(
+          "--peer-trusted-ca-file cannot verify the self-signed certificates of --peer-auto-tls");
+    }
+    settings.peer_tls->check_client_address = !flags.Switch("peer-skip-client-san-verification") &&
+                                              !flags.Switch("experimental-peer-skip-client-san-verification");
+  }
+  if (!flags.Switch("auto-tls") && !flags.Switch("peer-auto-tls")) return absl::OkStatus();
+  const std::int64_t years = ParseNumber(flags.Text("self-signed-cert-validity", "1")).value_or(0);
+  if (years < 1 || years > 100)
+    return absl::InvalidArgumentError("--self-signed-cert-validity is a number of years from 1 to 100");
+  settings.self_signed_days = 365 * static_cast<int>(years);
+  return absl::OkStatus();
+}
+
+}  // namespace cairn::node

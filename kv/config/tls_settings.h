@@ -1,0 +1,14 @@
+#pragma once
+
+#include <absl/status/status.h>
+
+#include "kv/config/flags.h"
+#include "kv/config/settings.h"
+
+namespace cairn::node {
+
+// Fills in both TLS policies. A protective flag that could not be enforced is InvalidArgument.
+// REQUIRES: `settings` has its data directory and all URLs.
+absl::Status TakeTls(const FlagValues& flags, Settings& settings);
+
+}  // namespace cairn::node

@@ -1,0 +1,126 @@
+#include "kv/node/node_tls.h"
+
+#include <absl/time/clock.h>
+#include <fmt/format.h>
+
+#include <filesystem>
+
+#include "kv/node/log.h"
+#include "raft/base/status.h"
+
+namespace cairn::node {
+namespace {
+
+constexpr std::chrono::milliseconds kReloadInterval{500};
+constexpr std::chrono::hours kExpiryWarningInterval{12};
+
+bool ExpiresSoon(std::time_t expiry) { return absl::FromTimeT(expiry) - absl::Now() < absl::Hours(30 * 24); }
+
+absl::Status EnsureSelfSigned(const tls::Policy& policy, const std::vector<std::string>& advertised,
+                              int days) {
+  tls::Policy pair;
+  pair.certificate_file = policy.certificate_file;
+  pair.key_file = policy.key_file;
+  if (const auto files = tls::ReadPolicyFiles(pair); files.ok()) {
+    const auto kept = tls::Credentials::Parse(pair, *files);
+    if (kept.ok() && !ExpiresSoon((*kept)->expiries().at(pair.certificate_file))) return absl::OkStatus();
+  }
+  tls::CertificateRequest request{.common_name = "cairn", .hosts = {"localhost", "127.0.0.1"}, .days = days};
+  for (const std::string& text : advertised) {
+    CAIRN_ASSIGN_OR_RETURN(const Url url, ParseUrl(text));
+    request.hosts.push_back(url.host);
+  }
+  CAIRN_ASSIGN_OR_RETURN(const tls::KeyPair issued, tls::IssueCertificate(request, nullptr));
+  LogInfo("writing a self-signed certificate", {{"file", policy.certificate_file}});
+  std::filesystem::path stem = std::filesystem::path(policy.certificate_file).replace_extension();
+  // This may be what creates the data directory, which only its owner may read.
+  const std::filesystem::path data_directory = stem.parent_path().parent_path();
+  if (std::error_code error; std::filesystem::create_directories(data_directory, error)) {
+    std::filesystem::permissions(data_directory, std::filesystem::perms::owner_all, error);
+  }
+  return tls::WriteKeyPair(stem, issued);
+}
+
+absl::StatusOr<std::shared_ptr<tls::Source>> OpenSource(const std::string& port, const tls::Policy& policy,
+                                                        const std::vector<std::string>& advertised,
+                                                        int days) {
+  if (policy.self_signed) CAIRN_RETURN_IF_ERROR(EnsureSelfSigned(policy, advertised, days));
+  auto source = tls::Source::Open(port, policy, [port](const tls::Failure& failure) {
+    LogWarning("rejected a TLS connection", {{"port", port},
+                                             {"peer", failure.peer},
+                                             {"cause", failure.cause},
+                                             {"suppressed", fmt::to_string(failure.suppressed)}});
+  });
+  if (!source.ok()) return Annotate(source.status(), fmt::format("TLS of the {} port", port));
+  return source;
+}
+
+void WarnOfPlainListeners(const std::vector<Url>& urls) {
+  for (const Url& url : urls) {
+    if (!url.tls) LogWarning("this listener has no TLS and checks no certificate", {{"url", url.text}});
+  }
+}
+
+void WarnOfExpiry(const tls::Source* source) {
+  if (source == nullptr) return;
+  const std::shared_ptr<const tls::Credentials> current = source->current();
+  for (const auto& [file, expiry] : current->expiries()) {
+    if (!ExpiresSoon(expiry)) continue;
+    const absl::Time at = absl::FromTimeT(expiry);
+    LogWarning(
+        at < absl::Now() ? "a certificate has expired; replace it" : "a certificate expires soon; replace it",
+        {{"port", source->port()}, {"file", file}, {"expiry", absl::FormatTime(at, absl::UTCTimeZone())}});
+  }
+}
+
+bool Reload(tls::Source* source) {
+  if (source == nullptr) return false;
+  const absl::StatusOr<bool> changed = source->Reload();
+  if (!changed.ok()) {
+    LogWarning("cannot reload the TLS files; the previous ones stay in force",
+               {{"port", source->port()}, {"cause", std::string(MessageOf(changed.status()))}});
+  }
+  if (!changed.value_or(false)) return false;
+  LogInfo("reloaded the TLS files", {{"port", source->port()}});
+  WarnOfExpiry(source);
+  return true;
+}
+
+}  // namespace
+
+absl::StatusOr<NodeTls> NodeTls::Open(const Settings& settings) {
+  NodeTls node;
+  if (settings.client_tls) {
+    CAIRN_ASSIGN_OR_RETURN(node.client_,
+                           OpenSource("client", *settings.client_tls, settings.advertise_client_urls,
+                                      settings.self_signed_days));
+    WarnOfPlainListeners(settings.listen_client_urls);
+    WarnOfPlainListeners(settings.listen_client_http_urls);
+  }
+  if (settings.peer_tls) {
+    CAIRN_ASSIGN_OR_RETURN(node.peer_, OpenSource("peer", *settings.peer_tls, settings.advertise_peer_urls,
+                                                  settings.self_signed_days));
+    node.outbound_ = std::make_shared<PeerCredentials>(node.peer_);
+    WarnOfPlainListeners(settings.listen_peer_urls);
+  }
+  return node;
+}
+
+raft::TlsCredentialsFor NodeTls::outbound() const {
+  if (outbound_ == nullptr) return nullptr;
+  return [outbound = outbound_](const raft::PeerUrl& url) { return outbound->For(url); };
+}
+
+bool NodeTls::Step(std::chrono::steady_clock::time_point now) {
+  if (now >= warn_at_) {
+    warn_at_ = now + kExpiryWarningInterval;
+    WarnOfExpiry(client_.get());
+    WarnOfExpiry(peer_.get());
+  }
+  if (now < reload_at_) return false;
+  reload_at_ = now + kReloadInterval;
+  Reload(client_.get());
+  return Reload(peer_.get()) && outbound_->LostTrust();
+}
+
+}  // namespace cairn::node

@@ -1,0 +1,37 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <chrono>
+#include <memory>
+
+#include "kv/config/settings.h"
+#include "kv/node/peer_credentials.h"
+#include "kv/tls/source.h"
+
+namespace cairn::node {
+
+// A member's TLS credentials: loads and reloads them, and logs failures and approaching expiry.
+// Not thread-safe; what it hands out is.
+class NodeTls {
+ public:
+  // Reads the files, after making the self-signed ones that are missing or about to expire.
+  static absl::StatusOr<NodeTls> Open(const Settings& settings);
+
+  // Null where the port has no TLS flags.
+  [[nodiscard]] const std::shared_ptr<tls::Source>& client() const { return client_; }
+  [[nodiscard]] const std::shared_ptr<tls::Source>& peer() const { return peer_; }
+  [[nodiscard]] raft::TlsCredentialsFor outbound() const;
+
+  // True if the connections that this member dialled have to be made anew.
+  [[nodiscard]] bool Step(std::chrono::steady_clock::time_point now);
+
+ private:
+  std::shared_ptr<tls::Source> client_;
+  std::shared_ptr<tls::Source> peer_;
+  std::shared_ptr<PeerCredentials> outbound_;
+  std::chrono::steady_clock::time_point reload_at_;
+  std::chrono::steady_clock::time_point warn_at_;
+};
+
+}  // namespace cairn::node

@@ -1,0 +1,29 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace cairn::tls {
+
+enum class Version : std::uint8_t { k12, k13 };
+
+// The TLS configuration of one kind of port, client or peer. An empty path or list means none.
+struct Policy {
+  std::string certificate_file;
+  std::string key_file;
+  std::string outbound_certificate_file;  // Presented when dialling, instead of the pair above.
+  std::string outbound_key_file;
+  // Clients must present a certificate that it verifies. Without it the system's CAs verify servers.
+  std::string ca_file;
+  std::string crl_file;
+  std::vector<std::string> allowed_common_names;
+  std::vector<std::string> allowed_hosts;
+  bool self_signed = false;           // The member makes its certificate, and does not verify those it dials.
+  bool check_client_address = false;  // A client certificate that names hosts must name the client's.
+  Version min_version = Version::k12;
+  Version max_version = Version::k13;
+  std::vector<std::string> cipher_suites;  // IANA names. As in etcd they restrict TLS 1.2 only.
+};
+
+}  // namespace cairn::tls

@@ -1,0 +1,64 @@
+#include "kv/tls/server_context.h"
+
+#include <fmt/format.h>
+
+#include "raft/base/status.h"
+
+namespace cairn::tls {
+namespace {
+
+constexpr char kDefaultCiphers[] = "ECDHE+AESGCM:ECDHE+CHACHA20";
+
+// gRPC clients offer h2 alone. curl and Go offer both, and only HTTP/1.1 serves their paths here.
+int SelectProtocol(SSL* /*session*/, const unsigned char** selected, unsigned char* selected_size,
+                   const unsigned char* offered, unsigned int offered_size, void* /*argument*/) {
+  static constexpr unsigned char kPreferred[] = "\x08http/1.1\x02h2";
+  const int result = SSL_select_next_proto(const_cast<unsigned char**>(selected), selected_size, kPreferred,
+                                           sizeof(kPreferred) - 1, offered, offered_size);
+  return result == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
+}
+
+// The TLS 1.2 suites among `suites`, in OpenSSL's names.
+absl::StatusOr<std::string> CipherList(const std::vector<std::string>& suites) {
+  if (suites.empty()) return kDefaultCiphers;
+  std::vector<std::string_view> names;
+  for (const std::string& suite : suites) {
+    // Go has shorter names for these too.
+    const std::string iana = suite.ends_with("_POLY1305") ? suite + "_SHA256" : suite;
+    const std::string_view name = OPENSSL_cipher_name(iana.c_str());
+    if (name == "(NONE)" || suite.find("_NULL_") != std::string::npos ||
+        suite.find("_anon_") != std::string::npos) {
+      return absl::InvalidArgumentError(fmt::format("the cipher suite '{}' is unknown or insecure", suite));
+    }
+    if (!name.starts_with("TLS_")) names.push_back(name);
+  }
+  return fmt::format("{}", fmt::join(names, ":"));
+}
+
+}  // namespace
+
+absl::StatusOr<Owned<SSL_CTX>> MakeServerContext(const Policy& policy) {
+  CAIRN_ASSIGN_OR_RETURN(const std::string ciphers, CipherList(policy.cipher_suites));
+  const int min = policy.min_version == Version::k13 || ciphers.empty() ? TLS1_3_VERSION : TLS1_2_VERSION;
+  const int max = policy.max_version == Version::k13 ? TLS1_3_VERSION : TLS1_2_VERSION;
+  if (min > max) return absl::InvalidArgumentError("none of the cipher suites is one of TLS 1.2");
+  Owned<SSL_CTX> context(SSL_CTX_new(TLS_server_method()));
+  SSL_CTX* const raw = context.get();
+  if (raw == nullptr || SSL_CTX_set_min_proto_version(raw, min) != 1 ||
+      SSL_CTX_set_max_proto_version(raw, max) != 1 ||
+      (!ciphers.empty() && SSL_CTX_set_cipher_list(raw, ciphers.c_str()) != 1)) {
+    return absl::InvalidArgumentError("cannot set TLS versions and cipher suites: " + TakeOpenSslError());
+  }
+  // No resumption: it would skip the verification of the client's certificate.
+  SSL_CTX_set_session_cache_mode(raw, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_num_tickets(raw, 0);
+  // HTTP and gRPC frame their requests, so a close without close_notify truncates none unnoticed.
+  SSL_CTX_set_options(raw, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
+  SSL_CTX_set_mode(raw, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
+                            SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+  SSL_CTX_set_read_ahead(raw, 1);
+  SSL_CTX_set_alpn_select_cb(raw, &SelectProtocol, nullptr);
+  return context;
+}
+
+}  // namespace cairn::tls

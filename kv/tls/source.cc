@@ -1,0 +1,54 @@
+#include "kv/tls/source.h"
+
+#include <utility>
+
+#include "raft/base/status.h"
+
+namespace cairn::tls {
+
+absl::StatusOr<std::shared_ptr<Source>> Source::Open(std::string port, const Policy& policy, Report report) {
+  CAIRN_ASSIGN_OR_RETURN(const FileContents files, ReadPolicyFiles(policy));
+  CAIRN_ASSIGN_OR_RETURN(std::shared_ptr<const Credentials> first, Credentials::Parse(policy, files));
+  return std::shared_ptr<Source>(new Source(std::move(port), std::move(report), files, std::move(first)));
+}
+
+std::shared_ptr<const Credentials> Source::current() const {
+  const absl::MutexLock lock(&mu_);
+  return current_;
+}
+
+absl::StatusOr<bool> Source::Reload() {
+  const std::shared_ptr<const Credentials> before = current();
+  const absl::StatusOr<FileContents> previous = std::exchange(last_read_, ReadPolicyFiles(before->policy()));
+  if (last_read_ != previous || last_read_ == last_tried_) return false;
+  last_tried_ = last_read_;
+  absl::StatusOr<std::shared_ptr<const Credentials>> parsed =
+      last_read_.ok() ? Credentials::Parse(before->policy(), *last_read_) : last_read_.status();
+  reload_failing_ = !parsed.ok();
+  if (!parsed.ok()) return parsed.status();
+  const absl::MutexLock lock(&mu_);
+  current_ = *std::move(parsed);
+  return true;
+}
+
+void Source::NoteFailure(std::string peer, std::string_view cause,
+                         std::chrono::steady_clock::time_point now) {
+  ++failures_;
+  Failure failure{.peer = std::move(peer), .cause = std::string(cause)};
+  {
+    const absl::MutexLock lock(&mu_);
+    if (now >= window_end_) {
+      window_end_ = now + kReportWindow;
+      reports_left_ = kReportsPerWindow;
+    }
+    if (reports_left_ == 0) {
+      ++suppressed_;
+      return;
+    }
+    --reports_left_;
+    failure.suppressed = std::exchange(suppressed_, 0);
+  }
+  report_(failure);
+}
+
+}  // namespace cairn::tls

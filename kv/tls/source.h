@@ -1,0 +1,68 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+#include <absl/synchronization/mutex.h>
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "kv/tls/credentials.h"
+
+namespace cairn::tls {
+
+struct Failure {
+  std::string peer;
+  std::string cause;
+  std::uint64_t suppressed = 0;  // Failures since the last one reported.
+};
+
+// The credentials in force for one kind of port, reloaded from their files, and that port's failures.
+// Thread-safe, except that one thread at a time calls Reload().
+class Source {
+ public:
+  static constexpr int kReportsPerWindow = 10;
+  static constexpr std::chrono::seconds kReportWindow{10};
+  using Report = std::function<void(const Failure&)>;  // From any thread.
+
+  static absl::StatusOr<std::shared_ptr<Source>> Open(std::string port, const Policy& policy, Report report);
+
+  [[nodiscard]] const std::string& port() const { return port_; }  // "client" or "peer".
+  [[nodiscard]] std::shared_ptr<const Credentials> current() const;
+
+  // Takes changed files once two calls in a row have read the same, so that a writer can finish. True if
+  // current() changed. Unusable files leave it in force, and are an error once.
+  absl::StatusOr<bool> Reload();
+  [[nodiscard]] bool reload_failing() const { return reload_failing_; }
+
+  // Counts a rejected connection, and reports it within the rate limit.
+  void NoteFailure(std::string peer, std::string_view cause,
+                   std::chrono::steady_clock::time_point now = std::chrono::steady_clock::now());
+  [[nodiscard]] std::uint64_t failures() const { return failures_; }
+
+ private:
+  Source(std::string port, Report report, const FileContents& files, std::shared_ptr<const Credentials> first)
+      : port_(std::move(port)),
+        report_(std::move(report)),
+        last_read_(files),
+        last_tried_(files),
+        current_(std::move(first)) {}
+
+  const std::string port_;
+  const Report report_;
+  absl::StatusOr<FileContents> last_read_;
+  absl::StatusOr<FileContents> last_tried_;
+  std::atomic<bool> reload_failing_{false};
+  std::atomic<std::uint64_t> failures_{0};
+
+  mutable absl::Mutex mu_;
+  std::shared_ptr<const Credentials> current_ ABSL_GUARDED_BY(mu_);
+  std::chrono::steady_clock::time_point window_end_ ABSL_GUARDED_BY(mu_);
+  int reports_left_ ABSL_GUARDED_BY(mu_) = 0;
+  std::uint64_t suppressed_ ABSL_GUARDED_BY(mu_) = 0;
+};
+
+}  // namespace cairn::tls

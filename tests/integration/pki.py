@@ -1,0 +1,116 @@
+"""Certificates made by the openssl program, so that the tests do not depend on cairn's own, and clusters that use them."""
+
+import os
+import pathlib
+import secrets
+import shutil
+import ssl
+import subprocess
+import tempfile
+
+from cluster import Cluster, cairnd_from_environment, wait_for
+
+
+class Authority:
+    def __init__(self, parent):
+        self.directory = pathlib.Path(tempfile.mkdtemp(dir=parent))
+        self.file = self.directory / "ca.crt"
+        self.crl = self.directory / "crl.pem"
+        (self.directory / "index").touch()
+        (self.directory / "config").write_text(
+            "[ca]\ndefault_ca=own\n[own]\ndatabase=index\ncertificate=ca.crt\nprivate_key=ca.key\nnew_certs_dir=.\n"
+            "rand_serial=yes\ndefault_md=sha256\ndefault_crl_days=1\nunique_subject=no\ncopy_extensions=copy\npolicy=any\n"
+            "[any]\ncommonName=supplied\n")
+        self.request(secrets.token_hex(4), "-x509", "-days", "400", "-keyout", "ca.key", "-out", "ca.crt")
+        self.ca("-gencrl", "-out", self.crl)
+
+    def openssl(self, *arguments):
+        subprocess.run(["openssl", *arguments], cwd=self.directory, check=True, capture_output=True, timeout=30)
+
+    def request(self, name, *arguments):
+        self.openssl("req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}", *arguments)
+
+    def ca(self, *arguments):
+        self.openssl("ca", "-batch", "-config", "config", *arguments)
+
+    def issue(self, name, validity=("-days", "100")):
+        """The paths of a new certificate for 127.0.0.1 and of its key."""
+        certificate, key = (str(self.directory / f"{secrets.token_hex(4)}.{kind}") for kind in ("crt", "key"))
+        self.request(name, "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", "request")
+        self.ca("-notext", "-in", "request", "-out", certificate, *validity)
+        return certificate, key
+
+    def revoke(self, certificate):
+        self.ca("-revoke", certificate)
+        self.ca("-gencrl", "-out", self.crl)
+
+
+def client_context(ca, pair=None):
+    context = ssl.create_default_context(cafile=ca)
+    if pair:
+        context.load_cert_chain(*pair)
+    return context
+
+
+class TlsCluster(Cluster):
+    """Mutual TLS on both ports. Each node has its own copy of its pair; all share one CA file and one revocation list."""
+
+    def __init__(self, nodes=3, extra=()):
+        super().__init__(cairnd_from_environment(), nodes, extra)
+        self.authority = Authority(self.directory)
+        self.ca = str(self.directory / "ca.crt")
+        self.trust(self.authority)
+        self.client_pair = self.authority.issue("client")
+        for node in self.nodes:
+            self.secure(node)
+
+    def secure(self, node):
+        node.scheme = "https"
+        node.context = client_context(self.ca, self.client_pair)
+        self.install(node, self.authority.issue("member"))
+        node.extra = [*self.pair_flags(node, ""), *self.pair_flags(node, "peer-"), "--client-cert-auth",
+                      "--peer-client-cert-auth", f"--client-crl-file={self.authority.crl}",
+                      f"--peer-crl-file={self.authority.crl}"]
+
+    def pair_of(self, node):
+        return f"{node.data}.crt", f"{node.data}.key"
+
+    def pair_flags(self, node, prefix):
+        certificate, key = self.pair_of(node)
+        return [f"--{prefix}cert-file={certificate}", f"--{prefix}key-file={key}", f"--{prefix}trusted-ca-file={self.ca}"]
+
+    def install(self, node, pair):
+        for source, target in zip(pair, self.pair_of(node)):
+            shutil.copy(source, target)
+
+    def trust(self, *authorities):
+        pathlib.Path(self.ca).write_text("".join(each.file.read_text() for each in authorities))
+
+    def reloading(self, change):
+        """Makes a change to the files of all nodes, and waits until both ports of each have taken it."""
+        def reloads(node):
+            return node.log_text().count("reloaded the TLS files")
+
+        before = [reloads(node) for node in self.nodes]
+        change()
+        for node, count in zip(self.nodes, before):
+            wait_for(lambda: reloads(node) >= count + 2, f"{node.name} to reload")
+
+    def rotate_authority(self, move_clients=lambda: None):
+        """The procedure of docs/security.md."""
+        old, self.authority = self.authority, Authority(self.directory)
+        self.reloading(lambda: self.trust(old, self.authority))
+        self.client_pair = self.authority.issue("client")
+        for node in self.nodes:
+            node.context = client_context(self.ca, self.client_pair)
+        move_clients()
+        self.reloading(lambda: [self.install(node, self.authority.issue("member")) for node in self.nodes])
+        self.reloading(lambda: self.trust(self.authority))
+
+    def etcdctl(self, node, *arguments, stdin=""):
+        tls = ["--cacert", self.ca, "--cert", self.client_pair[0], "--key", self.client_pair[1]] if node.context else []
+        result = subprocess.run(
+            ["etcdctl", "--endpoints", f"{node.scheme}://{node.client}", "--command-timeout=30s", *tls, *arguments],
+            env={**os.environ, "ETCDCTL_API": "3"}, input=stdin, capture_output=True, text=True, timeout=60)
+        assert result.returncode == 0, result.stderr
+        return result.stdout.strip()

@@ -1,0 +1,197 @@
+"""TLS on the client, peer and metrics ports of real processes, seen by etcdctl, curl and Python's ssl."""
+
+import pathlib
+import re
+import signal
+import socket
+import ssl
+import subprocess
+import time
+import unittest
+
+import suite
+from cluster import Cluster, cairnd_from_environment, free_ports, http_get, wait_for
+from pki import Authority, TlsCluster, client_context
+
+HTTP2_PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes([0, 0, 0, 4, 0, 0, 0, 0, 0])
+
+
+def reaches_grpc(address, context):
+    host, port = address.split(":")
+    with socket.create_connection((host, port), timeout=20) as plain:
+        try:
+            with context.wrap_socket(plain, server_hostname=host) as connection:
+                connection.sendall(HTTP2_PREFACE)
+                return connection.recv(9)[3:4] == b"\x04"  # The server's SETTINGS.
+        except (ssl.SSLError, ConnectionError):
+            return False
+
+
+def wait_for_log(node, pattern):
+    wait_for(lambda: re.search(pattern, node.log_text()), f"{node.name} to log {pattern}")
+
+
+def stop(node):
+    node.signal(signal.SIGTERM)
+    assert node.wait() == 0
+
+
+class TlsTest(unittest.TestCase):
+    def assert_replicates(self, cluster, nodes=None, size=10):
+        nodes = nodes or cluster.nodes
+        cluster.wait_ready(nodes)
+        value = str(time.monotonic_ns()).ljust(size, "x")
+        cluster.etcdctl(nodes[0], "put", "key", stdin=value)
+        for node in nodes:
+            self.assertTrue(cluster.etcdctl(node, "get", "key", "--print-value-only") == value, node.name)
+
+    def test_grpc_and_http_share_a_port(self):
+        with TlsCluster() as cluster:
+            self.assert_replicates(cluster, size=1_000_000)
+            curl = ["curl", "-sS", "--noproxy", "*", "--cacert", cluster.ca, "--cert", cluster.client_pair[0],
+                    "--key", cluster.client_pair[1]]
+            url = f"https://{cluster.nodes[0].client}"
+            self.assertIn(b'"true"', subprocess.check_output([*curl, f"{url}/health"], timeout=30))
+            response = subprocess.check_output([*curl, f"{url}/v3/kv/range", "-d", '{"key":"a2V5"}'], timeout=30)
+            self.assertGreater(len(response), 1_333_333)
+
+    def test_bad_certificates_are_refused_on_both_ports(self):
+        cluster = TlsCluster(1)
+        revoked = cluster.authority.issue("revoked")
+        cluster.authority.revoke(revoked[0])
+        expired = cluster.authority.issue("old", ("-startdate", "200101000000Z", "-enddate", "200102000000Z"))
+        bad = {"did not return a certificate": None, "issuer": Authority(cluster.directory).issue("foreign"),
+               "has expired": expired, "revoked by": revoked}
+        with cluster:
+            node = cluster.nodes[0]
+            for port, address in (("client", node.client), ("peer", node.peer)):
+                self.assertTrue(reaches_grpc(address, node.context))
+                for cause, pair in bad.items():
+                    for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
+                        context = client_context(cluster.ca, pair)
+                        context.maximum_version = version
+                        self.assertFalse(reaches_grpc(address, context), (port, cause))
+                    wait_for_log(node, rf"port={port} peer=127\.0\.0\.1:\d+ cause=.*{cause}")
+                wait_for(lambda: node.metric(f'cairn_tls_rejected_connections_total{{port="{port}"}}') == 8, "8 rejections")
+
+    def test_versions_ciphers_and_allowed_names_are_enforced(self):
+        flags = ["--tls-max-version=TLS1.2", "--peer-cert-allowed-cn=member",
+                 "--cipher-suites=TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305"]
+        with TlsCluster(1, flags) as cluster:
+            node = cluster.nodes[0]
+            good, newer, other_cipher = (client_context(cluster.ca, cluster.pair_of(node)) for _ in range(3))
+            newer.minimum_version = ssl.TLSVersion.TLSv1_3
+            other_cipher.set_ciphers("ECDHE+AESGCM")
+            for address in (node.client, node.peer):
+                self.assertEqual([reaches_grpc(address, each) for each in (good, newer, other_cipher)], [True, False, False])
+            self.assertFalse(reaches_grpc(node.peer, node.context))
+            stop(node)
+            cluster.extra = ["--cipher-suites=TLS_NO_SUCH"]
+            self.assertIn("'TLS_NO_SUCH' is unknown", node.start_refused()[1])
+            cluster.extra = ["--tls-min-version=TLS1.3"]
+            node.start()
+            cluster.wait_ready()
+            good.maximum_version = ssl.TLSVersion.TLSv1_2
+            self.assertFalse(reaches_grpc(node.client, good))
+
+    def test_the_authority_is_rotated_without_a_restart(self):
+        with TlsCluster() as cluster:
+            old_client = cluster.client_pair
+            cluster.rotate_authority()
+            for node in cluster.nodes:
+                self.assertFalse(reaches_grpc(node.client, client_context(cluster.ca, old_client)))
+            cluster.wait_ready()
+            leader = cluster.leader()
+            leader.kill()
+            self.assert_replicates(cluster, [node for node in cluster.nodes if node is not leader])
+
+    def test_a_revoked_member_is_cut_off_whichever_side_dialled(self):
+        cluster = TlsCluster()
+        with cluster:
+            # The middle id has one stream that it dialled and one that it accepted.
+            rows = [line.split(", ") for line in cluster.etcdctl(cluster.nodes[0], "member", "list").splitlines()]
+            url = sorted(rows, key=lambda row: int(row[0], 16))[1][3]
+            revoked = next(node for node in cluster.nodes if node.peer_url == url)
+            others = [node for node in cluster.nodes if node is not revoked]
+            cluster.authority.revoke(cluster.pair_of(revoked)[0])
+            for node in others:
+                wait_for_log(node, f"peer={revoked.peer} cause=.*revoked by")
+            wait_for(lambda: revoked.metric("etcd_server_has_leader") == 0, "the revoked member to lose its leader")
+            self.assert_replicates(cluster, others)
+            self.assertEqual(cluster.etcdctl(revoked, "get", "key", "--consistency=s"), "")
+            cluster.install(revoked, cluster.authority.issue("member"))
+            self.assert_replicates(cluster)
+
+    def test_a_half_written_file_keeps_the_old_one_and_expiry_is_reported(self):
+        with TlsCluster(1) as cluster:
+            node = cluster.nodes[0]
+            file = pathlib.Path(cluster.pair_of(node)[0])
+            file.write_text(file.read_text()[:200])
+            wait_for_log(node, "previous ones stay in force.*port=client.*truncated")
+            self.assertEqual(node.metric('cairn_tls_reload_failing{port="client"}'), 1)
+            self.assertNotIn("expires soon", node.log_text())
+            cluster.install(node, cluster.authority.issue("member", ("-days", "2")))
+            wait_for_log(node, "expires soon.*port=client")
+            expiry = node.metric(f'cairn_tls_certificate_expiry_timestamp_seconds{{port="client",file="{file}"}}')
+            self.assertAlmostEqual(expiry, time.time() + 2 * 86400, delta=3600)
+
+    def test_a_member_joins_through_a_follower(self):
+        with TlsCluster() as cluster:
+            follower = next(node for node in cluster.nodes if node is not cluster.leader())
+            new = cluster.new_node("n4")
+            cluster.secure(new)
+            cluster.etcdctl(follower, "member", "add", "n4", f"--peer-urls={new.peer_url}")
+            new.join(f"{cluster.founders},n4={new.peer_url}")
+            self.assert_replicates(cluster)
+
+    def test_a_plain_cluster_moves_to_tls_member_by_member(self):
+        cluster = TlsCluster()
+        for node in cluster.nodes:
+            node.scheme, node.context, node.extra = "http", None, []
+        with cluster:
+            cluster.etcdctl(cluster.nodes[0], "put", "before", "kept")
+            for node in cluster.nodes:
+                stop(node)
+                node.extra = cluster.pair_flags(node, "peer-")
+                node.start()
+                cluster.wait_ready()
+            for node in cluster.nodes:
+                member = re.search(rf"(\w+), .*{node.peer_url},", cluster.etcdctl(node, "member", "list"))[1]
+                cluster.etcdctl(node, "member", "update", member, f"--peer-urls=https://{node.peer}")
+                stop(node)
+                cluster.secure(node)
+                node.join(cluster.founders)
+                self.assert_replicates(cluster)
+            self.assertEqual(cluster.etcdctl(cluster.nodes[2], "get", "before", "--print-value-only"), "kept")
+
+    def test_listeners_side_by_side(self):
+        plain, secure, metrics = (f"127.0.0.1:{port}" for port in free_ports(3))
+        with TlsCluster(1) as cluster:
+            node = cluster.nodes[0]
+            stop(node)
+            node.extra += [f"--listen-client-http-urls=http://{plain},https://{secure}",
+                           f"--listen-metrics-urls=https://{metrics}"]
+            node.start()
+            cluster.etcdctl(node, "--dial-timeout=30s", "put", "key", "value")
+            for address, context in ((plain, None), (secure, node.context), (metrics, node.context)):
+                self.assertEqual(http_get(address, "/health", context=context)[0], 200)
+            self.assertRaises(OSError, http_get, node.client, "/health", context=node.context)
+            self.assertRaises(OSError, http_get, metrics, "/health", context=client_context(cluster.ca))
+            self.assertFalse(reaches_grpc(secure, node.context))
+            self.assertIn(f"checks no certificate url=http://{plain}", node.log_text())
+
+    def test_self_signed_certificates_survive_a_restart(self):
+        cluster = Cluster(cairnd_from_environment(), extra=["--auto-tls", "--peer-auto-tls"])
+        for node in cluster.nodes:
+            node.scheme, node.context = "https", ssl._create_unverified_context()
+        with cluster:
+            node = cluster.nodes[0]
+            node.context = client_context(node.data / "fixtures/client.crt")
+            stop(node)
+            node.start()
+            cluster.wait_ready()
+            self.assertEqual((node.data / "fixtures/peer.key").stat().st_mode & 0o777, 0o600)
+
+
+if __name__ == "__main__":
+    suite.main()
