@@ -94,7 +94,8 @@ def scrape(cairnd: str) -> str:
             env=CLEAN_ENVIRONMENT))
         stack.callback(member.kill)
         get(client, "/health")
-        return get(client, "/metrics")
+        exposition = get(client, "/metrics")
+    return exposition
 
 
 def metrics(exposition: str) -> str:

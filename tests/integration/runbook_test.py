@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import re
+import ssl
 import subprocess
 import unittest
 
@@ -26,7 +27,7 @@ def blocks_by_heading(page):
 def for_host(block, node):
     """Edits a block written for n1 as the pages tell the reader to: own name and address, same member list."""
     block = re.sub(r"(ETCD_NAME=|--name )n1", rf"\g<1>{node.name}", block)
-    return re.sub(r"(URLS=|-urls )http://10\.0\.0\.1", rf"\1http://10.0.0.{node.name[1:]}", block)
+    return re.sub(r"(URLS=http://|-urls http://|certs/)10\.0\.0\.1", rf"\g<1>10.0.0.{node.name[1:]}", block)
 
 
 class RunbookTest(unittest.TestCase):
@@ -43,12 +44,13 @@ class RunbookTest(unittest.TestCase):
     def shell(self, script, host):
         """The command line that runs the script with the addresses and paths of this test."""
         places = {"/etc/default/cairnd": host.data.with_suffix(".env"), "/var/lib/cairn": host.data,
-                  "/backup": self.cluster.directory}
+                  "/etc/cairn": host.data.with_suffix(".tls"), "/backup": self.cluster.directory}
         for number, node in enumerate(self.cluster.nodes, 1):
-            places.update({f"10.0.0.{number}:2379": node.client, f"10.0.0.{number}:2380": node.peer})
+            places.update({f"10.0.0.{number}:2379": node.client, f"10.0.0.{number}:2380": node.peer,
+                           f"10.0.0.{number}": f"127.0.0.{number}"})
         known = re.compile("|".join(map(re.escape, places)))
         self.assertNotRegex(known.sub("X", script), r"\d+\.\d+\.\d+\.\d+|localhost|systemctl|\s/\w", "would leave the test")
-        script = known.sub(lambda match: str(places[match.group()]), script)
+        script = known.sub(lambda match: str(places[match.group()]), script).replace("http://", f"{host.scheme}://")
         return ["bash", "-e", "-o", "pipefail", "-c", f"chown() {{ :; }}\n{script}"]
 
     def systemctl(self, verb, host):
@@ -71,7 +73,7 @@ class RunbookTest(unittest.TestCase):
                 self.systemctl(part.split()[1], host)
                 continue
             result = subprocess.run(self.shell(part, host), env=self.environment, stdin=subprocess.DEVNULL,
-                                    capture_output=True, text=True, timeout=SECONDS, check=False)
+                                    cwd=self.cluster.directory, capture_output=True, text=True, timeout=SECONDS, check=False)
             self.assertEqual(result.returncode, 0, f"{part}\n{result.stdout}{result.stderr}")
             output += result.stdout
         return output
@@ -148,6 +150,23 @@ class RunbookTest(unittest.TestCase):
         self.back_up_and_restore()
         self.add_and_remove()
         self.assertEqual(list(self.runbook), [], "sections whose commands were not run")
+
+
+class RunbookWithTlsTest(RunbookTest):
+    def setUp(self):
+        super().setUp()
+        issue, self.configure_tls, export = blocks_by_heading("install.md")["Use TLS"]
+        self.run_block(issue + "cairnctl cert init --hosts 10.0.0.4")
+        self.environment.update(re.findall(r"^(CAIRNCTL_\w+)=(.*)$", self.run_block(export + "env"), re.MULTILINE))
+        context = ssl.create_default_context(cafile=self.environment["CAIRNCTL_CACERT"])
+        context.load_cert_chain(self.environment["CAIRNCTL_CERT"], self.environment["CAIRNCTL_KEY"])
+        for node in self.cluster.nodes:
+            node.scheme, node.context = "https", context
+
+    def systemctl(self, verb, host):
+        if not host.log.exists():  # Its first start.
+            self.run_block(for_host(self.configure_tls, host), host)
+        super().systemctl(verb, host)
 
 
 if __name__ == "__main__":
