@@ -20,7 +20,7 @@ class Authority:
         (self.directory / "config").write_text(
             "[ca]\ndefault_ca=own\n[own]\ndatabase=index\ncertificate=ca.crt\nprivate_key=ca.key\nnew_certs_dir=.\n"
             "rand_serial=yes\ndefault_md=sha256\ndefault_crl_days=1\nunique_subject=no\ncopy_extensions=copy\npolicy=any\n"
-            "[any]\ncommonName=supplied\n")
+            "[any]\ncommonName=optional\norganizationName=optional\n")
         self.request(secrets.token_hex(4), "-x509", "-days", "400", "-keyout", "ca.key", "-out", "ca.crt")
         self.ca("-gencrl", "-out", self.crl)
 
@@ -28,13 +28,14 @@ class Authority:
         subprocess.run(["openssl", *arguments], cwd=self.directory, check=True, capture_output=True, timeout=30)
 
     def request(self, name, *arguments):
-        self.openssl("req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={name}", *arguments)
+        subject = f"/CN={name}" if name else "/O=tests"
+        self.openssl("req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", subject, *arguments)
 
     def ca(self, *arguments):
         self.openssl("ca", "-batch", "-config", "config", *arguments)
 
     def issue(self, name, validity=("-days", "100")):
-        """The paths of a new certificate for 127.0.0.1 and of its key."""
+        """The paths of a new certificate for 127.0.0.1 and of its key. `name` is the common name, or None."""
         certificate, key = (str(self.directory / f"{secrets.token_hex(4)}.{kind}") for kind in ("crt", "key"))
         self.request(name, "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", "request")
         self.ca("-notext", "-in", "request", "-out", certificate, *validity)
@@ -52,15 +53,30 @@ def client_context(ca, pair=None):
     return context
 
 
+def grpc_channel(address, files=None, options=None):
+    """`files` are the paths of a CA file, a certificate and its key; None for no TLS."""
+    import grpc  # Here, since the rest needs only the standard library.
+
+    if files is None:
+        return grpc.insecure_channel(address, options=options)
+    ca, certificate, key = (pathlib.Path(file).read_bytes() for file in files)
+    return grpc.secure_channel(address, grpc.ssl_channel_credentials(ca, key, certificate), options=options)
+
+
+def client_files(cluster):
+    """The CA file, certificate and key for a client of the cluster; None if it has no TLS."""
+    return (cluster.ca, *cluster.client_pair) if isinstance(cluster, TlsCluster) else None
+
+
 class TlsCluster(Cluster):
     """Mutual TLS on both ports. Each node has its own copy of its pair; all share one CA file and one revocation list."""
 
-    def __init__(self, nodes=3, extra=()):
-        super().__init__(cairnd_from_environment(), nodes, extra)
-        self.authority = Authority(self.directory)
+    def __init__(self, nodes=3, extra=(), binary=None, authority=None, client_name="client"):
+        super().__init__(binary or cairnd_from_environment(), nodes, extra)
+        self.authority = authority or Authority(self.directory)
         self.ca = str(self.directory / "ca.crt")
         self.trust(self.authority)
-        self.client_pair = self.authority.issue("client")
+        self.client_pair = self.authority.issue(client_name)
         for node in self.nodes:
             self.secure(node)
 

@@ -12,6 +12,7 @@ import threading
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 
 from cluster import Cluster, Node, dies_with_parent, free_ports, wait_for  # noqa: E402  pylint: disable=wrong-import-position
+from pki import TlsCluster  # noqa: E402  pylint: disable=wrong-import-position
 
 # Debian's programs, whatever comes first in PATH.
 ETCD = "/usr/bin/etcd"
@@ -32,6 +33,8 @@ class JoiningNode(Node):
 
     def __init__(self, cluster, name):
         super().__init__(cluster, name, *free_ports(2))
+        if isinstance(cluster, TlsCluster):
+            cluster.secure(self)
 
     def stop(self):
         if self.process is not None:
@@ -52,19 +55,27 @@ def leader_of(cluster):
 class Bench:
     """`with Bench("etcd", ETCD) as bench:` gives bench.cluster, three nodes that answer."""
 
-    def __init__(self, server, binary):
+    def __init__(self, server, binary, tls=False):
         self.server = server
         self.binary = binary
+        self.tls = tls
         self.cluster = None
         self.stack = contextlib.ExitStack()
         self._kept = {}
 
     def __enter__(self):
-        self.cluster = self.stack.enter_context(Cluster(self.binary))
+        self.cluster = self.stack.enter_context(self.new_cluster())
         return self
 
     def __exit__(self, *what):
         return self.stack.__exit__(*what)
+
+    def new_cluster(self, nodes=3, flags=()):
+        """Not started yet. With TLS all have the CA of the first, so one client certificate serves for all."""
+        if not self.tls:
+            return Cluster(self.binary, nodes, flags)
+        # No common name: etcd would take it for a user in the checks of authentication.
+        return TlsCluster(nodes, flags, self.binary, authority=self.cluster and self.cluster.authority, client_name=None)
 
     def kept(self, name, make):
         """What several checks share and one has to make: made once. What went wrong then goes wrong for each."""
@@ -79,7 +90,7 @@ class Bench:
 
     def single(self, *flags):
         """A node on its own, until the end of the run."""
-        return self.stack.enter_context(Cluster(self.binary, nodes=1, extra=flags))
+        return self.stack.enter_context(self.new_cluster(1, flags))
 
 
 class Running:

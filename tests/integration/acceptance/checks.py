@@ -53,6 +53,9 @@ class Context:
         self.prefix = f"c{number:03}/"
         self.stack = contextlib.ExitStack()
 
+    def url(self, address):
+        return f"{self.cluster.nodes[0].scheme}://{address}"
+
     def key(self, name):
         return self.prefix + name
 

@@ -15,6 +15,7 @@ from etcd3gw.watch import Watcher
 
 from bench import wait_for
 from checks import Checks, Context, contains, equal, matches, true
+from pki import client_files
 
 check = Checks()
 
@@ -28,12 +29,26 @@ class Gateway(Context):
     def clients(self):
         return self.bench.kept("gateway clients", self._connect)
 
+    @property
+    def tls(self):
+        """Options for a call of `requests`."""
+        files = client_files(self.cluster)
+        return {"verify": files[0], "cert": files[1:]} if files else {}
+
+    def new_client(self, make, **options):
+        files = client_files(self.cluster)
+        if files is None:
+            return make(**options)
+        client = make(protocol="https", ca_cert=files[0], cert_cert=files[1], cert_key=files[2], **options)
+        client.session.trust_env = False  # REQUESTS_CA_BUNDLE would override ca_cert.
+        return client
+
     def _connect(self):
         clients = []
         for node in self.cluster.nodes:
             host, port = node.client.split(":")
             # Its default path is that of etcd before 3.4; a check of its own is about that one.
-            clients.append(etcd3gw.Etcd3Client(host=host, port=int(port), api_path="/v3/", timeout=10))
+            clients.append(self.new_client(etcd3gw.Etcd3Client, host=host, port=int(port), api_path="/v3/", timeout=10))
             # Its watches would wait for ever where there is no gateway.
             clients[-1].get("any")
         return clients
@@ -46,7 +61,7 @@ class Gateway(Context):
         """A request by hand: HTTP status and JSON. `body` is sent as it is if it is text."""
         client = self.clients[node]
         text = body if isinstance(body, str) else json.dumps(body)
-        answer = requests.post(f"http://{client.host}:{client.port}{path}", data=text, timeout=10)
+        answer = requests.post(self.url(f"{client.host}:{client.port}{path}"), data=text, timeout=10, **self.tls)
         return answer.status_code, answer.json()
 
     def answer(self, path, body, node=0):
@@ -267,7 +282,7 @@ def _(t):
     t.client.put(t.key("a"), "1")
     first = t.revision()
     body = {"create_request": {"key": encoded(t.key("a")), "start_revision": str(first)}}
-    with requests.post(f"http://{t.cluster.nodes[0].client}/v3/watch", json=body, stream=True, timeout=10) as answer:
+    with requests.post(f"{t.url(t.cluster.nodes[0].client)}/v3/watch", json=body, stream=True, timeout=10, **t.tls) as answer:
         equal((answer.status_code, answer.headers["Content-Type"]), (200, "application/json"))
         lines = answer.iter_lines(chunk_size=1)
         created, event = json.loads(next(lines))["result"], json.loads(next(lines))["result"]
@@ -404,7 +419,7 @@ def _(t):
 @check("members are those that were started, with their URLs", "gateway")
 def _(t):
     equal(sorted((member["name"], member["peerURLs"], member["clientURLs"]) for member in t.client.members()),
-          [(node.name, [f"http://{node.peer}"], [f"http://{node.client}"]) for node in t.cluster.nodes])
+          [(node.name, [node.peer_url], [t.url(node.client)]) for node in t.cluster.nodes])
 
 
 @check("alarms, hash and defragment answer", "gateway")
@@ -459,7 +474,7 @@ def _(t):
 
 @check("only POST is a request", "gateway")
 def _(t):
-    equal(requests.get(t.client.get_url("/kv/range"), timeout=10).status_code, 405)
+    equal(requests.get(t.client.get_url("/kv/range"), timeout=10, **t.tls).status_code, 405)
 
 
 @check("/v3beta is the same as /v3", "gateway")
@@ -471,7 +486,7 @@ def _(t):
 @check("the path that this client takes by default, /v3alpha", "gateway")
 def _(t):
     host, port = t.cluster.nodes[0].client.split(":")
-    client = etcd3gw.client(host=host, port=int(port))
+    client = t.new_client(etcd3gw.client, host=host, port=int(port))
     try:
         client.put(t.key("a"), "1")
         found = 200
@@ -493,7 +508,7 @@ def _(t):
 
     def post(path, body, token=None):
         headers = {"Authorization": token} if token else {}
-        answer = requests.post(f"http://{node}/v3/{path}", json=body, headers=headers, timeout=10)
+        answer = requests.post(f"{t.url(node)}/v3/{path}", json=body, headers=headers, timeout=10, **t.tls)
         return answer.status_code, answer.json()
     for path, body in (("auth/user/add", {"name": "root", "password": "top"}), ("auth/role/add", {"name": "root"}),
                        ("auth/user/grant", {"user": "root", "role": "root"}), ("auth/enable", {})):
@@ -508,7 +523,7 @@ def _(t):
 @check("/version and /health are JSON on the same port")
 def _(t):
     for node in t.cluster.nodes:
-        version = requests.get(f"http://{node.client}/version", timeout=10).json()
+        version = requests.get(f"{t.url(node.client)}/version", timeout=10, **t.tls).json()
         matches(re.compile(r"\d+\.\d+\.\d+"), version["etcdserver"])
         matches(re.compile(r"\d+\.\d+\.0"), version["etcdcluster"])
-        equal(requests.get(f"http://{node.client}/health", timeout=10).json()["health"], "true")
+        equal(requests.get(f"{t.url(node.client)}/health", timeout=10, **t.tls).json()["health"], "true")

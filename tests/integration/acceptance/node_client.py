@@ -10,6 +10,7 @@ import subprocess
 import tempfile
 
 from bench import JoiningNode, Running, clean_environment
+from pki import client_files
 
 PACKAGE = "etcd3@1.1.2"
 INSTALL_SECONDS = 120
@@ -63,6 +64,7 @@ def run_checks(report, bench, directory):
         "nodes": [node.client for node in bench.cluster.nodes],
         "single": bench.single().nodes[0].client,
         "unused": JoiningNode(bench.cluster, "unused").client,
+        "tls": client_files(bench.cluster),
     }
     with Running(["node", str(HERE / "node_checks" / "main.js"), json.dumps(options)], environment=clean_environment()) as node:
         checks, seen = {}, 0

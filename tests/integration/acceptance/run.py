@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Stock clients work unchanged: runs them through every feature against a cluster of three, and counts.
 
-    run.py --server etcd|cairn --client etcdctl|python|gateway|node|all [--cairnd BINARY] [--node-modules DIRECTORY]
+    run.py --server etcd|cairn --client etcdctl|python|gateway|node|all [--tls] [--cairnd BINARY] [--node-modules DIRECTORY]
 
 Ends with 0 if all checks are as known.py has them, with 1 if not, and with 77 (skipped) if nothing failed but a client could not be
 had. README.md says more.
@@ -56,7 +56,7 @@ CLIENTS = {"etcdctl": run_etcdctl, "python": run_python, "gateway": run_gateway,
 
 def run_one(options, binary):
     report = Report(options.server)
-    with Bench(options.server, binary) as bench:
+    with Bench(options.server, binary, options.tls) as bench:
         why = CLIENTS[options.client](report, bench, options)
         if report.failed:
             bench.cluster.print_logs()
@@ -81,6 +81,7 @@ def run_all(options, binary):
                 command = [sys.executable, str(pathlib.Path(__file__).resolve()), "--server", options.server, "--client", name]
                 command += ["--cairnd", binary] if options.server == "cairn" else []
                 command += ["--node-modules", options.node_modules] if options.node_modules else []
+                command += ["--tls"] if options.tls else []
                 running[name] = stack.enter_context(Running(command))
             for name in [name for name, child in running.items() if child.process.poll() is not None]:
                 child = running.pop(name)
@@ -101,6 +102,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--server", choices=("etcd", "cairn"), required=True)
     parser.add_argument("--client", choices=(*CLIENTS, "all"), default="all")
+    parser.add_argument("--tls", action="store_true", help="mutual TLS on the client and peer ports")
     parser.add_argument("--cairnd", default=os.environ.get("CAIRND"), help="the server for --server cairn; CAIRND if not given")
     parser.add_argument("--node-modules", help="where npm is to install etcd3 and may find it the next time; a directory that goes "
                                                "away if not given")

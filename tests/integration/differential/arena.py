@@ -7,6 +7,7 @@ from differential.messages import request_class
 from differential.runner import Runner
 from differential.side import Side
 from differential.transport import GrpcTransport
+from pki import TlsCluster, client_files
 
 # The same ones for both, since the least TTL of a lease follows from them. etcd's log would be larger than its data.
 FLAGS = ("--heartbeat-interval", "100", "--election-timeout", "1000", "--log-level", "error")
@@ -15,10 +16,11 @@ FLAGS = ("--heartbeat-interval", "100", "--election-timeout", "1000", "--log-lev
 class Arena:
     """`other` is the path of a server that takes etcd's flags, or HOST:PORT of one that runs. All that such a one stores is deleted."""
 
-    def __init__(self, reference, other, other_runs=False):
+    def __init__(self, reference, other, other_runs=False, tls=False):
         self._reference = reference
         self._other = other
         self._other_runs = other_runs
+        self._cluster_class = TlsCluster if tls else Cluster
         self._clusters = []
         self._used = False
 
@@ -61,7 +63,7 @@ class Arena:
         binaries = [self._reference] if self._other_runs else [self._reference, self._other]
         try:
             for binary in binaries:
-                self._clusters.append(Cluster(binary, nodes=1, extra=FLAGS))
+                self._clusters.append(self._cluster_class(binary=binary, nodes=1, extra=FLAGS))
                 self._clusters[-1].nodes[0].start()
             for cluster in self._clusters:
                 cluster.wait_ready()
@@ -86,10 +88,11 @@ class Arena:
                 return
 
     def _sides(self, stack):
-        addresses = [cluster.endpoints for cluster in self._clusters] + ([self._other] if self._other_runs else [])
+        servers = [(cluster.endpoints, client_files(cluster)) for cluster in self._clusters]
+        servers += [(self._other, None)] if self._other_runs else []
         sides = []
-        for name, address in zip(("reference", "other"), addresses):
-            transport = GrpcTransport(address)
+        for name, (address, tls_files) in zip(("reference", "other"), servers):
+            transport = GrpcTransport(address, tls_files)
             stack.callback(transport.close)
             sides.append(Side(name, transport))
             sides[-1].identify()

@@ -21,13 +21,15 @@ SEARCH_SECONDS = 60
 
 
 class DifferentialTest(unittest.TestCase):
+    tls = False
+
     def check(self, seed):
         etcd = shutil.which("etcd")
         if etcd is None:
             self.skipTest("Debian's package etcd-server is missing")
         server = cairnd_from_environment()
-        command = shlex.join([sys.executable, str(HERE / "run.py"), "--cairnd", server])
-        with Arena(etcd, server) as arena:
+        command = shlex.join([sys.executable, str(HERE / "run.py"), "--cairnd", server, *(["--tls"] if self.tls else [])])
+        with Arena(etcd, server, tls=self.tls) as arena:
             same = Session(arena, command, seed, OPERATIONS).run(SEARCH_SECONDS)
         self.assertTrue(same, f"the two differ: see above; the seed is {seed}")
 

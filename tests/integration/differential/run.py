@@ -40,7 +40,11 @@ def parse(arguments):
     parser.add_argument("--without", action="append", default=[], choices=GROUPS, help="leave out a group of operations")
     parser.add_argument("--only", type=numbers, metavar="N,...", help="perform these of the operations, by number")
     parser.add_argument("--search-seconds", type=int, default=180, help="how long to look for a shorter sequence; 0: not at all")
-    return parser.parse_args(arguments)
+    parser.add_argument("--tls", action="store_true", help="mutual TLS on the client and peer ports of both servers")
+    options = parser.parse_args(arguments)
+    if options.tls and options.other is not None:
+        parser.error("--tls needs --cairnd: the certificates are made for this run")
+    return options
 
 
 def main():
@@ -51,8 +55,9 @@ def main():
         return SKIPPED
     seed = random.SystemRandom().randrange(2 ** 32) if options.seed is None else options.seed
     target = ["--cairnd", options.cairnd] if options.cairnd else ["--other", options.other]
+    target += ["--tls"] if options.tls else []
     command = shlex.join([sys.executable, sys.argv[0], *target])
-    with Arena(reference, options.cairnd or options.other, other_runs=options.other is not None) as arena:
+    with Arena(reference, options.cairnd or options.other, other_runs=options.other is not None, tls=options.tls) as arena:
         same = Session(arena, command, seed, options.operations, options.without, options.only).run(options.search_seconds)
     return 0 if same else 1
 

@@ -8,6 +8,7 @@ import grpc
 
 from client import OPTIONS
 from differential.messages import METHODS
+from pki import grpc_channel
 
 CALL_SECONDS = 20  # For a server that hangs, not for one that is slow.
 
@@ -35,8 +36,8 @@ def _failure(error, messages=()):
 class GrpcTransport:
     """One channel. The calls may come from any one thread; watches call back from threads of their own."""
 
-    def __init__(self, address):
-        self._channel = grpc.insecure_channel(address, options=OPTIONS)
+    def __init__(self, address, tls_files=None):
+        self._channel = grpc_channel(address, tls_files, OPTIONS)
         self._calls = {}
         for method, (path, request, response) in METHODS.items():
             streams = method in ("LeaseKeepAlive", "Watch")

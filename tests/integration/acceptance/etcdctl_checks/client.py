@@ -7,6 +7,7 @@ import subprocess
 
 from bench import ETCDCTL, Running, clean_environment, leader_of, wait_for
 from checks import Checks, Context, contains, equal, matches, true
+from pki import client_files
 
 check = Checks()
 
@@ -17,9 +18,12 @@ MEMBER = r" *[0-9a-f]+"  # Of members and clusters, in 16 columns; listed withou
 class Etcdctl(Context):
     """etcdctl with the endpoints of the whole cluster, or with those named."""
 
+    def tls_flags(self, prefix=""):
+        return [f"--{prefix}{flag}={file}" for flag, file in zip(("cacert", "cert", "key"), client_files(self.cluster) or ())]
+
     def command(self, *arguments, endpoints=None, user=None):
         credentials = ["--user", user] if user else []
-        return [ETCDCTL, "--endpoints", endpoints or self.cluster.endpoints, *credentials, *arguments]
+        return [ETCDCTL, "--endpoints", endpoints or self.cluster.endpoints, *self.tls_flags(), *credentials, *arguments]
 
     def ctl(self, *arguments, stdin=None, seconds=20, **options):
         """Runs it to its end, whatever that is."""

@@ -4,19 +4,19 @@ import os
 import re
 import tempfile
 
-import grpc
 from etcd3 import etcdrpc
 
 from bench import JoiningNode, wait_for
 from checks import contains, equal, matches, true
 from etcdctl_checks.client import check
+from pki import client_files, grpc_channel
 
 # --- the cluster ---
 @check("member list names every member, its URLs, and that it is started")
 def _(t):
     lines = [line.split(", ") for line in t.out("member", "list").splitlines()]
     equal(sorted(line[1:] for line in lines),
-          [["started", node.name, f"http://{node.peer}", f"http://{node.client}", "false"] for node in t.cluster.nodes])
+          [["started", node.name, node.peer_url, t.url(node.client), "false"] for node in t.cluster.nodes])
     ids = [int(line[0], 16) for line in lines]
     equal(ids, sorted(ids))
 
@@ -25,7 +25,7 @@ def _(t):
 def _(t):
     text = t.out("member", "list", "-w", "table")
     for node in t.cluster.nodes:
-        contains(text, f"http://{node.client}")
+        contains(text, t.url(node.client))
 
 
 @check("endpoint health says of every endpoint that it is healthy")
@@ -39,7 +39,7 @@ def _(t):
     result = t.ctl("endpoint", "health", "--cluster", endpoints=t.cluster.nodes[0].client)
     text = result.stdout + result.stderr
     for node in t.cluster.nodes:
-        contains(text, f"http://{node.client} is healthy")
+        contains(text, f"{t.url(node.client)} is healthy")
 
 
 @check("endpoint health fails for an endpoint that nobody listens at")
@@ -120,7 +120,7 @@ def _(t):
 def _(t):
     text = t.out("defrag", "--cluster", endpoints=t.cluster.nodes[0].client)
     for node in t.cluster.nodes:
-        contains(text, f"Finished defragmenting etcd member[http://{node.client}]")
+        contains(text, f"Finished defragmenting etcd member[{t.url(node.client)}]")
 
 
 # --- alarms ---
@@ -132,7 +132,7 @@ def _(t):
 def raise_alarm(t):
     """Only a server can raise an alarm, or a program that calls the RPC; etcdctl disarms."""
     member = min(t.members())
-    with grpc.insecure_channel(t.cluster.nodes[0].client) as channel:
+    with grpc_channel(t.cluster.nodes[0].client, client_files(t.cluster)) as channel:
         etcdrpc.MaintenanceStub(channel).Alarm(
             etcdrpc.AlarmRequest(action=etcdrpc.AlarmRequest.ACTIVATE, memberID=member, alarm=etcdrpc.NOSPACE), timeout=10)
     t.stack.callback(t.ctl, "alarm", "disarm")
@@ -204,7 +204,8 @@ def _(t):
 @check("make-mirror copies what is below a prefix, and follows it")
 def _(t):
     t.fill({"from/a": "1", "from/b": "2"})
-    t.start("make-mirror", f"--prefix={t.key('from/')}", f"--dest-prefix={t.key('to/')}", t.cluster.nodes[1].client)
+    t.start("make-mirror", *t.tls_flags("dest-"), f"--prefix={t.key('from/')}", f"--dest-prefix={t.key('to/')}",
+            t.cluster.nodes[1].client)
 
     def copied():
         lines = t.out("get", t.key("to/"), "--prefix").splitlines()
@@ -219,7 +220,7 @@ def _(t):
 def _(t):
     other = t.bench.single().nodes[0].client
     t.fill({"a": "1"})
-    t.start("make-mirror", other)
+    t.start("make-mirror", *t.tls_flags("dest-"), other)
     wait_for(lambda: t.out("get", t.key("a"), "--print-value-only", endpoints=other) == "1\n", "the key in the other cluster")
 
 

@@ -1,9 +1,10 @@
 """lock and elect: recipes of the client, on leases, transactions and watches."""
 
 import re
+import shlex
 import signal
 
-from bench import ETCDCTL, wait_for
+from bench import wait_for
 from checks import equal, matches
 from etcdctl_checks.client import check
 
@@ -20,7 +21,7 @@ def _(t):
 
 @check("lock runs a command while it holds the lock, with the key in its environment", "lease")
 def _(t):
-    script = f'test -n "$ETCD_LOCK_REV" && {ETCDCTL} --endpoints {t.cluster.endpoints} get "$ETCD_LOCK_KEY" --keys-only'
+    script = f'test -n "$ETCD_LOCK_REV" && {shlex.join(t.command())} get "$ETCD_LOCK_KEY" --keys-only'
     matches(re.compile(re.escape(t.key("l")) + r"/[0-9a-f]+"), t.out("lock", t.key("l"), "--", "sh", "-c", script).strip())
     equal(t.names(t.prefix, "--prefix"), [])
 

@@ -14,13 +14,13 @@ def _(t):
     equal((settings["ETCD_NAME"], settings["ETCD_INITIAL_ADVERTISE_PEER_URLS"], settings["ETCD_INITIAL_CLUSTER_STATE"]),
           ("n4", node.peer_url, "existing"))
     equal(sorted(settings["ETCD_INITIAL_CLUSTER"].split(",")),
-          sorted([f"{n.name}=http://{n.peer}" for n in t.cluster.nodes] + [f"n4={node.peer_url}"]))
+          sorted([f"{n.name}={n.peer_url}" for n in t.cluster.nodes] + [f"n4={node.peer_url}"]))
     t.wait_for_member(f"{member}, unstarted, , {node.peer_url}, , false")
 
 
 @check("member add refuses a peer URL that another member has", "members")
 def _(t):
-    answer = t.change("add", "n4", f"--peer-urls=http://{t.cluster.nodes[0].peer}")
+    answer = t.change("add", "n4", f"--peer-urls={t.cluster.nodes[0].peer_url}")
     contains(answer.stderr, "Error: etcdserver: Peer URLs already exists")
     t.wait_for_no_other_members()
 
@@ -56,7 +56,7 @@ def _(t):
     promoted = rf"Member +{member} promoted in cluster {MEMBER}\n"
     wait_for(lambda: re.fullmatch(promoted, t.change("promote", member).stdout), "the learner to be in sync", 40)
     wait_for(lambda: t.ctl("get", t.key("a"), "--print-value-only", endpoints=node.client).stdout == "1\n", "an answer of it")
-    t.wait_for_member(f"{member}, started, n4, {node.peer_url}, http://{node.client}, false")
+    t.wait_for_member(f"{member}, started, n4, {node.peer_url}, {t.url(node.client)}, false")
     matches(re.compile(rf"Member +{member} removed from cluster {MEMBER}\n"), t.change("remove", member).stdout)
     t.wait_for_no_other_members()
     wait_for(lambda: t.ctl("put", t.key("a"), "2", "--command-timeout=1s", endpoints=node.client).returncode != 0,
@@ -73,5 +73,5 @@ def _(t):
 
 @check("member remove and member update refuse an unknown member", "members")
 def _(t):
-    for arguments in (("remove", "7b"), ("update", "7b", "--peer-urls=http://127.0.0.1:1")):
+    for arguments in (("remove", "7b"), ("update", "7b", f"--peer-urls={JoiningNode(t.cluster, 'n4').peer_url}")):
         contains(t.change(*arguments).stderr, "Error: etcdserver: member not found")

@@ -4,7 +4,7 @@
 const assert = require('assert');
 const crypto = require('crypto');
 
-const { Etcd3, check, clients, equal, etcd3, options, refused, until, within } = require('./harness');
+const { check, clients, connect, equal, etcd3, options, refused, until, url, within } = require('./harness');
 
 // --- the cluster ---
 
@@ -19,7 +19,7 @@ async function members(t) {
 }
 
 check('members are those that were started, with their client URLs', async t => {
-  equal((await members(t)).map(member => member.clientURLs.join()).sort(), options.nodes.map(node => `http://${node}`).sort());
+  equal((await members(t)).map(member => member.clientURLs.join()).sort(), options.nodes.map(url).sort());
   equal((await members(t)).map(member => member.isLearner), [false, false, false]);
 });
 
@@ -87,7 +87,7 @@ check('snapshot streams whole blocks and their SHA-256', 'snapshot', async t => 
 async function change(call) {
   let answer;
   await until(async () => {
-    const client = new Etcd3({ hosts: options.nodes[await leading()] });
+    const client = connect({ hosts: options.nodes[await leading()] });
     try {
       answer = { value: await call(client.cluster) };
     } catch (error) {
@@ -102,7 +102,7 @@ async function change(call) {
 }
 
 check('a learner is added, listed, not promoted before it is in sync, and removed', 'members', async t => {
-  const peerURLs = [`http://${options.unused}`];
+  const peerURLs = [url(options.unused)];
   const added = await change(cluster => cluster.memberAdd({ peerURLs, isLearner: true }));
   const { ID } = added.member;
   t.ends.push(() => change(cluster => cluster.memberRemove({ ID })).catch(() => undefined));
@@ -121,9 +121,9 @@ check('a member that is not there is refused', 'members', async () => {
 // --- users and roles ---
 
 check('a user may do what a role was granted, and nothing else; then authentication is off again', 'auth', async t => {
-  const open = new Etcd3({ hosts: options.single });
+  const open = connect({ hosts: options.single });
   const login = (username, password) => {
-    const client = new Etcd3({ hosts: options.single, auth: { username, password } });
+    const client = connect({ hosts: options.single, auth: { username, password } });
     t.ends.push(() => client.close());
     return client;
   };

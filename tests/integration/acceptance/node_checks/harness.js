@@ -2,11 +2,20 @@
 'use strict';
 
 const assert = require('assert');
+const fs = require('fs');
 const path = require('path');
 
 const options = JSON.parse(process.argv[2]);
 const etcd3 = require(require.resolve('etcd3', { paths: [path.resolve(options.modules)] }));
-const { Etcd3 } = etcd3;
+
+const url = address => `${options.tls ? 'https' : 'http'}://${address}`;
+
+// A new client. options.tls is null, or the paths of a CA file, a certificate and its key.
+function connect(settings) {
+  if (!options.tls) return new etcd3.Etcd3(settings);
+  const [rootCertificate, certChain, privateKey] = options.tls.map(file => fs.readFileSync(file));
+  return new etcd3.Etcd3({ ...settings, credentials: { rootCertificate, certChain, privateKey } });
+}
 
 const EVENT_MS = 20000;
 
@@ -67,8 +76,8 @@ class Context {
 }
 
 const clients = {
-  all: new Etcd3({ hosts: options.nodes }),
-  each: options.nodes.map(hosts => new Etcd3({ hosts })),
+  all: connect({ hosts: options.nodes }),
+  each: options.nodes.map(hosts => connect({ hosts })),
 };
 
 function within(promise, what, ms = EVENT_MS) {
@@ -112,4 +121,4 @@ async function refused(promise, kind, text) {
 
 const equal = assert.deepStrictEqual;
 
-module.exports = { Context, Etcd3, check, checks, clients, equal, etcd3, events, options, refused, until, within };
+module.exports = { Context, check, checks, clients, connect, equal, etcd3, events, options, refused, until, url, within };

@@ -4,7 +4,7 @@
 const assert = require('assert');
 const crypto = require('crypto');
 
-const { Etcd3, check, clients, equal, etcd3, options, refused, until } = require('./harness');
+const { check, clients, connect, equal, etcd3, options, refused, until } = require('./harness');
 
 check('get of a missing key is null, and it does not exist', async t => {
   equal([await t.client.get(t.key('none')), await t.client.get(t.key('none')).exists()], [null, false]);
@@ -118,7 +118,7 @@ check('every member reads at once what another one acknowledged', async t => {
 });
 
 check('a host that nobody listens at does not matter beside one that answers', async t => {
-  const client = new Etcd3({ hosts: [options.unused, options.nodes[0]] });
+  const client = connect({ hosts: [options.unused, options.nodes[0]] });
   t.ends.push(() => client.close());
   for (const value of ['1', '2', '3', '4']) {
     await client.put(t.key('a')).value(value);

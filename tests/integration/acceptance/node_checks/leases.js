@@ -3,7 +3,7 @@
 
 const assert = require('assert');
 
-const { Etcd3, check, clients, equal, etcd3, events, options, refused, until, within } = require('./harness');
+const { check, clients, connect, equal, etcd3, events, options, refused, until, within } = require('./harness');
 
 // --- leases ---
 
@@ -106,7 +106,7 @@ check('a lock is held while a function runs', 'lease', async t => {
 });
 
 check('a lock of a client that is gone is free when its lease ends', 'lease', async t => {
-  const gone = new Etcd3({ hosts: options.nodes });
+  const gone = connect({ hosts: options.nodes });
   const held = await gone.lock(t.key('l')).ttl(2).acquire();
   held.lease.release();  // No more keep alive; as if the program had ended.
   gone.close();

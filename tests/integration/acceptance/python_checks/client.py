@@ -12,6 +12,7 @@ import grpc
 
 from bench import leader_of, wait_for
 from checks import Checks, Context
+from pki import client_files
 from python_checks.recipes import Recipes
 
 check = Checks()
@@ -84,7 +85,8 @@ class Python(Context):
 
 def connect(node, **options):
     host, port = node.client.split(":")
-    return etcd3.client(host=host, port=int(port), timeout=10, **options)
+    tls = dict(zip(("ca_cert", "cert_cert", "cert_key"), client_files(node.cluster) or ()))
+    return etcd3.client(host=host, port=int(port), timeout=10, **tls, **options)
 
 
 def remove_member(member):

@@ -5,11 +5,10 @@ import io
 import re
 
 import etcd3
-import grpc
 
 from bench import JoiningNode, leader_of, wait_for
-from cluster import Cluster
 from checks import equal, matches, true
+from pki import client_files, grpc_channel
 from python_checks.client import Code, check, connect, refusal
 
 # --- the cluster ---
@@ -17,7 +16,7 @@ from python_checks.client import Code, check, connect, refusal
 def _(t):
     for client in t.clients:
         equal(sorted((member.name, list(member.peer_urls), list(member.client_urls)) for member in client.members),
-              [(node.name, [f"http://{node.peer}"], [f"http://{node.client}"]) for node in t.cluster.nodes])
+              [(node.name, [node.peer_url], [t.url(node.client)]) for node in t.cluster.nodes])
 
 
 @check("status names the same leader at every member, a version of three numbers, and sizes")
@@ -94,14 +93,14 @@ def _(t):
 def _(t):
     t.add_member(JoiningNode(t.cluster, "n4").peer_url).remove()  # From now on the cluster counts as connected.
     equal(refusal(t.leader.add_member, ["no URL"]), (Code.INVALID_ARGUMENT, "etcdserver: given member URLs are invalid"))
-    equal(refusal(t.leader.add_member, [f"http://{t.cluster.nodes[0].peer}"]),
+    equal(refusal(t.leader.add_member, [t.cluster.nodes[0].peer_url]),
           (Code.FAILED_PRECONDITION, "etcdserver: Peer URLs already exists"))
     equal(refusal(t.leader.remove_member, 4712), (Code.NOT_FOUND, "etcdserver: member not found"))
 
 
 @check("without a majority local reads are answered, and what needs one is refused")
 def _(t):
-    cluster = t.stack.enter_context(Cluster(t.bench.binary))
+    cluster = t.stack.enter_context(t.bench.new_cluster())
     leader = leader_of(cluster)
     left = next(node for node in cluster.nodes if node is not leader)
     client = connect(left)
@@ -161,7 +160,7 @@ def _(t):
 def enable_auth(node):
     """root, and alice who may do everything with the key `w`. The client has no calls for that; its stubs have."""
     rpc = etcd3.etcdrpc
-    with grpc.insecure_channel(node.client) as channel:
+    with grpc_channel(node.client, client_files(node.cluster)) as channel:
         auth = rpc.AuthStub(channel)
         auth.UserAdd(rpc.AuthUserAddRequest(name="root", password="top"), timeout=10)
         auth.RoleAdd(rpc.AuthRoleAddRequest(name="root"), timeout=10)

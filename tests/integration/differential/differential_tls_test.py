@@ -1,0 +1,18 @@
+"""differential_test.py with mutual TLS on both servers."""
+
+import pathlib
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+
+# pylint: disable=wrong-import-position
+import suite  # noqa: E402
+from differential import differential_test  # noqa: E402
+
+
+class DifferentialTlsTest(differential_test.DifferentialTest):
+    tls = True
+
+
+if __name__ == "__main__":
+    suite.main()
