@@ -9,6 +9,8 @@ namespace {
 
 using std::chrono::milliseconds;
 
+constexpr char kNoTlsConnection[] = "cannot connect with TLS";
+
 std::string Seconds(milliseconds time) {
   return fmt::format("{:g} s", static_cast<double>(time.count()) / 1000);
 }
@@ -19,6 +21,10 @@ std::string Advice(CallKind kind, const Attempt& attempt, Outcome outcome) {
     return "it may or may not have happened: look at what is there before asking for it again";
   }
   const std::string message = attempt.status.error_message();
+  if (message == kNoTlsConnection) {
+    return "check that a node serves TLS there, that its certificate names this host and is signed by the "
+           "given CA, and that it accepts the client certificate";
+  }
   if (!attempt.sent) return "check that a node is running there, or name another endpoint";
   if (message == "etcdserver: no leader") {
     return "the cluster has no leader: check that a majority of its nodes is running";
@@ -38,7 +44,7 @@ std::string Advice(CallKind kind, const Attempt& attempt, Outcome outcome) {
 
 std::string Message(const CallOptions& options, const Attempt& attempt) {
   const std::string& said = attempt.status.error_message();
-  if (!attempt.sent) return "cannot connect";
+  if (!attempt.sent) return said;
   if (attempt.status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED && !said.starts_with("etcdserver")) {
     return fmt::format("no answer within {}", Seconds(options.timeout));
   }
@@ -238,7 +244,8 @@ absl::Status Caller::RunAttempts(CallKind kind, const CallOptions& options, std:
   return RunCall(kind, options, ports, [&](std::size_t endpoint, milliseconds time) {
     const auto now = std::chrono::system_clock::now();
     if (!Connect(*endpoints_.channel(endpoint), now + std::min(time, options.dial_timeout))) {
-      return Attempt{.status = {grpc::StatusCode::UNAVAILABLE, "cannot connect"}, .sent = false};
+      const char* const message = endpoints_.uses_tls(endpoint) ? kNoTlsConnection : "cannot connect";
+      return Attempt{.status = {grpc::StatusCode::UNAVAILABLE, message}, .sent = false};
     }
     grpc::ClientContext context;
     context.set_deadline(now + time);

@@ -48,11 +48,12 @@ absl::StatusOr<v1::ReplaceResponse> Cluster::MemberReplace(std::uint64_t old_mem
   return caller_.Call(CallKind::kRepeatable, options, std::nullopt, request, &v1::Members::Stub::Replace);
 }
 
-absl::StatusOr<std::vector<Endpoint>> ClientEndpoints(const pb::MemberListResponse& members) {
+absl::StatusOr<std::vector<Endpoint>> ClientEndpoints(const pb::MemberListResponse& members,
+                                                      const TlsCredentials& tls) {
   std::vector<Endpoint> endpoints;
   for (const pb::Member& member : members.members()) {
     for (const std::string& url : member.clienturls()) {
-      absl::StatusOr<Endpoint> endpoint = ParseEndpoint(url);
+      absl::StatusOr<Endpoint> endpoint = ParseEndpoint(url, tls);
       if (!endpoint.ok()) return endpoint.status();
       endpoints.push_back(*std::move(endpoint));
     }

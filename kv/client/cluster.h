@@ -34,6 +34,7 @@ class Cluster {
 };
 
 // Where the members take clients, in the order of the list; learners too. An error if one is unusable.
-absl::StatusOr<std::vector<Endpoint>> ClientEndpoints(const pb::MemberListResponse& members);
+absl::StatusOr<std::vector<Endpoint>> ClientEndpoints(const pb::MemberListResponse& members,
+                                                      const TlsCredentials& tls = nullptr);
 
 }  // namespace cairn::kv::client

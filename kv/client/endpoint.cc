@@ -5,6 +5,8 @@
 
 #include <charconv>
 
+#include "raft/base/status.h"
+
 namespace cairn::kv::client {
 namespace {
 
@@ -20,15 +22,21 @@ bool IsPort(std::string_view text) {
 
 }  // namespace
 
-absl::StatusOr<Endpoint> ParseEndpoint(std::string_view text) {
-  if (text.starts_with("https://")) return Bad(text, "TLS is not supported yet; use http://");
-  if (text.starts_with("unix://")) {
-    const std::string_view path = text.substr(7);
-    if (path.empty()) return Bad(text, "the path of the socket is missing");
-    return Endpoint{.name = std::string(text), .target = "unix:" + std::string(path)};
+absl::StatusOr<Endpoint> ParseEndpoint(std::string_view text, const TlsCredentials& tls) {
+  const std::size_t separator = text.find("://");
+  const std::string_view scheme = text.substr(0, separator == std::string_view::npos ? 0 : separator + 3);
+  std::string_view address = text.substr(scheme.size());
+  TlsCredentials chosen = scheme == "http://" ? nullptr : tls;
+  if (chosen == nullptr && (scheme == "https://" || scheme == "unixs://")) {
+    CAIRN_ASSIGN_OR_RETURN(chosen, LoadTls({}));
   }
-  std::string_view address = text;
-  if (address.starts_with("http://")) address.remove_prefix(7);
+  if (scheme == "unix://" || scheme == "unixs://") {
+    if (address.empty()) return Bad(text, "the path of the socket is missing");
+    return Endpoint{.name = std::string(text), .target = "unix:" + std::string(address), .tls = chosen};
+  }
+  if (!scheme.empty() && scheme != "http://" && scheme != "https://") {
+    return Bad(text, "the scheme must be http, https, unix or unixs");
+  }
   if (address.ends_with('/')) address.remove_suffix(1);
   if (address.find('/') != std::string_view::npos) return Bad(text, "expected host:port");
   const std::size_t colon = address.rfind(':');
@@ -36,20 +44,24 @@ absl::StatusOr<Endpoint> ParseEndpoint(std::string_view text) {
     return Bad(text, "expected host:port, for example 127.0.0.1:2379");
   }
   if (!IsPort(address.substr(colon + 1))) return Bad(text, "the port is not a number from 1 to 65535");
-  return Endpoint{.name = std::string(text), .target = std::string(address)};
+  return Endpoint{.name = std::string(text), .target = std::string(address), .tls = chosen};
 }
 
-absl::StatusOr<std::vector<Endpoint>> ParseEndpoints(std::string_view list) {
+absl::StatusOr<std::vector<Endpoint>> ParseEndpoints(std::string_view list, const TlsCredentials& tls) {
   std::vector<Endpoint> endpoints;
   while (!list.empty()) {
     const std::size_t comma = std::min(list.find(','), list.size());
-    absl::StatusOr<Endpoint> endpoint = ParseEndpoint(list.substr(0, comma));
+    absl::StatusOr<Endpoint> endpoint = ParseEndpoint(list.substr(0, comma), tls);
     if (!endpoint.ok()) return endpoint.status();
     endpoints.push_back(*std::move(endpoint));
     list.remove_prefix(std::min(comma + 1, list.size()));
   }
   if (endpoints.empty()) return absl::InvalidArgumentError("no endpoint given; for example 127.0.0.1:2379");
   return endpoints;
+}
+
+std::shared_ptr<grpc::ChannelCredentials> CredentialsOf(const Endpoint& endpoint) {
+  return endpoint.tls != nullptr ? endpoint.tls : grpc::InsecureChannelCredentials();
 }
 
 std::shared_ptr<grpc::Channel> MakeChannel(const Endpoint& endpoint, const ChannelOptions& options) {
@@ -66,7 +78,7 @@ std::shared_ptr<grpc::Channel> MakeChannel(const Endpoint& endpoint, const Chann
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   if (options.own_connection) arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-  return grpc::CreateCustomChannel(endpoint.target, grpc::InsecureChannelCredentials(), arguments);
+  return grpc::CreateCustomChannel(endpoint.target, CredentialsOf(endpoint), arguments);
 }
 
 }  // namespace cairn::kv::client

@@ -9,20 +9,26 @@
 #include <string_view>
 #include <vector>
 
+#include "kv/client/tls.h"
+
 namespace cairn::kv::client {
 
 // A place where a node may answer.
 struct Endpoint {
-  std::string name;    // As the user wrote it; this is what is printed.
-  std::string target;  // What gRPC dials: host:port or unix:path.
+  std::string name;              // As the user wrote it; this is what is printed.
+  std::string target;            // What gRPC dials: host:port or unix:path.
+  TlsCredentials tls = nullptr;  // Null: plaintext.
 };
 
-// Takes host:port, http://host:port, unix://path. InvalidArgument says what is wrong with anything else; so
-// does https://, which is not supported yet: better refused than spoken in the clear.
-absl::StatusOr<Endpoint> ParseEndpoint(std::string_view text);
+// As in etcdctl, the scheme decides on TLS. InvalidArgument says what is wrong with any other form.
+//   host:port, unix://path            TLS if `tls` is given.
+//   https://host:port, unixs://path   Always TLS; without `tls`, verified against the system's CAs.
+//   http://host:port                  Never TLS.
+absl::StatusOr<Endpoint> ParseEndpoint(std::string_view text, const TlsCredentials& tls = nullptr);
 
 // A list separated by commas.
-absl::StatusOr<std::vector<Endpoint>> ParseEndpoints(std::string_view list);
+absl::StatusOr<std::vector<Endpoint>> ParseEndpoints(std::string_view list,
+                                                     const TlsCredentials& tls = nullptr);
 
 struct ChannelOptions {
   // How long one attempt to connect may take.
@@ -34,6 +40,9 @@ struct ChannelOptions {
   // A connection of its own, instead of one shared by all channels to the same address in this process.
   bool own_connection = false;
 };
+
+// For callers that create channels themselves. Never null.
+std::shared_ptr<grpc::ChannelCredentials> CredentialsOf(const Endpoint& endpoint);
 
 // Does not connect yet. Messages of any size are received: the server bounds what it sends.
 std::shared_ptr<grpc::Channel> MakeChannel(const Endpoint& endpoint, const ChannelOptions& options);

@@ -20,6 +20,7 @@ class Endpoints {
 
   std::size_t size() const { return endpoints_.size(); }
   const std::string& name(std::size_t endpoint) const { return endpoints_.at(endpoint).name; }
+  bool uses_tls(std::size_t endpoint) const { return endpoints_.at(endpoint).tls != nullptr; }
   const std::shared_ptr<grpc::Channel>& channel(std::size_t endpoint) const { return channels_.at(endpoint); }
 
   std::vector<std::size_t> Order() const ABSL_LOCKS_EXCLUDED(mu_);

@@ -26,9 +26,18 @@ TEST(Endpoint, RefusesWhatCannotBeDialled) {
   }
 }
 
-TEST(Endpoint, RefusesTlsRatherThanSpeakingInTheClear) {
-  const absl::Status status = ParseEndpoint("https://host:2379").status();
-  EXPECT_NE(MessageOf(status).find("TLS"), std::string_view::npos);
+TEST(Endpoint, TheSchemeDecidesOnTls) {
+  const TlsCredentials given = LoadTls({}).value();
+  for (const char* text : {"https://host:1", "unixs://path"}) {
+    EXPECT_NE(ParseEndpoint(text)->tls, nullptr) << text;
+    EXPECT_EQ(ParseEndpoint(text, given)->tls, given) << text;
+  }
+  for (const char* text : {"host:1", "unix://path"}) {
+    EXPECT_EQ(ParseEndpoint(text)->tls, nullptr) << text;
+    EXPECT_EQ(ParseEndpoint(text, given)->tls, given) << text;
+  }
+  EXPECT_EQ(ParseEndpoint("http://host:1", given)->tls, nullptr);
+  EXPECT_EQ(ParseEndpoint("https://host:1/")->target, "host:1");
 }
 
 TEST(Endpoint, ListsAreSeparatedByCommas) {
