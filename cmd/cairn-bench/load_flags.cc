@@ -120,6 +120,21 @@ void AddOwnFlags(std::string_view operation, CLI::App& app, LoadOptions& options
   if (is_one_of({"txn"})) app.add_flag("--compare", options.compare, "with a comparison, which always holds");
 }
 
+void AddTlsFlags(CLI::App& app, kv::client::TlsOptions& tls) {
+  app.add_option("--cacert", tls.ca_file, "PEM file of the CAs to verify servers with")
+      ->check(CLI::ExistingFile);
+  app.add_option("--cert", tls.cert_file, "PEM file of the client certificate")->check(CLI::ExistingFile);
+  app.add_option("--key", tls.key_file, "PEM file of the client certificate's private key")
+      ->check(CLI::ExistingFile);
+}
+
+absl::StatusOr<std::vector<kv::client::Endpoint>> EndpointsFromFlags(std::string_view list,
+                                                                     const kv::client::TlsOptions& tls) {
+  if (tls == kv::client::TlsOptions()) return kv::client::ParseEndpoints(list);
+  CAIRN_ASSIGN_OR_RETURN(const kv::client::TlsCredentials credentials, kv::client::LoadTls(tls));
+  return kv::client::ParseEndpoints(list, credentials);
+}
+
 }  // namespace
 
 LoadCommand ParseLoad(const Kind& kind, int argc, char** argv) {
@@ -128,10 +143,12 @@ LoadCommand ParseLoad(const Kind& kind, int argc, char** argv) {
   options.operation = kind.name;
   Seconds seconds;
   std::string endpoints = "127.0.0.1:2379";
+  kv::client::TlsOptions tls;
 
   CLI::App app(fmt::format("Measures how fast a cluster can {}.", kind.summary),
                fmt::format("cairn-bench {}", kind.name));
   app.add_option("--endpoints", endpoints, "where nodes answer, separated by commas")->capture_default_str();
+  AddTlsFlags(app, tls);
   AddCommonFlags(app, options, seconds);
   AddOwnFlags(kind.name, app, options);
   app.add_flag("--json", command.json, "print the result as one line of JSON");
@@ -145,7 +162,7 @@ LoadCommand ParseLoad(const Kind& kind, int argc, char** argv) {
   options.duration = Milliseconds(seconds.duration);
   options.warm_up = Milliseconds(seconds.warm_up);
   options.timeout = Milliseconds(seconds.timeout);
-  absl::StatusOr<std::vector<kv::client::Endpoint>> parsed = kv::client::ParseEndpoints(endpoints);
+  absl::StatusOr<std::vector<kv::client::Endpoint>> parsed = EndpointsFromFlags(endpoints, tls);
   absl::Status status = parsed.status();
   if (parsed.ok()) {
     options.endpoints = *std::move(parsed);

@@ -74,6 +74,7 @@ int Run(int argc, char** argv) {
   app.add_flag("--namespaces", options.namespaces,
                "a network namespace for each node instead of proxies between them, where we are root");
   AddServerFlags(app, options);
+  app.get_option("--secure")->excludes("--endpoints");
   return ParseAndRun(app, argc, argv, options, [&] { options.time = std::chrono::seconds(seconds); });
 }
 

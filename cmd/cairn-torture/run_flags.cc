@@ -86,6 +86,8 @@ void AddServerFlags(CLI::App& app, jepsen::RunOptions& options) {
   app.add_option("--nodes", options.nodes, "how many servers: 1, 3 or 5")
       ->check(CLI::IsMember({1, 3, 5}))
       ->capture_default_str();
+  app.add_flag("--secure", options.secure,
+               "mutual TLS on client and peer ports, with generated certificates");
   app.add_option("--seed", options.seed,
                  "draws the faults, and what clients ask for (default: another one each time)");
   app.add_option("--out", options.folder, "the folder for all that was seen (default: a new one here)");

@@ -9,6 +9,7 @@
 #include <system_error>
 #include <utility>
 
+#include "jepsen/cluster/mutual_tls.h"
 #include "jepsen/cluster/ports.h"
 #include "raft/base/status.h"
 
@@ -48,15 +49,22 @@ absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Create(const ClusterOptions& o
                     .proxy_port = ports[3 * i + (has_proxies ? 2 : 1)],
                     .directory = fmt::format("{}/{}", options.directory, name),
                     .log = fmt::format("{}/{}.log", options.logs, name),
-                    .gated = !options.bare || options.sync_delay > milliseconds(0)};
+                    .gated = !options.bare || options.sync_delay > milliseconds(0),
+                    .secure = options.secure};
     if (has_proxies) CAIRN_RETURN_IF_ERROR(cluster->proxies_->Open(i, place.proxy_port, place.peer_port));
     if (options.namespaces != nullptr) {
       place.address = Namespaces::AddressOf(i);
       place.network = options.namespaces->descriptor(i);
     }
     members += fmt::format("{}{}={}", i == 0 ? "" : ",", name, place.peer_url());
+    MutualTls mutual_tls;
+    if (options.secure) {
+      CAIRN_ASSIGN_OR_RETURN(mutual_tls, PrepareMutualTls(options.directory + "/certs", place.address));
+    }
+    std::vector<std::string> flags = mutual_tls.server_flags;
+    flags.insert(flags.end(), options.flags.begin(), options.flags.end());
     CAIRN_ASSIGN_OR_RETURN(kv::client::Endpoint endpoint,
-                           kv::client::ParseEndpoint(UrlOf(place.address, place.client_port)));
+                           kv::client::ParseEndpoint(place.url(place.client_port), mutual_tls.client));
     cluster->endpoints_.push_back(std::move(endpoint));
     std::unique_ptr<SmallDisk> disk;
     if (options.small_disks_mib > 0) {
@@ -66,7 +74,7 @@ absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Create(const ClusterOptions& o
     std::filesystem::create_directories(place.directory, error);
     if (error)
       return absl::UnavailableError(fmt::format("cannot make {}: {}", place.directory, error.message()));
-    cluster->nodes_.push_back(std::make_unique<Node>(options.server, std::move(place), options.flags));
+    cluster->nodes_.push_back(std::make_unique<Node>(options.server, std::move(place), std::move(flags)));
     cluster->nodes_.back()->set_disk(std::move(disk));
     cluster->nodes_.back()->gate().Delay(options.sync_delay);
   }

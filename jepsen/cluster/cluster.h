@@ -32,6 +32,7 @@ struct ClusterOptions {
   std::chrono::milliseconds sync_delay{0};
   // The network between them; null: proxies of ours on loopback. Outlives the cluster.
   Namespaces* namespaces = nullptr;
+  bool secure = false;  // Mutual TLS on client and peer ports; certificates are written to `directory`/certs.
 };
 
 // A cluster on this machine, its network, and a client that knows all of its nodes. Processes and everything

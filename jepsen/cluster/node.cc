@@ -1,13 +1,17 @@
 #include "jepsen/cluster/node.h"
 
+#include <fmt/format.h>
+
 #include <csignal>
 #include <utility>
 
-#include "jepsen/cluster/ports.h"
-
 namespace cairn::jepsen {
 
-std::string NodePlace::peer_url() const { return UrlOf(address, proxy_port); }
+std::string NodePlace::url(std::uint16_t port) const {
+  return fmt::format("{}://{}:{}", secure ? "https" : "http", address, port);
+}
+
+std::string NodePlace::peer_url() const { return url(proxy_port); }
 
 Node::Node(std::string server, NodePlace place, std::vector<std::string> flags)
     : server_(std::move(server)),
@@ -16,12 +20,12 @@ Node::Node(std::string server, NodePlace place, std::vector<std::string> flags)
       clock_(place_.directory + ".clock") {}
 
 absl::Status Node::Start() {
-  const std::string client_url = UrlOf(place_.address, place_.client_port);
+  const std::string client_url = place_.url(place_.client_port);
   ProcessOptions options{
       .command = {server_, "--name", place_.name, "--data-dir", data(), "--listen-client-urls", client_url,
-                  "--advertise-client-urls", client_url, "--listen-peer-urls",
-                  UrlOf(place_.address, place_.peer_port), "--initial-advertise-peer-urls", place_.peer_url(),
-                  "--initial-cluster", membership_.initial_cluster, "--initial-cluster-state",
+                  "--advertise-client-urls", client_url, "--listen-peer-urls", place_.url(place_.peer_port),
+                  "--initial-advertise-peer-urls", place_.peer_url(), "--initial-cluster",
+                  membership_.initial_cluster, "--initial-cluster-state",
                   membership_.joins ? "existing" : "new"},
       .log = place_.log,
       .gate = place_.gated ? &gate_ : nullptr,

@@ -28,7 +28,9 @@ struct NodePlace {
   std::string address = "127.0.0.1";
   std::optional<int> network = {};  // Its network namespace, where it is not ours.
   bool gated = true;                // Whether its syncs pass the gate, and its clock can be changed.
+  bool secure = false;              // Whether its ports use TLS.
 
+  std::string url(std::uint16_t port) const;
   std::string peer_url() const;
 };
 

@@ -18,10 +18,6 @@ constexpr std::uint16_t kEnd = 32000;  // Linux gives away those from 32768 on.
 
 }  // namespace
 
-std::string UrlOf(std::string_view address, std::uint16_t port) {
-  return fmt::format("http://{}:{}", address, port);
-}
-
 absl::Status CheckPort(std::uint16_t port) {
   const int probe = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (probe < 0)

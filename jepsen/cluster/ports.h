@@ -4,14 +4,9 @@
 #include <absl/status/statusor.h>
 
 #include <cstdint>
-#include <string>
-#include <string_view>
 #include <vector>
 
 namespace cairn::jepsen {
-
-// Of a server on this machine, or in a namespace of it.
-std::string UrlOf(std::string_view address, std::uint16_t port);
 
 // An error that says who has it, if a server could not listen on it.
 absl::Status CheckPort(std::uint16_t port);

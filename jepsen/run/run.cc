@@ -114,7 +114,8 @@ absl::StatusOr<std::unique_ptr<Cluster>> Torture::MakeCluster() {
       .directory = PathOf("data"),
       .logs = PathOf("logs"),
       .seed = options_.seed,
-      .bare = options_.kills || (options_.failover && options_.failover->blow != Blow::kCutOff)};
+      .bare = options_.kills || (options_.failover && options_.failover->blow != Blow::kCutOff),
+      .secure = options_.secure};
   // A short log, so that a member which was away for some seconds needs a snapshot.
   if (options_.target == "cairn" && !cluster.bare)
     cluster.flags = {"--snapshot-count=500", "--snapshot-catchup-entries=100"};

@@ -41,6 +41,11 @@ class TortureTest(unittest.TestCase):
         check = subprocess.run([TORTURE, "check", self.folder / "history.jsonl"], capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual(check.returncode, 0, check)
 
+    def test_a_cluster_with_mutual_tls_passes(self):
+        run = self.torture("--secure", "--time", "6s", "--seed", "11", "--workload", "register", "--nemesis", "kill,partition")
+        self.assertEqual(run.returncode, 0, run)
+        self.assertIn("https://127.0.0.1:", (self.folder / "logs" / "n1.log").read_text())
+
     def test_a_run_that_did_too_little_is_void(self):
         run = self.torture("--time", "1s", "--nodes", "1", "--nemesis", "none", "--min-rate", "1000000000")
         self.assertEqual(run.returncode, 1, run)

@@ -131,6 +131,7 @@ Json CompareData(const Comparison& comparison) {
            "The same client, machine and disk for all, one after the other in several rounds; every write is "
            "durable before it is acknowledged. “echo” answers at once and keeps nothing: the ceiling of any "
            "server with such an interface."},
+          {"secure", comparison.secure},
           {"warnings", DoubtsAbout(comparison)},
           {"goals", goals},
           {"loads", loads}};

@@ -117,6 +117,7 @@ void RunTrials(const TrialGround& ground) {
 absl::StatusOr<Comparison> Compare(const CompareOptions& options) {
   CAIRN_ASSIGN_OR_RETURN(const Folder folder, Folder::MakeOwn(options.data));
   Comparison comparison;
+  comparison.secure = options.secure;
   comparison.in_memory = IsInMemory(folder.path());
   for (int round = 1; round <= options.rounds; ++round) {
     comparison.end = Round(round, options, folder.path() + "/servers", comparison).Run();

@@ -19,6 +19,7 @@ struct Comparison {
 
   std::map<Key, std::vector<Measurement>> measurements;  // One for each round, or turn.
   bool in_memory = false;                                // The data were on no disk.
+  bool secure = false;                                   // cairn and etcd used mutual TLS.
   double others_cpu = 0;  // The highest share of the machine that others had during a measurement.
   absl::Status end;       // Why there are fewer rounds than wanted; OK: there are not.
   std::vector<absl::Status> failed_trials;  // What was not measured, and why.

@@ -150,7 +150,8 @@ absl::StatusOr<std::unique_ptr<jepsen::Cluster>> StartCluster(const std::string&
                                       .directory = directory,
                                       .logs = directory,
                                       .bare = true,
-                                      .sync_delay = options.sync_delay};
+                                      .sync_delay = options.sync_delay,
+                                      .secure = options.secure};
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<jepsen::Cluster> cluster, jepsen::Cluster::Create(wanted));
   CAIRN_RETURN_IF_ERROR(cluster->StartAll());
   CAIRN_RETURN_IF_ERROR(cluster->WaitAllServing(kPatience));

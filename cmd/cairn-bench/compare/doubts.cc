@@ -53,6 +53,10 @@ std::vector<std::string> DoubtsAbout(const Comparison& comparison) {
     doubts.push_back(fmt::format("there are fewer rounds than wanted: {}", MessageOf(comparison.end)));
   }
   for (const absl::Status& status : comparison.failed_trials) doubts.emplace_back(MessageOf(status));
+  if (comparison.secure) {
+    doubts.emplace_back(
+        "cairn and etcd used mutual TLS, but the echo baseline and the goals are those for plaintext");
+  }
   if (comparison.in_memory) {
     doubts.push_back(
         "the data were in memory, where a write is durable at once: name a folder on a disk with --data");

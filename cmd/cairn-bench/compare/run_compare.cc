@@ -125,6 +125,7 @@ int RunCompare(int argc, char** argv) {
          "--sync-delay", [&options](int millis) { options.sync_delay = std::chrono::milliseconds(millis); },
          "milliseconds that every sync of every server takes longer: a slow disk")
       ->check(CLI::Range(0, 100));
+  app.add_flag("--secure", options.secure, "cairn and etcd use mutual TLS on client and peer ports");
   app.add_option("--data", options.data, "a folder on the disk that the servers are to use")
       ->take_last()  // A script's choice comes first, its user's after it.
       ->capture_default_str();

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 #include <grpcpp/create_channel.h>
-#include <grpcpp/security/credentials.h>
 #include <grpcpp/support/channel_arguments.h>
 
 #include <chrono>
@@ -26,7 +25,7 @@ std::shared_ptr<grpc::Channel> MakeLeanChannel(const kv::client::Endpoint& endpo
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 50);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 500);
   arguments.SetMaxReceiveMessageSize(-1);
-  return grpc::CreateCustomChannel(endpoint.target, grpc::InsecureChannelCredentials(), arguments);
+  return grpc::CreateCustomChannel(endpoint.target, kv::client::CredentialsOf(endpoint), arguments);
 }
 
 }  // namespace
@@ -42,10 +41,12 @@ absl::StatusOr<std::vector<std::shared_ptr<grpc::Channel>>> Connect(
   const auto deadline = std::chrono::system_clock::now() + kConnectPatience;
   for (std::size_t i = 0; i < channels.size(); ++i) {
     if (channels[i]->WaitForConnected(deadline)) continue;
+    const kv::client::Endpoint& endpoint = endpoints[i % endpoints.size()];
     return absl::UnavailableError(
-        fmt::format("cannot connect to {}: check that a node is running there, or name "
+        fmt::format("cannot connect to {}: check that a node is running there{}, or name "
                     "others with --endpoints",
-                    endpoints[i % endpoints.size()].name));
+                    endpoint.name,
+                    endpoint.tls != nullptr ? " and that --cacert, --cert and --key are right for it" : ""));
   }
   return channels;
 }
