@@ -1,7 +1,8 @@
 # A library, so that its parts can be tested, and the program.
 cairn_library(cairnctl_parts
-  SOURCES cli/completion.cc cli/exit_code.cc cli/flags.cc cli/global_options.cc cli/help.cc cli/interrupt.cc cli/session.cc
-          commands/alarm_disarm.cc commands/alarm_list.cc commands/check.cc commands/check_perf.cc commands/compaction.cc
+  SOURCES cli/completion.cc cli/exit_code.cc cli/flags.cc cli/global_options.cc cli/grpc_log.cc cli/help.cc cli/interrupt.cc
+          cli/session.cc cli/tls_flags.cc commands/alarm_disarm.cc commands/alarm_list.cc commands/cert_init.cc
+          commands/check.cc commands/check_perf.cc commands/compaction.cc
           commands/defrag.cc commands/del.cc commands/elect.cc commands/endpoint_hashkv.cc commands/endpoint_health.cc
           commands/endpoint_status.cc commands/get.cc commands/lease_grant.cc commands/lease_keep_alive.cc
           commands/lease_list.cc commands/lease_revoke.cc commands/lease_timetolive.cc commands/lock.cc
@@ -15,6 +16,6 @@ cairn_library(cairnctl_parts
           support/lease_arguments.cc support/member_arguments.cc support/mirror.cc support/new_member.cc support/put_file.cc
           support/replacement.cc support/requests.cc support/snapshot_file.cc support/state_verdict.cc
           support/txn_grammar.cc support/watch_arguments.cc
-  DEPS cairn_client cairn_proto_ctl cairn_datadir cairn_version
+  DEPS cairn_client cairn_proto_ctl cairn_datadir cairn_tls cairn_version
   PCH client)
 cairn_binary(cairnctl SOURCES main.cc DEPS cairnctl_parts PCH client)

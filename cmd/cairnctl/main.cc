@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/grpc_log.h"
 #include "cmd/cairnctl/cli/help.h"
 #include "raft/base/status.h"
 
@@ -135,7 +136,9 @@ int Run(const std::vector<std::string>& arguments) {
     return Fail(MessageOf(parsed.status()),
                 fmt::format("Run 'cairnctl {} --help' for usage.", invocation.path));
   }
-  Session session(std::move(options));
+  Session session(options);
+  if (const absl::Status status = CheckTlsPaths(flags); !status.ok()) return session.Fail(status);
+  DeduplicateGrpcLog();
   return chosen->Run(session, *parsed);
 }
 

@@ -62,6 +62,7 @@ std::unique_ptr<Command> NewMoveLeaderCommand();
 std::unique_ptr<Command> NewSnapshotSaveCommand();
 std::unique_ptr<Command> NewSnapshotStatusCommand();
 std::unique_ptr<Command> NewSnapshotRestoreCommand();
+std::unique_ptr<Command> NewCertInitCommand();
 std::unique_ptr<Command> NewVersionCommand();
 std::unique_ptr<Command> NewCompletionCommand();
 

@@ -17,11 +17,13 @@ void GlobalOptions::AddTo(FlagSet& flags) {
            {"simple", "fields", "json", "table", "protobuf"}, 'w')
       .Add("hex", &hex, "print keys and values as hexadecimal bytes")
       .Add("debug", &debug, "taken for the sake of scripts; changes nothing")
-      .Add("insecure-transport", &insecure_transport, "do without TLS; the only way there is yet")
-      .Add("insecure-skip-tls-verify", &insecure_skip_verify, "do not check the server's certificate")
-      .Add("cacert", &cacert, "certificates to check servers against; not supported yet")
-      .Add("cert", &cert, "the client's certificate; not supported yet")
-      .Add("key", &key, "the client's key; not supported yet")
+      .Add("insecure-transport", &tls.insecure_transport, "false: use TLS even without another TLS flag")
+      .Add("insecure-skip-tls-verify", &tls.options.insecure_skip_verify,
+           "use TLS, and accept any server certificate")
+      .Add("cacert", &tls.options.ca_file,
+           "PEM file of the CAs to verify servers with, instead of the system's")
+      .Add("cert", &tls.options.cert_file, "PEM file of the client certificate")
+      .Add("key", &tls.options.key_file, "PEM file of the client certificate's private key")
       .Add("user", &user, "name[:password] to log in with; not supported yet")
       .Add("password", &password, "password to log in with; not supported yet")
       .Add("max-request-bytes", &max_request_bytes, "taken for the sake of scripts; the nodes set the limit")
@@ -55,11 +57,6 @@ absl::Status SetFromEnvironment(FlagSet& flags, const Environment& environment) 
 }
 
 absl::Status Check(const GlobalOptions& options) {
-  if (!options.cacert.empty() || !options.cert.empty() || !options.key.empty() ||
-      !options.insecure_transport) {
-    return BadFeature(
-        "TLS is not supported yet: leave out --cacert, --cert, --key and --insecure-transport=false");
-  }
   if (!options.user.empty() || !options.password.empty()) {
     return BadFeature("logging in is not supported yet: leave out --user and --password");
   }

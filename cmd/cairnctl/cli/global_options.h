@@ -9,6 +9,7 @@
 #include <string>
 
 #include "cmd/cairnctl/cli/flags.h"
+#include "cmd/cairnctl/cli/tls_flags.h"
 
 namespace cairn::ctl {
 
@@ -22,11 +23,7 @@ struct GlobalOptions {
   std::string format = "simple";
   bool hex = false;
   bool debug = false;
-  bool insecure_transport = true;
-  bool insecure_skip_verify = false;
-  std::string cacert;
-  std::string cert;
-  std::string key;
+  TlsFlags tls;
   std::string user;
   std::string password;
   std::int64_t max_request_bytes = 0;
@@ -45,7 +42,7 @@ using Environment = std::function<std::optional<std::string>(const std::string& 
 // the global flags only.
 absl::Status SetFromEnvironment(FlagSet& flags, const Environment& environment);
 
-// Refuses what cannot be honoured, rather than doing without: TLS, passwords, endpoints from DNS.
+// Refuses what cannot be honoured, rather than doing without: passwords, endpoints from DNS.
 absl::Status Check(const GlobalOptions& options);
 
 }  // namespace cairn::ctl

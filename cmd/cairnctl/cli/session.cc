@@ -22,8 +22,9 @@ absl::Status Session::Prepare(bool value_only) {
 absl::Status Session::PrepareClient() {
   if (absl::Status status = Check(options_); !status.ok()) return status;
   if (MakePrinter({.format = options_.format}) == nullptr) return BadFeature("unsupported output format");
+  CAIRN_ASSIGN_OR_RETURN(tls_, options_.tls.Load());
   absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
-      kv::client::ParseEndpoints(options_.endpoints);
+      kv::client::ParseEndpoints(options_.endpoints, tls_);
   if (!endpoints.ok()) return BadArguments(std::string(MessageOf(endpoints.status())));
   client_ = std::make_unique<kv::client::Client>(*std::move(endpoints), channel_options());
   return absl::OkStatus();

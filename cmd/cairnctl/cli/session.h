@@ -30,6 +30,7 @@ class Session {
   // REQUIRES: Prepare() returned OK.
   const Printer& printer() const { return *printer_; }
   kv::client::Client& client() { return *client_; }
+  const kv::client::TlsCredentials& tls() const { return tls_; }  // For other endpoints of the same cluster.
   kv::client::CallOptions call_options() const;
   kv::client::ChannelOptions channel_options() const;
 
@@ -45,6 +46,7 @@ class Session {
   const GlobalOptions options_;
   absl::Mutex mu_;  // Keeps the pieces of output apart.
   std::unique_ptr<Printer> printer_;
+  kv::client::TlsCredentials tls_;
   std::unique_ptr<kv::client::Client> client_;
 };
 

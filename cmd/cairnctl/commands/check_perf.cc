@@ -116,7 +116,7 @@ class CheckPerfCommand final : public Command {
       return session.Fail(BadArguments("--prefix must not be empty: its keys are deleted"));
     if (absl::Status status = session.PrepareClient(); !status.ok()) return session.Fail(status);
     const absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
-        kv::client::ParseEndpoints(session.options().endpoints);
+        kv::client::ParseEndpoints(session.options().endpoints, session.tls());
     if (!endpoints.ok()) return session.Fail(endpoints.status());
     if (absl::Status status = CheckThatNoneAreThere(session); !status.ok()) return session.Fail(status);
 

@@ -31,12 +31,13 @@ class MakeMirrorCommand final : public Command {
         .Add("no-dest-prefix", &no_destination_prefix_, "they have none at the destination")
         .Add("rev", &revision_, "mirror changes from this revision on; 0: all there is, and what changes")
         .Add("max-txn-ops", &max_operations_, "how many operations a transaction at the destination may have")
-        .Add("dest-cert", &certificate_, "the client's certificate for the destination; not supported yet")
-        .Add("dest-key", &key_, "the client's key for the destination; not supported yet")
-        .Add("dest-cacert", &authority_, "certificates to check the destination against; not supported yet")
+        .Add("dest-cert", &tls_.options.cert_file, "as --cert, for the destination")
+        .Add("dest-key", &tls_.options.key_file, "as --key, for the destination")
+        .Add("dest-cacert", &tls_.options.ca_file, "as --cacert, for the destination")
         .Add("dest-user", &user_, "name[:password] for the destination; not supported yet")
         .Add("dest-password", &password_, "password for the destination; not supported yet")
-        .Add("dest-insecure-transport", &insecure_, "do without TLS; the only way there is yet");
+        .Add("dest-insecure-transport", &tls_.insecure_transport,
+             "as --insecure-transport, for the destination");
   }
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {
@@ -49,8 +50,10 @@ class MakeMirrorCommand final : public Command {
     }
     if (absl::Status status = Check(); !status.ok()) return session.Fail(status);
     if (absl::Status status = session.PrepareClient(); !status.ok()) return session.Fail(status);
+    const absl::StatusOr<kv::client::TlsCredentials> credentials = tls_.Load();
+    if (!credentials.ok()) return session.Fail(credentials.status());
     absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
-        kv::client::ParseEndpoints(parsed.arguments[0]);
+        kv::client::ParseEndpoints(parsed.arguments[0], *credentials);
     if (!endpoints.ok()) return session.Fail(BadArguments(std::string(endpoints.status().message())));
     kv::client::Client destination(*std::move(endpoints), session.channel_options());
 
@@ -73,11 +76,6 @@ class MakeMirrorCommand final : public Command {
 
  private:
   absl::Status Check() const {
-    if (!certificate_.empty() || !key_.empty() || !authority_.empty() || !insecure_) {
-      return BadFeature(
-          "TLS is not supported yet: leave out --dest-cert, --dest-key, --dest-cacert and "
-          "--dest-insecure-transport=false");
-    }
     if (!user_.empty() || !password_.empty()) {
       return BadFeature("logging in is not supported yet: leave out --dest-user and --dest-password");
     }
@@ -90,12 +88,9 @@ class MakeMirrorCommand final : public Command {
   bool no_destination_prefix_ = false;
   std::int64_t revision_ = 0;
   std::int64_t max_operations_ = 128;
-  std::string certificate_;
-  std::string key_;
-  std::string authority_;
+  TlsFlags tls_;
   std::string user_;
   std::string password_;
-  bool insecure_ = true;
 };
 
 }  // namespace

@@ -124,14 +124,15 @@ class Replacer {
   absl::StatusOr<Next> TellHowToStart(const ReplacePlan& plan, const pb::MemberListResponse& members) {
     CAIRN_ASSIGN_OR_RETURN(const std::string name, NameFor(plan));
     const pb::Member& old_member = plan.old_member;
-    const std::string port = old_member.clienturls().empty() ? "2379" : PortOf(old_member.clienturls(0));
+    const std::string old_client_url = old_member.clienturls().empty() ? "" : old_member.clienturls(0);
+    const bool secure = url_.starts_with("https://") || old_client_url.starts_with("https://");
     Tell(progress_,
          fmt::format(
-             "{} waits for its first start. Start it with an empty data directory (--data-dir):\n\n  {}\n\n"
+             "{} waits for its first start. Start it with an empty data directory (--data-dir){}:\n\n  {}\n\n"
              "This command may be stopped meanwhile, and called again.",
-             NameAndId(plan.new_member),
+             NameAndId(plan.new_member), secure ? " and TLS flags like those of the other members" : "",
              StartCommandOf({.id = plan.new_member.id(), .name = name, .peer_urls = url_}, members.members(),
-                            port)));
+                            old_client_url)));
     return Next::kLater;
   }
 
@@ -193,7 +194,8 @@ class Replacer {
   std::unique_ptr<kv::client::Client> ClientOf(const pb::Member& member) const {
     pb::MemberListResponse alone;
     *alone.add_members() = member;
-    absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints = kv::client::ClientEndpoints(alone);
+    absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
+        kv::client::ClientEndpoints(alone, session_.tls());
     if (!endpoints.ok() || endpoints->empty()) return nullptr;
     return std::make_unique<kv::client::Client>(*std::move(endpoints), session_.channel_options());
   }

@@ -36,6 +36,7 @@ std::vector<std::unique_ptr<Command>> AllCommands() {
   commands.push_back(NewSnapshotSaveCommand());
   commands.push_back(NewSnapshotStatusCommand());
   commands.push_back(NewSnapshotRestoreCommand());
+  commands.push_back(NewCertInitCommand());
   commands.push_back(NewVersionCommand());
   commands.push_back(NewCompletionCommand());
   return commands;

@@ -11,7 +11,7 @@ namespace cairn::ctl {
 
 absl::StatusOr<std::unique_ptr<kv::client::Client>> EndpointClient(Session& session, bool whole_cluster) {
   absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
-      kv::client::ParseEndpoints(session.options().endpoints);
+      kv::client::ParseEndpoints(session.options().endpoints, session.tls());
   if (!endpoints.ok()) return endpoints.status();
   if (whole_cluster) {
     const absl::StatusOr<pb::MemberListResponse> members =
@@ -19,7 +19,7 @@ absl::StatusOr<std::unique_ptr<kv::client::Client>> EndpointClient(Session& sess
     if (!members.ok()) {
       return Annotate(members.status(), "failed to fetch endpoints from etcd cluster member list");
     }
-    endpoints = kv::client::ClientEndpoints(*members);
+    endpoints = kv::client::ClientEndpoints(*members, session.tls());
     if (!endpoints.ok()) return endpoints.status();
     if (endpoints->empty()) return absl::NotFoundError("no member has published where it takes clients");
   }

@@ -24,6 +24,15 @@ std::string InitialCluster(const NewMember& member, const MemberViews& members,
   return list;
 }
 
+// The scheme is that of the old client URL, since a cluster may have TLS on only one of its ports.
+std::string ClientUrlAt(std::string_view peer_url, std::string_view old_client_url) {
+  const std::string_view without_port = peer_url.substr(0, peer_url.rfind(':'));
+  if (old_client_url.empty()) return fmt::format("{}:2379", without_port);
+  return fmt::format("{}:{}:{}", old_client_url.substr(0, old_client_url.find(':')),
+                     without_port.substr(without_port.find(':') + 1),
+                     old_client_url.substr(old_client_url.rfind(':') + 1));
+}
+
 }  // namespace
 
 std::string SettingsOf(const NewMember& member, const MemberViews& members) {
@@ -36,7 +45,7 @@ std::string SettingsOf(const NewMember& member, const MemberViews& members) {
 }
 
 std::string StartCommandOf(const NewMember& member, const MemberViews& members,
-                           std::string_view client_port) {
+                           std::string_view old_client_url) {
   // What takes the place of another often has its name, and who never started has none; but in the list a
   // name stands for one member.
   const auto name_of = [&](const pb::Member& other) {
@@ -47,7 +56,7 @@ std::string StartCommandOf(const NewMember& member, const MemberViews& members,
                : fmt::format("{:x}", other.id());
   };
   const std::string& url = member.peer_urls;
-  const std::string client_url = fmt::format("{}:{}", url.substr(0, url.rfind(':')), client_port);
+  const std::string client_url = ClientUrlAt(url, old_client_url);
   return fmt::format(
       "cairnd --name {} --listen-peer-urls {} --initial-advertise-peer-urls {} --listen-client-urls {} "
       "--advertise-client-urls {} --initial-cluster {} --initial-cluster-state existing",
@@ -58,11 +67,6 @@ bool IsPlainName(std::string_view name) {
   return !name.empty() && name.front() != '-' && std::all_of(name.begin(), name.end(), [](char c) {
     return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '.' || c == '-' || c == '_';
   });
-}
-
-std::string PortOf(std::string_view url) {
-  const std::size_t colon = url.rfind(':');
-  return std::string(colon == std::string_view::npos ? url : url.substr(colon + 1));
 }
 
 }  // namespace cairn::ctl

@@ -19,15 +19,14 @@ struct NewMember {
 // As variables of its environment, byte for byte what etcdctl prints below the answer of `member add`.
 std::string SettingsOf(const NewMember& member, const MemberViews& members);
 
-// As a command line for a shell. `client_port` is where it is to take clients, at the host of its peer URL.
-// REQUIRES: IsPlainName(member.name).
-std::string StartCommandOf(const NewMember& member, const MemberViews& members, std::string_view client_port);
+// As a command line for a shell. It is to take clients at the host of its peer URL, with the scheme and port
+// of `old_client_url`; if that is empty, with the scheme of its peer URL and port 2379. REQUIRES:
+// IsPlainName(member.name).
+std::string StartCommandOf(const NewMember& member, const MemberViews& members,
+                           std::string_view old_client_url);
 
 // Whether a name means itself in a shell and in --initial-cluster: letters, digits, dots, dashes,
 // underscores.
 bool IsPlainName(std::string_view name);
-
-// "2379" of "http://10.0.0.3:2379".
-std::string PortOf(std::string_view url);
 
 }  // namespace cairn::ctl

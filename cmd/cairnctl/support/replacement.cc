@@ -31,8 +31,9 @@ bool IsBehind(const absl::Status& status) {
 }
 
 std::string Replacement::ParkedUrl(const pb::Member& old_member) {
+  const bool secure = !old_member.peerurls().empty() && old_member.peerurls(0).starts_with("https://");
   // RFC 2606: nobody can ever have a name below "invalid".
-  return fmt::format("http://{:x}.invalid:2380", old_member.id());
+  return fmt::format("{}://{:x}.invalid:2380", secure ? "https" : "http", old_member.id());
 }
 
 absl::StatusOr<ReplacePlan> Replacement::Next(const pb::MemberListResponse& members, Answers answers) const {

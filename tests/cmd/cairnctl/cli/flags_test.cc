@@ -131,11 +131,19 @@ TEST(GlobalOptions, AnEmptyVariableCountsAsAbsent) {
 TEST(GlobalOptions, WhatCannotBeHonouredIsRefused) {
   GlobalOptions options;
   EXPECT_TRUE(Check(options).ok());
-  options.cert = "file";
-  EXPECT_FALSE(Check(options).ok());
-  options = {};
   options.user = "root";
   EXPECT_FALSE(Check(options).ok());
+}
+
+TEST(GlobalOptions, TlsIsOffUntilAFlagAsksForIt) {
+  for (const char* flag : {"--insecure-transport=false", "--insecure-skip-tls-verify"}) {
+    GlobalOptions options;
+    FlagSet set;
+    options.AddTo(set);
+    EXPECT_EQ(options.tls.Load().value(), nullptr);
+    ASSERT_TRUE(set.Parse({flag}).ok());
+    EXPECT_NE(options.tls.Load().value(), nullptr) << flag;
+  }
 }
 
 TEST(GlobalOptions, EndpointsFromDnsAreRefusedWithWhatToDo) {

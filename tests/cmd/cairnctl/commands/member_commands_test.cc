@@ -65,12 +65,20 @@ TEST(NewMember, InACommandLineEachMemberHasANameOfItsOwn) {
   unnamed.add_peerurls("http://10.0.0.3:2380");
   // The new member has the name of the one that it replaces.
   EXPECT_EQ(StartCommandOf({.id = added.member().id(), .name = "n1", .peer_urls = "http://10.0.0.2:2380"},
-                           added.members(), "2379"),
+                           added.members(), ""),
             "cairnd --name n1 --listen-peer-urls http://10.0.0.2:2380 "
             "--initial-advertise-peer-urls http://10.0.0.2:2380 --listen-client-urls http://10.0.0.2:2379 "
             "--advertise-client-urls http://10.0.0.2:2379 "
             "--initial-cluster n1=http://10.0.0.2:2380,cce3e65e1bb10250=http://10.0.0.1:2380,"
             "ab=http://10.0.0.3:2380 --initial-cluster-state existing");
+}
+
+TEST(NewMember, KeepsTheSchemeAndPortOfTheOldClientUrl) {
+  const pb::MemberAddResponse added = Added();
+  const std::string command =
+      StartCommandOf({.id = added.member().id(), .name = "n2", .peer_urls = "http://[::1]:2380"},
+                     added.members(), "https://old:4001");
+  EXPECT_NE(command.find("--listen-client-urls https://[::1]:4001 "), std::string::npos) << command;
 }
 
 TEST(NewMember, PlainNamesMeanThemselvesInAShell) {
