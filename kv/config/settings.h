@@ -66,6 +66,7 @@ struct Settings {
   std::chrono::milliseconds watch_progress_interval = std::chrono::minutes(10);
 
   LogSettings log;
+  std::vector<std::string> warnings;  // To be logged at start.
 };
 
 // Fills in the defaults and checks that all of it fits together. InvalidArgument with a sentence that names

@@ -133,6 +133,29 @@ absl::StatusOr<std::optional<tls::Policy>> PolicyOf(const FlagValues& flags, con
 
 bool HasHttps(const std::vector<Url>& urls) { return std::ranges::any_of(urls, &Url::tls); }
 
+// With TLS on the metrics or HTTP URLs alone, anyone could still use gRPC.
+absl::Status CheckGrpcIsProtected(const FlagValues& flags, const Settings& settings) {
+  for (const std::string_view flag : {kClientFlags.require, kClientFlags.allowed_host}) {
+    if (!IsGiven(flags, kClientFlags, flag) || HasHttps(settings.listen_client_urls)) continue;
+    return absl::InvalidArgumentError(
+        fmt::format("--{} would not protect the data: --listen-client-urls has no https:// URL", flag));
+  }
+  return absl::OkStatus();
+}
+
+// gRPC dials with a fixed list of TLS 1.2 suites.
+absl::Status CheckPeersCanDial(const tls::Policy& policy) {
+  const auto offered = [](const std::string& suite) {
+    return suite.starts_with("TLS_ECDHE_") && suite.find("_GCM_") != std::string::npos;
+  };
+  if (policy.max_version == tls::Version::k13 || policy.cipher_suites.empty() ||
+      std::ranges::any_of(policy.cipher_suites, offered)) {
+    return absl::OkStatus();
+  }
+  return absl::InvalidArgumentError(
+      "members connect with ECDHE and AES-GCM: add such a suite to --cipher-suites, or allow TLS 1.3");
+}
+
 }  // namespace
 
 absl::Status TakeTls(const FlagValues& flags, Settings& settings) {
@@ -142,6 +165,16 @@ absl::Status TakeTls(const FlagValues& flags, Settings& settings) {
                          PolicyOf(flags, kClientFlags, clients, settings.data_directory));
   CAIRN_ASSIGN_OR_RETURN(settings.peer_tls, PolicyOf(flags, kPeerFlags, HasHttps(settings.listen_peer_urls),
                                                      settings.data_directory));
+  CAIRN_RETURN_IF_ERROR(CheckGrpcIsProtected(flags, settings));
+  if (HasHttps(settings.listen_peer_urls)) {
+    CAIRN_RETURN_IF_ERROR(CheckPeersCanDial(*settings.peer_tls));
+  } else if (!clients) {
+    // Not refused: released versions start with these.
+    for (const std::string_view flag : {"cipher-suites", "tls-min-version", "tls-max-version"}) {
+      if (flags.Has(flag))
+        settings.warnings.push_back(fmt::format("--{} has no effect without an https:// listener", flag));
+    }
+  }
   if (settings.peer_tls) {
     if (settings.peer_tls->self_signed && !settings.peer_tls->ca_file.empty()) {
       return absl::InvalidArgumentError(

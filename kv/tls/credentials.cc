@@ -19,6 +19,18 @@ absl::Status Rejected(const X509& leaf, std::string_view why) {
       fmt::format("certificate with CN '{}': {}", absl::CEscape(CommonNameOf(leaf).substr(0, 64)), why));
 }
 
+// Go judges a leaf by its extended key usage alone, so certificates without digitalSignature work with etcd.
+template <std::uint32_t kUsage>
+int AcceptByExtendedUsage(int verified, X509_STORE_CTX* chain) {
+  if (verified == 1) return 1;
+  const bool usable =
+      X509_STORE_CTX_get_error(chain) == X509_V_ERR_INVALID_PURPOSE &&
+      X509_STORE_CTX_get_error_depth(chain) == 0 &&
+      (X509_get_extended_key_usage(X509_STORE_CTX_get0_cert(chain)) & (kUsage | XKU_ANYEKU)) != 0;
+  if (usable) X509_STORE_CTX_set_error(chain, X509_V_OK);
+  return usable ? 1 : 0;
+}
+
 absl::Status Unusable(const std::string& path) {
   return absl::InvalidArgumentError(fmt::format("{}: {}", path, TakeOpenSslError()));
 }
@@ -115,9 +127,9 @@ absl::Status Credentials::LoadTrust(const FileContents& files) {
   return absl::OkStatus();
 }
 
-Owned<SSL> Credentials::NewServerSession(absl::Status& rejection) const {
+Owned<SSL> Credentials::NewServerSession(HandshakeState& state) const {
   Owned<SSL> session(SSL_new(context_.get()));
-  if (session == nullptr || SSL_set_app_data(session.get(), &rejection) != 1) return nullptr;
+  if (session == nullptr || SSL_set_app_data(session.get(), &state) != 1) return nullptr;
   SSL_set_accept_state(session.get());
   return session;
 }
@@ -125,7 +137,7 @@ Owned<SSL> Credentials::NewServerSession(absl::Status& rejection) const {
 int Credentials::VerifyInHandshake(X509_STORE_CTX* chain, void* credentials) {
   const auto* const session =
       static_cast<SSL*>(X509_STORE_CTX_get_ex_data(chain, SSL_get_ex_data_X509_STORE_CTX_idx()));
-  auto& rejection = *static_cast<absl::Status*>(SSL_get_app_data(session));
+  absl::Status& rejection = static_cast<HandshakeState*>(SSL_get_app_data(session))->rejection;
   rejection = static_cast<const Credentials*>(credentials)->Verify(chain, Side::kClient);
   return rejection.ok() ? 1 : 0;
 }
@@ -166,6 +178,8 @@ absl::Status Credentials::Verify(X509_STORE_CTX* chain, Side side) const {
   X509& leaf = *X509_STORE_CTX_get0_cert(chain);
   // As in Go, an intermediate in the CA file is trusted without its root.
   X509_STORE_CTX_set_flags(chain, X509_V_FLAG_PARTIAL_CHAIN);
+  X509_STORE_CTX_set_verify_cb(chain, side == Side::kClient ? &AcceptByExtendedUsage<XKU_SSL_CLIENT>
+                                                            : &AcceptByExtendedUsage<XKU_SSL_SERVER>);
   if (X509_verify_cert(chain) != 1 && !Sabotaged("tls-trust-any-chain")) {
     return Rejected(leaf, X509_verify_cert_error_string(X509_STORE_CTX_get_error(chain)));
   }

@@ -12,6 +12,7 @@
 #include "kv/tls/issue.h"
 #include "kv/tls/pem.h"
 #include "kv/tls/policy.h"
+#include "kv/tls/server_context.h"
 
 namespace cairn::tls {
 
@@ -29,9 +30,9 @@ class Credentials {
   static absl::StatusOr<std::shared_ptr<const Credentials>> Parse(const Policy& policy,
                                                                   const FileContents& files);
 
-  // The server side of a new connection; null if memory is short. If the handshake rejects the client's
-  // certificate, `rejection` says why. It and this object must outlive the handshake.
-  [[nodiscard]] Owned<SSL> NewServerSession(absl::Status& rejection) const;
+  // The server side of a new connection; null if memory is short. `state` and this object must outlive the
+  // handshake.
+  [[nodiscard]] Owned<SSL> NewServerSession(HandshakeState& state) const;
   // Whether the client of a completed handshake, which may have used older credentials, is still trusted.
   [[nodiscard]] absl::Status RecheckClient(const SSL& session) const;
   [[nodiscard]] absl::Status VerifyServer(std::string_view chain_pem, const std::string& host,

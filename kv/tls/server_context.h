@@ -7,6 +7,12 @@
 
 namespace cairn::tls {
 
+// What a connection shares with the callbacks of its handshake, as the session's application data.
+struct HandshakeState {
+  bool serves_http = true;
+  absl::Status rejection = absl::OkStatus();  // Why the client's certificate was rejected.
+};
+
 // A context with the policy's versions and cipher suites, ALPN and non-blocking modes; no certificates yet.
 absl::StatusOr<Owned<SSL_CTX>> MakeServerContext(const Policy& policy);
 

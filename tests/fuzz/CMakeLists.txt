@@ -39,10 +39,11 @@ cairn_fuzz_target(stored_bytes kStoredBytes SOURCES ${fuzz_stored_sources} DEPS 
 cairn_fuzz_target(backup_file kBackupFile SOURCES ${fuzz_backup_sources} ${CMAKE_SOURCE_DIR}/kv/store/store_home.cc
   DEPS ${fuzz_backup_deps})
 cairn_fuzz_target(history_text kHistoryText SOURCES history_text.cc DEPS cairn_jepsen_history)
+cairn_fuzz_target(pem_text kPemText SOURCES pem_text.cc DEPS cairn_tls)
 
 cairn_test(fuzz_smoke_test
   SOURCES fuzz_smoke_test.cc backup_file.cc first_bytes.cc history_text.cc peer_messages.cc snapshot_chunks.cc stored_bytes.cc
-          wrapped_frame.cc ${CMAKE_SOURCE_DIR}/tests/raft/transport/random_frame.cc ${fuzz_log_sources}
+          pem_text.cc wrapped_frame.cc ${CMAKE_SOURCE_DIR}/tests/raft/transport/random_frame.cc ${fuzz_log_sources}
   DEPS cairn_api cairn_backup cairn_jepsen_history cairn_log cairn_sim_disk cairn_store cairn_transport
        ${fuzz_wire_deps} ${fuzz_stored_deps} ${fuzz_backup_deps}
   PCH grpc)

@@ -66,7 +66,7 @@ TEST_P(FuzzSmoke, SurvivesSeedsAndMutations) {
 
 INSTANTIATE_TEST_SUITE_P(Targets, FuzzSmoke,
                          ::testing::Values(&kLogRecords, &kPeerMessages, &kSnapshotChunks, &kFirstBytes,
-                                           &kStoredBytes, &kBackupFile, &kHistoryText),
+                                           &kStoredBytes, &kBackupFile, &kHistoryText, &kPemText),
                          [](const auto& info) { return info.param->name; });
 
 }  // namespace

@@ -22,5 +22,6 @@ extern const Target kFirstBytes;
 extern const Target kStoredBytes;
 extern const Target kBackupFile;
 extern const Target kHistoryText;
+extern const Target kPemText;
 
 }  // namespace cairn::fuzz

@@ -74,14 +74,24 @@ class TlsTest(unittest.TestCase):
                     wait_for_log(node, rf"port={port} peer=127\.0\.0\.1:\d+ cause=.*{cause}")
                 wait_for(lambda: node.metric(f'cairn_tls_rejected_connections_total{{port="{port}"}}') == 8, "8 rejections")
 
+    def test_only_the_extended_key_usage_counts_as_in_etcd(self):
+        with TlsCluster(1) as cluster:
+            ca = cluster.authority
+            for usage, accepted in (("clientAuth", True), ("serverAuth", False)):
+                ca.openssl("req", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=rsa", "-addext", "keyUsage=keyEncipherment",
+                           "-addext", f"extendedKeyUsage={usage}", "-keyout", "rsa.key", "-out", "request")
+                ca.ca("-in", "request", "-out", "rsa.crt", "-days", "1")
+                context = client_context(cluster.ca, (ca.directory / "rsa.crt", ca.directory / "rsa.key"))
+                self.assertEqual(reaches_grpc(cluster.nodes[0].client, context), accepted, usage)
+
     def test_versions_ciphers_and_allowed_names_are_enforced(self):
         flags = ["--tls-max-version=TLS1.2", "--peer-cert-allowed-cn=member",
-                 "--cipher-suites=TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305"]
+                 "--cipher-suites=TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305,TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"]
         with TlsCluster(1, flags) as cluster:
             node = cluster.nodes[0]
             good, newer, other_cipher = (client_context(cluster.ca, cluster.pair_of(node)) for _ in range(3))
             newer.minimum_version = ssl.TLSVersion.TLSv1_3
-            other_cipher.set_ciphers("ECDHE+AESGCM")
+            other_cipher.set_ciphers("ECDHE+AES128")
             for address in (node.client, node.peer):
                 self.assertEqual([reaches_grpc(address, each) for each in (good, newer, other_cipher)], [True, False, False])
             self.assertFalse(reaches_grpc(node.peer, node.context))
@@ -178,6 +188,11 @@ class TlsTest(unittest.TestCase):
             self.assertRaises(OSError, http_get, node.client, "/health", context=node.context)
             self.assertRaises(OSError, http_get, metrics, "/health", context=client_context(cluster.ca))
             self.assertFalse(reaches_grpc(secure, node.context))
+            node.context.set_alpn_protocols(["h2", "http/1.1"])
+            for address, protocol in ((node.client, "h2"), (secure, "http/1.1")):
+                host, port = address.split(":")
+                with node.context.wrap_socket(socket.create_connection((host, port), 20), server_hostname=host) as connection:
+                    self.assertEqual(connection.selected_alpn_protocol(), protocol)
             self.assertIn(f"checks no certificate url=http://{plain}", node.log_text())
 
     def test_self_signed_certificates_survive_a_restart(self):

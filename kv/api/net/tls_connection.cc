@@ -31,7 +31,7 @@ TlsConnection::TlsConnection(Host& host, const ListenAddress& listener, UniqueFd
       listener_(listener),
       client_(std::move(socket)),
       credentials_(listener.tls->current()),
-      session_(credentials_->NewServerSession(rejection_)),
+      session_(credentials_->NewServerSession(handshake_)),
       deadline_(deadline) {
   sockaddr_storage storage{};
   auto* const address = reinterpret_cast<sockaddr*>(&storage);
@@ -85,7 +85,7 @@ void TlsConnection::Handshake() {
   read_needs_write_ = error == SSL_ERROR_WANT_WRITE;
   if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) return;
   if (error == SSL_ERROR_NONE) return CheckAddress();
-  if (!rejection_.ok()) return Reject(MessageOf(rejection_));
+  if (!handshake_.rejection.ok()) return Reject(MessageOf(handshake_.rejection));
   // A TCP health check connects and closes.
   if (BIO_number_read(SSL_get_rbio(session_.get())) == 0) return Linger();
   if (error != SSL_ERROR_SSL) return Reject("the client closed the connection during the handshake");

@@ -70,7 +70,7 @@ class TlsConnection {
   std::string address_;                                  // The client's IP address.
   std::string peer_;                                     // With its port.
   std::shared_ptr<const tls::Credentials> credentials_;  // That the client was last checked against.
-  absl::Status rejection_;
+  tls::HandshakeState handshake_{.serves_http = listener_.serves_http};
   tls::Owned<SSL> session_;
   std::shared_future<bool> lookup_;
   State state_ = State::kHandshake;

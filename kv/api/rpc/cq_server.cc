@@ -173,9 +173,10 @@ void CqServer::Shutdown(Acceptor& listeners) {
   const auto deadline = std::chrono::steady_clock::now() + kLastAnswers;
   backend_.live_calls.AwaitNone(deadline);
   // First: a relay may still hold responses for the sockets that are shut down next.
+  const auto left = deadline - std::chrono::steady_clock::now();
   listeners.CloseTlsConnections(deadline);
   const std::vector<std::uint16_t>& ports = listeners.ports();
-  AwaitCloses(ports, deadline);
+  AwaitCloses(ports, std::chrono::steady_clock::now() + left);
   grpc_server_cancel_all_calls(server_->c_server());
   CutConnections(ports);
   server_->Shutdown(std::chrono::system_clock::now());

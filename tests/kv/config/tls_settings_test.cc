@@ -33,6 +33,9 @@ TEST(TlsSettings, AFlagThatCannotBeEnforcedIsRefused) {
       {peer + "--peer-cert-allowed-cn=n", "needs --peer-trusted-ca-file"},
       {peer + "--peer-trusted-ca-file=a --peer-cert-allowed-cn=,", "lists no name"},
       {peer + "--peer-trusted-ca-file=a --peer-cert-allowed-cn=n --peer-cert-allowed-hostname=h", "either"},
+      {"--listen-metrics-urls=https://h:1 --auto-tls --trusted-ca-file=a --client-cert-auth",
+       "would not protect the data"},
+      {peer + "--tls-max-version=TLS1.2 --cipher-suites=TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305", "AES-GCM"},
       {"--peer-auto-tls --peer-trusted-ca-file=a", "self-signed"}};
   for (const auto& [line, error] : cases) {
     EXPECT_THAT(SettingsOfLine(line).status().ToString(), testing::HasSubstr(error)) << line;
@@ -46,6 +49,7 @@ TEST(TlsSettings, APlaintextMemberStillTakesTheFlagsThatItTookBefore) {
                                 .value();
   EXPECT_FALSE(settings.client_tls);
   EXPECT_FALSE(settings.peer_tls);
+  EXPECT_EQ(settings.warnings.size(), 2U);
 }
 
 }  // namespace

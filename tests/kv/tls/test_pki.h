@@ -54,7 +54,7 @@ struct TestPki {
     return Write("crl", der);
   }
 
-  kv::TempDirectory directory;
+  kv::test::TempDirectory directory;
   KeyPair authority = NewAuthority();
   Policy policy;
 };

@@ -37,7 +37,8 @@ ROOT, ALICE = "root:top", "alice:secret"
 @check("auth enable shuts out whoever says no name, or a wrong password", "auth")
 def _(t):
     run = secured(t)
-    contains(run(None, "get", "/r/a").stderr, "etcdserver: user name is empty")
+    # With a certificate, its common name is the user.
+    contains(run(None, "get", "/r/a").stderr, "etcdserver: permission denied" if t.bench.tls else "etcdserver: user name is empty")
     contains(run("alice:wrong", "get", "/r/a").stderr, "etcdserver: authentication failed, invalid user ID or password")
 
 

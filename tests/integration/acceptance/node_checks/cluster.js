@@ -137,7 +137,9 @@ check('a user may do what a role was granted, and nothing else; then authenticat
   await alice.put('w/a').value('1');
   equal(await alice.get('w/a'), '1');
   await refused(alice.put('x').value('1').exec(), etcd3.EtcdPermissionDeniedError, 'etcdserver: permission denied');
-  await refused(open.get('w/a').exec(), etcd3.GRPCInvalidArgumentError, 'etcdserver: user name is empty');
+  // With a certificate, its common name is the user.
+  if (options.tls) await refused(open.get('w/a').exec(), etcd3.EtcdPermissionDeniedError, 'etcdserver: permission denied');
+  else await refused(open.get('w/a').exec(), etcd3.GRPCInvalidArgumentError, 'etcdserver: user name is empty');
   await refused(login('alice', 'wrong').get('w/a').exec(), etcd3.EtcdAuthenticationFailedError, 'authentication failed');
   const root = login('root', 'top');
   equal((await root.getUsers()).map(user => user.name), ['alice', 'root']);

@@ -150,7 +150,9 @@ def _(t):
     answer = alice.kvstub.Range(rpc.RangeRequest(key=key), timeout=10, metadata=alice.metadata)
     equal(answer.kvs[0].value, b"1")
     equal(refusal(put, b"x"), (Code.PERMISSION_DENIED, "etcdserver: permission denied"))
-    equal(refusal(connect(node).get, "w"), (Code.INVALID_ARGUMENT, "etcdserver: user name is empty"))
+    # With a certificate, its common name is the user.
+    equal(refusal(connect(node).get, "w"),
+          (Code.PERMISSION_DENIED, "etcdserver: permission denied") if t.bench.tls else (Code.INVALID_ARGUMENT, "etcdserver: user name is empty"))
     equal(refusal(alice.kvstub.Range, rpc.RangeRequest(key=key), timeout=10, metadata=(("token", "none"),)),
           (Code.UNAUTHENTICATED, "etcdserver: invalid auth token"))
     equal(refusal(connect, node, user="alice", password="wrong"),

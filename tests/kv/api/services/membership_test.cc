@@ -296,7 +296,7 @@ TEST_F(PeerMembership, MembersDoNotTalkThroughAWebProxy) {
   Serve();
   // Where nobody listens. NOLINTNEXTLINE(concurrency-mt-unsafe): nobody else reads it at the moment.
   ASSERT_EQ(setenv("http_proxy", "http://127.0.0.1:1", 1), 0);
-  const auto channel = DialMember(port_.url());
+  const auto channel = DialMember(port_.url(), nullptr);
   const bool connected =
       (*channel)->WaitForConnected(std::chrono::system_clock::now() + std::chrono::seconds(20));
   unsetenv("http_proxy");  // NOLINT(concurrency-mt-unsafe): as above.

@@ -1,0 +1,36 @@
+// Certificate files and revocation lists: what we do to their text before OpenSSL reads it.
+
+#include "kv/tls/pem.h"
+#include "raft/base/assert.h"
+#include "tests/fuzz/target.h"
+
+namespace cairn::fuzz {
+namespace {
+
+bool RunPemText(std::string_view bytes) {
+  tls::ParseRevocationLists(bytes).IgnoreError();
+  const absl::StatusOr<tls::Certificates> certificates = tls::ParseCertificates(bytes);
+  if (!certificates.ok()) return false;
+  const auto with_mark = tls::ParseCertificates("\xEF\xBB\xBF" + std::string(bytes) + "\r\n");
+  CAIRN_ASSERT(with_mark.ok() && with_mark->size() == certificates->size(),
+               "a byte order mark changes the result");
+  return true;
+}
+
+std::vector<std::string> PemTextSeeds() {
+  const std::string certificate = R"(-----BEGIN CERTIFICATE-----
+MIHSMIGFAhRTUa5vKMZNhjU97an6g9GywQvmgjAFBgMrZXAwDDEKMAgGA1UEAwwB
+YTAeFw0yNjEyMjcyMDQ5NThaFw0yNzAxMjYyMDQ5NThaMAwxCjAIBgNVBAMMAWEw
+KjAFBgMrZXADIQCSCEGDO+8w9Qfuz+RlyZjdA3Ry5xSrVxIamRKcixTfHDAFBgMr
+ZXADQQDA0h6amGTRy9Rv/QlhSAqNhLS+Uj6H2zdZ2YUljVseQtPtfib1vs2Zcf0k
+9ICUShxgJfyL7T4JMHJ2Pkph0RYH
+-----END CERTIFICATE-----
+)";
+  return {certificate, certificate + certificate, std::string(400, '#') + "\n" + certificate};
+}
+
+}  // namespace
+
+extern const Target kPemText = {"pem_text", RunPemText, PemTextSeeds};
+
+}  // namespace cairn::fuzz
