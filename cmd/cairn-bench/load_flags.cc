@@ -29,12 +29,12 @@ void AddCommonFlags(CLI::App& app, LoadOptions& options, Seconds& seconds) {
   app.add_option("--target", options.target, "which nodes get the requests: all, leader, follower")
       ->transform(CLI::CheckedTransformer(kTargets, CLI::ignore_case))
       ->option_text("NAME");
-  app.add_option("--clients", options.clients, "requests under way at any time; with --rate, at most")
+  app.add_option("--clients", options.clients, "requests in flight at any time; with --rate, at most")
       ->check(CLI::Range(1, 100000))
       ->capture_default_str();
   app.add_option("--rate", options.rate,
                  "requests to start in a second, whatever the server does (default: a client starts its next "
-                 "one when its last one was answered)")
+                 "one when its last one has a response)")
       ->check(CLI::PositiveNumber);
   app.add_option("--channels", options.channels, "connections (default: a sixteenth of the clients, 1 to 16)")
       ->check(CLI::Range(1, 10000));
@@ -93,7 +93,7 @@ void AddOwnFlags(std::string_view operation, CLI::App& app, LoadOptions& options
   }
   if (is_one_of({"get", "range", "mixed"})) {
     app.add_flag("--serializable", options.serializable,
-                 "let nodes answer from what they have, without asking the others");
+                 "serializable reads: from local state, without a quorum");
   }
   if (is_one_of({"range"})) {
     app.add_option("--range-size", options.range_size, "keys of each range")
@@ -147,7 +147,7 @@ LoadCommand ParseLoad(const Kind& kind, int argc, char** argv) {
 
   CLI::App app(fmt::format("Measures how fast a cluster can {}.", kind.summary),
                fmt::format("cairn-bench {}", kind.name));
-  app.add_option("--endpoints", endpoints, "where nodes answer, separated by commas")->capture_default_str();
+  app.add_option("--endpoints", endpoints, "client endpoints, separated by commas")->capture_default_str();
   AddTlsFlags(app, tls);
   AddCommonFlags(app, options, seconds);
   AddOwnFlags(kind.name, app, options);

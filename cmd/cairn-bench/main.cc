@@ -21,7 +21,7 @@ struct Verb {
 
 // Beside the operations, which kinds.h has.
 constexpr std::array kVerbs = {
-    Verb{"echo", "be a server that only answers: the ceiling for all others", RunEcho},
+    Verb{"echo", "run the echo baseline: the upper bound on throughput", RunEcho},
     Verb{"compare", "measure cairn, etcd and that server side by side", RunCompare},
 };
 

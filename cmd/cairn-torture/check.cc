@@ -98,7 +98,7 @@ void AddOptions(CLI::App& app, Options& options, std::string& model) {
       ->check([](const std::string& name) {
         return jepsen::JepsenModelNamed(name).has_value() ? "" : name + " is none that is known";
       });
-  app.add_option("--time-limit", options.seconds, "seconds to look for an answer")
+  app.add_option("--time-limit", options.seconds, "timeout of the search, in seconds")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
   app.add_option("--memory-limit", options.mebibytes, "MiB that the search may take beside the history")

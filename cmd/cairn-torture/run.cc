@@ -17,7 +17,7 @@ namespace {
 constexpr char kIntroduction[] =
     "Starts a cluster on this machine, puts load on it, breaks it until the time is up, makes it whole "
     "again, and says\n"
-    "whether every answer was right: PASS (exit code 0), FAIL, or VOID when too little was done to say "
+    "whether every response was right: PASS (exit code 0), FAIL, or VOID when too little was done to say "
     "anything (both 1).\n"
     "What was seen is in a folder; its report.html shows it.";
 
@@ -47,7 +47,7 @@ int Run(int argc, char** argv) {
 
   CLI::App app(kIntroduction, "cairn-torture run");
   app.footer(Tables());
-  app.add_option("--time", seconds, "how long to break things: 90s, 10m, 2h")
+  app.add_option("--time", seconds, "how long to inject faults: 90s, 10m, 2h")
       ->transform(
           CLI::AsNumberWithUnit(std::map<std::string, std::int64_t>{{"s", 1}, {"m", 60}, {"h", 3600}}))
       ->check(CLI::Range(std::int64_t{1}, std::int64_t{30 * 86400}))

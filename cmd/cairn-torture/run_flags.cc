@@ -90,7 +90,8 @@ void AddServerFlags(CLI::App& app, jepsen::RunOptions& options) {
                "mutual TLS on client and peer ports, with generated certificates");
   app.add_option("--seed", options.seed,
                  "draws the faults, and what clients ask for (default: another one each time)");
-  app.add_option("--out", options.folder, "the folder for all that was seen (default: a new one here)");
+  app.add_option("--out", options.folder,
+                 "the directory for history, logs and report (default: a new one here)");
   app.add_flag("--keep", options.keep, "keep the servers' data after a pass, too");
 }
 

@@ -23,7 +23,7 @@ void AddOptions(CLI::App& app, jepsen::SimulatedClients& clients) {
   app.add_option("--deletes", clients.deletes, "of a hundred operations")->capture_default_str();
   app.add_option("--unknown", clients.unknown, "one write in so many has an unknown outcome; 0: none")
       ->capture_default_str();
-  app.add_flag("!--no-revisions", clients.revisions, "leave revisions and versions out of the answers");
+  app.add_flag("!--no-revisions", clients.revisions, "leave revisions and versions out of the responses");
   app.add_flag("--stale-read", clients.stale_read, "one late get sees an old value");
   app.add_option("--seed", clients.seed, "of all chance")->capture_default_str();
 }

@@ -81,6 +81,7 @@ int Run(const Settings& settings, const std::vector<std::string>& notices) {
   LogInfo("cairnd starts",
           {{"version", CAIRN_VERSION}, {"commit", CAIRN_COMMIT}, {"pid", fmt::to_string(getpid())}});
   for (const std::string& notice : notices) LogWarning(notice);
+  for (const std::string& warning : settings.warnings) LogWarning(warning);
 
   std::atomic<bool> failed{false};
   const std::shared_ptr<const raft::NodeClock> clock = ClockOfThisNode();
@@ -92,7 +93,7 @@ int Run(const Settings& settings, const std::vector<std::string>& notices) {
   if (!node.ok()) {
     LogError("cannot start", {{"reason", std::string(MessageOf(node.status()))}});
     if (absl::IsResourceExhausted(node.status())) {
-      LogError("the disk is full; make room and start again, the log alone takes 128 MiB");
+      LogError("the disk is full; free some space and start again, the log alone takes 128 MiB");
     }
     return TellsOfRemoval(node.status()) ? kExitRemoved : kExitFailed;
   }
@@ -108,7 +109,7 @@ int Run(const Settings& settings, const std::vector<std::string>& notices) {
     if (step.ok()) continue;
     removed = TellsOfRemoval(step);
     failed = !removed;
-    LogError(removed ? "this member is none any more" : "this member cannot go on",
+    LogError(removed ? "this member was removed from the cluster" : "this member cannot go on",
              {{"reason", std::string(MessageOf(step))}});
     break;
   }

@@ -69,7 +69,10 @@ absl::StatusOr<RunReport> ReadRun(const std::filesystem::path& folder) {
       report.by_f[operation.f].Add(operation.outcome, latency);
     }
     if (!operation.error.empty()) errors.Add(operation.error, end);
-    if (!IsRequest(operation.f)) return;
+    if (!IsRequest(operation.f)) {
+      ++report.events;
+      return;
+    }
     report.all.Add(operation.outcome, latency);
     if (operation.end.has_value()) report.slices.At(end).Add(operation.outcome, latency);
     if (operation.outcome == Outcome::kOk && IsWrite(operation.f)) {
@@ -110,7 +113,7 @@ std::string Headline(const RunReport& report) {
     if (check.judgement != ruling.judgement) continue;
     return check.witness.has_value() ? check.witness->reason : check.name + ": " + check.reason;
   }
-  return ruling.judgement == Judgement::kFail ? "A promise was broken; no check says which"
+  return ruling.judgement == Judgement::kFail ? "A guarantee was violated; no check names it"
                                               : "The run proves nothing";
 }
 
@@ -118,7 +121,12 @@ std::string WhatRan(const RunReport& report) {
   const Header& header = report.scan.header;
   std::string text = header.workload;
   if (header.nodes > 0) text += ", " + Plural(header.nodes, "node");
-  return fmt::format("{}, {}, {}, {}", text, Duration(report.length), Plural(report.all.total(), "operation"),
+  // The same total as on the verdict line.
+  std::string operations = Plural(report.all.total() + report.events, "operation");
+  if (report.events > 0)
+    operations +=
+        fmt::format(" ({}, {})", Plural(report.all.total(), "request"), Plural(report.events, "event"));
+  return fmt::format("{}, {}, {}, {}", text, Duration(report.length), operations,
                      Plural(static_cast<std::int64_t>(report.faults.size()), "fault"));
 }
 

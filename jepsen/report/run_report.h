@@ -28,6 +28,7 @@ struct RunReport {
   std::vector<Standstill> standstills;  // By fault.
   std::map<std::string, Tally> by_f;
   Tally all;
+  std::int64_t events = 0;  // Operations that are not requests, and not in `all`.
   Slices<Tally> slices{kFirstSlice,
                        kMostSlices};  // By the operations' ends; those that never ended are in `all` alone.
   std::vector<ErrorText> errors;

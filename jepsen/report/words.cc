@@ -48,10 +48,10 @@ std::string Revision(const Operation& operation) {
 std::string Ending(const Operation& operation) {
   const std::string error = operation.error.empty() ? "" : ": " + Shortened(operation.error, kLongest);
   if (operation.outcome == Outcome::kOk) {
-    return fmt::format("answered at {}{}", Moment(operation.end.value_or(0)), Revision(operation));
+    return fmt::format("completed at {}{}", Moment(operation.end.value_or(0)), Revision(operation));
   }
   if (operation.outcome == Outcome::kFail) return "refused" + error;
-  return (operation.end.has_value() ? "outcome unknown" : "never answered") + error;
+  return (operation.end.has_value() ? "outcome unknown" : "no response") + error;
 }
 
 // None where it may take effect after any time.
@@ -98,7 +98,7 @@ std::vector<std::string> Story(const Witness& witness) {
       const std::optional<Nanoseconds> over = Over(*before);
       when = over.has_value() && *over <= operation.start
                  ? fmt::format("begun {} after {} was over", Duration(operation.start - *over), story.size())
-                 : fmt::format("begun while {} was under way", story.size());
+                 : fmt::format("begun while {} was in flight", story.size());
     }
     story.push_back(fmt::format("{} by process {}{}, {}, {}", Label(operation), operation.process,
                                 At(operation), when, Ending(operation)));

@@ -25,14 +25,14 @@ const std::vector<WorkloadKind>& WorkloadKinds() {
       {"list-append", "transactions that append to lists and read them", StartListAppend},
       {"bank", "transfers between accounts, and reads of all of them", StartBank},
       {"sets", "sets that only grow, read as ranges", StartSets},
-      {"counter", "numbers that nobody else gets", StartCounter},
+      {"counter", "increments that must return unique values", StartCounter},
       {"watch", "watchers of all and of parts, from the past, the present and the future", StartWatch},
       {"lease", "leases that are renewed for a while, and then end", StartLease},
-      {"lock", "locks whose holders fall asleep, and then write only if they still hold them", StartLock,
+      {"lock", "locks whose holders pause, and then write only if they still hold them", StartLock,
        /*in_mixed=*/true, kLocksWait},
       {"members", "members that never run are added, listed, refused a vote and removed", StartMembers,
        /*in_mixed=*/true, kChangesWait},
-      {"lock-unfenced", "the same without asking: it fails, and shows what fencing is for", StartLockUnfenced,
+      {"lock-unfenced", "locks without fencing: it fails, and shows what fencing is for", StartLockUnfenced,
        /*in_mixed=*/false, kLocksWait},
   };
   return kinds;

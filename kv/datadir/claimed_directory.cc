@@ -35,7 +35,7 @@ absl::Status SystemError(int error, const std::string& path, std::string_view do
           fmt::format("{}; the directory must belong to the user that runs cairnd", message));
     case ENOSPC:
     case EDQUOT:
-      return absl::ResourceExhaustedError(fmt::format("{}; make room and start again", message));
+      return absl::ResourceExhaustedError(fmt::format("{}; free some space and start again", message));
     case EROFS:
       return absl::PermissionDeniedError(fmt::format("{}; cairnd has to write there", message));
     default:
@@ -47,7 +47,7 @@ absl::Status SystemError(int error, const std::string& path, std::string_view do
 absl::Status Advise(const absl::Status& error, const std::string& path) {
   std::string_view advice;
   if (absl::IsPermissionDenied(error)) advice = "; it must be possible for the user that runs cairnd";
-  if (absl::IsResourceExhausted(error)) advice = "; make room and start again";
+  if (absl::IsResourceExhausted(error)) advice = "; free some space and start again";
   return {error.code(), fmt::format("cannot make {}: {}{}", path, MessageOf(error), advice)};
 }
 

@@ -65,7 +65,8 @@ absl::StatusOr<Bootstrap> AskToJoin(const Settings& settings, const raft::TlsCre
         "--initial-cluster-state is 'existing', and there is no data: --initial-cluster has to name members "
         "of the cluster that this one joins, beside itself ('cairnctl member add' prints it)");
   }
-  LogInfo("asking the cluster who this member is", {{"peers", fmt::format("{}", fmt::join(others, ","))}});
+  LogInfo("requesting this member's ID from the cluster",
+          {{"peers", fmt::format("{}", fmt::join(others, ","))}});
   const steady_clock::time_point deadline = steady_clock::now() + kPatience;
   absl::Status last;
   while (true) {

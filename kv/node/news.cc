@@ -10,9 +10,9 @@ void News::Tell(const raft::GroupStatus& status, std::uint64_t snapshots) {
   if (status.disk_stalled != disk_stalled_) {
     disk_stalled_ = status.disk_stalled;
     if (disk_stalled_) {
-      LogWarning("the log's disk does not answer; until it does, this member leaves the lead to others");
+      LogWarning("writes to the Raft log are stalled; this member will not lead until they complete");
     } else {
-      LogInfo("the log's disk answers again");
+      LogInfo("writes to the Raft log complete again");
     }
   }
   if (status.leader != leader_) {
@@ -34,7 +34,8 @@ void News::Tell(const raft::GroupStatus& status, std::uint64_t snapshots) {
   for (const raft::NodeId member : status.lost_acknowledged) {
     if (!told_of_lost_.insert(member).second) continue;
     LogError(
-        "a member's log lacks entries that it had acknowledged: its disk lies, or an old copy was put back; "
+        "a member's log lacks entries that it had acknowledged: its disk ignores fsync, or an old copy was "
+        "put back; "
         "put a new member in its place ('cairnctl member replace')",
         {{"member", fmt::format("{:x}", member.value())}});
   }

@@ -207,7 +207,7 @@ absl::Status Member::OpenStore() {
     fitness_.Lose(kv::Fault::kDamage, MessageOf(damage));
   };
   options.store.on_remark = [](std::string_view remark) {
-    LogWarning("RocksDB remarks", {{"text", std::string(remark)}});
+    LogWarning("RocksDB warning", {{"text", std::string(remark)}});
   };
   absl::StatusOr<std::unique_ptr<kv::KvDatabase>> database =
       kv::KvDatabase::Open(directory_->store_path(), options, bootstrap_.members);
@@ -507,10 +507,11 @@ void Member::WatchDisk() {
   if (low == std::exchange(disk_is_low_, low)) return;
   const std::string free = fmt::to_string(disk_watch_->free_bytes());
   if (low) {
-    LogWarning("the disk is low: make room; when most members' disks are, nothing may grow",
-               {{"free_bytes", free}});
+    LogWarning(
+        "the disk is low on space: free some; puts are rejected unless a majority of voters has free space",
+        {{"free_bytes", free}});
   } else {
-    LogInfo("the disk has room again", {{"free_bytes", free}});
+    LogInfo("the disk has free space again", {{"free_bytes", free}});
   }
 }
 

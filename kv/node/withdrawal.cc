@@ -27,19 +27,21 @@ bool Withdrawal::IsFit(std::chrono::steady_clock::time_point now) {
 void Withdrawal::Remember() {
   if (!fitness_.lost() || std::exchange(told_, true)) return;
   const Finding finding{.fault = fitness_.fault(), .text = fitness_.finding()};
-  const std::string_view consequence = options_.is_alone() && finding.fault == kv::Fault::kDamage
-                                           ? "the data of this member is damaged, and no other one has it: "
-                                             "from now on it answers reads of what is "
-                                             "whole and changes nothing; save what can be read, then restore "
-                                             "a backup ('cairnctl snapshot restore')"
-                                           : "the data of this member is wrong: it answers nobody from now "
-                                             "on, and the others go on; put a new "
-                                             "member in its place ('cairnctl member replace')";
+  const std::string_view consequence =
+      options_.is_alone() && finding.fault == kv::Fault::kDamage
+          ? "the data of this member is damaged, and no other one has it: "
+            "from now on it serves reads of what is "
+            "whole and changes nothing; save what can be read, then restore "
+            "a backup ('cairnctl snapshot restore')"
+          : "the data of this member is corrupt: it rejects requests from now "
+            "on, and the others go on; put a new "
+            "member in its place ('cairnctl member replace')";
   LogError(consequence, {{"finding", finding.text}});
   if (Sabotaged("forget-damage-after-a-restart")) return;
   if (const absl::Status recorded = RecordFinding(options_.directory, finding); !recorded.ok()) {
-    LogWarning("could not record that; after a restart it has to be found again",
-               {{"reason", std::string(MessageOf(recorded))}});
+    LogWarning(
+        "could not record the corruption; after a restart this member serves until it detects it again",
+        {{"reason", std::string(MessageOf(recorded))}});
   }
 }
 

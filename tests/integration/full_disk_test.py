@@ -69,7 +69,7 @@ class FullAtTheStartTest(unittest.TestCase):
                 self.assertEqual(code, 1, log)
                 self.assertNotIn("serving", log)
                 self.assertIn("No space left on device", log)
-                self.assertIn("make room and start again", log)
+                self.assertIn("free some space and start again", log)
                 ballast.unlink()
                 node.start()
                 cluster.wait_ready()

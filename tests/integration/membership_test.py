@@ -411,7 +411,7 @@ class ReplaceTest(ClusterTest):
                 command = replacing.start_command()
                 self.restart(cluster.leader())
                 new.join(command[command.index("--initial-cluster") + 1])
-                wait_for(lambda n=new: "asking the cluster" in n.log_text(), "the new member to ask who it is")
+                wait_for(lambda n=new: "requesting this member's ID" in n.log_text(), "the new member to ask who it is")
                 self.restart(cluster.leader(), new)
                 wait_for(lambda n=new: self.ctl.members()[n.peer_url].get("name"), "the new member to announce itself")
                 time.sleep(until_swap)

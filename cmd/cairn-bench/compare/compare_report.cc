@@ -126,15 +126,16 @@ Json CompareData(const Comparison& comparison) {
     const std::vector<NamedRun> runs = RunsOf(comparison, load);
     if (!runs.empty()) loads.push_back(LoadData(std::string(NameOf(load)), runs));
   }
-  return {{"headline", Headline(standings)},
-          {"ran",
-           "The same client, machine and disk for all, one after the other in several rounds; every write is "
-           "durable before it is acknowledged. “echo” answers at once and keeps nothing: the ceiling of any "
-           "server with such an interface."},
-          {"secure", comparison.secure},
-          {"warnings", DoubtsAbout(comparison)},
-          {"goals", goals},
-          {"loads", loads}};
+  return {
+      {"headline", Headline(standings)},
+      {"ran",
+       "The same client, machine and disk for all, one after the other in several rounds; every write is "
+       "durable before it is acknowledged. “echo” responds at once and stores nothing: the ceiling of any "
+       "server with such an interface."},
+      {"secure", comparison.secure},
+      {"warnings", DoubtsAbout(comparison)},
+      {"goals", goals},
+      {"loads", loads}};
 }
 
 }  // namespace cairn::bench

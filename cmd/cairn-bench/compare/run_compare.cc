@@ -72,9 +72,9 @@ void AddExtentFlags(CLI::App& app, CompareOptions& options) {
          },
          "seconds of each load (default: 5, and puts of 256 clients five times that; quick: 0.8)")
       ->check(CLI::Range(0.4, 3600.0));  // The slowest load has five puts a second.
-  app.add_option(
-         "--many-keys", options.many_keys,
-         "so many for memory, a restart and puts beside chores (default: 1,000,000, quick: 0, left out)")
+  app.add_option("--many-keys", options.many_keys,
+                 "so many for memory, a restart and puts during background maintenance (default: 1,000,000, "
+                 "quick: 0, left out)")
       ->check(keys);
   app.add_option("--most-keys", options.most_keys,
                  "so many in the grown store, 1.5 KB of disk each (default: 10,000,000, quick: 0, left out)")
@@ -117,7 +117,7 @@ int RunCompare(int argc, char** argv) {
   std::string html = "cairn-bench.html";
   bool json = false;
   CLI::App app(
-      "Starts a server that only answers, cairn and etcd in turn on this machine, puts the same loads on\n"
+      "Starts an echo baseline, cairn and etcd in turn on this machine, puts the same loads on\n"
       "each, and says how far cairn is from what it wants to reach.",
       "cairn-bench compare");
   AddExtentFlags(app, options);

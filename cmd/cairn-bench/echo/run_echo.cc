@@ -24,7 +24,7 @@ int RunEcho(int argc, char** argv) {
   app.add_option("--threads", options.threads, "one for two cores is best")
       ->check(CLI::Range(1, 64))
       ->capture_default_str();
-  app.add_option("--value-size", options.value_size, "bytes of the value that a get is answered with")
+  app.add_option("--value-size", options.value_size, "bytes of the value that a get returns")
       ->check(CLI::Range(0, 1 << 20))
       ->capture_default_str();
   try {

@@ -14,7 +14,7 @@ class LatencyChart {
     this.readout = make("p", {class: "readout short", "aria-live": "polite"});
     this.plot = make("div", {
       class: "plot", tabindex: 0, role: "group",
-      "aria-label": "Share of requests answered within a time. Arrow keys up and down read values.",
+      "aria-label": "Share of requests completed within a time. Arrow keys up and down read values.",
     });
     container.append(this.plot, this.readout);
     this.plot.addEventListener("pointermove", (event) => this.point(this.heightAt(event.clientY)));
@@ -98,7 +98,7 @@ class LatencyChart {
     this.height = height;
     this.cursor?.replaceChildren();
     if (height === null) {
-      this.readout.replaceChildren("Point at a height to read who answered that many requests within which time.");
+      this.readout.replaceChildren("Point at a height to read each server's latency at that percentile.");
       return;
     }
     const part = 1 - 10 ** -height;

@@ -21,7 +21,7 @@ std::vector<std::string> WarningsOf(const Measurement& measurement) {
   if (!measurement.ReachedRate()) {
     warnings.push_back(fmt::format(
         "the rate was not reached: {:.0f} of {:.0f} a second. Requests waited for a client that had nothing "
-        "to do, and latencies have that in them; with more --clients, more are under way",
+        "to do, and latencies have that in them; with more --clients, more are in flight",
         measurement.PerSecond(), *options.rate));
   }
   if (measurement.tally.not_found() > 0) {

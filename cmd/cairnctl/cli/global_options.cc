@@ -8,15 +8,16 @@
 namespace cairn::ctl {
 
 void GlobalOptions::AddTo(FlagSet& flags) {
-  flags.Add("endpoints", &endpoints, "where nodes answer, as host:port, separated by commas")
-      .Add("dial-timeout", &dial_timeout, "how long connecting may take")
-      .Add("command-timeout", &command_timeout, "how long a command may take (not watch)")
-      .Add("keepalive-time", &keepalive_time, "ask a silent node for a sign of life after this time")
-      .Add("keepalive-timeout", &keepalive_timeout, "and give it up when none comes within this time")
+  flags.Add("endpoints", &endpoints, "client endpoints, as host:port, separated by commas")
+      .Add("dial-timeout", &dial_timeout, "timeout for connecting")
+      .Add("command-timeout", &command_timeout, "timeout of a command, except watch")
+      .Add("keepalive-time", &keepalive_time, "send a keepalive ping after this idle time")
+      .Add("keepalive-timeout", &keepalive_timeout,
+           "close the connection if a ping gets no response in this time")
       .Add("write-out", &format, "the output format: simple, fields, json, table, protobuf",
            {"simple", "fields", "json", "table", "protobuf"}, 'w')
       .Add("hex", &hex, "print keys and values as hexadecimal bytes")
-      .Add("debug", &debug, "taken for the sake of scripts; changes nothing")
+      .Add("debug", &debug, "accepted as by etcdctl; changes nothing")
       .Add("insecure-transport", &tls.insecure_transport, "false: use TLS even without another TLS flag")
       .Add("insecure-skip-tls-verify", &tls.options.insecure_skip_verify,
            "use TLS, and accept any server certificate")
@@ -26,9 +27,8 @@ void GlobalOptions::AddTo(FlagSet& flags) {
       .Add("key", &tls.options.key_file, "PEM file of the client certificate's private key")
       .Add("user", &user, "name[:password] to log in with; not supported yet")
       .Add("password", &password, "password to log in with; not supported yet")
-      .Add("max-request-bytes", &max_request_bytes, "taken for the sake of scripts; the nodes set the limit")
-      .Add("max-recv-bytes", &max_receive_bytes,
-           "taken for the sake of scripts; answers of any size are read")
+      .Add("max-request-bytes", &max_request_bytes, "accepted as by etcdctl; the nodes set the limit")
+      .Add("max-recv-bytes", &max_receive_bytes, "accepted as by etcdctl; responses of any size are read")
       .Add("discovery-srv", &discovery_srv,
            "a DNS domain to find endpoints in; not supported, use --endpoints", {}, 'd')
       .Add("discovery-srv-name", &discovery_srv_name, "goes with --discovery-srv")

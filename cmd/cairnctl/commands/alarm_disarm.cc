@@ -8,11 +8,11 @@ constexpr Usage kAlarmDisarmUsage = {
     .arguments = "",
     .summary = "Disarms all alarms",
     .details =
-        "Alarms stay on until somebody turns them off. Remove the cause first: an alarm whose cause is still "
+        "Alarms stay active until they are disarmed. Remove the cause first: an alarm whose cause is still "
         "there\n"
         "comes back. Prints those that were on.",
     .examples =
-        "cairnctl compaction 1234   makes room for NOSPACE\n"
+        "cairnctl compaction 1234   frees space, for NOSPACE\n"
         "cairnctl defrag --cluster\n"
         "cairnctl alarm disarm",
 };

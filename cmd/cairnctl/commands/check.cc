@@ -24,7 +24,7 @@ constexpr Usage kCheckUsage = {
         "Asks all members for the digest of their state after the same entry, and for the hash of the "
         "history up "
         "to the\n"
-        "same revision. With --data-dir nobody is asked: all that a member which does not run has on disk "
+        "same revision. With --data-dir it works offline: all that a member which does not run has on disk "
         "is\n"
         "read and compared with its checksums, and what is damaged is named by file and offset.\n"
         "Exit code 0: all is well; 6: members differ, or something is damaged; 1: it could not be checked.",

@@ -14,7 +14,7 @@ constexpr Usage kDefragUsage = {
     .details =
         "One after the other. With etcd, a member does not serve meanwhile; cairn's storage tidies up by "
         "itself, and\n"
-        "its nodes answer at once.",
+        "its nodes keep serving.",
     .examples =
         "cairnctl defrag\n"
         "cairnctl defrag --cluster --command-timeout 60s   all members",

@@ -12,7 +12,8 @@ constexpr Usage kElectUsage = {
     .arguments = "<election-name> [proposal]",
     .summary = "Observes and participates in leader election",
     .details =
-        "With a proposal it stands, waits until it leads, prints its key and leads until it is interrupted. "
+        "With a proposal it campaigns, waits until it leads, prints its key and leads until it is "
+        "interrupted. "
         "With -l\n"
         "it prints who leads, and every change.",
     .examples =

@@ -12,9 +12,9 @@ constexpr Usage kGetUsage = {
     .arguments = "<key> [range_end]",
     .summary = "Gets the key or a range of keys",
     .details =
-        "Reads what every write acknowledged before has left, on whichever node answers. With "
+        "Reads are linearizable on every node: they see every acknowledged write. With "
         "--consistency=s the\n"
-        "node answers from what it has, which may be older but needs no majority.\n"
+        "node reads its local state, which may be stale but needs no majority.\n"
         "With --stream the result may have any size, in any order: it is printed while it arrives, a JSON\n"
         "document per piece. One that breaks off ends with an error.",
     .examples =
@@ -25,7 +25,7 @@ constexpr Usage kGetUsage = {
         "cairnctl get greeting --rev 7         as it was at revision 7\n"
         "cairnctl get --prefix app/ --sort-by MODIFY --order DESCEND --limit 1\n"
         "cairnctl get greeting -w json         with revisions and version\n"
-        "cairnctl get --stream --prefix app/   more than fits in one answer",
+        "cairnctl get --stream --prefix app/   more than fits in one response",
 };
 
 // Before the first piece of a sorted result the node looks at all of its keys.

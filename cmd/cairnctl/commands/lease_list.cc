@@ -7,7 +7,7 @@ constexpr Usage kLeaseListUsage = {
     .path = "lease list",
     .arguments = "",
     .summary = "Lists all active leases",
-    .details = "The node that answers tells those it knows.",
+    .details = "Lists the leases known to the node that responds.",
     .examples = "cairnctl lease list",
 };
 

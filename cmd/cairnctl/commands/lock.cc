@@ -31,7 +31,7 @@ class LockCommand final : public Command {
  public:
   const Usage& usage() const override { return kLockUsage; }
   void AddFlags(FlagSet& flags) override {
-    flags.Add("ttl", &ttl_, "after how many seconds the lock of somebody who is not heard of is given on");
+    flags.Add("ttl", &ttl_, "seconds without a keepalive after which the lock is released");
   }
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {

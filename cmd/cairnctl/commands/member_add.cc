@@ -23,7 +23,7 @@ class MemberAddCommand final : public Command {
  public:
   const Usage& usage() const override { return kMemberAddUsage; }
   void AddFlags(FlagSet& flags) override {
-    flags.Add("learner", &learner_, "it gets the data, and no vote yet")
+    flags.Add("learner", &learner_, "add it as a learner, which replicates but does not vote")
         .Add("peer-urls", &peer_urls_, "comma separated peer URLs for the new member");
   }
 

@@ -17,7 +17,7 @@ constexpr Usage kSnapshotSaveUsage = {
     .details =
         "The node goes on serving meanwhile. The file holds everything as of one revision; it appears under\n"
         "its name when all of it is on the disk and was compared with its checksum. With several endpoints\n"
-        "the first one that answers is asked.",
+        "the first one that responds is used.",
     .examples =
         "cairnctl snapshot save /backup/cairn-$(date +%F).db\n"
         "cairnctl --endpoints 10.0.0.2:2379 snapshot save backup.db   of this node",

@@ -67,9 +67,7 @@ KeySpan FromKeySpan(const std::string& key) {
 }
 
 void GetFlags::AddTo(FlagSet& flags) {
-  flags
-      .Add("consistency", &consistency, "l: linearizable, as new as any; s: serializable, may be older",
-           {"l", "s"})
+  flags.Add("consistency", &consistency, "l: linearizable; s: serializable, may be stale", {"l", "s"})
       .Add("count-only", &count_only, "get only the count; needs --write-out=fields or json")
       .Add("from-key", &from_key, "get keys that are greater than or equal to the given key")
       .Add("keys-only", &keys_only, "get only the keys")
@@ -180,8 +178,7 @@ absl::StatusOr<pb::DeleteRangeRequest> DelFlags::Request(const std::vector<std::
 }
 
 void MemberListFlags::AddTo(FlagSet& flags) {
-  flags.Add("consistency", &consistency, "l: linearizable, as new as any; s: serializable, may be older",
-            {"l", "s"});
+  flags.Add("consistency", &consistency, "l: linearizable; s: serializable, may be stale", {"l", "s"});
 }
 
 absl::StatusOr<pb::MemberListRequest> MemberListFlags::Request() const {

@@ -43,7 +43,7 @@ void AddRpc(const Backend& backend, MetricFamilies& out) {
                       {"grpc_service", std::string(method.service)},
                       {"grpc_method", std::string(method.name)}});
   }
-  out.Begin("grpc_server_started_total", "RPCs begun.", MetricType::Counter);
+  out.Begin("grpc_server_started_total", "RPCs started.", MetricType::Counter);
   for (MethodIndex i = 0; i < kMethods; ++i) out.AddCounter(methods[i].started, labels[i]);
   out.Begin("grpc_server_handled_total", "RPCs finished, by code.", MetricType::Counter);
   for (MethodIndex i = 0; i < kMethods; ++i) {
@@ -57,7 +57,7 @@ void AddRpc(const Backend& backend, MetricFamilies& out) {
   for (MethodIndex i = 0; i < kMethods; ++i) out.AddCounter(methods[i].messages_received, labels[i]);
   out.Begin("grpc_server_msg_sent_total", "Messages sent.", MetricType::Counter);
   for (MethodIndex i = 0; i < kMethods; ++i) out.AddCounter(methods[i].messages_sent, labels[i]);
-  out.Begin("grpc_server_handling_seconds", "From the arrival of an RPC to its answer.",
+  out.Begin("grpc_server_handling_seconds", "Time from the arrival of an RPC to its response.",
             MetricType::Histogram);
   for (MethodIndex i = 0; i < kMethods; ++i) {
     out.AddHistogram(RpcMetrics::kBuckets, methods[i].durations, methods[i].seconds, labels[i]);
@@ -103,7 +103,7 @@ void AddServer(const Backend& backend, MetricFamilies& out) {
   out.Gauge("etcd_server_is_learner", "1 on a learner.", backend.IsLearner() ? 1 : 0);
   out.Counter("etcd_server_leader_changes_seen_total", "Leader changes seen since the start.",
               raft.leader_changes);
-  out.Gauge("etcd_server_id", "This member.", 1, {{"server_id", self}});
+  out.Gauge("etcd_server_id", "Always 1; the label has this member's ID.", 1, {{"server_id", self}});
   out.Gauge("etcd_server_version", "The version of etcd's API that is served.", 1,
             {{"server_version", version}});
   out.Gauge("etcd_cluster_version", "The version that all members have.", 1,
@@ -114,47 +114,47 @@ void AddServer(const Backend& backend, MetricFamilies& out) {
             static_cast<double>(raft.applied.value()));
   out.Gauge("etcd_server_proposals_pending", "Proposals in flight on this member.",
             static_cast<double>(raft.pending_proposals));
-  out.Counter("etcd_server_proposals_failed_total", "Proposals that were answered with an error of Raft's.",
+  out.Counter("etcd_server_proposals_failed_total", "Proposals that failed in Raft.",
               replica.proposals_failed);
   out.Counter("etcd_server_heartbeat_send_failures_total", "Heartbeats sent too late by a leader.",
               replica.heartbeat_send_failures);
-  out.Counter("etcd_server_slow_read_indexes_total", "Read confirmations that took over an election timeout.",
+  out.Counter("etcd_server_slow_read_indexes_total", "ReadIndex requests that took over an election timeout.",
               replica.slow_read_indexes);
-  out.Counter("etcd_server_read_indexes_failed_total", "Reads that could not be confirmed.",
+  out.Counter("etcd_server_read_indexes_failed_total", "ReadIndex requests that failed.",
               replica.reads_failed);
   out.Counter("etcd_server_slow_apply_total", "Batches that took longer than 131 ms to apply.",
               SlowApplies(replica));
   out.Gauge("etcd_server_quota_backend_bytes",
-            "The size quota; if there is none, what the disk has room for.",
+            "The size quota; without one, the size that free disk space allows.",
             static_cast<double>(QuotaToShow(backend)));
-  out.Begin("etcd_debugging_server_alarms", "1 for every alarm that is on.", MetricType::Gauge);
+  out.Begin("etcd_debugging_server_alarms", "1 for every active alarm.", MetricType::Gauge);
   for (const Alarm& alarm : alarms->Shown()) {
     out.AddGauge(1, {{"server_id", Hex(alarm.member)}, {"alarm_type", std::string(NameOf(alarm.type))}});
   }
   const Fitness* fitness = backend.deps.fitness;
-  out.Gauge("cairn_data_damaged", "1 if this member has found its data to be wrong and serves nobody.",
+  out.Gauge("cairn_data_damaged", "1 if this member has found its data corrupt and is quarantined.",
             fitness != nullptr && fitness->lost() ? 1 : 0);
-  out.Begin("cairn_disk_low", "1 for every member whose disk is low.", MetricType::Gauge);
+  out.Begin("cairn_disk_low", "1 for every member that is low on disk space.", MetricType::Gauge);
   for (const raft::NodeId id : alarms->low_on_disk) {
     out.AddGauge(1, {{"server_id", Hex(id.value())}});
   }
-  out.Gauge("cairn_growth_refused", "1 while the disks of too many members are low for anything to grow.",
+  out.Gauge("cairn_growth_refused", "1 while puts are rejected because no majority of voters has free space.",
             alarms->DisksAreLow(backend.deps.members()->config) ? 1 : 0);
   out.Counter("etcd_server_health_success", "/health said true.", backend.metrics.health_successes());
   out.Counter("etcd_server_health_failures", "/health said false.", backend.metrics.health_failures());
 
-  out.Counter("cairn_raft_read_rounds_total", "Read confirmations asked for.", replica.read_indexes);
-  out.Counter("cairn_raft_proposals_forwarded_total", "Proposals sent on to the leader.",
+  out.Counter("cairn_raft_read_rounds_total", "ReadIndex rounds requested.", replica.read_indexes);
+  out.Counter("cairn_raft_proposals_forwarded_total", "Proposals forwarded to the leader.",
               replica.proposals_forwarded);
   out.Counter("cairn_raft_forwards_refused_total", "Forwarded proposals that the receiver refused.",
               replica.forwards_refused);
-  out.Counter("cairn_raft_peer_messages_dropped_total", "Messages of peers for which there was no room.",
-              replica.peer_messages_dropped);
+  out.Counter("cairn_raft_peer_messages_dropped_total",
+              "Peer messages dropped because the receive queue was full.", replica.peer_messages_dropped);
   out.Gauge("cairn_raft_followers_lost_entries",
             "On the leader: followers whose log lacks what they had acknowledged.",
             static_cast<double>(raft.lost_acknowledged.size()));
   out.Gauge("cairn_raft_throttled",
-            "On the leader: 1 while writes are slowed, for a follower or its own upkeep that is far behind.",
+            "On the leader: 1 while writes are throttled for a lagging follower or a compaction backlog.",
             static_cast<double>(replica.throttled.load(std::memory_order_relaxed)));
   out.Counter("cairn_raft_commits_contradicting_total",
               "Committed entries that claim to be proposals of this member and are not.",
@@ -187,13 +187,14 @@ void AddDuration(MetricFamilies& out, const std::string& name, const std::string
 void AddDisk(const Backend& backend, MetricFamilies& out) {
   const raft::ReplicaMetrics* replica = backend.deps.replica_metrics;
   AddDuration(out, "etcd_disk_wal_fsync_duration_seconds",
-              "One grouped write of the log, fdatasync included.",
+              "Duration of a group commit to the log, fdatasync included.",
               replica != nullptr ? &replica->log_write : nullptr);
-  AddDuration(out, "etcd_disk_backend_commit_duration_seconds", "One batch of entries applied to the store.",
+  AddDuration(out, "etcd_disk_backend_commit_duration_seconds",
+              "Time to apply one batch of entries to the store.",
               replica != nullptr ? &replica->apply_batch : nullptr);
-  AddDuration(out, "etcd_disk_backend_snapshot_duration_seconds", "One backup, as long as its client took.",
+  AddDuration(out, "etcd_disk_backend_snapshot_duration_seconds", "Duration of a backup, transfer included.",
               &backend.backup_durations);
-  AddDuration(out, "etcd_disk_backend_defrag_duration_seconds", "One defragmentation.",
+  AddDuration(out, "etcd_disk_backend_defrag_duration_seconds", "Duration of a defragmentation.",
               &backend.defragmentations);
   const std::uint64_t written =
       replica != nullptr ? replica->log_bytes_written.load(std::memory_order_relaxed) : 0;
@@ -223,8 +224,8 @@ void AddStore(const Backend& backend, MetricFamilies& out) {
   const Hub::Counts watches = backend.deps.hub.counts();
   out.Gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes allocated by the store.",
             static_cast<double>(sizes.allocated));
-  out.Gauge("etcd_debugging_mvcc_db_total_size_in_bytes", "The same, as etcd called it up to 3.4.",
-            static_cast<double>(sizes.allocated));
+  out.Gauge("etcd_debugging_mvcc_db_total_size_in_bytes",
+            "Bytes allocated by the store; the name up to etcd 3.4.", static_cast<double>(sizes.allocated));
   out.Gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Bytes in use by the store.",
             static_cast<double>(sizes.in_use));
   AddOperations(backend, out);
@@ -248,9 +249,8 @@ void AddLeases(const Backend& backend, MetricFamilies& out) {
   out.Counter("etcd_debugging_lease_granted_total", "Leases granted.", counts.granted);
   out.Counter("etcd_debugging_lease_renewed_total", "Renewals of leases.", counts.renewed);
   out.Counter("etcd_debugging_lease_revoked_total", "Leases ended, expired ones included.", counts.revoked);
-  out.Counter("etcd_debugging_server_lease_expired_total", "Leases that nobody renewed in time.",
-              counts.expired);
-  out.Gauge("cairn_leases", "Leases there are.", static_cast<double>(backend.deps.reader.sizes().leases));
+  out.Counter("etcd_debugging_server_lease_expired_total", "Leases expired.", counts.expired);
+  out.Gauge("cairn_leases", "Active leases.", static_cast<double>(backend.deps.reader.sizes().leases));
 }
 
 void AddPeers(const Backend& backend, MetricFamilies& out) {
@@ -268,8 +268,8 @@ void AddPeers(const Backend& backend, MetricFamilies& out) {
   counters("etcd_network_peer_received_bytes_total", "Bytes from a peer.", "From",
            &raft::PeerStats::bytes_received);
   counters("etcd_network_peer_sent_bytes_total", "Bytes to a peer.", "To", &raft::PeerStats::bytes_sent);
-  counters("etcd_network_peer_sent_failures_total", "Messages to a peer that never left.", "To",
-           &raft::PeerStats::messages_dropped);
+  counters("etcd_network_peer_sent_failures_total", "Messages to a peer that were dropped before sending.",
+           "To", &raft::PeerStats::messages_dropped);
   counters("etcd_network_peer_received_failures_total", "Streams of a peer that broke.", "From",
            &raft::PeerStats::streams_broken);
   out.Begin("etcd_network_disconnected_peers_total", "Streams of a peer that broke.", MetricType::Counter);
@@ -293,9 +293,10 @@ void AddPeers(const Backend& backend, MetricFamilies& out) {
                      {{"To", Hex(peer.id.value())}});
   }
   out.Counter("cairn_snapshots_sent_total", "Snapshots sent to peers.", stats.snapshots.sent);
-  out.Counter("cairn_snapshots_send_failed_total", "Snapshots given up.", stats.snapshots.send_failures);
+  out.Counter("cairn_snapshots_send_failed_total", "Snapshot transfers that failed.",
+              stats.snapshots.send_failures);
   out.Counter("cairn_snapshots_received_total", "Snapshots received.", stats.snapshots.received);
-  out.Counter("cairn_strangers_refused_total", "Streams of processes that are no members.",
+  out.Counter("cairn_strangers_refused_total", "Peer streams refused because the sender is not a member.",
               stats.strangers_refused);
 }
 
@@ -310,17 +311,18 @@ void AddProcess(const Backend& backend, MetricFamilies& out) {
   out.Gauge("process_start_time_seconds", "Start of the process since the epoch.", stats.start_time_seconds);
   out.Gauge("os_fd_used", "Open descriptors.", static_cast<double>(stats.open_fds));
   out.Gauge("os_fd_limit", "The limit of open descriptors.", static_cast<double>(stats.max_fds));
-  out.Gauge("cairn_build_info", "1.", 1, {{"version", backend.options.build_version}});
-  out.Gauge("cairn_requests_in_flight", "Unary requests begun and not answered.",
+  out.Gauge("cairn_build_info", "Always 1; the label has cairn's version.", 1,
+            {{"version", backend.options.build_version}});
+  out.Gauge("cairn_requests_in_flight", "Unary requests in flight.",
             static_cast<double>(backend.unanswered.value()));
   out.Counter("cairn_calls_gone_total",
-              "Unary calls and streamed ranges whose client did not wait for the answer.",
+              "Unary calls and streamed ranges whose client cancelled or disconnected before the response.",
               backend.metrics.gone());
-  out.Gauge("cairn_request_bytes_in_flight", "Bytes of unary requests begun and not answered.",
+  out.Gauge("cairn_request_bytes_in_flight", "Bytes of unary requests in flight.",
             static_cast<double>(backend.request_bytes_in_flight.load(std::memory_order_relaxed)));
-  out.Gauge("cairn_response_bytes_in_flight", "Bytes of answers being made and sent.",
+  out.Gauge("cairn_response_bytes_in_flight", "Bytes of responses being built and sent.",
             static_cast<double>(backend.answers.held()));
-  out.Gauge("cairn_streams", "Streams open, of whatever kind.",
+  out.Gauge("cairn_streams", "Open gRPC streams.",
             static_cast<double>(backend.streams.load(std::memory_order_relaxed)));
 }
 

@@ -38,6 +38,15 @@ std::string WrittenSummary(const RunFiles& files) {
   return summary.value_or("");
 }
 
+TEST(WriteReport, CountsEventsAsOperationsAndNamesBoth) {
+  const RunFiles files;
+  files.Write("history.jsonl", History(2) + R"({"process":1,"f":"watched","start":1,"end":2,"outcome":"ok"})"
+                                            "\n");
+  files.Write("faults.jsonl", "");
+  files.Write("verdict.json", R"({"verdict":"pass","checks":[]})");
+  EXPECT_THAT(WrittenSummary(files), HasSubstr("3 operations (2 requests, 1 event)"));
+}
+
 TEST(WriteReport, TellsAFailureInWords) {
   const RunFiles files;
   files.Write("history.jsonl", History(100));

@@ -25,10 +25,10 @@ TEST(News, SaysOnceThatTheDiskHangsAndOnceThatItAnswers) {
   raft::GroupStatus status;
   EXPECT_EQ(Told(news, status), "");
   status.disk_stalled = true;
-  EXPECT_THAT(Told(news, status), ::testing::HasSubstr("disk does not answer"));
+  EXPECT_THAT(Told(news, status), ::testing::HasSubstr("log are stalled"));
   EXPECT_EQ(Told(news, status), "");
   status.disk_stalled = false;
-  EXPECT_THAT(Told(news, status), ::testing::HasSubstr("disk answers again"));
+  EXPECT_THAT(Told(news, status), ::testing::HasSubstr("log complete again"));
 }
 
 }  // namespace
