@@ -1,7 +1,8 @@
 # Real processes; each file is one test. They bring their own clusters on free ports, but yield the processor to no other test.
 # A test that is skipped is the result of its whole file (suite.py), so those that may be have files of their own.
+# LONG: left to `./dev test --full`.
 function(cairn_integration_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT" "" ${ARGN})
+  cmake_parse_arguments(ARG "LONG" "TIMEOUT" "" ${ARGN})
   if(NOT TARGET cairnd)
     return()
   endif()
@@ -15,6 +16,9 @@ function(cairn_integration_test name)
     # These scripts fork only to execute something. The library would first wait for its threads to be idle, which at times
     # they never are (grpc/grpc issue 31885).
     ENVIRONMENT "GRPC_ENABLE_FORK_SUPPORT=0;CAIRND=$<TARGET_FILE:cairnd>;CAIRNCTL=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/cairnctl;APPLY_ALONE=$<TARGET_FILE:apply_alone>;INCREMENTS=$<TARGET_FILE:increments>;PYTHONDONTWRITEBYTECODE=1")
+  if(ARG_LONG)
+    set_property(TEST integration.${name} APPEND PROPERTY LABELS long)
+  endif()
 endfunction()
 
 cairn_binary(apply_alone SOURCES apply_alone.cc DEPS cairn_apply PCH grpc)
@@ -30,13 +34,20 @@ cairn_integration_test(no_flags)
 cairn_integration_test(full_disk)
 cairn_integration_test(durability)
 cairn_integration_test(damage)
-cairn_integration_test(snapshot)
+cairn_integration_test(snapshot LONG)
 cairn_integration_test(backup TIMEOUT 600)
 cairn_integration_test(lease)
 cairn_integration_test(membership)
 cairn_integration_test(sessions)
-cairn_integration_test(torture TIMEOUT 900)
-cairn_integration_test(bounded_memory TIMEOUT 600)
+cairn_integration_test(tls)
+cairn_integration_test(cairnctl_tls)
+cairn_integration_test(released_data)
+cairn_integration_test(runbook)
+cairn_integration_test(reference)
+cairn_integration_test(upgrade LONG)
+cairn_integration_test(kubernetes LONG)
+cairn_integration_test(torture LONG TIMEOUT 900)
+cairn_integration_test(bounded_memory LONG TIMEOUT 600)
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
   # These start what `./dev up` builds, which is the release preset.
   cairn_integration_test(dev TIMEOUT 900)
