@@ -72,6 +72,14 @@ class DevTest(unittest.TestCase):
         self.assertTrue(self.dev("logs", "1"))
         self.assertIn("stopped", self.dev("down"))
 
+    def test_up_secure_serves_only_clients_with_a_certificate(self):
+        self.assertIn("hello again", self.dev("up", "--secure"))
+        certs = f"{self.state}/certs"
+        curl = ["curl", "-fs", "--noproxy", "*", "--cacert", f"{certs}/ca.crt", f"https://127.0.0.1:{self.port}/version"]
+        self.assertNotEqual(subprocess.call(curl, timeout=30), 0)
+        self.assertEqual(subprocess.call([*curl, "--cert", f"{certs}/client.crt", "--key", f"{certs}/client.key"], timeout=30), 0)
+        self.assertIn("stops it first", self.dev("up", check=False))
+
     def test_a_port_in_use_gets_a_sentence(self):
         self.dev("up", "--nodes", "1", "--data", f"{self.state}/data")
         other = tempfile.mkdtemp(prefix="cairn-dev-")

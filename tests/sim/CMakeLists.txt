@@ -21,3 +21,4 @@ add_test(NAME cairn_sim_repeats COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/repeats_test
 # Other seeds each time: a failure prints its own.
 add_test(NAME cairn_sim_fresh_seeds COMMAND cairn-sim --hours 0.04 --minutes 3)
 set_tests_properties(cairn_sim_repeats cairn_sim_fresh_seeds PROPERTIES TIMEOUT 600 LABELS "cairn_sim_test;sim")
+set_property(TEST cairn_sim_fresh_seeds APPEND PROPERTY LABELS long)
