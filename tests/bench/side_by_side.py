@@ -4,6 +4,7 @@ programs come and go.
 /usr/bin/python3 tests/bench/side_by_side.py [--nodes 3] [--rounds 8] before=PATH/cairnd after=build/release/bin/cairnd etcd=/usr/bin/etcd
 
 Ratios are medians over the rounds, to the first server. `switches` are the times that a thread went to sleep or was put aside.
+A server whose name ends in +tls has mutual TLS on both ports.
 With --together all servers have their loads at the same time: rates mean little then, but the CPU of a request compares more closely.
 """
 
@@ -21,6 +22,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "integration"))
 
 from cluster import Cluster  # noqa: E402
+from pki import TlsCluster, client_files  # noqa: E402
 
 BENCH = ROOT / "build" / "release" / "bin" / "cairn-bench"
 LOADS = {
@@ -52,6 +54,7 @@ def bench(cluster, keys, clients, *arguments):
     """What cairn-bench has measured."""
     command = [str(BENCH), *arguments, "--endpoints", cluster.endpoints, "--clients", str(clients), "--channels",
                str(min(8, clients)), "--warm-up", "0", "--key-size", "32", "--key-space", str(keys), "--json"]
+    command += [f"--{flag}={file}" for flag, file in zip(("cacert", "cert", "key"), client_files(cluster) or ())]
     return json.loads(subprocess.run(command, capture_output=True, text=True, timeout=1800, check=True).stdout)
 
 
@@ -112,7 +115,8 @@ def main():
         clusters = {}
         for server in options.servers:
             name, program = server.split("=", 1)
-            clusters[name] = stack.enter_context(Cluster(program, nodes=options.nodes))
+            kind = TlsCluster if name.endswith("+tls") else Cluster
+            clusters[name] = stack.enter_context(kind(binary=program, nodes=options.nodes))
             fill(clusters[name], options.keys, "sequential", options.keys)
             if options.history:
                 fill(clusters[name], options.keys, "uniform", options.history)

@@ -14,7 +14,7 @@ from client import OPTIONS, Client, Writers
 from cluster import Cluster, cairnd_from_environment, wait_for
 
 MIB = 1 << 20
-# docs/compatibility.md: an answer has at most this much, and all that are made and sent together.
+# docs/sizing.md: an answer has at most this much, and all that are made and sent together.
 ANSWER = 256 * MIB
 ANSWERS = 512 * MIB
 
