@@ -13,5 +13,5 @@ set_tests_properties(cairn_bench.page PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 60 
 if(TARGET cairnd)
   add_test(NAME cairn_bench.compare COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/compare/compare_test.sh $<TARGET_FILE:cairn-bench> $<TARGET_FILE:cairnd>)
   # Alone: a load without an answer in its time is an error.
-  set_tests_properties(cairn_bench.compare PROPERTIES TIMEOUT 300 RUN_SERIAL ON LABELS cmd)
+  set_tests_properties(cairn_bench.compare PROPERTIES TIMEOUT 300 RUN_SERIAL ON LABELS "cmd;long")
 endif()
