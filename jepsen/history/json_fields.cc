@@ -118,8 +118,9 @@ bool JsonFields::TakeHex(std::uint32_t& code) {
 
 bool JsonFields::TakeNumber() {
   const auto [rest, error] = std::from_chars(at_, end_, integer_);
-  if (error != std::errc()) return false;
-  kind_ = Kind::kInteger;
+  if (error == std::errc::invalid_argument) return false;
+  // Member IDs exceed int64, and are valid JSON all the same.
+  kind_ = error == std::errc() ? Kind::kInteger : Kind::kOther;
   at_ = rest;
   // A fraction or a power of ten: a number, but no integer.
   while (at_ != end_ && (*at_ == '.' || *at_ == 'e' || *at_ == 'E' || *at_ == '+' || *at_ == '-' ||

@@ -34,6 +34,14 @@ TEST(HistoryScan, TakesTheOperationsFieldsAndNotThoseOfTheirValues) {
   EXPECT_EQ(glances[1].error, "gone");
 }
 
+TEST(HistoryScan, AnIntegerBeyondInt64DoesNotHideItsOperation) {
+  const RunFiles files;
+  files.Write("history.jsonl", R"({"cairn_history":1,"workload":"members","nodes":3,"seed":7}
+{"process":1,"f":"add","id":18446744073709551615,"start":10,"end":20,"outcome":"ok"}
+)");
+  EXPECT_EQ(GlancesAt(files.folder()).size(), 1U);
+}
+
 TEST(HistoryScan, ALineThatWasCutOffIsCountedAndNoMore) {
   const RunFiles files;
   files.Write("history.jsonl", R"({"cairn_history":1,"workload":"register","nodes":3,"seed":7}
