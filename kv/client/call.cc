@@ -18,10 +18,10 @@ std::string Seconds(milliseconds time) {
 // What a person may try, by what the server or the connection said.
 std::string Advice(CallKind kind, const Attempt& attempt, Outcome outcome) {
   if ((kind == CallKind::kWrite || kind == CallKind::kInSession) && outcome == Outcome::kUnknown) {
-    return "it may or may not have happened: look at what is there before asking for it again";
+    return "the request may or may not have been applied: read the current state before you retry";
   }
   const std::string message = attempt.status.error_message();
-  if (message == kNoTlsConnection) {
+  if (message.starts_with(kNoTlsConnection)) {
     return "check that a node serves TLS there, that its certificate names this host and is signed by the "
            "given CA, and that it accepts the client certificate";
   }
@@ -30,14 +30,14 @@ std::string Advice(CallKind kind, const Attempt& attempt, Outcome outcome) {
     return "the cluster has no leader: check that a majority of its nodes is running";
   }
   if (message.starts_with("etcdserver: request timed out")) {
-    return "the node found no majority in time: check that a majority of the nodes is running";
+    return "the node did not reach a quorum in time: check that a majority of the nodes is running";
   }
   if (message == "etcdserver: too many requests") return "the cluster is overloaded: try again later";
   if (attempt.status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) {
-    return "the node may be frozen or without a majority: ask another endpoint, or allow more time";
+    return "the node may be unresponsive or without a quorum: use another endpoint or a longer timeout";
   }
   if (attempt.status.error_code() == grpc::StatusCode::UNIMPLEMENTED) {
-    return "this server does not offer the call";
+    return "this server does not implement the RPC";
   }
   return "";
 }
@@ -46,7 +46,7 @@ std::string Message(const CallOptions& options, const Attempt& attempt) {
   const std::string& said = attempt.status.error_message();
   if (!attempt.sent) return said;
   if (attempt.status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED && !said.starts_with("etcdserver")) {
-    return fmt::format("no answer within {}", Seconds(options.timeout));
+    return fmt::format("no response within {}", Seconds(options.timeout));
   }
   return said;
 }
@@ -158,24 +158,6 @@ milliseconds LeftUntil(SteadyTime end) {
   return std::max(left, milliseconds(1));
 }
 
-// Waits until the channel is connected, or until it is known that it will not be now.
-//
-// gRPC makes progress with a connection only while somebody waits on it, and once an attempt has failed it
-// shows that failure until a later one succeeds. So a channel that shows it is given a moment each time: a
-// new attempt may be under way, and nobody else drives it.
-bool Connect(grpc::Channel& channel, std::chrono::system_clock::time_point deadline) {
-  constexpr milliseconds kMoment{20};
-  while (true) {
-    const grpc_connectivity_state state = channel.GetState(/*try_to_connect=*/true);
-    if (state == GRPC_CHANNEL_READY) return true;
-    if (state == GRPC_CHANNEL_SHUTDOWN) return false;
-    const auto until = state == GRPC_CHANNEL_TRANSIENT_FAILURE
-                           ? std::min(deadline, std::chrono::system_clock::now() + kMoment)
-                           : deadline;
-    if (!channel.WaitForStateChange(state, until)) return false;
-  }
-}
-
 }  // namespace
 
 absl::Status RunCall(CallKind kind, const CallOptions& options, CallPorts& ports, AttemptFunction attempt) {
@@ -187,7 +169,8 @@ Caller::Caller(Endpoints& endpoints) : endpoints_(endpoints) {
     const std::shared_ptr<grpc::Channel>& channel = endpoints.channel(i);
     stubs_.emplace_back(pb::KV::NewStub(channel), pb::Lease::NewStub(channel), pb::Cluster::NewStub(channel),
                         pb::Maintenance::NewStub(channel), v1::Members::NewStub(channel),
-                        v1::Integrity::NewStub(channel), v1::Session::NewStub(channel));
+                        v1::Integrity::NewStub(channel), v1::Session::NewStub(channel),
+                        pb::Auth::NewStub(channel));
   }
 }
 
@@ -241,15 +224,22 @@ absl::Status Caller::RunInSession(CallKind without, const CallOptions& options,
 absl::Status Caller::RunAttempts(CallKind kind, const CallOptions& options, std::optional<std::size_t> only,
                                  Invoke invoke) {
   LivePorts ports(endpoints_, only);
+  CallToken token(endpoints_.login());
   return RunCall(kind, options, ports, [&](std::size_t endpoint, milliseconds time) {
     const auto now = std::chrono::system_clock::now();
-    if (!Connect(*endpoints_.channel(endpoint), now + std::min(time, options.dial_timeout))) {
-      const char* const message = endpoints_.uses_tls(endpoint) ? kNoTlsConnection : "cannot connect";
-      return Attempt{.status = {grpc::StatusCode::UNAVAILABLE, message}, .sent = false};
+    const SteadyTime end = std::chrono::steady_clock::now() + time;
+    const grpc::Status connected = endpoints_.Connect(endpoint, now + std::min(time, options.dial_timeout));
+    if (!connected.ok()) return Attempt{.status = connected, .sent = false};
+    // Even for a write the login may fail over, so it does not get the write's whole timeout.
+    const milliseconds login_timeout = endpoints_.size() > 1 ? options.attempt_timeout : time;
+    while (true) {
+      grpc::ClientContext context;
+      context.set_deadline(now + time);
+      const grpc::Status login = token.Attach(endpoint, std::min(login_timeout, LeftUntil(end)), context);
+      if (!login.ok()) return Attempt{.status = login, .login_failed = true};
+      const grpc::Status status = invoke(endpoint, context);
+      if (!token.MaybeRefresh(status.error_message())) return Attempt{.status = status};
     }
-    grpc::ClientContext context;
-    context.set_deadline(now + time);
-    return Attempt{.status = invoke(endpoint, context), .sent = true};
   });
 }
 

@@ -13,6 +13,7 @@
 
 #include "kv/client/endpoints.h"
 #include "kv/client/proto.h"
+#include "kv/client/require_leader.h"
 #include "kv/client/retry.h"
 #include "kv/client/write_session.h"
 
@@ -65,6 +66,7 @@ class Caller {
                                                              Response*)) {
     Response response;
     absl::Status status = Run(kind, options, only, [&](std::size_t endpoint, grpc::ClientContext& context) {
+      if (NeedsLeader(request)) RequireLeader(context);
       return (std::get<std::unique_ptr<Stub>>(stubs_[endpoint]).get()->*method)(&context, request, &response);
     });
     if (!status.ok()) return status;
@@ -91,7 +93,7 @@ class Caller {
   using Stubs = std::tuple<std::unique_ptr<pb::KV::Stub>, std::unique_ptr<pb::Lease::Stub>,
                            std::unique_ptr<pb::Cluster::Stub>, std::unique_ptr<pb::Maintenance::Stub>,
                            std::unique_ptr<v1::Members::Stub>, std::unique_ptr<v1::Integrity::Stub>,
-                           std::unique_ptr<v1::Session::Stub>>;
+                           std::unique_ptr<v1::Session::Stub>, std::unique_ptr<pb::Auth::Stub>>;
 
   absl::Status Run(CallKind kind, const CallOptions& options, std::optional<std::size_t> only, Invoke invoke);
   absl::Status RunAttempts(CallKind kind, const CallOptions& options, std::optional<std::size_t> only,

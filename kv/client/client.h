@@ -3,6 +3,7 @@
 #include <memory>
 #include <vector>
 
+#include "kv/client/auth.h"
 #include "kv/client/call.h"
 #include "kv/client/cluster.h"
 #include "kv/client/endpoints.h"
@@ -28,12 +29,14 @@ class Client {
         kv_(caller_),
         lease_(caller_),
         maintenance_(caller_),
-        cluster_(caller_) {}
+        cluster_(caller_),
+        auth_(caller_) {}
 
   Kv& kv() { return kv_; }
   Lease& lease() { return lease_; }
   Maintenance& maintenance() { return maintenance_; }
   Cluster& cluster() { return cluster_; }
+  Auth& auth() { return auth_; }
   Endpoints& endpoints() { return endpoints_; }
   Caller& caller() { return caller_; }
 
@@ -51,6 +54,7 @@ class Client {
   Lease lease_;
   Maintenance maintenance_;
   Cluster cluster_;
+  Auth auth_;
 };
 
 }  // namespace cairn::kv::client

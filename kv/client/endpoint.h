@@ -39,6 +39,9 @@ struct ChannelOptions {
   std::chrono::milliseconds keepalive_timeout{4000};
   // A connection of its own, instead of one shared by all channels to the same address in this process.
   bool own_connection = false;
+  // A Client logs in as this user on first use, and again when its token is rejected. Empty: no login.
+  std::string user = {};
+  std::string password = {};
 };
 
 // For callers that create channels themselves. Never null.

@@ -1,12 +1,59 @@
 #include "kv/client/endpoints.h"
 
+#include <algorithm>
+
+#include "kv/client/proto.h"
 #include "raft/base/assert.h"
 
 namespace cairn::kv::client {
+namespace {
+
+// Waits until the channel is connected, or until it is known that it will not be now.
+//
+// gRPC makes progress with a connection only while somebody waits on it, and once an attempt has failed it
+// shows that failure until a later one succeeds. So a channel that shows it is given a moment each time: a
+// new attempt may be under way, and nobody else drives it.
+bool AwaitReady(grpc::Channel& channel, std::chrono::system_clock::time_point deadline) {
+  constexpr std::chrono::milliseconds kMoment{20};
+  while (true) {
+    const grpc_connectivity_state state = channel.GetState(/*try_to_connect=*/true);
+    if (state == GRPC_CHANNEL_READY) return true;
+    if (state == GRPC_CHANNEL_SHUTDOWN) return false;
+    const auto until = state == GRPC_CHANNEL_TRANSIENT_FAILURE
+                           ? std::min(deadline, std::chrono::system_clock::now() + kMoment)
+                           : deadline;
+    if (!channel.WaitForStateChange(state, until)) return false;
+  }
+}
+
+// gRPC reveals why a channel failed only in the status of a call, so this makes a harmless one.
+std::string ConnectError(const std::shared_ptr<grpc::Channel>& channel) {
+  if (channel->GetState(/*try_to_connect=*/false) != GRPC_CHANNEL_TRANSIENT_FAILURE) return "timed out";
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + std::chrono::milliseconds(100));
+  pb::StatusResponse response;
+  const grpc::Status status = pb::Maintenance::NewStub(channel)->Status(&context, {}, &response);
+  if (status.error_code() != grpc::StatusCode::UNAVAILABLE) return "timed out";
+  std::string message = status.error_message();
+  // "failed to connect to all addresses; last error: CODE: ADDRESS: ...: Connection refused"
+  const std::size_t colon = message.rfind(": ");
+  if (message.starts_with("failed to connect") && colon != std::string::npos) message.erase(0, colon + 2);
+  return message;
+}
+
+}  // namespace
 
 Endpoints::Endpoints(std::vector<Endpoint> endpoints, const ChannelOptions& options, std::size_t first)
-    : endpoints_(std::move(endpoints)), health_(endpoints_.size(), first) {
+    : endpoints_(std::move(endpoints)),
+      health_(endpoints_.size(), first),
+      login_(*this, options.user, options.password) {
   for (const Endpoint& endpoint : endpoints_) channels_.push_back(MakeChannel(endpoint, options));
+}
+
+grpc::Status Endpoints::Connect(std::size_t endpoint, std::chrono::system_clock::time_point deadline) const {
+  if (AwaitReady(*channel(endpoint), deadline)) return grpc::Status::OK;
+  const char* const what = uses_tls(endpoint) ? "cannot connect with TLS: " : "cannot connect: ";
+  return {grpc::StatusCode::UNAVAILABLE, what + ConnectError(channel(endpoint))};
 }
 
 std::vector<std::size_t> Endpoints::Order() const {

@@ -8,6 +8,7 @@
 
 #include "kv/client/endpoint.h"
 #include "kv/client/health_memory.h"
+#include "kv/client/login.h"
 
 namespace cairn::kv::client {
 
@@ -22,6 +23,10 @@ class Endpoints {
   const std::string& name(std::size_t endpoint) const { return endpoints_.at(endpoint).name; }
   bool uses_tls(std::size_t endpoint) const { return endpoints_.at(endpoint).tls != nullptr; }
   const std::shared_ptr<grpc::Channel>& channel(std::size_t endpoint) const { return channels_.at(endpoint); }
+  Login& login() { return login_; }
+
+  // Waits for a connection. An error starts with "cannot connect" and names the cause.
+  grpc::Status Connect(std::size_t endpoint, std::chrono::system_clock::time_point deadline) const;
 
   std::vector<std::size_t> Order() const ABSL_LOCKS_EXCLUDED(mu_);
   void Succeeded(std::size_t endpoint) ABSL_LOCKS_EXCLUDED(mu_);
@@ -35,6 +40,7 @@ class Endpoints {
   std::vector<std::shared_ptr<grpc::Channel>> channels_;  // Fixed after construction.
   mutable absl::Mutex mu_;
   HealthMemory health_ ABSL_GUARDED_BY(mu_);
+  Login login_;
 };
 
 }  // namespace cairn::kv::client

@@ -29,6 +29,12 @@ absl::Status ToStatus(const Failure& failure) {
   return status;
 }
 
+absl::Status ToStatus(const grpc::Status& status, const std::string& endpoint) {
+  return ToStatus({.code = static_cast<absl::StatusCode>(status.error_code()),
+                   .message = status.error_message(),
+                   .endpoint = endpoint});
+}
+
 std::string EndpointOf(const absl::Status& status) { return Payload(status, kEndpoint); }
 
 std::string AdviceOf(const absl::Status& status) { return Payload(status, kAdvice); }

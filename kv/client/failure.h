@@ -25,6 +25,7 @@ struct Failure {
 };
 
 absl::Status ToStatus(const Failure& failure);
+absl::Status ToStatus(const grpc::Status& status, const std::string& endpoint);
 
 // Of a status made by ToStatus(); empty, or kNotApplied, of any other.
 std::string EndpointOf(const absl::Status& status);

@@ -7,7 +7,9 @@
 
 #include "kv/client/failure.h"
 #include "kv/client/lease.h"
+#include "kv/client/require_leader.h"
 #include "raft/base/assert.h"
+#include "raft/base/status.h"
 
 namespace cairn::kv::client {
 namespace {
@@ -58,7 +60,7 @@ void KeepAlive::Run() {
 
 absl::Status KeepAlive::Renew() {
   while (!stopped_) {
-    DoWhatIsDue(Now());
+    CAIRN_RETURN_IF_ERROR(DoWhatIsDue(Now()));
     void* pointer = nullptr;
     bool ok = false;
     const grpc::CompletionQueue::NextStatus got = queue_.AsyncNext(&pointer, &ok, ToSystem(NextDue()));
@@ -79,25 +81,23 @@ absl::Status KeepAlive::Renew() {
     if (tag == StreamTag::kRead && ok) {
       if (absl::Status status = OnAnswer(); !status.ok()) return status;
     }
-    if (stream_->rpc.ended()) OnStreamEnd();
+    if (stream_->rpc.ended()) CAIRN_RETURN_IF_ERROR(OnStreamEnd());
   }
   return absl::OkStatus();
 }
 
-void KeepAlive::DoWhatIsDue(SteadyTime now) {
-  if (schedule_.IsOver(now)) return;
-  if (stream_ == nullptr) {
-    if (now >= rotation_.open_at()) Open(now);
-    return;
-  }
-  if (stream_->given_up || stream_->rpc.broken()) return;
+absl::Status KeepAlive::DoWhatIsDue(SteadyTime now) {
+  if (schedule_.IsOver(now)) return absl::OkStatus();
+  if (stream_ == nullptr) return now >= rotation_.open_at() ? Open(now) : absl::OkStatus();
+  if (stream_->given_up || stream_->rpc.broken()) return absl::OkStatus();
   if (!stream_->started) {
-    if (now >= stream_->start_by) GiveUp("the node did not take the call in time");
+    if (now >= stream_->start_by) GiveUp("the node did not accept the stream in time");
   } else if (now >= schedule_.answer_due()) {
-    GiveUp("the node did not answer in time");
+    GiveUp("the node did not respond in time");
   } else if (now >= schedule_.next_request() && !stream_->rpc.writing()) {
     Ask(now);
   }
+  return absl::OkStatus();
 }
 
 SteadyTime KeepAlive::NextDue() const {
@@ -116,19 +116,31 @@ SteadyTime KeepAlive::NextDue() const {
   return time;
 }
 
-void KeepAlive::Open(SteadyTime now) {
+absl::Status KeepAlive::Open(SteadyTime now) {
   stream_ = std::make_unique<Stream>();
   grpc::ClientContext& context = stream_->rpc.context();
   // A node that lost its leader ends the stream instead of waiting for one, and we go on at one that has it.
-  context.AddMetadata("hasleader", "true");
+  RequireLeader(context);
+  // A slow login must not delay the report that the lease is lost.
+  const auto life = std::chrono::duration_cast<std::chrono::milliseconds>(schedule_.deadline() - now);
+  const grpc::Status login =
+      token_.Attach(rotation_.endpoint(), std::min(schedule_.patience(), life), context);
+  if (!login.ok()) {
+    stream_.reset();
+    if (IsFinalLoginFailure(login)) return ToStatus(login, endpoints_.name(rotation_.endpoint()));
+    Remember(login.error_message());
+    FailOver();
+    return absl::OkStatus();
+  }
   // As with a watch: a call at a channel whose last attempt to connect failed would fail at once, and then
   // nobody would drive the next attempt; so such a call waits, but not for long.
   const std::shared_ptr<grpc::Channel>& channel = endpoints_.channel(rotation_.endpoint());
   const bool failed_before = channel->GetState(/*try_to_connect=*/true) == GRPC_CHANNEL_TRANSIENT_FAILURE;
   context.set_wait_for_ready(failed_before);
   const std::chrono::milliseconds patience = schedule_.patience();
-  stream_->start_by = now + (failed_before ? std::min(patience, rotation_.patience()) : patience);
+  stream_->start_by = Now() + (failed_before ? std::min(patience, rotation_.patience()) : patience);
   stream_->rpc.Start(pb::Lease::NewStub(channel)->PrepareAsyncLeaseKeepAlive(&context, &queue_));
+  return absl::OkStatus();
 }
 
 void KeepAlive::Ask(SteadyTime now) {
@@ -144,7 +156,7 @@ absl::Status KeepAlive::OnAnswer() {
   response.Swap(&stream_->rpc.incoming());
   stream_->rpc.Read();  // Of a broken one, too: its status comes behind what was said before.
   if (!schedule_.asked() || response.id() != options_.lease) {
-    GiveUp("the node answered what it was not asked");
+    GiveUp("the node sent an unexpected response");
     return absl::OkStatus();
   }
   if (response.ttl() <= 0) {
@@ -156,16 +168,24 @@ absl::Status KeepAlive::OnAnswer() {
   schedule_.OnAnswer(std::chrono::seconds(response.ttl()));
   endpoints_.Succeeded(rotation_.endpoint());
   rotation_.Succeeded();
+  token_.Accepted();
   if (callbacks_.answered) callbacks_.answered(response);
   return absl::OkStatus();
 }
 
-void KeepAlive::OnStreamEnd() {
-  const grpc::Status& status = stream_->rpc.status();
+absl::Status KeepAlive::OnStreamEnd() {
+  const grpc::Status status = stream_->rpc.status();
   // What was given up ends as cancelled; why is known already.
   if (!stream_->given_up) Remember(status.ok() ? "the server ended the stream" : status.error_message());
   stream_.reset();
   schedule_.OnStreamEnd();
+  if (token_.MaybeRefresh(status.error_message())) return absl::OkStatus();
+  if (IsAuthRefusal(status.error_message())) return ToStatus(status, endpoints_.name(rotation_.endpoint()));
+  FailOver();
+  return absl::OkStatus();
+}
+
+void KeepAlive::FailOver() {
   endpoints_.Failed(rotation_.endpoint());
   rotation_.Failed(Now());
 }
@@ -184,7 +204,7 @@ void KeepAlive::Remember(std::string trouble) {
 absl::Status KeepAlive::Lost() const {
   return ToStatus({.code = absl::StatusCode::kUnavailable,
                    .message = fmt::format("lease {:016x} was not renewed in time: {}", options_.lease,
-                                          last_trouble_.empty() ? "no answer" : last_trouble_),
+                                          last_trouble_.empty() ? "no response" : last_trouble_),
                    .endpoint = endpoints_.name(troubled_endpoint_),
                    .advice = "check that a majority of the nodes is running, or name another endpoint"});
 }

@@ -41,6 +41,7 @@ struct KeepAliveCallbacks {
   //   NotFound: the cluster says that there is no such lease.
   //   Unavailable: the time of the lease ran out, counted from the last request that was answered. The
   //     cluster may have taken it back, or may do so any moment. The message has the last trouble.
+  //   anything else: the login failed, or the user may not renew the lease.
   std::function<void(const absl::Status& status)> ended;
 };
 
@@ -67,14 +68,15 @@ class KeepAlive {
   // Works until there is an end to tell.
   absl::Status Renew();
   // Opens a stream, asks, or gives the stream up, whichever it is time for.
-  void DoWhatIsDue(SteadyTime now);
+  absl::Status DoWhatIsDue(SteadyTime now);
   SteadyTime NextDue() const;
-  void Open(SteadyTime now);
+  absl::Status Open(SteadyTime now);
   void Ask(SteadyTime now);
   // An error ends it all.
   absl::Status OnAnswer();
-  // The stream's last word is in: go on elsewhere.
-  void OnStreamEnd();
+  // The stream's last word is in: go on elsewhere, unless access is denied.
+  absl::Status OnStreamEnd();
+  void FailOver();
   void GiveUp(std::string trouble);
   void Remember(std::string trouble);
   absl::Status Lost() const;
@@ -91,6 +93,7 @@ class KeepAlive {
   // Only the thread touches these.
   KeepAliveSchedule schedule_;
   Rotation rotation_;
+  CallToken token_{endpoints_.login()};
   std::unique_ptr<Stream> stream_;  // At rotation_.endpoint(). Null between streams.
   std::string last_trouble_;
   std::size_t troubled_endpoint_;  // Where that was.

@@ -11,9 +11,9 @@ namespace {
 // How an attempt to stream a range ended, for Judge(): what has begun must not begin anew elsewhere.
 grpc::Status EndOf(const Download<pb::RangeStreamResponse>& download, bool begun) {
   grpc::Status status = download.status();
-  if (download.fell_silent()) status = {grpc::StatusCode::DEADLINE_EXCEEDED, "nothing came any more"};
+  if (download.fell_silent()) status = {grpc::StatusCode::DEADLINE_EXCEEDED, "the stream timed out"};
   if (status.ok() || !begun) return status;
-  return {grpc::StatusCode::ABORTED, fmt::format("the answer broke off: {}", status.error_message())};
+  return {grpc::StatusCode::ABORTED, fmt::format("the response stream broke: {}", status.error_message())};
 }
 
 }  // namespace
@@ -31,6 +31,7 @@ absl::Status Kv::Stream(const pb::RangeRequest& request, const CallOptions& opti
   absl::Status taken;
   const auto talk = [&](pb::KV::Stub& stub, grpc::ClientContext& context) {
     context.set_deadline(gpr_inf_future(GPR_CLOCK_REALTIME));  // Each step has one instead.
+    if (NeedsLeader(request)) RequireLeader(context);
     Download<pb::RangeStreamResponse> download(context, options.timeout);
     const auto prepare = [&](grpc::CompletionQueue* queue) {
       return stub.PrepareAsyncRangeStream(&context, request, queue);

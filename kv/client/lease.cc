@@ -38,7 +38,7 @@ absl::StatusOr<pb::LeaseKeepAliveResponse> Lease::KeepAliveOnce(std::int64_t id,
   pb::LeaseKeepAliveResponse response;
   const auto renew = [&](pb::Lease::Stub& stub, grpc::ClientContext& context) -> grpc::Status {
     // A node that knows no leader says so at once instead of waiting for one, and another is asked.
-    context.AddMetadata("hasleader", "true");
+    RequireLeader(context);
     const auto stream = stub.LeaseKeepAlive(&context);
     stream->Write(request);
     stream->WritesDone();
@@ -46,7 +46,7 @@ absl::StatusOr<pb::LeaseKeepAliveResponse> Lease::KeepAliveOnce(std::int64_t id,
     grpc::Status end = stream->Finish();
     if (answered) return response.ttl() > 0 ? grpc::Status::OK : LeaseNotFound();
     if (!end.ok()) return end;
-    return {grpc::StatusCode::UNAVAILABLE, "the server ended the stream without an answer"};
+    return {grpc::StatusCode::UNAVAILABLE, "the server ended the stream without a response"};
   };
   absl::Status status =
       caller_.Converse<pb::Lease::Stub>(CallKind::kRepeatable, options, std::nullopt, renew);

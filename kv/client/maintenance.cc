@@ -1,5 +1,7 @@
 #include "kv/client/maintenance.h"
 
+#include "raft/base/status.h"
+
 namespace cairn::kv::client {
 
 absl::StatusOr<pb::StatusResponse> Maintenance::Status(std::size_t endpoint, const CallOptions& options) {
@@ -37,8 +39,21 @@ absl::StatusOr<pb::DefragmentResponse> Maintenance::Defragment(std::size_t endpo
 absl::Status Maintenance::Snapshot(std::size_t endpoint, const CallOptions& options, TakeSnapshotPart take) {
   // A node that cannot be reached is told as ever, and not waited for longer than ever.
   if (absl::Status status = Status(endpoint, options).status(); !status.ok()) return status;
-  const Endpoints& endpoints = caller_.endpoints();
-  return ReceiveSnapshot(endpoints.channel(endpoint), endpoints.name(endpoint), options.timeout, take);
+  Endpoints& endpoints = caller_.endpoints();
+  CallToken token(endpoints.login());
+  bool begun = false;
+  const auto receive = [&](const pb::SnapshotResponse& part) {
+    begun = true;
+    return take(part);
+  };
+  while (true) {
+    grpc::ClientContext context;
+    CAIRN_RETURN_IF_ERROR(
+        ToStatus(token.Attach(endpoint, options.timeout, context), endpoints.name(endpoint)));
+    absl::Status status = ReceiveSnapshot(endpoints.channel(endpoint), context, endpoints.name(endpoint),
+                                          options.timeout, receive);
+    if (begun || !token.MaybeRefresh(MessageOf(status))) return status;
+  }
 }
 
 absl::StatusOr<pb::AlarmResponse> Maintenance::Alarms(const CallOptions& options) {

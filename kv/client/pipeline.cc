@@ -85,17 +85,17 @@ absl::Status Pipeline::Step(SteadyTime deadline) {
   const SteadyTime now = steady_clock::now();
   if (now > last_answer_ + options_.patience) {
     ended_ = ToStatus({.code = absl::StatusCode::kUnavailable,
-                       .message = last_trouble_.empty() ? "no answer" : last_trouble_,
+                       .message = last_trouble_.empty() ? "no response" : last_trouble_,
                        .endpoint = endpoints_.name(rotation_.endpoint()),
                        .advice = "the last commands may or may not have taken effect",
                        .outcome = Outcome::kUnknown});
     return *ended_;
   }
-  if (stream_ == nullptr && now >= rotation_.open_at()) OpenStream(now);
+  if (stream_ == nullptr && now >= rotation_.open_at()) CAIRN_RETURN_IF_ERROR(OpenStream());
   WriteWhatWaits();
   const SteadyTime silent_by = heard_ + options_.silence;
   if (stream_ != nullptr && !stream_->broken() && now >= silent_by) {
-    last_trouble_ = "the node has fallen silent";
+    last_trouble_ = "the node stopped responding";
     stream_->Cancel();
     heard_ = now;  // The stream's end comes soon.
   }
@@ -111,16 +111,22 @@ absl::Status Pipeline::Step(SteadyTime deadline) {
   return stream_->ended() ? OnStreamEnd() : absl::OkStatus();
 }
 
-void Pipeline::OpenStream(SteadyTime now) {
+absl::Status Pipeline::OpenStream() {
   stream_ = std::make_unique<Rpc>();
   started_ = false;
   written_ = 0;  // All that has no answer is sent again: the session knows what has taken effect.
-  heard_ = now;
+  const grpc::Status login = token_.Attach(rotation_.endpoint(), options_.silence, stream_->context());
+  if (!login.ok()) {
+    stream_.reset();
+    return IsFinalLoginFailure(login) ? End(login) : FailOver(login);
+  }
+  heard_ = steady_clock::now();
   // Without a leader the node would take commands and answer none.
-  stream_->context().AddMetadata("hasleader", "true");
+  RequireLeader(stream_->context());
   const std::shared_ptr<grpc::Channel>& channel = endpoints_.channel(rotation_.endpoint());
   stream_->context().set_wait_for_ready(channel->GetState(true) == GRPC_CHANNEL_TRANSIENT_FAILURE);
   stream_->Start(v1::Session::NewStub(channel)->PrepareAsyncPipeline(&stream_->context(), &queue_));
+  return absl::OkStatus();
 }
 
 void Pipeline::WriteWhatWaits() {
@@ -151,10 +157,11 @@ absl::Status Pipeline::OnResponse() {
   stream_->Read();  // Of a broken one, too: its status comes behind what the server has said before.
   heard_ = last_answer_ = steady_clock::now();
   rotation_.Succeeded();
+  token_.Accepted();
   endpoints_.Succeeded(rotation_.endpoint());
   for (const v1::PipelineAnswer& answer : response.answers()) {
     if (written_ == 0) {
-      ended_ = absl::DataLossError("the server answered more than it was asked");
+      ended_ = absl::DataLossError("the server sent more responses than there were requests");
       return *ended_;
     }
     bytes_ -= unanswered_.front().bytes;
@@ -168,13 +175,19 @@ absl::Status Pipeline::OnResponse() {
 absl::Status Pipeline::OnStreamEnd() {
   const grpc::Status status = stream_->status();
   stream_.reset();
-  if (!IsWorthSendingAgain(status)) {
-    ended_ = ToStatus({.code = static_cast<absl::StatusCode>(status.error_code()),
-                       .message = status.error_message(),
-                       .endpoint = endpoints_.name(rotation_.endpoint()),
-                       .outcome = unanswered_.empty() ? Outcome::kNotApplied : Outcome::kUnknown});
-    return *ended_;
-  }
+  if (token_.MaybeRefresh(status.error_message())) return absl::OkStatus();
+  return IsWorthSendingAgain(status) ? FailOver(status) : End(status);
+}
+
+absl::Status Pipeline::End(const grpc::Status& status) {
+  ended_ = ToStatus({.code = static_cast<absl::StatusCode>(status.error_code()),
+                     .message = status.error_message(),
+                     .endpoint = endpoints_.name(rotation_.endpoint()),
+                     .outcome = unanswered_.empty() ? Outcome::kNotApplied : Outcome::kUnknown});
+  return *ended_;
+}
+
+absl::Status Pipeline::FailOver(const grpc::Status& status) {
   last_trouble_ = status.ok() ? "the server ended the stream" : status.error_message();
   ++resumptions_;
   endpoints_.Failed(rotation_.endpoint());

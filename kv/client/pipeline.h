@@ -73,12 +73,14 @@ class Pipeline {
   }
   // Opens a stream, writes what waits, takes what comes; waits for that until `deadline`.
   absl::Status Step(SteadyTime deadline);
-  void OpenStream(SteadyTime now);
+  absl::Status OpenStream();
   void WriteWhatWaits();
   void OnTag(StreamTag tag, bool ok);
   absl::Status OnResponse();
   // Goes on elsewhere, or ends with its error.
   absl::Status OnStreamEnd();
+  absl::Status End(const grpc::Status& status);
+  absl::Status FailOver(const grpc::Status& status);
 
   Endpoints& endpoints_;
   const std::int64_t session_;
@@ -94,6 +96,7 @@ class Pipeline {
   grpc::CompletionQueue queue_;
   grpc::Alarm wake_;  // Never set; the queue is closed with it.
   Rotation rotation_;
+  CallToken token_{endpoints_.login()};
   std::unique_ptr<Rpc> stream_;  // Null: none is open.
   bool started_ = false;         // It is, and takes writes.
   SteadyTime heard_;             // From its node.

@@ -32,7 +32,7 @@ pb::RangeRequest FirstOf(const std::string& queue, pb::RangeRequest::SortOrder o
 // What comes from the network is checked.
 absl::StatusOr<const pb::RangeResponse*> RangeAt(const pb::TxnResponse& response, int index) {
   if (index >= response.responses_size() || !response.responses(index).has_response_range()) {
-    return absl::DataLossError("the answer to a transaction lacks what it asked for");
+    return absl::DataLossError("the transaction response lacks the requested range");
   }
   return &response.responses(index).response_range();
 }
@@ -67,7 +67,7 @@ absl::StatusOr<QueuePlace::Joined> QueuePlace::Join(const std::string& value, co
     created_ = response.header().revision();
   } else {
     CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse* const mine, RangeAt(response, 0));
-    if (mine->kvs().empty()) return absl::DataLossError("a key that is there was not sent");
+    if (mine->kvs().empty()) return absl::DataLossError("the response lacks a key that exists");
     joined.before = mine->kvs(0);
     created_ = mine->kvs(0).create_revision();
   }

@@ -47,13 +47,32 @@ bool CertainlyNotProposed(const Attempt& attempt) {
          IsSessionFull(attempt.status);
 }
 
+bool FailedAuth(const Attempt& attempt) {
+  return attempt.login_failed || IsAuthRefusal(attempt.status.error_message());
+}
+
+// Strips Go's wrapping of a cancel reason, and the package name: etcd 3.4 sends some errors as "auth: ...".
+std::string_view BareError(std::string_view error) {
+  constexpr std::string_view kDescription = " desc = ";
+  const std::size_t at = error.find(kDescription);
+  if (error.starts_with("rpc error: ") && at != std::string_view::npos)
+    error.remove_prefix(at + kDescription.size());
+  for (const std::string_view package : {"etcdserver: ", "auth: "}) {
+    if (error.starts_with(package)) return error.substr(package.size());
+  }
+  return {};
+}
+
 }  // namespace
 
 Verdict Judge(CallKind kind, const Attempt& attempt) {
   if (attempt.sent && attempt.status.ok()) return Verdict::kDone;
   if (IsRefusalOfLearner(attempt.status)) return Verdict::kTryOthers;
   if (CertainlyNotProposed(attempt)) return Verdict::kTryElsewhere;
-  if (kind == CallKind::kWrite) return Verdict::kGiveUp;
+  if (attempt.login_failed && attempt.status.error_code() == grpc::StatusCode::CANCELLED) {
+    return Verdict::kTryElsewhere;  // The member is shutting down.
+  }
+  if (kind == CallKind::kWrite && !attempt.login_failed) return Verdict::kGiveUp;
   if (kind == CallKind::kInSession && TookEffect(attempt.status)) return Verdict::kGiveUp;
   switch (attempt.status.error_code()) {
     case grpc::StatusCode::UNAVAILABLE:
@@ -66,7 +85,7 @@ Verdict Judge(CallKind kind, const Attempt& attempt) {
 }
 
 Outcome OutcomeOf(const Attempt& attempt) {
-  if (CertainlyNotProposed(attempt)) return Outcome::kNotApplied;
+  if (CertainlyNotProposed(attempt) || FailedAuth(attempt)) return Outcome::kNotApplied;
   switch (attempt.status.error_code()) {
     case grpc::StatusCode::UNAVAILABLE:
     case grpc::StatusCode::DEADLINE_EXCEEDED:
@@ -82,11 +101,25 @@ Outcome OutcomeOf(const Attempt& attempt) {
 bool IsRefusedForGood(const Attempt& attempt) {
   return !attempt.status.ok() && OutcomeOf(attempt) == Outcome::kNotApplied &&
          !CertainlyNotProposed(attempt) && !IsRefusalOfLearner(attempt.status) &&
-         !IsRefusalOfSession(attempt.status);
+         !IsRefusalOfSession(attempt.status) && !FailedAuth(attempt);
 }
 
 bool IsSessionLost(const absl::Status& status) {
   return absl::IsNotFound(status) && MessageOf(status).starts_with("cairn: ");
+}
+
+bool IsStaleToken(std::string_view error) {
+  const std::string_view bare = BareError(error);
+  return bare == "invalid auth token" || bare == "user name is empty" ||
+         bare == "revision of auth store is old" || bare == "revision in header is old";
+}
+
+bool IsAuthRefusal(std::string_view error) {
+  return IsStaleToken(error) || BareError(error) == "permission denied";
+}
+
+bool IsFinalLoginFailure(const grpc::Status& status) {
+  return Judge(CallKind::kRead, {.status = status, .login_failed = true}) == Verdict::kGiveUp;
 }
 
 bool IsEndpointFailure(const Attempt& attempt) {

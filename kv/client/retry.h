@@ -3,6 +3,7 @@
 #include <grpcpp/support/status.h>
 
 #include <chrono>
+#include <string_view>
 
 #include "kv/client/failure.h"
 #include "raft/base/rng.h"
@@ -21,7 +22,8 @@ enum class CallKind {
 // What came of one attempt at one endpoint.
 struct Attempt {
   grpc::Status status;
-  bool sent = true;  // False: no connection could be had, so the server cannot have seen it.
+  bool sent = true;           // False: no connection could be had, so the server cannot have seen it.
+  bool login_failed = false;  // The status is that of the login; the request itself was not sent.
 };
 
 enum class Verdict {
@@ -43,6 +45,14 @@ Outcome OutcomeOf(const Attempt& attempt);
 bool IsRefusedForGood(const Attempt& attempt);
 // Whether a call failed because the cluster does not know the session any more.
 bool IsSessionLost(const absl::Status& status);
+
+// Whether a new login can cure `error`: a status message or a watch's cancel reason.
+bool IsStaleToken(std::string_view error);
+// A stale or missing token, or a missing permission. The attempt was not applied; an earlier one may have
+// been.
+bool IsAuthRefusal(std::string_view error);
+// Whether a login failed for a reason that no retry changes, such as a wrong password.
+bool IsFinalLoginFailure(const grpc::Status& status);
 
 // Whether the failure is the node's (or the way to it) rather than the request's, so that others are better.
 bool IsEndpointFailure(const Attempt& attempt);

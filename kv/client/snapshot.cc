@@ -9,8 +9,14 @@ namespace cairn::kv::client {
 
 absl::Status ReceiveSnapshot(const std::shared_ptr<grpc::Channel>& channel, const std::string& endpoint,
                              std::chrono::milliseconds silence, TakeSnapshotPart take) {
-  const std::unique_ptr<pb::Maintenance::Stub> stub = pb::Maintenance::NewStub(channel);
   grpc::ClientContext context;
+  return ReceiveSnapshot(channel, context, endpoint, silence, take);
+}
+
+absl::Status ReceiveSnapshot(const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext& context,
+                             const std::string& endpoint, std::chrono::milliseconds silence,
+                             TakeSnapshotPart take) {
+  const std::unique_ptr<pb::Maintenance::Stub> stub = pb::Maintenance::NewStub(channel);
   Download<pb::SnapshotResponse> download(context, silence);
   const auto prepare = [&](grpc::CompletionQueue* queue) {
     return stub->PrepareAsyncSnapshot(&context, pb::SnapshotRequest(), queue);
@@ -19,9 +25,9 @@ absl::Status ReceiveSnapshot(const std::shared_ptr<grpc::Channel>& channel, cons
   if (download.fell_silent()) {
     return ToStatus(
         {.code = absl::StatusCode::kDeadlineExceeded,
-         .message = fmt::format("nothing has come for {:g} s", static_cast<double>(silence.count()) / 1000),
+         .message = fmt::format("no data received for {:g} s", static_cast<double>(silence.count()) / 1000),
          .endpoint = endpoint,
-         .advice = "the node may be frozen: ask another one, or allow more time"});
+         .advice = "the node may be unresponsive: use another endpoint or a longer timeout"});
   }
   if (download.status().ok()) return absl::OkStatus();
   return ToStatus({.code = static_cast<absl::StatusCode>(download.status().error_code()),

@@ -20,5 +20,9 @@ using TakeSnapshotPart = absl::FunctionRef<absl::Status(const pb::SnapshotRespon
 // errors (failure.h).
 absl::Status ReceiveSnapshot(const std::shared_ptr<grpc::Channel>& channel, const std::string& endpoint,
                              std::chrono::milliseconds silence, TakeSnapshotPart take);
+// The same with the caller's metadata, such as an auth token.
+absl::Status ReceiveSnapshot(const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext& context,
+                             const std::string& endpoint, std::chrono::milliseconds silence,
+                             TakeSnapshotPart take);
 
 }  // namespace cairn::kv::client

@@ -28,7 +28,7 @@ absl::Status Wait::WhyToStop() const {
     if (absl::Status status = session_->status(); !status.ok()) return status;
   }
   if (deadline_.has_value() && std::chrono::steady_clock::now() >= *deadline_) {
-    return absl::DeadlineExceededError("others had not left in time");
+    return absl::DeadlineExceededError("timed out waiting for earlier holders");
   }
   return absl::OkStatus();
 }

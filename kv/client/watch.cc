@@ -1,7 +1,9 @@
 #include "kv/client/watch.h"
 
 #include "kv/client/failure.h"
+#include "kv/client/require_leader.h"
 #include "raft/base/assert.h"
+#include "raft/base/status.h"
 
 namespace cairn::kv::client {
 namespace {
@@ -46,6 +48,7 @@ absl::Status RefusalOf(const std::string& reason, const std::string& endpoint) {
 struct Watcher::Stream {
   BidiStream<pb::WatchRequest, pb::WatchResponse> rpc;
   bool confirmed = false;  // The server said created.
+  bool reopen = false;     // Cancelled, to be opened again with a new token.
   SteadyTime confirm_by;   // Given up if not confirmed by then.
 };
 
@@ -112,11 +115,11 @@ absl::Status Watcher::DoWhatIsDue() {
   const SteadyTime now = std::chrono::steady_clock::now();
   if (streams_confirmed_ == 0 && now - created_at_ > options_.first_open_timeout) {
     return End(ToStatus({.code = absl::StatusCode::kUnavailable,
-                         .message = last_trouble_.empty() ? "no answer" : last_trouble_,
+                         .message = last_trouble_.empty() ? "no response" : last_trouble_,
                          .endpoint = endpoints_.name(rotation_.endpoint()),
                          .advice = "check that a node is running there, or name another endpoint"}));
   }
-  if (stream_ == nullptr && now >= rotation_.open_at()) Open();
+  if (stream_ == nullptr && now >= rotation_.open_at()) CAIRN_RETURN_IF_ERROR(Open());
   CheckOpenTimeout();
   if (stream_ != nullptr && stream_->confirmed && !stream_->rpc.writing() && !stream_->rpc.broken() &&
       progress_wanted_.exchange(false)) {
@@ -129,6 +132,10 @@ absl::Status Watcher::DoWhatIsDue() {
 
 absl::Status Watcher::OnStreamEnd() {
   const grpc::Status status = stream_->rpc.status();
+  if (stream_->reopen || token_.MaybeRefresh(status.error_message())) {
+    stream_.reset();
+    return absl::OkStatus();
+  }
   if (!IsWorthResuming(status)) {
     return End(ToStatus({.code = static_cast<absl::StatusCode>(status.error_code()),
                          .message = status.error_message(),
@@ -149,11 +156,18 @@ SteadyTime Watcher::NextOwnDeadline() const {
   return std::min(time, std::chrono::steady_clock::now() + std::chrono::hours(1));
 }
 
-void Watcher::Open() {
+absl::Status Watcher::Open() {
   stream_ = std::make_unique<Stream>();
   // A node that lost its leader ends the stream instead of keeping quiet, and we go on at one that has it.
   grpc::ClientContext& context = stream_->rpc.context();
-  context.AddMetadata("hasleader", "true");
+  RequireLeader(context);
+  if (const grpc::Status login = token_.Attach(rotation_.endpoint(), options_.open_timeout, context);
+      !login.ok()) {
+    const std::string& endpoint = endpoints_.name(rotation_.endpoint());
+    last_trouble_ = login.error_message();
+    RetryLater();
+    return IsFinalLoginFailure(login) ? End(ToStatus(login, endpoint)) : absl::OkStatus();
+  }
   // A call at a channel whose last attempt to connect failed would fail at once, and then nobody would drive
   // the next attempt; so such a call waits, but not for long.
   const std::shared_ptr<grpc::Channel>& channel = endpoints_.channel(rotation_.endpoint());
@@ -163,6 +177,7 @@ void Watcher::Open() {
   stream_->confirm_by = std::chrono::steady_clock::now() + std::min(patience, options_.open_timeout);
   stream_->rpc.Start(pb::Watch::NewStub(channel)->PrepareAsyncWatch(&context, &queue_));
   cursor_.OnStreamStart();
+  return absl::OkStatus();
 }
 
 void Watcher::OnTag(StreamTag tag, bool ok) {
@@ -216,12 +231,14 @@ std::optional<absl::StatusOr<pb::WatchResponse>> Watcher::OnResponse() {
   response.Swap(&stream_->rpc.incoming());
   stream_->rpc.Read();  // Of a broken one, too: its status comes behind what was said before.
 
+  if (stream_->reopen) return std::nullopt;
   if (response.canceled()) return OnCancelled(response);
   if (response.created()) {
     stream_->confirmed = true;
     ++streams_confirmed_;
     endpoints_.Succeeded(rotation_.endpoint());
     rotation_.Succeeded();
+    token_.Accepted();
     cursor_.OnCreated(response.header().revision());
     if (response.events().empty()) return std::nullopt;
   }
@@ -232,10 +249,19 @@ std::optional<absl::StatusOr<pb::WatchResponse>> Watcher::OnResponse() {
 }
 
 std::optional<absl::StatusOr<pb::WatchResponse>> Watcher::OnCancelled(const pb::WatchResponse& response) {
+  const std::string& reason = response.cancel_reason();
+  // etcd 3.4 reports a stale token on a new watch as "permission denied", so that is worth one login.
+  const bool may_be_stale = !stream_->confirmed && !token_.refreshed() && IsAuthRefusal(reason);
+  if ((may_be_stale || IsStaleToken(reason)) && token_.Refresh()) {
+    // Not CloseStream(), which would drop the alarm of a concurrent Stop().
+    stream_->reopen = true;
+    stream_->rpc.Cancel();
+    return std::nullopt;
+  }
   cancellation_ = response;
   const std::string& endpoint = endpoints_.name(rotation_.endpoint());
   if (response.compact_revision() > 0) return End(Compacted(response.compact_revision(), endpoint));
-  return End(RefusalOf(response.cancel_reason(), endpoint));
+  return End(RefusalOf(reason, endpoint));
 }
 
 }  // namespace cairn::kv::client

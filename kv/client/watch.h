@@ -59,6 +59,7 @@ class Watcher {
   //   Unavailable: no endpoint could be reached for the first time.
   //   DataLoss: the server broke the order of events.
   //   anything else: the server refused the watch. After these the watcher stays ended.
+  // A login is not interrupted: it can delay the return by up to `open_timeout`.
   absl::StatusOr<pb::WatchResponse> Next(std::chrono::milliseconds time);
 
   // Ends the watch; a Next() under way returns. From any thread.
@@ -85,7 +86,7 @@ class Watcher {
   // Opens a stream if it is time to, gives up one that is not confirmed, passes on wishes from other threads.
   // An error ends the watch.
   absl::Status DoWhatIsDue();
-  void Open();
+  absl::Status Open();
   // Breaks the stream and waits for its last words.
   void CloseStream();
   void OnTag(StreamTag tag, bool ok);
@@ -104,6 +105,7 @@ class Watcher {
   const WatchOptions options_;
   WatchCursor cursor_;
   Rotation rotation_;
+  CallToken token_{endpoints_.login()};
 
   grpc::CompletionQueue queue_;
   grpc::Alarm wake_;

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "raft/base/assert.h"
+#include "raft/base/status.h"
 
 namespace cairn::kv::client {
 
@@ -52,6 +53,8 @@ absl::StatusOr<std::shared_ptr<SessionNumbers>> WriteSession::Get(std::chrono::m
     return numbers_;
   }
   if (absl::IsUnavailable(id.status()) || absl::IsDeadlineExceeded(id.status())) return id.status();
+  // The write would only repeat the failed login.
+  if (MessageOf(id.status()).find("authentication failed") != std::string_view::npos) return id.status();
   if (absl::IsUnimplemented(id.status())) offered_ = false;
   return nullptr;
 }

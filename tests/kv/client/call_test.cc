@@ -172,7 +172,7 @@ TEST(RunCall, TheDeadlineHoldsOverAllAttempts) {
   const SteadyTime start = script.Now();
   const absl::Status status = script.Run(CallKind::kRead, {.timeout = milliseconds(5000)});
   EXPECT_TRUE(absl::IsDeadlineExceeded(status));
-  EXPECT_EQ(MessageOf(status), "no answer within 5 s");
+  EXPECT_EQ(MessageOf(status), "no response within 5 s");
   EXPECT_LE(script.Now() - start, milliseconds(5010));
 }
 

@@ -134,7 +134,7 @@ TEST(Client, AStreamedRangeThatBreaksOffIsNotBegunAnew) {
   const absl::Status status =
       client.kv().Stream(AllKeys(), {}, [&](const pb::RangeResponse& piece) { return pieces.Take(piece); });
   EXPECT_TRUE(absl::IsAborted(status)) << status;
-  EXPECT_EQ(MessageOf(status), "the answer broke off: broken on purpose");
+  EXPECT_EQ(MessageOf(status), "the response stream broke: broken on purpose");
   EXPECT_EQ(EndpointOf(status), cluster.endpoints()[0].name);
   EXPECT_EQ(pieces.keys, (std::vector<std::string>{"a", "b"}));
   EXPECT_EQ(cluster.calls(1), 0);

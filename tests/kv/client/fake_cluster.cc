@@ -25,6 +25,9 @@ struct FakeCluster::State {
   std::map<std::int64_t, std::int64_t> leases;  // Their TTLs, by id.
   int transaction_answers_to_lose = 0;
   std::vector<Renewal> renewals;
+  std::string password;
+  std::string token;  // Empty: authentication is off.
+  int logins = 0;
   std::vector<std::unique_ptr<Node>> nodes;
 
   std::int64_t revision() const { return store.revision(); }
@@ -52,6 +55,7 @@ class FakeCluster::Node {
     builder.RegisterService(&kv_);
     builder.RegisterService(&lease_);
     builder.RegisterService(&watch_);
+    builder.RegisterService(&auth_);
     server_ = builder.BuildAndStart();
     CAIRN_ASSERT(server_ != nullptr, "cannot listen on port {}", port);
   }
@@ -70,6 +74,7 @@ class FakeCluster::Node {
   // Guarded by State::mu.
   bool dying = false;
   bool frozen = false;
+  bool has_leader = true;
   int calls = 0;
   int open_watches = 0;
   grpc::Status failure;
@@ -208,6 +213,30 @@ class FakeCluster::Node {
     Node& node_;
   };
 
+  class Logins final : public pb::Auth::Service {
+   public:
+    explicit Logins(Node& node) : node_(node) {}
+
+    grpc::Status Authenticate(grpc::ServerContext* context, const pb::AuthenticateRequest* request,
+                              pb::AuthenticateResponse* response) override {
+      State& state = node_.state_;
+      const absl::MutexLock lock(&state.mu);
+      if (grpc::Status status = node_.AwaitService(*context); !status.ok()) return status;
+      ++state.logins;
+      if (state.token.empty())
+        return {grpc::StatusCode::FAILED_PRECONDITION, "etcdserver: authentication is not enabled"};
+      if (request->password() != state.password) {
+        return {grpc::StatusCode::INVALID_ARGUMENT,
+                "etcdserver: authentication failed, invalid user ID or password"};
+      }
+      response->set_token(state.token);
+      return grpc::Status::OK;
+    }
+
+   private:
+    Node& node_;
+  };
+
   int PiecesUntilBreak() {
     const absl::MutexLock lock(&state_.mu);
     return state_.range_pieces_until_break;
@@ -221,10 +250,25 @@ class FakeCluster::Node {
   grpc::Status Enter(grpc::ServerContext& context) {
     const absl::MutexLock lock(&state_.mu);
     ++calls;
+    if (grpc::Status status = AwaitService(context); !status.ok()) return status;
+    if (state_.token.empty()) return failure;
+    const auto token = context.client_metadata().find("token");
+    if (token == context.client_metadata().end())
+      return {grpc::StatusCode::INVALID_ARGUMENT, "etcdserver: user name is empty"};
+    if (token->second != state_.token)
+      return {grpc::StatusCode::UNAUTHENTICATED, "etcdserver: invalid auth token"};
+    return failure;
+  }
+
+  // Under the lock.
+  grpc::Status AwaitService(grpc::ServerContext& context) {
     while (frozen && !dying && !context.IsCancelled()) WaitStep();
     if (dying) return {grpc::StatusCode::UNAVAILABLE, "etcdserver: server stopped"};
     if (context.IsCancelled()) return grpc::Status::CANCELLED;
-    return failure;
+    if (!has_leader && context.client_metadata().count("hasleader") > 0) {
+      return {grpc::StatusCode::UNAVAILABLE, "etcdserver: no leader"};
+    }
+    return grpc::Status::OK;
   }
 
   pb::LeaseKeepAliveResponse Renew(const grpc::ServerContext& context, std::int64_t lease) {
@@ -246,7 +290,16 @@ class FakeCluster::Node {
                           grpc::ServerReaderWriter<pb::WatchResponse, pb::WatchRequest>& stream) {
     pb::WatchRequest request;
     if (!stream.Read(&request)) return grpc::Status::OK;
-    if (grpc::Status status = Enter(context); !status.ok()) return status;
+    if (grpc::Status status = Enter(context); !status.ok()) {
+      if (status.error_code() != grpc::StatusCode::UNAUTHENTICATED) return status;
+      pb::WatchResponse refused;
+      refused.set_created(true);
+      refused.set_canceled(true);
+      refused.set_cancel_reason("rpc error: code = Unauthenticated desc = " + status.error_message());
+      stream.Write(refused);
+      stream.Read(&request);  // The stream outlives the watch.
+      return grpc::Status::OK;
+    }
     std::int64_t next = request.create_request().start_revision();
     int ticks = 0;
     pb::WatchResponse created;
@@ -337,6 +390,7 @@ class FakeCluster::Node {
   Kv kv_;
   Leases lease_;
   Watches watch_;
+  Logins auth_{*this};
   std::unique_ptr<grpc::Server> server_;
 };
 
@@ -432,6 +486,22 @@ void FakeCluster::AddLease(std::int64_t lease, std::int64_t ttl) {
 void FakeCluster::RemoveLease(std::int64_t lease) {
   const absl::MutexLock lock(&state_->mu);
   state_->EndLease(lease);
+}
+
+void FakeCluster::LoseLeader(std::size_t node) {
+  const absl::MutexLock lock(&state_->mu);
+  state_->nodes[node]->has_leader = false;
+}
+
+void FakeCluster::RequirePassword(const std::string& password) {
+  const absl::MutexLock lock(&state_->mu);
+  state_->password = password;
+  state_->token += 't';
+}
+
+int FakeCluster::logins() const {
+  const absl::MutexLock lock(&state_->mu);
+  return state_->logins;
 }
 
 std::int64_t FakeCluster::revision() const {

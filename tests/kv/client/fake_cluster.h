@@ -43,6 +43,9 @@ class FakeCluster {
   // Calls of `node` fail with this; an OK status ends that.
   void FailWith(std::size_t node, grpc::Status status);
 
+  // Calls of `node` that require a leader fail.
+  void LoseLeader(std::size_t node);
+
   // One more revision, as if somebody had written. All nodes see it.
   std::int64_t Put(const std::string& key, const std::string& value);
   // One revision with several keys.
@@ -65,6 +68,11 @@ class FakeCluster {
   // As if somebody had granted it, or it was revoked; its keys go away with it.
   void AddLease(std::int64_t lease, std::int64_t ttl);
   void RemoveLease(std::int64_t lease);
+
+  // From now on calls need a token, which any user gets with this password. Earlier tokens become invalid.
+  void RequirePassword(const std::string& password);
+  // Authenticate calls that were served, failed ones too.
+  int logins() const;
 
   std::int64_t revision() const;
   // Calls that reached `node`.
