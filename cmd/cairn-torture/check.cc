@@ -13,6 +13,7 @@
 #include "jepsen/checker/judge_file.h"
 #include "jepsen/checker/linearizable.h"
 #include "jepsen/history/jepsen_shape.h"
+#include "jepsen/history/printable.h"
 #include "raft/base/status.h"
 
 namespace cairn::torture {
@@ -58,19 +59,22 @@ std::string ToJson(const jepsen::Verdict& verdict) {
     }
     witness["blame"] = verdict.blame;
   }
-  return json.dump();
+  return jepsen::Printable(json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace));
 }
 
 std::string ToText(const jepsen::Verdict& verdict) {
+  const std::string reason = jepsen::Printable(verdict.reason);
   if (verdict.answer == jepsen::Answer::kLegal) {
-    return fmt::format("{}: yes{}{}", verdict.check, verdict.reason.empty() ? "" : ", ", verdict.reason);
+    return fmt::format("{}: yes{}{}", verdict.check, verdict.reason.empty() ? "" : ", ", reason);
   }
   if (verdict.answer == jepsen::Answer::kUndecided) {
-    return fmt::format("{}: not decided; {}", verdict.check, verdict.reason);
+    return fmt::format("{}: not decided; {}", verdict.check, reason);
   }
-  std::string text = fmt::format("{}: NO; {}", verdict.check, verdict.reason);
-  if (!verdict.story.empty()) text += "\n  " + verdict.story;
-  for (const jepsen::Operation& operation : verdict.operations) text += "\n    " + jepsen::ToJson(operation);
+  std::string text = fmt::format("{}: NO; {}", verdict.check, reason);
+  if (!verdict.story.empty()) text += "\n  " + jepsen::Printable(verdict.story);
+  for (const jepsen::Operation& operation : verdict.operations) {
+    text += "\n    " + jepsen::Printable(jepsen::ToJson(operation));
+  }
   return text;
 }
 
@@ -88,7 +92,7 @@ void AddOptions(CLI::App& app, Options& options, std::string& model) {
   app.add_option("file", options.path, "the history: JSON lines, or Jepsen's log or EDN")->required();
   app.add_option(
          "--model", model,
-         "what a history of Jepsen's is about, if its calls do not tell: etcd-register (begins empty; a cas "
+         "the model of a Jepsen history (default: inferred): etcd-register (begins empty; a cas "
          "that failed found another value), cas-register-0 (begins with 0; what failed did not happen; a "
          "read "
          "of nil says nothing), versioned-register (values are [version value]), kv-append, mutex, set, "
@@ -96,7 +100,7 @@ void AddOptions(CLI::App& app, Options& options, std::string& model) {
          "list-append, rw-register (transactions; registers begin empty), multi-register-0 (the same, as in "
          "cas-register-0)")
       ->check([](const std::string& name) {
-        return jepsen::JepsenModelNamed(name).has_value() ? "" : name + " is none that is known";
+        return jepsen::JepsenModelNamed(name).has_value() ? "" : name + " is not a known model";
       });
   app.add_option("--time-limit", options.seconds, "timeout of the search, in seconds")
       ->check(CLI::PositiveNumber)
@@ -112,7 +116,7 @@ void AddOptions(CLI::App& app, Options& options, std::string& model) {
 int Check(int argc, char** argv) {
   Options options;
   std::string model;
-  CLI::App app("Judges a recorded history. Exit code 0: legal, 1: not legal, 2: not read or not decided.",
+  CLI::App app("Checks a recorded history. Exit code 0: valid, 1: invalid, 2: unreadable or undecided.",
                "cairn-torture check");
   AddOptions(app, options, model);
   try {
@@ -124,7 +128,7 @@ int Check(int argc, char** argv) {
   const absl::StatusOr<std::vector<jepsen::Verdict>> verdicts =
       jepsen::JudgeFile(options.path, LimitsOf(options), options.model);
   if (!verdicts.ok()) {
-    fmt::print(stderr, "Error: {}\n", MessageOf(verdicts.status()));
+    fmt::print(stderr, "Error: {}\n", jepsen::Printable(MessageOf(verdicts.status())));
     return kUndecided;
   }
   for (const jepsen::Verdict& verdict : *verdicts) {

@@ -11,6 +11,7 @@
 #include "cmd/cairn-torture/verbs.h"
 #include "jepsen/history/edn_writer.h"
 #include "jepsen/history/history_reader.h"
+#include "jepsen/history/printable.h"
 #include "jepsen/history/split.h"
 #include "raft/base/status.h"
 
@@ -37,7 +38,7 @@ int Convert(int argc, char** argv) {
   std::string workload;
   CLI::App app("Writes a history as Jepsen's EDN to standard output.", "cairn-torture convert");
   app.add_option("file", path, "a history.jsonl")->required();
-  app.add_option("--workload", workload, "of those in the file, if there are several");
+  app.add_option("--workload", workload, "the workload to extract from a mixed history");
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -45,7 +46,7 @@ int Convert(int argc, char** argv) {
   }
   const absl::StatusOr<jepsen::History> history = ReadWorkload(path, workload);
   if (!history.ok()) {
-    fmt::print(stderr, "Error: {}\n", MessageOf(history.status()));
+    fmt::print(stderr, "Error: {}\n", jepsen::Printable(MessageOf(history.status())));
     return kUndecided;
   }
   jepsen::EdnWriter writer(*history);
@@ -54,7 +55,7 @@ int Convert(int argc, char** argv) {
     std::fwrite(line.data(), 1, line.size(), stdout);
   }
   if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return kPassed;
-  fmt::print(stderr, "Error: cannot write all of it\n");
+  fmt::print(stderr, "Error: cannot write to standard output\n");
   return kUndecided;
 }
 

@@ -29,8 +29,7 @@ int Failover(int argc, char** argv) {
   app.add_option("--signal", signal, "KILL, or STOP (and CONT afterwards)")
       ->check(CLI::IsMember({"KILL", "STOP"}))
       ->capture_default_str();
-  app.add_flag("--cut-off", cut_off, "no signal: nothing passes between it and the other nodes")
-      ->excludes("--signal");
+  app.add_flag("--cut-off", cut_off, "partition the leader instead of signalling it")->excludes("--signal");
   app.add_option("--max-median-ms", max_median_ms, "a longer median is a failure (default: none is)")
       ->check(CLI::PositiveNumber);
   app.add_option("--max-ms", max_ms, "each that takes longer is a failure (default: none is)")

@@ -19,12 +19,12 @@ struct Verb {
 };
 
 constexpr std::array kVerbs = {
-    Verb{"run", "break a cluster under load, and judge what clients saw", Run},
-    Verb{"failover", "how long nothing is acknowledged when the leader is gone", Failover},
+    Verb{"run", "inject faults into a cluster under load, and check the history", Run},
+    Verb{"failover", "measure write unavailability after a leader failure", Failover},
     Verb{"kills", "kill the nodes in turn, as fast as they come back", Kills},
-    Verb{"check", "judge a recorded history", Check},
+    Verb{"check", "check a recorded history", Check},
     Verb{"convert", "write a history as Jepsen's EDN", Convert},
-    Verb{"report", "write the page and the summary of a run", Report},
+    Verb{"report", "write the HTML report and the summary of a run", Report},
     Verb{"simulate", "write the history of a simulated store, to measure the checker with", Simulate},
 };
 

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "cmd/cairn-torture/verbs.h"
+#include "jepsen/history/printable.h"
 #include "jepsen/report/write_report.h"
 #include "raft/base/status.h"
 
@@ -16,7 +17,7 @@ int Report(int argc, char** argv) {
   std::string folder;
   CLI::App app("Writes summary.txt and report.html into the folder of a run, and prints the summary.",
                "cairn-torture report");
-  app.add_option("folder", folder, "what 'cairn-torture run' left")->required();
+  app.add_option("folder", folder, "the output directory of 'cairn-torture run'")->required();
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
@@ -24,7 +25,7 @@ int Report(int argc, char** argv) {
   }
   const absl::StatusOr<std::string> summary = jepsen::report::WriteReport(folder);
   if (!summary.ok()) {
-    fmt::print(stderr, "Error: {}\n", MessageOf(summary.status()));
+    fmt::print(stderr, "Error: {}\n", jepsen::Printable(MessageOf(summary.status())));
     return kUndecided;
   }
   fmt::print("{}", *summary);

@@ -15,11 +15,9 @@ namespace cairn::torture {
 namespace {
 
 constexpr char kIntroduction[] =
-    "Starts a cluster on this machine, puts load on it, breaks it until the time is up, makes it whole "
-    "again, and says\n"
-    "whether every response was right: PASS (exit code 0), FAIL, or VOID when too little was done to say "
-    "anything (both 1).\n"
-    "What was seen is in a folder; its report.html shows it.";
+    "Starts a cluster on this machine, injects faults under load, heals it and checks\nthe history: PASS "
+    "(exit code 0), FAIL, or VOID when too few operations succeeded (both 1).\n"
+    "The history, the logs and report.html are written to --out.";
 
 std::string Tables() {
   std::string text = "Faults (--nemesis):\n";
@@ -35,6 +33,23 @@ std::string Tables() {
          "  cairn-torture run --time 10m --nemesis all --workload mixed\n"
          "  cairn-torture run --nemesis kill,partition --nodes 5 --seed 7\n"
          "  cairn-torture run --target etcd --nemesis pause\n";
+}
+
+void AddCredentialFlags(CLI::App& app, jepsen::RunOptions& options) {
+  app.add_option("--cacert", options.tls.ca_file, "CA bundle that verifies the servers")
+      ->needs("--endpoints");
+  app.add_option("--cert", options.tls.cert_file, "client certificate")->needs("--endpoints");
+  app.add_option("--key", options.tls.key_file, "private key of the client certificate")
+      ->needs("--endpoints");
+  const auto set_user = [&options](const std::string& text) {
+    const std::size_t colon = text.find(':');
+    if (colon == 0 || colon == std::string::npos)
+      throw CLI::ValidationError("--user", "expected NAME:PASSWORD");
+    options.user = text.substr(0, colon);
+    options.password = text.substr(colon + 1);
+  };
+  app.add_option_function<std::string>("--user", set_user, "NAME:PASSWORD of a user with the root role")
+      ->needs("--endpoints");
 }
 
 }  // namespace
@@ -65,14 +80,14 @@ int Run(int argc, char** argv) {
       ->capture_default_str();
   app.add_option("--min-rate", options.min_rate,
                  "operations a second that have to succeed; with fewer the run is void (default: 20; of "
-                 "locks alone 2, of members 5)")
+                 "locks alone 2, of members or auth 5)")
       ->check(CLI::NonNegativeNumber);
-  app.add_option(
-         "--endpoints", options.endpoints,
-         "a cluster that runs already, instead of one of our own; only what clients can do is done to it")
+  app.add_option("--endpoints", options.endpoints,
+                 "use an external cluster; the only fault is then leadership transfer")
       ->delimiter(',');
   app.add_flag("--namespaces", options.namespaces,
-               "a network namespace for each node instead of proxies between them, where we are root");
+               "a network namespace for each node instead of proxies between them (needs root)");
+  AddCredentialFlags(app, options);
   AddServerFlags(app, options);
   app.get_option("--secure")->excludes("--endpoints");
   return ParseAndRun(app, argc, argv, options, [&] { options.time = std::chrono::seconds(seconds); });

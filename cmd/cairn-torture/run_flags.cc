@@ -1,5 +1,6 @@
 #include "cmd/cairn-torture/run_flags.h"
 
+#include <absl/strings/str_replace.h>
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <unistd.h>
@@ -14,6 +15,7 @@
 
 #include "cmd/cairn-torture/verbs.h"
 #include "jepsen/cluster/interrupt.h"
+#include "jepsen/history/printable.h"
 #include "jepsen/run/run.h"
 #include "raft/base/status.h"
 
@@ -52,6 +54,10 @@ void CompleteOptions(int argc, char** argv, jepsen::RunOptions& options) {
   options.server = std::filesystem::absolute(options.server, error).string();
   options.command = "cairn-torture";
   for (int i = 0; i < argc; ++i) options.command += fmt::format(" {}", argv[i]);
+  if (!options.user.empty()) {  // The command is printed and stored.
+    absl::StrReplaceAll({{options.user + ":" + options.password, options.user + ":PASSWORD"}},
+                        &options.command);
+  }
   if (options.command.find("--seed") == std::string::npos)
     options.command += fmt::format(" --seed {}", options.seed);
 }
@@ -66,10 +72,11 @@ int RunAndTell(const jepsen::RunOptions& options) {
   fmt::print(stderr, "{}\n", options.command);
   const absl::StatusOr<jepsen::RunResult> result = jepsen::Run(options);
   if (!result.ok()) {
-    fmt::print(stderr, "Error: {}\n", MessageOf(result.status()));
+    fmt::print(stderr, "Error: {}\n", jepsen::Printable(MessageOf(result.status())));
     return kUndecided;
   }
-  fmt::print("{}: {}; see {}\n", InCapitals(result->ruling), result->sentence, options.folder);
+  fmt::print("{}: {}; see {}\n", InCapitals(result->ruling), jepsen::Printable(result->sentence),
+             options.folder);
   return result->ruling == jepsen::Ruling::kPass ? kPassed : kFailed;
 }
 
@@ -87,9 +94,8 @@ void AddServerFlags(CLI::App& app, jepsen::RunOptions& options) {
       ->check(CLI::IsMember({1, 3, 5}))
       ->capture_default_str();
   app.add_flag("--secure", options.secure,
-               "mutual TLS on client and peer ports, with generated certificates");
-  app.add_option("--seed", options.seed,
-                 "draws the faults, and what clients ask for (default: another one each time)");
+               "mutual TLS on client and peer ports, with generated certificates, and auth enabled");
+  app.add_option("--seed", options.seed, "seed for faults and requests (default: random)");
   app.add_option("--out", options.folder,
                  "the directory for history, logs and report (default: a new one here)");
   app.add_flag("--keep", options.keep, "keep the servers' data after a pass, too");

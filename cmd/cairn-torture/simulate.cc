@@ -14,18 +14,18 @@ namespace {
 
 void AddOptions(CLI::App& app, jepsen::SimulatedClients& clients) {
   app.add_option("--operations", clients.operations, "how many")->capture_default_str();
-  app.add_option("--clients", clients.clients, "always busy")
+  app.add_option("--clients", clients.clients, "concurrent clients")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
   app.add_option("--keys", clients.keys, "how many")->check(CLI::PositiveNumber)->capture_default_str();
-  app.add_option("--values", clients.values, "how many different ones; 0: each is written once")
+  app.add_option("--values", clients.values, "distinct values; 0: each is written once")
       ->capture_default_str();
-  app.add_option("--deletes", clients.deletes, "of a hundred operations")->capture_default_str();
+  app.add_option("--deletes", clients.deletes, "percentage of deletes")->capture_default_str();
   app.add_option("--unknown", clients.unknown, "one write in so many has an unknown outcome; 0: none")
       ->capture_default_str();
   app.add_flag("!--no-revisions", clients.revisions, "leave revisions and versions out of the responses");
   app.add_flag("--stale-read", clients.stale_read, "one late get sees an old value");
-  app.add_option("--seed", clients.seed, "of all chance")->capture_default_str();
+  app.add_option("--seed", clients.seed, "random seed")->capture_default_str();
 }
 
 }  // namespace

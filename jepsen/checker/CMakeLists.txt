@@ -1,6 +1,6 @@
 # Checkers of plain records, for all workloads but `register`.
 cairn_library(cairn_jepsen_promises
-  SOURCES balances.cc bank.cc call.cc components.cc counter.cc cycle.cc dependency_graph.cc event_log.cc judgement.cc judges.cc
+  SOURCES auth.cc balances.cc bank.cc call.cc components.cc counter.cc cycle.cc dependency_graph.cc event_log.cc judgement.cc judges.cc
           known_mistakes.cc lease.cc list_append.cc lock.cc member_list.cc queue.cc records.cc sets.cc time_order.cc versions.cc watch.cc
   DEPS cairn_jepsen_history absl::flat_hash_map absl::flat_hash_set)
 

@@ -21,7 +21,7 @@ Judgement CheckBalances(std::span<const BalancesRead> reads) {
     if (TotalOf(read) != TotalOf(first)) {
       judgement.Add(
           {.rule = "total",
-           .reason = fmt::format("{} read {} in all accounts together, and {} {}", Describe(first.call),
+           .reason = fmt::format("{} read a total balance of {}, but {} read {}", Describe(first.call),
                                  TotalOf(first), Describe(read.call), TotalOf(read)),
            .operations = {first.call.operation, read.call.operation}});
     }

@@ -73,7 +73,7 @@ class BankChecker {
     }
     if (operation.kind == BankOperation::Kind::kRead && operation.seen.size() == accounts_ &&
         total != total_) {
-      Add("total", {i}, fmt::format("all accounts together had {} and now have {}", total_, total));
+      Add("total", {i}, fmt::format("the total balance changed from {} to {}", total_, total));
     }
   }
 
@@ -82,14 +82,14 @@ class BankChecker {
     const std::optional<std::uint32_t> writer = WriterOf(balance.transfer);
     if (!writer) {
       Add("unknown transfer", {i},
-          fmt::format("nobody began transfer {}, of which account {} tells", balance.transfer,
+          fmt::format("transfer {} was never invoked, but account {} shows it", balance.transfer,
                       balance.account));
       return;
     }
     const BankOperation& origin = history_[*writer];
     if (origin.call.outcome == Outcome::kFail) {
       Add("G1a", {*writer, i},
-          fmt::format("transfer {} was refused, and account {} shows it", balance.transfer, balance.account));
+          fmt::format("transfer {} failed, but account {} shows it", balance.transfer, balance.account));
     }
     const auto [at, is_new] = revisions_.try_emplace({balance.account, balance.transfer}, balance.revision);
     if (at->second != balance.revision ||

@@ -56,7 +56,7 @@ class CounterChecker {
   void FindTwice() {
     for (std::size_t i = 1; i < known_.size(); ++i) {
       if (known_[i]->is_read || Place(*known_[i]) != Place(*known_[i - 1])) continue;
-      Add("number given twice", fmt::format("{}, and so did {}", Name(*known_[i - 1]), Name(*known_[i])),
+      Add("duplicate value", fmt::format("{}, and so did {}", Name(*known_[i - 1]), Name(*known_[i])),
           {known_[i - 1], known_[i]});
     }
   }

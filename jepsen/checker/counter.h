@@ -22,7 +22,7 @@ struct CounterOperation {
 // Whether the counters are linearizable, so that each number is given once and the next one is higher; exact,
 // in the time of sorting.
 //
-// Rules: "number given twice", "order" (a lower number after a higher one), and "number skipped": more
+// Rules: "duplicate value", "order" (a lower number after a higher one), and "number skipped": more
 // numbers are missing than operations of unknown outcome can have taken.
 Judgement CheckCounters(std::span<const CounterOperation> history);
 

@@ -131,7 +131,7 @@ void EventLog::Agree(std::span<const Told> told) {
 void EventLog::Contradict(const Told& told, std::string_view why, const Call* other) {
   Finding finding{
       .rule = "content",
-      .reason = fmt::format("a watcher was told that {} was {} at revision {}, and {} ({})", names_[told.key],
+      .reason = fmt::format("a watch reported that {} was {} at revision {}, and {} ({})", names_[told.key],
                             Show(told.deleted, told.value), told.revision, why, Describe(*told.call)),
       .operations = {told.call->operation}};
   if (other != nullptr) finding.operations.push_back(other->operation);
@@ -156,16 +156,16 @@ bool EventLog::HasCause(const Told& told) {
       return attempt.deletes && attempt.call->outcome == Outcome::kUnknown &&
              attempt.call->start <= told.call->end;
     });
-    if (!possible) Contradict(told, "nobody can have done that");
+    if (!possible) Contradict(told, "no operation explains that");
     return possible;
   }
   if (put == attempts.end() || put->value != told.value) {
-    Contradict(told, "nobody wrote that");
+    Contradict(told, "no client wrote that");
     return false;
   }
   put->seen = true;
   if (put->call->ok()) {
-    Contradict(told, fmt::format("its writer was answered revision {}", put->call->revision), put->call);
+    Contradict(told, fmt::format("the write returned revision {}", put->call->revision), put->call);
   } else if (put->call->outcome == Outcome::kFail) {
     Contradict(told, "that write had been refused", put->call);
   } else if (put->call->start > told.call->end) {
@@ -215,7 +215,7 @@ void EventLog::LookForGap(LoggedEvent& event, const LoggedEvent* before, const K
         {.rule = "complete",
          .reason = fmt::format(
              "{} has version {} and create revision {} at revision {}, so it was changed after "
-             "revision {}; watch {} was to be told of everything, and was not told of that",
+             "revision {}; watch {} has no filter, but missed that change",
              names_[event.key], told.version, told.create_revision, event.revision, after, watch->number),
          .operations = {watch->call.operation}});
   }

@@ -19,10 +19,8 @@ namespace {
 
 absl::StatusOr<std::string> WorkloadOf(const std::string& path) {
   CAIRN_ASSIGN_OR_RETURN(LineReader reader, LineReader::Open(path));
-  reader.Next();
-  const absl::StatusOr<Header> header = ParseHeader(reader.line());
-  if (!header.ok()) return reader.ErrorHere(MessageOf(header.status()));
-  return header->workload;
+  CAIRN_ASSIGN_OR_RETURN(const Header header, ReadHeader(reader));
+  return header.workload;
 }
 
 std::vector<Verdict> JudgeKeys(KeyHistory history, const CheckLimits& limits) {
@@ -37,7 +35,7 @@ absl::StatusOr<std::vector<Verdict>> JudgeRecords(History whole) {
     const std::vector<Checker> checkers = CheckersOf(history.header.workload);
     if (checkers.empty()) {
       return absl::InvalidArgumentError(
-          fmt::format("no checker knows the workload \"{}\"", history.header.workload));
+          fmt::format("there is no checker for the workload \"{}\"", history.header.workload));
     }
     for (const Checker checker : checkers) verdicts.push_back(checker(history));
   }

@@ -3,12 +3,14 @@
 #include <absl/functional/function_ref.h>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <exception>
 #include <functional>
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "jepsen/checker/known_mistakes.h"
 #include "jepsen/checker/records.h"
@@ -34,7 +36,7 @@ Verdict Judge(std::string check, const History& history, absl::FunctionRef<Judge
     if (judgement.legal()) {
       if (!judgement.excused().empty()) {
         verdict.reason =
-            fmt::format("but for what is known of this server: {}", Summary(judgement.excused()));
+            fmt::format("except for known bugs of this server: {}", Summary(judgement.excused()));
       }
       return verdict;
     }
@@ -48,7 +50,7 @@ Verdict Judge(std::string check, const History& history, absl::FunctionRef<Judge
     }
   } catch (const std::exception& error) {  // Of the JSON library: a field is missing, or of another type.
     verdict.answer = Answer::kUndecided;
-    verdict.reason = fmt::format("the history is not one of this workload: {}", error.what());
+    verdict.reason = fmt::format("the history does not match its workload: {}", error.what());
   }
   return verdict;
 }
@@ -95,6 +97,19 @@ Verdict JudgeUnfencedLocks(const History& history) {
   // lost.
   if (verdict.reason.find("two holders") != std::string::npos) {
     verdict.reason += "; this is why fencing is needed (docs/locks.md)";
+  }
+  return verdict;
+}
+
+Verdict JudgeAuth(const History& history) {
+  std::vector<AuthOperation> operations;
+  Verdict verdict = Judge("access control", history, [&] {
+    operations = AuthOperationsOf(history);
+    return CheckAuth(operations, IsKnown(kWatchOutlivesPermission, history.header));
+  });
+  if (verdict.reason.empty()) {
+    verdict.reason = fmt::format("{} operations, {} of them denied", operations.size(),
+                                 std::ranges::count(operations, true, &AuthOperation::denied));
   }
   return verdict;
 }

@@ -8,6 +8,7 @@ namespace cairn::jepsen {
 // The checkers of this folder that work on records of their own, as the table of workloads (registry.cc)
 // wants them. A history that lacks a field is not decided.
 Verdict JudgeListAppend(const History& history);
+Verdict JudgeAuth(const History& history);
 Verdict JudgeBank(const History& history);
 Verdict JudgeBalances(const History& history);
 Verdict JudgeSets(const History& history);

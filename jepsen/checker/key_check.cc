@@ -28,17 +28,16 @@ std::string StoryOf(const std::vector<KeyOperation>& operations, const Texts& te
   const std::size_t last = LastAnswered(operations);
   const std::string answer = Describe(operations[last], texts);
   if (operations.size() == 1) {
-    return fmt::format("{}: nothing that can have been done by then makes this possible", answer);
+    return fmt::format("{}: no earlier or concurrent operations explain this result", answer);
   }
   const KeyOperation& other = operations[last == 0 ? 1 : 0];
   const bool stale = operations[last].call == KeyCall::kGet && other.call != KeyCall::kAppend &&
                      other.value != operations[last].value && other.end < operations[last].start;
   if (operations.size() == 2 && stale) {
-    return fmt::format("{} began after {} was over, and nobody can have written {} in between", answer,
+    return fmt::format("{} began after {} completed, and no operation can have written {} in between", answer,
                        Describe(other, texts), NameOf(operations[last].value, texts));
   }
-  return fmt::format("{}: no order of these {} operations makes this possible, whatever was done besides",
-                     answer, operations.size());
+  return fmt::format("{}: no order of these {} operations explains this result", answer, operations.size());
 }
 
 KeyVerdict CheckValues(Operations operations, TextId initial, const Texts& texts, Budget& budget,

@@ -6,8 +6,8 @@ namespace cairn::jepsen {
 
 std::vector<std::string> KnownMistakesOf(std::string_view target) {
   std::vector<std::string> names;
-  for (const KnownMistake& mistake :
-       {kCompactionHidesDeletions, kProgressAheadOfEvents, kStaleMemberLists, kFaultsLoseRenewals}) {
+  for (const KnownMistake& mistake : {kCompactionHidesDeletions, kProgressAheadOfEvents, kStaleMemberLists,
+                                      kFaultsLoseRenewals, kWatchOutlivesPermission}) {
     if (mistake.target == target) names.emplace_back(mistake.name);
   }
   return names;

@@ -22,7 +22,7 @@ inline constexpr KnownMistake kCompactionHidesDeletions{
     .name = "compaction-hides-deletions",
     .target = "etcd",
     .words =
-        "a watch did not hear of a deletion at the revision to which history was compacted (etcd's "
+        "a watch missed a delete at the compact revision (etcd's "
         "issues 18089 and 19179)"};
 
 // Progress that is asked for is reported as far as the store is, and not the stream.
@@ -35,8 +35,7 @@ inline constexpr KnownMistake kProgressAheadOfEvents{
 inline constexpr KnownMistake kStaleMemberLists{
     .name = "stale-member-lists",
     .target = "etcd",
-    .words =
-        "lists of members were older than what had been answered before (etcd before 3.5 has no others)"};
+    .words = "stale member lists (not linearizable before etcd 3.5)"};
 
 // Renewals are in the leader's memory alone. One that was frozen wakes up, and ends what its successor has
 // renewed.
@@ -44,6 +43,12 @@ inline constexpr KnownMistake kFaultsLoseRenewals{
     .name = "faults-lose-renewals",
     .target = "etcd",
     .words = "a lease ended around a fault as if it had not been renewed (etcd's issue 15247)"};
+
+// Permissions are checked only when a watch is created.
+inline constexpr KnownMistake kWatchOutlivesPermission{
+    .name = "watch-outlives-permission",
+    .target = "etcd",
+    .words = "a watch delivered an event written after its permission was revoked"};
 
 // The names of the target's, for the header.
 std::vector<std::string> KnownMistakesOf(std::string_view target);

@@ -100,7 +100,7 @@ class LeaseChecker {
       if (gone.call.end >= until - early) return;
       if (rules_.faults_lose_renewals && MayBeLost(extended, gone))
         return judgement_.Excuse(kFaultsLoseRenewals.words);
-      return Add("expired early", extended, gone, fmt::format("it had to live until {}", Seconds(until)));
+      return Add("expired early", extended, gone, fmt::format("its TTL lasted until {}", Seconds(until)));
     }
   }
 
@@ -121,7 +121,7 @@ class LeaseChecker {
     if (first_gone == nullptr) return;
     for (const LeaseOperation* alive : alive_) {
       if (alive->call.start > first_gone->call.end) {
-        Add("alive again", *first_gone, *alive, "what has ended stays so");
+        Add("alive again", *first_gone, *alive, "an expired or revoked lease cannot return");
         return;
       }
     }
@@ -134,7 +134,7 @@ class LeaseChecker {
     const std::int64_t until = last + extended_.back()->ttl + rules_.late;
     if (alive.call.start > until) {
       Add("never expired", *extended_.back(), alive,
-          fmt::format("the cluster was whole since {}, and it should have ended by {}",
+          fmt::format("the cluster was healthy since {}, so it should have expired by {}",
                       Seconds(*alive.healthy_since), Seconds(until)));
     }
   }

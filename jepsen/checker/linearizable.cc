@@ -58,7 +58,7 @@ class Tally {
     }
     if (undecided_ == 0) return VerdictOf({}, "", texts);
     return VerdictOf({.answer = Answer::kUndecided},
-                     fmt::format("no answer for {} of {} keys: {} ran out", undecided_, keys_,
+                     fmt::format("no verdict for {} of {} keys: {} ran out", undecided_, keys_,
                                  out_of == nullptr ? "time" : out_of),
                      texts);
   }
@@ -79,7 +79,7 @@ Verdict CheckLinearizable(KeyHistory& history, const CheckLimits& limits) {
     SortByRevision(operations, /*by_key=*/false);
     const RevisionRuling ruling = CheckRevisionsAgainstTime(operations, history.texts);
     if (ruling.answer == Answer::kIllegal) {
-      return VerdictOf(ToKeyVerdict(ruling, operations), "the order of revisions contradicts the clock",
+      return VerdictOf(ToKeyVerdict(ruling, operations), "revision order contradicts real-time order",
                        history.texts);
     }
   }

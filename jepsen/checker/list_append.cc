@@ -93,7 +93,7 @@ class ListAppendChecker {
           key.appends.push_back({t, op.element});
           if (const auto [other, first] = key.writer.try_emplace(op.element, t); !first) {
             Add("repeated append", {other->second, t},
-                fmt::format("two transactions append {} to {}, so nobody can tell whose it is", op.element,
+                fmt::format("two transactions append {} to {}, so its writer is ambiguous", op.element,
                             op.key));
           }
         } else if (history_[t].call.ok() &&
@@ -167,8 +167,8 @@ class ListAppendChecker {
       const Key& key = KeyOf(op);
       if (!std::equal(op.list.begin(), op.list.end(), key.longest->begin())) {
         Add("incompatible order", {t, key.longest_reader},
-            fmt::format("neither of two lists of {} is the beginning of the other: {} and {}", key.name,
-                        Who(t), Who(key.longest_reader)));
+            fmt::format("neither of two lists of {} is a prefix of the other: {} and {}", key.name, Who(t),
+                        Who(key.longest_reader)));
         continue;
       }
       if (op.list.empty()) continue;

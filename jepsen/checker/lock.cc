@@ -36,7 +36,7 @@ class LockChecker {
     for (std::size_t i = 0; i < acquired_.size(); ++i) {
       const LockOperation& acquired = *acquired_[i];
       if (i > 0 && acquired.token == acquired_[i - 1]->token) {
-        Add("token given twice", *acquired_[i - 1], acquired,
+        Add("duplicate token", *acquired_[i - 1], acquired,
             fmt::format("both acquired {} with token {}", acquired.lock, acquired.token));
       }
       placed.push_back({acquired.token, acquired.call.start, acquired.call.end, i});
@@ -56,9 +56,8 @@ class LockChecker {
     for (const LockOperation* acquired : by_time) {
       if (last != nullptr && acquired->call.end < HeldUntil(*last)) {
         Add("two holders", *last, *acquired,
-            fmt::format(
-                "the first had reason to believe that it holds {} until {}, and the second got it at {}",
-                acquired->lock, Seconds(HeldUntil(*last)), Seconds(acquired->call.end)));
+            fmt::format("the first client's lease on {} was valid until {}, but the second acquired it at {}",
+                        acquired->lock, Seconds(HeldUntil(*last)), Seconds(acquired->call.end)));
       }
       if (last == nullptr || HeldUntil(*acquired) > HeldUntil(*last)) last = acquired;
     }

@@ -27,7 +27,7 @@ struct LockOperation {
 };
 
 // Whether a lock did what one takes it for. Rules:
-//   "token given twice", "token order": tokens grow from holder to holder.
+//   "duplicate token", "token order": tokens grow from holder to holder.
 //   "two holders": two believed at the same time that they held it.
 //   "lost update": somebody replaced what he had not seen.
 //   "fencing": a write was accepted after one with a higher token.

@@ -99,7 +99,7 @@ class MembersChecker {
     member.id = id;
     const auto [other, is_new] = ids_.try_emplace(id, member.add);
     if (is_new) return;
-    Add("id given twice", {other->second, member.add},
+    Add("duplicate ID", {other->second, member.add},
         fmt::format("{} and {} are both {:x}", history_[other->second].member, number, id));
   }
 
@@ -113,13 +113,13 @@ class MembersChecker {
     const bool is_certain = member->removal && history_[*member->removal].call.ok();
     if (is_certain && removal.call.ok()) {
       Add("removed twice", {*member->removal, i},
-          fmt::format("two were told that they had removed {}", removal.member));
+          fmt::format("two removals of {} succeeded", removal.member));
     }
     if (removal.call.ok() || (earlier && !is_certain)) member->removal = i;
   }
 
   void Votes(std::uint32_t i, std::int64_t number) {
-    Add("vote of one that never ran", {i}, fmt::format("nobody ever started {}, and it got a vote", number));
+    Add("unstarted member promoted", {i}, fmt::format("{} was never started, but became a voter", number));
   }
 
   void Listed(std::uint32_t i, const ListedMember& listed) {

@@ -51,10 +51,12 @@ class QueueChecker {
       missing = name;
     }
     if (lost <= unknown_takers_ || lost_drain_) return;
-    Find("lost element", *example,
-         fmt::format("{} put {} in, and nobody got it: {} elements are missing, and {} operations of unknown "
-                     "outcome may have taken one",
-                     Describe(*example), missing, lost, unknown_takers_));
+    Find(
+        "lost element", *example,
+        fmt::format(
+            "{} enqueued {}, which was never dequeued: {} elements are missing, and {} operations of unknown "
+            "outcome may have taken one",
+            Describe(*example), missing, lost, unknown_takers_));
   }
 
  private:
@@ -65,13 +67,15 @@ class QueueChecker {
     for (std::size_t i = 0; i < element.taken.size(); ++i) {
       const Call& taken = *element.taken[i];
       if (element.put.empty()) {
-        Find("unknown element", taken, fmt::format("{} got {}, which nobody put in", Describe(taken), name));
+        Find("unknown element", taken,
+             fmt::format("{} dequeued {}, which was never enqueued", Describe(taken), name));
       } else if (i >= element.put.size()) {
-        Find("element given twice", taken,
-             fmt::format("{} got {}, which others had got as often as it was put in", Describe(taken), name));
+        Find("duplicate dequeue", taken,
+             fmt::format("{} dequeued {} more often than it was enqueued", Describe(taken), name));
       } else if (element.put[i]->start > taken.end) {
         Find("order", taken,
-             fmt::format("{} got {} before {} put it in", Describe(taken), name, Describe(*element.put[i])));
+             fmt::format("{} dequeued {} before {} enqueued it", Describe(taken), name,
+                         Describe(*element.put[i])));
       }
     }
   }

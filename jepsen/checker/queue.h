@@ -23,7 +23,7 @@ struct QueueOperation {
 // Whether the queues are linearizable, if they may give their elements in any order; exact but for drains, in
 // the time of sorting.
 //
-// Rules: "unknown element" (nobody put it in), "element given twice" (more often than it was put in), "order"
+// Rules: "unknown element" (nobody put it in), "duplicate dequeue" (more often than it was put in), "order"
 // (it was given before somebody can have put it in), and "lost element": it was not there for a drain that
 // began after it had been put in, and nobody of unknown outcome can have taken it.
 Judgement CheckQueues(std::span<const QueueOperation> history);

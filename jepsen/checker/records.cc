@@ -111,6 +111,29 @@ std::vector<ListTransaction> ListTransactionsOf(const History& history) {
   return transactions;
 }
 
+std::vector<AuthOperation> AuthOperationsOf(const History& history) {
+  using Kind = AuthOperation::Kind;
+  const Json kinds = {
+      {"auth-grant", Kind::kGrant},     {"auth-revoke", Kind::kRevoke}, {"auth-password", Kind::kPassword},
+      {"auth-delete", Kind::kPassword},  // To a generation that no client has.
+      {"auth-login", Kind::kLogin},     {"auth-get", Kind::kGet},       {"auth-put", Kind::kPut},
+      {"auth-event", Kind::kEvent}};
+  std::vector<AuthOperation> operations;
+  for (std::size_t i = 0; i < history.operations.size(); ++i) {
+    const Json& fields = history.operations[i].fields;
+    const auto kind = kinds.at(history.operations[i].f).get<Kind>();
+    operations.push_back({.call = CallOf(history, i),
+                          .kind = kind,
+                          .user = Text(fields, "user"),
+                          .as_root = fields.value("root", false),
+                          .denied = fields.value("denied", false),
+                          .generation = Integer(fields, "generation"),
+                          .value = kind == Kind::kPut ? Text(fields, "value") : "",
+                          .saw = fields.value("saw", "")});
+  }
+  return operations;
+}
+
 std::vector<BankOperation> BankOperationsOf(const History& history) {
   using Kind = BankOperation::Kind;
   std::vector<BankOperation> operations;

@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "jepsen/checker/auth.h"
 #include "jepsen/checker/balances.h"
 #include "jepsen/checker/bank.h"
 #include "jepsen/checker/counter.h"
@@ -21,6 +22,7 @@ namespace cairn::jepsen {
 //
 // They throw nlohmann::json::exception, whose words name the field, if one is missing or is of another type.
 std::vector<ListTransaction> ListTransactionsOf(const History& history);
+std::vector<AuthOperation> AuthOperationsOf(const History& history);
 std::vector<BankOperation> BankOperationsOf(const History& history);
 std::vector<BalancesRead> BalancesOf(const History& history);
 std::vector<SetOperation> SetOperationsOf(const History& history);

@@ -126,16 +126,15 @@ Verdict JudgeRegisterTransactions(const History& history) {
       }
       const Operation& stuck = history.operations[found.stuck];
       verdict.reason = "no order of the transactions explains what they read";
-      verdict.story =
-          fmt::format("process {} {}: nothing that can have been done by then makes this possible",
-                      stuck.process, stuck.fields.at("ops").dump());
+      verdict.story = fmt::format("process {} {}: no earlier or concurrent operations explain this result",
+                                  stuck.process, stuck.fields.at("ops").dump());
       verdict.operations = {stuck};
       verdict.blame = {0};
       break;
     }
   } catch (const std::exception& error) {  // Of the JSON library: a field is missing, or of another type.
     verdict.answer = Answer::kUndecided;
-    verdict.reason = fmt::format("the history is not one of this workload: {}", error.what());
+    verdict.reason = fmt::format("the history does not match its workload: {}", error.what());
   }
   return verdict;
 }

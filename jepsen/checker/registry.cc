@@ -26,6 +26,7 @@ const std::vector<Row>& Table() {
       {"lease", {JudgeLeases}},
       {"lock", {JudgeLocks}},
       {"lock-unfenced", {JudgeUnfencedLocks}},
+      {"auth", {JudgeAuth}},
       {"members", {JudgeMembers}},
   };
   return table;

@@ -55,7 +55,7 @@ RevisionRuling CheckRevisionsAgainstTime(std::span<const KeyOperation> operation
     }
     if (last_to_start.has_value() && operation.end < operations[*last_to_start].start) {
       return contradiction(*last_to_start, i,
-                           "the second was over before the first began, and was told a later revision");
+                           "the second completed before the first began, but returned a later revision");
     }
   }
   return {};

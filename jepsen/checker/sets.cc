@@ -66,8 +66,7 @@ class SetChecker {
     const auto number = static_cast<std::uint32_t>(elements_.size());
     if (const auto [at, is_new] = numbers_.try_emplace(add.element, number); !is_new) {
       Add("repeated add",
-          fmt::format("{} is added to {} twice, so nobody can tell which add a read shows", add.element,
-                      add.set),
+          fmt::format("{} is added to {} twice, so its writer is ambiguous", add.element, add.set),
           {elements_[at->second].add, &add});
       return;
     }
@@ -219,8 +218,8 @@ Judgement CheckSets(std::span<const SetOperation> history) {
   std::int64_t never_read = 0;
   for (const auto& [name, operations] : sets) never_read += SetChecker(operations, judgement).Check();
   if (never_read > 0) {
-    judgement.Note(fmt::format(
-        "{} elements were added after the last read of their set: of them nothing is known", never_read));
+    judgement.Note(
+        fmt::format("{} elements were added after the last read of their set and are unchecked", never_read));
   }
   return judgement;
 }

@@ -67,10 +67,10 @@ namespace {
 
 // What a cycle of this name is, for those who do not know the names.
 std::string_view Meaning(std::string_view name) {
-  if (name.starts_with("G0")) return "writes that overtook each other";
-  if (name.starts_with("G1c")) return "transactions that each saw what the other one wrote";
-  if (name.starts_with("G-single")) return "a transaction that saw a part of another one, or an old state";
-  return "transactions that each missed what another one wrote";
+  if (name.starts_with("G0")) return "write cycle";
+  if (name.starts_with("G1c")) return "circular information flow";
+  if (name.starts_with("G-single")) return "read skew or stale read";
+  return "anti-dependency cycle";
 }
 
 std::string Letter(std::size_t number) {
@@ -108,7 +108,7 @@ Finding Explain(const Cycle& cycle, const Versions& versions, std::span<const Ca
     }
     finding.operations.push_back(calls[link.from].operation);
   }
-  finding.reason = fmt::format("{}: no order fits. {}{}", Meaning(finding.rule), who, why);
+  finding.reason = fmt::format("{}: no serial order exists. {}{}", Meaning(finding.rule), who, why);
   return finding;
 }
 

@@ -73,7 +73,7 @@ class WatchChecker {
       CheckOrder(event, now, begin, response.call);
       delivered_.push_back(now);
       if (!IsInRange(watch_, event.key) || !(event.deleted ? watch_.deletes : watch_.puts)) {
-        Add("filters", fmt::format("it was told of {}, which it did not ask for", Name(event)),
+        Add("filters", fmt::format("it received {}, outside its range or filter", Name(event)),
             response.call);
       }
       if (const LoggedEvent* logged = log_.Find(now.key, now.revision))
@@ -85,7 +85,7 @@ class WatchChecker {
   void CheckOrder(const WatchEvent& event, const Delivered& now, std::size_t begin, const Call& call) {
     const std::int64_t last = delivered_.empty() ? 0 : delivered_.back().revision;
     if (now.revision < first_) {
-      Add("resumable", fmt::format("it was told of {}, from before its beginning", Name(event)), call);
+      Add("resumable", fmt::format("it received {}, from before its start revision", Name(event)), call);
     } else if (now.revision < last) {
       Add("ordered",
           fmt::format("{} came after events of revision {}{}", Name(event), last,
@@ -120,7 +120,7 @@ class WatchChecker {
       const bool created = event.state.create_revision == event.state.mod_revision;
       if (created != (logged.create_revision == logged.revision)) {
         Add("is-create",
-            fmt::format("{} is told as that of {} key", Name(event), created ? "a new" : "an old"), call);
+            fmt::format("{} is reported as that of {} key", Name(event), created ? "a new" : "an old"), call);
       } else if (event.state.create_revision != logged.create_revision ||
                  event.state.version != logged.version) {
         Add("content",
@@ -148,8 +148,8 @@ class WatchChecker {
                                    : KeyState{};
     if (*event.previous == right) return;
     Add("previous value",
-        fmt::format("{} came with {} (revision {}, version {}) as what was before, and that was {}",
-                    Name(event), event.previous->value, event.previous->mod_revision, event.previous->version,
+        fmt::format("{} came with {} (revision {}, version {}) as prev_kv, instead of {}", Name(event),
+                    event.previous->value, event.previous->mod_revision, event.previous->version,
                     existed ? fmt::format("{} (revision {}, version {})", right.value, right.mod_revision,
                                           right.version)
                             : "nothing"),
@@ -169,9 +169,9 @@ class WatchChecker {
     const std::int64_t next = delivered_.empty() ? first_ : std::max(first_, delivered_.back().revision + 1);
     if (response.compact_revision == 0 || WasCompacted(next + 1, response.call.end)) return;
     Add("resumable",
-        fmt::format("it was ended because history before revision {} was gone, and nobody had compacted what "
-                    "it waited for: {}",
-                    response.compact_revision, next),
+        fmt::format(
+            "it was cancelled as compacted at revision {}, but its next revision was not compacted: {}",
+            response.compact_revision, next),
         response.call);
   }
 
@@ -217,7 +217,7 @@ class WatchChecker {
           fmt::format("{} never came, and progress to revision {} was reported", name, bookmark->revision),
           *bookmark->call);
     } else if (at == told.end()) {
-      Add("complete", fmt::format("{} never came, though the cluster was whole and there was time", name),
+      Add("complete", fmt::format("{} never came, although the cluster was healthy until the timeout", name),
           watch_.call);
     } else {
       Add("complete", fmt::format("{} did not come, and one of revision {} did", name, at->revision),

@@ -73,7 +73,7 @@ absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Create(const ClusterOptions& o
     std::error_code error;
     std::filesystem::create_directories(place.directory, error);
     if (error)
-      return absl::UnavailableError(fmt::format("cannot make {}: {}", place.directory, error.message()));
+      return absl::UnavailableError(fmt::format("cannot create {}: {}", place.directory, error.message()));
     cluster->nodes_.push_back(std::make_unique<Node>(options.server, std::move(place), std::move(flags)));
     cluster->nodes_.back()->set_disk(std::move(disk));
     cluster->nodes_.back()->gate().Delay(options.sync_delay);
@@ -84,10 +84,11 @@ absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Create(const ClusterOptions& o
   return cluster;
 }
 
-std::unique_ptr<Cluster> Cluster::Join(std::vector<kv::client::Endpoint> endpoints) {
+std::unique_ptr<Cluster> Cluster::Join(std::vector<kv::client::Endpoint> endpoints,
+                                       const kv::client::ChannelOptions& options) {
   std::unique_ptr<Cluster> cluster(new Cluster());
   cluster->endpoints_ = std::move(endpoints);
-  cluster->client_ = std::make_unique<kv::client::Client>(cluster->endpoints_);
+  cluster->client_ = std::make_unique<kv::client::Client>(cluster->endpoints_, options);
   return cluster;
 }
 
@@ -146,15 +147,15 @@ absl::StatusOr<std::size_t> Cluster::FindLeader(milliseconds patience) {
     }
     Pause(milliseconds(20));
   }
-  return absl::DeadlineExceededError("no leader that a majority knows");
+  return absl::DeadlineExceededError("no majority agrees on a leader");
 }
 
 absl::Status Cluster::CheckAlive() {
   for (const std::unique_ptr<Node>& node : nodes_) {
     const std::optional<ProcessEnd> end = node->EndedByItself();
     if (!end || node->may_end()) continue;
-    return absl::InternalError(fmt::format("{} {} though nobody ended it: see {}", node->place().name,
-                                           end->words(), node->place().log));
+    return absl::InternalError(
+        fmt::format("{} {} unexpectedly: see {}", node->place().name, end->words(), node->place().log));
   }
   return absl::OkStatus();
 }
@@ -177,7 +178,7 @@ absl::StatusOr<std::uint64_t> Cluster::MemberId(std::size_t node) {
   for (const pb::Member& member : list.members()) {
     if (std::ranges::find(member.peerurls(), url) != member.peerurls().end()) return member.id();
   }
-  return absl::NotFoundError(fmt::format("n{} is no member", node + 1));
+  return absl::NotFoundError(fmt::format("n{} is not a member", node + 1));
 }
 
 absl::Status Cluster::RemoveMember(std::size_t node) {

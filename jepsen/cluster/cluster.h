@@ -42,7 +42,8 @@ class Cluster {
   // Starts nothing yet.
   static absl::StatusOr<std::unique_ptr<Cluster>> Create(const ClusterOptions& options);
   // One that runs already, and not by us: it can be used and asked, but not broken.
-  static std::unique_ptr<Cluster> Join(std::vector<kv::client::Endpoint> endpoints);
+  static std::unique_ptr<Cluster> Join(std::vector<kv::client::Endpoint> endpoints,
+                                       const kv::client::ChannelOptions& options = {});
 
   std::size_t size() const { return endpoints_.size(); }
   std::size_t servers() const { return nodes_.size(); }      // Of ours: all or none.

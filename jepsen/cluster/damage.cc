@@ -152,7 +152,7 @@ absl::StatusOr<std::string> FlipBits(const std::string& directory, Rng& rng) {
     if (!file.Write(offset, sector)) return absl::UnavailableError(fmt::format("cannot write {}", path));
     return fmt::format("{} from byte {} on", fs::path(path).filename().string(), offset);
   }
-  return absl::NotFoundError("no file with anything in it");
+  return absl::NotFoundError("all files are empty");
 }
 
 }  // namespace cairn::jepsen

@@ -53,7 +53,7 @@ absl::StatusOr<std::unique_ptr<Namespaces>> Namespaces::Create(std::size_t nodes
   absl::Status status = namespaces->Build(nodes);
   if (!status.ok()) {
     const int back = setns(before, CLONE_NEWNET);
-    CAIRN_ASSERT(back == 0, "no way back to our own network: errno {}", errno);
+    CAIRN_ASSERT(back == 0, "cannot return to the original network namespace: errno {}", errno);
   }
   close(before);
   if (!status.ok()) return status;
@@ -90,7 +90,7 @@ absl::Status Namespaces::Connect(std::size_t node) const {
 }
 
 void Namespaces::SetLink(std::size_t from, std::size_t to, const LinkRules& rules) {
-  CAIRN_ASSERT(rules == LinkRules{.cut = rules.cut}, "a cable is whole or cut");
+  CAIRN_ASSERT(rules == LinkRules{.cut = rules.cut}, "a namespace link is either up or down");
   if (from == to) return;
   const std::string address = AddressOf(to);
   const absl::Status status =

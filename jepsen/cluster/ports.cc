@@ -21,7 +21,7 @@ constexpr std::uint16_t kEnd = 32000;  // Linux gives away those from 32768 on.
 absl::Status CheckPort(std::uint16_t port) {
   const int probe = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (probe < 0)
-    return absl::UnavailableError("cannot make a socket: " + std::generic_category().message(errno));
+    return absl::UnavailableError("cannot create a socket: " + std::generic_category().message(errno));
   // As servers do: connections of an earlier run that wait for their end are no obstacle.
   const int on = 1;
   setsockopt(probe, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));

@@ -99,7 +99,7 @@ absl::StatusOr<std::chrono::steady_clock::time_point> Prober::FirstAcknowledgeme
     Finish(probe);
     if (acknowledged) return now;
   }
-  return absl::DeadlineExceededError("no write was acknowledged any more");
+  return absl::DeadlineExceededError("no write was acknowledged before the timeout");
 }
 
 absl::StatusOr<std::chrono::nanoseconds> TimeFailover(Cluster& cluster, std::size_t leader, Blow blow,

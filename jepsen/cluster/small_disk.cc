@@ -24,7 +24,7 @@ absl::StatusOr<std::unique_ptr<SmallDisk>> SmallDisk::Mount(const std::string& d
                                                             std::uint64_t mebibytes) {
   std::error_code error;
   std::filesystem::create_directories(directory, error);
-  if (error) return absl::UnavailableError(fmt::format("cannot make {}: {}", directory, error.message()));
+  if (error) return absl::UnavailableError(fmt::format("cannot create {}: {}", directory, error.message()));
   if (mount("tmpfs", directory.c_str(), "tmpfs", MS_NOSUID | MS_NODEV,
             fmt::format("size={}m", mebibytes).c_str()) != 0) {
     return absl::PermissionDeniedError(

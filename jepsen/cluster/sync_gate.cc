@@ -131,7 +131,7 @@ absl::Status SyncGate::Attach(const Handover& handover) {
   const int listener = ReceiveDescriptor(handover.parent);
   close(handover.parent);
   if (listener < 0)
-    return absl::UnimplementedError("this kernel does not let us slow a process's disk down (seccomp)");
+    return absl::UnimplementedError("cannot intercept fsync: this kernel lacks seccomp notifications");
   if (thread_.joinable()) thread_.join();
   thread_ = std::thread([this, listener] { Loop(listener); });
   return absl::OkStatus();

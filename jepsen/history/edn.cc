@@ -167,6 +167,8 @@ std::string EdnQuoted(std::string_view text) {
     if (c == '"' || c == '\\') quoted += '\\';
     if (c == '\n') {
       quoted += "\\n";
+    } else if (c == '\r') {
+      quoted += "\\r";
     } else {
       quoted += c;
     }

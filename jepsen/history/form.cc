@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <cstddef>
+#include <filesystem>
 #include <string_view>
+#include <system_error>
 
 #include "jepsen/history/line_reader.h"
 #include "raft/base/status.h"
@@ -24,6 +26,11 @@ bool IsEvent(std::string_view line) {
 absl::StatusOr<Form> FormOf(const std::string& path) {
   // A log may begin with what others had to say.
   constexpr std::size_t kSearched = 1000;
+  // Callers read the file again, and would judge only what is left in a pipe.
+  if (std::error_code error; std::filesystem::is_other(path, error)) {
+    return absl::InvalidArgumentError(
+        fmt::format("{} is a pipe or device; save the history to a file", path));
+  }
   CAIRN_ASSIGN_OR_RETURN(LineReader reader, LineReader::Open(path));
   absl::Status strange;
   while (reader.Next() && reader.number() <= kSearched) {
@@ -31,7 +38,8 @@ absl::StatusOr<Form> FormOf(const std::string& path) {
     const std::size_t begin = line.find_first_not_of(" \t,");
     if (begin == std::string_view::npos) continue;
     line.remove_prefix(begin);
-    if (line.find(kLogger) != std::string_view::npos && line[0] != '{') return Form::kJepsenLog;
+    if (line.find(kLogger) != std::string_view::npos && line[0] != '{' && line[0] != ';')
+      return Form::kJepsenLog;
     if (!strange.ok()) continue;
     if (line[0] == '{') {
       const std::size_t inside = line.find_first_not_of(" \t", 1);
@@ -39,7 +47,7 @@ absl::StatusOr<Form> FormOf(const std::string& path) {
     }
     if (line[0] == '[' || line[0] == '(' || line[0] == ';' || line[0] == '#') return Form::kJepsenEdn;
     if (IsEvent(line)) return Form::kJepsenLog;
-    strange = reader.ErrorHere("this is no history: neither JSON lines, nor a log of Jepsen's, nor EDN");
+    strange = reader.ErrorHere("unknown history format: expected JSON lines, a Jepsen log or EDN");
   }
   CAIRN_RETURN_IF_ERROR(reader.status());
   CAIRN_RETURN_IF_ERROR(strange);

@@ -2,42 +2,36 @@
 
 #include <fmt/format.h>
 
-#include <cerrno>
-#include <fstream>
 #include <utility>
 
-#include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {
-namespace {
 
-absl::Status AtLine(const absl::Status& status, const std::string& path, std::size_t number) {
-  return Annotate(status, fmt::format("{}, line {}", path, number));
+absl::StatusOr<Header> ReadHeader(LineReader& reader) {
+  if (!reader.Next()) {
+    CAIRN_RETURN_IF_ERROR(reader.status());
+    return absl::InvalidArgumentError(fmt::format("{} is empty", reader.path()));
+  }
+  absl::StatusOr<Header> header = ParseHeader(reader.line());
+  if (!header.ok()) return reader.ErrorHere(MessageOf(header.status()));
+  return header;
 }
 
-}  // namespace
-
 absl::StatusOr<History> ReadHistory(const std::string& path) {
-  std::ifstream file(path);
-  if (!file) return absl::NotFoundError(fmt::format("cannot read {}: {}", path, ErrnoText(errno)));
+  CAIRN_ASSIGN_OR_RETURN(LineReader reader, LineReader::Open(path));
   History history;
-  std::string line;
-  for (std::size_t number = 1; std::getline(file, line); ++number) {
-    if (number == 1) {
-      absl::StatusOr<Header> header = ParseHeader(line);
-      if (!header.ok()) return AtLine(header.status(), path, number);
-      history.header = *std::move(header);
-      continue;
+  CAIRN_ASSIGN_OR_RETURN(history.header, ReadHeader(reader));
+  if (history.header.workload.empty()) return reader.ErrorHere("the header names no workload");
+  while (reader.Next()) {
+    absl::StatusOr<Operation> operation = ParseOperation(reader.line());
+    if (!operation.ok()) return reader.ErrorHere(MessageOf(operation.status()));
+    if (history.header.workload == "mixed" && !operation->fields["workload"].is_string()) {
+      return reader.ErrorHere("an operation of a mixed history needs a \"workload\" name");
     }
-    absl::StatusOr<Operation> operation = ParseOperation(line);
-    if (!operation.ok()) return AtLine(operation.status(), path, number);
     history.operations.push_back(*std::move(operation));
   }
-  if (file.bad()) return absl::DataLossError(fmt::format("cannot read {} to its end", path));
-  if (history.header.workload.empty()) {
-    return absl::InvalidArgumentError(fmt::format("{} names no workload in its first line", path));
-  }
+  CAIRN_RETURN_IF_ERROR(reader.status());
   return history;
 }
 

@@ -17,7 +17,7 @@ absl::StatusOr<std::uint32_t> ProcessOf(const std::string& text) {
   const char* const end = text.data() + text.size();
   const auto [rest, error] = std::from_chars(text.data(), end, process);
   if (error == std::errc() && rest == end) return process;
-  return absl::InvalidArgumentError(fmt::format("\"{}\" is no process", text));
+  return absl::InvalidArgumentError(fmt::format("\"{}\" is not a process number", text));
 }
 
 absl::StatusOr<Outcome> OutcomeOf(const std::string& type) {
@@ -45,7 +45,8 @@ absl::StatusOr<std::optional<JepsenCall>> JepsenCalls::Add(JepsenEvent event) {
   const auto waiting = open_.find(process);
   if (event.type == "invoke") {
     if (waiting != open_.end()) {
-      return absl::InvalidArgumentError(fmt::format("process {} calls while it still waits", process));
+      return absl::InvalidArgumentError(
+          fmt::format("process {} invokes an operation while another is in flight", process));
     }
     open_[process] = {.process = process,
                       .start = time_,
@@ -60,11 +61,12 @@ absl::StatusOr<std::optional<JepsenCall>> JepsenCalls::Add(JepsenEvent event) {
     call = std::move(waiting->second);
     open_.erase(waiting);
   } else if (!shape_.only_answers()) {
-    return absl::InvalidArgumentError(fmt::format("process {} gets an answer, and asked nothing", process));
+    return absl::InvalidArgumentError(
+        fmt::format("process {} has a response without an invocation", process));
   }
   if (event.f != call.f) {
     return absl::InvalidArgumentError(
-        fmt::format("process {} gets the answer to \"{}\", and asked \"{}\"", process, event.f, call.f));
+        fmt::format("process {} has a response to \"{}\", but invoked \"{}\"", process, event.f, call.f));
   }
   // Where nobody says when he asked, all may have been at the same time.
   call.end = shape_.only_answers() ? shape_.answers() : time_;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
 #include <charconv>
 #include <utility>
 
@@ -39,16 +40,38 @@ std::string WithoutColon(std::string_view keyword) {
   return std::string(keyword.starts_with(':') ? keyword.substr(1) : keyword);
 }
 
+// Whether `text` has a process number, a type and a keyword, whatever separates them: "3;:ok;:read".
+bool ContainsEvent(std::string_view text) {
+  const auto is_token = [](unsigned char c) { return std::isalnum(c) != 0 || c == ':'; };
+  for (const std::string_view type : {":invoke", ":ok", ":fail"}) {
+    const std::size_t at = text.find(type);
+    if (at == std::string_view::npos) continue;
+    const std::string_view before = text.substr(0, at);
+    const std::string_view after = text.substr(at + type.size());
+    const auto last = std::find_if(before.rbegin(), before.rend(), is_token);
+    const auto* const next = std::ranges::find_if(after, is_token);
+    if (last != before.rend() && IsDigit(*last) && next != after.end() && *next == ':') return true;
+  }
+  return false;
+}
+
 absl::Status ReadLog(const std::string& path, absl::FunctionRef<absl::Status(JepsenEvent)> take) {
   CAIRN_ASSIGN_OR_RETURN(LineReader reader, LineReader::Open(path));
   while (reader.Next()) {
     std::string_view line = FromProcessOn(reader.line());
-    // The nemesis writes what it likes, and so do others.
-    if (line.empty() || !IsDigit(line[0])) continue;
+    if (reader.line().find('\0') != std::string_view::npos) {
+      return reader.ErrorHere("a NUL byte: the file is damaged, or a part of it is UTF-16");
+    }
     JepsenEvent event{.process = std::string(TakeWord(line)), .type = {}, .f = {}};
-    if (!line.starts_with(':')) continue;
+    if (event.process.empty() || !IsDigit(event.process[0]) || !line.starts_with(':')) {
+      // The nemesis and other loggers write free text. Skipping an event could hide a violation.
+      if (!ContainsEvent(reader.line())) continue;
+      return reader.ErrorHere(
+          "malformed event; expected process, type, f and value, separated by tabs or spaces");
+    }
     event.type = WithoutColon(TakeWord(line));
     event.f = WithoutColon(TakeWord(line));
+    if (ContainsEvent(line)) return reader.ErrorHere("several events on one line");
     EdnReader edn(line);
     if (!edn.Next(event.value)) {
       return reader.ErrorHere(edn.error().empty() ? "there is no value" : edn.error());
@@ -69,7 +92,8 @@ absl::StatusOr<JepsenEvent> EventOf(const EdnValue& item) {
                        .value = item.items[3]};
   }
   if (item.kind != EdnValue::Kind::kMap) {
-    return absl::InvalidArgumentError("this is no operation: {:process 3, :type :ok, :f :write, :value 4}");
+    return absl::InvalidArgumentError(
+        "expected an operation such as {:process 3, :type :ok, :f :write, :value 4}");
   }
   const auto text = [&item](std::string_view name) {
     const EdnValue* const value = item.Find(name);
@@ -96,21 +120,31 @@ bool BeginsWithTuple(std::string_view text) {
 
 absl::Status ReadEdn(const std::string& path, absl::FunctionRef<absl::Status(JepsenEvent)> take) {
   CAIRN_ASSIGN_OR_RETURN(const std::string text, ReadWhole(path));
+  if (const std::size_t first = text.find_first_not_of("[{ \t\n");
+      first != std::string::npos && text[first] == '"') {
+    return absl::InvalidArgumentError(
+        fmt::format("{} is indented JSON or a JSON array; a history has one object per line (jq -c)", path));
+  }
   EdnReader reader(text);
   const auto error_here = [&](std::string_view reason) {
     return absl::InvalidArgumentError(fmt::format("{}, line {}: {}", path, reader.line(), reason));
   };
-  if (!BeginsWithTuple(text)) reader.EnterList();
+  bool has_content = !BeginsWithTuple(text) && reader.EnterList();
   EdnValue item;
   while (reader.Next(item)) {
+    has_content = true;
     absl::StatusOr<JepsenEvent> event = EventOf(item);
     if (!event.ok()) return error_here(MessageOf(event.status()));
     // The nemesis, and whoever else has a name instead of a number, asks the store nothing.
-    if (!event->process.empty() && !IsDigit(event->process[0])) continue;
+    if (!event->process.empty() && !IsDigit(event->process[0])) {
+      if (event->type != "ok" || event->process == "nemesis") continue;
+      return error_here(fmt::format("process \"{}\" is not an integer", event->process));
+    }
     const absl::Status taken = take(*std::move(event));
     if (!taken.ok()) return error_here(MessageOf(taken));
   }
-  return reader.error().empty() ? absl::OkStatus() : error_here(reader.error());
+  if (!reader.error().empty()) return error_here(reader.error());
+  return has_content ? absl::OkStatus() : error_here("the file contains only comments");
 }
 
 }  // namespace

@@ -46,7 +46,8 @@ std::int32_t VersionIn(const EdnValue& value, JepsenModel model) {
 absl::StatusOr<KeyOperation> AskedBy(const JepsenCall& call, JepsenModel model, Texts& texts) {
   const EdnValue& asked = WithoutVersion(call.asked, model);
   const std::optional<KeyCall> kind = CallOfFunction(call.f);
-  if (!kind.has_value()) return absl::InvalidArgumentError(fmt::format("\"{}\" is no known call", call.f));
+  if (!kind.has_value())
+    return absl::InvalidArgumentError(fmt::format("\"{}\" is not a known operation", call.f));
   KeyOperation operation{
       .start = call.start, .process = call.process, .key = texts.IdOf(call.key), .call = *kind};
   if (model == JepsenModel::kMutex) {

@@ -100,7 +100,7 @@ absl::Status JepsenRecords::AddTransaction(const JepsenCall& call, Json& fields)
   for (const EdnValue& op : (answered ? call.answered : call.asked).items) {
     if (op.kind != Kind::kList || op.items.size() != 3) {
       return absl::InvalidArgumentError(
-          fmt::format("{} is no part of a transaction: [:r key value]", ToEdn(op)));
+          fmt::format("{} is not a transaction step: [:r key value]", ToEdn(op)));
     }
     const std::string& f = op.items[0].text;
     const EdnValue& value = op.items[2];
@@ -112,7 +112,7 @@ absl::Status JepsenRecords::AddTransaction(const JepsenCall& call, Json& fields)
     } else if (f == "w" || f == "write") {
       ops.push_back({"write", key, TextOrNull(value)});
     } else if (f != "r" && f != "read") {
-      return absl::InvalidArgumentError(fmt::format("\"{}\" is no known part of a transaction", f));
+      return absl::InvalidArgumentError(fmt::format("\"{}\" is not a known transaction step", f));
     } else if (model_ == JepsenModel::kListAppend) {
       CAIRN_ASSIGN_OR_RETURN(const Json list, IntegersOf(value));
       ops.push_back({"read", key, answered ? list : Json()});

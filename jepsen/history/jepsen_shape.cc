@@ -84,7 +84,7 @@ absl::StatusOr<JepsenModel> JepsenShape::model() const {
   if (only({"txn r", "txn append"})) return JepsenModel::kListAppend;
   if (only({"txn read", "txn write"})) return JepsenModel::kCasRegisterTxns;
   return absl::InvalidArgumentError(
-      fmt::format("nothing here judges a history of {}; what is known are registers (read, write, cas, "
+      fmt::format("no model fits a history of {}; supported are registers (read, write, cas, "
                   "delete), texts (get, put, append), a mutex (acquire, release), sets (add, read), a bank "
                   "(transfer, read), queues (enqueue, "
                   "dequeue, drain) and transactions (txn) of [:r :w] or [:r :append]",

@@ -32,12 +32,12 @@ bool JsonFields::Next() {
   SkipSpace();
   if (!begun_) {
     begun_ = true;
-    if (!Take('{')) return Fail("this is no JSON object");
+    if (!Take('{')) return Fail("expected a JSON object");
     SkipSpace();
     if (Take('}')) return AtEnd();
   } else {
     if (Take('}')) return AtEnd();
-    if (!Take(',')) return Fail("it ends in the middle, or a comma is missing");
+    if (!Take(',')) return Fail("the object is truncated, or a comma is missing");
     SkipSpace();
   }
   if (!TakeString(name_, name_unescaped_)) return Fail("the name of a field is missing or broken");

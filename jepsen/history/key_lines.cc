@@ -5,6 +5,7 @@
 #include <limits>
 #include <utility>
 
+#include "jepsen/history/history_reader.h"
 #include "jepsen/history/json_fields.h"
 #include "jepsen/history/line_reader.h"
 #include "raft/base/status.h"
@@ -114,14 +115,12 @@ std::string_view WrongWith(const Line& line) {
   if (writes && line.value.value_or(kNoText) == kNoText) return "it writes no \"value\"";
   if (line.call == KeyCall::kCas && !line.from.has_value()) return "a cas has no \"from\"";
   if (*line.outcome != Outcome::kOk) return "";
-  if (!line.end.has_value()) return "it was answered, and has no \"end\"";
+  if (!line.end.has_value()) return "a completed operation has no \"end\"";
   if (line.end == KeyOperation::kNever) return "\"end\" is too large";
-  if (line.call == KeyCall::kGet && !line.value.has_value())
-    return "a get was answered, and has no \"value\"";
-  if (line.call == KeyCall::kCas && !line.applied.has_value())
-    return "a cas was answered without \"swapped\"";
+  if (line.call == KeyCall::kGet && !line.value.has_value()) return "a completed get has no \"value\"";
+  if (line.call == KeyCall::kCas && !line.applied.has_value()) return "a completed cas has no \"swapped\"";
   if (line.call == KeyCall::kDelete && !line.applied.has_value()) {
-    return "a delete was answered without \"deleted\"";
+    return "a completed delete has no \"deleted\"";
   }
   return "";
 }
@@ -133,10 +132,13 @@ absl::StatusOr<std::optional<KeyOperation>> ParseKeyOperation(std::string_view t
   JsonFields fields(text);
   while (fields.Next()) {
     if (!Take(fields, texts, line)) {
-      return absl::InvalidArgumentError(fmt::format("\"{}\" has a value that it cannot have", fields.name()));
+      return absl::InvalidArgumentError(fmt::format("\"{}\" has an invalid value", fields.name()));
     }
   }
   if (!fields.error().empty()) return absl::InvalidArgumentError(std::string(fields.error()));
+  if (line.nemesis && line.call.has_value()) {
+    return absl::InvalidArgumentError("\"process\" is a string; a client's process must be an integer");
+  }
   if (line.nemesis) return std::nullopt;
   if (const std::string_view wrong = WrongWith(line); !wrong.empty()) {
     return absl::InvalidArgumentError(std::string(wrong));
@@ -161,12 +163,7 @@ absl::StatusOr<std::optional<KeyOperation>> ParseKeyOperation(std::string_view t
 
 absl::StatusOr<KeyHistory> ReadKeyLines(const std::string& path) {
   CAIRN_ASSIGN_OR_RETURN(LineReader reader, LineReader::Open(path));
-  if (!reader.Next()) {
-    CAIRN_RETURN_IF_ERROR(reader.status());
-    return absl::InvalidArgumentError(fmt::format("{} is empty", path));
-  }
-  const absl::StatusOr<Header> header = ParseHeader(reader.line());
-  if (!header.ok()) return reader.ErrorHere(MessageOf(header.status()));
+  CAIRN_RETURN_IF_ERROR(ReadHeader(reader).status());
   KeyHistory history;
   while (reader.Next()) {
     const absl::StatusOr<std::optional<KeyOperation>> operation =

@@ -15,7 +15,20 @@
 namespace cairn::jepsen {
 namespace {
 
-constexpr std::size_t kPieceBytes = 1 << 20;
+constexpr std::size_t kPieceBytes = 1 << 16;
+
+// Why a file that starts with `head` cannot be read as text; empty if it can.
+std::string_view EncodingProblem(std::string_view head) {
+  if (head.starts_with("\x1F\x8B") || head.starts_with("PK\x03\x04") ||
+      head.starts_with("\x28\xB5\x2F\xFD")) {
+    return "is compressed; unpack it first";
+  }
+  if (head.starts_with("\xFF\xFE") || head.starts_with("\xFE\xFF") ||
+      head.substr(0, 4).find('\0') != std::string_view::npos) {
+    return "is UTF-16, UTF-32 or binary; save it as UTF-8 (iconv -f UTF-16 -t UTF-8)";
+  }
+  return "";
+}
 
 }  // namespace
 
@@ -33,6 +46,18 @@ LineReader::~LineReader() {
 }
 
 bool LineReader::Next() {
+  constexpr std::string_view kBlank = " \t\f\x1A";  // DOS tools end a file with Ctrl-Z.
+  while (NextVerbatim()) {
+    const std::size_t first = line_.find_first_not_of(kBlank);
+    if (first == std::string_view::npos) continue;
+    line_ = line_.substr(first, line_.find_last_not_of(kBlank) - first + 1);
+    return true;
+  }
+  return false;
+}
+
+bool LineReader::NextVerbatim() {
+  if (!status_.ok()) return false;
   std::size_t searched = 0;
   while (true) {
     const char* const begin = piece_.data() + at_;
@@ -50,7 +75,8 @@ bool LineReader::Next() {
     at_ = have_;
     break;
   }
-  if (line_.ends_with('\r')) line_.remove_suffix(1);
+  // On any line, since files get concatenated.
+  while (line_.starts_with("\xEF\xBB\xBF")) line_.remove_prefix(3);
   ++number_;
   return true;
 }
@@ -66,8 +92,22 @@ bool LineReader::Refill() {
   } while (count < 0 && errno == EINTR);
   if (count < 0) status_ = absl::UnavailableError(fmt::format("cannot read {}: {}", path_, ErrnoText(errno)));
   if (count <= 0) return false;
-  have_ += static_cast<std::size_t>(count);
-  return true;
+  Accept(static_cast<std::size_t>(count));
+  const std::string_view problem = number_ == 0 ? EncodingProblem({piece_.data(), have_}) : "";
+  if (!problem.empty()) status_ = absl::InvalidArgumentError(fmt::format("{} {}", path_, problem));
+  return problem.empty();
+}
+
+void LineReader::Accept(std::size_t count) {
+  const std::string_view fresh(piece_.data() + have_, count);
+  if (!after_cr_ && fresh.find('\r') == std::string_view::npos) {
+    have_ += count;
+    return;
+  }
+  for (const char c : fresh) {
+    if (c != '\n' || !after_cr_) piece_[have_++] = c == '\r' ? '\n' : c;
+    after_cr_ = c == '\r';
+  }
 }
 
 absl::Status LineReader::ErrorHere(std::string_view reason) const {
@@ -77,7 +117,7 @@ absl::Status LineReader::ErrorHere(std::string_view reason) const {
 absl::StatusOr<std::string> ReadWhole(const std::string& path) {
   CAIRN_ASSIGN_OR_RETURN(LineReader reader, LineReader::Open(path));
   std::string whole;
-  while (reader.Next()) {
+  while (reader.NextVerbatim()) {
     if (reader.number() > 1) whole += '\n';
     whole += reader.line();
   }

@@ -34,7 +34,7 @@ std::string_view Name(Outcome outcome) {
 
 absl::StatusOr<Json> ParseObject(std::string_view line) {
   Json json = Json::parse(line, nullptr, /*allow_exceptions=*/false);
-  if (!json.is_object()) return absl::InvalidArgumentError("this is no JSON object");
+  if (!json.is_object()) return absl::InvalidArgumentError("expected a JSON object");
   return json;
 }
 
@@ -153,7 +153,7 @@ absl::StatusOr<Operation> ParseOperation(std::string_view line) {
         fmt::format("it ends at {}, before it starts at {}", *operation.end, operation.start));
   }
   if (operation.outcome == Outcome::kOk && !operation.end.has_value()) {
-    return absl::InvalidArgumentError("it was answered, and has no end");
+    return absl::InvalidArgumentError("a completed operation has no end");
   }
   operation.fields = std::move(json);
   return operation;

@@ -20,7 +20,7 @@ class BitFlips final : public Nemesis {
     if (!where.ok()) return where.status();
     node.set_may_end(true);
     CAIRN_RETURN_IF_ERROR(cluster.Start(node_));
-    return StrikeAt({node_}, fmt::format("has other bits in {}", *where));
+    return StrikeAt({node_}, fmt::format("has flipped bits in {}", *where));
   }
 
   absl::Status End(Cluster& cluster) override {

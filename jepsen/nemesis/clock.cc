@@ -35,7 +35,7 @@ class ClockDrift final : public Nemesis {
     const auto pace = static_cast<int>(rng.Chance(1, 2) ? rng.Between(300, 950) : rng.Between(1050, 3000));
     cluster.clock_gain().Begin(pace, std::chrono::steady_clock::now());
     CAIRN_RETURN_IF_ERROR(cluster.node(node_).clock().SetPace(pace));
-    return StrikeAt({node_}, fmt::format("runs at {} per mille of the true pace", pace));
+    return StrikeAt({node_}, fmt::format("runs at {} per mille of real time", pace));
   }
   absl::Status End(Cluster& cluster) override {
     const absl::Status set = cluster.node(node_).clock().SetPace(kTrue);

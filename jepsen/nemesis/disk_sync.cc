@@ -32,7 +32,7 @@ class StalledSync final : public Nemesis {
   absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
     cluster.node(node_).gate().Close();
-    return StrikeAt({node_}, "no sync returns");
+    return StrikeAt({node_}, "fsync hangs");
   }
   absl::Status End(Cluster& cluster) override {
     cluster.node(node_).gate().Open();

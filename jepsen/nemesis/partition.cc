@@ -52,8 +52,7 @@ Strike OneWay(Cluster& cluster, Rng& rng) {
       Cut(cluster, node, other);
     }
   }
-  return {.node = node,
-          .detail = fmt::format("n{} {}", node + 1, deaf ? "hears nobody" : "is heard by nobody")};
+  return {.node = node, .detail = fmt::format("n{} {}", node + 1, deaf ? "cannot receive" : "cannot send")};
 }
 
 // Two halves that do not see each other, and one node that sees both.
@@ -63,7 +62,7 @@ Strike Bridge(Cluster& cluster, Rng& rng) {
   for (std::size_t a = 0; a < middle; ++a) {
     for (std::size_t b = middle + 1; b < nodes.size(); ++b) CutBothWays(cluster, nodes[a], nodes[b]);
   }
-  return Several(fmt::format("n{} sees all, the others half", nodes[middle] + 1));
+  return Several(fmt::format("n{} bridges the two sides", nodes[middle] + 1));
 }
 
 // Everybody sees a majority, and everybody another one: of five nodes, the neighbours in a ring.

@@ -8,15 +8,11 @@ const std::vector<NemesisKind>& NemesisKinds() {
   static const auto& kinds = *new std::vector<NemesisKind>{
       {"kill", "SIGKILL to one, several or all", kProcess, {}, MakeKill},
       {"pause", "SIGSTOP, and SIGCONT later", kProcess, {}, MakePause},
-      {"restart", "SIGTERM: an orderly end", kProcess, {}, MakeRestart},
-      {"power-loss", "killed; of what was not synced, any part is lost", kProcess, {}, MakePowerLoss},
+      {"restart", "SIGTERM: graceful shutdown", kProcess, {}, MakeRestart},
+      {"power-loss", "SIGKILL, and loss of random unsynced sectors", kProcess, {}, MakePowerLoss},
 
-      {"partition-halves",
-       "two sides that do not see each other",
-       kNetwork,
-       {kThreeNodes},
-       MakePartitionHalves},
-      {"partition-leader", "the leader alone", kNetwork, {kThreeNodes}, MakePartitionLeader},
+      {"partition-halves", "a partition into two sides", kNetwork, {kThreeNodes}, MakePartitionHalves},
+      {"partition-leader", "the leader is isolated", kNetwork, {kThreeNodes}, MakePartitionLeader},
       {"partition-one-way",
        "one node cannot receive, or cannot send",
        kNetwork,
@@ -28,7 +24,7 @@ const std::vector<NemesisKind>& NemesisKinds() {
        {kThreeNodes},
        MakePartitionBridge},
       {"partition-ring", "each node reaches a different majority", kNetwork, {kFiveNodes}, MakePartitionRing},
-      {"slow-links", "5 to 300 ms for each way", kNetwork, {kThreeNodes, kProxies}, MakeSlowLinks},
+      {"slow-links", "5 to 300 ms of latency each way", kNetwork, {kThreeNodes, kProxies}, MakeSlowLinks},
       {"lossy-links", "up to a tenth of the packets lost", kNetwork, {kThreeNodes, kProxies}, MakeLossyLinks},
       {"narrow-links", "20 to 500 kB/s", kNetwork, {kThreeNodes, kProxies}, MakeNarrowLinks},
 
@@ -44,7 +40,7 @@ const std::vector<NemesisKind>& NemesisKinds() {
        {kCairn},
        MakeClockDrift},
 
-      {"transfer", "leadership is handed over", kProcess, {kThreeNodes}, MakeTransfer},
+      {"transfer", "leadership transfer", kProcess, {kThreeNodes}, MakeTransfer},
       {"bit-flips",
        "bits change in the files of a stopped node",
        kAlone,

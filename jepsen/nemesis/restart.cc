@@ -14,14 +14,14 @@ class Restart final : public Nemesis {
   absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
     Node& node = cluster.node(node_);
-    if (!node.running()) return StrikeAt({}, "nobody to stop");
+    if (!node.running()) return StrikeAt({}, "no node to stop");
     const bool can = node.disk_works();
     const ProcessEnd end = node.Stop(kRestartPatience);
     if (!end.orderly() && can) {
-      return absl::InternalError(fmt::format("n{} was asked to end and {} (it had {} ms)", node_ + 1,
-                                             end.words(), kRestartPatience.count()));
+      return absl::InternalError(fmt::format("n{} got SIGTERM and {} (timeout {} ms)", node_ + 1, end.words(),
+                                             kRestartPatience.count()));
     }
-    return StrikeAt({node_}, "stopped in order");
+    return StrikeAt({node_}, "stopped gracefully");
   }
 
   absl::Status End(Cluster& cluster) override { return cluster.Start(node_); }

@@ -17,8 +17,9 @@ class Transfer final : public Nemesis {
     const bool moved =
         member.ok() && cluster.client().maintenance().MoveLeader(*leader, member->header().member_id()).ok();
     return Strike{.node = *leader,
-                  .detail = fmt::format("n{} {} n{}", *leader + 1,
-                                        moved ? "handed over to" : "could not hand over to", to + 1)};
+                  .detail = fmt::format(
+                      "n{} {} n{}", *leader + 1,
+                      moved ? "transferred leadership to" : "could not transfer leadership to", to + 1)};
   }
   absl::Status End(Cluster& /*cluster*/) override { return absl::OkStatus(); }
 };

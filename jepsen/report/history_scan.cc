@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "jepsen/history/history_reader.h"
 #include "jepsen/history/json_fields.h"
 #include "jepsen/history/line_reader.h"
 #include "raft/base/status.h"
@@ -25,7 +26,7 @@ bool ReadGlance(std::string_view line, Glance& glance) {
     if (name == "f") glance.f = fields.text();
     if (name == "error") glance.error = fields.text();
     if (name != "outcome") continue;
-    has_outcome = true;
+    has_outcome = fields.text() == "ok" || fields.text() == "fail" || fields.text() == "unknown";
     glance.outcome = fields.text() == "ok"     ? Outcome::kOk
                      : fields.text() == "fail" ? Outcome::kFail
                                                : Outcome::kUnknown;
@@ -41,11 +42,7 @@ absl::StatusOr<Scan> ScanHistory(const std::filesystem::path& folder,
                                  absl::FunctionRef<void(const Glance&)> see) {
   CAIRN_ASSIGN_OR_RETURN(LineReader lines, LineReader::Open((folder / "history.jsonl").string()));
   Scan scan;
-  if (lines.Next()) {
-    const absl::StatusOr<Header> header = ParseHeader(lines.line());
-    if (!header.ok()) return lines.ErrorHere(MessageOf(header.status()));
-    scan.header = *header;
-  }
+  CAIRN_ASSIGN_OR_RETURN(scan.header, ReadHeader(lines));
   Glance glance;
   while (lines.Next()) {
     if (ReadGlance(lines.line(), glance)) {

@@ -38,7 +38,7 @@ function showWitnesses() {
     if (!check.witness) continue;
     const {reason, operations, blame, story, left_out: leftOut} = check.witness;
     const box = make("article", {class: "witness", "aria-label": `${check.name}: ${reason}`},
-      make("h2", {}, reason === run.headline ? `What breaks “${check.name}”` : reason),
+      make("h2", {}, reason === run.headline ? `Violation of “${check.name}”` : reason),
       make("ol", {}, ...story.map((words, i) =>
         make("li", {}, make("span", {class: "number-of"}, String(i + 1)), make("span", {}, words)))));
     find("#witnesses").append(box);
@@ -81,13 +81,13 @@ function showRecovery() {
   const axis = {low: 3, high: Math.ceil(Math.log10(longest))};
   const number = true;
   find("#recovery .wide").append(table(
-    [{name: "Fault"}, {name: "Times", number}, {name: "Next write", number}, {name: "At worst", number}, {name: "Longest gap", number},
+    [{name: "Fault"}, {name: "Count", number}, {name: "Next write", number}, {name: "At worst", number}, {name: "Longest gap", number},
       {name: "At worst", number}, {name: dotsAxis(axis), wide: true}],
     run.recovery.map(({fault, times, next, gap}) => [fault, count(times), duration(next.median), duration(next.worst),
       duration(gap.median), duration(gap.worst), dots(run.faults.filter((each) => each.fault === fault).map((each) => each.gap), axis)])));
   find("#recovery").append(make("details", {}, make("summary", {}, `Each of the ${count(run.faults.length)} faults`),
     make("div", {class: "wide"}, table(
-      [{name: "Fault"}, {name: "From", number}, {name: "For", number}, {name: "Next write", number}, {name: "Longest gap", number}],
+      [{name: "Fault"}, {name: "Start", number}, {name: "Duration", number}, {name: "Next write", number}, {name: "Longest gap", number}],
       run.faults.map((fault) => [nameOfFault(fault), clock(fault.start), duration(fault.end - fault.start), duration(fault.next),
         duration(fault.gap)])))));
 }
@@ -103,7 +103,7 @@ function showOperations() {
 
 function showErrors() {
   find("#errors .wide").append(run.errors.length === 0 ? make("p", {class: "note"}, "None.") : table(
-    [{name: "What it said"}, {name: "Times", number: true}, {name: "First at", number: true}],
+    [{name: "Message"}, {name: "Count", number: true}, {name: "First at", number: true}],
     run.errors.map(({text, times, first}) => [text, count(times), first === null ? "" : clock(first)])));
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "jepsen/history/printable.h"
 #include "jepsen/report/figures.h"
 #include "jepsen/report/words.h"
 
@@ -170,26 +171,34 @@ OrderedJson Facts(const RunReport& report) {
   }
   add("Logs", logs);
   if (report.scan.unreadable > 0) {
-    add("Not counted", Count(report.scan.unreadable) + " lines of history.jsonl that are no operation");
+    add("Not counted", Count(report.scan.unreadable) + " lines of history.jsonl that are malformed");
   }
   return facts;
+}
+
+void EscapeControls(nlohmann::ordered_json& data) {
+  if (data.is_string()) data = Printable(data.get<std::string>());
+  if (!data.is_structured()) return;
+  for (nlohmann::ordered_json& part : data) EscapeControls(part);
 }
 
 }  // namespace
 
 nlohmann::ordered_json PageData(const RunReport& report) {
-  return {{"verdict", Name(report.ruling.judgement)},
-          {"headline", Headline(report)},
-          {"ran", WhatRan(report)},
-          {"command", report.ruling.command},
-          {"facts", Facts(report)},
-          {"checks", ChecksData(report.ruling.checks)},
-          {"last", Micros(report.length)},
-          {"levels", Levels(report.slices)},
-          {"faults", FaultsData(report)},
-          {"recovery", RecoveryData(report)},
-          {"operations", OperationsData(report)},
-          {"errors", ErrorsData(report.errors)}};
+  nlohmann::ordered_json data = {{"verdict", Name(report.ruling.judgement)},
+                                 {"headline", Headline(report)},
+                                 {"ran", WhatRan(report)},
+                                 {"command", report.ruling.command},
+                                 {"facts", Facts(report)},
+                                 {"checks", ChecksData(report.ruling.checks)},
+                                 {"last", Micros(report.length)},
+                                 {"levels", Levels(report.slices)},
+                                 {"faults", FaultsData(report)},
+                                 {"recovery", RecoveryData(report)},
+                                 {"operations", OperationsData(report)},
+                                 {"errors", ErrorsData(report.errors)}};
+  EscapeControls(data);
+  return data;
 }
 
 }  // namespace cairn::jepsen::report

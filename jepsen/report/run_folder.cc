@@ -3,11 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <fstream>
-#include <iterator>
 #include <nlohmann/json.hpp>
 #include <system_error>
 
+#include "jepsen/history/line_reader.h"
 #include "jepsen/report/figures.h"
 #include "jepsen/report/loose_fields.h"
 #include "raft/base/status.h"
@@ -30,7 +29,7 @@ absl::StatusOr<Judgement> ParseJudgement(const Json& json) {
 }
 
 absl::StatusOr<Check> ParseCheck(const Json& json) {
-  if (!json.is_object()) return absl::InvalidArgumentError("it is no JSON object");
+  if (!json.is_object()) return absl::InvalidArgumentError("expected a JSON object");
   Check check;
   check.name = TextOf(json, "name");
   check.reason = Shortened(TextOf(json, "reason"), kLongestReason);
@@ -44,7 +43,7 @@ absl::StatusOr<Check> ParseCheck(const Json& json) {
 }
 
 absl::StatusOr<Ruling> ParseRuling(const Json& json) {
-  if (!json.is_object()) return absl::InvalidArgumentError("this is no JSON object");
+  if (!json.is_object()) return absl::InvalidArgumentError("expected a JSON object");
   Ruling ruling;
   CAIRN_ASSIGN_OR_RETURN(ruling.judgement, ParseJudgement(json));
   ruling.command = TextOf(json, "command");
@@ -61,9 +60,9 @@ absl::StatusOr<Ruling> ParseRuling(const Json& json) {
   return ruling;
 }
 
-absl::StatusOr<Fault> ParseFault(const std::string& line) {
+absl::StatusOr<Fault> ParseFault(std::string_view line) {
   const Json json = Json::parse(line, nullptr, /*allow_exceptions=*/false);
-  if (!json.is_object()) return absl::InvalidArgumentError("this is no JSON object");
+  if (!json.is_object()) return absl::InvalidArgumentError("expected a JSON object");
   Fault fault;
   fault.name = TextOf(json, "fault");
   fault.node = IntegerOf(json, "node");
@@ -82,29 +81,30 @@ absl::StatusOr<Fault> ParseFault(const std::string& line) {
 
 absl::StatusOr<Ruling> ReadRuling(const std::filesystem::path& folder) {
   const std::filesystem::path path = folder / "verdict.json";
-  std::ifstream file(path);
-  if (!file) {
+  const absl::StatusOr<std::string> text = ReadWhole(path.string());
+  if (absl::IsNotFound(text.status())) {
     Ruling ruling;
     ruling.checks.push_back(
         {.name = "finished", .reason = "the run has no verdict: it was cut short", .witness = {}});
     return ruling;
   }
-  const std::string text{std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
-  absl::StatusOr<Ruling> ruling = ParseRuling(Json::parse(text, nullptr, /*allow_exceptions=*/false));
+  CAIRN_RETURN_IF_ERROR(text.status());
+  absl::StatusOr<Ruling> ruling = ParseRuling(Json::parse(*text, nullptr, /*allow_exceptions=*/false));
   if (!ruling.ok()) return Annotate(ruling.status(), path.string());
   return ruling;
 }
 
 absl::StatusOr<std::vector<Fault>> ReadFaults(const std::filesystem::path& folder) {
   const std::filesystem::path path = folder / "faults.jsonl";
-  std::ifstream file(path);
+  absl::StatusOr<LineReader> lines = LineReader::Open(path.string());
   std::vector<Fault> faults;
-  std::string line;
-  for (int number = 1; std::getline(file, line); ++number) {
-    absl::StatusOr<Fault> fault = ParseFault(line);
-    if (!fault.ok()) return Annotate(fault.status(), fmt::format("{}, line {}", path.string(), number));
+  if (!lines.ok()) return faults;
+  while (lines->Next()) {
+    absl::StatusOr<Fault> fault = ParseFault(lines->line());
+    if (!fault.ok()) return lines->ErrorHere(MessageOf(fault.status()));
     faults.push_back(*std::move(fault));
   }
+  CAIRN_RETURN_IF_ERROR(lines->status());
   std::stable_sort(faults.begin(), faults.end(),
                    [](const Fault& a, const Fault& b) { return a.start < b.start; });
   return faults;

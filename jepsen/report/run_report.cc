@@ -22,13 +22,14 @@ bool IsOneOf(std::string_view f, const std::array<std::string_view, kSize>& name
 
 // Some operations are not requests but what came of an earlier one. They have no latency that means anything.
 bool IsRequest(std::string_view f) {
-  constexpr std::array<std::string_view, 2> kEvents = {"watched", "waited"};
+  constexpr std::array<std::string_view, 3> kEvents = {"auth-event", "watched", "waited"};
   return !IsOneOf(f, kEvents);
 }
 
 // An answer to a read does not show that the cluster can commit.
 bool IsWrite(std::string_view f) {
-  constexpr std::array<std::string_view, 5> kReads = {"get", "read", "look", "renew", "watch"};
+  constexpr std::array<std::string_view, 8> kReads = {"auth-get", "auth-login", "get",   "list",
+                                                      "read",     "look",       "renew", "watch"};
   return IsRequest(f) && !IsOneOf(f, kReads);
 }
 

@@ -137,6 +137,9 @@ std::string Summary(const RunReport& report) {
   const bool passed = report.ruling.judgement == Judgement::kPass;
   page.Add(fmt::format("{}: {}", passed ? "PASS" : Loudly(report.ruling.judgement), Headline(report)), 6);
   page.Add(WhatRan(report));
+  if (report.scan.unreadable > 0) {
+    page.Add("Malformed lines of history.jsonl, not counted: " + Count(report.scan.unreadable));
+  }
   AddStories(page, report.ruling.checks, Headline(report));
   AddChecks(page, report.ruling.checks);
   AddOperations(page, report);
@@ -145,7 +148,7 @@ std::string Summary(const RunReport& report) {
   AddErrors(page, report);
   if (!report.ruling.command.empty()) {
     page.AddBlank();
-    page.Add("Repeat it");
+    page.Add("To reproduce");
     page.AddCommand(report.ruling.command);
   }
   return page.text();

@@ -2,22 +2,10 @@
 
 #include <algorithm>
 
+#include "jepsen/history/printable.h"
+
 namespace cairn::jepsen::report {
 namespace {
-
-// Both sets of control characters: below U+0020 with U+007F, and U+0080 to U+009F, which some terminals obey
-// as well.
-std::string WithoutControls(std::string_view text) {
-  std::string clean;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const auto byte = static_cast<unsigned char>(text[i]);
-    const bool second_set =
-        byte == 0xC2 && i + 1 < text.size() && static_cast<unsigned char>(text[i + 1]) < 0xA0;
-    if (second_set) ++i;
-    clean += byte < 0x20 || byte == 0x7F || second_set ? '?' : text[i];
-  }
-  return clean;
-}
 
 std::string Spaces(std::string_view text, std::size_t columns) {
   return std::string(columns - std::min(columns, Columns(text)), ' ');
@@ -31,7 +19,7 @@ void TextPage::AddCommand(std::string_view command) { AddLines("  " + std::strin
 
 void TextPage::AddLines(std::string_view text, std::size_t indent, std::string_view ending) {
   const std::size_t columns = kColumns - ending.size();
-  std::string rest = WithoutControls(text);
+  std::string rest = Printable(text);
   rest.resize(rest.find_last_not_of(' ') + 1);
   while (Columns(rest) > columns) {
     // The last space that fits, but none of the spaces that the line begins with.

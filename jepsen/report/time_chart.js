@@ -187,7 +187,7 @@ class TimeChart {
     const high = Math.max(low + 1, Math.ceil(Math.log10(values.reduce((a, b) => Math.max(a, b), 1e4))));
     const y = (micros) => bottom - ((Math.log10(Math.max(micros, 10 ** low)) - low) / (high - low)) * (bottom - top);
 
-    const panel = this.title(top, this.right < 560 ? "Latency" : "Latency of what succeeded", CURVES.map(([name, word]) =>
+    const panel = this.title(top, this.right < 560 ? "Latency" : "Latency of successful requests", CURVES.map(([name, word]) =>
       ({word, sample: make("path", {class: `curve ${name}`, d: "M0 -4H16"})})));
     for (let power = low; power <= high; ++power) panel.append(...this.gridLine(y(10 ** power), duration(10 ** power)));
     const curves = make("g", {"clip-path": "url(#in-view)"});

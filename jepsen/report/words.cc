@@ -97,7 +97,7 @@ std::vector<std::string> Story(const Witness& witness) {
     if (before != nullptr) {
       const std::optional<Nanoseconds> over = Over(*before);
       when = over.has_value() && *over <= operation.start
-                 ? fmt::format("begun {} after {} was over", Duration(operation.start - *over), story.size())
+                 ? fmt::format("begun {} after {} completed", Duration(operation.start - *over), story.size())
                  : fmt::format("begun while {} was in flight", story.size());
     }
     story.push_back(fmt::format("{} by process {}{}, {}, {}", Label(operation), operation.process,

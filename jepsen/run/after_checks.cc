@@ -62,7 +62,7 @@ absl::Status StopAll(Cluster& cluster) {
     if (!cluster.node(node).running()) continue;
     const ProcessEnd end = cluster.node(node).Stop(kStop);
     if (!end.orderly() && first.ok()) {
-      first = absl::InternalError(fmt::format("n{} was asked to end and {}", node + 1, end.words()));
+      first = absl::InternalError(fmt::format("n{} got SIGTERM and {}", node + 1, end.words()));
     }
   }
   return first;

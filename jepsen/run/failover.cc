@@ -53,10 +53,12 @@ absl::StatusOr<std::string> JudgeFailover(std::vector<double> times, const Failo
   std::string figures = fmt::format("median {:.0f} ms, p90 {:.0f} ms, max {:.0f} ms ({} times)", median,
                                     Percentile(times, 0.9), times.back(), times.size());
   if (options.max_median_ms && median > *options.max_median_ms) {
-    return absl::InternalError(fmt::format("{}; the median may be {:.0f}", figures, *options.max_median_ms));
+    return absl::InternalError(
+        fmt::format("{}; the limit for the median is {:.0f}", figures, *options.max_median_ms));
   }
   if (options.max_ms && times.back() > *options.max_ms) {
-    return absl::InternalError(fmt::format("{}; none may take longer than {:.0f}", figures, *options.max_ms));
+    return absl::InternalError(
+        fmt::format("{}; no failover may take longer than {:.0f}", figures, *options.max_ms));
   }
   return figures;
 }

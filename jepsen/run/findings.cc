@@ -80,7 +80,7 @@ absl::Status Findings::Write(const std::string& path, nlohmann::ordered_json abo
     about["checks"].push_back(std::move(entry));
   }
   std::ofstream file(path);
-  file << about.dump(1) << '\n';
+  file << about.dump(1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) << '\n';
   file.close();
   return file ? absl::OkStatus() : absl::UnavailableError("cannot write " + path);
 }

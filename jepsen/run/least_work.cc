@@ -10,8 +10,8 @@ namespace {
 
 std::string TooSlow(std::string_view of, double rate, double least) {
   if (rate >= least) return "";
-  return fmt::format("{:.1f} operations a second{} succeeded, and {:.1f} are needed to say anything", rate,
-                     of, least);
+  return fmt::format("{:.1f} operations a second{} succeeded, and {:.1f} are needed for a verdict", rate, of,
+                     least);
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "jepsen/cluster/blow.h"
+#include "kv/client/tls.h"
 
 namespace cairn::jepsen {
 
@@ -33,7 +34,11 @@ struct RunOptions {
   std::string server_flags;            // More of them, separated by spaces.
   std::vector<std::string> endpoints;  // A cluster that runs already, instead of one of our own.
   bool namespaces = false;             // A network namespace for each node, instead of proxies between them.
-  bool secure = false;                 // Mutual TLS on client and peer ports.
+  bool secure = false;                 // Mutual TLS on client and peer ports, and auth enabled.
+  // For `endpoints`.
+  kv::client::TlsOptions tls;
+  std::string user;
+  std::string password;
 
   std::chrono::seconds time{60};
   std::optional<FailoverOptions> failover;  // Instead of the time and the faults.

@@ -44,13 +44,14 @@ constexpr std::uint64_t kSmallDiskMib = 1024;
 absl::Status MakeFolder(const std::string& path) {
   std::error_code error;
   std::filesystem::create_directories(path, error);
-  return error ? absl::UnavailableError(fmt::format("cannot make {}: {}", path, error.message()))
+  return error ? absl::UnavailableError(fmt::format("cannot create {}: {}", path, error.message()))
                : absl::OkStatus();
 }
 
 class Torture {
  public:
-  explicit Torture(const RunOptions& options) : options_(options) {}
+  explicit Torture(const RunOptions& options)
+      : options_(options), channel_{.user = options.user, .password = options.password} {}
 
   // Everything that may fail because of who asked: nothing is tested yet.
   absl::Status Prepare();
@@ -62,6 +63,7 @@ class Torture {
  private:
   absl::StatusOr<std::unique_ptr<Cluster>> MakeCluster();
   void MakeNamespaces();
+  absl::Status EnableAuth();
   std::string PathOf(std::string_view name) const { return fmt::format("{}/{}", options_.folder, name); }
   void StartWorkloads();
   absl::Status Strike(Progress& progress);
@@ -71,6 +73,7 @@ class Torture {
   absl::Status Heal();
 
   const RunOptions options_;
+  kv::client::ChannelOptions channel_;
   const std::time_t started_ = std::time(nullptr);
   Selection nemeses_;
   std::vector<const WorkloadKind*> kinds_;
@@ -94,19 +97,23 @@ void Torture::MakeNamespaces() {
   if (made.ok()) {
     namespaces_ = *std::move(made);
   } else {
-    fmt::print(stderr, "proxies between the nodes, because: {}\n", MessageOf(made.status()));
+    fmt::print(stderr, "using proxies instead of namespaces: {}\n", MessageOf(made.status()));
   }
 }
 
 absl::StatusOr<std::unique_ptr<Cluster>> Torture::MakeCluster() {
   if (!options_.endpoints.empty()) {
     CAIRN_ASSIGN_OR_RETURN(nemeses_, SelectNemeses(options_, {}));
+    kv::client::TlsCredentials tls;
+    if (options_.tls != kv::client::TlsOptions()) {
+      CAIRN_ASSIGN_OR_RETURN(tls, kv::client::LoadTls(options_.tls));
+    }
     std::vector<kv::client::Endpoint> endpoints;
     for (const std::string& text : options_.endpoints) {
-      CAIRN_ASSIGN_OR_RETURN(kv::client::Endpoint endpoint, kv::client::ParseEndpoint(text));
+      CAIRN_ASSIGN_OR_RETURN(kv::client::Endpoint endpoint, kv::client::ParseEndpoint(text, tls));
       endpoints.push_back(std::move(endpoint));
     }
-    return Cluster::Join(std::move(endpoints));
+    return Cluster::Join(std::move(endpoints), channel_);
   }
   ClusterOptions cluster{
       .server = options_.server,
@@ -119,6 +126,7 @@ absl::StatusOr<std::unique_ptr<Cluster>> Torture::MakeCluster() {
   // A short log, so that a member which was away for some seconds needs a snapshot.
   if (options_.target == "cairn" && !cluster.bare)
     cluster.flags = {"--snapshot-count=500", "--snapshot-catchup-entries=100"};
+  if (options_.secure) cluster.flags.emplace_back("--bcrypt-cost=4");
   std::istringstream flags(options_.server_flags);
   for (std::string flag; flags >> flag;) cluster.flags.push_back(flag);
   if (options_.namespaces) MakeNamespaces();
@@ -139,8 +147,20 @@ absl::StatusOr<std::unique_ptr<Cluster>> Torture::MakeCluster() {
   return Cluster::Create(cluster);
 }
 
+// The workloads log in. The cluster's own client is root by its certificate, which needs no quorum.
+absl::Status Torture::EnableAuth() {
+  channel_.user = "root";
+  channel_.password = "torture";
+  kv::client::Auth& auth = cluster_->client().auth();
+  const kv::client::CallOptions options{.timeout = kStartUp};
+  CAIRN_RETURN_IF_ERROR(auth.UserAdd(channel_.user, channel_.password, options).status());
+  CAIRN_RETURN_IF_ERROR(auth.UserGrantRole(channel_.user, "root", options).status());
+  CAIRN_RETURN_IF_ERROR(auth.Enable(options).status());
+  return cluster_->WaitAllServing(kStartUp);
+}
+
 absl::Status Torture::Prepare() {
-  CAIRN_ASSIGN_OR_RETURN(kinds_, SelectWorkloads(options_.workloads));
+  CAIRN_ASSIGN_OR_RETURN(kinds_, SelectWorkloads(options_.workloads, options_.secure));
   CAIRN_RETURN_IF_ERROR(MakeFolder(PathOf("logs")));
   if (std::filesystem::exists(PathOf("history.jsonl"))) {
     return absl::FailedPreconditionError(options_.folder + " has a run in it already; name another folder");
@@ -153,7 +173,11 @@ absl::Status Torture::Prepare() {
                       .known_mistakes = KnownMistakesOf(options_.target)};
   CAIRN_ASSIGN_OR_RETURN(writer_, HistoryWriter::Create(PathOf("history.jsonl"), header));
   CAIRN_RETURN_IF_ERROR(cluster_->StartAll());
+  if (!options_.user.empty()) {
+    CAIRN_RETURN_IF_ERROR(Annotate(cluster_->client().cluster().MemberList().status(), "cannot log in"));
+  }
   CAIRN_RETURN_IF_ERROR(Annotate(cluster_->WaitAllServing(kStartUp), "the cluster does not start"));
+  if (options_.secure) CAIRN_RETURN_IF_ERROR(Annotate(EnableAuth(), "cannot enable auth"));
   CAIRN_ASSIGN_OR_RETURN(const kv::client::pb::StatusResponse status,
                          cluster_->client().maintenance().Status(0));
   version_ = status.version();
@@ -165,6 +189,7 @@ absl::Status Torture::Prepare() {
 
 void Torture::StartWorkloads() {
   Stage stage{.endpoints = cluster_->endpoints(),
+              .channel = channel_,
               .clients_per_node = options_.clients,
               .seed = options_.seed,
               .prefix = options_.endpoints.empty() ? "" : fmt::format("cairn-torture/{:x}/", started_),
@@ -239,9 +264,9 @@ void Torture::Play() {
   progress.Say("all faults are over; waiting for every node");
   const absl::Status healed = Heal();
   findings_.Add("heals", healed);
-  progress.Say("the clients finish");
+  progress.Say("stopping the clients");
   for (const std::unique_ptr<Workload>& workload : workloads_) workload->Stop();
-  progress.Say("reading what has to be there");
+  progress.Say("final reads");
   absl::Status read;
   for (std::size_t i = 0; i < workloads_.size() && healed.ok() && read.ok(); ++i)
     read = workloads_[i]->ReadAtEnd();

@@ -11,25 +11,25 @@ namespace {
 std::string Obstacle(const NemesisKind& kind, const RunOptions& options, const Abilities& abilities) {
   const bool ours = options.endpoints.empty();
   const std::size_t nodes = ours ? options.nodes : options.endpoints.size();
-  if (!ours && kind.name != "transfer") return "the nodes are not ours";
+  if (!ours && kind.name != "transfer") return "the cluster is external";
   for (const Need need : kind.needs) {
     switch (need) {
       case Need::kNothing:
         break;
       case Need::kThreeNodes:
-        if (nodes < 3) return "it takes three nodes";
+        if (nodes < 3) return "it needs three nodes";
         break;
       case Need::kFiveNodes:
-        if (nodes < 5) return "it takes five nodes";
+        if (nodes < 5) return "it needs five nodes";
         break;
       case Need::kCairn:
-        if (options.target != "cairn") return fmt::format("{} has no means for it", options.target);
+        if (options.target != "cairn") return fmt::format("{} does not support it", options.target);
         break;
       case Need::kSmallDisk:
-        if (!abilities.mounts) return "it takes the right to mount a small disk";
+        if (!abilities.mounts) return "it needs permission to mount a small disk";
         break;
       case Need::kProxies:
-        if (!abilities.has_proxies) return "cables between namespaces are whole or cut";
+        if (!abilities.has_proxies) return "links between namespaces are either up or down";
         break;
     }
   }
@@ -57,7 +57,8 @@ absl::StatusOr<Selection> SelectNemeses(const RunOptions& options, const Abiliti
       } else if (word != kind.name) {
         selection.notes.push_back(fmt::format("without {}: {}", kind.name, obstacle));
       } else {
-        return absl::InvalidArgumentError(fmt::format("--nemesis {} cannot be had: {}", kind.name, obstacle));
+        return absl::InvalidArgumentError(
+            fmt::format("--nemesis {} is not available: {}", kind.name, obstacle));
       }
     }
     if (!known)
@@ -66,12 +67,16 @@ absl::StatusOr<Selection> SelectNemeses(const RunOptions& options, const Abiliti
   return selection;
 }
 
-absl::StatusOr<std::vector<const WorkloadKind*>> SelectWorkloads(const std::vector<std::string>& names) {
+absl::StatusOr<std::vector<const WorkloadKind*>> SelectWorkloads(const std::vector<std::string>& names,
+                                                                 bool has_auth) {
   std::vector<const WorkloadKind*> selected;
   for (const WorkloadKind& kind : WorkloadKinds()) {
     const bool wanted = std::ranges::any_of(names, [&](const std::string& name) {
-      return (name == "mixed" && kind.in_mixed) || name == kind.name;
+      return (name == "mixed" && kind.in_mixed && (has_auth || !kind.needs_auth)) || name == kind.name;
     });
+    if (wanted && kind.needs_auth && !has_auth) {
+      return absl::InvalidArgumentError(fmt::format("--workload {} needs --secure", kind.name));
+    }
     if (wanted) selected.push_back(&kind);
   }
   for (const std::string& name : names) {

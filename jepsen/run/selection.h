@@ -28,6 +28,7 @@ struct Abilities {
 absl::StatusOr<Selection> SelectNemeses(const RunOptions& options, const Abilities& abilities);
 
 // "mixed" is all of them.
-absl::StatusOr<std::vector<const WorkloadKind*>> SelectWorkloads(const std::vector<std::string>& names);
+absl::StatusOr<std::vector<const WorkloadKind*>> SelectWorkloads(const std::vector<std::string>& names,
+                                                                 bool has_auth);
 
 }  // namespace cairn::jepsen

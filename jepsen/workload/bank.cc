@@ -111,7 +111,7 @@ absl::Status Bank::Transfer(LoadClient& client) {
     operation.fields["accounts"] = {Show(from, seen.at(KeyName(from))), Show(to, seen.at(KeyName(to)))};
     const std::int64_t has = Account::FromValue(seen.at(KeyName(from)).value()).amount;
     const std::int64_t gets = Account::FromValue(seen.at(KeyName(to)).value()).amount;
-    if (has < amount) return absl::AbortedError("there is not enough");
+    if (has < amount) return absl::AbortedError("insufficient balance");
     pb::TxnRequest request = IfUnchanged(seen);
     for (const auto& [account, left] : {std::pair(from, has - amount), std::pair(to, gets + amount)}) {
       pb::PutRequest& put = *request.add_success()->mutable_request_put();

@@ -27,7 +27,7 @@ LoadClient::LoadClient(const Stage& stage, std::size_t number)
       process_(recorder_.NewProcess()),
       rng_(stage.seed * 1'000'003 + number),
       calls_(CallsOfLoad()),
-      client_({stage.endpoints[node_ - 1]}) {}
+      client_({stage.endpoints[node_ - 1]}, stage.channel) {}
 
 absl::Status LoadClient::Do(Effect effect, std::string f, nlohmann::json asked,
                             absl::FunctionRef<absl::Status(Operation&)> ask) {

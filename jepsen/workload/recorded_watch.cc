@@ -115,6 +115,8 @@ WatchEnd RecordWatch(LoadClient& client, std::int64_t number, const WatchWish& w
                      absl::FunctionRef<bool(std::int64_t next)> enough) {
   const std::unique_ptr<pb::Watch::Stub> stub = pb::Watch::NewStub(client.client().endpoints().channel(0));
   grpc::ClientContext context;
+  kv::client::CallToken token(client.client().endpoints().login());
+  if (!token.Attach(0, client.calls().timeout, context).ok()) return {.number = number};
   context.set_deadline(std::chrono::system_clock::now() + time);
   const std::stop_callback<std::function<void()>> cancel(stop, [&] { context.TryCancel(); });
   const auto stream = stub->Watch(&context);
@@ -122,6 +124,7 @@ WatchEnd RecordWatch(LoadClient& client, std::int64_t number, const WatchWish& w
   pb::WatchResponse response;
   bool more = stream->Write(CreateRequest(wish));
   while (more && stream->Read(&response)) {
+    if (response.canceled() && token.MaybeRefresh(response.cancel_reason())) break;
     more = recording.On(response) && !enough(recording.end().next);
     if (more && wish.progress && client.rng().Chance(1, 20)) {
       pb::WatchRequest request;
@@ -129,9 +132,9 @@ WatchEnd RecordWatch(LoadClient& client, std::int64_t number, const WatchWish& w
       more = stream->Write(request);
     }
   }
-  // Its status says nothing more: what is missing is asked for by the next watch.
+  // What is missing is asked for by the next watch.
   context.TryCancel();
-  (void)stream->Finish();
+  token.MaybeRefresh(stream->Finish().error_message());
   return recording.end();
 }
 

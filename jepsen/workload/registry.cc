@@ -1,3 +1,4 @@
+#include "jepsen/workload/auth.h"
 #include "jepsen/workload/bank.h"
 #include "jepsen/workload/counter.h"
 #include "jepsen/workload/lease.h"
@@ -16,6 +17,8 @@ namespace {
 constexpr double kLocksWait = 2;
 // One change of members at a time, each with an entry of its own.
 constexpr double kChangesWait = 5;
+// The auth workload is paced, and a denial does not count as a success.
+constexpr double kOftenDenied = 5;
 
 }  // namespace
 
@@ -26,12 +29,14 @@ const std::vector<WorkloadKind>& WorkloadKinds() {
       {"bank", "transfers between accounts, and reads of all of them", StartBank},
       {"sets", "sets that only grow, read as ranges", StartSets},
       {"counter", "increments that must return unique values", StartCounter},
-      {"watch", "watchers of all and of parts, from the past, the present and the future", StartWatch},
+      {"watch", "watches of keys and ranges, from past, current and future revisions", StartWatch},
       {"lease", "leases that are renewed for a while, and then end", StartLease},
       {"lock", "locks whose holders pause, and then write only if they still hold them", StartLock,
        /*in_mixed=*/true, kLocksWait},
       {"members", "members that never run are added, listed, refused a vote and removed", StartMembers,
        /*in_mixed=*/true, kChangesWait},
+      {"auth", "restricted users read, write and watch while their access changes (with --secure)", StartAuth,
+       /*in_mixed=*/true, kOftenDenied, /*needs_auth=*/true},
       {"lock-unfenced", "locks without fencing: it fails, and shows what fencing is for", StartLockUnfenced,
        /*in_mixed=*/false, kLocksWait},
   };

@@ -34,7 +34,7 @@ pb::TxnRequest IfUnchanged(const Seen& seen) {
 
 absl::StatusOr<pb::TxnResponse> Commit(LoadClient& client, const pb::TxnRequest& request) {
   CAIRN_ASSIGN_OR_RETURN(pb::TxnResponse response, client.client().kv().Txn(request, client.calls()));
-  if (!response.succeeded()) return absl::AbortedError("somebody else was faster");
+  if (!response.succeeded()) return absl::AbortedError("transaction conflict");
   return response;
 }
 

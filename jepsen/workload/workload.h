@@ -26,6 +26,7 @@ struct ClocksGained {
 // What a workload is given to work with.
 struct Stage {
   std::vector<kv::client::Endpoint> endpoints;  // One for each node, in the order of the nodes.
+  kv::client::ChannelOptions channel = {};      // With the login of the clients, if any.
   std::size_t clients_per_node = 2;
   std::uint64_t seed = 0;
   std::string prefix;  // What the names of all keys begin with: a run must find none of an earlier one.
@@ -62,6 +63,7 @@ struct WorkloadKind {
   // Operations a second that have to succeed for a run of it alone to say anything. One of several workloads
   // needs its share of that.
   double least_rate = 20;
+  bool needs_auth = false;  // It runs only with --secure.
 };
 const std::vector<WorkloadKind>& WorkloadKinds();
 

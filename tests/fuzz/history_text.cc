@@ -1,9 +1,14 @@
 // Histories that others recorded: a line of ours, and values in EDN. What was understood is written down, and
 // read again means the same.
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include <string>
 
 #include "jepsen/history/edn.h"
+#include "jepsen/history/jepsen_events.h"
 #include "jepsen/history/key_lines.h"
+#include "jepsen/history/line_reader.h"
 #include "raft/base/assert.h"
 #include "tests/fuzz/target.h"
 
@@ -38,12 +43,29 @@ bool RunEdn(std::string_view bytes) {
   return any && reader.error().empty();
 }
 
+void RunHistoryFile(std::string_view bytes) {
+  const int file = memfd_create("history", MFD_CLOEXEC);
+  const ssize_t written = write(file, bytes.data(), bytes.size());
+  CAIRN_ASSERT(written == std::ssize(bytes), "wrote {} bytes", written);
+  const std::string path = "/proc/self/fd/" + std::to_string(file);
+  const std::string text = jepsen::ReadWhole(path).value_or("");
+  CAIRN_ASSERT(text.find('\r') == std::string::npos, "a CR is left in {}", text);
+  if (const auto form = jepsen::FormOf(path); form.ok() && *form != jepsen::Form::kLines) {
+    jepsen::ReadJepsenEvents(path, *form, [](const jepsen::JepsenEvent&) {
+      return absl::OkStatus();
+    }).IgnoreError();
+  }
+  close(file);
+}
+
 bool RunHistoryText(std::string_view bytes) {
+  RunHistoryFile(bytes);
   return bytes.starts_with('{') && RunLine(bytes) ? true : RunEdn(bytes);
 }
 
 std::vector<std::string> HistoryTextSeeds() {
   return {
+      "INFO jepsen.util - 0\t:invoke\t:write\t1\r\n\r 0\t:ok\t:write\t1\r",
       R"({"process":3,"f":"put","start":1,"end":9,"outcome":"ok","node":2,"revision":17,"key":"k1","value":"a\n\u00e9\ud83d\ude00"})",
       R"({"process":0,"f":"get","start":1,"end":9,"outcome":"ok","key":"k1","value":null,"version":0,"mod_revision":0})",
       R"({"process":0,"f":"cas","start":1,"end":null,"outcome":"unknown","key":"k1","from":"7","value":"8"})",

@@ -10,6 +10,7 @@ import tempfile
 import unittest
 
 import cluster
+import pki
 import suite
 
 CAIRND = os.environ["CAIRND"]
@@ -41,10 +42,27 @@ class TortureTest(unittest.TestCase):
         check = subprocess.run([TORTURE, "check", self.folder / "history.jsonl"], capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual(check.returncode, 0, check)
 
-    def test_a_cluster_with_mutual_tls_passes(self):
-        run = self.torture("--secure", "--time", "6s", "--seed", "11", "--workload", "register", "--nemesis", "kill,partition")
+    def test_a_cluster_with_mutual_tls_and_auth_passes(self):
+        run = self.torture("--secure", "--time", "6s", "--seed", "11", "--workload", "register,watch,auth",
+                           "--nemesis", "kill,partition")
         self.assertEqual(run.returncode, 0, run)
         self.assertIn("https://127.0.0.1:", (self.folder / "logs" / "n1.log").read_text())
+        self.assertRegex((self.folder / "summary.txt").read_text(), r"pass +access control +\d+ operations, [1-9]\d* of them denied")
+
+    def test_the_auth_workload_needs_a_secure_cluster(self):
+        self.assertIn("--workload auth needs --secure", self.torture("--workload", "auth").stderr)
+
+    def test_it_logs_in_to_an_external_cluster_and_records_no_password(self):
+        with pki.TlsCluster(1, ["--bcrypt-cost=4"]) as running:
+            running.etcdctl(running.nodes[0], "user", "add", "root:se:same")
+            running.etcdctl(running.nodes[0], "auth", "enable")
+            flags = [f"--{flag}={file}" for flag, file in zip(("cacert", "cert", "key"), pki.client_files(running))]
+            flags += ["--endpoints", running.endpoints, "--time", "1s", "--workload", "register,watch", "--min-rate", "0"]
+            self.assertIn("authentication failed", self.torture(*flags, "--user", "root:wrong", folder="wrong").stderr)
+            run = self.torture(*flags, "--user=root:se:same")
+        self.assertEqual(run.returncode, 0, run)
+        for text in (run.stdout, run.stderr, *(path.read_text() for path in self.folder.glob("*.*"))):
+            self.assertNotIn("se:same", text)
 
     def test_a_run_that_did_too_little_is_void(self):
         run = self.torture("--time", "1s", "--nodes", "1", "--nemesis", "none", "--min-rate", "1000000000")
@@ -58,20 +76,20 @@ class TortureTest(unittest.TestCase):
         server.chmod(0o755)
         run = self.torture("--time", "20s", "--nodes", "1", "--nemesis", "none", server=server)
         self.assertEqual(run.returncode, 1, run)
-        self.assertRegex(run.stdout, r"\AFAIL: servers go on: n1 .* though nobody ended it")
+        self.assertRegex(run.stdout, r"\AFAIL: servers go on: n1 .* unexpectedly")
 
     def test_a_cluster_that_runs_already_is_used_and_not_broken(self):
         with cluster.Cluster(CAIRND) as running:
             run = self.torture("--time", "3s", "--endpoints", running.endpoints)
             self.assertEqual(run.returncode, 0, run)
-            self.assertIn("without kill: the nodes are not ours", run.stderr)
+            self.assertIn("without kill: the cluster is external", run.stderr)
             self.assertFalse((self.folder / "data").exists())
 
     def test_nodes_can_have_network_namespaces(self):
         run = self.torture("--time", "10s", "--seed", "3", "--workload", "register", "--nemesis", "partition", "--namespaces")
         self.assertEqual(run.returncode, 0, run)
         # Where there are none it says so, and goes on with proxies.
-        self.assertEqual("proxies between the nodes, because" in run.stderr, not self.has_namespaces(), run)
+        self.assertEqual("using proxies instead of namespaces" in run.stderr, not self.has_namespaces(), run)
 
     @staticmethod
     def has_namespaces():
@@ -101,7 +119,7 @@ class TortureTest(unittest.TestCase):
     def test_failover_is_measured_and_can_be_too_slow(self):
         run = self.torture("--kills", "2", "--max-ms", "0.001", verb="failover")
         self.assertEqual(run.returncode, 1, run)
-        self.assertRegex(run.stdout, r"\AFAIL: servers go on: median \d+ ms, p90 \d+ ms, max \d+ ms \(2 times\); none may take longer")
+        self.assertRegex(run.stdout, r"\AFAIL: servers go on: median \d+ ms, p90 \d+ ms, max \d+ ms \(2 times\); no failover may take longer")
 
 
 if __name__ == "__main__":

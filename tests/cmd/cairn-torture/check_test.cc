@@ -1,3 +1,4 @@
+#include <absl/strings/str_replace.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -76,7 +77,7 @@ TEST(Check, WhatCannotBeReadIsNamedWithLineAndReason) {
     return outcome.err;
   };
   EXPECT_THAT(refusal(""), HasSubstr("is empty"));
-  EXPECT_THAT(refusal("hello\n"), HasSubstr("line 1: this is no history"));
+  EXPECT_THAT(refusal("hello\n"), HasSubstr("line 1: unknown history format"));
   EXPECT_THAT(refusal("{\"process\":1}\n"), HasSubstr("line 1: \"cairn_history\" is missing"));
   EXPECT_THAT(refusal(Lines({kPut, kPut.substr(0, 40)})), HasSubstr("line 3: "));
   EXPECT_THAT(refusal(Lines({R"({"process":0,"f":"jump","start":0,"end":5,"outcome":"ok","key":"a"})"})),
@@ -89,7 +90,7 @@ TEST(Check, WhatCannotBeReadIsNamedWithLineAndReason) {
   EXPECT_THAT(refusal("[{:process 0, :type :invoke, :f :read}\n{:process 0"),
               HasSubstr("line 2: the file ends"));
   EXPECT_THAT(refusal("{:process 1, :type :invoke, :f :read}\n{:process 0, :type :ok, :f :read, :value 1}"),
-              HasSubstr("line 2: process 0 gets an answer, and asked nothing"));
+              HasSubstr("line 2: process 0 has a response without an invocation"));
   EXPECT_EQ(Execute(Check, {"/no/such/file"}).code, kUndecided);
 }
 
@@ -115,6 +116,71 @@ TEST(Check, ALogOfJepsensIsAnEtcdRegister) {
                          LogLine("1", "ok", "read", "1"))
                 .code,
             kPassed);
+}
+
+constexpr char kStaleText[] =
+    "0\t:invoke\t:write\t1\n0\t:ok\t:write\t1\n1\t:invoke\t:read\tnil\n1\t:ok\t:read\tnil\n";
+constexpr char kStaleEdn[] =
+    "; a comment\n[0 :invoke :write 1]\n[0 :ok :write 1]\n[1 :invoke :read nil]\n[1 :ok :read 0]\n";
+
+std::vector<std::string> SavedForms(const std::string& clean) {
+  std::vector<std::string> forms = {"\xEF\xBB\xBF" + clean, "\n \n" + clean,
+                                    clean.substr(0, clean.size() - 1)};
+  for (const char* ending : {"\r\n", "\r", "\r\r\n", "\n\n", " \t\n", "\n  ", "\n\xEF\xBB\xBF"}) {
+    forms.push_back(absl::StrReplaceAll(clean, {{"\n", ending}}));
+  }
+  return forms;
+}
+
+TEST(Check, SavedFormsGetTheVerdictOfTheCleanFile) {
+  const std::string log = LogLine("1", "invoke", "read", "nil") + LogLine("1", "ok", "read", "1");
+  for (const std::string& clean :
+       {Lines({kPut, GetOf("null", 3)}), log, std::string(kStaleText), std::string(kStaleEdn)}) {
+    const Outcome expected = CheckContent(clean);
+    ASSERT_EQ(expected.code, kFailed) << clean;
+    for (const std::string& form : SavedForms(clean)) EXPECT_EQ(CheckContent(form).out, expected.out) << form;
+  }
+}
+
+TEST(Convert, SavedFormsGiveTheSameOutput) {
+  const std::string expected = Execute(Convert, {Path(Lines({kPut}))}).out;
+  ASSERT_NE(expected, "");
+  for (const std::string& form : SavedForms(Lines({kPut})))
+    EXPECT_EQ(Execute(Convert, {Path(form)}).out, expected);
+}
+
+TEST(Check, ACrlfAcrossTwoReadsIsOneLineEnd) {
+  EXPECT_THAT(CheckContent(std::string((1 << 20) - 1, ' ') + "\r\nhello").err, HasSubstr("line 2: "));
+}
+
+TEST(Check, NoOperationIsSkippedSilently) {
+  const auto error = [](const std::string& clean, const char* from, const char* to) {
+    return CheckContent(absl::StrReplaceAll(clean, {{from, to}})).err;
+  };
+  EXPECT_THAT(error(kStaleText, "1\t:ok\t", "1;:ok;"), HasSubstr("line 4: malformed event"));
+  EXPECT_THAT(error(kStaleText, "1\t:ok", "> 1\t:ok"), HasSubstr("line 4: malformed event"));
+  EXPECT_THAT(error(kStaleText, "\n", " "), HasSubstr("several events"));
+  EXPECT_THAT(error(kStaleEdn, "\n", " "), HasSubstr("only comments"));
+  EXPECT_THAT(error(kStaleEdn, "[1", "[:reader"), HasSubstr("not an integer"));
+  EXPECT_THAT(error(Lines({kPut}), R"("process":0)", R"("process":"0")"), HasSubstr("must be an integer"));
+  EXPECT_THAT(error(Lines({kPut}), "{", "{\n  "), HasSubstr("one object per line"));
+  EXPECT_THAT(Execute(Check, {"/dev/null"}).err, HasSubstr("pipe or device"));
+}
+
+TEST(Check, Utf16IsNamed) {
+  std::string wide;
+  for (const char c : std::string_view(kStaleText)) wide += {c, '\0'};
+  for (const std::string& content : {wide, "\xFF\xFE" + wide, kStaleText + wide}) {
+    EXPECT_THAT(CheckContent(content).err, HasSubstr("UTF-16"));
+  }
+}
+
+TEST(Check, ControlCharactersAreEscaped) {
+  const std::string history = Lines({kPut, GetOf("\"\\u001b\\u009b\xFF\"", 3)});
+  for (const Outcome& outcome : {CheckContent(history), CheckContent(history, {"--json"})}) {
+    EXPECT_THAT(outcome.out, HasSubstr("\\u001b\\u009b"));
+    EXPECT_EQ(outcome.out.find_first_of("\x1b\x9b"), std::string::npos);
+  }
 }
 
 TEST(Check, CallsWithoutAReturnMayHaveHappened) {

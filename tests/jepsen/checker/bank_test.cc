@@ -82,9 +82,9 @@ TEST(Bank, AnOldReadIsFound) {
 TEST(Bank, RefusedAndUnknownTransfersDoNotShow) {
   EXPECT_THAT(CheckBank(History{Open(), Transfer(Failed(1, 10, 20), 1, 4, Both(10, 10, 0, 2)),
                                 Read(Ok(3, 15, 25, 3), Both(6, 14, 1, 3))}),
-              Breaks("G1a", "transfer 1 was refused"));
+              Breaks("G1a", "transfer 1 failed"));
   EXPECT_THAT(CheckBank(History{Open(), Read(Ok(3, 15, 25, 3), Both(10, 10, 7, 3))}),
-              Breaks("unknown transfer", "nobody began transfer 7"));
+              Breaks("unknown transfer", "transfer 7 was never invoked"));
 }
 
 TEST(Bank, RevisionsAreThoseThatTheWritersWereAnswered) {

@@ -28,7 +28,7 @@ TEST(Counters, EachGetsTheNextNumber) {
 
 TEST(Counters, NoNumberIsGivenTwice) {
   EXPECT_THAT(CheckCounters(History{Take(Ok(1, 0, 10), 1), Take(Ok(2, 0, 10), 1)}),
-              Breaks("number given twice", "took c 1"));
+              Breaks("duplicate value", "took c 1"));
 }
 
 TEST(Counters, ALaterNumberIsHigher) {

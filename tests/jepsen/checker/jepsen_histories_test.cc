@@ -206,7 +206,7 @@ TEST(JepsenHistories, WhoseCallsAreNotToldMayHaveAskedAtAnyTime) {
 }
 
 TEST(JepsenHistories, WhatNobodyKnowsIsNamed) {
-  EXPECT_THAT(Answered(Maps("0 invoke poll 1\n0 ok poll 1")), HasSubstr("judges a history of poll"));
+  EXPECT_THAT(Answered(Maps("0 invoke poll 1\n0 ok poll 1")), HasSubstr("no model fits a history of poll"));
   EXPECT_THAT(Answered(Maps("0 invoke txn [[:append 8 :a]]")),
               HasSubstr("an element has to be an integer, not :a"));
 }

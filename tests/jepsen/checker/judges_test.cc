@@ -78,7 +78,7 @@ TEST(Judges, ReadCounters) {
               {take, R"({"process":1,"f":"read","start":3,"end":4,"outcome":"ok","counter":"c","value":1})"}))
           .answer,
       Answer::kLegal);
-  EXPECT_EQ(JudgeCounters(Lines({take, take})).reason, "number given twice");
+  EXPECT_EQ(JudgeCounters(Lines({take, take})).reason, "duplicate value");
 }
 
 TEST(Judges, ReadLeases) {

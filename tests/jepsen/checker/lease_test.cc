@@ -48,12 +48,12 @@ TEST(Leases, AServerMayBeKnownToLoseRenewalsToFaultsButNeverAGrant) {
 TEST(Leases, DoNotEndBeforeTheirTime) {
   History history = Lived();
   history.push_back(Do(Kind::kLook, 6, 7, false));
-  EXPECT_THAT(CheckLeases(history), Breaks("expired early", "it had to live until 8.000 s"));
+  EXPECT_THAT(CheckLeases(history), Breaks("expired early", "its TTL lasted until 8.000 s"));
   // Unless a clock ran fast meanwhile. What it had gained before does not count.
   history.back().clocks_at_end = 5 * kSecond;
   EXPECT_THAT(CheckLeases(history), IsLegal());
   for (LeaseOperation& operation : history) operation.clocks_at_start = 5 * kSecond;
-  EXPECT_THAT(CheckLeases(history), Breaks("expired early", "it had to live until 8.000 s"));
+  EXPECT_THAT(CheckLeases(history), Breaks("expired early", "its TTL lasted until 8.000 s"));
 }
 
 TEST(Leases, AreEndedByARevocationThatMayHaveHappened) {
@@ -88,7 +88,7 @@ TEST(Leases, EndInAClusterThatIsWhole) {
   history.push_back(Do(Kind::kLook, 40, 41));
   EXPECT_THAT(CheckLeases(history), IsLegal());  // There may have been no leader.
   history.back().healthy_since = 20 * kSecond;
-  EXPECT_THAT(CheckLeases(history), Breaks("never expired", "it should have ended by 35.000 s"));
+  EXPECT_THAT(CheckLeases(history), Breaks("never expired", "it should have expired by 35.000 s"));
   history.push_back({.call = Unknown(2, 30 * kSecond), .kind = Kind::kRenew, .lease = 7});
   EXPECT_THAT(CheckLeases(history), IsLegal());  // Somebody may have renewed it.
 }

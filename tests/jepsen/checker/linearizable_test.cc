@@ -63,9 +63,10 @@ TEST(Linearizable, AStaleReadIsToldWithTheTwoOperationsThatShowIt) {
   EXPECT_EQ(verdict.operations[0].fields["value"], "9");
   EXPECT_EQ(verdict.operations[1].fields["value"], "8");
   EXPECT_EQ(verdict.operations[1].f, "get");
-  EXPECT_EQ(verdict.story,
-            "process 102 (get k: 8) began after process 101 (put k 9) was over, and nobody can have written "
-            "8 in between");
+  EXPECT_EQ(
+      verdict.story,
+      "process 102 (get k: 8) began after process 101 (put k 9) completed, and no operation can have written "
+      "8 in between");
 }
 
 TEST(Linearizable, OperationsThatTouchInTimeOverlap) {
@@ -128,7 +129,7 @@ TEST(Linearizable, ForgedRevisionsAreFoundWhereTheValuesAreRight) {
 TEST(Linearizable, TheOrderOfRevisionsHasToAgreeWithTheClock) {
   const Verdict verdict = CheckLines({Put(1, 0, 5, 8, 1), Put(2, 10, 15, 7, 2)});
   EXPECT_EQ(verdict.answer, Answer::kIllegal);
-  EXPECT_THAT(verdict.reason, HasSubstr("contradicts the clock"));
+  EXPECT_THAT(verdict.reason, HasSubstr("contradicts real-time order"));
   EXPECT_EQ(verdict.operations.size(), 2U);
   EXPECT_EQ(CheckLines({Put(1, 0, 5, 8, 1), Put(2, 3, 15, 8, 2)}).answer, Answer::kIllegal);
 }

@@ -58,7 +58,7 @@ TEST(ListAppend, G0) {
                   {AnyTime(3), {Read("x", {1, 2})}},
                   {AnyTime(4), {Read("y", {2, 1})}},
               }),
-              Breaks("G0", "writes that overtook each other"));
+              Breaks("G0", "write cycle"));
 }
 
 TEST(ListAppend, G1aIsAReadOfWhatWasRefused) {
@@ -82,7 +82,7 @@ TEST(ListAppend, G1cIsACircleOfReads) {
                   {AnyTime(1), {Append("x", 1), Read("y", {1})}},
                   {AnyTime(2), {Append("y", 1), Read("x", {1})}},
               }),
-              Breaks("G1c", "each saw what the other one wrote"));
+              Breaks("G1c", "circular information flow"));
 }
 
 TEST(ListAppend, GSingleIsAReadOfHalfATransaction) {
@@ -99,7 +99,7 @@ TEST(ListAppend, G2IsWriteSkew) {
                   {AnyTime(2), {Read("y", {}), Append("x", 1)}},
                   {AnyTime(3), {Read("x", {1}), Read("y", {1})}},
               }),
-              Breaks("G2", "each missed what another one wrote"));
+              Breaks("G2", "anti-dependency cycle"));
 }
 
 TEST(ListAppend, AnAppendThatNobodyEverSawIsALostUpdate) {

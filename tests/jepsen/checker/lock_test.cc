@@ -33,13 +33,13 @@ TEST(Locks, TokensGrowFromHolderToHolder) {
   EXPECT_THAT(CheckLocks(History{Acquire(Ok(1, 0, 5), 10), Acquire(Ok(2, 6, 7), 9)}, true),
               Breaks("token order", "with token 10 before the second began, and the second got 9"));
   EXPECT_THAT(CheckLocks(History{Acquire(Ok(1, 0, 5), 10), Acquire(Ok(2, 0, 7), 10)}, true),
-              Breaks("token given twice", "with token 10"));
+              Breaks("duplicate token", "with token 10"));
 }
 
 TEST(Locks, TwoHoldersAreOnlyForgivenToThoseWhoAreFenced) {
   const History history = {Acquire(Ok(1, 0, 5), 10), Release(Ok(1, 20, 21), 10, 18),
                            Acquire(Ok(2, 0, 15), 12)};
-  EXPECT_THAT(CheckLocks(history, false), Breaks("two holders", "reason to believe"));
+  EXPECT_THAT(CheckLocks(history, false), Breaks("two holders", "was valid until"));
   EXPECT_THAT(CheckLocks(history, true), IsLegal());
 }
 

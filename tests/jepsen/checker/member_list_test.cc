@@ -62,13 +62,13 @@ TEST(MemberList, WhoIsThereCanBeRemoved) {
 
 TEST(MemberList, OneRemovesIt) {
   EXPECT_THAT(CheckMembers(History{Add(Ok(1, 0, 1), 1), Remove(Ok(1, 2, 9), 1), Remove(Ok(2, 2, 9), 1)}),
-              Breaks("removed twice", "two were told"));
+              Breaks("removed twice", "two removals"));
 }
 
 TEST(MemberList, TwoReadersSeeMembersComeInTheSameOrder) {
   EXPECT_THAT(CheckMembers(History{Add(Ok(1, 0, 99), 1), Add(Ok(2, 0, 99), 2), List(Ok(3, 0, 99), {1}),
                                    List(Ok(4, 0, 99), {2})}),
-              Breaks("G2", "each missed"));
+              Breaks("G2", "anti-dependency cycle"));
 }
 
 TEST(MemberList, OnlyWhoWasAddedIsListed) {
@@ -83,17 +83,17 @@ TEST(MemberList, AMemberHasOneIdForItself) {
   EXPECT_THAT(CheckMembers(History{Add(Ok(1, 0, 1), 1), list}), Breaks("another id", "was 65 and now is 7"));
   MemberOperation add = Add(Ok(2, 2, 3), 2);
   add.id = IdOf(1);
-  EXPECT_THAT(CheckMembers(History{Add(Ok(1, 0, 1), 1), add}), Breaks("id given twice", "1 and 2 are both"));
+  EXPECT_THAT(CheckMembers(History{Add(Ok(1, 0, 1), 1), add}), Breaks("duplicate ID", "1 and 2 are both"));
 }
 
 TEST(MemberList, WhoNeverRanGetsNoVote) {
   const MemberOperation promote = {.call = Ok(2, 2, 3), .kind = Kind::kPromote, .member = 1};
   EXPECT_THAT(CheckMembers(History{Add(Ok(1, 0, 1), 1), promote}),
-              Breaks("vote of one that never ran", "nobody ever started 1"));
+              Breaks("unstarted member promoted", "1 was never started"));
   MemberOperation list = List(Ok(2, 2, 3), {1});
   list.listed[0].votes = true;
   EXPECT_THAT(CheckMembers(History{Add(Ok(1, 0, 1), 1), list}),
-              Breaks("vote of one that never ran", "nobody ever started 1"));
+              Breaks("unstarted member promoted", "1 was never started"));
 }
 
 TEST(MemberList, OldListsAreExcusedWhereTheyAreKnown) {

@@ -30,23 +30,23 @@ TEST(Queues, GiveWhatWasPutInInAnyOrder) {
 
 TEST(Queues, GiveNothingTwiceAndNothingThatNobodyPutIn) {
   EXPECT_THAT(CheckQueues(History{Put(Ok(1, 0, 1), "a"), Take(Ok(2, 2, 3), {"a"}), Take(Ok(2, 4, 5), {"a"})}),
-              Breaks("element given twice", "got a"));
+              Breaks("duplicate dequeue", "dequeued a"));
   EXPECT_THAT(CheckQueues(History{Put(Ok(1, 0, 1), "a"), Put(Ok(1, 2, 3), "a"), Take(Ok(2, 2, 3), {"a"}),
                                   Take(Ok(2, 4, 5), {"a"})}),
               IsLegal());
   EXPECT_THAT(CheckQueues(History{Put(Failed(1, 0, 1), "a"), Take(Ok(2, 2, 3), {"a"})}),
-              Breaks("unknown element", "nobody put in"));
+              Breaks("unknown element", "never enqueued"));
 }
 
 TEST(Queues, GiveNothingBeforeItWasPutIn) {
   EXPECT_THAT(CheckQueues(History{Take(Ok(2, 0, 1), {"a"}), Put(Ok(1, 2, 3), "a")}),
-              Breaks("order", "got a before"));
+              Breaks("order", "dequeued a before"));
 }
 
 TEST(Queues, LoseNothing) {
   const QueueOperation put = Put(Ok(1, 0, 1), "a");
   EXPECT_THAT(CheckQueues(History{put}), IsLegal());
-  EXPECT_THAT(CheckQueues(History{put, Drain(Ok(2, 2, 3))}), Breaks("lost element", "put a in"));
+  EXPECT_THAT(CheckQueues(History{put, Drain(Ok(2, 2, 3))}), Breaks("lost element", "enqueued a"));
   EXPECT_THAT(CheckQueues(History{put, Drain(Ok(2, 1, 3))}), IsLegal());
   EXPECT_THAT(CheckQueues(History{put, Take(Unknown(3, 0)), Drain(Ok(2, 2, 3))}), IsLegal());
   EXPECT_THAT(CheckQueues(History{put, Drain(Unknown(3, 0)), Drain(Ok(2, 2, 3))}), IsLegal());

@@ -127,7 +127,7 @@ TEST_F(WatchTest, TheLastEventsComeIfThereIsTime) {
   responses().pop_back();
   EXPECT_THAT(Check(), IsLegal());  // It may have been on its way.
   watch().has_to_reach = 7;
-  EXPECT_THAT(Check(), Breaks("complete", "never came, though the cluster was whole"));
+  EXPECT_THAT(Check(), Breaks("complete", "never came, although the cluster was healthy"));
 }
 
 // Issue 18089 of etcd: a watch from a revision that deletes, after a compaction at it, was not told of the
@@ -145,13 +145,14 @@ TEST_F(WatchTest, ADeletionAtTheCompactedRevisionIsTold) {
 TEST_F(WatchTest, AWatchOfTheFutureSeesNothingOld) {
   watch().from = 6;
   responses().erase(responses().begin(), responses().begin() + 3);
-  EXPECT_THAT(Check(), Breaks("resumable", "the deletion of a at revision 5, from before its beginning"));
+  EXPECT_THAT(Check(),
+              Breaks("resumable", "the deletion of a at revision 5, from before its start revision"));
 }
 
 TEST_F(WatchTest, OnlyCompactionEndsAWatch) {
   responses().resize(3);
   responses().push_back({.call = Ok(9, 90, 95), .canceled = true, .compact_revision = 7});
-  EXPECT_THAT(Check(), Breaks("resumable", "nobody had compacted what it waited for: 5"));
+  EXPECT_THAT(Check(), Breaks("resumable", "its next revision was not compacted: 5"));
   history_.compactions.push_back({.call = Ok(1, 80, 81), .revision = 7});
   EXPECT_THAT(Check(), IsLegal());
 }
@@ -176,20 +177,20 @@ TEST_F(WatchTest, ThePreviousValueIsTheOneBefore) {
 
 TEST_F(WatchTest, ANewKeyHasNoPreviousValue) {
   Event(4).previous = KeyState{"a4", 4, 2, 2};
-  EXPECT_THAT(Check(), Breaks("previous value", "and that was nothing"));
+  EXPECT_THAT(Check(), Breaks("previous value", "instead of nothing"));
 }
 
 TEST_F(WatchTest, CreationIsToldApartFromChange) {
   Event(5).state.create_revision = 7;
-  EXPECT_THAT(Check(), Breaks("is-create", "is told as that of a new key"));
+  EXPECT_THAT(Check(), Breaks("is-create", "is reported as that of a new key"));
   Event(5).state.create_revision = 3;
   Event(4).state.create_revision = 2;
-  EXPECT_THAT(Check(), Breaks("is-create", "is told as that of an old key"));
+  EXPECT_THAT(Check(), Breaks("is-create", "is reported as that of an old key"));
 }
 
 TEST_F(WatchTest, OnlyWhatWasAskedForComes) {
   watch().deletes = false;
-  EXPECT_THAT(Check(), Breaks("filters", "the deletion of a at revision 5, which it did not ask for"));
+  EXPECT_THAT(Check(), Breaks("filters", "the deletion of a at revision 5, outside its range or filter"));
   responses().erase(responses().begin() + 3);
   EXPECT_THAT(Check(), IsLegal());
   watch().range_end = "";
@@ -204,7 +205,7 @@ TEST_F(WatchTest, EventsAreWhatWasWritten) {
 TEST_F(WatchTest, EventsAreWhereTheirWritersPutThem) {
   history_.writes.back().call.revision = 8;
   watch().has_to_reach = 0;
-  EXPECT_THAT(Check(), Breaks("content", "its writer was answered revision 8"));
+  EXPECT_THAT(Check(), Breaks("content", "the write returned revision 8"));
 }
 
 TEST_F(WatchTest, OfARefusedWriteThereIsNoEvent) {

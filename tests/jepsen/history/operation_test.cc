@@ -41,7 +41,7 @@ TEST(Operation, WhatIsRefusedNamesTheField) {
   const auto refusal = [](std::string_view line) {
     return std::string(MessageOf(ParseOperation(line).status()));
   };
-  EXPECT_THAT(refusal(R"({"process":1,"f":"get","start":5,"end")"), HasSubstr("no JSON object"));
+  EXPECT_THAT(refusal(R"({"process":1,"f":"get","start":5,"end")"), HasSubstr("expected a JSON object"));
   EXPECT_THAT(refusal(R"({"f":"get","start":5,"end":6,"outcome":"ok"})"),
               HasSubstr("\"process\" is missing"));
   EXPECT_THAT(refusal(R"({"process":-1,"f":"get","start":5,"end":6,"outcome":"ok"})"),

@@ -47,7 +47,7 @@ TEST(TextPage, CommandsNoTerminal) {
   page.Add(
       "a\x1b]0;title\x07\nb\xc2\x9b"
       "31m");
-  EXPECT_EQ(page.text(), "a?]0;title??b?31m\n");
+  EXPECT_EQ(page.text(), "a\\u001b]0;title\\u0007\\u000ab\\u009b31m\n");
 }
 
 }  // namespace

@@ -61,7 +61,7 @@ TEST(WriteReport, TellsAFailureInWords) {
   const std::string summary = WrittenSummary(files);
   EXPECT_THAT(summary, HasSubstr("FAIL: k1 was read as 4 after 5 had been acknowledged\n"));
   EXPECT_THAT(summary, HasSubstr("1. put k1 = 5 by process 1 at node 1, begun at 0.0010 s"));
-  EXPECT_THAT(summary, HasSubstr("2. get k1 → 4 by process 2 at node 3, begun 2 ms after 1 was over"));
+  EXPECT_THAT(summary, HasSubstr("2. get k1 → 4 by process 2 at node 3, begun 2 ms after 1 completed"));
   EXPECT_THAT(summary, HasSubstr("cairn-torture run --seed 7"));
   EXPECT_THAT(files.Read("report.html"), HasSubstr("<title>FAIL: k1 was read as 4"));
 }
@@ -70,6 +70,23 @@ TEST(WriteReport, ARunThatWasCutShortIsVoidAndStillShown) {
   const RunFiles files;
   files.Write("history.jsonl", History(10));
   EXPECT_THAT(WrittenSummary(files), HasSubstr("VOID: finished: the run has no verdict"));
+}
+
+TEST(WriteReport, ReadsSavedFormsAndEscapesControlCharacters) {
+  const RunFiles files;
+  const std::string start = "\xEF\xBB\xBF\r\n";
+  files.Write("history.jsonl", start + History(2) + " \r\n");
+  const std::string fault = R"({"fault":"a\u001b","start":1})";
+  files.Write("faults.jsonl", start + fault + "\r" + fault + "\r\r");
+  files.Write("verdict.json", start + R"({"verdict":"pass"})");
+  EXPECT_THAT(WrittenSummary(files), HasSubstr("2 operations, 2 faults\n\n"));
+  EXPECT_THAT(files.Read("report.html"), HasSubstr(R"("a\\u001b")"));
+}
+
+TEST(WriteReport, SaysThatALineWasNotCounted) {
+  const RunFiles files;
+  files.Write("history.jsonl", History(2) + R"({"process":1,"f":"get","start":1,"end":2,"outcome":"OK"})");
+  EXPECT_THAT(WrittenSummary(files), HasSubstr("not counted: 1"));
 }
 
 TEST(WriteReport, AnEmptyHistoryIsShown) {

@@ -15,7 +15,7 @@ const WorkloadKind kLock{.name = "lock", .summary = "", .start = nullptr, .least
 TEST(LeastWork, OfOneWorkloadIsItsRate) {
   EXPECT_EQ(TooLittleWork({{&kRegister, 200}}, seconds(10), {}), "");
   EXPECT_EQ(TooLittleWork({{&kRegister, 199}}, seconds(10), {}),
-            "19.9 operations a second succeeded, and 20.0 are needed to say anything");
+            "19.9 operations a second succeeded, and 20.0 are needed for a verdict");
 }
 
 TEST(LeastWork, OfSeveralWorkloadsIsAShareForEach) {

@@ -1,0 +1,149 @@
+#include "jepsen/checker/auth.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <set>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "jepsen/checker/known_mistakes.h"
+
+namespace cairn::jepsen {
+namespace {
+
+using AuthKind = AuthOperation::Kind;
+using AuthOperations = std::vector<const AuthOperation*>;
+
+// The values that a permission (0 or 1) or a password (its generation) may have had during an interval.
+struct PossibleSettings {
+  std::set<std::int64_t> values;
+  const AuthOperation* last = nullptr;  // The latest change acknowledged before the interval, if any.
+
+  bool Surely(std::int64_t value) const { return values.size() == 1 && values.contains(value); }
+};
+
+PossibleSettings SettingsDuring(const AuthOperations& changes, std::int64_t start, std::int64_t end) {
+  PossibleSettings possible;
+  for (const AuthOperation* change : changes) {
+    if (change->call.latest() >= start) continue;
+    if (possible.last == nullptr || change->call.start > possible.last->call.start) possible.last = change;
+  }
+  if (possible.last == nullptr) possible.values.insert(0);
+  for (const AuthOperation* change : changes) {
+    const bool replaced = possible.last != nullptr && change->call.latest() < possible.last->call.start;
+    if (replaced || change->call.start > end) continue;
+    const std::int64_t granted = change->kind == AuthKind::kGrant ? 1 : 0;
+    possible.values.insert(change->kind == AuthKind::kPassword ? change->generation : granted);
+  }
+  return possible;
+}
+
+std::string DescribeAuth(const AuthOperation& operation) {
+  constexpr auto kNames = std::to_array<std::string_view>(
+      {"grant", "revocation", "password change", "login", "get", "put", "watch event"});
+  return fmt::format("the {} of process {} at {}", kNames[static_cast<std::size_t>(operation.kind)],
+                     operation.call.process, Seconds(operation.call.start));
+}
+
+class UserChecker {
+ public:
+  UserChecker(const AuthOperations& operations, bool excuse_watches, Judgement& judgement)
+      : excuse_watches_(excuse_watches), judgement_(judgement) {
+    for (const AuthOperation* operation : operations) {
+      if (operation->kind == AuthKind::kPut) puts_[operation->value] = operation;
+      if (operation->call.outcome == Outcome::kFail) continue;
+      if (operation->kind == AuthKind::kPassword) passwords_.push_back(operation);
+      if (operation->kind == AuthKind::kGrant || operation->kind == AuthKind::kRevoke) {
+        permissions_.push_back(operation);
+      }
+    }
+  }
+
+  void Check(const AuthOperation& operation) {
+    const AuthKind kind = operation.kind;
+    if (kind == AuthKind::kLogin || kind == AuthKind::kGet || kind == AuthKind::kPut) {
+      if (operation.call.ok()) CheckAllowed(operation, operation.call.end);
+      if (operation.denied) CheckDenied(operation);
+    }
+    const auto put = puts_.find(operation.saw);
+    if (operation.call.ok() && put != puts_.end()) CheckObserved(*put->second, operation);
+  }
+
+ private:
+  // `request` took effect by `end`.
+  void CheckAllowed(const AuthOperation& request, std::int64_t end) {
+    if (request.as_root) return;
+    const PossibleSettings password = SettingsDuring(passwords_, request.call.start, end);
+    if (!password.values.contains(request.generation)) {
+      Add("old password accepted", request, "succeeded with outdated credentials", password.last);
+    }
+    const PossibleSettings permission = SettingsDuring(permissions_, request.call.start, end);
+    if (request.kind != AuthKind::kLogin && permission.Surely(0)) {
+      Add("access without permission", request, "succeeded", permission.last);
+    }
+  }
+
+  void CheckDenied(const AuthOperation& request) {
+    if (request.as_root) return Add("wrongly denied", request, "was denied to root", nullptr);
+    const PossibleSettings password = SettingsDuring(passwords_, request.call.start, request.call.end);
+    if (!password.Surely(request.generation)) return;
+    if (request.kind == AuthKind::kLogin) {
+      return Add("wrongly denied", request, "failed with the current password", password.last);
+    }
+    const PossibleSettings permission = SettingsDuring(permissions_, request.call.start, request.call.end);
+    if (permission.Surely(1)) Add("wrongly denied", request, "was denied", permission.last);
+  }
+
+  void CheckObserved(const AuthOperation& put, const AuthOperation& observer) {
+    if (put.call.outcome == Outcome::kFail) {
+      Add("rejected write applied", observer, fmt::format("saw {}", put.value), &put);
+    }
+    if (put.call.outcome == Outcome::kUnknown) CheckAllowed(put, observer.call.end);
+    if (observer.kind != AuthKind::kEvent) return;
+    // An event that was written before the revocation may arrive at any time.
+    const PossibleSettings permission = SettingsDuring(permissions_, put.call.start, observer.call.end);
+    if (!permission.Surely(0)) return;
+    if (excuse_watches_ && permission.last != nullptr)
+      return judgement_.Excuse(kWatchOutlivesPermission.words);
+    Add("event without permission", observer,
+        fmt::format("delivered a value written at {}", Seconds(put.call.start)), permission.last);
+  }
+
+  void Add(std::string rule, const AuthOperation& operation, std::string_view what,
+           const AuthOperation* cause) {
+    Finding finding{.rule = std::move(rule),
+                    .reason = fmt::format("user {}: {} {}", operation.user, DescribeAuth(operation), what)};
+    if (cause != nullptr) {
+      finding.reason += fmt::format(", although {} was {}", DescribeAuth(*cause),
+                                    cause->call.ok() ? "already acknowledged" : "rejected");
+      finding.operations.push_back(cause->call.operation);
+    }
+    finding.operations.push_back(operation.call.operation);
+    judgement_.Add(std::move(finding));
+  }
+
+  const bool excuse_watches_;
+  Judgement& judgement_;
+  AuthOperations permissions_;
+  AuthOperations passwords_;
+  std::map<std::string_view, const AuthOperation*> puts_;  // By value.
+};
+
+}  // namespace
+
+Judgement CheckAuth(std::span<const AuthOperation> history, bool excuse_watches) {
+  std::map<std::string_view, AuthOperations> users;
+  for (const AuthOperation& operation : history) users[operation.user].push_back(&operation);
+  Judgement judgement;
+  for (const auto& [user, operations] : users) {
+    UserChecker checker(operations, excuse_watches, judgement);
+    for (const AuthOperation* operation : operations) checker.Check(*operation);
+  }
+  return judgement;
+}
+
+}  // namespace cairn::jepsen

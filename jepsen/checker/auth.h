@@ -1,0 +1,33 @@
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+
+#include "jepsen/checker/call.h"
+#include "jepsen/checker/judgement.h"
+
+namespace cairn::jepsen {
+
+// Each user has one key. A user starts without permission for it, and with a password of generation 0.
+struct AuthOperation {
+  enum class Kind : std::uint8_t { kGrant, kRevoke, kPassword, kLogin, kGet, kPut, kEvent };
+
+  Call call;
+  Kind kind = Kind::kGet;
+  std::string user = {};
+  bool as_root = false;         // The administrator accesses the user's key.
+  bool denied = false;          // For lack of permission; a login, for a wrong password.
+  std::int64_t generation = 0;  // Of the password that is set or tried, or that the token was issued for.
+  std::string value = {};       // What a put writes; unique.
+  std::string saw = {};         // What a get or event returned, or a put replaced; empty: nothing.
+};
+
+// Whether each request was decided by a permission and password that could be in effect while it was in
+// flight. A change of unknown outcome may take effect at any later time.
+//
+// Rules: "access without permission", "event without permission", "old password accepted", "wrongly denied",
+// "rejected write applied". `excuse_watches`: see kWatchOutlivesPermission.
+Judgement CheckAuth(std::span<const AuthOperation> history, bool excuse_watches);
+
+}  // namespace cairn::jepsen
