@@ -8,6 +8,7 @@ cairn_proto_library(cairn_proto_member_changes MESSAGES cairn/member_changes.pro
   DEPS cairn_proto_members)
 cairn_proto_library(cairn_proto_ctl MESSAGES cairn/ctl.proto DEPS cairn_proto_etcd)
 cairn_proto_library(cairn_proto_command MESSAGES cairn/command.proto)
+cairn_proto_library(cairn_proto_auth_state MESSAGES cairn/auth_state.proto DEPS cairn_proto_etcd)
 cairn_proto_library(cairn_proto_backup MESSAGES cairn/backup.proto)
 cairn_proto_library(cairn_proto_raft MESSAGES cairn/raft_wire.proto cairn/snapshot.proto
   STUBS cairn/raft_wire.proto cairn/snapshot.proto)

@@ -56,6 +56,7 @@ class OnePortServer final : public ApiServer {
 
   absl::Status Start() {
     Acceptor::Options clients = AcceptorOptions(backend_.options.listen);
+    for (ListenAddress& address : clients.listen) address.tls_clients = &backend_.access.tls_clients();
     clients.tls_threads = std::clamp(std::thread::hardware_concurrency() / 4, 1U, 8U);
     CAIRN_ASSIGN_OR_RETURN(acceptor_, Acceptor::Bind(std::move(clients)));
     if (!backend_.options.listen_probes.empty()) {

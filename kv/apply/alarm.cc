@@ -52,6 +52,10 @@ absl::Status CheckAlarms(const Writer& writer, CommandKind kind) {
     case CommandKind::kSessionRenew:
     case CommandKind::kInSession:  // What is in it comes here, too.
     case CommandKind::kAlarm:
+    case CommandKind::kAsUser:
+    case CommandKind::kAuthChange:
+    case CommandKind::kLogin:
+    case CommandKind::kRaiseClusterVersion:
     case CommandKind::kReportDisk:
     case CommandKind::kReportDigest:
     case CommandKind::kReportFitness:

@@ -49,6 +49,14 @@ ApplyRequest FindRequest(CommandKind kind) {
       return ApplySessionRenew;
     case CommandKind::kInSession:
       return ApplyInSession;
+    case CommandKind::kAsUser:
+      return ApplyAsUser;
+    case CommandKind::kAuthChange:
+      return ApplyAuthChange;
+    case CommandKind::kLogin:
+      return ApplyLogin;
+    case CommandKind::kRaiseClusterVersion:
+      return ApplyRaiseClusterVersion;
   }
   return nullptr;
 }
@@ -64,6 +72,13 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyAny(ApplyContext& context, const 
                     "know: start a "
                     "newer one on this data directory",
                     context.index, static_cast<int>(command.kind), command.version));
+  }
+  if (absl::Status refused = CheckClusterVersion(context.writer, command.kind); !refused.ok()) {
+    return RefusedResult(context, std::move(refused));
+  }
+  if (context.writer.auth().enabled) {
+    CAIRN_ASSIGN_OR_RETURN(Refusal denial, Authorize(context, command));
+    if (!denial.status.ok()) return RefusedResult(context, std::move(denial.status));
   }
   // Here and not where requests come in: what was proposed before an alarm and is applied after it gets the
   // same answer on every member.

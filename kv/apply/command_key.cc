@@ -7,6 +7,7 @@
 #include "etcd/rpc.pb.h"
 #include "kv/model/command.h"
 #include "kv/model/session_command.h"
+#include "kv/model/user_command.h"
 #include "kv/model/wire.h"
 
 namespace cairn::kv {
@@ -35,6 +36,10 @@ std::string_view KeyIn(const Command& command) {
     case CommandKind::kInSession: {
       const std::optional<SessionCommand> in = DecodeInSession(command.body);
       return in ? KeyIn(in->command) : std::string_view();
+    }
+    case CommandKind::kAsUser: {
+      const std::optional<UserCommand> wrapped = DecodeAsUser(command.body);
+      return wrapped ? KeyIn(wrapped->command) : std::string_view();
     }
     default:
       return {};

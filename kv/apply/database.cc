@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "kv/apply/state_machine.h"
+#include "kv/store/attached_keys.h"
 #include "kv/store/disk_home.h"
 #include "kv/store/store.h"
 #include "kv/store/worker.h"
@@ -21,7 +22,8 @@ class StoreDatabase final : public KvDatabase {
                            .pin_bytes = options.store.pin_bytes,
                            .feed_bytes = options.feed_bytes,
                            .answers = options.answers,
-                           .court = options.court}) {}
+                           .court = options.court,
+                           .on_login = options.on_login}) {}
 
   [[nodiscard]] Reader& reader() override { return store_->reader(); }
   [[nodiscard]] raft::StateMachine& state_machine() override { return machine_; }
@@ -32,6 +34,15 @@ class StoreDatabase final : public KvDatabase {
   [[nodiscard]] Members genesis() const override { return store_->generation()->genesis(); }
   [[nodiscard]] std::shared_ptr<const Alarms> alarms() const override {
     return store_->generation()->alarms();
+  }
+  [[nodiscard]] std::shared_ptr<const auth::State> auth() const override {
+    return store_->generation()->auth();
+  }
+  [[nodiscard]] ClusterVersion cluster_version() const override {
+    return store_->generation()->cluster_version();
+  }
+  absl::StatusOr<std::optional<std::string>> FirstLeasedKey(LeaseId id, std::string_view from) override {
+    return FirstAttachedKey(store_->generation()->kv(), id, from);
   }
   [[nodiscard]] StateDigest digest() const override { return store_->generation()->digests().latest(); }
   [[nodiscard]] std::optional<std::uint64_t> DigestAt(raft::Index index) const override {

@@ -11,6 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "kv/apply/auth_effects.h"
+#include "kv/auth/state.h"
 #include "kv/integrity/digest_court.h"
 #include "kv/lease/lease_counts.h"
 #include "kv/lease/lease_state.h"
@@ -42,6 +44,7 @@ struct DatabaseOptions {
   AnswerMemory* answers = nullptr;
   // Hears what the members say of their states. Null: nobody compares. Must outlive the database.
   DigestCourt* court = nullptr;
+  LoginListener on_login = nullptr;
 };
 
 // One member's replicated key-value state: the store, the state machine that changes it, and the reads.
@@ -88,6 +91,10 @@ class KvDatabase {
 
   // Thread-safe; never waits.
   [[nodiscard]] virtual std::shared_ptr<const Alarms> alarms() const = 0;
+  [[nodiscard]] virtual std::shared_ptr<const auth::State> auth() const = 0;
+  [[nodiscard]] virtual ClusterVersion cluster_version() const = 0;
+  // The smallest key at or above `from` that is attached to a lease. Thread-safe.
+  virtual absl::StatusOr<std::optional<std::string>> FirstLeasedKey(LeaseId id, std::string_view from) = 0;
 
   // The digest of the state as of the last applied entry that is visible: equal on all members that have
   // applied up to there (kv/store/digest.h). Thread-safe; cheap.

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "kv/apply/auth_effects.h"
 #include "kv/apply/kv_result.h"
 #include "kv/integrity/digest_court.h"
 #include "kv/lease/lease_counts.h"
@@ -30,6 +31,9 @@ struct ApplyContext {
   ClusterTime time;
   LeaseCounts& leases;
   std::vector<DigestReport>& digests_heard;
+  raft::Term term;
+  AuthEffects& auth_effects;
+  Principal principal = {};
   bool answer = false;           // Somebody waits for the body.
   std::size_t answer_bytes = 0;  // The largest body.
   std::size_t pin_bytes = 0;
@@ -68,6 +72,11 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionOpen(ApplyContext& context
 absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionClose(ApplyContext& context, std::string_view body);
 absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionRenew(ApplyContext& context, std::string_view body);
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyInSession(ApplyContext& context, std::string_view body);
+absl::StatusOr<std::unique_ptr<KvResult>> ApplyAsUser(ApplyContext& context, std::string_view body);
+absl::StatusOr<std::unique_ptr<KvResult>> ApplyAuthChange(ApplyContext& context, std::string_view body);
+absl::StatusOr<std::unique_ptr<KvResult>> ApplyLogin(ApplyContext& context, std::string_view body);
+absl::StatusOr<std::unique_ptr<KvResult>> ApplyRaiseClusterVersion(ApplyContext& context,
+                                                                   std::string_view body);
 
 // Any of them, by the command's kind, if the alarms allow it. FailedPrecondition for one that this program
 // does not know.
@@ -76,6 +85,10 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyAny(ApplyContext& context, const 
 // Whether the alarms that are on forbid what a command of this kind does. A transaction under NOSPACE is
 // looked at where it is applied: it may have nothing to put.
 absl::Status CheckAlarms(const Writer& writer, CommandKind kind);
+// Whether the cluster version allows a command of this kind.
+absl::Status CheckClusterVersion(const Writer& writer, CommandKind kind);
+// Whether the context's principal may execute the command at this point of the log.
+absl::StatusOr<Refusal> Authorize(ApplyContext& context, const Command& command);
 // Whether nothing may grow: NOSPACE is on, or the disks are low.
 bool NoSpaceIn(const Writer& writer);
 

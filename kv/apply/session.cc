@@ -55,6 +55,19 @@ void NoteSignOfLife(ApplyContext& context, SessionId id) {
     context.writer.SetSessionDeadline(id, deadline);
 }
 
+std::uint64_t UserIdIn(const ApplyContext& context) {
+  const auth::User* const user = context.writer.auth().users.Find(context.principal.user);
+  return user == nullptr ? 0 : user->id;
+}
+
+// With auth enabled, another user's session does not exist: its cached responses may hold any key.
+const Session* FindOwnSession(const ApplyContext& context, SessionId id) {
+  const Session* const session = context.writer.sessions().Find(id);
+  if (session == nullptr || !context.writer.auth().enabled || Sabotaged("auth-sessions-have-no-owner"))
+    return session;
+  return session->owner == UserIdIn(context) ? session : nullptr;
+}
+
 Room RoomIn(const SessionBook& sessions) {
   return sessions.answer_bytes() < kAllBytes ? kUsualRoom : kLeastRoom;
 }
@@ -125,7 +138,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyInSession(ApplyContext& context, 
   if (!in) return UndecodableSessionRequest(context);
   const SessionPlace& place = in->place;
   const SessionBook& sessions = context.writer.sessions();
-  const Session* session = sessions.Find(place.session);
+  const Session* session = FindOwnSession(context, place.session);
   if (session == nullptr) return RefusedResult(context, errors::SessionNotFound());
   const std::uint64_t answered = std::max(session->answered, place.answered);
   if (place.sequence <= answered) {
@@ -156,8 +169,9 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionOpen(ApplyContext& context
   if (context.writer.sessions().size() >= kMaxSessions) {
     return RefusedResult(context, errors::TooManySessions());
   }
-  context.writer.OpenSession(
-      id, {.ttl_seconds = request->ttl(), .deadline = DeadlineAfter(context.time, request->ttl())});
+  context.writer.OpenSession(id, {.ttl_seconds = request->ttl(),
+                                  .deadline = DeadlineAfter(context.time, request->ttl()),
+                                  .owner = UserIdIn(context)});
   MessageWriter out(context.pin_bytes);
   out.Int(kOpenedId, request->id());
   out.Int(kOpenedTtl, request->ttl());
@@ -168,7 +182,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionClose(ApplyContext& contex
   const auto request = ParseBody<v1::CloseSession>(body);
   if (!request) return UndecodableSessionRequest(context);
   const SessionId id{request->id()};
-  if (context.writer.sessions().Find(id) == nullptr) return RefusedResult(context, errors::SessionNotFound());
+  if (FindOwnSession(context, id) == nullptr) return RefusedResult(context, errors::SessionNotFound());
   context.writer.EndSession(id);
   return FinishResult(context, MessageWriter(context.pin_bytes));
 }
@@ -177,7 +191,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionRenew(ApplyContext& contex
   const auto request = ParseBody<v1::RenewSession>(body);
   if (!request) return UndecodableSessionRequest(context);
   const SessionId id{request->id()};
-  const Session* session = context.writer.sessions().Find(id);
+  const Session* session = FindOwnSession(context, id);
   if (session == nullptr) return RefusedResult(context, errors::SessionNotFound());
   const std::int64_t ttl = session->ttl_seconds;
   context.writer.SetSessionDeadline(id, DeadlineAfter(context.time, ttl));

@@ -107,6 +107,8 @@ absl::StatusOr<std::unique_ptr<KvResult>> KvStateMachine::ApplyCommand(const raf
                        .time = entry.time,
                        .leases = lease_counts_,
                        .digests_heard = digests_heard_,
+                       .term = entry.id.term,
+                       .auth_effects = auth_effects_,
                        .answer = answer,
                        .answer_bytes = options_.answer_bytes,
                        .pin_bytes = options_.pin_bytes,
@@ -122,6 +124,11 @@ absl::Status KvStateMachine::Commit() {
     if (!visible.revisions.empty()) feed_->OnRevisions(visible.revisions);
     if (visible.compacted) feed_->OnCompacted(*visible.compacted);
   }
+  for (AppliedLogin& login : std::exchange(auth_effects_.logins, {})) {
+    if (options_.on_login) options_.on_login(std::move(login));
+  }
+  // A restarted member serves its flushed state until it has replayed the log.
+  if (std::exchange(auth_effects_.access_restricted, false)) store_.StartFlush();
   answers_bytes_ = 0;
   for (Answer& answer : std::exchange(answers_, {})) {
     raft::ProposeDone done = std::exchange(answer.item->done, nullptr);

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "kv/apply/auth_effects.h"
 #include "kv/apply/request.h"
 #include "kv/lease/lease_counts.h"
 #include "kv/store/store.h"
@@ -26,6 +27,7 @@ class KvStateMachine final : public raft::StateMachine {
     std::size_t feed_bytes = 32 << 20;
     AnswerMemory* answers = nullptr;  // DatabaseOptions::answers.
     DigestCourt* court = nullptr;     // DatabaseOptions::court.
+    LoginListener on_login = nullptr;
   };
 
   // `store` outlives this.
@@ -69,6 +71,7 @@ class KvStateMachine final : public raft::StateMachine {
   const Options options_;
   RevisionFeed* feed_ = nullptr;
   LeaseCounts lease_counts_;
+  AuthEffects auth_effects_;                 // Of the open batch.
   std::unique_ptr<Writer> writer_;           // Of the present store generation.
   std::vector<Answer> answers_;              // Of entries in the open batch.
   std::vector<DigestReport> digests_heard_;  // The same.

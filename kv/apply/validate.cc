@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "etcd/rpc.pb.h"
-#include "kv/apply/key_intervals.h"
 #include "kv/model/errors.h"
+#include "kv/model/key_intervals.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "kv/store/auth_rows.h"
 #include "kv/store/disk_home.h"
 #include "kv/store/generation.h"
 #include "kv/store/schema.h"
@@ -38,6 +39,8 @@ absl::Status ForgetCluster(OrderedKv& kv, WriteBatch& batch) {
                                                           schema::kWatermarkRow};
   const auto cursor = kv.NewCursor(Family::kMeta, {.lower = "", .upper = std::nullopt});
   for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
+    if (cursor->key() == schema::kClusterVersionRow || cursor->key().starts_with(schema::kAuthRowPrefix))
+      continue;
     if (std::ranges::find(kOfTheKeys, cursor->key()) == kOfTheKeys.end()) {
       batch.Delete(Family::kMeta, cursor->key());
     }

@@ -177,6 +177,9 @@ absl::StatusOr<v1::MemberChanged> MemberChanges::MakeInTurn(const v1::MemberChan
     // Everything that was committed before is applied then, so nobody is added twice.
     CAIRN_RETURN_IF_ERROR(AwaitReadBarrier(deadline));
     if (members_()->config.joint()) continue;  // The leader is about to leave it.
+    if (options_.authorize)
+      CAIRN_RETURN_IF_ERROR(
+          options_.authorize({.user = change.user(), .login_revision = change.login_revision()}));
     raft::NodeId id = RandomId();
     while (members_()->Find(id) != nullptr || members_()->WasRemoved(id)) id = RandomId();
     CAIRN_ASSIGN_OR_RETURN(raft::MembershipChange planned, Plan(change, id));

@@ -15,6 +15,7 @@
 
 #include "cairn/member_changes.pb.h"
 #include "kv/model/member.h"
+#include "kv/model/user_command.h"
 #include "raft/replica/group.h"
 #include "raft/transport/peer_url.h"
 
@@ -34,6 +35,8 @@ class MemberChanges {
   struct Options {
     std::size_t max_learners;  // That stay learners.
     raft::TlsCredentialsFor tls_credentials = nullptr;
+    // Asked on the leader, after a read barrier.
+    std::function<absl::Status(const Principal&)> authorize = nullptr;
   };
   // `group` and what `members` needs outlive this, and this outlives what it has asked of the group
   // (Group::Stop).

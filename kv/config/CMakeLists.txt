@@ -1,3 +1,3 @@
 cairn_library(cairn_config
-  SOURCES flag_table.cc flags.cc settings.cc tls_settings.cc urls.cc
+  SOURCES auth_settings.cc flag_table.cc flags.cc settings.cc tls_settings.cc urls.cc
   DEPS cairn_kv_model absl::strings)

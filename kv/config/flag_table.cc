@@ -27,11 +27,18 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"enable-grpc-gateway", kSwitch, "true|false", "true", "serve the JSON gateway below /v3"},
 
     {"listen-client-http-urls", kText, "URLS", "none", "serve HTTP here, and only gRPC on the client URLs"},
+    // Users and roles.
+    {"auth-token", kText, "TYPE", "simple",
+     "simple, or jwt,sign-method=M,priv-key=FILE[,pub-key=FILE][,ttl=5m]"},
+    {"auth-token-ttl", kNumber, "SECONDS", "300", "a simple token expires after this long without use"},
+    {"bcrypt-cost", kNumber, "N", "10", "cost of new password hashes, 4 to 31"},
+    {"audit-log", kText, "FILE", "none", "append auth changes, membership changes and denials as JSON lines"},
     // TLS on https:// client and metrics URLs.
     {"cert-file", kText, "FILE", "none", "server certificate for clients, followed by any intermediates"},
     {"key-file", kText, "FILE", "none", "private key of --cert-file"},
     {"trusted-ca-file", kText, "FILE", "none", "require client certificates signed by one of these CAs"},
-    {"client-cert-auth", kSwitch, "", "", "require client certificates; needs --trusted-ca-file"},
+    {"client-cert-auth", kSwitch, "", "",
+     "require client certificates, and take their CN as the user; needs --trusted-ca-file"},
     {"client-crl-file", kText, "FILE", "none", "revocation lists for client certificates, PEM or DER"},
     {"client-cert-allowed-hostname", kText, "NAME,...", "any",
      "a client certificate must be valid for one of these hosts"},
@@ -120,12 +127,9 @@ constexpr auto kTable = std::to_array<FlagSpec>({
      "making one member's state the cluster's by force is not supported"},
 
     // Accepted, without effect.
-    {"auth-token", kIgnored, "", "", ""},
-    {"auth-token-ttl", kIgnored, "", "", ""},
     {"backend-batch-interval", kIgnored, "", "", ""},
     {"backend-batch-limit", kIgnored, "", "", ""},
     {"backend-bbolt-freelist-type", kIgnored, "", "", ""},
-    {"bcrypt-cost", kIgnored, "", "", ""},
     {"bootstrap-defrag-threshold-megabytes", kIgnored, "", "", ""},
     {"client-cert-file", kIgnored, "", "", ""},  // The gateway does not dial the client port.
     {"client-key-file", kIgnored, "", "", ""},

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "kv/config/auth_settings.h"
 #include "kv/config/tls_settings.h"
 #include "raft/base/status.h"
 
@@ -269,6 +270,7 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags) {
   CAIRN_RETURN_IF_ERROR(TakeAddresses(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeHttp(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeTls(flags, settings));
+  CAIRN_RETURN_IF_ERROR(TakeAuth(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeCluster(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeTiming(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeLimits(flags, settings));

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "kv/auth/options.h"
 #include "kv/config/flags.h"
 #include "kv/config/urls.h"
 #include "kv/model/retention.h"
@@ -46,6 +47,7 @@ struct Settings {
   std::optional<tls::Policy> client_tls;  // Also of the metrics URLs.
   std::optional<tls::Policy> peer_tls;
   int self_signed_days = 365;
+  kv::auth::Options auth;
 
   std::vector<ClusterEntry> initial_cluster;  // Sorted by name; has an entry for `name`.
   std::string cluster_token;

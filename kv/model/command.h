@@ -20,18 +20,22 @@ enum class CommandKind : std::uint8_t {
   kUpdateMember = 6,   // etcdserverpb.MemberUpdateRequest: peer URLs
   kLeaseGrant =
       16,  // etcdserverpb.LeaseGrantRequest; the id is chosen and the time to live raised to the least
-  kLeaseRevoke = 17,    // etcdserverpb.LeaseRevokeRequest
-  kLeaseRenew = 18,     // cairn.kv.v1.RenewLeases
-  kLeaseExpire = 19,    // cairn.kv.v1.ExpireLeases
-  kSessionOpen = 64,    // cairn.kv.v1.OpenSession
-  kSessionClose = 65,   // cairn.kv.v1.CloseSession
-  kSessionRenew = 66,   // cairn.kv.v1.RenewSession
-  kInSession = 67,      // Another command, at its place in a session (session_command.h)
-  kAlarm = 80,          // etcdserverpb.AlarmRequest
-  kReportDisk = 81,     // cairn.kv.v1.ReportDisk
-  kReportDigest = 82,   // cairn.kv.v1.ReportDigest
-  kReportFitness = 83,  // cairn.kv.v1.ReportFitness
-  // 20-31 leases, 32-63 auth, 68-79 sessions, 84-95 cluster version: with their issues.
+  kLeaseRevoke = 17,  // etcdserverpb.LeaseRevokeRequest
+  kLeaseRenew = 18,   // cairn.kv.v1.RenewLeases
+  kLeaseExpire = 19,  // cairn.kv.v1.ExpireLeases
+  kAsUser = 32,  // Another command, with the user who sent it (user_command.h). From cluster version 2 on.
+  kAuthChange = 33,           // cairn.kv.v1.AuthChange. From cluster version 2 on.
+  kLogin = 34,                // cairn.kv.v1.Login. From cluster version 2 on.
+  kSessionOpen = 64,          // cairn.kv.v1.OpenSession
+  kSessionClose = 65,         // cairn.kv.v1.CloseSession
+  kSessionRenew = 66,         // cairn.kv.v1.RenewSession
+  kInSession = 67,            // Another command, at its place in a session (session_command.h)
+  kAlarm = 80,                // etcdserverpb.AlarmRequest
+  kReportDisk = 81,           // cairn.kv.v1.ReportDisk
+  kReportDigest = 82,         // cairn.kv.v1.ReportDigest
+  kReportFitness = 83,        // cairn.kv.v1.ReportFitness
+  kRaiseClusterVersion = 84,  // cairn.kv.v1.RaiseClusterVersion
+  // Reserved: 20-31 leases, 35-63 auth, 68-79 sessions, 85-95 cluster version.
 };
 
 // One replicated command: kind, version of the kind's encoding, and the request message as the client encoded

@@ -27,7 +27,8 @@ std::optional<SessionCommand> DecodeInSession(std::string_view body) {
   const std::optional<std::uint64_t> in_order = wire::TakeVarint(body);
   if (!session || !sequence || !answered || !in_order) return std::nullopt;
   const absl::StatusOr<Command> command = DecodeCommand(body);
-  if (!command.ok() || command->kind == CommandKind::kInSession) return std::nullopt;
+  if (!command.ok() || command->kind == CommandKind::kInSession || command->kind == CommandKind::kAsUser)
+    return std::nullopt;
   return SessionCommand{.place = {.session = SessionId{static_cast<std::int64_t>(*session)},
                                   .sequence = *sequence,
                                   .answered = *answered,

@@ -3,6 +3,6 @@ cairn_library(cairn_node_duties
   SOURCES disk_watch.cc log.cc news.cc publisher.cc withdrawal.cc
   DEPS cairn_datadir cairn_proto_command spdlog::spdlog)
 cairn_library(cairn_node
-  SOURCES join.cc node.cc node_options.cc node_tls.cc peer_credentials.cc peer_listener.cc peers_of.cc scrubbed_log.cc
+  SOURCES join.cc node.cc node_auth.cc node_options.cc node_tls.cc peer_credentials.cc peer_listener.cc peers_of.cc scrubbed_log.cc
   DEPS cairn_node_duties cairn_api cairn_integrity cairn_watch cairn_version
   PCH grpc)

@@ -13,6 +13,7 @@
 
 #include "cairn/member_changes.grpc.pb.h"
 #include "kv/cluster/peer_channel.h"
+#include "kv/model/cluster_version.h"
 #include "kv/node/log.h"
 #include "kv/store/schema.h"
 #include "raft/base/status.h"
@@ -43,6 +44,7 @@ absl::StatusOr<Bootstrap> Ask(const std::string& peer_url, const Settings& setti
   context.set_deadline(std::chrono::system_clock::now() + kForOneAnswer);
   kv::v1::JoinRequest request;
   for (const std::string& own : settings.advertise_peer_urls) request.add_peer_urls(own);
+  request.set_supported_cluster_version(kv::kSupportedClusterVersion);
   kv::v1::JoinReply reply;
   const grpc::Status status = stub->Join(&context, request, &reply);
   if (!status.ok()) {

@@ -14,6 +14,7 @@
 #include "kv/api/services/peer_services.h"
 #include "kv/apply/database.h"
 #include "kv/cluster/member_changes.h"
+#include "kv/cluster/version_check.h"
 #include "kv/datadir/data_directory.h"
 #include "kv/datadir/finding_file.h"
 #include "kv/datadir/identity.h"
@@ -28,6 +29,7 @@
 #include "kv/node/join.h"
 #include "kv/node/log.h"
 #include "kv/node/news.h"
+#include "kv/node/node_auth.h"
 #include "kv/node/node_options.h"
 #include "kv/node/node_tls.h"
 #include "kv/node/peer_listener.h"
@@ -107,6 +109,7 @@ class Member final : public Node {
 
   // In the order in which they are made; each uses only what stands above it.
   NodeTls tls_;
+  NodeAuth auth_;
   std::unique_ptr<DataDirectory> directory_;
   std::unique_ptr<DiskWatch> disk_watch_;
   std::unique_ptr<SeenPeers> seen_peers_;
@@ -117,6 +120,7 @@ class Member final : public Node {
   std::unique_ptr<raft::PosixDisk> log_disk_;
   std::unique_ptr<raft::SegmentedLog> log_;  // Until the replica has it.
   std::unique_ptr<raft::ReplicaRuntime> replica_;
+  std::unique_ptr<raft::Group> as_root_;
   std::unique_ptr<kv::MemberChanges> member_changes_;
   std::unique_ptr<kv::DiskReport> disk_report_;
   std::unique_ptr<kv::Quota> quota_;
@@ -145,6 +149,7 @@ class Member final : public Node {
 
 absl::Status Member::Start() {
   CAIRN_ASSIGN_OR_RETURN(tls_, NodeTls::Open(settings_));
+  CAIRN_RETURN_IF_ERROR(auth_.Open(settings_));
   CAIRN_RETURN_IF_ERROR(OpenDirectory());
   CAIRN_RETURN_IF_ERROR(OpenStore());
   CAIRN_ASSIGN_OR_RETURN(raft::RestoredState restored, OpenLog());
@@ -197,6 +202,7 @@ absl::Status Member::OpenStore() {
   kv::DatabaseOptions options;
   options.answers = &answers_;
   options.court = court_.get();
+  options.on_login = auth_.login_listener();
   // A compaction that meets the damage would end all writes, and this process with its next entry.
   if (fitness_.lost()) options.store.background_jobs = 0;
   if (settings_.disk_low_bytes) {
@@ -244,6 +250,7 @@ absl::StatusOr<raft::RestoredState> Member::OpenLog() {
   const std::size_t in_log = opened->contents.entries.size();
   absl::StatusOr<raft::RestoredState> restored = raft::Reconcile(std::move(opened->contents), state, *log_);
   if (!restored.ok()) return Annotate(restored.status(), "log and store do not fit together");
+  if (!restored->entries.empty()) auth_.IgnoreLoginsUpTo(restored->entries.back().id);
   const auto to_apply = std::ranges::count_if(
       restored->entries, [&](const raft::Entry& entry) { return entry.id.index > restored->applied; });
   LogInfo("recovered", {{"applied", fmt::to_string(state.last.index)},
@@ -267,17 +274,21 @@ void Member::MakeReplica(raft::RestoredState restored) {
         on_fatal_(status);
       },
       clock_);
+  as_root_ = ProposingAsRoot(*replica_, *database_);
   member_changes_ = std::make_unique<kv::MemberChanges>(
       *replica_, [this] { return database_->members(); },
-      kv::MemberChanges::Options{.max_learners = settings_.max_learners, .tls_credentials = tls_.outbound()});
+      kv::MemberChanges::Options{
+          .max_learners = settings_.max_learners,
+          .tls_credentials = tls_.outbound(),
+          .authorize = [this](const kv::Principal& who) { return RequireRoot(*database_, who); }});
   disk_report_ = std::make_unique<kv::DiskReport>(*replica_, self, [this] { return database_->alarms(); });
   state_comparison_ = std::make_unique<kv::StateComparison>(
-      *replica_, *court_, fitness_,
+      *as_root_, *court_, fitness_,
       kv::StateComparison::State{.digest = [this] { return database_->digest(); },
                                  .alarms = [this] { return database_->alarms(); }},
       kv::StateComparisonOptions{.self = self});
   quota_ = std::make_unique<kv::Quota>(
-      *replica_, kv::QuotaOptions{.bytes = static_cast<std::uint64_t>(settings_.quota_bytes), .self = self},
+      *as_root_, kv::QuotaOptions{.bytes = static_cast<std::uint64_t>(settings_.quota_bytes), .self = self},
       [this] { return database_->reader().sizes().allocated; }, [this] { return database_->alarms(); });
   hub_ = kv::Hub::Create(database_->reader(), MakeHeaderIdentity(), WatchOptionsOf(settings_));
   database_->SetFeed(hub_.get());
@@ -363,7 +374,14 @@ kv::ApiDependencies Member::MakeApiDependencies() {
           .lease_counts = &database_->lease_counts(),
           .replica_metrics = &replica_->metrics(),
           .transport_stats = [this] { return transport_->stats(); },
-          .tls_sources = {tls_.client(), tls_.peer()}};
+          .tls_sources = {tls_.client(), tls_.peer()},
+          .auth = auth_.Dependencies(*database_),
+          .cluster_version = [this] { return database_->cluster_version(); },
+          .check_members_support =
+              [this](kv::ClusterVersion version) {
+                return kv::CheckMembersSupport(version, *database_->members(), directory_->identity().member,
+                                               tls_.outbound());
+              }};
 }
 
 // The replica begins when both ports are bound: an address in use is the likeliest reason not to start.
@@ -389,7 +407,7 @@ absl::Status Member::StartServers() {
       *replica_, [this] { return database_->leases(); },
       kv::LeaseExpiryOptions{.election_timeout = settings_.election_timeout});
   auto_compaction_ = std::make_unique<kv::AutoCompaction>(
-      *replica_, [this] { return database_->reader().current_revision(); }, settings_.retention,
+      *as_root_, [this] { return database_->reader().current_revision(); }, settings_.retention,
       clock_->Now());
 
   kv::MemberInfo self;
@@ -418,6 +436,7 @@ absl::Status Member::StartServers() {
 absl::Status Member::Step(steady_clock::time_point now) {
   CAIRN_RETURN_IF_ERROR(NoteMembers());
   if (tls_.Step(now)) transport_->RedialTls();
+  auth_.Step(*database_);
   state_comparison_->Step(now);
   news_->Tell(replica_->status(), replica_->metrics().snapshots_installed);
   // All that follows is proposed because of what this member believes to be the state.

@@ -39,6 +39,7 @@ kv::ApiOptions ApiOptionsOf(const Settings& settings) {
   options.http_origins = settings.http_origins;
   options.gateway = settings.gateway;
   options.build_version = CAIRN_VERSION;
+  options.build_commit = CAIRN_COMMIT;
   options.max_request_bytes = settings.max_request_bytes;
   options.max_txn_ops = settings.max_txn_ops;
   options.quota_bytes = settings.quota_bytes;

@@ -87,4 +87,13 @@ absl::StatusOr<std::vector<std::string>> AttachedKeys(const View& view, LeaseId 
   return Search(view, id, limits).Run();
 }
 
+absl::StatusOr<std::optional<std::string>> FirstAttachedKey(OrderedKv& kv, LeaseId id,
+                                                            std::string_view from) {
+  const auto cursor = kv.NewCursor(Family::kLease, schema::AttachedRows(id));
+  cursor->Seek(schema::AttachedRow(id, from));
+  if (cursor->Valid()) return std::string(schema::AttachedKey(cursor->key()));
+  CAIRN_RETURN_IF_ERROR(cursor->status());
+  return std::nullopt;
+}
+
 }  // namespace cairn::kv

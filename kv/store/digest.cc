@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "kv/store/auth_rows.h"
+#include "kv/store/generation.h"
 #include "kv/store/key_budget.h"
 #include "kv/store/lease_rows.h"
 #include "kv/store/range/range_iterator.h"
@@ -39,21 +41,27 @@ std::uint64_t SumOf(const SessionBook& sessions) {
   return sum;
 }
 
-DigestParts::DigestParts(const Members& members, const Alarms& alarms, Revision compacted)
-    : members(Checksum(schema::EncodeMembers(members))),
-      alarms(Checksum(schema::EncodeAlarms(alarms))),
-      compacted(compacted) {}
+DigestParts::DigestParts(const Generation& generation)
+    : members(Checksum(schema::EncodeMembers(*generation.members()))),
+      alarms(Checksum(schema::EncodeAlarms(*generation.alarms()))),
+      compacted(generation.compacted()),
+      cluster_version(generation.cluster_version()),
+      auth(schema::HashOfAuth(*generation.auth())) {}
 
 std::uint64_t DigestOf(const schema::State& state, const DigestParts& parts) {
   // The term and index are the log's, which has checks of its own; whoever compares names the index.
-  const std::array<std::uint64_t, 7> numbers = {state.sum,
+  const std::array<std::uint64_t, 9> numbers = {state.sum,
                                                 static_cast<std::uint64_t>(state.revision.value()),
                                                 static_cast<std::uint64_t>(state.live_keys),
                                                 state.time.value(),
                                                 static_cast<std::uint64_t>(parts.compacted.value()),
                                                 parts.members,
-                                                parts.alarms};
-  return Checksum({reinterpret_cast<const char*>(numbers.data()), sizeof(numbers)});
+                                                parts.alarms,
+                                                parts.cluster_version,
+                                                parts.auth};
+  // At the first cluster version the digest must equal that of binaries without the last two.
+  const std::size_t count = parts.cluster_version == kFirstClusterVersion ? 7 : numbers.size();
+  return Checksum({reinterpret_cast<const char*>(numbers.data()), count * sizeof(numbers[0])});
 }
 
 absl::StatusOr<std::uint64_t> SumOfKeys(const View& view) {

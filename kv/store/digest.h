@@ -13,6 +13,7 @@
 
 #include "kv/lease/lease_book.h"
 #include "kv/model/alarm.h"
+#include "kv/model/cluster_version.h"
 #include "kv/model/member.h"
 #include "kv/model/revision.h"
 #include "kv/session/session_book.h"
@@ -24,6 +25,7 @@
 // versions do not compare.
 namespace cairn::kv {
 
+class Generation;
 class View;
 
 inline constexpr std::uint32_t kDigestVersion = 1;
@@ -47,11 +49,13 @@ std::uint64_t SumOf(const SessionBook& sessions);
 
 // What the digest is made of beside the state row.
 struct DigestParts {
-  DigestParts(const Members& members, const Alarms& alarms, Revision compacted);
+  explicit DigestParts(const Generation& generation);
 
   std::uint64_t members;  // Hashes of the rows that hold them.
   std::uint64_t alarms;
   Revision compacted;
+  ClusterVersion cluster_version;
+  std::uint64_t auth;
 };
 
 std::uint64_t DigestOf(const schema::State& state, const DigestParts& parts);

@@ -40,13 +40,13 @@ absl::Status MoveOlderVersions(OrderedKv& kv, WriteBatch& batch) {
 absl::Status UpgradeFormat(OrderedKv& kv) {
   CAIRN_ASSIGN_OR_RETURN(const Revision format,
                          ReadMeta(kv, schema::kFormatRow, schema::DecodeRevision, Revision{0}));
-  if (format.value() < schema::kOldestFormat || format.value() > schema::kFormat) {
+  if (format.value() < schema::kOldestFormat || format.value() > schema::kNewestFormat) {
     return absl::FailedPreconditionError(fmt::format(
         "the store has format {} and this program knows formats {} to {}: start the version that wrote it",
-        format, schema::kOldestFormat, schema::kFormat));
+        format, schema::kOldestFormat, schema::kNewestFormat));
   }
   CAIRN_ASSIGN_OR_RETURN(const auto interrupted, kv.Get(Family::kMeta, schema::kUpgradingRow));
-  if (format.value() == schema::kFormat && interrupted == nullptr) return absl::OkStatus();
+  if (format.value() >= schema::kFormat && interrupted == nullptr) return absl::OkStatus();
   CAIRN_PROBE("store_of_an_older_format");
   const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
   batch->Put(Family::kMeta, schema::kFormatRow, schema::EncodeRevision(Revision{schema::kFormat}));

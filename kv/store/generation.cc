@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "kv/model/key_value.h"
+#include "kv/store/auth_rows.h"
 #include "kv/store/format_upgrade.h"
 #include "kv/store/index/index_writer.h"
 #include "kv/store/lease_rows.h"
@@ -110,6 +111,10 @@ absl::Status Generation::Load() {
   CAIRN_ASSIGN_OR_RETURN(Alarms alarms, ReadMeta(kv(), schema::kAlarmsRow, schema::DecodeAlarms, Alarms{}));
   CAIRN_RETURN_IF_ERROR(compactor_.Load());
   if (Sabotaged("forget-alarms-after-a-restart")) alarms = Alarms{};
+  CAIRN_ASSIGN_OR_RETURN(cluster_version_, schema::ReadClusterVersion(kv()));
+  CAIRN_ASSIGN_OR_RETURN(auth::State auth, schema::ReadAuth(kv()));
+  if (Sabotaged("auth-is-off-after-a-restart")) auth.enabled = false;
+  PublishAuth(std::make_shared<const auth::State>(std::move(auth)));
   PublishAlarms(std::make_shared<const Alarms>(std::move(alarms)));
   PublishMembers(std::make_shared<const Members>(std::move(members)));
   PublishCompacted(compacted);
@@ -194,7 +199,7 @@ absl::Status Generation::LoadDigest(const std::shared_ptr<Generation>& self) {
     state.sum += SumOf(sessions_);
     Publish(state);
   }
-  const std::uint64_t digest = DigestOf(state, DigestParts(*members(), *alarms(), compacted()));
+  const std::uint64_t digest = DigestOf(state, DigestParts(*this));
   digests_.Append(state.applied.index, {&digest, 1});
   return absl::OkStatus();
 }
@@ -260,6 +265,16 @@ void Generation::PublishMembers(std::shared_ptr<const Members> members) {
 void Generation::PublishAlarms(std::shared_ptr<const Alarms> alarms) {
   absl::MutexLock lock(&mu_);
   alarms_ = std::move(alarms);
+}
+
+std::shared_ptr<const auth::State> Generation::auth() const {
+  absl::MutexLock lock(&mu_);
+  return auth_;
+}
+
+void Generation::PublishAuth(std::shared_ptr<const auth::State> auth) {
+  absl::MutexLock lock(&mu_);
+  auth_.swap(auth);
 }
 
 }  // namespace cairn::kv

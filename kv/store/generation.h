@@ -13,8 +13,10 @@
 #include <string>
 #include <utility>
 
+#include "kv/auth/state.h"
 #include "kv/lease/lease_book.h"
 #include "kv/model/alarm.h"
+#include "kv/model/cluster_version.h"
 #include "kv/model/member.h"
 #include "kv/session/session_book.h"
 #include "kv/store/compactor.h"
@@ -62,6 +64,8 @@ class Generation {
   // The members that the cluster began with, before the log's first entry.
   [[nodiscard]] const Members& genesis() const { return genesis_; }
   [[nodiscard]] std::shared_ptr<const Alarms> alarms() const;
+  [[nodiscard]] std::shared_ptr<const auth::State> auth() const;
+  [[nodiscard]] ClusterVersion cluster_version() const { return cluster_version_; }
 
   // The applier, after the batch that says so has been written.
   void Publish(const schema::State& state);
@@ -70,6 +74,8 @@ class Generation {
   }
   void PublishMembers(std::shared_ptr<const Members> members);
   void PublishAlarms(std::shared_ptr<const Alarms> alarms);
+  void PublishAuth(std::shared_ptr<const auth::State> auth);
+  void PublishClusterVersion(ClusterVersion version) { cluster_version_ = version; }
 
   // Bytes of the records whose versions are in the growing table: what a restart would read. The applier.
   [[nodiscard]] std::uint64_t tail_bytes() const { return tail_bytes_; }
@@ -116,6 +122,7 @@ class Generation {
   Members genesis_;  // Constant once open.
   std::atomic<std::int64_t> current_{kFirstRevision.value()};
   std::atomic<std::int64_t> compacted_{kNeverCompacted.value()};
+  std::atomic<ClusterVersion> cluster_version_{kFirstClusterVersion};
   std::uint64_t tail_bytes_ = 0;
   std::atomic<bool> retired_{false};
   Elsewhere elsewhere_;
@@ -123,6 +130,7 @@ class Generation {
   schema::State state_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<const Members> members_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<const Alarms> alarms_ ABSL_GUARDED_BY(mu_);
+  std::shared_ptr<const auth::State> auth_ ABSL_GUARDED_BY(mu_);
 };
 
 // A row of `meta`, decoded; `missing` if there is no such row.

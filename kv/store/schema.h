@@ -17,6 +17,10 @@
 namespace cairn::kv::schema {
 
 inline constexpr std::int64_t kFormat = 4;
+// Adds the rows of auth_rows.h and the owner of a session. A store gets it with cluster version 2, not
+// before.
+inline constexpr std::int64_t kFormatWithAuth = 5;
+inline constexpr std::int64_t kNewestFormat = kFormatWithAuth;
 // Opening a store of an older format makes it one of today's (format_upgrade.h).
 inline constexpr std::int64_t kOldestFormat = 1;
 inline constexpr std::int64_t kSubMax = 0xffffffff;  // A sub revision has four bytes.

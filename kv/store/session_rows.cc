@@ -48,6 +48,7 @@ std::string EncodeSession(const Session& session) {
   std::string out;
   wire::AppendInt(out, 1, session.ttl_seconds);
   wire::AppendInt(out, 2, static_cast<std::int64_t>(session.deadline.value()));
+  wire::AppendInt(out, 3, static_cast<std::int64_t>(session.owner));
   return out;
 }
 
@@ -60,6 +61,7 @@ absl::StatusOr<NamedSession> DecodeSession(std::string_view row, std::string_vie
     if (reader.type() != wire::Type::kVarint) return DamagedSession("a session", value);
     if (reader.field() == 1) named.session.ttl_seconds = static_cast<std::int64_t>(reader.varint());
     if (reader.field() == 2) named.session.deadline = ClusterTime{reader.varint()};
+    if (reader.field() == 3) named.session.owner = reader.varint();
   }
   if (!reader.ok() || named.session.ttl_seconds <= 0 || named.id == SessionId{0}) {
     return DamagedSession("a session", value);

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "kv/store/auth_rows.h"
 #include "kv/store/lease_rows.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
@@ -38,7 +39,8 @@ Writer::Writer(std::shared_ptr<Generation> generation, WriterOptions options)
       compacted_(generation_->compacted()),
       members_(generation_->members()),
       alarms_(generation_->alarms()),
-      digest_parts_(*members_, *alarms_, compacted_) {}
+      auth_(generation_->auth()),
+      digest_parts_(*generation_) {}
 
 absl::Status Writer::Put(std::string_view key, std::string_view value, LeaseId lease,
                          const std::optional<VersionInfo>& previous) {
@@ -259,6 +261,19 @@ void Writer::SetAlarms(Alarms alarms) {
   alarms_moved_ = true;
 }
 
+void Writer::RaiseClusterVersion(ClusterVersion version) {
+  schema::PutClusterVersion(version, *batch_);
+  digest_parts_.cluster_version = version;
+}
+
+void Writer::SetAuth(auth::State state) {
+  CAIRN_ASSERT(cluster_version() >= kClusterVersionWithAuth, "cluster version {}", cluster_version());
+  const std::uint64_t difference = schema::PutAuth(*auth_, state, *batch_);
+  if (!Sabotaged("digest-leaves-out-auth")) digest_parts_.auth += difference;
+  auth_ = std::make_shared<const auth::State>(std::move(state));
+  auth_changed_ = true;
+}
+
 void Writer::EndRevision() {
   if (!open_) return;
   in_one_batch_ = true;
@@ -310,6 +325,9 @@ void Writer::Publish() {
   }
   if (std::exchange(members_moved_, false)) generation_->PublishMembers(members_);
   if (std::exchange(alarms_moved_, false)) generation_->PublishAlarms(alarms_);
+  generation_->PublishClusterVersion(cluster_version());
+  // Before the revision: a reader that sees a write must also see every revocation before it.
+  if (std::exchange(auth_changed_, false)) generation_->PublishAuth(auth_);
   generation_->digests().Append(state_.applied.index, digests_);
   digests_.clear();
   generation_->Publish(state_);

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/auth/state.h"
 #include "kv/lease/lease_book.h"
 #include "kv/model/alarm.h"
 #include "kv/model/event.h"
@@ -63,6 +64,8 @@ class Writer {
   [[nodiscard]] const schema::State& state() const { return state_; }
   [[nodiscard]] const Members& members() const { return *members_; }
   [[nodiscard]] const Alarms& alarms() const { return *alarms_; }
+  [[nodiscard]] const auth::State& auth() const { return *auth_; }
+  [[nodiscard]] ClusterVersion cluster_version() const { return digest_parts_.cluster_version; }
 
   // A new version of a key, whose live version now is `previous`. An error is the store's: it may have to be
   // read for what a version of an old store does not say of itself.
@@ -104,6 +107,8 @@ class Writer {
   void SetCompacted(Revision compacted);
   void SetMembers(Members members);
   void SetAlarms(Alarms alarms);
+  void RaiseClusterVersion(ClusterVersion version);
+  void SetAuth(auth::State state);  // REQUIRES: kClusterVersionWithAuth.
 
   // What the present entry changes next has a revision of its own. No SplitIfLarge() may follow.
   void EndRevision();
@@ -154,6 +159,7 @@ class Writer {
   Revision compacted_;
   std::shared_ptr<const Members> members_;
   std::shared_ptr<const Alarms> alarms_;
+  std::shared_ptr<const auth::State> auth_;
   DigestParts digest_parts_;
 
   std::optional<OpenRequest> open_;   // Nothing: none yet.
@@ -164,6 +170,7 @@ class Writer {
   bool compacted_moved_ = false;                    // Since it was last published, as is the next.
   bool members_moved_ = false;
   bool alarms_moved_ = false;
+  bool auth_changed_ = false;
   std::vector<std::shared_ptr<const RevisionEvents>> complete_;  // Not yet published.
   std::vector<std::uint64_t> digests_;  // Of the complete entries that are not yet published.
   Visible visible_;

@@ -110,6 +110,8 @@ void Stream::Create(const etcdserverpb::WatchCreateRequest& request) {
   std::string refusal;
   if (start.value() < 0) {
     refusal = kCompacted;
+  } else if (const absl::Status permitted = Authorize(range); !permitted.ok()) {
+    refusal = MessageOf(permitted);
   } else if (range.IsEmpty()) {
     refusal = kEmptyRange;
   } else if (request.watch_id() != 0 && watchers_.Find(request.watch_id()) != nullptr) {
@@ -178,6 +180,16 @@ void Stream::Cancel(std::int64_t watch_id) {
     watchers_.Erase(*watcher);
   }
   Answer(now, {.watch_id = watch_id, .canceled = true});
+}
+
+void Stream::Reauthorize() {
+  std::vector<std::pair<Watcher*, absl::Status>> denied;
+  for (const auto& [id, watcher] : watchers_.all()) {
+    if (watcher->group == nullptr) continue;
+    if (absl::Status status = Authorize(watcher->group->range); !status.ok())
+      denied.emplace_back(watcher.get(), std::move(status));
+  }
+  for (const auto& [watcher, status] : denied) answers_.push_back(CancelFailed(*watcher, status));
 }
 
 void Stream::RequestProgress() {
@@ -287,7 +299,10 @@ std::optional<EncodedMessage> Stream::Deliver(const Search& search) {
                                             .bytes = hub_.options.catch_up_bytes,
                                             .piece_bytes = hub_.options.fragment_bytes,
                                             .response_bytes = hub_.options.response_bytes});
-  if (!step.ok()) return CancelFailed(step.status());
+  if (!step.ok()) return CancelFailed(draft_->watcher(), step.status());
+  const absl::Status permitted = Authorize(draft_->watcher().group->range);
+  if (!permitted.ok() && !Sabotaged("auth-watch-outlives-its-permission"))
+    return CancelFailed(draft_->watcher(), permitted);
   switch (*step) {
     case Step::kUnfinished:
       return std::nullopt;
@@ -332,9 +347,8 @@ std::optional<EncodedMessage> Stream::FinishResponse() {
 
 // The history from the cursor on is gone, or cannot be read: the watch cannot be complete any more, so it
 // ends, and says from where on a new one could be.
-EncodedMessage Stream::CancelFailed(const absl::Status& status) {
-  Watcher& watcher = draft_->watcher();
-  draft_.reset();
+EncodedMessage Stream::CancelFailed(Watcher& watcher, const absl::Status& status) {
+  if (draft_ && &draft_->watcher() == &watcher) draft_.reset();
   const std::int64_t id = watcher.id;
   Revision now = hub_.reader.current_revision();
   {

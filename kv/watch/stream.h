@@ -39,6 +39,8 @@ class Stream final : public WatchStream {
   void Handle(const etcdserverpb::WatchRequest& request) override;
   std::optional<EncodedMessage> Take() override;
   [[nodiscard]] std::size_t answers_waiting() const override { return answers_.size(); }
+  void SetAuthorizer(Authorizer authorizer) override { authorizer_ = std::move(authorizer); }
+  void Reauthorize() override;
 
   // Hub: a waiting watcher of this stream has something to send at `revision`.
   void MakeReady(Watcher& watcher, Revision revision);
@@ -66,7 +68,10 @@ class Stream final : public WatchStream {
   std::optional<EncodedMessage> FinishResponse();
   EncodedMessage Encode(const WatchHeader& header, const Watcher& watcher, Piece piece,
                         const ChosenEvents& chosen);
-  EncodedMessage CancelFailed(const absl::Status& status);
+  EncodedMessage CancelFailed(Watcher& watcher, const absl::Status& status);
+  [[nodiscard]] absl::Status Authorize(const KeyRange& range) const {
+    return authorizer_ ? authorizer_(range) : absl::OkStatus();
+  }
 
   void FillParts(Search& search) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
   void Place(Watcher& watcher, RevisionId next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
@@ -77,6 +82,7 @@ class Stream final : public WatchStream {
 
   HubState& hub_;
   const std::shared_ptr<WakeGate> gate_;
+  Authorizer authorizer_;
 
   std::deque<EncodedMessage> answers_;  // To requests, in their order.
   // The response that is being built. Its watcher is in no list, and goes on when it is complete.

@@ -1,10 +1,14 @@
 #pragma once
 
+#include <absl/status/status.h>
+
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 
 #include "kv/model/bytes.h"
+#include "kv/model/range.h"
 #include "proto/etcd/rpc_fwd.h"
 
 namespace cairn::kv {
@@ -30,6 +34,13 @@ class WatchStream {
 
   // Answers to requests that Take() has not returned yet. It may return nothing while there are some.
   [[nodiscard]] virtual std::size_t answers_waiting() const = 0;
+
+  // Asked when a watch is created, and between reading and sending each response. An error cancels the watch,
+  // with its message as the reason.
+  using Authorizer = std::function<absl::Status(const KeyRange&)>;
+  virtual void SetAuthorizer(Authorizer authorizer) = 0;
+  // Asks it for every watch, so that idle ones end too. Call Take() afterwards.
+  virtual void Reauthorize() = 0;
 };
 
 }  // namespace cairn::kv

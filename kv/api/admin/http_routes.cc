@@ -67,9 +67,9 @@ void HttpRoutes::Handle(const HttpRequest& request, HttpServer::Respond respond)
   const std::string& path = request.path;
   const auto livez = NameBelow(path, "/livez/");
   const auto readyz = NameBelow(path, "/readyz/");
-  const bool known = path == "/version" || path == "/health" || path == "/metrics" || path == "/livez" ||
-                     path == "/readyz" || (livez && Contains(LivezChecks(), *livez)) ||
-                     (readyz && Contains(ReadyzChecks(), *readyz));
+  const bool known = RuleFor(Surface::kHttp, path).need == Need::kNothing &&
+                     (!livez || Contains(LivezChecks(), *livez)) &&
+                     (!readyz || Contains(ReadyzChecks(), *readyz));
   if (!known) return respond(NotFound());
   // As in etcd, HEAD is allowed on /metrics only. The server omits the body.
   const bool allows_head = path == "/metrics";

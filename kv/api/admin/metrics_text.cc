@@ -17,12 +17,6 @@ namespace {
 
 using prometheus::MetricType;
 
-constexpr std::array<std::string_view, RpcMetrics::kCodes> kCodeNames = {
-    "OK",       "Canceled",       "Unknown",          "InvalidArgument",   "DeadlineExceeded",
-    "NotFound", "AlreadyExists",  "PermissionDenied", "ResourceExhausted", "FailedPrecondition",
-    "Aborted",  "OutOfRange",     "Unimplemented",    "Internal",          "Unavailable",
-    "DataLoss", "Unauthenticated"};
-
 std::string Hex(std::uint64_t id) { return fmt::format("{:x}", id); }
 
 std::vector<double> Exponential(double first, double factor, int count) {
@@ -89,6 +83,18 @@ std::uint64_t SlowApplies(const raft::ReplicaMetrics& replica) {
   return slow;
 }
 
+void AddAuth(const Backend& backend, MetricFamilies& out) {
+  const std::shared_ptr<const auth::State> state = backend.access.state();
+  const AuditLog* const audit_log = backend.deps.auth.audit_log;
+  out.Gauge("etcd_debugging_auth_revision", "The revision of the users and roles.",
+            static_cast<double>(state->revision));
+  out.Gauge("cairn_auth_enabled", "1 if authentication is enabled.", state->enabled ? 1 : 0);
+  out.Counter("cairn_auth_denials_total",
+              "Failed logins, and requests denied for their token or permissions.", backend.access.denials());
+  out.Counter("cairn_audit_records_dropped_total", "Audit records lost to the rate limit or a failed write.",
+              audit_log == nullptr ? 0 : audit_log->dropped());
+}
+
 void AddServer(const Backend& backend, MetricFamilies& out) {
   const raft::GroupStatus raft = backend.deps.group.status();
   static const raft::ReplicaMetrics kNothing;
@@ -106,6 +112,7 @@ void AddServer(const Backend& backend, MetricFamilies& out) {
   out.Gauge("etcd_server_id", "Always 1; the label has this member's ID.", 1, {{"server_id", self}});
   out.Gauge("etcd_server_version", "The version of etcd's API that is served.", 1,
             {{"server_version", version}});
+  out.Gauge("cairn_cluster_version", "The cluster version in force.", backend.deps.cluster_version());
   out.Gauge("etcd_cluster_version", "The version that all members have.", 1,
             {{"cluster_version", MajorMinor(version)}});
   out.Gauge("etcd_server_proposals_committed_total", "Raft's commit index.",
@@ -331,6 +338,7 @@ void AddProcess(const Backend& backend, MetricFamilies& out) {
 std::string MetricsText(const Backend& backend) {
   MetricFamilies out;
   AddServer(backend, out);
+  AddAuth(backend, out);
   AddDisk(backend, out);
   AddStore(backend, out);
   AddLeases(backend, out);

@@ -10,12 +10,17 @@ class Source;
 
 namespace cairn::kv {
 
+namespace api {
+class TlsClients;
+}
+
 struct ListenAddress {
   std::string host;                            // A name or a literal address; empty: all interfaces.
   std::uint16_t port = 0;                      // 0: any free one (see ApiServer::ports()).
   std::shared_ptr<tls::Source> tls = nullptr;  // Null: plaintext.
   bool serves_grpc = true;
   bool serves_http = true;
+  api::TlsClients* tls_clients = nullptr;  // Where its gRPC clients are registered, if anywhere.
 };
 
 }  // namespace cairn::kv

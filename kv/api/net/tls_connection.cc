@@ -114,11 +114,29 @@ void TlsConnection::Detect() {
   // A client could hold its handshake open across a reload.
   Tick(Clock::now());
   if (state_ != State::kDetect) return;
-  server_ = host_.Connect(listener_, protocol, std::exchange(to_server_, {}));
-  if (!server_.valid()) return Reject("the limit of open files is reached");
+  if (!ConnectServer(protocol)) return Reject("the limit of open files is reached");
   state_ = State::kRelay;
   deadline_ = Clock::time_point::max();
   RelayToServer();
+}
+
+bool TlsConnection::ConnectServer(Protocol protocol) {
+  std::array<int, 2> ends{};
+  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0) return false;
+  server_ = UniqueFd(ends[0]);
+  UniqueFd theirs(ends[1]);
+  if (theirs.get() >= host_.max_descriptor()) return false;
+  if (listener_.tls_clients != nullptr) {
+    // A certificate is requested only where it is verified.
+    const X509* const leaf = SSL_get0_peer_certificate(session_.get());
+    registration_ = listener_.tls_clients->Register(
+        server_.get(),
+        {.address = peer_,
+         .common_name = leaf == nullptr ? std::nullopt : std::optional(tls::CommonNameOf(*leaf))});
+    if (registration_ == nullptr) return false;
+  }
+  host_.HandOver(listener_, protocol, std::move(theirs), std::exchange(to_server_, {}));
+  return true;
 }
 
 std::string_view TlsConnection::Decrypt() {
@@ -203,6 +221,7 @@ void TlsConnection::Reject(std::string_view cause) {
 
 // Closing with unread input would reset the connection, and the client would lose responses or our alert.
 void TlsConnection::Linger() {
+  registration_.reset();
   server_.reset();
   ::shutdown(client_.get(), SHUT_WR);
   state_ = State::kLinger;

@@ -10,6 +10,7 @@
 
 #include "kv/api/net/first_bytes.h"
 #include "kv/api/net/listen_address.h"
+#include "kv/api/net/tls_clients.h"
 #include "kv/api/net/unique_fd.h"
 #include "kv/tls/source.h"
 
@@ -28,8 +29,10 @@ class TlsConnection {
     virtual std::span<char> scratch() = 0;
     // tls::ResolvesTo() on another thread; not valid() if too many lookups are in flight.
     virtual std::shared_future<bool> Resolve(std::vector<std::string> names, std::string address) = 0;
-    // Gives the server its end of a new socket pair and returns ours; invalid if descriptors are short.
-    virtual UniqueFd Connect(const ListenAddress& listener, Protocol protocol, std::string first_bytes) = 0;
+    [[nodiscard]] virtual int max_descriptor() const = 0;
+    // Gives the server its end of the socket pair.
+    virtual void HandOver(const ListenAddress& listener, Protocol protocol, UniqueFd socket,
+                          std::string first_bytes) = 0;
   };
 
   // `deadline` is for the handshake and the first bytes. `host` and `listener` outlive this.
@@ -56,6 +59,7 @@ class TlsConnection {
   void Handshake();
   void CheckAddress();
   void Detect();
+  bool ConnectServer(Protocol protocol);
   void RelayToServer();
   void RelayToClient();
   std::string_view Decrypt();  // In the host's scratch space.
@@ -67,6 +71,7 @@ class TlsConnection {
   const ListenAddress& listener_;
   UniqueFd client_;
   UniqueFd server_;
+  TlsClients::Registration registration_;
   std::string address_;                                  // The client's IP address.
   std::string peer_;                                     // With its port.
   std::shared_ptr<const tls::Credentials> credentials_;  // That the client was last checked against.

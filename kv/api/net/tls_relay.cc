@@ -161,14 +161,11 @@ class EpollRelay final : public TlsRelay, private TlsConnection::Host {
         std::async(std::launch::async, &tls::ResolvesTo, std::move(names), std::move(address)));
   }
 
-  UniqueFd Connect(const ListenAddress& listener, Protocol protocol, std::string first_bytes) override {
-    std::array<int, 2> ends{};
-    if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0) return {};
-    UniqueFd ours(ends[0]);
-    UniqueFd theirs(ends[1]);
-    if (theirs.get() >= options_.max_descriptor) return {};
-    deliver_(listener, protocol, std::move(theirs), std::move(first_bytes));
-    return ours;
+  [[nodiscard]] int max_descriptor() const override { return options_.max_descriptor; }
+
+  void HandOver(const ListenAddress& listener, Protocol protocol, UniqueFd socket,
+                std::string first_bytes) override {
+    deliver_(listener, protocol, std::move(socket), std::move(first_bytes));
   }
 
   const Options options_;

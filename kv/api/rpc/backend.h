@@ -49,6 +49,7 @@ struct Backend {
   AnswerMemory own_answers{options.max_response_bytes_in_flight};  // For a server that counts for itself.
   // Of answers being made and those that have not left.
   AnswerMemory& answers = deps.answers != nullptr ? *deps.answers : own_answers;
+  AccessControl access{deps.auth};
   RpcMetrics metrics;
   LeaseRenewals lease_renewals{deps.group};
   Worker history_worker{16};  // For the few calls that walk the whole history, and may run for seconds.
@@ -63,6 +64,7 @@ struct Backend {
   Worker backup_worker{kBackupsMax};
   raft::DurationHistogram backup_durations;  // Of those that were sent to their end.
   raft::DurationHistogram defragmentations;
+  Worker password_worker{1024, (ReaderCount() + 1) / 2};  // For bcrypt: a quarter of the processors.
   Worker members_worker{16};  // For changes of membership, which wait for one another.
 
   std::atomic<bool> draining{false};  // No new streams; unary requests that come are answered still.

@@ -11,9 +11,11 @@
 #include <string>
 #include <vector>
 
+#include "kv/api/rpc/access_control.h"
 #include "kv/integrity/fitness.h"
 #include "kv/lease/lease_counts.h"
 #include "kv/model/alarm.h"
+#include "kv/model/cluster_version.h"
 #include "kv/model/member.h"
 #include "kv/model/revision.h"
 #include "kv/space/quota.h"
@@ -72,6 +74,11 @@ struct ApiDependencies {
   const raft::ReplicaMetrics* replica_metrics = nullptr;
   std::function<raft::TransportStats()> transport_stats;
   std::vector<std::shared_ptr<tls::Source>> tls_sources = {};
+
+  api::AuthDependencies auth = {};
+  std::function<ClusterVersion()> cluster_version = [] { return kFirstClusterVersion; };
+  // OK if every member supports the version. This one blocks. Empty: there is no other member.
+  std::function<absl::Status(ClusterVersion)> check_members_support = nullptr;
 };
 
 }  // namespace cairn::kv

@@ -51,9 +51,6 @@ grpc::Status ToGrpcStatus(const absl::Status& status) {
 absl::Status DeadlinePassed() { return absl::DeadlineExceededError("context deadline exceeded"); }
 absl::Status WatchCanceled() { return absl::CancelledError("etcdserver: watch canceled"); }
 absl::Status RequestCanceled() { return absl::CancelledError("etcdserver: request canceled"); }
-absl::Status AuthNotEnabled() {
-  return absl::FailedPreconditionError("etcdserver: authentication is not enabled");
-}
 absl::Status InvalidClientApiVersion() {
   return absl::InvalidArgumentError("etcdserver: invalid client api version");
 }

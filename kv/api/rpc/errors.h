@@ -17,7 +17,6 @@ grpc::Status ToGrpcStatus(const absl::Status& status);
 absl::Status DeadlinePassed();
 absl::Status WatchCanceled();
 absl::Status RequestCanceled();
-absl::Status AuthNotEnabled();
 absl::Status InvalidClientApiVersion();
 absl::Status TransferTookTooLong();
 // The library's sentence for a message over the receive limit, as grpc-go words it.

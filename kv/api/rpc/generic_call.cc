@@ -78,9 +78,65 @@ void GenericCall::Dispatch() {
     if (const absl::Status unfit = backend().CheckFitness(Methods()[method_]); !unfit.ok())
       return Finish(unfit);
     if (require_leader_ && !backend().deps.group.has_leader()) return Finish(errors::NoLeader());
+    return Authenticate(false);
   }
+  StartDriver();
+}
+
+void GenericCall::StartDriver() {
   driver_ = service_.make_driver(*this);
+  if (driver_ == nullptr) return Finish(UnknownMethod(context_.method()));
   driver_->Start();
+}
+
+void GenericCall::Authenticate(bool after_barrier) {
+  AccessControl::Admission admission =
+      backend().access.Admit(method_, context_, ReadMetadata(context_).token);
+  if (admission.may_be_stale && !after_barrier && backend().deps.group.has_leader()) {
+    awaits_barrier_ = true;
+    return poller_.raft().ReadBarrier([this](absl::Status status) {
+      barrier_status_ = std::move(status);
+      poller_.mailbox().Push(*this);
+    });
+  }
+  caller_ = std::move(admission.caller);
+  if (!admission.status.ok()) return Finish(admission.status);
+  backend().access.Record(RuleFor(method_), caller_, &context_, absl::OkStatus());
+  StartDriver();
+}
+
+void GenericCall::OnMail() {
+  awaits_barrier_ = false;
+  if (!finish_called_ && !done_) {
+    const Inside inside(inside_);
+    barrier_status_.ok() ? Authenticate(true) : Finish(ToEtcdError(barrier_status_));
+  }
+  EndIfOver();
+}
+
+absl::Status GenericCall::Require(Requirement requirement) {
+  requirement_ = std::move(requirement);
+  return backend().access.Check(caller_, RuleFor(method_).need, requirement_);
+}
+
+void GenericCall::RecordDenial(const absl::Status& status) {
+  if (auth::IsDenial(status)) backend().access.Record(RuleFor(method_), caller_, &context_, status);
+}
+
+bool GenericCall::FinishedAsDenied() {
+  const Need need = RuleFor(method_).need;
+  if (!is_stream() || (need != Need::kPermission && need != Need::kRoot)) return false;
+  const absl::Status status = backend().access.Check(caller_, need, requirement_);
+  if (!status.ok()) Finish(status);
+  return !status.ok();
+}
+
+void GenericCall::AuthChanged() {
+  if (finish_called_ || done_ || driver_ == nullptr) return;
+  const Inside inside(inside_);
+  driver_->OnAuthChanged();
+  if (!requirement_) return;
+  if (const absl::Status status = Require(requirement_); !status.ok()) End(status);
 }
 
 void GenericCall::Read() {
@@ -115,7 +171,7 @@ void GenericCall::OnReadDone(bool ok) {
 
 void GenericCall::Write(const grpc::ByteBuffer& message, Leaves leaves) {
   CAIRN_ASSERT(!writing_ && !finish_called_, "writing={} finished={}", writing_, finish_called_);
-  if (done_) return;
+  if (done_ || FinishedAsDenied()) return;
   writing_ = true;
   backend().metrics.Sent(method_, message.Length());
   grpc::WriteOptions options;
@@ -144,6 +200,7 @@ void GenericCall::OnWriteDone(bool ok) {
 
 void GenericCall::WriteAndFinish(const grpc::ByteBuffer& message) {
   CAIRN_ASSERT(!writing_ && !finish_called_, "writing={} finished={}", writing_, finish_called_);
+  if (FinishedAsDenied()) return;
   finish_called_ = true;
   finishing_ = true;
   if (is_stream()) {
@@ -160,6 +217,7 @@ void GenericCall::Finish(const absl::Status& status) {
   finish_called_ = true;
   if (is_stream()) {
     counted_ = true;
+    RecordDenial(status);
     backend().metrics.Handled(method_, status.code(), std::chrono::steady_clock::now() - began_);
   }
   if (writing_) {
@@ -197,11 +255,11 @@ void GenericCall::ServerStopping() { End(errors::Stopped()); }
 void GenericCall::End(const absl::Status& reason) {
   if (finish_called_ || done_) return;
   const Inside inside(inside_);
-  if (!driver_->EndsItself(reason)) Finish(reason);
+  if (driver_ == nullptr || !driver_->EndsItself(reason)) Finish(reason);
 }
 
 void GenericCall::EndIfOver() {
-  if (inside_ > 0 || !done_ || reading_ || writing_ || finishing_) return;
+  if (inside_ > 0 || !done_ || reading_ || writing_ || finishing_ || awaits_barrier_) return;
   if (driver_ && !driver_->Retire()) return;  // The last condition: true is final.
   if (is_stream()) {
     poller_.StreamEnded(*this);

@@ -31,6 +31,7 @@ class StreamDriver {
   // The client has cancelled or vanished. Nothing need be sent any more; the driver is destroyed as soon as
   // it can retire.
   virtual void OnGone() {}
+  virtual void OnAuthChanged() {}  // Users or roles have changed.
   // The call is to end with `reason`: the server stops, or there is no leader although one was asked for.
   // True: the driver calls Finish() itself, soon; it may be told again until it has.
   [[nodiscard]] virtual bool EndsItself(const absl::Status& /*reason*/) { return false; }
@@ -53,7 +54,7 @@ struct GenericService {
 // call; while it runs it belongs to the completion queue and deletes itself when its last event has come.
 //
 // For drivers: at most one Read() and one Write() at a time, Finish() once.
-class GenericCall {
+class GenericCall final : private Mail {
  public:
   // Posts a call that waits for a client.
   static void Arm(Poller& poller, GenericService& service);
@@ -66,6 +67,13 @@ class GenericCall {
   void WriteAndFinish(const grpc::ByteBuffer& message);
   // Waits for a write that is under way.
   void Finish(const absl::Status& status);
+
+  [[nodiscard]] const Caller& caller() const { return caller_; }
+  // Checks `requirement` now, and from now on before each message and after each auth change: the stream ends
+  // when the caller no longer meets it.
+  absl::Status Require(Requirement requirement);
+  // Of a denial that does not end the stream.
+  void RecordDenial(const absl::Status& status);
 
   [[nodiscard]] Poller& poller() { return poller_; }
   [[nodiscard]] Backend& backend() { return poller_.backend(); }
@@ -81,6 +89,7 @@ class GenericCall {
   // From the poller.
   void LeaderLost();
   void MemberUnfit();
+  void AuthChanged();
   void ServerStopping();
 
  private:
@@ -93,6 +102,10 @@ class GenericCall {
   void OnFinished(bool ok);
   void OnDone(bool ok);
   void Dispatch();
+  void Authenticate(bool after_barrier);
+  void OnMail() override;  // The read barrier of Authenticate() has ended.
+  void StartDriver();
+  [[nodiscard]] bool FinishedAsDenied();
   void End(const absl::Status& reason);
   [[nodiscard]] bool is_stream() const;
 
@@ -106,6 +119,10 @@ class GenericCall {
   MethodIndex method_ = 0;  // Meaningless if there is no known_method_.
   std::unique_ptr<StreamDriver> driver_;
   std::chrono::steady_clock::time_point began_;
+  Caller caller_;
+  Requirement requirement_;
+  absl::Status barrier_status_;
+  bool awaits_barrier_ = false;
   bool require_leader_ = false;
 
   bool reading_ = false;

@@ -70,6 +70,7 @@ constexpr std::array<MethodInfo, kMethods> kTable = {{
     {.service = kHealth, .name = "Check", .by_learners = true, .by_unfit = true, .urgent = true},
     {.service = kHealth, .name = "Watch", .shape = Shape::kServerStream, .by_learners = true},
     {services::kMembers, "Replace"},
+    {.service = services::kMembers, .name = "Version", .by_learners = true, .by_unfit = true},
     {.service = services::kIntegrity, .name = "Digest", .by_learners = true, .by_unfit = true},
     {services::kSession, "Open"},
     {.service = services::kSession, .name = "KeepAlive", .urgent = true},

@@ -42,7 +42,7 @@ struct MethodInfo {
   [[nodiscard]] bool is_served_as_stream() const { return shape != Shape::kUnary || waits; }
 };
 
-inline constexpr std::size_t kMethods = 57;
+inline constexpr std::size_t kMethods = 58;
 
 // Position in Methods(): the same for the whole life of the process, not across versions.
 using MethodIndex = std::size_t;

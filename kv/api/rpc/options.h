@@ -23,6 +23,7 @@ struct ApiOptions {
 
   std::string etcd_version = "3.6.0";  // What Status and /version report: three integers, no suffix.
   std::string build_version = "0";     // Ours, for the metric cairn_build_info.
+  std::string build_commit = "unknown";
 
   std::size_t max_request_bytes = 1536 << 10;  // An encoded proposal; more is "request is too large".
   // What a gRPC message may have, whatever is in it.

@@ -113,6 +113,7 @@ void Poller::Run() {
 void Poller::Tick(std::chrono::steady_clock::time_point now) {
   if (on_tick_) on_tick_(now);
   GiveUpLargeAnswers(now);
+  ReauthorizeStreams();
   if (backend_.deps.fitness != nullptr && backend_.deps.fitness->lost()) EndUnfitStreams();
   if (now >= next_leader_check_) {
     next_leader_check_ = now + backend_.options.election_timeout;
@@ -137,6 +138,13 @@ void Poller::CheckLeader(std::chrono::steady_clock::time_point /*now*/) {
 void Poller::EndUnfitStreams() {
   const std::vector<GenericCall*> streams(streams_.begin(), streams_.end());
   for (GenericCall* stream : streams) stream->MemberUnfit();
+}
+
+void Poller::ReauthorizeStreams() {
+  const std::shared_ptr<const auth::State> before = std::exchange(auth_state_, backend_.access.state());
+  if (before == auth_state_ || !auth_state_->enabled) return;
+  const std::vector<GenericCall*> streams(streams_.begin(), streams_.end());
+  for (GenericCall* stream : streams) stream->AuthChanged();
 }
 
 void Poller::EndAllStreams() {

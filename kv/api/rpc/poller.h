@@ -85,6 +85,7 @@ class Poller {
   void Tick(std::chrono::steady_clock::time_point now);
   void CheckLeader(std::chrono::steady_clock::time_point now);
   void EndAllStreams();
+  void ReauthorizeStreams();
   void EndUnfitStreams();  // Those of a member whose data is wrong.
   void GiveUpLargeAnswers(std::chrono::steady_clock::time_point now);
 
@@ -108,6 +109,7 @@ class Poller {
   std::unordered_map<grpc::ServerContextBase*, std::chrono::steady_clock::time_point> large_answers_;
   std::chrono::steady_clock::time_point next_leader_check_{};
   int checks_without_leader_ = 0;
+  std::shared_ptr<const auth::State> auth_state_;  // That the streams were last checked against.
 };
 
 }  // namespace cairn::kv::api

@@ -31,4 +31,10 @@ void AnswerResult(UnaryCall& call) {
   call.Answer(result.revision, result.body);
 }
 
+void AnswerProposed(UnaryCall& call) {
+  if (!call.wait_status().ok()) return call.Refuse(call.wait_status());
+  if (!call.result().status.ok()) return call.Refuse(call.result().status);
+  call.Answer(call.result().revision, call.result().body);
+}
+
 }  // namespace cairn::kv::api

@@ -21,4 +21,7 @@ bool IsTooMuch(const absl::Status& status);
 // too much is held already.
 void AnswerResult(UnaryCall& call);
 
+// The step after a proposal whose result is the response.
+void AnswerProposed(UnaryCall& call);
+
 }  // namespace cairn::kv::api

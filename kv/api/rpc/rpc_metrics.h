@@ -99,4 +99,10 @@ class RpcMetrics {
   std::array<VersionSlot, kMaxClientVersions> versions_;
 };
 
+inline constexpr std::array<std::string_view, RpcMetrics::kCodes> kCodeNames = {
+    "OK",       "Canceled",       "Unknown",          "InvalidArgument",   "DeadlineExceeded",
+    "NotFound", "AlreadyExists",  "PermissionDenied", "ResourceExhausted", "FailedPrecondition",
+    "Aborted",  "OutOfRange",     "Unimplemented",    "Internal",          "Unavailable",
+    "DataLoss", "Unauthenticated"};
+
 }  // namespace cairn::kv::api

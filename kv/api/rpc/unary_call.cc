@@ -63,14 +63,19 @@ ClientMetadata ReadMetadata(const grpc::ServerContext& context) {
     const std::string_view text(value.data(), value.size());
     if (name == "hasleader") metadata.require_leader = text == "true";
     if (name == "client-api-version") metadata.api_version = text;
+    if (name == "token" || (name == "authorization" && metadata.token.empty())) metadata.token = text;
     if (name.starts_with(kSessionMetadata)) metadata.session.Take(name, text);
   }
+  constexpr std::string_view kBearer = "Bearer ";
+  if (metadata.token.starts_with(kBearer)) metadata.token.remove_prefix(kBearer.size());
   return metadata;
 }
 
 void UnaryCall::Begin(MethodIndex method, Step service, grpc::ServerContext& context,
                       const grpc::ByteBuffer& request) {
   method_ = method;
+  service_ = service;
+  context_of_call_ = &context;
   began_ = steady_clock::now();
   deadline_ = ToSteadyClock(context.raw_deadline(), began_);
   request_bytes_ = request.Length();
@@ -87,7 +92,36 @@ void UnaryCall::Begin(MethodIndex method, Step service, grpc::ServerContext& con
       bytes > raft::BoundFor(lane, backend_.options.max_request_bytes_in_flight)) {
     return Refuse(errors::TooManyRequests());
   }
-  if (Admit(context, request)) service(*this);
+  if (Admit(context, request)) Authenticate(false);
+}
+
+void UnaryCall::Authenticate(bool after_barrier) {
+  AccessControl::Admission admission = backend_.access.Admit(method_, *context_of_call_, token_);
+  if (admission.may_be_stale && !after_barrier && backend_.deps.group.has_leader()) {
+    return AfterReadBarrier([](UnaryCall& call) {
+      if (!call.RefusedAfterWait()) call.Authenticate(true);
+    });
+  }
+  caller_ = std::move(admission.caller);
+  audited_request_ = backend_.access.DescribeForAudit(method_, request_bytes());
+  admitted_ = true;
+  if (!admission.status.ok()) return Refuse(admission.status);
+  service_(*this);
+}
+
+bool UnaryCall::Denied(Requirement requirement) {
+  const absl::Status status =
+      backend_.access.Check(caller_, RuleFor(method_).need, requirement_.emplace(std::move(requirement)));
+  if (!status.ok()) Refuse(status);
+  return !status.ok();
+}
+
+void UnaryCall::FinishIfPermitted(const grpc::ByteBuffer& response) {
+  const Need need = RuleFor(method_).need;
+  if (!proposed_ && (need == Need::kPermission || requirement_) &&
+      Denied(std::move(requirement_).value_or(nullptr)))
+    return;
+  Finish(response, absl::OkStatus());
 }
 
 bool UnaryCall::Admit(const grpc::ServerContext& context, const grpc::ByteBuffer& request) {
@@ -125,6 +159,7 @@ bool UnaryCall::Admit(const grpc::ServerContext& context, const grpc::ByteBuffer
     return false;
   }
   place_ = *place;
+  token_ = metadata.token;
   request_ = Contiguous(request);
   return true;
 }
@@ -158,12 +193,17 @@ Payload UnaryCall::CommandOf(CommandKind kind, std::string_view request) const {
 }
 
 void UnaryCall::ProposeBeside(CommandKind kind, std::string_view request, Step next) {
-  ProposeCommand(EncodeCommand(kind, request), next);
+  Submit(backend_.access.AsRoot(EncodeCommand(kind, request)), next);
 }
 
 void UnaryCall::ProposeCommand(Payload command, Step next) {
   const std::size_t most = backend_.options.max_request_bytes + (in_session() ? kSessionOverhead : 0);
   if (command.size() > most) return Refuse(errors::RequestTooLarge());
+  proposed_ = true;
+  Submit(backend_.access.AsUser(caller_.principal, std::move(command)), next);
+}
+
+void UnaryCall::Submit(Payload command, Step next) {
   Wait(next);
   raft_.Propose(std::move(command), [this](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
     if (result.ok()) {
@@ -232,11 +272,11 @@ bool UnaryCall::RefusedAfterWait() {
 void UnaryCall::Answer(Revision revision, const EncodedMessage& body) {
   // Found out while the answer was being made. What a write did elsewhere nobody here can say.
   if (!backend_.CheckFitness(Methods()[method_]).ok()) return Refuse(errors::Stopped());
-  Finish(EncodeResponse(backend_.Header(revision), body), absl::OkStatus());
+  FinishIfPermitted(EncodeResponse(backend_.Header(revision), body));
 }
 
 void UnaryCall::Answer(const google::protobuf::MessageLite& response) {
-  Finish(EncodeMessage(response), absl::OkStatus());
+  FinishIfPermitted(EncodeMessage(response));
 }
 
 void UnaryCall::Refuse(const absl::Status& status) {
@@ -247,6 +287,8 @@ void UnaryCall::Refuse(const absl::Status& status) {
 void UnaryCall::Finish(const grpc::ByteBuffer& response, const absl::Status& status) {
   CAIRN_ASSERT(!ended_, "a call ends once");
   ended_ = true;
+  if (admitted_)
+    backend_.access.Record(RuleFor(method_), caller_, context_of_call_, status, audited_request_);
   if (status.ok()) backend_.metrics.Sent(method_, response.Length());
   share_.Set(status.ok() ? response.Length() : 0);
   backend_.metrics.Handled(method_, status.code(), steady_clock::now() - began_);
@@ -284,6 +326,10 @@ void UnaryCall::End() {
   CAIRN_ASSERT(ended_ && next_ == nullptr, "ended={} waiting={}", ended_, next_ != nullptr);
   share_.Set(0);
   place_ = {};
+  caller_ = {};
+  requirement_.reset();
+  admitted_ = false;
+  proposed_ = false;
   wait_status_ = absl::OkStatus();
   gone_ = false;
   ended_ = false;

@@ -50,6 +50,19 @@ class UnaryCall : private Mail {
     return *static_cast<const Request*>(parsed_);
   }
 
+  // A new message in the call's arena, which parsed() returns from now on.
+  template <class Message>
+  Message& ReplaceParsed() {
+    auto* message = google::protobuf::Arena::CreateMessage<Message>(&arena_);
+    parsed_ = message;
+    return *message;
+  }
+
+  [[nodiscard]] const Caller& caller() const { return caller_; }
+  // For reads: true, and the call refused, unless the caller meets `requirement`. It is checked again before
+  // the response leaves, which therefore holds nothing that was written after a revocation.
+  [[nodiscard]] bool Denied(Requirement requirement);
+
   // Whether the request stands in a session: then it may have been made before, and only applying it tells.
   [[nodiscard]] bool in_session() const { return place_.session != SessionId{0}; }
 
@@ -114,6 +127,8 @@ class UnaryCall : private Mail {
   void OnMail() final;
   bool Admit(const grpc::ServerContext& context, const grpc::ByteBuffer& request);
   void Finish(const grpc::ByteBuffer& response, const absl::Status& status);
+  void Authenticate(bool after_barrier);
+  void FinishIfPermitted(const grpc::ByteBuffer& response);
   void Send(const grpc::ByteBuffer& response, const grpc::Status& status);
   void SendHeld();
   [[nodiscard]] bool DeadlineIsOver() const { return deadline_ <= std::chrono::steady_clock::now(); }
@@ -121,12 +136,21 @@ class UnaryCall : private Mail {
   [[nodiscard]] Payload CommandOf(CommandKind kind, std::string_view request) const;
   void DropRequest();
   void ProposeCommand(Payload command, Step next);
+  void Submit(Payload command, Step next);
 
   Backend& backend_;
   Mailbox& mailbox_;
   GatheredRequests& raft_;
 
   MethodIndex method_ = 0;
+  Step service_ = nullptr;
+  const grpc::ServerContext* context_of_call_ = nullptr;
+  std::string_view token_;
+  Caller caller_;
+  std::optional<Requirement> requirement_;
+  bool admitted_ = false;  // It got as far as authentication.
+  bool proposed_ = false;  // Then the applier has authorised it.
+  std::string audited_request_;
   ReceivedMessage request_;
   const void* parsed_ = nullptr;
   SessionPlace place_;  // Without a session: none.
@@ -158,6 +182,7 @@ class UnaryCall : private Mail {
 struct ClientMetadata {  // Views into the context.
   bool require_leader = false;
   std::string_view api_version;
+  std::string_view token;
   SessionMetadata session;
 };
 ClientMetadata ReadMetadata(const grpc::ServerContext& context);

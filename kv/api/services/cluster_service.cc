@@ -66,6 +66,8 @@ void Change(UnaryCall& call, v1::MemberChange change) {
   if (call.backend().deps.member_changes == nullptr) {
     return call.Refuse(NotImplemented("changes of membership", "this server has no part in them"));
   }
+  change.set_user(call.caller().principal.user);
+  change.set_login_revision(call.caller().principal.login_revision);
   call.OnWorker(
       call.backend().members_worker,
       [change = std::move(change)](Backend& backend) -> absl::StatusOr<KvResult> {
@@ -148,5 +150,17 @@ void ServeMemberUpdate(UnaryCall& call) {
     AnswerMembers<etcdserverpb::MemberUpdateResponse>(proposed);
   });
 }
+
+cairn::v1::VersionResponse DescribeVersion(const Backend& backend) {
+  cairn::v1::VersionResponse response;
+  FillHeader(backend, kNoRevision, response);
+  response.set_server(backend.options.build_version);
+  response.set_commit(backend.options.build_commit);
+  response.set_supported_cluster_version(kSupportedClusterVersion);
+  response.set_cluster_version(backend.deps.cluster_version());
+  return response;
+}
+
+void ServeVersion(UnaryCall& call) { call.Answer(DescribeVersion(call.backend())); }
 
 }  // namespace cairn::kv::api

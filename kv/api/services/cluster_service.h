@@ -1,5 +1,6 @@
 #pragma once
 
+#include "cairn/members.pb.h"
 #include "etcd/rpc.pb.h"
 #include "kv/api/rpc/unary_call.h"
 
@@ -17,5 +18,8 @@ void ServeMemberReplace(UnaryCall& call);
 
 // From what this member knows now.
 etcdserverpb::MemberListResponse ListMembers(const Backend& backend);
+
+cairn::v1::VersionResponse DescribeVersion(const Backend& backend);
+void ServeVersion(UnaryCall& call);
 
 }  // namespace cairn::kv::api

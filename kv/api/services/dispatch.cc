@@ -20,7 +20,6 @@
 #include "kv/api/services/session_pipeline.h"
 #include "kv/api/services/session_service.h"
 #include "kv/api/services/snapshot_stream.h"
-#include "kv/api/services/unimplemented.h"
 #include "kv/api/services/watch_service.h"
 
 namespace cairn::kv::api {
@@ -29,8 +28,8 @@ namespace {
 using MakeStream = std::unique_ptr<StreamDriver> (*)(GenericCall& call);
 
 struct Server {
-  UnaryCall::Step unary = &RefuseUnimplemented;
-  MakeStream stream = &MakeUnimplementedStream;
+  UnaryCall::Step unary = nullptr;
+  MakeStream stream = nullptr;
 };
 
 std::array<Server, kMethods> MakeServers() {
@@ -54,6 +53,7 @@ std::array<Server, kMethods> MakeServers() {
   unary("etcdserverpb.Cluster", "MemberList", &ServeMemberList);
   unary("etcdserverpb.Cluster", "MemberPromote", &ServeMemberPromote);
   unary("cairn.v1.Members", "Replace", &ServeMemberReplace);
+  unary("cairn.v1.Members", "Version", &ServeVersion);
   unary("cairn.v1.Integrity", "Digest", &ServeDigest);
   unary("cairn.v1.Session", "Open", &ServeSessionOpen);
   unary("cairn.v1.Session", "KeepAlive", &ServeSessionKeepAlive);
@@ -68,6 +68,21 @@ std::array<Server, kMethods> MakeServers() {
   unary("etcdserverpb.Maintenance", "MoveLeader", &ServeMoveLeader);
   unary("etcdserverpb.Maintenance", "Downgrade", &ServeDowngrade);
   unary("etcdserverpb.Auth", "AuthStatus", &ServeAuthStatus);
+  unary("etcdserverpb.Auth", "UserGet", &ServeUserGet);
+  unary("etcdserverpb.Auth", "UserList", &ServeUserList);
+  unary("etcdserverpb.Auth", "RoleGet", &ServeRoleGet);
+  unary("etcdserverpb.Auth", "RoleList", &ServeRoleList);
+  unary("etcdserverpb.Auth", "AuthEnable", &ServeAuthEnable);
+  unary("etcdserverpb.Auth", "AuthDisable", &ServeAuthDisable);
+  unary("etcdserverpb.Auth", "UserAdd", &ServeUserAdd);
+  unary("etcdserverpb.Auth", "UserDelete", &ServeUserDelete);
+  unary("etcdserverpb.Auth", "UserChangePassword", &ServeUserChangePassword);
+  unary("etcdserverpb.Auth", "UserGrantRole", &ServeUserGrantRole);
+  unary("etcdserverpb.Auth", "UserRevokeRole", &ServeUserRevokeRole);
+  unary("etcdserverpb.Auth", "RoleAdd", &ServeRoleAdd);
+  unary("etcdserverpb.Auth", "RoleDelete", &ServeRoleDelete);
+  unary("etcdserverpb.Auth", "RoleGrantPermission", &ServeRoleGrantPermission);
+  unary("etcdserverpb.Auth", "RoleRevokePermission", &ServeRoleRevokePermission);
   unary("etcdserverpb.Auth", "Authenticate", &ServeAuthenticate);
   stream("v3lockpb.Lock", "Lock", &MakeLock);
   unary("v3lockpb.Lock", "Unlock", &ServeUnlock);
@@ -128,6 +143,7 @@ std::vector<HotService::Entry> HotMethods() {
 std::unique_ptr<StreamDriver> MakeDriver(GenericCall& call) {
   static const std::array<Server, kMethods> servers = MakeServers();
   const Server& server = servers[call.method()];
+  if (server.unary == nullptr && server.stream == nullptr) return nullptr;
   if (Methods()[call.method()].is_served_as_stream()) return server.stream(call);
   return std::make_unique<UnaryDriver>(call, server.unary);
 }

@@ -110,6 +110,7 @@ void AnswerLeader(UnaryCall& call, const absl::StatusOr<KvResult>& answer) {
 }
 
 void ReadLeader(UnaryCall& call) {
+  if (call.Denied(ReadAccessTo(FrontOf(call.parsed<LeaderRequest>().name(), Revision{0})))) return;
   const auto read = [request = FrontOf(call.parsed<LeaderRequest>().name(), Revision{0})](
                         Reader& reader, const ReadLimits& limits) -> absl::StatusOr<KvResult> {
     CAIRN_ASSIGN_OR_RETURN(ReadAnswer answer, reader.Range(request, limits));

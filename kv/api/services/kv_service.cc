@@ -54,6 +54,7 @@ void ReadOnWorker(UnaryCall& call, Worker& worker, Read read) {
 
 void ReadRange(UnaryCall& call) {
   const auto& request = call.parsed<RangeRequest>();
+  if (call.Denied([&request](const auth::Rights& rights) { return rights.Allows(request); })) return;
   const auto read = [&request](Reader& reader, const ReadLimits& limits) {
     return reader.Range(request, limits);
   };
@@ -71,6 +72,11 @@ void ReadRange(UnaryCall& call) {
 
 void ReadTxn(UnaryCall& call) {
   const auto& request = call.parsed<TxnRequest>();
+  const auto readable = [&request](const auth::Rights& rights) {
+    std::vector<LeaseId> no_leases;
+    return rights.Allows(request, no_leases);
+  };
+  if (call.Denied(readable)) return;
   const auto read = [&request](Reader& reader, const ReadLimits& limits) {
     return reader.ReadOnlyTxn(request, limits);
   };

@@ -34,7 +34,11 @@ class KeepAliveDriver final : public StreamDriver,
  public:
   explicit KeepAliveDriver(GenericCall& call) : OrderedRequests(call.poller().mailbox()), call_(call) {}
 
-  void Start() override { call_.Read(); }
+  void Start() override {
+    // Each renewal is authorised by itself.
+    const absl::Status valid = call_.Require([](const auth::Rights& /*rights*/) { return true; });
+    valid.ok() ? call_.Read() : call_.Finish(valid);
+  }
 
   void OnRead(const grpc::ByteBuffer& message) override {
     const ReceivedMessage received = Contiguous(message);
@@ -45,6 +49,11 @@ class KeepAliveDriver final : public StreamDriver,
     Backend& backend = call_.backend();
     // The header speaks of the time before the renewal, as etcd's.
     const Renewal renewal{.id = request.id(), .revision = backend.deps.reader.current_revision()};
+    const absl::Status permitted =
+        backend.access.Check(call_.caller(), Need::kPermission, [&](const auth::Rights& rights) {
+          return backend.access.AllowsLease(rights, auth::Access::kWrite, LeaseId{request.id()});
+        });
+    if (!permitted.ok()) return Add(renewal)(permitted);
     backend.lease_renewals.Renew(LeaseId{request.id()}, Add(renewal));
     ReadOn();
   }

@@ -42,8 +42,10 @@ void ProposeGrant(UnaryCall& call) {
   call.ProposeMade(CommandKind::kLeaseGrant, grant.SerializeAsString(), &AnswerGrant);
 }
 
-absl::StatusOr<KvResult> ReadTimeToLive(Backend& backend, const LeaseTimeToLiveRequest& request,
-                                        const ReadLimits& limits) {
+bool CheckedByTheService(const auth::Rights& /*rights*/) { return true; }
+
+absl::StatusOr<KvResult> ReadTimeToLive(Backend& backend, const Caller& caller,
+                                        const LeaseTimeToLiveRequest& request, const ReadLimits& limits) {
   Reader& reader = backend.deps.reader;
   const Revision revision = reader.current_revision();
   absl::StatusOr<std::optional<Reader::LeaseStatus>> lease = reader.FindLease(
@@ -53,6 +55,10 @@ absl::StatusOr<KvResult> ReadTimeToLive(Backend& backend, const LeaseTimeToLiveR
   response.set_id(request.id());
   response.set_ttl(-1);  // How etcd says that there is no such lease.
   if (lease->has_value()) {
+    CAIRN_RETURN_IF_ERROR(backend.access.Check(caller, Need::kPermission, [&](const auth::Rights& rights) {
+      return std::ranges::all_of(
+          (*lease)->keys, [&](const std::string& key) { return rights.Allows(auth::Access::kRead, key); });
+    }));
     response.set_ttl((*lease)->remaining_ttl);
     response.set_grantedttl((*lease)->granted_ttl);
     for (std::string& key : (*lease)->keys) response.add_keys(std::move(key));
@@ -63,15 +69,16 @@ absl::StatusOr<KvResult> ReadTimeToLive(Backend& backend, const LeaseTimeToLiveR
 void TimeToLiveNow(UnaryCall& call) {
   if (call.RefusedAfterWait()) return;
   const auto& request = call.parsed<LeaseTimeToLiveRequest>();
+  if (call.Denied(&CheckedByTheService)) return;
   if (!request.keys()) {
-    const absl::StatusOr<KvResult> result = ReadTimeToLive(call.backend(), request, {});
+    const absl::StatusOr<KvResult> result = ReadTimeToLive(call.backend(), call.caller(), request, {});
     if (!result.ok()) return call.Refuse(result.status());
     return call.Answer(result->revision, result->body);
   }
   call.OnWorker(
       call.backend().range_worker,
-      [&request, &gone = call.gone()](Backend& backend) {
-        return ReadTimeToLive(backend, request,
+      [&request, &caller = call.caller(), &gone = call.gone()](Backend& backend) {
+        return ReadTimeToLive(backend, caller, request,
                               {.max_bytes = backend.options.max_response_bytes, .abandoned = &gone});
       },
       &AnswerResult);
@@ -105,13 +112,19 @@ void ServeLeaseTimeToLive(UnaryCall& call) {
 
 // Local, as etcd's: it answers without a quorum, too.
 void ServeLeaseLeases(UnaryCall& call) {
-  if (call.Parse<etcdserverpb::LeaseLeasesRequest>() == nullptr) return;
+  if (call.Parse<etcdserverpb::LeaseLeasesRequest>() == nullptr || call.Denied(&CheckedByTheService)) return;
   call.OnWorker(
       call.backend().range_worker,
-      [](Backend& backend) -> absl::StatusOr<KvResult> {
+      [&caller = call.caller()](Backend& backend) -> absl::StatusOr<KvResult> {
         const Revision revision = backend.deps.reader.current_revision();
         etcdserverpb::LeaseLeasesResponse response;
-        for (const LeaseId id : backend.deps.reader.Leases()) response.add_leases()->set_id(id.value());
+        for (const LeaseId id : backend.deps.reader.Leases()) {
+          CAIRN_RETURN_IF_ERROR(
+              backend.access.Check(caller, Need::kPermission, [&backend, id](const auth::Rights& rights) {
+                return backend.access.AllowsLease(rights, auth::Access::kRead, id);
+              }));
+          response.add_leases()->set_id(id.value());
+        }
         return ResultOf(response, revision);
       },
       &AnswerResult);

@@ -36,7 +36,8 @@ class ObserveStream final : public StreamDriver {
     }
     name_ = std::move(*request.mutable_name());
     own_.ReadBarrier([this](const absl::StatusOr<KvResult>& answer) {
-      if (!Over(answer.status())) ReadFront(Revision{0});
+      if (Over(answer.status()) || Over(call_.Require(ReadAccessTo(FrontOf(name_, Revision{0}))))) return;
+      ReadFront(Revision{0});
     });
   }
 

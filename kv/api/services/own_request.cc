@@ -27,7 +27,7 @@ absl::StatusOr<KvResult> Unwrap(absl::StatusOr<ReadAnswer> answer) {
 
 absl::Status InnerError(const absl::Status& status) {
   absl::Status known = ToEtcdError(status);
-  if (known == errors::Stopped()) return known;
+  if (known == errors::Stopped() || auth::NeedsLogin(known)) return known;
   return absl::UnknownError(known.message());
 }
 
@@ -44,11 +44,19 @@ void OwnRequest::Propose(CommandKind kind, const google::protobuf::MessageLite& 
   Backend& backend = call_.backend();
   Payload command = EncodeCommand(kind, request.SerializeAsString());
   if (command.size() > backend.options.max_request_bytes) return next(errors::RequestTooLarge());
+  Submit(backend.access.AsUser(call_.caller().principal, std::move(command)), std::move(next));
+}
+
+void OwnRequest::Undo(CommandKind kind, const google::protobuf::MessageLite& request, Next next) {
+  Submit(call_.backend().access.AsRoot(EncodeCommand(kind, request.SerializeAsString())), std::move(next));
+}
+
+void OwnRequest::Submit(Payload command, Next next) {
   Begin(std::move(next));
-  backend.deps.group.Propose(std::move(command),
-                             [this](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> answer) {
-                               Answered(Unwrap(std::move(answer)));
-                             });
+  call_.backend().deps.group.Propose(std::move(command),
+                                     [this](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> answer) {
+                                       Answered(Unwrap(std::move(answer)));
+                                     });
 }
 
 void OwnRequest::ReadBarrier(Next next) {

@@ -56,6 +56,8 @@ class OwnRequest final : private Mail {
   explicit OwnRequest(GenericCall& call) : call_(call) {}
 
   void Propose(CommandKind kind, const google::protobuf::MessageLite& request, Next next);
+  // As root: a caller who has lost a permission must not leave a key that blocks the others.
+  void Undo(CommandKind kind, const google::protobuf::MessageLite& request, Next next);
   // Waits for a linearizable point.
   void ReadBarrier(Next next);
   // From the state as it is here.
@@ -66,6 +68,7 @@ class OwnRequest final : private Mail {
   void Abandon() { abandoned_ = true; }
 
  private:
+  void Submit(Payload command, Next next);
   void Begin(Next next);
   void Answered(absl::StatusOr<KvResult> answer);  // Any thread, once for each Begin().
   void OnMail() override;

@@ -35,16 +35,33 @@ class StatusAndMembers final : public PeerServices {
       : backend_(std::move(options), std::move(dependencies)) {}
 
   void Answer(raft::UnaryRequest request) override {
+    if (request.method == "/cairn.kv.v1.MemberChanges/Make") return Make(std::move(request));
+    const bool listed = api::RuleFor(api::Surface::kPeerRpc, request.method).need != api::Need::kUnlisted;
+    if (!listed) return RefuseUnknown(request);
+    if (Denied(request, {})) return;
     if (request.method == "/etcdserverpb.Maintenance/Status") {
       return Respond(request, absl::OkStatus(), api::DescribeStatus(backend_));
     }
     if (request.method == "/etcdserverpb.Cluster/MemberList") return ListMembers(request);
-    if (request.method == "/cairn.kv.v1.MemberChanges/Make") return Make(std::move(request));
+    if (request.method == "/cairn.v1.Members/Version")
+      return Respond(request, absl::OkStatus(), api::DescribeVersion(backend_));
     if (request.method == "/cairn.kv.v1.MemberChanges/Join") return Join(std::move(request));
-    request.answer({grpc::StatusCode::UNIMPLEMENTED, "not answered on the peer port"}, {});
+    RefuseUnknown(request);
   }
 
  private:
+  static void RefuseUnknown(raft::UnaryRequest& request) {
+    request.answer({grpc::StatusCode::UNIMPLEMENTED, "not answered on the peer port"}, {});
+  }
+
+  bool Denied(raft::UnaryRequest& request, const api::Caller& caller) {
+    const api::AccessRule& rule = api::RuleFor(api::Surface::kPeerRpc, request.method);
+    const absl::Status status = backend_.access.Check(caller, rule.need);
+    backend_.access.Record(rule, caller, nullptr, status);
+    if (!status.ok()) request.answer(api::ToGrpcStatus(status), {});
+    return !status.ok();
+  }
+
   void ListMembers(raft::UnaryRequest& request) const {
     if (backend_.IsLearner()) {
       return request.answer(api::ToGrpcStatus(errors::NotSupportedForLearner()), {});
@@ -55,6 +72,8 @@ class StatusAndMembers final : public PeerServices {
   void Make(raft::UnaryRequest request) {
     v1::MemberChange change;
     if (!Parse(request, change)) return;
+    if (Denied(request, {.principal = {.user = change.user(), .login_revision = change.login_revision()}}))
+      return;
     const auto call = std::make_shared<raft::UnaryRequest>(std::move(request));
     const bool accepted = backend_.members_worker.Run([this, call, change = std::move(change)] {
       const absl::Time latest = absl::Now() + absl::FromChrono(backend_.options.membership_budget);
@@ -102,6 +121,12 @@ class StatusAndMembers final : public PeerServices {
           "member {:x} with the peer URLs {} has had data, and what it promised is lost with them: put a new "
           "member in its place ('cairnctl member replace {:x} NEW-URL')",
           member->id, fmt::join(urls, ","), member->id));
+    }
+    const ClusterVersion supported = std::max(request.supported_cluster_version(), kFirstClusterVersion);
+    if (const ClusterVersion needed = backend_.deps.cluster_version(); supported < needed) {
+      return absl::FailedPreconditionError(
+          fmt::format("the cluster has version {}, and the joining binary supports only {}: upgrade it",
+                      needed, supported));
     }
     reply.set_cluster(backend_.deps.identity.cluster_id);
     reply.set_member(member->id.value());

@@ -100,6 +100,7 @@ class QueueCall final : public StreamDriver {
       put_ = !joined->found;
     }
     if (Failed(joined.status())) return;
+    if (Failed(call_.Require(ReadAccessTo(FrontOf(request_.name, Revision{0}))))) return;
     if (joined->found && joined->found->value() != request_.value &&
         recipe_.old_value == QueueRecipe::OldValue::kIsReplaced) {
       return Replace();
@@ -192,9 +193,9 @@ class QueueCall final : public StreamDriver {
     if (granted_) {  // Nobody else knows it: the key goes with it.
       etcdserverpb::LeaseRevokeRequest revoke;
       revoke.set_id(granted_->value());
-      return own_.Propose(CommandKind::kLeaseRevoke, revoke, left);
+      return own_.Undo(CommandKind::kLeaseRevoke, revoke, left);
     }
-    if (put_) return own_.Propose(CommandKind::kTxn, DeleteIfCreatedAt(key_->key(), created_), left);
+    if (put_) return own_.Undo(CommandKind::kTxn, DeleteIfCreatedAt(key_->key(), created_), left);
     left(KvResult());
   }
 

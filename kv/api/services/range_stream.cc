@@ -117,6 +117,9 @@ class RangeStream final : public StreamDriver, private Mail {
   }
 
   void ReadOnWorker() {
+    const absl::Status permitted =
+        call_.Require([this](const auth::Rights& rights) { return rights.Allows(*request_); });
+    if (!permitted.ok()) return call_.Finish(permitted);
     waiting_ = call_.backend().stream_worker.Run([this] {
       piece_ = ReadPiece();
       call_.poller().mailbox().Push(*this);

@@ -108,7 +108,7 @@ absl::StatusOr<Encoded> Encode(const RequestOp& op, std::int64_t max_txn_ops) {
 absl::Status WhyInDoubt(const Result& result) {
   if (!result.ok()) return ToEtcdError(result.status());
   const absl::Status& status = static_cast<const KvResult&>(**result).status;
-  return errors::IsOfSession(status) ? status : absl::OkStatus();
+  return errors::IsOfSession(status) || auth::NeedsLogin(status) ? status : absl::OkStatus();
 }
 
 MessageWriter AnswerOf(const KvResult& result, std::uint32_t field) {
@@ -186,9 +186,11 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     const std::size_t all = backend.request_bytes_in_flight.fetch_add(bytes, std::memory_order_relaxed);
     bytes_ += bytes;
     if (all > backend.options.max_request_bytes_in_flight) return errors::TooManyRequests();
-    RaiseIfFull(backend.deps, encoded->cost);
-    call_.poller().raft().Propose(EncodeInSession(place, encoded->kind, encoded->request),
-                                  Add({.bytes = bytes, .field = encoded->field}));
+    RaiseIfFull(backend, encoded->cost);
+    call_.poller().raft().Propose(
+        backend.access.AsUser(call_.caller().principal,
+                              EncodeInSession(place, encoded->kind, encoded->request)),
+        Add({.bytes = bytes, .field = encoded->field}));
     return absl::OkStatus();
   }
 
@@ -224,6 +226,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
         return call_.Finish(in_doubt);
       }
       auto& result = static_cast<KvResult&>(***front().result);
+      call_.RecordDenial(result.status);
       revision = std::max(revision, result.revision);
       answers.Message(kAnswers, AnswerOf(result, front().request.field));
       Forget();

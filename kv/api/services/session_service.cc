@@ -4,6 +4,7 @@
 
 #include "cairn/command.pb.h"
 #include "cairn/session.pb.h"
+#include "kv/api/rpc/results.h"
 #include "kv/api/services/lease_service.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
@@ -12,12 +13,6 @@ namespace cairn::kv::api {
 namespace {
 
 constexpr std::int64_t kUsualTtlSeconds = 60;
-
-void AnswerProposed(UnaryCall& call) {
-  if (!call.wait_status().ok()) return call.Refuse(call.wait_status());
-  if (!call.result().status.ok()) return call.Refuse(call.result().status);
-  call.Answer(call.result().revision, call.result().body);
-}
 
 }  // namespace
 

@@ -4,16 +4,18 @@
 
 namespace cairn::kv::api {
 
-void RaiseIfFull(const ApiDependencies& deps, std::uint64_t cost) {
+void RaiseIfFull(const Backend& backend, std::uint64_t cost) {
+  const ApiDependencies& deps = backend.deps;
   if (cost == 0 || deps.quota == nullptr || deps.quota->HasRoomFor(cost) || deps.quota->alarm_is_on()) return;
-  deps.group.Propose(EncodeCommand(CommandKind::kAlarm, deps.quota->Raise()), [](const auto& /*done*/) {});
+  deps.group.Propose(backend.access.AsRoot(EncodeCommand(CommandKind::kAlarm, deps.quota->Raise())),
+                     [](const auto& /*done*/) {});
 }
 
 bool RefusedForSpace(UnaryCall& call, std::uint64_t cost) {
   if (cost == 0) return false;
   const ApiDependencies& deps = call.backend().deps;
   if (call.in_session()) {
-    RaiseIfFull(deps, cost);
+    RaiseIfFull(call.backend(), cost);
     return false;
   }
   // Applying would refuse it as well, but not before it has taken room in every log. What is applied here may

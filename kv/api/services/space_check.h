@@ -12,7 +12,7 @@ bool RefusedForSpace(UnaryCall& call, std::uint64_t cost);
 
 // For a request in a session, which may have been made before: only applying it tells. If there is no room
 // for it, the alarm is proposed before it, and refuses it unless it is an old one.
-void RaiseIfFull(const ApiDependencies& deps, std::uint64_t cost);
+void RaiseIfFull(const Backend& backend, std::uint64_t cost);
 
 // The quota as clients are told. Without one it is what the store could grow to on this disk: whoever warns
 // of a quota that is nearly used up then warns of a disk that is nearly full.

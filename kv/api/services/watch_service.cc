@@ -1,5 +1,6 @@
 #include "kv/api/services/watch_service.h"
 
+#include <fmt/format.h>
 #include <google/protobuf/arena.h>
 
 #include <cstddef>
@@ -12,6 +13,7 @@
 #include "kv/api/rpc/wire.h"
 #include "kv/watch/hub.h"
 #include "kv/watch/watch_stream.h"
+#include "raft/base/status.h"
 
 namespace cairn::kv::api {
 namespace {
@@ -28,6 +30,7 @@ class WatchDriver final : public StreamDriver, private Mail {
 
   void Start() override {
     stream_ = call_.backend().deps.hub.OpenStream([waker = waker_] { waker->Wake(); });
+    stream_->SetAuthorizer([this](const KeyRange& range) { return Authorize(range); });
     call_.Read();
     Pump();
   }
@@ -59,9 +62,27 @@ class WatchDriver final : public StreamDriver, private Mail {
     stream_.reset();
   }
 
+  void OnAuthChanged() override {
+    if (stream_ == nullptr) return;
+    stream_->Reauthorize();
+    if (!writing_) Pump();
+  }
+
   [[nodiscard]] bool Retire() override { return waker_->DetachUnlessPending(); }
 
  private:
+  // Clients compare the reason with the text of a Go error.
+  absl::Status Authorize(const KeyRange& range) {
+    absl::Status status = call_.backend().access.Check(
+        call_.caller(), Need::kPerWatch,
+        [&range](const auth::Rights& rights) { return rights.Allows(auth::Access::kRead, range); });
+    if (status.ok()) return status;
+    call_.RecordDenial(status);
+    return {status.code(),
+            fmt::format("rpc error: code = {} desc = {}", kCodeNames[static_cast<std::size_t>(status.code())],
+                        MessageOf(status))};
+  }
+
   void OnMail() override {
     waker_->Delivered();
     if (!writing_) Pump();

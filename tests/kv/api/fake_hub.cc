@@ -56,6 +56,9 @@ class FakeHub::Stream final : public WatchStream {
     return message;
   }
 
+  void SetAuthorizer(Authorizer /*authorizer*/) override {}
+  void Reauthorize() override {}
+
   [[nodiscard]] std::size_t answers_waiting() const override {
     const absl::MutexLock lock(&queue_->mu);
     return queue_->answers.size();

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "etcd/rpc.pb.h"
-#include "kv/apply/key_intervals.h"
 #include "kv/model/errors.h"
+#include "kv/model/key_intervals.h"
 
 namespace cairn::kv {
 namespace {

@@ -69,7 +69,7 @@ TEST(FormatUpgrade, WritesNothingToAStoreOfToday) {
 }
 
 TEST(FormatUpgrade, RefusesANewerStoreAndLeavesItAlone) {
-  const std::unique_ptr<MemoryKv> kv = StoreWithHistory(schema::kFormat + 1);
+  const std::unique_ptr<MemoryKv> kv = StoreWithHistory(schema::kNewestFormat + 1);
   EXPECT_TRUE(absl::IsFailedPrecondition(UpgradeFormat(*kv)));
   EXPECT_EQ(kv->unflushed_bytes(), 0U);
 }

@@ -14,6 +14,8 @@ class KeyIntervals {
   void Add(std::string_view key, std::string_view range_end);
   void AddAll(const KeyIntervals& other);
   [[nodiscard]] bool Contains(std::string_view key) const;
+  // The smallest key at or above `from` that is not in the union; nothing if there is none.
+  [[nodiscard]] std::optional<std::string_view> FirstOutside(std::string_view from) const;
 
  private:
   using End = std::optional<std::string>;  // Exclusive; nothing: no end.

@@ -1,4 +1,4 @@
-#include "kv/apply/key_intervals.h"
+#include "kv/model/key_intervals.h"
 
 #include <algorithm>
 #include <utility>
@@ -37,6 +37,14 @@ bool KeyIntervals::Contains(std::string_view key) const {
   if (it == by_begin_.begin()) return false;
   --it;
   return !it->second || key < *it->second;
+}
+
+std::optional<std::string_view> KeyIntervals::FirstOutside(std::string_view from) const {
+  const auto after = by_begin_.upper_bound(from);
+  if (after == by_begin_.begin()) return from;
+  const End& end = std::prev(after)->second;
+  if (!end) return std::nullopt;
+  return std::max(from, std::string_view(*end));
 }
 
 }  // namespace cairn::kv

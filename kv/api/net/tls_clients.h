@@ -1,0 +1,35 @@
+#pragma once
+
+#include <absl/synchronization/mutex.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+
+namespace cairn::kv::api {
+
+// Who is behind each connection that the TLS relay has handed to gRPC. gRPC tells a call only its peer's
+// socket address, so the relay binds its end of the socket pair to a random name. Nothing that a client sends
+// takes part in the lookup. Thread-safe.
+class TlsClients {
+ public:
+  struct Client {
+    std::string address;
+    std::optional<std::string> common_name;  // Nothing: it has no verified certificate.
+  };
+  // The client is known while a copy of this lives.
+  using Registration = std::shared_ptr<const void>;
+
+  // Null if `relay_end` cannot be named.
+  Registration Register(int relay_end, Client client);
+  // By grpc::ServerContext::peer().
+  [[nodiscard]] std::optional<Client> Find(const std::string& peer) const;
+
+ private:
+  mutable absl::Mutex mu_;
+  std::unordered_map<std::string, Client> by_peer_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace cairn::kv::api

@@ -1,0 +1,105 @@
+#include "kv/api/rpc/access_control.h"
+
+#include "etcd/rpc.pb.h"
+#include "raft/base/sabotage.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv::api {
+namespace {
+
+absl::Status CheckIn(const auth::State& state, const Caller& caller, Need need,
+                     const Requirement& requirement) {
+  if (!state.enabled || need == Need::kNothing) return absl::OkStatus();
+  CAIRN_RETURN_IF_ERROR(caller.error);
+  CAIRN_ASSIGN_OR_RETURN(const auth::Rights rights, auth::Rights::Of(state, caller.principal));
+  if (need == Need::kUnlisted) return auth::PermissionDenied();
+  if (need == Need::kUser || rights.unrestricted()) return absl::OkStatus();
+  if (need == Need::kRoot && Sabotaged("auth-every-user-is-root")) return absl::OkStatus();
+  if (need == Need::kRoot || !requirement) return auth::PermissionDenied();
+  CAIRN_ASSIGN_OR_RETURN(const bool allowed, requirement(rights));
+  return allowed || Sabotaged("auth-reads-are-not-checked") ? absl::OkStatus() : auth::PermissionDenied();
+}
+
+}  // namespace
+
+Requirement ReadAccessTo(const etcdserverpb::RangeRequest& range) {
+  return [keys = KeyRange::FromRequest(range.key(), range.range_end())](const auth::Rights& rights) {
+    return rights.Allows(auth::Access::kRead, keys);
+  };
+}
+
+Caller AccessControl::Identify(const grpc::ServerContext& context, std::string_view token) const {
+  if (!token.empty()) {
+    std::optional<Principal> principal = deps_.tokens->Find(token, auth::Tokens::Time::Now());
+    return principal ? Caller{.principal = *std::move(principal)} : Caller{.error = auth::InvalidToken()};
+  }
+  if (!deps_.identify_by_certificate) return {};
+  std::optional<TlsClients::Client> client = tls_clients_.Find(context.peer());
+  if (!client || !client->common_name) return {};
+  if (client->common_name->empty()) return {.error = auth::PermissionDenied()};
+  return {.principal = {.user = *std::move(client->common_name)}};
+}
+
+AccessControl::Admission AccessControl::Admit(MethodIndex method, const grpc::ServerContext& context,
+                                              std::string_view token) const {
+  const AccessRule& rule = RuleFor(method);
+  if (!deps_.state || rule.need == Need::kNothing) return {};
+  const std::shared_ptr<const auth::State> now = state();
+  // A stream may outlive the enabling of auth.
+  if (token.empty() && now->users.all().empty() && !rule.audited && !Methods()[method].is_served_as_stream())
+    return {};
+
+  Admission admission{.caller = Identify(context, token)};
+  const Caller& caller = admission.caller;
+  const bool user_suffices = rule.need == Need::kPermission || rule.need == Need::kPerWatch;
+  const absl::Status status = CheckIn(*now, caller, user_suffices ? Need::kUser : rule.need, nullptr);
+  admission.may_be_stale = !status.ok() || caller.principal.login_revision > now->revision ||
+                           (!caller.error.ok() && deps_.tokens->MayBePending(token));
+  if (rule.need != Need::kPerWatch) admission.status = status;
+  return admission;
+}
+
+absl::Status AccessControl::Check(const Caller& caller, Need need, const Requirement& requirement) const {
+  return CheckIn(*state(), caller, need, requirement);
+}
+
+absl::StatusOr<bool> AccessControl::AllowsLease(const auth::Rights& rights, auth::Access access,
+                                                LeaseId id) const {
+  return rights.AllowsAll(access, [&](std::string_view from) { return deps_.first_leased_key(id, from); });
+}
+
+Payload AccessControl::AsUser(const Principal& principal, Payload command) const {
+  // Once there is a user, the cluster version allows the envelope.
+  if (principal.user.empty() || state()->users.all().empty()) return command;
+  return EncodeAsUser(principal, command.bytes());
+}
+
+Payload AccessControl::AsRoot(Payload command) const {
+  return AsUser({.user = std::string(auth::kRoot)}, std::move(command));
+}
+
+std::string AccessControl::DescribeForAudit(MethodIndex method, std::string_view request) const {
+  if (deps_.audit_log == nullptr) return "";
+  const MethodInfo& info = Methods()[method];
+  return RuleFor(method).audited || info.service == services::kAuth ? DescribeRequest(info, request) : "";
+}
+
+void AccessControl::Record(const AccessRule& rule, const Caller& caller, const grpc::ServerContext* context,
+                           const absl::Status& result, std::string_view request) {
+  const bool denied = !result.ok() && (auth::IsDenial(result) || result == auth::LoginFailed() ||
+                                       result == auth::UserHasNoPassword());
+  if (denied) ++denials_;
+  if (deps_.audit_log == nullptr || !(denied || rule.audited)) return;
+  std::string address = context == nullptr ? "peer port" : context->peer();
+  if (const std::optional<TlsClients::Client> client = tls_clients_.Find(address)) address = client->address;
+  if (address.starts_with("ipv")) address.erase(0, address.find(':') + 1);
+  if (address.starts_with("unix")) address = "gateway or Unix socket";
+  deps_.audit_log->Append({.method = rule.path,
+                           .user = caller.principal.user,
+                           .address = address,
+                           .request = request,
+                           .result = result,
+                           .denied = denied});
+}
+
+}  // namespace cairn::kv::api

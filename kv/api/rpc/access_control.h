@@ -1,0 +1,88 @@
+#pragma once
+
+#include <grpcpp/server_context.h>
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "kv/api/net/tls_clients.h"
+#include "kv/api/rpc/access_table.h"
+#include "kv/api/rpc/audit_log.h"
+#include "kv/auth/errors.h"
+#include "kv/auth/rights.h"
+#include "kv/auth/tokens.h"
+
+namespace cairn::kv::api {
+
+// Without `state`, auth is disabled and the rest is not used.
+struct AuthDependencies {
+  std::function<std::shared_ptr<const auth::State>()> state = nullptr;
+  std::function<absl::StatusOr<std::optional<std::string>>(LeaseId, std::string_view from)> first_leased_key =
+      nullptr;
+  auth::Tokens* tokens = nullptr;
+  AuditLog* audit_log = nullptr;  // Optional.
+  bool identify_by_certificate = false;
+  int bcrypt_cost = 10;
+};
+
+// The sender of a call, identified when the call begins.
+struct Caller {
+  Principal principal = {};
+  absl::Status error = absl::OkStatus();  // Why its credentials name no user. Ignored while auth is disabled.
+};
+
+// What a request needs beyond its row of the access table. Not evaluated for root.
+using Requirement = std::function<absl::StatusOr<bool>(const auth::Rights&)>;
+Requirement ReadAccessTo(const etcdserverpb::RangeRequest& range);
+
+// Authentication and authorisation against this member's applied state. Thread-safe.
+class AccessControl {
+ public:
+  explicit AccessControl(const AuthDependencies& deps) : deps_(deps) {}
+
+  [[nodiscard]] std::shared_ptr<const auth::State> state() const {
+    return deps_.state ? deps_.state() : empty_;
+  }
+  [[nodiscard]] TlsClients& tls_clients() { return tls_clients_; }
+
+  struct Admission {
+    Caller caller = {};
+    absl::Status status = absl::OkStatus();
+    // The result may come from this member lagging behind: ask again after a read barrier.
+    bool may_be_stale = false;
+  };
+  [[nodiscard]] Admission Admit(MethodIndex method, const grpc::ServerContext& context,
+                                std::string_view token) const;
+
+  // kPermission and kPerWatch without a requirement are denied to all but root.
+  [[nodiscard]] absl::Status Check(const Caller& caller, Need need,
+                                   const Requirement& requirement = nullptr) const;
+  [[nodiscard]] absl::StatusOr<bool> AllowsLease(const auth::Rights& rights, auth::Access access,
+                                                 LeaseId id) const;
+
+  // The command with its sender, for the applier to authorise.
+  [[nodiscard]] Payload AsUser(const Principal& principal, Payload command) const;
+  // For what the server proposes of its own accord.
+  [[nodiscard]] Payload AsRoot(Payload command) const;
+
+  // What Record() is to log of a request; empty unless the audit log wants it.
+  [[nodiscard]] std::string DescribeForAudit(MethodIndex method, std::string_view request) const;
+  // Counts a denial, and writes the audit record if one is due. `context` is null on the peer port.
+  void Record(const AccessRule& rule, const Caller& caller, const grpc::ServerContext* context,
+              const absl::Status& result, std::string_view request = {});
+  [[nodiscard]] std::uint64_t denials() const { return denials_; }
+
+ private:
+  [[nodiscard]] Caller Identify(const grpc::ServerContext& context, std::string_view token) const;
+
+  const AuthDependencies& deps_;
+  const std::shared_ptr<const auth::State> empty_ = std::make_shared<auth::State>();
+  TlsClients tls_clients_;
+  std::atomic<std::uint64_t> denials_{0};
+};
+
+}  // namespace cairn::kv::api

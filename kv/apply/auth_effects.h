@@ -1,0 +1,26 @@
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "kv/model/user_command.h"
+#include "raft/core/entry.h"
+
+namespace cairn::kv {
+
+struct AppliedLogin {
+  raft::EntryId entry;
+  std::string secret_digest;
+  Principal principal;
+};
+// Called by the applier, before the login's response is sent. Must not block.
+using LoginListener = std::function<void(AppliedLogin)>;
+
+// What the auth commands of a batch ask of this member once the batch is visible.
+struct AuthEffects {
+  std::vector<AppliedLogin> logins;
+  bool access_restricted = false;
+};
+
+}  // namespace cairn::kv

@@ -1,0 +1,23 @@
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+namespace cairn::kv::auth {
+
+struct JwtOptions {
+  std::string sign_method;            // HS, RS or ES, with 256, 384 or 512.
+  std::string private_key_file = {};  // Empty: this member verifies tokens and issues none.
+  std::string public_key_file = {};   // Empty: derived from the private key.
+};
+
+struct Options {
+  std::optional<JwtOptions> jwt = std::nullopt;  // Nothing: simple tokens.
+  std::chrono::seconds token_ttl{300};
+  int bcrypt_cost = 10;
+  bool identify_by_certificate = false;
+  std::string audit_log_file = {};  // Empty: none.
+};
+
+}  // namespace cairn::kv::auth

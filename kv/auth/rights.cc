@@ -1,0 +1,104 @@
+#include "kv/auth/rights.h"
+
+#include "etcd/rpc.pb.h"
+#include "kv/auth/errors.h"
+#include "raft/base/sabotage.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv::auth {
+namespace {
+
+Access ToChange(bool prev_kv) {
+  return prev_kv && !Sabotaged("auth-prev-kv-needs-no-read") ? Access::kReadWrite : Access::kWrite;
+}
+
+}  // namespace
+
+absl::StatusOr<Rights> Rights::Of(const State& state, const Principal& principal) {
+  const User* const user = state.users.Find(principal.user);
+  if (!state.enabled) return Rights(state, user, true);
+  if (principal.user.empty()) return UserEmpty();
+  if (principal.login_revision != 0 &&
+      (user == nullptr || principal.login_revision < std::max(user->password_revision, state.disabled_at))) {
+    return InvalidToken();
+  }
+  if (user == nullptr) return PermissionDenied();
+  return Rights(state, user, user->HasRole(kRoot));
+}
+
+// Adjacent ranges of different roles join up.
+std::optional<std::string_view> Rights::FirstOutside(KeyIntervals Role::* keys, std::string_view from) const {
+  for (bool advanced = true; std::exchange(advanced, false);) {
+    for (const std::string& name : user_->roles) {
+      const Role* const role = state_->roles.Find(name);
+      if (role == nullptr) continue;
+      const std::optional<std::string_view> outside = (role->*keys).FirstOutside(from);
+      if (!outside) return std::nullopt;
+      advanced = advanced || *outside != from;
+      from = *outside;
+    }
+  }
+  return from;
+}
+
+std::optional<std::string_view> Rights::FirstDenied(Access access, std::string_view from) const {
+  if (unrestricted_) return std::nullopt;
+  const auto unreadable = access == Access::kWrite ? std::nullopt : FirstOutside(&Role::readable, from);
+  const auto unwritable = access == Access::kRead ? std::nullopt : FirstOutside(&Role::writable, from);
+  if (unreadable && unwritable) return std::min(*unreadable, *unwritable);
+  return unreadable ? unreadable : unwritable;
+}
+
+bool Rights::Allows(Access access, const KeyRange& range) const {
+  const std::optional<std::string_view> denied = FirstDenied(access, range.begin);
+  if (!denied) return true;
+  return *denied != range.begin && (!range.Contains(*denied) || Sabotaged("auth-checks-only-the-first-key"));
+}
+
+bool Rights::Allows(Access access, std::string_view key, std::string_view range_end) const {
+  if (range_end.empty()) return FirstDenied(access, key) != key;
+  return unrestricted_ || Allows(access, KeyRange::FromRequest(key, range_end));
+}
+
+bool Rights::Allows(const etcdserverpb::RangeRequest& request) const {
+  return Allows(Access::kRead, request.key(), request.range_end());
+}
+
+bool Rights::Allows(const etcdserverpb::DeleteRangeRequest& request) const {
+  return Allows(ToChange(request.prev_kv()), request.key(), request.range_end());
+}
+
+bool Rights::AllowsPut(std::string_view key, bool prev_kv) const { return Allows(ToChange(prev_kv), key); }
+
+// NOLINTBEGIN(misc-no-recursion): protobuf's parser bounds the depth.
+bool Rights::Allows(const etcdserverpb::TxnRequest& request, std::vector<LeaseId>& leases) const {
+  const auto allows_compare = [this](const etcdserverpb::Compare& compare) {
+    return Allows(Access::kRead, compare.key(), compare.range_end()) || Sabotaged("auth-skips-compares");
+  };
+  const auto allows_op = [&](const etcdserverpb::RequestOp& op) {
+    if (op.has_request_range()) return Allows(op.request_range());
+    if (op.has_request_delete_range()) return Allows(op.request_delete_range());
+    if (op.has_request_txn()) return Sabotaged("auth-skips-nested-txn") || Allows(op.request_txn(), leases);
+    const etcdserverpb::PutRequest& put = op.request_put();
+    if (put.lease() != 0) leases.emplace_back(put.lease());
+    return AllowsPut(put.key(), put.prev_kv());
+  };
+  return std::ranges::all_of(request.compare(), allows_compare) &&
+         std::ranges::all_of(request.success(), allows_op) &&
+         std::ranges::all_of(request.failure(), allows_op);
+}
+// NOLINTEND(misc-no-recursion)
+
+absl::StatusOr<bool> Rights::AllowsAll(Access access, Seek seek) const {
+  if (Sabotaged("auth-skips-leased-keys")) return true;
+  std::optional<std::string> key = std::string(1, '\0');
+  for (std::optional<std::string_view> denied = FirstDenied(access, *key); denied;) {
+    CAIRN_ASSIGN_OR_RETURN(key, seek(*denied));
+    if (!key) break;
+    denied = FirstDenied(access, *key);
+    if (denied == *key) return false;
+  }
+  return true;
+}
+
+}  // namespace cairn::kv::auth

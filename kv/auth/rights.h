@@ -1,0 +1,54 @@
+#pragma once
+
+#include <absl/functional/function_ref.h>
+#include <absl/status/statusor.h>
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/auth/state.h"
+#include "kv/model/range.h"
+#include "kv/model/revision.h"
+#include "kv/model/user_command.h"
+#include "proto/etcd/rpc_fwd.h"
+
+namespace cairn::kv::auth {
+
+// What one principal may do in one state, which must outlive this. The API and the applier share these rules.
+class Rights {
+ public:
+  // Unrestricted while auth is disabled. Otherwise an error unless the principal is a current user.
+  static absl::StatusOr<Rights> Of(const State& state, const Principal& principal);
+
+  [[nodiscard]] bool unrestricted() const { return unrestricted_; }
+  [[nodiscard]] const User* user() const { return user_; }  // Can be null only while auth is disabled.
+
+  [[nodiscard]] bool Allows(Access access, const KeyRange& range) const;
+  [[nodiscard]] bool Allows(Access access, std::string_view key, std::string_view range_end = {}) const;
+  [[nodiscard]] bool Allows(const etcdserverpb::RangeRequest& request) const;
+  [[nodiscard]] bool Allows(const etcdserverpb::DeleteRangeRequest& request) const;
+  [[nodiscard]] bool AllowsPut(std::string_view key, bool prev_kv) const;
+  // Covers the compares and both branches at every depth. Appends the leases that its puts name to `leases`.
+  [[nodiscard]] bool Allows(const etcdserverpb::TxnRequest& request, std::vector<LeaseId>& leases) const;
+
+  // The smallest key of a set at or above `from`.
+  using Seek = absl::FunctionRef<absl::StatusOr<std::optional<std::string>>(std::string_view from)>;
+  // Whether every key of a set is allowed. Seeks once per permitted interval, however large the set is.
+  [[nodiscard]] absl::StatusOr<bool> AllowsAll(Access access, Seek seek) const;
+
+ private:
+  Rights(const State& state, const User* user, bool unrestricted)
+      : state_(&state), user_(user), unrestricted_(unrestricted) {}
+  // The smallest key at or above `from` that is not allowed; nothing if there is none.
+  [[nodiscard]] std::optional<std::string_view> FirstDenied(Access access, std::string_view from) const;
+  [[nodiscard]] std::optional<std::string_view> FirstOutside(KeyIntervals Role::* keys,
+                                                             std::string_view from) const;
+
+  const State* state_;
+  const User* user_;
+  bool unrestricted_;
+};
+
+}  // namespace cairn::kv::auth

@@ -1,0 +1,70 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+#include <absl/synchronization/mutex.h>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+
+#include "kv/auth/jwt_signer.h"
+#include "kv/model/user_command.h"
+
+namespace cairn::kv::auth {
+
+// Maps tokens to principals on one member. Whether the user is still valid is for Rights::Of(). Thread-safe.
+//
+// A simple token is "<secret>.<log index of the login>" and expires when it goes unused for the TTL.
+// A JWT is verified once and then cached.
+class Tokens {
+ public:
+  struct Time {
+    static Time Now();
+
+    std::chrono::steady_clock::time_point steady;
+    std::chrono::sys_seconds wall;
+  };
+  static constexpr std::size_t kCapacity = 200'000;  // Beyond it the least recently used token is dropped.
+
+  Tokens(std::chrono::seconds ttl, std::optional<JwtSigner> jwt) : ttl_(ttl), jwt_(std::move(jwt)) {}
+
+  [[nodiscard]] bool uses_jwt() const { return jwt_.has_value(); }
+  // A JWT, or the secret of a simple token, which is valid once its login is applied. May take milliseconds.
+  [[nodiscard]] absl::StatusOr<std::string> Issue(const Principal& principal, Time now) const;
+  static std::string DigestOf(std::string_view secret);
+  static std::string SimpleToken(std::string_view secret, std::uint64_t index);
+
+  void AddLogin(std::uint64_t index, std::string secret_digest, Principal principal, Time now);
+
+  std::optional<Principal> Find(std::string_view token, Time now);
+  // Whether it is a simple token whose login this member may still have to apply.
+  [[nodiscard]] bool MayBePending(std::string_view token) const;
+
+ private:
+  struct Entry {
+    std::string digest;
+    Principal principal;
+    std::uint64_t index = 0;
+    std::chrono::steady_clock::time_point used;
+    std::chrono::sys_seconds expiry = std::chrono::sys_seconds::max();
+  };
+
+  std::optional<Principal> Lookup(const std::string& digest, std::uint64_t index, Time now)
+      ABSL_LOCKS_EXCLUDED(mu_);
+  void Insert(Entry entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  const std::chrono::seconds ttl_;
+  const std::optional<JwtSigner> jwt_;
+  mutable absl::Mutex mu_;
+  std::uint64_t newest_index_ ABSL_GUARDED_BY(mu_) = 0;
+  std::list<Entry> by_use_ ABSL_GUARDED_BY(mu_);  // Least recently used first.
+  std::unordered_map<std::string_view, std::list<Entry>::iterator> by_digest_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace cairn::kv::auth

@@ -1,0 +1,16 @@
+#pragma once
+
+#include <absl/status/status.h>
+
+#include "kv/cluster/peer_channel.h"
+#include "kv/model/cluster_version.h"
+#include "kv/model/member.h"
+
+namespace cairn::kv {
+
+// Asks every other member on its peer port whether it supports `version`; the error names one that does not,
+// or does not respond. Blocks for up to a few seconds.
+absl::Status CheckMembersSupport(ClusterVersion version, const Members& members, raft::NodeId self,
+                                 const raft::TlsCredentialsFor& tls);
+
+}  // namespace cairn::kv

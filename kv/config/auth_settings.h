@@ -1,0 +1,12 @@
+#pragma once
+
+#include <absl/status/status.h>
+
+#include "kv/config/flags.h"
+#include "kv/config/settings.h"
+
+namespace cairn::node {
+
+absl::Status TakeAuth(const FlagValues& flags, Settings& settings);
+
+}  // namespace cairn::node

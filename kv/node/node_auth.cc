@@ -1,0 +1,100 @@
+#include "kv/node/node_auth.h"
+
+#include "kv/node/log.h"
+#include "raft/base/sabotage.h"
+#include "raft/base/status.h"
+
+namespace cairn::node {
+namespace {
+
+class RootGroup final : public raft::Group {
+ public:
+  RootGroup(raft::Group& group, const kv::KvDatabase& database) : group_(group), database_(database) {}
+
+  void Propose(Payload command, raft::ProposeDone done) override {
+    if (database_.cluster_version() >= kv::kClusterVersionWithAuth) {
+      command = kv::EncodeAsUser({.user = std::string(kv::auth::kRoot)}, command.bytes());
+    }
+    group_.Propose(std::move(command), std::move(done));
+  }
+  void ReadBarrier(raft::ReadDone done) override { group_.ReadBarrier(std::move(done)); }
+  [[nodiscard]] raft::GroupStatus status() const override { return group_.status(); }
+  [[nodiscard]] bool has_leader() const override { return group_.has_leader(); }
+  void TransferLeadership(std::optional<raft::NodeId> to,
+                          absl::AnyInvocable<void(absl::Status)> done) override {
+    group_.TransferLeadership(to, std::move(done));
+  }
+  void ChangeMembership(raft::MembershipChange change, raft::ProposeDone done) override {
+    group_.ChangeMembership(std::move(change), std::move(done));
+  }
+
+ private:
+  raft::Group& group_;
+  const kv::KvDatabase& database_;
+};
+
+}  // namespace
+
+absl::Status NodeAuth::Open(const Settings& settings) {
+  options_ = settings.auth;
+  peers_are_verified_ = settings.peer_tls && !settings.peer_tls->ca_file.empty() &&
+                        std::ranges::all_of(settings.listen_peer_urls, &Url::tls);
+  std::optional<kv::auth::JwtSigner> jwt;
+  if (options_.jwt) {
+    absl::StatusOr<kv::auth::JwtSigner> opened = kv::auth::JwtSigner::Open(*options_.jwt);
+    if (!opened.ok()) return Annotate(opened.status(), "--auth-token");
+    jwt = *std::move(opened);
+  }
+  tokens_ = std::make_unique<kv::auth::Tokens>(options_.token_ttl, std::move(jwt));
+  if (options_.audit_log_file.empty()) return absl::OkStatus();
+  absl::StatusOr<std::unique_ptr<kv::api::AuditLog>> log = kv::api::AuditLog::Open(options_.audit_log_file);
+  if (!log.ok()) return Annotate(log.status(), "--audit-log");
+  audit_log_ = *std::move(log);
+  return absl::OkStatus();
+}
+
+kv::LoginListener NodeAuth::login_listener() {
+  return [this](kv::AppliedLogin login) {
+    if (raft::AtLeastAsUpToDate(replayed_, login.entry) && !Sabotaged("auth-replay-revives-tokens")) return;
+    tokens_->AddLogin(login.entry.index.value(), std::move(login.secret_digest), std::move(login.principal),
+                      kv::auth::Tokens::Time::Now());
+  };
+}
+
+kv::api::AuthDependencies NodeAuth::Dependencies(kv::KvDatabase& database) const {
+  return {
+      .state = [&database] { return database.auth(); },
+      .first_leased_key = [&database](kv::LeaseId id,
+                                      std::string_view from) { return database.FirstLeasedKey(id, from); },
+      .tokens = tokens_.get(),
+      .audit_log = audit_log_.get(),
+      .identify_by_certificate = options_.identify_by_certificate,
+      .bcrypt_cost = options_.bcrypt_cost};
+}
+
+void NodeAuth::Step(const kv::KvDatabase& database) {
+  if (const kv::ClusterVersion version = database.cluster_version();
+      std::exchange(version_, version) != version) {
+    LogInfo("cluster version in force", {{"version", std::to_string(version)}});
+  }
+  const bool enabled = database.auth()->enabled;
+  if (std::exchange(enabled_, enabled) == enabled) return;
+  LogInfo(enabled ? "authentication is enabled" : "authentication is disabled");
+  if (enabled && !peers_are_verified_) {
+    LogWarning(
+        "the peer port requires no certificate, so whoever reaches it can bypass authentication: set "
+        "--peer-trusted-ca-file and https:// peer URLs");
+  }
+}
+
+absl::Status RequireRoot(const kv::KvDatabase& database, const kv::Principal& principal) {
+  const std::shared_ptr<const kv::auth::State> state = database.auth();
+  CAIRN_ASSIGN_OR_RETURN(const kv::auth::Rights rights, kv::auth::Rights::Of(*state, principal));
+  return rights.unrestricted() ? absl::OkStatus() : kv::auth::PermissionDenied();
+}
+
+std::unique_ptr<raft::Group> ProposingAsRoot(raft::Group& group, const kv::KvDatabase& database) {
+  return std::make_unique<RootGroup>(group, database);
+}
+
+}  // namespace cairn::node

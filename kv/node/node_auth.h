@@ -1,0 +1,39 @@
+#pragma once
+
+#include <memory>
+
+#include "kv/api/rpc/access_control.h"
+#include "kv/apply/database.h"
+#include "kv/config/settings.h"
+#include "raft/replica/group.h"
+
+namespace cairn::node {
+
+// The parts of auth that are not replicated: this member's tokens and audit log.
+class NodeAuth {
+ public:
+  absl::Status Open(const Settings& settings);
+
+  // Replaying the log, which ends with `last`, must not revive tokens that had expired before the restart.
+  void IgnoreLoginsUpTo(raft::EntryId last) { replayed_ = last; }
+  [[nodiscard]] kv::LoginListener login_listener();
+  [[nodiscard]] kv::api::AuthDependencies Dependencies(kv::KvDatabase& database) const;
+  // Logs changes of the cluster version, and of whether auth is enabled.
+  void Step(const kv::KvDatabase& database);
+
+ private:
+  kv::auth::Options options_;
+  bool peers_are_verified_ = false;
+  std::unique_ptr<kv::auth::Tokens> tokens_;
+  std::unique_ptr<kv::api::AuditLog> audit_log_;
+  raft::EntryId replayed_;
+  bool enabled_ = false;
+  kv::ClusterVersion version_ = kv::kFirstClusterVersion;
+};
+
+absl::Status RequireRoot(const kv::KvDatabase& database, const kv::Principal& principal);
+
+// `group`, but proposing as root: for the compactions and alarms of the member itself.
+std::unique_ptr<raft::Group> ProposingAsRoot(raft::Group& group, const kv::KvDatabase& database);
+
+}  // namespace cairn::node

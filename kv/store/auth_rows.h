@@ -1,0 +1,31 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <cstdint>
+#include <string_view>
+
+#include "kv/auth/state.h"
+#include "kv/model/cluster_version.h"
+#include "kv/store/ordered_kv.h"
+
+namespace cairn::kv::schema {
+
+// The rows of the `meta` family that store format 5 adds: the cluster version, and "auth/settings",
+// "auth/user/<name>" and "auth/role/<name>" (proto/cairn/auth_state.proto).
+inline constexpr std::string_view kClusterVersionRow = "cluster-version";  // Absent: the first.
+inline constexpr std::string_view kAuthRowPrefix = "auth/";
+
+// Also sets the format, so that a binary without auth refuses the store. REQUIRES: above the first version.
+void PutClusterVersion(ClusterVersion version, WriteBatch& batch);
+// FailedPrecondition for one that this binary does not support.
+absl::StatusOr<ClusterVersion> ReadClusterVersion(OrderedKv& kv);
+
+// Writes the rows in which `after` differs from `before`, and returns the difference of their HashOfAuth().
+// REQUIRES: the store has, or the batch sets, kClusterVersionWithAuth.
+std::uint64_t PutAuth(const auth::State& before, const auth::State& after, WriteBatch& batch);
+absl::StatusOr<auth::State> ReadAuth(OrderedKv& kv);
+// For the state digest. 0 for a state that was never changed.
+std::uint64_t HashOfAuth(const auth::State& state);
+
+}  // namespace cairn::kv::schema
