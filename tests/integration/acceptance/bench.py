@@ -12,11 +12,12 @@ import threading
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 
 from cluster import Cluster, Node, dies_with_parent, free_ports, wait_for  # noqa: E402  pylint: disable=wrong-import-position
-from pki import TlsCluster  # noqa: E402  pylint: disable=wrong-import-position
+from pki import TlsCluster, client_files  # noqa: E402  pylint: disable=wrong-import-position
 
 # Debian's programs, whatever comes first in PATH.
 ETCD = "/usr/bin/etcd"
 ETCDCTL = "/usr/bin/etcdctl"
+ROOT = ("root", "top")
 
 
 def clean_environment(**more):
@@ -60,18 +61,45 @@ class Bench:
         self.binary = binary
         self.tls = tls
         self.cluster = None
+        self.login = ROOT if tls else None  # For `cluster`; the others start with auth disabled.
         self.stack = contextlib.ExitStack()
         self._kept = {}
 
     def __enter__(self):
-        self.cluster = self.stack.enter_context(self.new_cluster())
+        with contextlib.ExitStack() as stack:
+            self.cluster = stack.enter_context(self.new_cluster())
+            if self.login:
+                self._enable_auth()
+            self.stack.push(stack.pop_all())
         return self
+
+    def _enable_auth(self):
+        self.cluster.etcdctl(self.cluster.nodes[0], "user", "add", ":".join(ROOT))
+        self.cluster.etcdctl(self.cluster.nodes[0], "auth", "enable")
+        for node in self.cluster.nodes:
+            wait_for(lambda: self._rejects_anonymous(node), f"{node.name} to enable auth")
+
+    def _rejects_anonymous(self, node):
+        try:
+            self.cluster.etcdctl(node, "get", "any")
+        except AssertionError as error:
+            return "permission denied" in str(error) or "user name is empty" in str(error)
+        return False
+
+    def root_files(self):
+        """As client_files(), with the common name root: for clients that cannot log in."""
+        return client_files(self.cluster) and (self.cluster.ca, *self.cluster.authority.issue("root"))
+
+    def without_auth(self):
+        """A node with auth disabled."""
+        return (self.single() if self.login else self.cluster).nodes[0]
 
     def __exit__(self, *what):
         return self.stack.__exit__(*what)
 
     def new_cluster(self, nodes=3, flags=()):
         """Not started yet. With TLS all have the CA of the first, so one client certificate serves for all."""
+        flags = ("--bcrypt-cost=4", *flags)
         if not self.tls:
             return Cluster(self.binary, nodes, flags)
         # No common name: etcd would take it for a user in the checks of authentication.

@@ -35,12 +35,22 @@ class Gateway(Context):
         files = client_files(self.cluster)
         return {"verify": files[0], "cert": files[1:]} if files else {}
 
+    @property
+    def headers(self):
+        """With a token, if the cluster has auth enabled."""
+        def log_in():
+            answer = requests.post(f"{self.url(self.cluster.nodes[0].client)}/v3/auth/authenticate",
+                                   json=dict(zip(("name", "password"), self.bench.login)), timeout=10, **self.tls)
+            return {"Authorization": answer.json()["token"]}
+        return self.bench.kept("gateway token", log_in) if self.bench.login else {}
+
     def new_client(self, make, **options):
         files = client_files(self.cluster)
         if files is None:
             return make(**options)
         client = make(protocol="https", ca_cert=files[0], cert_cert=files[1], cert_key=files[2], **options)
         client.session.trust_env = False  # REQUESTS_CA_BUNDLE would override ca_cert.
+        client.session.headers.update(self.headers)
         return client
 
     def _connect(self):
@@ -61,7 +71,8 @@ class Gateway(Context):
         """A request by hand: HTTP status and JSON. `body` is sent as it is if it is text."""
         client = self.clients[node]
         text = body if isinstance(body, str) else json.dumps(body)
-        answer = requests.post(self.url(f"{client.host}:{client.port}{path}"), data=text, timeout=10, **self.tls)
+        answer = requests.post(self.url(f"{client.host}:{client.port}{path}"), data=text, headers=self.headers, timeout=10,
+                               **self.tls)
         return answer.status_code, answer.json()
 
     def answer(self, path, body, node=0):
@@ -282,7 +293,8 @@ def _(t):
     t.client.put(t.key("a"), "1")
     first = t.revision()
     body = {"create_request": {"key": encoded(t.key("a")), "start_revision": str(first)}}
-    with requests.post(f"{t.url(t.cluster.nodes[0].client)}/v3/watch", json=body, stream=True, timeout=10, **t.tls) as answer:
+    with requests.post(f"{t.url(t.cluster.nodes[0].client)}/v3/watch", json=body, stream=True, headers=t.headers, timeout=10,
+                       **t.tls) as answer:
         equal((answer.status_code, answer.headers["Content-Type"]), (200, "application/json"))
         lines = answer.iter_lines(chunk_size=1)
         created, event = json.loads(next(lines))["result"], json.loads(next(lines))["result"]
@@ -497,8 +509,9 @@ def _(t):
 
 @check("authentication that is off is refused with the text that clients know", "gateway")
 def _(t):
-    status, answer = t.post("/v3/auth/authenticate", {"name": "alice", "password": "secret"})
-    equal((status, answer["code"], answer["message"]),
+    answer = requests.post(f"{t.url(t.bench.without_auth().client)}/v3/auth/authenticate",
+                           json={"name": "alice", "password": "secret"}, timeout=10, **t.tls)
+    equal((answer.status_code, answer.json()["code"], answer.json()["message"]),
           (t.difference("HTTP status of FailedPrecondition"), 9, "etcdserver: authentication is not enabled"))
 
 

@@ -23,7 +23,6 @@ NOT_YET = {
     "etcd": {},
     "cairn": {
         "snapshot status": "a backup of cairn is not a file of bbolt, which etcdctl reads: cairnctl snapshot status",
-        "auth": "users and roles are not there yet: Unimplemented",
     },
 }
 
@@ -36,6 +35,8 @@ DIFFERENCES = {
                                 "cairn": ("UNAVAILABLE", "etcdserver: no leader")},
     # 3.6 says the same of a write; 3.4 lets its own deadline through.
     "write without a majority": {"etcd": ("UNKNOWN", "context deadline exceeded"), "cairn": ("UNAVAILABLE", "etcdserver: no leader")},
+    # In etcd the key stays until its lease ends.
+    "a cancelled Lock keeps its key under auth": {"etcd": True, "cairn": False},
     # The gateway of 3.6 has a newer table from gRPC's codes to HTTP's.
     "HTTP status of FailedPrecondition": {"etcd": 412, "cairn": 400},
     # Gone from etcd since 3.4; cairn answers there, for the client that Debian 12 has goes nowhere else by default.

@@ -65,6 +65,7 @@ def run_checks(report, bench, directory):
         "single": bench.single().nodes[0].client,
         "unused": JoiningNode(bench.cluster, "unused").client,
         "tls": client_files(bench.cluster),
+        "login": bench.login,
     }
     with Running(["node", str(HERE / "node_checks" / "main.js"), json.dumps(options)], environment=clean_environment()) as node:
         checks, seen = {}, 0

@@ -102,7 +102,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--server", choices=("etcd", "cairn"), required=True)
     parser.add_argument("--client", choices=(*CLIENTS, "all"), default="all")
-    parser.add_argument("--tls", action="store_true", help="mutual TLS on the client and peer ports")
+    parser.add_argument("--tls", action="store_true", help="mutual TLS on the client and peer ports, and auth enabled")
     parser.add_argument("--cairnd", default=os.environ.get("CAIRND"), help="the server for --server cairn; CAIRND if not given")
     parser.add_argument("--node-modules", help="where npm is to install etcd3 and may find it the next time; a directory that goes "
                                                "away if not given")

@@ -3,6 +3,7 @@
 import contextlib
 
 from cluster import Cluster
+from differential.auth import ROOT, AuthRunner, enable_auth
 from differential.messages import request_class
 from differential.runner import Runner
 from differential.side import Side
@@ -10,7 +11,7 @@ from differential.transport import GrpcTransport
 from pki import TlsCluster, client_files
 
 # The same ones for both, since the least TTL of a lease follows from them. etcd's log would be larger than its data.
-FLAGS = ("--heartbeat-interval", "100", "--election-timeout", "1000", "--log-level", "error")
+FLAGS = ("--heartbeat-interval", "100", "--election-timeout", "1000", "--log-level", "error", "--bcrypt-cost", "4")
 
 
 class Arena:
@@ -21,6 +22,7 @@ class Arena:
         self._other = other
         self._other_runs = other_runs
         self._cluster_class = TlsCluster if tls else Cluster
+        self._auth = tls
         self._clusters = []
         self._used = False
 
@@ -67,6 +69,9 @@ class Arena:
                 self._clusters[-1].nodes[0].start()
             for cluster in self._clusters:
                 cluster.wait_ready()
+                if self._auth:
+                    with contextlib.closing(GrpcTransport(cluster.endpoints, client_files(cluster))) as transport:
+                        enable_auth(transport)
         except BaseException:
             for cluster in self._clusters:
                 cluster.print_logs()
@@ -94,9 +99,26 @@ class Arena:
         for name, (address, tls_files) in zip(("reference", "other"), servers):
             transport = GrpcTransport(address, tls_files)
             stack.callback(transport.close)
+            if self._auth:
+                transport.token = transport.must("Authenticate", **ROOT).token
             sides.append(Side(name, transport))
             sides[-1].identify()
         return sides
+
+
+class AuthArena(Arena):
+    """For runs of auth.py: auth is enabled with or without TLS, and each run has new servers."""
+
+    def __init__(self, reference, other, tls=False):
+        super().__init__(reference, other, tls=tls)
+        self._auth = True
+
+    @contextlib.contextmanager
+    def runner(self, fresh=True, **options):
+        self._restart()
+        with contextlib.ExitStack() as stack:
+            yield AuthRunner(self._sides(stack), **options)
+            self._look_for_ended()
 
 
 def make_equal(sides):

@@ -1,4 +1,4 @@
-"""The differences that are meant. There is no other place: what is not in DELIBERATE is a bug of one of the two.
+"""The differences that are meant. There is no other place: what is not listed here is a bug of one of the two.
 
 The reference is etcd 3.4, the other is held to etcd 3.6 (docs/compatibility.md), so most of these are changes of etcd.
 """
@@ -91,6 +91,44 @@ DELIBERATE = (
                "etcd 3.4.36, 3.5.18 and 3.6 keep the deletes of the compacted revision, so that a watch from there reports them; "
                "older ones remove them some time after the compaction",
                _events(_deletes_at_compacted)),
+)
+
+# alice may write "w"; lease 1 holds "x".
+NEWER_AUTH_SETUP = (
+    ("UserAdd", {"name": "alice", "password": "one"}),
+    ("RoleAdd", {"name": "writer"}),
+    ("RoleGrantPermission", {"name": "writer", "perm": {"permType": "WRITE", "key": b"w"}}),
+    ("UserGrantRole", {"user": "alice", "role": "writer"}),
+    ("Authenticate", {"name": "alice", "password": "one"}),
+    ("LeaseGrant", {"ID": 1, "TTL": 3600}),
+    ("Put", {"key": b"x", "lease": 1}),
+)
+_DENIED, _INVALID = "PERMISSION_DENIED", "INVALID_ARGUMENT"
+
+# Checks that etcd added after 3.4.23. They make the two stores diverge, so each is tried once instead of at random.
+# (rule, user, method, request, status code of the reference, status code of the other)
+NEWER_AUTH_RULES = (
+    ("Status needs a user", None, "Status", {}, "OK", _INVALID),
+    ("MemberList needs a user", None, "MemberList", {}, "OK", _INVALID),
+    ("listing alarms needs a user", None, "Alarm", {}, "OK", _INVALID),
+    ("LeaseGrant needs a user", None, "LeaseGrant", {"TTL": 3600}, "OK", _INVALID),
+    ("LeaseRevoke needs a user", None, "LeaseRevoke", {"ID": 2}, "NOT_FOUND", _INVALID),
+    ("an empty transaction needs a user (cairn's own rule)", None, "Txn", {}, "OK", _INVALID),
+    ("LeaseTimeToLive needs a user", None, "LeaseTimeToLive", {"ID": 1}, "OK", _INVALID),
+    ("Compact needs root", "alice", "Compact", {"revision": 1}, "OK", _DENIED),
+    ("disarming an alarm needs root", "alice", "Alarm", {"action": "DEACTIVATE", "alarm": "NOSPACE"}, "OK", _DENIED),
+    ("Maintenance denials have their own code", "alice", "HashKV", {}, "UNKNOWN", _DENIED),
+    ("listing a lease's keys needs read permission", "alice", "LeaseTimeToLive", {"ID": 1, "keys": True}, "OK", _DENIED),
+    ("listing leases needs read permission", "alice", "LeaseLeases", {}, "OK", _DENIED),
+    ("renewing a lease needs write permission", "alice", "LeaseKeepAlive", {"ID": 1}, "OK", _DENIED),
+    ("nested transactions are checked", "alice", "Txn",
+     {"success": [{"request_txn": {"success": [{"request_put": {"key": b"y"}}]}}]}, "OK", _DENIED),
+    ("prev_kv in a transaction needs read permission", "alice", "Txn",
+     {"success": [{"request_put": {"key": b"w", "prev_kv": True}}]}, "OK", _DENIED),
+    ("a lease in a transaction needs write permission", "alice", "Txn",
+     {"success": [{"request_put": {"key": b"w", "lease": 1}}]}, "OK", _DENIED),
+    ("a permission's range is validated", "root", "RoleGrantPermission",
+     {"name": "writer", "perm": {"key": b"b", "range_end": b"a"}}, "OK", _INVALID),
 )
 
 

@@ -1,4 +1,4 @@
-"""differential_test.py with mutual TLS on both servers."""
+"""differential_test.py with mutual TLS and auth enabled on both servers."""
 
 import pathlib
 import sys

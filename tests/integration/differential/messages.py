@@ -56,6 +56,11 @@ METHODS = {
         ("Lease", "LeaseLeases", "LeaseLeasesRequest", "LeaseLeasesResponse"),
         ("Watch", "Watch", "WatchRequest", "WatchResponse"),
         ("Maintenance", "Status", "StatusRequest", "StatusResponse"),
+        ("Maintenance", "Alarm", "AlarmRequest", "AlarmResponse"),
+        ("Maintenance", "HashKV", "HashKVRequest", "HashKVResponse"),
+        ("Cluster", "MemberList", "MemberListRequest", "MemberListResponse"),
+        *(("Auth", method.name, method.input_type.name, method.output_type.name)
+          for method in rpc_pb2.DESCRIPTOR.services_by_name["Auth"].methods),
     )
 }
 

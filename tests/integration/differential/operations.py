@@ -22,6 +22,7 @@ class Operation:
     request: object = None
     slot: int = None
     stream: int = None
+    user: str = None  # In runs of auth.py; None: no token.
 
 
 @dataclasses.dataclass(frozen=True)

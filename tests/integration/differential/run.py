@@ -17,8 +17,9 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 # pylint: disable=wrong-import-position
-from differential.arena import Arena
-from differential.generator import WEIGHTS
+from differential.arena import Arena, AuthArena
+from differential.auth import AuthGenerator
+from differential.generator import WEIGHTS, Generator
 from differential.session import Session
 from suite import SKIPPED
 
@@ -40,10 +41,13 @@ def parse(arguments):
     parser.add_argument("--without", action="append", default=[], choices=GROUPS, help="leave out a group of operations")
     parser.add_argument("--only", type=numbers, metavar="N,...", help="perform these of the operations, by number")
     parser.add_argument("--search-seconds", type=int, default=180, help="how long to look for a shorter sequence; 0: not at all")
-    parser.add_argument("--tls", action="store_true", help="mutual TLS on the client and peer ports of both servers")
+    parser.add_argument("--tls", action="store_true", help="mutual TLS on both servers, and auth enabled")
+    parser.add_argument("--auth", action="store_true", help="Auth RPCs and requests of restricted users instead")
     options = parser.parse_args(arguments)
     if options.tls and options.other is not None:
         parser.error("--tls needs --cairnd: the certificates are made for this run")
+    if options.auth and (options.other is not None or options.without):
+        parser.error("--auth excludes --other and --without")
     return options
 
 
@@ -56,9 +60,15 @@ def main():
     seed = random.SystemRandom().randrange(2 ** 32) if options.seed is None else options.seed
     target = ["--cairnd", options.cairnd] if options.cairnd else ["--other", options.other]
     target += ["--tls"] if options.tls else []
+    target += ["--auth"] if options.auth else []
     command = shlex.join([sys.executable, sys.argv[0], *target])
-    with Arena(reference, options.cairnd or options.other, other_runs=options.other is not None, tls=options.tls) as arena:
-        same = Session(arena, command, seed, options.operations, options.without, options.only).run(options.search_seconds)
+    if options.auth:
+        arena = AuthArena(reference, options.cairnd, tls=options.tls)
+    else:
+        arena = Arena(reference, options.cairnd or options.other, other_runs=options.other is not None, tls=options.tls)
+    with arena:
+        same = Session(arena, command, seed, options.operations, options.without, options.only,
+                       generator=AuthGenerator if options.auth else Generator).run(options.search_seconds)
     return 0 if same else 1
 
 

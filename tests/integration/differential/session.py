@@ -15,7 +15,8 @@ WAIT_SECONDS_OF_SEARCH = 3
 class Session:
     """`command` is how run.py is called for these servers; `only` are the numbers of the operations to perform."""
 
-    def __init__(self, arena, command, seed, operations, without=(), only=None, say=print):
+    def __init__(self, arena, command, seed, operations, without=(), only=None, say=print, generator=Generator):
+        self._generator = generator
         self._arena = arena
         self._command = command
         self._seed = seed
@@ -26,7 +27,7 @@ class Session:
 
     def run(self, search_seconds=0):
         """Whether there was no difference."""
-        generator = Generator(self._seed, self._without)
+        generator = self._generator(self._seed, self._without)
         operations = itertools.islice(generator.operations(), self._operations)
         if self._only is not None:
             operations = (operation for operation in operations if operation.number in self._only)
@@ -94,7 +95,8 @@ class Session:
         self._say(f"\n{len(short)} of {len(operations)} operations show it:")
         for operation, request in runner.ledger.trace:
             if operation:
-                self._say(f"  {operation.number:5} {operation.kind}: {one_line(request)}")
+                user = f" as {operation.user}" if operation.user else ""
+                self._say(f"  {operation.number:5} {operation.kind}{user}: {one_line(request)}")
         self._say(f"\n{found}\n")
         numbers = [operation.number for operation in short]
         self._say(f"Once more: {self._replay(numbers[-1] + 1, numbers)}")

@@ -1,13 +1,14 @@
 """How a server is spoken to: GrpcTransport. The self-test has others with the same methods, so that it needs no server."""
 
 import dataclasses
+import functools
 import queue
 import threading
 
 import grpc
 
 from client import OPTIONS
-from differential.messages import METHODS
+from differential.messages import METHODS, request_class
 from pki import grpc_channel
 
 CALL_SECONDS = 20  # For a server that hangs, not for one that is slow.
@@ -38,6 +39,7 @@ class GrpcTransport:
 
     def __init__(self, address, tls_files=None):
         self._channel = grpc_channel(address, tls_files, OPTIONS)
+        self.token = None  # Sent with each call.
         self._calls = {}
         for method, (path, request, response) in METHODS.items():
             streams = method in ("LeaseKeepAlive", "Watch")
@@ -47,9 +49,19 @@ class GrpcTransport:
     def close(self):
         self._channel.close()
 
+    @property
+    def _metadata(self):
+        return (("token", self.token),) if self.token else None
+
+    def must(self, method, **request):
+        """The response of a call that has to succeed."""
+        answer = self.call(method, request_class(method)(**request))
+        assert answer.ok, f"{method}: {answer.code} {answer.text}"
+        return answer.message
+
     def call(self, method, request):
         try:
-            return Answer([self._calls[method](request, timeout=CALL_SECONDS)])
+            return Answer([self._calls[method](request, timeout=CALL_SECONDS, metadata=self._metadata)])
         except grpc.RpcError as error:
             return _failure(error)
 
@@ -57,7 +69,7 @@ class GrpcTransport:
         """One stream: all requests, a half-close, all answers, and how the server ended it."""
         answers = []
         try:
-            for answer in self._calls["LeaseKeepAlive"](iter(requests), timeout=CALL_SECONDS):
+            for answer in self._calls["LeaseKeepAlive"](iter(requests), timeout=CALL_SECONDS, metadata=self._metadata):
                 answers.append(answer)
         except grpc.RpcError as error:
             return _failure(error, answers)
@@ -65,7 +77,7 @@ class GrpcTransport:
 
     def watch(self, receive, ended):
         """A Watch stream. receive(response) for each response, and ended(code, text) if it was not we who ended it."""
-        return GrpcWatchStream(self._calls["Watch"], receive, ended)
+        return GrpcWatchStream(functools.partial(self._calls["Watch"], metadata=self._metadata), receive, ended)
 
 
 class GrpcWatchStream:

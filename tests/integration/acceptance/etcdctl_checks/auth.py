@@ -19,7 +19,7 @@ class Secured:
                 ("Role reader updated", ("role", "grant-permission", "reader", "readwrite", "/w")),
                 ("Role reader is granted to user alice", ("user", "grant-role", "alice", "reader")),
                 ("Authentication Enabled", ("auth", "enable"))):
-            equal(t.out(*arguments, endpoints=self.endpoint), text + "\n")
+            equal(t.out(*arguments, endpoints=self.endpoint, user=""), text + "\n")
 
     def run(self, t, user, *arguments, stdin=None):
         return t.ctl(*arguments, endpoints=self.endpoint, user=user, stdin=stdin)
@@ -38,7 +38,7 @@ ROOT, ALICE = "root:top", "alice:secret"
 def _(t):
     run = secured(t)
     # With a certificate, its common name is the user.
-    contains(run(None, "get", "/r/a").stderr, "etcdserver: permission denied" if t.bench.tls else "etcdserver: user name is empty")
+    contains(run("", "get", "/r/a").stderr, "etcdserver: permission denied" if t.bench.tls else "etcdserver: user name is empty")
     contains(run("alice:wrong", "get", "/r/a").stderr, "etcdserver: authentication failed, invalid user ID or password")
 
 
@@ -103,9 +103,9 @@ def _(t):
     run = secured(t)
     contains(run(ALICE, "auth", "disable").stderr, "etcdserver: permission denied")
     equal(run(ROOT, "auth", "disable").stdout, "Authentication Disabled\n")
-    equal(run(None, "put", "/x", "1").stdout, "OK\n")
+    equal(run("", "put", "/x", "1").stdout, "OK\n")
 
 
 @check("a name and password where authentication is off are no harm")
 def _(t):
-    equal(t.out("put", t.key("a"), "1", user="alice:secret"), "OK\n")
+    equal(t.out("put", t.key("a"), "1", user=ALICE, endpoints=t.bench.without_auth().client), "OK\n")

@@ -18,10 +18,18 @@ MEMBER = r" *[0-9a-f]+"  # Of members and clusters, in 16 columns; listed withou
 class Etcdctl(Context):
     """etcdctl with the endpoints of the whole cluster, or with those named."""
 
-    def tls_flags(self, prefix=""):
-        return [f"--{prefix}{flag}={file}" for flag, file in zip(("cacert", "cert", "key"), client_files(self.cluster) or ())]
+    def tls_flags(self, prefix="", files=None):
+        files = files or client_files(self.cluster) or ()
+        return [f"--{prefix}{flag}={file}" for flag, file in zip(("cacert", "cert", "key"), files)]
+
+    def whole_cluster(self):
+        """--cluster lists the members without a token, so under auth the certificate has to name a user."""
+        return ["--cluster", *self.tls_flags(files=self.bench.root_files())]
 
     def command(self, *arguments, endpoints=None, user=None):
+        """`user` is NAME:PASSWORD, "" for no login, or None for that of the run."""
+        if user is None and self.bench.login:
+            user = ":".join(self.bench.login)
         credentials = ["--user", user] if user else []
         return [ETCDCTL, "--endpoints", endpoints or self.cluster.endpoints, *self.tls_flags(), *credentials, *arguments]
 

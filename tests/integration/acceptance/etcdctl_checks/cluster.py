@@ -9,7 +9,7 @@ from etcd3 import etcdrpc
 from bench import JoiningNode, wait_for
 from checks import contains, equal, matches, true
 from etcdctl_checks.client import check
-from pki import client_files, grpc_channel
+from pki import grpc_channel
 
 # --- the cluster ---
 @check("member list names every member, its URLs, and that it is started")
@@ -36,7 +36,7 @@ def _(t):
 
 @check("endpoint health --cluster finds the other members by the member list")
 def _(t):
-    result = t.ctl("endpoint", "health", "--cluster", endpoints=t.cluster.nodes[0].client)
+    result = t.ctl("endpoint", "health", *t.whole_cluster(), endpoints=t.cluster.nodes[0].client)
     text = result.stdout + result.stderr
     for node in t.cluster.nodes:
         contains(text, f"{t.url(node.client)} is healthy")
@@ -118,7 +118,7 @@ def _(t):
 
 @check("defrag --cluster finds the members by the member list")
 def _(t):
-    text = t.out("defrag", "--cluster", endpoints=t.cluster.nodes[0].client)
+    text = t.out("defrag", *t.whole_cluster(), endpoints=t.cluster.nodes[0].client)
     for node in t.cluster.nodes:
         contains(text, f"Finished defragmenting etcd member[{t.url(node.client)}]")
 
@@ -132,7 +132,7 @@ def _(t):
 def raise_alarm(t):
     """Only a server can raise an alarm, or a program that calls the RPC; etcdctl disarms."""
     member = min(t.members())
-    with grpc_channel(t.cluster.nodes[0].client, client_files(t.cluster)) as channel:
+    with grpc_channel(t.cluster.nodes[0].client, t.bench.root_files()) as channel:
         etcdrpc.MaintenanceStub(channel).Alarm(
             etcdrpc.AlarmRequest(action=etcdrpc.AlarmRequest.ACTIVATE, memberID=member, alarm=etcdrpc.NOSPACE), timeout=10)
     t.stack.callback(t.ctl, "alarm", "disarm")
@@ -204,8 +204,8 @@ def _(t):
 @check("make-mirror copies what is below a prefix, and follows it")
 def _(t):
     t.fill({"from/a": "1", "from/b": "2"})
-    t.start("make-mirror", *t.tls_flags("dest-"), f"--prefix={t.key('from/')}", f"--dest-prefix={t.key('to/')}",
-            t.cluster.nodes[1].client)
+    t.start("make-mirror", *t.tls_flags("dest-", t.bench.root_files()), f"--prefix={t.key('from/')}",
+            f"--dest-prefix={t.key('to/')}", t.cluster.nodes[1].client)
 
     def copied():
         lines = t.out("get", t.key("to/"), "--prefix").splitlines()

@@ -67,8 +67,11 @@ check('an alarm that was raised stops puts until it is disarmed', 'alarms', asyn
 });
 
 check('snapshot streams whole blocks and their SHA-256', 'snapshot', async t => {
-  await t.put('a', '1');
-  const stream = await t.client.maintenance.snapshot();
+  // snapshot() sends no token, so it needs the node that has auth disabled.
+  const client = connect({ hosts: options.single, auth: undefined });
+  t.ends.push(() => client.close());
+  await client.put(t.key('a')).value('1');
+  const stream = await client.maintenance.snapshot();
   const blobs = [];
   await within(new Promise((resolve, reject) => {
     stream.on('data', response => blobs.push(response.blob));
@@ -121,7 +124,7 @@ check('a member that is not there is refused', 'members', async () => {
 // --- users and roles ---
 
 check('a user may do what a role was granted, and nothing else; then authentication is off again', 'auth', async t => {
-  const open = connect({ hosts: options.single });
+  const open = connect({ hosts: options.single, auth: undefined });
   const login = (username, password) => {
     const client = connect({ hosts: options.single, auth: { username, password } });
     t.ends.push(() => client.close());

@@ -10,11 +10,12 @@ const etcd3 = require(require.resolve('etcd3', { paths: [path.resolve(options.mo
 
 const url = address => `${options.tls ? 'https' : 'http'}://${address}`;
 
-// A new client. options.tls is null, or the paths of a CA file, a certificate and its key.
+// A new client. options.tls is null, or the paths of a CA file, a certificate and its key; then it also logs in.
 function connect(settings) {
   if (!options.tls) return new etcd3.Etcd3(settings);
   const [rootCertificate, certChain, privateKey] = options.tls.map(file => fs.readFileSync(file));
-  return new etcd3.Etcd3({ ...settings, credentials: { rootCertificate, certChain, privateKey } });
+  const [username, password] = options.login;
+  return new etcd3.Etcd3({ auth: { username, password }, ...settings, credentials: { rootCertificate, certChain, privateKey } });
 }
 
 const EVENT_MS = 20000;

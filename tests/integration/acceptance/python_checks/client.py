@@ -26,7 +26,8 @@ class Python(Context):
 
     @property
     def clients(self):
-        return self.bench.kept("python clients", lambda: [connect(node) for node in self.cluster.nodes])
+        login = dict(zip(("user", "password"), self.bench.login or ()))
+        return self.bench.kept("python clients", lambda: [connect(node, **login) for node in self.cluster.nodes])
 
     @property
     def client(self):
@@ -35,7 +36,7 @@ class Python(Context):
     @property
     def recipes(self):
         """The lock and election services, at each node."""
-        return [Recipes(client.channel) for client in self.clients]
+        return [Recipes(client.channel, client.metadata) for client in self.clients]
 
     def names(self, client=None):
         """The keys of this check, without their prefix."""

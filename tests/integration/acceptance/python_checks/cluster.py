@@ -38,7 +38,8 @@ def _(t):
 
 @check("hash answers, and defragment does")
 def _(t):
-    true(isinstance(t.client.hash(), int), "no number")
+    # hash() sends no token.
+    true(isinstance(connect(t.bench.without_auth()).hash(), int), "no number")
     t.client.defragment()
 
 
@@ -126,7 +127,7 @@ def _(t):
 
 @check("a name and password where authentication is off are refused with the text that clients know")
 def _(t):
-    equal(refusal(connect, t.cluster.nodes[0], user="alice", password="secret"),
+    equal(refusal(connect, t.bench.without_auth(), user="alice", password="secret"),
           (Code.FAILED_PRECONDITION, "etcdserver: authentication is not enabled"))
 
 

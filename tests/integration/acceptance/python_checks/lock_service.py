@@ -42,9 +42,12 @@ def _(t):
 def _(t):
     name = t.key("l").encode()
     held = t.recipes[0].lock(name, t.lease(60).id)
-    waiting = t.recipes[1].lock_future(name, t.lease(60).id)
+    lease = t.lease(60)
+    waiting = t.recipes[1].lock_future(name, lease.id)
     wait_for(lambda: len(t.names()) == 2, "the key of the one who waits")
     waiting.cancel()
+    if t.bench.login and t.difference("a cancelled Lock keeps its key under auth"):
+        lease.revoke()
     wait_for(lambda: len(t.names()) == 1, "its key to go")
     following = t.recipes[2].lock_future(name, t.lease(60).id)
     wait_for(lambda: len(t.names()) == 2, "the key of the next one")

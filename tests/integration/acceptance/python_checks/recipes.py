@@ -56,44 +56,41 @@ class Recipes:
 
     SECONDS = 10
 
-    def __init__(self, channel):
+    def __init__(self, channel, metadata):
         self._channel = channel
+        self._metadata = metadata
 
-    def _unary(self, path, answer):
-        return self._channel.unary_unary(path, request_serializer=lambda request: request.SerializeToString(),
-                                         response_deserializer=_CLASSES[answer].FromString)
+    def _start(self, service, method, seconds=SECONDS, **request):
+        call = self._channel.unary_unary(f"/v3{service.lower()}pb.{service}/{method}",
+                                         response_deserializer=_CLASSES[f"{method}Response"].FromString)
+        return call.future(_CLASSES[f"{method}Request"](**request).SerializeToString(), timeout=seconds, metadata=self._metadata)
 
     def lock(self, name, lease):
         return self.lock_future(name, lease).result()
 
     def lock_future(self, name, lease, seconds=SECONDS):
-        request = _CLASSES["LockRequest"](name=name, lease=lease)
-        return self._unary("/v3lockpb.Lock/Lock", "LockResponse").future(request, timeout=seconds)
+        return self._start("Lock", "Lock", seconds, name=name, lease=lease)
 
     def unlock(self, key):
-        return self._unary("/v3lockpb.Lock/Unlock", "UnlockResponse")(_CLASSES["UnlockRequest"](key=key), timeout=self.SECONDS)
+        return self._start("Lock", "Unlock", key=key).result()
 
     def campaign(self, name, lease, value):
         return self.campaign_future(name, lease, value).result()
 
     def campaign_future(self, name, lease, value, seconds=SECONDS):
-        request = _CLASSES["CampaignRequest"](name=name, lease=lease, value=value)
-        return self._unary("/v3electionpb.Election/Campaign", "CampaignResponse").future(request, timeout=seconds)
+        return self._start("Election", "Campaign", seconds, name=name, lease=lease, value=value)
 
     def leader(self, name):
-        return self._unary("/v3electionpb.Election/Leader", "LeaderResponse")(_CLASSES["LeaderRequest"](name=name),
-                                                                              timeout=self.SECONDS)
+        return self._start("Election", "Leader", name=name).result()
 
     def proclaim(self, leader, value):
-        return self._unary("/v3electionpb.Election/Proclaim", "ProclaimResponse")(
-            _CLASSES["ProclaimRequest"](leader=leader, value=value), timeout=self.SECONDS)
+        return self._start("Election", "Proclaim", leader=leader, value=value).result()
 
     def resign(self, leader):
-        return self._unary("/v3electionpb.Election/Resign", "ResignResponse")(_CLASSES["ResignRequest"](leader=leader),
-                                                                              timeout=self.SECONDS)
+        return self._start("Election", "Resign", leader=leader).result()
 
     def observe(self, name):
         """A stream of LeaderResponse, to be iterated, and cancelled."""
         call = self._channel.unary_stream("/v3electionpb.Election/Observe", request_serializer=lambda request: request.SerializeToString(),
                                           response_deserializer=_CLASSES["LeaderResponse"].FromString)
-        return call(_CLASSES["LeaderRequest"](name=name), timeout=2 * self.SECONDS)
+        return call(_CLASSES["LeaderRequest"](name=name), timeout=2 * self.SECONDS, metadata=self._metadata)
