@@ -37,7 +37,7 @@ std::string Advice(CallKind kind, const Attempt& attempt, Outcome outcome) {
     return "the node may be unresponsive or without a quorum: use another endpoint or a longer timeout";
   }
   if (attempt.status.error_code() == grpc::StatusCode::UNIMPLEMENTED) {
-    return "this server does not implement the RPC";
+    return "connect directly to a current cairn member: this server or proxy does not implement the RPC";
   }
   return "";
 }
@@ -65,9 +65,13 @@ class AttemptLoop {
     while (true) {
       const std::vector<std::size_t> order = ports_.Order();
       for (const std::size_t endpoint : order) {
-        if (OutOfTime()) return GaveUp();
+        if (OutOfTime()) return TimedOut();
         last_endpoint_ = endpoint;
         last_ = attempt(endpoint, TimeFor(order.size()));
+        if (last_.status.error_message().starts_with("etcdserver: ") &&
+            Judge(kind_, last_) == Verdict::kTryElsewhere) {
+          refusal_ = {endpoint, last_};
+        }
         any_sent_ = any_sent_ || last_.sent;
         if (OutcomeOf(last_) == Outcome::kUnknown) outcome_ = Outcome::kUnknown;
         if (kind_ == CallKind::kInSession && IsRefusedForGood(last_)) outcome_ = Outcome::kNotApplied;
@@ -84,7 +88,7 @@ class AttemptLoop {
             break;
         }
       }
-      if (OutOfTime()) return GaveUp();
+      if (OutOfTime()) return TimedOut();
       ports_.Sleep(std::min(backoff_.Next(), Left()));
     }
   }
@@ -108,6 +112,13 @@ class AttemptLoop {
     return kind_ != CallKind::kWrite && endpoints > 1 ? std::min(left, options_.attempt_timeout) : left;
   }
 
+  // One member's "no leader" explains more than another's closed port, or a last attempt that had no time
+  // left.
+  absl::Status TimedOut() {
+    if (refusal_.has_value()) std::tie(last_endpoint_, last_) = *refusal_;
+    return GaveUp();
+  }
+
   absl::Status GaveUp() const {
     CAIRN_ASSERT(last_endpoint_.has_value(), "no attempt was made");
     const auto code = last_.sent ? static_cast<absl::StatusCode>(last_.status.error_code())
@@ -126,6 +137,8 @@ class AttemptLoop {
   Backoff backoff_;
   std::optional<std::size_t> last_endpoint_;
   Attempt last_;
+  std::optional<std::pair<std::size_t, Attempt>>
+      refusal_;  // The last error that a member sent, and its endpoint.
   bool any_sent_ = false;
   Outcome outcome_ = Outcome::kNotApplied;  // Of all attempts together.
 };

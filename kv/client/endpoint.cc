@@ -24,8 +24,14 @@ bool IsPort(std::string_view text) {
 
 absl::StatusOr<Endpoint> ParseEndpoint(std::string_view text, const TlsCredentials& tls) {
   const std::size_t separator = text.find("://");
-  const std::string_view scheme = text.substr(0, separator == std::string_view::npos ? 0 : separator + 3);
+  std::string_view scheme = text.substr(0, separator == std::string_view::npos ? 0 : separator + 3);
   std::string_view address = text.substr(scheme.size());
+  // "unix:PATH" is a socket too, but "unix:2379" is a host.
+  const std::string_view after_colon = text.substr(text.find(':') + 1);
+  if (scheme.empty() && (text.starts_with("unix:") || text.starts_with("unixs:")) && !IsPort(after_colon)) {
+    scheme = text.starts_with("unix:") ? "unix://" : "unixs://";
+    address = after_colon;
+  }
   TlsCredentials chosen = scheme == "http://" ? nullptr : tls;
   if (chosen == nullptr && (scheme == "https://" || scheme == "unixs://")) {
     CAIRN_ASSIGN_OR_RETURN(chosen, LoadTls({}));

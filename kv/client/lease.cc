@@ -41,8 +41,9 @@ absl::StatusOr<pb::LeaseKeepAliveResponse> Lease::KeepAliveOnce(std::int64_t id,
     RequireLeader(context);
     const auto stream = stub.LeaseKeepAlive(&context);
     stream->Write(request);
-    stream->WritesDone();
+    // No half-close: etcd's gRPC proxy would end the stream without a response.
     const bool answered = stream->Read(&response);
+    if (answered) context.TryCancel();
     grpc::Status end = stream->Finish();
     if (answered) return response.ttl() > 0 ? grpc::Status::OK : LeaseNotFound();
     if (!end.ok()) return end;

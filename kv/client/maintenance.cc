@@ -9,6 +9,10 @@ absl::StatusOr<pb::StatusResponse> Maintenance::Status(std::size_t endpoint, con
                       &pb::Maintenance::Stub::Status);
 }
 
+absl::StatusOr<v1::VersionResponse> Maintenance::Version(std::size_t endpoint, const CallOptions& options) {
+  return caller_.Call(CallKind::kRead, options, endpoint, v1::VersionRequest(), &v1::Members::Stub::Version);
+}
+
 absl::StatusOr<pb::HashKVResponse> Maintenance::HashKv(std::size_t endpoint, std::int64_t revision,
                                                        const CallOptions& options) {
   pb::HashKVRequest request;

@@ -12,6 +12,8 @@ class Maintenance {
   explicit Maintenance(Caller& caller) : caller_(caller) {}  // `caller` must outlive it.
 
   absl::StatusOr<pb::StatusResponse> Status(std::size_t endpoint, const CallOptions& options = {});
+  // Unimplemented on etcd, and on releases of cairn without a cluster version.
+  absl::StatusOr<v1::VersionResponse> Version(std::size_t endpoint, const CallOptions& options = {});
   // Of the history up to `revision`; 0: all of it.
   absl::StatusOr<pb::HashKVResponse> HashKv(std::size_t endpoint, std::int64_t revision,
                                             const CallOptions& options = {});

@@ -21,6 +21,7 @@ inline bool NeedsLeader(const pb::HashRequest& /*request*/) { return false; }
 inline bool NeedsLeader(const pb::HashKVRequest& /*request*/) { return false; }
 inline bool NeedsLeader(const pb::DefragmentRequest& /*request*/) { return false; }
 inline bool NeedsLeader(const v1::DigestRequest& /*request*/) { return false; }
+inline bool NeedsLeader(const v1::VersionRequest& /*request*/) { return false; }
 inline bool NeedsLeader(const pb::MemberListRequest& request) { return request.linearizable(); }
 inline bool NeedsLeader(const pb::RangeRequest& request) { return !request.serializable(); }
 inline bool NeedsLeader(const pb::TxnRequest& request) {

@@ -72,6 +72,13 @@ TEST_F(Logins, OnlySerializableReadsGoToAMemberWithoutLeader) {
   EXPECT_EQ(client.kv().Get(request).value().header().member_id(), 2U);
 }
 
+TEST_F(Logins, ErrorNamesTheMissingLeaderRatherThanADeadEndpoint) {
+  cluster.LoseLeader(0);
+  cluster.Kill(1);
+  const absl::Status status = client.kv().Get({}, {.timeout = std::chrono::seconds(1)}).status();
+  EXPECT_EQ(MessageOf(status), "etcdserver: no leader");
+}
+
 TEST_F(Logins, WatchResumesWithANewToken) {
   cluster.RequirePassword("secret");
   const auto watcher = client.Watch({.key = "k", .start_revision = cluster.Put("k", "1")});
