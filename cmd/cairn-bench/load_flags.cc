@@ -58,7 +58,7 @@ void AddCommonFlags(CLI::App& app, LoadOptions& options, Seconds& seconds) {
          "at the endpoints on this machine)")
       ->delimiter(',')
       ->check(CLI::PositiveNumber);
-  app.add_option("--seed", options.seed, "of all choices")->capture_default_str();
+  app.add_option("--seed", options.seed, "random seed")->capture_default_str();
 }
 
 void AddKeyFlags(CLI::App& app, LoadOptions& options) {
@@ -101,19 +101,19 @@ void AddOwnFlags(std::string_view operation, CLI::App& app, LoadOptions& options
         ->capture_default_str();
   }
   if (is_one_of({"mixed"})) {
-    app.add_option("--read-ratio", options.read_ratio, "the part of the requests that reads, from 0 to 1")
+    app.add_option("--read-ratio", options.read_ratio, "the fraction of requests that are reads, from 0 to 1")
         ->check(CLI::Range(0.0, 1.0))
         ->capture_default_str();
   }
   if (is_one_of({"put"})) {
     CLI::Option* session =
-        app.add_flag("--session", options.session, "in a session, so that a put could be sent again");
+        app.add_flag("--session", options.session, "in a session, which makes retries idempotent");
     CLI::Option* watchers = app.add_option("--watchers", options.watchers,
-                                           "so many watch all keys, on a stream for each channel; what is "
-                                           "measured are their events, from the start of the put")
+                                           "number of watchers of all keys, with one stream per channel; "
+                                           "measures event latency from the start of the put")
                                 ->check(CLI::Range(1, 1'000'000));
     app.add_option("--pipeline", options.pipeline,
-                   "send so many puts in each message of a session's stream, and wait for all of them")
+                   "send this many puts in each message of a session's stream, and wait for all of them")
         ->check(CLI::Range(1, 4096))
         ->excludes(session, watchers);
   }
@@ -135,6 +135,16 @@ absl::StatusOr<std::vector<kv::client::Endpoint>> EndpointsFromFlags(std::string
   return kv::client::ParseEndpoints(list, credentials);
 }
 
+absl::Status SplitUser(LoadOptions& options) {
+  if (options.user.empty() || !options.password.empty()) return absl::OkStatus();
+  const std::size_t colon = options.user.find(':');
+  if (colon == 0 || colon == std::string::npos)
+    return absl::InvalidArgumentError("--user takes name:password, or a name with --password");
+  options.password = options.user.substr(colon + 1);
+  options.user.resize(colon);
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 LoadCommand ParseLoad(const Kind& kind, int argc, char** argv) {
@@ -149,6 +159,9 @@ LoadCommand ParseLoad(const Kind& kind, int argc, char** argv) {
                fmt::format("cairn-bench {}", kind.name));
   app.add_option("--endpoints", endpoints, "client endpoints, separated by commas")->capture_default_str();
   AddTlsFlags(app, tls);
+  app.add_option("--user", options.user, "name[:password] to log in with");
+  app.add_option("--password", options.password, "password to log in with; --user is then only the name")
+      ->envname("CAIRN_BENCH_PASSWORD");
   AddCommonFlags(app, options, seconds);
   AddOwnFlags(kind.name, app, options);
   app.add_flag("--json", command.json, "print the result as one line of JSON");
@@ -168,6 +181,7 @@ LoadCommand ParseLoad(const Kind& kind, int argc, char** argv) {
     options.endpoints = *std::move(parsed);
     status = Complete(options).status();
   }
+  if (status.ok()) status = SplitUser(options);
   if (!status.ok()) {
     fmt::print(stderr, "Error: {}\n", MessageOf(status));
     command.exit_code = kUsage;

@@ -22,7 +22,7 @@ struct Verb {
 // Beside the operations, which kinds.h has.
 constexpr std::array kVerbs = {
     Verb{"echo", "run the echo baseline: the upper bound on throughput", RunEcho},
-    Verb{"compare", "measure cairn, etcd and that server side by side", RunCompare},
+    Verb{"compare", "measure cairn, etcd and the echo baseline side by side", RunCompare},
 };
 
 void PrintHelp(std::FILE* out) {

@@ -4,7 +4,8 @@ programs come and go.
 /usr/bin/python3 tests/bench/side_by_side.py [--nodes 3] [--rounds 8] before=PATH/cairnd after=build/release/bin/cairnd etcd=/usr/bin/etcd
 
 Ratios are medians over the rounds, to the first server. `switches` are the times that a thread went to sleep or was put aside.
-A server whose name ends in +tls has mutual TLS on both ports.
+A server whose name ends in +tls has mutual TLS on both ports; with +secure it also has authentication, and its loads
+run as a non-root user with a token.
 With --together all servers have their loads at the same time: rates mean little then, but the CPU of a request compares more closely.
 """
 
@@ -21,7 +22,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "integration"))
 
-from cluster import Cluster  # noqa: E402
+from cluster import Cluster, wait_for  # noqa: E402
 from pki import TlsCluster, client_files  # noqa: E402
 
 BENCH = ROOT / "build" / "release" / "bin" / "cairn-bench"
@@ -36,6 +37,20 @@ LOADS = {
     "alone": ["put", "--target", "leader"],
 }
 FEWER_CLIENTS = {"range": 16, "pipeline": 8, "alone": 1}
+
+
+class SecureCluster(TlsCluster):
+    USER = "bench:bench"
+
+    def enable_auth(self):
+        def add_root():
+            with contextlib.suppress(AssertionError):  # Until the cluster version allows it.
+                return self.etcdctl(self.nodes[0], "user", "add", "root", "--no-password")
+
+        wait_for(add_root, "the user root")
+        for command in (["user", "add", self.USER], ["role", "add", "bench"], ["user", "grant-role", "bench", "bench"],
+                        ["role", "grant-permission", "bench", "readwrite", "", "--prefix"], ["auth", "enable"]):
+            self.etcdctl(self.nodes[0], *command)
 
 
 def threads_of(cluster):
@@ -55,6 +70,8 @@ def bench(cluster, keys, clients, *arguments):
     command = [str(BENCH), *arguments, "--endpoints", cluster.endpoints, "--clients", str(clients), "--channels",
                str(min(8, clients)), "--warm-up", "0", "--key-size", "32", "--key-space", str(keys), "--json"]
     command += [f"--{flag}={file}" for flag, file in zip(("cacert", "cert", "key"), client_files(cluster) or ())]
+    if isinstance(cluster, SecureCluster):
+        command += ["--user", cluster.USER]
     return json.loads(subprocess.run(command, capture_output=True, text=True, timeout=1800, check=True).stdout)
 
 
@@ -115,8 +132,10 @@ def main():
         clusters = {}
         for server in options.servers:
             name, program = server.split("=", 1)
-            kind = TlsCluster if name.endswith("+tls") else Cluster
+            kind = SecureCluster if name.endswith("+secure") else TlsCluster if name.endswith("+tls") else Cluster
             clusters[name] = stack.enter_context(kind(binary=program, nodes=options.nodes))
+            if kind is SecureCluster:
+                clusters[name].enable_auth()
             fill(clusters[name], options.keys, "sequential", options.keys)
             if options.history:
                 fill(clusters[name], options.keys, "uniform", options.history)

@@ -18,7 +18,7 @@ struct CompareOptions {
   std::chrono::milliseconds warm_up{1000};
   std::int64_t key_space = 100'000;
   std::chrono::milliseconds sync_delay{0};  // Added to every sync of every server: a slow disk.
-  bool secure = false;                      // cairn and etcd use mutual TLS on client and peer ports.
+  bool secure = false;                      // cairn and etcd use mutual TLS and authentication.
 
   // Of the trials; those with 0 are left out.
   int session_turns = 30;               // Of puts in sessions and without, a quarter of `duration` each.

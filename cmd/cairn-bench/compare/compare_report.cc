@@ -103,7 +103,7 @@ Json StandingData(const Standing& standing) {
 std::string CompareText(const Comparison& comparison) {
   std::string text;
   for (const Load load : kLoads) text += LoadText(comparison, load);
-  text += fmt::format("{:<38} {:>10} {:>10} {:>7}  {:<16} {:>8} {:>6}\n", "", "cairn", "the other", "ratio",
+  text += fmt::format("{:<38} {:>10} {:>10} {:>7}  {:<16} {:>8} {:>6}\n", "", "cairn", "baseline", "ratio",
                       "rounds", "at least", "aim");
   for (const Standing& standing : Judge(comparison)) {
     const Goal& goal = *standing.goal;

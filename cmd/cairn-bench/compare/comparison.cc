@@ -95,8 +95,8 @@ struct Trial {
 };
 
 constexpr std::array kTrials = {Trial{"puts in sessions", TrySessions},
-                                Trial{"memory and a restart", TryRestart}, Trial{"fail-overs", TryFailover},
-                                Trial{"puts beside chores", TryChores},
+                                Trial{"memory and a restart", TryRestart}, Trial{"failovers", TryFailover},
+                                Trial{"puts during maintenance", TryChores},
                                 Trial{"puts into a grown store", TryGrowth}};
 
 // One that fails does not keep the others from being run.

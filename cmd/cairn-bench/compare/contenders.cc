@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "cmd/cairn-bench/compare/load_user.h"
 #include "cmd/cairn-bench/load/listener_search.h"
 #include "jepsen/cluster/cluster.h"
 #include "jepsen/cluster/interrupt.h"
@@ -98,7 +99,9 @@ class Echo final : public Servers {
   }
 
   const std::vector<kv::client::Endpoint>& endpoints() const override { return endpoints_; }
-  absl::StatusOr<Clock::duration> Restart() override { return absl::UnimplementedError("it keeps nothing"); }
+  absl::StatusOr<Clock::duration> Restart() override {
+    return absl::UnimplementedError("the echo baseline has no data to restart with");
+  }
 
  private:
   jepsen::Process process_;
@@ -155,6 +158,10 @@ absl::StatusOr<std::unique_ptr<jepsen::Cluster>> StartCluster(const std::string&
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<jepsen::Cluster> cluster, jepsen::Cluster::Create(wanted));
   CAIRN_RETURN_IF_ERROR(cluster->StartAll());
   CAIRN_RETURN_IF_ERROR(cluster->WaitAllServing(kPatience));
+  if (options.secure) {
+    CAIRN_RETURN_IF_ERROR(EnableAuthForLoads(cluster->client(), kPatience));
+    CAIRN_RETURN_IF_ERROR(cluster->WaitAllServing(kPatience));  // Until every member has applied that.
+  }
   return cluster;
 }
 

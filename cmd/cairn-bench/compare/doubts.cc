@@ -55,7 +55,8 @@ std::vector<std::string> DoubtsAbout(const Comparison& comparison) {
   for (const absl::Status& status : comparison.failed_trials) doubts.emplace_back(MessageOf(status));
   if (comparison.secure) {
     doubts.emplace_back(
-        "cairn and etcd used mutual TLS, but the echo baseline and the goals are those for plaintext");
+        "cairn and etcd used mutual TLS and authentication, but the echo baseline and the goals are those "
+        "for plaintext");
   }
   if (comparison.in_memory) {
     doubts.push_back(
@@ -80,8 +81,9 @@ std::vector<std::string> DoubtsAbout(const Comparison& comparison) {
       warned[warning].push_back(fmt::format("{}, {}", NameOf(key.second), NameOf(key.first)));
     }
     if (!ReachedRate(measurements)) {
-      doubts.push_back(fmt::format("{}, {}: its latency is not compared, since it cannot do as many",
-                                   NameOf(key.second), NameOf(key.first)));
+      doubts.push_back(
+          fmt::format("{}, {}: its latency is not compared, since it did not reach the request rate",
+                      NameOf(key.second), NameOf(key.first)));
     }
   }
   for (const auto& [warning, loads] : warned) {

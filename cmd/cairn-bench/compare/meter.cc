@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cmd/cairn-bench/compare/load_user.h"
 #include "cmd/cairn-bench/compare/others_cpu.h"
 #include "cmd/cairn-bench/load/listener_search.h"
 #include "jepsen/cluster/interrupt.h"
@@ -25,6 +26,10 @@ absl::StatusOr<Measurement> Meter::Try(std::string_view what, LoadOptions option
   const std::string title = fmt::format("{}, {}: {}", stage_, NameOf(contender_), what);
   ProgressLine progress(title);
   options.endpoints = endpoints_;
+  if (comparison_.secure && contender_ != Contender::kEcho) {
+    options.user = kLoadUser;
+    options.password = kLoadPassword;
+  }
   options.servers = FindListeners(endpoints_);
   std::vector<pid_t> processes = options.servers;
   processes.push_back(getpid());
@@ -54,7 +59,7 @@ absl::StatusOr<Measurement> Meter::Fill(LoadOptions options) {
   const std::int64_t written = filled.total.latencies.count();
   if (written >= keys) return filled;
   return absl::UnavailableError(
-      fmt::format("{} has taken only {} of {} keys", NameOf(contender_), written, keys));
+      fmt::format("{} stored only {} of {} keys", NameOf(contender_), written, keys));
 }
 
 void Meter::Keep(Load load, Measurement measurement) {

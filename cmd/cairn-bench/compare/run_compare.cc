@@ -72,12 +72,14 @@ void AddExtentFlags(CLI::App& app, CompareOptions& options) {
          },
          "seconds of each load (default: 5, and puts of 256 clients five times that; quick: 0.8)")
       ->check(CLI::Range(0.4, 3600.0));  // The slowest load has five puts a second.
-  app.add_option("--many-keys", options.many_keys,
-                 "so many for memory, a restart and puts during background maintenance (default: 1,000,000, "
-                 "quick: 0, left out)")
+  app.add_option(
+         "--many-keys", options.many_keys,
+         "number of keys for memory, a restart and puts during background maintenance (default: 1,000,000, "
+         "quick: 0, left out)")
       ->check(keys);
-  app.add_option("--most-keys", options.most_keys,
-                 "so many in the grown store, 1.5 KB of disk each (default: 10,000,000, quick: 0, left out)")
+  app.add_option(
+         "--most-keys", options.most_keys,
+         "number of keys in the grown store, 1.5 KB of disk each (default: 10,000,000, quick: 0, left out)")
       ->check(keys);
   app.add_option("--session-turns", options.session_turns,
                  "how often puts in sessions and puts without take turns (default: 30, quick: 0, left out)")
@@ -118,14 +120,15 @@ int RunCompare(int argc, char** argv) {
   bool json = false;
   CLI::App app(
       "Starts an echo baseline, cairn and etcd in turn on this machine, puts the same loads on\n"
-      "each, and says how far cairn is from what it wants to reach.",
+      "each, and compares the results with cairn's goals.",
       "cairn-bench compare");
   AddExtentFlags(app, options);
   app.add_option_function<int>(
          "--sync-delay", [&options](int millis) { options.sync_delay = std::chrono::milliseconds(millis); },
          "milliseconds that every sync of every server takes longer: a slow disk")
       ->check(CLI::Range(0, 100));
-  app.add_flag("--secure", options.secure, "cairn and etcd use mutual TLS on client and peer ports");
+  app.add_flag("--secure", options.secure,
+               "cairn and etcd use mutual TLS and authentication; loads run as a non-root user");
   app.add_option("--data", options.data, "a folder on the disk that the servers are to use")
       ->take_last()  // A script's choice comes first, its user's after it.
       ->capture_default_str();

@@ -64,11 +64,11 @@ absl::Status TryChores(const TrialGround& ground) {
   if (options.many_keys == 0) return absl::OkStatus();
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<jepsen::Cluster> cluster, StartWithVacancy(ground));
   const auto first = cluster->endpoints().begin();
-  Meter meter("chores", Contender::kCairn, {first, first + kVoters}, ground.comparison);
+  Meter meter("maintenance", Contender::kCairn, {first, first + kVoters}, ground.comparison);
   CAIRN_RETURN_IF_ERROR(meter.Fill(Pipelined(OptionsOf(Load::kFillMany, options))).status());
   // This makes the history that is compacted, too.
   CAIRN_ASSIGN_OR_RETURN(const Measurement highest,
-                         meter.Try("the highest rate", OptionsOf(Load::kPut, options)));
+                         meter.Try("peak throughput", OptionsOf(Load::kPut, options)));
 
   LoadOptions paced = OptionsOf(Load::kPutCalm, options);
   paced.rate = ShareOfRate(highest, 0.25);
@@ -85,7 +85,7 @@ absl::Status TryChores(const TrialGround& ground) {
   CAIRN_RETURN_IF_ERROR(DoChores(*cluster, leader));
   if (load.wait_for(std::chrono::seconds(0)) == std::future_status::ready) {
     ground.comparison.failed_trials.push_back(
-        absl::DeadlineExceededError("the end of the chores was not measured: make --duration longer"));
+        absl::DeadlineExceededError("the end of the maintenance was not measured: make --duration longer"));
   }
   CAIRN_ASSIGN_OR_RETURN(Measurement beside, load.get());
   ground.comparison.others_cpu = others_cpu;

@@ -112,7 +112,8 @@ absl::StatusOr<std::unique_ptr<EchoServer>> EchoServer::Start(const EchoOptions&
   echo->server_ = builder.BuildAndStart();
   if (echo->server_ == nullptr || echo->port_ == 0) {
     return absl::UnavailableError(
-        fmt::format("cannot listen on port {}: stop who has it, or name another with --port", options.port));
+        fmt::format("cannot listen on port {}: stop the process that uses it, or name another with --port",
+                    options.port));
   }
   for (const auto& queue : echo->queues_) {
     echo->threads_.emplace_back([server = echo.get(), &queue] { server->Serve(*queue); });

@@ -15,7 +15,8 @@ namespace cairn::bench {
 int RunEcho(int argc, char** argv) {
   EchoOptions options{.port = 2379};
   CLI::App app(
-      "Answers puts and gets at once and keeps nothing: what a server with etcd's API can reach at most on "
+      "The echo baseline responds to puts and gets at once and stores nothing: the upper bound on throughput "
+      "on "
       "this machine. Measure it with 'cairn-bench put'.",
       "cairn-bench echo");
   app.add_option("--port", options.port, "on loopback; 0: one that is free")

@@ -58,13 +58,14 @@ void Audience::Stamp(std::string& value, Clock::time_point due) {
 Audience::Audience(const LoadOptions& options, const Phase& phase) : options_(options), phase_(phase) {}
 
 absl::StatusOr<std::unique_ptr<Audience>> Audience::Gather(
-    const LoadOptions& options, std::span<const std::shared_ptr<grpc::Channel>> channels,
-    const Phase& phase) {
+    const LoadOptions& options, std::span<const std::shared_ptr<grpc::Channel>> channels, const Phase& phase,
+    LoadLogin* login) {
   std::unique_ptr<Audience> audience(new Audience(options, phase));
   auto& streams = audience->streams_;
   for (std::size_t i = 0; i < static_cast<std::size_t>(options.watchers); ++i) {
     if (i < channels.size()) {
       Stream& stream = *streams.emplace_back(std::make_unique<Stream>(i));
+      AttachToken(login, stream.context);
       stream.call =
           pb::Watch::NewStub(channels[i])->AsyncWatch(&stream.context, &audience->queue_, &stream.opened);
     }

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "cmd/cairn-bench/load/busy_share.h"
+#include "cmd/cairn-bench/load/load_login.h"
 #include "cmd/cairn-bench/load/load_options.h"
 #include "cmd/cairn-bench/load/phase.h"
 #include "cmd/cairn-bench/load/tally.h"
@@ -33,7 +34,7 @@ class Audience {
   // Returns when all of options.watchers are created. `phase` outlives the result.
   static absl::StatusOr<std::unique_ptr<Audience>> Gather(
       const LoadOptions& options, std::span<const std::shared_ptr<grpc::Channel>> channels,
-      const Phase& phase);
+      const Phase& phase, LoadLogin* login = nullptr);
   ~Audience();
 
   // The delays, once every watcher has heard so many measured puts. An error if a watch has ended, or no

@@ -7,7 +7,10 @@
 namespace cairn::bench {
 
 LoadLoop::LoadLoop(const Share& share)
-    : phase_(share.phase), channels_(share.channels), workload_(share.options, share.thread, share.sequence) {
+    : login_(share.login),
+      phase_(share.phase),
+      channels_(share.channels),
+      workload_(share.options, share.thread, share.sequence) {
   const Kind& kind = KindOf(share.options.operation);
   for (std::size_t i = 0; i < static_cast<std::size_t>(share.clients); ++i) {
     clients_.push_back({.operation = kind.make({.options = share.options,
@@ -15,7 +18,8 @@ LoadLoop::LoadLoop(const Share& share)
                                                 .queue = queue_,
                                                 .workload = workload_,
                                                 .client = i,
-                                                .thread = share.thread}),
+                                                .thread = share.thread,
+                                                .login = login_}),
                         .from = {}});
   }
 }
@@ -39,6 +43,7 @@ bool LoadLoop::Ends(const Event& event, bool ok) {
   Client& client = clients_[event.client];
   const std::optional<Clock::time_point> answered = client.operation->OnEvent(event.step, ok);
   if (!answered) return false;
+  if (login_ != nullptr) login_->OnError(client.operation->status(), client.from);
   if (!client.measured) return true;
   if (!busy_.began()) busy_.Begin();
   const Clock::duration at = client.from - phase_.began();

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cmd/cairn-bench/load/busy_share.h"
+#include "cmd/cairn-bench/load/load_login.h"
 #include "cmd/cairn-bench/load/load_options.h"
 #include "cmd/cairn-bench/load/phase.h"
 #include "cmd/cairn-bench/load/tally.h"
@@ -24,7 +25,8 @@ struct Share {
   std::atomic<std::int64_t>& sequence;  // Of sequential keys; the same for all threads.
   std::vector<std::shared_ptr<grpc::Channel>> channels;
   int clients = 1;
-  int thread = 0;  // Of options.threads.
+  int thread = 0;              // Of options.threads.
+  LoadLogin* login = nullptr;  // Null: the load has no user.
 };
 
 // Some clients and the queue that their answers come to. Run() is a thread's; when the next request of a
@@ -64,6 +66,7 @@ class LoadLoop {
   BusyShare& busy_share() { return busy_; }
 
  private:
+  LoadLogin* const login_;
   Phase& phase_;
   const std::vector<std::shared_ptr<grpc::Channel>> channels_;
   Workload workload_;

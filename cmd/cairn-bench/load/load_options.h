@@ -57,6 +57,8 @@ struct LoadOptions {
   std::chrono::seconds lease_ttl{60};  // grant, keep-alive.
   std::vector<pid_t> servers = {};     // Whose CPU is measured; empty: those that listen at the endpoints.
   std::uint64_t seed = 1;
+  std::string user = {};  // Empty: no login.
+  std::string password = {};
 };
 
 // With what was left open. InvalidArgument names the option that cannot be as it is.

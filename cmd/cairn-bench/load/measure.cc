@@ -29,7 +29,8 @@ constexpr std::chrono::hours kLongestCount{1};
 
 // Clients and channels are dealt out to the threads; each loop has at least one channel.
 std::vector<std::unique_ptr<LoadLoop>> MakeLoops(const LoadOptions& options, const Channels& channels,
-                                                 Phase& phase, std::atomic<std::int64_t>& sequence) {
+                                                 Phase& phase, std::atomic<std::int64_t>& sequence,
+                                                 LoadLogin* login) {
   std::vector<std::unique_ptr<LoadLoop>> loops;
   for (int thread = 0; thread < options.threads; ++thread) {
     Share share{
@@ -38,7 +39,8 @@ std::vector<std::unique_ptr<LoadLoop>> MakeLoops(const LoadOptions& options, con
         .sequence = sequence,
         .channels = {},
         .clients = options.clients / options.threads + (thread < options.clients % options.threads ? 1 : 0),
-        .thread = thread};
+        .thread = thread,
+        .login = login};
     for (std::size_t i = static_cast<std::size_t>(thread); i < channels.size();
          i += static_cast<std::size_t>(options.threads)) {
       share.channels.push_back(channels[i]);
@@ -118,16 +120,18 @@ absl::StatusOr<Measurement> Measure(const LoadOptions& wanted, ProgressLine& pro
   const LoadOptions& options = measurement.options;
   CAIRN_ASSIGN_OR_RETURN(const std::vector<kv::client::Endpoint> endpoints, ResolveTarget(options));
   CAIRN_ASSIGN_OR_RETURN(const Channels channels, Connect(endpoints, options.channels));
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<LoadLogin> login, LoadLogin::Open(options));
   std::vector<pid_t> processes = options.servers.empty() ? FindListeners(options.endpoints) : options.servers;
   processes.push_back(getpid());
 
   Phase phase;
   std::unique_ptr<Audience> audience;
   if (options.watchers > 0) {
-    CAIRN_ASSIGN_OR_RETURN(audience, Audience::Gather(options, channels, phase));
+    CAIRN_ASSIGN_OR_RETURN(audience, Audience::Gather(options, channels, phase, login.get()));
   }
   std::atomic<std::int64_t> sequence = 0;
-  const std::vector<std::unique_ptr<LoadLoop>> loops = MakeLoops(options, channels, phase, sequence);
+  const std::vector<std::unique_ptr<LoadLoop>> loops =
+      MakeLoops(options, channels, phase, sequence, login.get());
   std::vector<std::thread> threads;
   for (const std::unique_ptr<LoadLoop>& loop : loops) threads.emplace_back([&loop] { loop->Run(); });
   phase.WaitForStop(Clock::now() + options.warm_up);

@@ -6,7 +6,7 @@ namespace cairn::bench {
 
 absl::StatusOr<std::vector<kv::client::Endpoint>> ResolveTarget(const LoadOptions& options) {
   if (options.target == Target::kAll) return options.endpoints;
-  kv::client::Client client(options.endpoints);
+  kv::client::Client client(options.endpoints, {.user = options.user, .password = options.password});
   std::vector<kv::client::Endpoint> chosen;
   for (std::size_t i = 0; i < options.endpoints.size(); ++i) {
     const auto status = client.maintenance().Status(i);
@@ -16,8 +16,8 @@ absl::StatusOr<std::vector<kv::client::Endpoint>> ResolveTarget(const LoadOption
   }
   if (chosen.empty()) {
     return absl::NotFoundError(options.target == Target::kLeader
-                                   ? "none of the endpoints leads; name all of them"
-                                   : "none of the endpoints follows; name all of them");
+                                   ? "none of the endpoints is the leader; name all of them"
+                                   : "none of the endpoints is a follower; name all of them");
   }
   return chosen;
 }

@@ -19,6 +19,7 @@ class KeepAlive final : public Streaming<pb::Lease, pb::LeaseKeepAliveRequest, p
   // The lease may have ended while there was no stream, so each has its own.
   void OnOpen() override {
     context_.emplace();
+    AttachToken(login(), *context_);
     context_->set_deadline(Deadline());
     call_ = stub_->AsyncLeaseGrant(&*context_, grant_, &queue());
     call_->Finish(&granted_, &grant_status_, TagOf(kCalled));

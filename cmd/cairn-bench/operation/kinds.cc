@@ -11,10 +11,10 @@ namespace {
 constexpr std::array kKinds = {
     Kind{"put", "write keys", MakePut},
     Kind{"get", "read keys, one at a time", MakeGet},
-    Kind{"range", "read --range-size keys that follow each other", MakeRange},
+    Kind{"range", "read --range-size consecutive keys", MakeRange},
     Kind{"txn", "write keys, each in a transaction", MakeTxn},
-    Kind{"mixed", "read and write keys in turn, by chance", MakeMixed},
-    Kind{"watch", "write keys and wait for the event: from the start of the put until a watcher knows",
+    Kind{"mixed", "read and write keys in a random mix", MakeMixed},
+    Kind{"watch", "write keys and wait for the event: from the start of the put until a watcher receives it",
          MakeWatch},
     Kind{"grant", "grant leases", MakeGrant},
     Kind{"keep-alive", "keep leases alive, one for each client, on a stream each", MakeKeepAlive},

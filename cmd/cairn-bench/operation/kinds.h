@@ -8,6 +8,7 @@
 #include <span>
 #include <string_view>
 
+#include "cmd/cairn-bench/load/load_login.h"
 #include "cmd/cairn-bench/load/load_options.h"
 #include "cmd/cairn-bench/load/workload.h"
 #include "cmd/cairn-bench/operation/operation.h"
@@ -22,6 +23,7 @@ struct Place {
   Workload& workload;      // For Start() alone: several clients share it.
   std::size_t client = 0;  // Of those of its thread.
   int thread = 0;
+  LoadLogin* login = nullptr;  // Null: the load has no user.
 };
 
 std::unique_ptr<Operation> MakePut(const Place& place);

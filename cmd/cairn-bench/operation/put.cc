@@ -21,6 +21,7 @@ class Put final : public Unary<pb::KV, pb::PutRequest, pb::PutResponse, &pb::KV:
   // Before the load begins, which keeps it alive.
   void OpenSession(const Place& place) {
     grpc::ClientContext context;
+    AttachToken(place.login, context);
     context.set_deadline(std::chrono::system_clock::now() + place.options.timeout);
     kv::client::v1::OpenSessionRequest request;
     kv::client::v1::OpenSessionResponse opened;

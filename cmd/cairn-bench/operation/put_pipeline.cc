@@ -36,6 +36,7 @@ class PutPipeline final : public Streaming<SessionService, PipelineRequest, Pipe
   // After an error nobody knows how far the last session has come, so each stream has its own.
   void OnOpen() override {
     context_.emplace();
+    AttachToken(login(), *context_);
     context_->set_deadline(Deadline());
     call_ = stub_->AsyncOpen(&*context_, {}, &queue());
     call_->Finish(&opened_, &open_status_, TagOf(kCalled));

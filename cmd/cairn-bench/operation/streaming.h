@@ -21,7 +21,8 @@ template <typename Service, typename Request, typename Response, auto kCall>
 class Streaming : public Operation {
  public:
   explicit Streaming(const Place& place)
-      : queue_(place.queue),
+      : login_(place.login),
+        queue_(place.queue),
         client_(place.client),
         timeout_(place.options.timeout),
         stub_(Service::NewStub(place.channel)) {}
@@ -35,6 +36,7 @@ class Streaming : public Operation {
     Prepare();
     if (stream_ != nullptr) return Ask();
     context_.emplace();
+    AttachToken(login_, *context_);
     stream_ = (*stub_.*kCall)(&*context_, &queue_, TagOf(kOpened));
   }
 
@@ -105,10 +107,12 @@ class Streaming : public Operation {
   std::chrono::system_clock::time_point Deadline() const {
     return std::chrono::system_clock::now() + timeout_;
   }
+  LoadLogin* login() const { return login_; }
   grpc::CompletionQueue& queue() { return queue_; }
   const Response& response() const { return response_; }
 
  private:
+  LoadLogin* const login_;
   grpc::CompletionQueue& queue_;
   const std::size_t client_;
   const std::chrono::milliseconds timeout_;

@@ -17,7 +17,8 @@ template <typename Service, typename Request, typename Response, auto kCall>
 class Unary : public Operation {
  public:
   explicit Unary(const Place& place)
-      : workload_(place.workload),
+      : login_(place.login),
+        workload_(place.workload),
         timeout_(place.options.timeout),
         queue_(place.queue),
         stub_(Service::NewStub(place.channel)),
@@ -26,6 +27,7 @@ class Unary : public Operation {
   void Start() final {
     Fill(request_);
     context_.emplace();
+    AttachToken(login_, *context_);
     context_->set_deadline(std::chrono::system_clock::now() + timeout_);
     Stamp(*context_);
     call_ = (*stub_.*kCall)(&*context_, request_, &queue_);
@@ -46,6 +48,7 @@ class Unary : public Operation {
   const Response& response() const { return response_; }
 
  private:
+  LoadLogin* const login_;
   Workload& workload_;
   const std::chrono::milliseconds timeout_;
   grpc::CompletionQueue& queue_;

@@ -31,6 +31,7 @@ class Watch final
 
   void Ask() override {
     context_.emplace();
+    AttachToken(login(), *context_);
     context_->set_deadline(Deadline());
     call_ = kv_->AsyncPut(&*context_, put_, &queue());
     call_->Finish(&put_response_, &put_status_, TagOf(kCalled));

@@ -22,7 +22,7 @@ function showLoad({name, description, runs}) {
   const cell = (text) => make("td", number, text);
   const micros = (value) => cell(value === null ? "–" : `${threeDigits(value)} µs`);
   section.append(make("div", {class: "wide"}, table(
-    ["", "A second", "p50", "p99", "p99.9", "p99.99", "max", "errors", "server CPU", "client CPU"],
+    ["", "Operations/s", "p50", "p99", "p99.9", "p99.99", "max", "errors", "server CPU", "client CPU"],
     runs.map((run, i) => make("tr", {}, make("td", {}, sample(i), run.name), cell(count(run.per_second)),
       ...run.percentiles.map((value) => cell(duration(value))), cell(count(run.errors)), micros(run.server_cpu), micros(run.client_cpu))))));
 }
@@ -38,7 +38,7 @@ function bar({ratio, least, aim}) {
 
 function showGoals() {
   find("#goals").hidden = result.goals.length === 0;
-  find("#goals .wide").append(table(["Measure", "cairn", "the other", "ratio", "rounds", "at least", "aim", "", ""],
+  find("#goals .wide").append(table(["Measure", "cairn", "baseline", "ratio", "rounds", "at least", "aim", "", ""],
     result.goals.map((goal) => make("tr", {class: goal.reached ? "reached" : "missed"},
       make("td", {}, goal.name), make("td", number, goal.ours), make("td", number, goal.theirs),
       make("td", number, goal.ratio_text), make("td", number, goal.range), make("td", number, goal.least_text),

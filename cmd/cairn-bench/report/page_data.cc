@@ -89,7 +89,7 @@ Json LoadData(const std::string& name, const std::vector<NamedRun>& runs) {
 Json PageData(const Measurement& measurement) {
   const std::string who = measurement.servers.empty() ? "the server" : measurement.servers.front().name;
   return {{"headline",
-           fmt::format("{}: {:.0f} a second, half of them within {:.2f} ms", measurement.options.operation,
+           fmt::format("{}: {:.0f} operations/s, median latency {:.2f} ms", measurement.options.operation,
                        measurement.PerSecond(), MicrosAt(measurement.total.latencies, 0.5) / 1000)},
           {"ran", fmt::format("Measured for {:.1f} s by cairn-bench.", measurement.seconds)},
           {"warnings", WarningsOf(measurement)},

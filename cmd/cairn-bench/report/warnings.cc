@@ -19,15 +19,15 @@ std::vector<std::string> WarningsOf(const Measurement& measurement) {
         "be faster than this. Give it more with --threads, or a machine of its own");
   }
   if (!measurement.ReachedRate()) {
-    warnings.push_back(fmt::format(
-        "the rate was not reached: {:.0f} of {:.0f} a second. Requests waited for a client that had nothing "
-        "to do, and latencies have that in them; with more --clients, more are in flight",
-        measurement.PerSecond(), *options.rate));
+    warnings.push_back(
+        fmt::format("the rate was not reached: {:.0f} of {:.0f} a second. Requests waited for an idle "
+                    "client, and latencies include that wait; with more --clients, more are in flight",
+                    measurement.PerSecond(), *options.rate));
   }
   if (measurement.tally.not_found() > 0) {
     const bool reads = options.operation != "keep-alive" && options.operation != "txn";
     warnings.push_back(fmt::format(
-        "{} of {} answers lacked what was asked for{}", measurement.tally.not_found(),
+        "{} of {} responses lacked the requested data{}", measurement.tally.not_found(),
         measurement.total.latencies.count(),
         reads ? fmt::format(
                     ": write the keys first, with 'cairn-bench put --keys sequential --total {}' and the "
