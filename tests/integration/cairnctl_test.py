@@ -467,9 +467,30 @@ class CairnctlCommandsTest(unittest.TestCase):
         self.assertEqual(self.out("get", "file/", "--prefix", "--print-value-only").split(), [str(i) for i in range(1900, 2000)])
         refused = self.ctl("put", "--from-file", "-", stdin="file/new\tvalue\nno tab\n", code=128)
         self.assertIn("line 2 is not a key, a tab and a value", refused.stderr)
-        self.assertEqual(self.out("get", "file/new", "--print-value-only"), "value\n")
+        self.assertEqual(self.out("get", "file/new"), "")
         self.assertIn("cannot open /none", self.ctl("put", "--from-file", "/none", code=128).stderr)
         self.assertIn("are in the file", self.ctl("put", "--from-file", "-", "key", "value", code=128).stderr)
+
+    def test_files_as_editors_save_them(self):
+        path = self.cluster.directory / "saved.tsv"
+        clean = 'saved/a\t"é" \nsaved/b\t\n'
+
+        def load(data, *flags, code=0):
+            self.out("del", "saved/", "--prefix")
+            path.write_bytes(data)
+            result = self.ctl("put", "--from-file", str(path), *flags, code=code)
+            stored = json.loads(self.out("get", "saved/", "--prefix", "-w", "json")).get("kvs", [])
+            return [base64.b64decode(kv.get("value", "")) for kv in stored], result.stderr
+
+        for text in (clean, clean[:-1], "\ufeff" + clean, clean.replace("\n", "\r\n"), f"\n{clean}\t\n\n"):
+            self.assertEqual(load(text.encode()), (['"é" '.encode(), b""], ""), repr(text))
+        for data, cause in ((clean.encode("utf-16"), "UTF-16"), (clean.encode("latin-1"), "not UTF-8"),
+                            (clean.replace("\n", "\r").encode(), "carriage return"), (b'k\t"{""a"":1}"', "spreadsheet")):
+            stored, error = load(b"saved/first\tv\n" + data, code=128)
+            self.assertEqual(stored, [])
+            self.assertRegex(error, f"line 2 .*{cause}")
+        self.assertEqual(load(b"saved/a\t\xff\0\r\n", "--raw")[0], [b"\xff\0\r"])
+        self.assertEqual(self.out("txn", stdin="\ufeff\r\nput saved/t v\r\n\r\n\r\n"), "SUCCESS\n\nOK\n")
 
     def test_a_put_whose_standard_input_cannot_be_read_changes_nothing(self):
         self.out("put", "unread", "before")

@@ -29,7 +29,7 @@ class Command {
   virtual int Run(Session& session, const FlagSet::Parsed& parsed) = 0;
 };
 
-// One per file.
+// Defined in commands/.
 std::unique_ptr<Command> NewGetCommand();
 std::unique_ptr<Command> NewPutCommand();
 std::unique_ptr<Command> NewDelCommand();
@@ -62,6 +62,24 @@ std::unique_ptr<Command> NewMoveLeaderCommand();
 std::unique_ptr<Command> NewSnapshotSaveCommand();
 std::unique_ptr<Command> NewSnapshotStatusCommand();
 std::unique_ptr<Command> NewSnapshotRestoreCommand();
+std::unique_ptr<Command> NewSnapshotExportCommand();
+std::unique_ptr<Command> NewMigrateVerifyCommand();
+std::unique_ptr<Command> NewAuthEnableCommand();
+std::unique_ptr<Command> NewAuthDisableCommand();
+std::unique_ptr<Command> NewAuthStatusCommand();
+std::unique_ptr<Command> NewUserAddCommand();
+std::unique_ptr<Command> NewUserDeleteCommand();
+std::unique_ptr<Command> NewUserGetCommand();
+std::unique_ptr<Command> NewUserListCommand();
+std::unique_ptr<Command> NewUserPasswdCommand();
+std::unique_ptr<Command> NewUserGrantRoleCommand();
+std::unique_ptr<Command> NewUserRevokeRoleCommand();
+std::unique_ptr<Command> NewRoleAddCommand();
+std::unique_ptr<Command> NewRoleDeleteCommand();
+std::unique_ptr<Command> NewRoleGetCommand();
+std::unique_ptr<Command> NewRoleListCommand();
+std::unique_ptr<Command> NewRoleGrantPermissionCommand();
+std::unique_ptr<Command> NewRoleRevokePermissionCommand();
 std::unique_ptr<Command> NewCertInitCommand();
 std::unique_ptr<Command> NewVersionCommand();
 std::unique_ptr<Command> NewCompletionCommand();

@@ -25,8 +25,8 @@ void GlobalOptions::AddTo(FlagSet& flags) {
            "PEM file of the CAs to verify servers with, instead of the system's")
       .Add("cert", &tls.options.cert_file, "PEM file of the client certificate")
       .Add("key", &tls.options.key_file, "PEM file of the client certificate's private key")
-      .Add("user", &user, "name[:password] to log in with; not supported yet")
-      .Add("password", &password, "password to log in with; not supported yet")
+      .Add("user", &user, "name[:password] to log in with; prompts if there is no password")
+      .Add("password", &password, "password to log in with; --user is then only the name")
       .Add("max-request-bytes", &max_request_bytes, "accepted as by etcdctl; the nodes set the limit")
       .Add("max-recv-bytes", &max_receive_bytes, "accepted as by etcdctl; responses of any size are read")
       .Add("discovery-srv", &discovery_srv,
@@ -57,9 +57,6 @@ absl::Status SetFromEnvironment(FlagSet& flags, const Environment& environment) 
 }
 
 absl::Status Check(const GlobalOptions& options) {
-  if (!options.user.empty() || !options.password.empty()) {
-    return BadFeature("logging in is not supported yet: leave out --user and --password");
-  }
   if (!options.discovery_srv.empty()) {
     return BadFeature(
         "finding endpoints by DNS is not supported: leave out --discovery-srv and name the nodes with "

@@ -42,7 +42,7 @@ using Environment = std::function<std::optional<std::string>(const std::string& 
 // the global flags only.
 absl::Status SetFromEnvironment(FlagSet& flags, const Environment& environment);
 
-// Refuses what cannot be honoured, rather than doing without: passwords, endpoints from DNS.
+// Refuses what cannot be honoured, rather than doing without: endpoints from DNS.
 absl::Status Check(const GlobalOptions& options);
 
 }  // namespace cairn::ctl

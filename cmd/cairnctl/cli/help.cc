@@ -44,7 +44,7 @@ std::string CommandLines(std::string_view group, const std::vector<std::unique_p
   std::string out;
   for (const auto& command : commands) {
     const Usage& usage = command->usage();
-    if (usage.path.starts_with(group)) out += fmt::format("\t{:<16}  {}\n", usage.path, usage.summary);
+    if (usage.path.starts_with(group)) out += fmt::format("\t{:<22}  {}\n", usage.path, usage.summary);
   }
   return out;
 }

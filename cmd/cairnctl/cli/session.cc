@@ -26,6 +26,8 @@ absl::Status Session::PrepareClient() {
   absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
       kv::client::ParseEndpoints(options_.endpoints, tls_);
   if (!endpoints.ok()) return BadArguments(std::string(MessageOf(endpoints.status())));
+  CAIRN_ASSIGN_OR_RETURN(credentials_,
+                         ResolveCredentials({options_.user, options_.password}, password_source_));
   client_ = std::make_unique<kv::client::Client>(*std::move(endpoints), channel_options());
   return absl::OkStatus();
 }
@@ -40,7 +42,17 @@ kv::client::CallOptions Session::call_options() const {
 kv::client::ChannelOptions Session::channel_options() const {
   return {.dial_timeout = options_.dial_timeout,
           .keepalive_time = options_.keepalive_time,
-          .keepalive_timeout = options_.keepalive_timeout};
+          .keepalive_timeout = options_.keepalive_timeout,
+          .user = credentials_.user,
+          .password = credentials_.password};
+}
+
+absl::StatusOr<kv::client::ChannelOptions> Session::ChannelOptionsFor(const Credentials& flags) const {
+  CAIRN_ASSIGN_OR_RETURN(const Credentials credentials, ResolveCredentials(flags, password_source_));
+  kv::client::ChannelOptions options = channel_options();
+  options.user = credentials.user;
+  options.password = credentials.password;
+  return options;
 }
 
 ExitCode Session::Out(std::string_view text) {
@@ -87,6 +99,9 @@ std::string AdviceForRefusal(std::string_view message) {
       {"required revision has been compacted", "leave out --rev for the present, or give a later one"},
       {"required revision is a future revision", "leave out --rev for the present, or give an earlier one"},
       {"key is not provided", "give a key that is not empty; `get \"\" --prefix` reads all keys"},
+      {"user name is empty", "name a user; with authentication enabled, log in with --user"},
+      {"etcdserver: permission denied", "see the user's permissions with `cairnctl user get NAME --detail`"},
+      {"root user does not exist", "create it with `cairnctl user add root`"},
       {"key not found", "--ignore-value and --ignore-lease need a key that exists: put it first"},
       {"requested lease not found", "grant a lease first and give its id in hexadecimal"},
       {"lease already exists", "leave out --id, or choose another one"},
@@ -95,10 +110,11 @@ std::string AdviceForRefusal(std::string_view message) {
       {"too many operations in txn request", "split the transaction; 128 operations are the usual limit"},
       {"request is too large", "a value may have about 1.5 MiB: store it in parts"},
       {"database space exceeded", "delete or compact, then disarm the alarm"},
-      {"election: not leader", "stand again: somebody else leads, or the lease has ended"},
+      {"election: not leader", "campaign again: another candidate leads, or the lease has expired"},
       {"bad leader transferee", "name a voting member: see `cairnctl member list`"},
       {"not leader", "name the leader's endpoint: see `cairnctl endpoint status --cluster`"},
   };
+  if (message == "EOF") return "end each of the transaction's three parts with an empty line";
   for (const Entry& entry : kEntries) {
     if (message.find(entry.part) != std::string_view::npos) return entry.advice;
   }

@@ -9,6 +9,7 @@
 
 #include "cmd/cairnctl/cli/exit_code.h"
 #include "cmd/cairnctl/cli/global_options.h"
+#include "cmd/cairnctl/cli/password.h"
 #include "cmd/cairnctl/output/printer.h"
 #include "kv/client/client.h"
 
@@ -22,6 +23,8 @@ class Session {
 
   const GlobalOptions& options() const { return options_; }
 
+  // Standard input carries data, so no password is read from it. To be called before Prepare().
+  void ReserveStdin() { password_source_ = PasswordSource::kTerminal; }
   // Checks options, format and endpoints; before anything is sent.
   absl::Status Prepare(bool value_only = false);
   // For commands that show nothing of the above.
@@ -32,7 +35,9 @@ class Session {
   kv::client::Client& client() { return *client_; }
   const kv::client::TlsCredentials& tls() const { return tls_; }  // For other endpoints of the same cluster.
   kv::client::CallOptions call_options() const;
-  kv::client::ChannelOptions channel_options() const;
+  kv::client::ChannelOptions channel_options() const;  // With the login, so for this cluster only.
+  // For another cluster, with the login from its own flags.
+  absl::StatusOr<kv::client::ChannelOptions> ChannelOptionsFor(const Credentials& flags) const;
 
   // kSuccess once the system has taken all of it; else says on standard error why not.
   [[nodiscard]] ExitCode Out(std::string_view text) ABSL_LOCKS_EXCLUDED(mu_);
@@ -47,6 +52,8 @@ class Session {
   absl::Mutex mu_;  // Keeps the pieces of output apart.
   std::unique_ptr<Printer> printer_;
   kv::client::TlsCredentials tls_;
+  PasswordSource password_source_ = PasswordSource::kStdin;
+  Credentials credentials_;
   std::unique_ptr<kv::client::Client> client_;
 };
 

@@ -19,7 +19,7 @@ namespace {
 constexpr Usage kCheckUsage = {
     .path = "check",
     .arguments = "",
-    .summary = "Checks that members have the same data, or that a stopped one's is whole",
+    .summary = "Checks that members have the same data, or that a stopped member's data is intact",
     .details =
         "Asks all members for the digest of their state after the same entry, and for the hash of the "
         "history up "
@@ -27,7 +27,8 @@ constexpr Usage kCheckUsage = {
         "same revision. With --data-dir it works offline: all that a member which does not run has on disk "
         "is\n"
         "read and compared with its checksums, and what is damaged is named by file and offset.\n"
-        "Exit code 0: all is well; 6: members differ, or something is damaged; 1: it could not be checked.",
+        "Exit code 0: no problem found; 6: members differ, or something is damaged; 1: it could not be "
+        "checked.",
     .examples =
         "cairnctl check --cluster\n"
         "cairnctl check --data-dir /var/lib/cairn",

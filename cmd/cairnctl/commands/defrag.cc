@@ -12,8 +12,8 @@ constexpr Usage kDefragUsage = {
     .arguments = "",
     .summary = "Defragments the storage of the members with given endpoints",
     .details =
-        "One after the other. With etcd, a member does not serve meanwhile; cairn's storage tidies up by "
-        "itself, and\n"
+        "One after the other. With etcd, a member does not serve meanwhile; cairn's storage compacts in the "
+        "background, and\n"
         "its nodes keep serving.",
     .examples =
         "cairnctl defrag\n"

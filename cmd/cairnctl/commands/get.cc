@@ -16,7 +16,7 @@ constexpr Usage kGetUsage = {
         "--consistency=s the\n"
         "node reads its local state, which may be stale but needs no majority.\n"
         "With --stream the result may have any size, in any order: it is printed while it arrives, a JSON\n"
-        "document per piece. One that breaks off ends with an error.",
+        "document per piece. An interrupted stream ends with an error.",
     .examples =
         "cairnctl get greeting                 one key\n"
         "cairnctl get --prefix app/            all keys that begin with app/\n"

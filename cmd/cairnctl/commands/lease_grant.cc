@@ -16,7 +16,7 @@ constexpr Usage kLeaseGrantUsage = {
         "The TTL is in seconds; the cluster raises one that is shorter than its elections may take. Keys "
         "that "
         "are put\n"
-        "with the lease go away with it.",
+        "with the lease are deleted when it expires.",
     .examples =
         "cairnctl lease grant 60\n"
         "cairnctl put greeting hello --lease 32695410dcc0ca06   the id that was printed\n"

@@ -16,7 +16,8 @@ constexpr Usage kLeaseKeepAliveUsage = {
     .details =
         "Renews the lease every third of its TTL until it is interrupted or the lease is gone. When its node "
         "dies, it\n"
-        "goes on at another endpoint, if more than one was given; when no node responds for the whole TTL, "
+        "fails over to another endpoint, if more than one was given; when no node responds for the whole "
+        "TTL, "
         "it "
         "fails.",
     .examples =

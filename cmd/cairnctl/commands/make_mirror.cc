@@ -34,8 +34,8 @@ class MakeMirrorCommand final : public Command {
         .Add("dest-cert", &tls_.options.cert_file, "as --cert, for the destination")
         .Add("dest-key", &tls_.options.key_file, "as --key, for the destination")
         .Add("dest-cacert", &tls_.options.ca_file, "as --cacert, for the destination")
-        .Add("dest-user", &user_, "name[:password] for the destination; not supported yet")
-        .Add("dest-password", &password_, "password for the destination; not supported yet")
+        .Add("dest-user", &user_, "name[:password] for the destination")
+        .Add("dest-password", &password_, "password for the destination")
         .Add("dest-insecure-transport", &tls_.insecure_transport,
              "as --insecure-transport, for the destination");
   }
@@ -55,7 +55,9 @@ class MakeMirrorCommand final : public Command {
     absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
         kv::client::ParseEndpoints(parsed.arguments[0], *credentials);
     if (!endpoints.ok()) return session.Fail(BadArguments(std::string(endpoints.status().message())));
-    kv::client::Client destination(*std::move(endpoints), session.channel_options());
+    const absl::StatusOr<kv::client::ChannelOptions> channel = session.ChannelOptionsFor({user_, password_});
+    if (!channel.ok()) return session.Fail(channel.status());
+    kv::client::Client destination(*std::move(endpoints), *channel);
 
     MirrorOptions options;
     options.prefix = prefix_;
@@ -76,9 +78,6 @@ class MakeMirrorCommand final : public Command {
 
  private:
   absl::Status Check() const {
-    if (!user_.empty() || !password_.empty()) {
-      return BadFeature("logging in is not supported yet: leave out --dest-user and --dest-password");
-    }
     if (max_operations_ < 1) return BadArguments("--max-txn-ops must be at least 1");
     return absl::OkStatus();
   }

@@ -12,7 +12,8 @@ constexpr Usage kMemberAddUsage = {
     .details =
         "Prints the settings to start it with, as variables of its environment; its data directory must be\n"
         "empty. Add one member at a time and start it before the next. With --learner it first gets the\n"
-        "data, and votes once it has been promoted: in the meantime it costs the cluster nothing. To put a\n"
+        "data, and votes once it has been promoted: until then it does not count towards the quorum. To put "
+        "a\n"
         "new member in the place of an old one, see `member replace`.",
     .examples =
         "cairnctl member add n4 --peer-urls=http://10.0.0.4:2380 --learner\n"

@@ -8,7 +8,7 @@ constexpr Usage kMemberRemoveUsage = {
     .arguments = "<memberID>",
     .summary = "Removes a member from the cluster",
     .details =
-        "It stops serving, and its ID never comes back: to return, it is added anew with an empty data\n"
+        "It stops serving, and its ID is never reused: to return, it is added anew with an empty data\n"
         "directory. Refused where those that remain would have no majority of running members.",
     .examples =
         "cairnctl member list                      shows the ids\n"

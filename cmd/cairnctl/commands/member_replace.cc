@@ -26,9 +26,9 @@ constexpr Usage kMemberReplaceUsage = {
     .summary = "Puts a new member in the place of an old one",
     .details =
         "Adds the new member as a learner, shows how to start it, waits until it has the data, and swaps\n"
-        "the two in one change: there is no moment with a voter less. The old one may be dead, lead, or\n"
+        "the two in one change: the number of voters never drops. The old one may be dead, lead, or\n"
         "have lost its disk; in that case the new one may have its URL. Stop it at any time: called again\n"
-        "with the same arguments it goes on where it was.",
+        "with the same arguments it resumes.",
     .examples =
         "cairnctl member replace n3 http://10.0.0.4:2380\n"
         "cairnctl member replace 8e9e05c52164694d http://10.0.0.3:2380 --timeout 2h   its disk was lost",

@@ -21,7 +21,9 @@ constexpr Usage kPutUsage = {
         "Without a value it is read from standard input, to its end and byte for byte.\n"
         "A value that begins with a dash needs -- before it.\n"
         "A file has a key, a tab and its value on each line. Its lines take effect in their order,\n"
-        "each once, also when nodes fail meanwhile; only cairn can do that, an etcd refuses it.",
+        "each once, also when nodes fail meanwhile; etcd and its gRPC proxy do not support this.\n"
+        "The file is UTF-8 text, validated before the first write. Byte order marks, the CR of CRLF\n"
+        "and blank lines are dropped. Use --raw for any other bytes.",
     .examples =
         "cairnctl put greeting hello\n"
         "cairnctl put greeting -- -v           a value that begins with a dash\n"
@@ -46,16 +48,19 @@ class PutCommand final : public Command {
   const Usage& usage() const override { return kPutUsage; }
   void AddFlags(FlagSet& flags) override {
     flags_.AddTo(flags);
-    flags.Add("from-file", &file_, "put what is in this file; - is standard input");
+    flags.Add("from-file", &file_, "put what is in this file; - is standard input")
+        .Add("raw", &raw_, "with --from-file: keep every byte but LF, and write each line as it is read");
   }
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {
     if (!file_.empty()) {
-      if (parsed.arguments.empty()) return PutFile(session, file_, flags_);
+      if (parsed.arguments.empty())
+        return PutFile(session, file_, flags_, raw_ ? LineReader::Mode::kRaw : LineReader::Mode::kText);
       return session.Fail(BadArguments("with --from-file, keys and values are in the file"));
     }
     std::vector<std::string> arguments = parsed.arguments;
     if (flags_.WantsInput(arguments)) {
+      session.ReserveStdin();
       absl::StatusOr<std::string> value = ReadAll(stdin);
       if (!value.ok()) return session.Fail(value.status());
       arguments.push_back(*std::move(value));
@@ -72,6 +77,7 @@ class PutCommand final : public Command {
  private:
   PutFlags flags_;
   std::string file_;
+  bool raw_ = false;
 };
 
 }  // namespace

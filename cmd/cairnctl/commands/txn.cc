@@ -1,8 +1,8 @@
-#include <iostream>
 #include <optional>
 #include <string>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/text_input.h"
 #include "cmd/cairnctl/support/txn_grammar.h"
 
 namespace cairn::ctl {
@@ -39,18 +39,16 @@ class TxnCommand final : public Command {
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {
     if (!parsed.arguments.empty()) return session.Fail(BadArguments("txn command does not accept argument"));
+    session.ReserveStdin();
     if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
-    const absl::StatusOr<pb::TxnRequest> request = ReadTxn(
-        []() -> std::optional<std::string> {
-          std::string line;
-          // A last line without its line break is half a line.
-          if (!std::getline(std::cin, line) || std::cin.eof()) return std::nullopt;
-          return line;
-        },
-        [&](std::string_view title) {
-          // Only a prompt; whether the answer could be written is what counts.
-          if (interactive_) static_cast<void>(session.Out(std::string(title) + "\n"));
-        });
+    LineReader input(stdin);
+    const absl::StatusOr<pb::TxnRequest> request =
+        ReadTxn([&] { return input.NextComplete(); },
+                [&](std::string_view title) {
+                  // Only a prompt; whether the answer could be written is what counts.
+                  if (interactive_) static_cast<void>(session.Out(std::string(title) + "\n"));
+                });
+    if (!input.status().ok()) return session.Fail(input.status());
     if (!request.ok()) return session.Fail(request.status());
     const absl::StatusOr<pb::TxnResponse> response =
         session.client().kv().Txn(*request, session.call_options());

@@ -1,12 +1,12 @@
 #include <fmt/format.h>
 
 #include <cstdlib>
-#include <iostream>
 #include <list>
 #include <string>
 #include <thread>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/text_input.h"
 #include "cmd/cairnctl/support/exec_hook.h"
 #include "cmd/cairnctl/support/txn_grammar.h"
 #include "cmd/cairnctl/support/watch_arguments.h"
@@ -20,7 +20,7 @@ constexpr Usage kWatchUsage = {
     .arguments = "[key or prefix] [range_end] [--] [command arg1 arg2 ...]",
     .summary = "Watches events stream on keys or prefixes",
     .details =
-        "Goes on until it is interrupted. When its node dies, it goes on at another endpoint, if more than "
+        "Runs until it is interrupted. When its node fails, it resumes at another endpoint, if more than "
         "one was\n"
         "given, without losing or repeating an event; else at the same one when that is back.\n"
         "A command after -- is run for each event, with ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE, "
@@ -83,6 +83,8 @@ class WatchFollower {
       session_.Err(fmt::format("watch was canceled ({})\n", MessageOf(status)));
       // It ends with an error either way.
       static_cast<void>(session_.Out(session_.printer().Watch(*watcher_->cancellation())));
+    } else if (!absl::IsCancelled(status)) {
+      session_.Fail(status);
     }
     return status;
   }
@@ -104,9 +106,9 @@ class Interactive {
   }
 
   int Run() {
-    std::string line;
-    // A last line without its line break is half a line.
-    while (std::getline(std::cin, line) && !std::cin.eof()) {
+    LineReader input(stdin);
+    while (const std::optional<std::string> next = input.NextComplete()) {
+      const std::string& line = *next;
       const absl::StatusOr<std::vector<std::string>> words = SplitArguments(line);
       if (!words.ok()) return session_.Fail(words.status());
       if (words->empty()) {
@@ -119,6 +121,7 @@ class Interactive {
         session_.Err(fmt::format("Invalid command {} (only support watch)\n", line));
       }
     }
+    if (!input.status().ok()) return session_.Fail(input.status());
     return session_.Fail(BadInput("Error reading watch request line: EOF"));
   }
 
@@ -170,6 +173,7 @@ class WatchCommand final : public Command {
     absl::StatusOr<WatchEnvironment> environment = ReadWatchEnvironment(Getenv);
     if (!environment.ok()) return session.Fail(environment.status());
     if (interactive_) {
+      session.ReserveStdin();
       if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
       return Interactive(session, *std::move(environment)).Run();
     }
@@ -180,7 +184,9 @@ class WatchCommand final : public Command {
     WatchFollower follower(session, *std::move(plan));
     const absl::Status end = follower.Follow();
     if (absl::IsAborted(end)) return kError;
-    if (absl::IsUnavailable(end)) return session.Fail(end);
+    if (absl::IsUnavailable(end) || MessageOf(end).find("authentication failed") != std::string_view::npos) {
+      return kError;
+    }
     session.Fail(absl::CancelledError("watch is canceled by the server"));
     const std::string advice = AdviceFor(end);
     if (!advice.empty()) session.Err(fmt::format("  try: {}\n", advice));

@@ -3,6 +3,7 @@
 #include <absl/status/statusor.h>
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,9 +14,18 @@ namespace cairn::ctl {
 
 namespace pb = ::etcdserverpb;
 
+// Empty and zero for a server that does not report them.
+struct CairnVersions {
+  std::string server = {};
+  std::string commit = {};
+  std::uint32_t supported_cluster_version = 0;
+  std::uint32_t cluster_version = 0;
+};
+
 struct EndpointStatus {
   std::string endpoint;
   pb::StatusResponse status;
+  std::optional<CairnVersions> versions = {};  // Set for all endpoints or for none.
 };
 
 struct EndpointHealth {
@@ -69,6 +79,9 @@ class Printer {
   // `sentence` is for people and says what became of a member, `answer` is what the cluster said of it.
   virtual std::string MemberChange(std::string_view sentence,
                                    const google::protobuf::Message& answer) const = 0;
+  // Any response of the Auth service; `simple` is its text in the simple format.
+  virtual std::string Auth(std::string_view simple, const pb::ResponseHeader& header,
+                           const google::protobuf::Message& response) const = 0;
   virtual std::string Alarms(const pb::AlarmResponse& response) const = 0;
   virtual std::string Status(const std::vector<EndpointStatus>& endpoints) const = 0;
   virtual std::string Health(const std::vector<EndpointHealth>& endpoints) const = 0;

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include "cmd/cairnctl/output/auth_text.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/printer.h"
 #include "cmd/cairnctl/output/rows.h"
@@ -93,6 +94,10 @@ class FieldsPrinter final : public Printer {
     return out;
   }
 
+  std::string Auth(std::string_view, const pb::ResponseHeader& header,
+                   const google::protobuf::Message& response) const override {
+    return Header(header) + AuthFields(response);
+  }
   std::string MemberChange(std::string_view, const google::protobuf::Message& answer) const override {
     return MemberList(MembersOf(answer));
   }
@@ -112,6 +117,12 @@ class FieldsPrinter final : public Printer {
     for (const EndpointStatus& endpoint : endpoints) {
       const pb::StatusResponse& status = endpoint.status;
       out += Header(status.header());
+      if (const std::optional<CairnVersions>& versions = endpoint.versions) {
+        out += fmt::format("\"CairnVersion\" : {}\n\"Commit\" : {}\n", Quoted(versions->server),
+                           Quoted(versions->commit));
+        out += fmt::format("\"SupportedClusterVersion\" : {}\n\"ClusterVersion\" : {}\n",
+                           versions->supported_cluster_version, versions->cluster_version);
+      }
       out += fmt::format("\"Version\" : {}\n\"DBSize\" : {}\n\"Leader\" : {}\n\"IsLearner\" : {}\n",
                          Quoted(status.version()), status.dbsize(), status.leader(), status.islearner());
       out += fmt::format("\"RaftIndex\" : {}\n\"RaftTerm\" : {}\n\"RaftAppliedIndex\" : {}\n",

@@ -29,6 +29,14 @@ std::string List(const std::vector<T>& items, Format format) {
   return out + "]\n";
 }
 
+std::string VersionsJson(const std::optional<CairnVersions>& versions) {
+  if (!versions.has_value()) return "";
+  return fmt::format(
+      R"(,"Versions":{{"server":{},"commit":{},"supported_cluster_version":{},"cluster_version":{}}})",
+      JsonString(versions->server), JsonString(versions->commit), versions->supported_cluster_version,
+      versions->cluster_version);
+}
+
 class JsonPrinter final : public Printer {
  public:
   std::string Get(const pb::RangeResponse& response) const override { return Line(response); }
@@ -36,6 +44,10 @@ class JsonPrinter final : public Printer {
   std::string Del(const pb::DeleteRangeResponse& response) const override { return Line(response); }
   std::string Txn(const pb::TxnResponse& response) const override { return Line(response); }
   std::string MemberList(const pb::MemberListResponse& response) const override { return Line(response); }
+  std::string Auth(std::string_view, const pb::ResponseHeader&,
+                   const google::protobuf::Message& response) const override {
+    return Line(response);
+  }
   std::string MemberChange(std::string_view, const google::protobuf::Message& answer) const override {
     return Line(answer);
   }
@@ -91,7 +103,8 @@ class JsonPrinter final : public Printer {
 
   std::string Status(const std::vector<EndpointStatus>& endpoints) const override {
     return List(endpoints, [](const EndpointStatus& item) {
-      return fmt::format("{{\"Endpoint\":{},\"Status\":{}}}", JsonString(item.endpoint), GoJson(item.status));
+      return fmt::format("{{\"Endpoint\":{},\"Status\":{}{}}}", JsonString(item.endpoint),
+                         GoJson(item.status), VersionsJson(item.versions));
     });
   }
 

@@ -16,6 +16,10 @@ class ProtobufPrinter final : public Printer {
   std::string MemberList(const pb::MemberListResponse& response) const override {
     return response.SerializeAsString();
   }
+  std::string Auth(std::string_view, const pb::ResponseHeader&,
+                   const google::protobuf::Message& response) const override {
+    return response.SerializeAsString();
+  }
   std::string MemberChange(std::string_view, const google::protobuf::Message& answer) const override {
     return answer.SerializeAsString();
   }

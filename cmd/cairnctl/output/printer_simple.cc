@@ -88,6 +88,10 @@ class SimplePrinter final : public Printer {
   std::string MemberList(const pb::MemberListResponse& response) const override {
     return Lines(MemberRows(response));
   }
+  std::string Auth(std::string_view simple, const pb::ResponseHeader&,
+                   const google::protobuf::Message&) const override {
+    return std::string(simple);
+  }
   std::string MemberChange(std::string_view sentence, const google::protobuf::Message&) const override {
     return fmt::format("{}\n", sentence);
   }

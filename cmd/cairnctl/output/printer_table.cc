@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include "cmd/cairnctl/output/auth_text.h"
 #include "cmd/cairnctl/output/printer.h"
 #include "cmd/cairnctl/output/rows.h"
 #include "cmd/cairnctl/output/table.h"
@@ -63,6 +64,11 @@ class TablePrinter final : public Printer {
   }
   std::string MemberList(const pb::MemberListResponse& response) const override {
     return DrawTable(MemberRows(response));
+  }
+  std::string Auth(std::string_view simple, const pb::ResponseHeader&,
+                   const google::protobuf::Message& response) const override {
+    const std::optional<Rows> rows = AuthRows(response);
+    return rows.has_value() ? DrawTable(*rows) : std::string(simple);
   }
   std::string MemberChange(std::string_view, const google::protobuf::Message& answer) const override {
     return MemberList(MembersOf(answer));

@@ -120,6 +120,16 @@ Rows StatusRows(const std::vector<EndpointStatus>& endpoints) {
                          Bool(status.leader() == status.header().member_id()), Bool(status.islearner()),
                          std::to_string(status.raftterm()), std::to_string(status.raftindex()),
                          std::to_string(status.raftappliedindex()), JoinAll(status.errors(), ", ")});
+    if (const std::optional<CairnVersions>& versions = endpoint.versions) {
+      std::vector<std::string>& row = rows.rows.back();
+      row.insert(row.end(),
+                 {versions->server, versions->commit, std::to_string(versions->supported_cluster_version),
+                  std::to_string(versions->cluster_version)});
+    }
+  }
+  if (!endpoints.empty() && endpoints.front().versions.has_value()) {
+    rows.header.insert(rows.header.end(),
+                       {"cairn version", "commit", "supported cluster version", "cluster version"});
   }
   return rows;
 }

@@ -106,7 +106,7 @@ absl::StatusOr<ChildEnd> RunChild(const std::vector<std::string>& command,
   if (error != 0) return absl::UnknownError(NotStarted(command[0], error));
   int status = 0;
   while (waitpid(pid, &status, 0) < 0) {
-    if (errno != EINTR) return absl::UnknownError("lost sight of it");
+    if (errno != EINTR) return absl::UnknownError("waiting for the process failed");
   }
   return EndOf(status);
 }

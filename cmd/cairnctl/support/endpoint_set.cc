@@ -21,7 +21,7 @@ absl::StatusOr<std::unique_ptr<kv::client::Client>> EndpointClient(Session& sess
     }
     endpoints = kv::client::ClientEndpoints(*members, session.tls());
     if (!endpoints.ok()) return endpoints.status();
-    if (endpoints->empty()) return absl::NotFoundError("no member has published where it takes clients");
+    if (endpoints->empty()) return absl::NotFoundError("no member has published a client URL");
   }
   return std::make_unique<kv::client::Client>(*std::move(endpoints), session.channel_options());
 }

@@ -85,14 +85,15 @@ absl::StatusOr<ReplacePlan> Replacement::SameMember(const pb::Member& member, An
   const bool by_name = member.name() == old_member_;
   if (answers(member)) {
     if (by_name) return ReplacePlan{.step = ReplaceStep::kDone, .new_member = member};
-    return Refused("{} is at {} and answers: stop it first, if a new member is to start there",
+    return Refused("{} is at {} and responds: stop it first, if a new member is to start there",
                    NameAndId(member), url_);
   }
   if (!by_name) return ReplacePlan{.step = ReplaceStep::kFreeUrl, .old_member = member};
   // After the routine has ended, its arguments would mean the new member.
   return Refused(
-      "{} is at {} and does not answer. If it has its data, start it. If it lost them, name it by its id, so "
-      "that the one that comes is never taken for it: cairnctl member replace {:x} {}",
+      "{} is at {} and does not respond. If it has its data, start it. If it lost them, name it by its id, "
+      "so "
+      "that the new member is not mistaken for it: cairnctl member replace {:x} {}",
       NameAndId(member), url_, member.id(), url_);
 }
 

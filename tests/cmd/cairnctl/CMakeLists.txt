@@ -9,6 +9,11 @@ cairn_test(cairnctl_test
   PCH client
   LABELS cmd)
 
+# The parser alone, without the client behind it.
+set(put_line_sources cli/exit_code.cc cli/text_input.cc output/go_text.cc support/put_line.cc)
+list(TRANSFORM put_line_sources PREPEND ${CMAKE_SOURCE_DIR}/cmd/cairnctl/)
+cairn_fuzzer(put_line_fuzzer SOURCES support/put_line_fuzzer.cc ${put_line_sources} DEPS cairn_base absl::strings PCH grpc)
+
 # Needs Debian's etcdctl, and its etcd for the first; without them it is skipped with a note. The first shows that cairnctl is like etcdctl,
 # the second that the two of them see no difference in cairnd either.
 function(cairnctl_vs_etcdctl_test name server)

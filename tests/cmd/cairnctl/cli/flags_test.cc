@@ -128,11 +128,12 @@ TEST(GlobalOptions, AnEmptyVariableCountsAsAbsent) {
   EXPECT_EQ(options.dial_timeout, milliseconds(2000));
 }
 
-TEST(GlobalOptions, WhatCannotBeHonouredIsRefused) {
-  GlobalOptions options;
-  EXPECT_TRUE(Check(options).ok());
-  options.user = "root";
-  EXPECT_FALSE(Check(options).ok());
+TEST(GlobalOptions, UserIsSplitAtItsFirstColonUnlessThereIsAPassword) {
+  const Credentials split = ResolveCredentials({.user = "a:b:c"}, PasswordSource::kStdin).value();
+  EXPECT_EQ(split.user, "a");
+  EXPECT_EQ(split.password, "b:c");
+  EXPECT_EQ(ResolveCredentials({.user = "a:b", .password = "c"}, PasswordSource::kStdin).value().user, "a:b");
+  EXPECT_EQ(ExitCodeOf(ResolveCredentials({.user = ":b"}, PasswordSource::kStdin).status()), kBadArguments);
 }
 
 TEST(GlobalOptions, TlsIsOffUntilAFlagAsksForIt) {
@@ -200,7 +201,7 @@ TEST(Commands, TakeTheFlagsOfEtcdctl) {
                  "max-mod-rev", "min-create-rev", "min-mod-rev", "order", "prefix", "print-value-only", "rev",
                  "sort-by", "stream"}},  // The last is ours.
       // The file is ours.
-      {.path = "put", .names = {"from-file", "ignore-lease", "ignore-value", "lease", "prev-kv"}},
+      {.path = "put", .names = {"from-file", "ignore-lease", "ignore-value", "lease", "prev-kv", "raw"}},
       {.path = "del", .names = {"from-key", "prefix", "prev-kv", "range"}},
       {.path = "txn", .names = {"interactive"}},
       {.path = "watch", .names = {"interactive", "prefix", "prev-kv", "progress-notify", "rev"}},
@@ -226,8 +227,8 @@ TEST(Commands, TakeTheFlagsOfEtcdctl) {
       {.path = "member remove", .names = {}},
       {.path = "member update", .names = {"peer-urls"}},
       {.path = "member promote", .names = {}},
-      {.path = "member replace", .names = {"name", "timeout"}},  // Ours.
-      {.path = "endpoint status", .names = {"cluster"}},
+      {.path = "member replace", .names = {"name", "timeout"}},       // Ours.
+      {.path = "endpoint status", .names = {"cluster", "versions"}},  // The last is ours.
       {.path = "endpoint health", .names = {"cluster"}},
       {.path = "endpoint hashkv", .names = {"cluster", "rev"}},
       {.path = "move-leader", .names = {}},

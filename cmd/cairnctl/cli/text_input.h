@@ -1,0 +1,41 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <cstdint>
+#include <cstdio>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace cairn::ctl {
+
+bool IsUtf8(std::string_view text);
+
+// Reads lines as editors save them: drops byte order marks and the CR of CRLF, and rejects UTF-16 and a CR
+// within a line. Errors name the line but never quote it, because it may be a password.
+class LineReader {
+ public:
+  enum class Mode { kText, kRaw };  // kRaw: every byte but LF is data.
+
+  // `file` must outlive it.
+  explicit LineReader(std::FILE* file, Mode mode = Mode::kText) : file_(file), mode_(mode) {}
+
+  // Without its line break. Nothing at the end of input or after an error: see status().
+  std::optional<std::string> Next();
+  // The same, but a last line without a line break counts as truncated and is dropped.
+  std::optional<std::string> NextComplete();
+
+  const absl::Status& status() const { return status_; }
+  std::uint64_t number() const { return number_; }  // Of the last line, from 1.
+
+ private:
+  std::nullopt_t Fail(std::string_view cause);
+
+  std::FILE* const file_;
+  const Mode mode_;
+  std::uint64_t number_ = 0;
+  absl::Status status_;
+};
+
+}  // namespace cairn::ctl
