@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cairn/backup.pb.h"
+#include "kv/backup/byte_order.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
@@ -22,18 +23,6 @@ constexpr std::uint64_t kContentMax = std::uint64_t{1} << 60;
 
 // etcd's database is a file of bbolt, whose first page has this number at 16.
 constexpr std::string_view kBoltPage("\0\0\0\0\0\0\0\0", 8);
-
-std::string LittleEndian(std::uint64_t value, int bytes) {
-  std::string out;
-  for (int i = 0; i < bytes; ++i) out.push_back(static_cast<char>(value >> 8 * i));
-  return out;
-}
-
-std::uint64_t FromLittleEndian(std::string_view bytes) {
-  std::uint64_t value = 0;
-  for (std::size_t i = bytes.size(); i > 0; --i) value = value << 8 | static_cast<std::uint8_t>(bytes[i - 1]);
-  return value;
-}
 
 absl::Status CheckContent(const ImageManifest& image) {
   std::uint64_t content = 0;
@@ -77,9 +66,11 @@ absl::StatusOr<std::size_t> BackupHeadBytes(std::string_view prelude) {
   CAIRN_ASSERT(prelude.size() == kBackupPreludeBytes, "size={}", prelude.size());
   if (!prelude.starts_with(kMagic)) {
     if (prelude.starts_with(kBoltPage)) {
-      return absl::InvalidArgumentError(
-          "this is no backup of cairn; it looks like one of etcd, which cairn "
-          "cannot read: copy the keys with make-mirror instead");
+      return absl::InvalidArgumentError("this is no backup of cairn; it looks like one of etcd");
+    }
+    for (const std::string_view magic : {"\x1f\x8b", "PK\x03\x04", "\x28\xb5\x2f\xfd", "\3757zXZ", "BZh"}) {
+      if (prelude.starts_with(magic))
+        return absl::InvalidArgumentError("the file is compressed; unpack it first");
     }
     return absl::InvalidArgumentError("this is no backup of cairn");
   }

@@ -1,15 +1,13 @@
 #include "kv/backup/restore_store.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
-#include <limits>
 #include <memory>
 #include <optional>
 #include <string_view>
 #include <utility>
 
+#include "kv/backup/revision_bump.h"
 #include "kv/store/auth_rows.h"
 #include "kv/store/disk_home.h"
 #include "kv/store/generation.h"
@@ -48,13 +46,6 @@ absl::Status ForgetCluster(OrderedKv& kv, WriteBatch& batch) {
   return cursor->status();
 }
 
-absl::StatusOr<Revision> Raise(Revision revision, std::int64_t by) {
-  if (by < 0 || by > std::numeric_limits<std::int64_t>::max() / 2 - revision.value()) {
-    return absl::InvalidArgumentError(fmt::format("revision {} cannot be raised by {}", revision, by));
-  }
-  return Revision{revision.value() + by};
-}
-
 }  // namespace
 
 absl::StatusOr<RestoredStore> RestoreStore(BackupReader& backup, const std::string& directory,
@@ -70,7 +61,7 @@ absl::StatusOr<RestoredStore> RestoreStore(BackupReader& backup, const std::stri
   CAIRN_ASSIGN_OR_RETURN(const std::shared_ptr<Generation> generation,
                          Generation::Open(std::move(opened), store_options, nullptr));
   schema::State state = generation->state();
-  CAIRN_ASSIGN_OR_RETURN(state.revision, Raise(state.revision, options.revision_bump));
+  CAIRN_ASSIGN_OR_RETURN(state.revision, RaiseRevision(state.revision, options.revision_bump));
   OrderedKv& kv = generation->kv();
   const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
   CAIRN_RETURN_IF_ERROR(ForgetCluster(kv, *batch));

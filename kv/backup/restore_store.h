@@ -28,6 +28,11 @@ struct RestoredStore {
   Revision revision = kFirstRevision;
 };
 
+struct RestoredContents {
+  RestoredStore store;
+  std::uint64_t checksum = 0;  // Members with different ones must not form a cluster.
+};
+
 // Makes the store of a backup the current one in `directory` (DiskHome), as the state that a new cluster
 // begins with: keys with their versions and revisions, and leases, are what they were; the members are other
 // ones. With a bump the present revision is raised by that, and everything before it counts as compacted.

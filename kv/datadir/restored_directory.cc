@@ -61,7 +61,8 @@ absl::StatusOr<std::unique_ptr<ClaimedDirectory>> Begin(const std::string& path,
   std::error_code error;
   for (const fs::directory_entry& entry : fs::directory_iterator(path, error)) {
     const std::string name = entry.path().filename();
-    if (name != ClaimedDirectory::kRestoring && name != "LOCK") kv::files::RemoveTree(entry.path());
+    if (name != ClaimedDirectory::kRestoring && name != "LOCK" && name != "lost+found")
+      kv::files::RemoveTree(entry.path());
   }
   return directory;
 }
@@ -88,18 +89,32 @@ absl::Status BeginLog(const std::string& path, const raft::EntryId& base) {
 
 absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, kv::BackupReader& backup,
                                                 std::int64_t revision_bump) {
+  const auto unpack = [&backup](const std::string& directory,
+                                const kv::RestoreOptions& options) -> absl::StatusOr<kv::RestoredContents> {
+    CAIRN_ASSIGN_OR_RETURN(const kv::RestoredStore store, kv::RestoreStore(backup, directory, options));
+    return kv::RestoredContents{.store = store, .checksum = backup.checksum()};
+  };
+  return RestoreDirectory(settings, unpack, revision_bump);
+}
+
+absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeStore make_store,
+                                                std::int64_t revision_bump) {
   const Bootstrap bootstrap = MakeBootstrap(settings);
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<ClaimedDirectory> data,
                          Begin(settings.data_directory, "--data-dir"));
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<ClaimedDirectory> log,
                          Begin(settings.log_directory, "--wal-dir"));
-  CAIRN_ASSIGN_OR_RETURN(const kv::RestoredStore store,
-                         kv::RestoreStore(backup, data->path() + "/store",
-                                          {.members = bootstrap.members, .revision_bump = revision_bump}));
+  const std::string directory = data->path() + "/store";
+  const auto contents = make_store(directory, {.members = bootstrap.members, .revision_bump = revision_bump});
+  if (!contents.ok()) {
+    kv::files::RemoveTree(directory);  // The marker stays, so that cairnd does not start empty here.
+    return contents.status();
+  }
+  const kv::RestoredStore& store = contents->store;
   CAIRN_RETURN_IF_ERROR(BeginLog(log->path(), store.meta.last));
   const raft::Incarnation incarnation = NewIncarnation();
   const OwnerRecord owner{
-      .identity = {.cluster = ClusterIdAfter(bootstrap, backup.checksum(), revision_bump, incarnation),
+      .identity = {.cluster = ClusterIdAfter(bootstrap, contents->checksum, revision_bump, incarnation),
                    .member = bootstrap.self,
                    .incarnation = incarnation},
       .complete = true,

@@ -1,8 +1,10 @@
 #pragma once
 
+#include <absl/functional/function_ref.h>
 #include <absl/status/statusor.h>
 
 #include <cstdint>
+#include <string>
 
 #include "kv/backup/backup_reader.h"
 #include "kv/backup/restore_store.h"
@@ -24,6 +26,12 @@ struct RestoredMember {
 // left of a restore that was killed is no member to cairnd, and makes way for the next restore. Durable when
 // OK is returned. REQUIRES: nobody has read blocks from `backup`.
 absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, kv::BackupReader& backup,
+                                                std::int64_t revision_bump);
+
+// The same with a store from another source.
+using MakeStore = absl::FunctionRef<absl::StatusOr<kv::RestoredContents>(const std::string& directory,
+                                                                         const kv::RestoreOptions& options)>;
+absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeStore make_store,
                                                 std::int64_t revision_bump);
 
 }  // namespace cairn::node

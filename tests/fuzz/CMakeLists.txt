@@ -22,6 +22,11 @@ foreach(source backup_format backup_reader sha256)
   list(APPEND fuzz_backup_sources ${CMAKE_SOURCE_DIR}/kv/backup/${source}.cc)
 endforeach()
 set(fuzz_backup_deps cairn_kv_model cairn_core cairn_proto_backup OpenSSL::Crypto)
+set(fuzz_etcd_sources etcd_files.cc)
+foreach(source backup/backup_format backup/sha256 migrate/bolt_reader migrate/bolt_writer migrate/etcd_auth
+               migrate/etcd_schema migrate/etcd_snapshot migrate/etcd_wal store/crc32c store/store_home)
+  list(APPEND fuzz_etcd_sources ${CMAKE_SOURCE_DIR}/kv/${source}.cc)
+endforeach()
 set(fuzz_wire_deps cairn_base cairn_proto_raft gRPC::grpc++)
 
 function(cairn_fuzz_target name target)
@@ -38,12 +43,14 @@ cairn_fuzz_target(first_bytes kFirstBytes SOURCES ${fuzz_first_bytes_sources} DE
 cairn_fuzz_target(stored_bytes kStoredBytes SOURCES ${fuzz_stored_sources} DEPS ${fuzz_stored_deps})
 cairn_fuzz_target(backup_file kBackupFile SOURCES ${fuzz_backup_sources} ${CMAKE_SOURCE_DIR}/kv/store/store_home.cc
   DEPS ${fuzz_backup_deps})
+cairn_fuzz_target(etcd_database kEtcdDatabase SOURCES ${fuzz_etcd_sources} DEPS ${fuzz_backup_deps} cairn_auth absl::strings)
+cairn_fuzz_target(etcd_wal kEtcdWal SOURCES ${fuzz_etcd_sources} DEPS ${fuzz_backup_deps} cairn_auth absl::strings)
 cairn_fuzz_target(history_text kHistoryText SOURCES history_text.cc DEPS cairn_jepsen_history)
 cairn_fuzz_target(pem_text kPemText SOURCES pem_text.cc DEPS cairn_tls)
 
 cairn_test(fuzz_smoke_test
   SOURCES fuzz_smoke_test.cc backup_file.cc first_bytes.cc history_text.cc peer_messages.cc snapshot_chunks.cc stored_bytes.cc
-          pem_text.cc wrapped_frame.cc ${CMAKE_SOURCE_DIR}/tests/raft/transport/random_frame.cc ${fuzz_log_sources}
-  DEPS cairn_api cairn_backup cairn_jepsen_history cairn_log cairn_sim_disk cairn_store cairn_transport
+          etcd_files.cc pem_text.cc wrapped_frame.cc ${CMAKE_SOURCE_DIR}/tests/raft/transport/random_frame.cc ${fuzz_log_sources}
+  DEPS cairn_api cairn_backup cairn_jepsen_history cairn_log cairn_migrate cairn_sim_disk cairn_store cairn_transport
        ${fuzz_wire_deps} ${fuzz_stored_deps} ${fuzz_backup_deps}
   PCH grpc)

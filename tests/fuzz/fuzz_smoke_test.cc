@@ -66,7 +66,8 @@ TEST_P(FuzzSmoke, SurvivesSeedsAndMutations) {
 
 INSTANTIATE_TEST_SUITE_P(Targets, FuzzSmoke,
                          ::testing::Values(&kLogRecords, &kPeerMessages, &kSnapshotChunks, &kFirstBytes,
-                                           &kStoredBytes, &kBackupFile, &kHistoryText, &kPemText),
+                                           &kStoredBytes, &kBackupFile, &kHistoryText, &kPemText,
+                                           &kEtcdDatabase, &kEtcdWal),
                          [](const auto& info) { return info.param->name; });
 
 }  // namespace

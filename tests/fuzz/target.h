@@ -23,5 +23,7 @@ extern const Target kStoredBytes;
 extern const Target kBackupFile;
 extern const Target kHistoryText;
 extern const Target kPemText;
+extern const Target kEtcdDatabase;
+extern const Target kEtcdWal;
 
 }  // namespace cairn::fuzz

@@ -3,6 +3,7 @@
 KUBERNETES_BIN names the directory of both programs; `./dev test --full` installs them.
 """
 
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -13,17 +14,20 @@ import unittest
 import urllib.error
 import urllib.request
 
+import migration
 import suite
 from cluster import Cluster, Node, cairnd_from_environment, free_ports, http_get, wait_for
 from pki import TlsCluster, client_context
 
 PROGRAMS = pathlib.Path(os.environ.get("KUBERNETES_BIN", "/nonexistent"))
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
+EVENTS = "/api/v1/namespaces/default/events"
 
 
 class ApiServer:
-    def __init__(self, cluster):
+    def __init__(self, cluster, *flags):
         self.cluster = cluster
+        self.flags = flags
         self.node = Node(cluster, "kube-apiserver", *free_ports(2))
         self.pair = cluster.authority.issue("kube-apiserver")
         self.tokens = cluster.directory / "tokens.csv"
@@ -41,7 +45,7 @@ class ApiServer:
             f"--etcd-certfile={cluster.client_pair[0]}", f"--etcd-keyfile={cluster.client_pair[1]}",
             f"--tls-cert-file={self.pair[0]}", f"--tls-private-key-file={self.pair[1]}", f"--token-auth-file={self.tokens}",
             f"--service-account-key-file={self.pair[0]}", f"--service-account-signing-key-file={self.pair[1]}",
-            "--service-account-issuer=https://localhost"])
+            "--service-account-issuer=https://localhost", *self.flags])
         wait_for(lambda: self.status("/readyz") == 200, lambda: self.node.log_text()[-3000:], 120)
 
     def stop(self):
@@ -61,6 +65,10 @@ class ApiServer:
             return error.code
         except OSError:
             return None
+
+    def list(self, path):
+        with self.open(path) as response:
+            return json.load(response)
 
     def create(self, name):
         # 409: an attempt with an unknown outcome had taken effect.
@@ -86,6 +94,39 @@ class KubernetesTest(unittest.TestCase):
             api.create("c")
             with api.open(CONFIG_MAPS) as response:
                 self.assertEqual([item["metadata"]["name"] for item in json.load(response)["items"]], ["a", "b", "c"])
+
+    def test_objects_move_from_etcd_to_cairn_and_back(self):
+        source = self.enterContext(TlsCluster(1, binary=migration.ETCD))
+        # The watch cache starts empty, so only without it does a resumed watch read the store's history.
+        api = ApiServer(source, "--event-ttl=20s", "--lease-reuse-duration-seconds=0", "--watch-cache=false",
+                        "--etcd-compaction-interval=0")
+        self.addCleanup(api.stop)
+        api.restart()
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            list(pool.map(api.create, (f"object-{i}" for i in range(5000))))
+
+        for name, binary, nodes in (("cairn", cairnd_from_environment(), 3), ("etcd", migration.ETCD, 1)):
+            resume_at = api.list(f"{CONFIG_MAPS}?limit=1")["metadata"]["resourceVersion"]
+            api.create(f"before-{name}")
+            objects = api.list(CONFIG_MAPS)["items"]
+            self.assertGreater(len(objects), 5000)
+            with api.open(EVENTS, {"metadata": {"name": name}, "involvedObject": {"namespace": "default"}}) as response:
+                event_version = json.load(response)["metadata"]["resourceVersion"]
+            api.stop()
+
+            target = TlsCluster(nodes, binary=binary, authority=source.authority)
+            self.enterContext(migration.restore(migration.save(source), target))
+            migration.verify(source, target, "--rev", event_version)
+            api.cluster = source = target
+            api.restart()
+
+            self.assertTrue(api.list(CONFIG_MAPS)["items"] == objects, "objects or resource versions differ")
+            api.create(f"after-{name}")
+            with api.open(f"{CONFIG_MAPS}?watch=true&resourceVersion={resume_at}") as watch:
+                self.assertEqual([json.loads(watch.readline())["object"]["metadata"]["name"] for _ in range(2)],
+                                 [f"before-{name}", f"after-{name}"])
+            with api.open(f"{EVENTS}?watch=true&resourceVersion={event_version}&fieldSelector=metadata.name={name}") as watch:
+                self.assertEqual(json.loads(watch.readline())["type"], "DELETED")
 
     def test_kubeadm_certificates_and_command_line_start_a_member(self):
         cluster = Cluster(cairnd_from_environment(), 1)

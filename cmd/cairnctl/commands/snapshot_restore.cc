@@ -3,9 +3,12 @@
 #include <utility>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/support/progress_lines.h"
 #include "kv/config/flags.h"
 #include "kv/config/settings.h"
 #include "kv/datadir/restored_directory.h"
+#include "kv/migrate/etcd_source.h"
+#include "kv/migrate/import_store.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -19,7 +22,9 @@ constexpr Usage kSnapshotRestoreUsage = {
         "Run it once for each member, with the same file and the flags that its cairnd will get; then start\n"
         "them all. Keys, leases and their versions are those of the backup. The revision is raised, and\n"
         "what was before it counts as compacted, so that no watcher and no cache takes the new cluster for\n"
-        "the old one at an earlier time. Give each restored cluster a token of its own.",
+        "the old one at an earlier time. Give each restored cluster a token of its own.\n"
+        "Also takes etcd's snapshot file, or the data directory of a stopped single-member etcd. Then\n"
+        "--bump-revision defaults to 0, so that revisions and history stay and watches resume.",
     .examples =
         "cairnctl snapshot restore backup.db --data-dir /var/lib/cairn   one node, which listens on 2380\n"
         "cairnctl snapshot restore backup.db --name n1 --data-dir /var/lib/cairn \\\n"
@@ -51,7 +56,7 @@ class SnapshotRestoreCommand final : public Command {
     if (parsed.arguments.size() != 1) {
       return session.Fail(BadArguments("snapshot restore requires exactly one argument"));
     }
-    const absl::StatusOr<node::RestoredMember> member = Restore(parsed.arguments[0]);
+    const absl::StatusOr<node::RestoredMember> member = Restore(session, parsed.arguments[0]);
     if (!member.ok()) return session.Fail(member.status());
     session.Err(fmt::format("restored revision {} as member {:x} of the new cluster {:x}\n",
                             member->store.revision.value(), member->identity.member.value(),
@@ -65,14 +70,22 @@ class SnapshotRestoreCommand final : public Command {
   }
 
  private:
-  absl::StatusOr<node::RestoredMember> Restore(const std::string& path) const {
+  absl::StatusOr<node::RestoredMember> Restore(Session& session, const std::string& path) {
+    const bool from_etcd = kv::etcd::IsSource(path);
+    if (from_etcd && !flags_->IsSet("bump-revision")) bump_ = 0;
     CAIRN_RETURN_IF_ERROR(CheckBump());
     CAIRN_ASSIGN_OR_RETURN(const node::Settings settings, MakeSettings());
+    const auto digest = skip_hash_check_ ? kv::BackupDigest::kOptional : kv::BackupDigest::kRequired;
+    if (from_etcd) {
+      CAIRN_ASSIGN_OR_RETURN(kv::etcd::Snapshot source,
+                             kv::etcd::OpenSource(path, digest, ProgressLines(session)));
+      const auto convert = [&source](const std::string& directory, const kv::RestoreOptions& options) {
+        return kv::ImportStore(source, directory, options);
+      };
+      return node::RestoreDirectory(settings, convert, bump_);
+    }
     CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::BackupBytesInput> input, kv::OpenBackupFile(path));
-    CAIRN_ASSIGN_OR_RETURN(
-        const std::unique_ptr<kv::BackupReader> backup,
-        kv::BackupReader::Open(std::move(input),
-                               skip_hash_check_ ? kv::BackupDigest::kOptional : kv::BackupDigest::kRequired));
+    CAIRN_ASSIGN_OR_RETURN(const auto backup, kv::BackupReader::Open(std::move(input), digest));
     return node::RestoreDirectory(settings, *backup, bump_);
   }
 

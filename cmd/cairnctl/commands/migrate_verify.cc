@@ -1,0 +1,81 @@
+#include <fmt/format.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/support/cluster_comparison.h"
+#include "cmd/cairnctl/support/progress_lines.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kMigrateVerifyUsage = {
+    .path = "migrate verify",
+    .arguments = "<destination>",
+    .summary = "Compares two running clusters at one revision",
+    .details =
+        "--endpoints names the source. Each cluster may be etcd or cairn. Compares every key with its "
+        "value,\n"
+        "revisions, version and lease, then users and roles. Exits with 6 if they differ.",
+    .examples = "cairnctl --endpoints 10.0.1.1:2379 migrate verify 10.0.0.1:2379 --rev 6189",
+};
+
+class MigrateVerifyCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kMigrateVerifyUsage; }
+  void AddFlags(FlagSet& flags) override {
+    flags.Add("rev", &revision_, "the revision to compare; 0: the source's current one")
+        .Add("dest-cert", &tls_.options.cert_file, "as --cert, for the destination")
+        .Add("dest-key", &tls_.options.key_file, "as --key, for the destination")
+        .Add("dest-cacert", &tls_.options.ca_file, "as --cacert, for the destination")
+        .Add("dest-user", &user_, "name[:password] for the destination")
+        .Add("dest-password", &password_, "password for the destination")
+        .Add("dest-insecure-transport", &tls_.insecure_transport,
+             "as --insecure-transport, for the destination");
+  }
+
+  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+    if (parsed.arguments.size() != 1)
+      return session.Fail(BadArguments("migrate verify takes one destination argument"));
+    if (revision_ < 0) return session.Fail(BadArguments("--rev must not be negative"));
+    const absl::StatusOr<ClusterComparison> result = Compare(session, parsed.arguments[0]);
+    if (!result.ok()) return session.Fail(result.status());
+    for (const std::string& warning : result->warnings) session.Err(fmt::format("Warning: {}\n", warning));
+    if (result->differences == 0) {
+      return session.Out(fmt::format("Equal at revision {} (keys: {}, leases: {}, users: {}, roles: {})\n",
+                                     result->revision, result->keys, result->leases, result->users,
+                                     result->roles));
+    }
+    const ExitCode written =
+        session.Out(fmt::format("{}\nDifferences at revision {}: {}\n", fmt::join(result->examples, "\n"),
+                                result->revision, result->differences));
+    return written == kSuccess ? kDamaged : written;
+  }
+
+ private:
+  absl::StatusOr<ClusterComparison> Compare(Session& session, const std::string& addresses) const {
+    CAIRN_RETURN_IF_ERROR(session.PrepareClient());
+    CAIRN_ASSIGN_OR_RETURN(const kv::client::TlsCredentials tls, tls_.Load());
+    auto endpoints = kv::client::ParseEndpoints(addresses, tls);
+    if (!endpoints.ok()) return BadArguments(std::string(MessageOf(endpoints.status())));
+    CAIRN_ASSIGN_OR_RETURN(const auto channel, session.ChannelOptionsFor({user_, password_}));
+    kv::client::Client destination(*std::move(endpoints), channel);
+    return CompareClusters(session.client(), destination, revision_, session.call_options(),
+                           ProgressLines(session));
+  }
+
+  std::int64_t revision_ = 0;
+  TlsFlags tls_;
+  std::string user_;
+  std::string password_;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewMigrateVerifyCommand() { return std::make_unique<MigrateVerifyCommand>(); }
+
+}  // namespace cairn::ctl

@@ -1,0 +1,31 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "kv/client/client.h"
+#include "kv/migrate/progress.h"
+
+namespace cairn::ctl {
+
+struct ClusterComparison {
+  std::int64_t revision = 0;  // At which keys were compared.
+  std::int64_t keys = 0;
+  std::int64_t leases = 0;
+  std::int64_t users = 0;
+  std::int64_t roles = 0;
+  std::int64_t differences = 0;
+  std::vector<std::string> examples;  // The first differences. They hold no values, which may be secrets.
+  std::vector<std::string> warnings;
+};
+
+// Compares all keys at `revision` (0: the source's current one). Their leases, and users and roles, have no
+// history and are compared as they are now. Only reads.
+absl::StatusOr<ClusterComparison> CompareClusters(kv::client::Client& source, kv::client::Client& destination,
+                                                  std::int64_t revision, const kv::client::CallOptions& call,
+                                                  const kv::Progress& progress);
+
+}  // namespace cairn::ctl

@@ -1,0 +1,55 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "kv/model/key_value.h"
+#include "kv/model/revision.h"
+
+namespace cairn::kv::etcd {
+
+// The buckets and rows of etcd's database. The layout is in README.md.
+inline constexpr std::string_view kKeyBucket = "key";
+inline constexpr std::string_view kMetaBucket = "meta";
+inline constexpr std::string_view kLeaseBucket = "lease";
+inline constexpr std::string_view kMembersBucket = "members";
+inline constexpr std::string_view kAuthBucket = "auth";
+inline constexpr std::string_view kUsersBucket = "authUsers";
+inline constexpr std::string_view kRolesBucket = "authRoles";
+
+inline constexpr std::string_view kConsistentIndexRow = "consistent_index";
+inline constexpr std::string_view kFinishedCompactionRow = "finishedCompactRev";
+inline constexpr std::string_view kScheduledCompactionRow = "scheduledCompactRev";
+inline constexpr std::string_view kStorageVersionRow = "storageVersion";
+inline constexpr std::string_view kAuthEnabledRow = "authEnabled";
+inline constexpr std::string_view kAuthRevisionRow = "authRevision";
+
+struct Row {
+  std::string key;
+  std::string value;
+};
+
+std::string EncodeRevision(RevisionId id);
+std::optional<RevisionId> DecodeRevision(std::string_view bytes);
+
+struct Change {
+  RevisionId id;
+  bool deletion = false;
+  // A deletion has only key and mod revision. The key is empty in the placeholder that etcdutl writes for
+  // --bump-revision.
+  KeyValueView kv = {};
+};
+Row EncodeChange(const Change& change);
+std::optional<Change> DecodeChange(std::string_view key, std::string_view value);  // Points into `value`.
+
+struct Lease {
+  LeaseId id;
+  std::int64_t ttl_seconds = 0;
+  std::int64_t remaining_seconds = 0;  // 0: no checkpoint, so the full TTL remains.
+};
+Row EncodeLease(const Lease& lease);
+std::optional<Lease> DecodeLease(std::string_view key, std::string_view value);
+
+}  // namespace cairn::kv::etcd

@@ -1,0 +1,66 @@
+#pragma once
+
+#include <absl/functional/function_ref.h>
+#include <absl/status/statusor.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "kv/backup/backup_reader.h"
+#include "kv/migrate/bolt_reader.h"
+#include "kv/migrate/etcd_schema.h"
+#include "kv/migrate/progress.h"
+
+namespace cairn::kv::etcd {
+
+// etcd's database: a snapshot file, or member/snap/db of a data directory. One thread.
+class Snapshot {
+ public:
+  // As `etcdctl snapshot status` of 3.4 and 3.5 computes them.
+  struct Summary {
+    std::uint32_t hash = 0;
+    Revision revision = kFirstRevision;
+    std::int64_t rows = 0;  // Of all buckets.
+    std::uint64_t bytes = 0;
+  };
+
+  // Verifies the trailing SHA-256 if there is one.
+  static absl::StatusOr<Snapshot> Open(std::unique_ptr<BackupBytesInput> input, BackupDigest digest,
+                                       Progress progress);
+
+  [[nodiscard]] Revision compacted() const { return compacted_; }
+  [[nodiscard]] std::uint64_t consistent_index() const { return consistent_index_; }
+  bolt::Reader& file() { return file_; }
+
+  // In ascending order; includes what an unfinished compaction has left. Returns the current revision.
+  absl::StatusOr<Revision> ScanChanges(absl::FunctionRef<absl::Status(const Change&)> visit);
+  absl::Status ScanLeases(absl::FunctionRef<absl::Status(const Lease&)> visit);
+  // Also decodes every change and lease.
+  absl::StatusOr<Summary> Summarize();
+
+  // The error for a row that cannot be decoded.
+  [[nodiscard]] absl::Status InvalidRow(std::string_view bucket, std::string_view key) const;
+
+ private:
+  Snapshot(std::unique_ptr<BackupBytesInput> input, bolt::Reader file, Progress progress)
+      : input_(std::move(input)), file_(std::move(file)), progress_(std::move(progress)) {}
+
+  [[nodiscard]] bool has_digest() const { return input_->size() % kBackupPageBytes == Sha256::kBytes; }
+  absl::Status CheckDigest(BackupDigest digest);
+  absl::Status ReadMetaRow(std::string_view key, std::string_view value);
+
+  std::unique_ptr<BackupBytesInput> input_;
+  bolt::Reader file_;
+  Progress progress_;
+  Revision compacted_ = kNeverCompacted;
+  std::uint64_t consistent_index_ = 0;
+};
+
+// The SHA-256 of the first `bytes` bytes.
+absl::StatusOr<std::string> DigestOfFile(BackupBytesInput& input, std::uint64_t bytes,
+                                         const Progress& progress);
+
+}  // namespace cairn::kv::etcd

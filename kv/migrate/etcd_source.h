@@ -1,0 +1,18 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <string>
+
+#include "kv/migrate/etcd_snapshot.h"
+
+namespace cairn::kv::etcd {
+
+// Whether `path` is a directory, or a file that starts like a bbolt file.
+bool IsSource(const std::string& path);
+
+// Opens a snapshot file or a data directory, read-only. A directory is refused unless its database provably
+// holds every acknowledged write. etcd cannot start on it while the result lives.
+absl::StatusOr<Snapshot> OpenSource(const std::string& path, BackupDigest digest, const Progress& progress);
+
+}  // namespace cairn::kv::etcd

@@ -1,0 +1,140 @@
+#include "kv/migrate/etcd_wal.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <string>
+
+#include "kv/backup/byte_order.h"
+#include "kv/model/wire.h"
+#include "kv/store/crc32c.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv::etcd {
+namespace {
+
+enum RecordType : std::uint8_t {
+  kMetadataRecord = 1,
+  kEntryRecord,
+  kStateRecord,
+  kCrcRecord,
+  kSnapshotRecord
+};
+enum RequestField : std::uint8_t { kV2Request = 2, kCompaction = 7, kLeaseGrant = 8, kLeaseRevoke = 9 };
+
+// Fields of InternalRaftRequest that change nothing that is imported.
+constexpr auto kHarmlessFields = std::to_array<std::uint32_t>({
+    1, 100,                              // ID and header.
+    3, 10, 11,                           // Range, alarm and lease checkpoint.
+    1012, 1013, 1102, 1106, 1107, 1202,  // Login, and reads of users and roles.
+    1300, 1301, 1302                     // Cluster version, member attributes and downgrade.
+});
+constexpr std::size_t kTailMax = 1 << 20;
+
+// Fields 1 to 4 of a protobuf message.
+struct LowFields {
+  explicit LowFields(std::string_view message) {
+    wire::Reader reader(message);
+    while (reader.Next()) {
+      if (reader.field() >= numbers.size()) continue;
+      if (reader.type() == wire::Type::kBytes) bytes[reader.field()] = reader.bytes();
+      if (reader.type() == wire::Type::kVarint) numbers[reader.field()] = reader.varint();
+    }
+    ok = reader.ok();
+  }
+
+  std::array<std::uint64_t, 5> numbers{};
+  std::array<std::string_view, 5> bytes{};
+  bool ok = false;
+};
+
+absl::Status Unapplied(std::uint64_t index) {
+  return absl::FailedPreconditionError(
+      fmt::format("its database may lack entry {} of its write-ahead log", index));
+}
+
+}  // namespace
+
+absl::Status WalCheck::Read(BackupBytesInput& segment) {
+  std::string bytes;
+  for (std::uint64_t offset = 0; offset < segment.size();) {
+    CAIRN_RETURN_IF_ERROR(segment.Read(offset, 8, bytes));
+    const std::uint64_t frame = FromLittleEndian(bytes);
+    if (frame == 0) break;  // The preallocated rest.
+    const std::uint64_t length = frame << 8 >> 8;
+    const std::uint64_t padding = frame >> 56 & 7;
+    if (8 + length > segment.size() - offset)
+      return Corruption(segment.name(), offset, "a record is truncated");
+    CAIRN_RETURN_IF_ERROR(segment.Read(offset + 8, length, bytes));
+    if (!TakeRecord(bytes)) return Corruption(segment.name(), offset, "a record is torn or damaged");
+    if (tail_.size() > kTailMax) return Unapplied(tail_.front().index);
+    offset += 8 + length + padding;
+  }
+  return absl::OkStatus();
+}
+
+bool WalCheck::TakeRecord(std::string_view record) {
+  const LowFields fields(record);
+  const std::uint64_t type = fields.numbers[1];
+  const auto crc = static_cast<std::uint32_t>(fields.numbers[2]);
+  const std::string_view data = fields.bytes[3];
+  // The checksum runs through all segments, so a missing one is noticed too.
+  if (type == kCrcRecord && !crc_) crc_ = crc;
+  if (!fields.ok || !crc_ || ExtendCrc32c(*crc_, data) != crc) return false;
+  crc_ = crc;
+  switch (type) {
+    case kMetadataRecord:
+      member_ = LowFields(data).numbers[1];
+      return true;
+    case kEntryRecord:
+      return TakeEntry(data);
+    case kSnapshotRecord:
+      snapshot_index_ = std::max(snapshot_index_, LowFields(data).numbers[1]);
+      return true;
+    default:
+      return type == kStateRecord || type == kCrcRecord;
+  }
+}
+
+bool WalCheck::TakeEntry(std::string_view entry) {
+  const LowFields fields(entry);
+  if (!fields.ok) return false;
+  last_index_ = fields.numbers[3];
+  // A later leader's entry replaces the log from its index on.
+  while (!tail_.empty() && tail_.back().index >= last_index_) tail_.pop_back();
+  const bool configuration_change = fields.numbers[1] != 0;
+  if (last_index_ <= applied_.index || configuration_change) return true;
+  wire::Reader request(fields.bytes[4]);
+  // Members publish their URLs as bare v2 requests, whose second field is the method.
+  while (request.Next() && request.field() != kV2Request) {
+    if (std::ranges::find(kHarmlessFields, request.field()) != kHarmlessFields.end()) continue;
+    const std::uint64_t argument = LowFields(request.bytes()).numbers[request.field() == kLeaseGrant ? 2 : 1];
+    tail_.push_back(
+        {.index = last_index_, .kind = request.field(), .argument = static_cast<std::int64_t>(argument)});
+    break;
+  }
+  return request.ok();
+}
+
+absl::Status WalCheck::Finish() const {
+  if (snapshot_index_ > applied_.index) return Unapplied(snapshot_index_);
+  if (std::max(last_index_, snapshot_index_) < applied_.index) {
+    return absl::FailedPreconditionError("its write-ahead log is older than its database");
+  }
+  // etcd 3.4 does not save the consistent index for leases and compactions, but their effects can be seen.
+  std::set<LeaseId> revoked_later;
+  for (auto request = tail_.rbegin(); request != tail_.rend(); ++request) {
+    const LeaseId lease{request->argument};
+    const bool exists = applied_.leases.contains(lease);
+    const bool applied =
+        (request->kind == kCompaction && Revision{request->argument} <= applied_.compacted) ||
+        (request->kind == kLeaseGrant && (exists || revoked_later.contains(lease))) ||
+        (request->kind == kLeaseRevoke && !exists);
+    if (!applied) return Unapplied(request->index);
+    if (request->kind == kLeaseRevoke) revoked_later.insert(lease);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace cairn::kv::etcd

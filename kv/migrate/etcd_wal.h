@@ -1,0 +1,54 @@
+#pragma once
+
+#include <absl/status/status.h>
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "kv/backup/backup_reader.h"
+#include "kv/model/revision.h"
+
+namespace cairn::kv::etcd {
+
+// What etcd's database says about the entries that it has applied.
+struct AppliedState {
+  std::uint64_t index = 0;  // The consistent index.
+  Revision compacted = kNeverCompacted;
+  std::set<LeaseId> leases = {};
+};
+
+// Decides whether etcd's write-ahead log holds a change that its database may lack.
+class WalCheck {
+ public:
+  explicit WalCheck(AppliedState applied) : applied_(std::move(applied)) {}
+
+  // Segments come in order, starting at or before the entry after the consistent index.
+  absl::Status Read(BackupBytesInput& segment);
+  // OK if the database reflects every entry, committed or not.
+  [[nodiscard]] absl::Status Finish() const;
+  [[nodiscard]] std::uint64_t member() const { return member_; }  // Whose log it is.
+
+ private:
+  // A request after the consistent index that may change keys, leases, users or roles.
+  struct Request {
+    std::uint64_t index = 0;
+    std::uint32_t kind = 0;     // A field number of InternalRaftRequest.
+    std::int64_t argument = 0;  // A lease ID or a compact revision.
+  };
+
+  [[nodiscard]] bool TakeRecord(std::string_view record);
+  [[nodiscard]] bool TakeEntry(std::string_view entry);
+
+  const AppliedState applied_;
+  std::optional<std::uint32_t> crc_;
+  std::uint64_t member_ = 0;
+  std::uint64_t last_index_ = 0;
+  std::uint64_t snapshot_index_ = 0;
+  std::vector<Request> tail_;
+};
+
+}  // namespace cairn::kv::etcd

@@ -1,0 +1,105 @@
+#include "kv/migrate/export_backup.h"
+
+#include <absl/cleanup/cleanup.h>
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdint>
+#include <cstdlib>
+#include <filesystem>
+#include <memory>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+#include "kv/backup/restore_store.h"
+#include "kv/migrate/etcd_snapshot.h"
+#include "kv/migrate/export_store.h"
+#include "kv/store/disk_home.h"
+#include "kv/store/files.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv {
+namespace {
+
+class ReportingInput final : public BackupBytesInput {
+ public:
+  ReportingInput(std::unique_ptr<BackupBytesInput> input, const Progress& progress)
+      : input_(std::move(input)), progress_(progress) {}
+
+  [[nodiscard]] const std::string& name() const override { return input_->name(); }
+  [[nodiscard]] std::uint64_t size() const override { return input_->size(); }
+  absl::Status Read(std::uint64_t offset, std::size_t length, std::string& out) override {
+    CAIRN_RETURN_IF_ERROR(progress_("unpacking the backup", offset, size()));
+    return input_->Read(offset, length, out);
+  }
+
+ private:
+  const std::unique_ptr<BackupBytesInput> input_;
+  const Progress& progress_;
+};
+
+absl::Status WriteError(const std::string& path) {
+  return absl::UnavailableError(
+      fmt::format("cannot write {}: {}", path, std::generic_category().message(errno)));
+}
+
+absl::Status WriteSnapshot(const View& view, const std::string& path, const Progress& progress) {
+  const int file = open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+  if (file < 0) return WriteError(path);
+  const absl::Cleanup closer = [file] { close(file); };
+  const auto write_at = [&](std::uint64_t offset, std::string_view bytes) {
+    for (std::size_t done = 0; done < bytes.size();) {
+      const ssize_t count =
+          pwrite(file, bytes.data() + done, bytes.size() - done, static_cast<off_t>(offset + done));
+      if (count < 0 && errno != EINTR) return WriteError(path);
+      if (count > 0) done += static_cast<std::size_t>(count);
+    }
+    return absl::OkStatus();
+  };
+  bolt::Writer writer(write_at);
+  CAIRN_RETURN_IF_ERROR(ExportStore(view, writer, progress));
+  // A second pass, because the first pages are written last.
+  CAIRN_ASSIGN_OR_RETURN(const auto written, OpenBackupFile(path));
+  CAIRN_ASSIGN_OR_RETURN(const std::string digest, etcd::DigestOfFile(*written, written->size(), progress));
+  CAIRN_RETURN_IF_ERROR(write_at(written->size(), digest));
+  return fsync(file) == 0 ? absl::OkStatus() : WriteError(path);
+}
+
+absl::StatusOr<View> Unpack(BackupReader& backup, const std::string& directory) {
+  RestoreOptions options{.members = {}, .revision_bump = 0};
+  options.members.config.voters = {raft::NodeId{1}};  // A store needs one; it is not exported.
+  options.members.members = {MemberInfo{.id = raft::NodeId{1}}};
+  CAIRN_RETURN_IF_ERROR(RestoreStore(backup, directory, options).status());
+  const StoreOptions store_options;
+  CAIRN_ASSIGN_OR_RETURN(OpenedStore opened, DiskHome(directory, store_options).OpenCurrent());
+  CAIRN_ASSIGN_OR_RETURN(const auto generation, Generation::Open(std::move(opened), store_options, nullptr));
+  return View::Take(generation);
+}
+
+}  // namespace
+
+absl::StatusOr<Revision> ExportBackup(const std::string& path, const std::string& output,
+                                      const Progress& progress) {
+  CAIRN_ASSIGN_OR_RETURN(auto input, OpenBackupFile(path));
+  CAIRN_ASSIGN_OR_RETURN(const auto backup,
+                         BackupReader::Open(std::make_unique<ReportingInput>(std::move(input), progress),
+                                            BackupDigest::kRequired));
+  std::error_code error;
+  if (std::filesystem::exists(output, error)) {
+    return absl::AlreadyExistsError(fmt::format("{} exists; give another --output, or move it away", output));
+  }
+  std::string scratch = output + ".part-XXXXXX";
+  if (mkdtemp(scratch.data()) == nullptr) return WriteError(output);
+  const absl::Cleanup remover = [&scratch] { files::RemoveTree(scratch); };
+
+  CAIRN_ASSIGN_OR_RETURN(const View view, Unpack(*backup, scratch + "/store"));
+  CAIRN_RETURN_IF_ERROR(WriteSnapshot(view, scratch + "/db", progress));
+  CAIRN_RETURN_IF_ERROR(files::Rename(scratch + "/db", output));
+  CAIRN_RETURN_IF_ERROR(files::Sync(scratch + "/.."));
+  return view.current();
+}
+
+}  // namespace cairn::kv

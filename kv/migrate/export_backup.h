@@ -1,0 +1,18 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <string>
+
+#include "kv/migrate/progress.h"
+#include "kv/model/revision.h"
+
+namespace cairn::kv {
+
+// Converts the backup file at `path` into an etcd snapshot file, and returns its revision. Works in a
+// temporary directory beside `output`, which appears only when it is complete and durable. AlreadyExists:
+// `output` does.
+absl::StatusOr<Revision> ExportBackup(const std::string& path, const std::string& output,
+                                      const Progress& progress);
+
+}  // namespace cairn::kv
