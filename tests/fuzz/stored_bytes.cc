@@ -12,6 +12,7 @@
 #include "etcd/kv.pb.h"
 #include "kv/model/command.h"
 #include "kv/model/key_value.h"
+#include "kv/model/user_command.h"
 #include "kv/store/lease_rows.h"
 #include "kv/store/schema.h"
 #include "kv/store/store_home.h"
@@ -44,6 +45,14 @@ bool RunCommand(std::string_view bytes) {
   CAIRN_ASSERT(command.ok() == (bytes.size() >= 2), "size={}", bytes.size());
   if (!command.ok()) return false;
   CAIRN_ASSERT(command->body == bytes.substr(2), "body={} of {}", command->body.size(), bytes.size());
+  if (const std::optional<kv::UserCommand> wrapped = kv::DecodeAsUser(command->body)) {
+    const Payload encoded = kv::EncodeAsUser(
+        wrapped->principal, kv::EncodeCommand(wrapped->command.kind, wrapped->command.body).bytes());
+    const std::optional<kv::UserCommand> reread = kv::DecodeAsUser(encoded.bytes().substr(2));
+    CAIRN_ASSERT(reread && reread->principal.user == wrapped->principal.user &&
+                     reread->command.body == wrapped->command.body,
+                 "another command came back");
+  }
   if (command->version != 1) return true;  // What no encoder of ours writes.
   const Payload again = kv::EncodeCommand(command->kind, command->body);
   CAIRN_ASSERT(again.bytes() == bytes, "kind={}", static_cast<int>(command->kind));
@@ -171,6 +180,9 @@ std::vector<std::string> StoredBytesSeeds() {
                               .lease = LeaseId{-1}});
   const kv::RevisionId id{.main = Revision{300}, .sub = 4};
   add(Decoder::kCommand, kv::EncodeCommand(kv::CommandKind::kPut, record).bytes());
+  add(Decoder::kCommand, kv::EncodeAsUser({.user = "user", .login_revision = 300},
+                                          kv::EncodeCommand(kv::CommandKind::kPut, record).bytes())
+                             .bytes());
   add(Decoder::kKeyValue, record);
   kv::ImageManifest manifest{.origin = "store-1", .position = "300 5", .files = {}};
   manifest.files.push_back({.name = "000012.sst", .size = 4096});

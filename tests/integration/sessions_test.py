@@ -18,6 +18,7 @@ ALL = TOTAL >= 1_000_000
 LEADER_CHANGES = 50 if ALL else 6
 SNAPSHOTS = 3 if ALL else 1
 SNAPSHOTS_BEFORE = [LEADER_CHANGES * (i + 1) // (SNAPSHOTS + 1) for i in range(SNAPSHOTS)]  # These changes: evenly spread.
+WRITERS = 16  # As in increments.cc.
 INSTALLED = "cairn_raft_snapshots_installed_total"
 MISSED = 160 << 20  # As in snapshot_test.py: for who missed more there is only a snapshot.
 
@@ -55,6 +56,9 @@ class SessionsTest(unittest.TestCase):
             driver = subprocess.Popen([os.environ["INCREMENTS"], cluster.endpoints, str(TOTAL)], stdin=subprocess.PIPE,
                                       stdout=subprocess.PIPE, text=True)
             try:
+                # Each member has pipelines by then, so the first kill breaks some.
+                with Client(cluster.nodes[0]) as client:
+                    wait_for(lambda: client.count(b"count/") == WRITERS, "every writer's first increment")
                 for number in range(LEADER_CHANGES):
                     if number in SNAPSHOTS_BEFORE:
                         self.install_snapshot(cluster, number)

@@ -10,7 +10,9 @@ import unittest
 import suite
 from client import Client, Traveller, Writers, filler, wait_for_equal_hashes
 from cluster import Cluster, cairnd_from_environment, wait_for
+from rpc import Rpc, outcome
 from snapshot_test import INSTALLED, MIB, MISSED
+from users import NO_USER, enable, login
 
 RELEASED = os.environ.get("RELEASED_CAIRND")
 
@@ -42,6 +44,24 @@ class UpgradeTest(unittest.TestCase):
             wait_for_equal_hashes(cluster.nodes)
             for node in cluster.nodes:
                 self.assertEqual(writers.lost(node), [])
+
+    def test_users_wait_for_the_last_member(self):
+        with Cluster(RELEASED) as cluster:
+            first = cluster.nodes[0]
+            for node in cluster.nodes:
+                if node is not first:
+                    self.assertIn("supports only version 1: upgrade it", outcome(Rpc(first.client).UserAdd, name="early"))
+                self.replace_binary(cluster, node, cairnd_from_environment(), needs_snapshot=False)
+            enable(first).Put(key=b"k")
+            first.signal(signal.SIGTERM)
+            first.wait()
+            cluster.binary = RELEASED  # It would serve the data without authentication.
+            self.assertIn("the store has format 5", first.start_refused()[1])
+            cluster.binary = cairnd_from_environment()
+            first.start()
+            cluster.wait_ready()
+            self.assertEqual(outcome(Rpc(first.client).Range, key=b"k"), NO_USER)
+            self.assertEqual(login(first, "root").Range(key=b"k").count, 1)
 
 
 if __name__ == "__main__":

@@ -187,7 +187,8 @@ def main():
         print("cairnd")
         return 0
     if arguments.programs:
-        print(*sorted({pathlib.Path(command_of(check, arguments.bin)[0][0]).name for bug in bugs for check in bug.checks}))
+        names = {pathlib.Path(command_of(check, arguments.bin)[0][0]).name for bug in bugs for check in bug.checks}
+        print(*sorted("cairnd" if name == "integration.sh" else name for name in names))
         return 0
     if arguments.list:
         print(*(bug.name for bug in bugs), sep="\n")

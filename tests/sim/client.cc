@@ -54,6 +54,8 @@ void Client::Begin() {
 void Client::Choose() {
   if (session_ && !session_->unanswered.empty()) return SendInSession();
   if (lease_ && cluster_.clock().now() >= lease_->renew_at) return Renew();
+  const bool is_root = ReferenceAuth::UserName(number_) == "root";
+  if (cluster_.uses_auth() && is_root && cluster_.rng().Chance(1, 3)) return Administer();
   if (!session_ && cluster_.rng().Chance(1, 20)) return OpenSession();
   if (cluster_.rng().Chance(1, 1000)) return Compact();
   const std::uint64_t dice = cluster_.rng().Below(100);
@@ -199,6 +201,14 @@ void Client::Revoke() {
   Propose(kv::CommandKind::kLeaseRevoke, revoke);
 }
 
+void Client::Administer() {
+  const ReferenceAuth& auth = cluster_.referee().store().auth();
+  if (auth.has_version()) return Propose(kv::CommandKind::kAuthChange, auth.NextChange(cluster_.rng()));
+  kv::v1::RaiseClusterVersion raise;
+  raise.set_version(kv::kClusterVersionWithAuth);
+  Propose(kv::CommandKind::kRaiseClusterVersion, raise);
+}
+
 void Client::OpenSession() {
   kv::v1::OpenSession open;
   open.set_id(static_cast<std::int64_t>(number_ * 1'000'000 + ++sessions_));
@@ -234,6 +244,11 @@ void Client::Propose(kv::CommandKind kind, const google::protobuf::MessageLite& 
 }
 
 void Client::Send(kv::CommandKind kind, Payload command, std::string value, Then then) {
+  if (const ReferenceAuth& auth = cluster_.referee().store().auth(); auth.has_version()) {
+    if (cluster_.rng().Chance(1, 4)) login_revision_ = auth.revision();
+    command = kv::EncodeAsUser({.user = ReferenceAuth::UserName(number_), .login_revision = login_revision_},
+                               command.bytes());
+  }
   const Referee::Write write = cluster_.referee().BeginWrite(command, std::move(value));
   SimProcess& process = cluster_.process(at_);
   cluster_.trace().Note(cluster_.clock().now(), Happening::kRequest, number_,

@@ -58,6 +58,7 @@ class Client {
   void Renew();
   void Revoke();
   void OpenSession();
+  void Administer();
   // A write, now and then in the session.
   void Write(kv::CommandKind kind, const google::protobuf::MessageLite& request, std::string value = {});
   void SendInSession();
@@ -79,6 +80,7 @@ class Client {
   std::optional<Held> lease_;
   std::optional<Session> session_;
   std::uint64_t sessions_ = 0;
+  std::uint64_t login_revision_ = 0;  // At first 0, as with a certificate.
 };
 
 }  // namespace cairn::sim

@@ -215,6 +215,7 @@ std::shared_ptr<Cluster::Answer> Cluster::Put(std::uint64_t id, const std::strin
   put.set_value(fmt::format("test.{}", ++values_));
   if (value != nullptr) *value = put.value();
   Payload command = kv::EncodeCommand(kv::CommandKind::kPut, put.SerializeAsString());
+  if (referee_.store().auth().has_version()) command = kv::EncodeAsUser({.user = "root"}, command.bytes());
   const Referee::Write write = referee_.BeginWrite(command, put.value());
   SimProcess& process = this->process(id);
   process.Propose(std::move(command), [this, write, answer, &process](const auto& result) {

@@ -102,6 +102,9 @@ class Cluster {
 
   // Each does one thing after the other, through any member, until StopClients(). Watchers never stop.
   void AddClients(int clients, int watchers = 0);
+  // Clients act as users from now on, and those that are root enable auth and change permissions.
+  void UseAuth() { uses_auth_ = true; }
+  [[nodiscard]] bool uses_auth() const { return uses_auth_; }
   void StartClients();
   void StopClients();
 
@@ -136,6 +139,7 @@ class Cluster {
   std::set<std::uint64_t> held_down_;
   std::vector<std::uint64_t> machines_;  // Without most of those that are gone for good.
   std::vector<std::unique_ptr<Client>> clients_;
+  bool uses_auth_ = false;
   std::vector<std::unique_ptr<Watcher>> watchers_;
   std::uint64_t values_ = 0;  // Of Put().
 };

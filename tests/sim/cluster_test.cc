@@ -443,5 +443,9 @@ TEST(Simulation, OneSeedIsOneRun) {
   EXPECT_EQ(Play(scenario).hash, Play(scenario).hash);
 }
 
+TEST(SimulatedAuth, MatchesTheModelUnderFaults) {
+  EXPECT_GT(Play({.seed = 3, .duration = 180 * kSecond}).requests, 1000U);
+}
+
 }  // namespace
 }  // namespace cairn::sim

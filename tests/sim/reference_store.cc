@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cairn/command.pb.h"
+#include "kv/auth/errors.h"
 #include "kv/model/command.h"
 #include "kv/model/errors.h"
 #include "kv/model/session_command.h"
@@ -51,6 +52,7 @@ bool Satisfies(Compare::CompareResult wanted, const T& found, const T& named) {
 Outcome ReferenceStore::Apply(const raft::Entry& entry) {
   open_ = false;
   expired_.clear();
+  principal_ = {};
   if (entry.kind != raft::EntryKind::kCommand) return Answer({});
   const absl::StatusOr<kv::Command> command = kv::DecodeCommand(entry.payload.bytes());
   CAIRN_ASSERT(command.ok(), "index={}", entry.id.index);
@@ -59,7 +61,19 @@ Outcome ReferenceStore::Apply(const raft::Entry& entry) {
 
 Outcome ReferenceStore::ApplyCommand(const kv::Command& command, std::uint64_t time) {
   const std::string_view body = command.body;
+  if (absl::Status denied = Authorize(command); !denied.ok())
+    return {.status = std::move(denied), .revision = revision()};
   switch (command.kind) {
+    case CommandKind::kAsUser: {
+      const kv::UserCommand wrapped = kv::DecodeAsUser(body).value();
+      principal_ = wrapped.principal;
+      return ApplyCommand(wrapped.command, time);
+    }
+    case CommandKind::kRaiseClusterVersion:
+      auth_.RaiseVersion();
+      return Answer({});
+    case CommandKind::kAuthChange:
+      return {.status = auth_.Apply(Parsed<kv::v1::AuthChange>(body)), .revision = revision()};
     case CommandKind::kPut: {
       const auto put = Parsed<etcdserverpb::PutRequest>(body);
       if (put.lease() != 0 && !leases_.contains(put.lease())) {
@@ -98,6 +112,54 @@ Outcome ReferenceStore::ApplyCommand(const kv::Command& command, std::uint64_t t
   }
   CAIRN_ASSERT(false, "nobody proposes a command of kind {}", static_cast<int>(command.kind));
   return {};
+}
+
+absl::Status ReferenceStore::Authorize(const kv::Command& command) const {
+  const CommandKind kind = command.kind;
+  if (!auth_.enabled() || kind == CommandKind::kAsUser || kind == CommandKind::kLeaseRenew ||
+      kind == CommandKind::kLeaseExpire || kind == CommandKind::kPublishMember)
+    return absl::OkStatus();
+  if (absl::Status known = auth_.Identify(principal_); !known.ok()) return known;
+  return principal_.user == "root" || Permits(command) ? absl::OkStatus() : kv::auth::PermissionDenied();
+}
+
+bool ReferenceStore::Permits(const kv::Command& command) const {
+  using authpb::Permission;
+  const std::string& user = principal_.user;
+  const auto reads = [&](const auto& part) {
+    return auth_.May(user, Permission::READ, part.key(), part.range_end());
+  };
+  const auto deletes = [&](const auto& part) {
+    return auth_.May(user, Permission::WRITE, part.key(), part.range_end());
+  };
+  const auto uses_lease = [&](std::int64_t lease) {
+    return lease == 0 || std::ranges::all_of(keys_, [&](const auto& key) {
+             return key.second.back().lease != lease || auth_.May(user, Permission::WRITE, key.first);
+           });
+  };
+  const auto puts = [&](const etcdserverpb::PutRequest& put) {
+    return auth_.May(user, Permission::WRITE, put.key()) && uses_lease(put.lease()) &&
+           (!put.prev_kv() || auth_.May(user, Permission::READ, put.key()));
+  };
+  const auto executes = [&](const etcdserverpb::RequestOp& op) {
+    if (op.has_request_put()) return puts(op.request_put());
+    return op.has_request_range() ? reads(op.request_range()) : deletes(op.request_delete_range());
+  };
+  switch (command.kind) {
+    case CommandKind::kPut:
+      return puts(Parsed<etcdserverpb::PutRequest>(command.body));
+    case CommandKind::kDeleteRange:
+      return deletes(Parsed<etcdserverpb::DeleteRangeRequest>(command.body));
+    case CommandKind::kLeaseRevoke:
+      return uses_lease(Parsed<etcdserverpb::LeaseRevokeRequest>(command.body).id());
+    case CommandKind::kTxn: {
+      const auto txn = Parsed<etcdserverpb::TxnRequest>(command.body);
+      return std::ranges::all_of(txn.compare(), reads) && std::ranges::all_of(txn.success(), executes) &&
+             std::ranges::all_of(txn.failure(), executes);
+    }
+    default:
+      return command.kind != CommandKind::kCompact;
+  }
 }
 
 const ReferenceStore::Version* ReferenceStore::Live(const std::string& key) const {
@@ -254,7 +316,8 @@ Outcome ReferenceStore::InSession(std::string_view body, std::uint64_t time) {
   const std::optional<kv::SessionCommand> in = kv::DecodeInSession(body);
   CAIRN_ASSERT(in.has_value(), "of {} bytes", body.size());
   const auto found = sessions_.find(in->place.session.value());
-  if (found == sessions_.end()) return {.status = kv::errors::SessionNotFound(), .revision = revision()};
+  if (found == sessions_.end() || (auth_.enabled() && found->second.owner != principal_.user))
+    return {.status = kv::errors::SessionNotFound(), .revision = revision()};
   Session& session = found->second;
   const std::uint64_t answered = std::max(session.answered, in->place.answered);
   if (in->place.sequence <= answered) {
@@ -273,7 +336,8 @@ Outcome ReferenceStore::InSession(std::string_view body, std::uint64_t time) {
 Outcome ReferenceStore::OpenSession(std::string_view body, std::uint64_t time) {
   const auto request = Parsed<kv::v1::OpenSession>(body);
   const Session session{.ttl = request.ttl(),
-                        .deadline = time + static_cast<std::uint64_t>(request.ttl()) * 1000};
+                        .deadline = time + static_cast<std::uint64_t>(request.ttl()) * 1000,
+                        .owner = auth_.Has(principal_.user) ? principal_.user : ""};
   if (!sessions_.emplace(request.id(), session).second) {
     return {.status = kv::errors::SessionExists(), .revision = revision()};
   }

@@ -11,6 +11,7 @@
 #include "etcd/rpc.pb.h"
 #include "kv/model/command.h"
 #include "raft/core/entry.h"
+#include "tests/sim/reference_auth.h"
 
 namespace cairn::sim {
 
@@ -48,6 +49,7 @@ class ReferenceStore {
     std::uint64_t deadline = 0;
     std::uint64_t answered = 0;
     std::map<std::uint64_t, Outcome> answers = {};
+    std::string owner = {};
   };
 
   // The next committed entry.
@@ -55,6 +57,7 @@ class ReferenceStore {
 
   [[nodiscard]] std::int64_t revision() const { return static_cast<std::int64_t>(changes_.size()) - 1; }
   [[nodiscard]] std::int64_t compacted() const { return compacted_; }
+  [[nodiscard]] const ReferenceAuth& auth() const { return auth_; }
   [[nodiscard]] const std::map<std::int64_t, Lease>& leases() const { return leases_; }
   // Those that the last entry has ended by their time.
   [[nodiscard]] const std::vector<std::int64_t>& expired() const { return expired_; }
@@ -71,6 +74,8 @@ class ReferenceStore {
 
  private:
   Outcome ApplyCommand(const kv::Command& command, std::uint64_t time);
+  [[nodiscard]] absl::Status Authorize(const kv::Command& command) const;
+  [[nodiscard]] bool Permits(const kv::Command& command) const;
   Outcome InSession(std::string_view body, std::uint64_t time);
   Outcome OpenSession(std::string_view body, std::uint64_t time);
   Outcome Txn(const etcdserverpb::TxnRequest& txn);
@@ -98,6 +103,8 @@ class ReferenceStore {
   std::map<std::int64_t, Lease> leases_;
   std::vector<std::int64_t> expired_;
   std::map<std::int64_t, Session> sessions_;
+  ReferenceAuth auth_;
+  kv::Principal principal_;  // Of the present entry.
 };
 
 }  // namespace cairn::sim

@@ -88,6 +88,7 @@ Played Play(const Scenario& scenario) {
   const std::vector<Fault> faults = FaultsOf(scenario);
   Played played;
   cluster.StartAll();
+  if (scenario.seed % 3 == 0) cluster.UseAuth();
   cluster.AddClients(kClients, kWatchers);
   std::size_t next = 0;
   for (SimClock::Micros begin = 0; begin < scenario.duration; begin += kRound) {

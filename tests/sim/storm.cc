@@ -213,7 +213,7 @@ void Storm::RestartInTurn(SimClock::Micros duration) {
   for (std::size_t i = 0; i < members.size(); ++i) {
     cluster_.lookout().After(duration * i / members.size(), [this, id = members[i]] {
       if (!cluster_.member(id).up()) return;
-      cluster_.member(id).UpgradeAtNextStart();
+      if (!cluster_.uses_auth()) cluster_.member(id).UpgradeAtNextStart();  // Old formats have no users.
       cluster_.process(id).Stop();
     });
   }

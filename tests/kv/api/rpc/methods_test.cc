@@ -12,6 +12,7 @@
 #include "etcd/v3election.pb.h"
 #include "etcd/v3lock.pb.h"
 #include "health/health.pb.h"
+#include "kv/api/rpc/access_control.h"
 
 namespace cairn::kv::api {
 namespace {
@@ -44,6 +45,23 @@ TEST(Methods, AreThoseOfTheDefinitionsWithTheirShapes) {
     listed.insert(method.Path() + " " + std::string(ShapeName(method.shape)));
   }
   EXPECT_EQ(listed, DefinedMethods());
+}
+
+TEST(Methods, EachHasARowInTheAccessTable) {
+  for (MethodIndex i = 0; i < kMethods; ++i)
+    EXPECT_NE(RuleFor(i).need, Need::kUnlisted) << Methods()[i].Path();
+  EXPECT_EQ(RuleFor(Surface::kPeerRpc, "/etcdserverpb.KV/Range").need, Need::kUnlisted);
+  EXPECT_EQ(RuleFor(Surface::kHttp, "/metrics/more").need, Need::kUnlisted);
+}
+
+TEST(Methods, WithoutARowOrARequirementAreDenied) {
+  const auto state = std::make_shared<auth::State>(auth::State{.enabled = true});
+  state->users.Put({.name = "root", .roles = {"root"}});
+  state->users.Put({.name = "user"});
+  const AuthDependencies deps{.state = [&state] { return std::shared_ptr<const auth::State>(state); }};
+  const AccessControl access(deps);
+  EXPECT_EQ(access.Check({.principal = {.user = "root"}}, Need::kUnlisted), auth::PermissionDenied());
+  EXPECT_EQ(access.Check({.principal = {.user = "user"}}, Need::kPermission), auth::PermissionDenied());
 }
 
 TEST(Methods, AreFoundByPath) {

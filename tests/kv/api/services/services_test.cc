@@ -283,23 +283,15 @@ TEST_F(Services, HealthServes) {
   EXPECT_EQ(response.status(), grpc::health::v1::HealthCheckResponse::SERVICE_UNKNOWN);
 }
 
-// Every method of the API either works with an empty message or says in a sentence why not.
-TEST_F(Services, EveryOtherMethodSaysThatCairnDoesNotHaveIt) {
+TEST_F(Services, EveryMethodIsImplemented) {
   Start();
-  int unimplemented = 0;
   for (const MethodInfo& method : Methods()) {
     // These wait for requests, or for what there is to tell.
     const bool waits = method.name == "LeaseKeepAlive" || method.name == "Observe" || method.name == "Watch";
     if (waits || method.name == "Snapshot" || method.service == "grpc.health.v1.Health") continue;
     if (method.name == "Digest") continue;  // Ours, and the node's: there is none behind this server.
-    const grpc::Status status = Call(method.Path());
-    if (status.error_code() != grpc::StatusCode::UNIMPLEMENTED) continue;
-    ++unimplemented;
-    EXPECT_TRUE(status.error_message().starts_with("cairn does not have " + std::string(method.service) +
-                                                   "/" + std::string(method.name) + " yet: "))
-        << status.error_message();
+    EXPECT_NE(Call(method.Path()).error_code(), grpc::StatusCode::UNIMPLEMENTED) << method.Path();
   }
-  EXPECT_EQ(unimplemented, 15);  // Auth.
 }
 
 TEST_F(Services, AMethodThatDoesNotExistIsNamed) {

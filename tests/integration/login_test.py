@@ -1,0 +1,190 @@
+"""Tokens, certificates, the audit log, and users through restarts and backups."""
+
+import base64
+import hmac
+import http.client
+import json
+import os
+import shutil
+import signal
+import subprocess
+import tempfile
+import time
+import unittest
+
+import suite
+from cluster import Cluster, cairnd_from_environment, wait_for
+from pki import Authority, TlsCluster, client_files
+from rpc import Rpc, outcome
+from users import BAD_LOGIN, BAD_TOKEN, DENIED, FAST, NO_USER, add_user, enable, login, password, prefix
+
+
+def hs256(secret, algorithm="HS256", **claims):
+    def encode(data):
+        return base64.urlsafe_b64encode(data).rstrip(b"=")
+    body = b".".join(encode(json.dumps(part).encode()) for part in ({"alg": algorithm, "typ": "JWT"}, claims))
+    return [("token", (body + b"." + (b"" if algorithm == "none" else encode(hmac.digest(secret, body, "sha256")))).decode())]
+
+
+class Login(unittest.TestCase):
+    def start(self, *flags, nodes=1):
+        self.cluster = self.enterContext(Cluster(cairnd_from_environment(), nodes, [*FAST, *flags]))
+        return self.cluster.nodes[0]
+
+    def test_passwords(self):
+        node = self.start()
+        root = enable(node)
+        add_user(root, "ann")
+        for name, given in (("ann", ""), ("ann", password("ann") + "\0x"), ("ann", password("root")), ("nobody", "")):
+            self.assertEqual(outcome(root.Authenticate, name=name, password=given), BAD_LOGIN)
+        self.assertIn("exceeds 72 bytes", outcome(root.UserAdd, name="long", password="x" * 73))
+        self.assertIn("not a bcrypt hash", outcome(root.UserChangePassword, name="ann", hashedPassword="eA=="))
+        root.UserAdd(name="cert", options={"no_password": True})
+        self.assertIn("no password user", outcome(root.Authenticate, name="cert"))
+
+        ann = login(node, "ann")
+        self.assertRegex(ann.metadata[0][1], r"^[A-Za-z]{16}\.\d+$")
+        root.UserChangePassword(name="ann", password=password("ann"))
+        self.assertEqual(outcome(ann.Status), BAD_TOKEN)
+        root.AuthDisable()
+        self.assertEqual(outcome(ann.Put, key=b"any"), "OK")
+        root.AuthEnable()
+        self.assertEqual(outcome(root.Status), BAD_TOKEN)
+
+    def test_cluster_version_and_a_lagging_member(self):
+        self.start(nodes=3)
+        leader = self.cluster.leader()
+        follower = next(node for node in self.cluster.nodes if node is not leader)
+        rpc = Rpc(leader.client)
+        rpc.AuthDisable()
+        self.assertIn("root user does not exist", outcome(rpc.AuthEnable))
+        follower.kill()
+        self.assertRegex(outcome(rpc.RoleAdd, name="r"), "^FAILED_PRECONDITION .* needs cluster version 2.* does not respond")
+        self.assertEqual((rpc.Version().cluster_version, rpc.Version().supported_cluster_version), (1, 2))
+        follower.start()
+        self.cluster.wait_ready()
+        root = enable(leader)
+        self.assertEqual(rpc.Version().cluster_version, 2)
+
+        late = Rpc(follower.client)
+        for name in ("Range", "RangeStream", "Put"):
+            late.Version()
+            follower.signal(signal.SIGSTOP)
+            add_user(root, name)
+            call = late.stream(name, login(leader, name).metadata).send(key=f"{name}/k".encode())
+            self.addCleanup(call.close)
+            follower.signal(signal.SIGCONT)
+            self.assertEqual(outcome(call.read), "OK")
+
+    def test_restart_and_backup(self):
+        node = self.start()
+        root = enable(node)
+        add_user(root, "ann")
+        file = self.cluster.directory / "backup"
+
+        def cairnctl(*arguments):
+            subprocess.run([os.environ["CAIRNCTL"], *arguments], check=True, capture_output=True, timeout=60)
+
+        def restore():
+            cairnctl("--endpoints", node.client, "--user", "root:" + password("root"), "snapshot", "save", file)
+            node.kill()
+            shutil.rmtree(node.data)
+            cairnctl("snapshot", "restore", file, "--data-dir", node.data, "--name", node.name,
+                     "--initial-cluster", self.cluster.founders, "--initial-cluster-token", "integration",
+                     "--initial-advertise-peer-urls", node.peer_url)
+
+        for stop in (node.kill, node.kill, restore):
+            old = login(node, "ann").metadata
+            stop()
+            node.start()
+            self.cluster.wait_ready()
+            self.assertEqual([outcome(Rpc(node.client, metadata).Status) for metadata in ((), old)], [NO_USER, BAD_TOKEN])
+            self.assertEqual([outcome(login(node, "ann").Put, key=key) for key in (b"ann/k", b"k")], ["OK", DENIED])
+
+    def test_the_member_still_compacts_and_raises_alarms(self):
+        root = enable(self.start("--auto-compaction-retention=1s", "--quota-backend-bytes=1000000"))
+        add_user(root, "ann")
+        revision = root.Put(key=b"k").header.revision
+        root.Put(key=b"k")
+        wait_for(lambda: "compacted" in outcome(root.Range, key=b"k", revision=revision), "a compaction")
+        self.assertIn("space exceeded", outcome(login(self.cluster.nodes[0], "ann").Put, key=b"ann/k", value=bytes(1_100_000)))
+        self.assertEqual(len(root.Alarm().alarms), 1)
+
+    def test_jwt(self):
+        keys = Authority(self.enterContext(tempfile.TemporaryDirectory()))
+        keys.openssl("genrsa", "-out", "rsa", "2048")
+        keys.openssl("rsa", "-in", "rsa", "-pubout", "-out", "public")
+        public, folder = (keys.directory / "public").read_bytes(), keys.directory
+        node = self.start()
+        enable(node)
+        claims = {"username": "root", "revision": 3, "exp": int(time.time()) + 3600}
+        for options in (f"RS256,priv-key={folder}/rsa,pub-key={folder}/public", f"ES256,priv-key={folder}/ca.key",
+                        f"HS256,priv-key={folder}/public"):
+            node.kill()
+            node.extra = ["--auth-token=jwt,ttl=10m,sign-method=" + options]
+            node.start()
+            self.cluster.wait_ready()
+            self.assertEqual(outcome(login(node, "root").Put, key=b"k"), "OK")
+            status = Rpc(node.client).Status
+            self.assertEqual(outcome(status, metadata=hs256(public, **claims)), "OK" if "HS256" in options else BAD_TOKEN)
+            for token in (hs256(b"wrong", **claims), hs256(b"", "none", **claims), hs256(public, **{**claims, "exp": 1}),
+                          hs256(public, **{**claims, "revision": 0}), hs256(public, **{**claims, "revision": 1}),
+                          *(hs256(b"x", algorithm, **claims) for algorithm in ("RS256", "ES256", "ES512", None, 7))):
+                self.assertEqual(outcome(status, metadata=token), BAD_TOKEN)
+        node.kill()
+        for options, cause in (("none", "not supported"), ("RS256", "priv-key is missing"),
+                               (f"RS256,priv-key={folder}/ca.key", "no unencrypted RSA key"),
+                               (f"RS256,priv-key={folder}/absent", "No such file"),
+                               (f"ES256,priv-key={keys.issue('x')[1]},pub-key={keys.file}", "does not belong")):
+            node.extra = ["--auth-token=jwt,sign-method=" + options]
+            self.assertIn(cause, node.start_refused()[1])
+
+    def test_certificates(self):
+        cluster = self.cluster = self.enterContext(TlsCluster(nodes=1, extra=FAST, client_name="root"))
+        node, files = cluster.nodes[0], client_files(cluster)
+        root = Rpc(node.client, files=files)
+        ann, unknown, nameless = (Rpc(node.client, files=(cluster.ca, *cluster.authority.issue(name)))
+                                  for name in ("ann", "unknown", None))
+        watch = ann.stream("Watch").send(create_request=prefix("ann"))
+        self.addCleanup(watch.close)
+        watch.read()
+        add_user(root, "ann")
+        enable(node, files)
+        self.assertEqual([outcome(rpc.Put, key=b"ann/k") for rpc in (ann, unknown, nameless)], ["OK", DENIED, DENIED])
+        self.assertEqual(len(watch.read().events), 1, "a watch from before auth was enabled goes on")
+        self.assertEqual([outcome(rpc.Put, key=b"k") for rpc in (root, ann, login(node, "ann", files))], ["OK", DENIED, DENIED])
+        gateway = http.client.HTTPSConnection(node.client, timeout=30, context=node.context)
+        self.addCleanup(gateway.close)
+        gateway.request("POST", "/v3/kv/range", '{"key":"aw=="}')
+        self.assertIn(b"user name is empty", gateway.getresponse().read())
+
+    def test_audit_log(self):
+        path = os.path.join(self.enterContext(tempfile.TemporaryDirectory()), "audit")
+        node = self.start("--audit-log", path, "--log-level=debug")
+        root = enable(node)
+        odd = 'a"\n\x1b'
+        add_user(root, odd)
+        user = login(node, odd)
+        outcome(user.Put, key=b"k")
+        user.Range(**prefix(odd))
+        outcome(root.Authenticate, name="root", password=password("guess"))
+        outcome(root.MemberRemove, ID=7)
+        self.assertEqual(node.metric("cairn_auth_denials_total"), 2)
+        node.signal(signal.SIGTERM)
+        node.wait()
+        with open(path) as file:
+            text = file.read()
+        records = [json.loads(line) for line in text.splitlines()]
+        self.assertEqual([(each["method"].split("/")[2], each["user"], each["result"]) for each in records[6:]],
+                         [("UserGrantRole", "root", "ok"), ("Put", odd, "denied"), ("Authenticate", "", "denied"),
+                          ("MemberRemove", "root", "error")])
+        self.assertEqual(records[3]["request"], {"name": odd})
+        self.assertRegex(records[3]["address"], r"^127\.0\.0\.1:\d+$")
+        self.assertEqual(os.stat(path).st_mode & 0o777, 0o600)
+        for written in (text.encode(), *(file.read_bytes() for file in self.cluster.directory.rglob("*") if file.is_file())):
+            for secret in ("secret-of", root.metadata[0][1][:16]):
+                self.assertFalse(secret.encode() in written, secret)
+
+
+if __name__ == "__main__":
+    suite.main()

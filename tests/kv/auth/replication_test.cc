@@ -1,0 +1,77 @@
+#include "kv/auth/errors.h"
+#include "tests/kv/apply/member_under_test.h"
+#include "tests/kv/auth/changes.h"
+#include "tests/kv/store/memory/memory_home.h"
+
+namespace cairn::kv::auth {
+namespace {
+
+class AuthReplication : public testing::Test {
+ protected:
+  static Payload RaiseTo(ClusterVersion version) {
+    v1::RaiseClusterVersion raise;
+    raise.set_version(version);
+    return EncodeCommand(CommandKind::kRaiseClusterVersion, raise.SerializeAsString());
+  }
+  absl::Status Change(const std::string& text) {
+    return member_->Apply(EncodeCommand(CommandKind::kAuthChange, ChangeOf(text).SerializeAsString()))
+        ->status;
+  }
+  void Enable() {
+    member_->Apply(RaiseTo(kClusterVersionWithAuth));
+    for (const char* text :
+         {"ADD_USER user:'root'", "ADD_USER user:'gone'", "ADD_ROLE role:'r'", "DELETE_USER user:'gone'",
+          "GRANT_PERMISSION role:'r' permission{key:'k'}", "GRANT_ROLE user:'root' role:'root'", "ENABLE"}) {
+      const std::uint64_t before = member_->database().digest().value;
+      ASSERT_TRUE(Change(text).ok()) << text;
+      EXPECT_NE(member_->database().digest().value, before) << text;
+    }
+  }
+  void SetUp() override { member_->SetTime(ClusterTime{1}); }
+
+  MemoryHome home_;
+  std::optional<test::MemberUnderTest> member_{std::in_place, home_};
+};
+
+TEST_F(AuthReplication, NeedsTheClusterVersion) {
+  EXPECT_TRUE(absl::IsFailedPrecondition(Change("ADD_USER user:'root'")));
+  std::vector<raft::ApplyItem> items(1);
+  items[0].entry = member_->NextEntry(raft::EntryKind::kCommand, RaiseTo(kSupportedClusterVersion + 1));
+  EXPECT_TRUE(absl::IsFailedPrecondition(member_->machine().Apply(items)));
+  EXPECT_EQ(member_->database().cluster_version(), kFirstClusterVersion);
+}
+
+TEST_F(AuthReplication, IsInTheDigestAndOnAfterACrashBeforeAnyReplay) {
+  Enable();
+  const StateDigest before = member_->database().digest();
+  member_.emplace(home_);
+  EXPECT_TRUE(member_->database().auth()->enabled);
+  EXPECT_EQ(member_->database().digest(), before);
+}
+
+// As from a member that has not applied the enabling yet.
+TEST_F(AuthReplication, ACommandWithoutAUserIsRefusedInLogOrder) {
+  Enable();
+  using enum CommandKind;
+  for (const CommandKind kind :
+       {kPut, kDeleteRange, kTxn, kCompact, kUpdateMember, kLeaseGrant, kLeaseRevoke, kAuthChange,
+        kSessionOpen, kSessionClose, kSessionRenew, kInSession, kAlarm}) {
+    EXPECT_EQ(member_->Apply(EncodeCommand(kind, ""))->status, UserEmpty()) << static_cast<int>(kind);
+  }
+}
+
+TEST_F(AuthReplication, ALoginThatAPasswordChangeOvertookFails) {
+  Enable();
+  v1::Login login;
+  login.set_user("root");
+  login.set_revision(member_->database().auth()->revision);
+  EXPECT_TRUE(member_->Do<v1::LoggedIn>(CommandKind::kLogin, login).ok());
+  member_->Apply(EncodeAsUser(
+      {.user = "root"},
+      EncodeCommand(CommandKind::kAuthChange, ChangeOf("CHANGE_PASSWORD user:'root'").SerializeAsString())
+          .bytes()));
+  EXPECT_EQ(member_->Do<v1::LoggedIn>(CommandKind::kLogin, login).status, LoginFailed());
+}
+
+}  // namespace
+}  // namespace cairn::kv::auth
