@@ -93,11 +93,12 @@ class OnePortServer final : public ApiServer {
 
   void Drain(std::chrono::steady_clock::time_point deadline) override {
     if (backend_.draining.exchange(true)) return;
+    backend_.leader_wait.Stop();
     if (acceptor_) acceptor_->Stop();
     if (gateway_) gateway_->Close();
     if (grpc_) {
       grpc_->EndStreams();
-      grpc_->SayGoodbye(acceptor_->ports());
+      grpc_->SayGoodbye(acceptor_->ports(), deadline);
     }
     backend_.unanswered.AwaitNone(deadline);
     backend_.stopping.store(true);

@@ -145,6 +145,9 @@ class DamageTest(unittest.TestCase):
             victim.start()
             self.assert_out_of_service(victim, "the state of this member has the digest")
             self.assert_others_serve(cluster, victim)
+            for _ in range(15):  # etcd's Go client picks any endpoint that is connected.
+                subprocess.run(["etcdctl", "--endpoints", f"{victim.client},{leader.client}", "--command-timeout=30s", "put", "k", "1"],
+                               env={**os.environ, "ETCDCTL_API": "3"}, check=True, capture_output=True, timeout=60)
 
     def test_whoever_is_alone_answers_what_is_whole(self):
         keys = [b"large/%03d" % i for i in range(200)]

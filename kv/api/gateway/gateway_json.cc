@@ -94,8 +94,13 @@ absl::StatusOr<std::string> Encode(const Types& types, std::string_view json) {
 
 bool IsSpace(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
 
-// Behind the object or array at the beginning; npos if it does not end.
-std::size_t EndOfBrackets(std::string_view text) {
+// protobuf prints 64 levels of messages, and a response can be one level deeper than its request.
+constexpr int kMaxNestedObjects = 63;
+constexpr std::size_t kMaxNesting = 128;
+
+// Behind the object or array at the beginning.
+absl::StatusOr<std::size_t> EndOfBrackets(std::string_view text) {
+  int objects = 0;
   std::size_t depth = 0;
   bool in_string = false;
   for (std::size_t i = 0; i < text.size(); ++i) {
@@ -106,12 +111,18 @@ std::size_t EndOfBrackets(std::string_view text) {
     } else if (c == '"') {
       in_string = true;
     } else if (c == '{' || c == '[') {
-      ++depth;
+      objects += static_cast<int>(c == '{');
+      if (++depth > kMaxNesting || objects > kMaxNestedObjects) {
+        return absl::InvalidArgumentError(
+            fmt::format("the JSON is nested too deeply: the limit is {} levels, {} of them objects",
+                        kMaxNesting, kMaxNestedObjects));
+      }
     } else if (c == '}' || c == ']') {
+      objects -= static_cast<int>(c == '}');
       if (--depth == 0) return i + 1;
     }
   }
-  return std::string_view::npos;
+  return UnexpectedEnd();
 }
 
 // What clients sent comes back in messages, so it may be anything.
@@ -126,7 +137,7 @@ absl::StatusOr<grpc::ByteBuffer> RequestFromJson(MethodIndex method, std::string
   if (!json.starts_with('{')) return NotAMessage();
   const Types& types = TypesOf(method);
   absl::StatusOr<std::string> bytes = Encode(types, json);
-  if (!bytes.ok()) {  // Perhaps only for a member that nobody knows.
+  if (!bytes.ok()) {  // Perhaps only for an unknown member, or line breaks in base64.
     const absl::StatusOr<std::string> pruned = WithoutUnknownMembers(json, *types.request_type);
     if (pruned.ok()) bytes = Encode(types, *pruned);
   }
@@ -152,8 +163,7 @@ absl::StatusOr<std::optional<std::string_view>> JsonValues::Next() {
   if (rest_.empty()) return std::nullopt;
   std::size_t end = 0;
   if (rest_.front() == '{' || rest_.front() == '[') {
-    end = EndOfBrackets(rest_);
-    if (end == std::string_view::npos) return UnexpectedEnd();
+    CAIRN_ASSIGN_OR_RETURN(end, EndOfBrackets(rest_));
   } else {
     constexpr std::string_view kNull = "null";  // No message is any other plain value.
     if (!rest_.starts_with(kNull)) return NotAMessage();

@@ -33,7 +33,10 @@ bool Prune(Json& json, const pb::Descriptor& message, int depth) {
     }
     Json& value = member.value();
     ++member;
-    const auto fits = [&](Json& one) {  // NOLINT(misc-no-recursion)
+    const auto fits = [&](Json& one) {                                            // NOLINT(misc-no-recursion)
+      if (field->type() == pb::FieldDescriptor::TYPE_BYTES && one.is_string()) {  // As Go decodes base64.
+        std::erase_if(one.get_ref<std::string&>(), [](char c) { return c == '\r' || c == '\n'; });
+      }
       const pb::Descriptor* inner = field->message_type();
       return inner != nullptr ? Prune(one, *inner, depth + 1) : !one.is_structured();
     };

@@ -10,6 +10,7 @@
 #include "kv/api/rpc/answer_gate.h"
 #include "kv/api/rpc/call_count.h"
 #include "kv/api/rpc/dependencies.h"
+#include "kv/api/rpc/leader_wait.h"
 #include "kv/api/rpc/lease_renewals.h"
 #include "kv/api/rpc/methods.h"
 #include "kv/api/rpc/options.h"
@@ -51,6 +52,7 @@ struct Backend {
   AnswerMemory& answers = deps.answers != nullptr ? *deps.answers : own_answers;
   AccessControl access{deps.auth};
   RpcMetrics metrics;
+  LeaderWait leader_wait{deps.group};
   LeaseRenewals lease_renewals{deps.group};
   Worker history_worker{16};  // For the few calls that walk the whole history, and may run for seconds.
   Worker range_worker{256, ReaderCount()};  // For reads that are too much for a poller.
@@ -72,8 +74,9 @@ struct Backend {
   // unanswered knows that all others will be refused.
   std::atomic<bool> stopping{false};
   AnswerGate gate;
-  CallCount unanswered;  // Unary requests begun and not yet answered.
-  CallCount live_calls;  // Calls that have begun and not yet left, streams included.
+  CallCount unanswered;                // Unary requests begun and not yet answered.
+  CallCount live_calls;                // Calls that have begun and not yet left, streams included.
+  std::atomic<std::size_t> leases{0};  // As of the last tick.
   std::atomic<std::size_t> streams{0};
   std::atomic<std::size_t> request_bytes_in_flight{0};  // Of unanswered requests.
 };

@@ -1,6 +1,8 @@
 #include "kv/api/rpc/cq_server.h"
 
+#include <grpc/byte_buffer.h>
 #include <grpc/grpc.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <chrono>
@@ -13,6 +15,11 @@
 #include "kv/api/rpc/generic_call.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
+
+// grpc_core::Server::SendGoaways(), which has no public header. Unlike a shutdown it goes on accepting the
+// calls that a client sent before it read the GOAWAY. Null where the library does not export it.
+// NOLINTNEXTLINE(readability-identifier-naming)
+extern "C" [[gnu::weak]] void GrpcSendGoaways(grpc_server* server) asm("_ZN9grpc_core6Server11SendGoawaysEv");
 
 namespace cairn::kv::api {
 namespace {
@@ -31,6 +38,11 @@ void AwaitCloses(const std::vector<std::uint16_t>& ports, std::chrono::steady_cl
   while (FinishConnections(ports) > 0 && std::chrono::steady_clock::now() < deadline) {
     std::this_thread::sleep_for(kBetweenLooks);  // The kernel tells nobody but gRPC.
   }
+}
+
+std::uint64_t InodeOf(int fd) {
+  struct stat status{};
+  return ::fstat(fd, &status) == 0 ? status.st_ino : 0;
 }
 
 // How long the last answer of a connection may wait for others.
@@ -110,6 +122,8 @@ absl::Status CqServer::Build() {
       on_tick = [this](std::chrono::steady_clock::time_point now) {
         backend_.deps.hub.Tick(now);
         backend_.lease_renewals.Tick(now);
+        backend_.leader_wait.Tick(now);
+        backend_.leases = backend_.deps.reader.sizes().leases;
       };
     }
     pollers_[i]->Start(std::move(on_tick));
@@ -120,6 +134,10 @@ absl::Status CqServer::Build() {
 void CqServer::AddConnection(UniqueFd socket, const std::string& first_bytes) {
   const grpc::Slice slice(first_bytes);
   grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
+  {
+    const absl::MutexLock lock(&mu_);
+    inodes_[socket.get()] = InodeOf(socket.get());
+  }
   connection.fd = socket.release();
   connection.read_buffer = grpc::ByteBuffer(&slice, 1);
   acceptor_->HandleNewConnection(&connection);
@@ -130,16 +148,39 @@ void CqServer::EndStreams() {
   for (const auto& poller : pollers_) poller->EndStreams();
 }
 
-// gRPC sends GOAWAY to all connections within this call. From the same moment on it cancels calls that come
-// in, until the client has read that, and the client reads that it had cancelled them itself. So answers are
-// held back meanwhile: whoever sends the next request after the last answer has nothing on its way.
-void CqServer::SayGoodbye(const std::vector<std::uint16_t>& ports) {
+bool CqServer::HasConnections() {
+  const absl::MutexLock lock(&mu_);
+  std::erase_if(inodes_, [](const auto& socket) { return InodeOf(socket.first) != socket.second; });
+  return !inodes_.empty();
+}
+
+// A shutdown cancels every call that arrives after it, so clients first get the time to move to another
+// member. Responses are held back around the GOAWAY, so that a client's next request goes elsewhere.
+void CqServer::SayGoodbye(const std::vector<std::uint16_t>& ports,
+                          std::chrono::steady_clock::time_point deadline) {
   if (server_ == nullptr) return;
   backend_.gate.Close();
   std::this_thread::sleep_for(backend_.options.goodbye_pause);
+  if (GrpcSendGoaways != nullptr) {
+    SendGoaways();
+    LetAnswersGo(ports);
+    deadline = std::min(deadline, std::chrono::steady_clock::now() + kLastAnswers);
+    while (HasConnections() && std::chrono::steady_clock::now() < deadline)
+      std::this_thread::sleep_for(kBetweenLooks);
+  }
   goodbye_ = grpc_completion_queue_create_for_next(nullptr);
   grpc_server_shutdown_and_notify(server_->c_server(), goodbye_, this);
-  LetAnswersGo(ports);
+  if (GrpcSendGoaways == nullptr) LetAnswersGo(ports);
+}
+
+// gRPC's internals need an execution context on the thread. Its public functions have one while they run, and
+// this one frees a slice, with a function of ours, inside it.
+void CqServer::SendGoaways() {
+  const grpc_slice slice = grpc_slice_new(
+      server_->c_server(), 0, [](void* server) { GrpcSendGoaways(static_cast<grpc_server*>(server)); });
+  grpc_byte_buffer* const buffer = grpc_raw_byte_buffer_create(nullptr, 0);
+  grpc_slice_buffer_add(&buffer->data.raw.slice_buffer, slice);
+  grpc_byte_buffer_destroy(buffer);
 }
 
 // After the goodbye gRPC closes a connection as soon as its last answer is written. The kernel may not have

@@ -1,10 +1,12 @@
 #pragma once
 
 #include <absl/status/statusor.h>
+#include <absl/synchronization/mutex.h>
 #include <grpc/grpc.h>
 #include <grpcpp/generic/async_generic_service.h>
 #include <grpcpp/grpcpp.h>
 
+#include <map>
 #include <memory>
 #include <string>
 #include <thread>
@@ -45,7 +47,7 @@ class CqServer {
 
   // Tells every client to go elsewhere with what it asks next, and takes no more calls. What was asked is
   // answered. `ports` are those of the connections.
-  void SayGoodbye(const std::vector<std::uint16_t>& ports);
+  void SayGoodbye(const std::vector<std::uint16_t>& ports, std::chrono::steady_clock::time_point deadline);
 
   // Gives answers that are on their way a moment to leave, then closes all connections. REQUIRES: no
   // AddConnection() at the same time or later.
@@ -54,6 +56,8 @@ class CqServer {
  private:
   CqServer(Backend& backend, Services services);
   absl::Status Build();
+  void SendGoaways();
+  bool HasConnections();
   void LetAnswersGo(const std::vector<std::uint16_t>& ports);
   [[nodiscard]] int PollerCount() const;
 
@@ -66,6 +70,8 @@ class CqServer {
   std::unique_ptr<grpc::Server> server_;      // Destroyed before the queues it uses.
   grpc_completion_queue* goodbye_ = nullptr;  // Once it has been said: hears when all connections are closed.
   bool shut_down_ = false;
+  absl::Mutex mu_;
+  std::map<int, std::uint64_t> inodes_ ABSL_GUARDED_BY(mu_);  // By descriptor, of the sockets given to gRPC.
 };
 
 }  // namespace cairn::kv::api

@@ -5,6 +5,8 @@
 
 #include <string_view>
 
+#include "kv/api/rpc/methods.h"
+
 namespace cairn::kv::api {
 
 // From what happened inside to what etcd's clients know (contract: error table). Errors of Raft become etcd's
@@ -25,5 +27,10 @@ absl::Status MalformedRequest(std::string_view message_type);
 absl::Status NotImplemented(std::string_view method, std::string_view reason);
 absl::Status UnknownMethod(std::string_view method);
 absl::Status RequestMissing();  // The client sent its end and no message.
+
+// A learner's or damaged member's refusal in the form that makes etcd's Go client of this
+// `client-api-version` try its next endpoint. Any other status, and any status for another client, is
+// returned as it is.
+absl::Status ForGoClient(absl::Status status, const MethodInfo& method, std::string_view api_version);
 
 }  // namespace cairn::kv::api

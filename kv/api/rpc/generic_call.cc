@@ -73,7 +73,7 @@ void GenericCall::Dispatch() {
     if (streams > backend().options.max_streams) return Finish(errors::TooManyRequests());
     if (!IsUtf8(metadata.api_version)) return Finish(InvalidClientApiVersion());
     if (!Methods()[method_].by_learners && backend().IsLearner()) {
-      return Finish(errors::NotSupportedForLearner());
+      return Finish(ForGoClient(errors::NotSupportedForLearner(), Methods()[method_], metadata.api_version));
     }
     if (const absl::Status unfit = backend().CheckFitness(Methods()[method_]); !unfit.ok())
       return Finish(unfit);
@@ -112,6 +112,11 @@ void GenericCall::OnMail() {
     barrier_status_.ok() ? Authenticate(true) : Finish(ToEtcdError(barrier_status_));
   }
   EndIfOver();
+}
+
+LeaderWait::Limit GenericCall::leader_limit() {
+  return {.deadline = std::chrono::steady_clock::now() + backend().options.leader_timeout,
+          .wait = !require_leader_};
 }
 
 absl::Status GenericCall::Require(Requirement requirement) {

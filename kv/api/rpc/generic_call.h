@@ -68,6 +68,7 @@ class GenericCall final : private Mail {
   // Waits for a write that is under way.
   void Finish(const absl::Status& status);
 
+  [[nodiscard]] LeaderWait::Limit leader_limit();  // For a request to Raft that begins now.
   [[nodiscard]] const Caller& caller() const { return caller_; }
   // Checks `requirement` now, and from now on before each message and after each auth change: the stream ends
   // when the caller no longer meets it.

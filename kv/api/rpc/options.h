@@ -33,6 +33,7 @@ struct ApiOptions {
 
   // A lease is granted for so long at least.
   std::int64_t min_lease_ttl_seconds = 2;
+  std::size_t max_leases = 2'000'000;  // Checked ten times a second, so a burst of grants can exceed it.
 
   // Of one Range or read-only transaction; a larger answer is refused with ResourceExhausted.
   std::size_t max_response_bytes = std::size_t{256} << 20;
@@ -45,6 +46,8 @@ struct ApiOptions {
   // Unary requests begun and not yet answered, and their bytes; beyond either "too many requests".
   std::size_t max_requests_in_flight = 16384;
   std::size_t max_request_bytes_in_flight = std::size_t{256} << 20;
+  // How long a request without `hasleader` waits for a leader: etcd's default request timeout.
+  std::chrono::milliseconds leader_timeout = std::chrono::seconds(7);
   // For a change of membership: an election, and the log's way to a majority.
   std::chrono::milliseconds membership_budget = std::chrono::seconds(7);
   // Streams open at once; beyond this "too many requests".

@@ -126,6 +126,8 @@ void UnaryCall::FinishIfPermitted(const grpc::ByteBuffer& response) {
 
 bool UnaryCall::Admit(const grpc::ServerContext& context, const grpc::ByteBuffer& request) {
   const ClientMetadata metadata = ReadMetadata(context);
+  api_version_ = metadata.api_version;
+  require_leader_ = metadata.require_leader;
   if (!IsUtf8(metadata.api_version)) {
     backend_.metrics.CountClient(Shape::kUnary, "");
     Refuse(InvalidClientApiVersion());
@@ -205,18 +207,34 @@ void UnaryCall::ProposeCommand(Payload command, Step next) {
 
 void UnaryCall::Submit(Payload command, Step next) {
   Wait(next);
+  submitted_ = command;
   raft_.Propose(std::move(command), [this](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
-    if (result.ok()) {
-      Wake(absl::OkStatus(), *std::move(result));
-    } else {
-      Wake(result.status());
-    }
+    Payload submitted = std::exchange(submitted_, {});
+    if (!WaitsForLeader(result.status())) return WakeWith(std::move(result));
+    backend_.leader_wait.Propose(leader_limit(), std::move(submitted),
+                                 [this](auto later) { WakeWith(std::move(later)); });
   });
+}
+
+void UnaryCall::WakeWith(absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
+  if (!result.ok()) return Wake(result.status());
+  Wake(absl::OkStatus(), *std::move(result));
+}
+
+bool UnaryCall::WaitsForLeader(const absl::Status& status) const {
+  return LeaderWait::Applies(status) && !require_leader_;
+}
+
+LeaderWait::Limit UnaryCall::leader_limit() const {
+  return {.deadline = std::min(deadline_, began_ + backend_.options.leader_timeout), .gone = &gone_};
 }
 
 void UnaryCall::AfterReadBarrier(Step next) {
   Wait(next);
-  raft_.ReadBarrier([this](absl::Status status) { Wake(std::move(status)); });
+  raft_.ReadBarrier([this](absl::Status status) {
+    if (!WaitsForLeader(status)) return Wake(std::move(status));
+    backend_.leader_wait.ReadBarrier(leader_limit(), [this](absl::Status later) { Wake(std::move(later)); });
+  });
 }
 
 void UnaryCall::Wait(Step next) {
@@ -281,7 +299,7 @@ void UnaryCall::Answer(const google::protobuf::MessageLite& response) {
 
 void UnaryCall::Refuse(const absl::Status& status) {
   CAIRN_ASSERT(!status.ok(), "refused without a reason");
-  Finish({}, ToEtcdError(status));
+  Finish({}, ForGoClient(ToEtcdError(status), Methods()[method_], api_version_));
 }
 
 void UnaryCall::Finish(const grpc::ByteBuffer& response, const absl::Status& status) {
@@ -327,6 +345,7 @@ void UnaryCall::End() {
   share_.Set(0);
   place_ = {};
   caller_ = {};
+  api_version_ = {};
   requirement_.reset();
   admitted_ = false;
   proposed_ = false;

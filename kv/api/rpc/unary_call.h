@@ -137,6 +137,9 @@ class UnaryCall : private Mail {
   void DropRequest();
   void ProposeCommand(Payload command, Step next);
   void Submit(Payload command, Step next);
+  void WakeWith(absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result);
+  [[nodiscard]] bool WaitsForLeader(const absl::Status& status) const;
+  [[nodiscard]] LeaderWait::Limit leader_limit() const;
 
   Backend& backend_;
   Mailbox& mailbox_;
@@ -146,6 +149,9 @@ class UnaryCall : private Mail {
   Step service_ = nullptr;
   const grpc::ServerContext* context_of_call_ = nullptr;
   std::string_view token_;
+  std::string_view api_version_;
+  bool require_leader_ = false;
+  Payload submitted_;  // While it is in flight.
   Caller caller_;
   std::optional<Requirement> requirement_;
   bool admitted_ = false;  // It got as far as authentication.

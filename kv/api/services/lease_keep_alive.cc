@@ -54,7 +54,10 @@ class KeepAliveDriver final : public StreamDriver,
           return backend.access.AllowsLease(rights, auth::Access::kWrite, LeaseId{request.id()});
         });
     if (!permitted.ok()) return Add(renewal)(permitted);
-    backend.lease_renewals.Renew(LeaseId{request.id()}, Add(renewal));
+    const auto renew = [&backend, id = LeaseId{request.id()}](LeaseRenewals::Done done) {
+      backend.lease_renewals.Renew(id, std::move(done));
+    };
+    backend.leader_wait.Retry(call_.leader_limit(), renew, Add(renewal));
     ReadOn();
   }
 

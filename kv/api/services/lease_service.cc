@@ -1,5 +1,7 @@
 #include "kv/api/services/lease_service.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <limits>
 #include <optional>
@@ -96,6 +98,10 @@ void ServeLeaseGrant(UnaryCall& call) {
   const auto* request = call.Parse<LeaseGrantRequest>();
   if (request == nullptr) return;
   if (request->ttl() > kMaxLeaseTtlSeconds) return call.Refuse(errors::LeaseTtlTooLarge());
+  if (const std::size_t most = call.backend().options.max_leases; call.backend().leases >= most) {
+    return call.Refuse(absl::ResourceExhaustedError(
+        fmt::format("etcdserver: the limit of {} leases is reached: revoke some", most)));
+  }
   if (RefusedForSpace(call, kLeaseCost)) return;
   ProposeGrant(call);
 }

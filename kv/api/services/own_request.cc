@@ -53,15 +53,15 @@ void OwnRequest::Undo(CommandKind kind, const google::protobuf::MessageLite& req
 
 void OwnRequest::Submit(Payload command, Next next) {
   Begin(std::move(next));
-  call_.backend().deps.group.Propose(std::move(command),
-                                     [this](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> answer) {
-                                       Answered(Unwrap(std::move(answer)));
-                                     });
+  call_.backend().leader_wait.Propose(call_.leader_limit(), std::move(command),
+                                      [this](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> answer) {
+                                        Answered(Unwrap(std::move(answer)));
+                                      });
 }
 
 void OwnRequest::ReadBarrier(Next next) {
   Begin(std::move(next));
-  call_.backend().deps.group.ReadBarrier([this](absl::Status status) {
+  call_.backend().leader_wait.ReadBarrier(call_.leader_limit(), [this](absl::Status status) {
     if (status.ok()) return Answered(KvResult());
     Answered(std::move(status));
   });

@@ -72,7 +72,7 @@ class RangeStream final : public StreamDriver, private Mail {
     if (const absl::Status valid = CheckRange(*request_); !valid.ok()) return call_.Finish(valid);
     if (request_->serializable()) return ReadOnWorker();
     waiting_ = true;
-    backend.deps.group.ReadBarrier([this](absl::Status status) {
+    backend.leader_wait.ReadBarrier(call_.leader_limit(), [this](absl::Status status) {
       wait_status_ = std::move(status);
       call_.poller().mailbox().Push(*this);
     });

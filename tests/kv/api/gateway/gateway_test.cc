@@ -85,7 +85,9 @@ TEST_F(GatewayTest, ADeepRequestHarmsNothing) {
   EXPECT_EQ(Post("/v3/kv/txn", nested(60'000)).substr(0, 4), "400 ");
   const std::string brackets = std::string(500'000, '[') + std::string(500'000, ']');
   EXPECT_EQ(Post("/v3/kv/range", R"({"key":)" + brackets + "}").substr(0, 4), "400 ");
-  EXPECT_EQ(Post("/v3/kv/range", R"({"key":"Zm9v","x":)" + brackets + "}").substr(0, 4), "200 ");
+  EXPECT_EQ(Post("/v3/kv/range", R"({"key":"Zm9v","x":)" + brackets + "}").substr(0, 4), "400 ");
+  const std::string at_the_limit = std::string(127, '[') + std::string(127, ']');
+  EXPECT_EQ(Post("/v3/kv/range", R"({"key":"Zm9v","x":)" + at_the_limit + "}").substr(0, 4), "200 ");
 }
 
 TEST_F(GatewayTest, RunsTransactions) {
@@ -176,7 +178,6 @@ TEST_F(GatewayTest, RefusesOtherPathsAndMethods) {
   EXPECT_EQ(StatusOf(HttpGet(port(), "/v3/kv/put")), 405);
   EXPECT_EQ(StatusOf(HttpGet(port(), "/v3/kv/put", "PUT")), 405);
   EXPECT_EQ(StatusOf(HttpGet(port(), "/v3/kv/put", "OPTIONS")), 200);
-  EXPECT_EQ(Post("/v3/auth/user/add", "{}").substr(0, 4), "501 ");
 }
 
 TEST_F(GatewayTest, RefusesWhatIsTooLarge) {

@@ -136,7 +136,6 @@ TEST_F(KvService, ResultsThatAreErrorsKeepCodeAndText) {
 TEST_F(KvService, ErrorsOfRaftBecomeEtcdsSentences) {
   Start();
   const std::vector<std::tuple<raft::RaftError, grpc::StatusCode, std::string>> cases = {
-      {raft::RaftError::kNoLeader, grpc::StatusCode::UNAVAILABLE, "etcdserver: no leader"},
       {raft::RaftError::kTimeout, grpc::StatusCode::UNAVAILABLE, "etcdserver: request timed out"},
       {raft::RaftError::kOverloaded, grpc::StatusCode::UNKNOWN, "etcdserver: too many requests"},
       {raft::RaftError::kTooLarge, grpc::StatusCode::INVALID_ARGUMENT, "etcdserver: request is too large"},
@@ -151,6 +150,14 @@ TEST_F(KvService, ErrorsOfRaftBecomeEtcdsSentences) {
     ExpectStatus(Put("k", "v"), code, text);
     ExpectStatus(Get("k"), code, text);
   }
+}
+
+TEST_F(KvService, WithoutALeaderRequestsTimeOut) {
+  options_.leader_timeout = std::chrono::milliseconds(1);
+  Start();
+  group_.FailWith(raft::MakeRaftError(raft::RaftError::kNoLeader, "no leader"));
+  ExpectStatus(Put("k", "v"), grpc::StatusCode::UNAVAILABLE, "etcdserver: request timed out");
+  ExpectStatus(Get("k"), grpc::StatusCode::UNAVAILABLE, "etcdserver: request timed out");
 }
 
 TEST_F(KvService, CompactAnswersWithAHeader) {

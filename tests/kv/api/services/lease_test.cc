@@ -8,6 +8,7 @@
 
 #include "kv/api/services/lease_service.h"
 #include "raft/base/status.h"
+#include "tests/eventually.h"
 #include "tests/kv/api/api_on_database.h"
 
 namespace cairn::kv::api {
@@ -55,6 +56,22 @@ TEST_F(LeaseApi, GrantsWhatWasAskedFor) {
   EXPECT_EQ(response.header().revision(), 1);
   EXPECT_EQ(response.header().member_id(), 1U);
   EXPECT_EQ(Refused(0x1abc, 60), "9 etcdserver: lease already exists");
+}
+
+class LeaseLimit : public ApiOnDatabase {
+ protected:
+  LeaseLimit() : ApiOnDatabase({.listen = {}, .listen_probes = {}, .max_leases = 1}) {}
+};
+
+TEST_F(LeaseLimit, RefusesFurtherGrants) {
+  const auto stub = etcdserverpb::Lease::NewStub(channel_);
+  EXPECT_TRUE(Eventually([&] {
+    grpc::ClientContext context;
+    context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(30));
+    etcdserverpb::LeaseGrantResponse response;
+    return stub->LeaseGrant(&context, {}, &response).error_message() ==
+           "etcdserver: the limit of 1 leases is reached: revoke some";
+  }));
 }
 
 TEST_F(LeaseApi, ChoosesAPositiveIdIfItIsToldNone) {

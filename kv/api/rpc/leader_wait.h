@@ -1,0 +1,65 @@
+#pragma once
+
+#include <absl/synchronization/mutex.h>
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <utility>
+#include <vector>
+
+#include "raft/replica/group.h"
+
+namespace cairn::kv::api {
+
+// Holds requests that Raft has refused for lack of a leader, and submits them again when there is one
+// (docs/adr/0007-requests-wait-for-a-leader.md). They are in no log, so that is safe. Thread-safe.
+class LeaderWait {
+ public:
+  struct Limit {
+    std::chrono::steady_clock::time_point deadline;
+    bool wait = true;                         // False: the refusal is passed on, as `hasleader` asks.
+    const std::atomic<bool>* gone = nullptr;  // Set when the client has cancelled.
+  };
+  // OK: there is a leader. Otherwise the request's error.
+  using Resume = absl::AnyInvocable<void(absl::Status)>;
+  static constexpr std::size_t kMaxWaiting = 65536;
+
+  explicit LeaderWait(raft::Group& group) : group_(group) {}
+
+  static bool Applies(const absl::Status& status) {
+    return !status.ok() && raft::RaftErrorOf(status) == raft::RaftError::kNoLeader;
+  }
+
+  // Calls `attempt` with a callback until that gets another result than "no leader"; `done` gets it, once.
+  template <typename Result, typename Attempt>
+  void Retry(const Limit& limit, Attempt attempt, absl::AnyInvocable<void(Result)> done) {
+    attempt([this, limit, attempt, done = std::move(done)](Result result) mutable {
+      if (!limit.wait || !Applies(StatusIn(result))) return done(std::move(result));
+      Park(limit,
+           [this, limit, attempt = std::move(attempt), done = std::move(done)](absl::Status status) mutable {
+             status.ok() ? Retry(limit, std::move(attempt), std::move(done)) : done(std::move(status));
+           });
+    });
+  }
+  void Propose(const Limit& limit, Payload command, raft::ProposeDone done);
+  void ReadBarrier(const Limit& limit, raft::ReadDone done);
+
+  void Tick(std::chrono::steady_clock::time_point now);
+  void Stop();  // Fails what waits, and what would wait later.
+
+ private:
+  static const absl::Status& StatusIn(const absl::Status& status) { return status; }
+  template <typename Value>
+  static const absl::Status& StatusIn(const absl::StatusOr<Value>& result) {
+    return result.status();
+  }
+  void Park(const Limit& limit, Resume resume);
+
+  raft::Group& group_;
+  absl::Mutex mu_;
+  bool stopped_ ABSL_GUARDED_BY(mu_) = false;
+  std::vector<std::pair<Limit, Resume>> waiting_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace cairn::kv::api

@@ -1,0 +1,64 @@
+"""What stock clients see while a member has no leader, is a learner, or restarts."""
+
+import signal
+import unittest
+
+import suite
+from client import Writers
+from cluster import Cluster, Node, cairnd_from_environment, free_ports, wait_for
+from rpc import Rpc, outcome
+
+HAS_LEADER = [("hasleader", "true")]
+
+
+class Availability(unittest.TestCase):
+    def setUp(self):
+        self.cluster = self.enterContext(Cluster(cairnd_from_environment()))
+
+    def test_requests_wait_for_a_leader(self):
+        alone, *others = self.cluster.nodes
+        rpc = Rpc(alone.client)
+        lease = rpc.LeaseGrant(TTL=600).ID
+        for node in others:
+            node.signal(signal.SIGSTOP)
+        wait_for(lambda: alone.metric("etcd_server_has_leader") == 0, "the loss of the leader")
+        self.assertEqual(outcome(rpc.Put, key=b"refused", metadata=HAS_LEADER), "UNAVAILABLE etcdserver: no leader")
+        self.assertRegex(outcome(Rpc(alone.client, seconds=2).Put, key=b"abandoned"), "DEADLINE_EXCEEDED|request timed out")
+        calls = [rpc.stream(name).send(key=b"k") for name in ("Put", "Range", "RangeStream")]
+        calls += [rpc.stream("LeaseKeepAlive").send(ID=lease), rpc.stream("Lock").send(name=b"l", lease=lease)]
+        self.assertRegex(outcome(Rpc(alone.client, seconds=0.3).Range, key=b"k"), "DEADLINE_EXCEEDED|request timed out")
+        for node in others:
+            node.signal(signal.SIGCONT)
+        for call in calls:
+            self.addCleanup(call.close)
+            self.assertEqual(outcome(call.read), "OK")
+        self.assertEqual([rpc.Range(key=key).count for key in (b"k", b"refused", b"abandoned")], [1, 0, 0])
+
+    def test_a_learner_refuses_with_the_code_that_the_client_retries(self):
+        learner = self.cluster.new_node("learner")
+        rpc = Rpc(self.cluster.nodes[0].client)
+        wait_for(lambda: outcome(rpc.MemberAdd, peerURLs=[learner.peer_url], isLearner=True) == "OK", "the new member")
+        learner.join(f"{self.cluster.founders},learner={learner.peer_url}")
+        for version in ("3.4", "3.5", "3.6", "3.10", ""):
+            rpc = Rpc(learner.client, [("client-api-version", version)])
+            code = "UNAVAILABLE" if version in ("3.4", "3.5") else "FAILED_PRECONDITION"
+            for call in (rpc.Range, rpc.Put, rpc.RangeStream):
+                self.assertEqual(outcome(call, key=b"k"), code + " etcdserver: rpc not supported for learner")
+
+    def test_rolling_restarts_fail_no_write_of_a_go_client(self):
+        proxy = Node(self.cluster, "proxy", *free_ports(2))
+        proxy.run(["etcd", "grpc-proxy", "start", "--endpoints", self.cluster.endpoints, "--listen-addr", proxy.client,
+                   "--data-dir", str(proxy.data)])
+        self.addCleanup(proxy.kill)
+        with Writers([proxy] * 32, b"w/", wait_for_ready=True) as writers:
+            for node in self.cluster.nodes * 2:
+                wait_for(lambda: node.metric("etcd_mvcc_put_total") > 50, f"the client to use {node.name}")
+                node.signal(signal.SIGTERM)
+                self.assertEqual(node.wait(), 0)
+                node.start()
+                self.cluster.wait_ready()
+        self.assertEqual(writers.errors, {})
+
+
+if __name__ == "__main__":
+    suite.main()
