@@ -30,11 +30,9 @@ NOT_YET = {
 DIFFERENCES = {
     # Two members can be brought in at once; etcd 3.6 has a flag for that.
     "several learners": {"etcd": False, "cairn": True},
-    # cairn knows that there is no leader, and says so when an election would be over; etcd waits for 7 s, and says that it did.
-    "read without a majority": {"etcd": ("UNAVAILABLE", "etcdserver: request timed out"),
-                                "cairn": ("UNAVAILABLE", "etcdserver: no leader")},
-    # 3.6 says the same of a write; 3.4 lets its own deadline through.
-    "write without a majority": {"etcd": ("UNKNOWN", "context deadline exceeded"), "cairn": ("UNAVAILABLE", "etcdserver: no leader")},
+    # 3.4 lets its own deadline through.
+    "write without a majority": {"etcd": ("UNKNOWN", "context deadline exceeded"),
+                                 "cairn": ("UNAVAILABLE", "etcdserver: request timed out")},
     # In etcd the key stays until its lease ends.
     "a cancelled Lock keeps its key under auth": {"etcd": True, "cairn": False},
     # The gateway of 3.6 has a newer table from gRPC's codes to HTTP's.

@@ -111,8 +111,9 @@ def _(t):
             node.kill()
     # Whoever asks before it is noticed is answered when the fate of the request is known, which is another matter.
     wait_for(lambda: left.metric("etcd_server_has_leader") == 0, "the member that is left to miss its leader")
-    for what, refused in (("write", refusal(client.put, "a", "2")), ("read", refusal(client.get, "a"))):
-        equal((refused[0].name, refused[1]), t.difference(f"{what} without a majority"))
+    code, text = refusal(client.put, "a", "2")
+    equal((code.name, text), t.difference("write without a majority"))
+    equal(refusal(client.get, "a"), (Code.UNAVAILABLE, "etcdserver: request timed out"))
     equal(client.get("a", serializable=True)[0], b"1")
 
 
