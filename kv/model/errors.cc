@@ -76,7 +76,7 @@ absl::Status SessionNotFound() {
 }
 absl::Status SequenceIsOver() {
   return absl::OutOfRangeError(
-      "cairn: the answer to this sequence number is forgotten, since the client had no more use for it");
+      "cairn: the response to this sequence number was acknowledged by the client and is no longer cached");
 }
 absl::Status SequenceIsEarly() {
   return absl::FailedPreconditionError(
@@ -84,7 +84,7 @@ absl::Status SequenceIsEarly() {
 }
 absl::Status SessionFull() {
   return absl::ResourceExhaustedError(
-      "cairn: too many answers are remembered for the session: say which of them have arrived");
+      "cairn: the session has too many cached responses: acknowledge them with cairn-answered");
 }
 absl::Status SessionExists() { return absl::AlreadyExistsError("cairn: there is such a session already"); }
 absl::Status TooManySessions() { return absl::ResourceExhaustedError("cairn: too many sessions are open"); }

@@ -104,10 +104,10 @@ absl::StatusOr<std::vector<NumberedAnswer>> DecodeAnswers(std::string_view value
     } else if (is_session && !answers.empty()) {
       answers.back().session = SessionId{static_cast<std::int64_t>(reader.varint())};
     } else {
-      return DamagedSession("a row of answers", value);
+      return DamagedSession("a row of cached responses", value);
     }
   }
-  if (!reader.ok() || answers.empty()) return DamagedSession("a row of answers", value);
+  if (!reader.ok() || answers.empty()) return DamagedSession("a row of cached responses", value);
   return answers;
 }
 
@@ -129,7 +129,7 @@ absl::StatusOr<RememberedAnswer> DecodeAnswer(std::string_view value) {
   while (reader.Next()) {
     const bool is_bytes = reader.field() == 4 || reader.field() == 5;
     if (reader.type() != (is_bytes ? wire::Type::kBytes : wire::Type::kVarint)) {
-      return DamagedSession("a remembered answer", value);
+      return DamagedSession("a cached response", value);
     }
     if (reader.field() == 1) answer.answered = reader.varint();
     if (reader.field() == 2) answer.revision = Revision{static_cast<std::int64_t>(reader.varint())};
@@ -137,14 +137,14 @@ absl::StatusOr<RememberedAnswer> DecodeAnswer(std::string_view value) {
     if (reader.field() == 4) message = reader.bytes();
     if (reader.field() == 5) answer.body = std::string(reader.bytes());
   }
-  if (!reader.ok() || answer.revision < kFirstRevision) return DamagedSession("a remembered answer", value);
+  if (!reader.ok() || answer.revision < kFirstRevision) return DamagedSession("a cached response", value);
   answer.status = absl::Status(code, std::string(message));
   return answer;
 }
 
 absl::StatusOr<AnswersPlace> DecodeAnswersRow(std::string_view row) {
   if (row.size() != 1 + 2 * kNumberBytes || row.front() != kAnswers) {
-    return DamagedSession("the key of a row of answers", row);
+    return DamagedSession("the key of a row of cached responses", row);
   }
   return AnswersPlace{.session = SessionId{static_cast<std::int64_t>(NumberAt(row, 1))},
                       .number = NumberAt(row, 1 + kNumberBytes)};

@@ -62,7 +62,8 @@ absl::Status StoredAnswers::LoadJournal(OrderedKv& kv) {
   for (rows->Seek(schema::JournalRows().lower); rows->Valid(); rows->Next()) {
     CAIRN_PROBE("store_answers_from_the_journal");
     if (rows->key() != schema::JournalRow(journal_rows_)) {
-      return absl::DataLossError(fmt::format("store: the journal of answers lacks row {}", journal_rows_));
+      return absl::DataLossError(
+          fmt::format("store: the journal of cached responses lacks row {}", journal_rows_));
     }
     CAIRN_ASSIGN_OR_RETURN(const std::vector<schema::NumberedAnswer> answers,
                            schema::DecodeAnswers(rows->value()));
@@ -80,7 +81,7 @@ absl::Status StoredAnswers::LoadAnswer(SessionId id, const schema::NumberedAnswe
   const Session* session = sessions_.Find(id);
   if (session == nullptr) {
     return absl::DataLossError(
-        fmt::format("store: answer {} of session {} is left over", stored.sequence, id));
+        fmt::format("store: cached response {} of session {} is left over", stored.sequence, id));
   }
   CAIRN_ASSIGN_OR_RETURN(const schema::RememberedAnswer answer, schema::DecodeAnswer(stored.answer));
   sessions_.Forget(id, std::max(session->answered, answer.answered));

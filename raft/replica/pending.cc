@@ -290,7 +290,7 @@ void PendingProposals::GiveUpStuckFront() {
       const std::size_t place = slots_.front().lane == Lane::kUrgent ? 0 : urgent_queued();
       RefuseQueued(place, place + 1, RaftError::kOverloaded, "no leader takes it, and many wait behind it");
     } else {
-      Fail(slots_.front(), RaftError::kUnknown, "nothing was heard of it while many others were answered");
+      Fail(slots_.front(), RaftError::kUnknown, "it got no response while many later proposals did");
       DropFreeFront();
     }
   }

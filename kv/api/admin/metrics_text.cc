@@ -219,7 +219,7 @@ void AddOperations(const Backend& backend, MetricFamilies& out) {
       {{"Put", "put"}, {"DeleteRange", "delete"}, {"Range", "range"}, {"Txn", "txn"}});
   for (const Operation& each : kOperations) {
     const std::uint64_t count = Succeeded(backend, each.method);
-    const std::string help = fmt::format("{} answered by this member.", each.method);
+    const std::string help = fmt::format("{} served by this member.", each.method);
     out.Counter(fmt::format("etcd_mvcc_{}_total", each.name), help, count);
     out.Counter(fmt::format("etcd_debugging_mvcc_{}_total", each.name), help, count);
   }

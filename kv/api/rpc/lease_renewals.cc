@@ -98,7 +98,7 @@ void LeaseRenewals::Settled(Batch batch, int attempt,
     if (renewed) {
       std::move(batch[i].done)(renewed->ttls(static_cast<int>(i)));
     } else {
-      std::move(batch[i].done)(absl::InternalError("the answer to renewals cannot be decoded"));
+      std::move(batch[i].done)(absl::InternalError("the response to renewals cannot be decoded"));
     }
   }
 }

@@ -51,7 +51,7 @@ class StatusAndMembers final : public PeerServices {
 
  private:
   static void RefuseUnknown(raft::UnaryRequest& request) {
-    request.answer({grpc::StatusCode::UNIMPLEMENTED, "not answered on the peer port"}, {});
+    request.answer({grpc::StatusCode::UNIMPLEMENTED, "not served on the peer port"}, {});
   }
 
   bool Denied(raft::UnaryRequest& request, const api::Caller& caller) {

@@ -40,9 +40,7 @@ void TakeFirst(RangeRequest& range, std::string_view name, RangeRequest::SortOrd
 }
 
 // Bytes that this process has made; still, what is not there must not be looked at.
-absl::Status Unexpected() {
-  return absl::DataLossError("an answer of this member is not one to its own request");
-}
+absl::Status Unexpected() { return absl::DataLossError("an internal response does not match its request"); }
 
 absl::StatusOr<const etcdserverpb::RangeResponse*> RangeAt(const TxnResponse& response, int index) {
   if (index >= response.responses_size() || !response.responses(index).has_response_range()) {

@@ -45,7 +45,7 @@ ScratchFile::~ScratchFile() { ::close(descriptor_); }
 absl::Status ScratchFile::CheckRoomFor(std::size_t bytes) const {
   if (path_.empty()) return absl::OkStatus();
   struct statvfs disk{};
-  if (::fstatvfs(descriptor_, &disk) != 0) return ScratchFailed("measure the room for", path_);
+  if (::fstatvfs(descriptor_, &disk) != 0) return ScratchFailed("measure the free space for", path_);
   const std::uint64_t free = disk.f_bavail * disk.f_frsize;
   if (free >= reserve_ + bytes) return absl::OkStatus();
   return absl::ResourceExhaustedError(fmt::format(

@@ -103,7 +103,7 @@ absl::Status IncomingFiles::CheckRoom(std::uint64_t reserve_bytes) const {
   if (fits && reserve_bytes <= free - missing) return absl::OkStatus();
   return absl::FailedPreconditionError(fmt::format(
       "a snapshot of {} files and {} bytes in reserve do not fit into the {} bytes that are left at "
-      "{}: make room there",
+      "{}: free disk space there",
       manifest_.files.size(), reserve_bytes, free, home_.directory()));
 }
 

@@ -63,7 +63,7 @@ TEST_F(SessionCalls, AreAnsweredAgainAndNotMadeAgain) {
   EXPECT_EQ(Range("k", "").kvs(0).value(), "another's");
   ExpectStatus(
       PutWith(Place(1), "one"), grpc::StatusCode::OUT_OF_RANGE,
-      "cairn: the answer to this sequence number is forgotten, since the client had no more use for it");
+      "cairn: the response to this sequence number was acknowledged by the client and is no longer cached");
 }
 
 TEST_F(SessionCalls, MayComeInAnyOrderIfTheClientSaysWhatHasArrived) {
