@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <grpc/support/log.h>
 #include <sys/resource.h>
+#include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -19,8 +20,11 @@
 #include "cmd/cairnd/test_clock.h"
 #include "kv/config/flags.h"
 #include "kv/config/settings.h"
+#include "kv/datadir/data_directory.h"
+#include "kv/node/limited_warning.h"
 #include "kv/node/log.h"
 #include "kv/node/node.h"
+#include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {
@@ -67,20 +71,35 @@ void SwitchOffDeadlockDetection() {
 #endif
 }
 
-// gRPC's own words go where ours go, for whoever looks closer: what matters of them we say ourselves.
 void TakeGrpcLog() {
   gpr_set_log_verbosity(GPR_LOG_SEVERITY_ERROR);
-  gpr_set_log_function(+[](gpr_log_func_args* line) { LogDebug("gRPC says", {{"text", line->message}}); });
+  gpr_set_log_function(+[](gpr_log_func_args* line) {
+    static auto* const warning = new LimitedWarning("gRPC error");  // gRPC's threads outlive main().
+    warning->Log(line->message);
+  });
 }
 
-int Run(const Settings& settings, const std::vector<std::string>& notices) {
+// Does nothing without NOTIFY_SOCKET.
+void NotifySystemd(const char* state) {
+  const int result = sd_notify(0, state);
+  if (result < 0) LogWarning("cannot notify systemd", {{"state", state}, {"cause", ErrnoText(-result)}});
+}
+
+void OnHangup(const LogSettings& settings) {
+  const absl::Status reopened = ReopenLog(settings);
+  if (reopened.ok()) return LogInfo("SIGHUP: reopened the log outputs; settings are read only at start");
+  LogWarning("SIGHUP: cannot reopen the log outputs", {{"cause", std::string(MessageOf(reopened))}});
+}
+
+int Run(const Settings& settings, const FlagValues& flags) {
   absl::StatusOr<std::unique_ptr<StopSignal>> stop = StopSignal::Create();
   if (!stop.ok()) return Usage(stop.status());
   if (const absl::Status log = SetUpLog(settings.log); !log.ok()) return Usage(log);
   TakeGrpcLog();
   LogInfo("cairnd starts",
           {{"version", CAIRN_VERSION}, {"commit", CAIRN_COMMIT}, {"pid", fmt::to_string(getpid())}});
-  for (const std::string& notice : notices) LogWarning(notice);
+  for (const std::string& notice : flags.notices()) LogInfo(notice);
+  for (const std::string& warning : flags.warnings()) LogWarning(warning);
   for (const std::string& warning : settings.warnings) LogWarning(warning);
 
   std::atomic<bool> failed{false};
@@ -103,9 +122,15 @@ int Run(const Settings& settings, const std::vector<std::string>& notices) {
   // Cluster time is carried on by steps while there are leases, and may not wait for an election timeout.
   const std::chrono::milliseconds step_time = std::min(kStep, settings.election_timeout / 4);
   bool removed = false;
+  bool ready = false;
   while (!(*stop)->Wait(step_time)) {
     TrimHeap();
+    if ((*stop)->TakeHangup()) OnHangup(settings.log);
     const absl::Status step = (*node)->Step(clock->Now());
+    if (step.ok() && !ready && (*node)->IsReady()) {
+      ready = true;
+      NotifySystemd("READY=1");
+    }
     if (step.ok()) continue;
     removed = TellsOfRemoval(step);
     failed = !removed;
@@ -115,6 +140,7 @@ int Run(const Settings& settings, const std::vector<std::string>& notices) {
   }
   (*stop)->ExitOnNext();
   LogInfo("stopping");
+  NotifySystemd("STOPPING=1");
   const absl::Status closed = (*node)->Stop(failed ? std::chrono::milliseconds(0) : kStopPatience);
   if (!closed.ok()) {
     LogError("the store could not be flushed; the log still has what it lacks",
@@ -137,11 +163,14 @@ int Main(const std::vector<std::string>& arguments) {
     fmt::print("cairnd {} (commit {})\n", CAIRN_VERSION, CAIRN_COMMIT);
     return kExitOk;
   }
-  const absl::StatusOr<Settings> settings = MakeSettings(*flags);
-  if (!settings.ok()) return Usage(settings.status());
+  const absl::StatusOr<Settings> settings = MakeSettings(*flags, &DataDirectory::HoldsMember);
+  if (!settings.ok()) {
+    for (const std::string& warning : flags->warnings()) fmt::print(stderr, "cairnd: {}\n", warning);
+    return Usage(settings.status());
+  }
   SwitchOffDeadlockDetection();
   RaiseFileLimit();
-  return Run(*settings, flags->notices());
+  return Run(*settings, *flags);
 }
 
 }  // namespace

@@ -23,6 +23,8 @@ constexpr int kStopping = -2;
 std::atomic<int> catching{kNothingBegan};
 static_assert(std::atomic<int>::is_always_lock_free, "a handler may use nothing else");
 
+std::atomic<bool> hangup{false};
+
 // A handler, and no blocked signals: those would be inherited by every thread made before CatchNext(), and
 // could end nothing while the main thread waits for a disk.
 void OnSignal(int /*signal*/) {
@@ -54,6 +56,8 @@ absl::StatusOr<std::unique_ptr<StopSignal>> StopSignal::Create() {
   catching.store(kNothingBegan);
   sigaction(SIGTERM, &action, nullptr);
   sigaction(SIGINT, &action, nullptr);
+  action.sa_handler = [](int /*signal*/) { hangup.store(true); };
+  sigaction(SIGHUP, &action, nullptr);
   return std::unique_ptr<StopSignal>(new StopSignal(raised));
 }
 
@@ -71,6 +75,8 @@ bool StopSignal::Wait(std::chrono::milliseconds timeout) {
   if (ready < 0) ready = poll(&descriptor, 1, 0);
   return ready > 0;
 }
+
+bool StopSignal::TakeHangup() { return hangup.exchange(false); }
 
 void StopSignal::Raise() {
   const std::uint64_t one = 1;

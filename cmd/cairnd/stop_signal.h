@@ -24,6 +24,9 @@ class StopSignal {
   // True when a caught signal came or Raise() was called; false after `timeout`.
   bool Wait(std::chrono::milliseconds timeout);
 
+  // Whether SIGHUP, which never ends the process, came since the last call.
+  bool TakeHangup();
+
   // As if a signal had come; any thread, does not block.
   void Raise();
 

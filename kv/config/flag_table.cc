@@ -10,6 +10,9 @@ constexpr std::string_view kNoDiscovery = "members are named by --initial-cluste
 using enum FlagKind;
 
 constexpr auto kTable = std::to_array<FlagSpec>({
+    {"config-file", kText, "FILE", "none",
+     "etcd's YAML file; all other flags and variables are then ignored"},
+
     // This member.
     {"name", kText, "NAME", "default", "name of this member, unique in its cluster"},
     {"data-dir", kText, "DIR", "NAME.cairn", "directory of the store, the Raft log and the member identity"},
@@ -75,6 +78,8 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"initial-cluster-state", kText, "new|existing", "new",
      "'existing': the cluster runs already, and this member was added to it"},
     {"initial-cluster-token", kText, "TOKEN", "etcd-cluster", "tells clusters with equal addresses apart"},
+    {"force-new-cluster", kSwitch, "", "",
+     "after quorum is lost for good: keep the data and remove all other members"},
 
     // Raft.
     {"heartbeat-interval", kNumber, "MS", "50", "leader heartbeat interval"},
@@ -92,7 +97,7 @@ constexpr auto kTable = std::to_array<FlagSpec>({
      "history that is kept, at least; 0: all of it"},
 
     // Limits.
-    {"max-request-bytes", kNumber, "BYTES", "1572864", "largest request"},
+    {"max-request-bytes", kNumber, "BYTES", "1572864", "largest request, 100 MiB at most"},
     {"max-txn-ops", kNumber, "N", "128", "operations in one list of a transaction"},
     {"max-learners", kNumber, "N", "any number",
      "maximum number of learners, apart from those promoted automatically"},
@@ -110,21 +115,20 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"log-level", kText, "LEVEL", "info", "debug, info, warn, error, panic or fatal"},
     {"log-format", kText, "text|json", "text", "format of log lines"},
     {"logger", kText, "zap", "", "etcd's choice of logger; text and json mean --log-format"},
-    {"log-outputs", kText, "WHERE,...", "stderr", "default, stderr, stdout, or paths of files"},
+    {"log-outputs", kText, "WHERE,...", "stderr",
+     "default, stderr, stdout, systemd/journal, or paths of files"},
+    {"enable-log-rotation", kSwitch, "", "", "rotate log files by size"},
+    {"log-rotation-config-json", kText, "JSON", "100 MiB, 1000 files", "maxsize in MiB, and maxbackups"},
     {"log-output", kOlderName, "", "", "log-outputs"},
 
     {"help", kSwitch, "", "", "print this and exit"},
     {"version", kSwitch, "", "", "print version and commit, and exit"},
 
-    // Refused: ignoring them would expose or lose something.
+    // Refused at a first start: without them, each member would found its own cluster.
     {"discovery", kRefused, "", "", kNoDiscovery},
     {"discovery-srv", kRefused, "", "", kNoDiscovery},
-    {"discovery-srv-name", kRefused, "", "", kNoDiscovery},
     {"discovery-token", kRefused, "", "", kNoDiscovery},
     {"discovery-endpoints", kRefused, "", "", kNoDiscovery},
-    {"config-file", kRefused, "", "", "there is no configuration file; give flags or environment variables"},
-    {"force-new-cluster", kRefusedSwitch, "", "",
-     "making one member's state the cluster's by force is not supported"},
 
     // Accepted, without effect.
     {"backend-batch-interval", kIgnored, "", "", ""},
@@ -150,6 +154,7 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"discovery-user", kIgnored, "", "", ""},
     {"discovery-password", kIgnored, "", "", ""},
     {"discovery-request-timeout", kIgnored, "", "", ""},
+    {"discovery-srv-name", kIgnored, "", "", ""},
     {"discovery-proxy", kIgnored, "", "", ""},
     {"distributed-tracing-address", kIgnored, "", "", ""},
     {"distributed-tracing-instance-id", kIgnored, "", "", ""},
@@ -157,7 +162,6 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"distributed-tracing-service-name", kIgnored, "", "", ""},
     {"downgrade-check-time", kIgnored, "", "", ""},
     {"enable-distributed-tracing", kIgnoredSwitch, "", "", ""},
-    {"enable-log-rotation", kIgnoredSwitch, "", "", ""},
     {"enable-pprof", kIgnoredSwitch, "", "", ""},
     {"enable-v2", kIgnoredSwitch, "", "", ""},
     {"experimental-backend-bbolt-freelist-type", kIgnored, "", "", ""},
@@ -191,7 +195,6 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"grpc-keepalive-timeout", kIgnored, "", "", ""},
     {"initial-election-tick-advance", kIgnoredSwitch, "", "", ""},
     {"log-package-levels", kIgnored, "", "", ""},
-    {"log-rotation-config-json", kIgnored, "", "", ""},
     {"max-concurrent-streams", kIgnored, "", "", ""},
     {"max-snapshots", kIgnored, "", "", ""},
     {"max-wals", kIgnored, "", "", ""},

@@ -9,6 +9,7 @@
 #include <iterator>
 #include <limits>
 
+#include "kv/config/config_file.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
@@ -31,13 +32,6 @@ std::size_t EditDistance(std::string_view a, std::string_view b) {
   return row[b.size()];
 }
 
-const FlagSpec* Find(std::string_view name) {
-  const auto table = FlagTable();
-  const auto found =
-      std::find_if(table.begin(), table.end(), [&](const FlagSpec& flag) { return flag.name == name; });
-  return found == table.end() ? nullptr : &*found;
-}
-
 std::optional<bool> ParseSwitch(std::string_view text) {
   for (const std::string_view yes : {"1", "t", "T", "true", "TRUE", "True"}) {
     if (text == yes) return true;
@@ -50,12 +44,27 @@ std::optional<bool> ParseSwitch(std::string_view text) {
 
 }  // namespace
 
+const FlagSpec* FindFlag(std::string_view name) {
+  const auto table = FlagTable();
+  const auto found =
+      std::find_if(table.begin(), table.end(), [&](const FlagSpec& flag) { return flag.name == name; });
+  return found == table.end() ? nullptr : &*found;
+}
+
 std::optional<std::int64_t> ParseNumber(std::string_view text) {
-  std::int64_t number = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stopped, error] = std::from_chars(text.data(), end, number);
+  const bool negative = text.starts_with('-');
+  if (negative || text.starts_with('+')) text.remove_prefix(1);
+  const bool hex = text.starts_with("0x") || text.starts_with("0X");
+  std::string digits(text.substr(hex ? 2 : 0));
+  std::erase(digits, '_');
+  std::uint64_t magnitude = 0;
+  const char* const end = digits.data() + digits.size();
+  const auto [stopped, error] = std::from_chars(digits.data(), end, magnitude, hex ? 16 : 10);
   if (error != std::errc() || stopped != end) return std::nullopt;
-  return number;
+  // etcd's unsigned flags are given their maximum to mean "no limit".
+  const auto number =
+      static_cast<std::int64_t>(std::min<std::uint64_t>(magnitude, std::numeric_limits<std::int64_t>::max()));
+  return negative ? -number : number;
 }
 
 std::optional<std::int64_t> ParseMilliseconds(std::string_view text) {
@@ -64,8 +73,8 @@ std::optional<std::int64_t> ParseMilliseconds(std::string_view text) {
     double milliseconds;
   };
   // Longer names first: "ms" begins like "m".
-  constexpr auto kUnits =
-      std::to_array<Unit>({{"ns", 1e-6}, {"us", 1e-3}, {"ms", 1}, {"s", 1e3}, {"m", 6e4}, {"h", 3.6e6}});
+  constexpr auto kUnits = std::to_array<Unit>(
+      {{"ns", 1e-6}, {"us", 1e-3}, {"µs", 1e-3}, {"ms", 1}, {"s", 1e3}, {"m", 6e4}, {"h", 3.6e6}});
   if (text == "0") return 0;
   if (text.empty()) return std::nullopt;
   double total = 0;
@@ -120,7 +129,6 @@ std::string HelpText() {
         ignored += fmt::format("{}--{}", ignored.empty() ? "" : " ", flag.name);
         break;
       case FlagKind::kRefused:
-      case FlagKind::kRefusedSwitch:
         break;
       case FlagKind::kOlderName:
         text += fmt::format("  {:<50} older name of --{}\n", fmt::format("--{}", flag.name), flag.help);
@@ -161,6 +169,7 @@ class FlagParser {
   absl::Status TakeArguments(std::span<const std::string> arguments) {
     for (std::size_t i = 0; i < arguments.size(); ++i) {
       const std::string& argument = arguments[i];
+      if (argument == "--" && i + 1 == arguments.size()) break;
       if (argument.size() < 2 || argument[0] != '-') {
         return absl::InvalidArgumentError(fmt::format("'{}' is not a flag; see cairnd --help", argument));
       }
@@ -168,7 +177,7 @@ class FlagParser {
       rest.remove_prefix(rest.starts_with("--") ? 2 : 1);
       const std::size_t equals = rest.find('=');
       const std::string_view name = rest.substr(0, equals);
-      const FlagSpec* const flag = Find(name == "h" ? "help" : name);
+      const FlagSpec* const flag = FindFlag(name == "h" ? "help" : name);
       if (flag == nullptr) {
         return absl::InvalidArgumentError(fmt::format(
             "there is no flag --{}; did you mean --{}? See cairnd --help", name, NearestFlag(name)));
@@ -197,7 +206,7 @@ class FlagParser {
       });
       // Not refused: such variables belong to etcdctl, to test scripts, to later versions.
       if (flag == table.end()) {
-        result_.notices_.push_back(fmt::format("the environment variable {} belongs to no flag", variable));
+        result_.warnings_.push_back(fmt::format("the environment variable {} belongs to no flag", variable));
       } else if (result_.Has(flag->name)) {
         result_.notices_.push_back(
             fmt::format("the environment variable {} yields to --{}", variable, flag->name));
@@ -214,7 +223,7 @@ class FlagParser {
       if (flag.kind != FlagKind::kOlderName) continue;
       auto given = result_.values_.extract(std::string(flag.name));
       if (given.empty()) continue;
-      const FlagSpec* const meant = Find(flag.help);
+      const FlagSpec* const meant = FindFlag(flag.help);
       CAIRN_ASSERT(meant != nullptr, "--{} stands for no flag", flag.name);
       if (result_.Has(meant->name)) {
         result_.notices_.push_back(fmt::format("--{} yields to --{}", flag.name, meant->name));
@@ -225,7 +234,48 @@ class FlagParser {
     return absl::OkStatus();
   }
 
-  FlagValues Finish() && { return std::move(result_); }
+  // Empty if there is none to read.
+  [[nodiscard]] std::string ConfigFilePath(Environment environment) const {
+    if (result_.Switch("help") || result_.Switch("version")) return "";
+    std::string path = result_.Text("config-file", "");
+    for (const auto& [variable, value] : environment) {
+      if (path.empty() && variable == "ETCD_CONFIG_FILE") path = value;
+    }
+    return path;
+  }
+
+  // As in etcd, the file is the only source.
+  absl::Status ReplaceWithFile(const std::string& path, Environment environment) {
+    CAIRN_ASSIGN_OR_RETURN(ConfigFile file, ReadConfigFile(path));
+    std::vector<std::string> ignored;
+    for (const auto& [name, value] : result_.values_) {
+      if (name != "config-file") ignored.push_back("--" + name);
+    }
+    for (const auto& [variable, value] : environment) {
+      if (variable.starts_with(kEnvironmentPrefix) && variable != "ETCD_CONFIG_FILE" && !value.empty())
+        ignored.push_back(variable);
+    }
+    result_ = {};
+    for (const std::string& warning : file.warnings)
+      result_.warnings_.push_back(fmt::format("{}: {}", path, warning));
+    if (!ignored.empty()) {
+      result_.warnings_.push_back(
+          fmt::format("all settings come from {}; ignoring {}", path, fmt::join(ignored, ", ")));
+    }
+    for (auto& [name, setting] : file.settings) {
+      CAIRN_RETURN_IF_ERROR(
+          Take(*FindFlag(name), std::move(setting.value), fmt::format("{} (line {})", name, setting.line)));
+    }
+    return absl::OkStatus();
+  }
+
+  FlagValues Finish() && {
+    // An empty token is a token: member IDs are derived from it.
+    std::erase_if(result_.values_, [](const auto& flag) {
+      return flag.second.empty() && flag.first != "initial-cluster-token";
+    });
+    return std::move(result_);
+  }
 
  private:
   absl::Status Take(const FlagSpec& flag, std::string value, std::string_view given_as) {
@@ -249,11 +299,6 @@ class FlagParser {
         }
         break;
       case FlagKind::kRefused:
-      case FlagKind::kRefusedSwitch: {
-        const bool off = flag.is_switch() ? !*ParseSwitch(value) : value.empty();
-        if (!off) return absl::InvalidArgumentError(fmt::format("{} is refused: {}", given_as, flag.help));
-        break;
-      }
       case FlagKind::kText:
       case FlagKind::kSwitch:
       case FlagKind::kOlderName:  // Checked as what it stands for, in ReplaceOlderNames().
@@ -270,7 +315,11 @@ absl::StatusOr<FlagValues> ParseFlags(std::span<const std::string> arguments, En
   FlagParser parser;
   CAIRN_RETURN_IF_ERROR(parser.TakeArguments(arguments));
   CAIRN_RETURN_IF_ERROR(parser.ReplaceOlderNames());
-  CAIRN_RETURN_IF_ERROR(parser.TakeEnvironment(environment));
+  if (const std::string path = parser.ConfigFilePath(environment); path.empty()) {
+    CAIRN_RETURN_IF_ERROR(parser.TakeEnvironment(environment));
+  } else {
+    CAIRN_RETURN_IF_ERROR(Annotate(parser.ReplaceWithFile(path, environment), "--config-file " + path));
+  }
   CAIRN_RETURN_IF_ERROR(parser.ReplaceOlderNames());
   return std::move(parser).Finish();
 }

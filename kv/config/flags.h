@@ -15,15 +15,14 @@ namespace cairn::node {
 
 enum class FlagKind : std::uint8_t {
   kText,
-  kNumber,         // A decimal integer, negative ones included.
+  kNumber,         // An integer, negative ones included.
   kDuration,       // As Go writes it: 10m, 1.5s, 300ms.
   kSwitch,         // Needs no value; --flag=false turns it off.
   kIgnored,        // Of etcd, with a value, means nothing here; named once in the log.
   kIgnoredSwitch,  // Of etcd, without a value, means nothing here.
   kRetired,        // Ignored by etcd as well, whatever its value; may stand without one.
   kOlderName,      // Of etcd, means what the flag named by `help` means, and yields to it.
-  kRefused,        // Of etcd, and ignoring it would be dangerous; refused unless its value is empty.
-  kRefusedSwitch,  // The same; refused unless it is off.
+  kRefused,        // Of etcd, and dangerous to ignore at a first start; a member with data ignores it.
 };
 
 // One flag. Its environment variable is ETCD_ and the name in capitals with underscores.
@@ -36,7 +35,7 @@ struct FlagSpec {
 
   // Its value, if it has one, is true or false.
   [[nodiscard]] bool is_switch() const {
-    return kind == FlagKind::kSwitch || kind == FlagKind::kIgnoredSwitch || kind == FlagKind::kRefusedSwitch;
+    return kind == FlagKind::kSwitch || kind == FlagKind::kIgnoredSwitch;
   }
   // Does not take the next word of the command line.
   [[nodiscard]] bool stands_alone() const { return is_switch() || kind == FlagKind::kRetired; }
@@ -44,6 +43,9 @@ struct FlagSpec {
 
 // Every flag there is, ours first, then those of etcd 3.4 to 3.6 that mean nothing here (flag_table.cc).
 std::span<const FlagSpec> FlagTable();
+
+// Null if there is none of that name.
+const FlagSpec* FindFlag(std::string_view name);
 
 std::optional<std::int64_t> ParseNumber(std::string_view text);
 // Go's durations: numbers with units, one after the other; a lone 0 needs none.
@@ -70,17 +72,21 @@ class FlagValues {
 
   // Sentences for the log: what was ignored, and why.
   [[nodiscard]] const std::vector<std::string>& notices() const { return notices_; }
+  // The same for what is probably a mistake.
+  [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:
   friend class FlagParser;
   std::map<std::string, std::string, std::less<>> values_;
   std::vector<std::string> notices_;
+  std::vector<std::string> warnings_;
 };
 
 using Environment = std::span<const std::pair<std::string, std::string>>;
 
 // Parses a command line (without the program's name) and the environment; the command line wins. Takes
-// --flag value, --flag=value, and one dash instead of two, as etcd does; an empty variable counts as absent.
+// --flag value, --flag=value, and one dash instead of two, as etcd does; an empty value counts as absent.
+// A --config-file is read, and replaces both.
 // InvalidArgument with a sentence that says what to do.
 absl::StatusOr<FlagValues> ParseFlags(std::span<const std::string> arguments, Environment environment);
 

@@ -4,12 +4,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <optional>
 #include <string_view>
 #include <utility>
 
 #include "kv/config/auth_settings.h"
+#include "kv/config/log_settings.h"
 #include "kv/config/tls_settings.h"
 #include "raft/base/status.h"
 
@@ -20,6 +20,9 @@ using std::chrono::milliseconds;
 
 // The core counts in ticks of 10 ms.
 constexpr std::int64_t kTickMs = 10;
+constexpr std::int64_t kLongestElectionMs = 50000;
+
+constexpr std::string_view kAdvertisePeer = "initial-advertise-peer-urls";
 
 template <typename... Arguments>
 absl::Status Wrong(fmt::format_string<Arguments...> format, Arguments&&... arguments) {
@@ -33,23 +36,20 @@ absl::StatusOr<std::vector<Url>> UrlsOf(const FlagValues& flags, std::string_vie
   return urls;
 }
 
-// What others are told to use: what was given, or the addresses listened on if others can use those.
+// What others are told to use: what was given, or else the addresses listened on.
 absl::StatusOr<std::vector<std::string>> AdvertisedUrls(const FlagValues& flags, std::string_view flag,
-                                                        std::string_view listen_flag,
-                                                        const std::vector<Url>& listen) {
+                                                        std::vector<Url> urls,
+                                                        std::vector<std::string>& warnings) {
   if (flags.Has(flag)) {
-    CAIRN_ASSIGN_OR_RETURN(const std::vector<Url> urls, UrlsOf(flags, flag, ""));
-    for (const Url& url : urls) {
-      if (url.IsWildcard()) return Wrong("--{}: nobody can reach {}; name this host", flag, url.text);
-    }
-    return TextsOf(urls);
+    CAIRN_ASSIGN_OR_RETURN(urls, UrlsOf(flags, flag, ""));
   }
-  for (const Url& url : listen) {
-    if (url.IsWildcard() || url.port == 0) {
-      return Wrong("--{} is needed, because others cannot use {} of --{}", flag, url.text, listen_flag);
-    }
+  for (Url& url : urls) {
+    if (!url.IsWildcard() && (url.port != 0 || !url.path.empty())) continue;
+    if (!flags.Has(flag)) url.text = fmt::format("{}://localhost:{}", url.tls ? "https" : "http", url.port);
+    warnings.push_back(fmt::format("advertising {}, which other hosts cannot reach; name this host in --{}",
+                                   url.text, flag));
   }
-  return TextsOf(listen);
+  return TextsOf(urls);
 }
 
 absl::Status TakeAddresses(const FlagValues& flags, Settings& settings) {
@@ -59,11 +59,7 @@ absl::Status TakeAddresses(const FlagValues& flags, Settings& settings) {
                          UrlsOf(flags, "listen-peer-urls", "http://127.0.0.1:2380"));
   CAIRN_ASSIGN_OR_RETURN(
       settings.advertise_client_urls,
-      AdvertisedUrls(flags, "advertise-client-urls", "listen-client-urls", settings.listen_client_urls));
-  CAIRN_ASSIGN_OR_RETURN(
-      settings.advertise_peer_urls,
-      AdvertisedUrls(flags, "initial-advertise-peer-urls", "listen-peer-urls", settings.listen_peer_urls));
-  std::sort(settings.advertise_peer_urls.begin(), settings.advertise_peer_urls.end());
+      AdvertisedUrls(flags, "advertise-client-urls", settings.listen_client_urls, settings.warnings));
   return absl::OkStatus();
 }
 
@@ -87,7 +83,33 @@ absl::Status TakeHttp(const FlagValues& flags, Settings& settings) {
   return absl::OkStatus();
 }
 
+// REQUIRES: all are valid URLs.
+bool AreSameEndpoints(const std::vector<std::string>& a, const std::vector<std::string>& b) {
+  return std::ranges::is_permutation(a, b, [](const std::string& one, const std::string& other) {
+    return IsSameEndpoint(*ParseUrl(one), *ParseUrl(other));
+  });
+}
+
+// The stored membership counts. The URLs still name this host in a self-signed certificate.
+void TakeClusterOfRestart(const FlagValues& flags, Settings& settings) {
+  settings.advertise_peer_urls =
+      TextsOf(UrlsOf(flags, kAdvertisePeer, "").value_or(settings.listen_peer_urls));
+  std::ranges::sort(settings.advertise_peer_urls);
+  settings.force_new_cluster = flags.Switch("force-new-cluster");
+}
+
 absl::Status TakeCluster(const FlagValues& flags, Settings& settings) {
+  for (const FlagSpec& flag : FlagTable()) {
+    if (flag.kind == FlagKind::kRefused && flags.Has(flag.name))
+      return Wrong("--{} is refused: {}", flag.name, flag.help);
+  }
+  if (flags.Switch("force-new-cluster")) {
+    settings.warnings.push_back(
+        fmt::format("--force-new-cluster has no effect: {} holds no data", settings.data_directory));
+  }
+  CAIRN_ASSIGN_OR_RETURN(settings.advertise_peer_urls,
+                         AdvertisedUrls(flags, kAdvertisePeer, settings.listen_peer_urls, settings.warnings));
+  std::ranges::sort(settings.advertise_peer_urls);
   settings.cluster_token = flags.Text("initial-cluster-token", "etcd-cluster");
   const std::string state = flags.Text("initial-cluster-state", "new");
   if (state != "new" && state != "existing") {
@@ -95,12 +117,14 @@ absl::Status TakeCluster(const FlagValues& flags, Settings& settings) {
   }
   settings.joins = state == "existing";
 
-  if (!flags.Has("initial-cluster")) {
+  // etcd adapts its default to the other flags, also where a template spells it out.
+  constexpr std::string_view kEtcdDefault = "default=http://localhost:2380";
+  if (flags.Text("initial-cluster", kEtcdDefault) == kEtcdDefault) {
     settings.initial_cluster = {{.name = settings.name, .urls = settings.advertise_peer_urls}};
     return absl::OkStatus();
   }
   CAIRN_ASSIGN_OR_RETURN(settings.initial_cluster, ParseInitialCluster(flags.Text("initial-cluster", "")));
-  if (!settings.joins && settings.initial_cluster.front().name.empty()) {
+  if (!settings.joins && !settings.initial_cluster.empty() && settings.initial_cluster.front().name.empty()) {
     return Wrong("--initial-cluster gives {} no name; each of the first members has one",
                  fmt::join(settings.initial_cluster.front().urls, ","));
   }
@@ -109,48 +133,61 @@ absl::Status TakeCluster(const FlagValues& flags, Settings& settings) {
   if (own == settings.initial_cluster.end()) {
     return Wrong("--initial-cluster has no entry for this member, '{}' (--name)", settings.name);
   }
-  if (own->urls != settings.advertise_peer_urls) {
+  const bool etcd_default =
+      !flags.Has(kAdvertisePeer) && own->urls == std::vector<std::string>{"http://localhost:2380"};
+  if (!etcd_default && own->urls != settings.advertise_peer_urls &&
+      !AreSameEndpoints(own->urls, settings.advertise_peer_urls)) {
     return Wrong("--initial-cluster gives {} for '{}', and --initial-advertise-peer-urls {}; make them equal",
                  fmt::join(own->urls, ","), settings.name, fmt::join(settings.advertise_peer_urls, ","));
   }
+  settings.advertise_peer_urls = own->urls;  // The spelling from which the others derive this member's ID.
   return absl::OkStatus();
 }
 
 absl::Status TakeTiming(const FlagValues& flags, Settings& settings) {
   const std::int64_t heartbeat = flags.Number("heartbeat-interval", settings.heartbeat_interval.count());
-  const std::int64_t election = flags.Number("election-timeout", settings.election_timeout.count());
-  if (heartbeat < kTickMs || heartbeat % kTickMs != 0) {
-    return Wrong("--heartbeat-interval is {} ms; it is counted in steps of {} ms", heartbeat, kTickMs);
+  if (heartbeat < 1 || heartbeat > kLongestElectionMs / 5) {
+    return Wrong("--heartbeat-interval is {} ms; it must be between 1 and {}", heartbeat,
+                 kLongestElectionMs / 5);
   }
-  if (election % kTickMs != 0 || election > 50000) {
-    return Wrong("--election-timeout is {} ms; it is counted in steps of {} ms, up to 50000", election,
-                 kTickMs);
-  }
+  // A heartbeat too slow for our default was chosen for etcd's.
+  const std::int64_t usual = settings.election_timeout.count();
+  const std::int64_t election = flags.Number(
+      "election-timeout", 5 * heartbeat <= usual ? usual : std::max<std::int64_t>(1000, 5 * heartbeat));
+  if (election > kLongestElectionMs)
+    return Wrong("--election-timeout is {} ms; it may be up to {}", election, kLongestElectionMs);
   if (election < 5 * heartbeat) {
     return Wrong("--election-timeout ({} ms) must be at least five times --heartbeat-interval ({} ms)",
                  election, heartbeat);
   }
-  settings.heartbeat_interval = milliseconds(heartbeat);
-  settings.election_timeout = milliseconds(election);
+  settings.heartbeat_interval = milliseconds(std::max(heartbeat / kTickMs * kTickMs, kTickMs));
+  settings.election_timeout =
+      milliseconds(std::max((election + kTickMs - 1) / kTickMs, std::int64_t{5}) * kTickMs);
   return absl::OkStatus();
 }
 
 absl::Status TakeLimits(const FlagValues& flags, Settings& settings) {
   const std::int64_t snapshot_count = flags.Number("snapshot-count", 10000);
-  if (snapshot_count < 1) return Wrong("--snapshot-count is {}; it must be above 0", snapshot_count);
-  settings.snapshot_count = static_cast<std::uint64_t>(snapshot_count);
+  if (snapshot_count < 0) return Wrong("--snapshot-count is {}; it must be 0 or more", snapshot_count);
+  if (snapshot_count > 0) settings.snapshot_count = static_cast<std::uint64_t>(snapshot_count);
   const std::int64_t catchup = flags.Number("snapshot-catchup-entries", 5000);
   if (catchup < 0) return Wrong("--snapshot-catchup-entries is {}; it must be 0 or more", catchup);
   settings.snapshot_catchup_entries = static_cast<std::uint64_t>(catchup);
 
   const std::int64_t request = flags.Number("max-request-bytes", 1536 << 10);
-  if (request < 1024 || request > (32 << 20)) {
-    return Wrong("--max-request-bytes is {}; it must be between 1024 and {}", request, 32 << 20);
+  if (request < 0) return Wrong("--max-request-bytes is {}; it must be 0 or more", request);
+  if (request > 0)
+    settings.max_request_bytes = static_cast<std::size_t>(std::min(request, kLargestRequestBytes));
+  if (request < 1024 || request > (10 << 20)) {
+    settings.warnings.push_back(fmt::format(
+        "--max-request-bytes {} is outside the recommended 1 KiB to 10 MiB; the limit is {} bytes", request,
+        settings.max_request_bytes));
   }
-  settings.max_request_bytes = static_cast<std::size_t>(request);
 
   const std::int64_t operations = flags.Number("max-txn-ops", 128);
-  if (operations < 1) return Wrong("--max-txn-ops is {}; it must be above 0", operations);
+  if (operations < 0) return Wrong("--max-txn-ops is {}; it must be 0 or more", operations);
+  if (operations == 0)
+    settings.warnings.emplace_back("--max-txn-ops 0 rejects every transaction that is not empty");
   settings.max_txn_ops = operations;
 
   if (flags.Has("max-learners")) {
@@ -164,7 +201,7 @@ absl::Status TakeLimits(const FlagValues& flags, Settings& settings) {
 
   const std::int64_t interval =
       flags.Milliseconds("watch-progress-notify-interval", settings.watch_progress_interval.count());
-  settings.watch_progress_interval = milliseconds(std::max<std::int64_t>(interval, 100));
+  if (interval > 0) settings.watch_progress_interval = milliseconds(std::max<std::int64_t>(interval, 100));
   return absl::OkStatus();
 }
 
@@ -196,7 +233,13 @@ absl::Status TakeRetention(const FlagValues& flags, Settings& settings) {
   const std::string text = flags.Text("auto-compaction-retention", "");
   std::optional<std::int64_t> retention = ParseNumber(text);
   if (periodic) {
-    retention = retention ? std::min(*retention, kLongestMs / kHourMs) * kHourMs : ParseMilliseconds(text);
+    retention = retention ? std::clamp<std::int64_t>(*retention, -1, kLongestMs / kHourMs) * kHourMs
+                          : ParseMilliseconds(text);
+  } else if (!retention && ParseMilliseconds(text)) {
+    // etcd keeps as many revisions as the duration has nanoseconds.
+    settings.warnings.push_back(fmt::format(
+        "--auto-compaction-retention {} is not a number of revisions; keeping all history", text));
+    retention = 0;
   }
   if (!retention || *retention < 0) {
     return Wrong("--auto-compaction-retention is '{}'; {}", text,
@@ -213,70 +256,29 @@ absl::Status TakeRetention(const FlagValues& flags, Settings& settings) {
   return absl::OkStatus();
 }
 
-absl::Status TakeLog(const FlagValues& flags, LogSettings& log) {
-  struct Level {
-    std::string_view name;
-    LogLevel level;
-  };
-  constexpr auto kLevels = std::to_array<Level>({{"debug", LogLevel::kDebug},
-                                                 {"info", LogLevel::kInfo},
-                                                 {"warn", LogLevel::kWarning},
-                                                 {"error", LogLevel::kError},
-                                                 {"dpanic", LogLevel::kFatal},
-                                                 {"panic", LogLevel::kFatal},
-                                                 {"fatal", LogLevel::kFatal}});
-  const std::string name = flags.Text("log-level", "info");
-  const auto level =
-      std::find_if(kLevels.begin(), kLevels.end(), [&](const Level& each) { return each.name == name; });
-  if (level == kLevels.end()) {
-    return Wrong("--log-level is '{}'; it is one of debug, info, warn, error, panic, fatal", name);
-  }
-  log.level = level->level;
-
-  // etcd's loggers are zap and capnslog; the choice between two forms of a line is what is left of it here.
-  const std::string logger = flags.Text("logger", "zap");
-  if (logger != "zap" && logger != "capnslog" && logger != "text" && logger != "json") {
-    return Wrong("--logger is '{}'; it is one of zap, capnslog, text, json", logger);
-  }
-  const std::string format = flags.Text("log-format", logger == "json" ? "json" : "text");
-  if (format != "text" && format != "console" && format != "json") {
-    return Wrong("--log-format is '{}'; it is either text or json", format);
-  }
-  log.format = format == "json" ? LogFormat::kJson : LogFormat::kText;
-
-  log.outputs.clear();
-  std::string_view rest;
-  const std::string outputs = flags.Text("log-outputs", "default");
-  for (rest = outputs;;) {
-    const std::size_t comma = rest.find(',');
-    const std::string_view output = rest.substr(0, comma);
-    if (output.empty()) return Wrong("--log-outputs has an empty entry: '{}'", outputs);
-    log.outputs.emplace_back(output == "default" ? "stderr" : output);
-    if (comma == std::string_view::npos) return absl::OkStatus();
-    rest.remove_prefix(comma + 1);
-  }
-}
-
 }  // namespace
 
-absl::StatusOr<Settings> MakeSettings(const FlagValues& flags) {
+absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
+                                      const std::function<bool(const std::string&)>& has_data) {
   Settings settings;
   settings.name = flags.Text("name", "default");
-  if (settings.name.empty()) return Wrong("--name must not be empty");
   settings.data_directory = flags.Text("data-dir", settings.name + ".cairn");
-  if (settings.data_directory.empty()) return Wrong("--data-dir must not be empty");
+  settings.etcd_directory = flags.Text("data-dir", settings.name + ".etcd");
   settings.log_directory = flags.Text("wal-dir", settings.data_directory + "/log");
-  if (settings.log_directory.empty()) settings.log_directory = settings.data_directory + "/log";
   CAIRN_RETURN_IF_ERROR(TakeAddresses(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeHttp(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeTls(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeAuth(flags, settings));
-  CAIRN_RETURN_IF_ERROR(TakeCluster(flags, settings));
+  if (has_data && has_data(settings.data_directory)) {
+    TakeClusterOfRestart(flags, settings);
+  } else {
+    CAIRN_RETURN_IF_ERROR(TakeCluster(flags, settings));
+  }
   CAIRN_RETURN_IF_ERROR(TakeTiming(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeLimits(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeDiskMarks(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeRetention(flags, settings));
-  CAIRN_RETURN_IF_ERROR(TakeLog(flags, settings.log));
+  CAIRN_RETURN_IF_ERROR(TakeLog(flags, settings));
   return settings;
 }
 

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <optional>
 #include <string>
@@ -24,14 +25,21 @@ enum class LogFormat : std::uint8_t { kText, kJson };
 struct LogSettings {
   LogLevel level = LogLevel::kInfo;
   LogFormat format = LogFormat::kText;
-  std::vector<std::string> outputs = {"stderr"};  // "stderr", "stdout", or the path of a file.
+  std::vector<std::string> outputs = {
+      "stderr"};                 // "stderr", "stdout", kJournalOutput, or the path of a file.
+  std::size_t rotate_bytes = 0;  // 0: files are not rotated.
+  std::size_t rotated_files = 1000;
 };
 
-// What one node is told to be. Values only: nothing here has looked at a disk or a network.
+inline constexpr std::string_view kJournalOutput = "systemd/journal";
+inline constexpr std::int64_t kLargestRequestBytes = 100 << 20;
+
+// What one node is told to be.
 struct Settings {
   std::string name;
   std::string data_directory;
-  std::string log_directory;  // The Raft log's.
+  std::string log_directory;   // The Raft log's.
+  std::string etcd_directory;  // Where etcd would keep its data with the same flags.
 
   std::vector<Url> listen_client_urls;
   std::vector<std::string> advertise_client_urls;
@@ -49,9 +57,10 @@ struct Settings {
   int self_signed_days = 365;
   kv::auth::Options auth;
 
-  std::vector<ClusterEntry> initial_cluster;  // Sorted by name; has an entry for `name`.
+  std::vector<ClusterEntry> initial_cluster;  // Sorted by name; has `name`. Empty for a member with data.
   std::string cluster_token;
   bool joins = false;  // --initial-cluster-state existing: the cluster runs, and knows who this member is.
+  bool force_new_cluster = false;
 
   std::chrono::milliseconds heartbeat_interval{50};
   std::chrono::milliseconds election_timeout{300};
@@ -72,7 +81,8 @@ struct Settings {
 };
 
 // Fills in the defaults and checks that all of it fits together. InvalidArgument with a sentence that names
-// the flag.
-absl::StatusOr<Settings> MakeSettings(const FlagValues& flags);
+// the flag. If `has_data` says so of the data directory, the flags for a first start are ignored.
+absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
+                                      const std::function<bool(const std::string&)>& has_data = nullptr);
 
 }  // namespace cairn::node

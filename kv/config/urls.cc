@@ -1,6 +1,9 @@
 #include "kv/config/urls.h"
 
+#include <absl/strings/ascii.h>
+#include <absl/strings/str_split.h>
 #include <fmt/format.h>
+#include <netdb.h>
 
 #include <algorithm>
 #include <charconv>
@@ -14,17 +17,23 @@
 namespace cairn::node {
 namespace {
 
-std::vector<std::string_view> SplitAtCommas(std::string_view text) {
-  std::vector<std::string_view> parts;
-  while (true) {
-    const std::size_t comma = text.find(',');
-    std::string_view part = text.substr(0, comma);
-    while (part.starts_with(' ')) part.remove_prefix(1);
-    while (part.ends_with(' ')) part.remove_suffix(1);
-    parts.push_back(part);
-    if (comma == std::string_view::npos) return parts;
-    text.remove_prefix(comma + 1);
+std::vector<std::string> SplitAtCommas(std::string_view text) {
+  std::vector<std::string> parts = absl::StrSplit(std::string(text), ',', absl::SkipWhitespace());
+  for (std::string& part : parts) absl::StripAsciiWhitespace(&part);
+  return parts;
+}
+
+// Each as the bytes of a sockaddr.
+std::set<std::string> AddressesOf(const std::string& host) {
+  addrinfo* found = nullptr;
+  const addrinfo any{};
+  if (::getaddrinfo(host.c_str(), nullptr, &any, &found) != 0) return {};
+  std::set<std::string> addresses;
+  for (const addrinfo* each = found; each != nullptr; each = each->ai_next) {
+    addresses.emplace(reinterpret_cast<const char*>(each->ai_addr), each->ai_addrlen);
   }
+  ::freeaddrinfo(found);
+  return addresses;
 }
 
 }  // namespace
@@ -33,13 +42,17 @@ absl::StatusOr<Url> ParseUrl(std::string_view text) {
   const auto wrong = [&](std::string_view why) {
     return absl::InvalidArgumentError(fmt::format("'{}' is not usable as a URL: {}", text, why));
   };
-  std::string_view rest = text;
-  for (const std::string_view scheme : {"unix://", "unixs://"}) {
-    if (rest.starts_with(scheme)) return wrong("only http:// and https:// are supported");
+  const std::size_t separator = text.find("://");
+  if (separator == std::string_view::npos) return wrong("it should look like http://host:port");
+  const std::string scheme = absl::AsciiStrToLower(std::string(text.substr(0, separator)));
+  std::string_view rest = text.substr(separator + 3);
+  const std::string normalized = fmt::format("{}://{}", scheme, rest);
+  const bool tls = scheme.ends_with('s');
+  if (scheme == "unix" || scheme == "unixs") {
+    if (rest.empty()) return wrong("the path of the socket is missing");
+    return Url{.host = "localhost", .text = normalized, .tls = tls, .path = std::string(rest)};
   }
-  const bool tls = rest.starts_with("https://");
-  if (!tls && !rest.starts_with("http://")) return wrong("it should look like http://host:port");
-  rest.remove_prefix(std::string_view(tls ? "https://" : "http://").size());
+  if (scheme != "http" && scheme != "https") return wrong("the scheme must be http, https, unix or unixs");
   if (rest.ends_with('/')) rest.remove_suffix(1);
   if (rest.find('/') != std::string_view::npos) return wrong("it must not have a path");
 
@@ -52,7 +65,7 @@ absl::StatusOr<Url> ParseUrl(std::string_view text) {
   } else if (host.find(':') != std::string_view::npos) {
     return wrong("an IPv6 address stands in brackets");
   }
-  Url url{.host = std::string(host), .text = std::string(text), .tls = tls};
+  Url url{.host = std::string(host), .text = normalized, .tls = tls};
   const char* const end = port_text.data() + port_text.size();
   const auto [stopped, error] = std::from_chars(port_text.data(), end, url.port);
   if (error != std::errc() || stopped != end || port_text.empty())
@@ -62,11 +75,20 @@ absl::StatusOr<Url> ParseUrl(std::string_view text) {
 
 absl::StatusOr<std::vector<Url>> ParseUrls(std::string_view text) {
   std::vector<Url> urls;
-  for (const std::string_view part : SplitAtCommas(text)) {
+  for (const std::string& part : SplitAtCommas(text)) {
     CAIRN_ASSIGN_OR_RETURN(Url url, ParseUrl(part));
-    urls.push_back(std::move(url));
+    if (std::ranges::find(urls, url) == urls.end()) urls.push_back(std::move(url));
   }
+  if (urls.empty()) return absl::InvalidArgumentError("the list has no URL");
   return urls;
+}
+
+bool IsSameEndpoint(const Url& a, const Url& b) {
+  if (a.tls != b.tls || a.port != b.port || a.path != b.path) return false;
+  if (a.host == b.host) return true;
+  const std::set<std::string> of_a = AddressesOf(a.host);
+  return std::ranges::any_of(AddressesOf(b.host),
+                             [&](const std::string& address) { return of_a.contains(address); });
 }
 
 std::vector<std::string> TextsOf(const std::vector<Url>& urls) {
@@ -79,7 +101,7 @@ std::vector<std::string> TextsOf(const std::vector<Url>& urls) {
 absl::StatusOr<std::vector<ClusterEntry>> ParseInitialCluster(std::string_view text) {
   std::map<std::string, std::set<std::string>, std::less<>> members;
   std::map<std::string, std::string, std::less<>> owner_of;
-  for (const std::string_view part : SplitAtCommas(text)) {
+  for (const std::string& part : SplitAtCommas(text)) {
     const std::size_t equals = part.find('=');
     if (equals == std::string_view::npos) {
       return absl::InvalidArgumentError(

@@ -9,12 +9,13 @@
 
 namespace cairn::node {
 
-// http://host:port or https://host:port.
+// http://host:port, https://host:port, unix://path or unixs://path.
 struct Url {
   std::string host;  // Without the brackets of an IPv6 address; may be empty when listening.
   std::uint16_t port = 0;
   std::string text;  // As it was given.
   bool tls = false;
+  std::string path{};  // Of a unix socket, whose host is "localhost".
 
   // Whether it means every interface, and so is nothing to advertise.
   [[nodiscard]] bool IsWildcard() const { return host.empty() || host == "0.0.0.0" || host == "::"; }
@@ -24,8 +25,11 @@ struct Url {
 
 absl::StatusOr<Url> ParseUrl(std::string_view text);
 
-// Comma-separated, at least one.
+// Comma-separated, at least one. Empty entries and repetitions are dropped.
 absl::StatusOr<std::vector<Url>> ParseUrls(std::string_view text);
+
+// Whether both lead to the same listener. May look host names up, and block for that.
+bool IsSameEndpoint(const Url& a, const Url& b);
 
 std::vector<std::string> TextsOf(const std::vector<Url>& urls);
 

@@ -107,11 +107,11 @@ absl::StatusOr<std::unique_ptr<ClaimedDirectory>> ClaimedDirectory::Open(const s
 
 ClaimedDirectory::~ClaimedDirectory() { close(lock_); }
 
-absl::StatusOr<std::optional<OwnerRecord>> ClaimedDirectory::ReadOwner() const {
-  const std::string name = path_ + "/" + kIdentityFile;
+absl::StatusOr<std::optional<OwnerRecord>> ClaimedDirectory::OwnerOf(const std::string& path) {
+  const std::string name = path + "/" + kIdentityFile;
   std::error_code error;
   if (!fs::exists(name, error)) return std::nullopt;
-  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(path_));
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(path));
   CAIRN_ASSIGN_OR_RETURN(const std::string text, ReadSealed(*disk, kIdentityFile));
   return Decode(text, name);
 }
@@ -125,7 +125,7 @@ bool ClaimedDirectory::HasContent(const std::string& path) {
   std::error_code error;
   for (const fs::directory_entry& entry : fs::directory_iterator(path, error)) {
     const std::string name = entry.path().filename();
-    if (name != kLockFile && name != std::string(kIdentityFile) + ".new") return true;
+    if (name != kLockFile && name != "lost+found" && name != std::string(kIdentityFile) + ".new") return true;
   }
   return false;
 }

@@ -39,7 +39,9 @@ class ClaimedDirectory {
   [[nodiscard]] const std::string& path() const { return path_; }
 
   // Nothing: no member has it yet. FailedPrecondition: a newer format; DataLoss: damaged.
-  [[nodiscard]] absl::StatusOr<std::optional<OwnerRecord>> ReadOwner() const;
+  [[nodiscard]] absl::StatusOr<std::optional<OwnerRecord>> ReadOwner() const { return OwnerOf(path_); }
+  // The same without a claim.
+  static absl::StatusOr<std::optional<OwnerRecord>> OwnerOf(const std::string& path);
   // Durable when OK is returned.
   [[nodiscard]] absl::Status WriteOwner(const OwnerRecord& owner) const;
 
@@ -47,7 +49,8 @@ class ClaimedDirectory {
   // (restored_directory.h).
   static constexpr const char* kRestoring = "restoring";
 
-  // Whether there is anything in `path` beside what a claim that came to nothing leaves behind.
+  // Whether there is anything in `path` beside lost+found and what a claim that came to nothing leaves
+  // behind.
   static bool HasContent(const std::string& path);
 
  private:

@@ -1,7 +1,9 @@
 #include "kv/datadir/data_directory.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
+#include <cerrno>
 #include <filesystem>
 #include <system_error>
 #include <utility>
@@ -30,23 +32,22 @@ absl::Status CheckEmpty(const std::string& path, const std::vector<std::string>&
     return Refuse("{} has data in it, but {} has no identity file; give a directory that is empty or whole",
                   part, path);
   }
-  if (ClaimedDirectory::HasContent(path + "/member")) {
-    return Refuse("{} looks like a data directory of etcd, which cairn cannot read; give another --data-dir",
-                  path);
-  }
   return absl::OkStatus();
 }
 
-absl::Status CheckSameMember(const std::string& path, const OwnerRecord& owner, const Identity& wanted) {
-  const Identity& recorded = owner.identity;
-  const raft::ClusterId of_flags = owner.cluster_of_flags.value_or(recorded.cluster);
-  const bool same_cluster = wanted.cluster == recorded.cluster || wanted.cluster == of_flags;
-  if (same_cluster && recorded.member == wanted.member) return absl::OkStatus();
+// An interrupted first start may have stored the members that it was given.
+absl::Status CheckSameMember(const std::string& path, const Identity& recorded, const Identity& wanted) {
+  if (recorded.cluster == wanted.cluster && recorded.member == wanted.member) return absl::OkStatus();
   return Refuse(
-      "{} belongs to member {:016x} of cluster {:016x}, and the flags describe member {:016x} of cluster "
-      "{:016x}; give the flags it was made with, or another --data-dir; --initial-cluster-state existing "
-      "takes the directory's word for it",
-      path, recorded.member.value(), of_flags.value(), wanted.member.value(), wanted.cluster.value());
+      "{} belongs to member {:016x} of cluster {:016x}, whose first start was interrupted, and the flags "
+      "describe member {:016x} of cluster "
+      "{:016x}; give the flags it was made with, or another --data-dir",
+      path, recorded.member.value(), recorded.cluster.value(), wanted.member.value(), wanted.cluster.value());
+}
+
+absl::Status RefuseUnknownLog(const std::string& path) {
+  return Refuse(
+      "{} has no identity file, so it cannot be told whose log it is; bring back the whole directory", path);
 }
 
 absl::Status CheckWhole(const std::vector<std::string>& parts) {
@@ -62,7 +63,39 @@ absl::Status CheckWhole(const std::vector<std::string>& parts) {
 
 }  // namespace
 
+bool DataDirectory::HoldsMember(const std::string& path) {
+  const absl::StatusOr<std::optional<OwnerRecord>> owner = ClaimedDirectory::OwnerOf(path);
+  return !owner.ok() || (owner->has_value() && (*owner)->complete);
+}
+
+absl::Status DataDirectory::CheckNotForeign(const std::string& path, const std::string& log_path,
+                                            const std::string& etcd_path) {
+  std::error_code error;
+  const auto canonical = [&error](const std::string& each) {
+    return fs::weakly_canonical(fs::absolute(each, error), error) / "";
+  };
+  if (canonical(path) == canonical(log_path) && !error) {
+    return Refuse("--wal-dir is {}, the data directory itself; give a directory of its own", log_path);
+  }
+  if (fs::exists(path + "/identity", error)) {
+    const bool known = log_path == path + "/log" || fs::exists(log_path + "/identity", error);
+    return known || !ClaimedDirectory::HasContent(log_path) ? absl::OkStatus() : RefuseUnknownLog(log_path);
+  }
+  for (const std::string& each : {path, etcd_path}) {
+    // etcd's directory is private to its user; what cannot be read is not known to be empty.
+    const bool unreadable = ::access((each + "/member").c_str(), R_OK) != 0 && errno == EACCES &&
+                            (each != path || fs::exists(each + "/member", error));
+    if (!unreadable && !ClaimedDirectory::HasContent(each + "/member")) continue;
+    return Refuse(
+        "{0} looks like a data directory of etcd; import it with 'cairnctl snapshot restore {0} --data-dir "
+        "{1}' (docs/migration.md), or give another --data-dir to start empty",
+        each, each == path ? "NEW-DIRECTORY" : path);
+  }
+  return CheckEmpty(path, {log_path, path + "/store"});
+}
+
 absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(const Wanted& wanted) {
+  CAIRN_RETURN_IF_ERROR(CheckNotForeign(wanted.path, wanted.log_path, wanted.path));
   std::unique_ptr<DataDirectory> directory(new DataDirectory());
   CAIRN_ASSIGN_OR_RETURN(directory->data_, ClaimedDirectory::Open(wanted.path, "--data-dir"));
   CAIRN_RETURN_IF_ERROR(directory->TakeIdentity(wanted));
@@ -75,23 +108,15 @@ absl::Status DataDirectory::TakeIdentity(const Wanted& wanted) {
   is_new_ = !owner || !owner->complete;
   Identity identity = wanted.identity;
   if (wanted.ask && is_new_) {
-    // Whatever else is wrong with the directory is said before anybody is asked.
-    if (!owner) CAIRN_RETURN_IF_ERROR(CheckEmpty(path(), parts));
     CAIRN_ASSIGN_OR_RETURN(identity, wanted.ask());
-  } else if (wanted.ask) {
-    identity = owner->identity;
   }
   identity_ = owner ? owner->identity : identity;
   if (owner) {
-    CAIRN_RETURN_IF_ERROR(CheckSameMember(path(), *owner, identity));
+    if (is_new_) CAIRN_RETURN_IF_ERROR(CheckSameMember(path(), owner->identity, identity));
     // A first start that was cut short may have made any of them: nobody has relied on it.
     if (owner->complete) CAIRN_RETURN_IF_ERROR(CheckWhole(parts));
   } else {
     CAIRN_RETURN_IF_ERROR(CheckEmpty(path(), parts));
-  }
-  std::error_code error;
-  if (fs::equivalent(path(), wanted.log_path, error)) {
-    return Refuse("--wal-dir is {}, the data directory itself; give a directory of its own", wanted.log_path);
   }
   CAIRN_ASSIGN_OR_RETURN(log_, ClaimedDirectory::Open(wanted.log_path, "--wal-dir"));
   CAIRN_ASSIGN_OR_RETURN(const std::optional<OwnerRecord> log_owner, log_->ReadOwner());
@@ -101,12 +126,14 @@ absl::Status DataDirectory::TakeIdentity(const Wanted& wanted) {
   if (is_new_) log_made_by_ = log_owner ? log_owner->log : identity.incarnation;
   // In this order: a log without its member's data directory is refused, the other way round it is made.
   if (!owner) CAIRN_RETURN_IF_ERROR(data_->WriteOwner({.identity = identity_, .complete = false}));
-  if (log_owner) return absl::OkStatus();
+  if (log_owner && log_owner->identity == identity_) return absl::OkStatus();
   return log_->WriteOwner({.identity = identity_, .complete = true, .log = log_made_by_});
 }
 
 absl::Status DataDirectory::CheckLogOwner(const std::optional<OwnerRecord>& owner) const {
-  if (owner && owner->identity == identity_) {
+  // The random incarnation ties the two together. The cluster differs after a crash in ChangeCluster().
+  if (owner && owner->identity.member == identity_.member &&
+      owner->identity.incarnation == identity_.incarnation) {
     if (is_new_ || owner->log == log_made_by_) return absl::OkStatus();
     return Refuse(
         "{} is a log that a first start of this member began and did not finish; what it voted for and "
@@ -122,9 +149,15 @@ absl::Status DataDirectory::CheckLogOwner(const std::optional<OwnerRecord>& owne
   if (is_new_ && !ClaimedDirectory::HasContent(log_path())) return absl::OkStatus();
   // Of before logs had identities, and inside what is ours.
   if (!is_new_ && log_path() == path() + "/log") return absl::OkStatus();
-  return Refuse(
-      "{} has no identity file, so it cannot be told whose log it is; bring back the whole directory",
-      log_path());
+  return RefuseUnknownLog(log_path());
+}
+
+absl::Status DataDirectory::ChangeCluster(raft::ClusterId cluster) {
+  OwnerRecord owner{.identity = identity_, .complete = true, .log = log_made_by_};
+  owner.identity.cluster = cluster;
+  CAIRN_RETURN_IF_ERROR(data_->WriteOwner(owner));
+  identity_ = owner.identity;
+  return log_->WriteOwner(owner);  // After a crash, Open() does this.
 }
 
 absl::Status DataDirectory::MarkComplete() {

@@ -28,18 +28,25 @@ class DataDirectory {
   struct Wanted {
     std::string path;
     std::string log_path;
-    Identity identity;  // The incarnation is for a new directory.
-    // Who joins a cluster cannot tell its identity from its flags. A whole directory is believed then, and
-    // for any other this is asked in place of `identity`; it may block.
+    Identity identity;  // For a first start; a complete directory keeps its own.
+    // A member that joins cannot tell its identity from its flags, and calls this instead. It may block.
     std::function<absl::StatusOr<Identity>()> ask = nullptr;
   };
 
   // Opens the directory, or makes it. Refuses, with a sentence that says what to do:
-  // FailedPrecondition: used by another process, of another cluster or member, of a newer format, data
+  // FailedPrecondition: used by another process, begun for another member, of a newer format, data
   // without identity, an identity whose data is gone, or a log that belongs to another directory;
   // PermissionDenied; ResourceExhausted: disk full; DataLoss: an identity is damaged. Who is refused leaves
   // no identity behind.
   static absl::StatusOr<std::unique_ptr<DataDirectory>> Open(const Wanted& wanted);
+
+  // Whether a first start or a restore has completed there. Also true of an identity that Open() will report
+  // as unreadable.
+  static bool HoldsMember(const std::string& path);
+  // Refuses directories that hold somebody else's data, and a first start that would hide the data in
+  // `etcd_path`. Writes nothing.
+  static absl::Status CheckNotForeign(const std::string& path, const std::string& log_path,
+                                      const std::string& etcd_path);
 
   // With the incarnation that was recorded.
   [[nodiscard]] const Identity& identity() const { return identity_; }
@@ -50,6 +57,9 @@ class DataDirectory {
 
   // Log and store have been made: from now on their absence is a loss. Durable when OK is returned.
   absl::Status MarkComplete();
+
+  // Atomic, and durable when OK is returned. REQUIRES: !is_new().
+  absl::Status ChangeCluster(raft::ClusterId cluster);
 
  private:
   DataDirectory() = default;

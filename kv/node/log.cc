@@ -1,14 +1,26 @@
 #include "kv/node/log.h"
 
 #include <fmt/format.h>
+#include <spdlog/pattern_formatter.h>
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/basic_file_sink.h>
+#include <spdlog/sinks/dist_sink.h>
+#include <spdlog/sinks/rotating_file_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
+#include <syslog.h>
+#include <systemd/sd-journal.h>
+#include <unistd.h>
 
+#include <array>
 #include <atomic>
+#include <filesystem>
 #include <memory>
+#include <mutex>
 #include <utility>
 #include <vector>
+
+#include "raft/base/status.h"
 
 namespace cairn::node {
 namespace {
@@ -69,6 +81,38 @@ void Log(spdlog::level::level_enum level, std::string_view message, std::initial
   logger.log(level, spdlog::string_view_t(line.data(), line.size()));
 }
 
+// spdlog 1.10's own journal sink skips the formatter, which completes a JSON line.
+class JournalSink final : public spdlog::sinks::base_sink<std::mutex> {
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    constexpr std::array kPriorities = {LOG_DEBUG, LOG_DEBUG, LOG_INFO, LOG_WARNING, LOG_ERR, LOG_CRIT};
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    sd_journal_send("MESSAGE=%.*s", static_cast<int>(line.size() - 1), line.data(), "PRIORITY=%d",
+                    kPriorities.at(static_cast<std::size_t>(message.level)), nullptr);
+  }
+  void flush_() override {}
+};
+
+// Throws spdlog_ex.
+spdlog::sink_ptr OpenSink(const std::string& output, const LogSettings& settings) {
+  namespace sinks = spdlog::sinks;
+  // Without a journal, libsystemd drops lines silently.
+  if (output == kJournalOutput && ::access("/run/systemd/journal/socket", W_OK) == 0)
+    return std::make_shared<JournalSink>();
+  if (output == "stderr" || output == kJournalOutput) return std::make_shared<sinks::stderr_sink_mt>();
+  if (output == "stdout") return std::make_shared<sinks::stdout_sink_mt>();
+  std::error_code error;
+  if (settings.rotate_bytes == 0 || std::filesystem::is_other(output, error))
+    return std::make_shared<sinks::basic_file_sink_mt>(output);
+  return std::make_shared<sinks::rotating_file_sink_mt>(output, settings.rotate_bytes,
+                                                        settings.rotated_files);
+}
+
+const std::shared_ptr<spdlog::sinks::dist_sink_mt>& AllOutputs() {
+  static const auto outputs = std::make_shared<spdlog::sinks::dist_sink_mt>();
+  return outputs;
+}
+
 }  // namespace
 
 std::string LineAsText(std::string_view message, std::initializer_list<LogField> fields) {
@@ -87,30 +131,29 @@ std::string MembersAsJson(std::string_view message, std::initializer_list<LogFie
   return members;
 }
 
-absl::Status SetUpLog(const LogSettings& settings) {
+absl::Status ReopenLog(const LogSettings& settings) {
+  const std::string pattern = settings.format == LogFormat::kJson
+                                  ? R"({"level":"%l","ts":"%Y-%m-%dT%H:%M:%S.%eZ",%v})"
+                                  : "%Y-%m-%dT%H:%M:%S.%eZ %-7l %v";
   std::vector<spdlog::sink_ptr> sinks;
   for (const std::string& output : settings.outputs) {
-    if (output == "stderr") {
-      sinks.push_back(std::make_shared<spdlog::sinks::stderr_sink_mt>());
-    } else if (output == "stdout") {
-      sinks.push_back(std::make_shared<spdlog::sinks::stdout_sink_mt>());
-    } else {
-      try {
-        sinks.push_back(std::make_shared<spdlog::sinks::basic_file_sink_mt>(output));
-      } catch (const spdlog::spdlog_ex& error) {
-        return absl::InvalidArgumentError(fmt::format("--log-outputs: {}", error.what()));
-      }
+    try {
+      sinks.push_back(OpenSink(output, settings));
+    } catch (const spdlog::spdlog_ex& error) {
+      return absl::InvalidArgumentError(fmt::format("--log-outputs: {}", error.what()));
     }
+    sinks.back()->set_formatter(
+        std::make_unique<spdlog::pattern_formatter>(pattern, spdlog::pattern_time_type::utc));
   }
-  auto logger = std::make_shared<spdlog::logger>("cairnd", sinks.begin(), sinks.end());
+  AllOutputs()->set_sinks(std::move(sinks));
+  return absl::OkStatus();
+}
+
+absl::Status SetUpLog(const LogSettings& settings) {
+  CAIRN_RETURN_IF_ERROR(ReopenLog(settings));
+  auto logger = std::make_shared<spdlog::logger>("cairnd", AllOutputs());
   logger->set_level(LevelOf(settings.level));
   logger->flush_on(spdlog::level::info);
-  if (settings.format == LogFormat::kJson) {
-    logger->set_pattern("{\"level\":\"%l\",\"ts\":\"%Y-%m-%dT%H:%M:%S.%eZ\",%v}",
-                        spdlog::pattern_time_type::utc);
-  } else {
-    logger->set_pattern("%Y-%m-%dT%H:%M:%S.%eZ %-7l %v", spdlog::pattern_time_type::utc);
-  }
   line_format.store(settings.format, std::memory_order_relaxed);
   spdlog::set_default_logger(std::move(logger));
   return absl::OkStatus();

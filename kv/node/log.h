@@ -19,6 +19,8 @@ struct LogField {
 // From here on log lines go where the settings say. Until then they go to standard output as text.
 // InvalidArgument: a file that cannot be opened. To be called before threads that log are started.
 absl::Status SetUpLog(const LogSettings& settings);
+// Opens the outputs again, after a file was moved away. On an error the old ones stay. Thread-safe.
+absl::Status ReopenLog(const LogSettings& settings);
 
 // One line each. Thread-safe. Messages are sentences without a final stop, without values inside: those are
 // fields.

@@ -26,6 +26,7 @@
 #include "kv/lease/expiry.h"
 #include "kv/model/errors.h"
 #include "kv/node/disk_watch.h"
+#include "kv/node/force_new_cluster.h"
 #include "kv/node/join.h"
 #include "kv/node/log.h"
 #include "kv/node/news.h"
@@ -36,6 +37,7 @@
 #include "kv/node/peers_of.h"
 #include "kv/node/publisher.h"
 #include "kv/node/scrubbed_log.h"
+#include "kv/node/stored_member.h"
 #include "kv/node/withdrawal.h"
 #include "kv/space/auto_compaction.h"
 #include "kv/space/disk_report.h"
@@ -82,6 +84,9 @@ class Member final : public Node {
   absl::Status Start();
   absl::Status Step(steady_clock::time_point now) override;
   absl::Status Stop(milliseconds patience) override;
+  [[nodiscard]] bool IsReady() const override {
+    return replica_->status().leader && (publisher_->done() || fitness_.lost());
+  }
 
  private:
   absl::Status OpenDirectory();
@@ -130,7 +135,7 @@ class Member final : public Node {
   std::unique_ptr<kv::PeerServices> peer_services_;
   std::unique_ptr<raft::Transport> transport_;
   std::unique_ptr<kv::ApiServer> api_;
-  std::unique_ptr<kv::api::Acceptor> tls_peers_;
+  std::unique_ptr<kv::api::Acceptor> peer_listener_;
   std::unique_ptr<Publisher> publisher_;
   std::optional<Withdrawal> withdrawal_;
   std::optional<News> news_;
@@ -148,9 +153,16 @@ class Member final : public Node {
 // --- Start ---
 
 absl::Status Member::Start() {
+  // Before a self-signed certificate or an audit log is written there.
+  CAIRN_RETURN_IF_ERROR(DataDirectory::CheckNotForeign(settings_.data_directory, settings_.log_directory,
+                                                       settings_.etcd_directory));
   CAIRN_ASSIGN_OR_RETURN(tls_, NodeTls::Open(settings_));
   CAIRN_RETURN_IF_ERROR(auth_.Open(settings_));
   CAIRN_RETURN_IF_ERROR(OpenDirectory());
+  if (settings_.force_new_cluster) {
+    CAIRN_RETURN_IF_ERROR(
+        Annotate(ForceNewCluster(*directory_, settings_.advertise_peer_urls), "--force-new-cluster"));
+  }
   CAIRN_RETURN_IF_ERROR(OpenStore());
   CAIRN_ASSIGN_OR_RETURN(raft::RestoredState restored, OpenLog());
   CAIRN_RETURN_IF_ERROR(directory_->MarkComplete());
@@ -225,7 +237,9 @@ absl::Status Member::OpenStore() {
   }
   if (!database.ok()) return Annotate(database.status(), "cannot open the store");
   database_ = *std::move(database);
-  return CheckNotRemoved();
+  CAIRN_RETURN_IF_ERROR(CheckStoreHasMembers(*database_->members(), directory_->store_path()));
+  CAIRN_RETURN_IF_ERROR(CheckNotRemoved());
+  return CheckNotAnotherMember(*database_->members(), directory_->identity().member, settings_);
 }
 
 absl::StatusOr<raft::RestoredState> Member::OpenLog() {
@@ -301,16 +315,8 @@ kv::MemberIdentity Member::MakeHeaderIdentity() {
 }
 
 void Member::MakeTransport() {
-  const Identity& identity = directory_->identity();
   peer_services_ = kv::PeerServices::Create(ApiOptionsOf(settings_), MakeApiDependencies());
-  raft::TransportOptions options;
-  options.self = identity.member;
-  options.cluster = identity.cluster;
-  options.incarnation = identity.incarnation;
-  for (const Url& url : settings_.listen_peer_urls) {
-    if (!url.tls) options.listen_urls.push_back(url.text);
-  }
-  options.external_listeners = options.listen_urls.size() < settings_.listen_peer_urls.size();
+  raft::TransportOptions options = TransportOptionsOf(directory_->identity());
   options.tls_credentials = tls_.outbound();
   options.answer_unary = [services = peer_services_.get()](raft::UnaryRequest request) {
     services->Answer(std::move(request));
@@ -397,9 +403,9 @@ absl::Status Member::StartServers() {
   api_ = *std::move(api);
   CAIRN_RETURN_IF_ERROR(
       CannotListen(transport_->Start(*replica_, &api_->queue()), "peer port", "listen-peer-urls"));
-  auto tls_peers = ListenForTlsPeers(settings_.listen_peer_urls, tls_.peer(), *transport_);
-  if (!tls_peers.ok()) return CannotListen(tls_peers.status(), "peer port", "listen-peer-urls");
-  tls_peers_ = *std::move(tls_peers);
+  auto peer_listener = ListenForPeers(settings_.listen_peer_urls, tls_.peer(), *transport_);
+  if (!peer_listener.ok()) return CannotListen(peer_listener.status(), "peer port", "listen-peer-urls");
+  peer_listener_ = *std::move(peer_listener);
   replica_->Start(*transport_);
   StartScrub();
 
@@ -425,9 +431,7 @@ absl::Status Member::StartServers() {
             return database_->members()->IsOnlyVoter(directory_->identity().member);
           }});
   news_.emplace(fmt::format("{}", fmt::join(TextsOf(settings_.listen_client_urls), ",")),
-                fmt::format("{}", fmt::join(tls_peers_ ? TextsOf(settings_.listen_peer_urls)
-                                                       : transport_->listen_urls(),
-                                            ",")));
+                fmt::format("{}", fmt::join(TextsOf(settings_.listen_peer_urls), ",")));
   return absl::OkStatus();
 }
 
@@ -581,7 +585,7 @@ absl::Status Member::Stop(milliseconds patience) {
   publisher_.reset();
   if (withdrawal_) withdrawal_->Remember();  // It may be what ends this process.
   withdrawal_.reset();
-  tls_peers_.reset();
+  peer_listener_.reset();
   if (transport_ != nullptr) transport_->Stop();
   api_.reset();
   transport_.reset();

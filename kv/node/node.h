@@ -31,6 +31,9 @@ class Node {
   // is due.
   virtual absl::Status Step(std::chrono::steady_clock::time_point now) = 0;
 
+  // Whether start-up is over: there is a leader, and this member is published or quarantined.
+  [[nodiscard]] virtual bool IsReady() const = 0;
+
   // Hands leadership over, stops accepting, lets requests in flight finish, makes everything durable. After
   // `patience` what is left is cut off. The error is that of the last flush: the log still has everything.
   virtual absl::Status Stop(std::chrono::milliseconds patience) = 0;

@@ -28,9 +28,32 @@ raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Identity& 
   options.tick = kTick;
   options.lane_of = kv::LaneOfCommand;
   options.max_payload_bytes = settings.max_request_bytes + kCommandOverhead;
+  options.max_pending_bytes = std::max(options.max_pending_bytes, 2 * options.max_payload_bytes);
+  options.core.max_uncommitted_bytes =
+      std::max(options.core.max_uncommitted_bytes, 2 * options.max_payload_bytes);
   options.snapshot_count = settings.snapshot_count;
   options.margin_entries = settings.snapshot_catchup_entries;
   return options;
+}
+
+raft::TransportOptions TransportOptionsOf(const Identity& identity) {
+  raft::TransportOptions options;
+  options.self = identity.member;
+  options.cluster = identity.cluster;
+  options.incarnation = identity.incarnation;
+  options.external_listeners = true;
+  // Independent of this member's request limit: it must replicate whatever another member has accepted.
+  options.max_message_bytes = kLargestRequestBytes + kCommandOverhead + 2 * options.max_frame_bytes;
+  return options;
+}
+
+kv::ListenAddress ListenAddressOf(const Url& url, const std::shared_ptr<tls::Source>& tls) {
+  if (url.tls) CAIRN_ASSERT(tls != nullptr, "{} has no credentials", url.text);
+  // As in Go, 0.0.0.0 and :: both mean every address of both families.
+  return {.host = url.IsWildcard() ? "" : url.host,
+          .port = url.port,
+          .tls = url.tls ? tls : nullptr,
+          .path = url.path};
 }
 
 kv::ApiOptions ApiOptionsOf(const Settings& settings) {
@@ -51,10 +74,7 @@ kv::ApiOptions ApiOptionsOf(const Settings& settings) {
 }
 
 kv::ApiOptions ListeningApiOptionsOf(const Settings& settings, const std::shared_ptr<tls::Source>& tls) {
-  const auto address = [&tls](const Url& url) {
-    if (url.tls) CAIRN_ASSERT(tls != nullptr, "{} has no credentials", url.text);
-    return kv::ListenAddress{.host = url.host, .port = url.port, .tls = url.tls ? tls : nullptr};
-  };
+  const auto address = [&tls](const Url& url) { return ListenAddressOf(url, tls); };
   kv::ApiOptions options = ApiOptionsOf(settings);
   for (const Url& url : settings.listen_client_urls) {
     options.listen.emplace_back(address(url)).serves_http = settings.listen_client_http_urls.empty();
@@ -69,7 +89,7 @@ kv::WatchOptions WatchOptionsOf(const Settings& settings) {
   kv::WatchOptions options;
   options.fragment_bytes = ApiOptionsOf(settings).receive_limit();
   options.seed = RandomNonZero();
-  options.max_key_bytes = settings.max_request_bytes;
+  options.max_key_bytes = std::max<std::size_t>(settings.max_request_bytes, 1024);
   options.progress_interval = settings.watch_progress_interval;
   return options;
 }

@@ -7,6 +7,7 @@
 #include "kv/datadir/identity.h"
 #include "kv/watch/hub.h"
 #include "raft/replica/options.h"
+#include "raft/transport/transport.h"
 
 namespace cairn::node {
 
@@ -15,5 +16,8 @@ raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Identity& 
 kv::ApiOptions ApiOptionsOf(const Settings& settings);  // Without listeners.
 kv::ApiOptions ListeningApiOptionsOf(const Settings& settings, const std::shared_ptr<tls::Source>& tls);
 kv::WatchOptions WatchOptionsOf(const Settings& settings);
+raft::TransportOptions TransportOptionsOf(const Identity& identity);
+// REQUIRES: `tls` is not null if the URL has TLS.
+kv::ListenAddress ListenAddressOf(const Url& url, const std::shared_ptr<tls::Source>& tls);
 
 }  // namespace cairn::node

@@ -28,7 +28,7 @@ absl::Status EnsureSelfSigned(const tls::Policy& policy, const std::vector<std::
   tls::CertificateRequest request{.common_name = "cairn", .hosts = {"localhost", "127.0.0.1"}, .days = days};
   for (const std::string& text : advertised) {
     CAIRN_ASSIGN_OR_RETURN(const Url url, ParseUrl(text));
-    request.hosts.push_back(url.host);
+    if (!url.host.empty()) request.hosts.push_back(url.host);
   }
   CAIRN_ASSIGN_OR_RETURN(const tls::KeyPair issued, tls::IssueCertificate(request, nullptr));
   LogInfo("writing a self-signed certificate", {{"file", policy.certificate_file}});

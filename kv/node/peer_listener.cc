@@ -1,21 +1,30 @@
 #include "kv/node/peer_listener.h"
 
-#include "raft/base/assert.h"
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <limits>
+
+#include "kv/node/limited_warning.h"
+#include "kv/node/node_options.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {
 
-absl::StatusOr<std::unique_ptr<kv::api::Acceptor>> ListenForTlsPeers(const std::vector<Url>& urls,
-                                                                     const std::shared_ptr<tls::Source>& tls,
-                                                                     raft::Transport& transport) {
+absl::StatusOr<std::unique_ptr<kv::api::Acceptor>> ListenForPeers(const std::vector<Url>& urls,
+                                                                  const std::shared_ptr<tls::Source>& tls,
+                                                                  raft::Transport& transport) {
   kv::api::Acceptor::Options options;
   options.max_half_open = 64;  // These use descriptors that are set aside for the log and the store.
-  for (const Url& url : urls) {
-    if (url.tls)
-      options.listen.push_back({.host = url.host, .port = url.port, .tls = tls, .serves_http = false});
+  if (rlimit limit{}; ::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+    // More than clients may use, but the last ones stay free for files.
+    const int all = static_cast<int>(std::min<rlim_t>(limit.rlim_cur, std::numeric_limits<int>::max()));
+    options.max_descriptor = all - std::min(all / 8, 128);
   }
-  if (options.listen.empty()) return nullptr;
-  CAIRN_ASSERT(tls != nullptr, "the peer port has no credentials");
+  options.on_exhausted = [warning =
+                              std::make_shared<LimitedWarning>("the peer port cannot accept connections")](
+                             const std::string& cause) { warning->Log(cause); };
+  for (const Url& url : urls) options.listen.emplace_back(ListenAddressOf(url, tls)).serves_http = false;
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::api::Acceptor> acceptor,
                          kv::api::Acceptor::Bind(std::move(options)));
   acceptor->Start(

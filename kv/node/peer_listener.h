@@ -9,10 +9,10 @@
 
 namespace cairn::node {
 
-// Listens on those of `urls` that are https://, and gives the decrypted connections to `transport`, which
-// has been started. Null if there are none. To be destroyed before the transport stops.
-absl::StatusOr<std::unique_ptr<kv::api::Acceptor>> ListenForTlsPeers(const std::vector<Url>& urls,
-                                                                     const std::shared_ptr<tls::Source>& tls,
-                                                                     raft::Transport& transport);
+// Listens on `urls`, and gives the connections, decrypted, to `transport`, which has been started. gRPC's own
+// listener would stop accepting for good after one EMFILE. To be destroyed before the transport stops.
+absl::StatusOr<std::unique_ptr<kv::api::Acceptor>> ListenForPeers(const std::vector<Url>& urls,
+                                                                  const std::shared_ptr<tls::Source>& tls,
+                                                                  raft::Transport& transport);
 
 }  // namespace cairn::node

@@ -101,10 +101,8 @@ void Exchange::Greet(const Frame& frame) {
   // One stream for each pair. The higher id dials only where there is none, so nobody can take the place of a
   // stream by pretending to be it.
   if (!dialled() && hello.member > environment_.self.self && host_.IsConnected(hello.member)) {
-    return Refuse(absl::FailedPreconditionError(
-        fmt::format("member {:x} dialled member {:x}, but there is a stream between them, and the lower id "
-                    "dials",
-                    hello.member, environment_.self.self)));
+    return Refuse(absl::FailedPreconditionError(fmt::format(
+        "member {:x} dialled member {:x}, but {}", hello.member, environment_.self.self, kAlreadyConnected)));
   }
   hello_ = hello;
   if (dialled()) {

@@ -14,6 +14,10 @@
 
 namespace cairn::raft {
 
+// Ends the refusal of a second stream, which is normal when two members dial each other at once.
+inline constexpr std::string_view kAlreadyConnected =
+    "there is a stream between them, and the lower id dials";
+
 class Exchange;
 
 // What an Exchange asks of whoever keeps the peers. In the loop's turn.

@@ -35,13 +35,24 @@ bool IsName(std::string_view host) {
 }  // namespace
 
 std::string PeerUrl::host_and_port() const {
+  if (kind == HostKind::kUnix) return "unix:" + path;
   return kind == HostKind::kIpv6 ? fmt::format("[{}]:{}", host, port) : fmt::format("{}:{}", host, port);
 }
 
 absl::StatusOr<PeerUrl> ParsePeerUrl(std::string_view text) {
+  if (text.starts_with("unix://") || text.starts_with("unixs://")) {
+    const std::string path(text.substr(text.find("://") + 3));
+    // gRPC would read these as part of a target's syntax.
+    if (path.empty() || path.starts_with("//") || path.find_first_of(",?#% ") != std::string::npos) {
+      return Refuse(text, "the socket needs a path without spaces or any of ,?#%");
+    }
+    return PeerUrl{
+        .host = "localhost", .kind = PeerUrl::HostKind::kUnix, .tls = IsTlsTarget(text), .path = path};
+  }
   std::string_view rest = text;
   const bool tls = rest.starts_with(kHttps);
-  if (!tls && !rest.starts_with(kHttp)) return Refuse(text, "it has to begin with http:// or https://");
+  if (!tls && !rest.starts_with(kHttp))
+    return Refuse(text, "it has to begin with http://, https://, unix:// or unixs://");
   rest.remove_prefix(tls ? kHttps.size() : kHttp.size());
   if (rest.ends_with('/')) rest.remove_suffix(1);
   if (rest.find('/') != std::string_view::npos) return Refuse(text, "nothing may follow the port");
@@ -74,7 +85,9 @@ absl::StatusOr<PeerUrl> ParsePeerUrl(std::string_view text) {
 std::vector<std::string> DialTargets(const std::vector<PeerUrl>& urls) {
   std::vector<std::string> targets;
   for (const PeerUrl& url : urls) {
-    if (url.tls) targets.push_back(std::string(kHttps) + url.host_and_port());
+    if (url.tls)
+      targets.push_back(url.kind == PeerUrl::HostKind::kUnix ? "unixs://" + url.path
+                                                             : std::string(kHttps) + url.host_and_port());
   }
   const auto join = [&](PeerUrl::HostKind kind, std::string_view scheme) {
     std::string target;
@@ -88,6 +101,7 @@ std::vector<std::string> DialTargets(const std::vector<PeerUrl>& urls) {
   join(PeerUrl::HostKind::kIpv4, "ipv4:");
   join(PeerUrl::HostKind::kIpv6, "ipv6:");
   for (const PeerUrl& url : urls) {
+    if (!url.tls && url.kind == PeerUrl::HostKind::kUnix) targets.push_back(url.host_and_port());
     if (!url.tls && url.kind == PeerUrl::HostKind::kName) targets.push_back("dns:///" + url.host_and_port());
   }
   return targets;

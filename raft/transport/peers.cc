@@ -27,6 +27,13 @@ constexpr std::size_t kMaxGuests = 16;
 // Different sentences about strangers that are remembered so as not to repeat them.
 constexpr std::size_t kMaxRemembered = 64;
 
+// A member that is back within this time has merely restarted, and causes no warning.
+constexpr std::chrono::seconds kRestartTime{10};
+
+Environment::Severity SeverityOfRefusal(std::string_view reason) {
+  return reason.ends_with(kAlreadyConnected) ? Environment::Severity::kInfo : Environment::Severity::kWarning;
+}
+
 }  // namespace
 
 std::vector<std::string> Peers::TargetsOf(const PeerPort::Peer& peer) const {
@@ -173,14 +180,14 @@ void Peers::TellOfStranger(const std::string& reason) {
     if (told_of_strangers_.size() >= kMaxRemembered) told_of_strangers_.clear();
     if (!told_of_strangers_.insert(reason).second) return;
   }
-  environment_.Tell(Environment::Severity::kWarning, "refused a stream: " + reason);
+  environment_.Tell(SeverityOfRefusal(reason), "refused a stream: " + reason);
 }
 
-void Peers::TellOnce(NodeId id, const std::string& sentence) {
+void Peers::TellOnce(NodeId id, Environment::Severity severity, const std::string& sentence) {
   std::string& last = told_[id];
   if (last == sentence) return;
   last = sentence;
-  environment_.Tell(Environment::Severity::kWarning, sentence);
+  environment_.Tell(severity, sentence);
 }
 
 void Peers::Listen(AcceptedStream::Request request) {
@@ -217,6 +224,7 @@ void Peers::OnAgreed(const std::shared_ptr<Exchange>& exchange, const std::share
   if (current != nullptr && current != exchange) current->Cancel();
   current = exchange;
   told_.erase(id);
+  unreachable_since_.erase(id);
   environment_.Tell(Environment::Severity::kInfo, fmt::format("connected to member {:x}", id));
 }
 
@@ -243,15 +251,19 @@ void Peers::TellWhy(const Exchange& exchange, bool broken) {
   }
   if (exchange.refused()) {
     if (!exchange.dialled()) return;  // Said when it was turned away.
-    return TellOnce(exchange.peer(), exchange.reason());
+    return TellOnce(exchange.peer(), SeverityOfRefusal(exchange.reason()), exchange.reason());
   }
   if (broken) {
     const NodeId id = exchange.link()->id();
-    return TellOnce(id, fmt::format("the stream with member {:x} broke: {}", id, exchange.reason()));
+    return TellOnce(id, Environment::Severity::kInfo,
+                    fmt::format("the stream with member {:x} broke: {}", id, exchange.reason()));
   }
-  if (exchange.dialled() && dialers_.contains(exchange.peer())) {
-    TellOnce(exchange.peer(), fmt::format("member {:x} does not answer at {}; still trying", exchange.peer(),
-                                          fmt::join(Targets(exchange.peer()), " or ")));
+  if (exchange.dialled() && dialers_.contains(exchange.peer()) && !IsConnected(exchange.peer())) {
+    const auto now = CompletionLoop::Clock::now();
+    if (now - unreachable_since_.try_emplace(exchange.peer(), now).first->second < kRestartTime) return;
+    TellOnce(exchange.peer(), Environment::Severity::kWarning,
+             fmt::format("member {:x} does not answer at {}; still trying", exchange.peer(),
+                         fmt::join(Targets(exchange.peer()), " or ")));
   }
 }
 

@@ -92,7 +92,7 @@ class Peers final : public ExchangeHost {
   void Reconcile() ABSL_LOCKS_EXCLUDED(mu_);
   void AskWhetherItLives(const std::shared_ptr<PeerLink>& link);
   // Of a member, once until it is connected again.
-  void TellOnce(NodeId id, const std::string& sentence);
+  void TellOnce(NodeId id, Environment::Severity severity, const std::string& sentence);
   void TellWhy(const Exchange& exchange, bool broken);
   [[nodiscard]] bool MayTalk(const Exchange& exchange) const ABSL_LOCKS_EXCLUDED(mu_);
   std::vector<std::string> TargetsOf(const PeerPort::Peer& peer) const;
@@ -115,6 +115,7 @@ class Peers final : public ExchangeHost {
   std::map<NodeId, std::shared_ptr<Exchange>> agreed_;  // The stream of each peer that has one.
   std::set<std::shared_ptr<Reachability>> questions_;
   std::map<NodeId, std::string> told_;  // The last thing said about a member that is not connected.
+  std::map<NodeId, CompletionLoop::Clock::time_point> unreachable_since_;
 };
 
 }  // namespace cairn::raft

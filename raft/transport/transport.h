@@ -32,7 +32,7 @@ struct TransportOptions {
 
   // Where to listen: http://host:port. Port 0 takes a free one; see Transport::listen_urls().
   std::vector<std::string> listen_urls;
-  // The owner has listeners of its own, for TLS, and calls AddConnection(). listen_urls may then be empty.
+  // The owner has listeners of its own, and calls AddConnection(). listen_urls may then be empty.
   bool external_listeners = false;
   TlsCredentialsFor tls_credentials;
 

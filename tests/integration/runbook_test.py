@@ -140,6 +140,13 @@ class RunbookTest(unittest.TestCase):
         self.assertEqual(host.wait(SECONDS), 3)
         self.wait_for_members(self.members)
 
+    def recover_from_lost_quorum(self):
+        stop, force, verify = self.runbook.pop("Recover from lost quorum")
+        self.run_everywhere(stop)
+        self.run_block(force)
+        self.cluster.wait_ready(self.members[:1])
+        self.assertRegex(self.run_block(verify), r"^\w+, started, n1, .*\ngreeting\nhello\n$")
+
     def test_every_procedure_in_the_life_of_one_cluster(self):
         self.install()
         self.run_section("Check health")
@@ -149,6 +156,7 @@ class RunbookTest(unittest.TestCase):
         self.run_section("Corruption and divergence", self.members[2])
         self.back_up_and_restore()
         self.add_and_remove()
+        self.recover_from_lost_quorum()
         self.assertEqual(list(self.runbook), [], "sections whose commands were not run")
 
 

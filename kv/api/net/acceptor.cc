@@ -12,7 +12,10 @@
 #include <cerrno>
 #include <cstring>
 
+#include "kv/api/net/cut_connections.h"
 #include "kv/api/net/first_bytes.h"
+#include "kv/api/net/tls_clients.h"
+#include "kv/api/net/unix_listener.h"
 #include "raft/base/assert.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
@@ -42,6 +45,17 @@ std::uint16_t BoundPort(int fd) {
   if (::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &length) != 0) return 0;
   if (address.ss_family == AF_INET) return ntohs(reinterpret_cast<sockaddr_in*>(&address)->sin_port);
   return ntohs(reinterpret_cast<sockaddr_in6*>(&address)->sin6_port);
+}
+
+void SetTcpOptions(int fd) {
+  const int on = 1;
+  ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+  // Frees the watches of a host that vanished, and keeps idle connections in NAT tables. The period is
+  // etcd's.
+  const int seconds = 30;
+  ::setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof(seconds));
+  ::setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &seconds, sizeof(seconds));
+  ::setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
 }
 
 // A listening socket, or the errno that kept us from one.
@@ -97,6 +111,12 @@ absl::Status Acceptor::StartRelays() {
 }
 
 absl::Status Acceptor::BindOne(const ListenAddress& address) {
+  if (!address.path.empty()) {
+    CAIRN_ASSIGN_OR_RETURN(UniqueFd socket, ListenOnUnixSocket(address.path, kBacklog));
+    ports_.push_back(kUnixSocketPort);
+    listeners_.push_back(std::move(socket));
+    return absl::OkStatus();
+  }
   const std::string port = std::to_string(address.port);
   const std::string name = (address.host.empty() ? "*" : address.host) + ":" + port;
   addrinfo hints{};
@@ -123,6 +143,8 @@ absl::Status Acceptor::BindOne(const ListenAddress& address) {
         return absl::OkStatus();
       }
       error = result.error;
+      // On another address, this server would share its clients with whatever has the port.
+      if (error == EADDRINUSE && !address.host.empty()) return SystemError("cannot listen on " + name, error);
     }
   }
   return SystemError("cannot listen on " + name, error);
@@ -147,6 +169,9 @@ void Acceptor::Stop() {
     const auto written = ::write(stop_event_.get(), &one, sizeof(one));
     CAIRN_ASSERT(written == sizeof(one), "eventfd: {}", ErrnoText(errno));
     thread_.join();
+  }
+  for (std::size_t i = 0; i < listeners_.size(); ++i) {
+    if (!options_.listen[i].path.empty()) ::unlink(options_.listen[i].path.c_str());
   }
   listeners_.clear();
   half_open_.clear();
@@ -209,13 +234,17 @@ void Acceptor::Run() {
 void Acceptor::AcceptAll(std::size_t listener) {
   for (;;) {
     UniqueFd socket(::accept4(listeners_[listener].get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
-    if (socket.valid() && socket.get() >= options_.max_descriptor) continue;
+    if (socket.valid() && socket.get() >= options_.max_descriptor) {
+      if (options_.on_exhausted) options_.on_exhausted(ErrnoText(EMFILE));
+      continue;
+    }
     if (socket.valid()) {
       Admit(options_.listen[listener], std::move(socket));
       continue;
     }
     if (errno == EINTR || errno == ECONNABORTED) continue;
     if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
+      if (options_.on_exhausted) options_.on_exhausted(ErrnoText(errno));
       // The connection stays in the backlog and would wake us for ever: look again a little later, when
       // others may have been closed.
       SetListening(false);
@@ -226,8 +255,7 @@ void Acceptor::AcceptAll(std::size_t listener) {
 }
 
 void Acceptor::Admit(const ListenAddress& listener, UniqueFd socket) {
-  const int on = 1;
-  ::setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+  if (listener.path.empty()) SetTcpOptions(socket.get());
   if (listener.tls != nullptr)
     return relays_[next_relay_++ % relays_.size()]->Add(listener, std::move(socket));
   if (half_open_.size() >= options_.max_half_open) Take(half_open_.begin());
@@ -268,7 +296,12 @@ void Acceptor::Deliver(const ListenAddress& listener, Protocol protocol, UniqueF
   const absl::MutexLock lock(&deliver_mu_);
   if (stopped_) return;
   if (protocol == Protocol::kHttp2 && listener.serves_grpc) {
-    http2_(std::move(socket), std::move(first_bytes));
+    const auto hand_over = [&](UniqueFd checked) { http2_(std::move(checked), std::move(first_bytes)); };
+    if (!listener.path.empty() && listener.tls == nullptr && listener.tls_clients != nullptr) {
+      listener.tls_clients->HandOverAnonymous(std::move(socket), hand_over);
+    } else {
+      hand_over(std::move(socket));
+    }
   } else if (protocol == Protocol::kHttp1 && listener.serves_http) {
     http1_(std::move(socket), std::move(first_bytes));
   }

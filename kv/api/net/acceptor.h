@@ -23,11 +23,11 @@
 
 namespace cairn::kv::api {
 
-// The listening sockets of the client port. One thread accepts, reads the first bytes of each connection and
-// hands it on to whoever speaks its protocol, together with what was read. Connections that stay silent are
-// closed after a deadline; when there are too many of those, the oldest is closed first, so that a flood of
-// silent connections cannot keep out a client that speaks. A connection to a TLS listener goes through a
-// TlsRelay, which does the same with the decrypted bytes.
+// The listening sockets of the client or peer port. One thread accepts, reads the first bytes of each
+// connection and hands it on to whoever speaks its protocol, together with what was read. Connections that
+// stay silent are closed after a deadline; when there are too many of those, the oldest is closed first, so
+// that a flood of silent connections cannot keep out a client that speaks. A connection to a TLS listener
+// goes through a TlsRelay, which does the same with the decrypted bytes.
 class Acceptor {
  public:
   struct Options {
@@ -38,6 +38,8 @@ class Acceptor {
     // belongs to the log, the store and the other members.
     int max_descriptor = std::numeric_limits<int>::max();
     std::size_t tls_threads = 1;
+    // Called on the acceptor's thread whenever descriptors or memory do not suffice for a connection.
+    std::function<void(const std::string& cause)> on_exhausted = nullptr;
   };
   // Called on the acceptor's or a relay's thread with a non-blocking socket; must not block.
   using Receiver = std::function<void(UniqueFd socket, std::string first_bytes)>;
@@ -55,6 +57,7 @@ class Acceptor {
   // REQUIRES: Stop().
   void CloseTlsConnections(std::chrono::steady_clock::time_point deadline);
 
+  // kUnixSocketPort for a unix socket.
   [[nodiscard]] const std::vector<std::uint16_t>& ports() const { return ports_; }
 
   // For metrics and tests; thread-safe.

@@ -21,6 +21,7 @@ struct ListenAddress {
   bool serves_grpc = true;
   bool serves_http = true;
   api::TlsClients* tls_clients = nullptr;  // Where its gRPC clients are registered, if anywhere.
+  std::string path{};                      // Of a unix socket, in place of host and port.
 };
 
 }  // namespace cairn::kv

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <absl/functional/function_ref.h>
 #include <absl/synchronization/mutex.h>
 
 #include <memory>
@@ -7,6 +8,8 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+
+#include "kv/api/net/unique_fd.h"
 
 namespace cairn::kv::api {
 
@@ -24,6 +27,10 @@ class TlsClients {
 
   // Null if `relay_end` cannot be named.
   Registration Register(int relay_end, Client client);
+  // For a connection to a plain unix listener, whose client chooses its own address: from another network
+  // namespace it can take a registered name. Such a client is disconnected, and Find() never identifies it.
+  // REQUIRES: `hand_over` reads the peer's address before it returns, if ever, and does not call this object.
+  void HandOverAnonymous(UniqueFd socket, absl::FunctionRef<void(UniqueFd)> hand_over);
   // By grpc::ServerContext::peer().
   [[nodiscard]] std::optional<Client> Find(const std::string& peer) const;
 

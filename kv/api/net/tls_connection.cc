@@ -33,13 +33,21 @@ TlsConnection::TlsConnection(Host& host, const ListenAddress& listener, UniqueFd
       credentials_(listener.tls->current()),
       session_(credentials_->NewServerSession(handshake_)),
       deadline_(deadline) {
+  if (session_ == nullptr || SSL_set_fd(session_.get(), client_.get()) != 1) {
+    state_ = State::kClosed;
+    return;
+  }
+  if (!listener.path.empty()) {
+    address_ = "127.0.0.1";  // What the certificate of a peer on this host has to match.
+    peer_ = "unix:" + listener.path;
+    return;
+  }
   sockaddr_storage storage{};
   auto* const address = reinterpret_cast<sockaddr*>(&storage);
   socklen_t length = sizeof(storage);
   std::array<char, NI_MAXHOST> ip{};
   std::array<char, NI_MAXSERV> port{};
-  if (session_ == nullptr || SSL_set_fd(session_.get(), client_.get()) != 1 ||
-      ::getpeername(client_.get(), address, &length) != 0 ||
+  if (::getpeername(client_.get(), address, &length) != 0 ||
       ::getnameinfo(address, length, ip.data(), ip.size(), port.data(), port.size(),
                     NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
     state_ = State::kClosed;

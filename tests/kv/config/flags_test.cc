@@ -126,7 +126,7 @@ TEST(Flags, VariablesOfOthersAreLeftAlone) {
   const auto flags = Parse({}, {{"HOME", "/"}, {"ETCDCTL_API", "3"}, {"ETCD_UNKNOWN", "1"}});
 
   ASSERT_TRUE(flags.ok());
-  EXPECT_THAT(flags->notices(), ElementsAre("the environment variable ETCD_UNKNOWN belongs to no flag"));
+  EXPECT_THAT(flags->warnings(), ElementsAre("the environment variable ETCD_UNKNOWN belongs to no flag"));
 }
 
 TEST(Flags, AnEmptyVariableCountsAsAbsent) {
@@ -189,18 +189,11 @@ TEST(Flags, RetiredNamesAreNotSuggested) {
   EXPECT_THAT(Refusal({"--forcing"}), Not(HasSubstr("--force?")));
 }
 
-TEST(Flags, ThoseWhoseSilenceWouldExposeSomethingAreRefusedUnlessTheyAreOff) {
-  EXPECT_THAT(Refusal({"--config-file", "etcd.yaml"}), HasSubstr("--config-file is refused"));
-  EXPECT_THAT(Refusal({"--force-new-cluster"}), HasSubstr("not supported"));
-  EXPECT_THAT(Refusal({}, {{"ETCD_FORCE_NEW_CLUSTER", "true"}}),
-              HasSubstr("ETCD_FORCE_NEW_CLUSTER is refused"));
-  EXPECT_TRUE(Parse({"--force-new-cluster=false", "--config-file="}).ok());
-}
-
 TEST(Flags, NumbersAndDurationsAreChecked) {
   EXPECT_EQ(Parse({"--snapshot-count=5"})->Number("snapshot-count", 1), 5);
   EXPECT_EQ(Parse({"--quota-backend-bytes=-1"})->Number("quota-backend-bytes", 1), -1);
   EXPECT_EQ(Parse({})->Number("snapshot-count", 1), 1);
+  for (const char* text : {"0x400", "+1024", "1_024"}) EXPECT_EQ(ParseNumber(text), 1024);
   for (const char* text : {"5x", "", "1.5", "99999999999999999999"}) {
     EXPECT_THAT(Refusal({std::string("--snapshot-count=") + text}), HasSubstr("not a whole number"));
   }
@@ -265,9 +258,9 @@ TEST(FlagTable, AnOlderNameStandsForAFlagWithAValue) {
 TEST(FlagTable, HelpNamesEveryFlagThatIsAccepted) {
   const std::string help = HelpText();
   for (const FlagSpec& flag : FlagTable()) {
-    const bool refused = flag.kind == FlagKind::kRefused || flag.kind == FlagKind::kRefusedSwitch;
+    const bool refused = flag.kind == FlagKind::kRefused;
     EXPECT_EQ(help.find("--" + std::string(flag.name)) != std::string::npos,
-              !refused || flag.name == "discovery")
+              !refused || flag.name == "discovery" || flag.name == "discovery-srv")
         << flag.name;
   }
 }

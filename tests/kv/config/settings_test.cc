@@ -65,12 +65,10 @@ TEST(Settings, DataDirectoryIsNamedAfterTheMember) {
 TEST(Settings, WhatIsListenedOnIsAdvertisedUnlessNobodyCouldUseIt) {
   EXPECT_THAT(Make({"--listen-client-urls", "http://10.0.0.1:1,http://10.0.0.2:2"})->advertise_client_urls,
               ElementsAre("http://10.0.0.1:1", "http://10.0.0.2:2"));
-  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://0.0.0.0:2379"}),
-              HasSubstr("--advertise-client-urls is needed"));
-  EXPECT_THAT(RefusedSettings({"--listen-peer-urls", "http://[::]:2380"}),
-              HasSubstr("--initial-advertise-peer-urls is needed"));
-  EXPECT_THAT(RefusedSettings({"--advertise-client-urls", "http://0.0.0.0:2379"}),
-              HasSubstr("name this host"));
+  EXPECT_THAT(Make({"--listen-peer-urls", "http://[::]:2380"})->advertise_peer_urls,
+              ElementsAre("http://localhost:2380"));
+  EXPECT_THAT(Make({"--advertise-client-urls", "http://0.0.0.0:2379"})->warnings,
+              ElementsAre(HasSubstr("name this host")));
   EXPECT_TRUE(
       Make({"--listen-client-urls", "http://0.0.0.0:2379", "--advertise-client-urls", "http://h:2379"}).ok());
 }
@@ -83,6 +81,18 @@ TEST(Settings, OwnEntryOfTheClusterMustBeThereAndAgree) {
   EXPECT_TRUE(Make({"--name", "a", "--initial-cluster", "a=http://h:2,a=http://h:1",
                     "--initial-advertise-peer-urls", "http://h:1,http://h:2"})
                   .ok());
+}
+
+TEST(Settings, AMemberWithDataIgnoresTheFlagsOfAFirstStart) {
+  for (const char* flag :
+       {"--initial-cluster=other=http://h:1", "--initial-cluster=,", "--initial-cluster-state=old",
+        "--initial-advertise-peer-urls=x", "--discovery-srv=h"}) {
+    const std::vector<std::string> arguments = {flag};
+    EXPECT_FALSE(Make(arguments).ok()) << flag;
+    const auto restart = MakeSettings(*ParseFlags(arguments, {}), [](const std::string&) { return true; });
+    ASSERT_TRUE(restart.ok()) << restart.status();
+    EXPECT_THAT(restart->initial_cluster, ElementsAre());
+  }
 }
 
 TEST(Settings, ClusterEntriesMustBeWellFormed) {
@@ -100,8 +110,7 @@ TEST(Settings, ClusterEntriesMustBeWellFormed) {
 }
 
 TEST(Settings, UrlsMustBeUsable) {
-  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "unix://h:1"}),
-              HasSubstr("only http:// and https://"));
+  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "ftp://h:1"}), HasSubstr("the scheme must be"));
   EXPECT_THAT(RefusedSettings({"--listen-client-urls", "h:1"}), HasSubstr("http://host:port"));
   EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://h"}), HasSubstr("port is missing"));
   EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://[::1]"}), HasSubstr("port is missing"));
@@ -111,7 +120,7 @@ TEST(Settings, UrlsMustBeUsable) {
   EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://h:"}), HasSubstr("not a number"));
   EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://h:1/path"}),
               HasSubstr("must not have a path"));
-  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://h:1,"}), HasSubstr("--listen-client-urls"));
+  EXPECT_THAT(RefusedSettings({"--listen-client-urls", ","}), HasSubstr("--listen-client-urls"));
   EXPECT_EQ(Make({"--listen-client-urls", "http://[::1]:5"})->listen_client_urls[0].host, "::1");
 }
 
@@ -120,17 +129,21 @@ TEST(Settings, TimesMustFitTogether) {
   ASSERT_TRUE(settings.ok());
   EXPECT_EQ(settings->heartbeat_interval.count(), 100);
   EXPECT_EQ(settings->election_timeout.count(), 1000);
-  EXPECT_THAT(RefusedSettings({"--heartbeat-interval", "100"}), HasSubstr("at least five times"));
-  EXPECT_THAT(RefusedSettings({"--heartbeat-interval", "0"}), HasSubstr("steps of 10 ms"));
-  EXPECT_THAT(RefusedSettings({"--election-timeout", "999"}), HasSubstr("steps of 10 ms"));
+  EXPECT_EQ(Make({"--heartbeat-interval", "100"})->election_timeout.count(), 1000);
+  EXPECT_EQ(Make({"--heartbeat-interval", "125"})->heartbeat_interval.count(), 120);
+  EXPECT_EQ(Make({"--election-timeout", "999"})->election_timeout.count(), 1000);
+  EXPECT_EQ(Make({"--heartbeat-interval=1", "--election-timeout=5"})->election_timeout.count(), 50);
+  EXPECT_THAT(RefusedSettings({"--election-timeout", "200"}), HasSubstr("at least five times"));
+  EXPECT_THAT(RefusedSettings({"--heartbeat-interval", "0"}), HasSubstr("between 1 and"));
   EXPECT_THAT(RefusedSettings({"--election-timeout", "60000"}), HasSubstr("up to 50000"));
 }
 
 TEST(Settings, LimitsMustMakeSense) {
-  EXPECT_THAT(RefusedSettings({"--snapshot-count", "0"}), HasSubstr("above 0"));
+  EXPECT_EQ(Make({"--snapshot-count", "0"})->snapshot_count, 10000U);
   EXPECT_THAT(RefusedSettings({"--snapshot-catchup-entries=-1"}), HasSubstr("0 or more"));
-  EXPECT_THAT(RefusedSettings({"--max-txn-ops", "0"}), HasSubstr("above 0"));
-  EXPECT_THAT(RefusedSettings({"--max-request-bytes", "99999999999"}), HasSubstr("between"));
+  EXPECT_THAT(RefusedSettings({"--max-txn-ops", "-1"}), HasSubstr("0 or more"));
+  EXPECT_EQ(Make({"--max-request-bytes", "99999999999"})->max_request_bytes, 100U << 20);
+  EXPECT_EQ(Make({"--max-request-bytes", "1"})->max_request_bytes, 1U);
   EXPECT_EQ(Make({"--experimental-watch-progress-notify-interval", "2s"})->watch_progress_interval.count(),
             2000);
   EXPECT_EQ(Make({"--watch-progress-notify-interval", "1ms"})->watch_progress_interval.count(), 100);
@@ -167,7 +180,7 @@ TEST(Settings, HistoryIsKeptForATimeOrForANumberOfRevisions) {
   EXPECT_THAT(RefusedSettings({"--auto-compaction-mode", "hourly"}),
               HasSubstr("either periodic or revision"));
   EXPECT_THAT(RefusedSettings({"--auto-compaction-retention", "-1"}), HasSubstr("hours or a duration"));
-  EXPECT_THAT(RefusedSettings({"--auto-compaction-mode=revision", "--auto-compaction-retention=1h"}),
+  EXPECT_THAT(RefusedSettings({"--auto-compaction-mode=revision", "--auto-compaction-retention=many"}),
               HasSubstr("a number of revisions"));
 }
 
@@ -180,7 +193,7 @@ TEST(Settings, LogFlagsOfEtcdAreUnderstood) {
   EXPECT_THAT(Make({"--log-outputs", "default,stdout,/tmp/x"})->log.outputs,
               ElementsAre("stderr", "stdout", "/tmp/x"));
   EXPECT_THAT(RefusedSettings({"--log-level", "loud"}), HasSubstr("one of debug"));
-  EXPECT_THAT(RefusedSettings({"--log-outputs", "stderr,"}), HasSubstr("empty entry"));
+  EXPECT_THAT(Make({"--log-outputs", "default,stderr,file:///x,"})->log.outputs, ElementsAre("stderr", "/x"));
 }
 
 TEST(Identity, IdsAreThoseThatEtcdGivesTheSameCluster) {

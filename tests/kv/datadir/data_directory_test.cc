@@ -94,9 +94,20 @@ TEST_F(DataDirectoryTest, RefusedWhileAnotherProcessUsesIt) {
   EXPECT_THAT(Refusal(Wanted()), HasSubstr("in use by another cairnd"));
 }
 
-// R55.
-TEST_F(DataDirectoryTest, RefusedForAnotherMemberOrCluster) {
+TEST_F(DataDirectoryTest, AChangeOfClusterSurvivesACrashBetweenItsTwoFiles) {
   MakeWhole();
+  const std::string before = Read("log/identity");
+  ASSERT_TRUE((*DataDirectory::Open(Wanted()))->ChangeCluster(raft::ClusterId{9}).ok());
+  Put("log/identity", before);
+
+  const auto reopened = DataDirectory::Open(Wanted());
+  ASSERT_TRUE(reopened.ok()) << reopened.status();
+  EXPECT_EQ((*reopened)->identity().cluster, raft::ClusterId{9});
+  EXPECT_EQ(Read("log/identity"), Read("identity"));
+}
+
+TEST_F(DataDirectoryTest, AnInterruptedFirstStartIsRefusedForAnotherMemberOrCluster) {
+  ASSERT_TRUE(DataDirectory::Open(Wanted()).ok());
   DataDirectory::Wanted other_member = Wanted();
   other_member.identity.member = raft::NodeId{7};
   DataDirectory::Wanted other_cluster = Wanted();

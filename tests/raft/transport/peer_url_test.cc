@@ -21,7 +21,7 @@ TEST(PeerUrl, RefusesEverythingElseNamingIt) {
   for (const char* text : {"", "127.0.0.1:2380", "http://", "http://host", "http://host:", "http://host:x",
                            "http://host:65536", "http://host:-1", "http://:2380", "http://a,b:1",
                            "http://host:1/path", "http://::1:2380", "http://[host]:1", "http://[]:1",
-                           "http://ho st:1", "https://host", "unix://socket:1", "http://host:1 "}) {
+                           "http://ho st:1", "https://host", "unix://", "unix://a,b", "http://host:1 "}) {
     const auto url = ParsePeerUrl(text);
     EXPECT_EQ(url.status().code(), absl::StatusCode::kInvalidArgument) << text;
     EXPECT_NE(MessageOf(url.status()).find(text), std::string_view::npos) << url.status();

@@ -1,6 +1,9 @@
 #include "kv/api/net/acceptor.h"
 
 #include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include <limits>
@@ -61,6 +64,19 @@ TEST_F(AcceptorTest, GivesEachProtocolItsConnectionsWithTheBytesRead) {
   RawClient http1(port_);
   http1.Send("GET /");
   EXPECT_EQ(Await(http1_, 1), "GET /");
+}
+
+TEST_F(AcceptorTest, ConnectionsHaveTcpKeepalive) {
+  Start();
+  RawClient client(port_);
+  client.Send("GET /");
+  ASSERT_EQ(Await(http1_, 1), "GET /");
+  int value = 0;
+  socklen_t length = sizeof(value);
+  ::getsockopt(http1_[0].socket.get(), SOL_SOCKET, SO_KEEPALIVE, &value, &length);
+  EXPECT_EQ(value, 1);
+  ::getsockopt(http1_[0].socket.get(), IPPROTO_TCP, TCP_KEEPIDLE, &value, &length);
+  EXPECT_EQ(value, 30);
 }
 
 TEST_F(AcceptorTest, WaitsForAPrefaceThatComesByteByByte) {

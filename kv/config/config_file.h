@@ -1,0 +1,25 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <map>
+#include <string>
+#include <vector>
+
+namespace cairn::node {
+
+// etcd's YAML configuration file, translated to flags.
+struct ConfigFile {
+  struct Setting {
+    std::string value;  // As on a command line.
+    int line = 0;
+  };
+  std::map<std::string, Setting> settings;  // By a name in FlagTable().
+  std::vector<std::string> warnings;
+};
+
+// InvalidArgument with the cause, and the line if there is one.
+absl::StatusOr<ConfigFile> ParseConfigFile(std::string text);
+absl::StatusOr<ConfigFile> ReadConfigFile(const std::string& path);
+
+}  // namespace cairn::node

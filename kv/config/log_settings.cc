@@ -1,0 +1,91 @@
+#include "kv/config/log_settings.h"
+
+#include <absl/strings/ascii.h>
+#include <absl/strings/str_split.h>
+#include <fmt/format.h>
+#include <yaml-cpp/yaml.h>
+
+#include <algorithm>
+#include <array>
+
+namespace cairn::node {
+namespace {
+
+std::vector<std::string> LogOutputsOf(const std::string& list) {
+  std::vector<std::string> outputs;
+  for (const absl::string_view part : absl::StrSplit(list, ',', absl::SkipWhitespace())) {
+    std::string output(absl::StripPrefix(absl::StripAsciiWhitespace(part), "file://"));
+    // Under systemd these are sockets, which cannot be opened by path.
+    if (output == "default" || output == "/dev/stderr") output = "stderr";
+    if (output == "/dev/stdout") output = "stdout";
+    if (std::ranges::find(outputs, output) == outputs.end()) outputs.push_back(std::move(output));
+  }
+  if (outputs.empty()) outputs.emplace_back("stderr");
+  return outputs;
+}
+
+absl::Status TakeRotation(const std::string& json, Settings& settings) {
+  LogSettings& log = settings.log;
+  log.rotate_bytes = 100 << 20;
+  try {
+    for (const auto& [name, value] : YAML::Load(json).as<std::map<std::string, YAML::Node>>()) {
+      const std::string key = absl::AsciiStrToLower(name);
+      if (value.IsNull() || value.Scalar() == "0" || value.Scalar() == "false") continue;
+      if (key == "maxsize") {
+        log.rotate_bytes = std::size_t{value.as<std::uint32_t>()} << 20;
+      } else if (key == "maxbackups") {
+        log.rotated_files = std::min(value.as<std::size_t>(), log.rotated_files);
+      } else {
+        settings.warnings.push_back(fmt::format("--log-rotation-config-json: {} has no effect", name));
+      }
+    }
+  } catch (const YAML::Exception&) {
+    return absl::InvalidArgumentError(
+        R"(--log-rotation-config-json should look like {"maxsize": 100, "maxbackups": 5})");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status TakeLog(const FlagValues& flags, Settings& settings) {
+  LogSettings& log = settings.log;
+  struct Level {
+    std::string_view name;
+    LogLevel level;
+  };
+  constexpr auto kLevels = std::to_array<Level>({{"debug", LogLevel::kDebug},
+                                                 {"info", LogLevel::kInfo},
+                                                 {"warn", LogLevel::kWarning},
+                                                 {"warning", LogLevel::kWarning},
+                                                 {"error", LogLevel::kError},
+                                                 {"dpanic", LogLevel::kFatal},
+                                                 {"panic", LogLevel::kFatal},
+                                                 {"fatal", LogLevel::kFatal}});
+  const std::string name = absl::AsciiStrToLower(flags.Text("log-level", "info"));
+  const auto level =
+      std::find_if(kLevels.begin(), kLevels.end(), [&](const Level& each) { return each.name == name; });
+  if (level == kLevels.end()) {
+    return absl::InvalidArgumentError(
+        fmt::format("--log-level is '{}'; it is one of debug, info, warn, error, panic, fatal", name));
+  }
+  log.level = level->level;
+
+  // etcd's loggers are zap and capnslog; the choice between two forms of a line is what is left of it here.
+  const std::string logger = flags.Text("logger", "zap");
+  if (logger != "zap" && logger != "capnslog" && logger != "text" && logger != "json") {
+    return absl::InvalidArgumentError(
+        fmt::format("--logger is '{}'; it is one of zap, capnslog, text, json", logger));
+  }
+  const std::string format = flags.Text("log-format", logger == "json" ? "json" : "text");
+  if (format != "text" && format != "console" && format != "json") {
+    return absl::InvalidArgumentError(fmt::format("--log-format is '{}'; it is either text or json", format));
+  }
+  log.format = format == "json" ? LogFormat::kJson : LogFormat::kText;
+
+  log.outputs = LogOutputsOf(flags.Text("log-outputs", ""));
+  if (!flags.Switch("enable-log-rotation")) return absl::OkStatus();
+  return TakeRotation(flags.Text("log-rotation-config-json", "{}"), settings);
+}
+
+}  // namespace cairn::node

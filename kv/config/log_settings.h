@@ -1,0 +1,12 @@
+#pragma once
+
+#include <absl/status/status.h>
+
+#include "kv/config/settings.h"
+
+namespace cairn::node {
+
+// Fills in `settings.log`.
+absl::Status TakeLog(const FlagValues& flags, Settings& settings);
+
+}  // namespace cairn::node

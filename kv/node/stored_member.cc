@@ -1,0 +1,38 @@
+#include "kv/node/stored_member.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "kv/node/log.h"
+
+namespace cairn::node {
+
+absl::Status CheckStoreHasMembers(const kv::Members& stored, const std::string& store_path) {
+  if (!stored.members.empty()) return absl::OkStatus();
+  return absl::DataLossError(fmt::format(
+      "{} has lost its contents; put a new member in this one's place ('cairnctl member replace')",
+      store_path));
+}
+
+absl::Status CheckNotAnotherMember(const kv::Members& stored, raft::NodeId self, const Settings& settings) {
+  const auto is_advertised = [&settings](const kv::MemberInfo& member) {
+    return std::ranges::find_first_of(member.peer_urls, settings.advertise_peer_urls) !=
+           member.peer_urls.end();
+  };
+  const kv::MemberInfo* const own = stored.Find(self);
+  if (own == nullptr || is_advertised(*own)) return absl::OkStatus();
+  const auto other = std::ranges::find_if(stored.members, is_advertised);
+  if (other != stored.members.end() && own->name != settings.name &&
+      (other->name.empty() || other->name == settings.name)) {
+    return absl::FailedPreconditionError(
+        fmt::format("{} belongs to member {:016x}, but the name and peer URL are those of member {:016x}; "
+                    "give that member's own --data-dir",
+                    settings.data_directory, self.value(), other->id.value()));
+  }
+  LogInfo("peers use the stored URLs of this member; 'cairnctl member update' changes them",
+          {{"urls", fmt::format("{}", fmt::join(own->peer_urls, ","))}});
+  return absl::OkStatus();
+}
+
+}  // namespace cairn::node
