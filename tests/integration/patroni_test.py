@@ -1,0 +1,158 @@
+"""Debian's Patroni keeps its PostgreSQL primary while the member that it uses is partitioned from its peers.
+
+`./dev test --full` installs both programs.
+"""
+
+import contextlib
+import json
+import os
+import pathlib
+import pwd
+import re
+import select
+import signal
+import socket
+import socketserver
+import subprocess
+import threading
+import unittest
+
+import suite
+from cluster import Cluster, Node, cairnd_from_environment, free_ports, wait_for
+from rpc import Rpc
+
+PATRONI = pathlib.Path("/usr/bin/patroni")
+INITDB = max(pathlib.Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=None)
+TTL, LOOP_WAIT, RETRY_TIMEOUT = 30, 2, 10  # Patroni's defaults, but for the shorter loop.
+RENEWED = "the leader with the lock"
+
+
+def is_connected(node, source, destination):
+    """Whether the TCP connection between these ports was opened by the node."""
+    import psutil  # Installed with Patroni.
+    process = node.process
+    with contextlib.suppress(psutil.Error):
+        return process and any(one.raddr and (one.laddr.port, one.raddr.port) == (source, destination)
+                               for one in psutil.Process(process.pid).connections("tcp"))
+    return False
+
+
+class PeerProxy(socketserver.ThreadingTCPServer):
+    """Listens on a member's advertised peer address, and drops the traffic to and from the members in `isolated`."""
+
+    allow_reuse_address = daemon_threads = True
+
+    def __init__(self, node, isolated):
+        super().__init__(("127.0.0.1", int(node.peer.split(":")[1])), None)
+        self.node, self.isolated = node, isolated
+        self.target, = free_ports(1)
+        node.extra = [f"--listen-peer-urls=http://127.0.0.1:{self.target}"]
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def finish_request(self, request, client_address):
+        callers = [node for node in self.node.cluster.nodes if is_connected(node, client_address[1], self.server_address[1])]
+        if not callers:
+            return
+        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.target)) as target:
+            other = {request: target, target: request}
+            for end in other:
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while True:
+                for end in select.select(list(other), [], [])[0]:
+                    if not (data := end.recv(65536)):
+                        return
+                    if self.isolated.isdisjoint([self.node, *callers]):
+                        other[end].sendall(data)
+
+    def __exit__(self, *_):
+        self.shutdown()
+        self.server_close()
+
+
+class Patroni:
+    def __init__(self, cluster):
+        self.node = Node(cluster, "patroni", *free_ports(2))  # PostgreSQL's port, and the REST API's.
+        self.password = os.urandom(16).hex()
+
+    def __enter__(self):
+        node = self.node
+        node.data.mkdir(mode=0o700)
+        config = node.data / "patroni.yml"
+        config.write_text(json.dumps({
+            "scope": "test", "name": "primary",
+            "etcd3": {"hosts": node.cluster.endpoints},
+            "restapi": {"listen": node.peer, "connect_address": node.peer,
+                        "authentication": {"username": "admin", "password": self.password}},
+            "watchdog": {"mode": "off"},
+            "bootstrap": {"dcs": {"ttl": TTL, "loop_wait": LOOP_WAIT, "retry_timeout": RETRY_TIMEOUT},
+                          "initdb": ["no-sync", {"auth": "scram-sha-256"}]},
+            "postgresql": {
+                "listen": node.client, "connect_address": node.client, "bin_dir": str(INITDB.parent),
+                "data_dir": str(node.data / "data"), "pgpass": str(node.data / "pgpass"),
+                "parameters": {"unix_socket_directories": "", "fsync": "off"},
+                "authentication": {"superuser": {"username": "postgres", "password": self.password},
+                                   "replication": {"username": "replicator", "password": self.password}}}}))
+        user = []
+        if os.geteuid() == 0:  # PostgreSQL refuses to run as root.
+            nobody = pwd.getpwnam("nobody")
+            node.cluster.directory.chmod(0o711)
+            for path in node.data, config:
+                os.chown(path, nobody.pw_uid, nobody.pw_gid)
+            user = [f"--reuid={nobody.pw_uid}", f"--regid={nobody.pw_gid}", "--clear-groups"]
+        # TERM, because PostgreSQL outlives a killed Patroni.
+        node.run(["setpriv", *user, "--pdeathsig=TERM", "env", "-i", "-C", node.data, "PATH=/usr/bin:/bin", PATRONI, config])
+        return self
+
+    def __exit__(self, kind, *_):
+        if kind is not None:
+            print(f"--- Patroni logged, at the end:\n{self.node.log_text()[-8000:]}", flush=True)
+        self.node.kill()
+        pid_file = self.node.data / "data/postmaster.pid"
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            os.kill(abs(int(pid_file.read_text().split()[0])), signal.SIGQUIT)  # Negative during initdb.
+            wait_for(lambda: not pid_file.exists(), "PostgreSQL to stop")
+
+    def member(self):
+        address = re.findall(r"Selected new etcd server http://(\S+)", self.node.log_text())[-1]
+        return next(node for node in self.node.cluster.nodes if node.client == address)
+
+    def renewals(self):
+        log = self.node.log_text()
+        assert self.node.process.poll() is None, "Patroni has exited"
+        assert "demoting self" not in log.lower(), "Patroni has demoted the primary"
+        return log.count(RENEWED)
+
+    def sql(self, statement):
+        return subprocess.check_output([INITDB.with_name("psql"), "-XAtqc", statement, f"postgres://postgres@{self.node.client}"],
+                                       env={"PGPASSWORD": self.password}, text=True, timeout=30).strip()
+
+
+@unittest.skipUnless(PATRONI.exists() and INITDB, "needs Debian's patroni, python3-etcd and postgresql")
+class Partition(unittest.TestCase):
+    def test_the_primary_survives_the_isolation_of_its_member(self):
+        cluster, isolated = Cluster(cairnd_from_environment()), set()
+        for node in cluster.nodes:
+            self.enterContext(PeerProxy(node, isolated))
+        with cluster, Patroni(cluster) as patroni:
+            wait_for(patroni.renewals, "Patroni to run a primary", 60)
+            patroni.sql("CREATE TABLE starts AS SELECT pg_postmaster_start_time() AS started")
+            member = patroni.member()
+            majority = Rpc(next(node for node in cluster.nodes if node is not member).client)
+            lock, = majority.Range(key=b"/service/test/leader").kvs
+
+            isolated.add(member)
+            wait_for(lambda: member.metric("etcd_server_has_leader") == 0, "the member to lose its leader")
+            # When this lease expires, Patroni's would have too, had it not been renewed.
+            lease = majority.LeaseGrant(TTL=TTL).ID
+            wait_for(lambda: patroni.renewals() and majority.LeaseTimeToLive(ID=lease).TTL < 0, "a lease to expire", 2 * TTL)
+            renewals = patroni.renewals()
+            wait_for(lambda: patroni.renewals() > renewals, "Patroni to renew its lock")
+
+            self.assertEqual(member.metric("etcd_server_has_leader"), 0)
+            self.assertIsNot(patroni.member(), member)
+            self.assertEqual(list(majority.Range(key=lock.key).kvs), [lock])
+            self.assertEqual(patroni.sql("DELETE FROM starts RETURNING started = pg_postmaster_start_time()"), "t")
+
+
+if __name__ == "__main__":
+    suite.main()
