@@ -10,6 +10,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdio>
+#include <cstdlib>
 #include <string>
 #include <utility>
 #include <vector>
@@ -69,6 +70,11 @@ void SwitchOffDeadlockDetection() {
 #if defined(__OPTIMIZE__) && !defined(__SANITIZE_THREAD__) && !defined(__SANITIZE_ADDRESS__)
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
 #endif
+}
+
+// With gRPC's default, c-ares, even a name in /etc/hosts waits for a name server that is down.
+void UseSystemResolver() {
+  setenv("GRPC_DNS_RESOLVER", "native", /*replace=*/0);  // NOLINT(concurrency-mt-unsafe): no thread runs yet.
 }
 
 void TakeGrpcLog() {
@@ -170,6 +176,7 @@ int Main(const std::vector<std::string>& arguments) {
   }
   SwitchOffDeadlockDetection();
   RaiseFileLimit();
+  UseSystemResolver();
   return Run(*settings, *flags);
 }
 

@@ -256,6 +256,7 @@ class FlagParser {
         ignored.push_back(variable);
     }
     result_ = {};
+    if (file.settings.empty()) file.warnings.emplace_back("the file has no settings; using the defaults");
     for (const std::string& warning : file.warnings)
       result_.warnings_.push_back(fmt::format("{}: {}", path, warning));
     if (!ignored.empty()) {

@@ -37,7 +37,9 @@ void Dialer::AskAgain() {
 }
 
 void Dialer::RedialTls() {
-  if (exchange_ != nullptr && dialled_tls_) exchange_->Cancel();
+  if (!dialled_tls_) return;
+  channel_.reset();
+  if (exchange_ != nullptr) exchange_->Cancel();
 }
 
 void Dialer::Dial() {
@@ -45,9 +47,8 @@ void Dialer::Dial() {
   if (targets_.empty()) return;
   if (waits_to_be_called() && host_.IsConnected(peer_))
     return DialAfter(environment_.options.late_dial_pause);
-  // A channel keeps the certificate that it was made with.
   dialled_tls_ = IsTlsTarget(targets_[target_]);
-  if (channel_ == nullptr || dialled_tls_) channel_ = DialPeer(targets_[target_], environment_.options);
+  if (channel_ == nullptr) channel_ = DialPeer(targets_[target_], environment_.options);
   exchange_ = Exchange::Dial(environment_, loop_, host_, channel_, peer_);
 }
 
@@ -58,9 +59,20 @@ void Dialer::DialAfter(std::chrono::milliseconds pause) {
   });
 }
 
+// A channel keeps the certificate that it was made with, and backs off for up to 120 s after failed lookups.
+// One that is still connecting stays, or a slow lookup would never complete.
+void Dialer::DropStaleChannel() {
+  if (channel_ == nullptr || !(dialled_tls_ || targets_[target_].starts_with("dns:"))) return;
+  const grpc_connectivity_state state = channel_->GetState(/*try_to_connect=*/false);
+  if (state != GRPC_CHANNEL_CONNECTING) channel_.reset();
+  // Such an attempt has waited for hello_timeout already.
+  if (state == GRPC_CHANNEL_TRANSIENT_FAILURE) pause_ = std::chrono::milliseconds(0);
+}
+
 void Dialer::OnOver(const Exchange& exchange) {
   if (exchange_.get() != &exchange) return;
   exchange_.reset();
+  DropStaleChannel();
   if (exchange.refused()) return DialAfter(environment_.options.refused_pause);
   if (waits_to_be_called() && exchange.agreed()) return DialAfter(environment_.options.late_dial_pause);
   const auto now = CompletionLoop::Clock::now();

@@ -38,6 +38,7 @@ class Dialer {
  private:
   [[nodiscard]] bool waits_to_be_called() const { return peer_ < environment_.self.self; }
   void Dial();
+  void DropStaleChannel();
   void DialAfter(std::chrono::milliseconds pause);
 
   const Environment& environment_;

@@ -1,6 +1,6 @@
 """What etcd starts with, cairnd starts with. ETCD names the reference server; by default it is the one on the PATH.
 
-Runs in network and mount namespaces of its own: there is only loopback, and /etc/hosts and /run belong to the test.
+Runs in network and mount namespaces of its own: there is only loopback, and name lookups and /run belong to the test.
 """
 
 import contextlib
@@ -21,7 +21,7 @@ from cluster import cairnd_from_environment, http_get, wait_for
 
 CAIRND = os.path.abspath(cairnd_from_environment())
 ETCD = shutil.which(os.environ.get("ETCD", "etcd"))
-HOSTS = "127.0.0.1 localhost a.test b.test\n"
+HOSTS = "127.0.0.1 localhost a.test\n"
 CLIENT = "http://127.0.0.1:2379"
 # Each row is one start. Independent values share a row to save time.
 COMMAND_LINES = [
@@ -31,8 +31,8 @@ COMMAND_LINES = [
     " --heartbeat-interval=25 --election-timeout=125 --quota-backend-bytes=0x80000000 --logger=zap --log-outputs=stderr,out.log",
     f"--listen-client-urls={CLIENT},{CLIENT},unix://sock:0 --advertise-client-urls={CLIENT} --name=n"
     " --initial-cluster=default=http://localhost:2380 --auto-compaction-mode=revision --auto-compaction-retention=1h",
-    "--data-dir= --wal-dir= --auto-compaction-mode= --auto-compaction-retention= --cors= --config-file="
-    " --discovery-srv-name=x --max-request-bytes=18446744073 --heartbeat-interval=5 --election-timeout=99 --",
+    "--data-dir= --wal-dir= --auto-compaction-mode= --auto-compaction-retention= --config-file="
+    " --trusted-ca-file= --max-request-bytes=18446744073 --heartbeat-interval=5 --election-timeout=99 --",
     "--listen-peer-urls=unix://localhost:1 --initial-advertise-peer-urls=unix://localhost:1"
     " --initial-cluster=default=unix://localhost:1 --max-request-bytes=512 --snapshot-count=18446744073709551615",
 ]
@@ -152,6 +152,29 @@ class ConfigurationTest(unittest.TestCase):
             self.assertEqual(first.wait(30), 0)
             self.assertFalse((self.directory / "a:0").exists())
 
+    def test_names_are_looked_up_without_backing_off(self):
+        """With gRPC's own backoff, the ninth lookup would come after about 70 s."""
+        resolver = self.enterContext(socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
+        resolver.bind(("127.0.0.1", 53))
+        resolver.setblocking(False)
+        urls = {"a": "http://a.test:2380", "b": "http://late.test:2381"}
+        first = self.start_one_of_two("a", urls)
+        lookups = []
+
+        def reported():
+            with contextlib.suppress(BlockingIOError):
+                while True:
+                    query, sender = resolver.recvfrom(512)
+                    resolver.sendto(query[:2] + b"\x81\x83" + query[4:], sender)  # NXDOMAIN.
+                    if b"\x04late\x04test\x00\x00\x01" in query:
+                        lookups.append(query)
+            return len(lookups) >= 9 and "does not answer" in self.log()
+        wait_for(reported, lambda: f"9 lookups, not {len(lookups)}, and a warning", seconds=45)
+        # The name server is silent from here on.
+        pathlib.Path("/run/hosts").write_text(HOSTS + "127.0.0.1 late.test\n")
+        self.start_one_of_two("b", urls)
+        self.wait_healthy(first)
+
     def test_the_journal_gets_whole_lines_with_their_priority(self):
         os.makedirs("/run/systemd/journal")
         journal = self.datagrams("/run/systemd/journal/socket")
@@ -180,7 +203,8 @@ def enter_namespaces():
     if sys.argv[-1].startswith("mnt:") and sys.argv.pop() != current:
         return
     unshare = ["unshare", "-nm" if os.geteuid() == 0 else "-rnm", "sh", "-ec",
-               'ip link set lo up; mount -t tmpfs none /run; touch /run/hosts; mount --bind /run/hosts /etc/hosts; exec "$@"', "sh"]
+               'ip link set lo up; mount -t tmpfs none /run; touch /run/hosts; mount --bind /run/hosts /etc/hosts;'
+               'echo nameserver 127.0.0.1 > /run/resolv.conf; mount --bind /run/resolv.conf /etc/resolv.conf; exec "$@"', "sh"]
     if subprocess.run([*unshare, "true"], check=False).returncode != 0:
         sys.exit(suite.SKIPPED)
     os.execvp("unshare", [*unshare, sys.executable, "-B", *sys.argv, current])

@@ -9,6 +9,12 @@
 namespace cairn::kv {
 namespace {
 
+// What a healthy restart causes: ingested files have no unique ID, and closing cancels a running compaction.
+bool IsRoutineWarning(std::string_view text) {
+  return text.find("SST file opened without unique ID") != std::string_view::npos ||
+         text.find("Compaction error: Shutdown in progress") != std::string_view::npos;
+}
+
 class RocksLog final : public rocksdb::Logger {
  public:
   explicit RocksLog(std::function<void(std::string_view)> on_remark)
@@ -23,7 +29,7 @@ class RocksLog final : public rocksdb::Logger {
     std::string_view remark(line.data(),
                             std::min<std::size_t>(static_cast<std::size_t>(length), line.size() - 1));
     while (remark.ends_with('\n')) remark.remove_suffix(1);
-    on_remark_(remark);
+    if (!IsRoutineWarning(remark)) on_remark_(remark);
   }
 
  private:

@@ -17,6 +17,7 @@ TEST(RocksLog, PassesOnWarningsAndErrorsOnly) {
   const auto log = MakeRocksLog([&](std::string_view remark) { remarks.emplace_back(remark); });
   rocksdb::Header(log, "options");
   rocksdb::Info(log, "opened %d files", 3);
+  rocksdb::Warn(log, "At least one SST file opened without unique ID to verify: %d.sst", 82);
   rocksdb::Warn(log, "slow: %d ms\n", 17);
   rocksdb::Error(log, "%s", std::string(5000, 'x').c_str());
   ASSERT_EQ(remarks.size(), 2U);
