@@ -80,6 +80,15 @@ class DevTest(unittest.TestCase):
         self.assertEqual(subprocess.call([*curl, "--cert", f"{certs}/client.crt", "--key", f"{certs}/client.key"], timeout=30), 0)
         self.assertIn("stops it first", self.dev("up", check=False))
 
+        self.dev("down")
+        self.assertIn("hello again", self.dev("up", "--secure"))
+        # A member's certificate passes the handshake, but names no user.
+        denied = subprocess.run(
+            [ROOT / "build/release/bin/cairnctl", f"--endpoints=127.0.0.1:{self.port}", f"--cacert={certs}/ca.crt",
+             f"--cert={certs}/127.0.0.1.crt", f"--key={certs}/127.0.0.1.key", "get", "k"],
+            capture_output=True, text=True, timeout=30, check=False)
+        self.assertIn("permission denied", denied.stderr)
+
     def test_a_port_in_use_gets_a_sentence(self):
         self.dev("up", "--nodes", "1", "--data", f"{self.state}/data")
         other = tempfile.mkdtemp(prefix="cairn-dev-")
