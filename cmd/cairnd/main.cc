@@ -129,7 +129,8 @@ int Run(const Settings& settings, const FlagValues& flags) {
   const std::chrono::milliseconds step_time = std::min(kStep, settings.election_timeout / 4);
   bool removed = false;
   bool ready = false;
-  while (!(*stop)->Wait(step_time)) {
+  // The first step comes at once: it publishes the name and URLs that the first clients look for.
+  for (std::chrono::milliseconds wait{0}; !(*stop)->Wait(wait); wait = step_time) {
     TrimHeap();
     if ((*stop)->TakeHangup()) OnHangup(settings.log);
     const absl::Status step = (*node)->Step(clock->Now());
