@@ -17,6 +17,7 @@ struct Options {
   std::chrono::seconds token_ttl{300};
   int bcrypt_cost = 10;
   bool identify_by_certificate = false;
+  bool anonymous_member_list = false;
   std::string audit_log_file = {};  // Empty: none.
 };
 

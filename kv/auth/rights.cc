@@ -19,7 +19,8 @@ absl::StatusOr<Rights> Rights::Of(const State& state, const Principal& principal
   if (!state.enabled) return Rights(state, user, true);
   if (principal.user.empty()) return UserEmpty();
   if (principal.login_revision != 0 &&
-      (user == nullptr || principal.login_revision < std::max(user->password_revision, state.disabled_at))) {
+      (user == nullptr || principal.login_revision > state.revision ||
+       principal.login_revision < std::max(user->password_revision, state.disabled_at))) {
     return InvalidToken();
   }
   if (user == nullptr) return PermissionDenied();

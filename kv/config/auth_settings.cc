@@ -43,6 +43,7 @@ absl::Status TakeJwt(std::span<const std::string> pairs, Settings& settings) {
 absl::Status TakeAuth(const FlagValues& flags, Settings& settings) {
   kv::auth::Options& auth = settings.auth;
   auth.identify_by_certificate = flags.Switch("client-cert-auth");
+  auth.anonymous_member_list = flags.Switch("anonymous-member-list");
   auth.audit_log_file = flags.Text("audit-log", "");
   const std::int64_t cost = flags.Number("bcrypt-cost", auth.bcrypt_cost);
   if (cost >= 4 && cost <= 31) {

@@ -69,6 +69,7 @@ kv::api::AuthDependencies NodeAuth::Dependencies(kv::KvDatabase& database) const
       .tokens = tokens_.get(),
       .audit_log = audit_log_.get(),
       .identify_by_certificate = options_.identify_by_certificate,
+      .anonymous_member_list = options_.anonymous_member_list,
       .bcrypt_cost = options_.bcrypt_cost};
 }
 

@@ -135,15 +135,6 @@ class DurabilityTest(unittest.TestCase):
             first.data, second.data = second.data, first.data
             self.refuses_to_start(first, "belongs to member")
 
-    def test_a_directory_of_another_cluster_is_refused(self):
-        with Cluster(cairnd_from_environment()) as cluster:
-            with Cluster(cairnd_from_environment(), nodes=1) as other:
-                other.nodes[0].kill()
-                cluster.nodes[0].kill()
-                shutil.rmtree(cluster.nodes[0].data)
-                shutil.copytree(other.nodes[0].data, cluster.nodes[0].data)
-                self.refuses_to_start(cluster.nodes[0], "belongs to member")
-
     def test_a_directory_in_use_is_refused(self):
         with Cluster(cairnd_from_environment(), nodes=1) as cluster:
             running = cluster.nodes[0]

@@ -107,8 +107,15 @@ class Login(unittest.TestCase):
         revision = root.Put(key=b"k").header.revision
         root.Put(key=b"k")
         wait_for(lambda: "compacted" in outcome(root.Range, key=b"k", revision=revision), "a compaction")
+        self.assertEqual(outcome(login(self.cluster.nodes[0], "ann").Put, key=b"k", value=bytes(1_100_000)), DENIED)
+        self.assertEqual(len(root.Alarm().alarms), 0)
         self.assertIn("space exceeded", outcome(login(self.cluster.nodes[0], "ann").Put, key=b"ann/k", value=bytes(1_100_000)))
         self.assertEqual(len(root.Alarm().alarms), 1)
+
+    def test_anonymous_member_list(self):
+        node = self.start("--anonymous-member-list")
+        enable(node)
+        self.assertEqual([outcome(Rpc(node.client).MemberList), outcome(Rpc(node.client).Status)], ["OK", NO_USER])
 
     def test_jwt(self):
         keys = Authority(self.enterContext(tempfile.TemporaryDirectory()))
@@ -128,7 +135,7 @@ class Login(unittest.TestCase):
             status = Rpc(node.client).Status
             self.assertEqual(outcome(status, metadata=hs256(public, **claims)), "OK" if "HS256" in options else BAD_TOKEN)
             for token in (hs256(b"wrong", **claims), hs256(b"", "none", **claims), hs256(public, **{**claims, "exp": 1}),
-                          hs256(public, **{**claims, "revision": 0}), hs256(public, **{**claims, "revision": 1}),
+                          *(hs256(public, **{**claims, "revision": revision}) for revision in (0, 1, 500)),
                           *(hs256(b"x", algorithm, **claims) for algorithm in ("RS256", "ES256", "ES512", None, 7))):
                 self.assertEqual(outcome(status, metadata=token), BAD_TOKEN)
         node.kill()

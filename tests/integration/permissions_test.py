@@ -123,10 +123,13 @@ class Permissions(unittest.TestCase):
         observer, waiter = (self.stream(user, name).send(name=b"voter") for name in ("Observe", "Campaign"))
         observer.read()
         wait_for(lambda: self.root.Range(**prefix("voter")).count == 2, "the second candidate")
+        newest = max(self.root.Range(**prefix("voter")).kvs, key=lambda kv: kv.create_revision)
+        self.root.Put(key=b"attached", lease=newest.lease)
         self.root.RoleDelete(role="voter")
         self.assertEqual(outcome(observer.read), DENIED)
         self.assertIn(outcome(waiter.read), (DENIED, DENIED_INSIDE))
         self.assertEqual(self.root.Range(**prefix("voter")).count, 1)
+        self.assertEqual(self.root.Range(key=b"attached").count, 1)
 
     def test_a_session_belongs_to_its_user(self):
         owner, other = self.user("owner"), self.user("stranger")

@@ -85,7 +85,8 @@ Json StandingData(const Standing& standing) {
   const Goal& goal = *standing.goal;
   const Rounds& ratio = standing.ratio;
   const char* const sign = goal.aim < goal.least ? "≤" : "≥";
-  return {{"name", goal.name},
+  return {{"name", goal.json_name.empty() ? goal.name : goal.json_name},
+          {"label", goal.name},
           {"ours", Shown(standing.ours, goal.figure)},
           {"theirs", goal.theirs ? Shown(standing.theirs, goal.figure) : "–"},
           {"ratio", ratio.median},

@@ -158,6 +158,7 @@ constexpr std::array kGoals = {
          .least = 1000,
          .aim = 700},
     Goal{.name = "put p99.9 in maintenance ÷ without",
+         .json_name = "put p99.9 beside chores ÷ without",
          .figure = Figure::kP999,
          .ours = {kCairn, kPutBesideChores},
          .theirs = {{kCairn, kPutCalm}},

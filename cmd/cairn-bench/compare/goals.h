@@ -15,6 +15,7 @@ enum class Figure { kRate, kP50, kP99, kP999, kServerCpu, kMemory };
 // What cairn wants to reach beside another.
 struct Goal {
   std::string_view name;
+  std::string_view json_name = {};  // Where scripts know it by another name.
   Figure figure = Figure::kRate;
   Comparison::Key ours;
   std::optional<Comparison::Key> theirs;  // None: the figure itself is judged.

@@ -40,7 +40,7 @@ function showGoals() {
   find("#goals").hidden = result.goals.length === 0;
   find("#goals .wide").append(table(["Measure", "cairn", "baseline", "ratio", "rounds", "at least", "aim", "", ""],
     result.goals.map((goal) => make("tr", {class: goal.reached ? "reached" : "missed"},
-      make("td", {}, goal.name), make("td", number, goal.ours), make("td", number, goal.theirs),
+      make("td", {}, goal.label), make("td", number, goal.ours), make("td", number, goal.theirs),
       make("td", number, goal.ratio_text), make("td", number, goal.range), make("td", number, goal.least_text),
       make("td", number, goal.aim_text), make("td", {class: "verdict"}, goal.reached ? "✓ reached" : "✕ missed"),
       make("td", {class: "ratio"}, bar(goal))))));

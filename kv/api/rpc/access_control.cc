@@ -44,6 +44,7 @@ AccessControl::Admission AccessControl::Admit(MethodIndex method, const grpc::Se
                                               std::string_view token) const {
   const AccessRule& rule = RuleFor(method);
   if (!deps_.state || rule.need == Need::kNothing) return {};
+  if (deps_.anonymous_member_list && Methods()[method].name == "MemberList") return {};
   const std::shared_ptr<const auth::State> now = state();
   // A stream may outlive the enabling of auth.
   if (token.empty() && now->users.all().empty() && !rule.audited && !Methods()[method].is_served_as_stream())
@@ -55,6 +56,7 @@ AccessControl::Admission AccessControl::Admit(MethodIndex method, const grpc::Se
   const absl::Status status = CheckIn(*now, caller, user_suffices ? Need::kUser : rule.need, nullptr);
   admission.may_be_stale = !status.ok() || caller.principal.login_revision > now->revision ||
                            (!caller.error.ok() && deps_.tokens->MayBePending(token));
+  admission.login_pending = !status.ok() && deps_.tokens->MayBePending(token);
   if (rule.need != Need::kPerWatch) admission.status = status;
   return admission;
 }

@@ -26,6 +26,7 @@ struct AuthDependencies {
   auth::Tokens* tokens = nullptr;
   AuditLog* audit_log = nullptr;  // Optional.
   bool identify_by_certificate = false;
+  bool anonymous_member_list = false;
   int bcrypt_cost = 10;
 };
 
@@ -54,6 +55,7 @@ class AccessControl {
     absl::Status status = absl::OkStatus();
     // The result may come from this member lagging behind: ask again after a read barrier.
     bool may_be_stale = false;
+    bool login_pending = false;  // Then the barrier is worth waiting for a leader.
   };
   [[nodiscard]] Admission Admit(MethodIndex method, const grpc::ServerContext& context,
                                 std::string_view token) const;

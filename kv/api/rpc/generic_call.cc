@@ -92,7 +92,8 @@ void GenericCall::StartDriver() {
 void GenericCall::Authenticate(bool after_barrier) {
   AccessControl::Admission admission =
       backend().access.Admit(method_, context_, ReadMetadata(context_).token);
-  if (admission.may_be_stale && !after_barrier && backend().deps.group.has_leader()) {
+  if (admission.may_be_stale && !after_barrier &&
+      (admission.login_pending || backend().deps.group.has_leader())) {
     awaits_barrier_ = true;
     return poller_.raft().ReadBarrier([this](absl::Status status) {
       barrier_status_ = std::move(status);
@@ -116,7 +117,8 @@ void GenericCall::OnMail() {
 
 LeaderWait::Limit GenericCall::leader_limit() {
   return {.deadline = std::chrono::steady_clock::now() + backend().options.leader_timeout,
-          .wait = !require_leader_};
+          .wait = !require_leader_,
+          .gone = &done_};
 }
 
 absl::Status GenericCall::Require(Requirement requirement) {

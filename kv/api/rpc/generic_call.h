@@ -5,6 +5,7 @@
 #include <grpcpp/grpcpp.h>
 #include <grpcpp/support/async_stream.h>
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -133,7 +134,7 @@ class GenericCall final : private Mail {
   bool finishing_ = false;      // The operation is under way.
   bool finish_called_ = false;  // Nothing but the end may follow.
   std::optional<absl::Status> finish_after_write_;
-  bool done_ = false;
+  std::atomic<bool> done_{false};
   bool counted_ = false;  // In grpc_server_handled_total.
   int inside_ = 0;        // Depth of calls of ours on the stack: the object must stay.
 

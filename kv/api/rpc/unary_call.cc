@@ -97,7 +97,8 @@ void UnaryCall::Begin(MethodIndex method, Step service, grpc::ServerContext& con
 
 void UnaryCall::Authenticate(bool after_barrier) {
   AccessControl::Admission admission = backend_.access.Admit(method_, *context_of_call_, token_);
-  if (admission.may_be_stale && !after_barrier && backend_.deps.group.has_leader()) {
+  if (admission.may_be_stale && !after_barrier &&
+      (admission.login_pending || backend_.deps.group.has_leader())) {
     return AfterReadBarrier([](UnaryCall& call) {
       if (!call.RefusedAfterWait()) call.Authenticate(true);
     });

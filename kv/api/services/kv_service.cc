@@ -144,7 +144,7 @@ void ServePut(UnaryCall& call) {
   const auto* request = call.Parse<PutRequest>();
   if (request == nullptr) return;
   if (const absl::Status valid = CheckPut(*request); !valid.ok()) return call.Refuse(valid);
-  if (RefusedForSpace(call, CostOf(*request))) return;
+  if (RefusedForSpace(call, CostFor(call.backend(), call.caller(), *request))) return;
   ProposeIfRoom(call, CommandKind::kPut, request->prev_kv());
 }
 
@@ -161,7 +161,7 @@ void ServeTxn(UnaryCall& call) {
   const absl::Status valid = CheckTxn(*request, call.backend().options.max_txn_ops);
   if (!valid.ok()) return call.Refuse(valid);
   if (!IsReadOnly(*request)) {
-    if (RefusedForSpace(call, CostOf(*request))) return;
+    if (RefusedForSpace(call, CostFor(call.backend(), call.caller(), *request))) return;
     return ProposeIfRoom(call, CommandKind::kTxn, MayReturnMuch(*request));
   }
   if (IsSerializable(*request)) return ReadTxn(call);

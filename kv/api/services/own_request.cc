@@ -44,16 +44,18 @@ void OwnRequest::Propose(CommandKind kind, const google::protobuf::MessageLite& 
   Backend& backend = call_.backend();
   Payload command = EncodeCommand(kind, request.SerializeAsString());
   if (command.size() > backend.options.max_request_bytes) return next(errors::RequestTooLarge());
-  Submit(backend.access.AsUser(call_.caller().principal, std::move(command)), std::move(next));
+  Submit(call_.leader_limit(), backend.access.AsUser(call_.caller().principal, std::move(command)),
+         std::move(next));
 }
 
 void OwnRequest::Undo(CommandKind kind, const google::protobuf::MessageLite& request, Next next) {
-  Submit(call_.backend().access.AsRoot(EncodeCommand(kind, request.SerializeAsString())), std::move(next));
+  Submit({.deadline = call_.leader_limit().deadline, .wait = call_.leader_limit().wait},
+         call_.backend().access.AsRoot(EncodeCommand(kind, request.SerializeAsString())), std::move(next));
 }
 
-void OwnRequest::Submit(Payload command, Next next) {
+void OwnRequest::Submit(const LeaderWait::Limit& limit, Payload command, Next next) {
   Begin(std::move(next));
-  call_.backend().leader_wait.Propose(call_.leader_limit(), std::move(command),
+  call_.backend().leader_wait.Propose(limit, std::move(command),
                                       [this](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> answer) {
                                         Answered(Unwrap(std::move(answer)));
                                       });

@@ -68,7 +68,7 @@ class OwnRequest final : private Mail {
   void Abandon() { abandoned_ = true; }
 
  private:
-  void Submit(Payload command, Next next);
+  void Submit(const LeaderWait::Limit& limit, Payload command, Next next);
   void Begin(Next next);
   void Answered(absl::StatusOr<KvResult> answer);  // Any thread, once for each Begin().
   void OnMail() override;

@@ -190,10 +190,14 @@ class QueueCall final : public StreamDriver {
     const auto left = [this](const Answer& /*answer*/) {
       if (!call_.gone()) call_.Finish(*ending_);
     };
-    if (granted_) {  // Nobody else knows it: the key goes with it.
+    if (granted_) {  // The key goes with it, unless the caller may not revoke it any more.
       etcdserverpb::LeaseRevokeRequest revoke;
       revoke.set_id(granted_->value());
-      return own_.Undo(CommandKind::kLeaseRevoke, revoke, left);
+      return own_.Propose(CommandKind::kLeaseRevoke, revoke, [this](const Answer& answer) {
+        granted_.reset();
+        put_ = put_ && auth::IsDenial(answer.status());
+        Leave();
+      });
     }
     if (put_) return own_.Undo(CommandKind::kTxn, DeleteIfCreatedAt(key_->key(), created_), left);
     left(KvResult());

@@ -80,13 +80,13 @@ absl::Status CheckNumberOfCommands(std::string_view request) {
   return fields.ok() ? absl::OkStatus() : MalformedRequest("PipelineRequest");
 }
 
-absl::StatusOr<Encoded> Encode(const RequestOp& op, std::int64_t max_txn_ops) {
+absl::StatusOr<Encoded> Encode(const RequestOp& op, const Backend& backend, const Caller& caller) {
   if (op.has_request_put()) {
     const etcdserverpb::PutRequest& put = op.request_put();
     return Encoded{.kind = CommandKind::kPut,
                    .field = ResponseOp::kResponsePutFieldNumber,
                    .request = put.SerializeAsString(),
-                   .cost = CostOf(put)};
+                   .cost = CostFor(backend, caller, put)};
   }
   if (op.has_request_delete_range()) {
     return Encoded{.kind = CommandKind::kDeleteRange,
@@ -95,11 +95,11 @@ absl::StatusOr<Encoded> Encode(const RequestOp& op, std::int64_t max_txn_ops) {
   }
   if (op.has_request_txn()) {
     const etcdserverpb::TxnRequest& txn = op.request_txn();
-    if (absl::Status valid = CheckTxn(txn, max_txn_ops); !valid.ok()) return valid;
+    if (absl::Status valid = CheckTxn(txn, backend.options.max_txn_ops); !valid.ok()) return valid;
     return Encoded{.kind = CommandKind::kTxn,
                    .field = ResponseOp::kResponseTxnFieldNumber,
                    .request = txn.SerializeAsString(),
-                   .cost = CostOf(txn)};
+                   .cost = CostFor(backend, caller, txn)};
   }
   return absl::InvalidArgumentError("cairn: a pipeline takes puts, deletions and transactions");
 }
@@ -179,7 +179,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
  private:
   absl::Status Propose(const SessionPlace& place, const RequestOp& op) {
     Backend& backend = call_.backend();
-    absl::StatusOr<Encoded> encoded = Encode(op, backend.options.max_txn_ops);
+    absl::StatusOr<Encoded> encoded = Encode(op, backend, call_.caller());
     if (!encoded.ok()) return encoded.status();
     if (encoded->request.size() > backend.options.max_request_bytes) return errors::RequestTooLarge();
     const std::size_t bytes = encoded->request.size() + kBytesBesideCommand;

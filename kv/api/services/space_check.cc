@@ -1,8 +1,33 @@
 #include "kv/api/services/space_check.h"
 
+#include "etcd/rpc.pb.h"
+#include "kv/apply/space_cost.h"
 #include "kv/model/errors.h"
 
 namespace cairn::kv::api {
+
+namespace {
+
+std::uint64_t CostIfAllowed(const Backend& backend, const Caller& caller, std::uint64_t cost,
+                            const Requirement& requirement) {
+  const bool fits = backend.deps.quota == nullptr || backend.deps.quota->HasRoomFor(cost);
+  return fits || backend.access.Check(caller, Need::kPermission, requirement).ok() ? cost : 0;
+}
+
+}  // namespace
+
+std::uint64_t CostFor(const Backend& backend, const Caller& caller, const etcdserverpb::PutRequest& put) {
+  return CostIfAllowed(backend, caller, CostOf(put), [&put](const auth::Rights& rights) {
+    return rights.AllowsPut(put.key(), put.prev_kv());
+  });
+}
+
+std::uint64_t CostFor(const Backend& backend, const Caller& caller, const etcdserverpb::TxnRequest& txn) {
+  return CostIfAllowed(backend, caller, CostOf(txn), [&txn](const auth::Rights& rights) {
+    std::vector<LeaseId> leases;
+    return rights.Allows(txn, leases);
+  });
+}
 
 void RaiseIfFull(const Backend& backend, std::uint64_t cost) {
   const ApiDependencies& deps = backend.deps;

@@ -18,4 +18,8 @@ void RaiseIfFull(const Backend& backend, std::uint64_t cost);
 // of a quota that is nearly used up then warns of a disk that is nearly full.
 std::int64_t QuotaToShow(const Backend& backend);
 
+// CostOf(), but 0 for a write that the applier will deny: it must not raise the alarm.
+std::uint64_t CostFor(const Backend& backend, const Caller& caller, const etcdserverpb::PutRequest& put);
+std::uint64_t CostFor(const Backend& backend, const Caller& caller, const etcdserverpb::TxnRequest& txn);
+
 }  // namespace cairn::kv::api

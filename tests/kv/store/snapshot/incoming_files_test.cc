@@ -87,7 +87,7 @@ TEST_F(Incoming, WhatDoesNotFitIsRefusedAtOnceAndKeepsNothing) {
   ASSERT_TRUE((*Begin(OneFile(1000)))->Write({}, "some").ok());
   const absl::Status huge = Begin(OneFile(std::uint64_t{1} << 62)).status();
   EXPECT_EQ(huge.code(), absl::StatusCode::kFailedPrecondition) << huge;
-  EXPECT_NE(huge.message().find("make room"), std::string::npos);
+  EXPECT_NE(huge.message().find("free disk space"), std::string::npos);
   EXPECT_FALSE(fs::exists(root_ + "/incoming"));
   ImageManifest overflowing = OneFile(~std::uint64_t{0});
   overflowing.files.push_back({.name = "2.sst", .size = 2});
