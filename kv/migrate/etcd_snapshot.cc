@@ -84,7 +84,7 @@ absl::Status Snapshot::ReadMetaRow(std::string_view key, std::string_view value)
 absl::StatusOr<Revision> Snapshot::ScanChanges(absl::FunctionRef<absl::Status(const Change&)> visit) {
   RevisionId last{};
   Revision current = std::max(kFirstRevision, compacted_);
-  CAIRN_RETURN_IF_ERROR(file_.Scan(kKeyBucket, [&](std::string_view key, std::string_view value) {
+  const auto visit_row = [&](std::string_view key, std::string_view value) {
     const std::optional<Change> change = DecodeChange(key, value);
     if (!change || change->id <= last) return InvalidRow(kKeyBucket, key);
     // With a matching SHA-256, etcd itself served the gap.
@@ -96,7 +96,8 @@ absl::StatusOr<Revision> Snapshot::ScanChanges(absl::FunctionRef<absl::Status(co
     current = std::max(current, last.main);
     CAIRN_RETURN_IF_ERROR(progress_("reading keys", file_.scanned_bytes(), file_.bytes()));
     return change->kv.key.empty() ? absl::OkStatus() : visit(*change);
-  }));
+  };
+  CAIRN_RETURN_IF_ERROR(file_.Scan(kKeyBucket, visit_row));
   return current;
 }
 

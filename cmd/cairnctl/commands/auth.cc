@@ -22,7 +22,7 @@ class AuthEnableCommand final : public AuthCommand {
   absl::StatusOr<std::string> Execute(const Arguments& /*arguments*/) override {
     absl::Status status = auth().Enable(call()).status();
     if (MessageOf(status).ends_with("root user does not have root role")) {
-      const absl::Status added = auth().RoleAdd("root", call()).status();
+      absl::Status added = auth().RoleAdd("root", call()).status();
       if (!added.ok() && !MessageOf(added).ends_with("role name already exists")) return added;
       CAIRN_RETURN_IF_ERROR(auth().UserGrantRole("root", "root", call()).status());
       status = auth().Enable(call()).status();
