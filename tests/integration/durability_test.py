@@ -135,6 +135,17 @@ class DurabilityTest(unittest.TestCase):
             first.data, second.data = second.data, first.data
             self.refuses_to_start(first, "belongs to member")
 
+    def test_a_directory_of_another_cluster_is_refused_by_the_peers(self):
+        with Cluster(cairnd_from_environment()) as cluster, Cluster(cairnd_from_environment(), nodes=1) as other:
+            stranger, *peers = cluster.nodes
+            other.nodes[0].kill()
+            stranger.kill()
+            shutil.rmtree(stranger.data)
+            shutil.copytree(other.nodes[0].data, stranger.data)
+            stranger.start()  # As etcd does: the directory overrides --initial-cluster.
+            wait_for(lambda: "belongs to cluster" in "".join(node.log_text() for node in cluster.nodes), "the refusal")
+            cluster.wait_ready(peers)
+
     def test_a_directory_in_use_is_refused(self):
         with Cluster(cairnd_from_environment(), nodes=1) as cluster:
             running = cluster.nodes[0]

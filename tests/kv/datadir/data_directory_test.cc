@@ -106,6 +106,7 @@ TEST_F(DataDirectoryTest, AChangeOfClusterSurvivesACrashBetweenItsTwoFiles) {
   EXPECT_EQ(Read("log/identity"), Read("identity"));
 }
 
+// R55. tests/integration/durability_test.py has the directories that are complete.
 TEST_F(DataDirectoryTest, AnInterruptedFirstStartIsRefusedForAnotherMemberOrCluster) {
   ASSERT_TRUE(DataDirectory::Open(Wanted()).ok());
   DataDirectory::Wanted other_member = Wanted();
