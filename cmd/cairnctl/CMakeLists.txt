@@ -17,7 +17,7 @@ cairn_library(cairnctl_parts
           support/replacement.cc support/requests.cc support/snapshot_file.cc support/state_verdict.cc
           support/txn_grammar.cc support/watch_arguments.cc cli/password.cc cli/text_input.cc commands/auth.cc
           commands/role.cc commands/user.cc output/auth_text.cc support/put_line.cc commands/migrate_verify.cc
-          commands/snapshot_export.cc support/cluster_comparison.cc
+          commands/snapshot_export.cc support/cluster_comparison.cc support/destination.cc
   DEPS cairn_client cairn_proto_ctl cairn_datadir cairn_migrate cairn_tls cairn_version
   PCH client)
 cairn_binary(cairnctl SOURCES main.cc DEPS cairnctl_parts PCH client)

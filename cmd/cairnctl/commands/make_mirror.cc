@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/support/destination.h"
 #include "cmd/cairnctl/support/mirror.h"
 #include "kv/client/failure.h"
 
@@ -30,14 +31,9 @@ class MakeMirrorCommand final : public Command {
         .Add("dest-prefix", &destination_prefix_, "the prefix that they have at the destination")
         .Add("no-dest-prefix", &no_destination_prefix_, "strip the prefix at the destination")
         .Add("rev", &revision_, "mirror changes from this revision on; 0: all there is, and what changes")
-        .Add("max-txn-ops", &max_operations_, "how many operations a transaction at the destination may have")
-        .Add("dest-cert", &tls_.options.cert_file, "as --cert, for the destination")
-        .Add("dest-key", &tls_.options.key_file, "as --key, for the destination")
-        .Add("dest-cacert", &tls_.options.ca_file, "as --cacert, for the destination")
-        .Add("dest-user", &user_, "name[:password] for the destination")
-        .Add("dest-password", &password_, "password for the destination")
-        .Add("dest-insecure-transport", &tls_.insecure_transport,
-             "as --insecure-transport, for the destination");
+        .Add("max-txn-ops", &max_operations_,
+             "how many operations a transaction at the destination may have");
+    destination_.AddFlags(flags);
   }
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {
@@ -50,14 +46,8 @@ class MakeMirrorCommand final : public Command {
     }
     if (absl::Status status = Check(); !status.ok()) return session.Fail(status);
     if (absl::Status status = session.PrepareClient(); !status.ok()) return session.Fail(status);
-    const absl::StatusOr<kv::client::TlsCredentials> credentials = tls_.Load();
-    if (!credentials.ok()) return session.Fail(credentials.status());
-    absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
-        kv::client::ParseEndpoints(parsed.arguments[0], *credentials);
-    if (!endpoints.ok()) return session.Fail(BadArguments(std::string(endpoints.status().message())));
-    const absl::StatusOr<kv::client::ChannelOptions> channel = session.ChannelOptionsFor({user_, password_});
-    if (!channel.ok()) return session.Fail(channel.status());
-    kv::client::Client destination(*std::move(endpoints), *channel);
+    const auto destination = destination_.Connect(session, parsed.arguments[0]);
+    if (!destination.ok()) return session.Fail(destination.status());
 
     MirrorOptions options;
     options.prefix = prefix_;
@@ -68,7 +58,7 @@ class MakeMirrorCommand final : public Command {
     options.max_operations = max_operations_;
     options.call = session.call_options();
     const absl::Status end =
-        Mirror(session.client(), destination, std::move(options)).Run([&](std::int64_t total) {
+        Mirror(session.client(), **destination, std::move(options)).Run([&](std::int64_t total) {
           return session.Out(fmt::format("{}\n", total)) == kSuccess ? absl::OkStatus()
                                                                      : absl::AbortedError("");
         });
@@ -87,9 +77,7 @@ class MakeMirrorCommand final : public Command {
   bool no_destination_prefix_ = false;
   std::int64_t revision_ = 0;
   std::int64_t max_operations_ = 128;
-  TlsFlags tls_;
-  std::string user_;
-  std::string password_;
+  Destination destination_;
 };
 
 }  // namespace

@@ -7,6 +7,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/support/cluster_comparison.h"
+#include "cmd/cairnctl/support/destination.h"
 #include "cmd/cairnctl/support/progress_lines.h"
 #include "raft/base/status.h"
 
@@ -28,14 +29,8 @@ class MigrateVerifyCommand final : public Command {
  public:
   const Usage& usage() const override { return kMigrateVerifyUsage; }
   void AddFlags(FlagSet& flags) override {
-    flags.Add("rev", &revision_, "the revision to compare; 0: the source's current one")
-        .Add("dest-cert", &tls_.options.cert_file, "as --cert, for the destination")
-        .Add("dest-key", &tls_.options.key_file, "as --key, for the destination")
-        .Add("dest-cacert", &tls_.options.ca_file, "as --cacert, for the destination")
-        .Add("dest-user", &user_, "name[:password] for the destination")
-        .Add("dest-password", &password_, "password for the destination")
-        .Add("dest-insecure-transport", &tls_.insecure_transport,
-             "as --insecure-transport, for the destination");
+    flags.Add("rev", &revision_, "the revision to compare; 0: the source's current one");
+    destination_.AddFlags(flags);
   }
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {
@@ -59,19 +54,13 @@ class MigrateVerifyCommand final : public Command {
  private:
   absl::StatusOr<ClusterComparison> Compare(Session& session, const std::string& addresses) const {
     CAIRN_RETURN_IF_ERROR(session.PrepareClient());
-    CAIRN_ASSIGN_OR_RETURN(const kv::client::TlsCredentials tls, tls_.Load());
-    auto endpoints = kv::client::ParseEndpoints(addresses, tls);
-    if (!endpoints.ok()) return BadArguments(std::string(MessageOf(endpoints.status())));
-    CAIRN_ASSIGN_OR_RETURN(const auto channel, session.ChannelOptionsFor({user_, password_}));
-    kv::client::Client destination(*std::move(endpoints), channel);
-    return CompareClusters(session.client(), destination, revision_, session.call_options(),
+    CAIRN_ASSIGN_OR_RETURN(const auto destination, destination_.Connect(session, addresses));
+    return CompareClusters(session.client(), *destination, revision_, session.call_options(),
                            ProgressLines(session));
   }
 
   std::int64_t revision_ = 0;
-  TlsFlags tls_;
-  std::string user_;
-  std::string password_;
+  Destination destination_;
 };
 
 }  // namespace
