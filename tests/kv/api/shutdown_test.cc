@@ -247,8 +247,8 @@ TEST_F(Shutdown, AClientThatIsSilentDelaysLittle) {
   silent.Send(Http2Preface());
   silent.ReadUntil(std::string("\0\0\0\x04\x01", 5));  // The server has confirmed the settings.
   const auto begin = Clock::now();
-  Stop(std::chrono::seconds(15));
-  EXPECT_LT(Clock::now() - begin, std::chrono::seconds(4));
+  Stop(std::chrono::seconds(5));
+  EXPECT_LT(Clock::now() - begin, std::chrono::seconds(3));  // One second each for the GOAWAY and the close.
 }
 
 // The same with an answer that fills all buffers on the way.
@@ -262,8 +262,8 @@ TEST_F(Shutdown, AClientWhoseSocketIsFullDelaysLittle) {
               Http2Message(1, request.SerializeAsString()));
   frozen.ReadUntil("vvvv");
   const auto begin = Clock::now();
-  Stop(std::chrono::seconds(15));
-  EXPECT_LT(Clock::now() - begin, std::chrono::seconds(7));
+  Stop(std::chrono::seconds(5));
+  EXPECT_LT(Clock::now() - begin, std::chrono::seconds(5));
 }
 
 TEST_F(Shutdown, CutsWhatIsLeftAtTheDeadline) {
