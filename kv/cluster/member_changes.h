@@ -56,14 +56,15 @@ class MemberChanges {
   // has caught up its vote, unless a change is being made.
   void GiveVotes() ABSL_LOCKS_EXCLUDED(mu_);
 
+  // Transfers leadership to the best follower; whether that succeeded by `deadline`.
+  bool HandOver(absl::Time deadline);
+
   // Ends a call to the leader that is under way; others do not begin. For what waits here there is the end of
   // the Group.
   void Stop() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
   absl::Status AwaitReadBarrier(absl::Time deadline);
-  // Whether somebody else leads now.
-  bool HandOver(absl::Time deadline);
   absl::StatusOr<v1::MemberChanged> MakeInTurn(const v1::MemberChange& change, absl::Time deadline);
   void EndTurn() ABSL_LOCKS_EXCLUDED(mu_);
   absl::StatusOr<raft::MembershipChange> Plan(const v1::MemberChange& change, raft::NodeId new_id) const;

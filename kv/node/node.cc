@@ -544,19 +544,7 @@ void Member::WatchDisk() {
 void Member::HandOver(steady_clock::time_point deadline) {
   const raft::GroupStatus status = replica_->status();
   if (!status.is_leader() || status.config.voters.size() < 2) return;
-  struct Waiting {
-    absl::Mutex mu;
-    std::optional<absl::Status> result;
-  };
-  const auto waiting = std::make_shared<Waiting>();  // The answer may come after we have given up.
-  replica_->TransferLeadership(std::nullopt, [waiting](absl::Status result) {
-    absl::MutexLock lock(&waiting->mu);
-    waiting->result = std::move(result);
-  });
-  absl::MutexLock lock(&waiting->mu);
-  const auto answered = [&waiting] { return waiting->result.has_value(); };
-  const absl::Duration patience = absl::FromChrono(deadline - steady_clock::now());
-  if (waiting->mu.AwaitWithTimeout(absl::Condition(&answered), patience) && waiting->result->ok()) {
+  if (member_changes_->HandOver(absl::Now() + absl::FromChrono(deadline - steady_clock::now()))) {
     LogInfo("handed leadership over");
   } else {
     LogWarning("could not hand leadership over; the others will elect a leader");
