@@ -1,5 +1,6 @@
 cairn_library(cairn_store
-  SOURCES alarms_codec.cc attached_keys.cc auth_rows.cc compactor.cc compare.cc crc32c.cc digest.cc disk_home.cc files.cc
+  SOURCES alarms_codec.cc attached_keys.cc auth_rows.cc compactor.cc compare.cc count/count_keys.cc
+          count/key_change_log.cc count/rank_cache.cc count/rank_table.cc crc32c.cc digest.cc disk_home.cc files.cc
           format_upgrade.cc generation.cc history.cc index/index_writer.cc index/key_index.cc index/key_table.cc
           lease_rows.cc members_codec.cc range/range_answer.cc range/range_cursor.cc range/range_iterator.cc
           range/range_query.cc range/scratch_file.cc range/sorted_runs.cc record_cache.cc rocksdb/rocks_bulk_write.cc

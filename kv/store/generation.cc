@@ -9,6 +9,8 @@
 
 #include "kv/model/key_value.h"
 #include "kv/store/auth_rows.h"
+#include "kv/store/count/key_change_log.h"
+#include "kv/store/count/rank_cache.h"
 #include "kv/store/format_upgrade.h"
 #include "kv/store/index/index_writer.h"
 #include "kv/store/lease_rows.h"
@@ -68,6 +70,13 @@ absl::StatusOr<std::shared_ptr<Generation>> Generation::Open(OpenedStore store, 
   return generation;
 }
 
+Generation::Generation(OpenedStore store, const StoreOptions& options)
+    : store_(std::move(store)),
+      options_(options),
+      index_(options.key_index_bytes),
+      records_(options.record_cache_bytes),
+      ranks_(std::make_unique<RankCache>(options.count_cache_bytes)) {}
+
 Generation::~Generation() {
   if (!retired()) return;
   auto store = std::make_unique<RetiredStore>(std::move(store_));
@@ -118,6 +127,7 @@ absl::Status Generation::Load() {
   PublishAlarms(std::make_shared<const Alarms>(std::move(alarms)));
   PublishMembers(std::make_shared<const Members>(std::move(members)));
   PublishCompacted(compacted);
+  key_changes_ = std::make_unique<KeyChangeLog>(state.revision, options_.count_log_bytes);
   Publish(state);
   return absl::OkStatus();
 }

@@ -30,6 +30,9 @@
 
 namespace cairn::kv {
 
+class KeyChangeLog;
+class RankCache;
+
 // One store from its opening to its replacement by a snapshot, with everything derived from it. Shared by
 // whoever still reads it: views, answers that reference its bytes, background tasks. The last one closes it,
 // or hands that over (CloseElsewhere).
@@ -48,6 +51,8 @@ class Generation {
   KeyIndex& index() { return index_; }
   Compactor& compactor() { return compactor_; }
   RecordCache& records() { return records_; }
+  KeyChangeLog& key_changes() { return *key_changes_; }
+  RankCache& ranks() { return *ranks_; }
   // Of the states that are or were visible. The writer appends.
   DigestRing& digests() { return digests_; }
   // As of what has been applied, which may be ahead of what is visible.
@@ -93,11 +98,7 @@ class Generation {
   [[nodiscard]] bool retired() const { return retired_.load(); }
 
  private:
-  Generation(OpenedStore store, const StoreOptions& options)
-      : store_(std::move(store)),
-        options_(options),
-        index_(options.key_index_bytes),
-        records_(options.record_cache_bytes) {}
+  Generation(OpenedStore store, const StoreOptions& options);
 
   absl::Status Initialise(const Members& bootstrap);
   absl::Status Load();
@@ -114,6 +115,8 @@ class Generation {
   StoreOptions options_;
   KeyIndex index_;
   RecordCache records_;
+  std::unique_ptr<KeyChangeLog> key_changes_;  // Not null once open.
+  std::unique_ptr<RankCache> ranks_;
   Compactor compactor_{*this};
   LeaseBook leases_;
   SessionBook sessions_;

@@ -23,6 +23,10 @@ struct StoreOptions {
   std::size_t answer_journal_bytes = 128 << 10;  // Of sessions' answers, before they are settled.
   int background_jobs = 2;  // Flushes and compactions at the same time. 0: no compactions.
 
+  std::int64_t count_span_keys = 128;       // Keys between two boundaries of a rank table. At least 1.
+  std::size_t count_cache_bytes = 8 << 20;  // Rank tables of recently counted ranges.
+  std::size_t count_log_bytes = 4 << 20;    // Recent creations and deletions, which correct those tables.
+
   std::size_t compaction_step = 2048;                      // Records of history looked at between two pauses.
   std::size_t compaction_step_bytes = 4 << 20;             // A step ends here too.
   std::size_t compaction_window = std::size_t{256} << 10;  // Records between two marks of progress.
@@ -32,6 +36,7 @@ struct StoreOptions {
 
   std::uint64_t receive_reserve_bytes =
       128 << 20;  // A snapshot is refused unless so much stays free beside it: two segments of the log.
+  std::size_t sort_bytes = 256 << 20;  // Of all streamed reads that sort, together.
   // So much stays free beside what a read sorts in a file. More than what makes a disk low: no read stops
   // writes.
   std::uint64_t scratch_reserve_bytes = 512 << 20;

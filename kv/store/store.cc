@@ -16,7 +16,7 @@ namespace cairn::kv {
 Store::Store(StoreHome& home, std::unique_ptr<Worker> worker, const StoreOptions& options)
     : home_(home),
       options_(options),
-      reader_(std::make_unique<StoreReader>([this] { return generation(); })),
+      reader_(std::make_unique<StoreReader>([this] { return generation(); }, options_.sort_bytes)),
       worker_(std::move(worker)) {}
 
 absl::StatusOr<std::unique_ptr<Store>> Store::Open(StoreHome& home, std::unique_ptr<Worker> worker,

@@ -13,8 +13,8 @@ namespace cairn::kv {
 // Reader on the generation that is current when a call begins.
 class StoreReader final : public Reader {
  public:
-  explicit StoreReader(std::function<std::shared_ptr<Generation>()> generation)
-      : generation_(std::move(generation)) {}
+  StoreReader(std::function<std::shared_ptr<Generation>()> generation, std::size_t sort_bytes)
+      : generation_(std::move(generation)), sort_memory_(std::make_shared<SortMemory>(sort_bytes)) {}
 
   [[nodiscard]] Revision current_revision() const override;
   [[nodiscard]] Revision compacted_revision() const override;
@@ -34,10 +34,8 @@ class StoreReader final : public Reader {
   [[nodiscard]] Sizes sizes() const override;
 
  private:
-  static constexpr std::size_t kSortBytes = std::size_t{256} << 20;  // Of all streamed reads together.
-
   std::function<std::shared_ptr<Generation>()> generation_;
-  const std::shared_ptr<SortMemory> sort_memory_ = std::make_shared<SortMemory>(kSortBytes);  // And cursors'.
+  const std::shared_ptr<SortMemory> sort_memory_;  // And cursors'.
 };
 
 }  // namespace cairn::kv

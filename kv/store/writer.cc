@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kv/store/auth_rows.h"
+#include "kv/store/count/key_change_log.h"
 #include "kv/store/lease_rows.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
@@ -193,6 +194,7 @@ std::uint64_t Writer::Change(std::string_view key, std::string value, std::size_
   batch_->Put(Family::kRevisions, schema::RevisionKey(version.id), value);
   generation_->records().Insert(version.id, value);
   generation_->index().Insert(key, version, previous);
+  if (info.deletion || !previous) generation_->key_changes().Append(revision, key, info.deletion ? -1 : 1);
   // One allocation carries the stored value to the batch, the watchers and later reads of this batch.
   auto owner = std::make_shared<const std::string>(std::move(value));
   const std::string_view record = std::string_view(*owner).substr(head);

@@ -13,6 +13,7 @@
 #include "kv/model/key_value.h"
 #include "kv/model/range.h"
 #include "kv/model/wire.h"
+#include "kv/store/count/count_keys.h"
 #include "kv/store/range/range_answer.h"
 #include "kv/store/range/range_iterator.h"
 #include "raft/base/sabotage.h"
@@ -73,7 +74,7 @@ class RangeQuery {
     }
     CAIRN_RETURN_IF_ERROR(status);
     out_.Int(kRangeMore, more_ ? 1 : 0);
-    out_.Int(kRangeCount, static_cast<std::int64_t>(count_));
+    out_.Int(kRangeCount, count_);
     return absl::OkStatus();
   }
 
@@ -87,10 +88,11 @@ class RangeQuery {
     [[nodiscard]] std::size_t bytes() const { return sizeof(Candidate) + key.size() + value.size(); }
   };
 
-  // Calls `take(key, info)` for every key of the range at the moment, counting them.
+  // Calls `take(key, info)` for every key of the range at the moment, counting them. Keys that cannot be
+  // in the response (`more_` is set, or only the count is wanted) are counted without a call.
   template <typename Take>
   absl::Status ForEach(Take&& take) {
-    const KeyRange range = KeyRange::FromRequest(request_.key(), request_.range_end());
+    KeyRange range = KeyRange::FromRequest(request_.key(), request_.range_end());
     if (request_.range_end().empty()) {
       if (!budget_.MaybeTakeOne()) return errors::TooMuchForNow();
       CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> info, view_.Lookup(range.begin, at_));
@@ -98,12 +100,23 @@ class RangeQuery {
       ++count_;
       return take(range.begin, *info);
     }
+    if (request_.count_only()) return AddCountOf(range);
     RangeIterator it(view_, range, at_, budget_);
     for (; it.Valid(); it.Next()) {
+      if (more_) {
+        range.begin = it.key();
+        return AddCountOf(range);
+      }
       ++count_;
       CAIRN_RETURN_IF_ERROR(take(it.key(), it.info()));
     }
     return it.status();
+  }
+
+  absl::Status AddCountOf(const KeyRange& range) {
+    CAIRN_ASSIGN_OR_RETURN(const std::int64_t keys, CountKeys(view_, range, at_.main, budget_));
+    count_ += keys;
+    return absl::OkStatus();
   }
 
   absl::Status RunInKeyOrder() {
@@ -112,7 +125,7 @@ class RangeQuery {
     CAIRN_RETURN_IF_ERROR(ForEach([&](std::string_view key, const VersionInfo& info) {
       if (!Passes(request_, info)) return absl::OkStatus();
       if (limit_ > 0 && taken == limit_) {
-        more_ = true;  // The walk goes on all the same: `count` is of the whole range.
+        more_ = true;
         return absl::OkStatus();
       }
       ++taken;
@@ -235,7 +248,7 @@ class RangeQuery {
   AnswerShare& share_;
   MessageWriter& out_;
   const std::uint64_t limit_;  // 0: none.
-  std::uint64_t count_ = 0;
+  std::int64_t count_ = 0;
   bool more_ = false;
 };
 

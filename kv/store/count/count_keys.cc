@@ -1,0 +1,148 @@
+#include "kv/store/count/count_keys.h"
+
+#include <numeric>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "kv/model/errors.h"
+#include "kv/store/count/key_change_log.h"
+#include "kv/store/count/rank_cache.h"
+#include "kv/store/range/range_iterator.h"
+#include "raft/base/sabotage.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv {
+namespace {
+
+// A count caches a new table if it had to walk or replay this many spans' worth of keys.
+constexpr std::int64_t kLongWalkSpans = 4;
+constexpr std::int64_t kLongReplaySpans = 8;
+// Replayed changes or copied boundaries that cost about as much as walking one key.
+constexpr std::int64_t kStepsPerKey = 8;
+
+class KeyCounter {
+ public:
+  KeyCounter(const View& view, const KeyRange& range, Revision revision, KeyBudget& budget)
+      : view_(view),
+        range_(range),
+        revision_(revision),
+        budget_(budget),
+        log_(view.generation()->key_changes()),
+        cache_(view.generation()->ranks()),
+        span_keys_(view.generation()->options().count_span_keys) {
+    if (revision <= view.generation()->current() || Sabotaged("count-half-a-revision-as-all"))
+      id_.revision = revision;
+    id_.position = log_.PositionAfter(revision);
+  }
+
+  absl::StatusOr<std::int64_t> Run() {
+    if (const auto match = cache_.Find(range_, id_, log_.first_position())) {
+      CAIRN_RETURN_IF_ERROR(Charge(match->changes()));
+      const Boundaries inner = match->table->Within(range_);
+      std::int64_t keys = KeysBetween(inner);
+      const auto correct = [&](std::string_view key, int delta) {
+        if (delta < 0 && Sabotaged("count-deleted-keys")) return;
+        if (!inner.front().IsAbove(key) && inner.back().IsAbove(key)) keys += delta;
+      };
+      if (log_.Replay(match->from, match->to, correct)) {
+        CAIRN_ASSIGN_OR_RETURN(const std::int64_t edges, CountEdges(*match, inner));
+        return keys + edges;
+      }
+    }
+    CAIRN_ASSIGN_OR_RETURN(RankTable table, Walk(range_));
+    const std::int64_t keys = KeysBetween(table.boundaries());
+    if (keys >= kLongWalkSpans * span_keys_) cache_.Insert(id_, std::move(table), nullptr);
+    return keys;
+  }
+
+ private:
+  using Boundaries = std::span<const RankTable::Boundary>;
+
+  absl::Status Charge(std::int64_t steps) {
+    budget_.Charge(static_cast<std::uint64_t>(steps / kStepsPerKey));
+    return budget_.MaybeTakeOne() ? absl::OkStatus() : errors::TooMuchForNow();
+  }
+
+  // The result has boundaries at both ends of `range`, the first with rank 0.
+  absl::StatusOr<RankTable> Walk(const KeyRange& range) {
+    RankTable table(span_keys_, cache_.max_table_bytes());
+    table.Append({.key = range.begin});
+    std::int64_t rank = 0;
+    RangeIterator it(view_, range, schema::EndOf(revision_), budget_);
+    for (; it.Valid(); it.Next(), ++rank) {
+      if (rank - table.boundaries().back().rank >= table.span_keys())
+        table.Append({.key = std::string(it.key()), .rank = rank});
+    }
+    CAIRN_RETURN_IF_ERROR(it.status());
+    table.Append({.key = range.end, .unbounded = range.unbounded, .rank = rank});
+    return table;
+  }
+
+  // The keys of the range before and after `inner`.
+  absl::StatusOr<std::int64_t> CountEdges(const RankCache::Match& match, Boundaries inner) {
+    const KeyRange before{.begin = range_.begin, .end = inner.front().key};
+    KeyRange after;
+    if (!inner.back().unbounded)
+      after = {.begin = inner.back().key, .end = range_.end, .unbounded = range_.unbounded};
+    CAIRN_ASSIGN_OR_RETURN(const RankTable head, Walk(before));
+    CAIRN_ASSIGN_OR_RETURN(const RankTable tail, Walk(after));
+    const std::int64_t keys = KeysBetween(head.boundaries()) + KeysBetween(tail.boundaries());
+    if (keys >= kLongWalkSpans * match.table->span_keys() ||
+        match.changes() >= kLongReplaySpans * span_keys_) {
+      CAIRN_RETURN_IF_ERROR(Charge(std::ssize(match.table->boundaries()) + match.changes()));
+      CacheUpdated(match, inner, head.boundaries(), after.IsEmpty() ? Boundaries() : tail.boundaries());
+    }
+    return keys;
+  }
+
+  // Caches the matched table as of this count's state, with the boundaries found in the edges.
+  void CacheUpdated(const RankCache::Match& match, Boundaries inner, Boundaries head, Boundaries tail) {
+    const Boundaries old = match.table->boundaries();
+    std::vector<std::int64_t> shifts(old.size() + 1);
+    const auto shift = [&](std::string_view key, int delta) {
+      shifts[match.table->FirstAbove(key)] += delta;
+    };
+    if (!log_.Replay(match.from, match.to, shift)) return;
+    std::partial_sum(shifts.begin(), shifts.end(), shifts.begin());
+
+    RankTable table(match.table->span_keys(), cache_.max_table_bytes());
+    const auto append = [&table](Boundaries boundaries, std::int64_t offset) {
+      for (const RankTable::Boundary& one : boundaries)
+        table.Append({.key = one.key, .unbounded = one.unbounded, .rank = one.rank + offset});
+    };
+    for (std::size_t i = 0; i < old.size(); ++i) {
+      const std::int64_t rank = old[i].rank + shifts[i];
+      // `head` ends, and `tail` starts, with the old boundary.
+      if (&old[i] == &inner.front() && head.front().key != old[i].key) {
+        append(head, rank - KeysBetween(head));
+      } else if (&old[i] == &inner.back() && !tail.empty()) {
+        append(tail, rank);
+      } else {
+        append(old.subspan(i, 1), shifts[i]);
+      }
+    }
+    cache_.Insert(id_, std::move(table), &match);
+  }
+
+  const View& view_;
+  const KeyRange& range_;
+  const Revision revision_;
+  KeyBudget& budget_;
+  const KeyChangeLog& log_;
+  RankCache& cache_;
+  const std::int64_t span_keys_;
+  KeySetId id_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::int64_t> CountKeys(const View& view, const KeyRange& range, Revision revision,
+                                       KeyBudget& budget) {
+  if (range.IsEmpty()) return 0;
+  return KeyCounter(view, range, revision, budget).Run();
+}
+
+}  // namespace cairn::kv

@@ -1,0 +1,61 @@
+#pragma once
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <optional>
+
+#include "kv/model/range.h"
+#include "kv/model/revision.h"
+#include "kv/store/count/rank_table.h"
+
+namespace cairn::kv {
+
+// Identifies a set of live keys. Equality of either field is sufficient.
+struct KeySetId {
+  std::optional<Revision> revision;      // Nothing: not published, so it may still change.
+  std::optional<std::int64_t> position;  // In the KeyChangeLog. Nothing: older than the log.
+};
+
+// The rank tables of recently counted ranges, with LRU eviction. Thread-safe.
+class RankCache {
+ public:
+  struct Match {
+    std::shared_ptr<const RankTable> table;
+    // The positions to replay to get from the table's keys to the wanted ones. Equal if the keys are the
+    // same.
+    std::int64_t from = 0;
+    std::int64_t to = 0;
+
+    [[nodiscard]] std::int64_t changes() const { return from < to ? to - from : from - to; }
+  };
+
+  explicit RankCache(std::size_t max_bytes) : max_bytes_(max_bytes) {}
+
+  // The table that saves the most work, among those with a whole span in `range` that need no change before
+  // `first_position`.
+  std::optional<Match> Find(const KeyRange& range, const KeySetId& id, std::int64_t first_position);
+  // `source`: what `table` was derived from, or null.
+  void Insert(const KeySetId& id, RankTable table, const Match* source);
+
+  [[nodiscard]] std::size_t max_table_bytes() const { return max_bytes_ / 4; }
+
+ private:
+  struct Entry {
+    KeySetId id;
+    std::shared_ptr<const RankTable> table;  // Shared with counts in progress.
+  };
+
+  static constexpr std::size_t kMaxTables = 64;  // Find() searches each.
+
+  const std::size_t max_bytes_;
+  absl::Mutex mu_;
+  std::list<Entry> entries_ ABSL_GUARDED_BY(mu_);  // The last one is evicted first.
+  std::size_t bytes_ ABSL_GUARDED_BY(mu_) = 0;
+};
+
+}  // namespace cairn::kv
