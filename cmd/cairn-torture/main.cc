@@ -22,6 +22,8 @@ constexpr std::array kVerbs = {
     Verb{"run", "inject faults into a cluster under load, and check the history", Run},
     Verb{"failover", "measure write unavailability after a leader failure", Failover},
     Verb{"kills", "kill the nodes in turn, as fast as they come back", Kills},
+    Verb{"proxy", "forward connections on loopback with a delay", Proxy},
+    Verb{"regions", "measure latency at each member, with and without the leader's region", Regions},
     Verb{"check", "check a recorded history", Check},
     Verb{"convert", "write a history as Jepsen's EDN", Convert},
     Verb{"report", "write the HTML report and the summary of a run", Report},

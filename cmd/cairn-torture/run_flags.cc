@@ -5,7 +5,6 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <csignal>
 #include <cstdio>
 #include <ctime>
 #include <filesystem>
@@ -21,8 +20,6 @@
 
 namespace cairn::torture {
 namespace {
-
-void OnSignal(int /*signal*/) { jepsen::interrupted = true; }
 
 // The one that was built or installed with this program.
 std::string ServerOf(const std::string& target) {
@@ -67,8 +64,7 @@ int RunAndTell(const jepsen::RunOptions& options) {
     fmt::print(stderr, "Error: {} cannot be run; --server names another\n", options.server);
     return kUndecided;
   }
-  signal(SIGINT, OnSignal);
-  signal(SIGTERM, OnSignal);
+  jepsen::InterruptOnSignals();
   fmt::print(stderr, "{}\n", options.command);
   const absl::StatusOr<jepsen::RunResult> result = jepsen::Run(options);
   if (!result.ok()) {

@@ -1,6 +1,7 @@
 #include "jepsen/cluster/interrupt.h"
 
 #include <algorithm>
+#include <csignal>
 #include <thread>
 
 namespace cairn::jepsen {
@@ -8,6 +9,10 @@ namespace cairn::jepsen {
 using std::chrono::milliseconds;
 
 std::atomic<bool> interrupted = false;
+
+void InterruptOnSignals() {
+  for (const int number : {SIGINT, SIGTERM}) std::signal(number, [](int) { interrupted = true; });
+}
 
 bool Pause(milliseconds time) {
   const auto end = std::chrono::steady_clock::now() + time;

@@ -47,8 +47,9 @@ void Reset(int socket) {
 
 }  // namespace
 
-Network::Network(std::size_t nodes, std::uint64_t seed)
+Network::Network(std::size_t nodes, std::uint64_t seed, std::size_t buffer_bytes)
     : nodes_(nodes),
+      buffer_bytes_(buffer_bytes),
       wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       proxies_(nodes),
       rules_((nodes + 1) * (nodes + 1)),
@@ -183,8 +184,8 @@ void Network::Dial(Connection& connection) const {
   const sockaddr_in address = Loopback(connection.behind);
   [[maybe_unused]] const int under_way =
       connect(connection.target, reinterpret_cast<const sockaddr*>(&address), sizeof(address));
-  connection.out.emplace(connection.dialer, connection.target);
-  connection.in.emplace(connection.target, connection.dialer);
+  connection.out.emplace(connection.dialer, connection.target, buffer_bytes_);
+  connection.in.emplace(connection.target, connection.dialer, buffer_bytes_);
 }
 
 void Network::Move(Connection& connection, Link::Time now) {

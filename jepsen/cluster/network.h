@@ -29,7 +29,8 @@ namespace cairn::jepsen {
 // Has one thread. Thread-safe, but for the constructor and Open().
 class Network final : public Links {
  public:
-  Network(std::size_t nodes, std::uint64_t seed);
+  // `buffer_bytes` may be in flight in each direction of a connection; by default about as much as with TCP.
+  Network(std::size_t nodes, std::uint64_t seed, std::size_t buffer_bytes = 4 << 20);
   ~Network() override;
   Network(const Network&) = delete;
   Network& operator=(const Network&) = delete;
@@ -40,6 +41,9 @@ class Network final : public Links {
 
   // To be told at once when it starts: before, its connections belong to no link.
   void SetProcess(std::size_t node, pid_t process) ABSL_LOCKS_EXCLUDED(mu_);
+
+  // For SetLink(): stands for every process that SetProcess() has not named.
+  std::size_t unknown_dialer() const { return nodes_; }
 
   void SetLink(std::size_t from, std::size_t to, const LinkRules& rules) override ABSL_LOCKS_EXCLUDED(mu_);
   void Heal() override ABSL_LOCKS_EXCLUDED(mu_);
@@ -74,6 +78,7 @@ class Network final : public Links {
   void WaitForEvents();
 
   const std::size_t nodes_;
+  const std::size_t buffer_bytes_;
   const int wake_;  // An eventfd.
   std::atomic<bool> stop_ = false;
   std::vector<Proxy> proxies_;

@@ -15,7 +15,8 @@ class Pipe {
  public:
   using Time = Link::Time;
 
-  Pipe(int from, int to) : from_(from), to_(to) {}
+  // It stops reading while `buffer_bytes` are in flight.
+  Pipe(int from, int to, std::size_t buffer_bytes) : from_(from), to_(to), buffer_bytes_(buffer_bytes) {}
 
   // Takes what the sender has sent, if there is something and room for it.
   void Read(Link& link, Time now, Rng& rng);
@@ -24,7 +25,7 @@ class Pipe {
   // What is on its way arrives at `latest`: the link is better now than when it was sent.
   void Hurry(Time latest);
 
-  bool wants_to_read() const { return !ended_ && waiting_bytes_ < kMostWaiting; }
+  bool wants_to_read() const { return !ended_ && waiting_bytes_ < buffer_bytes_; }
   // When it has something to hand on; none: nothing is on its way.
   std::optional<Time> next_arrival() const;
   bool done() const {
@@ -35,8 +36,6 @@ class Pipe {
   int to() const { return to_; }
 
  private:
-  static constexpr std::size_t kMostWaiting = 4 << 20;  // As much as buffers on a long way would hold.
-
   struct Chunk {
     Time arrival;
     std::string bytes;  // Empty: the end.
@@ -45,6 +44,7 @@ class Pipe {
 
   const int from_;
   const int to_;
+  const std::size_t buffer_bytes_;
   std::deque<Chunk> chunks_;  // Arrivals never fall.
   std::size_t waiting_bytes_ = 0;
   bool ended_ = false;  // The sender has closed; the end is among the chunks.
