@@ -39,6 +39,8 @@ struct ReplicaOptions {
   std::size_t max_unapplied_entries = 65536;
   std::size_t max_unapplied_bytes = 32 << 20;  // A follower's reads wait for it, unseen by its leader.
   std::size_t max_unpersisted_bytes = 128 << 20;
+  // Peers' messages that wait for the replica's thread; beyond, they are dropped. One batch always fits.
+  std::size_t max_inbox_peer_bytes = 256 << 20;
 
   // A snapshot point (flush of the state, release of the log) comes when `snapshot_count` entries have been
   // applied since the last one AND either `snapshot_bytes` wait to be flushed or `snapshot_interval` has

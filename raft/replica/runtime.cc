@@ -22,9 +22,6 @@ MonotonicTime ToMonotonic(NodeClock::Time time) {
       std::chrono::duration_cast<std::chrono::milliseconds>(time.time_since_epoch()).count())};
 }
 
-// Peers' messages that wait for the replica's thread; beyond, they are lost as in a network.
-constexpr std::size_t kMaxInboxPeerBytes = 256 << 20;
-
 absl::Status Stopped() { return MakeRaftError(RaftError::kStopped, "this member has stopped"); }
 
 absl::Status Overloaded() {
@@ -57,7 +54,7 @@ struct ReplicaRuntime::State final : Turns {
         on_fatal(std::move(fatal)),
         inbox({.proposal_bytes = options.max_pending_bytes,
                .requests = options.max_pending_proposals,
-               .peer_bytes = kMaxInboxPeerBytes,
+               .peer_bytes = options.max_inbox_peer_bytes,
                .lane_of = options.lane_of},
               this),
         log_worker(std::move(log), metrics),

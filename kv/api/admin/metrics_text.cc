@@ -346,6 +346,7 @@ std::string MetricsText(const Backend& backend) {
   AddRpc(backend, out);
   AddTlsMetrics(backend.deps.tls_sources, out);
   AddProcess(backend, out);
+  if (backend.options.add_metrics) backend.options.add_metrics(out);
   return out.Serialize();
 }
 

@@ -3,17 +3,29 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
 #include "kv/api/net/listen_address.h"
+#include "raft/transport/peer_url.h"
 
 namespace cairn::kv {
+
+namespace api {
+class MetricFamilies;
+}
 
 struct ApiOptions {
   std::vector<ListenAddress> listen;
 
   std::vector<ListenAddress> listen_probes;  // For /metrics and what tells of health, apart from clients.
+
+  std::vector<ListenAddress> listen_peers = {};        // Only for diagnosis: the node opens them.
+  raft::TlsCredentialsFor peer_credentials = nullptr;  // For calls to other members.
+
+  // Adds the owner's metrics to each scrape. Any thread; must not block.
+  std::function<void(api::MetricFamilies&)> add_metrics = nullptr;
 
   // Of requests over HTTP/1.1, which is what browsers speak: the names that they may call us by, and the
   // origins whose pages may read the answers. "*" is anything.
@@ -62,6 +74,7 @@ struct ApiOptions {
   std::size_t max_half_open_connections = 1024;
   std::chrono::milliseconds half_open_deadline = std::chrono::seconds(10);
   std::size_t max_http_connections = 4096;
+  std::size_t http_buffer_bytes = 64 << 20;  // For the gateway's request bodies, and again for other buffers.
 
   // How long Drain(), whatever its deadline, holds answers back before it says goodbye. What clients sent
   // before has arrived after this time, on any network that a cluster's clients are near to; what has not is
@@ -71,6 +84,7 @@ struct ApiOptions {
 
   int pollers = 0;  // Threads that serve gRPC; 0: half of the processors, at least one.
   int readers = 0;  // Threads for long reads; 0: half of the processors, at least two.
+  std::size_t tls_threads = 1;
 };
 
 }  // namespace cairn::kv
