@@ -1,0 +1,57 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "kv/backup/backup_name.h"
+#include "kv/backup/backup_reader.h"
+
+namespace cairn::kv {
+
+// One member's backups in a directory that others may use too. A backup is written under a temporary name, in
+// steps of a few MiB at most. One thread at a time.
+class BackupDirectory {
+ public:
+  struct Options {
+    std::string path;
+    std::string prefix;  // Of this member's files; no other file is touched.
+    std::size_t retention = 1;
+    std::uint64_t keep_free_bytes = 0;  // Raised to 512 MiB, or to half of a file system below 1 GiB.
+  };
+
+  explicit BackupDirectory(Options options) : options_(std::move(options)) {}
+
+  // Oldest first.
+  [[nodiscard]] absl::StatusOr<std::vector<BackupName>> List() const;
+
+  // The steps of a backup, in order.
+  absl::Status Create();
+  absl::Status Expect(std::uint64_t bytes);
+  absl::Status Append(std::string_view bytes);
+  absl::StatusOr<bool> VerifyNext();                      // True when the whole file has been read back.
+  absl::StatusOr<std::string> Publish(absl::Time taken);  // Returns the path.
+  absl::Status Prune();
+
+  // Removes the temporary file, if there is one.
+  absl::Status Discard();
+
+ private:
+  [[nodiscard]] std::string PartialPath() const { return options_.path + "/" + options_.prefix + "partial"; }
+  [[nodiscard]] std::string PathOf(const BackupName& name) const {
+    return options_.path + "/" + name.Format(options_.prefix);
+  }
+  absl::Status CheckSpace() const;
+
+  const Options options_;
+  std::uint64_t remaining_ = 0;
+  std::uint64_t unsynced_ = 0;
+  std::unique_ptr<BackupReader> reader_;
+};
+
+}  // namespace cairn::kv

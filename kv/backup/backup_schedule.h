@@ -1,0 +1,64 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+#include <absl/synchronization/mutex.h>
+#include <absl/time/time.h>
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <thread>
+
+#include "kv/backup/backup_destination.h"
+#include "kv/backup/backup_source.h"
+
+namespace cairn::kv {
+
+// Takes a backup every interval on its own thread, verifies it, and only then deletes older ones.
+// Thread-safe.
+class BackupSchedule {
+ public:
+  struct Options {
+    BackupDirectory::Options directory;
+    BackupOrigin origin;
+    absl::Duration interval = absl::Hours(1);
+    absl::Duration io_timeout = absl::Minutes(1);  // Of one step at the destination.
+    // Both are called on the schedule's thread.
+    std::function<absl::StatusOr<std::unique_ptr<StoreImage>>()> make_image;
+    std::function<void(const absl::StatusOr<std::string>& path)> on_result;
+  };
+
+  struct Stats {
+    absl::Duration interval = absl::ZeroDuration();
+    absl::Time last_success = absl::UnixEpoch();  // After a start, that of the newest file.
+    std::uint64_t failures = 0;
+  };
+
+  explicit BackupSchedule(Options options);
+  ~BackupSchedule();  // Cancels, and waits until the store is no longer used.
+
+  // No backup is taken before Begin() or after Cancel(). Both are idempotent and do not block.
+  void Begin();
+  void Cancel();
+
+  [[nodiscard]] Stats stats() const;
+
+ private:
+  void Run();
+  absl::Duration AwaitBegin();                                     // Returns the time until the first backup.
+  absl::Status Pause(absl::Duration time = absl::ZeroDuration());  // An error if cancelled.
+  absl::StatusOr<std::string> TakeBackup();
+  absl::Status CopyStore();
+  absl::Status CheckTables(StoreImage& image);
+
+  const Options options_;
+  BackupDestination destination_;
+  mutable absl::Mutex mu_;
+  bool begun_ ABSL_GUARDED_BY(mu_) = false;
+  bool cancelled_ ABSL_GUARDED_BY(mu_) = false;
+  Stats stats_ ABSL_GUARDED_BY(mu_);
+  std::thread thread_;
+};
+
+}  // namespace cairn::kv
