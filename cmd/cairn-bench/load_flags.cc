@@ -80,12 +80,29 @@ void AddKeyFlags(CLI::App& app, LoadOptions& options) {
       ->capture_default_str();
 }
 
+void AddKubernetesFlags(CLI::App& app, LoadOptions& options) {
+  options = WithKubernetesDefaults(options);
+  app.add_option("--key-space", options.key_space,
+                 "how many objects; those that are missing are created first")
+      ->check(CLI::Range(1, 10'000'000))
+      ->capture_default_str();
+  app.add_option_function<int>(
+         "--lease-ttl", [&options](int ttl) { options.lease_ttl = std::chrono::seconds(ttl); },
+         "seconds until events expire (default: 10)")
+      ->check(CLI::Range(2, 86'400));
+  app.add_option_function<double>(
+         "--compact-every", [&options](double seconds) { options.compact_every = Milliseconds(seconds); },
+         "seconds between compactions, which discard the history of all keys in the cluster (default: none)")
+      ->check(CLI::Range(0.01, 86'400.0));
+}
+
 // What means something to some operations only.
 void AddOwnFlags(std::string_view operation, CLI::App& app, LoadOptions& options) {
   const auto is_one_of = [operation](std::initializer_list<std::string_view> names) {
     return std::ranges::find(names, operation) != names.end();
   };
   if (is_one_of({"put", "get", "range", "txn", "mixed"})) AddKeyFlags(app, options);
+  if (is_one_of({"kubernetes"})) AddKubernetesFlags(app, options);
   if (is_one_of({"put", "txn", "mixed", "watch"})) {
     app.add_option("--value-size", options.value_size, "bytes of a value")
         ->check(CLI::Range(0, 1 << 20))

@@ -6,6 +6,7 @@ programs come and go.
 Ratios are medians over the rounds, to the first server. `switches` are the times that a thread went to sleep or was put aside.
 A server whose name ends in +tls has mutual TLS on both ports; with +secure it also has authentication, and its loads
 run as a non-root user with a token.
+The load kubernetes wants --seconds 20: its leases last 10 s, and its CPU here includes one read of all objects at the start.
 With --together all servers have their loads at the same time: rates mean little then, but the CPU of a request compares more closely.
 """
 
@@ -25,7 +26,6 @@ sys.path.insert(0, str(ROOT / "tests" / "integration"))
 from cluster import Cluster, wait_for  # noqa: E402
 from pki import TlsCluster, client_files  # noqa: E402
 
-BENCH = ROOT / "build" / "release" / "bin" / "cairn-bench"
 LOADS = {
     "put": ["put", "--value-size", "256"],
     "get": ["get"],
@@ -33,8 +33,9 @@ LOADS = {
     "range": ["range", "--range-size", "1000"],
     "session": ["put", "--session"],
     "pipeline": ["put", "--pipeline", "100"],
-    "paced": ["put", "--rate", "8000"],
+    "paced": ["put", "--rate", "{options.paced_rate}"],
     "alone": ["put", "--target", "leader"],
+    "kubernetes": ["kubernetes", "--compact-every", "{options.compact_every}"],
 }
 FEWER_CLIENTS = {"range": 16, "pipeline": 8, "alone": 1}
 
@@ -65,28 +66,34 @@ def threads_of(cluster):
     return threads
 
 
-def bench(cluster, keys, clients, *arguments):
+def bench(cluster, options, clients, *arguments):
     """What cairn-bench has measured."""
-    command = [str(BENCH), *arguments, "--endpoints", cluster.endpoints, "--clients", str(clients), "--channels",
-               str(min(8, clients)), "--warm-up", "0", "--key-size", "32", "--key-space", str(keys), "--json"]
+    command = [options.bench, *arguments, "--endpoints", cluster.endpoints, "--clients", str(clients), "--channels",
+               str(min(8, clients)), "--warm-up", "0", "--json"]
+    kubernetes = arguments[0] == "kubernetes"
+    command += ["--key-space", str(options.objects)] if kubernetes else ["--key-size", "32", "--key-space", str(options.keys)]
     command += [f"--{flag}={file}" for flag, file in zip(("cacert", "cert", "key"), client_files(cluster) or ())]
     if isinstance(cluster, SecureCluster):
         command += ["--user", cluster.USER]
-    return json.loads(subprocess.run(command, capture_output=True, text=True, timeout=1800, check=True).stdout)
+    result = subprocess.run(command, capture_output=True, text=True, timeout=1800, check=False)
+    if result.returncode != 0:
+        sys.exit(f"{arguments[0]} failed on {cluster.binary}: {result.stderr or result.stdout}")
+    return json.loads(result.stdout)
 
 
-def fill(cluster, keys, order, puts):
+def fill(cluster, options, order, puts):
     if pathlib.Path(cluster.binary).name == "etcd":  # It has no pipeline.
-        bench(cluster, keys, 256, *LOADS["put"], "--keys", order, "--total", str(puts))
+        bench(cluster, options, 256, *LOADS["put"], "--keys", order, "--total", str(puts))
     else:
-        bench(cluster, keys, 8, *LOADS["pipeline"], "--keys", order, "--total", str(puts // 100))
+        bench(cluster, options, 8, *LOADS["pipeline"], "--keys", order, "--total", str(puts // 100))
 
 
 def measure(cluster, load, seed, options):
     """One short load: requests per second, and of each kind of thread its microseconds and switches for a request."""
     before = threads_of(cluster)
     clients = min(options.clients, FEWER_CLIENTS.get(load, options.clients))
-    result = bench(cluster, options.keys, clients, *LOADS[load], "--duration", str(options.seconds), "--seed", str(seed))
+    arguments = [argument.format(options=options) for argument in LOADS[load]]
+    result = bench(cluster, options, clients, *arguments, "--duration", str(options.seconds), "--seed", str(seed))
     costs = {}
     for task, (name, time, switches) in threads_of(cluster).items():
         _, time_before, switches_before = before.get(task, (name, 0, 0))
@@ -127,7 +134,13 @@ def main():
     parser.add_argument("--keys", type=int, default=100_000, help="whole hundreds")
     parser.add_argument("--history", type=int, default=0, help="so many puts of these keys before the loads; whole hundreds")
     parser.add_argument("--together", action="store_true", help="load all servers at the same time")
+    parser.add_argument("--bench", default=str(ROOT / "build/release/bin/cairn-bench"), help="the path of cairn-bench")
+    parser.add_argument("--paced-rate", type=float, default=8000, help="puts a second of the load paced")
+    parser.add_argument("--objects", type=int, default=10_000, help="of the load kubernetes")
     options = parser.parse_args()
+    options.compact_every = options.seconds / 4
+    if "kubernetes" in options.loads and any("+secure=" in server for server in options.servers):
+        parser.error("the load kubernetes compacts, which only root may do: use +tls instead of +secure")
     with contextlib.ExitStack() as stack:
         clusters = {}
         for server in options.servers:
@@ -136,9 +149,9 @@ def main():
             clusters[name] = stack.enter_context(kind(binary=program, nodes=options.nodes))
             if kind is SecureCluster:
                 clusters[name].enable_auth()
-            fill(clusters[name], options.keys, "sequential", options.keys)
+            fill(clusters[name], options, "sequential", options.keys)
             if options.history:
-                fill(clusters[name], options.keys, "uniform", options.history)
+                fill(clusters[name], options, "uniform", options.history)
         pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(len(clusters) if options.together else 1))
         for load in options.loads.split(","):
             results = {name: [] for name in clusters}

@@ -15,11 +15,25 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr std::array kLoads = {
-    Load::kPut,     Load::kPutAlone,        Load::kPutPaced,   Load::kPipeline,
-    Load::kTxn,     Load::kPutLikeTxn,      Load::kGet,        Load::kGetSerializable,
-    Load::kRange,   Load::kWatchMany,       Load::kWatchOften, Load::kFillMany,
-    Load::kPutCalm, Load::kPutBesideChores, Load::kPutSmall,   Load::kPutGrown};
+constexpr std::array kLoads = {Load::kPut,
+                               Load::kPutAlone,
+                               Load::kPutPaced,
+                               Load::kPipeline,
+                               Load::kTxn,
+                               Load::kPutLikeTxn,
+                               Load::kGet,
+                               Load::kGetSerializable,
+                               Load::kRange,
+                               Load::kWatchMany,
+                               Load::kWatchOften,
+                               Load::kFillMany,
+                               Load::kPutCalm,
+                               Load::kPutBesideChores,
+                               Load::kPutSmall,
+                               Load::kPutGrown,
+                               Load::kKubernetes,
+                               Load::kPutInSession,
+                               Load::kPutWithoutSession};
 
 std::string Shown(double value, Figure figure) {
   switch (figure) {
@@ -104,6 +118,7 @@ Json StandingData(const Standing& standing) {
 std::string CompareText(const Comparison& comparison) {
   std::string text;
   for (const Load load : kLoads) text += LoadText(comparison, load);
+  text += fmt::format("etcd version: {}\n\n", comparison.etcd_version);
   text += fmt::format("{:<38} {:>10} {:>10} {:>7}  {:<16} {:>8} {:>6}\n", "", "cairn", "baseline", "ratio",
                       "rounds", "at least", "aim");
   for (const Standing& standing : Judge(comparison)) {
@@ -132,7 +147,9 @@ Json CompareData(const Comparison& comparison) {
       {"ran",
        "The same client, machine and disk for all, one after the other in several rounds; every write is "
        "durable before it is acknowledged. “echo” responds at once and stores nothing: the ceiling of any "
-       "server with such an interface."},
+       "server with such an interface. etcd version: " +
+           comparison.etcd_version + "."},
+      {"etcd_version", comparison.etcd_version},
       {"secure", comparison.secure},
       {"warnings", DoubtsAbout(comparison)},
       {"goals", goals},

@@ -65,7 +65,7 @@ class Round {
     // Last in every round: it writes as much as all the others, whose stores are to be like etcd's.
     if (contender != Contender::kCairn) return absl::OkStatus();
     LoadOptions pipelined = OptionsOf(Load::kPipeline, options_);
-    pipelined.duration *= options_.longer_puts;
+    pipelined.duration *= options_.longer_pipeline;
     return meter.Measure(Load::kPipeline, std::move(pipelined));
   }
 
@@ -94,8 +94,10 @@ struct Trial {
   absl::Status (*run)(const TrialGround& ground);
 };
 
-constexpr std::array kTrials = {Trial{"puts in sessions", TrySessions},
-                                Trial{"memory and a restart", TryRestart}, Trial{"failovers", TryFailover},
+constexpr std::array kTrials = {Trial{"the rounds of the Kubernetes mix", TryKubernetes},
+                                Trial{"puts in sessions", TrySessions},
+                                Trial{"memory and a restart", TryRestart},
+                                Trial{"failovers", TryFailover},
                                 Trial{"puts during maintenance", TryChores},
                                 Trial{"puts into a grown store", TryGrowth}};
 
@@ -117,6 +119,7 @@ void RunTrials(const TrialGround& ground) {
 absl::StatusOr<Comparison> Compare(const CompareOptions& options) {
   CAIRN_ASSIGN_OR_RETURN(const Folder folder, Folder::MakeOwn(options.data));
   Comparison comparison;
+  CAIRN_ASSIGN_OR_RETURN(comparison.etcd_version, VersionOf(options.etcd, folder.path()));
   comparison.secure = options.secure;
   comparison.in_memory = IsInMemory(folder.path());
   for (int round = 1; round <= options.rounds; ++round) {

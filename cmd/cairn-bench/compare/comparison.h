@@ -23,6 +23,7 @@ struct Comparison {
   double others_cpu = 0;  // The highest share of the machine that others had during a measurement.
   absl::Status end;       // Why there are fewer rounds than wanted; OK: there are not.
   std::vector<absl::Status> failed_trials;  // What was not measured, and why.
+  std::string etcd_version;
 };
 
 // Starts one contender after the other, in each round again, and measures it with its loads; then come the

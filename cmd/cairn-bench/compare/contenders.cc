@@ -5,6 +5,7 @@
 
 #include <array>
 #include <chrono>
+#include <fstream>
 #include <optional>
 #include <utility>
 
@@ -110,6 +111,16 @@ class Echo final : public Servers {
 
 }  // namespace
 
+absl::StatusOr<std::string> VersionOf(const std::string& server, const std::string& directory) {
+  jepsen::Process process({.command = {server, "--version"}, .log = directory + "/version"});
+  CAIRN_RETURN_IF_ERROR(process.Start());
+  if (!process.Wait(kPatience).orderly()) return "unknown";
+  std::string line;
+  std::getline(std::ifstream(process.log()), line);
+  constexpr std::string_view kLabel = "etcd Version: ";
+  return line.starts_with(kLabel) ? line.substr(kLabel.size()) : line;
+}
+
 std::span<const Contender> Contenders() { return kOrder; }
 
 std::string_view NameOf(Contender contender) {
@@ -154,7 +165,7 @@ absl::StatusOr<std::unique_ptr<jepsen::Cluster>> StartCluster(const std::string&
                                       .logs = directory,
                                       .bare = true,
                                       .sync_delay = options.sync_delay,
-                                      .secure = options.secure};
+                                      .secure = options.secure || options.tls};
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<jepsen::Cluster> cluster, jepsen::Cluster::Create(wanted));
   CAIRN_RETURN_IF_ERROR(cluster->StartAll());
   CAIRN_RETURN_IF_ERROR(cluster->WaitAllServing(kPatience));

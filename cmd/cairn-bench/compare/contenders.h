@@ -21,6 +21,9 @@ enum class Contender { kEcho, kCairnAlone, kEtcdAlone, kCairn, kEtcd };
 std::span<const Contender> Contenders();
 std::string_view NameOf(Contender contender);
 
+// The first line of `server --version`; of etcd only the number. Leaves a file in `directory`.
+absl::StatusOr<std::string> VersionOf(const std::string& server, const std::string& directory);
+
 // The processes of one contender, with empty data. They end with this.
 class Servers {
  public:

@@ -49,6 +49,7 @@ constexpr std::array kRecipes = {
            .name = "Events of 100 watchers, 500 puts a second",
            .rate = 500,
            .watchers = 100},
+    Recipe{.load = kKubernetes, .name = "Kubernetes mix over TLS, 256 clients", .operation = "kubernetes"},
     Recipe{.load = kPutInSession, .name = "Puts in sessions, 256 clients"},
     Recipe{.load = kPutWithoutSession, .name = "Puts without sessions, in turns with those"},
     Recipe{.load = kPipeline, .name = "Puts by 8 sessions, 100 in a message"},
@@ -131,6 +132,7 @@ LoadOptions OptionsOf(Load load, const CompareOptions& options) {
       .range_size = 1000,
       .session = load == kPutInSession,
       .watchers = recipe.watchers};
+  if (load == kKubernetes) return WithKubernetesDefaults(wanted);
   return load == kPipeline ? Pipelined(wanted) : wanted;
 }
 

@@ -24,6 +24,7 @@ enum class Load {
   kPipeline,  // cairn only.
 
   // Those of the trials.
+  kKubernetes,
   kPutInSession,
   kPutWithoutSession,
   kFillMany,   // CompareOptions::many_keys, one node.

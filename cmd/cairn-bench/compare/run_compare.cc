@@ -50,6 +50,8 @@ void MakeQuick(CompareOptions& options) {
   options.duration = std::chrono::milliseconds(800);
   options.warm_up = std::chrono::milliseconds(200);
   options.longer_puts = 1;
+  options.longer_pipeline = 1;
+  options.kubernetes_rounds = 0;
   options.key_space = 10'000;
   options.session_turns = 0;
   options.many_keys = 0;
@@ -62,7 +64,7 @@ void AddExtentFlags(CLI::App& app, CompareOptions& options) {
   const CLI::Range keys(std::int64_t{0}, std::int64_t{1'000'000'000});
   app.add_flag_callback(
       "--quick", [&options] { MakeQuick(options); },
-      "about a minute instead of 25: figures are rough, and some are left out");
+      "about a minute instead of 30: figures are rough, and some are left out");
   app.add_option("--rounds", options.rounds, "how often the short loads are measured (default: 3, quick: 2)")
       ->check(CLI::Range(0, 100));
   app.add_option_function<double>(
@@ -70,7 +72,7 @@ void AddExtentFlags(CLI::App& app, CompareOptions& options) {
          [&options](double seconds) {
            options.duration = std::chrono::milliseconds(std::llround(seconds * 1000));
          },
-         "seconds of each load (default: 5, and puts of 256 clients five times that; quick: 0.8)")
+         "seconds of each load (default: 5, and up to 12 times that for some; quick: 0.8)")
       ->check(CLI::Range(0.4, 3600.0));  // The slowest load has five puts a second.
   app.add_option(
          "--many-keys", options.many_keys,
@@ -81,6 +83,9 @@ void AddExtentFlags(CLI::App& app, CompareOptions& options) {
          "--most-keys", options.most_keys,
          "number of keys in the grown store, 1.5 KB of disk each (default: 10,000,000, quick: 0, left out)")
       ->check(keys);
+  app.add_option("--kubernetes-rounds", options.kubernetes_rounds,
+                 "how often the Kubernetes mix is measured (default: 3, quick: 0, left out)")
+      ->check(CLI::Range(0, 100));
   app.add_option("--session-turns", options.session_turns,
                  "how often puts in sessions and puts without take turns (default: 30, quick: 0, left out)")
       ->check(CLI::Range(0, 10'000));

@@ -18,6 +18,9 @@ struct TrialGround {
 
 // Puts in sessions and without, in turns.
 absl::Status TrySessions(const TrialGround& ground);
+// The Kubernetes mix on three nodes of cairn and of etcd, with mutual TLS.
+absl::Status TryKubernetes(const TrialGround& ground);
+
 // One node of cairn and of etcd with many keys: their memory, and a restart.
 absl::Status TryRestart(const TrialGround& ground);
 // Puts into a store with the most keys, beside puts into a small one.

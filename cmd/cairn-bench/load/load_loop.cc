@@ -19,7 +19,8 @@ LoadLoop::LoadLoop(const Share& share)
                                                 .workload = workload_,
                                                 .client = i,
                                                 .thread = share.thread,
-                                                .login = login_}),
+                                                .login = login_,
+                                                .control_plane = share.control_plane}),
                         .from = {}});
   }
 }

@@ -18,6 +18,8 @@
 
 namespace cairn::bench {
 
+class ControlPlane;
+
 // The share of a load that one thread carries.
 struct Share {
   const LoadOptions& options;  // Outlives the loop; so do the next two.
@@ -25,8 +27,9 @@ struct Share {
   std::atomic<std::int64_t>& sequence;  // Of sequential keys; the same for all threads.
   std::vector<std::shared_ptr<grpc::Channel>> channels;
   int clients = 1;
-  int thread = 0;              // Of options.threads.
-  LoadLogin* login = nullptr;  // Null: the load has no user.
+  int thread = 0;                         // Of options.threads.
+  LoadLogin* login = nullptr;             // Null: the load has no user.
+  ControlPlane* control_plane = nullptr;  // Null but for the Kubernetes mix.
 };
 
 // Some clients and the queue that their answers come to. Run() is a thread's; when the next request of a

@@ -9,6 +9,15 @@
 
 namespace cairn::bench {
 
+LoadOptions WithKubernetesDefaults(LoadOptions options) {
+  options.key_space = 10'000;
+  // For reports only: the size of ObjectTable's keys, and the mean of its values.
+  options.key_size = 47;
+  options.value_size = 5 << 10;
+  options.lease_ttl = std::chrono::seconds(10);
+  return options;
+}
+
 absl::StatusOr<LoadOptions> Complete(LoadOptions options) {
   const std::size_t digits = fmt::formatted_size("{}", options.key_space);
   if (digits > options.key_size) {

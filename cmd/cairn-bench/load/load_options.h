@@ -54,12 +54,16 @@ struct LoadOptions {
   bool session = false;                // put: each client in a session of the cluster.
   std::int64_t pipeline = 0;           // put: so many in each message of a stream; 0: a call for each.
   int watchers = 0;                    // put: so many watch all keys, and their events are what is measured.
-  std::chrono::seconds lease_ttl{60};  // grant, keep-alive.
+  std::chrono::seconds lease_ttl{60};  // grant, keep-alive, kubernetes.
   std::vector<pid_t> servers = {};     // Whose CPU is measured; empty: those that listen at the endpoints.
   std::uint64_t seed = 1;
   std::string user = {};  // Empty: no login.
   std::string password = {};
+  std::optional<std::chrono::milliseconds> compact_every = {};  // kubernetes; unset: never.
 };
+
+// Sets the defaults in which the Kubernetes mix differs from other loads.
+LoadOptions WithKubernetesDefaults(LoadOptions options);
 
 // With what was left open. InvalidArgument names the option that cannot be as it is.
 absl::StatusOr<LoadOptions> Complete(LoadOptions options);

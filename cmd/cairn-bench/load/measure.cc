@@ -9,6 +9,7 @@
 #include <thread>
 #include <utility>
 
+#include "cmd/cairn-bench/kubernetes/control_plane.h"
 #include "cmd/cairn-bench/load/audience.h"
 #include "cmd/cairn-bench/load/connections.h"
 #include "cmd/cairn-bench/load/listener_search.h"
@@ -30,7 +31,7 @@ constexpr std::chrono::hours kLongestCount{1};
 // Clients and channels are dealt out to the threads; each loop has at least one channel.
 std::vector<std::unique_ptr<LoadLoop>> MakeLoops(const LoadOptions& options, const Channels& channels,
                                                  Phase& phase, std::atomic<std::int64_t>& sequence,
-                                                 LoadLogin* login) {
+                                                 LoadLogin* login, ControlPlane* control_plane) {
   std::vector<std::unique_ptr<LoadLoop>> loops;
   for (int thread = 0; thread < options.threads; ++thread) {
     Share share{
@@ -40,7 +41,8 @@ std::vector<std::unique_ptr<LoadLoop>> MakeLoops(const LoadOptions& options, con
         .channels = {},
         .clients = options.clients / options.threads + (thread < options.clients % options.threads ? 1 : 0),
         .thread = thread,
-        .login = login};
+        .login = login,
+        .control_plane = control_plane};
     for (std::size_t i = static_cast<std::size_t>(thread); i < channels.size();
          i += static_cast<std::size_t>(options.threads)) {
       share.channels.push_back(channels[i]);
@@ -129,9 +131,13 @@ absl::StatusOr<Measurement> Measure(const LoadOptions& wanted, ProgressLine& pro
   if (options.watchers > 0) {
     CAIRN_ASSIGN_OR_RETURN(audience, Audience::Gather(options, channels, phase, login.get()));
   }
+  std::unique_ptr<ControlPlane> control_plane;
+  if (options.operation == "kubernetes") {
+    CAIRN_ASSIGN_OR_RETURN(control_plane, ControlPlane::Start(options));
+  }
   std::atomic<std::int64_t> sequence = 0;
   const std::vector<std::unique_ptr<LoadLoop>> loops =
-      MakeLoops(options, channels, phase, sequence, login.get());
+      MakeLoops(options, channels, phase, sequence, login.get(), control_plane.get());
   std::vector<std::thread> threads;
   for (const std::unique_ptr<LoadLoop>& loop : loops) threads.emplace_back([&loop] { loop->Run(); });
   phase.WaitForStop(Clock::now() + options.warm_up);
@@ -153,10 +159,15 @@ absl::StatusOr<Measurement> Measure(const LoadOptions& wanted, ProgressLine& pro
     measurement.tally.Merge(events);
     measurement.busiest_thread = std::max(measurement.busiest_thread, audience->busy());
   }
+  if (control_plane != nullptr) {
+    // Else a server would gain by delaying its events.
+    CAIRN_ASSIGN_OR_RETURN(const Clock::duration lag, control_plane->WaitForWatches());
+    measurement.seconds = measurement.watch_lag_seconds = InSeconds(lag);
+  }
   AddUsages(before, UsagesOf(processes), measurement);
   measurement.total = measurement.tally.Total();
   const bool timed = phase.end() != Clock::time_point::max();
-  measurement.seconds = InSeconds(timed ? phase.end() - phase.began() : measurement.tally.last_answer());
+  measurement.seconds += InSeconds(timed ? phase.end() - phase.began() : measurement.tally.last_answer());
   return measurement;
 }
 

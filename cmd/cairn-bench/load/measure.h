@@ -31,6 +31,7 @@ struct Measurement {
   double busiest_thread = 0;  // From 0 to 1: of our threads, the one that had most to do.
   std::int64_t peak_bytes = 0;
   std::vector<ServerUsage> servers;  // Those that could be looked into.
+  double watch_lag_seconds = 0;  // kubernetes: from the last response to the last event; part of `seconds`.
 
   // Of those that succeeded in that time: those that were still under way took longer, some much longer.
   double PerSecond() const;

@@ -18,6 +18,8 @@ constexpr std::array kKinds = {
          MakeWatch},
     Kind{"grant", "grant leases", MakeGrant},
     Kind{"keep-alive", "keep leases alive, one for each client, on a stream each", MakeKeepAlive},
+    Kind{"kubernetes", "serve a Kubernetes mix: compare-and-put, gets, paged lists, watches and leases",
+         MakeKubernetes},
 };
 
 }  // namespace

@@ -15,6 +15,8 @@
 
 namespace cairn::bench {
 
+class ControlPlane;
+
 // What an operation is made for. All of it outlives the operation.
 struct Place {
   const LoadOptions& options;
@@ -23,7 +25,8 @@ struct Place {
   Workload& workload;      // For Start() alone: several clients share it.
   std::size_t client = 0;  // Of those of its thread.
   int thread = 0;
-  LoadLogin* login = nullptr;  // Null: the load has no user.
+  LoadLogin* login = nullptr;             // Null: the load has no user.
+  ControlPlane* control_plane = nullptr;  // Null but for the Kubernetes mix.
 };
 
 std::unique_ptr<Operation> MakePut(const Place& place);
@@ -35,6 +38,7 @@ std::unique_ptr<Operation> MakeMixed(const Place& place);
 std::unique_ptr<Operation> MakeWatch(const Place& place);
 std::unique_ptr<Operation> MakeGrant(const Place& place);
 std::unique_ptr<Operation> MakeKeepAlive(const Place& place);
+std::unique_ptr<Operation> MakeKubernetes(const Place& place);
 
 // One verb of the command line.
 struct Kind {

@@ -65,6 +65,8 @@ Json JsonReport(const Measurement& measurement) {
   Json json = LoadAsJson(measurement.options);
   json["operations"] = latencies.count();
   json["seconds"] = measurement.seconds;
+  if (measurement.options.operation == "kubernetes")
+    json["watch_lag_seconds"] = measurement.watch_lag_seconds;
   json["per_second"] = measurement.PerSecond();
   json["errors"] = measurement.total.errors;
   json["unsent"] = measurement.tally.unsent();

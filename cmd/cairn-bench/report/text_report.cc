@@ -28,6 +28,12 @@ std::string DescribeKeys(const LoadOptions& options) {
 std::string DescribeOperation(const LoadOptions& options) {
   const std::string& name = options.operation;
   if (name == "watch") return fmt::format("; values of {} bytes", options.value_size);
+  if (name == "kubernetes") {
+    return fmt::format("; {} objects of 2 to 8 KiB; {}", options.key_space,
+                       options.compact_every
+                           ? fmt::format("compaction every {} ms", options.compact_every->count())
+                           : "no compaction");
+  }
   if (name == "grant" || name == "keep-alive") return "";
   std::string text = fmt::format("; {}", DescribeKeys(options));
   if (name == "range") text += fmt::format(", {} at a time", options.range_size);

@@ -24,6 +24,10 @@ std::vector<std::string> WarningsOf(const Measurement& measurement) {
                     "client, and latencies include that wait; with more --clients, more are in flight",
                     measurement.PerSecond(), *options.rate));
   }
+  if (measurement.watch_lag_seconds > measurement.seconds / 10) {
+    warnings.push_back(fmt::format("watches were {:.2f} s behind at the end, which counts as part of the run",
+                                   measurement.watch_lag_seconds));
+  }
   if (measurement.tally.not_found() > 0) {
     const bool reads = options.operation != "keep-alive" && options.operation != "txn";
     warnings.push_back(fmt::format(

@@ -4,20 +4,22 @@ set -u
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 ETCD_NAME=of-another-cluster "$1" compare --quick --duration 0.4 --session-turns 2 --many-keys 2000 --most-keys 20000 --failovers 1 \
-  --cairn "$2" --etcd "$2" --data "$folder" --html "$folder/page.html" >"$folder/text" ||
+  --kubernetes-rounds 1 --cairn "$2" --etcd "$2" --data "$folder" --html "$folder/page.html" >"$folder/text" ||
   { cat "$folder/text"; exit 1; }
 cat "$folder/text"
 
 failed=0
-for words in "puts, one node ÷ echo" "puts in sessions ÷ own puts" "one-put transactions ÷ etcd" "ranges of 1,000 keys ÷ etcd" \
+for words in "puts, one node ÷ echo" "Kubernetes mix, TLS ÷ etcd" "one-put transactions ÷ etcd" "ranges of 1,000 keys ÷ etcd" \
   "puts by pipelined sessions ÷ etcd’s" "memory with many keys ÷ etcd" "restart with them to a read ÷ etcd" \
   "event p99, 10,000 watchers ÷ etcd" "puts, grown store ÷ small one" "leader frozen to a write, p99 ms"; do
   grep -q "^$words .* \(reached\|missed\)$" "$folder/text" || { echo "missing: $words"; failed=1; }
 done
 # Not its goal: that is left out where a busy machine does not keep the pace.
 grep -q "^Those puts beside a compaction" "$folder/text" || { echo "missing: puts beside chores"; failed=1; }
+grep -q "^Puts in sessions" "$folder/text" || { echo "missing: puts in sessions"; failed=1; }
+grep -qxF "etcd version: $("$2" --version | sed -n '1{s/^etcd Version: //;p}')" "$folder/text" || { echo "missing: the version"; failed=1; }
 [ -s "$folder/page.html" ] || { echo "there is no page"; failed=1; }
-"$1" compare --quick --rounds 0 --duration 0.4 --session-turns 1 --json --cairn "$2" --etcd "$2" --data "$folder" \
+"$1" compare --quick --rounds 0 --duration 0.4 --kubernetes-rounds 1 --json --cairn "$2" --etcd "$2" --data "$folder" \
   --html "$folder/page.html" |
   /usr/bin/python3 -c 'import json, sys; [goal] = json.load(sys.stdin)["goals"]; assert goal["ratio"] > 0' ||
   { echo "--json has not printed the one goal, or not that alone"; failed=1; }

@@ -93,12 +93,18 @@ TEST(Watch, EachClientOfEachThreadHasAKeyOfItsOwn) {
   EXPECT_EQ(cluster.KeysFrom("watched/").size(), 4U);
 }
 
-INSTANTIATE_TEST_SUITE_P(All, KindsTest, ::testing::ValuesIn(Kinds().begin(), Kinds().end()),
-                         [](const auto& info) {
-                           std::string name(info.param.name);
-                           std::erase(name, '-');
-                           return name;
-                         });
+// The Kubernetes mix needs a real store: tests/integration/bench_kubernetes_test.py.
+std::vector<Kind> SimpleKinds() {
+  std::vector<Kind> kinds(Kinds().begin(), Kinds().end());
+  std::erase_if(kinds, [](const Kind& kind) { return kind.name == "kubernetes"; });
+  return kinds;
+}
+
+INSTANTIATE_TEST_SUITE_P(All, KindsTest, ::testing::ValuesIn(SimpleKinds()), [](const auto& info) {
+  std::string name(info.param.name);
+  std::erase(name, '-');
+  return name;
+});
 
 }  // namespace
 }  // namespace cairn::bench

@@ -1,0 +1,125 @@
+#include "cmd/cairn-bench/kubernetes/control_plane.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "raft/base/status.h"
+
+namespace cairn::bench {
+namespace {
+
+namespace pb = kv::client::pb;
+
+constexpr std::chrono::seconds kLeaseReuse{1};
+
+}  // namespace
+
+ControlPlane::ControlPlane(const LoadOptions& options)
+    : call_{.timeout = options.timeout, .attempt_timeout = options.timeout},
+      lease_ttl_(options.lease_ttl),
+      client_(options.endpoints,
+              {.own_connection = true, .user = options.user, .password = options.password}),
+      objects_(options) {}
+
+absl::StatusOr<std::unique_ptr<ControlPlane>> ControlPlane::Start(const LoadOptions& options) {
+  std::unique_ptr<ControlPlane> plane(new ControlPlane(options));
+  ControlPlane& self = *plane;
+  CAIRN_RETURN_IF_ERROR(self.objects_.Populate(self.client_.kv(), self.call_));
+  CAIRN_RETURN_IF_ERROR(self.GrantLease());
+  pb::RangeRequest request;
+  request.set_key(kObjectPrefix);
+  CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse current, self.client_.kv().Get(request, self.call_));
+  const std::int64_t revision = current.header().revision();
+
+  const absl::MutexLock lock(&self.mu_);
+  self.next_compaction_ = revision;
+  for (std::size_t i = 0; i < options.endpoints.size(); ++i) {
+    self.progress_.push_back({.revision = revision});
+    self.watchers_.push_back(self.client_.Watch({.key = kObjectPrefix,
+                                                 .range_end = kv::client::PrefixEnd(kObjectPrefix),
+                                                 .start_revision = revision + 1,
+                                                 .prev_kv = true,
+                                                 .first = i,
+                                                 .open_timeout = options.timeout,
+                                                 .first_open_timeout = options.timeout}));
+  }
+  for (std::size_t i = 0; i < self.watchers_.size(); ++i)
+    self.threads_.emplace_back([&self, i] { self.ReadWatch(i); });
+  self.Repeat(kLeaseReuse, &ControlPlane::GrantLease);
+  if (options.compact_every) self.Repeat(*options.compact_every, &ControlPlane::Compact);
+  return plane;
+}
+
+ControlPlane::~ControlPlane() {
+  stop_.Notify();
+  for (const auto& watcher : watchers_) watcher->Stop();
+  for (std::thread& thread : threads_) thread.join();
+}
+
+void ControlPlane::ReadWatch(std::size_t watch) {
+  while (true) {
+    const absl::StatusOr<pb::WatchResponse> response = watchers_[watch]->Next(call_.timeout);
+    if (absl::IsDeadlineExceeded(response.status()) && !stop_.HasBeenNotified()) continue;
+    const absl::MutexLock lock(&mu_);
+    if (!response.ok()) return failure_.Update(Annotate(response.status(), "watching the objects"));
+    if (response->events().empty()) continue;
+    progress_[watch].events += response->events_size();
+    progress_[watch].revision = response->events().rbegin()->kv().mod_revision();
+  }
+}
+
+void ControlPlane::Repeat(std::chrono::milliseconds interval, absl::Status (ControlPlane::*work)()) {
+  threads_.emplace_back([this, interval, work] {
+    while (!stop_.WaitForNotificationWithTimeout(absl::FromChrono(interval))) {
+      const absl::Status status = (this->*work)();
+      const absl::MutexLock lock(&mu_);
+      failure_.Update(status);
+    }
+  });
+}
+
+absl::Status ControlPlane::GrantLease() {
+  const auto granted = client_.lease().Grant(lease_ttl_, /*id=*/0, call_);
+  if (!granted.ok()) return Annotate(granted.status(), "granting a lease");
+  lease_ = granted->id();
+  return absl::OkStatus();
+}
+
+// Keeps one interval of history, as Kubernetes does. It counts from the slowest watch, because intervals
+// here are seconds instead of minutes, and would cancel a watch that Kubernetes keeps.
+absl::Status ControlPlane::Compact() {
+  pb::CompactionRequest request;
+  {
+    const absl::MutexLock lock(&mu_);
+    request.set_revision(std::exchange(next_compaction_, Slowest().revision));
+  }
+  const absl::Status status = client_.kv().Compact(request, call_).status();
+  const bool compacted = status.ok() || absl::IsOutOfRange(status);
+  return compacted ? absl::OkStatus() : Annotate(status, "compacting");
+}
+
+ControlPlane::WatchProgress ControlPlane::Slowest() const {
+  return std::ranges::min(progress_, {}, &WatchProgress::events);
+}
+
+absl::StatusOr<Clock::duration> ControlPlane::WaitForWatches() {
+  const Clock::time_point start = Clock::now();
+  const std::int64_t changes = changes_;
+  const absl::MutexLock lock(&mu_);
+  while (failure_.ok() && Slowest().events < changes) {
+    const std::int64_t before = Slowest().events;
+    const auto moved = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+      return Slowest().events > before || !failure_.ok();
+    };
+    if (!mu_.AwaitWithTimeout(absl::Condition(&moved), absl::FromChrono(call_.timeout))) {
+      return absl::DeadlineExceededError(
+          fmt::format("a watch received only {} of {} events", before, changes));
+    }
+  }
+  if (!failure_.ok()) return failure_;
+  return Clock::now() - start;
+}
+
+}  // namespace cairn::bench

@@ -1,0 +1,86 @@
+#include "cmd/cairn-bench/kubernetes/object_table.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "jepsen/cluster/interrupt.h"
+#include "raft/base/status.h"
+
+namespace cairn::bench {
+namespace {
+
+namespace pb = kv::client::pb;
+
+constexpr std::size_t kObjectsPerNamespace = 1000;
+constexpr std::size_t kObjectsPerTxn = 100;  // Within etcd's limits of 128 operations and 1.5 MiB.
+constexpr std::size_t kObjectBytesMin = 2 << 10;
+constexpr std::size_t kObjectBytesMax = 8 << 10;
+constexpr std::size_t kEventBytes = 512;
+constexpr std::size_t kValueOffsets = 4
+                                      << 20;  // Values in one block rarely overlap, so it does not compress.
+
+}  // namespace
+
+ObjectTable::ObjectTable(const LoadOptions& options)
+    : permanent_(static_cast<std::size_t>(options.key_space)),
+      namespaces_((permanent_ + kObjectsPerNamespace - 1) / kObjectsPerNamespace),
+      revisions_(permanent_ + static_cast<std::size_t>(options.clients)),
+      random_bytes_(kValueOffsets + kObjectBytesMax, '\0') {
+  Rng rng(options.seed);
+  for (char& byte : random_bytes_) byte = static_cast<char>(rng.Next());
+}
+
+absl::Status ObjectTable::Populate(kv::client::Kv& store, const kv::client::CallOptions& call) {
+  Rng rng(permanent_);
+  for (std::size_t first = 0; first < revisions_.size(); first += kObjectsPerTxn) {
+    if (jepsen::interrupted) return absl::CancelledError("interrupted");
+    const std::size_t end = std::min(first + kObjectsPerTxn, revisions_.size());
+    pb::TxnRequest reads;
+    for (std::size_t object = first; object < end; ++object) {
+      pb::RangeRequest& read = *reads.add_success()->mutable_request_range();
+      read.set_key(KeyOf(object));
+      read.set_keys_only(true);
+    }
+    CAIRN_ASSIGN_OR_RETURN(const pb::TxnResponse found, store.Txn(reads, call));
+    if (found.responses_size() != reads.success_size())
+      return absl::DataLossError("a transaction lacks responses");
+
+    pb::TxnRequest puts;
+    std::vector<std::size_t> missing;
+    for (std::size_t object = first; object < end; ++object) {
+      const auto& kvs = found.responses(static_cast<int>(object - first)).response_range().kvs();
+      if (!kvs.empty()) {
+        revisions_[object] = kvs[0].mod_revision();
+      } else if (object < permanent_) {
+        pb::PutRequest& put = *puts.add_success()->mutable_request_put();
+        put.set_key(KeyOf(object));
+        put.set_value(std::string(ObjectValue(rng)));
+        missing.push_back(object);
+      }
+    }
+    if (missing.empty()) continue;
+    CAIRN_ASSIGN_OR_RETURN(const pb::TxnResponse written, store.Txn(puts, call));
+    for (const std::size_t object : missing) revisions_[object] = written.header().revision();
+  }
+  return absl::OkStatus();
+}
+
+std::string ObjectTable::NamespaceOf(std::size_t object) const {
+  return fmt::format("{}namespace-{:04}/", kObjectPrefix, object % namespaces_);
+}
+
+std::string ObjectTable::KeyOf(std::size_t object) const {
+  return fmt::format("{}pod-{:010}", NamespaceOf(object), object);
+}
+
+std::string_view ObjectTable::ObjectValue(Rng& rng) const {
+  const std::size_t size = rng.Between(kObjectBytesMin, kObjectBytesMax);
+  return std::string_view(random_bytes_).substr(rng.Below(kValueOffsets), size);
+}
+
+std::string_view ObjectTable::EventValue(Rng& rng) const {
+  return std::string_view(random_bytes_).substr(rng.Below(kValueOffsets), kEventBytes);
+}
+
+}  // namespace cairn::bench

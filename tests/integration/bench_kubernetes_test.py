@@ -1,0 +1,66 @@
+"""`cairn-bench kubernetes` does to a store what its README says."""
+
+import json
+import pathlib
+import subprocess
+import unittest
+
+import suite
+from client import prefix_end
+from cluster import Cluster, cairnd_from_environment, wait_for
+from pki import TlsCluster, client_files
+from rpc import Rpc, outcome
+
+PODS, EVENTS = b"/cairn-bench/pods/", b"/cairn-bench/events/"
+
+
+def below(rpc, prefix, **fields):
+    return rpc.Range(key=prefix, range_end=prefix_end(prefix), **fields)
+
+
+class KubernetesMixTest(unittest.TestCase):
+    def run_mix(self, cluster, *flags):
+        """A thousand operations."""
+        tls = [f"--{flag}={file}" for flag, file in zip(("cacert", "cert", "key"), client_files(cluster) or ())]
+        result = subprocess.run(
+            [pathlib.Path(cairnd_from_environment()).with_name("cairn-bench"), "kubernetes", "--endpoints", cluster.endpoints,
+             "--total=1000", "--warm-up=0", "--lease-ttl=600", "--timeout=60", "--clients=8", "--json", *tls, *flags],
+            capture_output=True, text=True, timeout=120, check=False)
+        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+        self.assertEqual(json.loads(result.stdout)["operations"], 1000)
+
+    def test_proportions_hold_despite_conflicts_and_history_stays(self):
+        with Cluster(cairnd_from_environment(), nodes=1) as cluster:
+            self.run_mix(cluster, "--key-space=10", "--channels=2", "--threads=2")
+            rpc = Rpc(cluster.endpoints)
+            pods, events = below(rpc, PODS), below(rpc, EVENTS).kvs
+            updates = sum(pod.version - 1 for pod in pods.kvs)
+            # Ratios, because some requests start before the measurement does.
+            self.assertGreaterEqual(updates, 500)
+            self.assertAlmostEqual(len(events) / updates, 99 / 500, delta=0.02)
+            self.assertAlmostEqual((pods.header.revision - 2 - updates - len(events)) / updates, 100 / 500, delta=0.02)
+            self.assertTrue(all(2048 <= len(pod.value) <= 8192 for pod in pods.kvs))
+            self.assertTrue(all(event.lease for event in events))
+            self.assertEqual(below(rpc, PODS, revision=2).count, 10)
+
+    def check_pages_and_compaction(self, cluster):
+        rpc = Rpc(cluster.nodes[0].client, files=client_files(cluster))
+
+        def compacted():
+            self.run_mix(cluster, "--key-space=600", "--compact-every=0.1", "--rate=2000")
+            return "compacted" in outcome(rpc.Range, key=PODS, revision=2)
+
+        wait_for(compacted, "a compaction")
+        self.assertIn(below(rpc, PODS, count_only=True).count, range(600, 609))
+
+    def test_three_members_over_tls(self):
+        with TlsCluster() as cluster:
+            self.check_pages_and_compaction(cluster)
+
+    def test_etcd(self):
+        with Cluster("etcd", nodes=1) as cluster:
+            self.check_pages_and_compaction(cluster)
+
+
+if __name__ == "__main__":
+    suite.main()
