@@ -17,7 +17,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
 def free_base_port():
-    """A CAIRN_DEV_PORT whose three nodes find their ports free: node i above the first uses i * 10000 + port, and the next.
+    """A CAIRN_DEV_PORT whose three nodes find their ports free: node i above the first uses i * 10000 + port, and the next two.
 
     All of them are below the ports that the kernel gives to whoever asks for none (32768 and up), and away from the defaults.
     """
@@ -26,7 +26,7 @@ def free_base_port():
         with contextlib.ExitStack() as stack:
             try:
                 for each in (port, 20000 + port, 30000 + port):
-                    for peer in (0, 1):
+                    for peer in (0, 1, 2):
                         stack.enter_context(socket.socket()).bind(("127.0.0.1", each + peer))
             except OSError:
                 continue
@@ -34,7 +34,7 @@ def free_base_port():
     raise AssertionError("of a hundred, no CAIRN_DEV_PORT has all its ports free")
 
 
-class DevTest(unittest.TestCase):
+class DevFixture(unittest.TestCase):
     def setUp(self):
         self.state = tempfile.mkdtemp(prefix="cairn-dev-")
         self.port = free_base_port()
@@ -52,6 +52,8 @@ class DevTest(unittest.TestCase):
             self.assertEqual(result.returncode, 0, result.stdout)
         return result.stdout
 
+
+class DevTest(DevFixture):
     def test_up_shows_put_get_and_watch_and_the_other_verbs_follow(self):
         shown = self.dev("up", "--data", f"{self.state}/data")
         self.assertRegex(shown, r"\d+ packages loaded")
@@ -104,6 +106,7 @@ class DevTest(unittest.TestCase):
     def test_a_wrong_word_gets_help(self):
         self.assertIn("there is no verb", self.dev("pu", check=False))
         self.assertIn("--nodes takes a number", self.dev("up", "--nodes", "many", check=False))
+        self.assertIn("three nodes without TLS", self.dev("up", "--regions", "--secure", check=False))
 
 
 if __name__ == "__main__":
