@@ -28,6 +28,14 @@ void TakeRead(CoreState& state, Leader& leader, const PendingRead& read) {
   leader.flush_due = true;
 }
 
+// A follower's request shows that it was in our term after its reads began, as a heartbeat response would. If
+// the two of us are a majority, no later leader can have committed anything before those reads.
+bool ConfirmedByRequest(const CoreState& state, NodeId from) {
+  if (!HasCommittedInOwnTerm(state) && !Sabotaged("read-before-own-terms-commit")) return false;
+  return QuorumAgrees(state.config(), [&](NodeId id) { return id == state.self() || id == from; }) ||
+         Sabotaged("any-read-request-is-a-majority");
+}
+
 }  // namespace
 
 void AskForReadIndex(CoreState& state, ReadToken token) {
@@ -38,8 +46,10 @@ void AskForReadIndex(CoreState& state, ReadToken token) {
 
 void HandleReadIndexRequest(CoreState& state, NodeId from, const ReadIndexRequest& request) {
   const PendingRead read{.from = from, .token = request.token};
-  if (Leader* leader = state.leader()) return TakeRead(state, *leader, read);
-  Refuse(state, read);
+  Leader* const leader = state.leader();
+  if (leader == nullptr) return Refuse(state, read);
+  if (ConfirmedByRequest(state, from)) return Answer(state, read, state.log.commit());
+  TakeRead(state, *leader, read);
 }
 
 void HandleReadIndexReply(CoreState& state, const ReadIndexReply& reply) {
