@@ -13,13 +13,9 @@
 
 #include "kv/api/net/cut_connections.h"
 #include "kv/api/rpc/generic_call.h"
+#include "kv/api/rpc/grpc_internals.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
-
-// grpc_core::Server::SendGoaways(), which has no public header. Unlike a shutdown it goes on accepting the
-// calls that a client sent before it read the GOAWAY. Null where the library does not export it.
-// NOLINTNEXTLINE(readability-identifier-naming)
-extern "C" [[gnu::weak]] void GrpcSendGoaways(grpc_server* server) asm("_ZN9grpc_core6Server11SendGoawaysEv");
 
 namespace cairn::kv::api {
 namespace {
@@ -161,8 +157,8 @@ void CqServer::SayGoodbye(const std::vector<std::uint16_t>& ports,
   if (server_ == nullptr) return;
   backend_.gate.Close();
   std::this_thread::sleep_for(backend_.options.goodbye_pause);
-  if (GrpcSendGoaways != nullptr) {
-    SendGoaways();
+  const bool sent_goaways = TrySendGoaways(server_->c_server());
+  if (sent_goaways) {
     LetAnswersGo(ports);
     deadline = std::min(deadline, std::chrono::steady_clock::now() + kLastAnswers);
     while (HasConnections() && std::chrono::steady_clock::now() < deadline)
@@ -170,17 +166,7 @@ void CqServer::SayGoodbye(const std::vector<std::uint16_t>& ports,
   }
   goodbye_ = grpc_completion_queue_create_for_next(nullptr);
   grpc_server_shutdown_and_notify(server_->c_server(), goodbye_, this);
-  if (GrpcSendGoaways == nullptr) LetAnswersGo(ports);
-}
-
-// gRPC's internals need an execution context on the thread. Its public functions have one while they run, and
-// this one frees a slice, with a function of ours, inside it.
-void CqServer::SendGoaways() {
-  const grpc_slice slice = grpc_slice_new(
-      server_->c_server(), 0, [](void* server) { GrpcSendGoaways(static_cast<grpc_server*>(server)); });
-  grpc_byte_buffer* const buffer = grpc_raw_byte_buffer_create(nullptr, 0);
-  grpc_slice_buffer_add(&buffer->data.raw.slice_buffer, slice);
-  grpc_byte_buffer_destroy(buffer);
+  if (!sent_goaways) LetAnswersGo(ports);
 }
 
 // After the goodbye gRPC closes a connection as soon as its last answer is written. The kernel may not have

@@ -56,7 +56,6 @@ class CqServer {
  private:
   CqServer(Backend& backend, Services services);
   absl::Status Build();
-  void SendGoaways();
   bool HasConnections();
   void LetAnswersGo(const std::vector<std::uint16_t>& ports);
   [[nodiscard]] int PollerCount() const;

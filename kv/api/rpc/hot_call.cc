@@ -74,7 +74,11 @@ void HotCall::OnWoken() { (Methods()[method()].reads ? poller_.reads() : poller_
 
 void HotCall::SendAndEnd(const grpc::ByteBuffer& response, const grpc::Status& status) {
   if (response.Length() >= kLargeAnswer) poller_.LargeAnswerMoves(*context_);
-  if (status.ok()) {
+  // A shutdown orders the last responses around its GOAWAY, and must see them leave at once.
+  const bool stopping = backend().gate.closed() || backend().stopping.load();
+  if (status.ok() && response.Length() <= ResponseBatch::kMaxResponseBytes && !stopping) {
+    poller_.responses().Add(response_.Prepare(*context_, response));
+  } else if (status.ok()) {
     writer_->Finish(response, status, static_cast<raft::CompletionTag*>(&sent_tag_));
   } else {
     writer_->FinishWithError(status, static_cast<raft::CompletionTag*>(&sent_tag_));

@@ -104,6 +104,7 @@ class HotCall final : public UnaryCall {
   MemberTag<HotCall, &HotCall::OnArrived> arrived_tag_{this};
   MemberTag<HotCall, &HotCall::OnSent> sent_tag_{this};
   MemberTag<HotCall, &HotCall::OnDone> done_tag_{this};
+  BatchedResponse response_{sent_tag_};
 };
 
 }  // namespace cairn::kv::api

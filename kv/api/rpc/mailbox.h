@@ -34,6 +34,11 @@ class Mailbox final : private raft::CompletionTag {
   // REQUIRES: the completion queue is not shut down.
   void Push(Mail& mail);
 
+  // Whether `tag`, from the completion queue, is the event that delivers the mail.
+  [[nodiscard]] bool Owns(const void* tag) const {
+    return tag == static_cast<const raft::CompletionTag*>(this);
+  }
+
  private:
   // The end of the list while the poller is at it: what comes meanwhile needs no alarm.
   class AtWork final : public Mail {

@@ -23,6 +23,9 @@ constexpr int kEventsBeforeRaft = 128;
 // bounds; but a flood that never ends must not keep the answers back for good.
 constexpr int kEventsBeforeAnswers = 1024;
 
+// How long a busy poller holds a response for others to join it. An idle one holds none.
+constexpr std::chrono::microseconds kMaxResponseDelay{500};
+
 // Monotonic: with the system's clock, one that is set back would keep a poller asleep.
 gpr_timespec NextTick() {
   return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
@@ -83,12 +86,14 @@ void Poller::Run() {
   raft::StandIn stand_in;
   int events_before_raft = kEventsBeforeRaft;
   int events_before_answers = kEventsBeforeAnswers;
+  std::chrono::steady_clock::time_point flush_by;
   for (;;) {
     void* tag = nullptr;
     bool ok = false;
     // What clients and peers have brought goes to Raft together, as soon as nothing else is there.
     const bool gathered = !raft_.empty() || stand_in.owes();
-    const bool busy = gathered || !reads_.empty() || !writes_.empty();
+    const bool holding = !responses_.empty();
+    const bool busy = gathered || holding || !reads_.empty() || !writes_.empty();
     const auto next = queue_->AsyncNext(&tag, &ok, busy ? gpr_time_0(GPR_CLOCK_MONOTONIC) : deadline);
     if (next == grpc::CompletionQueue::SHUTDOWN) return;
     if (next == grpc::CompletionQueue::GOT_EVENT) static_cast<raft::CompletionTag*>(tag)->Complete(ok);
@@ -103,6 +108,9 @@ void Poller::Run() {
       writes_.BeginPortion();
     }
     const auto now = std::chrono::steady_clock::now();
+    if (!holding) flush_by = now + kMaxResponseDelay;
+    // Mail is a whole batch of Raft's results, so no more are about to come.
+    if (next == grpc::CompletionQueue::TIMEOUT || mailbox_.Owns(tag) || now >= flush_by) responses_.Flush();
     if (now < next_tick) continue;
     Tick(now);
     next_tick = now + kTick;

@@ -13,6 +13,7 @@
 #include "kv/api/rpc/gathered_requests.h"
 #include "kv/api/rpc/mailbox.h"
 #include "kv/api/rpc/paced_mail.h"
+#include "kv/api/rpc/response_batch.h"
 
 namespace cairn::kv::api {
 
@@ -43,6 +44,7 @@ class Poller {
   // For the calls that come in floods. Apart, so that a probe's read does not wait for a flood of writes.
   [[nodiscard]] PacedMail& reads() { return reads_; }
   [[nodiscard]] PacedMail& writes() { return writes_; }
+  [[nodiscard]] ResponseBatch& responses() { return responses_; }
 
   // The calls of this poller; on its thread, or before it runs. Each is posted, and then either withdrawn
   // because the server shuts down, or begins and ends.
@@ -95,6 +97,7 @@ class Poller {
   GatheredRequests raft_{backend_.deps.group};
   PacedMail reads_;
   PacedMail writes_;
+  ResponseBatch responses_;
   EndStreamsMail end_streams_{*this};
   EndWithLastCallMail end_with_last_call_{*this};
   std::function<void(std::chrono::steady_clock::time_point)> on_tick_;
