@@ -1,3 +1,11 @@
+cairn_library(cairn_window_updates SOURCES window_updates.cc DEPS cairn_base gRPC::grpc++ PCH grpc)
+get_target_property(grpc_file gRPC::grpc LOCATION)
+if(gRPC_VERSION MATCHES "^1[.]51[.]" AND grpc_file MATCHES "[.]a$")
+  set(take_update _ZN9grpc_core6chttp217StreamFlowControl15MaybeSendUpdateEv)
+  target_compile_definitions(cairn_window_updates PRIVATE CAIRN_GRPC_TAKE_UPDATE="${take_update}")
+  target_link_options(cairn_window_updates INTERFACE LINKER:--wrap=${take_update},--undefined=__wrap_${take_update})
+endif()
+
 cairn_library(cairn_transport
   SOURCES
     byte_stream.cc
@@ -22,5 +30,5 @@ cairn_library(cairn_transport
     transport.cc
     unary_calls.cc
     wire_convert.cc
-  DEPS cairn_base cairn_proto_raft gRPC::grpc++
+  DEPS cairn_base cairn_proto_raft cairn_window_updates gRPC::grpc++
   PCH grpc)

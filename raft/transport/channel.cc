@@ -52,7 +52,8 @@ void SetCommon(const TransportOptions& options, const Set& set) {
   // Nobody compresses here (see also below). A compressed message is held against the limit before it is
   // blown up, so a small one could become any size.
   set(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
-  set(GRPC_ARG_HTTP2_BDP_PROBE, 0);  // The window is fixed; no pings to estimate it.
+  // Without it the connection's window stays at 64 KiB, whatever the stream's is.
+  set(GRPC_ARG_HTTP2_BDP_PROBE, 1);
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/transport/codec.h"
+#include "raft/transport/window_updates.h"
 
 namespace cairn::raft {
 namespace {
@@ -89,7 +90,7 @@ void Exchange::OnRead(const grpc::ByteBuffer& message) {
     // Without messages it was only the confirmation.
     if (agreed() && !frame->messages.empty()) link_->Receive(*std::move(frame), message.Length());
   }
-  if (state_ != State::kRefused) stream_->Read();
+  if (state_ != State::kRefused) DeferSmallWindowUpdates([this] { stream_->Read(); });
 }
 
 void Exchange::Greet(const Frame& frame) {

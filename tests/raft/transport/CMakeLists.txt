@@ -4,6 +4,7 @@ cairn_test(raft_transport_test
     byte_stream_test.cc
     child_process.cc
     codec_test.cc
+    flow_control_test.cc
     golden_test.cc
     hostile_test.cc
     memory_snapshot.cc
