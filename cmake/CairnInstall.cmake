@@ -12,19 +12,21 @@ install(FILES deploy/cairnd.service DESTINATION lib/systemd/system COMPONENT pro
 # sources name headers from the root.
 set(headers ${CMAKE_INSTALL_INCLUDEDIR}/cairn)
 set(package ${CMAKE_INSTALL_LIBDIR}/cmake/cairn)
-install(DIRECTORY kv/client DESTINATION ${headers}/kv COMPONENT client FILES_MATCHING PATTERN "*.h")
+install(DIRECTORY kv/client DESTINATION ${headers}/kv COMPONENT client FILES_MATCHING PATTERN "*.h" PATTERN examples EXCLUDE)
+install(DIRECTORY kv/client/recipes/examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT client)
 install(FILES raft/base/assert.h raft/base/rng.h raft/base/status.h DESTINATION ${headers}/raft/base COMPONENT client)
 install(DIRECTORY ${CMAKE_BINARY_DIR}/generated/etcd DESTINATION ${headers} COMPONENT client FILES_MATCHING PATTERN "*.h")
 install(DIRECTORY ${CMAKE_BINARY_DIR}/generated/cairn DESTINATION ${headers} COMPONENT client FILES_MATCHING PATTERN "members*.h" PATTERN "session*.h")
 
 set_target_properties(cairn_client PROPERTIES EXPORT_NAME client)
+set_target_properties(cairn_recipes PROPERTIES EXPORT_NAME recipes)
 set_target_properties(cairn_base PROPERTIES EXPORT_NAME base)
 set_target_properties(cairn_proto_etcd PROPERTIES EXPORT_NAME proto_etcd)
 set_target_properties(cairn_proto_etcd_stubs PROPERTIES EXPORT_NAME proto_etcd_stubs)
 set_target_properties(cairn_proto_members PROPERTIES EXPORT_NAME proto_members)
 set_target_properties(cairn_proto_session PROPERTIES EXPORT_NAME proto_session)
 target_compile_features(cairn_client INTERFACE cxx_std_20)
-install(TARGETS cairn_client cairn_base cairn_proto_etcd cairn_proto_etcd_stubs cairn_proto_members cairn_proto_session
+install(TARGETS cairn_client cairn_recipes cairn_base cairn_proto_etcd cairn_proto_etcd_stubs cairn_proto_members cairn_proto_session
         EXPORT cairn
         ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT client
         INCLUDES DESTINATION ${headers})

@@ -4,3 +4,5 @@ cairn_library(cairn_client
           session.cc snapshot.cc tls.cc wait.cc watch.cc watch_cursor.cc write_session.cc
   DEPS cairn_base cairn_proto_etcd_stubs cairn_proto_members cairn_proto_session absl::strings OpenSSL::SSL OpenSSL::Crypto
   PCH client)
+
+add_subdirectory(recipes)

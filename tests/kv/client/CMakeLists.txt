@@ -5,3 +5,5 @@ cairn_test(kv_client_test
   DEPS cairn_client cairn_tls
   PCH client
   LABELS kv)
+
+add_subdirectory(recipes)
