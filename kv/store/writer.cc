@@ -195,17 +195,24 @@ std::uint64_t Writer::Change(std::string_view key, std::string value, std::size_
   generation_->records().Insert(version.id, value);
   generation_->index().Insert(key, version, previous);
   if (info.deletion || !previous) generation_->key_changes().Append(revision, key, info.deletion ? -1 : 1);
-  // One allocation carries the stored value to the batch, the watchers and later reads of this batch.
-  auto owner = std::make_shared<const std::string>(std::move(value));
-  const std::string_view record = std::string_view(*owner).substr(head);
+  Payload record = Retain(std::move(value), head, checksum);
+  const std::string_view retained_key = DecodeKeyValue(record.bytes())->key;
   Event event{.id = version.id,
               .deletion = info.deletion,
-              .record = Payload::FromParts(std::move(owner), record, checksum),
-              .key = DecodeKeyValue(record)->key,
+              .record = std::move(record),
+              .key = retained_key,
               .previous = IdOf(previous)};
   pending_.push_back(event);
   Collect(std::move(event));
   return checksum;
+}
+
+Payload Writer::Retain(std::string value, std::size_t head, std::uint64_t checksum) {
+  if (value.size() < RecordArena::kSharedBelow)
+    return arena_.Copy(std::string_view(value).substr(head), checksum);
+  auto owner = std::make_shared<const std::string>(std::move(value));
+  const std::string_view record = std::string_view(*owner).substr(head);
+  return Payload::FromParts(std::move(owner), record, checksum);
 }
 
 // For the feed, as long as the revision is one that can be handed on in memory.

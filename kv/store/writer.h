@@ -21,6 +21,7 @@
 #include "kv/model/member.h"
 #include "kv/store/digest.h"
 #include "kv/store/generation.h"
+#include "kv/store/record_arena.h"
 #include "kv/store/session_rows.h"
 #include "kv/store/view.h"
 
@@ -141,6 +142,8 @@ class Writer {
   void Attach(LeaseId lease, std::string_view key);
   void Detach(LeaseId lease, std::string_view key);
   void Collect(Event event);
+  // The record that starts at `head` in `value`, for the watchers and for later reads of this batch.
+  Payload Retain(std::string value, std::size_t head, std::uint64_t checksum);
   // The record's hash.
   std::uint64_t Change(std::string_view key, std::string value, std::size_t head, const VersionInfo& info,
                        const std::optional<VersionInfo>& previous);
@@ -154,6 +157,7 @@ class Writer {
   std::unique_ptr<WriteBatch> batch_;
   std::vector<Event> pending_;  // The changes in `batch_`, ascending.
   View view_;
+  RecordArena arena_;
 
   schema::State state_;  // As of the last complete entry.
   Revision compacted_;
