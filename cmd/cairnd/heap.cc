@@ -8,14 +8,22 @@
 
 namespace cairn::node {
 
-void TrimHeap() {
+void TrimHeap([[maybe_unused]] std::optional<std::uint64_t> memory_limit) {
 #ifdef CAIRN_WITH_TCMALLOC
   constexpr std::size_t kKept = 64 << 20;   // Memtables and key tables come and go all the time.
   constexpr std::size_t kAtOnce = 4 << 20;  // Whoever needs pages meanwhile waits.
   MallocExtension& heap = *MallocExtension::instance();
-  std::size_t unused = 0;
-  if (heap.GetNumericProperty("tcmalloc.pageheap_free_bytes", &unused) && unused > kKept)
+  const auto bytes = [&heap](const char* property) {
+    std::size_t value = 0;
+    return heap.GetNumericProperty(property, &value) ? value : 0;
+  };
+  const bool tight = memory_limit && bytes("generic.total_physical_bytes") > *memory_limit / 2;
+  if (memory_limit) heap.SetNumericProperty("tcmalloc.aggressive_memory_decommit", tight ? 1 : 0);
+  if (tight) {
+    heap.ReleaseToSystem(4 * kAtOnce);
+  } else if (bytes("tcmalloc.pageheap_free_bytes") > kKept) {
     heap.ReleaseToSystem(kAtOnce);
+  }
 #endif
 }
 

@@ -97,31 +97,39 @@ void OnHangup(const LogSettings& settings) {
   LogWarning("SIGHUP: cannot reopen the log outputs", {{"cause", std::string(MessageOf(reopened))}});
 }
 
-int Run(const Settings& settings, const FlagValues& flags) {
-  absl::StatusOr<std::unique_ptr<StopSignal>> stop = StopSignal::Create();
-  if (!stop.ok()) return Usage(stop.status());
-  if (const absl::Status log = SetUpLog(settings.log); !log.ok()) return Usage(log);
-  TakeGrpcLog();
+void LogStart(const Settings& settings, const FlagValues& flags) {
   LogInfo("cairnd starts",
           {{"version", CAIRN_VERSION}, {"commit", CAIRN_COMMIT}, {"pid", fmt::to_string(getpid())}});
   for (const std::string& notice : flags.notices()) LogInfo(notice);
   for (const std::string& warning : flags.warnings()) LogWarning(warning);
   for (const std::string& warning : settings.warnings) LogWarning(warning);
+}
+
+int FailToStart(const absl::Status& status) {
+  LogError("cannot start", {{"reason", std::string(MessageOf(status))}});
+  if (absl::IsResourceExhausted(status)) {
+    LogError("the disk is full; free some space and start again, the log alone takes 128 MiB");
+  }
+  return TellsOfRemoval(status) ? kExitRemoved : kExitFailed;
+}
+
+int Run(const Settings& settings, const FlagValues& flags) {
+  absl::StatusOr<std::unique_ptr<StopSignal>> stop = StopSignal::Create();
+  if (!stop.ok()) return Usage(stop.status());
+  if (const absl::Status log = SetUpLog(settings.log); !log.ok()) return Usage(log);
+  TakeGrpcLog();
+  LogStart(settings, flags);
+  const Resources resources = DetectResources(settings);
 
   std::atomic<bool> failed{false};
   const std::shared_ptr<const raft::NodeClock> clock = ClockOfThisNode();
-  absl::StatusOr<std::unique_ptr<Node>> node = Node::Start(settings, clock, [&](const absl::Status& status) {
-    LogError("this member cannot go on", {{"reason", std::string(MessageOf(status))}});
-    failed = true;
-    (*stop)->Raise();
-  });
-  if (!node.ok()) {
-    LogError("cannot start", {{"reason", std::string(MessageOf(node.status()))}});
-    if (absl::IsResourceExhausted(node.status())) {
-      LogError("the disk is full; free some space and start again, the log alone takes 128 MiB");
-    }
-    return TellsOfRemoval(node.status()) ? kExitRemoved : kExitFailed;
-  }
+  absl::StatusOr<std::unique_ptr<Node>> node =
+      Node::Start(settings, resources, clock, [&](const absl::Status& status) {
+        LogError("this member cannot go on", {{"reason", std::string(MessageOf(status))}});
+        failed = true;
+        (*stop)->Raise();
+      });
+  if (!node.ok()) return FailToStart(node.status());
   // Until here nothing was served: a signal simply ended us, however long recovery took.
   (*stop)->CatchNext();
   TrimHeapAtOnce();
@@ -131,7 +139,7 @@ int Run(const Settings& settings, const FlagValues& flags) {
   bool ready = false;
   // The first step comes at once: it publishes the name and URLs that the first clients look for.
   for (std::chrono::milliseconds wait{0}; !(*stop)->Wait(wait); wait = step_time) {
-    TrimHeap();
+    TrimHeap(resources.memory_bytes);
     if ((*stop)->TakeHangup()) OnHangup(settings.log);
     const absl::Status step = (*node)->Step(clock->Now());
     if (step.ok() && !ready && (*node)->IsReady()) {

@@ -98,7 +98,14 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"auto-compaction-retention", kText, "HOURS|DURATION|N", "1h",
      "history that is kept, at least; 0: all of it"},
 
+    // Backups.
+    {"backup-dir", kText, "DIR", "none", "write verified backups to this directory on a schedule"},
+    {"backup-interval", kDuration, "DURATION", "1h", "time between scheduled backups, 1s at least"},
+    {"backup-retention", kNumber, "N", "24", "number of its own backups that this member keeps"},
+
     // Limits.
+    {"memory-limit", kText, "SIZE", "the cgroup's limit",
+     "size caches and budgets for this much memory, 256MiB at least; 0: no limit"},
     {"max-request-bytes", kNumber, "BYTES", "1572864", "largest request, 100 MiB at most"},
     {"max-txn-ops", kNumber, "N", "128", "operations in one list of a transaction"},
     {"max-learners", kNumber, "N", "any number",

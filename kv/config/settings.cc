@@ -4,11 +4,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <optional>
 #include <string_view>
 #include <utility>
 
 #include "kv/config/auth_settings.h"
+#include "kv/config/byte_size.h"
 #include "kv/config/log_settings.h"
 #include "kv/config/tls_settings.h"
 #include "raft/base/status.h"
@@ -217,6 +219,53 @@ absl::Status TakeDiskMarks(const FlagValues& flags, Settings& settings) {
   return take("disk-reserve-bytes", settings.disk_reserve_bytes);
 }
 
+absl::Status TakeMemoryLimit(const FlagValues& flags, Settings& settings) {
+  if (!flags.Has("memory-limit")) return absl::OkStatus();
+  const std::string text = flags.Text("memory-limit", "");
+  const std::optional<std::uint64_t> bytes = ParseByteSize(text);
+  if (!bytes) return Wrong("--memory-limit is '{}', which is not a size such as 512MiB or 2GiB", text);
+  if (*bytes != 0 && *bytes < kSmallestMemoryLimit) {
+    return Wrong("--memory-limit is {} bytes; it must be at least {}MiB ({} bytes), or 0 for no limit",
+                 *bytes, kSmallestMemoryLimit >> 20, kSmallestMemoryLimit);
+  }
+  settings.memory_limit = bytes;
+  return absl::OkStatus();
+}
+
+// Does not resolve links: a hung mount must not block the start.
+bool IsInDirectory(const std::string& path, const std::string& directory) {
+  const auto normal = [](const std::string& each) {
+    std::error_code error;
+    return ((std::filesystem::current_path(error) / each).lexically_normal() / "").string();
+  };
+  return normal(path).starts_with(normal(directory));
+}
+
+absl::Status TakeBackups(const FlagValues& flags, Settings& settings) {
+  if (!flags.Has("backup-dir")) {
+    for (const std::string_view flag : {"backup-interval", "backup-retention"}) {
+      if (flags.Has(flag)) return Wrong("--{} needs --backup-dir", flag);
+    }
+    return absl::OkStatus();
+  }
+  BackupSettings backup{.directory = flags.Text("backup-dir", "")};
+  if (backup.directory.find("://") != std::string::npos)
+    return Wrong("--backup-dir must be a directory, not a URL");
+  for (const std::string& own : {settings.data_directory, settings.log_directory}) {
+    if (IsInDirectory(backup.directory, own))
+      return Wrong("--backup-dir must be outside of {}, which has to be emptied for a restore", own);
+  }
+  backup.interval = milliseconds(flags.Milliseconds("backup-interval", backup.interval.count()));
+  if (backup.interval < std::chrono::seconds(1))
+    return Wrong("--backup-interval is {}; it must be at least 1s", flags.Text("backup-interval", ""));
+  const std::int64_t retention =
+      flags.Number("backup-retention", static_cast<std::int64_t>(backup.retention));
+  if (retention < 1) return Wrong("--backup-retention is {}; it must be at least 1", retention);
+  backup.retention = static_cast<std::size_t>(retention);
+  settings.backup = std::move(backup);
+  return absl::OkStatus();
+}
+
 absl::Status TakeRetention(const FlagValues& flags, Settings& settings) {
   const std::string mode = flags.Text("auto-compaction-mode", "periodic");
   const bool periodic = mode == "periodic";
@@ -277,6 +326,8 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
   CAIRN_RETURN_IF_ERROR(TakeTiming(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeLimits(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeDiskMarks(flags, settings));
+  CAIRN_RETURN_IF_ERROR(TakeMemoryLimit(flags, settings));
+  CAIRN_RETURN_IF_ERROR(TakeBackups(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeRetention(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeLog(flags, settings));
   return settings;

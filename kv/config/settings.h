@@ -33,6 +33,13 @@ struct LogSettings {
 
 inline constexpr std::string_view kJournalOutput = "systemd/journal";
 inline constexpr std::int64_t kLargestRequestBytes = 100 << 20;
+inline constexpr std::uint64_t kSmallestMemoryLimit = 256 << 20;
+
+struct BackupSettings {
+  std::string directory;
+  std::chrono::milliseconds interval = std::chrono::hours(1);
+  std::size_t retention = 24;
+};
 
 // What one node is told to be.
 struct Settings {
@@ -75,6 +82,9 @@ struct Settings {
   std::optional<std::uint64_t> disk_reserve_bytes;
   kv::Retention retention = kv::KeepFor{std::chrono::hours(1)};
   std::chrono::milliseconds watch_progress_interval = std::chrono::minutes(10);
+
+  std::optional<std::uint64_t> memory_limit;  // In bytes. Nothing: the cgroup's. 0: none.
+  std::optional<BackupSettings> backup;
 
   LogSettings log;
   std::vector<std::string> warnings;  // To be logged at start.

@@ -1,10 +1,11 @@
 pkg_check_modules(systemd REQUIRED IMPORTED_TARGET GLOBAL libsystemd)
 # Apart from the node, so that tests and the simulator can link them without the servers.
 cairn_library(cairn_node_duties
-  SOURCES disk_watch.cc limited_warning.cc log.cc news.cc publisher.cc withdrawal.cc
+  SOURCES cgroup.cc disk_watch.cc limited_warning.cc log.cc news.cc publisher.cc resources.cc withdrawal.cc
   DEPS cairn_datadir cairn_proto_command spdlog::spdlog PkgConfig::systemd)
 cairn_library(cairn_node
-  SOURCES force_new_cluster.cc join.cc node.cc node_auth.cc node_options.cc node_tls.cc peer_credentials.cc peer_listener.cc
+  SOURCES force_new_cluster.cc join.cc membership_watch.cc memory_budgets.cc node.cc node_auth.cc node_backups.cc
+          node_metrics.cc node_options.cc node_storage.cc node_tls.cc peer_credentials.cc peer_listener.cc
           peers_of.cc scrubbed_log.cc stored_member.cc
   DEPS cairn_node_duties cairn_api cairn_integrity cairn_watch cairn_version
   PCH grpc)

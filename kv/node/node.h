@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "kv/config/settings.h"
+#include "kv/node/resources.h"
 #include "raft/replica/node_clock.h"
 
 namespace cairn::node {
@@ -21,7 +22,7 @@ class Node {
 
   // Opens the data directory, recovers, joins the other members and serves. An error is a sentence for the
   // person who started it; nothing runs then.
-  static absl::StatusOr<std::unique_ptr<Node>> Start(const Settings& settings,
+  static absl::StatusOr<std::unique_ptr<Node>> Start(const Settings& settings, const Resources& resources,
                                                      std::shared_ptr<const raft::NodeClock> clock,
                                                      FatalCallback on_fatal);
   virtual ~Node() = default;  // As Stop() without patience, if that was not called.

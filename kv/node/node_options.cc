@@ -17,8 +17,10 @@ constexpr std::size_t kCommandOverhead = 512 << 10;
 
 }  // namespace
 
-raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Identity& identity) {
+raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Resources& resources,
+                                      const Identity& identity) {
   raft::ReplicaOptions options;
+  MemoryBudgets(settings, resources).Fit(options);
   options.core.self = identity.member;
   options.core.seed = RandomNonZero();
   options.core.heartbeat_ticks = static_cast<int>(settings.heartbeat_interval / kTick);
@@ -36,8 +38,10 @@ raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Identity& 
   return options;
 }
 
-raft::TransportOptions TransportOptionsOf(const Identity& identity) {
+raft::TransportOptions TransportOptionsOf(const Settings& settings, const Resources& resources,
+                                          const Identity& identity) {
   raft::TransportOptions options;
+  MemoryBudgets(settings, resources).Fit(options);
   options.self = identity.member;
   options.cluster = identity.cluster;
   options.incarnation = identity.incarnation;
@@ -56,8 +60,12 @@ kv::ListenAddress ListenAddressOf(const Url& url, const std::shared_ptr<tls::Sou
           .path = url.path};
 }
 
-kv::ApiOptions ApiOptionsOf(const Settings& settings) {
+kv::ApiOptions ApiOptionsOf(const Settings& settings, const Resources& resources) {
   kv::ApiOptions options;
+  MemoryBudgets(settings, resources).Fit(options);
+  options.pollers = std::max(1, resources.cores / 2);
+  options.readers = std::max(2, resources.cores / 2);
+  options.tls_threads = static_cast<std::size_t>(std::clamp(resources.cores / 4, 1, 8));
   options.http_hosts = settings.http_hosts;
   options.http_origins = settings.http_origins;
   options.gateway = settings.gateway;
@@ -73,21 +81,36 @@ kv::ApiOptions ApiOptionsOf(const Settings& settings) {
   return options;
 }
 
-kv::ApiOptions ListeningApiOptionsOf(const Settings& settings, const std::shared_ptr<tls::Source>& tls) {
-  const auto address = [&tls](const Url& url) { return ListenAddressOf(url, tls); };
-  kv::ApiOptions options = ApiOptionsOf(settings);
+kv::ApiOptions ListeningApiOptionsOf(const Settings& settings, const Resources& resources,
+                                     const NodeTls& tls) {
+  const auto address = [&tls](const Url& url) { return ListenAddressOf(url, tls.client()); };
+  kv::ApiOptions options = ApiOptionsOf(settings, resources);
   for (const Url& url : settings.listen_client_urls) {
     options.listen.emplace_back(address(url)).serves_http = settings.listen_client_http_urls.empty();
   }
   for (const Url& url : settings.listen_client_http_urls)
     options.listen.emplace_back(address(url)).serves_grpc = false;
   for (const Url& url : settings.listen_metrics_urls) options.listen_probes.push_back(address(url));
+  for (const Url& url : settings.listen_peer_urls)
+    options.listen_peers.push_back(ListenAddressOf(url, tls.peer()));
+  options.peer_credentials = tls.outbound();
   return options;
 }
 
-kv::WatchOptions WatchOptionsOf(const Settings& settings) {
+kv::DatabaseOptions DatabaseOptionsOf(const Settings& settings, const Resources& resources) {
+  kv::DatabaseOptions options;
+  MemoryBudgets(settings, resources).Fit(options);
+  if (settings.disk_low_bytes) {
+    options.store.scratch_reserve_bytes =
+        std::max(2 * *settings.disk_low_bytes, options.store.receive_reserve_bytes);
+  }
+  return options;
+}
+
+kv::WatchOptions WatchOptionsOf(const Settings& settings, const Resources& resources) {
   kv::WatchOptions options;
-  options.fragment_bytes = ApiOptionsOf(settings).receive_limit();
+  MemoryBudgets(settings, resources).Fit(options);
+  options.fragment_bytes = ApiOptionsOf(settings, resources).receive_limit();
   options.seed = RandomNonZero();
   options.max_key_bytes = std::max<std::size_t>(settings.max_request_bytes, 1024);
   options.progress_interval = settings.watch_progress_interval;

@@ -5,6 +5,8 @@
 #include "kv/api/server.h"
 #include "kv/config/settings.h"
 #include "kv/datadir/identity.h"
+#include "kv/node/memory_budgets.h"
+#include "kv/node/node_tls.h"
 #include "kv/watch/hub.h"
 #include "raft/replica/options.h"
 #include "raft/transport/transport.h"
@@ -12,11 +14,15 @@
 namespace cairn::node {
 
 // What a member's settings mean to each of its parts. Seeds and origin are new in every call.
-raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Identity& identity);
-kv::ApiOptions ApiOptionsOf(const Settings& settings);  // Without listeners.
-kv::ApiOptions ListeningApiOptionsOf(const Settings& settings, const std::shared_ptr<tls::Source>& tls);
-kv::WatchOptions WatchOptionsOf(const Settings& settings);
-raft::TransportOptions TransportOptionsOf(const Identity& identity);
+raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Resources& resources,
+                                      const Identity& identity);
+kv::ApiOptions ApiOptionsOf(const Settings& settings, const Resources& resources);  // Without listeners.
+kv::ApiOptions ListeningApiOptionsOf(const Settings& settings, const Resources& resources,
+                                     const NodeTls& tls);
+kv::DatabaseOptions DatabaseOptionsOf(const Settings& settings, const Resources& resources);
+kv::WatchOptions WatchOptionsOf(const Settings& settings, const Resources& resources);
+raft::TransportOptions TransportOptionsOf(const Settings& settings, const Resources& resources,
+                                          const Identity& identity);
 // REQUIRES: `tls` is not null if the URL has TLS.
 kv::ListenAddress ListenAddressOf(const Url& url, const std::shared_ptr<tls::Source>& tls);
 

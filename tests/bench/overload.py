@@ -1,7 +1,7 @@
 """Three nodes under three times the puts that they can take: do they keep their leader, their memory and their rate, and do
 renewals of leases and probes of health still get through? Ends with 1, and says why, if not.
 
-/usr/bin/python3 tests/bench/overload.py [--minutes 10] [--large] [--cairnd PATH]
+/usr/bin/python3 tests/bench/overload.py [--minutes 10] [--large] [--memory-limit 256MiB] [--cairnd PATH]
 
 The caches of a new node fill under any load, that of blocks for eight million small puts or an hour of large ones. So
 --history puts come first, and reads across the keys: what grows after them does so because of the overload.
@@ -31,7 +31,7 @@ PUTS = ["put", *KEYS]
 LINES = 10
 LEASES = 30
 PIPELINE = 100
-LEAST_RATE = 0.9  # Of the peak.
+LEAST_RATE = 0.9  # Of the peak; for small puts without --memory-limit, where nothing has to be refused.
 MOST_GROWTH = 15  # Megabytes, of any node's mean from the first half of the time to the second: a memtable is twice that.
 LARGE = {"clients": 1500, "value_size": 200_000, "key_space": 1000, "history": 0, "retention": "10s"}  # Or any disk fills.
 BYTES_ON_DISK = 2000  # For a put of the history: three times its own, and its share of what follows.
@@ -51,9 +51,9 @@ def write_history(cluster, puts):
         subprocess.run(map(str, [*command, "--total", puts // PIPELINE]), stdout=subprocess.DEVNULL, timeout=3600, check=True)
 
 
-def own_megabytes(node):
+def megabytes(node, field):
     status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
-    return int(re.search(r"RssAnon:\s*(\d+)", status).group(1)) * 1024 / 1e6
+    return int(re.search(field + r":\s*(\d+)", status).group(1)) * 1024 / 1e6
 
 
 def watch(cluster, seconds):
@@ -68,7 +68,7 @@ def watch(cluster, seconds):
             asked = time.monotonic()
             unhealthy += not cluster.healthy(node)
             slowest = max(slowest, time.monotonic() - asked)
-            memory[node].append(own_megabytes(node))
+            memory[node].append(megabytes(node, "RssAnon"))
         time.sleep(1)
     rate = (cluster.nodes[0].metric("etcd_server_proposals_applied_total") - applied) / (time.monotonic() - began)
     means = [round(statistics.mean(samples)) for samples in memory.values()]
@@ -81,7 +81,7 @@ def leaders_seen(cluster):
     return max(node.metric("etcd_server_leader_changes_seen_total") for node in cluster.nodes)
 
 
-def main():
+def parse_options():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--minutes", type=float, default=10)
     parser.add_argument("--clients", type=int, default=20000, help="the most requests under way")
@@ -90,13 +90,20 @@ def main():
     parser.add_argument("--retention", default="1h", help="of the nodes' history")
     parser.add_argument("--history", type=int, default=9_000_000, help="small puts before anything is measured")
     parser.add_argument("--peak-seconds", type=float, default=40, help="long enough for the index to be written behind")
+    parser.add_argument("--memory-limit", help="of each node; its peak resident memory must stay below")
     parser.add_argument("--cairnd", default=BIN / "cairnd")
     parser.add_argument("--large", action="store_true", help=f"other defaults: {LARGE}")
     if parser.parse_args().large:
         parser.set_defaults(**LARGE)
-    options = parser.parse_args()
+    return parser.parse_args()
+
+
+def main():
+    options = parse_options()
     load = [*PUTS, "--value-size", options.value_size, "--key-space", options.key_space]
     flags = ["--auto-compaction-retention", options.retention]
+    if options.memory_limit:
+        flags += ["--memory-limit", options.memory_limit]
     seconds = options.minutes * 60
     with concurrent.futures.ThreadPoolExecutor() as pool, Cluster(options.cairnd, extra=flags) as cluster:
         write_history(cluster, options.history)
@@ -113,9 +120,13 @@ def main():
         unhealthy, memory = zip(*(watch(cluster, seconds / LINES) for _ in range(LINES)))
         puts, renewed = flood.result(), renewals.result()
         print(f"puts: {puts['per_second']:.0f}/s, {puts['per_second'] / peak:.2f} of the peak; failed: {puts['error_texts']}")
-        print(f"renewals: p50 {renewed['p50_us'] / 1000:.0f} ms, max {renewed['max_us'] / 1000:.0f} ms, {renewed['errors']} failed")
+        print(f"renewals: p50 {renewed['p50_us'] / 1000:.0f} ms, max {renewed['max_us'] / 1000:.0f} ms, "
+              f"{renewed['errors']} failed")
         growth = max(statistics.mean(node[LINES // 2:]) - statistics.mean(node[:LINES // 2]) for node in zip(*memory))
         print(f"memory from the first half to the second: at most {growth:+.0f} MB")
+        resident = [megabytes(node, "VmHWM") * 1e6 for node in cluster.nodes]
+        print(f"peak resident memory: {[round(each / 2**20) for each in resident]} MiB")
+        limit = cluster.nodes[0].metric("cairn_memory_limit_bytes")
         elections = leaders_seen(cluster) - leaders
         print(f"elections, or times that a member lost sight of its leader: {elections:.0f}")
         if elections > 0:
@@ -125,7 +136,8 @@ def main():
             "renewals failed": renewed["errors"] > 0,
             "probes of health failed": any(unhealthy),
             "memory grew": growth > MOST_GROWTH,
-            "the rate fell": puts["per_second"] < LEAST_RATE * peak,
+            "memory exceeded the limit": limit and max(resident) > limit,
+            "the rate fell": not (options.large or options.memory_limit) and puts["per_second"] < LEAST_RATE * peak,
         }
         return "; ".join(what for what, happened in failures.items() if happened) or 0
 

@@ -42,6 +42,34 @@ TEST(Settings, HttpIsOpenUnlessItIsToldOtherwise) {
   EXPECT_THAT(RefusedSettings({"--listen-metrics-urls=here"}), HasSubstr("--listen-metrics-urls"));
 }
 
+TEST(Settings, MemoryLimitTakesTheUsualUnits) {
+  for (const char* text :
+       {"536870912", "512MiB", "512Mi", "512m", " 512 mib ", "0.5G", "524288K", "5.36870912e+08"})
+    EXPECT_EQ(Make({"--memory-limit", text})->memory_limit, 512U << 20) << text;
+  EXPECT_EQ(Make({"--memory-limit=1.5GB"})->memory_limit, 1'500'000'000U);
+  EXPECT_EQ(Make({"--memory-limit=0"})->memory_limit, 0U);
+  EXPECT_EQ(Make({"--memory-limit="})->memory_limit, std::nullopt);
+  for (const char* text : {"-1", "GiB", "1,5G", "50%", "1Gx", "nan", "inf", "1e30", "0x20000000", " "})
+    EXPECT_THAT(RefusedSettings({"--memory-limit", text}), HasSubstr("not a size such as")) << text;
+  for (const char* text : {"512", "0.5", "255MiB"})
+    EXPECT_THAT(RefusedSettings({"--memory-limit", text}), HasSubstr("at least 256MiB")) << text;
+}
+
+TEST(Settings, BackupsNeedADirectoryOutsideOfTheData) {
+  EXPECT_FALSE(Make({})->backup.has_value());
+  const auto settings =
+      Make({"--data-dir=d", "--backup-dir=d2", "--backup-interval=5m", "--backup-retention=3"});
+  ASSERT_TRUE(settings.ok());
+  EXPECT_EQ(settings->backup->interval, std::chrono::minutes(5));
+  EXPECT_EQ(settings->backup->retention, 3U);
+  EXPECT_THAT(RefusedSettings({"--backup-interval=1h"}), HasSubstr("needs --backup-dir"));
+  EXPECT_THAT(RefusedSettings({"--backup-dir=b", "--backup-interval=0"}), HasSubstr("at least 1s"));
+  EXPECT_THAT(RefusedSettings({"--backup-dir=b", "--backup-retention=0"}), HasSubstr("at least 1"));
+  EXPECT_THAT(RefusedSettings({"--backup-dir=s3://b"}), HasSubstr("not a URL"));
+  EXPECT_THAT(RefusedSettings({"--backup-dir=./d/b", "--data-dir=d/"}), HasSubstr("outside of d/"));
+  EXPECT_THAT(RefusedSettings({"--backup-dir=w", "--wal-dir=w"}), HasSubstr("outside of w"));
+}
+
 TEST(Settings, WithoutFlagsOneNodeOnItsOwn) {
   const auto settings = Make({});
 

@@ -1,0 +1,37 @@
+#pragma once
+
+#include <absl/synchronization/mutex.h>
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "kv/node/node_storage.h"
+#include "raft/replica/runtime.h"
+
+namespace cairn::node {
+
+// Follows the applied membership: this member's promotion or removal, and changes of its peers.
+// Thread-safe, except for Step(). REQUIRES, for every call: the store is open.
+class MembershipWatch {
+ public:
+  explicit MembershipWatch(const NodeStorage& storage) : storage_(storage) {}
+
+  absl::Status Step(raft::ReplicaRuntime& replica);  // An error is final.
+  absl::Status CheckNotRemoved();                    // TellsOfRemoval() holds for its error.
+  void OnRemovalReported(std::string_view reason);
+  [[nodiscard]] bool IsLearner() const;
+
+ private:
+  [[nodiscard]] bool IsLearnerIn(const kv::Members& members) const;
+  absl::Status RecordIncarnations();
+
+  const NodeStorage& storage_;
+  std::shared_ptr<const kv::Members> seen_members_;  // As the replica last heard of them.
+  std::atomic<bool> is_learner_{true};               // As last seen by Step().
+  absl::Mutex removal_mu_;
+  std::string removal_ ABSL_GUARDED_BY(removal_mu_);  // What another member said of it; empty: nothing.
+};
+
+}  // namespace cairn::node

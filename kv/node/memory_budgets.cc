@@ -1,0 +1,68 @@
+#include "kv/node/memory_budgets.h"
+
+#include <algorithm>
+#include <bit>
+
+#include "raft/log/segmented_log.h"
+
+namespace cairn::node {
+
+void MemoryBudgets::Lower(std::size_t& bytes, std::size_t smallest_mib, std::size_t requests) const {
+  bytes = std::clamp(requests * request_bytes_, resources_.Scale(smallest_mib << 20, bytes), bytes);
+}
+
+void MemoryBudgets::Fit(kv::ApiOptions& options) const {
+  Lower(options.max_request_bytes_in_flight, 8, /*requests=*/3);
+  Lower(options.max_response_bytes, 32, /*requests=*/3);
+  Lower(options.max_response_bytes_in_flight, 40, /*requests=*/4);
+  Lower(options.grpc_memory_bytes, 64, /*requests=*/8);
+  Lower(options.http_buffer_bytes, 8);
+  options.max_requests_in_flight = resources_.Scale(2048, options.max_requests_in_flight);
+  options.max_streams = resources_.Scale(4096, options.max_streams);
+}
+
+void MemoryBudgets::Fit(kv::DatabaseOptions& options) const {
+  Lower(options.store.block_cache_bytes, 8);
+  Lower(options.store.memtable_bytes, 12);  // Above max_log_bytes: RocksDB's own flushes delay ours.
+  Lower(options.store.key_index_bytes, 6);
+  Lower(options.store.record_cache_bytes, 6);
+  Lower(options.store.count_cache_bytes, 2);
+  Lower(options.store.count_log_bytes, 1);
+  Lower(options.store.sort_bytes, 32);  // One sorted stream takes 16.
+  Lower(options.feed_bytes, 4);         // As WatchOptions::ring_bytes.
+}
+
+void MemoryBudgets::Fit(kv::WatchOptions& options) const {
+  Lower(options.ring_bytes, 4);
+  Lower(options.previous_bytes, 2);
+  Lower(options.response_bytes, 32, /*requests=*/3);
+  Lower(options.large_responses_bytes, 40, /*requests=*/4);
+  Lower(options.watch_bytes, 16, /*requests=*/3);
+  options.hits = resources_.Scale(256 << 10, options.hits);
+}
+
+// An entry that exceeds one of these queues is still accepted when the queue is empty.
+void MemoryBudgets::Fit(raft::ReplicaOptions& options) const {
+  Lower(options.max_pending_bytes, 16);
+  Lower(options.core.max_uncommitted_bytes, 16);
+  Lower(options.max_unapplied_bytes, 8);
+  Lower(options.max_unpersisted_bytes, 12);
+  Lower(options.max_inbox_peer_bytes, 24, /*requests=*/3);
+  // The retained log is in memory as well as on disk.
+  Lower(options.max_log_bytes, 8);
+  Lower(options.margin_bytes, 4);
+  Lower(options.max_lag_bytes, 12);
+  Lower(options.max_pinned_bytes, 64, /*requests=*/4);
+  // A snapshot transfer has to finish before throttled writes use up max_pinned_bytes.
+  Lower(options.throttled_bytes_per_second, 4);
+}
+
+void MemoryBudgets::Fit(raft::TransportOptions& options) const {
+  Lower(options.max_queue_bytes, 16, /*requests=*/3);
+}
+
+std::uint64_t LogSegmentBytesOf(const Resources& resources) {
+  return std::bit_floor(resources.Scale(16 << 20, raft::LogOptions().segment_bytes));
+}
+
+}  // namespace cairn::node

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "kv/api/rpc/options.h"
+#include "kv/apply/database.h"
+#include "kv/node/resources.h"
+#include "kv/watch/hub.h"
+#include "raft/replica/options.h"
+#include "raft/transport/transport.h"
+
+namespace cairn::node {
+
+// Lowers the default sizes of caches and budgets to fit the memory limit; docs/sizing.md has the table.
+//
+// Members differ in memory, so nothing here may decide the result of an applied command
+// (DatabaseOptions::answer_bytes) or the size of what a peer may send (TransportOptions::max_message_bytes).
+class MemoryBudgets {
+ public:
+  // The resources must outlive it.
+  MemoryBudgets(const Settings& settings, const Resources& resources)
+      : resources_(resources), request_bytes_(settings.max_request_bytes) {}
+
+  void Fit(kv::ApiOptions& options) const;
+  void Fit(kv::DatabaseOptions& options) const;
+  void Fit(kv::WatchOptions& options) const;
+  void Fit(raft::ReplicaOptions& options) const;
+  void Fit(raft::TransportOptions& options) const;
+
+ private:
+  // `smallest_mib` is the size at the smallest limit. Space for so many of the largest `requests` remains.
+  void Lower(std::size_t& bytes, std::size_t smallest_mib, std::size_t requests = 0) const;
+
+  const Resources& resources_;
+  const std::size_t request_bytes_;
+};
+
+// Recovery reads whole segments into memory.
+std::uint64_t LogSegmentBytesOf(const Resources& resources);
+
+}  // namespace cairn::node

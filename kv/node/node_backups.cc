@@ -1,0 +1,39 @@
+#include "kv/node/node_backups.h"
+
+#include <fmt/format.h>
+
+#include "cairn_version.h"
+#include "kv/node/log.h"
+#include "raft/base/status.h"
+
+namespace cairn::node {
+
+std::unique_ptr<kv::BackupSchedule> ScheduleBackups(const Settings& settings, const NodeStorage& storage,
+                                                    raft::Group& group) {
+  if (!settings.backup) return nullptr;
+  const Identity& identity = storage.identity();
+  kv::BackupSchedule::Options options;
+  // A cluster that is founded again, empty, has the same IDs. Its incarnations differ, so it does not delete
+  // the backups of the lost data.
+  options.directory = {
+      .path = settings.backup->directory,
+      .prefix = fmt::format("cairn-{:x}-{:x}-", identity.member, identity.incarnation.value()),
+      .retention = settings.backup->retention,
+      .keep_free_bytes = 2 * settings.disk_low_bytes.value_or(0)};
+  options.origin = {
+      .program = CAIRN_VERSION, .cluster_id = identity.cluster.value(), .member_id = identity.member.value()};
+  options.interval = absl::FromChrono(settings.backup->interval);
+  options.make_image = [&storage, &group]() -> absl::StatusOr<std::unique_ptr<kv::StoreImage>> {
+    if (storage.fitness().lost()) return absl::FailedPreconditionError("this member's data is corrupt");
+    if (!group.status().leader)
+      return absl::UnavailableError("this member has no leader, so its data may be stale");
+    return storage.database().MakeImage();
+  };
+  options.on_result = [](const absl::StatusOr<std::string>& path) {
+    if (path.ok()) return LogInfo("saved and verified a backup", {{"file", *path}});
+    LogWarning("the scheduled backup failed", {{"reason", std::string(MessageOf(path.status()))}});
+  };
+  return std::make_unique<kv::BackupSchedule>(std::move(options));
+}
+
+}  // namespace cairn::node

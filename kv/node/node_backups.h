@@ -1,0 +1,16 @@
+#pragma once
+
+#include <memory>
+
+#include "kv/backup/backup_schedule.h"
+#include "kv/config/settings.h"
+#include "kv/node/node_storage.h"
+#include "raft/replica/runtime.h"
+
+namespace cairn::node {
+
+// Null without --backup-dir. The open store and the group must outlive the result.
+std::unique_ptr<kv::BackupSchedule> ScheduleBackups(const Settings& settings, const NodeStorage& storage,
+                                                    raft::Group& group);
+
+}  // namespace cairn::node

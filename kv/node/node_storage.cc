@@ -1,0 +1,141 @@
+#include "kv/node/node_storage.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "kv/datadir/finding_file.h"
+#include "kv/node/join.h"
+#include "kv/node/log.h"
+#include "kv/node/scrubbed_log.h"
+#include "kv/node/stored_member.h"
+#include "raft/base/status.h"
+#include "raft/log/entropy.h"
+#include "raft/log/recovery.h"
+#include "raft/replica/reconcile.h"
+
+namespace cairn::node {
+
+absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentials) {
+  const auto as_told = [this] {
+    return Identity{.cluster = bootstrap_.cluster,
+                    .member = bootstrap_.self,
+                    .incarnation = raft::Incarnation{RandomNonZero()}};
+  };
+  DataDirectory::Wanted wanted{.path = settings_.data_directory,
+                               .log_path = settings_.log_directory,
+                               .identity = as_told(),
+                               .ask = nullptr};
+  if (settings_.joins) {
+    wanted.ask = [this, as_told, &credentials]() -> absl::StatusOr<Identity> {
+      absl::StatusOr<Bootstrap> joined = AskToJoin(settings_, credentials);
+      if (!joined.ok()) return Annotate(joined.status(), "cannot join the cluster");
+      bootstrap_ = *std::move(joined);
+      return as_told();
+    };
+  }
+  CAIRN_ASSIGN_OR_RETURN(directory_, DataDirectory::Open(wanted));
+  // It gives up the reserve of an earlier life: on a disk that is full, opening store and log needs the room.
+  disk_watch_ = std::make_unique<DiskWatch>(DiskWatchOptions{.data_directory = directory_->path(),
+                                                             .log_directory = directory_->log_path(),
+                                                             .low_bytes = settings_.disk_low_bytes,
+                                                             .reserve_bytes = settings_.disk_reserve_bytes});
+  absl::StatusOr<std::unique_ptr<SeenPeers>> seen_peers = SeenPeers::Open(directory_->path());
+  if (!seen_peers.ok()) return Annotate(seen_peers.status(), "cannot read who the other members are");
+  seen_peers_ = *std::move(seen_peers);
+  CAIRN_ASSIGN_OR_RETURN(const Finding finding, ReadFinding(directory_->path()));
+  if (!finding.text.empty()) fitness_.Lose(finding.fault, finding.text);
+  court_ = std::make_unique<kv::DigestCourt>(directory_->identity().member);
+  const Identity& identity = directory_->identity();
+  LogInfo("opened the data directory", {{"directory", settings_.data_directory},
+                                        {"new", directory_->is_new() ? "true" : "false"},
+                                        {"cluster", fmt::format("{:x}", identity.cluster)},
+                                        {"member", fmt::format("{:x}", identity.member)},
+                                        {"name", settings_.name}});
+  return absl::OkStatus();
+}
+
+absl::Status NodeStorage::OpenStore(kv::DatabaseOptions options) {
+  options.answers = &answers_;
+  options.court = court_.get();
+  // A compaction that meets the damage would end all writes, and this process with its next entry.
+  if (fitness_.lost()) options.store.background_jobs = 0;
+  options.store.on_damage = [this](const absl::Status& damage) {
+    fitness_.Lose(kv::Fault::kDamage, MessageOf(damage));
+  };
+  options.store.on_remark = [](std::string_view remark) {
+    LogWarning("RocksDB warning", {{"text", std::string(remark)}});
+  };
+  absl::StatusOr<std::unique_ptr<kv::KvDatabase>> database =
+      kv::KvDatabase::Open(directory_->store_path(), options, bootstrap_.members);
+  if (absl::IsDataLoss(database.status())) {
+    return absl::DataLossError(fmt::format(
+        "the store is damaged: {}; put a new member in this one's place ('cairnctl member replace'), or, if "
+        "there is no other one, restore a backup ('cairnctl snapshot restore')",
+        MessageOf(database.status())));
+  }
+  if (!database.ok()) return Annotate(database.status(), "cannot open the store");
+  database_ = *std::move(database);
+  return CheckStoreHasMembers(*database_->members(), directory_->store_path());
+}
+
+absl::StatusOr<raft::RestoredState> NodeStorage::OpenLog(std::uint64_t segment_bytes) {
+  CAIRN_ASSIGN_OR_RETURN(log_disk_, raft::PosixDisk::Open(directory_->log_path()));
+  // TakeIdentity() has refused a directory that is empty; this is about one with other files in it.
+  absl::StatusOr<raft::SegmentedLog::Opened> opened = raft::SegmentedLog::Open(
+      *log_disk_, {.segment_bytes = segment_bytes, .must_exist = !directory_->is_new()});
+  if (absl::IsNotFound(opened.status())) {
+    return absl::FailedPreconditionError(
+        fmt::format("{} holds no log ({}): this member has forgotten what it voted for and what it "
+                    "acknowledged; bring it back, or put a new member in its place ('cairnctl member "
+                    "replace')",
+                    directory_->log_path(), MessageOf(opened.status())));
+  }
+  if (!opened.ok()) return Annotate(opened.status(), "cannot open the log");
+  if (opened->contents.cut_tail) {
+    LogWarning("the end of the log was torn and was cut off, as after a power loss",
+               {{"place", *opened->contents.cut_tail}});
+  }
+  log_ = std::move(opened->log);
+  const raft::SnapshotMeta state = database_->state_machine().recovered();
+  const std::size_t in_log = opened->contents.entries.size();
+  absl::StatusOr<raft::RestoredState> restored = raft::Reconcile(std::move(opened->contents), state, *log_);
+  if (!restored.ok()) return Annotate(restored.status(), "log and store do not fit together");
+  const auto to_apply = std::ranges::count_if(
+      restored->entries, [&](const raft::Entry& entry) { return entry.id.index > restored->applied; });
+  LogInfo("recovered", {{"applied", fmt::to_string(state.last.index)},
+                        {"term", fmt::to_string(restored->hard_state.term)},
+                        {"entries_in_log", fmt::to_string(in_log)},
+                        {"to_apply", fmt::to_string(to_apply)},
+                        {"revision", fmt::to_string(database_->reader().current_revision())}});
+  return restored;
+}
+
+void NodeStorage::StartScrub() {
+  kv::ScrubbedFiles tables{.list = [this] { return database_->Tables(); },
+                           .check = [this](const std::string& path) { return database_->CheckTable(path); }};
+  const std::string& log = directory_->log_path();
+  scrub_ = std::make_unique<kv::Scrub>(
+      std::vector<kv::ScrubbedFiles>{std::move(tables), SealedSegmentsOf(*log_disk_, log),
+                                     OpenSegmentOf(*log_disk_, log)},
+      kv::ScrubOptions(),
+      [this](const absl::Status& damage) { fitness_.Lose(kv::Fault::kDamage, MessageOf(damage)); });
+}
+
+// On a thread of the API's, whose client may have gone.
+absl::Status NodeStorage::Defragment() {
+  absl::Status status = database_->Defragment();
+  if (!status.ok()) LogWarning("defragmenting has failed", {{"reason", std::string(MessageOf(status))}});
+  return status;
+}
+
+void NodeStorage::Release() {
+  database_.reset();
+  log_.reset();
+  log_disk_.reset();
+  seen_peers_.reset();
+  directory_.reset();
+}
+
+}  // namespace cairn::node

@@ -1,0 +1,69 @@
+#pragma once
+
+#include <memory>
+#include <utility>
+
+#include "kv/apply/database.h"
+#include "kv/config/settings.h"
+#include "kv/datadir/data_directory.h"
+#include "kv/datadir/identity.h"
+#include "kv/datadir/seen_peers.h"
+#include "kv/integrity/digest_court.h"
+#include "kv/integrity/fitness.h"
+#include "kv/integrity/scrub.h"
+#include "kv/node/disk_watch.h"
+#include "kv/store/answer_memory.h"
+#include "raft/log/posix_disk.h"
+#include "raft/log/segmented_log.h"
+#include "raft/replica/reconcile.h"
+#include "raft/transport/peer_url.h"
+
+namespace cairn::node {
+
+// A member's data directory, store and Raft log: opens and recovers them, and records their corruption.
+// Not thread-safe, except for the accessors and Defragment(). The settings must outlive it.
+class NodeStorage {
+ public:
+  NodeStorage(const Settings& settings, std::size_t response_bytes_in_flight)
+      : settings_(settings), bootstrap_(MakeBootstrap(settings)), answers_(response_bytes_in_flight) {}
+
+  // In this order. A member that joins asks the cluster for its identity, with `credentials`.
+  absl::Status OpenDirectory(const raft::TlsCredentialsFor& credentials);
+  absl::Status OpenStore(kv::DatabaseOptions options);
+  absl::StatusOr<raft::RestoredState> OpenLog(std::uint64_t segment_bytes);
+  std::unique_ptr<raft::SegmentedLog> TakeLog() { return std::move(log_); }
+
+  void StartScrub();
+  void StopScrub() { scrub_.reset(); }
+  absl::Status Defragment();
+  // Closes the files, without a flush, and unlocks the directory. REQUIRES: nothing uses them.
+  void Release();
+
+  [[nodiscard]] bool has_database() const { return database_ != nullptr; }
+  [[nodiscard]] kv::KvDatabase& database() const { return *database_; }
+  [[nodiscard]] DataDirectory& directory() const { return *directory_; }
+  [[nodiscard]] const Identity& identity() const { return directory_->identity(); }
+  [[nodiscard]] DiskWatch& disk_watch() const { return *disk_watch_; }
+  [[nodiscard]] SeenPeers& seen_peers() const { return *seen_peers_; }
+  [[nodiscard]] kv::DigestCourt& court() const { return *court_; }
+  [[nodiscard]] kv::AnswerMemory& answers() { return answers_; }
+  [[nodiscard]] kv::Fitness& fitness() { return fitness_; }
+  [[nodiscard]] const kv::Fitness& fitness() const { return fitness_; }
+
+ private:
+  const Settings& settings_;
+  Bootstrap bootstrap_;  // From the flags, or from the cluster that this member joins.
+
+  std::unique_ptr<DataDirectory> directory_;
+  std::unique_ptr<DiskWatch> disk_watch_;
+  std::unique_ptr<SeenPeers> seen_peers_;
+  kv::AnswerMemory answers_;
+  kv::Fitness fitness_;
+  std::unique_ptr<kv::DigestCourt> court_;
+  std::unique_ptr<kv::KvDatabase> database_;
+  std::unique_ptr<raft::PosixDisk> log_disk_;
+  std::unique_ptr<raft::SegmentedLog> log_;  // Until the replica has it.
+  std::unique_ptr<kv::Scrub> scrub_;
+};
+
+}  // namespace cairn::node

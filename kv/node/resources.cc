@@ -1,0 +1,77 @@
+#include "kv/node/resources.h"
+
+#include <fmt/format.h>
+#include <sched.h>
+
+#include <algorithm>
+#include <array>
+#include <fstream>
+#include <sstream>
+#include <thread>
+
+#include "kv/node/log.h"
+
+namespace cairn::node {
+namespace {
+
+// A request is copied by gRPC, the log and the store, and several are in flight.
+constexpr std::uint64_t kMemoryPerRequestByte = 32;
+
+// These files report a size of 0, so files::ReadAll() would read nothing.
+std::string ReadKernelFile(const std::string& path) {
+  std::ostringstream text;
+  text << std::ifstream(path).rdbuf();
+  return std::move(text).str();
+}
+
+int AffinityCores() {
+  std::array<cpu_set_t, 8> sets{};  // Linux supports up to 8,192 processors.
+  if (::sched_getaffinity(0, sizeof(sets), sets.data()) == 0) return CPU_COUNT_S(sizeof(sets), sets.data());
+  return static_cast<int>(std::max(1U, std::thread::hardware_concurrency()));
+}
+
+}  // namespace
+
+std::size_t Resources::Scale(std::size_t smallest, std::size_t full) const {
+  if (!memory_bytes) return full;
+  const double factor = std::max(1.0, static_cast<double>(*memory_bytes) / kSmallestMemoryLimit);
+  return static_cast<std::size_t>(
+      std::min(static_cast<double>(smallest) * factor, static_cast<double>(full)));
+}
+
+Resources ChooseResources(const Settings& settings, const CgroupLimits& cgroup, int affinity_cores) {
+  Resources resources{.cores = affinity_cores};
+  if (cgroup.cores && *cgroup.cores < static_cast<std::uint64_t>(affinity_cores))
+    resources.cores = static_cast<int>(*cgroup.cores);
+  const std::uint64_t limit = settings.memory_limit.value_or(cgroup.memory_bytes.value_or(0));
+  if (limit == 0) return resources;
+  resources.memory_bytes = limit;
+  if (limit < kSmallestMemoryLimit) {
+    resources.warnings.push_back(
+        fmt::format("the cgroup allows {} MiB of memory, but the smallest budgets need {} MiB; load can get "
+                    "this member killed",
+                    limit >> 20, kSmallestMemoryLimit >> 20));
+  }
+  if (cgroup.memory_bytes && limit > *cgroup.memory_bytes) {
+    resources.warnings.push_back(fmt::format("--memory-limit is {} MiB, but the cgroup allows only {} MiB",
+                                             limit >> 20, *cgroup.memory_bytes >> 20));
+  }
+  if (const std::uint64_t needed = kMemoryPerRequestByte * settings.max_request_bytes; limit < needed) {
+    resources.warnings.push_back(fmt::format(
+        "requests as large as --max-request-bytes can exceed the memory limit of {} MiB; allow {} MiB",
+        limit >> 20, needed >> 20));
+  }
+  return resources;
+}
+
+Resources DetectResources(const Settings& settings) {
+  Resources resources = ChooseResources(settings, ReadCgroupLimits(&ReadKernelFile), AffinityCores());
+  LogInfo("sizing caches, budgets and threads",
+          {{"memory_limit", resources.memory_bytes ? fmt::to_string(*resources.memory_bytes) : "none"},
+           {"memory_limit_from", settings.memory_limit ? "flag" : "cgroup"},
+           {"cores", fmt::to_string(resources.cores)}});
+  for (const std::string& warning : resources.warnings) LogWarning(warning);
+  return resources;
+}
+
+}  // namespace cairn::node

@@ -1,0 +1,29 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "kv/config/settings.h"
+#include "kv/node/cgroup.h"
+
+namespace cairn::node {
+
+// The memory and the cores that a member sizes itself for.
+struct Resources {
+  std::optional<std::uint64_t> memory_bytes = {};
+  int cores = 1;
+  std::vector<std::string> warnings = {};
+
+  // A budget that is `smallest` at kSmallestMemoryLimit and grows in proportion to the limit, up to `full`.
+  [[nodiscard]] std::size_t Scale(std::size_t smallest, std::size_t full) const;
+};
+
+Resources ChooseResources(const Settings& settings, const CgroupLimits& cgroup, int affinity_cores);
+
+// The same for this process. Logs the result.
+Resources DetectResources(const Settings& settings);
+
+}  // namespace cairn::node

@@ -1,0 +1,90 @@
+"""Members with --memory-limit: under overload, and beside members that have more memory."""
+
+import json
+import os
+import pathlib
+import re
+import subprocess
+import unittest
+
+import grpc
+
+import suite
+from client import Client, wait_for_equal_hashes
+from cluster import Cluster, cairnd_from_environment, wait_for
+
+CAIRND = pathlib.Path(cairnd_from_environment())
+MIB = 1 << 20
+LIMIT = ["--memory-limit", "256MiB"]
+SLOW_ELECTIONS = ["--election-timeout", "3000"]  # Other tests share the machine.
+
+
+def peak_bytes(node):
+    return 1024 * int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{node.process.pid}/status").read_text())[1])
+
+
+class MemoryLimitTest(unittest.TestCase):
+    def test_overload_and_recovery_stay_within_the_limit(self):
+        if re.search(rb"__[at]san_init", CAIRND.read_bytes()):
+            self.skipTest("a sanitizer multiplies the memory")
+        with Cluster(CAIRND, extra=LIMIT + SLOW_ELECTIONS) as cluster:
+            elections = [node.metric("etcd_server_leader_changes_seen_total") for node in cluster.nodes]
+            for clients, value_size in ((20000, 256), (1500, 200_000)):
+                command = [CAIRND.with_name("cairn-bench"), "put", "--endpoints", cluster.endpoints, "--channels", 8, "--json",
+                           "--clients", clients, "--value-size", value_size, "--key-space", 1000, "--duration", 5]
+                result = subprocess.run(map(str, command), capture_output=True, timeout=120, check=False)
+                self.assertGreater(json.loads(result.stdout)["per_second"], 0)
+            self.assertEqual([node.metric("etcd_server_leader_changes_seen_total") for node in cluster.nodes], elections)
+            self.assertLess(max(map(peak_bytes, cluster.nodes)), 256 * MIB)
+            for node in cluster.nodes:
+                node.kill()
+                node.start()
+            cluster.wait_ready()
+            wait_for_equal_hashes(cluster.nodes)
+            self.assertLess(max(map(peak_bytes, cluster.nodes)), 256 * MIB)
+
+    def test_a_small_member_replicates_entries_larger_than_its_budgets(self):
+        cluster = Cluster(CAIRND, extra=SLOW_ELECTIONS)
+        unlimited, large_requests, small = cluster.nodes
+        unlimited.extra = ["--memory-limit", "0", "--max-request-bytes", str(50 * MIB)]
+        large_requests.extra = [*LIMIT, "--max-request-bytes", str(50 * MIB)]
+        small.extra = LIMIT
+        value = os.urandom(45 * MIB)
+        with cluster:
+            self.assertEqual([node.metric("cairn_memory_limit_bytes") for node in cluster.nodes], [0, 256 * MIB, 256 * MIB])
+            self.assertIn("can exceed the memory limit of 256 MiB", large_requests.log_text())
+            for node in (unlimited, large_requests):
+                with Client(node) as client:
+                    client.put(node.name.encode(), value, seconds=60)
+                    self.assertTrue(client.get(node.name.encode()) == value)
+                wait_for_equal_hashes(cluster.nodes)
+            with Client(small) as client:
+                self.assertRaisesRegex(grpc.RpcError, "RESOURCE_EXHAUSTED", client.get, b"n1")
+
+            small.kill()
+            for node in (unlimited, large_requests):  # Whoever leads drops the entries, and has to send a snapshot.
+                node.kill()
+                node.extra = large_requests.extra
+                node.start()
+            cluster.wait_ready([unlimited, large_requests])
+            leader = cluster.leader()
+            with Client(leader) as client:
+                for _ in range(2):  # The first flush may be of the replayed entries.
+                    flushes = leader.metric("cairn_raft_snapshot_points_total")
+                    client.put(b"missed", value, seconds=60)
+                    wait_for(lambda: leader.metric("cairn_raft_snapshot_points_total") > flushes, "a flush")
+            small.start()
+            cluster.wait_ready()
+            wait_for_equal_hashes(cluster.nodes)
+            self.assertGreater(small.metric("cairn_raft_snapshots_installed_total"), 0)
+
+    def test_cores_follow_the_affinity(self):
+        cores = os.sched_getaffinity(0)
+        self.addCleanup(os.sched_setaffinity, 0, cores)
+        os.sched_setaffinity(0, [min(cores)])
+        with Cluster(CAIRND, nodes=1) as cluster:
+            self.assertEqual(cluster.nodes[0].metric("cairn_cpu_cores"), 1)
+
+
+if __name__ == "__main__":
+    suite.main()
