@@ -18,6 +18,7 @@ cairn_library(cairnctl_parts
           support/txn_grammar.cc support/watch_arguments.cc cli/password.cc cli/text_input.cc commands/auth.cc
           commands/role.cc commands/user.cc output/auth_text.cc support/put_line.cc commands/migrate_verify.cc
           commands/snapshot_export.cc support/cluster_comparison.cc support/destination.cc
-  DEPS cairn_client cairn_proto_ctl cairn_datadir cairn_migrate cairn_tls cairn_version
+          commands/doctor.cc output/doctor_report.cc support/collect_reports.cc
+  DEPS cairn_client cairn_proto_ctl cairn_datadir cairn_migrate cairn_tls cairn_version cairn_diagnosis nlohmann_json::nlohmann_json
   PCH client)
 cairn_binary(cairnctl SOURCES main.cc DEPS cairnctl_parts PCH client)

@@ -14,6 +14,7 @@
 #include "kv/api/net/acceptor.h"
 #include "kv/api/rpc/backend.h"
 #include "kv/api/rpc/cq_server.h"
+#include "kv/api/services/diagnostics.h"
 #include "kv/api/services/dispatch.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
@@ -55,9 +56,10 @@ class OnePortServer final : public ApiServer {
   }
 
   absl::Status Start() {
+    backend_.diagnostics = &diagnostics_;
     Acceptor::Options clients = AcceptorOptions(backend_.options.listen);
     for (ListenAddress& address : clients.listen) address.tls_clients = &backend_.access.tls_clients();
-    clients.tls_threads = std::clamp(std::thread::hardware_concurrency() / 4, 1U, 8U);
+    clients.tls_threads = backend_.options.tls_threads;
     CAIRN_ASSIGN_OR_RETURN(acceptor_, Acceptor::Bind(std::move(clients)));
     if (!backend_.options.listen_probes.empty()) {
       CAIRN_ASSIGN_OR_RETURN(probes_,
@@ -90,6 +92,7 @@ class OnePortServer final : public ApiServer {
   }
 
   [[nodiscard]] grpc::CompletionQueue& queue() override { return grpc_->queue(); }
+  [[nodiscard]] api::Diagnostics& diagnostics() override { return diagnostics_; }
 
   void Drain(std::chrono::steady_clock::time_point deadline) override {
     if (backend_.draining.exchange(true)) return;
@@ -107,6 +110,7 @@ class OnePortServer final : public ApiServer {
 
   void Shutdown() override {
     CAIRN_ASSERT(backend_.stopping.load(), "Drain() comes first");
+    diagnostics_.Stop();
     // In this order: all calls are answered by now, and what the gateway makes of the answers reaches its
     // clients before the connections of this port are cut.
     if (gateway_) gateway_->Stop();
@@ -138,13 +142,15 @@ class OnePortServer final : public ApiServer {
     if (options.gateway) http.keeps_body = &IsForGateway;
     // A message up to twice the limit is refused by the service, with its words; base64 is a third longer.
     http.max_body_bytes = 2 * options.receive_limit() / 3 * 4 + (64 << 10);
-    http.max_all_bodies_bytes = std::max(http.max_all_bodies_bytes, 4 * http.max_body_bytes);
+    http.max_buffered_bytes = options.http_buffer_bytes;
+    http.max_all_bodies_bytes = std::max(options.http_buffer_bytes, 4 * http.max_body_bytes);
     http.large_write_deadline = options.large_answer_deadline;
     http.large_bytes = kLargeAnswer;
     return http;
   }
 
   Backend backend_;
+  api::Diagnostics diagnostics_{backend_};
   HttpRoutes routes_{backend_};
   std::unique_ptr<Acceptor> acceptor_;
   std::unique_ptr<Gateway> gateway_;

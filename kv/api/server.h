@@ -16,6 +16,10 @@ class CompletionQueue;
 
 namespace cairn::kv {
 
+namespace api {
+class Diagnostics;
+}
+
 // The client port: etcd's gRPC services and a few HTTP/1.1 paths on the same sockets. docs/compatibility.md
 // lists what it answers.
 //
@@ -43,6 +47,8 @@ class ApiServer {
   // Served by a thread that clients keep busy, until the destructor: for what else the process does with
   // gRPC. Every tag is a raft::CompletionTag, which must not block.
   [[nodiscard]] virtual grpc::CompletionQueue& queue() = 0;
+
+  [[nodiscard]] virtual api::Diagnostics& diagnostics() = 0;
 
   // Stops accepting connections, ends streams with "server stopped", and tells the clients to go elsewhere
   // with what they ask next; /health and /readyz say 503. Returns when all requests are answered, or at

@@ -55,6 +55,7 @@ std::unique_ptr<Command> NewEndpointHashKvCommand();
 std::unique_ptr<Command> NewAlarmListCommand();
 std::unique_ptr<Command> NewAlarmDisarmCommand();
 std::unique_ptr<Command> NewDefragCommand();
+std::unique_ptr<Command> NewDoctorCommand();
 std::unique_ptr<Command> NewCheckCommand();
 std::unique_ptr<Command> NewCheckPerfCommand();
 std::unique_ptr<Command> NewMakeMirrorCommand();

@@ -15,6 +15,7 @@ enum ExitCode : int {
   kBadFeature = 4,     // A flag's value that is not supported, such as an unknown output format.
   kInterrupted = 5,    // The server ended a watch.
   kDamaged = 6,        // Ours: what was checked is damaged, or members differ.
+  kProblemsFound = 7,  // Ours: `doctor` has a warning or worse.
   kBadArguments = 128,
 };
 

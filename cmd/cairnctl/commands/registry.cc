@@ -29,6 +29,7 @@ std::vector<std::unique_ptr<Command>> AllCommands() {
   commands.push_back(NewAlarmListCommand());
   commands.push_back(NewAlarmDisarmCommand());
   commands.push_back(NewDefragCommand());
+  commands.push_back(NewDoctorCommand());
   commands.push_back(NewCheckCommand());
   commands.push_back(NewCheckPerfCommand());
   commands.push_back(NewMakeMirrorCommand());

@@ -72,13 +72,15 @@ constexpr auto kRules = std::to_array<AccessRule>({
     {kClientRpc, "/cairn.v1.Session/KeepAlive", kUser},
     {kClientRpc, "/cairn.v1.Session/Close", kUser},
     {kClientRpc, "/cairn.v1.Session/Pipeline", kUser},
+    {kClientRpc, "/cairn.v1.Diagnosis/Diagnose", kUser},
 
-    // The peer port takes no tokens: only Make names a user, that of the client whose change it forwards.
+    // The peer port takes no tokens: only Make and Diagnose name a user, that of the client they act for.
     {kPeerRpc, "/etcdserverpb.Maintenance/Status", kUser},
     {kPeerRpc, "/etcdserverpb.Cluster/MemberList", kUser},
     {kPeerRpc, "/cairn.kv.v1.MemberChanges/Make", kRoot},
     {kPeerRpc, "/cairn.kv.v1.MemberChanges/Join", kNothing},  // Succeeds only for a member that root added.
     {kPeerRpc, "/cairn.v1.Members/Version", kNothing},
+    {kPeerRpc, "/cairn.v1.Diagnosis/Diagnose", kUser},
 
     // The gateway's paths have no rows: each request becomes one of the RPCs above.
     {kHttp, "/version", kNothing},
@@ -88,6 +90,8 @@ constexpr auto kRules = std::to_array<AccessRule>({
     {kHttp, "/livez/", kNothing},
     {kHttp, "/readyz", kNothing},
     {kHttp, "/readyz/", kNothing},
+    {kHttp, "/ui", kNothing},  // Static files.
+    {kHttp, "/ui/", kNothing},
 });
 constexpr AccessRule kNoRule;
 

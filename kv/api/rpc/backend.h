@@ -21,6 +21,8 @@
 
 namespace cairn::kv::api {
 
+class Diagnostics;
+
 // Each holds files that would have been removed, and reads the disk that everybody waits for.
 inline constexpr int kBackupsMax = 2;
 
@@ -79,6 +81,8 @@ struct Backend {
   std::atomic<std::size_t> leases{0};  // As of the last tick.
   std::atomic<std::size_t> streams{0};
   std::atomic<std::size_t> request_bytes_in_flight{0};  // Of unanswered requests.
+
+  Diagnostics* diagnostics = nullptr;  // The ApiServer's; null on the peer port.
 };
 
 }  // namespace cairn::kv::api

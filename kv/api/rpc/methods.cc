@@ -76,6 +76,11 @@ constexpr std::array<MethodInfo, kMethods> kTable = {{
     {.service = services::kSession, .name = "KeepAlive", .urgent = true},
     {services::kSession, "Close"},
     {services::kSession, "Pipeline", Shape::kBidiStream},
+    {.service = services::kDiagnosis,
+     .name = "Diagnose",
+     .by_learners = true,
+     .by_unfit = true,
+     .urgent = true},
 }};
 static_assert(!kTable.back().name.empty(), "fewer methods than kMethods");
 

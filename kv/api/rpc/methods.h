@@ -24,6 +24,7 @@ inline constexpr std::string_view kElection = "v3electionpb.Election";
 inline constexpr std::string_view kMembers = "cairn.v1.Members";      // Not etcd's.
 inline constexpr std::string_view kIntegrity = "cairn.v1.Integrity";  // The same, as the next.
 inline constexpr std::string_view kSession = "cairn.v1.Session";
+inline constexpr std::string_view kDiagnosis = "cairn.v1.Diagnosis";
 }  // namespace services
 
 struct MethodInfo {
@@ -42,7 +43,7 @@ struct MethodInfo {
   [[nodiscard]] bool is_served_as_stream() const { return shape != Shape::kUnary || waits; }
 };
 
-inline constexpr std::size_t kMethods = 58;
+inline constexpr std::size_t kMethods = 59;
 
 // Position in Methods(): the same for the whole life of the process, not across versions.
 using MethodIndex = std::size_t;

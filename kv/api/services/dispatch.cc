@@ -7,6 +7,7 @@
 #include "kv/api/rpc/errors.h"
 #include "kv/api/services/auth_service.h"
 #include "kv/api/services/cluster_service.h"
+#include "kv/api/services/diagnostics.h"
 #include "kv/api/services/downgrade.h"
 #include "kv/api/services/election_service.h"
 #include "kv/api/services/health_service.h"
@@ -28,71 +29,72 @@ namespace {
 using MakeStream = std::unique_ptr<StreamDriver> (*)(GenericCall& call);
 
 struct Server {
+  std::string_view service = {};
+  std::string_view name = {};
   UnaryCall::Step unary = nullptr;
   MakeStream stream = nullptr;
 };
 
+constexpr auto kServers = std::to_array<Server>({
+    {"etcdserverpb.KV", "RangeStream", nullptr, &MakeRangeStream},
+    {"etcdserverpb.Watch", "Watch", nullptr, &MakeWatchStream},
+    {"etcdserverpb.Lease", "LeaseGrant", &ServeLeaseGrant},
+    {"etcdserverpb.Lease", "LeaseRevoke", &ServeLeaseRevoke},
+    {"etcdserverpb.Lease", "LeaseKeepAlive", nullptr, &MakeLeaseKeepAlive},
+    {"etcdserverpb.Lease", "LeaseTimeToLive", &ServeLeaseTimeToLive},
+    {"etcdserverpb.Lease", "LeaseLeases", &ServeLeaseLeases},
+    {"etcdserverpb.Cluster", "MemberAdd", &ServeMemberAdd},
+    {"etcdserverpb.Cluster", "MemberRemove", &ServeMemberRemove},
+    {"etcdserverpb.Cluster", "MemberUpdate", &ServeMemberUpdate},
+    {"etcdserverpb.Cluster", "MemberList", &ServeMemberList},
+    {"etcdserverpb.Cluster", "MemberPromote", &ServeMemberPromote},
+    {"cairn.v1.Members", "Replace", &ServeMemberReplace},
+    {"cairn.v1.Members", "Version", &ServeVersion},
+    {"cairn.v1.Integrity", "Digest", &ServeDigest},
+    {"cairn.v1.Diagnosis", "Diagnose", &Diagnostics::Serve},
+    {"cairn.v1.Session", "Open", &ServeSessionOpen},
+    {"cairn.v1.Session", "KeepAlive", &ServeSessionKeepAlive},
+    {"cairn.v1.Session", "Close", &ServeSessionClose},
+    {"cairn.v1.Session", "Pipeline", nullptr, &MakeSessionPipeline},
+    {"etcdserverpb.Maintenance", "Alarm", &ServeAlarm},
+    {"etcdserverpb.Maintenance", "Status", &ServeStatus},
+    {"etcdserverpb.Maintenance", "Defragment", &ServeDefragment},
+    {"etcdserverpb.Maintenance", "Hash", &ServeHash},
+    {"etcdserverpb.Maintenance", "HashKV", &ServeHashKv},
+    {"etcdserverpb.Maintenance", "Snapshot", nullptr, &MakeSnapshotStream},
+    {"etcdserverpb.Maintenance", "MoveLeader", &ServeMoveLeader},
+    {"etcdserverpb.Maintenance", "Downgrade", &ServeDowngrade},
+    {"etcdserverpb.Auth", "AuthStatus", &ServeAuthStatus},
+    {"etcdserverpb.Auth", "UserGet", &ServeUserGet},
+    {"etcdserverpb.Auth", "UserList", &ServeUserList},
+    {"etcdserverpb.Auth", "RoleGet", &ServeRoleGet},
+    {"etcdserverpb.Auth", "RoleList", &ServeRoleList},
+    {"etcdserverpb.Auth", "AuthEnable", &ServeAuthEnable},
+    {"etcdserverpb.Auth", "AuthDisable", &ServeAuthDisable},
+    {"etcdserverpb.Auth", "UserAdd", &ServeUserAdd},
+    {"etcdserverpb.Auth", "UserDelete", &ServeUserDelete},
+    {"etcdserverpb.Auth", "UserChangePassword", &ServeUserChangePassword},
+    {"etcdserverpb.Auth", "UserGrantRole", &ServeUserGrantRole},
+    {"etcdserverpb.Auth", "UserRevokeRole", &ServeUserRevokeRole},
+    {"etcdserverpb.Auth", "RoleAdd", &ServeRoleAdd},
+    {"etcdserverpb.Auth", "RoleDelete", &ServeRoleDelete},
+    {"etcdserverpb.Auth", "RoleGrantPermission", &ServeRoleGrantPermission},
+    {"etcdserverpb.Auth", "RoleRevokePermission", &ServeRoleRevokePermission},
+    {"etcdserverpb.Auth", "Authenticate", &ServeAuthenticate},
+    {"v3lockpb.Lock", "Lock", nullptr, &MakeLock},
+    {"v3lockpb.Lock", "Unlock", &ServeUnlock},
+    {"v3electionpb.Election", "Campaign", nullptr, &MakeCampaign},
+    {"v3electionpb.Election", "Proclaim", &ServeProclaim},
+    {"v3electionpb.Election", "Leader", &ServeLeader},
+    {"v3electionpb.Election", "Observe", nullptr, &MakeObserve},
+    {"v3electionpb.Election", "Resign", &ServeResign},
+    {"grpc.health.v1.Health", "Check", &ServeHealthCheck},
+    {"grpc.health.v1.Health", "Watch", nullptr, &MakeHealthWatch},
+});
+
 std::array<Server, kMethods> MakeServers() {
   std::array<Server, kMethods> servers{};
-  const auto unary = [&](std::string_view service, std::string_view name, UnaryCall::Step step) {
-    servers[MethodNamed(service, name)].unary = step;
-  };
-  const auto stream = [&](std::string_view service, std::string_view name, MakeStream make) {
-    servers[MethodNamed(service, name)].stream = make;
-  };
-  stream("etcdserverpb.KV", "RangeStream", &MakeRangeStream);
-  stream("etcdserverpb.Watch", "Watch", &MakeWatchStream);
-  unary("etcdserverpb.Lease", "LeaseGrant", &ServeLeaseGrant);
-  unary("etcdserverpb.Lease", "LeaseRevoke", &ServeLeaseRevoke);
-  stream("etcdserverpb.Lease", "LeaseKeepAlive", &MakeLeaseKeepAlive);
-  unary("etcdserverpb.Lease", "LeaseTimeToLive", &ServeLeaseTimeToLive);
-  unary("etcdserverpb.Lease", "LeaseLeases", &ServeLeaseLeases);
-  unary("etcdserverpb.Cluster", "MemberAdd", &ServeMemberAdd);
-  unary("etcdserverpb.Cluster", "MemberRemove", &ServeMemberRemove);
-  unary("etcdserverpb.Cluster", "MemberUpdate", &ServeMemberUpdate);
-  unary("etcdserverpb.Cluster", "MemberList", &ServeMemberList);
-  unary("etcdserverpb.Cluster", "MemberPromote", &ServeMemberPromote);
-  unary("cairn.v1.Members", "Replace", &ServeMemberReplace);
-  unary("cairn.v1.Members", "Version", &ServeVersion);
-  unary("cairn.v1.Integrity", "Digest", &ServeDigest);
-  unary("cairn.v1.Session", "Open", &ServeSessionOpen);
-  unary("cairn.v1.Session", "KeepAlive", &ServeSessionKeepAlive);
-  unary("cairn.v1.Session", "Close", &ServeSessionClose);
-  stream("cairn.v1.Session", "Pipeline", &MakeSessionPipeline);
-  unary("etcdserverpb.Maintenance", "Alarm", &ServeAlarm);
-  unary("etcdserverpb.Maintenance", "Status", &ServeStatus);
-  unary("etcdserverpb.Maintenance", "Defragment", &ServeDefragment);
-  unary("etcdserverpb.Maintenance", "Hash", &ServeHash);
-  unary("etcdserverpb.Maintenance", "HashKV", &ServeHashKv);
-  stream("etcdserverpb.Maintenance", "Snapshot", &MakeSnapshotStream);
-  unary("etcdserverpb.Maintenance", "MoveLeader", &ServeMoveLeader);
-  unary("etcdserverpb.Maintenance", "Downgrade", &ServeDowngrade);
-  unary("etcdserverpb.Auth", "AuthStatus", &ServeAuthStatus);
-  unary("etcdserverpb.Auth", "UserGet", &ServeUserGet);
-  unary("etcdserverpb.Auth", "UserList", &ServeUserList);
-  unary("etcdserverpb.Auth", "RoleGet", &ServeRoleGet);
-  unary("etcdserverpb.Auth", "RoleList", &ServeRoleList);
-  unary("etcdserverpb.Auth", "AuthEnable", &ServeAuthEnable);
-  unary("etcdserverpb.Auth", "AuthDisable", &ServeAuthDisable);
-  unary("etcdserverpb.Auth", "UserAdd", &ServeUserAdd);
-  unary("etcdserverpb.Auth", "UserDelete", &ServeUserDelete);
-  unary("etcdserverpb.Auth", "UserChangePassword", &ServeUserChangePassword);
-  unary("etcdserverpb.Auth", "UserGrantRole", &ServeUserGrantRole);
-  unary("etcdserverpb.Auth", "UserRevokeRole", &ServeUserRevokeRole);
-  unary("etcdserverpb.Auth", "RoleAdd", &ServeRoleAdd);
-  unary("etcdserverpb.Auth", "RoleDelete", &ServeRoleDelete);
-  unary("etcdserverpb.Auth", "RoleGrantPermission", &ServeRoleGrantPermission);
-  unary("etcdserverpb.Auth", "RoleRevokePermission", &ServeRoleRevokePermission);
-  unary("etcdserverpb.Auth", "Authenticate", &ServeAuthenticate);
-  stream("v3lockpb.Lock", "Lock", &MakeLock);
-  unary("v3lockpb.Lock", "Unlock", &ServeUnlock);
-  stream("v3electionpb.Election", "Campaign", &MakeCampaign);
-  unary("v3electionpb.Election", "Proclaim", &ServeProclaim);
-  unary("v3electionpb.Election", "Leader", &ServeLeader);
-  stream("v3electionpb.Election", "Observe", &MakeObserve);
-  unary("v3electionpb.Election", "Resign", &ServeResign);
-  unary("grpc.health.v1.Health", "Check", &ServeHealthCheck);
-  stream("grpc.health.v1.Health", "Watch", &MakeHealthWatch);
+  for (const Server& server : kServers) servers[MethodNamed(server.service, server.name)] = server;
   return servers;
 }
 

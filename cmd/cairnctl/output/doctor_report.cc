@@ -1,0 +1,71 @@
+#include "cmd/cairnctl/output/doctor_report.h"
+
+#include <absl/strings/ascii.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <vector>
+
+#include "cmd/cairnctl/output/go_text.h"
+#include "kv/diagnosis/reports.h"
+#include "kv/diagnosis/rules.h"
+
+namespace cairn::ctl {
+namespace {
+
+std::string RaftRoleOf(const v1::MemberReport& report) {
+  if (!report.has_status()) return report.has_version() ? "unknown" : "unreachable";
+  if (report.status().leader() == report.member().id()) return "leader";
+  return report.voter() ? "follower" : "learner";
+}
+
+// Names and paths must not control the terminal.
+std::string QuotedIfControl(const std::string& text) {
+  return std::ranges::any_of(text, [](char c) { return absl::ascii_iscntrl(static_cast<unsigned char>(c)); })
+             ? Quoted(text)
+             : text;
+}
+
+}  // namespace
+
+std::string DoctorText(const v1::DiagnoseResponse& cluster) {
+  std::string text;
+  for (const auto& report : cluster.members()) {
+    text += fmt::format("{:>16x}  {:<11}  {}\n", report.member().id(), RaftRoleOf(report),
+                        QuotedIfControl(report.member().name()));
+  }
+  for (const auto& finding : cluster.findings()) {
+    text += fmt::format("{}{} [{}] {}\n  evidence: {}\n  advice:   {}\n  command:  {}\n",
+                        text.empty() ? "" : "\n", absl::AsciiStrToUpper(finding.severity()), finding.check(),
+                        QuotedIfControl(finding.cause()), QuotedIfControl(finding.evidence()),
+                        finding.advice(), finding.command());
+  }
+  if (kv::diagnosis::IsHealthy(cluster)) text += "\nNo problems found.\n";
+  return text;
+}
+
+std::string DoctorJson(const v1::DiagnoseResponse& cluster) {
+  using Json = nlohmann::ordered_json;
+  Json json = {{"healthy", kv::diagnosis::IsHealthy(cluster)},
+               {"members", Json::array()},
+               {"findings", Json::array()}};
+  for (const auto& report : cluster.members()) {
+    json["members"].push_back({{"id", fmt::format("{:x}", report.member().id())},
+                               {"name", kv::diagnosis::DisplayName(report)},
+                               {"role", RaftRoleOf(report)}});
+  }
+  for (const auto& finding : cluster.findings()) {
+    json["findings"].push_back(
+        {{"check", finding.check()},
+         {"severity", finding.severity()},
+         {"members", std::vector<std::string>(finding.members().begin(), finding.members().end())},
+         {"cause", finding.cause()},
+         {"evidence", finding.evidence()},
+         {"advice", finding.advice()},
+         {"command", finding.command()}});
+  }
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+}
+
+}  // namespace cairn::ctl

@@ -1,0 +1,12 @@
+#pragma once
+
+#include <string>
+
+#include "cairn/diagnosis.pb.h"
+
+namespace cairn::ctl {
+
+std::string DoctorText(const v1::DiagnoseResponse& cluster);
+std::string DoctorJson(const v1::DiagnoseResponse& cluster);
+
+}  // namespace cairn::ctl

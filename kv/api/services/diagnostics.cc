@@ -1,0 +1,206 @@
+#include "kv/api/services/diagnostics.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "kv/api/rpc/errors.h"
+#include "kv/api/rpc/header.h"
+#include "kv/api/rpc/results.h"
+#include "kv/api/rpc/unary_call.h"
+#include "kv/api/rpc/wire.h"
+#include "kv/api/services/cluster_service.h"
+#include "kv/api/services/maintenance_service.h"
+#include "kv/api/services/member_details.h"
+#include "kv/api/services/peer_calls.h"
+#include "kv/cluster/peer_channel.h"
+#include "kv/diagnosis/reports.h"
+#include "kv/diagnosis/rules.h"
+#include "kv/model/errors.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv::api {
+namespace {
+
+constexpr std::chrono::milliseconds kPeerProbeTimeout{1000};
+constexpr std::chrono::milliseconds kPeerReportTimeout{2000};  // The peer probes too, and counts watchers.
+constexpr std::chrono::milliseconds kPeerStatusTimeout{500};
+
+// REQUIRES: there is one.
+cairn::v1::MemberReport& ReportFor(diagnosis::Reports& reports, std::uint64_t member) {
+  return *std::find_if(reports.begin(), reports.end(),
+                       [&](const auto& each) { return each.member().id() == member; });
+}
+
+std::string PeerCallError(const PeerTarget& target, const grpc::Status& status) {
+  std::string cause = status.error_message();
+  if (status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) cause = "no response";
+  // gRPC puts the cause last, after the addresses that it tried.
+  if (const std::size_t last = cause.rfind(": ");
+      cause.starts_with("failed to connect") && last != std::string::npos)
+    cause.erase(0, last + 2);
+  return ForStringField(fmt::format("{}: {}", target.url, cause));
+}
+
+diagnosis::Reports EmptyReports(const Backend& backend) {
+  diagnosis::Reports reports;
+  const auto members = backend.deps.members();
+  const etcdserverpb::MemberListResponse list = ListMembers(backend);
+  for (const etcdserverpb::Member& member : list.members()) {
+    auto& report = *reports.Add();
+    *report.mutable_member() = member;
+    report.set_voter(members->config.IsVoter(raft::NodeId{member.id()}));
+  }
+  // A member that joins is not in its own list until it has caught up.
+  const std::uint64_t self = backend.deps.identity.member_id;
+  if (diagnosis::FindReport(reports, self) == nullptr) reports.Add()->mutable_member()->set_id(self);
+  std::sort(reports.pointer_begin(), reports.pointer_end(), [](const auto* a, const auto* b) {
+    return diagnosis::DisplayName(*a) < diagnosis::DisplayName(*b);
+  });
+  return reports;
+}
+
+// Sets the version or the error of each peer, and returns those that respond. The connections are new: the
+// Raft stream says nothing about the direction in which it was not opened.
+std::vector<PeerTarget> ProbePeers(const Backend& backend, diagnosis::Reports& reports) {
+  std::vector<PeerTarget> targets;
+  for (auto& report : reports) {
+    if (report.member().id() == backend.deps.identity.member_id) continue;
+    for (const std::string& url : report.member().peerurls()) {
+      const auto channel = DialMember(url, backend.options.peer_credentials);
+      if (channel.ok()) targets.push_back({.member = report.member().id(), .url = url, .channel = *channel});
+      report.set_error(std::string(MessageOf(channel.status())));
+    }
+  }
+  std::vector<PeerTarget> reached;
+  for (const auto& result : CallPeers<cairn::v1::VersionResponse>(
+           targets, "/cairn.v1.Members/Version", cairn::v1::VersionRequest(), kPeerProbeTimeout)) {
+    auto& report = ReportFor(reports, result.target.member);
+    if (report.has_version()) continue;
+    if (result.status.ok() || result.unimplemented()) {
+      *report.mutable_version() = result.response;
+      report.clear_error();
+      reached.push_back(result.target);
+    } else {
+      report.set_error(PeerCallError(result.target, result.status));
+    }
+  }
+  return reached;
+}
+
+void FetchPeerReports(const Backend& backend, const std::vector<PeerTarget>& peers, const Principal& client,
+                      diagnosis::Reports& reports) {
+  cairn::v1::DiagnoseRequest request;
+  request.set_user(client.user);
+  request.set_login_revision(client.login_revision);
+  std::vector<PeerTarget> older;
+  for (const auto& result :
+       CallPeers<cairn::v1::DiagnoseResponse>(peers, kDiagnosePath, request, kPeerReportTimeout)) {
+    if (result.status.ok()) {
+      diagnosis::FillGaps(result.response.members(), reports);
+    } else if (result.unimplemented()) {
+      older.push_back(result.target);
+    } else {
+      ReportFor(reports, result.target.member).set_error(PeerCallError(result.target, result.status));
+    }
+  }
+  if (backend.access.state()->enabled) return;  // Status cannot name a user on the peer port.
+  for (const auto& result : CallPeers<etcdserverpb::StatusResponse>(
+           older, "/etcdserverpb.Maintenance/Status", etcdserverpb::StatusRequest(), kPeerStatusTimeout)) {
+    if (result.status.ok()) *ReportFor(reports, result.target.member).mutable_status() = result.response;
+  }
+}
+
+}  // namespace
+
+Diagnostics::Diagnostics(Backend& backend)
+    : backend_(backend), listeners_(DescribeListeners(backend.options)) {}
+
+void Diagnostics::Step(std::chrono::steady_clock::time_point now) {
+  const absl::MutexLock lock(&mu_);
+  if (now < next_sample_) return;
+  next_sample_ = now + std::chrono::seconds(1);
+  history_.Add(TakeSample(backend_));
+}
+
+absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::Collect(
+    const std::optional<Principal>& ask_peers_as) {
+  if (backend_.draining.load()) return errors::Stopped();
+  cairn::v1::DiagnoseResponse response;
+  diagnosis::Reports& reports = *response.mutable_members();
+  reports = EmptyReports(backend_);
+  const std::vector<PeerTarget> peers = ProbePeers(backend_, reports);
+  auto& own = ReportFor(reports, backend_.deps.identity.member_id);
+  auto& details = *own.mutable_details();
+  details = listeners_;
+  for (const auto& report : reports) {
+    if (&report == &own) continue;
+    auto& link = *details.add_links();
+    link.set_to(report.member().id());
+    link.set_error(report.error());
+  }
+  DescribeState(backend_, details);
+  *own.mutable_version() = DescribeVersion(backend_);
+  *own.mutable_status() = DescribeStatus(backend_);
+  {
+    const absl::MutexLock lock(&mu_);
+    history_.Describe(TakeSample(backend_), details);
+  }
+  if (ask_peers_as) {
+    FetchPeerReports(backend_, peers, *ask_peers_as, reports);
+    diagnosis::Evaluate(response);
+  }
+  return response;
+}
+
+void Diagnostics::Serve(UnaryCall& call) {
+  const auto* request = call.Parse<cairn::v1::DiagnoseRequest>();
+  if (request == nullptr) return;
+  std::optional<Principal> client;
+  if (!request->local()) client = call.caller().principal;
+  call.OnWorker(
+      call.backend().diagnostics->client_worker_,
+      [client](Backend& backend) -> absl::StatusOr<KvResult> {
+        CAIRN_ASSIGN_OR_RETURN(const auto response, backend.diagnostics->Collect(client));
+        return ResultOf(response, backend.deps.reader.current_revision());
+      },
+      &AnswerResult);
+}
+
+absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::CollectForPeer(const raft::UnaryRequest& call) {
+  if (call.deadline < std::chrono::system_clock::now()) return errors::TooManyRequests();
+  cairn::v1::DiagnoseRequest request;
+  if (!request.ParseFromString(std::string(Contiguous(call.message).bytes())))
+    return MalformedRequest("DiagnoseRequest");
+  const AccessRule& rule = RuleFor(Surface::kPeerRpc, call.method);
+  const Caller caller{.principal = {.user = request.user(), .login_revision = request.login_revision()}};
+  const absl::Status permitted = backend_.access.Check(caller, rule.need);
+  backend_.access.Record(rule, caller, nullptr, permitted);
+  CAIRN_RETURN_IF_ERROR(permitted);
+  CAIRN_ASSIGN_OR_RETURN(auto response, Collect(std::nullopt));
+  FillHeader(backend_, backend_.deps.reader.current_revision(), response);
+  return response;
+}
+
+void Diagnostics::AnswerPeer(raft::UnaryRequest request) {
+  const auto call = std::make_shared<raft::UnaryRequest>(std::move(request));
+  const auto job = [this, call] {
+    const auto response = CollectForPeer(*call);
+    call->answer(ToGrpcStatus(response.status()),
+                 response.ok() ? EncodeMessage(*response) : grpc::ByteBuffer());
+  };
+  {
+    const absl::MutexLock lock(&mu_);
+    if (peer_worker_ != nullptr && peer_worker_->Run(job)) return;
+  }
+  call->answer(ToGrpcStatus(backend_.draining.load() ? errors::Stopped() : errors::TooManyRequests()), {});
+}
+
+void Diagnostics::Stop() {
+  std::unique_ptr<Worker> worker;  // Joined after the lock is released: its jobs take it.
+  const absl::MutexLock lock(&mu_);
+  worker = std::move(peer_worker_);
+}
+
+}  // namespace cairn::kv::api

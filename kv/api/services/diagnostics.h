@@ -1,0 +1,48 @@
+#pragma once
+
+#include <absl/synchronization/mutex.h>
+
+#include <chrono>
+#include <memory>
+#include <optional>
+
+#include "cairn/diagnosis.pb.h"
+#include "kv/api/rpc/backend.h"
+#include "kv/diagnosis/history.h"
+#include "raft/transport/unary_request.h"
+
+namespace cairn::kv::api {
+
+class UnaryCall;
+
+inline constexpr char kDiagnosePath[] = "/cairn.v1.Diagnosis/Diagnose";
+
+// Serves Diagnose on the client port and the peer port. Thread-safe. The backend must outlive it.
+class Diagnostics {
+ public:
+  explicit Diagnostics(Backend& backend);
+
+  // To be called several times a second: samples the counters.
+  void Step(std::chrono::steady_clock::time_point now);
+
+  static void Serve(UnaryCall& call);
+  void AnswerPeer(raft::UnaryRequest request);  // Does not block.
+
+  // Waits for peers' calls in flight and rejects later ones. To be called before the transport stops.
+  void Stop();
+
+ private:
+  absl::StatusOr<cairn::v1::DiagnoseResponse> Collect(const std::optional<Principal>& ask_peers_as);
+  absl::StatusOr<cairn::v1::DiagnoseResponse> CollectForPeer(const raft::UnaryRequest& call);
+
+  Backend& backend_;
+  const cairn::v1::MemberDetails listeners_;
+  absl::Mutex mu_;
+  diagnosis::History history_ ABSL_GUARDED_BY(mu_);
+  std::chrono::steady_clock::time_point next_sample_ ABSL_GUARDED_BY(mu_);
+  // Two workers, since the jobs of clients wait for those of peers.
+  std::unique_ptr<Worker> peer_worker_ ABSL_GUARDED_BY(mu_) = std::make_unique<Worker>(16, 8);
+  Worker client_worker_{16, 4};
+};
+
+}  // namespace cairn::kv::api

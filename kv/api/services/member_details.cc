@@ -1,0 +1,134 @@
+#include "kv/api/services/member_details.h"
+
+#include <absl/strings/escaping.h>
+#include <fmt/format.h>
+#include <netdb.h>
+#include <netinet/in.h>
+
+#include <algorithm>
+#include <ctime>
+#include <map>
+#include <numeric>
+#include <thread>
+
+#include "kv/api/rpc/unary_call.h"
+#include "kv/tls/source.h"
+
+namespace cairn::kv::api {
+namespace {
+
+bool ResolvesToLoopback(const std::string& host) {
+  addrinfo hints{};
+  addrinfo* found = nullptr;
+  if (host.empty() || ::getaddrinfo(host.c_str(), nullptr, &hints, &found) != 0) return false;
+  bool loopback = true;
+  for (const addrinfo* each = found; each != nullptr && loopback; each = each->ai_next) {
+    loopback =
+        each->ai_family == AF_INET
+            ? ntohl(reinterpret_cast<const sockaddr_in*>(each->ai_addr)->sin_addr.s_addr) >> 24 ==
+                  IN_LOOPBACKNET
+            : IN6_IS_ADDR_LOOPBACK(&reinterpret_cast<const sockaddr_in6*>(each->ai_addr)->sin6_addr) != 0;
+  }
+  ::freeaddrinfo(found);
+  return loopback;
+}
+
+void ListPlaintext(const std::vector<ListenAddress>& addresses,
+                   google::protobuf::RepeatedPtrField<std::string>& out) {
+  for (const ListenAddress& address : addresses) {
+    if (address.tls != nullptr || !address.path.empty() || ResolvesToLoopback(address.host)) continue;
+    const bool ipv6 = address.host.find(':') != std::string::npos;
+    out.Add(ipv6 ? fmt::format("[{}]:{}", address.host, address.port)
+                 : fmt::format("{}:{}", address.host.empty() ? "*" : address.host, address.port));
+  }
+}
+
+// A watcher that starts at an old revision is behind for a moment, and is not slow. This is not part of a
+// sample, since counting walks all watchers under the hub's lock.
+void DescribeWatchers(Hub& hub, cairn::v1::MemberDetails& details) {
+  const Hub::Counts counts = hub.counts();
+  std::size_t slow = counts.slow_watchers;
+  for (int i = 0; i < 2 && slow > 0; ++i) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(250));
+    slow = std::min(slow, hub.counts().slow_watchers);
+  }
+  details.set_watchers(counts.watchers);
+  details.set_slow_watchers(slow);
+}
+
+void DescribeCertificates(const ApiDependencies& deps, cairn::v1::MemberDetails& details) {
+  std::map<std::string, std::time_t> expiries;  // Both ports may use the same files.
+  for (const auto& source : deps.tls_sources) {
+    if (source == nullptr) continue;
+    const auto current = source->current();
+    expiries.insert(current->expiries().begin(), current->expiries().end());
+    if (source->reload_failing()) details.add_failing_tls_reloads(source->port());
+  }
+  for (const auto& [file, expiry] : expiries) {
+    auto& certificate = *details.add_certificates();
+    certificate.set_file(ForStringField(file));
+    certificate.set_expiry(expiry);
+    certificate.set_seconds_left(expiry - std::time(nullptr));
+  }
+}
+
+}  // namespace
+
+std::string ForStringField(const std::string& text) { return IsUtf8(text) ? text : absl::CHexEscape(text); }
+
+diagnosis::Sample TakeSample(const Backend& backend) {
+  diagnosis::Sample sample{.time = std::chrono::steady_clock::now()};
+  for (MethodIndex i = 0; i < kMethods; ++i) {
+    const MethodInfo& method = Methods()[i];
+    if (method.is_served_as_stream() ||
+        (method.service != services::kKv && method.service != services::kLease))
+      continue;
+    const RpcMetrics::PerMethod counts = backend.metrics.Read(i);
+    sample.requests = std::accumulate(counts.handled.begin(), counts.handled.end(), sample.requests);
+    sample.request_seconds += counts.seconds;
+  }
+  const raft::ReplicaMetrics* const replica = backend.deps.replica_metrics;
+  if (replica == nullptr) return sample;
+  sample.leaders_seen = replica->leader_changes;
+  sample.commit = replica->proposals_committed;
+  sample.log_write_seconds = static_cast<double>(replica->log_write.sum_micros()) / 1e6;
+  for (std::size_t i = 0; i < raft::DurationHistogram::kBuckets; ++i) {
+    const std::uint64_t count = replica->log_write.count(i);
+    sample.log_writes += count;
+    if (i > 0 &&
+        std::chrono::microseconds(raft::DurationHistogram::UpperMicros(i - 1)) >= diagnosis::kSlowLogWrite) {
+      sample.slow_log_writes += count;
+    }
+  }
+  return sample;
+}
+
+cairn::v1::MemberDetails DescribeListeners(const ApiOptions& options) {
+  cairn::v1::MemberDetails details;
+  ListPlaintext(options.listen, *details.mutable_plaintext_client_listeners());
+  ListPlaintext(options.listen_peers, *details.mutable_plaintext_peer_listeners());
+  return details;
+}
+
+void DescribeState(const Backend& backend, cairn::v1::MemberDetails& details) {
+  const ApiDependencies& deps = backend.deps;
+  DescribeWatchers(deps.hub, details);
+  DescribeCertificates(deps, details);
+  const raft::GroupStatus group = deps.group.status();
+  details.set_disk_stalled(group.disk_stalled);
+  details.set_quota_bytes(backend.options.quota_bytes);
+  details.set_keys(deps.reader.sizes().keys);
+  if (deps.disk_free) details.set_disk_free_bytes(deps.disk_free());
+  if (deps.fitness != nullptr) details.set_corruption(ForStringField(deps.fitness->finding()));
+  const raft::TransportStats transport =
+      deps.transport_stats ? deps.transport_stats() : raft::TransportStats{};
+  for (auto& link : *details.mutable_links()) {
+    const raft::NodeId id{link.to()};
+    const auto peer = std::ranges::find(transport.peers, id, &raft::PeerStats::id);
+    link.set_stream(peer != transport.peers.end() && peer->connected);
+    const auto follower = std::ranges::find(group.followers, id, &raft::FollowerStatus::id);
+    if (follower != group.followers.end()) link.set_match(follower->match.value());
+  }
+}
+
+}  // namespace cairn::kv::api

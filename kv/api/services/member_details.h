@@ -1,0 +1,25 @@
+#pragma once
+
+#include <string>
+
+#include "cairn/diagnosis.pb.h"
+#include "kv/api/rpc/backend.h"
+#include "kv/diagnosis/history.h"
+
+namespace cairn::kv::api {
+
+// What a member reads of its own state for a diagnosis.
+
+diagnosis::Sample TakeSample(const Backend& backend);
+
+// Only the plaintext listeners. Resolves host names, so it may block.
+cairn::v1::MemberDetails DescribeListeners(const ApiOptions& options);
+
+// Adds all but the listeners, the history and the links' errors. Blocks for half a second if a watcher is
+// behind.
+void DescribeState(const Backend& backend, cairn::v1::MemberDetails& details);
+
+// Escapes text that is not UTF-8, which would make the whole response unparsable.
+std::string ForStringField(const std::string& text);
+
+}  // namespace cairn::kv::api
