@@ -1,4 +1,17 @@
+# The status page shares its base style and DOM helpers with the reports.
+set(page_files page.html page.css api.js charts.js overview.js keys.js page.js)
+list(TRANSFORM page_files PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/ui/)
+list(PREPEND page_files ${CMAKE_SOURCE_DIR}/jepsen/report/page.css ${CMAKE_SOURCE_DIR}/jepsen/report/dom.js)
+list(JOIN page_files "," joined)
+set(page_source ${CMAKE_BINARY_DIR}/generated/kv/api/admin/status_page_files.cc)
+add_custom_command(
+  OUTPUT ${page_source}
+  COMMAND ${CMAKE_COMMAND} -DOUT=${page_source} -DFILES=${joined} -P ${CMAKE_CURRENT_SOURCE_DIR}/ui/embed.cmake
+  DEPENDS ${page_files} ui/embed.cmake
+  VERBATIM)
+
 cairn_library(cairn_api_admin
-  SOURCES http_routes.cc metric_families.cc metrics_text.cc probe_port.cc process_stats.cc tls_metrics.cc
+  SOURCES http_routes.cc metric_families.cc metrics_text.cc probe_port.cc process_stats.cc status_page.cc tls_metrics.cc
   DEPS cairn_api_services cairn_api_http prometheus-cpp::core nlohmann_json::nlohmann_json
   PCH grpc)
+target_sources(cairn_api_admin PRIVATE ${page_source})

@@ -8,6 +8,7 @@
 
 #include "etcd/rpc.pb.h"
 #include "kv/api/admin/metrics_text.h"
+#include "kv/api/admin/status_page.h"
 #include "kv/api/rpc/errors.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
@@ -67,8 +68,9 @@ void HttpRoutes::Handle(const HttpRequest& request, HttpServer::Respond respond)
   const std::string& path = request.path;
   const auto livez = NameBelow(path, "/livez/");
   const auto readyz = NameBelow(path, "/readyz/");
+  std::optional<HttpResponse> page = StatusPageFile(path);
   const bool known = RuleFor(Surface::kHttp, path).need == Need::kNothing &&
-                     (!livez || Contains(LivezChecks(), *livez)) &&
+                     (page || !path.starts_with("/ui")) && (!livez || Contains(LivezChecks(), *livez)) &&
                      (!readyz || Contains(ReadyzChecks(), *readyz));
   if (!known) return respond(NotFound());
   // As in etcd, HEAD is allowed on /metrics only. The server omits the body.
@@ -78,6 +80,7 @@ void HttpRoutes::Handle(const HttpRequest& request, HttpServer::Respond respond)
                     .body = "Method Not Allowed\n",
                     .headers = {{"Allow", allows_head ? "GET, HEAD" : "GET"}}});
   }
+  if (page) return respond(*std::move(page));
   if (path == "/version") return respond(Version());
   if (path == "/health") return Health(request, std::move(respond));
   if (path == "/livez") return Checks(request, LivezChecks(), std::move(respond));

@@ -9,8 +9,8 @@
 
 namespace cairn::kv::api {
 
-// The paths served over HTTP/1.1: /version, /health, /livez, /readyz (and each of their checks by name) and
-// /metrics; everything else is 404, but for the paths of the Gateway, which do not come here. Runs on the
+// The paths served over HTTP/1.1: /ui, /version, /health, /livez, /readyz (and each of their checks by name)
+// and /metrics; everything else is 404, but for the paths of the Gateway, which do not come here. Runs on the
 // HTTP server's thread, independent of the gRPC pollers, so that probes are answered when those are busy.
 class HttpRoutes {
  public:

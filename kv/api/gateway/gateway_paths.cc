@@ -42,6 +42,7 @@ constexpr auto kPlaces = std::to_array<Place>({
     {"maintenance/snapshot", services::kMaintenance, "Snapshot"},
     {"maintenance/transfer-leadership", services::kMaintenance, "MoveLeader"},
     {"maintenance/downgrade", services::kMaintenance, "Downgrade"},
+    {"cairn/diagnose", services::kDiagnosis, "Diagnose"},
     {"auth/enable", services::kAuth, "AuthEnable"},
     {"auth/disable", services::kAuth, "AuthDisable"},
     {"auth/status", services::kAuth, "AuthStatus"},

@@ -1,0 +1,20 @@
+#pragma once
+
+#include <optional>
+#include <string_view>
+
+#include "kv/api/http/http_response.h"
+
+namespace cairn::kv::api {
+
+struct StatusPageFiles {
+  std::string_view html;
+  std::string_view css;
+  std::string_view js;
+};
+extern const StatusPageFiles kStatusPage;  // Generated from ui/.
+
+// The file at `path`, if it is one of the page's. They hold no data: the page reads it through the gateway.
+std::optional<HttpResponse> StatusPageFile(std::string_view path);
+
+}  // namespace cairn::kv::api
