@@ -1,0 +1,166 @@
+# Each cluster must be one scrape job whose name starts with "cairn". See docs/monitoring.md.
+groups:
+  - name: cairn
+    rules:
+      - alert: CairnMemberDown
+        expr: up{job=~"cairn.*"} == 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot be scraped."
+          description: Run cairnctl doctor.
+
+      - alert: CairnNoLeader
+        expr: etcd_server_has_leader{job=~"cairn.*"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no leader."
+          description: Restore its contact with a majority. Run cairnctl doctor.
+
+      - alert: CairnPeerDisconnected
+        expr: etcd_network_active_peers{job=~"cairn.*"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has no Raft stream to member {{ $labels.Remote }}."
+          description: Run cairnctl doctor.
+
+      - alert: CairnElectionChurn
+        expr: max by (job) (increase(etcd_server_leader_changes_seen_total{job=~"cairn.*"}[10m])) >= 4
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader of {{ $labels.job }} changes often."
+          description: Look for restarts, CPU starvation and packet loss.
+
+      # The offset allows for members being scraped at different moments.
+      - alert: CairnMemberLagging
+        expr: |
+          etcd_server_proposals_applied_total{job=~"cairn.*"}
+          < on (job) group_left() max by (job) (etcd_server_proposals_committed_total{job=~"cairn.*"} offset 1m)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is more than a minute behind."
+          description: Check its disk, CPU and link to the leader.
+
+      - alert: CairnSlowDisk
+        expr: histogram_quantile(0.9, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~"cairn.*"}[5m])) > 0.065
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A tenth of the log writes of {{ $labels.instance }} take over 65 ms."
+          description: Look for other load on the disk, or put --wal-dir on a faster one.
+
+      - alert: CairnWritesThrottled
+        expr: cairn_raft_throttled{job=~"cairn.*"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader {{ $labels.instance }} throttles writes."
+          description: Check the disk of a lagging follower, then the leader's.
+
+      - alert: CairnDiskLow
+        expr: max by (job, server_id) (cairn_disk_low{job=~"cairn.*"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of member {{ $labels.server_id }} is nearly full."
+          description: Runbook, Reclaim space.
+
+      - alert: CairnPutsRejected
+        expr: max by (job) (cairn_growth_refused{job=~"cairn.*"}) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "No majority of {{ $labels.job }} has free disk space."
+          description: Runbook, Reclaim space.
+
+      - alert: CairnStoreNearlyFull
+        expr: etcd_mvcc_db_total_size_in_bytes{job=~"cairn.*"} / etcd_server_quota_backend_bytes > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The store of {{ $labels.instance }} uses over 80 % of its quota or available space."
+          description: Runbook, Reclaim space.
+
+      - alert: CairnAlarm
+        expr: max by (job, alarm_type, server_id) (etcd_debugging_server_alarms{job=~"cairn.*"}) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.alarm_type }} alarm of {{ $labels.job }} is active."
+          description: Run cairnctl doctor.
+
+      - alert: CairnDataCorrupt
+        expr: cairn_data_damaged{job=~"cairn.*"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is quarantined."
+          description: Runbook, Corruption and divergence.
+
+      - alert: CairnFollowerLostEntries
+        expr: cairn_raft_followers_lost_entries{job=~"cairn.*"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A follower of {{ $labels.instance }} lost acknowledged entries."
+          description: The leader's log names it. Runbook, Replace a member.
+
+      - alert: CairnRequestsFailing
+        expr: |
+          sum by (job, instance) (rate(grpc_server_handled_total{job=~"cairn.*", grpc_type="unary",
+            grpc_code=~"Unavailable|DeadlineExceeded|ResourceExhausted|Internal|DataLoss"}[5m]))
+          / sum by (job, instance) (rate(grpc_server_handled_total{job=~"cairn.*", grpc_type="unary"}[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Over 5 % of the requests to {{ $labels.instance }} fail."
+          description: Run cairnctl doctor.
+
+      - alert: CairnSlowWatchers
+        expr: etcd_debugging_mvcc_slow_watcher_total{job=~"cairn.*"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Watchers on {{ $labels.instance }} do not keep up."
+          description: Look for a stalled client.
+
+      - alert: CairnCertificateExpiring
+        expr: min by (job, instance, file) (cairn_tls_certificate_expiry_timestamp_seconds{job=~"cairn.*"}) - time() < 30 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.file }} on {{ $labels.instance }} has less than 30 days left."
+          description: Replace the file. No restart is needed.
+
+      - alert: CairnTlsReloadFailing
+        expr: cairn_tls_reload_failing{job=~"cairn.*"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reload its {{ $labels.port }} TLS files."
+          description: Correct them before its next restart. Its log names the error.
+
+      - alert: CairnMixedVersions
+        expr: count by (job) (count by (job, version) (cairn_build_info{job=~"cairn.*"})) > 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The members of {{ $labels.job }} run different versions."
+          description: Finish the upgrade.
+
+      - alert: CairnFileDescriptorsLow
+        expr: process_open_fds{job=~"cairn.*"} / process_max_fds > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses over 80 % of its file descriptors."
+          description: Look for a client that leaks connections, or raise LimitNOFILE.
+
+      # Before the first backup the timestamp is 0, and the age counts from the start.
+      - alert: CairnBackupStale
+        expr: |
+          time() - (cairn_backup_last_success_timestamp_seconds{job=~"cairn.*"} > 0 or process_start_time_seconds{job=~"cairn.*"})
+          > 2 * (cairn_backup_interval_seconds > 0)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has completed no backup for two intervals."
+          description: Its log names the error. Check the backup directory's free space and permissions.

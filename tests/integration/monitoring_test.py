@@ -1,0 +1,41 @@
+"""Every metric and label that the alert rules and the dashboard in deploy/ use is one that a member exports."""
+
+import json
+import pathlib
+import re
+import unittest
+
+import suite
+from cluster import http_get, wait_for
+from pki import TlsCluster, client_files
+from rpc import Rpc
+
+DEPLOY = pathlib.Path(__file__).resolve().parents[2] / "deploy"
+RULES = DEPLOY / "prometheus-alerts.yml"
+DASHBOARD = DEPLOY / "grafana-dashboard.json"
+
+
+def dashboard_queries():
+    return [target["expr"] for panel in json.loads(DASHBOARD.read_text())["panels"] for target in panel["targets"]]
+
+
+class MonitoringTest(unittest.TestCase):
+    def test_names_exist(self):
+        # TLS, a low disk and an alarm, since some metrics have no series otherwise.
+        with TlsCluster(extra=[f"--disk-low-bytes={1 << 50}"]) as cluster:
+            node = cluster.nodes[0]
+            Rpc(node.client, files=client_files(cluster)).Alarm(action="ACTIVATE", alarm="NOSPACE")
+
+            def scrape():
+                return http_get(node.client, "/metrics", context=node.context)[1]
+            wait_for(lambda: "cairn_disk_low{" in scrape(), "the low disk")
+            exported = set(re.findall(r"^\w+|\w+(?==\")", scrape(), re.MULTILINE))
+        for file in (RULES, DASHBOARD):
+            # Whatever has an underscore and is not a function.
+            used = set(re.findall(r"\b[a-z]+_\w+\b(?!\()", file.read_text()))
+            self.assertIn("etcd_server_has_leader", used)
+            self.assertEqual(used - exported, set(), file.name)
+
+
+if __name__ == "__main__":
+    suite.main()
