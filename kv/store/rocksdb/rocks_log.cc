@@ -10,8 +10,10 @@ namespace cairn::kv {
 namespace {
 
 // What a healthy restart causes: ingested files have no unique ID, and closing cancels a running compaction.
+// A checkpoint pauses file deletions while they are paused already.
 bool IsRoutineWarning(std::string_view text) {
   return text.find("SST file opened without unique ID") != std::string_view::npos ||
+         text.find("File Deletions ") != std::string_view::npos ||
          text.find("Compaction error: Shutdown in progress") != std::string_view::npos;
 }
 

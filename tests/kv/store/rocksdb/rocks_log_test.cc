@@ -18,6 +18,7 @@ TEST(RocksLog, PassesOnWarningsAndErrorsOnly) {
   rocksdb::Header(log, "options");
   rocksdb::Info(log, "opened %d files", 3);
   rocksdb::Warn(log, "At least one SST file opened without unique ID to verify: %d.sst", 82);
+  rocksdb::Warn(log, "File Deletions Disabled, but already disabled. Counter: %d", 2);
   rocksdb::Warn(log, "slow: %d ms\n", 17);
   rocksdb::Error(log, "%s", std::string(5000, 'x').c_str());
   ASSERT_EQ(remarks.size(), 2U);
