@@ -45,13 +45,13 @@ void MemoryBudgets::Fit(kv::WatchOptions& options) const {
 void MemoryBudgets::Fit(raft::ReplicaOptions& options) const {
   Lower(options.max_pending_bytes, 16);
   Lower(options.core.max_uncommitted_bytes, 16);
-  Lower(options.max_unapplied_bytes, 8);
-  Lower(options.max_unpersisted_bytes, 12);
+  Lower(options.max_unapplied_bytes, 8, /*requests=*/2);
+  Lower(options.max_unpersisted_bytes, 12, /*requests=*/2);
   Lower(options.max_inbox_peer_bytes, 24, /*requests=*/3);
   // The retained log is in memory as well as on disk.
-  Lower(options.max_log_bytes, 8);
+  Lower(options.max_log_bytes, 8, /*requests=*/2);
   Lower(options.margin_bytes, 4);
-  Lower(options.max_lag_bytes, 12);
+  Lower(options.max_lag_bytes, 12, /*requests=*/2);
   Lower(options.max_pinned_bytes, 64, /*requests=*/4);
   // A snapshot transfer has to finish before throttled writes use up max_pinned_bytes.
   Lower(options.throttled_bytes_per_second, 4);

@@ -26,6 +26,10 @@ class LogKeeper {
   void Applied(Index index) { applied_ = index; }
 
   [[nodiscard]] bool ShouldFlush(std::uint64_t tick, std::uint64_t unflushed_bytes) const;
+  // The log stays in memory until the flush ends, so a slow one has to hold new entries back.
+  [[nodiscard]] bool FlushLags() const {
+    return flushing_ && applied_ > flushed_ && BytesBetween(flushed_, applied_) / 3 > options_.max_log_bytes;
+  }
   void FlushStarted() { flushing_ = true; }
   void Flushed(Index index, std::uint64_t tick);
 

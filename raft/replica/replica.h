@@ -124,7 +124,8 @@ class Replica final : public ReplicaEvents {
   [[nodiscard]] bool LeaderlessForLong() const;
   // Applier or disk cannot follow: whatever is taken now would only wait in memory.
   [[nodiscard]] bool TooFarBehind() const {
-    return backlog_.full() || log_.unpersisted_bytes() > options_.max_unpersisted_bytes;
+    return backlog_.full() || log_.unpersisted_bytes() > options_.max_unpersisted_bytes ||
+           log_keeper_.FlushLags();
   }
 
   const ReplicaOptions options_;

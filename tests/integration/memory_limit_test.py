@@ -23,6 +23,15 @@ def peak_bytes(node):
     return 1024 * int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{node.process.pid}/status").read_text())[1])
 
 
+def try_put(client, key, value):
+    try:
+        return client.put(key, value, seconds=60)
+    except grpc.RpcError as error:
+        if "too many requests" not in error.details():
+            raise
+        return None
+
+
 class MemoryLimitTest(unittest.TestCase):
     def test_overload_and_recovery_stay_within_the_limit(self):
         if re.search(rb"__[at]san_init", CAIRND.read_bytes()):
@@ -55,7 +64,7 @@ class MemoryLimitTest(unittest.TestCase):
             self.assertIn("can exceed the memory limit of 256 MiB", large_requests.log_text())
             for node in (unlimited, large_requests):
                 with Client(node) as client:
-                    client.put(node.name.encode(), value, seconds=60)
+                    wait_for(lambda: try_put(client, node.name.encode(), value), "a put")
                     self.assertTrue(client.get(node.name.encode()) == value)
                 wait_for_equal_hashes(cluster.nodes)
             with Client(small) as client:
@@ -64,14 +73,14 @@ class MemoryLimitTest(unittest.TestCase):
             small.kill()
             for node in (unlimited, large_requests):  # Whoever leads drops the entries, and has to send a snapshot.
                 node.kill()
-                node.extra = large_requests.extra
+                node.extra = [*LIMIT, "--max-request-bytes", str(50 * MIB), "--snapshot-count", "1"]
                 node.start()
             cluster.wait_ready([unlimited, large_requests])
             leader = cluster.leader()
             with Client(leader) as client:
                 for _ in range(2):  # The first flush may be of the replayed entries.
                     flushes = leader.metric("cairn_raft_snapshot_points_total")
-                    client.put(b"missed", value, seconds=60)
+                    wait_for(lambda: try_put(client, b"missed", value), "a put")
                     wait_for(lambda: leader.metric("cairn_raft_snapshot_points_total") > flushes, "a flush")
             small.start()
             cluster.wait_ready()

@@ -78,6 +78,25 @@ TEST(SnapshotPoints, ComeWhenTheLogIsTooLongInBytes) {
   EXPECT_EQ(node.apply.flushes, 1);
 }
 
+TEST(SnapshotPoints, ASlowFlushHoldsProposalsBackUntilItEnds) {
+  ReplicaOptions options = SnapshotOptions();
+  options.max_log_bytes = 5000;
+  OneReplica node(options);
+  node.Lead();
+  Commit(node, 2, std::string(3000, 'x'));
+  TickAsLeader(node, 1);
+  Commit(node, 3, std::string(3000, 'x'));
+
+  const auto refused = node.Propose("a");
+  node.Turn();
+  EXPECT_EQ(refused->error(), RaftError::kOverloaded);
+
+  Flushed(node, Index{3});
+  const auto taken = node.Propose("b");
+  node.Turn();
+  EXPECT_EQ(taken->calls, 0);
+}
+
 // R52: the state is on stable storage before any of the log goes.
 TEST(SnapshotPoints, OnlyWhatIsFlushedLeavesTheLogAndAMarginStays) {
   OneReplica node(SnapshotOptions());
