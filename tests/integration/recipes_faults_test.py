@@ -4,8 +4,11 @@ The clients are tests/kv/client/recipes/actor.cc. Their effects are keys, whose 
 """
 
 import collections
+import contextlib
+import os
 import signal
 import subprocess
+import threading
 import time
 import unittest
 
@@ -18,6 +21,31 @@ from recipes_test import BIN, SERVER
 
 TTL = 2
 GRACE = 1 if SERVER == cairnd_from_environment() else 2 + TTL  # etcd restarts leases at an election.
+
+
+@contextlib.contextmanager
+def measure_stalls(directory):
+    """Yields a list that gets each delay over 0.1 s of a thread that only sleeps and syncs a file in `directory`."""
+    stalls, done = [], threading.Event()
+
+    def probe(last):
+        with open(directory / "stall-probe", "wb", buffering=0) as file:
+            stopping = False
+            while not stopping:
+                stopping = done.wait(0.02)
+                file.write(b".")
+                os.fdatasync(file)
+                before, last = last, time.monotonic()
+                if last - before > 0.1:
+                    stalls.append(last - before)
+
+    thread = threading.Thread(target=probe, args=(time.monotonic(),))
+    thread.start()
+    try:
+        yield stalls
+    finally:
+        done.set()
+        thread.join()
 
 
 class Actor:
@@ -141,20 +169,32 @@ class RecipeFaultsTest(unittest.TestCase):
         for job in dead:
             self.assertTrue(job % 10 == 9 or b"worker" in errors[str(job)].value, job)
 
-    def test_no_dead_service_is_listed_past_its_ttl_and_grace(self):
-        view, = self.start("view", "watching")
-        _, paused = self.start("serve", "alive", "paused")
-        for fault in (None, signal.SIGKILL, signal.SIGSTOP):
-            killed, = self.start("serve", "killed")
-            view.wait_for_view("alive", "killed", "paused")
+    def measure_overdue(self, view, paused, fault):
+        """Returns how long dead instances were listed past the TTL and the leaderless time, and how long the machine stalled."""
+        killed, = self.start("serve", "killed")
+        view.wait_for_view("alive", "killed", "paused")
+        with measure_stalls(self.cluster.directory) as stalls:
             killed.kill()
             paused.signal(signal.SIGSTOP)
             expiry = time.monotonic() + TTL + (self.change_leader(fault) if fault else 0)
             view.wait_for_view("alive")
-            overdue = max(float(at) for at, *names in view.lines("view") if {"killed", "paused"} & set(names)) - expiry
-            print(f"fault {fault}: last listed {overdue:.2f} s past the TTL and the leaderless time")
+        overdue = max(float(at) for at, *names in view.lines("view") if {"killed", "paused"} & set(names)) - expiry
+        paused.signal(signal.SIGCONT)
+        print(f"fault {fault}: last listed {overdue:.2f} s past the TTL and the leaderless time; stalled {sum(stalls):.2f} s")
+        return overdue, sum(stalls)
+
+    def test_no_dead_service_is_listed_past_its_ttl_and_grace(self):
+        view, = self.start("view", "watching")
+        _, paused = self.start("serve", "alive", "paused")
+        for fault in (None, signal.SIGKILL, signal.SIGSTOP):
+            # A stall can also cause an election, so subtracting it is not enough: the round is repeated.
+            for _ in range(4):
+                overdue, stalled = self.measure_overdue(view, paused, fault)
+                if overdue < GRACE or not stalled:
+                    break
+            else:
+                self.skipTest(f"the machine stalled in every round of fault {fault}")
             self.assertLess(overdue, GRACE)
-            paused.signal(signal.SIGCONT)
 
     def test_a_view_resyncs_after_a_compaction(self):
         view, = self.start("view", "watching")

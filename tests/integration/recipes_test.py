@@ -1,10 +1,14 @@
 """Runs tests/kv/client/recipes against a real member, and the examples of docs/recipes.md against three."""
 
+import concurrent.futures
+import contextlib
 import os
 import pathlib
 import re
 import subprocess
 import unittest
+
+import grpc
 
 import suite
 from cluster import Cluster, cairnd_from_environment
@@ -23,11 +27,46 @@ def check_examples(test, directory):
             test.assertEqual(run(directory / name, cluster.endpoints), output)
 
 
+class OverloadProxy(grpc.GenericRpcHandler):
+    """Forwards the etcd API, but refuses transactions that contain "refuse-as-overload" until one contains "end-overload"."""
+
+    def __init__(self, channel):
+        self.channel, self.overloaded = channel, True
+
+    def service(self, details):
+        def forward(requests, context):
+            if details.method.endswith("/Txn"):
+                request = next(requests)
+                if b"end-overload" in request:
+                    self.overloaded = False
+                if self.overloaded and b"refuse-as-overload" in request:
+                    context.abort(grpc.StatusCode.UNKNOWN, "etcdserver: too many requests")
+                requests = iter([request])
+            call = self.channel.stream_stream(details.method)(until_cancelled(requests), timeout=60)
+            context.add_callback(call.cancel)
+            try:
+                yield from call
+            except grpc.RpcError as error:
+                context.abort(error.code(), error.details())
+
+        return grpc.stream_stream_rpc_method_handler(forward) if details.method.startswith("/etcdserverpb.") else None
+
+
+def until_cancelled(requests):
+    with contextlib.suppress(grpc.RpcError):
+        yield from requests
+
+
 class RecipesTest(unittest.TestCase):
     def test_library(self):
-        with Cluster(SERVER, nodes=1) as cluster:
+        extra = ["--memory-limit", "256MiB"] if SERVER == cairnd_from_environment() else []  # Limits responses to 32 MiB.
+        with Cluster(SERVER, nodes=1, extra=extra) as cluster, grpc.insecure_channel(cluster.nodes[0].client) as channel:
+            proxy = grpc.server(concurrent.futures.ThreadPoolExecutor(16), [OverloadProxy(channel)])
+            address = f"127.0.0.1:{proxy.add_insecure_port('127.0.0.1:0')}"
+            proxy.start()
+            self.addCleanup(proxy.stop, None)
             subprocess.run([BIN / "recipes_live_test", "--gtest_brief=1"], timeout=120, check=True,
-                           env={**os.environ, "RECIPES_ENDPOINTS": cluster.endpoints})
+                           env={**os.environ, "RECIPES_ENDPOINTS": cluster.endpoints, "RECIPES_OVERLOAD_PROXY": address})
 
     def test_examples(self):
         check_examples(self, BIN)

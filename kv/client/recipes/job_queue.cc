@@ -280,6 +280,7 @@ absl::StatusOr<std::vector<DeadLetter>> JobQueue::DeadLetters(std::int64_t from)
   const std::string head_key = keys_.Head(JobKeys::kDeadList);
   const auto entry = [&](std::int64_t position) { return keys_.Entry(JobKeys::kDeadList, position); };
   std::vector<DeadLetter> letters;
+  std::int64_t page = kDeadLetterPage;
   const auto list = [&]() -> absl::StatusOr<bool> {
     letters.clear();
     CAIRN_ASSIGN_OR_RETURN(const ReadSet counters, Read({GetPrefixOp(keys_.Counters())}));
@@ -287,7 +288,7 @@ absl::StatusOr<std::vector<DeadLetter>> JobQueue::DeadLetters(std::int64_t from)
     CAIRN_ASSIGN_OR_RETURN(const std::int64_t tail, counters.Number(keys_.Tail(JobKeys::kDeadList)));
     const std::int64_t first = std::max(from, head);
     if (first >= tail) return true;
-    const std::int64_t end = std::min(tail, first + kDeadLetterPage);
+    const std::int64_t end = std::min(tail, first + page);
     CAIRN_ASSIGN_OR_RETURN(const ReadSet entries, Read({GetOp(entry(first), entry(end))}));
     std::vector<pb::RequestOp> reads = {GetOp(head_key)};
     for (std::int64_t position = first; position < end; ++position) {
@@ -304,7 +305,9 @@ absl::StatusOr<std::vector<DeadLetter>> JobQueue::DeadLetters(std::int64_t from)
     }
     return !letters.empty();
   };
-  CAIRN_RETURN_IF_ERROR(RetryConflicts(options_.call, list));
+  absl::Status status = RetryConflicts(options_.call, list);
+  while (HalveIfTooLarge(status, page)) status = RetryConflicts(options_.call, list);
+  CAIRN_RETURN_IF_ERROR(status);
   return letters;
 }
 

@@ -64,7 +64,7 @@ class JobQueue {
   // Requeues the job without counting the attempt.
   absl::Status Release(const Job& job);
 
-  // Up to 50, oldest first, from position `from` on.
+  // Up to 50, oldest first, from position `from` on. Fewer if they are large; empty at the end.
   absl::StatusOr<std::vector<DeadLetter>> DeadLetters(std::int64_t from = 0);
   // Both take the oldest dead letter and return Aborted for any other. Redrive() requeues it for a first
   // attempt; Discard() deletes it and frees its ID.

@@ -6,6 +6,34 @@
 #include "raft/base/status.h"
 
 namespace cairn::kv::client::recipes {
+namespace {
+
+// Reads all pages at one revision, which the header reports.
+absl::StatusOr<pb::RangeResponse> ReadInPages(Client& client, const std::string& prefix,
+                                              const CallOptions& call) {
+  std::int64_t limit = 4096;
+  pb::RangeResponse all;
+  const auto read_pages = [&]() -> absl::StatusOr<bool> {
+    all.Clear();
+    pb::RangeRequest range = GetPrefixOp(prefix).request_range();
+    while (true) {
+      range.set_limit(limit);
+      range.set_revision(all.header().revision());
+      absl::StatusOr<pb::RangeResponse> page = client.kv().Get(range, call);
+      if (HalveIfTooLarge(page.status(), limit)) continue;
+      if (absl::IsOutOfRange(page.status())) return false;  // The revision has just been compacted.
+      CAIRN_RETURN_IF_ERROR(page.status());
+      if (!all.has_header()) *all.mutable_header() = page->header();
+      for (mvccpb::KeyValue& kv : *page->mutable_kvs()) all.add_kvs()->Swap(&kv);
+      if (!page->more() || page->kvs().empty()) return true;
+      range.set_key(all.kvs().rbegin()->key() + '\0');
+    }
+  };
+  CAIRN_RETURN_IF_ERROR(RetryConflicts(call, read_pages));
+  return all;
+}
+
+}  // namespace
 
 std::shared_ptr<const Instances> ServiceView::instances() const {
   const absl::MutexLock lock(&mu_);
@@ -18,8 +46,7 @@ absl::Status ServiceView::status() const {
 }
 
 absl::Status ServiceView::Resync() {
-  CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse found,
-                         client_.kv().Get(GetPrefixOp(prefix_).request_range(), options_.call));
+  CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse found, ReadInPages(client_, prefix_, options_.call));
   synced_revision_ = found.header().revision();
   by_id_.clear();
   for (const mvccpb::KeyValue& kv : found.kvs()) Apply(kv);

@@ -98,11 +98,19 @@ absl::StatusOr<std::vector<Message>> Topic::ReadAt(int partition, std::int64_t o
   if (offset < 0 || offset > std::numeric_limits<std::int64_t>::max() - limit) {
     return absl::InvalidArgumentError(fmt::format("{} is not a valid offset", offset));
   }
-  // The range ends with the batch: with a limit instead, the server would count the whole backlog.
-  std::vector<pb::RequestOp> reads = {
-      GetOp(EndKey(partition)), GetOp(MessageKey(partition, offset), MessageKey(partition, offset + limit))};
-  for (pb::RequestOp& read : reads) read.mutable_request_range()->set_revision(revision);
-  CAIRN_ASSIGN_OR_RETURN(const ReadSet found, ReadSet::Read(*client_, reads, options_.call));
+  std::int64_t count = limit;
+  const auto read_batch = [&] {
+    // The range ends with the batch. With a limit, etcd would count the whole backlog on every read, and
+    // cairn on the first.
+    std::vector<pb::RequestOp> reads = {
+        GetOp(EndKey(partition)),
+        GetOp(MessageKey(partition, offset), MessageKey(partition, offset + count))};
+    for (pb::RequestOp& read : reads) read.mutable_request_range()->set_revision(revision);
+    return ReadSet::Read(*client_, reads, options_.call);
+  };
+  absl::StatusOr<ReadSet> batch = read_batch();
+  while (HalveIfTooLarge(batch.status(), count)) batch = read_batch();
+  CAIRN_ASSIGN_OR_RETURN(const ReadSet found, std::move(batch));
   CAIRN_ASSIGN_OR_RETURN(const std::int64_t end, found.Number(EndKey(partition)));
   if (offset < FirstRetained(end)) {
     return absl::OutOfRangeError(
@@ -114,7 +122,7 @@ absl::StatusOr<std::vector<Message>> Topic::ReadAt(int partition, std::int64_t o
         fmt::format("offset {} is past the end of partition {}, which is {}", offset, partition, end));
   }
   std::vector<Message> messages;
-  for (std::int64_t at = offset; at < std::min(end, offset + limit); ++at) {
+  for (std::int64_t at = offset; at < std::min(end, offset + count); ++at) {
     const std::string key = MessageKey(partition, at);
     if (!found.Has(key)) return absl::DataLossError(fmt::format("message {} is missing", key));
     messages.push_back({.offset = at, .value = found.At(key).value()});

@@ -50,7 +50,8 @@ class Topic {
   // may still be appended, but never after messages that are published later.
   absl::StatusOr<Published> Publish(int partition, const std::vector<std::string>& values,
                                     const pb::TxnRequest& txn = {}) const;
-  // Does not wait: empty at the end. OutOfRange if `offset` was evicted.
+  // Does not wait: empty at the end. OutOfRange if `offset` was evicted. Returns fewer than `limit` if
+  // the response would be too large.
   absl::StatusOr<std::vector<Message>> Read(int partition, std::int64_t offset, int limit = 100) const;
   // The same, but an evicted offset stands for the oldest message. Offsets() and Read() would race with
   // eviction.

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "kv/client/failure.h"
+#include "kv/client/retry.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::client::recipes {
@@ -121,6 +122,20 @@ absl::Status RetryConflicts(const CallOptions& call, absl::FunctionRef<absl::Sta
     // The pause does not grow, since that would starve the writer that has waited longest.
     std::this_thread::sleep_for(std::chrono::microseconds(rng.Below(10'000)));
   }
+}
+
+bool IsTransient(const absl::Status& status) {
+  Attempt attempt;
+  attempt.sent = true;
+  attempt.status = {static_cast<grpc::StatusCode>(status.code()), std::string(MessageOf(status))};
+  return Judge(CallKind::kRead, attempt) == Verdict::kTryElsewhere || IsSessionLost(status);
+}
+
+bool HalveIfTooLarge(const absl::Status& status, std::int64_t& count) {
+  // etcd can report overload with the same code.
+  if (!absl::IsResourceExhausted(status) || IsTransient(status) || count <= 1) return false;
+  count /= 2;
+  return true;
 }
 
 }  // namespace cairn::kv::client::recipes

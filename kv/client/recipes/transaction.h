@@ -59,4 +59,10 @@ absl::StatusOr<std::optional<pb::TxnResponse>> TryWrite(Client& client, const Gu
 // Repeats `attempt` while it returns false, which reports a conflict. Unavailable after the call's timeout.
 absl::Status RetryConflicts(const CallOptions& call, absl::FunctionRef<absl::StatusOr<bool>()> attempt);
 
+// Whether a call that is safe to repeat may succeed later: after an outage, a timeout or overload.
+bool IsTransient(const absl::Status& status);
+
+// If a read of `count` items was refused as too large and can be smaller, halves `count` and returns true.
+bool HalveIfTooLarge(const absl::Status& status, std::int64_t& count);
+
 }  // namespace cairn::kv::client::recipes

@@ -107,8 +107,7 @@ absl::Status WorkerPool::Settle(const Job& job, absl::StatusOr<pb::TxnRequest> r
 absl::Status WorkerPool::RetryTransient(absl::FunctionRef<absl::Status()> call) {
   while (true) {
     absl::Status status = call();
-    const bool transient = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
-    if (!transient || !SleepFor(kRetryPause, cancelled_.get_token())) return status;
+    if (!IsTransient(status) || !SleepFor(kRetryPause, cancelled_.get_token())) return status;
     Report(status);
   }
 }

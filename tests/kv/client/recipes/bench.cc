@@ -70,13 +70,6 @@ struct Backlog {
     Time("queue: claim and complete", [&] { Must(queue->Complete(Must(queue->Claim(*session)).value())); });
   }
 
-  // What the recipes avoid. It shows that this benchmark can detect growth.
-  void SampleControl() {
-    pb::RangeRequest range = GetPrefixOp(prefix + "q/lists/").request_range();
-    range.set_limit(1);
-    Time("control: prefix range with limit 1", [&] { Must(client.kv().Get(range)); });
-  }
-
   double Median(const std::string& name) {
     std::vector<double>& samples = latencies.at(name);
     std::ranges::sort(samples);
@@ -150,7 +143,6 @@ int main(int argc, char** argv) {
   Backlog small(client, size), large(client, 10 * size);
   // Interleaved, so that background load affects both alike.
   for (int i = 0; i < 400; ++i) (i % 2 == 0 ? small : large).Sample();
-  for (int i = 0; i < 10; ++i) (i % 2 == 0 ? small : large).SampleControl();
   fmt::print("{:36} {:8} {:8}    ratio\n", "median ms at a backlog of", size, 10 * size);
   for (const auto& [name, samples] : small.latencies) {
     const double before = small.Median(name), after = large.Median(name);

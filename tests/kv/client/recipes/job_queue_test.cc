@@ -149,6 +149,39 @@ TEST_F(Jobs, ThePoolDeadLettersWhatItCannotComplete) {
   EXPECT_EQ(Effects(), 0);
 }
 
+TEST_F(Jobs, ListsDeadLettersThatExceedOneResponse) {
+  Open({.max_attempts = 1}, 0);
+  for (int i = 0; i < kLargeValues; ++i) {
+    Must(queue->Enqueue(std::to_string(i), LargeValue(i)));
+    Must(queue->Fail(Claim(), "error"));
+  }
+  for (int next = 0; next < kLargeValues;) {
+    const std::vector<DeadLetter> letters = Must(queue->DeadLetters(next));
+    ASSERT_FALSE(letters.empty());
+    for (const DeadLetter& letter : letters) EXPECT_TRUE(letter.payload == LargeValue(next++));
+  }
+}
+
+TEST_F(Jobs, OverloadDoesNotFailAHandledJob) {
+  Open({}, 1);
+  Client proxied(Must(ParseEndpoints(EndpointList("RECIPES_OVERLOAD_PROXY"))));
+  const auto overloaded =
+      Must(JobQueue::Open(proxied, name, {.max_attempts = 1, .call = {.timeout = 500ms}}));
+  const auto handler = [&](const Job&, const std::stop_token&) {
+    pb::TxnRequest txn = Effect();
+    *txn.add_success() = PutOp("refuse-as-overload", "");
+    return txn;
+  };
+  const auto on_error = [&](const absl::Status& error) {
+    if (MessageOf(error).starts_with("etcdserver: too many requests"))
+      Must(ReadSet::Read(proxied, {GetOp("end-overload")}, {}));
+  };
+  const auto pool =
+      Must(WorkerPool::Start(*overloaded, handler, {.workers = 1, .ttl = 600s, .on_error = on_error}));
+  EXPECT_TRUE(Eventually([&] { return Effects() > 0 || !Must(queue->DeadLetters()).empty(); }));
+  EXPECT_EQ(Effects(), 1);
+}
+
 TEST_F(Jobs, RejectsInvalidOptionsAndJobs) {
   Open({}, 0);
   const auto handler = [&](const Job&, const std::stop_token&) { return Effect(); };

@@ -17,8 +17,12 @@ using namespace std::chrono_literals;
 // A client of the server that tests/integration/recipes_test.py starts.
 class LiveFixture : public testing::Test {
  protected:
-  static std::string EndpointList() {
-    const char* const list = secure_getenv("RECIPES_ENDPOINTS");
+  // Together these exceed the server's response limit of 32 MiB.
+  static constexpr int kLargeValues = 34;
+  static std::string LargeValue(int number) { return std::to_string(number) + std::string(1 << 20, 'v'); }
+
+  static std::string EndpointList(const char* variable = "RECIPES_ENDPOINTS") {
+    const char* const list = secure_getenv(variable);
     CAIRN_ASSERT(list != nullptr, "run this through tests/integration/recipes_test.py");
     return list;
   }

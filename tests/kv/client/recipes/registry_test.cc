@@ -21,6 +21,15 @@ TEST_F(Registries, SharesKeysAndValuesWithGo) {
   EXPECT_EQ(Must(registry.LookupHealthy("go/web")), expected);
 }
 
+TEST_F(Registries, ListsInstancesThatExceedOneResponse) {
+  for (int i = 0; i < kLargeValues; ++i)
+    Write(PutOp(NumberedKey(name + "/", i), R"({"Addr":")" + LargeValue(i) + R"("})"));
+  int next = 0;
+  for (const Instance& instance : Must(Registry(client).LookupHealthy(name)))
+    EXPECT_TRUE(instance.address == LargeValue(next++));
+  EXPECT_EQ(next, kLargeValues);
+}
+
 TEST_F(Registries, RejectsWhatGoCouldNotRead) {
   const Instances invalid = {
       {}, {"", "\xff"}, {"", "a", "text"}, {"", "a", R"(1,"Addr":"b")"}, {"", "a", "\xef\xbb\xbf{}"}};

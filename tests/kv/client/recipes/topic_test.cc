@@ -33,6 +33,17 @@ TEST_F(Topics, PublishesOnlyWithTheCallersTransaction) {
   EXPECT_EQ(Must(topic.Offsets(0)).end, Topic::kPublishMax);
 }
 
+TEST_F(Topics, ConsumesMessagesThatExceedOneResponse) {
+  const Topic topic = Must(Topic::Open(client, name));
+  for (int i = 0; i < kLargeValues; ++i) Must(topic.Publish(0, {LargeValue(i)}));
+  Consumer consumer(topic, "g");
+  for (int next = 0; next < kLargeValues;) {
+    const Batch batch = Must(consumer.Poll(long_wait)).value();
+    for (const Message& message : batch.messages) EXPECT_TRUE(message.value == LargeValue(next++));
+    Must(consumer.Commit(batch));
+  }
+}
+
 TEST_F(Topics, EvictionIsReportedAndSparesOtherPartitions) {
   const Topic topic = Must(Topic::Open(client, name, {.partitions = 2, .retention = 3}));
   for (const int partition : {0, 0, 0, 1}) Must(topic.Publish(partition, {"x", "y"}));
