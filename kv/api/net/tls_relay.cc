@@ -13,6 +13,7 @@
 #include <set>
 #include <thread>
 
+#include "kv/api/net/batch_scheduling.h"
 #include "kv/api/net/tls_connection.h"
 #include "kv/tls/names.h"
 #include "raft/base/assert.h"
@@ -75,14 +76,17 @@ class EpollRelay final : public TlsRelay, private TlsConnection::Host {
 
     std::array<epoll_event, 128> events{};
     Clock::time_point ticked = Clock::now();
+    BatchScheduling scheduling;
     while (!draining_until_ || (!entries_.empty() && Clock::now() < *draining_until_)) {
       const std::chrono::milliseconds tick = lookups_.empty() ? kTick : kTickDuringLookups;
       const int count =
           ::epoll_wait(epoll_.get(), events.data(), events.size(), static_cast<int>(tick.count()));
       CAIRN_ASSERT(count >= 0 || errno == EINTR, "epoll_wait: {}", ErrnoText(errno));
       for (int i = 0; i < count; ++i) Handle(events[static_cast<std::size_t>(i)]);
-      if (Clock::now() - ticked < tick) continue;
-      ticked = Clock::now();
+      const Clock::time_point now = Clock::now();
+      scheduling.Update(now);
+      if (now - ticked < tick) continue;
+      ticked = now;
       std::erase_if(lookups_, [](const std::shared_future<bool>& lookup) {
         return lookup.wait_for(Clock::duration::zero()) == std::future_status::ready;
       });

@@ -64,6 +64,7 @@ void HotCall::OnArrived(bool ok) {
     return;
   }
   poller_.CallBegan();
+  poller_.HotCallBegan();
   pool_.Arm(entry_);
   const HotService::Entry& entry = service_.entries()[entry_];
   Begin(entry.method, entry.service, *context_, request_);
@@ -102,6 +103,7 @@ void HotCall::GiveBackIfOver() {
   poller_.LargeAnswerOver(*context_);
   writer_.reset();
   context_.reset();
+  poller_.HotCallEnded();
   poller_.CallEnded();
   pool_.GiveBack(std::unique_ptr<HotCall>(this));
 }

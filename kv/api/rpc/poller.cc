@@ -5,6 +5,7 @@
 
 #include <vector>
 
+#include "kv/api/net/batch_scheduling.h"
 #include "kv/api/rpc/generic_call.h"
 #include "raft/base/assert.h"
 #include "raft/replica/stand_in.h"
@@ -84,6 +85,7 @@ void Poller::Run() {
   auto next_tick = std::chrono::steady_clock::now() + kTick;
   gpr_timespec deadline = NextTick();
   raft::StandIn stand_in;
+  BatchScheduling scheduling;
   int events_before_raft = kEventsBeforeRaft;
   int events_before_answers = kEventsBeforeAnswers;
   std::chrono::steady_clock::time_point flush_by;
@@ -111,6 +113,8 @@ void Poller::Run() {
     if (!holding) flush_by = now + kMaxResponseDelay;
     // Mail is a whole batch of Raft's results, so no more are about to come.
     if (next == grpc::CompletionQueue::TIMEOUT || mailbox_.Owns(tag) || now >= flush_by) responses_.Flush();
+    BatchScheduling::ReportInFlight(hot_calls_, now);
+    scheduling.Update(now);
     if (now < next_tick) continue;
     Tick(now);
     next_tick = now + kTick;

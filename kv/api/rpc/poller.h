@@ -52,6 +52,9 @@ class Poller {
   void CallWithdrawn();
   void CallBegan() { backend_.live_calls.Begin(); }
   void CallEnded();
+  // In addition, for the calls that measure the load: a stream or a lock may be idle for hours.
+  void HotCallBegan() { ++hot_calls_; }
+  void HotCallEnded() { --hot_calls_; }
   void StreamBegan(GenericCall& stream) { streams_.insert(&stream); }
   void StreamEnded(GenericCall& stream) { streams_.erase(&stream); }
 
@@ -107,6 +110,7 @@ class Poller {
   // Calls whose objects are the queue's. An event of theirs may be in the queue as long as it is not 0, and
   // handling it posts operations: the queue must not be shut before.
   std::size_t posted_ = 0;
+  std::size_t hot_calls_ = 0;
   bool ending_ = false;
   std::unordered_set<GenericCall*> streams_;
   std::unordered_map<grpc::ServerContextBase*, std::chrono::steady_clock::time_point> large_answers_;

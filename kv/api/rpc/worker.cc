@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "kv/api/net/batch_scheduling.h"
+
 namespace cairn::kv::api {
 
 Worker::~Worker() {
@@ -27,6 +29,7 @@ bool Worker::Run(absl::AnyInvocable<void()> job) {
 }
 
 void Worker::Loop() {
+  BatchScheduling::ResetThread();
   for (;;) {
     absl::AnyInvocable<void()> job;
     {
