@@ -42,7 +42,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyDeleteRange(ApplyContext& context
   if (absl::Status status = CheckDeleteRange(request); !status.ok()) {
     return RefusedResult(context, std::move(status));
   }
-  MessageWriter out(context.pin_bytes);
+  MessageWriter out = context.NewBody();
   CAIRN_RETURN_IF_ERROR(
       ExecuteDeleteRange(context, request.key(), request.range_end(), request.prev_kv(), out));
   return FinishResult(context, std::move(out));

@@ -105,7 +105,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyPut(ApplyContext& context, std::s
   }
   CAIRN_ASSIGN_OR_RETURN(Refusal refusal, MayPut(context.writer, *put));
   if (!refusal.status.ok()) return RefusedResult(context, std::move(refusal.status));
-  MessageWriter out(context.pin_bytes);
+  MessageWriter out = context.NewBody();
   CAIRN_RETURN_IF_ERROR(ExecutePut(context, *put, out));
   return FinishResult(context, std::move(out));
 }

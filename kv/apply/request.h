@@ -37,12 +37,15 @@ struct ApplyContext {
   bool answer = false;           // Somebody waits for the body.
   std::size_t answer_bytes = 0;  // The largest body.
   std::size_t pin_bytes = 0;
-  AnswerMemory* answers = nullptr;  // Where answers of this member are counted; null: nowhere.
-  AnswerShare share = {};           // What is collected for the answer.
+  std::size_t keep_bytes = SIZE_MAX;  // A larger body is measured, and then dropped.
+  AnswerMemory* answers = nullptr;    // Where answers of this member are counted; null: nowhere.
+  AnswerShare share = {};             // What is collected for the answer.
   // Found out on the way: nothing more is collected, the effects go on.
   bool answer_too_large = false;
   bool answer_has_no_room = false;  // Too many large answers are held already.
+  bool body_dropped = false;
 
+  [[nodiscard]] MessageWriter NewBody() const { return MessageWriter(pin_bytes, keep_bytes); }
   [[nodiscard]] bool collects() const { return answer && !answer_too_large && !answer_has_no_room; }
 };
 

@@ -33,6 +33,7 @@ std::unique_ptr<KvResult> FinishResult(ApplyContext& context, MessageWriter&& ou
                     result->revision));
     return result;
   }
+  context.body_dropped = out.dropped();
   result->body = std::move(out).Finish();
   result->share = std::move(context.share);
   return result;

@@ -90,9 +90,10 @@ std::size_t SizeOf(const EncodedMessage& message) {
   return bytes;
 }
 
-RememberedAnswer AnswerToRemember(const KvResult& result, std::uint64_t answered, Room room) {
+RememberedAnswer AnswerToRemember(const ApplyContext& context, const KvResult& result,
+                                  std::uint64_t answered) {
   RememberedAnswer answer{.answered = answered, .revision = result.revision, .status = result.status};
-  if (SizeOf(result.body) <= room.answer) {
+  if (!context.body_dropped && SizeOf(result.body) <= RoomIn(context.writer.sessions()).answer) {
     answer.body = Flatten(result.body);
   } else {
     answer.status = absl::UnavailableError(fmt::format(
@@ -118,13 +119,18 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyAndRemember(ApplyContext& context
                                                            std::uint64_t answered) {
   const bool somebody_waits = std::exchange(context.answer, true);
   context.share = AnswerShare();
+  // Of a response that is too large to cache, only the size is replicated state.
+  if (!somebody_waits) {
+    context.keep_bytes = kUsualRoom.answer;
+  } else if (context.answers != nullptr) {
+    context.keep_bytes = std::max(kUsualRoom.answer, context.answers->capacity());
+  }
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<KvResult> result, ApplyAny(context, in.command));
-  context.writer.Remember(in.place.session, in.place.sequence,
-                          AnswerToRemember(*result, answered, RoomIn(context.writer.sessions())));
+  context.writer.Remember(in.place.session, in.place.sequence, AnswerToRemember(context, *result, answered));
   NoteSignOfLife(context, in.place.session);
   if (!somebody_waits || context.answers == nullptr) return result;
   result->share = AnswerShare(*context.answers);
-  if (!result->share.MaybeGrow(SizeOf(result->body))) {
+  if (context.body_dropped || !result->share.MaybeGrow(SizeOf(result->body))) {
     context.answer_has_no_room = true;
     return FinishResult(context, MessageWriter(context.pin_bytes));
   }

@@ -104,7 +104,7 @@ absl::Status ExecuteRange(ApplyContext& context, const etcdserverpb::RangeReques
 
 absl::Status ExecuteOp(ApplyContext& context, const RequestOp& op, std::vector<Path>::const_iterator& nested,
                        MessageWriter& out) {
-  MessageWriter response(context.pin_bytes);
+  MessageWriter response = context.NewBody();
   std::uint32_t kind = 0;
   if (op.has_request_range()) {
     kind = kResponseRange;
@@ -125,7 +125,7 @@ absl::Status ExecuteOp(ApplyContext& context, const RequestOp& op, std::vector<P
     CAIRN_RETURN_IF_ERROR(ExecuteTxn(context, op.request_txn(), *nested++, response));
   }
   if (!context.collects()) return absl::OkStatus();
-  MessageWriter wrapped(context.pin_bytes);
+  MessageWriter wrapped = context.NewBody();
   wrapped.Message(kind, std::move(response));
   out.Message(kResponses, std::move(wrapped));
   if (out.bytes() > context.answer_bytes) context.answer_too_large = true;
@@ -162,7 +162,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyTxn(ApplyContext& context, std::s
   if (!refusal.status.ok() && !Sabotaged("do-half-of-a-refused-txn")) {
     return RefusedResult(context, std::move(refusal.status));
   }
-  MessageWriter out(context.pin_bytes);
+  MessageWriter out = context.NewBody();
   CAIRN_RETURN_IF_ERROR(ExecuteTxn(context, request, path, out));
   return FinishResult(context, std::move(out));
 }

@@ -37,7 +37,7 @@ void MessageWriter::Message(std::uint32_t field, Bytes encoded) {
 
 void MessageWriter::Message(std::uint32_t field, MessageWriter&& inner) {
   Append(HeadOf(field, inner.bytes()));
-  if (inner.pieces_.empty()) {
+  if (inner.bytes_ == 0) {
     Append(inner.text_);
     return;
   }
@@ -58,9 +58,9 @@ void MessageWriter::Append(std::string_view text) {
 }
 
 void MessageWriter::CloseText() {
-  if (text_.empty()) return;
   bytes_ += text_.size();
-  pieces_.push_back(Bytes::Own(std::exchange(text_, {})));
+  if (!text_.empty()) pieces_.push_back(Bytes::Own(std::exchange(text_, {})));
+  if (dropped()) pieces_.clear();
 }
 
 EncodedMessage MessageWriter::Finish() && {

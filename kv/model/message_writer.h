@@ -15,27 +15,31 @@ namespace cairn::kv {
 class MessageWriter {
  public:
   // Pieces from `pin_bytes` on are referenced where their owner is given.
-  explicit MessageWriter(std::size_t pin_bytes = 16 << 10) : pin_bytes_(pin_bytes) {}
+  // A message larger than `keep_bytes` is only measured.
+  explicit MessageWriter(std::size_t pin_bytes = 16 << 10, std::size_t keep_bytes = SIZE_MAX)
+      : pin_bytes_(pin_bytes), keep_bytes_(keep_bytes) {}
 
   void Int(std::uint32_t field, std::int64_t value);            // Zero is left out.
   void Message(std::uint32_t field, std::string_view encoded);  // Copied. Empty is written, as presence.
   void Message(std::uint32_t field, Bytes encoded);             // Referenced if large.
-  void Message(std::uint32_t field, MessageWriter&& inner);
+  void Message(std::uint32_t field, MessageWriter&& inner);     // REQUIRES: the same `keep_bytes`.
 
   // About so many bytes are to come: makes room for them at once.
   void Expect(std::size_t bytes);
 
   [[nodiscard]] std::size_t bytes() const { return bytes_ + text_.size(); }
   [[nodiscard]] std::size_t pin_bytes() const { return pin_bytes_; }
-  [[nodiscard]] EncodedMessage Finish() &&;
+  [[nodiscard]] bool dropped() const { return bytes() > keep_bytes_; }
+  [[nodiscard]] EncodedMessage Finish() &&;  // Empty if dropped().
 
  private:
   void Append(std::string_view text);
   void CloseText();
 
   std::size_t pin_bytes_;
+  std::size_t keep_bytes_;
   EncodedMessage pieces_;
-  std::size_t bytes_ = 0;  // In `pieces_`.
+  std::size_t bytes_ = 0;  // In `pieces_`, or dropped.
   std::string text_;       // What follows them.
 };
 

@@ -19,6 +19,7 @@ class AnswerMemory {
   // Full at `bytes`; the step that reaches them is the last one.
   explicit AnswerMemory(std::size_t bytes) : bytes_(bytes) {}
 
+  [[nodiscard]] std::size_t capacity() const { return bytes_; }
   [[nodiscard]] std::size_t held() const { return held_.load(std::memory_order_relaxed); }
   [[nodiscard]] bool full() const { return held() >= bytes_; }
 

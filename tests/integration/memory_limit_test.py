@@ -87,6 +87,29 @@ class MemoryLimitTest(unittest.TestCase):
             wait_for_equal_hashes(cluster.nodes)
             self.assertGreater(small.metric("cairn_raft_snapshots_installed_total"), 0)
 
+    def test_a_huge_response_in_a_session_is_not_built(self):
+        if re.search(rb"__[at]san_init", CAIRND.read_bytes()):
+            self.skipTest("a sanitizer multiplies the memory")
+        cluster = Cluster(CAIRND, extra=SLOW_ELECTIONS)
+        unlimited, *limited = cluster.nodes
+        for node in limited:
+            node.extra = LIMIT
+
+        def cairnctl(node, *arguments, text=""):
+            command = [CAIRND.with_name("cairnctl"), "--endpoints", node.client, "--command-timeout", "60s", *arguments]
+            return subprocess.run(command, input=text, capture_output=True, text=True, timeout=120, check=False)
+
+        with cluster, Client(unlimited) as client:
+            for number in range(200):
+                wait_for(lambda: try_put(client, b"k%03d" % number, b"v" * 10_000), "a put")
+            response_of_240_mb = "\nput done yes\n" + "get k l\n" * 120 + "\n\n"
+            self.assertIn("the request took effect", cairnctl(limited[0], "txn", text=response_of_240_mb).stderr)
+            # One member builds this response and two only measure it; all have to cache the same.
+            self.assertEqual(cairnctl(unlimited, "del", "k", "l", "--prev-kv").stdout.count("v" * 10_000), 200)
+            check = cairnctl(unlimited, "check")
+            self.assertEqual(check.returncode, 0, check.stdout + check.stderr)
+            self.assertLess(max(map(peak_bytes, limited)), 256 * MIB)
+
     def test_cores_follow_the_affinity(self):
         cores = os.sched_getaffinity(0)
         self.addCleanup(os.sched_setaffinity, 0, cores)

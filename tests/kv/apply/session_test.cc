@@ -202,6 +202,24 @@ TEST_F(Sessions, OfALargeAnswerRememberThatItTookEffect) {
   EXPECT_EQ(VersionOf(member_), 2);
 }
 
+TEST_F(Sessions, CacheTheSameWhereNobodyWaits) {
+  MemoryHome other_home;
+  MemberUnderTest follower(other_home);
+  member_.OpenSession(7, 60);
+  follower.OpenSession(7, 60);
+  // The previous values cross the size of the largest cached response.
+  for (std::uint64_t sequence = 1; sequence < 40; ++sequence) {
+    const Payload command =
+        EncodeInSession({SessionId{7}, sequence, sequence - 1}, CommandKind::kPut,
+                        PutOf("k", std::string(32'735 + sequence, 'x')).SerializeAsString());
+    ASSERT_TRUE(member_.Apply(command)->status.ok());
+    std::vector<raft::ApplyItem> items(1);
+    items[0].entry = follower.NextEntry(raft::EntryKind::kCommand, command);
+    ASSERT_TRUE(follower.machine().Apply(items).ok());
+    ASSERT_EQ(follower.database().digest().value, member_.database().digest().value) << sequence;
+  }
+}
+
 TEST_F(Sessions, SurviveRestartsAndLeaveNothingBehind) {
   member_.OpenSession(7, 60);
   member_.OpenSession(8, 60);

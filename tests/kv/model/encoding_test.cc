@@ -132,6 +132,25 @@ TEST(MessageWriter, PiecesTogetherAreTheMessage) {
 }
 
 // A text of hundreds of MiB would be there twice whenever it moves to a larger place.
+TEST(MessageWriter, MeasuresExactlyWhatItDoesNotKeep) {
+  const auto nested = [](std::size_t keep_bytes) {
+    MessageWriter inner(100, keep_bytes);
+    for (const std::size_t size : {10, 5000, 90, 300'000, 1})
+      inner.Message(2, Bytes::Own(std::string(size, 'x')));
+    MessageWriter out(100, keep_bytes);
+    out.Message(1, std::move(inner));
+    out.Int(3, 1);
+    return out;
+  };
+  const std::string whole = Flatten(nested(SIZE_MAX).Finish());
+  EXPECT_EQ(Flatten(nested(whole.size()).Finish()), whole);
+  for (const std::size_t keep_bytes : {std::size_t{0}, std::size_t{6000}, whole.size() - 1}) {
+    EXPECT_EQ(nested(keep_bytes).bytes(), whole.size());
+    EXPECT_TRUE(nested(keep_bytes).dropped());
+    EXPECT_TRUE(nested(keep_bytes).Finish().empty());
+  }
+}
+
 TEST(MessageWriter, ManySmallPiecesAreNotOneLargeText) {
   etcdserverpb::RangeResponse expected;
   MessageWriter out;
