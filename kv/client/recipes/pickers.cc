@@ -22,9 +22,9 @@ absl::StatusOr<Instance> PowerOfTwoPicker::Pick(const Instances& instances) {
   const std::size_t count = instances.size();
   const std::size_t first = rng_.Below(count);
   const std::size_t second = count == 1 ? first : (first + rng_.Between(1, count - 1)) % count;
-  const auto load = [&instances, &in_flight = in_flight_](std::size_t index) {
-    const auto found = in_flight.find(instances[index].id);
-    return found == in_flight.end() ? 0 : found->second;
+  const auto load = [&](std::size_t index) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    const auto found = in_flight_.find(instances[index].id);
+    return found == in_flight_.end() ? 0 : found->second;
   };
   const Instance& picked = instances[load(second) < load(first) ? second : first];
   ++in_flight_[picked.id];
