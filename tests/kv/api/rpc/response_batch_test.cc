@@ -3,10 +3,23 @@
 #include <grpcpp/generic/async_generic_service.h>
 #include <grpcpp/generic/generic_stub.h>
 #include <gtest/gtest.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
+#include <atomic>
 #include <deque>
 
-#include "tests/raft/transport/tcp_segments.h"
+namespace {
+std::atomic<std::size_t> g_socket_writes{0};
+}  // namespace
+
+// Replaces libc's. Packets would not show gRPC's writes, because TCP merges them too.
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
+extern "C" ssize_t sendmsg(int fd, const msghdr* message, int flags) {
+  ++g_socket_writes;
+  return ::syscall(SYS_sendmsg, fd, message, flags);
+}
 
 namespace cairn::kv::api {
 namespace {
@@ -78,13 +91,13 @@ class ResponseBatchTest : public ::testing::Test {
   std::deque<Call> calls_{ResponseBatch::kMaxResponses + 10};
 };
 
-TEST_F(ResponseBatchTest, ResponsesOnOneConnectionSharePackets) {
-  const std::uint32_t before = raft::testing::SegmentsSentFrom(port_);
+TEST_F(ResponseBatchTest, ResponsesOnOneConnectionShareWrites) {
+  const std::size_t before = g_socket_writes;
   Respond();
   if (!CanCoalesceWrites()) GTEST_SKIP() << "needs gRPC 1.51";
-  const std::uint32_t segments = raft::testing::SegmentsSentFrom(port_) - before;
-  EXPECT_GT(segments, 0U);
-  EXPECT_LT(segments, calls_.size() / 4);
+  const std::size_t writes = g_socket_writes - before;
+  EXPECT_GT(writes, 0U);
+  EXPECT_LT(writes, calls_.size() / 4);
 }
 
 TEST_F(ResponseBatchTest, EachCallGetsItsOwnResponseBesideACancelledOne) {
