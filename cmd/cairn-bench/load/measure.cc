@@ -17,6 +17,7 @@
 #include "cmd/cairn-bench/load/process_usage.h"
 #include "cmd/cairn-bench/load/target.h"
 #include "jepsen/cluster/interrupt.h"
+#include "kv/client/proto.h"
 #include "raft/base/status.h"
 
 namespace cairn::bench {
@@ -92,6 +93,20 @@ void WaitForEnd(const LoadOptions& options, Phase& phase, ProgressLine& progress
   phase.Stop();
 }
 
+// An etcd member rejects a token until it has applied the login; a linearizable read waits for that.
+void AwaitLogin(LoadLogin& login, const Channels& channels, const LoadOptions& options) {
+  etcdserverpb::RangeRequest request;
+  request.set_key("health");
+  for (const std::shared_ptr<grpc::Channel>& channel : channels) {
+    grpc::ClientContext context;
+    context.set_deadline(std::chrono::system_clock::now() + options.timeout);
+    login.Attach(context);
+    etcdserverpb::RangeResponse response;
+    // A denied read has waited too, and the load reports other failures.
+    etcdserverpb::KV::NewStub(channel)->Range(&context, request, &response).IgnoreError();
+  }
+}
+
 }  // namespace
 
 double Measurement::PerSecond() const {
@@ -123,6 +138,7 @@ absl::StatusOr<Measurement> Measure(const LoadOptions& wanted, ProgressLine& pro
   CAIRN_ASSIGN_OR_RETURN(const std::vector<kv::client::Endpoint> endpoints, ResolveTarget(options));
   CAIRN_ASSIGN_OR_RETURN(const Channels channels, Connect(endpoints, options.channels));
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<LoadLogin> login, LoadLogin::Open(options));
+  if (login != nullptr) AwaitLogin(*login, channels, options);
   std::vector<pid_t> processes = options.servers.empty() ? FindListeners(options.endpoints) : options.servers;
   processes.push_back(getpid());
 
