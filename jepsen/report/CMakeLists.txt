@@ -8,11 +8,11 @@ function(cairn_page_files header namespace)
   add_custom_command(
     OUTPUT ${out}
     COMMAND ${CMAKE_COMMAND} -DOUT=${out} -DNAMESPACE=${namespace} -DFILES=${files} -P ${script}
-    DEPENDS ${parts} ${script}
+    DEPENDS ${parts} ${script} ${CMAKE_SOURCE_DIR}/cmake/JoinPageFiles.cmake
     VERBATIM)
   # Without a target of its own the header waits for all libraries of the target that uses it, and lint builds them.
   string(MAKE_C_IDENTIFIER ${header} target)
-  add_custom_target(${target} DEPENDS ${out})
+  add_custom_target(${target} DEPENDS ${out} ${CMAKE_SOURCE_DIR}/cmake/JoinPageFiles.cmake)
 endfunction()
 
 cairn_library(cairn_html_page SOURCES html_page.cc DEPS cairn_base nlohmann_json::nlohmann_json OpenSSL::Crypto)

@@ -7,7 +7,7 @@ set(page_source ${CMAKE_BINARY_DIR}/generated/kv/api/admin/status_page_files.cc)
 add_custom_command(
   OUTPUT ${page_source}
   COMMAND ${CMAKE_COMMAND} -DOUT=${page_source} -DFILES=${joined} -P ${CMAKE_CURRENT_SOURCE_DIR}/ui/embed.cmake
-  DEPENDS ${page_files} ui/embed.cmake
+  DEPENDS ${page_files} ui/embed.cmake ${CMAKE_SOURCE_DIR}/cmake/JoinPageFiles.cmake
   VERBATIM)
 
 cairn_library(cairn_api_admin
