@@ -31,7 +31,7 @@ PUTS = ["put", *KEYS]
 LINES = 10
 LEASES = 30
 PIPELINE = 100
-LEAST_RATE = 0.9  # Of the peak; for small puts without --memory-limit, where nothing has to be refused.
+LEAST_RATE = 0.9  # Of the peak; not with --large.
 MOST_GROWTH = 15  # Megabytes, of any node's mean from the first half of the time to the second: a memtable is twice that.
 LARGE = {"clients": 1500, "value_size": 200_000, "key_space": 1000, "history": 0, "retention": "10s"}  # Or any disk fills.
 BYTES_ON_DISK = 2000  # For a put of the history: three times its own, and its share of what follows.
@@ -137,7 +137,7 @@ def main():
             "probes of health failed": any(unhealthy),
             "memory grew": growth > MOST_GROWTH,
             "memory exceeded the limit": limit and max(resident) > limit,
-            "the rate fell": not (options.large or options.memory_limit) and puts["per_second"] < LEAST_RATE * peak,
+            "the rate fell": not options.large and puts["per_second"] < LEAST_RATE * peak,
         }
         return "; ".join(what for what, happened in failures.items() if happened) or 0
 
