@@ -12,7 +12,7 @@ function(cairn_page_files header namespace)
     VERBATIM)
   # Without a target of its own the header waits for all libraries of the target that uses it, and lint builds them.
   string(MAKE_C_IDENTIFIER ${header} target)
-  add_custom_target(${target} DEPENDS ${out} ${CMAKE_SOURCE_DIR}/cmake/JoinPageFiles.cmake)
+  add_custom_target(${target} DEPENDS ${out})
 endfunction()
 
 cairn_library(cairn_html_page SOURCES html_page.cc DEPS cairn_base nlohmann_json::nlohmann_json OpenSSL::Crypto)
