@@ -7,6 +7,7 @@
 #include "kv/store/index/index_writer.h"
 #include "kv/store/snapshot/snapshot_transfer.h"
 #include "kv/store/store_reader.h"
+#include "kv/store/tiny_sizes.h"
 #include "raft/base/assert.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
@@ -21,10 +22,14 @@ Store::Store(StoreHome& home, std::unique_ptr<Worker> worker, const StoreOptions
 
 absl::StatusOr<std::unique_ptr<Store>> Store::Open(StoreHome& home, std::unique_ptr<Worker> worker,
                                                    const StoreOptions& options, const Members& bootstrap) {
-  std::unique_ptr<Store> store(new Store(home, std::move(worker), options));
+  CAIRN_ASSIGN_OR_RETURN(const StoreOptions sized, WithSizesFromEnvironment(options));
+  if (sized.memtable_bytes != options.memtable_bytes && options.on_remark) {
+    options.on_remark("CAIRN_TEST_TABLE_KIB is set: files and caches are tiny; never do this in production");
+  }
+  std::unique_ptr<Store> store(new Store(home, std::move(worker), sized));
   CAIRN_ASSIGN_OR_RETURN(OpenedStore opened, home.OpenCurrent());
   CAIRN_ASSIGN_OR_RETURN(std::shared_ptr<Generation> generation,
-                         Generation::Open(std::move(opened), options, &bootstrap));
+                         Generation::Open(std::move(opened), sized, &bootstrap));
   store->Adopt(std::move(generation));
   store->FreezeIndex(Freeze::kIfFull);
   store->StartCompaction();  // Goes on where an earlier life was interrupted.

@@ -107,7 +107,7 @@ class FamilyFiles {
   absl::Status BeginFile(std::string_view first_key) {
     paths_.push_back(db_.GetName() + "/" + NewBulkName());
     first_keys_.emplace_back(first_key);
-    room_ = options_.write_buffer_size;
+    room_ = std::min<std::size_t>(options_.write_buffer_size, options_.target_file_size_base);
     return ToStatus(writer_.Open(paths_.back()), "beginning a table");
   }
 

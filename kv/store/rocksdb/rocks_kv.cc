@@ -18,6 +18,7 @@
 #include "kv/store/rocksdb/rocks_bulk_write.h"
 #include "kv/store/rocksdb/rocks_options.h"
 #include "kv/store/rocksdb/rocks_status.h"
+#include "kv/store/tiny_sizes.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 
@@ -385,7 +386,8 @@ absl::Status CheckTableFile(const std::string& path) {
 absl::StatusOr<std::unique_ptr<OrderedKv>> OpenRocksKv(const std::string& directory,
                                                        const StoreOptions& options) {
   const auto open = [](const auto&... arguments) { return rocksdb::DB::Open(arguments...); };
-  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<OrderedKv> kv, Open(directory, options, open));
+  CAIRN_ASSIGN_OR_RETURN(const StoreOptions sized, WithSizesFromEnvironment(options));
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<OrderedKv> kv, Open(directory, sized, open));
   CAIRN_RETURN_IF_ERROR(RemoveBulkFiles(directory));
   return kv;
 }

@@ -9,8 +9,22 @@
 
 #include "kv/store/rocksdb/rocks_bulk_write.h"
 #include "kv/store/rocksdb/rocks_log.h"
+#include "kv/store/tiny_sizes.h"
 
 namespace cairn::kv {
+namespace {
+
+void ShrinkFamily(std::size_t table_bytes, rocksdb::ColumnFamilyOptions& family,
+                  rocksdb::BlockBasedTableOptions& table) {
+  family.write_buffer_size = table_bytes;
+  family.target_file_size_base = table_bytes;
+  family.max_bytes_for_level_base = 4 * table_bytes;
+  family.max_bytes_for_level_multiplier = 3;
+  family.max_compaction_bytes = 25 * table_bytes;
+  table.block_size = table_bytes / 4;
+}
+
+}  // namespace
 
 rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& options,
                                            const RocksHooks& hooks,
@@ -65,6 +79,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
     // flush.
     result.memtable_factory = std::make_shared<rocksdb::VectorRepFactory>();
   }
+  if (HasTinySizes(options)) ShrinkFamily(options.memtable_bytes, result, table);
   result.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return result;
 }
@@ -94,6 +109,11 @@ rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const RocksHooks
   result.stats_persist_period_sec = 0;
   // Closing is not a flush: what is durable is what FlushAll() said, in a crash and in a test.
   result.avoid_flush_during_shutdown = true;
+  if (HasTinySizes(options)) {
+    result.max_open_files = 42;
+    result.table_cache_numshardbits = 1;
+    result.max_manifest_file_size = 64 * options.memtable_bytes;
+  }
   return result;
 }
 
