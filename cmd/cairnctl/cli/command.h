@@ -82,6 +82,13 @@ std::unique_ptr<Command> NewRoleListCommand();
 std::unique_ptr<Command> NewRoleGrantPermissionCommand();
 std::unique_ptr<Command> NewRoleRevokePermissionCommand();
 std::unique_ptr<Command> NewCertInitCommand();
+std::unique_ptr<Command> NewClusterUpCommand();
+std::unique_ptr<Command> NewClusterStatusCommand();
+std::unique_ptr<Command> NewClusterDownCommand();
+std::unique_ptr<Command> NewClusterEnvCommand();
+std::unique_ptr<Command> NewClusterKillCommand();
+std::unique_ptr<Command> NewClusterRestartCommand();
+std::unique_ptr<Command> NewClusterLogsCommand();
 std::unique_ptr<Command> NewVersionCommand();
 std::unique_ptr<Command> NewCompletionCommand();
 

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include "cmd/cairnctl/support/auth_command.h"
+#include "cmd/cairnctl/support/enable_auth.h"
 
 namespace cairn::ctl {
 namespace {
@@ -20,14 +21,7 @@ class AuthEnableCommand final : public AuthCommand {
 
  private:
   absl::StatusOr<std::string> Execute(const Arguments& /*arguments*/) override {
-    absl::Status status = auth().Enable(call()).status();
-    if (MessageOf(status).ends_with("root user does not have root role")) {
-      absl::Status added = auth().RoleAdd("root", call()).status();
-      if (!added.ok() && !MessageOf(added).ends_with("role name already exists")) return added;
-      CAIRN_RETURN_IF_ERROR(auth().UserGrantRole("root", "root", call()).status());
-      status = auth().Enable(call()).status();
-    }
-    CAIRN_RETURN_IF_ERROR(status);
+    CAIRN_RETURN_IF_ERROR(EnableAuthWithRootRole(auth(), call()));
     return "Authentication Enabled\n";
   }
 };

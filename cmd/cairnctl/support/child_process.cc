@@ -14,6 +14,9 @@
 #include <string_view>
 
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/api/net/unique_fd.h"
+#include "raft/base/errno_text.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -65,6 +68,12 @@ class SpawnSetup {
   SpawnSetup(const SpawnSetup&) = delete;
   SpawnSetup& operator=(const SpawnSetup&) = delete;
 
+  void Detach(int output) {
+    posix_spawn_file_actions_adddup2(&actions_, output, STDOUT_FILENO);
+    posix_spawn_file_actions_adddup2(&actions_, output, STDERR_FILENO);
+    posix_spawnattr_setflags(&attributes_, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSID);
+  }
+
   const posix_spawn_file_actions_t* actions() const { return &actions_; }
   const posix_spawnattr_t* attributes() const { return &attributes_; }
 
@@ -93,17 +102,30 @@ ChildEnd EndOf(int status) {
   return {.code = code, .text = code == 0 ? "" : fmt::format("exit status {}", code)};
 }
 
+absl::StatusOr<pid_t> SpawnChild(std::vector<std::string> command, const std::vector<std::string>& variables,
+                                 const SpawnSetup& setup) {
+  std::vector<std::string> environment = EnvironmentWith(variables);
+  pid_t pid = 0;
+  const int error = posix_spawnp(&pid, command[0].c_str(), setup.actions(), setup.attributes(),
+                                 Pointers(command).data(), Pointers(environment).data());
+  if (error != 0) return absl::UnknownError(NotStarted(command[0], error));
+  return pid;
+}
+
 }  // namespace
+
+absl::StatusOr<pid_t> StartDetached(const std::vector<std::string>& command, const std::string& log) {
+  const kv::api::UniqueFd output(open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644));
+  if (!output.valid())
+    return absl::UnavailableError(fmt::format("cannot write {}: {}", log, ErrnoText(errno)));
+  SpawnSetup setup;
+  setup.Detach(output.get());
+  return SpawnChild(command, {}, setup);
+}
 
 absl::StatusOr<ChildEnd> RunChild(const std::vector<std::string>& command,
                                   const std::vector<std::string>& variables) {
-  std::vector<std::string> arguments = command;
-  std::vector<std::string> environment = EnvironmentWith(variables);
-  const SpawnSetup setup;
-  pid_t pid = 0;
-  const int error = posix_spawnp(&pid, arguments[0].c_str(), setup.actions(), setup.attributes(),
-                                 Pointers(arguments).data(), Pointers(environment).data());
-  if (error != 0) return absl::UnknownError(NotStarted(command[0], error));
+  CAIRN_ASSIGN_OR_RETURN(const pid_t pid, SpawnChild(command, variables, SpawnSetup()));
   int status = 0;
   while (waitpid(pid, &status, 0) < 0) {
     if (errno != EINTR) return absl::UnknownError("waiting for the process failed");

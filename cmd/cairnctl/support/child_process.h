@@ -1,6 +1,7 @@
 #pragma once
 
 #include <absl/status/statusor.h>
+#include <sys/types.h>
 
 #include <string>
 #include <vector>
@@ -18,5 +19,9 @@ struct ChildEnd {
 // started. REQUIRES: command is not empty.
 absl::StatusOr<ChildEnd> RunChild(const std::vector<std::string>& command,
                                   const std::vector<std::string>& variables);
+
+// Starts `command` in a session of its own, so that it outlives us and our terminal. Its output is appended
+// to `log`. REQUIRES: command is not empty.
+absl::StatusOr<pid_t> StartDetached(const std::vector<std::string>& command, const std::string& log);
 
 }  // namespace cairn::ctl

@@ -1,0 +1,99 @@
+#include "cmd/cairnctl/launcher/daemon.h"
+
+#include <absl/strings/numbers.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <csignal>
+#include <deque>
+#include <fstream>
+#include <system_error>
+#include <thread>
+
+#include "cmd/cairnctl/launcher/small_file.h"
+#include "cmd/cairnctl/support/child_process.h"
+#include "raft/base/errno_text.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr std::chrono::milliseconds kDaemonPollInterval{5};
+
+// The main thread is a zombie while the others still hold the process's files.
+bool ProcessHasExited(pid_t pid) {
+  const std::string status = ReadSmallFile(fmt::format("/proc/{}/status", pid));
+  return status.empty() || (status.find("\nState:\tZ") != std::string::npos &&
+                            status.find("\nThreads:\t1\n") != std::string::npos);
+}
+
+// A command line reads as empty during execve() and exit(), so this waits for either to finish.
+std::string SettledCommandLine(pid_t pid) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(5);
+  while (true) {
+    std::string line = ReadSmallFile(fmt::format("/proc/{}/cmdline", pid));
+    if (!line.empty() || ProcessHasExited(pid) || std::chrono::steady_clock::now() > deadline) return line;
+    std::this_thread::sleep_for(kDaemonPollInterval);
+  }
+}
+
+std::string SiblingOrName(const std::string& program) {
+  std::error_code error;
+  const auto sibling = std::filesystem::read_symlink("/proc/self/exe", error).parent_path() / program;
+  return access(sibling.c_str(), X_OK) == 0 ? sibling.string() : program;
+}
+
+}  // namespace
+
+std::optional<pid_t> Daemon::RunningPid() const {
+  pid_t pid = 0;
+  if (!absl::SimpleAtoi(ReadSmallFile(pid_file), &pid) || pid <= 0) return std::nullopt;
+  std::string expected(1, '\0');
+  for (const std::string& argument : identity) expected.append(argument).push_back('\0');
+  if (SettledCommandLine(pid).find(expected) == std::string::npos) return std::nullopt;
+  return pid;
+}
+
+absl::StatusOr<pid_t> Daemon::Start(const std::string& program, const std::vector<std::string>& flags) const {
+  std::vector<std::string> command = {SiblingOrName(program)};
+  command.insert(command.end(), identity.begin(), identity.end());
+  command.insert(command.end(), flags.begin(), flags.end());
+  CAIRN_RETURN_IF_ERROR(EnsureDirectory(log.parent_path()));
+  CAIRN_ASSIGN_OR_RETURN(const pid_t pid, StartDetached(command, log.string()));
+  if (absl::Status written = WriteSmallFile(pid_file, std::to_string(pid)); !written.ok()) {
+    kill(pid, SIGKILL);  // No later command could find it.
+    return written;
+  }
+  return pid;
+}
+
+absl::Status Daemon::Signal(int signal) const {
+  const std::optional<pid_t> pid = RunningPid();
+  if (!pid || kill(*pid, signal) == 0 || errno == ESRCH) return absl::OkStatus();
+  return absl::PermissionDeniedError(fmt::format("cannot signal process {}: {}", *pid, ErrnoText(errno)));
+}
+
+bool Daemon::WaitForExit(std::chrono::seconds timeout) const {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  while (RunningPid()) {
+    if (std::chrono::steady_clock::now() > deadline) return false;
+    std::this_thread::sleep_for(kDaemonPollInterval);
+  }
+  unlink(pid_file.c_str());
+  return true;
+}
+
+std::string Daemon::LogTail() const {
+  std::ifstream file(log);
+  std::deque<std::string> lines;
+  for (std::string line; std::getline(file, line);) {
+    lines.push_back(line);
+    if (lines.size() > 5) lines.pop_front();
+  }
+  std::string tail;
+  for (const std::string& line : lines) tail.append(line).push_back('\n');
+  return tail;
+}
+
+}  // namespace cairn::ctl

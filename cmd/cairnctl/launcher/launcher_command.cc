@@ -1,0 +1,128 @@
+#include "cmd/cairnctl/launcher/launcher_command.h"
+
+#include <absl/strings/ascii.h>
+#include <absl/strings/numbers.h>
+#include <absl/strings/str_replace.h>
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/file.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+#include <system_error>
+
+#include "raft/base/errno_text.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+absl::StatusOr<std::filesystem::path> DefaultClusterDirectory() {
+  const char* state =
+      std::getenv("XDG_STATE_HOME");       // NOLINT(concurrency-mt-unsafe): nothing sets variables.
+  const char* home = std::getenv("HOME");  // NOLINT(concurrency-mt-unsafe): nothing sets variables.
+  if (state != nullptr && *state == '/') return ResolvedPath(fmt::format("{}/cairn", state));
+  if (home != nullptr && *home == '/') return ResolvedPath(fmt::format("{}/.local/state/cairn", home));
+  return BadArguments("HOME is not set; give --dir");
+}
+
+}  // namespace
+
+absl::StatusOr<std::filesystem::path> ResolvedPath(const std::filesystem::path& path) {
+  std::error_code error;
+  std::filesystem::path resolved = std::filesystem::absolute(path, error);
+  if (!error) resolved = std::filesystem::weakly_canonical(resolved, error);
+  if (error) return absl::UnavailableError(fmt::format("cannot use {}: {}", path.string(), error.message()));
+  return resolved.has_filename() ? resolved : resolved.parent_path();
+}
+
+std::string AsShellWord(const std::string& text) {
+  const bool plain = std::ranges::all_of(text, [](char c) {
+    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '/' || c == '.' || c == '_' || c == '-';
+  });
+  return plain && !text.empty() ? text : fmt::format("'{}'", absl::StrReplaceAll(text, {{"'", "'\\''"}}));
+}
+
+void LauncherCommand::AddFlags(FlagSet& flags) {
+  flags
+      .Add("dir", &directory_flag_,
+           "the cluster's directory; empty: $XDG_STATE_HOME/cairn or ~/.local/state/cairn")
+      .Add("port", &port_, "client port of node 1; 0: as at the last start, or 2379")
+      .Add("invoked-as", &invoked_as_, "for wrapper scripts: the command that hints name");
+}
+
+int LauncherCommand::Run(Session& session, const FlagSet::Parsed& parsed) {
+  session_ = &session;
+  arguments_ = parsed.arguments;
+  if (usage_.arguments.empty() && !arguments_.empty()) {
+    return session.Fail(BadArguments(fmt::format("{} takes no arguments", usage_.path)));
+  }
+  if (MakePrinter({.format = session.options().format}) == nullptr) {
+    return session.Fail(BadFeature("unsupported output format"));
+  }
+  const auto resolved = directory_flag_.empty() ? DefaultClusterDirectory() : ResolvedPath(directory_flag_);
+  if (!resolved.ok()) return session.Fail(resolved.status());
+  directory_ = *resolved;
+  if (const absl::Status status = Execute(); !status.ok()) return session.Fail(status);
+  return exit_code_;
+}
+
+absl::Status LauncherCommand::LockDirectory() {
+  lock_.reset(open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (lock_.valid() ? flock(lock_.get(), LOCK_EX) == 0 : errno == ENOENT) return absl::OkStatus();
+  return absl::UnavailableError(fmt::format("cannot lock {}: {}", directory_.string(), ErrnoText(errno)));
+}
+
+absl::StatusOr<std::optional<ClusterLayout>> LauncherCommand::StoredLayout() const {
+  return ClusterLayout::Load(directory_, PortOr(ClusterLayout().port));
+}
+
+absl::StatusOr<LocalCluster> LauncherCommand::StoredCluster() {
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<ClusterLayout> layout, StoredLayout());
+  if (layout) return ClusterOf(*layout);
+  return absl::NotFoundError(
+      fmt::format("no cluster has been started in {}; '{}' starts one", directory_.string(), Hint("up")));
+}
+
+LocalCluster LauncherCommand::ClusterOf(const ClusterLayout& layout) {
+  return {layout, [this](const std::string& line) { Say(line); }};
+}
+
+absl::StatusOr<int> LauncherCommand::NodeArgument(const LocalCluster& cluster) const {
+  const std::int64_t nodes = cluster.layout().nodes;
+  int node = 0;
+  if (arguments_.size() == 1 && absl::SimpleAtoi(arguments_[0], &node) && node >= 1 && node <= nodes)
+    return node;
+  return BadArguments(fmt::format("which node? a number from 1 to {}", nodes));
+}
+
+bool LauncherCommand::prints_text() const {
+  return session_->options().format == "simple" || session_->options().format == "table";
+}
+
+void LauncherCommand::Print(const std::string& line) {
+  if (exit_code_ == kSuccess) exit_code_ = session_->Out(line + "\n");
+}
+
+void LauncherCommand::Say(const std::string& line) {
+  if (prints_text()) return Print(line);
+  session_->Err(line + "\n");
+}
+
+void LauncherCommand::ShowEndpointStatus(const LocalCluster& cluster) {
+  const std::vector<int> running = cluster.RunningNodes();
+  if (running.empty() || exit_code_ != kSuccess) return;
+  GlobalOptions options = cluster.ClientOptions(running);
+  options.format = prints_text() ? "table" : session_->options().format;
+  Session local(options);
+  exit_code_ = NewEndpointStatusCommand()->Run(local, {});
+}
+
+std::string LauncherCommand::Hint(std::string_view verb) const {
+  if (wrapped()) return fmt::format("{} {}", invoked_as_, verb);
+  return fmt::format("cairnctl cluster {}{}", verb,
+                     directory_flag_.empty() ? "" : " --dir " + AsShellWord(directory_flag_));
+}
+
+}  // namespace cairn::ctl

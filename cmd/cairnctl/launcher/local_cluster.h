@@ -1,0 +1,48 @@
+#pragma once
+
+#include <absl/status/status.h>
+#include <absl/status/statusor.h>
+
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "cmd/cairnctl/cli/global_options.h"
+#include "cmd/cairnctl/launcher/cluster_layout.h"
+
+namespace cairn::ctl {
+
+// Starts and stops the processes of one layout. The caller holds the lock on the layout's directory.
+class LocalCluster {
+ public:
+  using Report = std::function<void(const std::string& line)>;
+
+  LocalCluster(ClusterLayout layout, Report report)
+      : layout_(std::move(layout)), report_(std::move(report)) {}
+
+  const ClusterLayout& layout() const { return layout_; }
+  std::vector<int> RunningNodes() const;
+  // For these nodes alone: the user's endpoints and credentials may belong to another cluster.
+  GlobalOptions ClientOptions(const std::vector<int>& nodes) const;
+
+  // Saves the layout, starts what is not running, and waits until each node serves a linearizable read.
+  absl::Status Up() const;
+  absl::Status Down() const;
+  absl::Status Kill(int node) const;
+  // Does not wait for a leader, because the other nodes may be down.
+  absl::Status Restart(int node) const;
+
+ private:
+  absl::Status CheckPortsOf(int node) const;
+  absl::Status EnsureProxy() const;
+  absl::Status StartNode(int node) const;
+  absl::Status WaitUntilServing() const;
+  // Repeats `attempt` until it succeeds, a node exits or the time is up.
+  absl::Status Retry(const std::string& goal, const std::function<absl::Status()>& attempt) const;
+
+  ClusterLayout layout_;
+  Report report_;
+};
+
+}  // namespace cairn::ctl

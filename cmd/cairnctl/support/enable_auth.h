@@ -1,0 +1,20 @@
+#pragma once
+
+#include <absl/status/status.h>
+
+#include "kv/client/auth.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+
+// As etcdctl does, grants the user root the role root if it lacks it.
+inline absl::Status EnableAuthWithRootRole(kv::client::Auth& auth, const kv::client::CallOptions& options) {
+  absl::Status status = auth.Enable(options).status();
+  if (!MessageOf(status).ends_with("root user does not have root role")) return status;
+  absl::Status added = auth.RoleAdd("root", options).status();
+  if (!added.ok() && !MessageOf(added).ends_with("role name already exists")) return added;
+  CAIRN_RETURN_IF_ERROR(auth.UserGrantRole("root", "root", options).status());
+  return auth.Enable(options).status();
+}
+
+}  // namespace cairn::ctl

@@ -1,0 +1,94 @@
+"""`cairnctl cluster`, on ports and in a directory of its own. dev_test.py covers --secure and --regions."""
+
+import concurrent.futures
+import json
+import os
+import pathlib
+import shutil
+import socket
+import subprocess
+import tempfile
+import unittest
+
+import suite
+from cluster import cairnd_from_environment
+from dev_test import free_base_port
+
+
+class ClusterCommandTest(unittest.TestCase):
+    def setUp(self):
+        self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="cairn it's-")))
+        self.state = self.home / ".local/state/cairn"
+        self.port = free_base_port()
+        self.program = os.environ["CAIRNCTL"]
+        # The login is one for another cluster.
+        self.environment = {"HOME": str(self.home), "PATH": str(self.home / "bin"), "CAIRNCTL_USER": "other:secret"}
+        self.addCleanup(self.run_verb, "down")
+
+    def run_verb(self, *arguments, code=0):
+        result = subprocess.run([self.program, "cluster", *map(str, arguments)], env=self.environment, cwd=self.home,
+                                capture_output=True, text=True, timeout=120)
+        self.assertEqual(result.returncode, code, result.stdout + result.stderr)
+        return result.stdout + (result.stderr if code else "")
+
+    def up(self, *flags, code=0):
+        return self.run_verb("up", "--port", self.port, *flags, code=code)
+
+    def client(self, *arguments):
+        return subprocess.check_output(["/bin/sh", "-ec", self.run_verb("env") + '"$@"', "sh", self.program, *arguments],
+                                       env=self.environment, text=True, timeout=60)
+
+    def test_data_and_port_outlive_the_processes(self):
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            self.assertEqual("".join(pool.map(lambda _: self.up(), range(2))).count("already running"), 3)
+        self.client("put", "k", "v")
+        self.assertEqual(len(json.loads(self.run_verb("status", "-w", "json"))), 3)
+        self.run_verb("kill", 2)
+        self.assertIn("node 2: stopped ('cairnctl cluster restart 2'", self.run_verb("status", code=1))
+        self.assertIn("not running", self.run_verb("kill", 2, code=1))
+        self.assertIn("from 1 to 3", self.run_verb("restart", 4, code=128))
+        self.run_verb("restart", 2)
+        self.assertIn("stops it first", self.up("--nodes", 1, code=1))
+        self.run_verb("down")
+        self.assertEqual(self.run_verb("logs", 2), (self.state / "node2/log").read_text())
+        self.assertIn("holds a cluster of 3 nodes", self.up("--nodes", 1, code=1))
+        self.assertIn(f"127.0.0.1:{self.port}/ui", self.run_verb("up"))
+        self.assertEqual(self.client("get", "k"), "k\nv\n")
+
+    def test_env_quotes_the_paths_of_certificates(self):
+        self.up("--nodes", 1, "--secure")
+        self.assertIn("Status: true", self.client("auth", "status"))
+
+    def test_a_directory_of_the_shell_launcher_with_a_reused_pid(self):
+        unrelated = self.enterContext(subprocess.Popen(["cat"], stdin=subprocess.PIPE))
+        (self.state / "node1").mkdir(parents=True)
+        for name, value in {"nodes": 1, "data-dir": self.state / "data", "node1/pid": unrelated.pid}.items():
+            (self.state / name).write_text(f"{value}\n")
+        self.run_verb("down")
+        self.assertIsNone(unrelated.poll())
+        self.run_verb("restart", 1, "--port", self.port)
+        self.assertIn("already running", self.up("--nodes", 1))
+
+    def test_a_port_in_use_starts_no_node(self):
+        with socket.create_server(("127.0.0.1", self.port + 30001)):
+            self.assertIn(f"port {self.port + 30001} is in use", self.up(code=1))
+        self.assertEqual(list(self.state.iterdir()), [])
+
+    def test_cairnd_is_found_on_path_and_its_failure_is_shown(self):
+        self.program = shutil.copy(self.program, self.home)
+        self.assertIn('"cairnd": executable file not found', self.up("--nodes", 1, code=1))
+        (self.home / "bin").mkdir()
+        (self.home / "bin/cairnd").symlink_to(cairnd_from_environment())
+        self.environment["ETCD_LOG_LEVEL"] = "loud"
+        self.assertRegex(self.up("--nodes", 1, code=1), r"(?s)node 1 stopped.*loud")
+
+    def test_bad_arguments_create_nothing(self):
+        for flags, message in ((["--nodes", 6], "from 1 to 5"), (["--port", 40000], "from 1 to 35534"), ([3], "no arguments"),
+                               (["--regions", "--secure"], "without TLS")):
+            self.assertIn(message, self.up(*flags, code=128))
+        self.assertIn("no cluster has been started", self.run_verb("status", code=1))
+        self.assertEqual(list(self.home.iterdir()), [])
+
+
+if __name__ == "__main__":
+    suite.main()
