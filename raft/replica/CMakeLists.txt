@@ -19,4 +19,5 @@ cairn_library(cairn_replica
     runtime.cc
     stand_in.cc
     succession.cc
+    timeline.cc
   DEPS cairn_core cairn_log cairn_base absl::synchronization absl::strings)

@@ -49,7 +49,12 @@ absl::Status ApplyWorker::Stop() {
   return failure_;
 }
 
-void ApplyWorker::Apply(std::vector<ApplyItem> items) { Add(std::move(items)); }
+void ApplyWorker::Apply(std::vector<ApplyItem> items) {
+  if (items.empty()) return;
+  metrics_.timeline.Record(Timeline::kCommitted, items.front().entry.id.index, items.back().entry.id.index,
+                           std::chrono::steady_clock::now());
+  Add(std::move(items));
+}
 
 void ApplyWorker::Install(std::unique_ptr<SnapshotSink> sink) { Add(std::move(sink)); }
 
@@ -128,10 +133,14 @@ absl::Status ApplyWorker::Do(std::vector<Task>& tasks) {
 }
 
 absl::Status ApplyWorker::ApplyBatch(std::vector<ApplyItem>& items) {
+  const Index first = items.front().entry.id.index;
   const Index last = items.back().entry.id.index;
   const auto start = std::chrono::steady_clock::now();
+  metrics_.timeline.Record(Timeline::kApplying, first, last, start);
   CAIRN_RETURN_IF_ERROR(machine_.Apply(items));
-  metrics_.apply_batch.Add(std::chrono::steady_clock::now() - start);
+  const auto end = std::chrono::steady_clock::now();
+  metrics_.apply_batch.Add(end - start);
+  metrics_.timeline.Record(Timeline::kApplied, first, last, end);
   events_->OnApplied(last);
   return absl::OkStatus();
 }

@@ -36,6 +36,8 @@ std::optional<RaftError> RaftErrorOf(const absl::Status& status);
 class ApplyResult {
  public:
   virtual ~ApplyResult() = default;
+
+  Index log_index;  // Of the command's entry; set by ApplyItem::Answer().
 };
 
 // Called exactly once, by the applier (result) or in a turn of the replica (error). Must not block.

@@ -29,6 +29,11 @@ std::size_t SizeOf(const LogWrite& write) {
   return size;
 }
 
+void RecordWrite(Timeline& timeline, Timeline::Stage stage, const LogWrite& write, Timeline::Time time) {
+  if (write.entries.empty()) return;
+  timeline.Record(stage, write.entries.front().id.index, write.entries.back().id.index, time);
+}
+
 }  // namespace
 
 LogWorker::LogWorker(std::unique_ptr<SegmentedLog> log, ReplicaMetrics& metrics)
@@ -53,7 +58,10 @@ absl::Status LogWorker::Stop() {
   return failure_;
 }
 
-void LogWorker::Write(LogWrite write) { Add(std::move(write)); }
+void LogWorker::Write(LogWrite write) {
+  RecordWrite(metrics_.timeline, Timeline::kAppended, write, std::chrono::steady_clock::now());
+  Add(std::move(write));
+}
 
 void LogWorker::Reset(EntryId base, WriteNumber number) { Add(ResetTask{.base = base, .number = number}); }
 
@@ -145,7 +153,12 @@ absl::Status LogWorker::Do(std::vector<Task>& tasks) {
 absl::Status LogWorker::WriteGroup(std::span<const LogWrite> group, std::size_t bytes) {
   const auto start = std::chrono::steady_clock::now();
   CAIRN_RETURN_IF_ERROR(log_->Write(group));
-  metrics_.log_write.Add(std::chrono::steady_clock::now() - start);
+  const auto end = std::chrono::steady_clock::now();
+  metrics_.log_write.Add(end - start);
+  for (const LogWrite& write : group) {
+    RecordWrite(metrics_.timeline, Timeline::kSyncing, write, start);
+    RecordWrite(metrics_.timeline, Timeline::kSynced, write, end);
+  }
   metrics_.log_bytes_written.fetch_add(bytes, std::memory_order_relaxed);
   events_->OnLogPersisted(group.back().number);
   written_since_prepared_ += bytes;

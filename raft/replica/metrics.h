@@ -7,6 +7,8 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "raft/replica/timeline.h"
+
 namespace cairn::raft {
 
 // Durations in buckets that double: bucket i counts those of at most 2^i * 64 microseconds, the last one
@@ -69,6 +71,7 @@ struct ReplicaMetrics {
 
   DurationHistogram log_write;    // One SegmentedLog::Write(): a writev and an fdatasync.
   DurationHistogram apply_batch;  // One StateMachine::Apply().
+  Timeline timeline;
 };
 
 }  // namespace cairn::raft

@@ -33,6 +33,7 @@ struct ApplyItem {
 
   // Answers and forgets: an item that still has its `done` has not been answered. REQUIRES: done is set.
   void Answer(absl::StatusOr<std::unique_ptr<ApplyResult>> result) {
+    if (result.ok() && *result != nullptr) (*result)->log_index = entry.id.index;
     ProposeDone answered = std::exchange(done, nullptr);
     answered(std::move(result));
   }

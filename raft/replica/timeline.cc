@@ -1,0 +1,25 @@
+#include "raft/replica/timeline.h"
+
+#include <algorithm>
+
+namespace cairn::raft {
+
+void Timeline::Record(Stage stage, Index first, Index last, Time time) {
+  auto& [mutex, recent] = stages_[stage];
+  const std::lock_guard lock(mutex);
+  while (!recent.empty() && recent.back().first >= first) recent.pop_back();
+  if (!recent.empty() && recent.back().last >= first) recent.back().last = Index{first.value() - 1};
+  if (recent.size() == kMaxBatches) recent.pop_front();
+  recent.push_back({.first = first, .last = last, .time = time});
+}
+
+std::optional<Timeline::Time> Timeline::Find(Stage stage, Index index) const {
+  const auto& [mutex, recent] = stages_[stage];
+  const std::lock_guard lock(mutex);
+  const auto found = std::partition_point(recent.begin(), recent.end(),
+                                          [index](const Batch& batch) { return batch.last < index; });
+  if (found == recent.end() || found->first > index) return std::nullopt;
+  return found->time;
+}
+
+}  // namespace cairn::raft

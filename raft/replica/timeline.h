@@ -1,0 +1,42 @@
+#pragma once
+
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <mutex>
+#include <optional>
+
+#include "raft/base/types.h"
+
+namespace cairn::raft {
+
+// When recent log entries reached each stage on this member, for traces and the slow request log. It costs
+// one record per batch and stage, so nobody has to know in advance which entries matter. Thread-safe.
+class Timeline {
+ public:
+  using Time = std::chrono::steady_clock::time_point;
+  enum Stage : std::uint8_t { kAppended, kSyncing, kSynced, kCommitted, kApplying, kApplied, kStages };
+  static constexpr std::size_t kMaxBatches = 8192;  // Per stage.
+
+  // Replaces what was recorded of the stage from `first` on, as a new leader's entries do in the log.
+  void Record(Stage stage, Index first, Index last, Time time);
+
+  // Nothing if the entry has not reached the stage, came in a snapshot, or is too old.
+  [[nodiscard]] std::optional<Time> Find(Stage stage, Index index) const;
+
+ private:
+  struct Batch {
+    Index first;
+    Index last;
+    Time time;
+  };
+  struct Batches {
+    mutable std::mutex mutex;
+    std::deque<Batch> recent;  // Invariant: ascending and disjoint.
+  };
+  std::array<Batches, kStages> stages_;
+};
+
+}  // namespace cairn::raft
