@@ -13,6 +13,7 @@
 #include "kv/config/byte_size.h"
 #include "kv/config/log_settings.h"
 #include "kv/config/tls_settings.h"
+#include "kv/config/trace_settings.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {
@@ -314,6 +315,7 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
   settings.data_directory = flags.Text("data-dir", settings.name + ".cairn");
   settings.etcd_directory = flags.Text("data-dir", settings.name + ".etcd");
   settings.log_directory = flags.Text("wal-dir", settings.data_directory + "/log");
+  settings.self_repair = flags.Switch("self-repair", true);
   CAIRN_RETURN_IF_ERROR(TakeAddresses(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeHttp(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeTls(flags, settings));
@@ -329,6 +331,7 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
   CAIRN_RETURN_IF_ERROR(TakeMemoryLimit(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeBackups(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeRetention(flags, settings));
+  CAIRN_RETURN_IF_ERROR(TakeTracing(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeLog(flags, settings));
   return settings;
 }

@@ -16,6 +16,7 @@
 #include "kv/config/urls.h"
 #include "kv/model/retention.h"
 #include "kv/tls/policy.h"
+#include "kv/trace/options.h"
 
 namespace cairn::node {
 
@@ -68,6 +69,7 @@ struct Settings {
   std::string cluster_token;
   bool joins = false;  // --initial-cluster-state existing: the cluster runs, and knows who this member is.
   bool force_new_cluster = false;
+  bool self_repair = true;
 
   std::chrono::milliseconds heartbeat_interval{50};
   std::chrono::milliseconds election_timeout{300};
@@ -85,6 +87,9 @@ struct Settings {
 
   std::optional<std::uint64_t> memory_limit;  // In bytes. Nothing: the cgroup's. 0: none.
   std::optional<BackupSettings> backup;
+
+  kv::trace::Options trace;
+  bool pprof = false;
 
   LogSettings log;
   std::vector<std::string> warnings;  // To be logged at start.
