@@ -1,4 +1,4 @@
-# Everything comes from Debian 12; nothing is vendored or downloaded.
+# Everything comes from the system (docs/building.md); nothing is vendored or downloaded.
 
 # gRPC, Protobuf and Abseil become part of each program: a request passes their functions and thread-local variables
 # thousands of times, and each costs less there than in a shared library (docs/optimizations.md). Sanitizers are told
@@ -9,9 +9,17 @@ if(CAIRN_SANITIZE OR CAIRN_FUZZERS)
 endif()
 
 find_package(Threads REQUIRED)
-find_package(Protobuf REQUIRED)
+# Only Protobuf's own package file names the Abseil libraries that it needs since version 22. Debian has none.
+find_package(Protobuf CONFIG QUIET)
+if(NOT Protobuf_FOUND)
+  find_package(Protobuf MODULE REQUIRED)
+endif()
 find_package(absl CONFIG REQUIRED)
 find_package(gRPC CONFIG REQUIRED)
+if(absl_VERSION VERSION_GREATER 20220623)
+  # Later Abseil and gRPC deprecate functions, such as MutexLock(Mutex*), whose replacements Debian 12 lacks.
+  target_compile_options(cairn_flags INTERFACE -Wno-deprecated-declarations)
+endif()
 if(CAIRN_USE_ARCHIVES)
   get_directory_property(imported IMPORTED_TARGETS)
   list(FILTER imported INCLUDE REGEX "^(gRPC|absl|protobuf)::")

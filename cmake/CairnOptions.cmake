@@ -25,8 +25,19 @@ if(CCACHE)
       CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1 ${CCACHE})
 endif()
 
+# On for the presets, which build in build/NAME, with the compilers of CI. Other compilers and libraries have warnings
+# that must not stop a user's build.
+cmake_host_system_information(RESULT release QUERY DISTRIB_VERSION_CODENAME)
+cmake_path(GET CMAKE_BINARY_DIR PARENT_PATH builds)
+set(werror OFF)
+if(builds STREQUAL "${CMAKE_SOURCE_DIR}/build"
+   AND "${release} ${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^bookworm (GNU 12|Clang 19)[.]")
+  set(werror ON)
+endif()
+option(CAIRN_WERROR "Treat warnings as errors" ${werror})
+
 add_library(cairn_flags INTERFACE)
-target_compile_options(cairn_flags INTERFACE -Wall -Wextra -Wconversion -Werror -fno-omit-frame-pointer)
+target_compile_options(cairn_flags INTERFACE -Wall -Wextra -Wconversion $<$<BOOL:${CAIRN_WERROR}>:-Werror> -fno-omit-frame-pointer)
 target_include_directories(cairn_flags INTERFACE ${CMAKE_SOURCE_DIR})
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(cairn_flags INTERFACE -fpch-preprocess)

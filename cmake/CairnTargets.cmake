@@ -9,7 +9,9 @@ include(CairnUnity)
 include(GoogleTest)
 
 # A test spends its time in what it tests. Under a sanitizer even -O1 makes it take three times as long to compile.
-set(CAIRN_TEST_OPTIMISATION $<IF:$<CONFIG:Release>,-Og,-O0>)
+if(NOT DEFINED CAIRN_TEST_OPTIMISATION)
+  set(CAIRN_TEST_OPTIMISATION $<IF:$<CONFIG:Release>,-Og,-O0>)
+endif()
 if(CAIRN_SANITIZE MATCHES "thread")
   set(CAIRN_TEST_OPTIMISATION -O1)  # There every call and every access to memory is dear: tests took minutes.
 endif()

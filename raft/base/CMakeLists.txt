@@ -1,3 +1,8 @@
 cairn_library(cairn_base
   SOURCES assert.cc checksum.cc histogram.cc payload.cc probe.cc status.cc
   DEPS absl::status absl::statusor absl::strings absl::synchronization fmt::fmt PkgConfig::xxhash)
+string(TOUPPER "CMAKE_CXX_FLAGS_${CMAKE_BUILD_TYPE}" type_flags)
+if("${CMAKE_CXX_FLAGS} ${${type_flags}}" MATCHES "-Og")
+  # At -Og GCC rejects the inlining that xxHash forces.
+  set_source_files_properties(checksum.cc PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)
+endif()
