@@ -1,6 +1,7 @@
 #include "kv/tls/server_context.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "raft/base/status.h"
 

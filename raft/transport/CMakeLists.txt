@@ -32,3 +32,9 @@ cairn_library(cairn_transport
     wire_convert.cc
   DEPS cairn_base cairn_proto_raft cairn_window_updates gRPC::grpc++
   PCH grpc)
+
+cairn_library(cairn_grpc_log SOURCES grpc_log.cc DEPS gRPC::gpr PCH none)
+if(gRPC_VERSION VERSION_GREATER_EQUAL 1.65)
+  target_compile_definitions(cairn_grpc_log PRIVATE CAIRN_GRPC_LOGS_TO_ABSEIL)
+  target_link_libraries(cairn_grpc_log PRIVATE absl::log_globals absl::log_initialize absl::log_sink_registry)
+endif()

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cairn/raft_wire.pb.h"
+#include "raft/base/arena_message.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 #include "raft/transport/framing.h"
@@ -335,7 +336,7 @@ class MessageReader {
 absl::StatusOr<Frame> Decode(FrameReader& reader) {
   CAIRN_ASSIGN_OR_RETURN(const std::string_view bytes, reader.ReadHeader(FrameMagic::kExchange));
   google::protobuf::Arena arena;
-  auto& header = *google::protobuf::Arena::CreateMessage<wire::FrameHeader>(&arena);
+  auto& header = *NewArenaMessage<wire::FrameHeader>(&arena);
   if (!header.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     return Malformed("the header does not parse");
   }
@@ -357,7 +358,7 @@ absl::StatusOr<Frame> Decode(FrameReader& reader) {
 
 grpc::ByteBuffer EncodeFrame(const Frame& frame) {
   google::protobuf::Arena arena;
-  auto& header = *google::protobuf::Arena::CreateMessage<wire::FrameHeader>(&arena);
+  auto& header = *NewArenaMessage<wire::FrameHeader>(&arena);
   if (frame.hello) ToWire(*frame.hello, *header.mutable_hello());
   if (!frame.refused.empty()) header.set_refused(frame.refused);
   if (frame.ping) header.set_ping(*frame.ping);

@@ -101,7 +101,7 @@ grpc::ByteBuffer JoinFrame(FrameMagic magic, const google::protobuf::MessageLite
   PutFixed(out, static_cast<std::uint32_t>(magic));
   PutFixed(out + 4, static_cast<std::uint32_t>(header_bytes));
   PutFixed(out + 8, payload_bytes);
-  header.SerializeWithCachedSizesToArray(out + kFramePrefixBytes);
+  (void)header.SerializeWithCachedSizesToArray(out + kFramePrefixBytes);
   PutFixed(out + 16,
            HeaderChecksum(View(out, kFramePrefixBytes), View(out + kFramePrefixBytes, header_bytes)));
   CopyRun(payloads, 0, run.end, out + kFramePrefixBytes + header_bytes);

@@ -16,8 +16,8 @@ constexpr std::chrono::seconds kConnectPatience{5};
 std::shared_ptr<grpc::Channel> MakeLeanChannel(const kv::client::Endpoint& endpoint) {
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
-  arguments.SetInt(GRPC_ARG_MINIMAL_STACK, 1);  // No filter but those that are asked for.
-  arguments.SetInt(GRPC_ARG_ENABLE_DEADLINE_CHECKS, 1);
+  arguments.SetInt(GRPC_ARG_MINIMAL_STACK, 1);           // No filter but those that are asked for.
+  arguments.SetInt("grpc.enable_deadline_checking", 1);  // Later versions always check, and lack the macro.
   arguments.SetInt(GRPC_ARG_ENABLE_CHANNELZ, 0);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);

@@ -1,5 +1,6 @@
 // Leases in the replicated state: what entries do to them, and to the keys attached to them.
 
+#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 #include <memory>

@@ -1,5 +1,6 @@
 #include "kv/lease/expiry.h"
 
+#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 #include <memory>

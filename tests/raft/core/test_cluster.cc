@@ -1,6 +1,7 @@
 #include "tests/raft/core/test_cluster.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 

@@ -1,6 +1,7 @@
 #include "tests/raft/core/trace_describe.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <span>
 #include <variant>

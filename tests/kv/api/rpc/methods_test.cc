@@ -33,7 +33,8 @@ std::set<std::string> DefinedMethods() {
         const std::string shape = method->client_streaming()   ? "bidi_stream"
                                   : method->server_streaming() ? "server_stream"
                                                                : "unary";
-        defined.insert("/" + file->service(s)->full_name() + "/" + method->name() + " " + shape);
+        defined.insert("/" + std::string(file->service(s)->full_name()) + "/" + std::string(method->name()) +
+                       " " + shape);
       }
     }
   }
