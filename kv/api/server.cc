@@ -8,6 +8,7 @@
 
 #include "kv/api/admin/http_routes.h"
 #include "kv/api/admin/probe_port.h"
+#include "kv/api/admin/profile_routes.h"
 #include "kv/api/gateway/gateway.h"
 #include "kv/api/gateway/gateway_paths.h"
 #include "kv/api/http/http_server.h"
@@ -74,6 +75,7 @@ class OnePortServer final : public ApiServer {
     http_ = std::make_unique<HttpServer>(
         HttpOptions(), [this](const HttpRequest& request, HttpBody body, HttpServer::Exchange exchange) {
           if (gateway_ && IsForGateway(request)) return gateway_->Handle(request, std::move(body), exchange);
+          if (profiles_.Serves(request.path)) return profiles_.Handle(request, exchange);
           routes_.Handle(request, [exchange = std::move(exchange)](HttpResponse response) {
             exchange.Respond(std::move(response));
           });
@@ -152,6 +154,7 @@ class OnePortServer final : public ApiServer {
   Backend backend_;
   api::Diagnostics diagnostics_{backend_};
   HttpRoutes routes_{backend_};
+  api::ProfileRoutes profiles_{backend_};
   std::unique_ptr<Acceptor> acceptor_;
   std::unique_ptr<Gateway> gateway_;
   std::unique_ptr<HttpServer> http_;

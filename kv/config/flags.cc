@@ -1,6 +1,7 @@
 #include "kv/config/flags.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>

@@ -6,6 +6,6 @@ cairn_library(cairn_node_duties
 cairn_library(cairn_node
   SOURCES force_new_cluster.cc join.cc membership_watch.cc memory_budgets.cc node.cc node_auth.cc node_backups.cc
           node_metrics.cc node_options.cc node_storage.cc node_tls.cc peer_credentials.cc peer_listener.cc
-          peers_of.cc scrubbed_log.cc stored_member.cc
-  DEPS cairn_node_duties cairn_api cairn_integrity cairn_watch cairn_version
+          node_tracing.cc peers_of.cc scrubbed_log.cc stored_member.cc
+  DEPS cairn_node_duties cairn_api cairn_integrity cairn_profile cairn_watch cairn_version
   PCH grpc)

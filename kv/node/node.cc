@@ -30,11 +30,13 @@
 #include "kv/node/node_options.h"
 #include "kv/node/node_storage.h"
 #include "kv/node/node_tls.h"
+#include "kv/node/node_tracing.h"
 #include "kv/node/peer_listener.h"
 #include "kv/node/peers_of.h"
 #include "kv/node/publisher.h"
 #include "kv/node/stored_member.h"
 #include "kv/node/withdrawal.h"
+#include "kv/profile/profiler.h"
 #include "kv/space/auto_compaction.h"
 #include "kv/space/disk_report.h"
 #include "kv/space/quota.h"
@@ -107,6 +109,7 @@ class Member final : public Node {
   std::unique_ptr<kv::StateComparison> state_comparison_;
   std::unique_ptr<kv::Hub> hub_;
   std::unique_ptr<kv::BackupSchedule> backups_;  // Null without --backup-dir.
+  std::optional<NodeTracing> tracing_;
   std::unique_ptr<kv::PeerServices> peer_services_;
   std::unique_ptr<raft::Transport> transport_;
   std::unique_ptr<kv::ApiServer> api_;
@@ -123,6 +126,7 @@ class Member final : public Node {
 // --- Start ---
 
 absl::Status Member::Start() {
+  if (settings_.pprof) kv::profile::StartHeapSampling();
   // Before a self-signed certificate or an audit log is written there.
   CAIRN_RETURN_IF_ERROR(DataDirectory::CheckNotForeign(settings_.data_directory, settings_.log_directory,
                                                        settings_.etcd_directory));
@@ -138,6 +142,7 @@ absl::Status Member::Start() {
   if (!restored.entries.empty()) auth_.IgnoreLoginsUpTo(restored.entries.back().id);
   CAIRN_RETURN_IF_ERROR(storage_.directory().MarkComplete());
   MakeReplica(std::move(restored));
+  tracing_.emplace(settings_, storage_, replica_->metrics(), tls_.outbound());
   MakeTransport();
   backups_ = ScheduleBackups(settings_, storage_, *replica_);
   return StartServers();
@@ -250,6 +255,7 @@ kv::ApiDependencies Member::MakeApiDependencies() {
           .replica_metrics = &replica_->metrics(),
           .transport_stats = [this] { return transport_->stats(); },
           .tls_sources = {tls_.client(), tls_.peer()},
+          .tracer = &tracing_->tracer(),
           .auth = auth_.Dependencies(database()),
           .cluster_version = [this] { return database().cluster_version(); },
           .check_members_support =
@@ -264,6 +270,7 @@ absl::Status Member::StartServers() {
   kv::ApiOptions options = ListeningApiOptionsOf(settings_, resources_, tls_);
   options.add_metrics = [this](kv::api::MetricFamilies& out) {
     AddNodeMetrics(resources_, backups_.get(), out);
+    tracing_->AddMetrics(out);
   };
   absl::StatusOr<std::unique_ptr<kv::ApiServer>> api =
       kv::ApiServer::Start(std::move(options), MakeApiDependencies());
@@ -312,6 +319,7 @@ absl::Status Member::StartServers() {
 
 absl::Status Member::Step(steady_clock::time_point now) {
   api_->diagnostics().Step(now);
+  tracing_->Step(now);
   CAIRN_RETURN_IF_ERROR(membership_.Step(*replica_));
   if (tls_.Step(now)) transport_->RedialTls();
   auth_.Step(database());
@@ -385,6 +393,7 @@ absl::Status Member::Stop(milliseconds patience) {
   api_.reset();
   transport_.reset();
   peer_services_.reset();
+  tracing_.reset();
   quota_.reset();
   backups_.reset();
   absl::Status closed;

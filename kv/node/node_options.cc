@@ -5,6 +5,7 @@
 
 #include "cairn_version.h"
 #include "kv/apply/command_lane.h"
+#include "kv/profile/profiler.h"
 #include "raft/base/assert.h"
 #include "raft/log/entropy.h"
 
@@ -94,6 +95,7 @@ kv::ApiOptions ListeningApiOptionsOf(const Settings& settings, const Resources& 
   for (const Url& url : settings.listen_peer_urls)
     options.listen_peers.push_back(ListenAddressOf(url, tls.peer()));
   options.peer_credentials = tls.outbound();
+  if (settings.pprof) options.profiler = {.cpu = &kv::profile::CpuProfile, .heap = &kv::profile::HeapProfile};
   return options;
 }
 

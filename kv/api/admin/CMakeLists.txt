@@ -1,5 +1,5 @@
 # The status page shares its base style and DOM helpers with the reports.
-set(page_files page.html page.css api.js charts.js overview.js keys.js page.js)
+set(page_files page.html page.css api.js charts.js overview.js keys.js slow.js page.js)
 list(TRANSFORM page_files PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/ui/)
 list(PREPEND page_files ${CMAKE_SOURCE_DIR}/jepsen/report/page.css ${CMAKE_SOURCE_DIR}/jepsen/report/dom.js)
 list(JOIN page_files "," joined)
@@ -11,7 +11,8 @@ add_custom_command(
   VERBATIM)
 
 cairn_library(cairn_api_admin
-  SOURCES http_routes.cc metric_families.cc metrics_text.cc probe_port.cc process_stats.cc status_page.cc tls_metrics.cc
+  SOURCES http_routes.cc metric_families.cc metrics_text.cc probe_port.cc process_stats.cc profile_routes.cc
+          status_page.cc tls_metrics.cc
   DEPS cairn_api_services cairn_api_http prometheus-cpp::core nlohmann_json::nlohmann_json
   PCH grpc)
 target_sources(cairn_api_admin PRIVATE ${page_source})

@@ -41,14 +41,14 @@ bool IsLegalValue(const std::string& value) {
 // Only what the server looks at: a name of the client's choice could be one that HTTP/2 needs for itself.
 std::vector<std::pair<std::string, std::string>> MetadataOf(const HttpRequest& request) {
   constexpr std::string_view kPrefix = "grpc-metadata-";
-  constexpr std::array<std::string_view, 4> kNames = {"authorization", "token", "hasleader",
-                                                      "client-api-version"};
+  constexpr std::array<std::string_view, 5> kNames = {"authorization", "token", "hasleader",
+                                                      "client-api-version", "traceparent"};
   std::vector<std::pair<std::string, std::string>> metadata;
   for (const auto& [header, value] : request.headers) {
     std::string_view name = header;
     if (name.starts_with(kPrefix)) {
       name.remove_prefix(kPrefix.size());
-    } else if (name != "authorization") {
+    } else if (name != "authorization" && name != "traceparent") {
       continue;
     }
     if (std::find(kNames.begin(), kNames.end(), name) == kNames.end() || !IsLegalValue(value)) continue;

@@ -43,6 +43,7 @@ constexpr auto kPlaces = std::to_array<Place>({
     {"maintenance/transfer-leadership", services::kMaintenance, "MoveLeader"},
     {"maintenance/downgrade", services::kMaintenance, "Downgrade"},
     {"cairn/diagnose", services::kDiagnosis, "Diagnose"},
+    {"cairn/slow-requests", services::kDiagnosis, "SlowRequests"},
     {"auth/enable", services::kAuth, "AuthEnable"},
     {"auth/disable", services::kAuth, "AuthDisable"},
     {"auth/status", services::kAuth, "AuthStatus"},

@@ -57,7 +57,7 @@ absl::StatusOr<std::string> WithoutUnknownMembers(std::string_view json, const p
   Json parsed = Json::parse(json, nullptr, /*allow_exceptions=*/false);
   if (parsed.is_discarded()) return absl::InvalidArgumentError("not a JSON object");
   if (!Prune(parsed, message, 0)) {
-    return absl::InvalidArgumentError("the JSON object is not a " + message.full_name());
+    return absl::InvalidArgumentError("the JSON object is not a " + std::string(message.full_name()));
   }
   return parsed.dump(-1, ' ', false, Json::error_handler_t::replace);
 }

@@ -67,6 +67,9 @@ class HttpParser::Beast final : public boost::beast::http::basic_parser<true> {
   void on_field_impl(boost::beast::http::field, Text name, Text value, ErrorCode&) override {
     if (!is_header_done()) request.headers.emplace_back(LowerCaseName(std::string(name)), std::string(value));
   }
+  // Overrides only in recent versions of Beast; earlier ones pass trailers to on_field_impl().
+  // NOLINTNEXTLINE(readability-identifier-naming)
+  void on_trailer_field_impl(boost::beast::http::field, Text, Text, ErrorCode&) {}
   std::size_t on_body_impl(Text bytes, ErrorCode&) override {
     body->append(bytes.data(), bytes.size());
     return bytes.size();

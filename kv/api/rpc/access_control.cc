@@ -28,11 +28,18 @@ Requirement ReadAccessTo(const etcdserverpb::RangeRequest& range) {
   };
 }
 
+std::string_view WithoutBearer(std::string_view token) {
+  constexpr std::string_view kBearer = "Bearer ";
+  return token.starts_with(kBearer) ? token.substr(kBearer.size()) : token;
+}
+
+Caller AccessControl::OwnerOf(std::string_view token) const {
+  std::optional<Principal> principal = deps_.tokens->Find(token, auth::Tokens::Time::Now());
+  return principal ? Caller{.principal = *std::move(principal)} : Caller{.error = auth::InvalidToken()};
+}
+
 Caller AccessControl::Identify(const grpc::ServerContext& context, std::string_view token) const {
-  if (!token.empty()) {
-    std::optional<Principal> principal = deps_.tokens->Find(token, auth::Tokens::Time::Now());
-    return principal ? Caller{.principal = *std::move(principal)} : Caller{.error = auth::InvalidToken()};
-  }
+  if (!token.empty()) return OwnerOf(token);
   if (!deps_.identify_by_certificate) return {};
   std::optional<TlsClients::Client> client = tls_clients_.Find(context.peer());
   if (!client || !client->common_name) return {};
@@ -61,6 +68,15 @@ AccessControl::Admission AccessControl::Admit(MethodIndex method, const grpc::Se
   return admission;
 }
 
+absl::Status AccessControl::AdmitHttp(std::string_view path, std::string_view authorization) {
+  const AccessRule& rule = RuleFor(Surface::kHttp, path);
+  const Caller caller =
+      deps_.state && !authorization.empty() ? OwnerOf(WithoutBearer(authorization)) : Caller();
+  absl::Status status = Check(caller, rule.need);
+  Record(rule, caller, nullptr, status);
+  return status;
+}
+
 absl::Status AccessControl::Check(const Caller& caller, Need need, const Requirement& requirement) const {
   return CheckIn(*state(), caller, need, requirement);
 }
@@ -86,16 +102,22 @@ std::string AccessControl::DescribeForAudit(MethodIndex method, std::string_view
   return RuleFor(method).audited || info.service == services::kAuth ? DescribeRequest(info, request) : "";
 }
 
+std::string AccessControl::AddressOf(const grpc::ServerContext& context) const {
+  std::string address = context.peer();
+  if (const std::optional<TlsClients::Client> client = tls_clients_.Find(address)) address = client->address;
+  if (address.starts_with("ipv")) address.erase(0, address.find(':') + 1);
+  if (address.starts_with("unix")) address = "gateway or Unix socket";
+  return address;
+}
+
 void AccessControl::Record(const AccessRule& rule, const Caller& caller, const grpc::ServerContext* context,
                            const absl::Status& result, std::string_view request) {
   const bool denied = !result.ok() && (auth::IsDenial(result) || result == auth::LoginFailed() ||
                                        result == auth::UserHasNoPassword());
   if (denied) ++denials_;
   if (deps_.audit_log == nullptr || !(denied || rule.audited)) return;
-  std::string address = context == nullptr ? "peer port" : context->peer();
-  if (const std::optional<TlsClients::Client> client = tls_clients_.Find(address)) address = client->address;
-  if (address.starts_with("ipv")) address.erase(0, address.find(':') + 1);
-  if (address.starts_with("unix")) address = "gateway or Unix socket";
+  const char* const port = rule.surface == Surface::kHttp ? "HTTP" : "peer port";
+  const std::string address = context == nullptr ? port : AddressOf(*context);
   deps_.audit_log->Append({.method = rule.path,
                            .user = caller.principal.user,
                            .address = address,

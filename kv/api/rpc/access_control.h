@@ -38,6 +38,8 @@ struct Caller {
 
 // What a request needs beyond its row of the access table. Not evaluated for root.
 using Requirement = std::function<absl::StatusOr<bool>(const auth::Rights&)>;
+std::string_view WithoutBearer(std::string_view token);
+
 Requirement ReadAccessTo(const etcdserverpb::RangeRequest& range);
 
 // Authentication and authorisation against this member's applied state. Thread-safe.
@@ -60,6 +62,9 @@ class AccessControl {
   [[nodiscard]] Admission Admit(MethodIndex method, const grpc::ServerContext& context,
                                 std::string_view token) const;
 
+  // For an HTTP path outside the gateway. Only a token names a user there. Records a denial.
+  absl::Status AdmitHttp(std::string_view path, std::string_view authorization);
+
   // kPermission and kPerWatch without a requirement are denied to all but root.
   [[nodiscard]] absl::Status Check(const Caller& caller, Need need,
                                    const Requirement& requirement = nullptr) const;
@@ -73,12 +78,15 @@ class AccessControl {
 
   // What Record() is to log of a request; empty unless the audit log wants it.
   [[nodiscard]] std::string DescribeForAudit(MethodIndex method, std::string_view request) const;
-  // Counts a denial, and writes the audit record if one is due. `context` is null on the peer port.
+  // Counts a denial, and writes the audit record if one is due. `context` is null on the peer port and for
+  // HTTP.
   void Record(const AccessRule& rule, const Caller& caller, const grpc::ServerContext* context,
               const absl::Status& result, std::string_view request = {});
+  [[nodiscard]] std::string AddressOf(const grpc::ServerContext& context) const;
   [[nodiscard]] std::uint64_t denials() const { return denials_; }
 
  private:
+  [[nodiscard]] Caller OwnerOf(std::string_view token) const;
   [[nodiscard]] Caller Identify(const grpc::ServerContext& context, std::string_view token) const;
 
   const AuthDependencies& deps_;

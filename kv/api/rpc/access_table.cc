@@ -73,6 +73,7 @@ constexpr auto kRules = std::to_array<AccessRule>({
     {kClientRpc, "/cairn.v1.Session/Close", kUser},
     {kClientRpc, "/cairn.v1.Session/Pipeline", kUser},
     {kClientRpc, "/cairn.v1.Diagnosis/Diagnose", kUser},
+    {kClientRpc, "/cairn.v1.Diagnosis/SlowRequests", kRoot},  // Names keys and users.
 
     // The peer port takes no tokens: only Make and Diagnose name a user, that of the client they act for.
     {kPeerRpc, "/etcdserverpb.Maintenance/Status", kUser},
@@ -81,6 +82,9 @@ constexpr auto kRules = std::to_array<AccessRule>({
     {kPeerRpc, "/cairn.kv.v1.MemberChanges/Join", kNothing},  // Succeeds only for a member that root added.
     {kPeerRpc, "/cairn.v1.Members/Version", kNothing},
     {kPeerRpc, "/cairn.v1.Diagnosis/Diagnose", kUser},
+    {kPeerRpc, "/cairn.kv.v1.Tracing/TraceEntries", kNothing},  // Returns nothing.
+    // Checks the caller's incarnation, as a Raft stream does.
+    {kPeerRpc, "/cairn.kv.v1.Repair/Call", kNothing},
 
     // The gateway's paths have no rows: each request becomes one of the RPCs above.
     {kHttp, "/version", kNothing},
@@ -92,6 +96,7 @@ constexpr auto kRules = std::to_array<AccessRule>({
     {kHttp, "/readyz/", kNothing},
     {kHttp, "/ui", kNothing},  // Static files.
     {kHttp, "/ui/", kNothing},
+    {kHttp, "/debug/pprof/", kRoot},
 });
 constexpr AccessRule kNoRule;
 

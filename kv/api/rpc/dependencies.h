@@ -35,6 +35,9 @@ class Source;
 namespace cairn::kv {
 
 class MemberChanges;
+namespace trace {
+class Tracer;
+}
 
 // What the API is built on. All references and functions must outlive the ApiServer; all functions are called
 // from any of its threads and must not block.
@@ -75,6 +78,7 @@ struct ApiDependencies {
   std::function<raft::TransportStats()> transport_stats;
   std::vector<std::shared_ptr<tls::Source>> tls_sources = {};
 
+  trace::Tracer* tracer = nullptr;  // Null: no traces and no slow requests.
   api::AuthDependencies auth = {};
   std::function<ClusterVersion()> cluster_version = [] { return kFirstClusterVersion; };
   // OK if every member supports the version. This one blocks. Empty: there is no other member.

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "kv/api/rpc/call_tracing.h"
 #include "kv/api/rpc/errors.h"
 #include "kv/api/rpc/unary_call.h"
 #include "kv/model/errors.h"
@@ -211,9 +212,8 @@ void GenericCall::WriteAndFinish(const grpc::ByteBuffer& message) {
   finish_called_ = true;
   finishing_ = true;
   if (is_stream()) {
-    counted_ = true;
     backend().metrics.Sent(method_, message.Length());
-    backend().metrics.Handled(method_, absl::StatusCode::kOk, std::chrono::steady_clock::now() - began_);
+    CountEnd(absl::StatusCode::kOk);
   }
   stream_.WriteAndFinish(message, grpc::WriteOptions(), grpc::Status::OK,
                          static_cast<raft::CompletionTag*>(&finish_tag_));
@@ -223,9 +223,8 @@ void GenericCall::Finish(const absl::Status& status) {
   CAIRN_ASSERT(!finish_called_, "finished twice");
   finish_called_ = true;
   if (is_stream()) {
-    counted_ = true;
     RecordDenial(status);
-    backend().metrics.Handled(method_, status.code(), std::chrono::steady_clock::now() - began_);
+    CountEnd(status.code());
   }
   if (writing_) {
     finish_after_write_ = status;
@@ -233,6 +232,19 @@ void GenericCall::Finish(const absl::Status& status) {
   }
   finishing_ = true;
   stream_.Finish(ToGrpcStatus(status), static_cast<raft::CompletionTag*>(&finish_tag_));
+}
+
+void GenericCall::CountEnd(absl::StatusCode code) {
+  counted_ = true;
+  const auto now = std::chrono::steady_clock::now();
+  backend().metrics.Handled(method_, code, now - began_);
+  if (!WantsCall(backend(), now - began_)) return;
+  RecordCall(backend(), method_, context_, caller_,
+             {.traceparent = ReadMetadata(context_).traceparent,
+              .began = began_,
+              .ended = now,
+              .code = code,
+              .may_be_slow = false});
 }
 
 void GenericCall::OnFinished(bool /*ok*/) {
@@ -271,10 +283,7 @@ void GenericCall::EndIfOver() {
   if (is_stream()) {
     poller_.StreamEnded(*this);
     backend().streams.fetch_sub(1, std::memory_order_relaxed);
-    if (!counted_) {
-      const auto duration = std::chrono::steady_clock::now() - began_;
-      backend().metrics.Handled(method_, absl::StatusCode::kCancelled, duration);
-    }
+    if (!counted_) CountEnd(absl::StatusCode::kCancelled);
   }
   Poller& poller = poller_;
   delete this;

@@ -107,6 +107,7 @@ class GenericCall final : private Mail {
   void Authenticate(bool after_barrier);
   void OnMail() override;  // The read barrier of Authenticate() has ended.
   void StartDriver();
+  void CountEnd(absl::StatusCode code);  // Of a stream.
   [[nodiscard]] bool FinishedAsDenied();
   void End(const absl::Status& reason);
   [[nodiscard]] bool is_stream() const;

@@ -81,6 +81,11 @@ constexpr std::array<MethodInfo, kMethods> kTable = {{
      .by_learners = true,
      .by_unfit = true,
      .urgent = true},
+    {.service = services::kDiagnosis,
+     .name = "SlowRequests",
+     .by_learners = true,
+     .by_unfit = true,
+     .urgent = true},
 }};
 static_assert(!kTable.back().name.empty(), "fewer methods than kMethods");
 

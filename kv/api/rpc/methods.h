@@ -43,7 +43,7 @@ struct MethodInfo {
   [[nodiscard]] bool is_served_as_stream() const { return shape != Shape::kUnary || waits; }
 };
 
-inline constexpr std::size_t kMethods = 59;
+inline constexpr std::size_t kMethods = 60;
 
 // Position in Methods(): the same for the whole life of the process, not across versions.
 using MethodIndex = std::size_t;

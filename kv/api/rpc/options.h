@@ -1,14 +1,22 @@
 #pragma once
 
+#include <absl/functional/function_ref.h>
+#include <absl/status/statusor.h>
+
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "kv/api/net/listen_address.h"
 #include "raft/transport/peer_url.h"
+
+namespace cairn::v1 {
+class MemberDetails;
+}
 
 namespace cairn::kv {
 
@@ -26,6 +34,14 @@ struct ApiOptions {
 
   // Adds the owner's metrics to each scrape. Any thread; must not block.
   std::function<void(api::MetricFamilies&)> add_metrics = nullptr;
+  std::function<void(cairn::v1::MemberDetails&)> add_details = nullptr;  // The same for each Diagnose.
+
+  // As in kv/profile/profiler.h.
+  struct Profiler {
+    absl::StatusOr<std::string> (*cpu)(absl::FunctionRef<void()> wait);
+    absl::StatusOr<std::string> (*heap)();
+  };
+  std::optional<Profiler> profiler = std::nullopt;  // Enables /debug/pprof. Needs ApiDependencies::tracer.
 
   // Of requests over HTTP/1.1, which is what browsers speak: the names that they may call us by, and the
   // origins whose pages may read the answers. "*" is anything.

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "kv/api/rpc/call_tracing.h"
 #include "kv/api/rpc/wire.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
@@ -64,10 +65,10 @@ ClientMetadata ReadMetadata(const grpc::ServerContext& context) {
     if (name == "hasleader") metadata.require_leader = text == "true";
     if (name == "client-api-version") metadata.api_version = text;
     if (name == "token" || (name == "authorization" && metadata.token.empty())) metadata.token = text;
+    if (name == "traceparent") metadata.traceparent = text;
     if (name.starts_with(kSessionMetadata)) metadata.session.Take(name, text);
   }
-  constexpr std::string_view kBearer = "Bearer ";
-  if (metadata.token.starts_with(kBearer)) metadata.token.remove_prefix(kBearer.size());
+  metadata.token = WithoutBearer(metadata.token);
   return metadata;
 }
 
@@ -128,6 +129,7 @@ void UnaryCall::FinishIfPermitted(const grpc::ByteBuffer& response) {
 bool UnaryCall::Admit(const grpc::ServerContext& context, const grpc::ByteBuffer& request) {
   const ClientMetadata metadata = ReadMetadata(context);
   api_version_ = metadata.api_version;
+  traceparent_ = metadata.traceparent;
   require_leader_ = metadata.require_leader;
   if (!IsUtf8(metadata.api_version)) {
     backend_.metrics.CountClient(Shape::kUnary, "");
@@ -174,6 +176,7 @@ void UnaryCall::SetGone() {
 
 void UnaryCall::Propose(CommandKind kind) {
   Payload command = CommandOf(kind, request_bytes());
+  first_key_ = FirstKeyOf(Methods()[method_], request_bytes());
   DropRequest();  // Else what waits under load would be in memory three times.
   ProposeCommand(std::move(command), [](UnaryCall& call) {
     // Not RefusedAfterWait(): a client whose deadline has just passed may still receive it, and there is
@@ -209,6 +212,9 @@ void UnaryCall::ProposeCommand(Payload command, Step next) {
 void UnaryCall::Submit(Payload command, Step next) {
   Wait(next);
   submitted_ = command;
+  progress_.proposed = true;
+  progress_.index.reset();
+  if (progress_.resumed) progress_.submitted = steady_clock::now();
   raft_.Propose(std::move(command), [this](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
     Payload submitted = std::exchange(submitted_, {});
     if (!WaitsForLeader(result.status())) return WakeWith(std::move(result));
@@ -219,7 +225,14 @@ void UnaryCall::Submit(Payload command, Step next) {
 
 void UnaryCall::WakeWith(absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
   if (!result.ok()) return Wake(result.status());
+  if (*result != nullptr) progress_.index = (*result)->log_index;
   Wake(absl::OkStatus(), *std::move(result));
+}
+
+void UnaryCall::WakeAfterBarrier(absl::Status status) {
+  progress_.confirmed = steady_clock::now();
+  progress_.resumed.reset();
+  Wake(std::move(status));
 }
 
 bool UnaryCall::WaitsForLeader(const absl::Status& status) const {
@@ -233,8 +246,9 @@ LeaderWait::Limit UnaryCall::leader_limit() const {
 void UnaryCall::AfterReadBarrier(Step next) {
   Wait(next);
   raft_.ReadBarrier([this](absl::Status status) {
-    if (!WaitsForLeader(status)) return Wake(std::move(status));
-    backend_.leader_wait.ReadBarrier(leader_limit(), [this](absl::Status later) { Wake(std::move(later)); });
+    if (!WaitsForLeader(status)) return WakeAfterBarrier(std::move(status));
+    backend_.leader_wait.ReadBarrier(leader_limit(),
+                                     [this](absl::Status later) { WakeAfterBarrier(std::move(later)); });
   });
 }
 
@@ -256,12 +270,16 @@ void UnaryCall::OnMail() {
   OnWoken();
 }
 
-void UnaryCall::GoOn() { std::exchange(next_, nullptr)(*this); }
+void UnaryCall::GoOn() {
+  if (progress_.confirmed && !progress_.resumed) progress_.resumed = steady_clock::now();
+  std::exchange(next_, nullptr)(*this);
+}
 
 void UnaryCall::OnWorker(Worker& worker, absl::AnyInvocable<absl::StatusOr<KvResult>(Backend&)> job,
                          Step next) {
   Wait(next);
   const bool accepted = worker.Run([this, job = std::move(job)]() mutable {
+    progress_.resumed = steady_clock::now();
     // What has not begun need not delay a stop.
     if (backend_.stopping.load()) return Wake(errors::Stopped());
     if (absl::Status wanted = StillWanted(); !wanted.ok()) return Wake(std::move(wanted));
@@ -310,7 +328,20 @@ void UnaryCall::Finish(const grpc::ByteBuffer& response, const absl::Status& sta
     backend_.access.Record(RuleFor(method_), caller_, context_of_call_, status, audited_request_);
   if (status.ok()) backend_.metrics.Sent(method_, response.Length());
   share_.Set(status.ok() ? response.Length() : 0);
-  backend_.metrics.Handled(method_, status.code(), steady_clock::now() - began_);
+  const steady_clock::time_point now = steady_clock::now();
+  backend_.metrics.Handled(method_, status.code(), now - began_);
+  if (WantsCall(backend_, now - began_)) {
+    RecordCall(backend_, method_, *context_of_call_, caller_,
+               {.traceparent = traceparent_,
+                .began = began_,
+                .ended = now,
+                .progress = progress_,
+                .code = status.code(),
+                .request_bytes = request_bytes_,
+                .response_bytes = response.Length(),
+                .key = first_key_.empty() ? FirstKeyOf(Methods()[method_], request_bytes())
+                                          : std::string_view(first_key_)});
+  }
   if (backend_.gate.closed()) {
     held_ = ReadyAnswer{.response = response, .status = ToGrpcStatus(status)};
     next_ = [](UnaryCall& call) { call.SendHeld(); };
@@ -347,6 +378,9 @@ void UnaryCall::End() {
   place_ = {};
   caller_ = {};
   api_version_ = {};
+  traceparent_ = {};
+  progress_ = {};
+  first_key_.clear();
   requirement_.reset();
   admitted_ = false;
   proposed_ = false;

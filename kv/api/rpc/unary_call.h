@@ -22,6 +22,8 @@
 #include "kv/apply/kv_result.h"
 #include "kv/model/command.h"
 #include "kv/model/session_command.h"
+#include "kv/trace/request.h"
+#include "raft/base/arena_message.h"
 
 namespace cairn::kv::api {
 
@@ -53,7 +55,7 @@ class UnaryCall : private Mail {
   // A new message in the call's arena, which parsed() returns from now on.
   template <class Message>
   Message& ReplaceParsed() {
-    auto* message = google::protobuf::Arena::CreateMessage<Message>(&arena_);
+    auto* message = NewArenaMessage<Message>(&arena_);
     parsed_ = message;
     return *message;
   }
@@ -138,6 +140,7 @@ class UnaryCall : private Mail {
   void ProposeCommand(Payload command, Step next);
   void Submit(Payload command, Step next);
   void WakeWith(absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result);
+  void WakeAfterBarrier(absl::Status status);
   [[nodiscard]] bool WaitsForLeader(const absl::Status& status) const;
   [[nodiscard]] LeaderWait::Limit leader_limit() const;
 
@@ -150,6 +153,9 @@ class UnaryCall : private Mail {
   const grpc::ServerContext* context_of_call_ = nullptr;
   std::string_view token_;
   std::string_view api_version_;
+  std::string_view traceparent_;
+  trace::Progress progress_;
+  std::string first_key_;  // A copy, since the request is dropped when it is proposed.
   bool require_leader_ = false;
   Payload submitted_;  // While it is in flight.
   Caller caller_;
@@ -189,6 +195,7 @@ struct ClientMetadata {  // Views into the context.
   bool require_leader = false;
   std::string_view api_version;
   std::string_view token;
+  std::string_view traceparent;
   SessionMetadata session;
 };
 ClientMetadata ReadMetadata(const grpc::ServerContext& context);
@@ -196,7 +203,7 @@ bool IsUtf8(std::string_view text);
 
 template <class Request>
 Request* UnaryCall::Parse() {
-  auto* request = google::protobuf::Arena::CreateMessage<Request>(&arena_);
+  auto* request = NewArenaMessage<Request>(&arena_);
   const std::string_view bytes = request_bytes();
   if (!request->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     Refuse(MalformedRequest(Request::descriptor()->name()));

@@ -18,6 +18,7 @@
 #include "kv/diagnosis/reports.h"
 #include "kv/diagnosis/rules.h"
 #include "kv/model/errors.h"
+#include "kv/trace/tracer.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::api {
@@ -113,6 +114,18 @@ void FetchPeerReports(const Backend& backend, const std::vector<PeerTarget>& pee
 }
 
 }  // namespace
+
+void ServeSlowRequests(UnaryCall& call) {
+  if (call.Parse<cairn::v1::SlowRequestsRequest>() == nullptr) return;
+  const Backend& backend = call.backend();
+  cairn::v1::SlowRequestsResponse response;
+  FillHeader(backend, backend.deps.reader.current_revision(), response);
+  if (backend.deps.tracer != nullptr) {
+    for (auto& slow : backend.deps.tracer->slow_log().Slowest(trace::Clock::now()))
+      *response.add_requests() = std::move(slow);
+  }
+  call.Answer(response);
+}
 
 Diagnostics::Diagnostics(Backend& backend)
     : backend_(backend), listeners_(DescribeListeners(backend.options)) {}

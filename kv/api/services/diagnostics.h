@@ -17,6 +17,8 @@ class UnaryCall;
 
 inline constexpr char kDiagnosePath[] = "/cairn.v1.Diagnosis/Diagnose";
 
+void ServeSlowRequests(UnaryCall& call);
+
 // Serves Diagnose on the client port and the peer port. Thread-safe. The backend must outlive it.
 class Diagnostics {
  public:

@@ -52,6 +52,7 @@ constexpr auto kServers = std::to_array<Server>({
     {"cairn.v1.Members", "Version", &ServeVersion},
     {"cairn.v1.Integrity", "Digest", &ServeDigest},
     {"cairn.v1.Diagnosis", "Diagnose", &Diagnostics::Serve},
+    {"cairn.v1.Diagnosis", "SlowRequests", &ServeSlowRequests},
     {"cairn.v1.Session", "Open", &ServeSessionOpen},
     {"cairn.v1.Session", "KeepAlive", &ServeSessionKeepAlive},
     {"cairn.v1.Session", "Close", &ServeSessionClose},

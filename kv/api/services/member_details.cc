@@ -129,6 +129,7 @@ void DescribeState(const Backend& backend, cairn::v1::MemberDetails& details) {
     const auto follower = std::ranges::find(group.followers, id, &raft::FollowerStatus::id);
     if (follower != group.followers.end()) link.set_match(follower->match.value());
   }
+  if (backend.options.add_details) backend.options.add_details(details);
 }
 
 }  // namespace cairn::kv::api

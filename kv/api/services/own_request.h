@@ -83,7 +83,8 @@ template <class Message>
 absl::StatusOr<Message> DecodeBody(const EncodedMessage& body) {
   Message message;
   if (message.ParseFromString(Flatten(body))) return message;
-  return absl::DataLossError("an answer of this member cannot be decoded: " + Message::descriptor()->name());
+  return absl::DataLossError("an answer of this member cannot be decoded: " +
+                             std::string(Message::descriptor()->name()));
 }
 
 template <class Message>

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "cairn/member_changes.pb.h"
+#include "cairn/traced_entries.pb.h"
 #include "kv/api/rpc/backend.h"
 #include "kv/api/rpc/errors.h"
 #include "kv/api/rpc/wire.h"
@@ -19,6 +20,8 @@
 #include "kv/api/services/maintenance_service.h"
 #include "kv/cluster/member_changes.h"
 #include "kv/model/errors.h"
+#include "kv/trace/peer_notifier.h"
+#include "kv/trace/tracer.h"
 
 namespace cairn::kv {
 namespace {
@@ -46,6 +49,10 @@ class StatusAndMembers final : public PeerServices {
     if (request.method == "/cairn.v1.Members/Version")
       return Respond(request, absl::OkStatus(), api::DescribeVersion(backend_));
     if (request.method == "/cairn.kv.v1.MemberChanges/Join") return Join(std::move(request));
+    if (request.method == trace::kTraceEntriesPath && backend_.deps.tracer != nullptr) {
+      return Respond(request, backend_.deps.tracer->OnTraceEntries(api::Contiguous(request.message).bytes()),
+                     v1::TraceEntriesResponse());
+    }
     RefuseUnknown(request);
   }
 

@@ -20,6 +20,7 @@
 #include "kv/api/rpc/wire.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
+#include "raft/base/arena_message.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::api {
@@ -193,7 +194,7 @@ class RangeStream final : public StreamDriver, private Mail {
 
   GenericCall& call_;
   google::protobuf::Arena arena_;
-  RangeRequest* request_ = google::protobuf::Arena::CreateMessage<RangeRequest>(&arena_);
+  RangeRequest* request_ = NewArenaMessage<RangeRequest>(&arena_);
   std::size_t request_bytes_ = 0;  // In request_bytes_in_flight.
   // For Raft, for the worker or for room. The worker has what stands below it meanwhile.
   bool waiting_ = false;

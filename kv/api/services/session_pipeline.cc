@@ -13,9 +13,11 @@
 #include <utility>
 
 #include "cairn/session.pb.h"
+#include "kv/api/rpc/call_tracing.h"
 #include "kv/api/rpc/errors.h"
 #include "kv/api/rpc/header.h"
 #include "kv/api/rpc/ordered_requests.h"
+#include "kv/api/rpc/unary_call.h"
 #include "kv/api/rpc/wire.h"
 #include "kv/api/services/space_check.h"
 #include "kv/apply/space_cost.h"
@@ -25,6 +27,7 @@
 #include "kv/model/session_command.h"
 #include "kv/model/wire.h"
 #include "kv/store/answer_memory.h"
+#include "raft/base/arena_message.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::api {
@@ -58,6 +61,7 @@ struct Proposed {
   std::size_t bytes;
   std::uint32_t field;  // Of ResponseOp.
   std::size_t result_bytes = 0;
+  std::optional<trace::Time> began = std::nullopt;  // The last command of a message is timed for all.
 };
 
 struct Encoded {
@@ -140,11 +144,12 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
   void Start() override { call_.Read(); }
 
   void OnRead(const grpc::ByteBuffer& message) override {
+    const trace::Time began = trace::Clock::now();
     const ReceivedMessage received = Contiguous(message);
     end_ = CheckNumberOfCommands(received.bytes());
     if (!end_.ok()) return Pump();
     google::protobuf::Arena arena;
-    auto& request = *google::protobuf::Arena::CreateMessage<PipelineRequest>(&arena);
+    auto& request = *NewArenaMessage<PipelineRequest>(&arena);
     if (!request.ParseFromArray(received.bytes().data(), static_cast<int>(received.bytes().size()))) {
       return call_.Finish(MalformedRequest("PipelineRequest"));
     }
@@ -157,7 +162,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
           "cairn: a pipeline names its session, and its commands have numbers from 1 on without gaps");
     }
     for (auto op = request.commands().begin(); end_.ok() && op != request.commands().end(); ++op) {
-      end_ = Propose(place, *op);
+      end_ = Propose(place, *op, op + 1 == request.commands().end() ? std::optional(began) : std::nullopt);
       ++place.sequence;
     }
     next_ = place.sequence;
@@ -177,7 +182,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
   [[nodiscard]] bool Retire() override { return settled(); }
 
  private:
-  absl::Status Propose(const SessionPlace& place, const RequestOp& op) {
+  absl::Status Propose(const SessionPlace& place, const RequestOp& op, std::optional<trace::Time> began) {
     Backend& backend = call_.backend();
     absl::StatusOr<Encoded> encoded = Encode(op, backend, call_.caller());
     if (!encoded.ok()) return encoded.status();
@@ -190,13 +195,14 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     call_.poller().raft().Propose(
         backend.access.AsUser(call_.caller().principal,
                               EncodeInSession(place, encoded->kind, encoded->request)),
-        Add({.bytes = bytes, .field = encoded->field}));
+        Add({.bytes = bytes, .field = encoded->field, .began = began}));
     return absl::OkStatus();
   }
 
   // A client that does not read would have thousands of results kept, however many streams it has. One for
   // which there is no room is as good as lost on its way.
   void OnArrival(Unanswered& one) override {
+    if (one.request.began) Trace(one.request, *one.result);
     if (!one.result->ok()) return;
     auto& result = static_cast<KvResult&>(***one.result);
     const std::size_t bytes = SizeOf(result.body);
@@ -207,6 +213,25 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     } else {
       one.result = errors::TooManyRequests();
     }
+  }
+
+  void Trace(const Proposed& command, const Result& result) {
+    const trace::Time now = trace::Clock::now();
+    if (!WantsCall(call_.backend(), now - *command.began)) return;
+    trace::Request request{.traceparent = ReadMetadata(call_.context()).traceparent,
+                           .began = *command.began,
+                           .ended = now,
+                           .progress = {.proposed = true},
+                           .request_bytes = command.bytes - kBytesBesideCommand};
+    if (result.ok()) {
+      const auto& applied = static_cast<const KvResult&>(**result);
+      request.progress.index = applied.log_index;
+      request.code = applied.status.code();
+      request.response_bytes = SizeOf(applied.body);
+    } else {
+      request.code = ToEtcdError(result.status()).code();
+    }
+    RecordCall(call_.backend(), call_.method(), call_.context(), call_.caller(), request);
   }
 
   void OnResults() override {

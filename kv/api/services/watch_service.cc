@@ -13,6 +13,7 @@
 #include "kv/api/rpc/wire.h"
 #include "kv/watch/hub.h"
 #include "kv/watch/watch_stream.h"
+#include "raft/base/arena_message.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::api {
@@ -38,7 +39,7 @@ class WatchDriver final : public StreamDriver, private Mail {
   void OnRead(const grpc::ByteBuffer& message) override {
     const ReceivedMessage received = Contiguous(message);
     google::protobuf::Arena arena;
-    auto* request = google::protobuf::Arena::CreateMessage<etcdserverpb::WatchRequest>(&arena);
+    auto* request = NewArenaMessage<etcdserverpb::WatchRequest>(&arena);
     if (!request->ParseFromArray(received.bytes().data(), static_cast<int>(received.bytes().size()))) {
       return call_.Finish(MalformedRequest("WatchRequest"));
     }

@@ -7,6 +7,7 @@ function logOut() {
   sessionStorage.removeItem(TOKEN);
   keyBrowser?.close();
   keyBrowser = lastUpdate = null;
+  showSlowRequests([], "");
   byId("cluster").hidden = byId("logout").hidden = true;
 }
 
@@ -39,6 +40,7 @@ async function refreshStatus() {
   byId("login").hidden = true;
   byId("cluster").hidden = false;
   showOverview(response);
+  await refreshSlowRequests();
 }
 
 async function repeatWhileVisible(action, milliseconds) {

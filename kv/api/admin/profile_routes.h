@@ -1,0 +1,40 @@
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <string_view>
+
+#include "kv/api/http/http_server.h"
+#include "kv/api/rpc/backend.h"
+
+namespace cairn::kv::api {
+
+// The paths below /debug/pprof. Profiles are taken on threads of its own. To be destroyed after
+// Backend::draining is set, which ends them.
+class ProfileRoutes {
+ public:
+  explicit ProfileRoutes(Backend& backend) : backend_(backend) {}
+
+  [[nodiscard]] bool Serves(std::string_view path) const;
+  void Handle(const HttpRequest& request, const HttpServer::Exchange& exchange);  // On the server's thread.
+
+ private:
+  // `wait` pauses for a moment, and returns whether there is time left.
+  using Take = absl::StatusOr<std::string> (*)(Backend& backend, absl::FunctionRef<bool()> wait);
+  struct Kind {
+    Take take;
+    int default_seconds;  // 0: it takes none.
+    const char* content_type;
+  };
+
+  void Start(const Kind& kind, std::atomic<bool>& running, const HttpRequest& request,
+             const HttpServer::Exchange& exchange);
+
+  Backend& backend_;
+  std::atomic<bool> cpu_running_{false};
+  std::atomic<bool> heap_running_{false};
+  std::atomic<bool> trace_running_{false};
+  Worker worker_{3, 3};
+};
+
+}  // namespace cairn::kv::api

@@ -1,0 +1,70 @@
+#include "kv/node/node_tracing.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "cairn_version.h"
+#include "kv/node/log.h"
+
+namespace cairn::node {
+namespace {
+
+std::vector<std::vector<std::string>> UrlsOfOtherMembers(const NodeStorage& storage) {
+  std::vector<std::vector<std::string>> urls;
+  const auto members = storage.database().members();
+  for (const kv::MemberInfo& member : members->members) {
+    if (member.id != storage.identity().member) urls.push_back(member.peer_urls);
+  }
+  return urls;
+}
+
+}  // namespace
+
+NodeTracing::NodeTracing(const Settings& settings, const NodeStorage& storage,
+                         const raft::ReplicaMetrics& replica, raft::TlsCredentialsFor peer_credentials)
+    : tracer_(settings.trace,
+              {.replica = replica,
+               .cluster = storage.identity().cluster,
+               .version = CAIRN_VERSION,
+               .peer_urls = [&storage] { return UrlsOfOtherMembers(storage); },
+               .peer_credentials = std::move(peer_credentials),
+               .on_export_failure = [this](const std::string& cause) { export_failed_.Log(cause); }}) {}
+
+void NodeTracing::Step(std::chrono::steady_clock::time_point now) {
+  if (now < next_line_) return;
+  const auto unreported = tracer_.slow_log().TakeUnreported();
+  if (unreported.count == 0) return;
+  next_line_ = now + std::chrono::seconds(1);
+  const auto& slow = unreported.slowest;
+  const auto ms = [](std::int64_t micros) {
+    return fmt::format("{:.1f}ms", static_cast<double>(micros) / 1000);
+  };
+  // Without the key: more people read logs than may read keys.
+  LogWarning("slow request", {{"method", slow.method()},
+                              {"took", ms(slow.total_micros())},
+                              {"queue", ms(slow.queue_micros())},
+                              {"fsync", ms(slow.fsync_micros())},
+                              {"quorum", ms(slow.quorum_micros())},
+                              {"apply", ms(slow.apply_micros())},
+                              {"read", ms(slow.read_micros())},
+                              {"other", ms(slow.other_micros())},
+                              {"code", slow.code()},
+                              {"request_bytes", fmt::to_string(slow.request_bytes())},
+                              {"response_bytes", fmt::to_string(slow.response_bytes())},
+                              {"client", slow.client()},
+                              {"trace_id", slow.trace_id()},
+                              {"suppressed", fmt::to_string(unreported.count - 1)}});
+}
+
+void NodeTracing::AddMetrics(kv::api::MetricFamilies& out) {
+  out.Counter("cairn_slow_requests_total", "Requests that reached a --warning-*-duration threshold.",
+              tracer_.slow_log().total());
+  out.Counter("cairn_trace_spans_exported_total", "Spans that the collector has acknowledged.",
+              tracer_.counts().exported);
+  out.Counter("cairn_trace_spans_dropped_total",
+              "Spans lost to a full queue, a failed export or missing timings; a lower bound.",
+              tracer_.counts().dropped);
+}
+
+}  // namespace cairn::node

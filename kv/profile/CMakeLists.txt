@@ -1,0 +1,20 @@
+cairn_library(cairn_profile SOURCES pprof_encoder.cc profiler.cc symbols.cc DEPS cairn_base cairn_proto_pprof ${CMAKE_DL_LIBS} PCH grpc)
+
+# In place of cairn_allocator's tcmalloc, which cannot sample.
+if(CAIRN_TCMALLOC)
+  cmake_path(GET CAIRN_TCMALLOC PARENT_PATH directory)
+  cmake_path(GET CAIRN_TCMALLOC EXTENSION extension)
+  find_library(CAIRN_GPERFTOOLS libtcmalloc_and_profiler${extension} PATHS ${directory} NO_DEFAULT_PATH)
+endif()
+if(CAIRN_TCMALLOC AND CAIRN_GPERFTOOLS)
+  target_link_libraries(cairn_profile PUBLIC ${CAIRN_GPERFTOOLS})
+  target_link_options(cairn_profile INTERFACE $<TARGET_PROPERTY:cairn_allocator,INTERFACE_LINK_OPTIONS>)
+  set_source_files_properties(profiler.cc PROPERTIES COMPILE_DEFINITIONS CAIRN_WITH_GPERFTOOLS SKIP_PRECOMPILE_HEADERS ON)
+  find_library(CAIRN_UNWIND unwind)
+  if(CAIRN_UNWIND)
+    # libgcc first, or libunwind would also take over C++ exceptions.
+    target_link_libraries(cairn_profile PUBLIC gcc_s ${CAIRN_UNWIND})
+  endif()
+else()
+  target_link_libraries(cairn_profile PUBLIC cairn_allocator)
+endif()

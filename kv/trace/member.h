@@ -1,0 +1,31 @@
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "raft/replica/metrics.h"
+#include "raft/transport/peer_url.h"
+
+namespace cairn::kv::trace {
+
+// What tracing needs of its member. The functions are called on the exporting thread.
+struct Member {
+  const raft::ReplicaMetrics& replica;
+  raft::ClusterId cluster;
+  std::string version;
+  std::function<std::vector<std::vector<std::string>>()> peer_urls;  // Of each other member.
+  raft::TlsCredentialsFor peer_credentials;
+  std::function<void(const std::string& cause)> on_export_failure;
+
+  [[nodiscard]] bool is_leader() const { return replica.is_leader.load(std::memory_order_relaxed) != 0; }
+};
+
+struct SpanCounts {
+  std::atomic<std::uint64_t> exported{0};
+  std::atomic<std::uint64_t> dropped{0};
+};
+
+}  // namespace cairn::kv::trace

@@ -1,0 +1,38 @@
+#pragma once
+
+#include <chrono>
+#include <deque>
+
+#include "kv/trace/batch_sender.h"
+#include "kv/trace/member.h"
+#include "kv/trace/options.h"
+#include "kv/trace/span.h"
+
+namespace cairn::kv::trace {
+
+// Sends spans to the collector by OTLP/gRPC. A failed batch is dropped. Not thread-safe.
+class OtlpExporter {
+ public:
+  static constexpr std::size_t kMaxQueued = 16384;
+  static constexpr std::size_t kMaxBatch = 8192;  // Well below the 4 MiB that a collector accepts.
+
+  // The arguments must outlive it.
+  OtlpExporter(const Options& options, const Member& member, SpanCounts& counts);
+
+  void Add(const Span& span);
+  // Sends the next batch, if the last one ends within `wait`.
+  void Step(std::chrono::milliseconds wait = {});
+
+ private:
+  void SendBatch();
+
+  const Options& options_;
+  const Member& member_;
+  SpanCounts& counts_;
+  BatchSender sender_;
+  std::deque<Span> queued_;
+  std::size_t in_flight_ = 0;
+  std::chrono::nanoseconds to_unix_time_{};
+};
+
+}  // namespace cairn::kv::trace

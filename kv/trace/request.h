@@ -1,0 +1,56 @@
+#pragma once
+
+#include <absl/status/status.h>
+
+#include <chrono>
+#include <cstddef>
+#include <optional>
+#include <string_view>
+
+#include "raft/replica/timeline.h"
+
+namespace cairn::kv::trace {
+
+using Clock = std::chrono::steady_clock;
+using Time = Clock::time_point;
+
+// What a call notes while it is in flight.
+struct Progress {
+  bool proposed = false;
+  std::optional<raft::Index> index = {};  // Of its entry, once that is applied.
+  std::optional<Time> confirmed = {};     // Its read barrier ended.
+  std::optional<Time> resumed = {};       // A thread took it up after the barrier or a worker's queue.
+  std::optional<Time> submitted = {};     // It was proposed. Only noted after `resumed`.
+};
+
+// A finished request.
+struct Request {
+  std::string_view service = {};  // Static, as `method`.
+  std::string_view method = {};
+  std::string_view traceparent = {};
+  Time began = {};
+  Time ended = {};
+  Progress progress = {};
+  absl::StatusCode code = absl::StatusCode::kOk;
+  std::size_t request_bytes = 0;
+  std::size_t response_bytes = 0;
+  std::string_view key = {};
+  std::string_view user = {};
+  bool reads_keys = false;  // Unless it was proposed.
+  bool may_be_slow = true;  // False for calls that wait by design.
+};
+
+// Where a request spent its time (docs/tracing.md). The first six add up to its duration.
+struct Breakdown {
+  Clock::duration queue{};
+  Clock::duration fsync{};
+  Clock::duration quorum{};
+  Clock::duration apply{};
+  Clock::duration read{};
+  Clock::duration other{};
+  Clock::duration execution{};  // `read`, or `apply` without the wait for the applier.
+};
+
+Breakdown BreakdownOf(const Request& request, const raft::Timeline& timeline);
+
+}  // namespace cairn::kv::trace
