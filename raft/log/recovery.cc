@@ -13,6 +13,7 @@
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
+#include "raft/log/metadata.h"
 #include "raft/log/record_reader.h"
 
 namespace cairn::raft {
@@ -353,6 +354,19 @@ absl::Status CheckBesideWriter(Disk& disk, const std::string& name, Generation g
                             [](std::uint64_t, const std::vector<Record>&) { return absl::OkStatus(); });
 }
 
+// From the segments alone, a missing last file or a zeroed tail looks like a shorter log.
+absl::Status CheckAgainstMetadata(Disk& disk, const Recovery& found) {
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<LogMetadata> metadata, ReadLogMetadata(disk));
+  if (!metadata || Sabotaged("log-overlooks-a-lost-tail")) return absl::OkStatus();
+  if (found.segments.empty() || found.segments.back().generation < metadata->generation) {
+    return Corruption(SegmentName(metadata->generation), 0, "the segment is missing");
+  }
+  if (found.next_batch >= metadata->next_batch) return absl::OkStatus();
+  return Corruption(SegmentName(found.segments.back().generation), found.end,
+                    fmt::format("the log ends before batch {}, but batch {} was synced", found.next_batch,
+                                Previous(metadata->next_batch)));
+}
+
 }  // namespace
 
 absl::StatusOr<Recovery> Recover(Disk& disk) {
@@ -373,6 +387,7 @@ absl::StatusOr<Recovery> Recover(Disk& disk) {
     }
   }
   Recovery recovery = std::move(replay).Take();
+  CAIRN_RETURN_IF_ERROR(CheckAgainstMetadata(disk, recovery));
   for (const Found& segment : std::span(found).first(first)) {
     recovery.void_segments.push_back(
         {.generation = segment.header.generation, .bytes = segment.bytes, .last = Index{0}});

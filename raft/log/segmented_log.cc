@@ -13,6 +13,7 @@
 #include "raft/log/entropy.h"
 #include "raft/log/format.h"
 #include "raft/log/log_tail.h"
+#include "raft/log/metadata.h"
 #include "raft/log/record_writer.h"
 #include "raft/log/recovery.h"
 #include "raft/log/segment.h"
@@ -37,6 +38,7 @@ struct SegmentedLog::State {
   LogTail tail;
   BatchNumber next_batch{1};
   RecordWriter batch;
+  std::optional<LogMetadataWriter> metadata_writer;
   absl::Status failed;  // Once not OK, it stays.
 
   // Takes the news of an operation. What failed half-way left the disk in a state that only recovery can
@@ -44,6 +46,13 @@ struct SegmentedLog::State {
   absl::Status Remember(absl::Status status) {
     if (!Sabotaged("log-goes-on-after-error")) failed = status;
     return status;
+  }
+
+  [[nodiscard]] LogMetadata metadata() const {
+    return {.hard_state = hard_state, .generation = segments.back().generation, .next_batch = next_batch};
+  }
+  absl::Status UpdateMetadata() {
+    return metadata_writer ? metadata_writer->Update(metadata()) : absl::OkStatus();
   }
 
   absl::Status Write(std::span<const LogWrite> writes);
@@ -86,6 +95,9 @@ absl::StatusOr<SegmentedLog::Opened> SegmentedLog::Open(Disk& disk, const LogOpt
       CAIRN_RETURN_IF_ERROR(state->pool.Recycle(SegmentName(segment.generation), segment.bytes));
     }
     if (!found.void_segments.empty()) CAIRN_RETURN_IF_ERROR(disk.SyncDirectory());
+  }
+  if (options.keep_metadata) {
+    CAIRN_ASSIGN_OR_RETURN(state->metadata_writer, LogMetadataWriter::Open(disk, state->metadata()));
   }
   Opened opened{.log = std::unique_ptr<SegmentedLog>(new SegmentedLog(std::move(state))),
                 .contents = std::move(found.contents)};
@@ -142,7 +154,7 @@ absl::Status SegmentedLog::State::Write(std::span<const LogWrite> writes) {
   next_batch = Next(next_batch);
   for (SegmentInfo& segment : segments) segment.last = std::min(segment.last, lowest_kept);
   segments.back().last = tail.last().index;
-  return absl::OkStatus();
+  return UpdateMetadata();
 }
 
 // Later records win, so the order of the writes is the order of the records.
@@ -204,6 +216,7 @@ absl::Status SegmentedLog::State::ReleaseUpTo(Index index) {
 absl::Status SegmentedLog::State::Reset(EntryId base) {
   CAIRN_RETURN_IF_ERROR(BeginSegment(/*starts_anew=*/true, base, hard_state, /*frame_bytes=*/0));
   tail = LogTail(base, {});
+  CAIRN_RETURN_IF_ERROR(UpdateMetadata());
   while (segments.size() > 1) {
     CAIRN_RETURN_IF_ERROR(pool.Recycle(SegmentName(segments.front().generation), segments.front().bytes));
     segments.pop_front();

@@ -35,6 +35,8 @@ struct LogOptions {
   // Of the segments that are begun; not 0. Left unset it is drawn at random, as it must be wherever clients
   // write; a simulation sets it, to get the same bytes each time.
   std::optional<Salt> salt{};
+  // Maintains the file of metadata.h, without which a damaged log cannot be repaired.
+  bool keep_metadata = false;
 };
 
 // What recovery found. The payloads keep the buffers alive that their segments were read into.

@@ -1,0 +1,41 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <memory>
+#include <optional>
+
+#include "raft/log/disk.h"
+#include "raft/log/format.h"
+
+namespace cairn::raft {
+
+inline constexpr char kLogMetadataFile[] = "metadata";
+
+// A copy, outside the segments, of the term, the vote and the end of the synced log. It reveals a lost tail,
+// and keeps the vote when the segments are damaged. Format: raft/log/README.md.
+struct LogMetadata {
+  HardState hard_state;
+  Generation generation;   // This segment exists.
+  BatchNumber next_batch;  // All earlier batches were synced.
+};
+
+// Nothing if the file is missing or holds no intact record.
+absl::StatusOr<std::optional<LogMetadata>> ReadLogMetadata(Disk& disk);
+
+class LogMetadataWriter {
+ public:
+  // Creates or overwrites the file; durable when OK is returned.
+  static absl::StatusOr<LogMetadataWriter> Open(Disk& disk, const LogMetadata& metadata);
+
+  // Syncs only if term, vote or generation changed. REQUIRES: what `metadata` describes is durable.
+  absl::Status Update(const LogMetadata& metadata);
+
+ private:
+  explicit LogMetadataWriter(std::unique_ptr<File> file) : file_(std::move(file)) {}
+
+  std::unique_ptr<File> file_;
+  std::optional<LogMetadata> synced_;
+};
+
+}  // namespace cairn::raft

@@ -1,0 +1,91 @@
+#include "raft/log/metadata.h"
+
+#include <absl/strings/escaping.h>
+#include <gtest/gtest.h>
+
+#include "raft/log/rebuild.h"
+#include "raft/log/recovery.h"
+#include "tests/sim/sim_disk.h"
+
+namespace cairn::raft {
+namespace {
+
+class LogMetadataTest : public ::testing::Test {
+ protected:
+  static constexpr LogOptions kWithMetadata{.segment_bytes = 8192, .salt = Salt{1}, .keep_metadata = true};
+  static constexpr HardState kVote{Term{2}, NodeId{3}};
+
+  // Three segments; the vote is in the last batch.
+  void SetUp() override {
+    const auto log = SegmentedLog::Open(disk_, kWithMetadata).value().log;
+    for (std::uint64_t index = 1; index <= 3; ++index) {
+      const Entry entry{.id = {Term{1}, Index{index}},
+                        .kind = EntryKind::kCommand,
+                        .time = {},
+                        .proposal = {},
+                        .payload = Payload::FromString(std::string(3000, 'x'))};
+      const LogWrite write{.number = {}, .hard_state = {}, .entries = {entry}};
+      ASSERT_TRUE(log->Write({&write, 1}).ok());
+    }
+    const LogWrite vote{.number = {}, .hard_state = kVote, .entries = {}};
+    ASSERT_TRUE(log->Write({&vote, 1}).ok());
+    disk_.LosePower({});
+  }
+
+  SimDisk disk_;
+  const std::string last_ = SegmentName(Generation{3});
+};
+
+TEST_F(LogMetadataTest, FormatIsFixed) {
+  const std::string& bytes = disk_.Contents(kLogMetadataFile);
+  EXPECT_EQ(absl::BytesToHexString(bytes.substr(0, 48)),
+            "636169726e6d6431"
+            "0200000000000000"
+            "0300000000000000"
+            "0300000000000000"
+            "0500000000000000"
+            "db88c4eb6beb138c");
+  EXPECT_EQ(bytes.substr(4096), bytes.substr(0, 48));
+}
+
+TEST_F(LogMetadataTest, EitherRecordHasTheVote) {
+  for (const std::uint64_t offset : {8U, 4096U + 8}) {
+    disk_.FlipBit(kLogMetadataFile, offset, 4);
+    EXPECT_EQ(ReadLogMetadata(disk_).value().value().hard_state, kVote);
+    disk_.FlipBit(kLogMetadataFile, offset, 4);
+  }
+}
+
+TEST_F(LogMetadataTest, RevealsALostTail) {
+  disk_.Put(last_, disk_.Contents(last_).substr(0, 4096) + std::string(4096, '\0'));
+  EXPECT_TRUE(absl::IsDataLoss(Recover(disk_).status()));
+  ASSERT_TRUE(disk_.Remove(last_).ok());
+  EXPECT_TRUE(absl::IsDataLoss(Recover(disk_).status()));
+}
+
+TEST_F(LogMetadataTest, CatchesUpWithAVersionThatDoesNotWriteIt) {
+  const LogWrite vote{.number = {}, .hard_state = HardState{Term{9}, NodeId{1}}, .entries = {}};
+  ASSERT_TRUE(SegmentedLog::Open(disk_, {.segment_bytes = 8192}).value().log->Write({&vote, 1}).ok());
+  EXPECT_EQ(SegmentedLog::Open(disk_, kWithMetadata).value().contents.hard_state, vote.hard_state);
+  EXPECT_EQ(ReadLogMetadata(disk_).value().value().hard_state, vote.hard_state);
+}
+
+TEST_F(LogMetadataTest, RebuildResumesAfterACrashAtAnyOperation) {
+  constexpr EntryId kBase{Term{2}, Index{10}};
+  disk_.FlipBit(last_, 5000, 0);
+  for (std::uint64_t run = 0; run < 160; ++run) {
+    const std::unique_ptr<SimDisk> disk = disk_.Clone();
+    disk->CrashAt(disk->operations_begun() + run / 10);
+    const bool finished = RebuildLog(*disk, kBase).ok();
+    EXPECT_TRUE(finished || run < 150) << "the rebuild has more operations than are tried";
+    disk->LosePower({.writes = Survival::Writes::kPages, .names = Survival::Names::kSome, .seed = run});
+    ASSERT_TRUE(finished || RebuildLog(*disk, kBase).ok());
+    const LogContents contents = SegmentedLog::Open(*disk, kWithMetadata).value().contents;
+    EXPECT_EQ(contents.base, kBase);
+    EXPECT_EQ(contents.hard_state, kVote);
+    EXPECT_EQ(disk->Contents(kDamagedSegmentFile), disk_.Contents(last_));
+  }
+}
+
+}  // namespace
+}  // namespace cairn::raft
