@@ -22,6 +22,7 @@ namespace {
 constexpr const char* kCurrent = "CURRENT";
 constexpr const char* kStorePrefix = "store-";
 constexpr const char* kOutgoingPrefix = "outgoing-";
+constexpr const char* kDamagedStore = "damaged";
 
 // Whether RocksDB has made a store there: it writes its own CURRENT last.
 bool HoldsStore(const std::string& directory) { return files::Size(directory + "/CURRENT").ok(); }
@@ -79,7 +80,31 @@ class DiskImage final : public StoreImage {
 std::string DiskHome::NewName(const char* prefix) { return fmt::format("{}{:06}", prefix, ++last_number_); }
 
 absl::Status DiskHome::PointTo(const std::string& name) {
-  return files::Replace(directory_, kCurrent, name + "\n");
+  CAIRN_RETURN_IF_ERROR(files::Replace(directory_, kCurrent, name + "\n"));
+  if (damaged_.empty()) return absl::OkStatus();
+  return files::Rename(directory_ + "/" + std::exchange(damaged_, {}), directory_ + "/" + kDamagedStore);
+}
+
+void DiskHome::ReserveNumberOf(std::string_view name) {
+  const std::string_view digits = name.substr(name.find('-') + 1);
+  std::uint64_t number = 0;
+  std::from_chars(digits.data(), digits.data() + digits.size(), number);
+  last_number_ = std::max(last_number_.load(), number);
+}
+
+absl::Status DiskHome::OpenForRepair() {
+  CAIRN_RETURN_IF_ERROR(files::MakeDirectory(directory_));
+  const std::string current = files::ReadAll(directory_ + "/" + kCurrent).value_or("");
+  ReserveNumberOf(current);  // A damaged CURRENT must not name the new store before that is verified.
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(directory_, error)) {
+    const std::string found = entry.path().filename().string();
+    if (!found.starts_with(kStorePrefix)) continue;
+    ReserveNumberOf(found);
+    if (damaged_.empty() || current == found + "\n") damaged_ = found;
+  }
+  if (error) return absl::InternalError(fmt::format("cannot list {}: {}", directory_, error.message()));
+  return absl::OkStatus();
 }
 
 absl::StatusOr<OpenedStore> DiskHome::OpenCurrent() {
@@ -94,10 +119,7 @@ absl::StatusOr<OpenedStore> DiskHome::OpenCurrent() {
   for (const auto& entry : std::filesystem::directory_iterator(directory_, error)) {
     const std::string found = entry.path().filename().string();
     if (!found.starts_with(kStorePrefix) && !found.starts_with(kOutgoingPrefix)) continue;
-    const std::string_view digits = std::string_view(found).substr(found.find('-') + 1);
-    std::uint64_t number = 0;
-    std::from_chars(digits.data(), digits.data() + digits.size(), number);
-    last_number_ = std::max(last_number_.load(), number);
+    ReserveNumberOf(found);
     if (found == name) continue;
     leftovers.push_back(found);
     if (found.starts_with(kStorePrefix) && HoldsStore(entry.path().string())) unnamed = found;
@@ -158,6 +180,7 @@ absl::StatusOr<std::unique_ptr<StoreImage>> DiskHome::MakeImage(const OpenedStor
 }
 
 absl::StatusOr<std::unique_ptr<IncomingStore>> DiskHome::Receive(const ImageManifest& manifest) {
+  if (!damaged_.empty()) files::RemoveTree(directory_ + "/" + kDamagedStore);
   return IncomingFiles::Begin(*this, manifest, options_.receive_reserve_bytes);
 }
 

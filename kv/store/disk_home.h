@@ -16,6 +16,7 @@ namespace cairn::kv {
 //
 //   CURRENT          the name of the current store; replaced by a rename
 //   store-N/         a store
+//   damaged/         the store that the last repair replaced
 //   outgoing-N/      a copy that is being sent
 //   outgoing-sort-*  a temporary file (ScratchFile)
 //   incoming/        files of a snapshot that is being received, *.part the unfinished one
@@ -38,6 +39,10 @@ class DiskHome final : public StoreHome {
 
   void ForgetIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) override;
 
+  // In place of OpenCurrent(), for a store that may not open: the next store received replaces it, and it
+  // is kept as damaged/. Not thread-safe.
+  absl::Status OpenForRepair();
+
   // For the incoming store.
   [[nodiscard]] const std::string& directory() const { return directory_; }
   [[nodiscard]] absl::StatusOr<OpenedStore> OpenStore(const std::string& name) const;
@@ -46,9 +51,12 @@ class DiskHome final : public StoreHome {
   absl::Status PointTo(const std::string& name);
 
  private:
+  void ReserveNumberOf(std::string_view name);
+
   const std::string directory_;
   const StoreOptions options_;
   std::atomic<std::uint64_t> last_number_{0};
+  std::string damaged_;  // The store that is being replaced by a repair, if there is one.
 };
 
 }  // namespace cairn::kv

@@ -212,6 +212,15 @@ bool Core::HasOutput() const {
          state_->forwarded_reads.can_start();
 }
 
+std::vector<Entry> Core::CommittedEntries(Index from, std::size_t max_bytes) const {
+  const LogView& log = state_->log;
+  if (from <= log.base().index || from > log.commit()) return {};
+  const std::size_t committed = log.commit().value() - from.value() + 1;
+  const auto page =
+      log.From(from, std::min<std::size_t>(committed, state_->options.max_append_entries), max_bytes);
+  return {page.begin(), page.end()};
+}
+
 CoreStatus Core::status() const {
   const CoreState& state = *state_;
   CoreStatus status{.role = static_cast<RoleName>(state.role.index()),

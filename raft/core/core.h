@@ -136,6 +136,9 @@ class Core {
   // Whether TakeOutput() may return something; it may still turn out to be empty.
   [[nodiscard]] bool HasOutput() const;
 
+  // About `max_bytes` of committed entries, beginning at `from`. Empty if that is compacted or not committed.
+  [[nodiscard]] std::vector<Entry> CommittedEntries(Index from, std::size_t max_bytes) const;
+
   [[nodiscard]] CoreStatus status() const;
   [[nodiscard]] bool is_leader() const;
   [[nodiscard]] std::optional<NodeId> leader() const;

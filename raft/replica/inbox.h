@@ -61,6 +61,11 @@ struct ChangeMembership {
   MembershipChange change;
   ProposeDone done;
 };
+struct ReadCommitted {
+  Index from;
+  std::size_t max_bytes = 0;
+  absl::AnyInvocable<void(std::vector<Entry>)> done;
+};
 struct PeersChanged {};
 struct BeginStop {
   bool hand_over = false;
@@ -72,7 +77,7 @@ using Event =
     std::variant<event::LogPersisted, event::Applied, event::Installed, event::Flushed, event::PeerMessages,
                  event::PeerUnreachable, event::StreamBroken, event::SnapshotSent, event::SnapshotReceived,
                  event::Fatal, event::TransferLeadership, event::ChangeMembership, event::PeersChanged,
-                 event::BeginStop>;
+                 event::ReadCommitted, event::BeginStop>;
 
 // The replica thread's bounded inbox: many producers, one consumer that takes everything at once. A producer
 // wakes the consumer only if it sleeps, so under load nobody pays for a wake-up; and not even then if it is a

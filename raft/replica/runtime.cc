@@ -84,6 +84,7 @@ struct ReplicaRuntime::State final : Turns {
     replica->ChangeMembership(std::move(e.change), std::move(e.done));
   }
   void Deliver(event::PeersChanged& /*e*/) { replica->PeersChanged(); }
+  void Deliver(event::ReadCommitted& e) { e.done(replica->core().CommittedEntries(e.from, e.max_bytes)); }
   void Deliver(event::BeginStop& e);
   void Tick();
   // kIfNews: a new term or leader; the rest is as of the last tick.
@@ -217,6 +218,7 @@ void ReplicaRuntime::State::Refuse(Inbox::Batch batch) {
   for (Event& event : batch.events) {
     if (auto* transfer = std::get_if<event::TransferLeadership>(&event)) transfer->done(Stopped());
     if (auto* change = std::get_if<event::ChangeMembership>(&event)) change->done(Stopped());
+    if (auto* read = std::get_if<event::ReadCommitted>(&event)) read->done({});
     if (auto* peer = std::get_if<event::PeerMessages>(&event)) RefuseForwards(peer->from, peer->messages);
   }
 }
@@ -331,6 +333,12 @@ void ReplicaRuntime::TransferLeadership(std::optional<NodeId> to,
 void ReplicaRuntime::ChangeMembership(MembershipChange change, ProposeDone done) {
   Event request = event::ChangeMembership{.change = std::move(change), .done = std::move(done)};
   if (!state_->inbox.Add(std::move(request))) std::get<event::ChangeMembership>(request).done(Stopped());
+}
+
+void ReplicaRuntime::ReadCommitted(Index from, std::size_t max_bytes,
+                                   absl::AnyInvocable<void(std::vector<Entry>)> done) {
+  Event request = event::ReadCommitted{.from = from, .max_bytes = max_bytes, .done = std::move(done)};
+  if (!state_->inbox.Add(std::move(request))) std::get<event::ReadCommitted>(request).done({});
 }
 
 // ---- What the edges report ----

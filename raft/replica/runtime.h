@@ -62,6 +62,8 @@ class ReplicaRuntime final : public Group, public ReplicaEvents {
 
   // PeersOf() would answer something else now, though the membership is the same: asks it anew.
   void PeersChanged();
+  // As Core::CommittedEntries(); empty after Stop(). `done` is called once and must not block.
+  void ReadCommitted(Index from, std::size_t max_bytes, absl::AnyInvocable<void(std::vector<Entry>)> done);
 
   // The term of status(), for whoever needs no more: costs no lock.
   [[nodiscard]] Term term() const;

@@ -6,19 +6,21 @@ cairn_library(cairn_toy_machine SOURCES toy_machine.cc DEPS cairn_replica cairn_
 # Whole members on simulated disks, network and clock.
 cairn_library(cairn_sim
   SOURCES client.cc cluster.cc demotion.cc knowledge_invariants.cc lookout.cc referee.cc reference_auth.cc reference_store.cc replacement.cc scenario.cc shrink.cc sim_member.cc sim_net.cc sim_process.cc
-          snapshot_carrier.cc storage_invariants.cc storm.cc trace.cc watcher.cc
+          damage.cc repairer.cc snapshot_carrier.cc storage_invariants.cc storm.cc trace.cc watcher.cc
   DEPS cairn_node_duties cairn_memory_store cairn_apply cairn_watch cairn_lease cairn_cluster cairn_replica cairn_core cairn_log cairn_sim_disk cairn_proto_etcd
-       cairn_proto_command cairn_base
+       cairn_repair cairn_proto_command cairn_base
   PCH grpc)
 cairn_binary(cairn-sim SOURCES main.cc DEPS cairn_sim CLI11::CLI11 PCH grpc)
 if(NOT CAIRN_SANITIZE)  # A sanitizer has a heap of its own.
   target_sources(cairn-sim PRIVATE heap.cc)
 endif()
 cairn_reads_source_tree(main.cc)
-cairn_test(cairn_sim_test SOURCES cluster_test.cc DEPS cairn_sim LABELS sim PCH grpc)
+cairn_test(cairn_sim_test SOURCES cluster_test.cc repair_test.cc DEPS cairn_sim LABELS sim PCH grpc)
 
 add_test(NAME cairn_sim_repeats COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/repeats_test.sh $<TARGET_FILE:cairn-sim>)
 # Other seeds each time: a failure prints its own.
 add_test(NAME cairn_sim_fresh_seeds COMMAND cairn-sim --hours 0.04 --minutes 3)
 set_tests_properties(cairn_sim_repeats cairn_sim_fresh_seeds PROPERTIES TIMEOUT 600 LABELS "cairn_sim_test;sim")
 set_property(TEST cairn_sim_fresh_seeds APPEND PROPERTY LABELS long)
+add_test(NAME cairn_sim_damages COMMAND cairn_sim_test --gtest_filter=RepairTest.SeededDamagesHeal)
+set_tests_properties(cairn_sim_damages PROPERTIES TIMEOUT 1200 LABELS "sim;long" ENVIRONMENT CAIRN_DAMAGES=10000)

@@ -84,6 +84,7 @@ Cluster::Cluster(const ClusterOptions& options)
 Cluster::~Cluster() {
   clients_.clear();
   watchers_.clear();
+  repairer_.reset();
   members_.clear();
 }
 
@@ -112,7 +113,8 @@ void Cluster::Start(std::uint64_t id) {
 }
 
 absl::Status Cluster::TryStart(std::uint64_t id) {
-  if (member(id).up() || GivenUp(id) || held_down_.contains(id)) return absl::OkStatus();
+  if (member(id).up() || GivenUp(id) || held_down_.contains(id) || repairer_->Holds(id))
+    return absl::OkStatus();
   absl::Status status = member(id).Start();
   if (status.ok()) return status;
   member(id).disk().KillProcess();

@@ -15,6 +15,7 @@
 #include "raft/core/member_config.h"
 #include "tests/sim/lookout.h"
 #include "tests/sim/referee.h"
+#include "tests/sim/repairer.h"
 #include "tests/sim/sim_clock.h"
 #include "tests/sim/sim_member.h"
 #include "tests/sim/sim_net.h"
@@ -51,6 +52,7 @@ class Cluster {
   [[nodiscard]] SimNet& net() { return net_; }
   [[nodiscard]] Referee& referee() { return referee_; }
   [[nodiscard]] Lookout& lookout() { return lookout_; }
+  [[nodiscard]] Repairer& repairer() { return *repairer_; }
   [[nodiscard]] Rng& rng() { return rng_; }
   [[nodiscard]] SimClock& clock() { return clock_; }
   [[nodiscard]] Trace& trace() { return trace_; }
@@ -135,6 +137,7 @@ class Cluster {
   const MemberOptions options_;
   kv::Members genesis_;
   std::vector<std::unique_ptr<SimMember>> members_;
+  std::unique_ptr<Repairer> repairer_ = std::make_unique<Repairer>(*this);
   std::set<std::uint64_t> given_up_;
   std::set<std::uint64_t> held_down_;
   std::vector<std::uint64_t> machines_;  // Without most of those that are gone for good.

@@ -106,6 +106,7 @@ Outcome ReferenceStore::ApplyCommand(const kv::Command& command, std::uint64_t t
     case CommandKind::kSessionOpen:
       return OpenSession(body, time);
     case CommandKind::kPublishMember:
+    case CommandKind::kReportFitness:
       return Answer({});  // Of members the simulator knows by itself.
     default:
       break;
@@ -117,7 +118,8 @@ Outcome ReferenceStore::ApplyCommand(const kv::Command& command, std::uint64_t t
 absl::Status ReferenceStore::Authorize(const kv::Command& command) const {
   const CommandKind kind = command.kind;
   if (!auth_.enabled() || kind == CommandKind::kAsUser || kind == CommandKind::kLeaseRenew ||
-      kind == CommandKind::kLeaseExpire || kind == CommandKind::kPublishMember)
+      kind == CommandKind::kLeaseExpire || kind == CommandKind::kPublishMember ||
+      kind == CommandKind::kReportFitness)
     return absl::OkStatus();
   if (absl::Status known = auth_.Identify(principal_); !known.ok()) return known;
   return principal_.user == "root" || Permits(command) ? absl::OkStatus() : kv::auth::PermissionDenied();

@@ -22,6 +22,7 @@ absl::Status SimMember::Start() {
   CAIRN_ASSERT(!up(), "member {} is up", id_);
   ++starts_;
   world_.trace.Note(world_.clock.now(), Happening::kStart, id_.value());
+  if (store_lost_) return absl::DataLossError("the store is damaged");
   if (std::exchange(upgrades_, false)) {
     CAIRN_ASSIGN_OR_RETURN(const kv::OpenedStore store, home_.OpenCurrent());
     CAIRN_RETURN_IF_ERROR(kv::test::RewriteInFormatTwo(*store.kv));
@@ -35,7 +36,8 @@ absl::Status SimMember::Start() {
                          raft::SegmentedLog::Open(disk_, {.segment_bytes = options_.log_segment_bytes,
                                                           .spare_segments = 1,
                                                           .must_exist = complete_,
-                                                          .salt = raft::Salt{starts_}}));
+                                                          .salt = raft::Salt{starts_},
+                                                          .keep_metadata = true}));
   complete_ = true;
   const raft::SnapshotMeta state = database->state_machine().recovered();
   CAIRN_ASSIGN_OR_RETURN(const raft::RestoredState restored,
@@ -60,6 +62,24 @@ void SimMember::Crash(Loss loss) {
     process_->WriteRest();
   }
   process_.reset();
+  LosePower();
+}
+
+void SimMember::LoseStore() {
+  home_ = kv::MemoryHome();
+  store_lost_ = true;
+}
+
+kv::repair::Target SimMember::RepairTarget() {
+  kv::repair::Target target{
+      .home = home_, .store_options = options_.database.store, .log = disk_, .open_store = nullptr};
+  if (!store_lost_)
+    target.open_store = [this] { return kv::KvDatabase::OpenInMemory(home_, options_.database, genesis_); };
+  return target;
+}
+
+void SimMember::LosePower() {
+  Rng& rng = world_.rng;
   raft::Survival survival;
   survival.writes = static_cast<raft::Survival::Writes>(rng.Below(4));
   survival.names = static_cast<raft::Survival::Names>(rng.Below(3));

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "kv/model/member.h"
+#include "kv/repair/recovery.h"
 #include "raft/base/types.h"
 #include "tests/kv/store/memory/memory_home.h"
 #include "tests/sim/sim_disk.h"
@@ -29,6 +30,11 @@ class SimMember {
   // The process dies; with the power, what was not synced is lost in a way drawn by chance, and a write may
   // be torn. REQUIRES: up().
   void Crash(Loss loss);
+  // REQUIRES, for these four: !up().
+  void LosePower();
+  void LoseStore();  // Its content is gone, and Start() reports that until StoreWasRepaired().
+  void StoreWasRepaired() { store_lost_ = false; }
+  [[nodiscard]] kv::repair::Target RepairTarget();
   // At its next start it finds its store in the format before today's. REQUIRES: it has been up.
   void UpgradeAtNextStart() { upgrades_ = true; }
 
@@ -69,6 +75,7 @@ class SimMember {
   kv::MemoryHome home_;
   std::uint64_t starts_ = 0;
   bool upgrades_ = false;
+  bool store_lost_ = false;
   bool complete_ = false;                // A log was begun: that it is gone would be a loss.
   std::shared_ptr<SimProcess> process_;  // Shared only with events of the clock, which hold it weakly.
 };

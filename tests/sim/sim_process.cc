@@ -63,7 +63,18 @@ SimProcess::SimProcess(NodeId id, std::uint64_t start, const MemberOptions& opti
       member_changes_(*this, [this] { return database_->members(); }, {.max_learners = 1}),
       lease_expiry_(*this, [this] { return database_->leases(); },
                     {.election_timeout = options.replica.core.election_ticks * options.replica.tick}),
-      publisher_(*this, [this] { return database_->members(); }, AboutItself(id)) {
+      publisher_(
+          *this, [this] { return database_->members(); }, AboutItself(id)),
+      repair_service_(
+          {.cluster = raft::ClusterId{1},
+           .self = id,
+           .group = *this,
+           .database = *database_,
+           .fitness = fitness_,
+           .seen_incarnation = [](NodeId peer) { return raft::Incarnation{peer.value()}; },
+           .read_committed = [this](Index from, std::size_t max_bytes,
+                                    auto done) { done(replica_->core().CommittedEntries(from, max_bytes)); },
+           .chunk_bytes = 64 << 10}) {
   kv::WatchOptions watch;
   watch.seed = world.rng.Next();
   watch.progress_interval = std::chrono::seconds(5);

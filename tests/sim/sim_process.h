@@ -16,6 +16,7 @@
 #include "kv/lease/expiry.h"
 #include "kv/model/member.h"
 #include "kv/node/publisher.h"
+#include "kv/repair/service.h"
 #include "kv/watch/hub.h"
 #include "raft/base/rng.h"
 #include "raft/replica/replica.h"
@@ -86,6 +87,8 @@ class SimProcess final : public raft::Group,
   [[nodiscard]] const raft::Replica& replica() const { return *replica_; }
   [[nodiscard]] const raft::ReplicaMetrics& metrics() const { return metrics_; }
   [[nodiscard]] kv::KvDatabase& database() const { return *database_; }
+  [[nodiscard]] kv::repair::Service& repair_service() { return repair_service_; }
+  [[nodiscard]] kv::Fitness& fitness() { return fitness_; }  // Affects only the repair service.
   [[nodiscard]] raft::Index answering() const { return answering_; }
   // What a read shows.
   [[nodiscard]] raft::Index applied() const { return applied_; }
@@ -181,6 +184,8 @@ class SimProcess final : public raft::Group,
   kv::MemberChanges member_changes_;
   kv::LeaseExpiry lease_expiry_;
   node::Publisher publisher_;
+  kv::Fitness fitness_;
+  kv::repair::Service repair_service_;
   raft::ReplicaMetrics metrics_;
   std::unique_ptr<raft::Replica> replica_;
 

@@ -93,6 +93,10 @@ void StorageInvariants::CheckRestart(NodeId id, const Disk& disk, const raft::Co
     CAIRN_ASSERT(state.vote == vote->second, "member {} has stored a vote for {} in term {}, and forgot it",
                  id, vote->second, state.term);
   }
+  // Entries after one that conflicts with the state can never be committed.
+  if (state.applied <= disk.last() &&
+      !disk.Has({.term = state.log.TermAt(state.applied).value_or(Term{}), .index = state.applied}))
+    return;
   // What the state contains need not be in the log.
   Index index = std::max({disk.base.index, state.log.base().index, state.applied});
   while (index < disk.last()) {

@@ -8,7 +8,6 @@
 #include "raft/base/assert.h"
 #include "raft/base/rng.h"
 #include "raft/base/status.h"
-#include "raft/log/recovery.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/sim_clock.h"
 
@@ -32,7 +31,7 @@ constexpr std::array<KindOfFault, Fault::kKinds> kKinds = {
      {"power-loss", 7, 12}, {"blackout", 2, 6},    {"sleeper", 4, 6},       {"pause", 6, 4},
      {"slow-disk", 4, 2},   {"stall-disk", 3, 4},  {"stall-applier", 3, 2}, {"failing-disk", 3, 3},
      {"full-disk", 2, 1},   {"drift", 3, 0},       {"leap", 2, 2},          {"transfer", 6, 4},
-     {"replace", 2, 0},     {"move", 2, 0},        {"rot", 2, 2},           {"restart", 4, 2},
+     {"replace", 2, 0},     {"move", 2, 0},        {"rot", 4, 4},           {"restart", 4, 2},
      {"rush", 4, 2},        {"rolling", 2, 1},     {"lying-disk", 2, 2},    {"demote", 6, 6},
      {"false-alarm", 2, 0}, {"stranded", 0, 2}}};
 
@@ -159,7 +158,7 @@ Storm::Undo Storm::Begin(const Fault& fault) {
       }
       return {};
     case Fault::Kind::kRot:
-      Rot(victim, fault.b);
+      if (!changing_members() && member.up()) cluster_.repairer().DamageAtRandom(victim);
       return {};
     case Fault::Kind::kMove:
       if (!changing_members() && member.up()) replacement_.Move(victim);
@@ -188,24 +187,8 @@ Storm::Undo Storm::Begin(const Fault& fault) {
   }
 }
 
-// Of one member at a time: more than a minority that loses what it had is more than Raft can bear.
-void Storm::Rot(std::uint64_t id, std::uint64_t place) {
-  if (changing_members() || !cluster_.member(id).up()) return;
-  cluster_.Crash(id, Loss::kProcess);
-  raft::SimDisk& disk = cluster_.member(id).disk();
-  std::vector<std::string> segments = disk.List().value_or(std::vector<std::string>());
-  std::erase_if(segments, [](const std::string& name) { return !name.ends_with(".log"); });
-  // What ended before the log could mark its end: there, rot cannot be told from a torn write (ADR 2).
-  const absl::StatusOr<raft::Recovery> log = raft::Recover(disk);
-  const bool marked = log.ok() && log->last_batch.bytes.empty();
-  if (marked && !segments.empty()) {
-    const std::string& name = segments[place % segments.size()];
-    // Where something stands; most of a file is zeroes.
-    const std::uint64_t used = disk.Contents(name).find_last_not_of('\0') + 1;
-    const std::uint64_t back = place / 64 % (place % 2 == 0 ? used : std::min<std::uint64_t>(used, 1000));
-    disk.FlipBit(name, used - 1 - back, static_cast<int>(place / 8 % 8));
-  }
-  if (absl::IsDataLoss(cluster_.TryStart(id))) replacement_.Replace(id);
+bool Storm::changing_members() const {
+  return replacement_.busy() || demotion_.busy() || cluster_.repairer().busy();
 }
 
 void Storm::RestartInTurn(SimClock::Micros duration) {

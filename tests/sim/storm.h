@@ -43,7 +43,7 @@ struct Fault {
     kTransfer,
     kReplace,  // A disk is wiped, and another member takes the place.
     kMove,     // So it does while the old one is well.
-    kRot,      // A bit of a log flips. Whoever starts on it says so, and is replaced.
+    kRot,      // A log or a store is damaged, and the member repairs itself.
     kRestart,  // Planned: requests are finished, the lead is handed over.
     kRush,     // Many requests at once through one member.
     kRolling,  // A planned restart of every member, one after the other: in a hurry, before the last is back.
@@ -76,7 +76,7 @@ class Storm {
   // `number`: which one it is, for the trace.
   void Plan(std::uint64_t number, const Fault& fault);
   // A machine that was lost may still be being replaced when all else is repaired.
-  [[nodiscard]] bool changing_members() const { return replacement_.busy() || demotion_.busy(); }
+  [[nodiscard]] bool changing_members() const;
 
  private:
   using Undo = SimClock::Event;
@@ -99,7 +99,6 @@ class Storm {
   Undo Sleep(std::uint64_t id, const Fault& fault);
   // So many requests through the member, within that time.
   void Rush(std::uint64_t id, std::uint64_t requests, SimClock::Micros duration);
-  void Rot(std::uint64_t id, std::uint64_t place);
   void RestartInTurn(SimClock::Micros duration);
   Undo Lie(std::uint64_t id, bool forgets);
   Undo Demote(const Fault& fault);

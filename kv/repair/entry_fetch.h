@@ -1,0 +1,28 @@
+#pragma once
+
+#include <memory>
+
+#include "kv/apply/database.h"
+#include "kv/repair/source_search.h"
+
+namespace cairn::kv::repair {
+
+// Brings an intact store up to the fence with the source's log entries, and closes it. Fails if the source
+// has compacted them, or if the resulting digest is not the confirmed one.
+class EntryFetch final : public Procedure {
+ public:
+  // `reached` is set on success.
+  EntryFetch(Source source, std::unique_ptr<KvDatabase> database, raft::EntryId& reached)
+      : source_(std::move(source)), database_(std::move(database)), reached_(reached) {}
+
+  absl::StatusOr<Call> Step(std::span<const Response> responses) override;
+
+ private:
+  absl::Status Apply(const v1::RepairResponse& response);
+
+  const Source source_;
+  const std::unique_ptr<KvDatabase> database_;
+  raft::EntryId& reached_;
+};
+
+}  // namespace cairn::kv::repair

@@ -1,0 +1,32 @@
+#include "kv/repair/recovery.h"
+
+#include "kv/repair/entry_fetch.h"
+#include "kv/repair/snapshot_fetch.h"
+#include "raft/base/probe.h"
+#include "raft/base/status.h"
+#include "raft/log/rebuild.h"
+
+namespace cairn::kv::repair {
+
+absl::StatusOr<Call> Recovery::Step(std::span<const Response> responses) {
+  absl::StatusOr<Call> call = fetch_ == nullptr ? BeginWithEntries() : fetch_->Step(responses);
+  if (!call.ok() && snapshot_reason_.ok()) {
+    CAIRN_PROBE("repair_needs_snapshot");
+    snapshot_reason_ = call.status();
+    fetch_ = std::make_unique<SnapshotFetch>(source_, target_.home, target_.store_options, reached_);
+    call = fetch_->Step({});
+  }
+  if (!call.ok() || !call->urls.empty()) return call;
+  fetch_.reset();
+  CAIRN_RETURN_IF_ERROR(raft::RebuildLog(target_.log, reached_));
+  return call;
+}
+
+absl::StatusOr<Call> Recovery::BeginWithEntries() {
+  if (!target_.open_store) return absl::DataLossError("the store is corrupt");
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<KvDatabase> database, target_.open_store());
+  fetch_ = std::make_unique<EntryFetch>(source_, std::move(database), reached_);
+  return fetch_->Step({});
+}
+
+}  // namespace cairn::kv::repair

@@ -1,0 +1,43 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "kv/apply/database.h"
+#include "kv/repair/source_search.h"
+#include "raft/log/disk.h"
+
+namespace cairn::kv::repair {
+
+// The files of a member that is not running.
+struct Target {
+  StoreHome& home;
+  StoreOptions store_options;
+  raft::Disk& log;
+  // Null if the store is damaged or diverged.
+  std::function<absl::StatusOr<std::unique_ptr<KvDatabase>>()> open_store;
+};
+
+// Brings the store up to the fence, with log entries if possible and else with a snapshot, and then rebuilds
+// a damaged log. It may be interrupted at any point. docs/adr/0026-self-repair.md says why this is safe.
+// REQUIRES: the member has taken no part in Raft since before the search for `source` began.
+class Recovery final : public Procedure {
+ public:
+  Recovery(Source source, Target target) : source_(std::move(source)), target_(std::move(target)) {}
+
+  absl::StatusOr<Call> Step(std::span<const Response> responses) override;
+
+  // OK unless a snapshot was needed.
+  [[nodiscard]] const absl::Status& snapshot_reason() const { return snapshot_reason_; }
+
+ private:
+  absl::StatusOr<Call> BeginWithEntries();
+
+  const Source source_;
+  const Target target_;
+  absl::Status snapshot_reason_;
+  raft::EntryId reached_;
+  std::unique_ptr<Procedure> fetch_;
+};
+
+}  // namespace cairn::kv::repair

@@ -1,0 +1,34 @@
+#pragma once
+
+#include <memory>
+
+#include "kv/repair/source_search.h"
+#include "kv/store/options.h"
+#include "kv/store/store_home.h"
+
+namespace cairn::kv::repair {
+
+// Copies the source's store beside the damaged one, verifies it, and only then makes it current.
+class SnapshotFetch final : public Procedure {
+ public:
+  // `reached` is set on success.
+  SnapshotFetch(Source source, StoreHome& home, StoreOptions options, raft::EntryId& reached)
+      : source_(std::move(source)), home_(home), options_(std::move(options)), reached_(reached) {}
+
+  absl::StatusOr<Call> Step(std::span<const Response> responses) override;
+
+ private:
+  absl::Status Receive(const v1::RepairResponse& response);
+  absl::Status Install();
+  [[nodiscard]] absl::StatusOr<raft::EntryId> Verify(OpenedStore store) const;
+
+  const Source source_;
+  StoreHome& home_;
+  const StoreOptions options_;
+  raft::EntryId& reached_;
+  std::uint64_t manifest_checksum_ = 0;
+  std::size_t files_ = 0;
+  std::unique_ptr<IncomingStore> incoming_;  // Null until the manifest has arrived.
+};
+
+}  // namespace cairn::kv::repair

@@ -1,0 +1,50 @@
+#pragma once
+
+#include <deque>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "kv/model/member.h"
+#include "kv/repair/procedure.h"
+#include "kv/store/digest.h"
+
+namespace cairn::kv::repair {
+
+// A member to copy from, and its state after an entry that was proposed during the search.
+struct Source {
+  std::string url = {};
+  StateDigest fence = {};
+};
+
+// Whether the voters other than `self` are enough for a quorum.
+bool HasQuorumWithout(const raft::MemberConfig& config, raft::NodeId self);
+
+std::vector<std::string> PeerUrlsWithout(const Members& members, raft::NodeId self);
+
+// Finds a member whose digest a quorum of healthy voters confirms. Unavailable: there is none now.
+// NotFound: this member was removed from the cluster.
+class SourceSearch final : public Procedure {
+ public:
+  SourceSearch(raft::NodeId self, const std::vector<std::string>& urls)
+      : self_(self), candidates_(urls.begin(), urls.end()) {}
+
+  absl::StatusOr<Call> Step(std::span<const Response> responses) override;
+
+  // REQUIRES: the search has succeeded.
+  [[nodiscard]] const Source& source() const { return source_; }
+
+ private:
+  absl::StatusOr<Call> TryNext();
+  absl::StatusOr<Call> Reject(std::string_view reason);
+  absl::StatusOr<Call> OnFence(const Response& response);
+  absl::StatusOr<Call> OnDigests(std::span<const Response> responses);
+
+  const raft::NodeId self_;
+  std::deque<std::string> candidates_;
+  std::vector<std::string> rejections_;
+  Source source_;
+  std::optional<raft::MemberConfig> config_;  // At the fence; set while digests are requested.
+};
+
+}  // namespace cairn::kv::repair
