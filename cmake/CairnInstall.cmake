@@ -6,6 +6,7 @@ include(CMakePackageConfigHelpers)
 
 # The unit names /usr/bin, so the prefix is /usr (deploy/README.md).
 install(TARGETS cairnd cairnctl RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT programs)
+install(TARGETS cairn-bench cairn-torture RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT programs OPTIONAL)
 install(FILES deploy/cairnd.service DESTINATION lib/systemd/system COMPONENT programs)
 
 # The client with what its headers include and its code calls. They keep their places below a root of their own, since

@@ -20,8 +20,8 @@ def blocks(language):
     return re.findall(rf"```{language}\n(.*?)```", text, re.DOTALL)
 
 
-def run(*command):
-    result = subprocess.run([str(part) for part in command], capture_output=True, text=True, timeout=240, check=False)
+def run(*command, timeout=240):
+    result = subprocess.run([str(part) for part in command], capture_output=True, text=True, timeout=timeout, check=False)
     assert result.returncode == 0, f"{command}\n{result.stdout[-4000:]}{result.stderr[-4000:]}"
     return result.stdout
 

@@ -1,0 +1,55 @@
+"""What the .deb and the tarball share: the version, and the files below their prefix."""
+
+import dataclasses
+import datetime
+import pathlib
+import shutil
+
+import linked
+import manuals
+import sbom
+from system import ROOT, run, write
+
+DOCUMENTS = "share/doc/cairn"
+
+
+@dataclasses.dataclass
+class Release:
+    programs: list[pathlib.Path]
+    components: list[linked.Component]
+    version: str
+    date: datetime.datetime
+    pgo: bool
+
+
+def describe(pgo: bool) -> Release:
+    programs = [(ROOT / "build" / ("pgo" if pgo and name == "cairnd" else "release") / "bin" / name).resolve()
+                for name in manuals.SUMMARIES]
+    version = run(programs[0], "--version").split()[1]
+    date = datetime.datetime.now(datetime.timezone.utc).replace(microsecond=0)
+    if (ROOT / ".git").exists():
+        seconds, commit = run("git", "-C", ROOT, "log", "-1", "--no-show-signature", "--format=%ct %h").split()
+        date = datetime.datetime.fromtimestamp(int(seconds), datetime.timezone.utc)
+        # The time comes first, so that dpkg takes a later commit for an upgrade.
+        version += f"+git{date:%Y%m%d%H%M%S}.{commit}"
+        if run("git", "-C", ROOT, "status", "--porcelain", "--untracked-files=no"):
+            version += ".dirty"
+    return Release(programs, linked.components(programs), version, date, pgo)
+
+
+def stage(release: Release, prefix: pathlib.Path) -> None:
+    (prefix / "bin").mkdir(parents=True)
+    for program in release.programs:
+        # cairnd reads its own symbol table to name the functions in a profile.
+        level = "--strip-debug" if program.name == "cairnd" else "--strip-all"
+        run("strip", level, "--remove-section=.comment", "-o", prefix / "bin" / program.name, program)
+        pages = manuals.help_pages(program)
+        write(prefix / f"share/man/man1/{program.name}.1.gz",
+              manuals.man_page(program.name, pages, release.version.split("+")[0], f"{release.date:%Y-%m-%d}"))
+        write(prefix / "share/bash-completion/completions" / program.name, manuals.completion(program, pages))
+    write(prefix / DOCUMENTS / "THIRD-PARTY-NOTICES", sbom.notices(release.components))
+    write(prefix / DOCUMENTS / "sbom.cdx.json", sbom.cyclonedx(release.version, release.date, release.pgo, release.components))
+    for name, directory in (("cairnd.service", "lib/systemd/system"), ("prometheus-alerts.yml", "share/cairn"),
+                            ("grafana-dashboard.json", "share/cairn")):
+        (prefix / directory).mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(ROOT / "deploy" / name, prefix / directory / name)

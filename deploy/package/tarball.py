@@ -1,0 +1,62 @@
+"""The tarball. It runs from any directory, and carries the libraries whose sonames differ between distributions."""
+
+import pathlib
+import platform
+import re
+import shutil
+
+import linked
+from release import DOCUMENTS, Release
+from system import run, write
+
+# Part of a base system, with stable sonames. The host's copies get its security updates.
+HOST_LIBRARIES = {"libc", "libm", "libstdc++", "libgcc_s", "libssl", "libcrypto", "libcrypt", "libsystemd",
+                  "libz", "libzstd", "liblz4", "liblzma"}
+
+
+def bundle_libraries(programs: list[pathlib.Path], directory: pathlib.Path) -> set[str]:
+    """Returns the sonames that are left to the host."""
+    directory.mkdir()
+    paths = {name: path for program in programs for name, path in linked.loaded_libraries(program).items()}
+    from_host, pending = set(), list(programs)
+    while pending:
+        for name in linked.needed_libraries(pending.pop()):
+            if name.split(".")[0] in HOST_LIBRARIES:
+                from_host.add(name)
+            elif not (directory / name).exists():
+                shutil.copyfile(paths[name], directory / name)
+                pending.append(directory / name)
+    return from_host
+
+
+def requirements(sonames: set[str], elves: list[pathlib.Path]) -> str:
+    """A line for each library, with the newest symbol versions that are needed of it."""
+    headers = run("objdump", "--private-headers", *elves)
+    text = ""
+    for soname in sorted(sonames):
+        needs = "".join(re.findall(rf"required from {re.escape(soname)}:\n((?:    .*\n)+)", headers))
+        versions = re.findall(r" (\w+)_(\d[\d.]*)$", needs, re.MULTILINE)
+        newest = dict(sorted(versions, key=lambda version: [int(part) for part in version[1].split(".")]))
+        text += f"  {soname:18}{' '.join(f'{name}_{number}' for name, number in newest.items())}".rstrip() + "\n"
+    return text
+
+
+def build(release: Release, prefix: pathlib.Path, work: pathlib.Path) -> pathlib.Path:
+    root = work / f"cairn-{release.version}-linux-{platform.machine()}"
+    shutil.copytree(prefix, root)
+    programs = sorted((root / "bin").iterdir())
+    from_host = bundle_libraries(programs, root / "lib/cairn")
+    for program in programs:
+        # RPATH, unlike RUNPATH, also applies to the libraries' own dependencies.
+        run("patchelf", "--force-rpath", "--set-rpath", "$ORIGIN/../lib/cairn", program)
+    unit = root / "lib/systemd/system/cairnd.service"
+    write(unit, unit.read_text(encoding="utf-8").replace("/usr/bin/cairnd", "/usr/local/bin/cairnd"))
+    write(root / DOCUMENTS / "README",
+          f"cairn {release.version}\n\n`bin/cairnctl cluster up` starts a local cluster. Keep bin/ and lib/ together.\n"
+          "The systemd unit expects them in /usr/local.\n\n"
+          "The host must provide these shared libraries, with at least these symbol versions:\n\n"
+          + requirements(from_host, [*programs, *(root / "lib/cairn").iterdir()]))
+    archive = work / f"{root.name}.tar.gz"
+    run("tar", "-C", work, "--sort=name", "--owner=0", "--group=0", "--numeric-owner", f"--mtime={release.date.isoformat()}",
+        "-czf", archive, root.name)
+    return archive

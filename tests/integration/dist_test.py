@@ -1,0 +1,155 @@
+"""The results of `./dev package`: checked by others' tools, and used in a minimal Debian root."""
+
+import json
+import pathlib
+import platform
+import re
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+import suite
+from deploy_tools import TOOLS, can_unshare
+from package_test import ROOT, run
+
+PROGRAMS = ("cairnd", "cairnctl", "cairn-bench", "cairn-torture")
+# The mounts and every process end with the namespaces.
+ENTER_ROOT = """
+mount --bind "$1" "$1"
+mount -t proc proc "$1/proc"
+if [ "$3" = offline ]; then ip link set lo up; fi
+exec chroot "$1" env -u TMPDIR -u XDG_STATE_HOME LC_ALL=C HOME=/root PATH=/usr/sbin:/usr/bin bash -exc "$2"
+"""
+INSTALL = "apt-get update && apt-get install -y --no-install-recommends"
+USE_A_CLUSTER = "cairnctl cluster up; cairnctl put k v; cairnctl get k --endpoints 127.0.0.1:32379; cairnctl cluster down"
+VALIDATE_SBOM = """
+import sys
+from cyclonedx.schema import SchemaVersion
+from cyclonedx.validation.json import JsonStrictValidator
+print(JsonStrictValidator(SchemaVersion.V1_5).validate_str(open(sys.argv[1]).read()))
+"""
+
+
+class DistTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.work = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="cairn-dist-")))
+        cls.dist, cls.unpacked = cls.work / "dist", cls.work / "unpacked"
+        run("ssh-keygen", "-t", "ed25519", "-N", "", "-f", cls.work / "key")
+        cls.printed = run(ROOT / "dev", "package", "--quick", "--no-build", "--key", cls.work / "key", "--out", cls.dist)
+        (cls.deb,), (cls.tarball,) = cls.dist.glob("*.deb"), cls.dist.glob("*.tar.gz")
+        run("dpkg-deb", "--raw-extract", cls.deb, cls.unpacked)
+
+    def test_the_printed_verification_notices_a_changed_file_and_changed_checksums(self):
+        copy = shutil.copytree(self.dist, self.work / "copy")
+
+        def passes_after(change):
+            script = f"{change}\n{self.printed.split('in that directory:')[1]}"
+            return subprocess.run(["sh", "-ec", script], cwd=copy, capture_output=True).returncode == 0
+
+        self.assertTrue(passes_after(":"))
+        self.assertFalse(passes_after(f"echo >> {self.deb.name}"))
+        self.assertFalse(passes_after("sha256sum cairn* > SHA256SUMS"))
+
+    def test_bad_options_are_rejected(self):
+        for flags, message in ((["--out", self.dist], "is not empty"),
+                               (["--out", self.work / "new", "--key", self.work / "key.pub"], "takes an SSH private key")):
+            result = subprocess.run([ROOT / "dev", "package", "--quick", "--no-build", *flags], capture_output=True, text=True)
+            self.assertEqual(result.returncode, 1)
+            self.assertIn(message, result.stderr)
+
+    def test_sbom_and_notices_name_what_is_linked(self):
+        components = {each["name"]: each for each in json.loads((self.dist / "sbom.cdx.json").read_text())["components"]}
+        notices = (self.dist / "THIRD-PARTY-NOTICES").read_text(encoding="utf-8")
+        for linkage, names in {"static": "grpc protobuf abseil rocksdb google-perftools", "shared": "openssl jansson",
+                               "headers": "cli11 nlohmann-json3"}.items():
+            for name in names.split():
+                self.assertIn({"name": "cairn:linkage", "value": linkage}, components[name]["properties"])
+                self.assertTrue(f"\n{name} {components[name]['version']} (" in notices, name)
+        self.assertNotIn("googletest", components)
+
+    @unittest.skipUnless((TOOLS / "python3").exists(), "DEPLOY_TOOLS_BIN has no python3")
+    def test_the_sbom_fits_the_cyclonedx_schema(self):
+        self.assertEqual(run(TOOLS / "python3", "-c", VALIDATE_SBOM, self.dist / "sbom.cdx.json"), "None\n")
+
+    @unittest.skipUnless(shutil.which("lintian"), "lintian is not installed")
+    def test_lintian_warns_only_that_no_copyright_holder_is_named(self):
+        warnings = re.findall(r"(?m)^[EW]: cairn: (.*)", run("lintian", self.deb, timeout=600))
+        self.assertEqual(warnings, ["copyright-without-copyright-notice"])
+
+    @unittest.skipUnless(shutil.which("systemd-analyze"), "systemd is not installed")
+    def test_the_unit_is_valid_and_hardened(self):
+        unit = self.work / "cairnd.service"
+        packed = self.unpacked / "usr/lib/systemd/system/cairnd.service"
+        unit.write_text(packed.read_text().replace("=/usr/bin", f"={self.unpacked}/usr/bin"))
+        run("systemd-analyze", "verify", "--man=no", "--recursive-errors=no", unit)
+        self.assertIn(" OK ", run("systemd-analyze", "security", "--offline=yes", "--threshold=20", unit))
+
+    def test_man_pages_and_completions_reach_subcommands(self):
+        share = self.unpacked / "usr/share"
+        for line, word in (("cairnd --wal", "--wal-dir"), ("cairnctl cluster up --reg", "--regions"),
+                           ("cairn-torture run --nem", "--nemesis"), ("cairn-bench kub", "kubernetes")):
+            program, *rest = line.split()
+            self.assertIn(word.replace("-", r"\-"), run("zcat", share / f"man/man1/{program}.1.gz"))
+            script = f'source "$0"; COMP_WORDS=({line}) COMP_CWORD={len(rest)}; __{program.replace("-", "_")}'
+            self.assertEqual(run("bash", "-c", script + '; echo "${COMPREPLY[*]}"',
+                                 share / "bash-completion/completions" / program), word + "\n")
+
+    def in_root(self, script, network="offline"):
+        return run("unshare", "--mount", "--propagation=private", "--pid", "--kill-child", *["--net"] * (network == "offline"),
+                   "sh", "-ec", ENTER_ROOT, "sh", self.root, script, network, timeout=900)
+
+    def make_root(self):
+        if not (shutil.which("debootstrap") and can_unshare()):
+            self.skipTest("needs debootstrap and root")
+        base, self.root = self.work / "base", self.work / self.id()
+        if not base.exists():
+            release = platform.freedesktop_os_release()["VERSION_CODENAME"]
+            mirror = run(ROOT / ".ci/apt-mirror").strip()
+            run("unshare", "--mount", "--propagation=private", "debootstrap", "--variant=minbase", release, base, mirror,
+                timeout=1200)
+        run("cp", "-a", base, self.root)
+        shutil.copytree(self.dist, self.root / "dist")
+
+    def pack_a_later_version(self):
+        later = shutil.copytree(self.unpacked, self.work / "later")
+        run("sed", "-i", "s/^Version: .*/&+1/", later / "DEBIAN/control")
+        run("dpkg-deb", "-Znone", "--build", later, self.root / "later.deb")
+
+    def test_the_containerfile_steps_in_a_minimal_root(self):
+        self.make_root()
+        steps = dict(re.findall(r"(?m)^([A-Z]+) (.*)$", (ROOT / "deploy/Containerfile").read_text().replace("\\\n", "")))
+        self.in_root(f"cd /dist; cp {steps['COPY']}; {steps['RUN']}", "online")
+        (entrypoint,) = json.loads(steps["ENTRYPOINT"])
+        self.assertEqual("OK\n", self.in_root(
+            f"cd {steps['WORKDIR']}; chroot --skip-chdir --userspec={steps['USER']} / {entrypoint} &"
+            "cairnctl put k v --dial-timeout 60s --command-timeout 60s"))
+
+    def test_the_tarball_in_a_minimal_root(self):
+        self.make_root()
+        self.in_root(f"{INSTALL} libssl3", "online")
+        self.assertIn("k\nv\n", self.in_root(
+            "tar -C /opt --strip-components=1 -xf /dist/*.tar.gz; PATH=/opt/bin:$PATH\n"
+            + "".join(f"{program} --version\n" for program in PROGRAMS) + USE_A_CLUSTER))
+
+    def test_install_upgrade_and_removal_in_a_minimal_root(self):
+        self.make_root()
+        self.in_root(f"{INSTALL} /dist/*.deb", "online")
+        self.assertEqual(self.in_root("stat -c '%U %G %a' /var/lib/cairn"), "cairn cairn 700\n")
+        self.assertIn("k\nv\n", self.in_root(f"runuser -u cairn -- sh -ec '{USE_A_CLUSTER}'"))
+        self.assertIn("PASS", self.in_root("runuser -u cairn -- cairn-torture run --time 10s --nemesis kill "
+                                           "--workload register --min-rate 1 --out /tmp/torture"))
+
+        configuration = self.root / "etc/default/cairnd"
+        configuration.write_text("ETCD_NAME=mine\n")
+        self.pack_a_later_version()
+        self.assertRegex(self.in_root("dpkg -i /later.deb; dpkg-query -W cairn"), r"\+1\n$")
+        self.in_root("dpkg --remove cairn; test ! -e /usr/bin/cairnd")
+        self.assertEqual(configuration.read_text(), "ETCD_NAME=mine\n")
+        self.in_root("dpkg --purge cairn; test ! -e /etc/default/cairnd; dpkg -i /later.deb")
+        self.assertIn("k\nv\n", self.in_root("runuser -u cairn -- sh -ec 'cairnctl cluster up; cairnctl get k'"))
+
+
+if __name__ == "__main__":
+    suite.main()
