@@ -1,14 +1,10 @@
 // cairnd: a node of cairn.
 #include <absl/synchronization/mutex.h>
 #include <fmt/format.h>
-#include <grpc/support/log.h>
 #include <sys/resource.h>
-#include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <atomic>
-#include <chrono>
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -16,29 +12,19 @@
 #include <vector>
 
 #include "cairn_version.h"
-#include "cmd/cairnd/heap.h"
+#include "cmd/cairnd/run_member.h"
 #include "cmd/cairnd/stop_signal.h"
-#include "cmd/cairnd/test_clock.h"
 #include "kv/config/flags.h"
 #include "kv/config/settings.h"
 #include "kv/datadir/data_directory.h"
 #include "kv/node/limited_warning.h"
 #include "kv/node/log.h"
-#include "kv/node/node.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
+#include "raft/transport/grpc_log.h"
 
 namespace cairn::node {
 namespace {
-
-constexpr int kExitOk = 0;
-constexpr int kExitFailed = 1;
-constexpr int kExitUsage = 2;
-// From the cluster: to start it again makes no sense (deploy/cairnd.service).
-constexpr int kExitRemoved = 3;
-
-constexpr std::chrono::milliseconds kStep{100};
-constexpr std::chrono::milliseconds kStopPatience{5000};
 
 std::vector<std::pair<std::string, std::string>> ReadEnvironment() {
   std::vector<std::pair<std::string, std::string>> variables;
@@ -78,23 +64,10 @@ void UseSystemResolver() {
 }
 
 void TakeGrpcLog() {
-  gpr_set_log_verbosity(GPR_LOG_SEVERITY_ERROR);
-  gpr_set_log_function(+[](gpr_log_func_args* line) {
+  raft::RedirectGrpcLog([](std::string_view message) {
     static auto* const warning = new LimitedWarning("gRPC error");  // gRPC's threads outlive main().
-    warning->Log(line->message);
+    warning->Log(std::string(message));
   });
-}
-
-// Does nothing without NOTIFY_SOCKET.
-void NotifySystemd(const char* state) {
-  const int result = sd_notify(0, state);
-  if (result < 0) LogWarning("cannot notify systemd", {{"state", state}, {"cause", ErrnoText(-result)}});
-}
-
-void OnHangup(const LogSettings& settings) {
-  const absl::Status reopened = ReopenLog(settings);
-  if (reopened.ok()) return LogInfo("SIGHUP: reopened the log outputs; settings are read only at start");
-  LogWarning("SIGHUP: cannot reopen the log outputs", {{"cause", std::string(MessageOf(reopened))}});
 }
 
 void LogStart(const Settings& settings, const FlagValues& flags) {
@@ -105,66 +78,13 @@ void LogStart(const Settings& settings, const FlagValues& flags) {
   for (const std::string& warning : settings.warnings) LogWarning(warning);
 }
 
-int FailToStart(const absl::Status& status) {
-  LogError("cannot start", {{"reason", std::string(MessageOf(status))}});
-  if (absl::IsResourceExhausted(status)) {
-    LogError("the disk is full; free some space and start again, the log alone takes 128 MiB");
-  }
-  return TellsOfRemoval(status) ? kExitRemoved : kExitFailed;
-}
-
 int Run(const Settings& settings, const FlagValues& flags) {
   absl::StatusOr<std::unique_ptr<StopSignal>> stop = StopSignal::Create();
   if (!stop.ok()) return Usage(stop.status());
   if (const absl::Status log = SetUpLog(settings.log); !log.ok()) return Usage(log);
   TakeGrpcLog();
   LogStart(settings, flags);
-  const Resources resources = DetectResources(settings);
-
-  std::atomic<bool> failed{false};
-  const std::shared_ptr<const raft::NodeClock> clock = ClockOfThisNode();
-  absl::StatusOr<std::unique_ptr<Node>> node =
-      Node::Start(settings, resources, clock, [&](const absl::Status& status) {
-        LogError("this member cannot go on", {{"reason", std::string(MessageOf(status))}});
-        failed = true;
-        (*stop)->Raise();
-      });
-  if (!node.ok()) return FailToStart(node.status());
-  // Until here nothing was served: a signal simply ended us, however long recovery took.
-  (*stop)->CatchNext();
-  TrimHeapAtOnce();
-  // Cluster time is carried on by steps while there are leases, and may not wait for an election timeout.
-  const std::chrono::milliseconds step_time = std::min(kStep, settings.election_timeout / 4);
-  bool removed = false;
-  bool ready = false;
-  // The first step comes at once: it publishes the name and URLs that the first clients look for.
-  for (std::chrono::milliseconds wait{0}; !(*stop)->Wait(wait); wait = step_time) {
-    TrimHeap(resources.memory_bytes);
-    if ((*stop)->TakeHangup()) OnHangup(settings.log);
-    const absl::Status step = (*node)->Step(clock->Now());
-    if (step.ok() && !ready && (*node)->IsReady()) {
-      ready = true;
-      NotifySystemd("READY=1");
-    }
-    if (step.ok()) continue;
-    removed = TellsOfRemoval(step);
-    failed = !removed;
-    LogError(removed ? "this member was removed from the cluster" : "this member cannot go on",
-             {{"reason", std::string(MessageOf(step))}});
-    break;
-  }
-  (*stop)->ExitOnNext();
-  LogInfo("stopping");
-  NotifySystemd("STOPPING=1");
-  const absl::Status closed = (*node)->Stop(failed ? std::chrono::milliseconds(0) : kStopPatience);
-  if (!closed.ok()) {
-    LogError("the store could not be flushed; the log still has what it lacks",
-             {{"reason", std::string(MessageOf(closed))}});
-    failed = true;
-  }
-  LogInfo("stopped");
-  if (removed) return kExitRemoved;
-  return failed ? kExitFailed : kExitOk;
+  return RunMember(settings, **stop);
 }
 
 int Main(const std::vector<std::string>& arguments) {
@@ -186,6 +106,8 @@ int Main(const std::vector<std::string>& arguments) {
   SwitchOffDeadlockDetection();
   RaiseFileLimit();
   UseSystemResolver();
+  // Errors only: gRPC's traces would show tokens.
+  unsetenv("GRPC_VERBOSITY");  // NOLINT(concurrency-mt-unsafe): no thread runs yet.
   return Run(*settings, *flags);
 }
 

@@ -24,10 +24,12 @@ std::atomic<int> catching{kNothingBegan};
 static_assert(std::atomic<int>::is_always_lock_free, "a handler may use nothing else");
 
 std::atomic<bool> hangup{false};
+std::atomic<bool> signalled{false};
 
 // A handler, and no blocked signals: those would be inherited by every thread made before CatchNext(), and
 // could end nothing while the main thread waits for a disk.
 void OnSignal(int /*signal*/) {
+  signalled.store(true);
   const int raised = catching.load();
   if (raised < 0) _exit(raised == kNothingBegan ? 0 : 1);
   const int interrupted = errno;
@@ -85,5 +87,12 @@ void StopSignal::Raise() {
 }
 
 void StopSignal::ExitOnNext() { catching.store(kStopping); }
+
+bool StopSignal::Reset() {
+  catching.store(kNothingBegan);
+  eventfd_t count = 0;
+  eventfd_read(raised_, &count);
+  return !signalled.load();
+}
 
 }  // namespace cairn::node

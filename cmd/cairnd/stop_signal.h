@@ -33,6 +33,9 @@ class StopSignal {
   // From now on a signal ends the process again.
   void ExitOnNext();
 
+  // Back to the state before CatchNext(). False if a signal has come.
+  [[nodiscard]] bool Reset();
+
  private:
   explicit StopSignal(int raised) : raised_(raised) {}
 

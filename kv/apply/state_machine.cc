@@ -131,8 +131,7 @@ absl::Status KvStateMachine::Commit() {
   if (std::exchange(auth_effects_.access_restricted, false)) store_.StartFlush();
   answers_bytes_ = 0;
   for (Answer& answer : std::exchange(answers_, {})) {
-    raft::ProposeDone done = std::exchange(answer.item->done, nullptr);
-    done(std::move(answer.result));
+    answer.item->Answer(std::move(answer.result));
   }
   TellCourt();
   // Only after the answers: a full key index may make this wait for the background.

@@ -114,7 +114,8 @@ absl::Status DataDirectory::TakeIdentity(const Wanted& wanted) {
   if (owner) {
     if (is_new_) CAIRN_RETURN_IF_ERROR(CheckSameMember(path(), owner->identity, identity));
     // A first start that was cut short may have made any of them: nobody has relied on it.
-    if (owner->complete) CAIRN_RETURN_IF_ERROR(CheckWhole(parts));
+    if (owner->complete)
+      CAIRN_RETURN_IF_ERROR(CheckWhole(wanted.store_may_be_lost ? std::vector{wanted.log_path} : parts));
   } else {
     CAIRN_RETURN_IF_ERROR(CheckEmpty(path(), parts));
   }

@@ -31,6 +31,7 @@ class DataDirectory {
     Identity identity;  // For a first start; a complete directory keeps its own.
     // A member that joins cannot tell its identity from its flags, and calls this instead. It may block.
     std::function<absl::StatusOr<Identity>()> ask = nullptr;
+    bool store_may_be_lost = false;  // The caller can repair it.
   };
 
   // Opens the directory, or makes it. Refuses, with a sentence that says what to do:

@@ -42,4 +42,10 @@ absl::StatusOr<Finding> ReadFinding(const std::string& directory) {
                  .text = std::string(rest.substr(0, end))};
 }
 
+absl::Status ClearFinding(const std::string& directory) {
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(directory));
+  absl::Status removed = disk->Remove(kFindingFile);
+  return removed.ok() || absl::IsNotFound(removed) ? disk->SyncDirectory() : removed;
+}
+
 }  // namespace cairn::node

@@ -21,4 +21,6 @@ struct Finding {
 absl::Status RecordFinding(const std::string& directory, const Finding& finding);
 absl::StatusOr<Finding> ReadFinding(const std::string& directory);
 
+absl::Status ClearFinding(const std::string& directory);  // Durable when OK is returned.
+
 }  // namespace cairn::node

@@ -247,7 +247,9 @@ void CheckAlarms(const Reports& all, Findings& out) {
   if (HasStatusError(all, "alarm:CORRUPT")) {
     Finding& finding = out.emplace_back(raised("CORRUPT"));
     finding.cause = "The CORRUPT alarm is active";
-    finding.advice = "Find the members that agree, and replace the others.";
+    finding.advice =
+        "A member that repairs itself clears its alarm; its log says what it waits for. Otherwise find the "
+        "members that agree, and replace the others.";
     finding.command = "cairnctl check --cluster";
   }
 }
@@ -260,8 +262,30 @@ void CheckCorruption(const MemberReport& member, Findings& out) {
                  .members = {name},
                  .cause = name + " found its data corrupt and is quarantined",
                  .evidence = member.details().corruption(),
-                 .advice = "Replace it. If it is the only member, restore a backup.",
+                 .advice = member.details().repairs().enabled()
+                               ? "It repairs itself once the others form a healthy majority; its log says "
+                                 "what it waits for. Replace it only if that fails."
+                               : "Replace it. If it is the only member, restore a backup.",
                  .command = fmt::format("cairnctl member replace {:x} PEER-URL", member.member().id())});
+}
+
+void CheckRepairs(const MemberReport& member, Findings& out) {
+  constexpr std::int64_t kReportedSeconds = 86400;
+  const auto& repairs = member.details().repairs();
+  if (repairs.cause().empty() || repairs.seconds_since_attempt() > kReportedSeconds) return;
+  if (!repairs.backoff() && !member.details().corruption().empty()) return;
+  const std::string name = DisplayName(member);
+  out.push_back(
+      {.check = repairs.backoff() ? "repeated-repairs" : "self-repair",
+       .severity = repairs.backoff() ? Severity::kWarning : Severity::kNote,
+       .members = {name},
+       .cause = repairs.backoff() ? fmt::format("{} began {} repairs in a row, and delays the next", name,
+                                                repairs.recent_attempts())
+                                  : name + " repaired itself",
+       .evidence = fmt::format("{} s ago: {}. Repairs completed: {}.", repairs.seconds_since_attempt(),
+                               repairs.cause(), repairs.completed()),
+       .advice = "Check the disk and the memory of its host.",
+       .command = "journalctl --dmesg --priority=warning"});
 }
 
 void CheckElections(const Reports& all, Findings& out) {
@@ -397,6 +421,7 @@ void Evaluate(cairn::v1::DiagnoseResponse& cluster) {
   }
   for (const MemberReport& member : all) {
     CheckCorruption(member, findings);
+    CheckRepairs(member, findings);
     CheckDiskLatency(member, findings);
     CheckSpace(all, member, findings);
     CheckLag(all, member, findings);

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "kv/datadir/repair_files.h"
+#include "kv/node/log.h"
 #include "kv/node/node.h"
 #include "raft/base/status.h"
 
@@ -14,6 +16,12 @@ constexpr char kRemoval[] = "cairn/removal";  // The payload of TellsOfRemoval()
 
 bool TellsOfRemoval(const absl::Status& status) { return status.GetPayload(kRemoval).has_value(); }
 
+absl::Status RemovalError(const std::string& reason) {
+  absl::Status status = absl::FailedPreconditionError(reason);
+  status.SetPayload(kRemoval, absl::Cord());
+  return status;
+}
+
 absl::Status MembershipWatch::Step(raft::ReplicaRuntime& replica) {
   CAIRN_RETURN_IF_ERROR(CheckNotRemoved());
   std::shared_ptr<const kv::Members> members = storage_.database().members();
@@ -25,6 +33,10 @@ absl::Status MembershipWatch::Step(raft::ReplicaRuntime& replica) {
   // addresses, and of who was removed.
   CAIRN_RETURN_IF_ERROR(RecordIncarnations());
   replica.PeersChanged();
+  if (const absl::Status recorded = RecordMembers(storage_.directory().path(), *seen_members_);
+      !recorded.ok()) {
+    LogWarning("cannot record the peer URLs for self-repair", {{"reason", std::string(MessageOf(recorded))}});
+  }
   return absl::OkStatus();
 }
 
@@ -49,9 +61,7 @@ absl::Status MembershipWatch::CheckNotRemoved() {
     if (removal_.empty()) return absl::OkStatus();
     reason = removal_;
   }
-  absl::Status status = absl::FailedPreconditionError(reason);
-  status.SetPayload(kRemoval, absl::Cord());
-  return status;
+  return RemovalError(reason);
 }
 
 // What is applied may be forgotten in a crash until it is flushed, and a member without its data might come

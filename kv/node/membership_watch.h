@@ -12,6 +12,8 @@
 
 namespace cairn::node {
 
+absl::Status RemovalError(const std::string& reason);  // TellsOfRemoval() holds for it.
+
 // Follows the applied membership: this member's promotion or removal, and changes of its peers.
 // Thread-safe, except for Step(). REQUIRES, for every call: the store is open.
 class MembershipWatch {

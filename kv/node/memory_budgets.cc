@@ -1,7 +1,10 @@
 #include "kv/node/memory_budgets.h"
 
+#include <absl/strings/numbers.h>
+
 #include <algorithm>
 #include <bit>
+#include <cstdlib>
 
 #include "raft/log/segmented_log.h"
 
@@ -62,6 +65,10 @@ void MemoryBudgets::Fit(raft::TransportOptions& options) const {
 }
 
 std::uint64_t LogSegmentBytesOf(const Resources& resources) {
+  // For fault injection, where a short run has to rotate and release segments.
+  const char* const test_kib = std::getenv("CAIRN_TEST_SEGMENT_KIB");  // NOLINT(concurrency-mt-unsafe)
+  if (std::uint32_t kib = 0; test_kib != nullptr && absl::SimpleAtoi(test_kib, &kib) && kib >= 8)
+    return std::uint64_t{kib} << 10;
   return std::bit_floor(resources.Scale(16 << 20, raft::LogOptions().segment_bytes));
 }
 

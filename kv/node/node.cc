@@ -1,6 +1,7 @@
 #include "kv/node/node.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <optional>
@@ -34,9 +35,13 @@
 #include "kv/node/peer_listener.h"
 #include "kv/node/peers_of.h"
 #include "kv/node/publisher.h"
+#include "kv/node/repair/majority_watch.h"
+#include "kv/node/repair/peer_server.h"
+#include "kv/node/repair/report.h"
 #include "kv/node/stored_member.h"
 #include "kv/node/withdrawal.h"
 #include "kv/profile/profiler.h"
+#include "kv/repair/source_search.h"
 #include "kv/space/auto_compaction.h"
 #include "kv/space/disk_report.h"
 #include "kv/space/quota.h"
@@ -61,10 +66,11 @@ absl::Status CannotListen(const absl::Status& status, std::string_view port, std
 class Member final : public Node {
  public:
   Member(const Settings& settings, const Resources& resources, std::shared_ptr<const raft::NodeClock> clock,
-         FatalCallback on_fatal)
+         const RepairHistory& repairs, FatalCallback on_fatal)
       : settings_(settings),
         resources_(resources),
         clock_(std::move(clock)),
+        repairs_(repairs),
         on_fatal_(std::move(on_fatal)) {}
 
   ~Member() override {
@@ -77,10 +83,18 @@ class Member final : public Node {
   [[nodiscard]] bool IsReady() const override {
     return replica_->status().leader && (publisher_->done() || storage_.fitness().lost());
   }
+  [[nodiscard]] std::optional<Damage> RepairableDamage() const override {
+    if (!majority_watch_ || !majority_watch_->can_repair()) return std::nullopt;
+    return DamageOfFinding(storage_.fitness().finding(), storage_.directory().log_path());
+  }
 
  private:
   [[nodiscard]] kv::KvDatabase& database() const { return storage_.database(); }
 
+  [[nodiscard]] bool CanSelfRepair() const {
+    return settings_.self_repair &&
+           kv::repair::HasQuorumWithout(database().members()->config, storage_.identity().member);
+  }
   absl::Status OpenStore();
   void MakeReplica(raft::RestoredState restored);
   absl::Status StartServers();
@@ -94,6 +108,7 @@ class Member final : public Node {
   const Settings settings_;
   const Resources resources_;
   const std::shared_ptr<const raft::NodeClock> clock_;
+  const RepairHistory& repairs_;
   const FatalCallback on_fatal_;
 
   // In the order in which they are made; each uses only what stands above it.
@@ -111,11 +126,13 @@ class Member final : public Node {
   std::unique_ptr<kv::BackupSchedule> backups_;  // Null without --backup-dir.
   std::optional<NodeTracing> tracing_;
   std::unique_ptr<kv::PeerServices> peer_services_;
+  std::optional<RepairServer> repair_server_;
   std::unique_ptr<raft::Transport> transport_;
   std::unique_ptr<kv::ApiServer> api_;
   std::unique_ptr<kv::api::Acceptor> peer_listener_;
   std::unique_ptr<Publisher> publisher_;
   std::optional<Withdrawal> withdrawal_;
+  std::optional<MajorityWatch> majority_watch_;
   std::optional<News> news_;
   std::unique_ptr<kv::LeaseExpiry> lease_expiry_;
   std::unique_ptr<kv::AutoCompaction> auto_compaction_;
@@ -196,11 +213,13 @@ kv::MemberIdentity Member::MakeHeaderIdentity() {
 }
 
 void Member::MakeTransport() {
+  repair_server_.emplace(storage_, *replica_);
   peer_services_ = kv::PeerServices::Create(ApiOptionsOf(settings_, resources_), MakeApiDependencies());
   raft::TransportOptions options = TransportOptionsOf(settings_, resources_, storage_.identity());
   options.tls_credentials = tls_.outbound();
   options.answer_unary = [this, services = peer_services_.get()](raft::UnaryRequest request) {
     if (request.method == kv::api::kDiagnosePath) return api_->diagnostics().AnswerPeer(std::move(request));
+    if (request.method == kv::repair::kRepairPath) return repair_server_->Serve(std::move(request));
     services->Answer(std::move(request));
   };
   raft::StateMachine& machine = database().state_machine();
@@ -268,8 +287,10 @@ kv::ApiDependencies Member::MakeApiDependencies() {
 // The replica begins when both ports are bound: an address in use is the likeliest reason not to start.
 absl::Status Member::StartServers() {
   kv::ApiOptions options = ListeningApiOptionsOf(settings_, resources_, tls_);
+  options.add_details = [this](auto& details) { DescribeRepairs(repairs_, CanSelfRepair(), details); };
   options.add_metrics = [this](kv::api::MetricFamilies& out) {
     AddNodeMetrics(resources_, backups_.get(), out);
+    AddRepairMetrics(repairs_, /*in_progress=*/false, out);
     tracing_->AddMetrics(out);
   };
   absl::StatusOr<std::unique_ptr<kv::ApiServer>> api =
@@ -309,7 +330,8 @@ absl::Status Member::StartServers() {
       Withdrawal::Options{
           .directory = storage_.directory().path(),
           .patience = 2 * settings_.election_timeout,
-          .is_alone = [this] { return database().members()->IsOnlyVoter(storage_.identity().member); }});
+          .is_alone = [this] { return database().members()->IsOnlyVoter(storage_.identity().member); },
+          .can_self_repair = [this] { return CanSelfRepair(); }});
   news_.emplace(fmt::format("{}", fmt::join(TextsOf(settings_.listen_client_urls), ",")),
                 fmt::format("{}", fmt::join(TextsOf(settings_.listen_peer_urls), ",")));
   return absl::OkStatus();
@@ -324,6 +346,9 @@ absl::Status Member::Step(steady_clock::time_point now) {
   if (tls_.Step(now)) transport_->RedialTls();
   auth_.Step(database());
   state_comparison_->Step(now);
+  repair_server_->Step(now);
+  if (settings_.self_repair && storage_.fitness().lost() && !majority_watch_)
+    majority_watch_.emplace(storage_, repairs_, tls_.outbound());
   news_->Tell(replica_->status(), replica_->metrics().snapshots_installed);
   // All that follows is proposed because of what this member believes to be the state.
   if (!withdrawal_->IsFit(now)) return absl::OkStatus();
@@ -369,6 +394,8 @@ absl::Status Member::Stop(milliseconds patience) {
   stopped_ = true;
   if (backups_ != nullptr) backups_->Cancel();
   storage_.StopScrub();
+  majority_watch_.reset();
+  if (repair_server_) repair_server_->Stop();
   const steady_clock::time_point deadline = steady_clock::now() + patience;
   const bool graceful = patience.count() > 0;
   if (replica_ != nullptr && graceful)
@@ -393,6 +420,7 @@ absl::Status Member::Stop(milliseconds patience) {
   api_.reset();
   transport_.reset();
   peer_services_.reset();
+  repair_server_.reset();
   tracing_.reset();
   quota_.reset();
   backups_.reset();
@@ -412,8 +440,8 @@ absl::Status Member::Stop(milliseconds patience) {
 
 absl::StatusOr<std::unique_ptr<Node>> Node::Start(const Settings& settings, const Resources& resources,
                                                   std::shared_ptr<const raft::NodeClock> clock,
-                                                  FatalCallback on_fatal) {
-  auto node = std::make_unique<Member>(settings, resources, std::move(clock), std::move(on_fatal));
+                                                  const RepairHistory& repairs, FatalCallback on_fatal) {
+  auto node = std::make_unique<Member>(settings, resources, std::move(clock), repairs, std::move(on_fatal));
   CAIRN_RETURN_IF_ERROR(node->Start());
   return node;
 }

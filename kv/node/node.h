@@ -6,8 +6,11 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 
 #include "kv/config/settings.h"
+#include "kv/datadir/repair_files.h"
+#include "kv/node/repair/damage.h"
 #include "kv/node/resources.h"
 #include "raft/replica/node_clock.h"
 
@@ -21,10 +24,10 @@ class Node {
   using FatalCallback = std::function<void(const absl::Status&)>;
 
   // Opens the data directory, recovers, joins the other members and serves. An error is a sentence for the
-  // person who started it; nothing runs then.
+  // person who started it; nothing runs then. `repairs` must not change while the node exists.
   static absl::StatusOr<std::unique_ptr<Node>> Start(const Settings& settings, const Resources& resources,
                                                      std::shared_ptr<const raft::NodeClock> clock,
-                                                     FatalCallback on_fatal);
+                                                     const RepairHistory& repairs, FatalCallback on_fatal);
   virtual ~Node() = default;  // As Stop() without patience, if that was not called.
 
   // To be called about every 100 ms: publishes what this member is until the cluster knows it, logs who
@@ -34,6 +37,9 @@ class Node {
 
   // Whether start-up is over: there is a leader, and this member is published or quarantined.
   [[nodiscard]] virtual bool IsReady() const = 0;
+
+  // Set once this member is quarantined and the others can repair it. The owner then stops it.
+  [[nodiscard]] virtual std::optional<Damage> RepairableDamage() const = 0;
 
   // Hands leadership over, stops accepting, lets requests in flight finish, makes everything durable. After
   // `patience` what is left is cut off. The error is that of the last flush: the log still has everything.

@@ -8,8 +8,10 @@
 #include "kv/datadir/finding_file.h"
 #include "kv/node/join.h"
 #include "kv/node/log.h"
+#include "kv/node/repair/damage.h"
 #include "kv/node/scrubbed_log.h"
 #include "kv/node/stored_member.h"
+#include "kv/store/disk_home.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
 #include "raft/log/recovery.h"
@@ -26,7 +28,8 @@ absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentia
   DataDirectory::Wanted wanted{.path = settings_.data_directory,
                                .log_path = settings_.log_directory,
                                .identity = as_told(),
-                               .ask = nullptr};
+                               .ask = nullptr,
+                               .store_may_be_lost = settings_.self_repair && !settings_.force_new_cluster};
   if (settings_.joins) {
     wanted.ask = [this, as_told, &credentials]() -> absl::StatusOr<Identity> {
       absl::StatusOr<Bootstrap> joined = AskToJoin(settings_, credentials);
@@ -44,8 +47,9 @@ absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentia
   absl::StatusOr<std::unique_ptr<SeenPeers>> seen_peers = SeenPeers::Open(directory_->path());
   if (!seen_peers.ok()) return Annotate(seen_peers.status(), "cannot read who the other members are");
   seen_peers_ = *std::move(seen_peers);
-  CAIRN_ASSIGN_OR_RETURN(const Finding finding, ReadFinding(directory_->path()));
-  if (!finding.text.empty()) fitness_.Lose(finding.fault, finding.text);
+  const absl::StatusOr<Finding> finding = ReadFinding(directory_->path());
+  if (!finding.ok()) return MarkDamage(finding.status(), /*in_store=*/true);
+  if (!finding->text.empty()) fitness_.Lose(finding->fault, finding->text);
   court_ = std::make_unique<kv::DigestCourt>(directory_->identity().member);
   const Identity& identity = directory_->identity();
   LogInfo("opened the data directory", {{"directory", settings_.data_directory},
@@ -67,24 +71,24 @@ absl::Status NodeStorage::OpenStore(kv::DatabaseOptions options) {
   options.store.on_remark = [](std::string_view remark) {
     LogWarning("RocksDB warning", {{"text", std::string(remark)}});
   };
+  // Opening would put an empty store in the place of a missing one.
+  const absl::Status present =
+      directory_->is_new() ? absl::OkStatus() : kv::DiskHome::CurrentIn(directory_->store_path()).status();
   absl::StatusOr<std::unique_ptr<kv::KvDatabase>> database =
-      kv::KvDatabase::Open(directory_->store_path(), options, bootstrap_.members);
-  if (absl::IsDataLoss(database.status())) {
-    return absl::DataLossError(fmt::format(
-        "the store is damaged: {}; put a new member in this one's place ('cairnctl member replace'), or, if "
-        "there is no other one, restore a backup ('cairnctl snapshot restore')",
-        MessageOf(database.status())));
-  }
+      present.ok() ? kv::KvDatabase::Open(directory_->store_path(), options, bootstrap_.members) : present;
+  if (absl::IsDataLoss(database.status()))
+    return MarkDamage(Annotate(database.status(), "the store is damaged"), /*in_store=*/true);
   if (!database.ok()) return Annotate(database.status(), "cannot open the store");
   database_ = *std::move(database);
-  return CheckStoreHasMembers(*database_->members(), directory_->store_path());
+  return MarkDamage(CheckStoreHasMembers(*database_->members(), directory_->store_path()), /*in_store=*/true);
 }
 
 absl::StatusOr<raft::RestoredState> NodeStorage::OpenLog(std::uint64_t segment_bytes) {
   CAIRN_ASSIGN_OR_RETURN(log_disk_, raft::PosixDisk::Open(directory_->log_path()));
   // TakeIdentity() has refused a directory that is empty; this is about one with other files in it.
   absl::StatusOr<raft::SegmentedLog::Opened> opened = raft::SegmentedLog::Open(
-      *log_disk_, {.segment_bytes = segment_bytes, .must_exist = !directory_->is_new()});
+      *log_disk_,
+      {.segment_bytes = segment_bytes, .must_exist = !directory_->is_new(), .keep_metadata = true});
   if (absl::IsNotFound(opened.status())) {
     return absl::FailedPreconditionError(
         fmt::format("{} holds no log ({}): this member has forgotten what it voted for and what it "
@@ -92,7 +96,7 @@ absl::StatusOr<raft::RestoredState> NodeStorage::OpenLog(std::uint64_t segment_b
                     "replace')",
                     directory_->log_path(), MessageOf(opened.status())));
   }
-  if (!opened.ok()) return Annotate(opened.status(), "cannot open the log");
+  if (!opened.ok()) return MarkDamage(Annotate(opened.status(), "cannot open the log"), /*in_store=*/false);
   if (opened->contents.cut_tail) {
     LogWarning("the end of the log was torn and was cut off, as after a power loss",
                {{"place", *opened->contents.cut_tail}});
@@ -101,7 +105,8 @@ absl::StatusOr<raft::RestoredState> NodeStorage::OpenLog(std::uint64_t segment_b
   const raft::SnapshotMeta state = database_->state_machine().recovered();
   const std::size_t in_log = opened->contents.entries.size();
   absl::StatusOr<raft::RestoredState> restored = raft::Reconcile(std::move(opened->contents), state, *log_);
-  if (!restored.ok()) return Annotate(restored.status(), "log and store do not fit together");
+  if (!restored.ok())
+    return MarkDamage(Annotate(restored.status(), "log and store do not fit together"), /*in_store=*/false);
   const auto to_apply = std::ranges::count_if(
       restored->entries, [&](const raft::Entry& entry) { return entry.id.index > restored->applied; });
   LogInfo("recovered", {{"applied", fmt::to_string(state.last.index)},

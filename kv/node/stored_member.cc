@@ -1,6 +1,7 @@
 #include "kv/node/stored_member.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -10,9 +11,7 @@ namespace cairn::node {
 
 absl::Status CheckStoreHasMembers(const kv::Members& stored, const std::string& store_path) {
   if (!stored.members.empty()) return absl::OkStatus();
-  return absl::DataLossError(fmt::format(
-      "{} has lost its contents; put a new member in this one's place ('cairnctl member replace')",
-      store_path));
+  return absl::DataLossError(fmt::format("{} has lost its contents", store_path));
 }
 
 absl::Status CheckNotAnotherMember(const kv::Members& stored, raft::NodeId self, const Settings& settings) {

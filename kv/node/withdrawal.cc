@@ -33,6 +33,8 @@ void Withdrawal::Remember() {
             "from now on it serves reads of what is "
             "whole and changes nothing; save what can be read, then restore "
             "a backup ('cairnctl snapshot restore')"
+      : options_.can_self_repair()
+          ? "the data of this member is corrupt: it rejects requests until it has repaired itself"
           : "the data of this member is corrupt: it rejects requests from now "
             "on, and the others go on; put a new "
             "member in its place ('cairnctl member replace')";

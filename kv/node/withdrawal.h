@@ -19,6 +19,7 @@ class Withdrawal {
     // Leadership is handed over again after each of these in which that was in vain.
     std::chrono::milliseconds patience;
     std::function<bool()> is_alone;  // Nobody else has the data, or could lead.
+    std::function<bool()> can_self_repair = [] { return false; };
   };
 
   // `fitness` and `group` outlive this.

@@ -15,6 +15,7 @@ from client import Client, filler
 from cluster import Cluster, cairnd_from_environment, http_get, wait_for
 
 KEYS = 3000
+NO_REPAIR = "--self-repair=false"  # repair_test.py has the default.
 DAMAGED = 6  # cairnctl's exit code.
 
 
@@ -76,7 +77,7 @@ class DamageTest(unittest.TestCase):
             self.assertNotEqual(node.wait(), 0)
 
     def test_flipped_bits_in_a_table(self):
-        with Cluster(cairnd_from_environment()) as cluster:
+        with Cluster(cairnd_from_environment(), extra=[NO_REPAIR]) as cluster:
             self.fill(cluster)
             victim = cluster.nodes[2]
             self.stop(victim)
@@ -97,7 +98,7 @@ class DamageTest(unittest.TestCase):
                 self.assert_out_of_service(victim, table.name)
 
     def test_flipped_bits_in_the_rows_that_describe_the_store(self):
-        with Cluster(cairnd_from_environment()) as cluster:
+        with Cluster(cairnd_from_environment(), extra=[NO_REPAIR]) as cluster:
             self.fill(cluster)
             victim = cluster.nodes[1]
             self.stop(victim)
@@ -109,7 +110,7 @@ class DamageTest(unittest.TestCase):
             self.assert_others_serve(cluster, victim)
 
     def test_flipped_bits_in_the_log(self):
-        with Cluster(cairnd_from_environment()) as cluster:
+        with Cluster(cairnd_from_environment(), extra=[NO_REPAIR]) as cluster:
             self.fill(cluster)
             victim = cluster.nodes[0]
             self.stop(victim)
@@ -125,7 +126,7 @@ class DamageTest(unittest.TestCase):
 
     def test_a_member_that_differs_with_all_checksums_right(self):
         # No election, however busy the machine is: what it applies alone is to have the term of what the others have there.
-        with Cluster(cairnd_from_environment(), extra=["--election-timeout", "5000"]) as cluster:
+        with Cluster(cairnd_from_environment(), extra=[NO_REPAIR, "--election-timeout", "5000"]) as cluster:
             self.fill(cluster)
             leader = cluster.leader()
             victim = next(node for node in cluster.nodes if node is not leader)

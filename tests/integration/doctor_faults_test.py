@@ -114,7 +114,7 @@ class DoctorFaultsTest(DoctorCase):
         self.expect(node, [])
 
     def test_corruption(self):
-        first, _, third = self.start()
+        first, _, third = self.start(extra=["--self-repair=false"])
         rpc = Rpc(third.client)
         for i in range(50):
             rpc.Put(key=b"k%d" % i, value=os.urandom(100_000))

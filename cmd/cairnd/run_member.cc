@@ -1,0 +1,161 @@
+#include "cmd/cairnd/run_member.h"
+
+#include <absl/synchronization/mutex.h>
+#include <fmt/format.h>
+#include <systemd/sd-daemon.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "cmd/cairnd/heap.h"
+#include "cmd/cairnd/test_clock.h"
+#include "kv/node/log.h"
+#include "kv/node/node.h"
+#include "kv/node/repair/offline_repair.h"
+#include "raft/base/status.h"
+
+namespace cairn::node {
+namespace {
+
+constexpr std::chrono::milliseconds kStep{100};
+constexpr std::chrono::milliseconds kStopPatience{5000};
+
+// Does nothing without NOTIFY_SOCKET.
+void NotifySystemd(const char* state) {
+  const int result = sd_notify(0, state);
+  if (result < 0) LogWarning("cannot notify systemd", {{"state", state}, {"cause", ErrnoText(-result)}});
+}
+
+void OnHangup(const LogSettings& settings) {
+  const absl::Status reopened = ReopenLog(settings);
+  if (reopened.ok()) return LogInfo("SIGHUP: reopened the log outputs; settings are read only at start");
+  LogWarning("SIGHUP: cannot reopen the log outputs", {{"cause", std::string(MessageOf(reopened))}});
+}
+
+int FailToStart(const absl::Status& status) {
+  LogError("cannot start", {{"reason", std::string(MessageOf(status))}});
+  if (absl::IsResourceExhausted(status)) {
+    LogError("the disk is full; free some space and start again, the log alone takes 128 MiB");
+  }
+  return TellsOfRemoval(status) ? kExitRemoved : kExitFailed;
+}
+
+class MemberRunner {
+ public:
+  MemberRunner(Settings settings, StopSignal& stop) : settings_(std::move(settings)), stop_(stop) {}
+
+  // One start of the node. Returns the exit code, or nothing to start it again.
+  std::optional<int> RunOnce();
+
+ private:
+  absl::Status Serve(Node& node);
+  void OnFatal(const absl::Status& status);
+  absl::Status TakeFatal();
+  int Shutdown(Node& node, const absl::Status& reason);
+  std::optional<int> Repair(const Damage& damage, IfRepairFails if_fails);
+
+  Settings settings_;
+  StopSignal& stop_;
+  const Resources resources_ = DetectResources(settings_);
+  const std::shared_ptr<const raft::NodeClock> clock_ = ClockOfThisNode();
+  RepairHistory repairs_ = ReadRepairHistory(settings_.data_directory);
+  std::optional<std::uint64_t> repairs_at_last_failure_;
+  absl::Mutex mu_;
+  absl::Status fatal_ ABSL_GUARDED_BY(mu_);
+};
+
+std::optional<int> MemberRunner::RunOnce() {
+  absl::StatusOr<std::unique_ptr<Node>> node = Node::Start(
+      settings_, resources_, clock_, repairs_, [this](const absl::Status& status) { OnFatal(status); });
+  if (!node.ok()) {
+    const std::optional<Damage> damage = DamageOf(node.status());
+    if (!damage) return FailToStart(node.status());
+    if (settings_.self_repair && !settings_.force_new_cluster) return Repair(*damage, IfRepairFails::kRetry);
+    return FailToStart(absl::DataLossError(fmt::format("{}; {}", damage->cause, kDamageAdvice)));
+  }
+  const absl::Status ended = Serve(**node);
+  const std::optional<Damage> damage = ended.ok() ? (*node)->RepairableDamage() : DamageOf(ended);
+  if (!damage || !settings_.self_repair) return Shutdown(**node, ended);
+
+  (*node)
+      ->Stop(ended.ok() ? kStopPatience : std::chrono::milliseconds(0))
+      .IgnoreError();  // A damaged store may not flush.
+  node->reset();
+  TakeFatal().IgnoreError();
+  if (!stop_.Reset()) return kExitOk;
+  // Quarantine turns off compactions, which may avoid the failure. A second one shows that it does not.
+  const bool failed_again =
+      !ended.ok() && std::exchange(repairs_at_last_failure_, repairs_.completed) == repairs_.completed;
+  return Repair(*damage, failed_again ? IfRepairFails::kRetry : IfRepairFails::kQuarantine);
+}
+
+absl::Status MemberRunner::Serve(Node& node) {
+  // Until here nothing was served: a signal simply ended us, however long recovery took.
+  stop_.CatchNext();
+  TrimHeapAtOnce();
+  // Cluster time is carried on by steps while there are leases, and may not wait for an election timeout.
+  const std::chrono::milliseconds step_time = std::min(kStep, settings_.election_timeout / 4);
+  bool ready = false;
+  // The first step comes at once: it publishes the name and URLs that the first clients look for.
+  for (std::chrono::milliseconds wait{0}; !stop_.Wait(wait) && !node.RepairableDamage(); wait = step_time) {
+    TrimHeap(resources_.memory_bytes);
+    if (stop_.TakeHangup()) OnHangup(settings_.log);
+    if (absl::Status step = node.Step(clock_->Now()); !step.ok()) {
+      LogError(TellsOfRemoval(step) ? "this member was removed from the cluster" : "this member cannot go on",
+               {{"reason", std::string(MessageOf(step))}});
+      return step;
+    }
+    if (!ready && node.IsReady()) {
+      ready = true;
+      NotifySystemd("READY=1");
+    }
+  }
+  return MarkDamage(TakeFatal(), /*in_store=*/true);
+}
+
+void MemberRunner::OnFatal(const absl::Status& status) {
+  LogError("this member cannot go on", {{"reason", std::string(MessageOf(status))}});
+  const absl::MutexLock lock(&mu_);
+  fatal_.Update(status);
+  stop_.Raise();
+}
+
+absl::Status MemberRunner::TakeFatal() {
+  const absl::MutexLock lock(&mu_);
+  return std::exchange(fatal_, absl::OkStatus());
+}
+
+int MemberRunner::Shutdown(Node& node, const absl::Status& reason) {
+  stop_.ExitOnNext();
+  LogInfo("stopping");
+  NotifySystemd("STOPPING=1");
+  const bool removed = TellsOfRemoval(reason);
+  const absl::Status closed =
+      node.Stop(reason.ok() || removed ? kStopPatience : std::chrono::milliseconds(0));
+  if (!closed.ok()) {
+    LogError("the store could not be flushed; the log still has what it lacks",
+             {{"reason", std::string(MessageOf(closed))}});
+  }
+  LogInfo("stopped");
+  if (removed) return kExitRemoved;
+  return reason.ok() && closed.ok() && TakeFatal().ok() ? kExitOk : kExitFailed;
+}
+
+std::optional<int> MemberRunner::Repair(const Damage& damage, IfRepairFails if_fails) {
+  const absl::Status status = RepairOffline(settings_, resources_, damage, if_fails, repairs_);
+  if (!status.ok()) return FailToStart(status);
+  settings_.force_new_cluster = false;  // A second time it would drop the members added since.
+  return std::nullopt;
+}
+
+}  // namespace
+
+int RunMember(const Settings& settings, StopSignal& stop) {
+  MemberRunner runner(settings, stop);
+  while (true) {
+    if (const std::optional<int> exit_code = runner.RunOnce()) return *exit_code;
+  }
+}
+
+}  // namespace cairn::node

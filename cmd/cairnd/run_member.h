@@ -1,0 +1,17 @@
+#pragma once
+
+#include "cmd/cairnd/stop_signal.h"
+#include "kv/config/settings.h"
+
+namespace cairn::node {
+
+constexpr int kExitOk = 0;
+constexpr int kExitFailed = 1;
+constexpr int kExitUsage = 2;
+// From the cluster: to start it again makes no sense (deploy/cairnd.service).
+constexpr int kExitRemoved = 3;
+
+// Runs the member, and starts it again after each self-repair. Returns the exit code.
+int RunMember(const Settings& settings, StopSignal& stop);
+
+}  // namespace cairn::node

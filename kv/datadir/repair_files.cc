@@ -1,0 +1,99 @@
+#include "kv/datadir/repair_files.h"
+
+#include <absl/strings/escaping.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "kv/datadir/sealed_file.h"
+#include "kv/store/files.h"
+#include "kv/store/schema.h"
+#include "raft/base/sabotage.h"
+#include "raft/base/status.h"
+#include "raft/log/posix_disk.h"
+
+namespace cairn::node {
+namespace {
+
+constexpr const char* kMembersFile = "members";
+constexpr const char* kRepairsFile = "repairs";
+constexpr std::uint64_t kAttemptsWithoutDelay = 3;
+constexpr std::size_t kMaxCauseBytes = 2000;
+
+absl::Status WriteRepairFile(const std::string& directory, const char* name, std::string_view fields) {
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(directory));
+  return ReplaceSealed(*disk, name, fmt::format("format 1\n{}\n", fields));
+}
+
+absl::StatusOr<std::string> ReadRepairFile(const std::string& directory, const char* name) {
+  CAIRN_RETURN_IF_ERROR(
+      kv::files::Size(directory + "/" + name).status());  // Opening would create the directory.
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(directory));
+  CAIRN_ASSIGN_OR_RETURN(const std::string text, ReadSealed(*disk, name));
+  CAIRN_ASSIGN_OR_RETURN(const std::string_view fields, FieldsOf(text, 1, name));
+  return std::string(fields.substr(0, fields.rfind("\nchecksum ")));
+}
+
+}  // namespace
+
+absl::Status RecordMembers(const std::string& directory, kv::Members members) {
+  members.removed.clear();
+  for (kv::MemberInfo& member : members.members) member = {.id = member.id, .peer_urls = member.peer_urls};
+  const std::string encoded = absl::Base64Escape(kv::schema::EncodeMembers(members));
+  if (ReadRepairFile(directory, kMembersFile).value_or("") == encoded) return absl::OkStatus();
+  return WriteRepairFile(directory, kMembersFile, encoded);
+}
+
+std::optional<kv::Members> ReadRecordedMembers(const std::string& directory) {
+  const absl::StatusOr<std::string> encoded = ReadRepairFile(directory, kMembersFile);
+  std::string bytes;
+  if (!encoded.ok() || !absl::Base64Unescape(*encoded, &bytes)) return std::nullopt;
+  absl::StatusOr<kv::Members> members = kv::schema::DecodeMembers(bytes);
+  if (!members.ok()) return std::nullopt;
+  return *std::move(members);
+}
+
+void RepairHistory::AddAttempt(absl::Time now, std::string_view why) {
+  attempts = RecentAttempts(now) + 1;
+  last_attempt = now;
+  cause = why.substr(0, kMaxCauseBytes);
+}
+
+std::uint64_t RepairHistory::RecentAttempts(absl::Time now) const {
+  // A clock that was set back must not delay a repair.
+  return now >= last_attempt && now - last_attempt < absl::Hours(1) ? attempts : 0;
+}
+
+bool RepairHistory::BacksOff(absl::Time now) const {
+  return RecentAttempts(now) >= kAttemptsWithoutDelay && !Sabotaged("repair-never-backs-off");
+}
+
+absl::Duration RepairHistory::DelayLeft(absl::Time now) const {
+  if (!BacksOff(now)) return absl::ZeroDuration();
+  const auto doublings = std::min<std::uint64_t>(attempts - kAttemptsWithoutDelay, 8);
+  const absl::Duration delay = std::min(absl::Seconds(10 << doublings), absl::Minutes(30));
+  return std::max(last_attempt + delay - now, absl::ZeroDuration());
+}
+
+absl::Status RecordRepairHistory(const std::string& directory, const RepairHistory& history) {
+  return WriteRepairFile(
+      directory, kRepairsFile,
+      fmt::format("completed {}\nattempts {}\ntime {}\n{}", history.completed, history.attempts,
+                  absl::ToUnixSeconds(history.last_attempt), history.cause));
+}
+
+RepairHistory ReadRepairHistory(const std::string& directory) {
+  const std::string text = ReadRepairFile(directory, kRepairsFile).value_or("");
+  std::string_view rest = text;
+  RepairHistory history;
+  std::uint64_t time = 0;
+  if (!TakeField(rest, "completed", 10, history.completed) ||
+      !TakeField(rest, "attempts", 10, history.attempts) || !TakeField(rest, "time", 10, time)) {
+    return {};
+  }
+  history.last_attempt = absl::FromUnixSeconds(static_cast<std::int64_t>(time));
+  history.cause = rest;
+  return history;
+}
+
+}  // namespace cairn::node

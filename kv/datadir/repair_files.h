@@ -1,0 +1,39 @@
+#pragma once
+
+#include <absl/status/status.h>
+#include <absl/time/time.h>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "kv/model/member.h"
+
+namespace cairn::node {
+
+// The two files of a data directory that self-repair keeps. No safety rule depends on them, so one that is
+// missing or damaged reads as empty.
+
+// The file `members`: voters and peer URLs, for when the store does not open. Skips an unchanged list.
+absl::Status RecordMembers(const std::string& directory, kv::Members members);
+std::optional<kv::Members> ReadRecordedMembers(const std::string& directory);
+
+// The file `repairs`. An attempt begins when a healthy majority has been found.
+struct RepairHistory {
+  std::uint64_t completed = 0;
+  std::uint64_t attempts = 0;  // In a row, each within an hour of the previous one.
+  absl::Time last_attempt = absl::UnixEpoch();
+  std::string cause = {};  // Of the last attempt.
+
+  void AddAttempt(absl::Time now, std::string_view why);
+  [[nodiscard]] std::uint64_t RecentAttempts(absl::Time now) const;
+  [[nodiscard]] bool BacksOff(absl::Time now) const;
+  [[nodiscard]] absl::Duration DelayLeft(absl::Time now) const;
+
+  friend bool operator==(const RepairHistory&, const RepairHistory&) = default;
+};
+
+absl::Status RecordRepairHistory(const std::string& directory, const RepairHistory& history);
+RepairHistory ReadRepairHistory(const std::string& directory);
+
+}  // namespace cairn::node

@@ -1,0 +1,24 @@
+#pragma once
+
+#include <atomic>
+#include <thread>
+
+#include "kv/datadir/repair_files.h"
+#include "kv/node/node_storage.h"
+
+namespace cairn::node {
+
+// For a quarantined member, which keeps voting until the others can do without it: finds out, on a thread of
+// its own, when they can and the back-off has passed. The arguments outlive it.
+class MajorityWatch {
+ public:
+  MajorityWatch(const NodeStorage& storage, const RepairHistory& history, const raft::TlsCredentialsFor& tls);
+
+  [[nodiscard]] bool can_repair() const { return can_repair_; }
+
+ private:
+  std::atomic<bool> can_repair_{false};
+  std::jthread thread_;
+};
+
+}  // namespace cairn::node

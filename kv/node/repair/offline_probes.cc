@@ -1,0 +1,51 @@
+#include "kv/node/repair/offline_probes.h"
+
+#include "kv/node/log.h"
+#include "kv/node/repair/report.h"
+#include "raft/base/status.h"
+
+namespace cairn::node {
+
+OfflineProbes::OfflineProbes(const kv::ApiOptions& options)
+    : http_({.max_connections = 256},
+            [this](const kv::api::HttpRequest& request, const kv::api::HttpBody& /*body*/,
+                   const kv::api::HttpServer::Exchange& exchange) { exchange.Respond(Respond(request)); }) {
+  std::vector<kv::ListenAddress> addresses = options.listen;
+  addresses.insert(addresses.end(), options.listen_probes.begin(), options.listen_probes.end());
+  auto acceptor = kv::api::Acceptor::Bind({.listen = std::move(addresses)});
+  if (!acceptor.ok()) {
+    LogWarning("cannot serve probes during the repair",
+               {{"reason", std::string(MessageOf(acceptor.status()))}});
+    return;
+  }
+  acceptor_ = *std::move(acceptor);
+  acceptor_->Start(
+      [](const auto& /*socket*/, const std::string& /*bytes*/) {},
+      [this](auto socket, std::string bytes) { http_.Add(std::move(socket), std::move(bytes)); });
+}
+
+void OfflineProbes::Update(const RepairHistory& history) {
+  const absl::MutexLock lock(&mu_);
+  history_ = history;
+}
+
+kv::api::HttpResponse OfflineProbes::Respond(const kv::api::HttpRequest& request) {
+  kv::api::HttpResponse response;
+  if (request.path == "/livez" || request.path.starts_with("/livez/")) {
+    response.body = "ok\n";
+  } else if (request.path == "/metrics") {
+    kv::api::MetricFamilies metrics;
+    metrics.Gauge("cairn_data_damaged", "1 if this member has found its data corrupt.", 1);
+    const absl::MutexLock lock(&mu_);
+    AddRepairMetrics(history_, /*in_progress=*/true, metrics);
+    response.content_type = "text/plain; version=0.0.4; charset=utf-8";
+    response.body = metrics.Serialize();
+  } else {
+    response.status = 503;
+    response.content_type = "application/json";
+    response.body = R"({"health":"false","reason":"self-repair in progress"})";
+  }
+  return response;
+}
+
+}  // namespace cairn::node

@@ -1,0 +1,15 @@
+#pragma once
+
+#include <stop_token>
+
+#include "kv/cluster/peer_channel.h"
+#include "kv/datadir/identity.h"
+#include "kv/repair/procedure.h"
+
+namespace cairn::node {
+
+// Makes the procedure's calls to peer ports until it ends. `stop` is checked between calls.
+absl::Status RunOnPeers(kv::repair::Procedure& procedure, const Identity& self,
+                        const raft::TlsCredentialsFor& tls, const std::stop_token& stop = {});
+
+}  // namespace cairn::node

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <absl/synchronization/mutex.h>
+
+#include <chrono>
+#include <memory>
+
+#include "kv/api/rpc/worker.h"
+#include "kv/node/node_storage.h"
+#include "kv/repair/service.h"
+#include "raft/replica/runtime.h"
+#include "raft/transport/transport.h"
+
+namespace cairn::node {
+
+// Runs the repair service on the peer port, on a thread of its own. Thread-safe, except for Step().
+class RepairServer {
+ public:
+  RepairServer(const NodeStorage& storage, raft::ReplicaRuntime& replica);
+
+  void Serve(raft::UnaryRequest request);  // Does not block.
+  void Step(std::chrono::steady_clock::time_point now);
+  // Finishes queued calls and rejects later ones. To be called before the transport stops.
+  void Stop();
+
+ private:
+  bool Post(absl::AnyInvocable<void()> job);
+
+  kv::repair::Service service_;
+  std::chrono::steady_clock::time_point next_sweep_;
+  absl::Mutex mu_;
+  bool was_called_ ABSL_GUARDED_BY(mu_) = false;
+  std::unique_ptr<kv::api::Worker> worker_ ABSL_GUARDED_BY(mu_) = std::make_unique<kv::api::Worker>(16);
+};
+
+}  // namespace cairn::node
