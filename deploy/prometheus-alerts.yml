@@ -97,6 +97,13 @@ groups:
           summary: "{{ $labels.instance }} is quarantined."
           description: Runbook, Corruption and divergence.
 
+      - alert: CairnRepeatedRepairs
+        expr: cairn_repair_backoff{job=~"cairn.*"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has repaired its data repeatedly, and delays further repairs."
+          description: Check its disk and memory, or replace the member (docs/repair.md).
+
       - alert: CairnFollowerLostEntries
         expr: cairn_raft_followers_lost_entries{job=~"cairn.*"} > 0
         labels: {severity: critical}
