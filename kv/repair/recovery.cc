@@ -10,7 +10,8 @@ namespace cairn::kv::repair {
 
 absl::StatusOr<Call> Recovery::Step(std::span<const Response> responses) {
   absl::StatusOr<Call> call = fetch_ == nullptr ? BeginWithEntries() : fetch_->Step(responses);
-  if (!call.ok() && snapshot_reason_.ok()) {
+  const bool transient = absl::IsUnavailable(call.status()) || absl::IsDeadlineExceeded(call.status());
+  if (!call.ok() && !transient && snapshot_reason_.ok()) {
     CAIRN_PROBE("repair_needs_snapshot");
     snapshot_reason_ = call.status();
     fetch_ = std::make_unique<SnapshotFetch>(source_, target_.home, target_.store_options, reached_);

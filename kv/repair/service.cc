@@ -46,7 +46,9 @@ absl::Status Service::CheckCaller(const v1::RepairRequest& request) const {
   const MemberInfo* const caller = members->Find(raft::NodeId{request.member()});
   if (caller != nullptr) {
     const auto known = caller->incarnation ? caller->incarnation : deps_.seen_incarnation(caller->id);
-    if (known == raft::Incarnation{request.incarnation()} || Sabotaged("repair-serves-any-incarnation"))
+    // As for a Raft stream: a member that has never connected has no known incarnation.
+    if (!known || known == raft::Incarnation{request.incarnation()} ||
+        Sabotaged("repair-serves-any-incarnation"))
       return absl::OkStatus();
   }
   return absl::PermissionDeniedError(

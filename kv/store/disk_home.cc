@@ -6,6 +6,7 @@
 #include <charconv>
 #include <filesystem>
 #include <memory>
+#include <set>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -26,6 +27,14 @@ constexpr const char* kDamagedStore = "damaged";
 
 // Whether RocksDB has made a store there: it writes its own CURRENT last.
 bool HoldsStore(const std::string& directory) { return files::Size(directory + "/CURRENT").ok(); }
+
+// Empty if CURRENT is garbled: as a path, zeroes would name the directory itself.
+std::string StoreNamedBy(const absl::StatusOr<std::string>& current) {
+  const std::string name = current.ok() ? current->substr(0, current->find('\n')) : "";
+  const bool valid = name.starts_with(kStorePrefix) &&
+                     name.find_first_not_of("0123456789", name.find('-') + 1) == std::string::npos;
+  return valid ? name : "";
+}
 
 bool IsTable(std::string_view name) { return name.ends_with(".sst"); }
 
@@ -94,16 +103,23 @@ void DiskHome::ReserveNumberOf(std::string_view name) {
 
 absl::Status DiskHome::OpenForRepair() {
   CAIRN_RETURN_IF_ERROR(files::MakeDirectory(directory_));
-  const std::string current = files::ReadAll(directory_ + "/" + kCurrent).value_or("");
+  const std::string current = StoreNamedBy(files::ReadAll(directory_ + "/" + kCurrent));
+  std::set<std::string> stores;
   ReserveNumberOf(current);  // A damaged CURRENT must not name the new store before that is verified.
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(directory_, error)) {
     const std::string found = entry.path().filename().string();
+    if (found.starts_with(kOutgoingPrefix)) files::RemoveTree(entry.path().string());
     if (!found.starts_with(kStorePrefix)) continue;
     ReserveNumberOf(found);
-    if (damaged_.empty() || current == found + "\n") damaged_ = found;
+    stores.insert(found);
   }
   if (error) return absl::InternalError(fmt::format("cannot list {}: {}", directory_, error.message()));
+  if (stores.empty()) return absl::OkStatus();
+  damaged_ = stores.contains(current) ? current : *stores.begin();
+  // The others are left from interrupted transfers, and take the space that this one needs.
+  stores.erase(damaged_);
+  for (const std::string& store : stores) files::RemoveTree(directory_ + "/" + store);
   return absl::OkStatus();
 }
 
@@ -111,8 +127,7 @@ absl::StatusOr<OpenedStore> DiskHome::OpenCurrent() {
   CAIRN_RETURN_IF_ERROR(files::MakeDirectory(directory_));
   absl::StatusOr<std::string> current = files::ReadAll(directory_ + "/" + kCurrent);
   if (!current.ok() && !absl::IsNotFound(current.status())) return current.status();
-  std::string name;
-  if (current.ok()) name = current->substr(0, current->find('\n'));
+  std::string name = StoreNamedBy(current);
   std::error_code error;
   std::vector<std::string> leftovers;
   std::string unnamed;  // A store that CURRENT does not name.
@@ -151,7 +166,7 @@ absl::StatusOr<OpenedStore> DiskHome::OpenCurrent() {
 absl::StatusOr<std::string> DiskHome::CurrentIn(const std::string& directory) {
   const absl::StatusOr<std::string> current = files::ReadAll(directory + "/" + kCurrent);
   if (!current.ok() && !absl::IsNotFound(current.status())) return current.status();
-  const std::string name = current.ok() ? current->substr(0, current->find('\n')) : "";
+  const std::string name = StoreNamedBy(current);
   if (!name.empty() && HoldsStore(directory + "/" + name)) return directory + "/" + name;
   return absl::DataLossError(fmt::format("{}/{} does not name a store", directory, kCurrent));
 }
@@ -167,7 +182,9 @@ absl::StatusOr<OpenedStore> DiskHome::OpenStore(const std::string& name) const {
 }
 
 absl::StatusOr<std::unique_ptr<StoreImage>> DiskHome::MakeImage(const OpenedStore& store) {
-  CAIRN_ASSIGN_OR_RETURN(std::string origin, files::ReadAll(directory_ + "/" + store.name + "/IDENTITY"));
+  absl::StatusOr<std::string> identity = files::ReadAll(directory_ + "/" + store.name + "/IDENTITY");
+  if (absl::IsNotFound(identity.status())) return absl::DataLossError(identity.status().message());
+  CAIRN_ASSIGN_OR_RETURN(std::string origin, std::move(identity));
   origin.erase(std::remove(origin.begin(), origin.end(), '\n'), origin.end());
   const std::string copy = directory_ + "/" + NewName(kOutgoingPrefix);
   CAIRN_RETURN_IF_ERROR(store.kv->Checkpoint(copy));

@@ -55,7 +55,7 @@ absl::StatusOr<std::optional<LogMetadata>> ReadLogMetadata(Disk& disk) {
   std::optional<LogMetadata> newest;
   for (const std::uint64_t offset : {kSyncedRecordAt, kLatestRecordAt}) {
     std::string bytes;
-    CAIRN_RETURN_IF_ERROR((*file)->ReadAt(offset, sizeof(MetadataRecord), bytes));
+    if (!(*file)->ReadAt(offset, sizeof(MetadataRecord), bytes).ok()) continue;  // A bad sector.
     const std::optional<LogMetadata> found = DecodeMetadata(bytes);
     if (!found) continue;
     if (!newest ||

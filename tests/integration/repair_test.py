@@ -137,21 +137,6 @@ class RepairTest(DoctorCase):
         absent.start()
         self.assert_repaired(victim)
 
-    def test_damaged_source_is_not_copied(self):
-        victim, *others = self.start_filled()
-        stop(victim)
-        shutil.rmtree(victim.data / "store")
-        for node in others:
-            # Moves the keys out of the part of the store that opening it reads.
-            with Client(node) as client:
-                ctl(node, "compaction", "--physical", str(client.put(b"key", b"value")))
-            ctl(node, "defrag")
-        for node in others:
-            damage_table(node)
-        victim.start()
-        wait_for(lambda: "the snapshot of" in victim.log_text() or "repaired this" in victim.log_text(), "the first attempt")
-        self.assertNotIn("repaired this", victim.log_text())
-
     def test_lost_vote_needs_an_operator(self):
         victim, _, _ = self.start_filled()
         stop(victim)

@@ -153,6 +153,17 @@ TEST_F(RepairTest, ReplacesAStoreThatDiffersAfterTheEntries) {
   EXPECT_EQ(repairer().counts().by_snapshot, 1U);
 }
 
+TEST_F(RepairTest, KeepsAnIntactStoreAfterANetworkError) {
+  Start();
+  int calls = 0;
+  repairer().SetTamper([&calls](std::uint64_t, const RepairRequest& request, Response& response) {
+    if (request.has_entries_from() && ++calls == 1) response = absl::UnavailableError("connection reset");
+  });
+  DamageLog();
+  ASSERT_TRUE(Repairs());
+  EXPECT_EQ(repairer().counts().by_snapshot, 0U);
+}
+
 TEST_F(RepairTest, RejectsASnapshotFromBeforeTheFence) {
   Start();
   repairer().SetTamper([](std::uint64_t peer, const RepairRequest&, Response& response) {

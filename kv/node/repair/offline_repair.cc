@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "kv/datadir/data_directory.h"
 #include "kv/datadir/finding_file.h"
@@ -89,7 +90,10 @@ absl::Status OfflineRepair::Attempt(const kv::repair::Source& source) {
   if (!damage.in_store)
     target.open_store = [this] { return kv::KvDatabase::Open(directory.store_path(), options, {}); };
   kv::repair::Recovery recovery(source, std::move(target));
-  CAIRN_RETURN_IF_ERROR(RunOnPeers(recovery, directory.identity(), tls.outbound()));
+  const absl::Status recovered = RunOnPeers(recovery, directory.identity(), tls.outbound());
+  const absl::Time began =
+      std::exchange(history.last_attempt, absl::Now());  // The delay counts from the end.
+  CAIRN_RETURN_IF_ERROR(recovered);
   CAIRN_RETURN_IF_ERROR(ClearFinding(directory.path()));
   ++history.completed;
   SaveHistory();
@@ -97,7 +101,7 @@ absl::Status OfflineRepair::Attempt(const kv::repair::Source& source) {
   LogWarning(
       "repaired this member; check this host's disk and memory",
       {{"fetched", reason.ok() ? "log entries" : fmt::format("a snapshot, because {}", MessageOf(reason))},
-       {"seconds", fmt::format("{:.1f}", absl::ToDoubleSeconds(absl::Now() - history.last_attempt))}});
+       {"seconds", fmt::format("{:.1f}", absl::ToDoubleSeconds(history.last_attempt - began))}});
   return absl::OkStatus();
 }
 

@@ -16,8 +16,10 @@ std::chrono::seconds RepairTimeoutOf(const kv::v1::RepairRequest& request) {
 kv::repair::Response RepairResponseOf(kv::api::PeerResult<kv::v1::RepairResponse>& result) {
   // Any member may respond at a URL; the procedure goes by the ID in the header.
   if (result.response.has_header()) return std::move(result.response);
-  if (result.unimplemented()) return absl::UnavailableError("its version does not serve repairs");
-  return absl::UnavailableError(result.status.error_message());
+  if (result.unimplemented() || result.status.ok())
+    return absl::UnavailableError("its version does not serve repairs");
+  return absl::Status(static_cast<absl::StatusCode>(result.status.error_code()),
+                      result.status.error_message());
 }
 
 }  // namespace
