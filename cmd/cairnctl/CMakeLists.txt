@@ -18,10 +18,10 @@ cairn_library(cairnctl_parts
           support/txn_grammar.cc support/watch_arguments.cc cli/password.cc cli/text_input.cc commands/auth.cc
           commands/role.cc commands/user.cc output/auth_text.cc support/put_line.cc commands/migrate_verify.cc
           commands/snapshot_export.cc support/cluster_comparison.cc support/destination.cc
-          commands/doctor.cc output/doctor_report.cc support/collect_reports.cc
+          commands/doctor.cc commands/slow_requests.cc output/doctor_report.cc support/collect_reports.cc
           commands/cluster.cc launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc
           launcher/local_cluster.cc launcher/small_file.cc
-  DEPS cairn_client cairn_proto_ctl cairn_datadir cairn_migrate cairn_tls cairn_version cairn_diagnosis nlohmann_json::nlohmann_json
+  DEPS cairn_client cairn_grpc_log cairn_proto_ctl cairn_datadir cairn_migrate cairn_tls cairn_version cairn_diagnosis nlohmann_json::nlohmann_json
        cairn_jepsen_cluster
   PCH client)
 cairn_binary(cairnctl SOURCES main.cc DEPS cairnctl_parts PCH client)

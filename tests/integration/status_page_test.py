@@ -153,6 +153,17 @@ class StatusPageTest(unittest.TestCase):
         self.expect("h1", ["This member has no leader"])
         self.assertNotIn("app/key", self.browser.page_source)
 
+    def test_slow_requests(self):
+        rpc = self.open(Cluster(cairnd_from_environment(), nodes=1, extra=["--warning-unary-request-duration=1ms", *FAST]))
+        self.expect("#slow-note", "None on this member")
+        wait_for(lambda: rpc.Put(key=MARKUP.encode(), value=bytes(1 << 20)) and rpc.SlowRequests().requests, "a slow put")
+        self.expect("#slow .bytes", MARKUP)
+        self.expect("#slow .longest", "s")
+        add_user(enable(self.cluster.nodes[0]), "app")
+        self.submit(user="app", password=password("app"))
+        self.expect("#slow-note", "needs the root role")
+        self.assertNotIn("onerror", self.browser.page_source)
+
     def test_without_the_gateway(self):
         self.open(Cluster(cairnd_from_environment(), nodes=1, extra=["--enable-grpc-gateway=false"]))
         self.expect("#context", "--enable-grpc-gateway")

@@ -56,6 +56,7 @@ std::unique_ptr<Command> NewAlarmListCommand();
 std::unique_ptr<Command> NewAlarmDisarmCommand();
 std::unique_ptr<Command> NewDefragCommand();
 std::unique_ptr<Command> NewDoctorCommand();
+std::unique_ptr<Command> NewSlowRequestsCommand();
 std::unique_ptr<Command> NewCheckCommand();
 std::unique_ptr<Command> NewCheckPerfCommand();
 std::unique_ptr<Command> NewMakeMirrorCommand();

@@ -32,6 +32,7 @@ constexpr std::array kCommandFactories = {
     NewAlarmDisarmCommand,
     NewDefragCommand,
     NewDoctorCommand,
+    NewSlowRequestsCommand,
     NewCheckCommand,
     NewCheckPerfCommand,
     NewMakeMirrorCommand,

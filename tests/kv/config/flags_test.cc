@@ -252,7 +252,7 @@ TEST(FlagTable, AnOlderNameStandsForAFlagWithAValue) {
     EXPECT_NE(InTable(flag.help)->kind, FlagKind::kOlderName) << flag.name;
     EXPECT_FALSE(InTable(flag.help)->stands_alone()) << flag.name;
   }
-  EXPECT_EQ(older, 3);
+  EXPECT_EQ(older, 9);
 }
 
 TEST(FlagTable, HelpNamesEveryFlagThatIsAccepted) {

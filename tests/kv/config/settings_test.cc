@@ -24,6 +24,23 @@ std::string RefusedSettings(const std::vector<std::string>& arguments) {
   return settings.ok() ? "" : std::string(MessageOf(settings.status()));
 }
 
+TEST(Settings, TracingIsCheckedOnlyWhenItIsOn) {
+  for (const std::string bad :
+       {"--distributed-tracing-sampling-rate=1000001", "--distributed-tracing-sampling-rate=-1",
+        "--distributed-tracing-address=https://collector"}) {
+    EXPECT_EQ(Make({bad})->trace.collector, "");
+    EXPECT_THAT(RefusedSettings({"--enable-distributed-tracing", bad}),
+                HasSubstr(bad.substr(0, bad.find('='))));
+  }
+}
+
+TEST(Settings, AWarningDurationOfZeroIsTheDefault) {
+  const auto settings =
+      Make({"--warning-unary-request-duration=0s", "--experimental-warning-apply-duration=10us"});
+  EXPECT_EQ(settings->trace.slow_request.count(), 300);
+  EXPECT_EQ(settings->trace.slow_execution.count(), 1);
+}
+
 TEST(Settings, HttpIsOpenUnlessItIsToldOtherwise) {
   auto settings = Make({"--cors=", "--host-whitelist", "", "--listen-metrics-urls="});
   ASSERT_TRUE(settings.ok());

@@ -1,0 +1,154 @@
+"""Spans by OTLP. With OTLP_PYTHON, a Python that has opentelemetry-proto, the official decoder reads them too."""
+
+import collections
+import concurrent.futures
+import json
+import os
+import signal
+import subprocess
+import unittest
+import urllib.request
+
+import grpc
+from google.protobuf import json_format
+
+import suite
+from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
+from pki import TlsCluster, client_files
+from rpc import MESSAGES, POOL, Rpc, outcome
+from users import FAST, enable
+
+CLIENT_SPAN = "00000000000000f1"
+ENTRY = ["replicate", "replicate/append", "replicate/apply", "replicate/commit", "replicate/fsync"]
+SERVICE = "opentelemetry.proto.collector.trace.v1.TraceService"
+DECODE = """
+import json, sys
+from google.protobuf.json_format import MessageToDict
+from opentelemetry.proto.collector.trace.v1 import trace_service_pb2 as otlp
+request = otlp.ExportTraceServiceRequest.FromString(sys.stdin.buffer.read())
+print(json.dumps([otlp.DESCRIPTOR.services_by_name["TraceService"].full_name, MessageToDict(request)]))
+"""
+Export = MESSAGES.GetPrototype(POOL.FindMessageTypeByName("cairn.otlp.ExportRequest"))
+Span = collections.namedtuple("Span", "member trace id parent name start end")
+
+
+def traceparent(number, flags="01"):
+    return [("traceparent", f"00-{number:032x}-{CLIENT_SPAN}-{flags}")]
+
+
+class TracingTest(unittest.TestCase):
+    def setUp(self):
+        self.address = f"127.0.0.1:{free_ports(1)[0]}"
+        self.flags = ["--enable-distributed-tracing", f"--distributed-tracing-address={self.address}"]
+        self.exports = []
+
+    def start(self, *flags, nodes=1):
+        self.cluster = self.enterContext(Cluster(cairnd_from_environment(), nodes=nodes, extra=flags))
+        return self.cluster.nodes[0]
+
+    def start_receiver(self):
+        export = grpc.unary_unary_rpc_method_handler(lambda request, _: self.exports.append(request) or b"")
+        service = grpc.method_handlers_generic_handler(SERVICE, {"Export": export})
+        server = grpc.server(concurrent.futures.ThreadPoolExecutor(2), [service])
+        server.add_insecure_port(self.address)
+        server.start()
+        self.addCleanup(server.stop, None)
+
+    def spans(self):
+        return [Span(batch.resource.attributes[1].value.string_value, span.trace_id.hex(), span.span_id.hex(),
+                     span.parent_span_id.hex(), span.name, span.start_time_unix_nano, span.end_time_unix_nano)
+                for batch in Export.FromString(b"".join(self.exports)).resource_spans for span in batch.scope_spans[0].spans]
+
+    def expect(self, number, method, wanted):
+        """`wanted` has each member's spans, as paths below the span of the RPC."""
+        def below(spans, parent, prefix):
+            for span in spans:
+                if span.parent == parent.id:
+                    self.assertTrue(0 < span.start <= span.end, span)
+                    yield span.member, prefix + span.name
+                    yield from below(spans, span, f"{prefix}{span.name}/")
+
+        def tree():
+            spans = [span for span in self.spans() if int(span.trace, 16) == number]
+            return [(span.name, sorted(below(spans, span, ""))) for span in spans if span.parent == CLIENT_SPAN]
+        paths = sorted((member, path) for member in wanted for path in wanted[member])
+        wait_for(lambda: (method, paths) in tree(), lambda: f"{paths}, but got {tree()}")
+
+    def follower(self):
+        return self.cluster.nodes[self.cluster.nodes.index(self.cluster.leader()) - 1]
+
+    def expect_forwarded_put(self, number, origin):
+        self.expect(number, "etcdserverpb.KV/Put", {node.name: ENTRY + ["forward"] * (node is origin)
+                                                    for node in self.cluster.nodes if node.process})
+
+    def test_write_on_all_members_with_tls_and_auth(self):
+        self.start_receiver()
+        self.cluster = self.enterContext(TlsCluster(extra=[*self.flags, *FAST]))
+        origin = self.follower()
+        root = enable(origin, client_files(self.cluster))
+        root.Put(traceparent(1), key=b"secret", value=b"secret")
+        self.expect_forwarded_put(1, origin)
+        root.Range(traceparent(2), key=b"secret")
+        self.expect(2, "etcdserverpb.KV/Range", {origin.name: ["read_index", "queue", "read"]})
+        self.cluster.nodes[self.cluster.nodes.index(origin) - 1].kill()
+        root.Put(traceparent(3), key=b"secret")
+        self.expect_forwarded_put(3, origin)
+        self.assertEqual({int(span.trace, 16) for span in self.spans()}, {1, 2, 3})
+        self.assertNotIn(b"secret", b"".join(self.exports))
+
+    def test_gateway_and_streams(self):
+        self.start_receiver()
+        node = self.start(*self.flags)
+        request = urllib.request.Request(f"http://{node.client}/v3/kv/put", b'{"key": "aw=="}', dict(traceparent(1)))
+        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=30).close()
+        rpc = Rpc(node.client)
+        rpc.Watch(traceparent(2), create_request={"key": b"k"})
+        rpc.Pipeline(traceparent(3), session=rpc.Open().id, first=1, commands=[{"request_put": {"key": b"k"}}] * 3)
+        self.expect(1, "etcdserverpb.KV/Put", {"n1": ["queue", *ENTRY]})
+        self.expect(2, "etcdserverpb.Watch/Watch", {})
+        self.expect(3, "cairn.v1.Session/Pipeline", {"n1": ["queue", *ENTRY]})
+
+    def test_sampling_by_the_older_flags_and_flush_at_exit(self):
+        self.start_receiver()
+        flags = [*self.flags, "--distributed-tracing-sampling-rate=500000", "--distributed-tracing-instance-id=one"]
+        node = self.start(*[flag.replace("--", "--experimental-") for flag in flags])
+        rpc = Rpc(node.client)
+        for _ in range(100):
+            rpc.Status([("traceparent", "invalid")])
+            rpc.Status(traceparent(1, flags="00"))
+        rpc.MemberList(traceparent(2))
+        node.signal(signal.SIGTERM)
+        self.assertEqual(node.wait(), 0)
+        self.expect(2, "etcdserverpb.Cluster/MemberList", {})
+        sampled = [span for span in self.spans() if span.name.endswith("Status")]
+        self.assertEqual({(span.member, span.parent) for span in sampled}, {("one", "")})
+        self.assertIn(len({span.trace for span in sampled}), range(20, 81))  # Six standard deviations.
+
+    def test_collector_that_is_down_at_first(self):
+        node = self.start(*self.flags)
+        rpc = Rpc(node.client)
+        rpc.Put(traceparent(1), key=b"k")
+        wait_for(lambda: node.metric("cairn_trace_spans_dropped_total") == 7, "dropped spans")
+        wait_for(lambda: f"{self.address}: no OTLP/gRPC collector responds" in node.log_text(), "a warning")
+        self.start_receiver()
+        wait_for(lambda: rpc.Put(traceparent(2), key=b"k") and node.metric("cairn_trace_spans_exported_total"), "an export")
+
+    @unittest.skipUnless(os.environ.get("OTLP_PYTHON"), "needs OTLP_PYTHON")
+    def test_official_decoder_reads_the_same(self):
+        self.start_receiver()
+        rpc = Rpc(self.start(*self.flags).client, traceparent(1))
+        outcome(rpc.Leader, name=b"nobody")
+        rpc.Put(key=b"k")
+        self.expect(1, "etcdserverpb.KV/Put", {"n1": ["queue", *ENTRY]})
+        sent = b"".join(self.exports)  # Concatenated messages merge.
+        service, decoded = json.loads(subprocess.check_output([os.environ["OTLP_PYTHON"], "-c", DECODE], input=sent, timeout=60))
+        self.assertEqual(service, SERVICE)
+        text = json.dumps(decoded)
+        for name in ("SPAN_KIND_SERVER", "SPAN_KIND_INTERNAL", "STATUS_CODE_ERROR"):
+            self.assertIn(name, text)
+            text = text.replace(name, name.split("_")[-1])
+        self.assertEqual(json.loads(text), json_format.MessageToDict(Export.FromString(sent)))
+
+
+if __name__ == "__main__":
+    suite.main()
