@@ -14,7 +14,7 @@ using google::protobuf::Message;
 using google::protobuf::Reflection;
 
 // response_put -> ResponsePut, as Go names things.
-std::string GoName(const std::string& name) {
+std::string GoName(std::string_view name) {
   std::string out;
   bool upper = true;
   for (const char c : name) {
@@ -108,9 +108,9 @@ std::string GoJson(const Message& message) {
   const google::protobuf::Descriptor& type = *message.GetDescriptor();
   const Reflection& reflection = *message.GetReflection();
   std::string out = "{";
-  const auto add = [&](const std::string& name, const std::string& value) {
+  const auto add = [&](std::string_view name, const std::string& value) {
     if (out.size() > 1) out += ',';
-    out += '"' + name + "\":" + value;
+    out += '"' + std::string(name) + "\":" + value;
   };
   for (int i = 0; i < type.field_count(); ++i) {
     const FieldDescriptor& field = *type.field(i);

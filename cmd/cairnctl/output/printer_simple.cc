@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/output/printer.h"

@@ -1,6 +1,7 @@
 #include "cmd/cairnctl/support/cluster_comparison.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
