@@ -15,6 +15,7 @@
 #include "kv/store/schema.h"
 #include "raft/base/checksum.h"
 #include "raft/base/probe.h"
+#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -56,6 +57,7 @@ Event MakeEvent(RevisionId id, const schema::Change& change) {
 
 // A cursor may meet what was removed (WriteBatch::DeleteRange).
 absl::StatusOr<bool> IsStored(const View& view, RevisionId id) {
+  if (Sabotaged("hash-range-deleted-records")) return true;
   CAIRN_ASSIGN_OR_RETURN(const auto row,
                          view.kv().Get(Family::kRevisions, schema::RevisionKey(id), view.snapshot()));
   return row != nullptr;

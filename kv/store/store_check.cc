@@ -41,7 +41,9 @@ absl::StatusOr<StoreCheck> CheckStore(const std::string& home) {
   for (const std::string& table : tables) {
     ++check.tables;
     const absl::Status status = CheckTableFile(table);
-    if (!status.ok()) check.damage.emplace_back(MessageOf(status));
+    if (status.ok()) continue;
+    if (!absl::IsDataLoss(status)) return status;
+    check.damage.emplace_back(MessageOf(status));
   }
   return check;
 }

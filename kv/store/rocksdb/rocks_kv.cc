@@ -1,5 +1,6 @@
 #include "kv/store/rocksdb/rocks_kv.h"
 
+#include <fmt/format.h>
 #include <rocksdb/cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/options.h>
@@ -15,11 +16,14 @@
 #include <vector>
 
 #include "kv/model/errors.h"
+#include "kv/store/rocksdb/open_db.h"
 #include "kv/store/rocksdb/rocks_bulk_write.h"
+#include "kv/store/rocksdb/rocks_directory.h"
 #include "kv/store/rocksdb/rocks_options.h"
 #include "kv/store/rocksdb/rocks_status.h"
 #include "kv/store/tiny_sizes.h"
 #include "raft/base/assert.h"
+#include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {
@@ -76,7 +80,7 @@ rocksdb::ReadOptions RangeRead(const KvSnapshot* snapshot, const rocksdb::Slice*
   options.total_order_seek = true;
   // The code that merges them in forgets an error at the beginning of a file, and goes on without the rest of
   // that level (until RocksDB 8.7). It does so where there is no such deletion, too.
-  options.ignore_range_deletions = true;
+  options.ignore_range_deletions = !Sabotaged("cursor-merges-range-deletions");
   options.iterate_lower_bound = lower;
   options.iterate_upper_bound = upper;
   options.fill_cache = cache == CacheUse::kFill;
@@ -217,7 +221,10 @@ class RocksKv final : public OrderedKv {
     if (status.IsNotFound()) return std::unique_ptr<PinnedValue>();
     CAIRN_RETURN_IF_ERROR(Told(on_damage_, ToStatus(status, "reading a key")));
     // That is what it says of a file that is not open (until RocksDB 9.1).
-    if (value->slice.empty() && RocksSnapshot::IsInMemory(snapshot)) return errors::TooMuchForNow();
+    if (value->slice.empty() && RocksSnapshot::IsInMemory(snapshot) &&
+        !Sabotaged("trust-an-empty-value-from-memory")) {
+      return errors::TooMuchForNow();
+    }
     return value;
   }
 
@@ -275,6 +282,8 @@ class RocksKv final : public OrderedKv {
     const auto admitted = hooks_.gate->AdmitFlush();
     // All families in one call: that, with atomic_flush, is what makes them durable as of one point.
     CAIRN_RETURN_IF_ERROR(ToStatus(db_->Flush(options, families_), "flushing"));
+    if (!marked_.load() && bytes_on_disk() > 0)
+      marked_.store(MarkInitialized(*db_->GetEnv(), db_->GetName()));
     std::uint64_t flushed = flushed_.load(std::memory_order_relaxed);
     while (flushed < covered && !flushed_.compare_exchange_weak(flushed, covered)) {
     }
@@ -288,7 +297,9 @@ class RocksKv final : public OrderedKv {
     const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
     // The copy is that of the flush above, or a later one. A flush of its own might tear a batch (FlushGate).
     constexpr std::uint64_t kNeverFlush = std::numeric_limits<std::uint64_t>::max();
-    return ToStatus(checkpoint->CreateCheckpoint(directory, kNeverFlush), "making a checkpoint");
+    const std::uint64_t flush_from = Sabotaged("checkpoint-flushes-by-itself") ? 0 : kNeverFlush;
+    return Told(on_damage_,
+                ToStatus(checkpoint->CreateCheckpoint(directory, flush_from), "making a checkpoint"));
   }
 
   absl::Status CompactAll(std::atomic<bool>& cancelled) override {
@@ -302,8 +313,9 @@ class RocksKv final : public OrderedKv {
       // Not kForceOptimized: that ends at the first piece which has only files of its own making.
       using enum rocksdb::BottommostLevelCompaction;
       options.bottommost_level_compaction = family == Handle(Family::kRevisions) ? kForce : kSkip;
+      const auto compact = [&] { return db_->CompactRange(options, family, nullptr, nullptr); };
       const rocksdb::Status status =
-          hooks_.gate->Guard(fill, [&] { return db_->CompactRange(options, family, nullptr, nullptr); });
+          Sabotaged("defragment-without-the-flush-gate") ? compact() : hooks_.gate->Guard(fill, compact);
       if (status.IsManualCompactionPaused()) return absl::OkStatus();  // Cancelled.
       CAIRN_RETURN_IF_ERROR(ToStatus(status, "compacting everything"));
     }
@@ -349,6 +361,7 @@ class RocksKv final : public OrderedKv {
   const RocksHooks hooks_;
   const OnDamage on_damage_;
   const std::size_t ingest_bytes_;
+  std::atomic<bool> marked_{false};        // As initialized.
   std::atomic<std::uint64_t> written_{0};  // Bytes of all batches since opening.
   // Of them known durable; RocksDB may have flushed more by itself. Invariant: flushed_ <= written_.
   std::atomic<std::uint64_t> flushed_{0};
@@ -365,12 +378,25 @@ absl::StatusOr<std::unique_ptr<OrderedKv>> Open(const std::string& directory, co
     descriptors.emplace_back(kNames[i], FamilyOptions(static_cast<Family>(i), options, hooks, cache));
   }
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  rocksdb::DB* opened = nullptr;
+  OpenedDb opened = nullptr;
   const rocksdb::Status status =
       open(DatabaseOptions(options, hooks), directory, descriptors, &handles, &opened);
   CAIRN_RETURN_IF_ERROR(ToStatus(status, fmt::format("opening {}", directory)));
-  std::unique_ptr<rocksdb::DB> db(opened);
+  std::unique_ptr<rocksdb::DB> db = TakeDb(opened);
   return std::make_unique<RocksKv>(std::move(db), std::move(handles), hooks, options);
+}
+
+// Opening for writing removes files, so damage has to be found before.
+absl::Status CheckBeforeOpening(const std::string& directory, const StoreOptions& options) {
+  CAIRN_ASSIGN_OR_RETURN(const bool initialized, IsInitialized(RocksEnv(), directory));
+  if (!initialized) return absl::OkStatus();
+  // The files of a store that another process uses come and go, which would look like damage.
+  const std::string doing = fmt::format("locking {}", directory);
+  rocksdb::FileLock* lock = nullptr;
+  CAIRN_RETURN_IF_ERROR(ToStatus(RocksEnv().LockFile(directory + "/LOCK", &lock), doing));
+  absl::Status status = OpenRocksKvReadOnly(directory, options).status();
+  status.Update(ToStatus(RocksEnv().UnlockFile(lock), doing));
+  return status;
 }
 
 }  // namespace
@@ -387,15 +413,23 @@ absl::StatusOr<std::unique_ptr<OrderedKv>> OpenRocksKv(const std::string& direct
                                                        const StoreOptions& options) {
   const auto open = [](const auto&... arguments) { return rocksdb::DB::Open(arguments...); };
   CAIRN_ASSIGN_OR_RETURN(const StoreOptions sized, WithSizesFromEnvironment(options));
+  CAIRN_RETURN_IF_ERROR(CheckBeforeOpening(directory, sized));
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<OrderedKv> kv, Open(directory, sized, open));
   CAIRN_RETURN_IF_ERROR(RemoveBulkFiles(directory));
+  if (kv->bytes_on_disk() > 0) MarkInitialized(RocksEnv(), directory);
   return kv;
 }
 
 absl::StatusOr<std::unique_ptr<OrderedKv>> OpenRocksKvReadOnly(const std::string& directory,
                                                                const StoreOptions& options) {
-  return Open(directory, options,
-              [](const auto&... arguments) { return rocksdb::DB::OpenForReadOnly(arguments...); });
+  const auto open = [](const auto&... arguments) { return rocksdb::DB::OpenForReadOnly(arguments...); };
+  CAIRN_RETURN_IF_ERROR(CheckManifest(RocksEnv(), directory));
+  CAIRN_ASSIGN_OR_RETURN(const bool initialized, IsInitialized(RocksEnv(), directory));
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<OrderedKv> kv, Open(directory, options, open));
+  if (initialized && kv->bytes_on_disk() == 0) {
+    return absl::DataLossError(fmt::format("the MANIFEST in {} is truncated: it names no table", directory));
+  }
+  return kv;
 }
 
 }  // namespace cairn::kv

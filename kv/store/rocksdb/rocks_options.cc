@@ -6,13 +6,18 @@
 #include <rocksdb/version.h>
 
 #include <algorithm>
+#include <atomic>
 
+#include "kv/store/rocksdb/background_errors.h"
 #include "kv/store/rocksdb/rocks_bulk_write.h"
 #include "kv/store/rocksdb/rocks_log.h"
 #include "kv/store/tiny_sizes.h"
+#include "raft/base/sabotage.h"
 
 namespace cairn::kv {
 namespace {
+
+std::atomic<rocksdb::Env*> env_for_tests = nullptr;
 
 void ShrinkFamily(std::size_t table_bytes, rocksdb::ColumnFamilyOptions& family,
                   rocksdb::BlockBasedTableOptions& table) {
@@ -84,14 +89,25 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
   return result;
 }
 
-rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const RocksHooks& hooks) {
+rocksdb::Env& RocksEnv() {
   static rocksdb::Env* const kEnv = NewEnvForBulkWrites(rocksdb::FileSystem::Default()).release();
+  rocksdb::Env* const injected = env_for_tests.load();
+  return injected != nullptr ? *injected : *kEnv;
+}
+
+void SetRocksEnvForTests(rocksdb::Env* env) { env_for_tests.store(env); }
+
+rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const RocksHooks& hooks) {
   rocksdb::DBOptions result;
-  result.env = kEnv;
+  result.env = &RocksEnv();
   result.create_if_missing = true;
   result.create_missing_column_families = true;
   result.atomic_flush = true;
   result.listeners = {hooks.gate, hooks.debt};
+  if (!Sabotaged("leave-background-errors-to-rocksdb")) {
+    result.listeners.push_back(MakeBackgroundErrorHandler(hooks.debt, options.on_damage));
+    result.max_bgerror_resume_count = 0;
+  }
   result.allow_concurrent_memtable_write = false;  // Only skip lists can.
   result.max_background_jobs = std::max(options.background_jobs, 1);
   // Nothing is ingested behind. But without this RocksDB 7 rewrites every file that has reached the lowest

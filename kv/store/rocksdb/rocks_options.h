@@ -21,6 +21,12 @@ struct RocksHooks {
   std::shared_ptr<CompactionDebt> debt = std::make_shared<CompactionDebt>();
 };
 
+// What all stores of the process are opened with.
+rocksdb::Env& RocksEnv();
+// For fault injection; null restores the default. `env` has the file system of a NewEnvForBulkWrites() and
+// outlives the stores that are opened with it.
+void SetRocksEnvForTests(rocksdb::Env* env);
+
 rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const RocksHooks& hooks);
 
 // `cache`: of blocks, the same for all families.

@@ -12,3 +12,5 @@ cairn_test(kv_store_test
   DEPS cairn_memory_store
   PCH grpc)
 cairn_reads_source_tree(schema_test.cc)
+
+add_subdirectory(stress)

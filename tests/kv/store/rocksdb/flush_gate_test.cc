@@ -8,6 +8,7 @@
 #include <memory>
 #include <thread>
 
+#include "kv/store/rocksdb/open_db.h"
 #include "tests/kv/store/temp_directory.h"
 
 namespace cairn::kv::test {
@@ -37,9 +38,9 @@ TEST(FlushGate, IsOpenAgainBeforeRocksDbWritesAFile) {
   options.create_if_missing = true;
   options.atomic_flush = true;
   options.listeners = {passer->gate, passer};
-  rocksdb::DB* opened = nullptr;
+  OpenedDb opened = nullptr;
   ASSERT_TRUE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
-  const std::unique_ptr<rocksdb::DB> db(opened);
+  const std::unique_ptr<rocksdb::DB> db = TakeDb(opened);
   const auto fill = [&db] { return db->Put({}, "k", "v"); };
   EXPECT_TRUE(passer->gate->Guard(fill, [&db] { return db->CompactRange({}, nullptr, nullptr); }).ok());
   EXPECT_EQ(passer->passed, 1);

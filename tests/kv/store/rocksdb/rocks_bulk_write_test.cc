@@ -14,6 +14,7 @@
 #include <thread>
 #include <vector>
 
+#include "kv/store/rocksdb/open_db.h"
 #include "kv/store/rocksdb/rocks_kv.h"
 #include "tests/kv/store/memory/memory_kv.h"
 #include "tests/kv/store/temp_directory.h"
@@ -230,10 +231,10 @@ class RocksIngestion : public testing::Test {
     rocksdb::Options options;
     options.create_if_missing = true;
     options.env = env_.get();
-    rocksdb::DB* opened = nullptr;
+    OpenedDb opened = nullptr;
     const rocksdb::Status status = rocksdb::DB::Open(options, directory_.path(), &opened);
     ASSERT_TRUE(status.ok()) << status.ToString();
-    db_.reset(opened);
+    db_ = TakeDb(opened);
   }
 
   absl::Status IngestRow(std::string_view key) {

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "kv/store/rocksdb/open_db.h"
 #include "kv/store/rocksdb/rocks_kv.h"
 #include "tests/eventually.h"
 #include "tests/kv/store/temp_directory.h"
@@ -45,9 +46,9 @@ TEST(CompactionDebt, SoIsOneOfBytesInFewFiles) {
   options.disable_auto_compactions = true;
   options.level0_file_num_compaction_trigger = 1;  // Each table is owed.
   options.soft_pending_compaction_bytes_limit = 5 * kTableBytes;
-  rocksdb::DB* opened = nullptr;
+  OpenedDb opened = nullptr;
   ASSERT_TRUE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
-  const std::unique_ptr<rocksdb::DB> db(opened);
+  const std::unique_ptr<rocksdb::DB> db = TakeDb(opened);
   CompactionDebt debt;
   debt.Watch({db->DefaultColumnFamily()});
   for (int tables = 1; tables <= 3; ++tables) {

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "kv/model/errors.h"
+#include "kv/store/rocksdb/open_db.h"
 #include "tests/eventually.h"
 #include "tests/kv/store/temp_directory.h"
 
@@ -87,9 +88,9 @@ void MoveFilesDown(const std::string& directory) {
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
   for (const std::string& name : names) descriptors.emplace_back(name, options);
   std::vector<rocksdb::ColumnFamilyHandle*> families;
-  rocksdb::DB* opened = nullptr;
+  OpenedDb opened = nullptr;
   ASSERT_TRUE(rocksdb::DB::Open({}, directory, descriptors, &families, &opened).ok());
-  const std::unique_ptr<rocksdb::DB> db(opened);
+  const std::unique_ptr<rocksdb::DB> db = TakeDb(opened);
   for (rocksdb::ColumnFamilyHandle* family : families) {
     EXPECT_TRUE(db->CompactRange({}, family, nullptr, nullptr).ok());
     EXPECT_TRUE(db->DestroyColumnFamilyHandle(family).ok());

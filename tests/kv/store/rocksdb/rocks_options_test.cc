@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "kv/store/rocksdb/open_db.h"
 #include "tests/eventually.h"
 #include "tests/kv/store/temp_directory.h"
 
@@ -18,9 +19,9 @@ TEST(RocksOptions, NoTableOfRevisionsWaitsAtLevelZeroForOthers) {
   const RocksHooks hooks;
   const rocksdb::Options options(DatabaseOptions({}, hooks),
                                  FamilyOptions(Family::kRevisions, {}, hooks, rocksdb::NewLRUCache(1 << 20)));
-  rocksdb::DB* opened = nullptr;
+  OpenedDb opened = nullptr;
   ASSERT_TRUE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
-  const std::unique_ptr<rocksdb::DB> db(opened);
+  const std::unique_ptr<rocksdb::DB> db = TakeDb(opened);
   ASSERT_TRUE(db->Put({}, "key", "value").ok());
   ASSERT_TRUE(db->Flush({}).ok());
   EXPECT_TRUE(Eventually([&db] {

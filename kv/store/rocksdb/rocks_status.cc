@@ -1,0 +1,38 @@
+#include "kv/store/rocksdb/rocks_status.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <initializer_list>
+#include <string>
+
+#include "kv/model/errors.h"
+
+namespace cairn::kv {
+
+// RocksDB's codes do not separate damage from other failures, so this has to look at its messages.
+absl::Status ToError(const rocksdb::Status& status, std::string_view doing) {
+  if (status.IsIncomplete()) return errors::TooMuchForNow();  // Only reads that are kept from the disk.
+  const std::string cause = status.ToString();
+  const auto mentions = [&cause](std::initializer_list<std::string_view> parts) {
+    return std::ranges::any_of(parts,
+                               [&](std::string_view part) { return cause.find(part) != std::string::npos; });
+  };
+  const std::string text = fmt::format("RocksDB, {}: {}", doing, cause);
+  if (status.IsNoSpace()) return absl::ResourceExhaustedError(text);
+  if (status.IsCorruption()) {
+    // Any failure to get the size of a table is reported as corruption.
+    if (mentions({"IO error: "}) && !mentions({"No such file"})) return absl::InternalError(text);
+    // The record has passed its checksum.
+    if (mentions({"VersionEdit: unknown tag", "custom field not supported"})) {
+      return absl::FailedPreconditionError(text + "; a newer RocksDB wrote this store: start that version");
+    }
+    return absl::DataLossError(text);
+  }
+  const bool file_missing =
+      status.IsPathNotFound() && mentions({".sst:", ".ldb:", "/MANIFEST-", "/OPTIONS-", "/CURRENT:"});
+  const bool manifest_truncated = status.IsInvalidArgument() && mentions({"Column family not found"});
+  return file_missing || manifest_truncated ? absl::DataLossError(text) : absl::InternalError(text);
+}
+
+}  // namespace cairn::kv

@@ -1,0 +1,197 @@
+#include "tests/kv/store/stress/model.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <limits>
+#include <utility>
+
+#include "kv/model/errors.h"
+#include "kv/store/crc32c.h"
+#include "kv/store/digest.h"
+#include "kv/store/rocksdb/rocks_kv.h"
+#include "kv/store/store_reader.h"
+#include "raft/base/status.h"
+#include "tests/kv/store/stress/workload.h"
+#include "tests/kv/store/temp_directory.h"
+
+namespace cairn::kv::stress {
+namespace {
+
+// The digest comes from a stored sum, so it would not show a missing row.
+absl::StatusOr<std::string> Summarize(Generation& generation) {
+  std::uint32_t leases = 0;
+  const std::unique_ptr<Cursor> rows = generation.kv().NewCursor(Family::kLease, {});
+  for (rows->Seek(""); rows->Valid(); rows->Next())
+    leases = ExtendCrc32c(ExtendCrc32c(leases, rows->key()), rows->value());
+  CAIRN_RETURN_IF_ERROR(rows->status());
+  return fmt::format("revision {}, compacted {}, digest {:x}, leases {:x}, sessions {:x}",
+                     generation.current(), generation.compacted(), generation.digests().latest().value,
+                     leases, SumOf(generation.sessions()));
+}
+
+Revision OldestRevision(const Reader& reader) {
+  return std::max(reader.compacted_revision(), kFirstRevision);
+}
+
+Revision RandomRevision(const Reader& reader, Rng& rng) {
+  const Revision current = reader.current_revision();
+  const auto choices =
+      static_cast<std::uint64_t>(current.value() - std::min(OldestRevision(reader), current).value() + 1);
+  return Revision{current.value() - static_cast<std::int64_t>(rng.Below(choices))};
+}
+
+std::string EventsBefore(const HistoryChunk& chunk, Revision end) {
+  std::string text;
+  for (const auto& revision : chunk.revisions) {
+    if (revision->revision >= end) break;
+    for (const Event& event : revision->events) {
+      text += fmt::format("{}.{} {} {}", event.id.main, event.id.sub, event.deletion, event.record.bytes());
+    }
+  }
+  return text;
+}
+
+}  // namespace
+
+Model::Model(std::uint64_t seed, std::size_t entries) {
+  Rng rng(seed);
+  Member member = Member::InMemory();
+  Reader& reader = member.store->reader();
+  summaries_.push_back(Summarize(*member.store->generation()).value());
+  for (std::size_t index = 1; index <= entries; ++index) {
+    raft::Entry entry;
+    entry.id = {.term = raft::Term{1}, .index = raft::Index{index}};
+    entry.time = ClusterTime{index};
+    const bool compacts = rng.Chance(1, 150);
+    entry.kind = compacts ? raft::EntryKind::kEmpty : raft::EntryKind::kCommand;
+    if (!compacts) entry.payload = RandomCommand(rng, index);
+    CAIRN_ASSERT(uncompacted_.Apply({&entry, 1}).ok(), "index={}", index);
+    if (compacts) {
+      etcdserverpb::CompactionRequest request;
+      request.set_revision(RandomRevision(reader, rng).value());
+      entry.kind = raft::EntryKind::kCommand;
+      entry.payload = EncodeCommand(CommandKind::kCompact, request.SerializeAsString());
+    }
+    responses_.push_back(member.Apply({&entry, 1}).value().front());
+    summaries_.push_back(Summarize(*member.store->generation()).value());
+    if (compacts) hashes_.emplace(reader.compacted_revision(), reader.HashKv(Revision{0}).value());
+    log_.push_back(std::move(entry));
+  }
+}
+
+absl::Status Model::Apply(Member& member, std::size_t count) const {
+  std::size_t index = member.applied();
+  CAIRN_ASSIGN_OR_RETURN(const auto responses,
+                         member.Apply(std::span(log_).subspan(index, std::min(count, entries() - index))));
+  for (const std::string& response : responses) {
+    if (response != responses_[index++])
+      return absl::AbortedError(
+          fmt::format("wrong response to entry {}: {:?}", index, response.substr(0, 200)));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Model::CheckRandomRead(Reader& reader, Rng& rng) const {
+  const Revision past = RandomRevision(reader, rng);
+  etcdserverpb::RangeRequest request = RandomRange(rng);
+  if (rng.Chance(1, 3)) request.set_revision(past.value());
+  const absl::Status status = [&] {
+    if (rng.Chance(1, 200)) return CheckHash(reader);
+    if (rng.Chance(1, 5)) return CheckHistory(reader, past, rng.Between(1, 40));
+    if (rng.Chance(1, 10)) return CheckStream(reader, request);
+    // As the API does it.
+    const absl::Status from_memory = CheckRange(reader, request, {.in_memory = true});
+    return from_memory == errors::TooMuchForNow() ? CheckRange(reader, request, {}) : from_memory;
+  }();
+  return status == errors::Compacted() && past < reader.compacted_revision() ? absl::OkStatus() : status;
+}
+
+absl::Status Model::CheckRange(Reader& reader, const etcdserverpb::RangeRequest& request,
+                               const ReadLimits& limits) const {
+  CAIRN_ASSIGN_OR_RETURN(const ReadAnswer response, reader.Range(request, limits));
+  return CompareRange(request, response.revision, Flatten(response.body));
+}
+
+absl::Status Model::CheckStream(Reader& reader, const etcdserverpb::RangeRequest& request) const {
+  CAIRN_ASSIGN_OR_RETURN(const auto cursor, reader.OpenRange(request, {}));
+  std::string body;
+  for (RangePiece piece; !piece.last; body += Flatten(piece.body)) {
+    CAIRN_ASSIGN_OR_RETURN(piece, cursor->Next({.bytes = 2000}));
+  }
+  return CompareRange(request, cursor->revision(), body);
+}
+
+absl::Status Model::CompareRange(etcdserverpb::RangeRequest request, Revision now,
+                                 const std::string& body) const {
+  if (request.revision() == 0) request.set_revision(now.value());
+  const std::string expected = Flatten(uncompacted_.store->reader().Range(request, {}).value().body);
+  if (body == expected) return absl::OkStatus();
+  return absl::AbortedError(fmt::format("wrong range [{}, {}) at revision {}: {} bytes, the model has {}",
+                                        request.key(), request.range_end(), request.revision(), body.size(),
+                                        expected.size()));
+}
+
+absl::Status Model::CheckHistory(Reader& reader, Revision from, std::size_t revisions) const {
+  const HistoryLimits limits{.revisions = revisions, .bytes = std::numeric_limits<std::size_t>::max()};
+  CAIRN_ASSIGN_OR_RETURN(const HistoryChunk found, reader.ReadHistory({.main = from}, nullptr, limits));
+  const HistoryChunk expected =
+      uncompacted_.store->reader().ReadHistory({.main = from}, nullptr, limits).value();
+  if (EventsBefore(found, found.next.main) == EventsBefore(expected, found.next.main))
+    return absl::OkStatus();
+  return absl::AbortedError(fmt::format("wrong history from revision {} to {}", from, found.next.main));
+}
+
+absl::Status Model::CheckHash(Reader& reader) const {
+  const auto known = hashes_.find(reader.compacted_revision());
+  if (known == hashes_.end() || known->second.hashed > reader.current_revision()) return absl::OkStatus();
+  const absl::StatusOr<Reader::Hash> found = reader.HashKv(known->second.hashed);
+  if (reader.compacted_revision() != known->first) return absl::OkStatus();
+  if (!found.ok() || found->hash == known->second.hash) return found.status();
+  return absl::AbortedError(
+      fmt::format("wrong hash at revision {}, compacted {}", found->hashed, found->compacted));
+}
+
+absl::Status Model::CheckState(const std::shared_ptr<Generation>& generation) const {
+  const std::size_t index = generation->state().applied.index.value();
+  CAIRN_ASSIGN_OR_RETURN(const std::string summary, Summarize(*generation));
+  if (summary != summaries_.at(index)) {
+    return absl::AbortedError(
+        fmt::format("wrong state after entry {}: {}; the model has {}", index, summary, summaries_[index]));
+  }
+  StoreReader reader([&generation] { return generation; }, /*sort_bytes=*/0);
+  etcdserverpb::RangeRequest all;
+  all.set_key("a");
+  all.set_range_end("z");
+  CAIRN_RETURN_IF_ERROR(CheckRange(reader, all, {}));
+  const Revision oldest = OldestRevision(reader);
+  all.set_revision(oldest.value());
+  all.set_keys_only(true);
+  CAIRN_RETURN_IF_ERROR(CheckRange(reader, all, {}));
+  CAIRN_RETURN_IF_ERROR(CheckHistory(
+      reader, oldest, static_cast<std::size_t>(reader.current_revision().value() - oldest.value() + 1)));
+  return CheckHash(reader);
+}
+
+absl::Status Model::CheckCheckpoint(Member& member) const {
+  const std::size_t applied = member.applied();
+  const test::TempDirectory copy;
+  const std::string path =
+      std::filesystem::path(member.store->generation()->store().scratch).parent_path() / "outgoing-0";
+  CAIRN_RETURN_IF_ERROR(member.kv().Checkpoint(path));
+  std::filesystem::rename(path, copy.path());
+  return CheckCopy(copy.path(), applied);
+}
+
+absl::Status Model::CheckCopy(const std::string& directory, std::size_t applied) const {
+  const StoreOptions options{.key_index_bytes = 1 << 20, .record_cache_bytes = 1 << 20, .background_jobs = 0};
+  CAIRN_ASSIGN_OR_RETURN(std::shared_ptr<OrderedKv> kv, OpenRocksKv(directory, options));
+  CAIRN_ASSIGN_OR_RETURN(const auto generation,
+                         Generation::Open({.kv = std::move(kv), .name = "", .remove = {}}, options, nullptr));
+  if (generation->state().applied.index.value() < applied)
+    return absl::AbortedError(fmt::format("the copy lacks entry {}", applied));
+  return CheckState(generation);
+}
+
+}  // namespace cairn::kv::stress
