@@ -82,6 +82,10 @@ int Run(int argc, char** argv) {
                  "operations a second that have to succeed; with fewer the run is void (default: 20; of "
                  "locks alone 2, of members or auth 5)")
       ->check(CLI::NonNegativeNumber);
+  app.add_option("--max-rate", options.max_rate, "limit each workload to about this many operations a second")
+      ->check(CLI::Range(10, 1'000'000));
+  app.add_flag("--fixed-sizes", options.fixed_sizes,
+               "default file and cache sizes, instead of small ones drawn from the seed");
   app.add_option("--endpoints", options.endpoints,
                  "use an external cluster; the only fault is then leadership transfer")
       ->delimiter(',');

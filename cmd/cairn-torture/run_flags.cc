@@ -86,8 +86,8 @@ void AddServerFlags(CLI::App& app, jepsen::RunOptions& options) {
   app.add_option("--server", options.server,
                  "the server's program (default: cairnd beside this one; /usr/bin/etcd)");
   app.add_option("--server-flags", options.server_flags, "more flags for the servers, separated by spaces");
-  app.add_option("--nodes", options.nodes, "how many servers: 1, 3 or 5")
-      ->check(CLI::IsMember({1, 3, 5}))
+  app.add_option("--nodes", options.nodes, "how many servers: 1, 3, 4 or 5")
+      ->check(CLI::IsMember({1, 3, 4, 5}))
       ->capture_default_str();
   app.add_flag("--secure", options.secure,
                "mutual TLS on client and peer ports, with generated certificates, and auth enabled");

@@ -71,6 +71,23 @@ Verdict JudgeBalances(const History& history) {
 Verdict JudgeSets(const History& history) {
   return Judge("linearizable sets", history, [&] { return CheckSets(SetOperationsOf(history)); });
 }
+Verdict JudgeContracts(const History& history) {
+  return Judge("API contracts", history, [&] {
+    Judgement judgement;
+    for (std::size_t i = 0; i < history.operations.size(); ++i) {
+      const Operation& operation = history.operations[i];
+      if (operation.f != "observe" || operation.outcome != Outcome::kOk) continue;
+      const nlohmann::json& allowed = operation.fields.at("allowed");
+      const nlohmann::json& value = operation.fields.at("value");
+      if (std::find(allowed.begin(), allowed.end(), value) != allowed.end()) continue;
+      judgement.Add({.rule = operation.fields.at("contract").get<std::string>(),
+                     .reason = fmt::format("got {}, expected one of {}", value.dump(), allowed.dump()),
+                     .operations = {i}});
+    }
+    return judgement;
+  });
+}
+
 Verdict JudgeCounters(const History& history) {
   return Judge("unique numbers", history, [&] { return CheckCounters(CounterOperationsOf(history)); });
 }

@@ -12,6 +12,7 @@ Verdict JudgeAuth(const History& history);
 Verdict JudgeBank(const History& history);
 Verdict JudgeBalances(const History& history);
 Verdict JudgeSets(const History& history);
+Verdict JudgeContracts(const History& history);
 Verdict JudgeCounters(const History& history);
 Verdict JudgeQueues(const History& history);
 Verdict JudgeWatches(const History& history);

@@ -20,6 +20,7 @@ const std::vector<Row>& Table() {
       {"bank", {JudgeBank}},
       {"balances", {JudgeBalances}},
       {"sets", {JudgeSets}},
+      {"contracts", {JudgeContracts}},
       {"counter", {JudgeCounters}},
       {"queue", {JudgeQueues}},
       {"watch", {JudgeWatches}},

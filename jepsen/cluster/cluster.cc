@@ -1,6 +1,7 @@
 #include "jepsen/cluster/cluster.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -74,7 +75,8 @@ absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Create(const ClusterOptions& o
     std::filesystem::create_directories(place.directory, error);
     if (error)
       return absl::UnavailableError(fmt::format("cannot create {}: {}", place.directory, error.message()));
-    cluster->nodes_.push_back(std::make_unique<Node>(options.server, std::move(place), std::move(flags)));
+    cluster->nodes_.push_back(
+        std::make_unique<Node>(options.server, std::move(place), std::move(flags), options.environment));
     cluster->nodes_.back()->set_disk(std::move(disk));
     cluster->nodes_.back()->gate().Delay(options.sync_delay);
   }
@@ -129,14 +131,17 @@ absl::Status Cluster::WaitAllServing(milliseconds patience) {
   return absl::OkStatus();
 }
 
+absl::StatusOr<pb::StatusResponse> Cluster::StatusOf(std::size_t node) {
+  return client_->maintenance().Status(node, Quick(milliseconds(300)));
+}
+
 absl::StatusOr<std::size_t> Cluster::FindLeader(milliseconds patience) {
   const auto end = std::chrono::steady_clock::now() + patience;
   while (!interrupted && std::chrono::steady_clock::now() < end) {
     std::map<std::uint64_t, std::size_t> votes;  // By the member that is said to lead.
     std::map<std::uint64_t, std::size_t> node_of_member;
     for (std::size_t i = 0; i < size(); ++i) {
-      const absl::StatusOr<pb::StatusResponse> status =
-          client_->maintenance().Status(i, Quick(milliseconds(300)));
+      const absl::StatusOr<pb::StatusResponse> status = StatusOf(i);
       if (!status.ok()) continue;
       node_of_member[status->header().member_id()] = i;
       if (status->leader() != 0) ++votes[status->leader()];
@@ -162,12 +167,12 @@ absl::Status Cluster::CheckAlive() {
 
 // ---- Members ----
 
-template <typename Change>
-absl::Status Cluster::Insist(Change change) {
+absl::Status Cluster::Insist(absl::FunctionRef<absl::Status()> change) {
   const auto end = std::chrono::steady_clock::now() + kChange;
   while (true) {
     const absl::Status status = change();
     if (status.ok() || interrupted || std::chrono::steady_clock::now() > end) return status;
+    CAIRN_RETURN_IF_ERROR(CheckAlive());
     Pause(milliseconds(100));
   }
 }
@@ -226,14 +231,18 @@ absl::StatusOr<std::uint64_t> Cluster::AddLearner(std::size_t node) {
 
 absl::Status Cluster::AddMember(std::size_t node) {
   CAIRN_ASSIGN_OR_RETURN(const std::uint64_t id, AddLearner(node));
+  return Promote(id);
+}
+
+absl::Status Cluster::Promote(std::uint64_t learner) {
   // Refused until it has caught up.
   return Insist([&]() -> absl::Status {
-    absl::Status promoted = client_->cluster().MemberPromote(id).status();
+    absl::Status promoted = client_->cluster().MemberPromote(learner).status();
     if (promoted.ok()) return promoted;
-    CAIRN_RETURN_IF_ERROR(CheckAlive());
     CAIRN_ASSIGN_OR_RETURN(const pb::MemberListResponse now, client_->cluster().MemberList());
-    const bool votes = std::ranges::any_of(
-        now.members(), [&](const pb::Member& member) { return member.id() == id && !member.islearner(); });
+    const bool votes = std::ranges::any_of(now.members(), [&](const pb::Member& member) {
+      return member.id() == learner && !member.islearner();
+    });
     return votes ? absl::OkStatus() : promoted;
   });
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <absl/functional/function_ref.h>
 #include <absl/status/statusor.h>
 
 #include <chrono>
@@ -20,9 +21,10 @@ namespace cairn::jepsen {
 struct ClusterOptions {
   std::string server;  // Its path: cairnd, or anything that takes etcd's flags.
   std::size_t nodes = 3;
-  std::string directory;                // For what the nodes have; a folder for each is made in it.
-  std::string logs;                     // For what they say; a file for each.
-  std::vector<std::string> flags = {};  // More of them for every node.
+  std::string directory;                      // For what the nodes have; a folder for each is made in it.
+  std::string logs;                           // For what they say; a file for each.
+  std::vector<std::string> flags = {};        // More of them for every node.
+  std::vector<std::string> environment = {};  // NAME=value, for every node.
   std::uint64_t small_disks_mib = 0;  // Each node has a disk of its own of this size; 0: that of the machine.
   std::uint64_t seed = 0;
   // Nothing of ours between the nodes, nor between them and their disks and clocks: for measuring. Links,
@@ -59,6 +61,8 @@ class Cluster {
   // Until `node` answers a linearizable read. A node that has ended by itself is an error.
   absl::Status WaitServing(std::size_t node, std::chrono::milliseconds patience);
   absl::Status WaitAllServing(std::chrono::milliseconds patience);
+  // With a short timeout.
+  absl::StatusOr<kv::client::pb::StatusResponse> StatusOf(std::size_t node);
   // Which node leads; asks all, and waits until one says so and a majority agrees with it.
   absl::StatusOr<std::size_t> FindLeader(std::chrono::milliseconds patience);
 
@@ -74,13 +78,13 @@ class Cluster {
   absl::Status AddMember(std::size_t node);
   // The first half of that: returns its id when it has started, and it stays a learner.
   absl::StatusOr<std::uint64_t> AddLearner(std::size_t node);
+  absl::Status Promote(std::uint64_t learner);  // The second half.
+
+  // Retries for a minute, or until a server exits unexpectedly.
+  absl::Status Insist(absl::FunctionRef<absl::Status()> change);
 
  private:
   Cluster() = default;
-
-  // Asks until it works: right after another change a cluster says that it is not healthy yet.
-  template <typename Change>
-  absl::Status Insist(Change change);
 
   ClockGain clock_gain_;
   std::unique_ptr<Network> proxies_;  // Null: there are none.

@@ -17,10 +17,14 @@ inline void CutBothWays(Cluster& cluster, std::size_t a, std::size_t b) {
 }
 
 // Both ways, between `node` and all others.
-inline void CutOff(Cluster& cluster, std::size_t node) {
+inline void SetLinksOf(Cluster& cluster, std::size_t node, const LinkRules& rules) {
   for (std::size_t other = 0; other < cluster.size(); ++other) {
-    if (other != node) CutBothWays(cluster, node, other);
+    if (other == node) continue;
+    cluster.network().SetLink(node, other, rules);
+    cluster.network().SetLink(other, node, rules);
   }
 }
+
+inline void CutOff(Cluster& cluster, std::size_t node) { SetLinksOf(cluster, node, {.cut = true}); }
 
 }  // namespace cairn::jepsen

@@ -9,6 +9,7 @@
 #include <array>
 #include <cerrno>
 #include <filesystem>
+#include <optional>
 #include <string_view>
 #include <system_error>
 #include <vector>
@@ -22,6 +23,7 @@ namespace fs = std::filesystem;
 
 constexpr std::size_t kSector = 512;
 using Sector = std::array<char, kSector>;
+using Page = std::array<char, 8 * kSector>;
 using Block = std::array<char, 128 * kSector>;
 
 class File {
@@ -45,9 +47,10 @@ class File {
     if (good() && pread(descriptor_, bytes.data(), bytes.size(), static_cast<off_t>(offset)) < 0) bytes = {};
     return bytes;
   }
-  bool Write(std::uint64_t offset, const Sector& sector) const {
-    const std::size_t length = std::min<std::uint64_t>(kSector, size() - offset);
-    return pwrite(descriptor_, sector.data(), length, static_cast<off_t>(offset)) ==
+  template <typename Bytes>
+  bool Write(std::uint64_t offset, const Bytes& bytes) const {
+    const std::size_t length = std::min<std::uint64_t>(bytes.size(), size() - offset);
+    return pwrite(descriptor_, bytes.data(), length, static_cast<off_t>(offset)) ==
            static_cast<ssize_t>(length);
   }
 
@@ -58,6 +61,7 @@ class File {
 absl::StatusOr<std::vector<std::string>> FilesBelow(const std::string& directory) {
   std::vector<std::string> files;
   std::error_code error;
+  if (!fs::exists(directory, error)) return files;  // A new member may not have created it yet.
   for (fs::recursive_directory_iterator entry(directory, error), end; !error && entry != end;
        entry.increment(error)) {
     if (entry->is_regular_file(error)) files.push_back(entry->path().string());
@@ -90,6 +94,42 @@ absl::StatusOr<std::size_t> LoseIn(const std::string& path, const std::string& o
     ++lost;
   }
   return lost;
+}
+
+// The offset of a byte that is not zero. A new segment has data only at its start, so a miss narrows the
+// search.
+std::optional<std::uint64_t> PickWrittenByte(const File& file, Rng& rng) {
+  for (std::uint64_t offset = file.size(); offset > 0;) {
+    offset = rng.Below(offset);
+    const auto sector = file.Read<Sector>(offset);
+    const auto byte = std::ranges::find_if(sector, [](char one) { return one != 0; });
+    if (byte != sector.end()) return offset + static_cast<std::uint64_t>(byte - sector.begin());
+  }
+  return std::nullopt;
+}
+
+absl::StatusOr<Damage> DamageAt(const std::string& path, std::uint64_t offset, DamageKind kind, Rng& rng) {
+  const std::string name = fs::path(path).filename().string();
+  if (kind == DamageKind::kMissingFile) {
+    if (unlink(path.c_str()) != 0) return absl::UnavailableError("cannot remove " + path);
+    return Damage{.description = "lost " + name};
+  }
+  if (kind == DamageKind::kTruncatedFile) {
+    if (truncate(path.c_str(), static_cast<off_t>(offset)) != 0)
+      return absl::UnavailableError("cannot truncate " + path);
+    return Damage{.description = fmt::format("has {} truncated to {} bytes", name, offset)};
+  }
+  const auto file = std::make_shared<File>(path, O_RDWR);
+  const std::uint64_t start = offset - offset % sizeof(Page);
+  const auto before = file->Read<Page>(start);
+  const bool flips = kind == DamageKind::kBitFlips;
+  Page after = flips ? before : Page{};
+  if (flips) after[offset - start] ^= static_cast<char>(rng.Between(1, 255));
+  if (!file->Write(start, after)) return absl::UnavailableError("cannot write " + path);
+  return Damage{
+      .description = fmt::format("has {} in {} at byte {}", flips ? "flipped bits" : "a zeroed block", name,
+                                 flips ? offset : start),
+      .undo = [file, start, before] { return file->Write(start, before); }};
 }
 
 }  // namespace
@@ -130,27 +170,17 @@ absl::StatusOr<std::size_t> UnsyncedWrites::Lose(Rng& rng) const {
   return lost;
 }
 
-absl::StatusOr<std::string> FlipBits(const std::string& directory, Rng& rng) {
+absl::StatusOr<Damage> DamageFile(const std::string& directory, std::string_view extension, DamageKind kind,
+                                  Rng& rng) {
   CAIRN_ASSIGN_OR_RETURN(std::vector<std::string> files, FilesBelow(directory));
-  std::erase_if(files, [](const std::string& file) {
-    const std::string extension = fs::path(file).extension().string();
-    return extension != ".log" && extension != ".sst";
+  std::erase_if(files, [&](const std::string& file) {
+    // cairnd never reads the copies that it keeps for diagnosis.
+    return !file.ends_with(extension) || file.starts_with(directory + "/damaged");
   });
-  // Most of a new segment is empty, and a bit there means nothing.
   for (int attempt = 0; attempt < 1000 && !files.empty(); ++attempt) {
     const std::string& path = files[rng.Below(files.size())];
-    const File file(path, O_RDWR);
-    const std::uint64_t sectors = file.size() / kSector;
-    if (!file.good() || sectors == 0) continue;
-    const std::uint64_t offset = rng.Below(sectors) * kSector;
-    auto sector = file.Read<Sector>(offset);
-    if (sector == Sector{}) continue;
-    const std::uint64_t flips = rng.Between(1, 8);
-    for (std::uint64_t flip = 0; flip < flips; ++flip) {
-      sector[rng.Below(kSector)] ^= static_cast<char>(1U << rng.Below(8));
-    }
-    if (!file.Write(offset, sector)) return absl::UnavailableError(fmt::format("cannot write {}", path));
-    return fmt::format("{} from byte {} on", fs::path(path).filename().string(), offset);
+    if (const auto offset = PickWrittenByte(File(path, O_RDONLY), rng))
+      return DamageAt(path, *offset, kind, rng);
   }
   return absl::NotFoundError("all files are empty");
 }

@@ -4,9 +4,12 @@
 #include <absl/status/statusor.h>
 #include <sys/types.h>
 
+#include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "raft/base/rng.h"
 
@@ -39,8 +42,17 @@ class UnsyncedWrites {
   std::map<ino_t, std::string> copies_;  // By the file, which keeps its number when it is renamed.
 };
 
-// Changes a few bits in one file below `directory` that has a log or a table in it, where something is
-// written. Returns which, for people. NotFound: there is none.
-absl::StatusOr<std::string> FlipBits(const std::string& directory, Rng& rng);
+enum class DamageKind : std::uint8_t { kBitFlips, kZeroedBlock, kTruncatedFile, kMissingFile };
+
+struct Damage {
+  std::string description;
+  // Writes flipped or zeroed bytes back, even if the file was renamed. False on an I/O error.
+  std::function<bool()> undo = [] { return true; };
+};
+
+// Damages one file below `directory` with that extension, at a place that holds data. NotFound: there is
+// none.
+absl::StatusOr<Damage> DamageFile(const std::string& directory, std::string_view extension, DamageKind kind,
+                                  Rng& rng);
 
 }  // namespace cairn::jepsen

@@ -23,4 +23,12 @@ bool Pause(milliseconds time) {
   return !interrupted;
 }
 
+bool PollUntil(milliseconds timeout, absl::FunctionRef<bool()> condition) {
+  const auto end = std::chrono::steady_clock::now() + timeout;
+  while (!condition()) {
+    if (std::chrono::steady_clock::now() > end || !Pause(milliseconds(2))) return false;
+  }
+  return true;
+}
+
 }  // namespace cairn::jepsen

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <absl/functional/function_ref.h>
+
 #include <atomic>
 #include <chrono>
 
@@ -13,5 +15,8 @@ void InterruptOnSignals();
 
 // Sleeps, but not beyond an interruption; false if there was one.
 bool Pause(std::chrono::milliseconds time);
+
+// Polls every few milliseconds; false after the timeout or an interruption.
+bool PollUntil(std::chrono::milliseconds timeout, absl::FunctionRef<bool()> condition);
 
 }  // namespace cairn::jepsen

@@ -15,6 +15,7 @@ struct LinkRules {
   std::chrono::milliseconds jitter{0};  // Up to this much more.
   std::uint64_t lost_per_thousand = 0;  // Packets. TCP sends them again: what its user sees is a pause.
   std::int64_t bytes_per_second = 0;    // 0: as fast as it goes.
+  bool reset = false;                   // Connections are reset, and what is in flight is lost.
 
   friend bool operator==(const LinkRules&, const LinkRules&) = default;
 };

@@ -189,6 +189,12 @@ void Network::Dial(Connection& connection) const {
 }
 
 void Network::Move(Connection& connection, Link::Time now) {
+  if (connection.there->rules().reset || connection.back->rules().reset) {
+    Reset(connection.dialer);
+    if (connection.target >= 0) Reset(connection.target);
+    connection.dialer = -1;
+    return;
+  }
   const bool there_is_cut = connection.there->rules().cut;
   const bool back_is_cut = connection.back->rules().cut;
   if (connection.target < 0) {

@@ -13,10 +13,12 @@ std::string NodePlace::url(std::uint16_t port) const {
 
 std::string NodePlace::peer_url() const { return url(proxy_port); }
 
-Node::Node(std::string server, NodePlace place, std::vector<std::string> flags)
+Node::Node(std::string server, NodePlace place, std::vector<std::string> flags,
+           std::vector<std::string> environment)
     : server_(std::move(server)),
       place_(std::move(place)),
       flags_(std::move(flags)),
+      environment_(std::move(environment)),
       clock_(place_.directory + ".clock") {}
 
 absl::Status Node::Start() {
@@ -28,6 +30,7 @@ absl::Status Node::Start() {
                   membership_.initial_cluster, "--initial-cluster-state",
                   membership_.joins ? "existing" : "new"},
       .log = place_.log,
+      .environment = environment_,
       .gate = place_.gated ? &gate_ : nullptr,
       .network = place_.network};
   // Reading the clock takes longer then, so not where nothing may be in between.
@@ -54,6 +57,7 @@ ProcessEnd Node::Stop(std::chrono::milliseconds patience) {
 
 void Node::Restore() {
   gate_.Open();
+  gate_.Release();
   if (disk_ != nullptr) disk_->Free();
   Signal(SIGCONT);
 }

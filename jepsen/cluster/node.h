@@ -39,7 +39,8 @@ struct NodePlace {
 class Node {
  public:
   // `flags`: of all nodes, as the server takes them.
-  Node(std::string server, NodePlace place, std::vector<std::string> flags);
+  Node(std::string server, NodePlace place, std::vector<std::string> flags,
+       std::vector<std::string> environment);
 
   const NodePlace& place() const { return place_; }
   std::string data() const { return place_.directory + "/data"; }
@@ -64,10 +65,11 @@ class Node {
   pid_t pid() const { return process_ != nullptr ? process_->pid() : 0; }
 
   // A fault may make a server end by itself, and rightly so. Otherwise it is a reason to fail.
-  void set_may_end(bool may_end) { may_end_ = may_end; }
-  bool may_end() const { return may_end_; }
+  // Calls come in pairs, and those of overlapping faults nest.
+  void set_may_end(bool may_end) { may_end_ += may_end ? 1 : -1; }
+  bool may_end() const { return may_end_ > 0; }
   // Whether it can do what it is asked to in time, an orderly end included.
-  bool disk_works() const { return gate_.is_open() && !may_end_; }
+  bool disk_works() const { return gate_.is_open() && !may_end(); }
   // If it did since last asked.
   std::optional<ProcessEnd> EndedByItself();
 
@@ -80,9 +82,10 @@ class Node {
   const std::string server_;
   const NodePlace place_;
   const std::vector<std::string> flags_;
+  const std::vector<std::string> environment_;
   ClockFile clock_;
   Membership membership_;
-  bool may_end_ = false;
+  int may_end_ = 0;
   // In this order: the process goes first.
   std::unique_ptr<SmallDisk> disk_;
   SyncGate gate_;

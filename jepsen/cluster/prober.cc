@@ -48,12 +48,16 @@ struct Prober::Probe {
 
 Prober::Prober(Cluster& cluster, std::size_t except) {
   for (std::size_t node = 0; node < cluster.size(); ++node) {
-    if (node == except) continue;
-    const std::shared_ptr<grpc::Channel> channel =
-        kv::client::MakeChannel(cluster.endpoints()[node], {.own_connection = true});
-    channel->WaitForConnected(std::chrono::system_clock::now() + kConnect);
-    stubs_.push_back(pb::KV::NewStub(channel));
+    if (node != except) Connect(cluster.endpoints()[node]);
   }
+}
+
+Prober::Prober(Cluster& cluster, Only only) { Connect(cluster.endpoints()[only.node]); }
+
+void Prober::Connect(const kv::client::Endpoint& endpoint) {
+  const std::shared_ptr<grpc::Channel> channel = kv::client::MakeChannel(endpoint, {.own_connection = true});
+  channel->WaitForConnected(std::chrono::system_clock::now() + kConnect);
+  stubs_.push_back(pb::KV::NewStub(channel));
 }
 
 Prober::~Prober() {

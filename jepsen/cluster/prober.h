@@ -23,6 +23,10 @@ class Prober {
  public:
   // Connects. `except`: the node that is about to be struck.
   Prober(Cluster& cluster, std::size_t except);
+  struct Only {
+    std::size_t node;
+  };
+  Prober(Cluster& cluster, Only only);
   ~Prober();  // Cancels what is under way, and waits for it.
 
   Prober(const Prober&) = delete;
@@ -35,6 +39,7 @@ class Prober {
  private:
   struct Probe;
 
+  void Connect(const kv::client::Endpoint& endpoint);
   void StartProbes();
   void Finish(Probe* probe);
 

@@ -1,5 +1,6 @@
 #include "jepsen/cluster/sync_gate.h"
 
+#include <fmt/format.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <poll.h>
@@ -14,9 +15,17 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstring>
+#include <filesystem>
+#include <string>
+#include <system_error>
 #include <vector>
 
 #include "raft/base/assert.h"
+
+// Missing from the headers of Linux before 5.19.
+#ifndef SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
+#define SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV (1UL << 5)
+#endif
 
 namespace cairn::jepsen {
 namespace {
@@ -102,6 +111,12 @@ timespec UntilNextLook(Clock::time_point oldest, int delay_ms) {
   return {.tv_sec = 0, .tv_nsec = left.count()};
 }
 
+bool SyncsPathWith(const seccomp_notif& call, const char* part) {
+  std::error_code gone;
+  const std::string link = fmt::format("/proc/{}/fd/{}", call.pid, call.data.args[0]);
+  return std::filesystem::read_symlink(link, gone).native().find(part) != std::string::npos;
+}
+
 }  // namespace
 
 SyncGate::~SyncGate() {
@@ -137,7 +152,7 @@ absl::Status SyncGate::Attach(const Handover& handover) {
   return absl::OkStatus();
 }
 
-void SyncGate::Loop(int listener) const {
+void SyncGate::Loop(int listener) {
   struct Waiting {
     std::uint64_t id;
     Clock::time_point since;
@@ -145,16 +160,21 @@ void SyncGate::Loop(int listener) const {
   std::vector<Waiting> waiting;
   while (true) {
     pollfd events{.fd = listener, .events = POLLIN, .revents = 0};
-    const timespec patience = waiting.empty() ? timespec{} : UntilNextLook(waiting.front().since, delay_ms_);
+    const timespec patience =
+        waiting.empty() ? timespec{}
+                        : UntilNextLook(waiting.front().since, holds() ? kClosed : delay_ms_.load());
     ppoll(&events, 1, waiting.empty() ? nullptr : &patience, nullptr);
     if ((events.revents & POLLIN) != 0) {
       seccomp_notif call{};
       if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) == 0) waiting.push_back({call.id, Clock::now()});
+      if (const char* part = trigger_; part != nullptr && SyncsPathWith(call, part)) {
+        trigger_.compare_exchange_strong(part, kHolding);
+      }
     } else if ((events.revents & (POLLHUP | POLLERR)) != 0) {
       break;  // The process has ended.
     }
     const int delay = delay_ms_;
-    if (delay == kClosed) continue;
+    if (delay == kClosed || holds()) continue;
     std::erase_if(waiting, [&](const Waiting& one) {
       if (delay > 0 && Clock::now() < one.since + milliseconds(delay)) return false;
       Answer(listener, one.id, delay == kFailing ? EIO : 0);

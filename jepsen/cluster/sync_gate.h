@@ -27,6 +27,12 @@ class SyncGate {
   void Close() { delay_ms_ = kClosed; }  // Nothing passes. What waits passes when the gate opens.
   void Fail() { delay_ms_ = kFailing; }  // "Input/output error".
 
+  // From the next sync of a path that contains `part` on, all syncs block until Release(), whatever the
+  // settings above. `part` outlives the gate.
+  void HoldAt(const char* part) { trigger_ = part; }
+  bool holds() const { return trigger_ == kHolding; }
+  void Release() { trigger_ = nullptr; }
+
   // How a new process gets behind the gate: what the parent prepares before fork(), the child does before
   // exec(), and the parent finishes.
   struct Handover {
@@ -40,11 +46,13 @@ class SyncGate {
  private:
   static constexpr int kClosed = -1;
   static constexpr int kFailing = -2;
+  static constexpr char kHolding[] = "";
 
-  void Loop(int listener) const;
+  void Loop(int listener);
 
   std::atomic<int> delay_ms_ = 0;
-  std::thread thread_;  // Ends with the process.
+  std::atomic<const char*> trigger_ = nullptr;  // Or the part of a path, or kHolding.
+  std::thread thread_;                          // Ends with the process.
 };
 
 }  // namespace cairn::jepsen

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "jepsen/cluster/damage.h"
 #include "jepsen/nemesis/nemesis.h"
 
 namespace cairn::jepsen {
@@ -17,6 +18,7 @@ std::unique_ptr<Nemesis> MakePartitionRing();
 std::unique_ptr<Nemesis> MakeSlowLinks();
 std::unique_ptr<Nemesis> MakeLossyLinks();
 std::unique_ptr<Nemesis> MakeNarrowLinks();
+std::unique_ptr<Nemesis> MakeResetLinks();
 
 std::unique_ptr<Nemesis> MakeSlowSync();
 std::unique_ptr<Nemesis> MakeStalledSync();
@@ -28,8 +30,17 @@ std::unique_ptr<Nemesis> MakeClockJump();
 std::unique_ptr<Nemesis> MakeClockDrift();
 
 std::unique_ptr<Nemesis> MakeTransfer();
-std::unique_ptr<Nemesis> MakeBitFlips();
+std::unique_ptr<Nemesis> MakeDiskDamage(DamageKind kind);
 std::unique_ptr<Nemesis> MakeLostDisk();
 std::unique_ptr<Nemesis> MakeChurn();
+
+std::unique_ptr<Nemesis> MakeAimedVote();
+std::unique_ptr<Nemesis> MakeAimedLeader();
+std::unique_ptr<Nemesis> MakeAimedSnapshot();
+std::unique_ptr<Nemesis> MakeAimedFlush();
+
+std::unique_ptr<Nemesis> MakeStalledMajority();
+std::unique_ptr<Nemesis> MakeDeposedLeader();
+std::unique_ptr<Nemesis> MakeAlarm();
 
 }  // namespace cairn::jepsen

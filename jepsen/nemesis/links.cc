@@ -1,6 +1,7 @@
-// Links that work badly: slow, lossy, or narrow.
+// Links that work badly: slow, lossy, narrow, or reset.
 #include <fmt/format.h>
 
+#include "jepsen/cluster/cut_off.h"
 #include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/victims.h"
 
@@ -39,6 +40,21 @@ Strike Narrow(Cluster& cluster, Rng& rng) {
   return Worsen(cluster, rng, {.bytes_per_second = kilobytes * 1000}, fmt::format("{} kB/s", kilobytes));
 }
 
+// The delay keeps messages in flight, so that a request can arrive while its response is lost.
+Strike Resets(Cluster& cluster, Rng& rng) {
+  const std::size_t node = PickVictim(cluster, rng);
+  const std::uint64_t times = rng.Between(1, 5);
+  for (std::uint64_t i = 0; i < times; ++i) {
+    SetLinksOf(cluster, node, {.delay = milliseconds(rng.Between(5, 30))});
+    Pause(milliseconds(rng.Between(200, 600)));
+    SetLinksOf(cluster, node, {.reset = true});
+    Pause(milliseconds(20));
+  }
+  if (rng.Chance(1, 2)) return StrikeAt({node}, fmt::format("has {} resets, then no connections", times));
+  SetLinksOf(cluster, node, {});
+  return StrikeAt({node}, fmt::format("has {} resets", times));
+}
+
 template <Strike (*worsen)(Cluster&, Rng&)>
 class BadLinks final : public Nemesis {
  public:
@@ -54,5 +70,6 @@ class BadLinks final : public Nemesis {
 std::unique_ptr<Nemesis> MakeSlowLinks() { return std::make_unique<BadLinks<Slow>>(); }
 std::unique_ptr<Nemesis> MakeLossyLinks() { return std::make_unique<BadLinks<Lossy>>(); }
 std::unique_ptr<Nemesis> MakeNarrowLinks() { return std::make_unique<BadLinks<Narrow>>(); }
+std::unique_ptr<Nemesis> MakeResetLinks() { return std::make_unique<BadLinks<Resets>>(); }
 
 }  // namespace cairn::jepsen

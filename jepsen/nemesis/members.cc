@@ -2,6 +2,11 @@
 // it.
 #include <fmt/format.h>
 
+#include <functional>
+#include <stop_token>
+#include <thread>
+#include <utility>
+
 #include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/victims.h"
 #include "raft/base/status.h"
@@ -11,21 +16,42 @@ namespace {
 
 constexpr std::chrono::milliseconds kChangePatience{20'000};
 
+// Tries `change` after a random delay, so that it meets the faults that begin meanwhile.
+std::jthread TryLater(Rng& rng, std::function<absl::Status()> change) {
+  const std::chrono::milliseconds delay(rng.Chance(1, 2) ? 0 : rng.Below(5000));
+  return std::jthread([delay, change = std::move(change)](const std::stop_token& stop) {
+    PollUntil(delay, [&] { return stop.stop_requested(); });
+    while (!stop.stop_requested() && !change().ok()) {
+      if (!Pause(std::chrono::milliseconds(100))) return;
+    }
+  });
+}
+
 // The disk is wiped under a running process, which is then gone: the member can only be replaced.
 class LostDisk final : public Nemesis {
  public:
   absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
     cluster.node(node_).Kill();
-    return StrikeAt({node_}, "lost its disk");
+    CAIRN_RETURN_IF_ERROR(cluster.RemoveMember(node_));
+    CAIRN_ASSIGN_OR_RETURN(learner_, cluster.AddLearner(node_));
+    cluster.node(node_).set_may_end(true);  // It gives up joining if it cannot reach the cluster.
+    promotion_ = TryLater(
+        rng, [&cluster, this] { return cluster.client().cluster().MemberPromote(learner_).status(); });
+    return StrikeAt({node_}, "lost its disk, and joins as a new member");
   }
   absl::Status End(Cluster& cluster) override {
-    CAIRN_RETURN_IF_ERROR(cluster.RemoveMember(node_));
-    return cluster.AddMember(node_);
+    promotion_ = {};
+    CAIRN_RETURN_IF_ERROR(cluster.CheckAlive());
+    cluster.node(node_).set_may_end(false);
+    CAIRN_RETURN_IF_ERROR(cluster.Start(node_));
+    return cluster.Promote(learner_);
   }
 
  private:
   std::size_t node_ = 0;
+  std::uint64_t learner_ = 0;
+  std::jthread promotion_;
 };
 
 // While the member runs, and serves. It ends by itself when it hears of it, or is ended.
@@ -34,10 +60,15 @@ class Churn final : public Nemesis {
   absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
     cluster.node(node_).set_may_end(true);
-    CAIRN_RETURN_IF_ERROR(cluster.RemoveMember(node_));
+    removal_ = TryLater(rng, [&cluster, this] {
+      const absl::StatusOr<std::uint64_t> id = cluster.MemberId(node_);
+      return id.ok() ? cluster.client().cluster().MemberRemove(*id).status() : id.status();
+    });
     return StrikeAt({node_}, "removed from the cluster");
   }
   absl::Status End(Cluster& cluster) override {
+    removal_ = {};
+    CAIRN_RETURN_IF_ERROR(cluster.RemoveMember(node_));
     Node& node = cluster.node(node_);
     CAIRN_RETURN_IF_ERROR(cluster.CheckAlive());
     if (node.running()) node.Stop(kChangePatience);
@@ -47,6 +78,7 @@ class Churn final : public Nemesis {
 
  private:
   std::size_t node_ = 0;
+  std::jthread removal_;
 };
 
 }  // namespace

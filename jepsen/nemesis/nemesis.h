@@ -18,6 +18,7 @@ namespace cairn::jepsen {
 struct Strike {
   std::optional<std::size_t> node;  // None: several.
   std::string detail;
+  std::string outcome = {};  // See Nemesis::outcome().
 };
 
 // One fault: made, begun once, ended once. Main thread only. An error means that the cluster is not as the
@@ -28,6 +29,8 @@ class Nemesis {
   virtual absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) = 0;
   // Takes it back. The cluster may need some time yet, and nobody waits for it here.
   virtual absl::Status End(Cluster& cluster) = 0;
+  // After End(): how the cluster dealt with the fault, where there are several correct ways.
+  virtual std::string outcome() const { return ""; }
 };
 
 // Faults of different layers can be on at the same time; of one layer, one.
@@ -36,8 +39,11 @@ enum class Layer : std::uint8_t {
   kNetwork,
   kDisk,
   kClock,
-  kAlone,  // Takes a member's data or its place away. The others have to be whole then, so nothing else is
-           // on but a clock.
+  // These begin in a healthy cluster, and it is healthy again before the next faults. Only one is on at a
+  // time.
+  kMembers,
+  kDamage,
+  kAlone,  // Checks the cluster's reaction, so no other fault is on.
 };
 
 // What a fault needs beyond processes on this machine.

@@ -1,5 +1,7 @@
 // The power goes: the process is gone, and of what it had written since its last sync any part is lost, torn
 // records among it.
+#include "jepsen/nemesis/power_loss.h"
+
 #include <fmt/format.h>
 
 #include <csignal>
@@ -18,29 +20,7 @@ class PowerLoss final : public Nemesis {
  public:
   absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
     nodes_ = PickVictims(cluster, rng);
-    for (const std::size_t node : nodes_) {
-      cluster.node(node).gate().Close();
-      cluster.node(node).Signal(SIGSTOP);
-    }
-    Pause(kStandStill);
-    std::vector<std::unique_ptr<UnsyncedWrites>> writes;
-    for (const std::size_t node : nodes_) {
-      const Node& victim = cluster.node(node);
-      // Beside the disk, which may be small.
-      CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<UnsyncedWrites> since,
-                             UnsyncedWrites::Since(victim.data(), victim.place().directory + ".synced"));
-      writes.push_back(std::move(since));
-    }
-    for (const std::size_t node : nodes_) cluster.node(node).Signal(SIGCONT);
-    Pause(std::chrono::milliseconds(rng.Below(200)));  // It goes on writing, for nothing.
-    std::size_t lost = 0;
-    for (const std::size_t node : nodes_) cluster.node(node).Kill();
-    for (std::size_t i = 0; i < nodes_.size(); ++i) {
-      cluster.node(nodes_[i]).gate().Open();
-      CAIRN_ASSIGN_OR_RETURN(const std::size_t here, writes[i]->Lose(rng));
-      lost += here;
-    }
-    return StrikeAt(nodes_, fmt::format("without power; {} unsynced sectors lost", lost));
+    return CutPower(cluster, nodes_, rng);
   }
 
   absl::Status End(Cluster& cluster) override {
@@ -53,6 +33,32 @@ class PowerLoss final : public Nemesis {
 };
 
 }  // namespace
+
+absl::StatusOr<Strike> CutPower(Cluster& cluster, const std::vector<std::size_t>& nodes, Rng& rng) {
+  for (const std::size_t node : nodes) {
+    cluster.node(node).gate().Close();
+    cluster.node(node).Signal(SIGSTOP);
+  }
+  Pause(kStandStill);
+  std::vector<std::unique_ptr<UnsyncedWrites>> writes;
+  for (const std::size_t node : nodes) {
+    const Node& victim = cluster.node(node);
+    // Beside the disk, which may be small.
+    CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<UnsyncedWrites> since,
+                           UnsyncedWrites::Since(victim.data(), victim.place().directory + ".synced"));
+    writes.push_back(std::move(since));
+  }
+  for (const std::size_t node : nodes) cluster.node(node).Signal(SIGCONT);
+  Pause(std::chrono::milliseconds(rng.Below(200)));  // It goes on writing, for nothing.
+  std::size_t lost = 0;
+  for (const std::size_t node : nodes) cluster.node(node).Kill();
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    cluster.node(nodes[i]).gate().Open();
+    CAIRN_ASSIGN_OR_RETURN(const std::size_t here, writes[i]->Lose(rng));
+    lost += here;
+  }
+  return StrikeAt(nodes, fmt::format("without power; {} unsynced sectors lost", lost));
+}
 
 std::unique_ptr<Nemesis> MakePowerLoss() { return std::make_unique<PowerLoss>(); }
 

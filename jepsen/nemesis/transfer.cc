@@ -1,7 +1,10 @@
 // Leadership is handed over, as before maintenance.
+#include "jepsen/nemesis/transfer.h"
+
 #include <fmt/format.h>
 
 #include "jepsen/nemesis/faults.h"
+#include "jepsen/nemesis/victims.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -11,11 +14,8 @@ class Transfer final : public Nemesis {
   absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
     const auto leader = cluster.FindLeader(std::chrono::milliseconds(2000));
     if (!leader.ok()) return Strike{.node = std::nullopt, .detail = "there was no leader"};
-    const std::size_t to = (*leader + rng.Between(1, cluster.size() - 1)) % cluster.size();
-    const auto member = cluster.client().maintenance().Status(to);
-    // It may be refused, and that is an answer: the other one may not have caught up.
-    const bool moved =
-        member.ok() && cluster.client().maintenance().MoveLeader(*leader, member->header().member_id()).ok();
+    const std::size_t to = PickOther(cluster, *leader, rng);
+    const bool moved = TransferLeadership(cluster, *leader, to, std::chrono::seconds(5));
     return Strike{.node = *leader,
                   .detail = fmt::format(
                       "n{} {} n{}", *leader + 1,
@@ -25,6 +25,15 @@ class Transfer final : public Nemesis {
 };
 
 }  // namespace
+
+bool TransferLeadership(Cluster& cluster, std::size_t from, std::size_t to,
+                        std::chrono::milliseconds timeout) {
+  const auto member = cluster.StatusOf(to);
+  return member.ok() && cluster.client()
+                            .maintenance()
+                            .MoveLeader(from, member->header().member_id(), {.timeout = timeout})
+                            .ok();
+}
 
 std::unique_ptr<Nemesis> MakeTransfer() { return std::make_unique<Transfer>(); }
 

@@ -26,6 +26,10 @@ std::vector<std::size_t> PickVictims(Cluster& cluster, Rng& rng) {
   return victims;
 }
 
+std::size_t PickOther(const Cluster& cluster, std::size_t node, Rng& rng) {
+  return (node + rng.Between(1, cluster.size() - 1)) % cluster.size();
+}
+
 std::string NamesOf(const std::vector<std::size_t>& nodes) {
   std::string names;
   for (const std::size_t node : nodes) names += fmt::format("{}n{}", names.empty() ? "" : ", ", node + 1);

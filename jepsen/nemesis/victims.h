@@ -15,6 +15,9 @@ std::vector<std::size_t> PickVictims(Cluster& cluster, Rng& rng);
 // One, likewise.
 std::size_t PickVictim(Cluster& cluster, Rng& rng);
 
+// Any node but `node`. REQUIRES: there is one.
+std::size_t PickOther(const Cluster& cluster, std::size_t node, Rng& rng);
+
 // "n1, n3".
 std::string NamesOf(const std::vector<std::size_t>& nodes);
 

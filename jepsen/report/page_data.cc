@@ -164,6 +164,8 @@ OrderedJson Facts(const RunReport& report) {
   std::string nemeses;
   for (const std::string& nemesis : ruling.nemeses) nemeses += (nemeses.empty() ? "" : ", ") + nemesis;
   add("Nemeses", nemeses);
+  add("Sizes", ruling.sizes);
+  add("Outcomes", ruling.outcomes);
   std::string logs;
   for (const LogFile& log : report.logs) {
     logs += fmt::format("{}logs/{} ({} KiB)", logs.empty() ? "" : ", ", log.name,

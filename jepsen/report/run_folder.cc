@@ -48,6 +48,8 @@ absl::StatusOr<Ruling> ParseRuling(const Json& json) {
   CAIRN_ASSIGN_OR_RETURN(ruling.judgement, ParseJudgement(json));
   ruling.command = TextOf(json, "command");
   ruling.version = TextOf(json, "version");
+  ruling.sizes = TextOf(json, "sizes");
+  ruling.outcomes = TextOf(json, "outcomes");
   ruling.started = TextOf(json, "started");
   for (const Json& nemesis : ArrayOf(json, "nemeses")) {
     if (nemesis.is_string()) ruling.nemeses.push_back(nemesis.get<std::string>());

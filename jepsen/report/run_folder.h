@@ -29,7 +29,7 @@ struct Check {
 struct Ruling {
   Judgement judgement = Judgement::kVoid;
   std::vector<Check> checks;
-  std::string command, version, started;  // Empty where the file does not say.
+  std::string command, version, started, sizes, outcomes;  // Empty where the file does not say.
   std::vector<std::string> nemeses;
 };
 

@@ -28,8 +28,8 @@ bool IsRequest(std::string_view f) {
 
 // An answer to a read does not show that the cluster can commit.
 bool IsWrite(std::string_view f) {
-  constexpr std::array<std::string_view, 8> kReads = {"auth-get", "auth-login", "get",   "list",
-                                                      "read",     "look",       "renew", "watch"};
+  constexpr std::array<std::string_view, 10> kReads = {
+      "auth-get", "auth-login", "get", "list", "read", "look", "renew", "watch", "observe", "prepare"};
   return IsRequest(f) && !IsOneOf(f, kReads);
 }
 

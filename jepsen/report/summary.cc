@@ -137,6 +137,7 @@ std::string Summary(const RunReport& report) {
   const bool passed = report.ruling.judgement == Judgement::kPass;
   page.Add(fmt::format("{}: {}", passed ? "PASS" : Loudly(report.ruling.judgement), Headline(report)), 6);
   page.Add(WhatRan(report));
+  if (!report.ruling.sizes.empty()) page.Add("Sizes: " + report.ruling.sizes, 2);
   if (report.scan.unreadable > 0) {
     page.Add("Malformed lines of history.jsonl, not counted: " + Count(report.scan.unreadable));
   }
@@ -145,6 +146,7 @@ std::string Summary(const RunReport& report) {
   AddOperations(page, report);
   AddOverTime(page, report);
   AddFaults(page, report);
+  if (!report.ruling.outcomes.empty()) page.Add("  " + report.ruling.outcomes, 2);
   AddErrors(page, report);
   if (!report.ruling.command.empty()) {
     page.AddBlank();

@@ -1,5 +1,7 @@
 #include "jepsen/run/fault_log.h"
 
+#include <fmt/format.h>
+
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -16,9 +18,18 @@ void FaultLog::Write(std::string_view fault, const Strike& strike, Nanoseconds s
   if (strike.node) line["node"] = *strike.node + 1;
   line["start"] = start;
   line["end"] = end;
-  line["detail"] = strike.detail;
+  line["detail"] =
+      strike.outcome.empty() ? strike.detail : fmt::format("{} ({})", strike.detail, strike.outcome);
+  if (!strike.outcome.empty()) ++outcomes_[strike.outcome];
   file_ << line.dump() << std::endl;  // At once: a run that is killed says what it had done.
   ++count_;
+}
+
+std::string FaultLog::Outcomes() const {
+  std::string text;
+  for (const auto& [outcome, times] : outcomes_)
+    text += fmt::format("{}{}: {}", text.empty() ? "" : ", ", outcome, times);
+  return text;
 }
 
 }  // namespace cairn::jepsen

@@ -4,6 +4,7 @@
 #include <absl/status/statusor.h>
 
 #include <fstream>
+#include <map>
 #include <memory>
 #include <string>
 
@@ -21,12 +22,15 @@ class FaultLog {
   void Write(std::string_view fault, const Strike& strike, Nanoseconds start, Nanoseconds end);
 
   std::size_t count() const { return count_; }
+  // "flush hit: 2, vote missed: 1".
+  std::string Outcomes() const;
 
  private:
   explicit FaultLog(std::ofstream file) : file_(std::move(file)) {}
 
   std::ofstream file_;
   std::size_t count_ = 0;
+  std::map<std::string, int> outcomes_;
 };
 
 }  // namespace cairn::jepsen

@@ -49,6 +49,8 @@ struct RunOptions {
   std::size_t clients = 2;             // For each node and workload.
   // Operations a second that succeeded; below it the run proves nothing. None: as the workloads have it.
   std::optional<double> min_rate;
+  std::optional<int> max_rate;  // Steps a second of each workload.
+  bool fixed_sizes = false;     // Instead of those that the seed draws (server_sizes.h).
 
   std::string folder;   // Where everything goes; made if it is not there.
   bool keep = false;    // The nodes' data too, when all went well.

@@ -24,6 +24,7 @@
 #include "jepsen/run/least_work.h"
 #include "jepsen/run/progress.h"
 #include "jepsen/run/selection.h"
+#include "jepsen/run/server_sizes.h"
 #include "jepsen/run/storm.h"
 #include "jepsen/workload/workload.h"
 #include "raft/base/status.h"
@@ -35,6 +36,7 @@ using std::chrono::milliseconds;
 
 constexpr milliseconds kStartUp{60'000};
 constexpr milliseconds kHeal{60'000};
+constexpr milliseconds kHealAfterFailure{10'000};
 constexpr milliseconds kCalm{2'000};  // The load goes on for this long in a cluster that is whole,
 // and longer, up to this, until something succeeds: who had a lock may be gone, and his lease is not.
 constexpr milliseconds kGoOn{30'000};
@@ -70,7 +72,7 @@ class Torture {
   // In words; empty: enough.
   std::string WhatWasDoneTooLittle() const;
   // All faults are taken back; the cluster has to serve everywhere, and go on.
-  absl::Status Heal();
+  absl::Status Heal(milliseconds timeout);
 
   const RunOptions options_;
   kv::client::ChannelOptions channel_;
@@ -87,6 +89,8 @@ class Torture {
   std::vector<std::unique_ptr<Workload>> workloads_;
   std::string version_;   // Of the servers.
   std::string failover_;  // What was measured.
+  std::string sizes_;
+  LogMonitor monitor_;
   Findings findings_;
 };
 
@@ -123,9 +127,14 @@ absl::StatusOr<std::unique_ptr<Cluster>> Torture::MakeCluster() {
       .seed = options_.seed,
       .bare = options_.kills || (options_.failover && options_.failover->blow != Blow::kCutOff),
       .secure = options_.secure};
-  // A short log, so that a member which was away for some seconds needs a snapshot.
-  if (options_.target == "cairn" && !cluster.bare)
-    cluster.flags = {"--snapshot-count=500", "--snapshot-catchup-entries=100"};
+  if (options_.target == "cairn" && !cluster.bare) {
+    const ServerSizes sizes =
+        options_.fixed_sizes || options_.failover ? ServerSizes() : DrawServerSizes(options_.seed);
+    cluster.flags = sizes.flags;
+    cluster.environment = sizes.environment;
+    sizes_ = Describe(sizes);
+    fmt::print(stderr, "sizes: {}\n", sizes_);
+  }
   if (options_.secure) cluster.flags.emplace_back("--bcrypt-cost=4");
   std::istringstream flags(options_.server_flags);
   for (std::string flag; flags >> flag;) cluster.flags.push_back(flag);
@@ -172,6 +181,9 @@ absl::Status Torture::Prepare() {
                       .seed = options_.seed,
                       .known_mistakes = KnownMistakesOf(options_.target)};
   CAIRN_ASSIGN_OR_RETURN(writer_, HistoryWriter::Create(PathOf("history.jsonl"), header));
+  for (std::size_t node = 0; options_.target == "cairn" && node < cluster_->servers(); ++node) {
+    monitor_.Follow(cluster_->node(node).place().log);
+  }
   CAIRN_RETURN_IF_ERROR(cluster_->StartAll());
   if (!options_.user.empty()) {
     CAIRN_RETURN_IF_ERROR(Annotate(cluster_->client().cluster().MemberList().status(), "cannot log in"));
@@ -191,6 +203,7 @@ void Torture::StartWorkloads() {
   Stage stage{.endpoints = cluster_->endpoints(),
               .channel = channel_,
               .clients_per_node = options_.clients,
+              .max_rate = options_.max_rate,
               .seed = options_.seed,
               .prefix = options_.endpoints.empty() ? "" : fmt::format("cairn-torture/{:x}/", started_),
               .recorder = recorder_.get(),
@@ -213,14 +226,14 @@ void Torture::StartWorkloads() {
   }
 }
 
-absl::Status Torture::Heal() {
+absl::Status Torture::Heal(milliseconds timeout) {
   // The faults have been ended, but one that failed may have left something behind.
   if (cluster_->servers() > 0) cluster_->network().Heal();
   for (std::size_t node = 0; node < cluster_->servers(); ++node) {
     cluster_->node(node).Restore();
     CAIRN_RETURN_IF_ERROR(cluster_->Start(node));
   }
-  CAIRN_RETURN_IF_ERROR(cluster_->WaitAllServing(kHeal));
+  CAIRN_RETURN_IF_ERROR(cluster_->WaitAllServing(timeout));
   whole_since_ = recorder_->Now();
   const std::int64_t before = recorder_->counts().ok;
   const auto end = std::chrono::steady_clock::now() + kGoOn;
@@ -233,8 +246,12 @@ absl::Status Torture::Heal() {
 }
 
 absl::Status Torture::Strike(Progress& progress) {
-  const Storm::Parts parts{
-      .cluster = *cluster_, .recorder = *recorder_, .log = *faults_, .progress = progress};
+  const Storm::Parts parts{.cluster = *cluster_,
+                           .recorder = *recorder_,
+                           .log = *faults_,
+                           .progress = progress,
+                           .monitor = monitor_,
+                           .overlap_member_changes = options_.target == "cairn"};
   if (options_.kills) {
     Rng rng(options_.seed);
     return KillAgainAndAgain(parts, *options_.kills, rng);
@@ -262,7 +279,7 @@ void Torture::Play() {
   const std::string too_few = WhatWasDoneTooLittle();
   findings_.Add("rate", too_few.empty() ? Ruling::kPass : Ruling::kVoid, too_few);
   progress.Say("all faults are over; waiting for every node");
-  const absl::Status healed = Heal();
+  const absl::Status healed = Heal(findings_.ruling() == Ruling::kFail ? kHealAfterFailure : kHeal);
   findings_.Add("heals", healed);
   progress.Say("stopping the clients");
   for (const std::unique_ptr<Workload>& workload : workloads_) workload->Stop();
@@ -279,7 +296,9 @@ void Torture::Play() {
 
 void Torture::Judge() {
   findings_.Add("servers end in order", StopAll(*cluster_));
-  findings_.Add("logs", ScanLogs(PathOf("logs")));
+  absl::Status logs = ScanLogs(PathOf("logs"));
+  logs.Update(monitor_.Check());
+  findings_.Add("logs", logs);
   const absl::Status written = writer_->Close();
   const absl::StatusOr<std::vector<Verdict>> verdicts =
       written.ok() ? JudgeFile(PathOf("history.jsonl"), CheckLimits()) : written;
@@ -294,6 +313,8 @@ absl::StatusOr<RunResult> Torture::Conclude() {
   nlohmann::ordered_json about = {{"command", options_.command},
                                   {"started", fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(started_))},
                                   {"version", version_},
+                                  {"sizes", sizes_},
+                                  {"outcomes", faults_->Outcomes()},
                                   {"nemeses", nlohmann::json::array()}};
   for (const NemesisKind* kind : nemeses_.kinds) about["nemeses"].push_back(kind->name);
   CAIRN_RETURN_IF_ERROR(findings_.Write(PathOf("verdict.json"), std::move(about)));

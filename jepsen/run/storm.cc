@@ -14,15 +14,17 @@ using std::chrono::milliseconds;
 
 constexpr milliseconds kWhole{60'000};  // Within this a cluster has to serve at all nodes that is left alone.
 
-// Whether one can be on while the other is. Those that take a member's data away need the others whole, and
-// nobody's right time.
-bool GoTogether(Layer a, Layer b) {
-  if (a == b) return false;
-  if (a == Layer::kAlone || b == Layer::kAlone) return a == Layer::kClock || b == Layer::kClock;
-  return true;
+bool NeedsHealthyCluster(Layer layer) {
+  return layer == Layer::kMembers || layer == Layer::kDamage || layer == Layer::kAlone;
 }
 
 }  // namespace
+
+bool Storm::GoTogether(Layer a, Layer b) const {
+  if (a == b || a == Layer::kAlone || b == Layer::kAlone) return false;
+  if (NeedsHealthyCluster(a) && NeedsHealthyCluster(b)) return false;
+  return parts_.overlap_member_changes || (a != Layer::kMembers && b != Layer::kMembers);
+}
 
 absl::Status Storm::Rage(std::chrono::seconds time) {
   const auto end = std::chrono::steady_clock::now() + time;
@@ -30,11 +32,15 @@ absl::Status Storm::Rage(std::chrono::seconds time) {
     Tell();
     CAIRN_RETURN_IF_ERROR(Watch(milliseconds(rng_.Between(200, 2000))));
     absl::Status status;
-    for (const NemesisKind* kind : Draw()) {
+    const std::vector<const NemesisKind*> drawn = Draw();
+    for (const NemesisKind* kind : drawn) {
       status = Begin(*kind);
       if (!status.ok()) break;
       Tell();
-      if (status = Watch(milliseconds(rng_.Between(300, 4000))); !status.ok()) break;
+      // Often the next fault follows at once, while the cluster still reacts to this one.
+      const milliseconds hold(kind != drawn.back() && rng_.Chance(1, 2) ? rng_.Below(500)
+                                                                        : rng_.Between(300, 4000));
+      if (status = Watch(hold); !status.ok()) break;
     }
     // Whatever happened: what comes next wants a cluster that is left alone.
     const absl::Status ended = EndAll();
@@ -52,15 +58,19 @@ std::vector<const NemesisKind*> Storm::Draw() {
     const bool fits = std::ranges::all_of(
         drawn, [&](const NemesisKind* other) { return GoTogether(other->layer, kind->layer); });
     if (!fits) break;
-    drawn.push_back(kind);
+    // Faults end in reverse order, so the first one begins and ends without the others.
+    drawn.insert(NeedsHealthyCluster(kind->layer) ? drawn.begin() : drawn.end(), kind);
   }
   return drawn;
 }
 
 absl::Status Storm::Begin(const NemesisKind& kind) {
-  if (kind.layer == Layer::kAlone) CAIRN_RETURN_IF_ERROR(parts_.cluster.WaitAllServing(kWhole));
+  if (NeedsHealthyCluster(kind.layer)) CAIRN_RETURN_IF_ERROR(parts_.cluster.WaitAllServing(kWhole));
+  CAIRN_RETURN_IF_ERROR(parts_.monitor.Check());
+  if (kind.layer == Layer::kDamage) parts_.monitor.set_damage_expected(true);
+  Rng rng(rng_.Next());  // How much a fault draws depends on timing, and must not shift the schedule.
   Fault fault{.kind = &kind, .nemesis = kind.make(), .strike = {}, .start = parts_.recorder.Now()};
-  absl::StatusOr<Strike> strike = fault.nemesis->Begin(parts_.cluster, rng_);
+  absl::StatusOr<Strike> strike = fault.nemesis->Begin(parts_.cluster, rng);
   if (!strike.ok()) return Annotate(strike.status(), kind.name);
   fault.strike = *std::move(strike);
   faults_.push_back(std::move(fault));
@@ -74,12 +84,15 @@ absl::Status Storm::EndAll() {
     Fault& fault = faults_.back();
     const absl::Status status = Annotate(fault.nemesis->End(parts_.cluster), fault.kind->name);
     if (first.ok()) first = status;
+    if (status.ok()) fault.strike.outcome = fault.nemesis->outcome();
     parts_.log.Write(fault.kind->name, fault.strike, fault.start, parts_.recorder.Now());
-    alone = alone || fault.kind->layer == Layer::kAlone;
+    alone = alone || NeedsHealthyCluster(fault.kind->layer);
     faults_.pop_back();
   }
   // What took a member's data away has to be made good before anything else is.
   if (first.ok() && alone) first = parts_.cluster.WaitAllServing(kWhole);
+  first.Update(parts_.monitor.Check());
+  if (first.ok()) parts_.monitor.set_damage_expected(false);
   return first;
 }
 
@@ -87,6 +100,7 @@ absl::Status Storm::Watch(milliseconds time) {
   const auto end = std::chrono::steady_clock::now() + time;
   while (std::chrono::steady_clock::now() < end) {
     CAIRN_RETURN_IF_ERROR(parts_.cluster.CheckAlive());
+    CAIRN_RETURN_IF_ERROR(parts_.monitor.Check());
     if (!Pause(milliseconds(50))) return absl::CancelledError("interrupted");
   }
   return absl::OkStatus();

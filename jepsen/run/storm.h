@@ -9,6 +9,7 @@
 
 #include "jepsen/nemesis/nemesis.h"
 #include "jepsen/run/fault_log.h"
+#include "jepsen/run/log_monitor.h"
 #include "jepsen/run/progress.h"
 #include "jepsen/workload/recorder.h"
 
@@ -23,6 +24,9 @@ class Storm {
     Recorder& recorder;
     FaultLog& log;
     Progress& progress;
+    LogMonitor& monitor;
+    // Only cairn promises to resume a join that a fault interrupted.
+    bool overlap_member_changes = true;
   };
 
   // `kinds`: which faults; none: there is only the load.
@@ -41,6 +45,7 @@ class Storm {
     Nanoseconds start = 0;
   };
 
+  bool GoTogether(Layer a, Layer b) const;
   std::vector<const NemesisKind*> Draw();
   absl::Status Begin(const NemesisKind& kind);
   absl::Status EndAll();

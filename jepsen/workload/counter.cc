@@ -39,7 +39,7 @@ absl::Status Counter::Take(LoadClient& client, const std::string& counter) {
     pb::PutRequest request;
     request.set_key(counter);
     request.set_prev_kv(true);
-    CAIRN_ASSIGN_OR_RETURN(const pb::PutResponse response, client.client().kv().Put(request, client.calls()));
+    CAIRN_ASSIGN_OR_RETURN(const pb::PutResponse response, client.Put(request));
     operation.revision = response.header().revision();
     operation.fields["value"] = response.prev_kv().version() + 1;
     return absl::OkStatus();

@@ -31,6 +31,7 @@ struct Held {
   bool attached = false;
   bool gone = false;  // Somebody was told so.
   std::uint64_t renewals = 0;
+  std::optional<Nanoseconds> late_renewal = {};  // Timed to race with the expiry.
 };
 
 class Lease final : public Workload {
@@ -40,6 +41,11 @@ class Lease final : public Workload {
         held_(stage.clients_per_node * stage.endpoints.size()),
         threads_(stage, [this](LoadClient& client) {
           std::this_thread::sleep_for(kLeasePause);
+          for (Held& held : held_[client.number()]) {
+            if (!held.late_renewal || client.recorder().Now() < *held.late_renewal) continue;
+            held.late_renewal.reset();
+            return Renew(client, held);
+          }
           return Step(client, held_[client.number()][client.rng().Below(kLeasesPerClient)]);
         }) {}
 
@@ -51,7 +57,8 @@ class Lease final : public Workload {
   // As the client's, and says what the clocks had gained.
   absl::Status Do(LoadClient& client, Effect effect, std::string f, nlohmann::json asked,
                   absl::FunctionRef<absl::Status(Operation& operation)> ask);
-  absl::Status Grant(LoadClient& client, Held& held);
+  absl::Status Grant(LoadClient& client, Held& held, seconds ttl);
+  absl::Status AwaitExpiry();
   absl::Status Attach(LoadClient& client, Held& held);
   absl::Status Renew(LoadClient& client, Held& held);
   absl::Status Revoke(LoadClient& client, Held& held);
@@ -77,7 +84,7 @@ class Lease final : public Workload {
 };
 
 absl::Status Lease::Step(LoadClient& client, Held& held) {
-  if (held.lease == 0) return Grant(client, held);
+  if (held.lease == 0) return Grant(client, held, kShortestTtl + seconds(client.rng().Below(3)));
   if (!held.attached && !held.gone) return Attach(client, held);
   const std::uint64_t dice = client.rng().Below(100);
   if (held.gone) {
@@ -106,20 +113,24 @@ absl::Status Lease::Do(LoadClient& client, Effect effect, std::string f, nlohman
   });
 }
 
-absl::Status Lease::Grant(LoadClient& client, Held& held) {
-  const seconds ttl = kShortestTtl + seconds(client.rng().Below(3));
-  return Do(client, Effect::kWrite, "grant", {{"asked", ttl.count()}},
-            [&](Operation& operation) -> absl::Status {
-              CAIRN_ASSIGN_OR_RETURN(const pb::LeaseGrantResponse response,
-                                     client.client().lease().Grant(ttl, 0, client.calls()));
-              operation.revision = response.header().revision();
-              operation.fields["lease"] = response.id();
-              operation.fields["ttl"] = response.ttl();
-              held = {.lease = response.id(),
-                      .key = fmt::format("{}e/{}", stage_.prefix, ++keys_),
-                      .renewals = client.rng().Below(kMostRenewals)};
-              return absl::OkStatus();
-            });
+absl::Status Lease::Grant(LoadClient& client, Held& held, seconds ttl) {
+  return Do(
+      client, Effect::kWrite, "grant", {{"asked", ttl.count()}}, [&](Operation& operation) -> absl::Status {
+        CAIRN_ASSIGN_OR_RETURN(const pb::LeaseGrantResponse response,
+                               client.client().lease().Grant(ttl, 0, client.calls()));
+        operation.revision = response.header().revision();
+        operation.fields["lease"] = response.id();
+        operation.fields["ttl"] = response.ttl();
+        held = {.lease = response.id(),
+                .key = fmt::format("{}e/{}", stage_.prefix, ++keys_),
+                .renewals = client.rng().Below(kMostRenewals)};
+        if (client.rng().Chance(1, 3)) {
+          const std::chrono::nanoseconds after = ttl + std::chrono::milliseconds(client.rng().Below(500));
+          held.late_renewal = operation.start + after.count();
+          held.renewals = 0;
+        }
+        return absl::OkStatus();
+      });
 }
 
 absl::Status Lease::Attach(LoadClient& client, Held& held) {
@@ -180,6 +191,23 @@ absl::Status Lease::LookAtLease(LoadClient& client, Held& held) {
             });
 }
 
+// Only a healthy cluster has to expire a lease in time, so one is observed after the faults.
+absl::Status Lease::AwaitExpiry() {
+  constexpr seconds kLate{11};  // More than the checker allows.
+  LoadClient client(stage_, 0);
+  Held held;
+  for (int attempt = 1; !held.attached && !held.gone; ++attempt) {
+    absl::Status status = held.lease == 0 ? Grant(client, held, kShortestTtl) : Attach(client, held);
+    if (!status.ok() && attempt > 5) return status;
+  }
+  const auto end = std::chrono::steady_clock::now() + kShortestTtl + kLate;
+  while (!held.gone && std::chrono::steady_clock::now() < end) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    Look(client, held).IgnoreError();
+  }
+  return absl::OkStatus();
+}
+
 // All that are left, at each node.
 absl::Status Lease::ReadAtEnd() {
   for (std::size_t node = 0; node < stage_.endpoints.size(); ++node) {
@@ -190,7 +218,7 @@ absl::Status Lease::ReadAtEnd() {
       }
     }
   }
-  return absl::OkStatus();
+  return AwaitExpiry();
 }
 
 }  // namespace

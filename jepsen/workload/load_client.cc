@@ -47,4 +47,10 @@ absl::Status LoadClient::Do(Effect effect, std::string f, nlohmann::json asked,
   return status;
 }
 
+absl::StatusOr<kv::client::pb::PutResponse> LoadClient::Put(const kv::client::pb::PutRequest& request) {
+  if (rng_.Chance(1, 2)) return client_.kv().Put(request, calls_);
+  return client_.caller().Call(kv::client::CallKind::kWrite, calls_, std::nullopt, request,
+                               &kv::client::pb::KV::Stub::Put);
+}
+
 }  // namespace cairn::jepsen

@@ -32,6 +32,10 @@ class LoadClient {
   absl::Status Do(Effect effect, std::string f, nlohmann::json asked,
                   absl::FunctionRef<absl::Status(Operation& operation)> ask);
 
+  // Half of these go without a session, as from an etcd client: a session hides a write that is applied
+  // twice.
+  absl::StatusOr<kv::client::pb::PutResponse> Put(const kv::client::pb::PutRequest& request);
+
   // Its node is the only endpoint, which is number 0.
   kv::client::Client& client() { return client_; }
   // For its calls: short enough that a frozen node does not hold it for long.

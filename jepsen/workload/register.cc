@@ -74,8 +74,7 @@ absl::Status Register::Put(LoadClient& client, const std::string& key) {
                      pb::PutRequest request;
                      request.set_key(key);
                      request.set_value(value);
-                     CAIRN_ASSIGN_OR_RETURN(const pb::PutResponse response,
-                                            client.client().kv().Put(request, client.calls()));
+                     CAIRN_ASSIGN_OR_RETURN(const pb::PutResponse response, client.Put(request));
                      operation.revision = response.header().revision();
                      return absl::OkStatus();
                    });

@@ -1,5 +1,6 @@
 #include "jepsen/workload/auth.h"
 #include "jepsen/workload/bank.h"
+#include "jepsen/workload/contracts.h"
 #include "jepsen/workload/counter.h"
 #include "jepsen/workload/lease.h"
 #include "jepsen/workload/list_append.h"
@@ -31,6 +32,8 @@ const std::vector<WorkloadKind>& WorkloadKinds() {
       {"counter", "increments that must return unique values", StartCounter},
       {"watch", "watches of keys and ranges, from past, current and future revisions", StartWatch},
       {"lease", "leases that are renewed for a while, and then end", StartLease},
+      {"contracts", "session retries, rejected transactions, old revisions, counts and detached keys",
+       StartContracts},
       {"lock", "locks whose holders pause, and then write only if they still hold them", StartLock,
        /*in_mixed=*/true, kLocksWait},
       {"members", "members that never run are added, listed, refused a vote and removed", StartMembers,

@@ -56,6 +56,10 @@ class WatchWorkload final : public Workload {
 
   void WatchAll(std::size_t node);
   void WatchSome(std::size_t node);
+  // A client's number is its seed, so each watch needs another one.
+  std::size_t NewClientAt(std::size_t node) const {
+    return node + static_cast<std::size_t>(last_watch_) * stage_.endpoints.size();
+  }
   WatchWish SomeWish(LoadClient& client);
   WatchWish Everything(std::int64_t from) const {
     return {.key = prefix_, .range_end = kv::client::PrefixEnd(prefix_), .from = from, .progress = true};
@@ -106,7 +110,7 @@ absl::Status WatchWorkload::Write(LoadClient& client) {
         return absl::OkStatus();
       }));
   // Where a key was deleted, history is easily cut in the wrong place.
-  if (deleted_at > 0 && client.rng().Chance(1, 100)) return Compact(client, deleted_at);
+  if (deleted_at > 0 && client.rng().Chance(1, 40)) return Compact(client, deleted_at);
   return absl::OkStatus();
 }
 
@@ -128,7 +132,7 @@ absl::Status WatchWorkload::Compact(LoadClient& client, std::int64_t revision) {
 void WatchWorkload::WatchAll(std::size_t node) {
   std::int64_t next = 1;
   while (!stop_.stop_requested()) {
-    LoadClient client(stage_, node);
+    LoadClient client(stage_, NewClientAt(node));
     const milliseconds time(client.rng().Between(500, 10'000));
     const WatchEnd end = RecordWatch(client, ++last_watch_, Everything(next), time, stop_.get_token(),
                                      [](std::int64_t) { return false; });
@@ -141,7 +145,7 @@ void WatchWorkload::WatchAll(std::size_t node) {
 
 void WatchWorkload::WatchSome(std::size_t node) {
   while (!stop_.stop_requested()) {
-    LoadClient client(stage_, node);
+    LoadClient client(stage_, NewClientAt(node));
     const WatchWish wish = SomeWish(client);
     const milliseconds time(client.rng().Between(50, 2000));
     const WatchEnd end =

@@ -28,6 +28,7 @@ struct Stage {
   std::vector<kv::client::Endpoint> endpoints;  // One for each node, in the order of the nodes.
   kv::client::ChannelOptions channel = {};      // With the login of the clients, if any.
   std::size_t clients_per_node = 2;
+  std::optional<int> max_rate = {};  // Steps a second, of all clients together.
   std::uint64_t seed = 0;
   std::string prefix;  // What the names of all keys begin with: a run must find none of an earlier one.
   Recorder* recorder = nullptr;  // Outlives the workload. Any thread.

@@ -42,6 +42,14 @@ class TortureTest(unittest.TestCase):
         check = subprocess.run([TORTURE, "check", self.folder / "history.jsonl"], capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual(check.returncode, 0, check)
 
+    def test_a_damaged_member_repairs_itself_and_the_report_says_so(self):
+        run = self.torture("--time", "10s", "--seed", "35", "--workload", "register,contracts", "--max-rate", "200", "--min-rate", "1",
+                           "--nemesis", "truncated-file,missing-file,aimed-flush")
+        self.assertEqual(run.returncode, 0, run)
+        self.assertIn("repaired itself", self.verdict()["outcomes"])
+        self.assertNotIn("replaced", self.verdict()["outcomes"])
+        self.assertIn("Sizes: CAIRN_TEST_TABLE_KIB=2 ", (self.folder / "summary.txt").read_text())
+
     def test_a_cluster_with_mutual_tls_and_auth_passes(self):
         run = self.torture("--secure", "--time", "6s", "--seed", "11", "--workload", "register,watch,auth",
                            "--nemesis", "kill,partition")

@@ -26,6 +26,16 @@ History Lines(std::initializer_list<std::string_view> lines) {
 // Of each workload the fields that jepsen/README.md names: a legal history, and one with a single thing
 // wrong.
 
+TEST(Judges, ReadContracts) {
+  History history = Lines(
+      {R"({"process":1,"f":"observe","start":1,"end":2,"outcome":"ok","contract":"old-revision","allowed":["a","b"],"value":"b"})"});
+  EXPECT_EQ(JudgeContracts(history).answer, Answer::kLegal);
+  history.operations[0].fields["value"] = "c";
+  EXPECT_EQ(JudgeContracts(history).answer, Answer::kIllegal);
+  history.operations[0].fields.erase("value");
+  EXPECT_EQ(JudgeContracts(history).answer, Answer::kUndecided);
+}
+
 TEST(Judges, ReadListAppend) {
   const std::string_view append =
       R"({"process":1,"f":"txn","start":1,"end":2,"outcome":"ok","revision":2,"ops":[["append","x",1],["read","x",[1]]]})";

@@ -63,12 +63,34 @@ TEST_F(DamageTest, BitsAreFlippedWhereSomethingIsWritten) {
       std::string(50 * kSector, '\0') + std::string(kSector, 'x') + std::string(50 * kSector, '\0');
   Write("a.log", written);
   Write("LOCK", "untouched");
-  ASSERT_TRUE(FlipBits(data_, rng_).ok());
+  ASSERT_TRUE(DamageFile(data_, ".log", DamageKind::kBitFlips, rng_).ok());
   const std::string now = Read("a.log");
   EXPECT_EQ(now.size(), written.size());
   EXPECT_NE(now.substr(50 * kSector, kSector), std::string(kSector, 'x'));
   EXPECT_EQ(now.substr(0, 50 * kSector), written.substr(0, 50 * kSector));
   EXPECT_EQ(Read("LOCK"), "untouched");
+}
+
+TEST_F(DamageTest, AZeroedBlockKeepsTheSizeAndCanBeUndone) {
+  Write("a.sst", "table");
+  const auto damage = DamageFile(data_, ".sst", DamageKind::kZeroedBlock, rng_);
+  ASSERT_TRUE(damage.ok());
+  EXPECT_EQ(Read("a.sst"), std::string(5, '\0'));
+  EXPECT_TRUE(damage->undo());
+  EXPECT_EQ(Read("a.sst"), "table");
+}
+
+TEST_F(DamageTest, TruncationRemovesDataOfAnAlmostEmptySegment) {
+  Write("a.log", "entry" + std::string(4 << 20, '\0'));
+  ASSERT_TRUE(DamageFile(data_, ".log", DamageKind::kTruncatedFile, rng_).ok());
+  EXPECT_LT(Read("a.log").size(), 5U);
+}
+
+TEST_F(DamageTest, OnlyAFileWithTheExtensionGoesMissing) {
+  Write("a.log", "entry");
+  EXPECT_TRUE(absl::IsNotFound(DamageFile(data_, ".sst", DamageKind::kMissingFile, rng_).status()));
+  ASSERT_TRUE(DamageFile(data_, ".log", DamageKind::kMissingFile, rng_).ok());
+  EXPECT_TRUE(std::filesystem::is_empty(data_));
 }
 
 }  // namespace

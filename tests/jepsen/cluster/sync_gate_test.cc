@@ -10,6 +10,7 @@
 #include <string>
 #include <thread>
 
+#include "jepsen/cluster/interrupt.h"
 #include "jepsen/cluster/process.h"
 #include "tests/kv/store/temp_directory.h"
 
@@ -69,6 +70,16 @@ TEST_F(SyncGateTest, LetsPassHoldsAndFails) {
   gate_.Fail();
   EXPECT_TRUE(WaitFor('!'));
   gate_.Open();
+  EXPECT_TRUE(WaitFor('.'));
+}
+
+TEST_F(SyncGateTest, HoldsAtTheNamedPathOnly) {
+  gate_.HoldAt("/another-file");
+  for (int sync = 0; sync < 3; ++sync) EXPECT_TRUE(WaitFor('.'));
+  EXPECT_FALSE(gate_.holds());
+  gate_.HoldAt("/file");
+  EXPECT_TRUE(PollUntil(milliseconds(20'000), [&] { return gate_.holds(); }));
+  gate_.Release();
   EXPECT_TRUE(WaitFor('.'));
 }
 

@@ -1,0 +1,30 @@
+#include "jepsen/cluster/server_log.h"
+
+#include <fstream>
+
+namespace cairn::jepsen {
+
+std::vector<std::string> ServerLog::NewLines() {
+  std::ifstream file(path_, std::ios::binary);
+  file.seekg(offset_);
+  std::vector<std::string> lines;
+  for (std::string line; std::getline(file, line) && !file.eof();) {
+    offset_ += static_cast<std::streamoff>(line.size()) + 1;
+    lines.push_back(line);
+  }
+  return lines;
+}
+
+bool ReportsDamage(std::string_view line) {
+  for (const char* words :
+       {" is corrupt", " is damaged", "to repair itself", "lacks entries that it had acknowledged"}) {
+    if (line.find(words) != std::string_view::npos) return true;
+  }
+  return false;
+}
+
+bool AsksForReplacement(std::string_view line) {
+  return line.find("member replace") != std::string_view::npos;
+}
+
+}  // namespace cairn::jepsen

@@ -1,0 +1,13 @@
+#pragma once
+
+#include <cstddef>
+#include <vector>
+
+#include "jepsen/nemesis/nemesis.h"
+
+namespace cairn::jepsen {
+
+// Kills the nodes and drops random sectors that they had not synced.
+absl::StatusOr<Strike> CutPower(Cluster& cluster, const std::vector<std::size_t>& nodes, Rng& rng);
+
+}  // namespace cairn::jepsen
