@@ -332,7 +332,7 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
   CAIRN_RETURN_IF_ERROR(TakeMemoryLimit(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeBackups(flags, settings));
   CAIRN_RETURN_IF_ERROR(TakeRetention(flags, settings));
-  CAIRN_RETURN_IF_ERROR(TakeTracing(flags, settings));
+  TakeTracing(flags, settings);
   CAIRN_RETURN_IF_ERROR(TakeLog(flags, settings));
   return settings;
 }

@@ -16,29 +16,32 @@ void TakeThreshold(const FlagValues& flags, std::string_view flag, std::chrono::
 
 }  // namespace
 
-absl::Status TakeTracing(const FlagValues& flags, Settings& settings) {
+void TakeTracing(const FlagValues& flags, Settings& settings) {
   kv::trace::Options& trace = settings.trace;
   settings.pprof = flags.Switch("enable-pprof");
   TakeThreshold(flags, "warning-unary-request-duration", trace.slow_request);
   TakeThreshold(flags, "warning-apply-duration", trace.slow_execution);
   if (!flags.Switch("enable-distributed-tracing", flags.Switch("experimental-enable-distributed-tracing")))
-    return absl::OkStatus();
+    return;
+  // Warnings only: earlier releases ignored these flags, and started with any value.
 
   const std::int64_t rate = flags.Number("distributed-tracing-sampling-rate", 0);
   if (rate < 0 || rate > kv::trace::kSampleAll) {
-    return absl::InvalidArgumentError(fmt::format(
-        "--distributed-tracing-sampling-rate is {}; it counts requests per million, from 0 to 1000000",
-        rate));
+    return settings.warnings.push_back(
+        fmt::format("tracing is off: --distributed-tracing-sampling-rate is {}; it counts requests per "
+                    "million, from 0 to 1000000",
+                    rate));
   }
-  trace.samples_per_million = static_cast<std::uint32_t>(rate);
   trace.collector = flags.Text("distributed-tracing-address", "localhost:4317");
   if (trace.collector.starts_with("http://") || trace.collector.starts_with("https://")) {
-    return absl::InvalidArgumentError(
-        "--distributed-tracing-address takes HOST:PORT, not a URL; spans are sent by OTLP/gRPC without TLS");
+    trace.collector.clear();
+    return settings.warnings.push_back(
+        "tracing is off: --distributed-tracing-address takes HOST:PORT, not a URL; spans are sent by "
+        "OTLP/gRPC without TLS");
   }
+  trace.samples_per_million = static_cast<std::uint32_t>(rate);
   trace.service_name = flags.Text("distributed-tracing-service-name", "etcd");
   trace.instance_id = flags.Text("distributed-tracing-instance-id", settings.name);
-  return absl::OkStatus();
 }
 
 }  // namespace cairn::node

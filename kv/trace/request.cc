@@ -25,8 +25,8 @@ Breakdown BreakdownOf(const Request& request, const raft::Timeline& timeline) {
   if (!progress.proposed) {
     if (request.reads_keys) parts.execution = parts.read = until(request.ended);
   } else if (!progress.index) {
-    (request.code == absl::StatusCode::kResourceExhausted ? parts.queue : parts.quorum) +=
-        until(request.ended);
+    // Without an index, the stage in which it timed out is not known.
+    if (request.code == absl::StatusCode::kResourceExhausted) parts.queue += until(request.ended);
   } else if (const auto committed = timeline.Find(Timeline::kCommitted, *progress.index)) {
     if (const auto appended = timeline.Find(Timeline::kAppended, *progress.index)) {
       parts.queue += until(*appended);

@@ -104,6 +104,7 @@ class TracerTest : public ::testing::Test {
 
 TEST_F(TracerTest, StagesAddUpToTheDuration) {
   EXPECT_THAT(Parts(Write({}, 31)), ElementsAre(0, 0, 0, 0, 0, 31));
+  EXPECT_THAT(Parts({.ended = At(9), .progress = {.proposed = true}}), ElementsAre(0, 0, 0, 0, 0, 9));
   EXPECT_THAT(Parts(Write({1, 2, 3, 7, 8}, 31)), ElementsAre(1, 2, 4, 24, 0, 0));
   EXPECT_THAT(Parts(Write({1, 2, 3, 7, 8, 15}, 31)), ElementsAre(1, 2, 4, 8, 0, 16));
   EXPECT_THAT(Parts(Write({1, 2, 99, 7, 8, 15}, 31)), ElementsAre(1, 6, 0, 8, 0, 16));
