@@ -8,7 +8,7 @@ import subprocess
 import suite
 import users
 from client import Client, wait_for_equal_hashes
-from cluster import http_get, wait_for
+from cluster import free_ports, http_get, wait_for
 from damage_test import flip, tables
 from doctor import DoctorCase
 from pki import TlsCluster, client_files
@@ -83,13 +83,16 @@ class RepairTest(DoctorCase):
         self.assertTrue((victim.data / "log/damaged-segment").exists())
 
     def test_running_leader_finds_damage(self):
-        self.start_filled()
+        # These have state of the whole process, which outlives the node.
+        self.start_filled(extra=["--enable-pprof", "--enable-distributed-tracing", "--distributed-tracing-sampling-rate=1000000",
+                                 f"--distributed-tracing-address=127.0.0.1:{free_ports(1)[0]}"])
         leader = self.cluster.leader()
         ctl(leader, "defrag")
         damage_table(leader)
         with self.assertRaises(subprocess.CalledProcessError):
             ctl(leader, "defrag")
         self.assert_repaired(leader)
+        self.assertEqual(http_get(leader.client, "/debug/pprof/heap")[0], 200)
         stop(leader)
 
     def test_diverged_store(self):
