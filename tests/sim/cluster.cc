@@ -36,6 +36,13 @@ kv::Members FirstMembers(std::uint64_t count) {
 
 }  // namespace
 
+Payload AlarmCommand(etcdserverpb::AlarmRequest::AlarmAction action, etcdserverpb::AlarmType type) {
+  etcdserverpb::AlarmRequest request;
+  request.set_action(action);
+  request.set_alarm(type);
+  return kv::EncodeCommand(kv::CommandKind::kAlarm, request.SerializeAsString());
+}
+
 MemberOptions Cluster::SmallOptions() {
   MemberOptions options;
   options.replica.request_budget = std::chrono::milliseconds(1500);
@@ -59,6 +66,7 @@ MemberOptions Cluster::SmallOptions() {
 
 Cluster::Cluster(const ClusterOptions& options)
     : rng_(options.seed),
+      referee_(clock_, options.member.replica.core.election_ticks * options.member.replica.tick),
       net_(clock_, rng_,
            [this](NodeId from, NodeId to, raft::PeerMessage message) {
              const auto process = ProcessOf(to);
@@ -210,15 +218,18 @@ bool Cluster::RunUntil(const std::function<bool()>& condition, SimClock::Micros 
 // ---- Clients ----
 
 std::shared_ptr<Cluster::Answer> Cluster::Put(std::uint64_t id, const std::string& key, std::string* value) {
-  auto answer = std::make_shared<Answer>();
-  if (!member(id).up()) return answer;
   etcdserverpb::PutRequest put;
   put.set_key(key);
   put.set_value(fmt::format("test.{}", ++values_));
   if (value != nullptr) *value = put.value();
-  Payload command = kv::EncodeCommand(kv::CommandKind::kPut, put.SerializeAsString());
+  return Propose(id, kv::EncodeCommand(kv::CommandKind::kPut, put.SerializeAsString()), put.value());
+}
+
+std::shared_ptr<Cluster::Answer> Cluster::Propose(std::uint64_t id, Payload command, std::string value) {
+  auto answer = std::make_shared<Answer>();
+  if (!member(id).up()) return answer;
   if (referee_.store().auth().has_version()) command = kv::EncodeAsUser({.user = "root"}, command.bytes());
-  const Referee::Write write = referee_.BeginWrite(command, put.value());
+  const Referee::Write write = referee_.BeginWrite(command, std::move(value));
   SimProcess& process = this->process(id);
   process.Propose(std::move(command), [this, write, answer, &process](const auto& result) {
     CAIRN_ASSERT(++answer->calls == 1, "write {} was answered twice", write.value);
@@ -230,10 +241,14 @@ std::shared_ptr<Cluster::Answer> Cluster::Put(std::uint64_t id, const std::strin
 }
 
 std::shared_ptr<Cluster::Answer> Cluster::Read(std::uint64_t id, const std::string& key) {
-  auto answer = std::make_shared<Answer>();
-  if (!member(id).up()) return answer;
   etcdserverpb::RangeRequest range;
   range.set_key(key);
+  return Read(id, range);
+}
+
+std::shared_ptr<Cluster::Answer> Cluster::Read(std::uint64_t id, const etcdserverpb::RangeRequest& range) {
+  auto answer = std::make_shared<Answer>();
+  if (!member(id).up()) return answer;
   const Referee::Read read = referee_.BeginRead(range);
   SimProcess& process = this->process(id);
   process.ReadBarrier([this, read, answer, &process](const absl::Status& status) {
@@ -326,6 +341,8 @@ void Cluster::HealAndCheck() {
                "no leader 5 s after all faults ended");
   Run(5 * kSecond);  // Whatever still waits is answered.
   CAIRN_ASSERT(Leader().has_value(), "the leader was lost without a fault");
+  if (referee_.store().no_space()) Propose(*Leader(), AlarmCommand(etcdserverpb::AlarmRequest::DEACTIVATE));
+  CAIRN_ASSERT(RunUntil([&] { return !referee_.store().no_space(); }, 3 * kSecond), "NOSPACE stays on");
   for (const std::uint64_t id : ServingMembers()) CheckServes(id);
   CAIRN_ASSERT(RunUntil([&] { return AllAtTheEnd(); }, 3 * kSecond), "a member does not catch up");
   for (const std::uint64_t id : ServingMembers()) {

@@ -34,6 +34,9 @@ struct ClusterOptions {
   MemberOptions member;
 };
 
+[[nodiscard]] Payload AlarmCommand(etcdserverpb::AlarmRequest::AlarmAction action,
+                                   etcdserverpb::AlarmType type = etcdserverpb::NOSPACE);
+
 // Members, the network between them and their clients, driven from one seed. The Referee checks everything
 // that they do. Ids of members count from 1, and none comes back.
 class Cluster {
@@ -50,6 +53,7 @@ class Cluster {
   [[nodiscard]] SimProcess& process(std::uint64_t id) { return member(id).process(); }
   [[nodiscard]] std::uint64_t size() const { return members_.size(); }
   [[nodiscard]] SimNet& net() { return net_; }
+  [[nodiscard]] SnapshotCarrier& snapshots() { return snapshots_; }
   [[nodiscard]] Referee& referee() { return referee_; }
   [[nodiscard]] Lookout& lookout() { return lookout_; }
   [[nodiscard]] Repairer& repairer() { return *repairer_; }
@@ -99,6 +103,9 @@ class Cluster {
   };
   std::shared_ptr<Answer> Put(std::uint64_t id, const std::string& key, std::string* value = nullptr);
   std::shared_ptr<Answer> Read(std::uint64_t id, const std::string& key);
+  std::shared_ptr<Answer> Read(std::uint64_t id, const etcdserverpb::RangeRequest& range);
+  // As root. `value`: see Referee::Write.
+  std::shared_ptr<Answer> Propose(std::uint64_t id, Payload command, std::string value = {});
   // Asks the leader, if there is one.
   std::shared_ptr<Answer> Change(std::vector<raft::MembershipStep> steps);
 
@@ -129,7 +136,7 @@ class Cluster {
   SimClock clock_;
   Rng rng_;
   Trace trace_;
-  Referee referee_{clock_};
+  Referee referee_;
   Lookout lookout_{clock_};
   SimNet net_;
   SnapshotCarrier snapshots_;

@@ -79,12 +79,18 @@ void Referee::Applying(const raft::Entry& entry) {
   }
   CAIRN_ASSERT(index == outcomes_.size() + 1, "entry {} is applied first after {}", index, outcomes_.size());
   const std::int64_t before = store_.revision();
-  outcomes_.push_back(
-      {.entry = everything, .payload = entry.payload.checksum(), .outcome = store_.Apply(entry)});
+  outcomes_.push_back({.entry = everything,
+                       .payload = entry.payload.checksum(),
+                       .outcome = store_.Apply(entry),
+                       .readable = store_.readable()});
   for (std::int64_t revision = before + 1; revision <= store_.revision(); ++revision) {
     NoteValues(revision, index);
   }
   for (const std::int64_t lease : store_.expired()) {
+    // Later deadlines do not count: the expiry may have been proposed before the renewal.
+    CAIRN_ASSERT(entry.time.value() >= store_.FirstDeadlineOf(lease) + lease_grace_ms_,
+                 "lease {} expires at {}, within an election timeout of its deadline {}", lease,
+                 entry.time.value(), store_.FirstDeadlineOf(lease));
     expired_at_[lease] = clock_.now();
     CheckLease(lease);
   }
@@ -176,7 +182,12 @@ void Referee::HasRead(const Read& read, raft::Index applied,
   CAIRN_ASSERT(applied >= read.committed,
                "a stale read of {}: after entry {}; {} was committed before it began", read.request.key(),
                applied, read.committed);
-  CAIRN_ASSERT(answer.ok(), "{}", MessageOf(answer.status()));
+  const ReferenceStore::Readable readable =
+      applied.value() == 0 ? ReferenceStore::Readable{} : outcomes_.at(applied.value() - 1).readable;
+  const absl::Status status = readable.Check(read.request.revision());
+  CAIRN_ASSERT(answer.status() == status, "a read of revision {}: {} instead of {}", read.request.revision(),
+               answer.status().ToString(), status.ToString());
+  if (!answer.ok()) return;
   const std::int64_t revision = answer->revision.value();
   CAIRN_ASSERT(revision >= read.known, "a stale read of {}: revision {}; {} was known before it began",
                read.request.key(), revision, read.known);

@@ -3,6 +3,7 @@
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -32,7 +33,8 @@ namespace cairn::sim {
 // before something that anybody had seen when it began. That is checked with each answer, at once.
 class Referee {
  public:
-  explicit Referee(SimClock& clock) : clock_(clock) {}
+  Referee(SimClock& clock, std::chrono::milliseconds election_timeout)
+      : clock_(clock), lease_grace_ms_(static_cast<std::uint64_t>(election_timeout.count())) {}
 
   // --- What members do ---
 
@@ -93,12 +95,14 @@ class Referee {
     std::uint64_t entry;    // A checksum of everything in it.
     std::uint64_t payload;  // That of its payload.
     Outcome outcome;
+    ReferenceStore::Readable readable;         // After it.
     std::optional<std::uint64_t> digest = {};  // Of the state after it, from whoever told it first.
   };
   void NoteValues(std::int64_t revision, std::uint64_t index);
   void CheckLease(std::int64_t lease) const;
 
   SimClock& clock_;
+  const std::uint64_t lease_grace_ms_;
   ReferenceStore store_;
   std::vector<Applied> outcomes_;  // Index 1 first.
   raft::ClusterInvariants raft_;

@@ -47,7 +47,20 @@ bool Satisfies(Compare::CompareResult wanted, const T& found, const T& named) {
   return false;
 }
 
+bool NeedsSpace(const kv::Command& command) {
+  if (command.kind != CommandKind::kTxn)
+    return command.kind == CommandKind::kPut || command.kind == CommandKind::kLeaseGrant;
+  const auto txn = Parsed<etcdserverpb::TxnRequest>(command.body);
+  const auto puts = [](const etcdserverpb::RequestOp& op) { return op.has_request_put(); };
+  return std::ranges::any_of(txn.success(), puts) || std::ranges::any_of(txn.failure(), puts);
+}
+
 }  // namespace
+
+absl::Status ReferenceStore::Readable::Check(std::int64_t wanted) const {
+  if (wanted > newest) return kv::errors::FutureRevision();
+  return wanted != 0 && wanted < oldest ? kv::errors::Compacted() : absl::OkStatus();
+}
 
 Outcome ReferenceStore::Apply(const raft::Entry& entry) {
   open_ = false;
@@ -63,6 +76,7 @@ Outcome ReferenceStore::ApplyCommand(const kv::Command& command, std::uint64_t t
   const std::string_view body = command.body;
   if (absl::Status denied = Authorize(command); !denied.ok())
     return {.status = std::move(denied), .revision = revision()};
+  if (no_space() && NeedsSpace(command)) return {.status = kv::errors::NoSpace(), .revision = revision()};
   switch (command.kind) {
     case CommandKind::kAsUser: {
       const kv::UserCommand wrapped = kv::DecodeAsUser(body).value();
@@ -93,6 +107,8 @@ Outcome ReferenceStore::ApplyCommand(const kv::Command& command, std::uint64_t t
       return Txn(Parsed<etcdserverpb::TxnRequest>(body));
     case CommandKind::kCompact:
       return Compact(Parsed<etcdserverpb::CompactionRequest>(body).revision());
+    case CommandKind::kAlarm:
+      return Alarm(Parsed<etcdserverpb::AlarmRequest>(body));
     case CommandKind::kLeaseGrant:
       return Grant(Parsed<etcdserverpb::LeaseGrantRequest>(body), time);
     case CommandKind::kLeaseRevoke:
@@ -239,6 +255,9 @@ Outcome ReferenceStore::Txn(const etcdserverpb::TxnRequest& txn) {
       std::all_of(txn.compare().begin(), txn.compare().end(), [this](const Compare& c) { return Holds(c); });
   const auto& ops = succeeded ? txn.success() : txn.failure();
   for (const etcdserverpb::RequestOp& op : ops) {
+    if (absl::Status status = readable().Check(op.request_range().revision()); !status.ok()) {
+      return {.status = std::move(status), .revision = revision()};
+    }
     if (op.has_request_put() && op.request_put().lease() != 0 &&
         !leases_.contains(op.request_put().lease())) {
       return {.status = kv::errors::LeaseNotFound(), .revision = revision()};
@@ -270,6 +289,7 @@ Outcome ReferenceStore::Grant(const etcdserverpb::LeaseGrantRequest& request, st
   if (!leases_.emplace(request.id(), lease).second) {
     return {.status = kv::errors::LeaseExists(), .revision = revision()};
   }
+  first_deadlines_.emplace(request.id(), lease.deadline);
   etcdserverpb::LeaseGrantResponse response;
   response.set_id(request.id());
   response.set_ttl(request.ttl());
@@ -326,6 +346,10 @@ Outcome ReferenceStore::InSession(std::string_view body, std::uint64_t time) {
     return {.status = kv::errors::SequenceIsOver(), .revision = revision()};
   }
   if (!session.answers.contains(in->place.sequence)) {
+    const std::uint64_t previous = in->place.sequence - 1;
+    if (in->place.in_order && previous != answered && !session.answers.contains(previous)) {
+      return {.status = kv::errors::SequenceIsEarly(), .revision = revision()};
+    }
     session.answers.emplace(in->place.sequence, ApplyCommand(in->command, time));
     session.answered = answered;
     session.answers.erase(session.answers.begin(), session.answers.upper_bound(answered));
@@ -358,8 +382,22 @@ Outcome ReferenceStore::Compact(std::int64_t revision) {
   return Answer({});
 }
 
+Outcome ReferenceStore::Alarm(const etcdserverpb::AlarmRequest& request) {
+  CAIRN_ASSERT(request.memberid() == 0 && request.alarm() != etcdserverpb::CORRUPT,
+               "clients do not ask for it");
+  if (request.action() == etcdserverpb::AlarmRequest::ACTIVATE) {
+    alarms_.insert(request.alarm());
+  } else if (alarms_.erase(request.alarm()) == 0) {
+    return Answer({});
+  }
+  etcdserverpb::AlarmResponse response;
+  response.add_alarms()->set_alarm(request.alarm());
+  return Answer(response.SerializeAsString());
+}
+
 etcdserverpb::RangeResponse ReferenceStore::Range(const etcdserverpb::RangeRequest& request,
                                                   std::int64_t revision) const {
+  if (request.revision() > 0) revision = request.revision();
   etcdserverpb::RangeResponse response;
   const std::string& begin = request.key();
   for (auto it = keys_.lower_bound(begin);

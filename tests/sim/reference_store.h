@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -52,17 +53,28 @@ class ReferenceStore {
     std::string owner = {};
   };
 
+  // The revisions that a range may ask for.
+  struct Readable {
+    std::int64_t oldest = -1;
+    std::int64_t newest = 1;
+
+    [[nodiscard]] absl::Status Check(std::int64_t wanted) const;
+  };
+
   // The next committed entry.
   Outcome Apply(const raft::Entry& entry);
 
   [[nodiscard]] std::int64_t revision() const { return static_cast<std::int64_t>(changes_.size()) - 1; }
   [[nodiscard]] std::int64_t compacted() const { return compacted_; }
+  [[nodiscard]] Readable readable() const { return {.oldest = compacted_, .newest = revision()}; }
+  [[nodiscard]] bool no_space() const { return alarms_.contains(etcdserverpb::NOSPACE); }
+  [[nodiscard]] std::uint64_t FirstDeadlineOf(std::int64_t lease) const { return first_deadlines_.at(lease); }
   [[nodiscard]] const ReferenceAuth& auth() const { return auth_; }
   [[nodiscard]] const std::map<std::int64_t, Lease>& leases() const { return leases_; }
   // Those that the last entry has ended by their time.
   [[nodiscard]] const std::vector<std::int64_t>& expired() const { return expired_; }
 
-  // As of `revision`. Knows key, range end and count_only.
+  // As of `revision`, unless the request names one. Knows key, range end and count_only.
   [[nodiscard]] etcdserverpb::RangeResponse Range(const etcdserverpb::RangeRequest& request,
                                                   std::int64_t revision) const;
 
@@ -84,6 +96,7 @@ class ReferenceStore {
   Outcome Renew(std::string_view body, std::uint64_t time);
   Outcome Expire(std::string_view body, std::uint64_t time);
   Outcome Compact(std::int64_t revision);
+  Outcome Alarm(const etcdserverpb::AlarmRequest& request);
 
   // Parts of the present request: they make the next revision when the first of them changes something.
   void Put(const etcdserverpb::PutRequest& put, etcdserverpb::PutResponse& response);
@@ -101,8 +114,10 @@ class ReferenceStore {
   bool open_ = false;                                 // The last of them belongs to the present request.
   std::int64_t compacted_ = -1;
   std::map<std::int64_t, Lease> leases_;
+  std::map<std::int64_t, std::uint64_t> first_deadlines_;  // Of every lease ever granted.
   std::vector<std::int64_t> expired_;
   std::map<std::int64_t, Session> sessions_;
+  std::set<etcdserverpb::AlarmType> alarms_;
   ReferenceAuth auth_;
   kv::Principal principal_;  // Of the present entry.
 };

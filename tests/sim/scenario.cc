@@ -10,6 +10,7 @@
 
 #include "raft/base/assert.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/edge_workload.h"
 #include "tests/sim/sim_clock.h"
 
 namespace cairn::sim {
@@ -46,6 +47,11 @@ void TellTheEnd(int /*signal*/) {
 
 MemberOptions OptionsOf(std::uint64_t seed) {
   MemberOptions options = Cluster::SmallOptions();
+  // With a small ring, watches catch up from the store.
+  if (seed % 4 < 2) options.watch.ring_bytes = options.watch.lonely_ring_bytes = 8 << 10;
+  // Most transactions then span several batches, and a flush can fall between them.
+  if (seed % 5 < 2) options.database.batch_bytes = 128;
+  if (seed % 4 == 0) options.replica.core.max_append_entries = 2;
   if (seed % 2 == 0) return options;
   // Every other seed has batches of the usual size.
   options.replica.core.max_append_entries = 4096;
@@ -85,6 +91,8 @@ Played Play(const Scenario& scenario) {
   g_playing = &cluster;
   const auto before = std::signal(SIGABRT, &TellTheEnd);
   Storm storm(cluster);
+  EdgeWorkload edges(cluster);
+  cluster.net().ReplayOldVotes();
   const std::vector<Fault> faults = FaultsOf(scenario);
   Played played;
   cluster.StartAll();
@@ -99,6 +107,7 @@ Played Play(const Scenario& scenario) {
       ++played.faults;
     }
     cluster.StartClients();
+    edges.Start();
     if (cluster.clock().now() < begin + kStorm) cluster.Run(begin + kStorm - cluster.clock().now());
     Calm(cluster, storm, begin / kRound);
   }

@@ -5,8 +5,17 @@ namespace cairn::sim {
 void SimNet::Send(raft::NodeId from, raft::NodeId to, raft::PeerMessage message) {
   if (!Connected(from, to) || rng_.Chance(weather_.lost_per_mille, 1000)) return;
   const bool may_double = std::holds_alternative<raft::Message>(message);
+  if (may_double && replays_votes_) RecordOrReplayVote(from, to, std::get<raft::Message>(message));
   if (may_double && rng_.Chance(weather_.doubled_per_mille, 1000)) Plan(from, to, message);
   Plan(from, to, std::move(message));
+}
+
+void SimNet::RecordOrReplayVote(raft::NodeId from, raft::NodeId to, const raft::Message& message) {
+  const auto* reply = std::get_if<raft::VoteReply>(&message.body);
+  if (reply != nullptr && !reply->pre_vote) last_votes_.insert_or_assign(Link{from, to}, message);
+  if (!std::holds_alternative<raft::VoteRequest>(message.body)) return;
+  const auto old = last_votes_.find({to, from});
+  if (old != last_votes_.end() && rng_.Chance(1, 4)) Plan(to, from, old->second);
 }
 
 void SimNet::Plan(raft::NodeId from, raft::NodeId to, raft::PeerMessage message) {

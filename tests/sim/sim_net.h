@@ -30,6 +30,8 @@ class SimNet {
       : clock_(clock), rng_(rng), deliver_(std::move(deliver)) {}
 
   void SetWeather(const Weather& weather) { weather_ = weather; }
+  // From now on a candidate may receive duplicates of the votes of its previous election.
+  void ReplayOldVotes() { replays_votes_ = true; }
   // One direction. Who cuts twice has to mend twice.
   void Cut(raft::NodeId from, raft::NodeId to) { cuts_.emplace(from, to); }
   void Mend(raft::NodeId from, raft::NodeId to) {
@@ -58,6 +60,7 @@ class SimNet {
  private:
   using Link = std::pair<raft::NodeId, raft::NodeId>;
 
+  void RecordOrReplayVote(raft::NodeId from, raft::NodeId to, const raft::Message& message);
   void Plan(raft::NodeId from, raft::NodeId to, raft::PeerMessage message);
   [[nodiscard]] bool Names(raft::NodeId self, raft::NodeId peer) const {
     const auto found = peers_.find(self);
@@ -72,6 +75,8 @@ class SimNet {
   Rng& rng_;
   Deliver deliver_;
   Weather weather_;
+  bool replays_votes_ = false;
+  std::map<Link, raft::Message> last_votes_;
   std::multiset<Link> cuts_;
   std::map<Link, SimClock::Micros> slow_;
   std::map<Link, std::uint64_t> streams_;  // How often it was broken.

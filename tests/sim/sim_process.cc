@@ -75,9 +75,11 @@ SimProcess::SimProcess(NodeId id, std::uint64_t start, const MemberOptions& opti
            .read_committed = [this](Index from, std::size_t max_bytes,
                                     auto done) { done(replica_->core().CommittedEntries(from, max_bytes)); },
            .chunk_bytes = 64 << 10}) {
-  kv::WatchOptions watch;
+  kv::WatchOptions watch = options.watch;
   watch.seed = world.rng.Next();
-  watch.progress_interval = std::chrono::seconds(5);
+  // The hub adds up to a tenth, drawn in the order of its streams' addresses. Serve() gives it whole seconds,
+  // so the interval is always 5 s and a seed repeats.
+  watch.progress_interval = std::chrono::milliseconds(4500);
   kv::MemberIdentity identity{.cluster_id = 1, .member_id = id.value(), .raft_term = [this] {
                                 return replica_ == nullptr ? 0 : replica_->core().term().value();
                               }};
@@ -202,7 +204,7 @@ void SimProcess::Serve() {
   CAIRN_ASSERT(published.ok(), "member {}: {}", id_, MessageOf(published));
   lease_expiry_.Step(time);
   member_changes_.GiveVotes();
-  hub_->Tick(time);
+  hub_->Tick(std::chrono::floor<std::chrono::seconds>(time));
 }
 
 // ---- The log ----
@@ -231,6 +233,8 @@ void SimProcess::FinishLog() {
   }
   if (absl::Status status = DoLogTasks(); !status.ok()) {
     // What reached the disk is not known: nothing more is written (R50), and `log_busy_` stays.
+    CAIRN_ASSERT(log_->Mark() == status, "the log of member {} accepts a call after: {}", id_,
+                 MessageOf(status));
     return Post([status = std::move(status)](Replica& replica) { replica.OnFatal(status); });
   }
   log_busy_ = false;
@@ -305,6 +309,7 @@ absl::Status SimProcess::DoApplyTasks() {
       const raft::SnapshotMeta meta = (*sink)->meta();
       CAIRN_RETURN_IF_ERROR(database_->state_machine().Install(std::move(*sink)));
       applied_ = meta.last.index;
+      ++snapshots_installed_;
       world_.trace.Note(now(), Happening::kInstall, id_.value(), meta.last.index.value());
       world_.referee.CheckState(id_, database_->reader());
       world_.referee.HasDigest(id_, meta.last.index.value(), database_->digest().value);

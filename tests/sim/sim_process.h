@@ -32,6 +32,7 @@ namespace cairn::sim {
 struct MemberOptions {
   raft::ReplicaOptions replica;
   kv::DatabaseOptions database;
+  kv::WatchOptions watch;
   std::uint64_t log_segment_bytes = 64 << 10;
   SimClock::Micros disk_min = 50;
   SimClock::Micros disk_max = 2000;
@@ -92,6 +93,7 @@ class SimProcess final : public raft::Group,
   [[nodiscard]] raft::Index answering() const { return answering_; }
   // What a read shows.
   [[nodiscard]] raft::Index applied() const { return applied_; }
+  [[nodiscard]] std::uint64_t snapshots_installed() const { return snapshots_installed_; }
 
   std::weak_ptr<kv::WatchStream> OpenWatch(absl::AnyInvocable<void()> wake);
   void CloseWatch(const std::weak_ptr<kv::WatchStream>& stream);
@@ -203,6 +205,7 @@ class SimProcess final : public raft::Group,
   bool apply_busy_ = false;
   raft::Index answering_;
   raft::Index applied_;
+  std::uint64_t snapshots_installed_ = 0;
 };
 
 }  // namespace cairn::sim

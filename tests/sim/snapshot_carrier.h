@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 
 #include "raft/base/rng.h"
 #include "raft/base/types.h"
@@ -25,10 +26,15 @@ class SnapshotCarrier {
       : clock_(clock), rng_(rng), net_(net), process_of_(std::move(process_of)) {}
 
   void Send(raft::NodeId from, raft::NodeId to, raft::Term term);
+  // A transfer that its sender has given up on, and whose result it never learns. It stalls for `stall` after
+  // its first piece, and yields to any other transfer.
+  void SendStray(raft::NodeId from, raft::NodeId to, raft::Term term, SimClock::Micros stall);
 
  private:
   struct Transfer;
 
+  std::shared_ptr<Transfer> Plan(raft::NodeId from, raft::NodeId to, raft::Term term);
+  static void Answer(const Transfer& transfer, std::optional<raft::Index> index);
   void Begin(const std::shared_ptr<Transfer>& transfer);
   void GoOn(const std::shared_ptr<Transfer>& transfer);
   void End(const std::shared_ptr<Transfer>& transfer);

@@ -9,6 +9,7 @@
 #include "raft/base/rng.h"
 #include "raft/base/status.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/crash_loop.h"
 #include "tests/sim/sim_clock.h"
 
 namespace cairn::sim {
@@ -26,14 +27,17 @@ struct KindOfFault {
   std::uint64_t aimed;   // and how often for a moment.
 };
 constexpr std::array<KindOfFault, Fault::kKinds> kKinds = {
-    {{"weather", 8, 0},     {"cut-one-way", 6, 3}, {"isolate", 5, 6},       {"isolate-leader", 5, 3},
-     {"bridge", 3, 2},      {"slow-link", 4, 2},   {"break-streams", 5, 3}, {"kill", 7, 8},
-     {"power-loss", 7, 12}, {"blackout", 2, 6},    {"sleeper", 4, 6},       {"pause", 6, 4},
-     {"slow-disk", 4, 2},   {"stall-disk", 3, 4},  {"stall-applier", 3, 2}, {"failing-disk", 3, 3},
-     {"full-disk", 2, 1},   {"drift", 3, 0},       {"leap", 2, 2},          {"transfer", 6, 4},
-     {"replace", 2, 0},     {"move", 2, 0},        {"rot", 4, 4},           {"restart", 4, 2},
-     {"rush", 4, 2},        {"rolling", 2, 1},     {"lying-disk", 2, 2},    {"demote", 6, 6},
-     {"false-alarm", 2, 0}, {"stranded", 0, 2}}};
+    {{"weather", 8, 0},        {"cut-one-way", 6, 3}, {"isolate", 5, 6},
+     {"isolate-leader", 5, 3}, {"bridge", 3, 2},      {"slow-link", 4, 2},
+     {"break-streams", 5, 3},  {"kill", 7, 8},        {"power-loss", 7, 12},
+     {"blackout", 2, 6},       {"sleeper", 4, 6},     {"pause", 6, 4},
+     {"slow-disk", 4, 2},      {"stall-disk", 3, 4},  {"stall-applier", 3, 2},
+     {"failing-disk", 3, 3},   {"full-disk", 2, 1},   {"drift", 3, 0},
+     {"leap", 2, 2},           {"transfer", 6, 4},    {"replace", 2, 0},
+     {"move", 2, 0},           {"rot", 4, 4},         {"restart", 4, 2},
+     {"rush", 4, 2},           {"rolling", 2, 1},     {"lying-disk", 2, 2},
+     {"demote", 6, 6},         {"false-alarm", 2, 0}, {"stranded", 0, 2},
+     {"stray-snapshot", 3, 3}, {"crash-loop", 4, 3}}};
 
 constexpr std::array<std::string_view, kMoments> kMomentsInWords = {"at any time",
                                                                     "when one votes",
@@ -63,6 +67,7 @@ Fault DrawFault(Rng& rng, SimClock::Micros begin, SimClock::Micros longest, bool
               .a = rng.Next(),
               .b = rng.Next()};
   if (aimed) fault.moment = static_cast<Moment>(rng.Between(1, kMoments - 1));
+  if (aimed && fault.kind == Fault::Kind::kStraySnapshots) fault.moment = Moment::kTakesEntries;
   if (fault.kind == Fault::Kind::kStranded) {
     fault.moment = Moment::kInstallsSnapshot;
     fault.b = 0;  // At once: an installation is over within a millisecond.
@@ -181,6 +186,11 @@ Storm::Undo Storm::Begin(const Fault& fault) {
     case Fault::Kind::kStranded:
       member.StallApplier(fault.lasts);
       return Isolate(victim);
+    case Fault::Kind::kStraySnapshots:
+      return SendStraySnapshots(fault);
+    case Fault::Kind::kCrashLoop:
+      if (!changing_members() && member.up()) RunCrashLoop(member.disk(), fault.b);
+      return {};
     default:  // kReplace
       if (!changing_members()) replacement_.Replace(victim);
       return {};
@@ -253,6 +263,31 @@ Storm::Undo Storm::RaiseFalseAlarms(std::uint64_t peer) {
     });
   }
   return [this] { cluster_.net().SetWeather({}); };
+}
+
+Storm::Undo Storm::SendStraySnapshots(const Fault& fault) {
+  const auto leader = cluster_.Leader();
+  if (!leader) return {};
+  std::vector<std::uint64_t> followers = cluster_.Members();
+  std::erase(followers, *leader);
+  if (followers.empty()) return {};
+  const NodeId from{*leader};
+  const NodeId to{followers[cluster_.rng().Below(followers.size())]};
+  const raft::Term term = cluster_.process(*leader).replica().core().term();
+  if (fault.moment == Moment::kAny) {  // The log overtakes the snapshot.
+    cluster_.snapshots().SendStray(from, to, term, fault.b % (3 * kSecond));
+    return {};
+  }
+  // Two snapshots overtake the log or its commit index. A paused follower finds both at once.
+  cluster_.net().SlowDown(from, to, 200 * kMillisecond);
+  if (cluster_.rng().Chance(1, 2)) {
+    cluster_.member(to.value()).Pause(150 * kMillisecond);
+    Rush(*leader, 20, 50 * kMillisecond);
+  }
+  cluster_.snapshots().SendStray(from, to, term, 0);
+  cluster_.lookout().After(60 * kMillisecond,
+                           [this, from, to, term] { cluster_.snapshots().SendStray(from, to, term, 0); });
+  return [this, from, to] { cluster_.net().SlowDown(from, to, 0); };
 }
 
 Storm::Undo Storm::Cut(std::vector<std::pair<std::uint64_t, std::uint64_t>> links) {

@@ -49,10 +49,12 @@ struct Fault {
     kRolling,  // A planned restart of every member, one after the other: in a hurry, before the last is back.
     kLying,    // A disk forgets what it said was synced, or writes to the wrong place; then it is replaced.
     kDemote,   // One or two voters are learners for a while.
-    kFalseAlarm,  // A leader is told that messages were lost which are only late.
-    kStranded,    // A member loses its leader while it installs a snapshot, slowly.
+    kFalseAlarm,      // A leader is told that messages were lost which are only late.
+    kStranded,        // A member loses its leader while it installs a snapshot, slowly.
+    kStraySnapshots,  // A follower receives snapshots that it has not asked for.
+    kCrashLoop,       // On a copy of a member's log: see crash_loop.h.
   };
-  static constexpr std::size_t kKinds = 30;
+  static constexpr std::size_t kKinds = 32;
 
   Kind kind;
   SimClock::Micros begin;
@@ -103,6 +105,7 @@ class Storm {
   Undo Lie(std::uint64_t id, bool forgets);
   Undo Demote(const Fault& fault);
   Undo RaiseFalseAlarms(std::uint64_t peer);
+  Undo SendStraySnapshots(const Fault& fault);
 
   Cluster& cluster_;
   Replacement replacement_;

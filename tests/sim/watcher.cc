@@ -38,11 +38,18 @@ void Watcher::Connect() {
   const std::uint64_t id = cluster_.AnyMachine();
   if (!cluster_.member(id).up()) return MoveOn();
   at_ = id;
+  if (const std::int64_t compacted = cluster_.referee().store().compacted();
+      compacted > 1 && cluster_.rng().Chance(1, 3)) {
+    // Replays the oldest history, or asks for one revision more than there is.
+    next_ = std::min(next_, compacted - static_cast<std::int64_t>(cluster_.rng().Below(2)));
+  }
   stream_ = cluster_.process(id).OpenWatch([this, turn = turn_] {
     // Whoever wakes must not be called back. The hub keeps its streams by address and wakes them in that
     // order, which chance may not depend on: each watcher has a time of its own.
     cluster_.clock().After(100 + 10 * number_, [this, turn] {
-      if (turn == turn_) Pump();
+      if (turn != turn_) return;
+      if (cluster_.rng().Chance(1, 16)) RequestProgress();  // Must not overtake the waiting events.
+      Pump();
     });
   });
   etcdserverpb::WatchRequest request;
@@ -58,6 +65,12 @@ void Watcher::Connect() {
   cluster_.clock().After(cluster_.rng().Between(5 * kSecond, 20 * kSecond), [this, turn = turn_] {
     if (turn == turn_) MoveOn();
   });
+}
+
+void Watcher::RequestProgress() {
+  etcdserverpb::WatchRequest request;
+  request.mutable_progress_request();
+  if (const auto stream = stream_.lock()) stream->Handle(request);
 }
 
 void Watcher::Pump() {

@@ -30,6 +30,7 @@ class Watcher {
   // Connects to another member after a while.
   void MoveOn();
   void Connect();
+  void RequestProgress();
   void Pump();
   void Hear(const etcdserverpb::WatchResponse& response);
   void CheckEvents(const etcdserverpb::WatchResponse& response);
