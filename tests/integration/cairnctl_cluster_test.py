@@ -69,6 +69,23 @@ class ClusterCommandTest(unittest.TestCase):
         self.run_verb("restart", 1, "--port", self.port)
         self.assertIn("already running", self.up("--nodes", 1))
 
+    def test_the_settings_of_a_real_member_are_not_inherited(self):
+        real = self.home / "real"
+        self.environment.update({name: str(real / name) for name in ("ETCD_CONFIG_FILE", "ETCD_WAL_DIR", "ETCD_BACKUP_DIR")})
+        self.up("--nodes", 1)
+        self.assertFalse(real.exists())
+        self.assertIn("unset ETCDCTL_ENDPOINTS ", self.run_verb("env"))
+
+    def test_the_proxy_of_another_cluster_is_left_running(self):
+        self.up("--regions")
+        other = self.home / "other"
+        other.mkdir()
+        for name, value in {"nodes": 3, "regions": 1, "data-dir": other, "port": self.port + 4}.items():
+            (other / name).write_text(f"{value}\n")
+        shutil.copy(self.state / "proxy.pid", other)
+        self.run_verb("down", "--dir", other)
+        self.assertIn("through the proxy", self.run_verb("status"))
+
     def test_a_port_in_use_starts_no_node(self):
         with socket.create_server(("127.0.0.1", self.port + 30001)):
             self.assertIn(f"port {self.port + 30001} is in use", self.up(code=1))

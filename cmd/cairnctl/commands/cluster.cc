@@ -157,7 +157,7 @@ class ClusterEnvCommand final : public LauncherCommand {
   absl::Status Execute() override {
     CAIRN_ASSIGN_OR_RETURN(const LocalCluster cluster, StoredCluster());
     for (const char* prefix : {"CAIRNCTL", "ETCDCTL"}) {
-      Print(fmt::format("unset {0}_CACERT {0}_CERT {0}_KEY {0}_USER {0}_PASSWORD", prefix));
+      Print(fmt::format("unset {0}_ENDPOINTS {0}_CACERT {0}_CERT {0}_KEY {0}_USER {0}_PASSWORD", prefix));
     }
     Print("export CAIRNCTL_ENDPOINTS=" + cluster.layout().Endpoints());
     if (!cluster.layout().secure) return absl::OkStatus();

@@ -110,7 +110,8 @@ Daemon ClusterLayout::Node(int node) const {
 Daemon ClusterLayout::Proxy() const {
   return {.pid_file = directory / "proxy.pid",
           .log = directory / "proxy.log",
-          .identity = {"proxy", "--round-trip", std::to_string(kRegionRoundTripMs)}};
+          .identity = {"proxy", "--round-trip", std::to_string(kRegionRoundTripMs), "--route",
+                       std::to_string(peer_port(1)), std::to_string(peer_listen_port(1))}};
 }
 
 }  // namespace cairn::ctl

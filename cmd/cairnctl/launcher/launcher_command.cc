@@ -6,8 +6,10 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/file.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdlib>
 #include <system_error>
@@ -25,6 +27,26 @@ absl::StatusOr<std::filesystem::path> DefaultClusterDirectory() {
   if (state != nullptr && *state == '/') return ResolvedPath(fmt::format("{}/cairn", state));
   if (home != nullptr && *home == '/') return ResolvedPath(fmt::format("{}/.local/state/cairn", home));
   return BadArguments("HOME is not set; give --dir");
+}
+
+// Parts of the names of settings that only tune a node.
+constexpr std::array kInheritedSettings = {"_LOG_LEVEL",           "_LOG_FORMAT",   "_ENABLE_PPROF",
+                                           "_DISTRIBUTED_TRACING", "_WARNING_",     "_HEARTBEAT_INTERVAL",
+                                           "_ELECTION_TIMEOUT",    "_MEMORY_LIMIT", "_QUOTA_BACKEND_BYTES",
+                                           "_AUTO_COMPACTION_",    "_MAX_"};
+
+// Any other setting may name the files or addresses of a real member, so local nodes must not inherit it.
+void UnsetMemberSettings() {
+  std::vector<std::string> names;
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view variable = *entry;
+    const std::string_view name = variable.substr(0, variable.find('='));
+    if (!name.starts_with("ETCD_") && !name.starts_with("CAIRN_")) continue;
+    const auto matches = [&](const char* part) { return name.find(part) != std::string_view::npos; };
+    if (std::ranges::none_of(kInheritedSettings, matches)) names.emplace_back(name);
+  }
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread has started yet.
+  for (const std::string& name : names) unsetenv(name.c_str());
 }
 
 }  // namespace
@@ -53,6 +75,7 @@ void LauncherCommand::AddFlags(FlagSet& flags) {
 }
 
 int LauncherCommand::Run(Session& session, const FlagSet::Parsed& parsed) {
+  UnsetMemberSettings();
   session_ = &session;
   arguments_ = parsed.arguments;
   if (usage_.arguments.empty() && !arguments_.empty()) {

@@ -142,6 +142,7 @@ absl::Status LocalCluster::EnsureProxy() const {
   std::vector<std::string> routes;
   for (int node = 1; node <= layout_.nodes; ++node) {
     CAIRN_RETURN_IF_ERROR(CheckLocalPort(layout_.peer_port(node)));
+    if (node == 1) continue;  // Its route is part of the proxy's identity.
     routes.insert(routes.end(), {"--route", std::to_string(layout_.peer_port(node)),
                                  std::to_string(layout_.peer_listen_port(node))});
   }
