@@ -103,6 +103,12 @@ class DevTest(DevFixture):
         finally:
             shutil.rmtree(other, ignore_errors=True)
 
+    def test_down_needs_neither_sources_nor_a_build(self):
+        self.dev("up", "--nodes", "1")
+        alone = shutil.copy(ROOT / "dev", self.state)
+        subprocess.run([alone, "down"], env={**os.environ, "CAIRN_DEV_STATE": self.state}, timeout=60, check=True)
+        self.assertIn("node 1: stopped", self.dev("status"))
+
     def test_a_wrong_word_gets_help(self):
         self.assertIn("there is no verb", self.dev("pu", check=False))
         self.assertIn("--nodes takes a number", self.dev("up", "--nodes", "many", check=False))
