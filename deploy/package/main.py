@@ -20,7 +20,7 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="./dev package", description=__doc__)
     parser.add_argument("--quick", action="store_true", help="leave out the profile-guided build of cairnd")
     parser.add_argument("--key", type=pathlib.Path, metavar="FILE", help="sign the checksums with this SSH private key")
-    parser.add_argument("--out", type=pathlib.Path, metavar="DIR", help="an empty directory (default: dist, which is replaced)")
+    parser.add_argument("--out", type=pathlib.Path, metavar="DIR", help="an empty directory (default: dist, over the last run)")
     parser.add_argument("--no-build", action="store_true", help="pack the programs in build/ as they are")
     return parser.parse_args()
 
@@ -46,6 +46,18 @@ def pack(pgo: bool, work: pathlib.Path) -> pathlib.Path:
     return results
 
 
+def publish(results: pathlib.Path, out: pathlib.Path) -> list[pathlib.Path]:
+    """Replaces the results of the previous run, and keeps every other file in `out`."""
+    out.mkdir(parents=True, exist_ok=True)
+    sums = out / signing.SUMS
+    previous = sums.read_text(encoding="utf-8", errors="replace").split() if sums.exists() else []
+    for package in [*out.glob("cairn_*.deb"), *out.glob("cairn-*.tar.gz")]:
+        if package.name in previous:
+            package.unlink()
+    sums.with_suffix(".sig").unlink(missing_ok=True)
+    return [shutil.copyfile(path, out / path.name) for path in sorted(results.iterdir())]
+
+
 def main(arguments: argparse.Namespace) -> None:
     out = (arguments.out or ROOT / "dist").resolve()
     # Before the build, which takes minutes.
@@ -53,8 +65,6 @@ def main(arguments: argparse.Namespace) -> None:
         raise PackageError("packaging needs Debian; elsewhere use `cmake --install` (docs/install.md)")
     if arguments.out and out.exists() and any(out.iterdir()):
         raise PackageError(f"{out} is not empty")
-    if arguments.key and arguments.key.resolve().is_relative_to(out):
-        raise PackageError(f"keep the key outside {out}, which is replaced")
     signer = signing.public_key(arguments.key) if arguments.key else None
     if not arguments.no_build:
         build_programs(pgo=not arguments.quick)
@@ -65,10 +75,7 @@ def main(arguments: argparse.Namespace) -> None:
         results = pack(not arguments.quick, pathlib.Path(work))
         if arguments.key:
             signing.sign(results, arguments.key)
-        if not arguments.out and out.exists():
-            shutil.rmtree(out)
-        shutil.copytree(results, out, dirs_exist_ok=True)
-    print(*sorted(out.iterdir()), sep="\n")
+        print(*publish(results, out), sep="\n")
     print("\nTo verify, in that directory:", *signing.verification(signer), sep="\n  ")
 
 

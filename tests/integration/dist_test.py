@@ -31,6 +31,17 @@ print(JsonStrictValidator(SchemaVersion.V1_5).validate_str(open(sys.argv[1]).rea
 """
 
 
+class PublishTest(unittest.TestCase):
+    def test_only_the_previous_results_are_replaced(self):
+        results, out = (pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) for _ in range(2))
+        for path in (results / "cairn_3.deb", out / "cairn_1.deb", out / "cairn_2.deb", out / "notes", out / "SHA256SUMS.sig"):
+            path.touch()
+        (out / "SHA256SUMS").write_text("0  cairn_2.deb\n0  notes\n")
+        run("env", "-C", ROOT / "deploy/package", "/usr/bin/python3", "-Bc",
+            "import main, pathlib, sys; main.publish(*map(pathlib.Path, sys.argv[1:]))", results, out)
+        self.assertEqual({path.name for path in out.iterdir()}, {"SHA256SUMS", "cairn_1.deb", "cairn_3.deb", "notes"})
+
+
 class DistTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
