@@ -46,7 +46,11 @@ add_library(cairn_allocator INTERFACE)
 if(CAIRN_USE_ARCHIVES)
   find_library(CAIRN_TCMALLOC libtcmalloc_minimal.a REQUIRED)
   target_link_libraries(cairn_allocator INTERFACE ${CAIRN_TCMALLOC})
-  target_link_options(cairn_allocator INTERFACE LINKER:--require-defined=tc_malloc)  # Wherever it stands in the line.
+  # Wherever it stands in the line. lld has only the option that does not check.
+  include(CheckLinkerFlag)
+  check_linker_flag(CXX LINKER:--require-defined=main CAIRN_HAVE_REQUIRE_DEFINED)
+  target_link_options(cairn_allocator INTERFACE
+    LINKER:--$<IF:$<BOOL:${CAIRN_HAVE_REQUIRE_DEFINED}>,require-defined,undefined>=tc_malloc)
 endif()
 find_package(fmt CONFIG REQUIRED)
 find_package(spdlog CONFIG REQUIRED)

@@ -6,3 +6,11 @@ if("${CMAKE_CXX_FLAGS} ${${type_flags}}" MATCHES "-Og")
   # At -Og GCC rejects the inlining that xxHash forces.
   set_source_files_properties(checksum.cc PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)
 endif()
+
+include(CheckCXXSourceCompiles)
+set(CMAKE_REQUIRED_LIBRARIES absl::synchronization)
+check_cxx_source_compiles("#include <absl/synchronization/mutex.h>\nint main() { absl::Mutex mutex; }" CAIRN_ABSL_MUTEX_LINKS)
+if(NOT CAIRN_ABSL_MUTEX_LINKS)
+  target_sources(cairn_base PRIVATE ${CMAKE_SOURCE_DIR}/cmake/absl_mutex_dtor.cc)
+  set_source_files_properties(${CMAKE_SOURCE_DIR}/cmake/absl_mutex_dtor.cc PROPERTIES COMPILE_DEFINITIONS CAIRN_ABSL_LACKS_MUTEX_DTOR)
+endif()
