@@ -1,5 +1,7 @@
 #include "raft/transport/byte_stream.h"
 
+#include <grpcpp/channel.h>
+
 #include <mutex>
 #include <utility>
 

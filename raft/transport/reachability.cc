@@ -1,5 +1,7 @@
 #include "raft/transport/reachability.h"
 
+#include <grpcpp/channel.h>
+
 #include <utility>
 
 #include "raft/transport/channel.h"
