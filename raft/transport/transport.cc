@@ -169,6 +169,7 @@ void Transport::AddConnection(int socket, const std::string& first_bytes) {
   const grpc::Slice slice(first_bytes);
   grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters connection;
   connection.fd = socket;
+  connection.listener_fd = connection.fd;  // Unused, but later versions of gRPC reject the default of -1.
   connection.read_buffer = grpc::ByteBuffer(&slice, 1);
   state_->external->HandleNewConnection(&connection);
 }

@@ -99,6 +99,9 @@ absl::Status CqServer::Build() {
   SwitchCompressionOff(builder);
   builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, backend_.options.max_calls_per_connection);
   builder.SetResourceQuota(grpc::ResourceQuota("clients").Resize(backend_.options.grpc_memory_bytes));
+  // Later versions of gRPC cancel calls once 1,000 wait for a poller. The two limits above bound them.
+  for (const char* name : {"grpc.server.max_pending_requests", "grpc.server.max_pending_requests_hard_limit"})
+    builder.AddChannelArgument(name, 1 << 30);
   builder.RegisterService(&hot_service_);
   builder.RegisterAsyncGenericService(&generic_service_.calls);
   acceptor_ = builder.experimental().AddExternalConnectionAcceptor(
@@ -135,6 +138,7 @@ void CqServer::AddConnection(UniqueFd socket, const std::string& first_bytes) {
     inodes_[socket.get()] = InodeOf(socket.get());
   }
   connection.fd = socket.release();
+  connection.listener_fd = connection.fd;  // Unused, but later versions of gRPC reject the default of -1.
   connection.read_buffer = grpc::ByteBuffer(&slice, 1);
   acceptor_->HandleNewConnection(&connection);
 }
