@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "cairn/raft_wire.pb.h"
-#include "raft/base/arena_message.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
+#include "raft/transport/arena_message.h"
 #include "raft/transport/framing.h"
 #include "raft/transport/wire_convert.h"
 

@@ -20,8 +20,8 @@
 #include "kv/api/rpc/wire.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
-#include "raft/base/arena_message.h"
 #include "raft/base/status.h"
+#include "raft/transport/arena_message.h"
 
 namespace cairn::kv::api {
 namespace {

@@ -27,8 +27,8 @@
 #include "kv/model/session_command.h"
 #include "kv/model/wire.h"
 #include "kv/store/answer_memory.h"
-#include "raft/base/arena_message.h"
 #include "raft/base/status.h"
+#include "raft/transport/arena_message.h"
 
 namespace cairn::kv::api {
 namespace {

@@ -13,8 +13,8 @@
 #include "kv/api/rpc/wire.h"
 #include "kv/watch/hub.h"
 #include "kv/watch/watch_stream.h"
-#include "raft/base/arena_message.h"
 #include "raft/base/status.h"
+#include "raft/transport/arena_message.h"
 
 namespace cairn::kv::api {
 namespace {
