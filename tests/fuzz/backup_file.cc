@@ -3,7 +3,6 @@
 //
 // Input: a file's description and what follows it. It is read as it is, and again behind a head that is
 // whole, so that mutations get past the first checksum.
-#include <google/protobuf/stubs/logging.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -15,6 +14,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
+#include "tests/fuzz/protobuf_log.h"
 #include "tests/fuzz/target.h"
 
 namespace cairn::fuzz {
@@ -56,7 +56,7 @@ std::string HeadOf(std::string_view description) {
 }
 
 bool RunBackupFile(std::string_view input) {
-  [[maybe_unused]] static const bool silent = google::protobuf::SetLogHandler(nullptr) != nullptr;
+  SilenceProtobufLog();
   ReadAll(std::string(input)).IgnoreError();
   const std::string head = HeadOf(input);
   const absl::StatusOr<BackupInfo> info = kv::DecodeBackupHead(head);

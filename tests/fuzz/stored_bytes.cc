@@ -4,7 +4,6 @@
 //
 // Input: a byte that chooses the decoder, and what it is given.
 #include <fmt/format.h>
-#include <google/protobuf/stubs/logging.h>
 
 #include <cstdint>
 #include <string>
@@ -14,10 +13,12 @@
 #include "kv/model/key_value.h"
 #include "kv/model/user_command.h"
 #include "kv/store/lease_rows.h"
+#include "kv/store/rocksdb/manifest_records.h"
 #include "kv/store/schema.h"
 #include "kv/store/store_home.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
+#include "tests/fuzz/protobuf_log.h"
 #include "tests/fuzz/target.h"
 
 namespace cairn::fuzz {
@@ -36,9 +37,10 @@ enum class Decoder : std::uint8_t {
   kCompaction,
   kMembers,
   kIndexRow,
-  kLease
+  kLease,
+  kRocksManifest
 };
-constexpr std::uint8_t kDecoders = 10;
+constexpr std::uint8_t kDecoders = 11;
 
 bool RunCommand(std::string_view bytes) {
   const absl::StatusOr<kv::Command> command = kv::DecodeCommand(bytes);
@@ -95,6 +97,14 @@ bool RunManifest(std::string_view bytes) {
   return true;
 }
 
+bool RunRocksManifest(std::string_view bytes) {
+  // Inputs are shorter than a block, and a hole needs data in the next one.
+  const std::string longer = std::string(bytes) + std::string(kv::kManifestBlockBytes, 'x');
+  const std::optional<std::size_t> hole = kv::FindManifestHole(longer);
+  if (hole) CAIRN_ASSERT(*hole + kv::kManifestHeaderBytes <= bytes.size(), "hole={}", *hole);
+  return !kv::FindManifestHole(bytes) && !hole;
+}
+
 // For rows that have one encoding.
 template <typename Value>
 bool Same(std::string_view bytes, const absl::StatusOr<Value>& value, std::string (*encode)(const Value&)) {
@@ -129,8 +139,7 @@ absl::StatusOr<kv::Lease> DecodeLease(std::string_view value) {
 }
 
 bool RunStoredBytes(std::string_view input) {
-  // Protobuf says of each string that is not UTF-8 that it refuses it.
-  [[maybe_unused]] static const bool silent = google::protobuf::SetLogHandler(nullptr) != nullptr;
+  SilenceProtobufLog();
   if (input.empty()) return false;
   const auto decoder = static_cast<Decoder>(static_cast<std::uint8_t>(input[0]) % kDecoders);
   const std::string_view bytes = input.substr(1);
@@ -158,6 +167,8 @@ bool RunStoredBytes(std::string_view input) {
     case Decoder::kMembers:
       return RereadsTheSame(kv::schema::DecodeMembers(bytes), kv::schema::EncodeMembers,
                             kv::schema::DecodeMembers);
+    case Decoder::kRocksManifest:
+      return RunRocksManifest(bytes);
     case Decoder::kIndexRow:
       return RunIndexRow(bytes);
     case Decoder::kLease:
@@ -212,6 +223,7 @@ std::vector<std::string> StoredBytesSeeds() {
   add(Decoder::kIndexRow, kv::schema::HistoryKey(std::string_view("a\0b", 3), id));
   add(Decoder::kIndexRow, kv::schema::LatestKey("plain"));
   add(Decoder::kLease, kv::schema::EncodeLease({.ttl_seconds = 60, .deadline = ClusterTime{77'000}}));
+  add(Decoder::kRocksManifest, std::string_view("sum.\2\0\1ab", 9));
   return seeds;
 }
 
