@@ -43,8 +43,10 @@ std::string_view InCapitals(jepsen::Ruling ruling) {
 void CompleteOptions(int argc, char** argv, jepsen::RunOptions& options) {
   if (options.server.empty()) options.server = ServerOf(options.target);
   if (options.folder.empty()) {
-    options.folder =
-        fmt::format("torture-{:%Y%m%d-%H%M%S}-{}", fmt::localtime(std::time(nullptr)), options.seed);
+    const std::time_t now = std::time(nullptr);
+    std::tm local{};
+    localtime_r(&now, &local);
+    options.folder = fmt::format("torture-{:%Y%m%d-%H%M%S}-{}", local, options.seed);
   }
   std::error_code error;
   options.folder = std::filesystem::absolute(options.folder, error).string();

@@ -21,11 +21,11 @@ absl::Status EnqueueAndWork(Client& client) {
   }
 
   std::counting_semaphore<> sent(0);
-  const auto send = [&](const Job& job, const std::stop_token&) -> absl::StatusOr<pb::TxnRequest> {
+  const auto send = [&](const Job& job, const std::stop_token&) -> absl::StatusOr<etcdserverpb::TxnRequest> {
     std::cout << "mail to " << job.payload << ", attempt " << job.attempt << '\n';
     if (job.attempt == 1) return absl::UnavailableError("the mail server is busy");
     if (job.id == id) sent.release();
-    pb::TxnRequest result;  // Commits only if this worker still holds the job.
+    etcdserverpb::TxnRequest result;  // Commits only if this worker still holds the job.
     *result.add_success() = PutOp("example/welcomed/" + job.payload, job.id);
     return result;
   };

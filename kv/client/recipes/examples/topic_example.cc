@@ -12,7 +12,7 @@ using namespace cairn::kv::client::recipes;
 absl::Status PublishAndConsume(Client& client) {
   CAIRN_ASSIGN_OR_RETURN(const Topic topic, Topic::Open(client, "example-orders", {.partitions = 4}));
   for (const std::string state : {"placed", "paid"}) {
-    pb::TxnRequest change;
+    etcdserverpb::TxnRequest change;
     *change.add_success() = PutOp("example/orders/17", state);
     CAIRN_RETURN_IF_ERROR(topic.Publish(topic.PartitionOf("17"), {"order 17 " + state}, change).status());
   }

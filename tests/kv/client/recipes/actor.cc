@@ -74,7 +74,7 @@ void Publish(Client& client, const std::string& name) {
   Forever([&]() -> absl::Status {
     CAIRN_ASSIGN_OR_RETURN(const ReadSet found, ReadSet::Read(client, {GetOp(key)}, CallsOf(name)));
     const auto number = static_cast<int>(found.At(key).version());
-    pb::TxnRequest txn;
+    etcdserverpb::TxnRequest txn;
     *txn.add_compare() = found.Unchanged(key);
     *txn.add_success() = PutOp(key, "");
     CAIRN_ASSIGN_OR_RETURN(const Published published,
@@ -89,7 +89,7 @@ void Consume(Client& client, const std::string& name) {
   Forever([&]() -> absl::Status {
     CAIRN_ASSIGN_OR_RETURN(const auto batch, consumer.Poll());
     MaybeSignalSelf(name);
-    pb::TxnRequest txn;
+    etcdserverpb::TxnRequest txn;
     for (const Message& message : batch->messages) {
       *txn.add_success() =
           PutOp(NumberedKey(fmt::format("consumed/{}/", batch->partition), message.offset), message.value);
@@ -114,12 +114,13 @@ void Enqueue(Client& client, const std::string& name) {
 
 void Work(Client& client, const std::string& name) {
   const auto queue = OpenQueue(client, name);
-  const auto handler = [&](const Job& job, const std::stop_token&) -> absl::StatusOr<pb::TxnRequest> {
+  const auto handler = [&](const Job& job,
+                           const std::stop_token&) -> absl::StatusOr<etcdserverpb::TxnRequest> {
     if (job.payload == "poison" || (job.payload == "flaky" && job.attempt == 1))
       return absl::InternalError(job.payload);
     MaybeSignalSelf(name);
     Print("ok " + job.id);
-    pb::TxnRequest txn;
+    etcdserverpb::TxnRequest txn;
     *txn.add_success() = PutOp("completed/" + job.id, name);
     return txn;
   };

@@ -123,7 +123,7 @@ void PrintRates(Backlog& backlog) {
   const auto start = Clock::now();
   const auto pool = Must(WorkerPool::Start(*backlog.queue, [&](const Job&, const std::stop_token&) {
     ++done;
-    return pb::TxnRequest();
+    return etcdserverpb::TxnRequest();
   }));
   std::this_thread::sleep_for(1s);
   Must(pool->Drain(20s));
