@@ -41,6 +41,7 @@ std::unique_ptr<Nemesis> MakeAimedFlush();
 
 std::unique_ptr<Nemesis> MakeStalledMajority();
 std::unique_ptr<Nemesis> MakeDeposedLeader();
+std::unique_ptr<Nemesis> MakeStaleLeader();
 std::unique_ptr<Nemesis> MakeAlarm();
 
 }  // namespace cairn::jepsen

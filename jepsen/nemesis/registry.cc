@@ -88,6 +88,11 @@ const std::vector<NemesisKind>& NemesisKinds() {
        kAlone,
        {kThreeNodes, kProxies},
        MakeDeposedLeader},
+      {"stale-leader",
+       "an isolated leader has a slow clock; no read may be stale",
+       kAlone,
+       {kThreeNodes, kProxies, kCairn},
+       MakeStaleLeader},
       {"alarm", "NOSPACE is raised, and must survive a restart", kAlone, {kCairn}, MakeAlarm},
   };
   return kinds;

@@ -3,9 +3,10 @@
 # of `cairn-torture run`.
 set -u
 builds=$(cd "$(dirname "$0")/../../build" && pwd)
-folder=$(mktemp -d)
+folder=$(mktemp -d -p /dev/shm)
 trap 'rm -rf "$folder"' EXIT
-verdict=$("$builds/release/bin/cairn-torture" run --server "$builds/sabotage/bin/cairnd" --out "$folder/run" "$@" 2>&1 | tail -n 1)
+verdict=$("$builds/release/bin/cairn-torture" run --server "$builds/sabotage/bin/cairnd" --out "$folder/run" \
+  --server-flags=--disk-reserve-bytes=1048576 "$@" 2>&1 | tail -n 1)
 echo "$verdict"
 # Whether the servers came by the bug, and what they said of it.
 grep -rhao 'sabotaged: .*' "$folder/run/logs" | sort -u

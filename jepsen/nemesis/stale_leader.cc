@@ -1,0 +1,88 @@
+// A leader is isolated with messages in flight, and a slow clock keeps it from stepping down. Reads are timed
+// for the two moments at which a stale one is likeliest: before the next leader has committed, and when
+// delayed heartbeat responses reach the old one.
+#include <fmt/format.h>
+
+#include <future>
+#include <vector>
+
+#include "jepsen/cluster/cut_off.h"
+#include "jepsen/nemesis/faults.h"
+#include "jepsen/nemesis/victims.h"
+#include "raft/base/status.h"
+
+namespace cairn::jepsen {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr milliseconds kInFlight{60};  // More than a heartbeat interval.
+constexpr int kSlowPace = 50;          // Per mille.
+
+// 0 if the node does not respond.
+std::int64_t AppliedRevision(Cluster& cluster, std::size_t node) {
+  const auto status = cluster.StatusOf(node);
+  return status.ok() ? status->header().revision() : 0;
+}
+
+// The read may fail, but must not return less than a revision that was applied before it began.
+std::future<absl::Status> StartCheckedRead(Cluster& cluster, std::size_t node, std::int64_t applied) {
+  return std::async(std::launch::async, [&cluster, node, applied] {
+    kv::client::pb::RangeRequest request;
+    request.set_key("any");
+    const auto response = cluster.client().kv().GetAt(
+        node, request,
+        {.timeout = milliseconds(2000), .backoff = {.first = milliseconds(5), .last = milliseconds(20)}});
+    if (!response.ok() || response->header().revision() >= applied) return absl::OkStatus();
+    return absl::DataLossError(
+        fmt::format("stale read: n{} returned revision {} after another node had applied {}", node + 1,
+                    response->header().revision(), applied));
+  });
+}
+
+absl::Status IsolateAndReadAtOthers(Cluster& cluster, std::size_t old) {
+  const std::int64_t applied = AppliedRevision(cluster, old);
+  CutOff(cluster, old);
+  absl::Status status = cluster.node(old).clock().SetPace(kSlowPace);
+  std::vector<std::future<absl::Status>> reads;
+  for (std::size_t node = 0; node < cluster.size(); ++node) {
+    if (node == old) continue;
+    cluster.node(node).gate().Delay(kInFlight);  // Delays the next leader's first commit.
+    reads.push_back(StartCheckedRead(cluster, node, applied));
+  }
+  for (std::future<absl::Status>& read : reads) status.Update(read.get());
+  for (std::size_t node = 0; node < cluster.size(); ++node) cluster.node(node).gate().Open();
+  return status;
+}
+
+class StaleLeader final : public Nemesis {
+ public:
+  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
+    const auto old = cluster.FindLeader(milliseconds(1000));
+    if (!old.ok()) return StrikeAt({}, "there was no leader");
+    SetLinksOf(cluster, *old, {.delay = kInFlight});
+    Pause(milliseconds(rng.Between(300, 600)));
+    cluster.clock_gain().Begin(kSlowPace, std::chrono::steady_clock::now());
+    absl::Status status = IsolateAndReadAtOthers(cluster, *old);
+    Pause(milliseconds(300));  // For the clients to write.
+    const std::size_t other = PickOther(cluster, *old, rng);
+    std::future<absl::Status> read = StartCheckedRead(cluster, *old, AppliedRevision(cluster, other));
+    Pause(kInFlight);
+    cluster.network().SetLink(other, *old, {});
+    Pause(kInFlight);
+    cluster.network().Heal();
+    status.Update(cluster.node(*old).clock().SetPace(1000));
+    cluster.clock_gain().End(std::chrono::steady_clock::now());
+    status.Update(read.get());
+    CAIRN_RETURN_IF_ERROR(status);
+    return StrikeAt({*old}, "isolated as leader, with a slow clock");
+  }
+
+  absl::Status End(Cluster& /*cluster*/) override { return absl::OkStatus(); }
+};
+
+}  // namespace
+
+std::unique_ptr<Nemesis> MakeStaleLeader() { return std::make_unique<StaleLeader>(); }
+
+}  // namespace cairn::jepsen
