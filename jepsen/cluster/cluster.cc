@@ -170,7 +170,7 @@ absl::Status Cluster::CheckAlive() {
 absl::Status Cluster::Insist(absl::FunctionRef<absl::Status()> change) {
   const auto end = std::chrono::steady_clock::now() + kChange;
   while (true) {
-    const absl::Status status = change();
+    absl::Status status = change();
     if (status.ok() || interrupted || std::chrono::steady_clock::now() > end) return status;
     CAIRN_RETURN_IF_ERROR(CheckAlive());
     Pause(milliseconds(100));

@@ -40,7 +40,7 @@ absl::StatusOr<StoreCheck> CheckStore(const std::string& home) {
   std::ranges::sort(tables);
   for (const std::string& table : tables) {
     ++check.tables;
-    const absl::Status status = CheckTableFile(table);
+    absl::Status status = CheckTableFile(table);
     if (status.ok()) continue;
     if (!absl::IsDataLoss(status)) return status;
     check.damage.emplace_back(MessageOf(status));

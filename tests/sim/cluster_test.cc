@@ -17,9 +17,6 @@
 namespace cairn::sim {
 namespace {
 
-constexpr SimClock::Micros kMillisecond = 1000;
-constexpr SimClock::Micros kSecond = 1'000'000;
-
 ClusterOptions OptionsOf(std::uint64_t members, std::uint64_t seed) {
   return {.members = members, .seed = seed, .member = Cluster::SmallOptions()};
 }

@@ -98,7 +98,7 @@ TEST_F(SnapshotFetchTest, ResumesAfterACrashAtAnyOperationAndLeavesTwoStores) {
     const test::TempDirectory copy;
     fs::copy(target_.path(), copy.path(), fs::copy_options::recursive);
     {
-      const test::FileObserver crash([left = operation](auto, auto) mutable {
+      const test::FileObserver crash([left = operation](auto, const auto&) mutable {
         return left-- > 0 ? absl::OkStatus() : absl::AbortedError("crash");
       });
       finished = Fetch(copy.path()).ok();
