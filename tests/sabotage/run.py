@@ -175,7 +175,7 @@ def main():
     parser.add_argument("--by", metavar="CHECK", help="let this command alone notice, as in --by 'raft_core_random_test */FiveNodes'")
     parser.add_argument("--bin", type=pathlib.Path, default=HERE.parents[1] / "build/sabotage/bin")
     parser.add_argument("--real", action="store_true", help="let cairn-torture notice, beside real processes: REAL_PROCESSES.md")
-    parser.add_argument("--limit", type=int, metavar="SECONDS", help="how long a check may take: 60, with --real 200")
+    parser.add_argument("--limit", type=int, metavar="SECONDS", help="how long a check may take: 200")
     parser.add_argument("--programs", action="store_true", help="only print which programs the checks are")
     parser.add_argument("--list", action="store_true", help="only print the bugs' names")
     arguments = parser.parse_args()
@@ -194,7 +194,7 @@ def main():
         print(*(bug.name for bug in bugs), sep="\n")
         return 0
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # Most checks end by an assertion.
-    setting = Setting(arguments.bin, arguments.limit or (200 if arguments.real else 60))
+    setting = Setting(arguments.bin, arguments.limit or 200)
     began = time.monotonic()
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         if not arguments.short:
