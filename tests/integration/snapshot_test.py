@@ -130,11 +130,14 @@ class SnapshotTest(unittest.TestCase):
                 cluster.wait_ready()
 
                 # And once without a kill; writing goes on, and it has to come through and catch up all the same.
-                self.fall_behind(cluster, away)
-                away.start()
-                cluster.wait_ready()
-                writers.wait_for_more(100)
-                installed = away.metric(INSTALLED)
+                for _ in range(3):  # The leader may still keep its log for the previous transfer.
+                    self.fall_behind(cluster, away)
+                    away.start()
+                    cluster.wait_ready()
+                    writers.wait_for_more(100)
+                    installed = away.metric(INSTALLED)
+                    if installed:
+                        break
                 # It is a full member again: killed and started, it comes back from what it got.
                 away.kill()
                 away.start()
