@@ -163,7 +163,16 @@ MASKS = [
 ]
 
 
+def as_etcdctl_34(output):
+    """cairnctl keeps the wording of etcdctl 3.4 where 3.5, which Debian 13 has, changed it."""
+    output = re.sub(rb'(?<="Response":\{")response_\w+', lambda m: m[0].title().replace(b"_", b""), output)
+    output = re.sub(rb"Delete with '(.*)' first", rb"Delete with \1 first", output)
+    return output.replace(b"error reading watch request", b"Error reading watch request")
+
+
 def normalised(tool, output, status=False):
+    if tool.name == "etcdctl":
+        output = as_etcdctl_34(output)
     output = output.replace(tool.prefix.encode(), b"@").replace(tool.shared.encode(), b"@").replace(f'for "{tool.name}"'.encode(), b'for "THE TOOL"')
     output = output.replace(f"Delete with {tool.name} ".encode(), b"Delete with THE TOOL ")
     output = output.replace(b"".join(b"\\x%02x" % b for b in tool.prefix.encode()), b"@")

@@ -374,7 +374,7 @@ class ReplaceTest(ClusterTest):
             if self.lives_until_killed(life, *arguments):
                 break
             # It cannot go on before the new member has started, so that is done when it was killed often enough in that state.
-            if new.process is None and life > 0.05:
+            if new.process is None and len(seen) > 1 and life > 0.05:
                 command = self.replace(*arguments).start_command()
                 new.join(command[command.index("--initial-cluster") + 1])
                 wait_for(lambda: self.ctl.members()[new.peer_url].get("name"), "the new member to announce itself")

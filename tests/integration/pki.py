@@ -21,7 +21,8 @@ class Authority:
             "[ca]\ndefault_ca=own\n[own]\ndatabase=index\ncertificate=ca.crt\nprivate_key=ca.key\nnew_certs_dir=.\n"
             "rand_serial=yes\ndefault_md=sha256\ndefault_crl_days=1\nunique_subject=no\ncopy_extensions=copy\npolicy=any\n"
             "[any]\ncommonName=optional\norganizationName=optional\n")
-        self.request(secrets.token_hex(4), "-x509", "-days", "400", "-keyout", "ca.key", "-out", "ca.crt")
+        self.request(secrets.token_hex(4), "-x509", "-days", "400", "-keyout", "ca.key", "-out", "ca.crt",
+                     "-addext", "keyUsage=critical,keyCertSign,cRLSign")  # Python 3.13 rejects a CA without it.
         self.ca("-gencrl", "-out", self.crl)
 
     def openssl(self, *arguments):

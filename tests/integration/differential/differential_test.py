@@ -4,6 +4,7 @@ import pathlib
 import random
 import shlex
 import shutil
+import subprocess
 import sys
 import unittest
 
@@ -31,6 +32,8 @@ class DifferentialTest(unittest.TestCase):
         etcd = shutil.which("etcd")
         if etcd is None:
             self.skipTest("Debian's package etcd-server is missing")
+        if "etcd Version: 3.4." not in subprocess.check_output([etcd, "--version"], text=True, timeout=30):
+            self.skipTest("the known differences are those from etcd 3.4, and another version is installed")
         return etcd, cairnd_from_environment()
 
     def check(self, seed, auth=False):

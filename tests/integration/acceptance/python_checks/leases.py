@@ -135,13 +135,23 @@ def _(t):
 
 
 # --- the client's own lock ---
+def try_lock(lock):
+    try:
+        return lock.acquire(timeout=0)
+    except TypeError as error:
+        # Debian 13's tenacity calls the client's broken wait function whenever the lock is taken.
+        if "delay_since_first_attempt" not in str(error):
+            raise
+        return False
+
+
 @check("a lock is held by one; the next gets it when it is released", "lease")
 def _(t):
     first, second = t.clients[0].lock(t.key("l")), t.clients[1].lock(t.key("l"))
     equal((first.acquire(), first.is_acquired(), second.is_acquired()), (True, True, False))
-    equal(second.acquire(timeout=0), False)
+    equal(try_lock(second), False)
     equal((first.release(), first.is_acquired()), (True, False))
-    equal((second.acquire(timeout=0), second.is_acquired(), second.release()), (True, True, True))
+    equal((try_lock(second), second.is_acquired(), second.release()), (True, True, True))
 
 
 @check("a lock that is not refreshed is free when its lease ends", "lease")
@@ -149,7 +159,7 @@ def _(t):
     first, second = t.clients[0].lock(t.key("l"), ttl=2), t.clients[1].lock(t.key("l"), ttl=60)
     first.acquire()
     # Polled: to wait in acquire() is broken in this client, with the version of tenacity that Debian has.
-    wait_for(lambda: second.acquire(timeout=0), "the lease to end")
+    wait_for(lambda: try_lock(second), "the lease to end")
     equal((first.is_acquired(), first.release(), second.release()), (False, False, True))
 
 
