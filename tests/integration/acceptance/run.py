@@ -114,4 +114,6 @@ def main():
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    code = main()
+    sys.stdout.flush()
+    os._exit(code)  # The clients leave daemon threads, which can crash the interpreter while it shuts down.
