@@ -1,11 +1,9 @@
-"""/debug/pprof. With PPROF, a command such as `go tool pprof`, that opens the profiles too."""
+"""/debug/pprof."""
 
 import concurrent.futures
 import http.client
 import json
-import os
 import signal
-import subprocess
 import unittest
 
 import suite
@@ -32,7 +30,7 @@ def during_writes(node, *actions):
     return [result.result() for result in results]
 
 
-class ProfileTest(unittest.TestCase):
+class ProfileCase(unittest.TestCase):
     def start(self, *flags):
         self.cluster = self.enterContext(Cluster(cairnd_from_environment(), nodes=1, extra=flags))
         return self.cluster.nodes[0]
@@ -43,6 +41,8 @@ class ProfileTest(unittest.TestCase):
             self.skipTest("built without gperftools")
         return node
 
+
+class ProfileTest(ProfileCase):
     def test_off_by_default(self):
         self.assertEqual(get(self.start(), "heap")[0], 404)
 
@@ -56,16 +56,6 @@ class ProfileTest(unittest.TestCase):
             names = {event["name"] for event in json.loads(trace)["traceEvents"]}
             return b"ApplyWorker" in cpu and b"rocksdb" in heap and {"etcdserverpb.KV/Txn", "fsync", "apply"} <= names
         wait_for(complete, "samples of the writes")
-
-    @unittest.skipUnless(os.environ.get("PPROF"), "needs PPROF")
-    def test_pprof_opens_them(self):
-        node = self.start_with_gperftools()
-        for path, kind in (("profile?seconds=2", "cpu"), ("heap", "inuse_space")):
-            text, = during_writes(node, lambda: subprocess.check_output(
-                [*os.environ["PPROF"].split(), "-top", f"http://{node.client}/debug/pprof/{path}"], text=True, timeout=200,
-                env={**os.environ, "PPROF_TMPDIR": str(self.cluster.directory)}))
-            self.assertIn(f"Type: {kind}", text)
-            self.assertIn("cairn::raft::ApplyWorker::", text)
 
     def test_bad_requests_disconnects_and_shutdown(self):
         metrics = f"127.0.0.1:{free_ports(1)[0]}"

@@ -1,33 +1,22 @@
-"""Spans by OTLP. With OTLP_PYTHON, a Python that has opentelemetry-proto, the official decoder reads them too."""
+"""Spans by OTLP."""
 
 import collections
 import concurrent.futures
-import json
-import os
 import signal
-import subprocess
 import unittest
 import urllib.request
 
 import grpc
-from google.protobuf import json_format
 
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
 from pki import TlsCluster, client_files
-from rpc import MESSAGES, POOL, Rpc, outcome
+from rpc import MESSAGES, POOL, Rpc
 from users import FAST, enable
 
 CLIENT_SPAN = "00000000000000f1"
 ENTRY = ["replicate", "replicate/append", "replicate/apply", "replicate/commit", "replicate/fsync"]
 SERVICE = "opentelemetry.proto.collector.trace.v1.TraceService"
-DECODE = """
-import json, sys
-from google.protobuf.json_format import MessageToDict
-from opentelemetry.proto.collector.trace.v1 import trace_service_pb2 as otlp
-request = otlp.ExportTraceServiceRequest.FromString(sys.stdin.buffer.read())
-print(json.dumps([otlp.DESCRIPTOR.services_by_name["TraceService"].full_name, MessageToDict(request)]))
-"""
 Export = MESSAGES.GetPrototype(POOL.FindMessageTypeByName("cairn.otlp.ExportRequest"))
 Span = collections.namedtuple("Span", "member trace id parent name start end")
 
@@ -36,7 +25,7 @@ def traceparent(number, flags="01"):
     return [("traceparent", f"00-{number:032x}-{CLIENT_SPAN}-{flags}")]
 
 
-class TracingTest(unittest.TestCase):
+class TracingCase(unittest.TestCase):
     def setUp(self):
         self.address = f"127.0.0.1:{free_ports(1)[0]}"
         self.flags = ["--enable-distributed-tracing", f"--distributed-tracing-address={self.address}"]
@@ -81,6 +70,8 @@ class TracingTest(unittest.TestCase):
         self.expect(number, "etcdserverpb.KV/Put", {node.name: ENTRY + ["forward"] * (node is origin)
                                                     for node in self.cluster.nodes if node.process})
 
+
+class TracingTest(TracingCase):
     def test_write_on_all_members_with_tls_and_auth(self):
         self.start_receiver()
         self.cluster = self.enterContext(TlsCluster(extra=[*self.flags, *FAST]))
@@ -132,22 +123,6 @@ class TracingTest(unittest.TestCase):
         wait_for(lambda: f"{self.address}: no OTLP/gRPC collector responds" in node.log_text(), "a warning")
         self.start_receiver()
         wait_for(lambda: rpc.Put(traceparent(2), key=b"k") and node.metric("cairn_trace_spans_exported_total"), "an export")
-
-    @unittest.skipUnless(os.environ.get("OTLP_PYTHON"), "needs OTLP_PYTHON")
-    def test_official_decoder_reads_the_same(self):
-        self.start_receiver()
-        rpc = Rpc(self.start(*self.flags).client, traceparent(1))
-        outcome(rpc.Leader, name=b"nobody")
-        rpc.Put(key=b"k")
-        self.expect(1, "etcdserverpb.KV/Put", {"n1": ["queue", *ENTRY]})
-        sent = b"".join(self.exports)  # Concatenated messages merge.
-        service, decoded = json.loads(subprocess.check_output([os.environ["OTLP_PYTHON"], "-c", DECODE], input=sent, timeout=60))
-        self.assertEqual(service, SERVICE)
-        text = json.dumps(decoded)
-        for name in ("SPAN_KIND_SERVER", "SPAN_KIND_INTERNAL", "STATUS_CODE_ERROR"):
-            self.assertIn(name, text)
-            text = text.replace(name, name.split("_")[-1])
-        self.assertEqual(json.loads(text), json_format.MessageToDict(Export.FromString(sent)))
 
 
 if __name__ == "__main__":
