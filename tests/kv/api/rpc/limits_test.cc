@@ -179,7 +179,13 @@ TEST_F(Limits, CallsOfOneConnectionAreBounded) {
   greedy.ReadUntil(std::string("\0\0\0\x04\x01", 5));  // It knows our settings by then,
   greedy.Send(Http2SettingsAck());                     // and says so: gRPC asks no more of others.
   for (int stream = 1; stream < 100; stream += 2) greedy.Send(Http2Headers(stream, "/etcdserverpb.KV/Put"));
-  EXPECT_TRUE(greedy.AwaitClose());
+  if (grpc::Version().starts_with("1.51.")) {
+    EXPECT_TRUE(greedy.AwaitClose());
+  } else {
+    // Current gRPC keeps the connection: RST_STREAM with REFUSED_STREAM for the ninth call.
+    const std::string refusal("\0\0\x04\x03\0\0\0\0\x11\0\0\0\x07", 13);
+    EXPECT_NE(greedy.ReadUntil(refusal).find(refusal), std::string::npos);
+  }
   EXPECT_TRUE(Put("k", "v").ok());
 }
 
