@@ -5,7 +5,7 @@ cairn_library(cairn_store
           lease_rows.cc members_codec.cc range/range_answer.cc range/range_cursor.cc range/range_iterator.cc
           range/range_query.cc range/scratch_file.cc range/sorted_runs.cc record_cache.cc rocksdb/rocks_bulk_write.cc
           rocksdb/rocks_debt.cc rocksdb/rocks_deletions.cc rocksdb/rocks_kv.cc rocksdb/rocks_log.cc rocksdb/rocks_options.cc
-          rocksdb/background_errors.cc rocksdb/rocks_directory.cc rocksdb/rocks_status.cc
+          rocksdb/atomic_flush.cc rocksdb/background_errors.cc rocksdb/rocks_directory.cc rocksdb/rocks_status.cc
           schema.cc session_rows.cc snapshot/incoming_files.cc snapshot/snapshot_transfer.cc store.cc store_check.cc
           store_home.cc store_reader.cc stored_answers.cc tiny_sizes.cc view.cc worker.cc writer.cc
   DEPS cairn_auth cairn_lease cairn_core cairn_proto_etcd cairn_proto_command ${CAIRN_ROCKSDB} absl::synchronization

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "kv/model/errors.h"
+#include "kv/store/rocksdb/atomic_flush.h"
 #include "kv/store/rocksdb/open_db.h"
 #include "kv/store/rocksdb/rocks_bulk_write.h"
 #include "kv/store/rocksdb/rocks_directory.h"
@@ -277,11 +278,8 @@ class RocksKv final : public OrderedKv {
 
   absl::Status FlushAll() override {
     const std::uint64_t covered = written_.load(std::memory_order_relaxed);
-    rocksdb::FlushOptions options;
-    options.wait = true;
     const auto admitted = hooks_.gate->AdmitFlush();
-    // All families in one call: that, with atomic_flush, is what makes them durable as of one point.
-    CAIRN_RETURN_IF_ERROR(ToStatus(db_->Flush(options, families_), "flushing"));
+    CAIRN_RETURN_IF_ERROR(ToStatus(FlushAtomically(*db_, families_), "flushing"));
     if (!marked_.load() && bytes_on_disk() > 0)
       marked_.store(MarkInitialized(*db_->GetEnv(), db_->GetName()));
     std::uint64_t flushed = flushed_.load(std::memory_order_relaxed);

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <bit>
 #include <cerrno>
+#include <chrono>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -114,6 +115,22 @@ class DiskErrors : public testing::Test {
   std::atomic<bool> damaged_ = false;
   std::unique_ptr<OrderedKv> kv_;
 };
+
+TEST_F(DiskErrors, AFlushDoesNotReturnWithTheSuccessOfAnEarlierOne) {
+  const std::unique_ptr<WriteBatch> batch = kv_->NewBatch();
+  batch->Put(Family::kLease, "only in the earlier flush", "");
+  ASSERT_EQ(kv_->Write(*batch), absl::OkStatus());
+  const auto tables = std::make_shared<std::atomic<int>>(0);
+  disk_.SetPolicy([tables](Io io, const std::string& path) {
+    if (io != Io::kCreate || !path.ends_with(".sst")) return 0;
+    const bool earlier = ++*tables <= 2;
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));  // Lets the two flushes overlap.
+    return earlier ? 0 : EIO;
+  });
+  const std::jthread earlier([this] { PutAndFlush("earlier").IgnoreError(); });
+  ASSERT_TRUE(Eventually([&] { return *tables > 0; }));
+  EXPECT_NE(PutAndFlush("later"), absl::OkStatus());
+}
 
 TEST_F(DiskErrors, AFailedFsyncStopsWritesUntilReopening) {
   ExpectEachFailureStopsWrites(Io::kSync, EIO, absl::StatusCode::kInternal);
