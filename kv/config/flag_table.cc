@@ -63,7 +63,8 @@ constexpr auto kTable = std::to_array<FlagSpec>({
      "a peer certificate must be valid for one of these hosts"},
     {"peer-skip-client-san-verification", kSwitch, "", "",
      "do not match a peer's certificate against its source address"},
-    {"experimental-peer-skip-client-san-verification", kSwitch, "", "", "the same, by its older name"},
+    {"experimental-peer-skip-client-san-verification", kOlderName, "", "",
+     "peer-skip-client-san-verification"},
     {"peer-auto-tls", kSwitch, "", "",
      "encrypt peer traffic with self-signed certificates, without authentication"},
     // TLS on all listeners.
@@ -133,7 +134,7 @@ constexpr auto kTable = std::to_array<FlagSpec>({
 
     // Traces, slow requests and profiles.
     {"enable-distributed-tracing", kSwitch, "", "", "export OpenTelemetry spans by OTLP/gRPC"},
-    {"experimental-enable-distributed-tracing", kSwitch, "", "", "the same, by its older name"},
+    {"experimental-enable-distributed-tracing", kOlderName, "", "", "enable-distributed-tracing"},
     {"distributed-tracing-address", kText, "HOST:PORT", "localhost:4317", "address of the collector"},
     {"distributed-tracing-service-name", kText, "NAME", "etcd",
      "service.name of the spans, the same on all members"},

@@ -19,6 +19,11 @@ namespace {
 
 constexpr std::string_view kEnvironmentPrefix = "ETCD_";
 
+// A release ignored these, so a malformed value must not stop an upgraded member.
+constexpr auto kLenientFlags =
+    std::to_array<std::string_view>({"auth-token-ttl", "bcrypt-cost", "distributed-tracing-sampling-rate",
+                                     "warning-apply-duration", "warning-unary-request-duration"});
+
 // Levenshtein's distance, one row at a time.
 std::size_t EditDistance(std::string_view a, std::string_view b) {
   std::vector<std::size_t> row(b.size() + 1);
@@ -44,6 +49,11 @@ std::optional<bool> ParseSwitch(std::string_view text) {
 }
 
 }  // namespace
+
+bool FlagSpec::is_switch() const {
+  if (kind == FlagKind::kOlderName) return FindFlag(help)->is_switch();
+  return kind == FlagKind::kSwitch || kind == FlagKind::kIgnoredSwitch;
+}
 
 const FlagSpec* FindFlag(std::string_view name) {
   const auto table = FlagTable();
@@ -74,8 +84,15 @@ std::optional<std::int64_t> ParseMilliseconds(std::string_view text) {
     double milliseconds;
   };
   // Longer names first: "ms" begins like "m".
-  constexpr auto kUnits = std::to_array<Unit>(
-      {{"ns", 1e-6}, {"us", 1e-3}, {"µs", 1e-3}, {"ms", 1}, {"s", 1e3}, {"m", 6e4}, {"h", 3.6e6}});
+  constexpr auto kUnits = std::to_array<Unit>({{"ns", 1e-6},
+                                               {"us", 1e-3},
+                                               {"µs", 1e-3},
+                                               {"\u03bcs", 1e-3},
+                                               {"ms", 1},
+                                               {"s", 1e3},
+                                               {"m", 6e4},
+                                               {"h", 3.6e6}});
+  if (text.starts_with('+')) text.remove_prefix(1);
   if (text == "0") return 0;
   if (text.empty()) return std::nullopt;
   double total = 0;
@@ -282,7 +299,10 @@ class FlagParser {
  private:
   absl::Status Take(const FlagSpec& flag, std::string value, std::string_view given_as) {
     const auto wrong = [&](std::string_view what) {
-      return absl::InvalidArgumentError(fmt::format("{} is '{}', which is not {}", given_as, value, what));
+      const std::string problem = fmt::format("{} is '{}', which is not {}", given_as, value, what);
+      if (std::ranges::count(kLenientFlags, flag.name) == 0) return absl::InvalidArgumentError(problem);
+      result_.warnings_.push_back(problem + "; ignoring it");
+      return absl::OkStatus();
     };
     if (flag.is_switch() && !ParseSwitch(value)) return wrong("true or false");
     switch (flag.kind) {

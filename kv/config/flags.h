@@ -34,9 +34,7 @@ struct FlagSpec {
   std::string_view help;         // For kRefused: why; for kOlderName: the flag it stands for.
 
   // Its value, if it has one, is true or false.
-  [[nodiscard]] bool is_switch() const {
-    return kind == FlagKind::kSwitch || kind == FlagKind::kIgnoredSwitch;
-  }
+  [[nodiscard]] bool is_switch() const;
   // Does not take the next word of the command line.
   [[nodiscard]] bool stands_alone() const { return is_switch() || kind == FlagKind::kRetired; }
 };

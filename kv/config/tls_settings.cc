@@ -180,8 +180,7 @@ absl::Status TakeTls(const FlagValues& flags, Settings& settings) {
       return absl::InvalidArgumentError(
           "--peer-trusted-ca-file cannot verify the self-signed certificates of --peer-auto-tls");
     }
-    settings.peer_tls->check_client_address = !flags.Switch("peer-skip-client-san-verification") &&
-                                              !flags.Switch("experimental-peer-skip-client-san-verification");
+    settings.peer_tls->check_client_address = !flags.Switch("peer-skip-client-san-verification");
   }
   if (!flags.Switch("auto-tls") && !flags.Switch("peer-auto-tls")) return absl::OkStatus();
   const std::int64_t years = ParseNumber(flags.Text("self-signed-cert-validity", "1")).value_or(0);

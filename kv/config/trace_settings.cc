@@ -21,8 +21,7 @@ void TakeTracing(const FlagValues& flags, Settings& settings) {
   settings.pprof = flags.Switch("enable-pprof");
   TakeThreshold(flags, "warning-unary-request-duration", trace.slow_request);
   TakeThreshold(flags, "warning-apply-duration", trace.slow_execution);
-  if (!flags.Switch("enable-distributed-tracing", flags.Switch("experimental-enable-distributed-tracing")))
-    return;
+  if (!flags.Switch("enable-distributed-tracing")) return;
   // Warnings only: earlier releases ignored these flags, and started with any value.
 
   const std::int64_t rate = flags.Number("distributed-tracing-sampling-rate", 0);

@@ -170,6 +170,19 @@ TEST(Flags, AnOlderNameMeansWhatTheNewOneMeans) {
               HasSubstr("--experimental-watch-progress-notify-interval is 'often', which is not a duration"));
 }
 
+TEST(Flags, TheCommandLineTurnsOffASwitchOfEitherName) {
+  for (const std::string name : {"enable-distributed-tracing", "peer-skip-client-san-verification"}) {
+    const std::string older = "experimental-" + name;
+    EXPECT_TRUE(ParseFlags(std::vector{"--" + older}, {}).value().Switch(name));
+    for (const auto& [argument, variable] : {std::pair(name, older), std::pair(older, name)}) {
+      const std::vector<std::pair<std::string, std::string>> environment = {
+          {EnvironmentName(variable), "true"}};
+      const FlagValues flags = ParseFlags(std::vector{"--" + argument + "=false"}, environment).value();
+      EXPECT_FALSE(flags.Switch(name) || flags.Switch(older)) << argument;
+    }
+  }
+}
+
 TEST(Flags, AnOlderNameYieldsToTheNewOneOfTheSameSourceAndTheEnvironmentToBoth) {
   for (const std::vector<std::string>& order :
        {std::vector<std::string>{"--log-output=old", "--log-outputs=new"},
@@ -243,16 +256,16 @@ TEST(FlagTable, TakesWhatEtcdIgnoresWithAndWithoutAValue) {
   }
 }
 
-TEST(FlagTable, AnOlderNameStandsForAFlagWithAValue) {
+TEST(FlagTable, AnOlderNameStandsForAFlagOfTheSameSyntax) {
   int older = 0;
   for (const FlagSpec& flag : FlagTable()) {
     if (flag.kind != FlagKind::kOlderName) continue;
     ++older;
     ASSERT_NE(InTable(flag.help), nullptr) << flag.name;
     EXPECT_NE(InTable(flag.help)->kind, FlagKind::kOlderName) << flag.name;
-    EXPECT_FALSE(InTable(flag.help)->stands_alone()) << flag.name;
+    EXPECT_EQ(InTable(flag.help)->stands_alone(), flag.stands_alone()) << flag.name;
   }
-  EXPECT_EQ(older, 9);
+  EXPECT_EQ(older, 11);
 }
 
 TEST(FlagTable, HelpNamesEveryFlagThatIsAccepted) {

@@ -34,6 +34,19 @@ TEST(Settings, TracingIsCheckedOnlyWhenItIsOn) {
   }
 }
 
+TEST(Settings, MalformedNumbersThatAReleaseIgnoredOnlyWarn) {
+  for (const std::string bad :
+       {"--distributed-tracing-sampling-rate=0.01",
+        "--warning-unary-request-duration=", "--experimental-warning-apply-duration=7",
+        "--warning-apply-duration=-1s", "--auth-token-ttl=5m", "--bcrypt-cost="}) {
+    const Settings settings = Make({"--enable-distributed-tracing", bad}).value();
+    EXPECT_THAT(ParseFlags(std::vector{bad}, {}).value().warnings(),
+                testing::Contains(HasSubstr(bad.substr(0, bad.find('=')) + " is '")));
+    EXPECT_EQ(settings.trace.slow_execution.count(), 100);
+  }
+  EXPECT_EQ(Make({"--warning-apply-duration=+1s5000\u03bcs"}).value().trace.slow_execution.count(), 1005);
+}
+
 TEST(Settings, AWarningDurationOfZeroIsTheDefault) {
   const auto settings =
       Make({"--warning-unary-request-duration=0s", "--experimental-warning-apply-duration=10us"});
