@@ -74,7 +74,7 @@ class ProfileTest(ProfileCase):
             self.assertEqual(node.wait(), 0)
 
     def test_only_root_over_tls(self):
-        cluster = self.enterContext(TlsCluster(nodes=1, extra=["--enable-pprof", *FAST]))
+        cluster = self.cluster = self.enterContext(TlsCluster(nodes=1, extra=["--enable-pprof", *FAST]))
         node, files = cluster.nodes[0], client_files(cluster)
         root = enable(node, files)
         add_user(root, "app")
