@@ -8,9 +8,10 @@ import unittest
 from google.protobuf import json_format
 
 import suite
+from otlp_receiver import SERVICE
 from profile_test import ProfileCase, during_writes
 from rpc import Rpc, outcome
-from tracing_test import ENTRY, SERVICE, Export, TracingCase, traceparent
+from tracing_test import ENTRY, Export, TracingCase, traceparent
 
 DECODE = """
 import json, sys

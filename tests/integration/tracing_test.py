@@ -1,22 +1,19 @@
 """Spans by OTLP."""
 
 import collections
-import concurrent.futures
 import signal
 import unittest
 import urllib.request
 
-import grpc
-
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
+from otlp_receiver import receiver
 from pki import TlsCluster, client_files
 from rpc import MESSAGES, POOL, Rpc
 from users import FAST, enable
 
 CLIENT_SPAN = "00000000000000f1"
 ENTRY = ["replicate", "replicate/append", "replicate/apply", "replicate/commit", "replicate/fsync"]
-SERVICE = "opentelemetry.proto.collector.trace.v1.TraceService"
 Export = MESSAGES.GetPrototype(POOL.FindMessageTypeByName("cairn.otlp.ExportRequest"))
 Span = collections.namedtuple("Span", "member trace id parent name start end")
 
@@ -36,12 +33,7 @@ class TracingCase(unittest.TestCase):
         return self.cluster.nodes[0]
 
     def start_receiver(self):
-        export = grpc.unary_unary_rpc_method_handler(lambda request, _: self.exports.append(request) or b"")
-        service = grpc.method_handlers_generic_handler(SERVICE, {"Export": export})
-        server = grpc.server(concurrent.futures.ThreadPoolExecutor(2), [service])
-        server.add_insecure_port(self.address)
-        server.start()
-        self.addCleanup(server.stop, None)
+        self.enterContext(receiver(self.address, self.exports.append))
 
     def spans(self):
         return [Span(batch.resource.attributes[1].value.string_value, span.trace_id.hex(), span.span_id.hex(),
