@@ -13,29 +13,37 @@ Breakdown BreakdownOf(const Request& request, const raft::Timeline& timeline) {
     cursor = std::clamp(time, from, request.ended);
     return cursor - from;
   };
-  // A stage may end after the response: other members can form the quorum, and a batch responds as it goes.
-  const auto at = [&](Timeline::Stage stage) {
-    return timeline.Find(stage, *progress.index).value_or(request.ended);
+  Breakdown parts;
+  const auto add_stages_of = [&](raft::Index index) {
+    // A stage may end after the response: other members can form the quorum, and a batch responds as it goes.
+    const auto at = [&](Timeline::Stage stage) {
+      return timeline.Find(stage, index).value_or(request.ended);
+    };
+    if (const auto appended = timeline.Find(Timeline::kAppended, index)) {
+      parts.queue += until(*appended);
+      parts.fsync = until(std::min(at(Timeline::kSynced), at(Timeline::kCommitted)));
+    }
+    parts.quorum += until(at(Timeline::kCommitted));
+    parts.apply = until(at(Timeline::kApplying));
+    parts.execution = until(at(Timeline::kApplied));
+    parts.apply += parts.execution;
   };
 
-  Breakdown parts;
   if (progress.confirmed) parts.quorum = until(*progress.confirmed);
   if (progress.resumed) parts.queue = until(*progress.resumed);
   if (progress.submitted) parts.other = until(*progress.submitted);
   if (!progress.proposed) {
     if (request.reads_keys) parts.execution = parts.read = until(request.ended);
   } else if (!progress.index) {
-    // Without an index, the stage in which it timed out is not known.
-    if (request.code == absl::StatusCode::kResourceExhausted) parts.queue += until(request.ended);
-  } else if (const auto committed = timeline.Find(Timeline::kCommitted, *progress.index)) {
-    if (const auto appended = timeline.Find(Timeline::kAppended, *progress.index)) {
-      parts.queue += until(*appended);
-      parts.fsync = until(std::min(at(Timeline::kSynced), *committed));
+    // A failed write has no index, but cannot be ahead of the first entry appended since it was proposed.
+    const auto earliest = timeline.FirstSince(Timeline::kAppended, cursor);
+    if (!earliest || request.code == absl::StatusCode::kResourceExhausted) {
+      parts.queue += until(request.ended);
+    } else if (!timeline.Find(Timeline::kApplied, *earliest)) {
+      add_stages_of(*earliest);
     }
-    parts.quorum += until(*committed);
-    parts.apply = until(at(Timeline::kApplying));
-    parts.execution = until(at(Timeline::kApplied));
-    parts.apply += parts.execution;
+  } else if (timeline.Find(Timeline::kCommitted, *progress.index)) {
+    add_stages_of(*progress.index);
   }
   parts.other += until(request.ended);
   return parts;

@@ -22,4 +22,13 @@ std::optional<Timeline::Time> Timeline::Find(Stage stage, Index index) const {
   return found->time;
 }
 
+std::optional<Index> Timeline::FirstSince(Stage stage, Time time) const {
+  const auto& [mutex, recent] = stages_[stage];
+  const std::lock_guard lock(mutex);
+  const auto found = std::partition_point(recent.begin(), recent.end(),
+                                          [time](const Batch& batch) { return batch.time < time; });
+  if (found == recent.end()) return std::nullopt;
+  return found->first;
+}
+
 }  // namespace cairn::raft

@@ -25,6 +25,8 @@ class Timeline {
 
   // Nothing if the entry has not reached the stage, came in a snapshot, or is too old.
   [[nodiscard]] std::optional<Time> Find(Stage stage, Index index) const;
+  // The first known entry that reached the stage at `time` or later.
+  [[nodiscard]] std::optional<Index> FirstSince(Stage stage, Time time) const;
 
  private:
   struct Batch {

@@ -228,7 +228,7 @@ def wait_for(condition, what, seconds=30):
 def http_get(address, path, seconds=10, context=None):
     """Status code and body of one HTTP/1.1 GET, by hand: the tests should see the bytes as they are."""
     host, port = address.rsplit(":", 1)
-    plain = socket.create_connection((host, int(port)), timeout=seconds)
+    plain = socket.create_connection((host.strip("[]"), int(port)), timeout=seconds)
     with context.wrap_socket(plain, server_hostname=host) if context else plain as connection:
         connection.sendall(f"GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n".encode())
         answer = b""

@@ -4,8 +4,12 @@ import base64
 import json
 import os
 import re
+import signal
+import socket
 import subprocess
 import unittest
+
+import grpc
 
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, wait_for
@@ -45,6 +49,16 @@ class SlowRequestsTest(unittest.TestCase):
             self.assertEqual((request["endpoint"], request["trace_id"]), (f"http://{node.client}", "ab" * 16))
             wait_for(lambda: re.search(r"slow request.*KV/Put.* fsync=[\d.]+ms.* client=127.0.0.1:", node.log_text()), "a line")
 
+    def test_a_timeout_without_quorum_names_the_stage(self):
+        leader = self.start(nodes=2)
+        Rpc(leader.client).Put(key=b"k")
+        next(node for node in self.cluster.nodes if node is not leader).signal(signal.SIGKILL)
+        with self.assertRaises(grpc.RpcError):
+            Rpc(leader.client).Put(key=b"lost")
+        request, = wait_for(lambda: listed(leader, b"lost"), "the failed write")
+        # `queue` if the leader had stepped down before the write arrived.
+        self.assertIn(max(STAGES, key=lambda stage: request[f"{stage}_micros"]), ("quorum", "queue"))
+
     def test_keys_are_for_root_and_values_for_nobody(self):
         node = self.start("--warning-apply-duration=1ms", *FAST)
         root = enable(node)
@@ -65,6 +79,18 @@ class SlowRequestsTest(unittest.TestCase):
         denied = cairnctl(node, f"--user=app:{password('app')}")
         self.assertEqual((denied.returncode, denied.stdout), (1, ""))
         self.assertIn("permission denied", denied.stderr)
+
+    def test_the_address_of_an_ipv6_client(self):
+        try:
+            socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+        except OSError:
+            self.skipTest("no IPv6 loopback")
+        self.cluster = Cluster(cairnd_from_environment(), nodes=1, extra=["--warning-unary-request-duration=1ms"])
+        node, = self.cluster.nodes
+        node.client = node.client.replace("127.0.0.1", "[::1]")
+        self.enterContext(self.cluster)
+        requests = wait_for(lambda: Rpc(node.client).Put(key=b"k", value=bytes(1 << 20)) and listed(node, b"k"), "a slow write")
+        self.assertRegex(requests[0]["client"], r"^\[::1\]:\d+$")
 
     def test_nothing_slow_and_an_endpoint_down(self):
         node = self.start("--warning-apply-duration=1h", "--warning-unary-request-duration=1h")

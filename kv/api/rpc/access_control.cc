@@ -1,5 +1,7 @@
 #include "kv/api/rpc/access_control.h"
 
+#include <absl/strings/str_replace.h>
+
 #include "etcd/rpc.pb.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
@@ -107,7 +109,7 @@ std::string AccessControl::AddressOf(const grpc::ServerContext& context) const {
   if (const std::optional<TlsClients::Client> client = tls_clients_.Find(address)) address = client->address;
   if (address.starts_with("ipv")) address.erase(0, address.find(':') + 1);
   if (address.starts_with("unix")) address = "gateway or Unix socket";
-  return address;
+  return absl::StrReplaceAll(address, {{"%5B", "["}, {"%5D", "]"}, {"%25", "%"}});  // gRPC escapes IPv6.
 }
 
 void AccessControl::Record(const AccessRule& rule, const Caller& caller, const grpc::ServerContext* context,

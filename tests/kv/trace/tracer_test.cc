@@ -104,12 +104,26 @@ class TracerTest : public ::testing::Test {
 
 TEST_F(TracerTest, StagesAddUpToTheDuration) {
   EXPECT_THAT(Parts(Write({}, 31)), ElementsAre(0, 0, 0, 0, 0, 31));
-  EXPECT_THAT(Parts({.ended = At(9), .progress = {.proposed = true}}), ElementsAre(0, 0, 0, 0, 0, 9));
   EXPECT_THAT(Parts(Write({1, 2, 3, 7, 8}, 31)), ElementsAre(1, 2, 4, 24, 0, 0));
   EXPECT_THAT(Parts(Write({1, 2, 3, 7, 8, 15}, 31)), ElementsAre(1, 2, 4, 8, 0, 16));
   EXPECT_THAT(Parts(Write({1, 2, 99, 7, 8, 15}, 31)), ElementsAre(1, 6, 0, 8, 0, 16));
   EXPECT_THAT(Parts({.ended = At(7), .progress = {.confirmed = At(1), .resumed = At(3)}, .reads_keys = true}),
               ElementsAre(2, 0, 1, 0, 4, 0));
+}
+
+TEST_F(TracerTest, AWriteThatTimesOutNamesTheStageWhereTheLogWaits) {
+  const auto timed_out = [&](const std::vector<int>& stages, int began = 0) {
+    Request request = Write(stages, 31);
+    request.began = At(began);
+    request.progress.index.reset();
+    return Parts(request);
+  };
+  EXPECT_THAT(timed_out({}), ElementsAre(31, 0, 0, 0, 0, 0));
+  EXPECT_THAT(timed_out({1}), ElementsAre(1, 30, 0, 0, 0, 0));
+  EXPECT_THAT(timed_out({1, 2, 3}), ElementsAre(1, 2, 28, 0, 0, 0));
+  EXPECT_THAT(timed_out({1, 2, 3}, 2), ElementsAre(29, 0, 0, 0, 0, 0));
+  EXPECT_THAT(timed_out({1, 2, 3, 7}), ElementsAre(1, 2, 4, 24, 0, 0));
+  EXPECT_THAT(timed_out({1, 2, 3, 7, 8, 15}), ElementsAre(0, 0, 0, 0, 0, 31));
 }
 
 TEST_F(TracerTest, EitherThresholdMakesARequestSlow) {
