@@ -31,9 +31,9 @@ constexpr std::string_view kUrlPrefix = "type.googleapis.com";
 
 // The linker would leave out a file of messages that nobody mentions.
 void LinkDescriptors() {
-  etcdserverpb::RangeRequest::descriptor();
-  v3lockpb::LockRequest::descriptor();
-  v3electionpb::LeaderRequest::descriptor();
+  static_cast<void>(etcdserverpb::RangeRequest::descriptor());
+  static_cast<void>(v3lockpb::LockRequest::descriptor());
+  static_cast<void>(v3electionpb::LeaderRequest::descriptor());
 }
 
 struct Types {

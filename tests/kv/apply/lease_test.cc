@@ -1,6 +1,7 @@
 // Leases in the replicated state: what entries do to them, and to the keys attached to them.
 
 #include <fmt/ranges.h>
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -166,7 +167,7 @@ TEST_F(Leases, AreRenewedFromTheTimeOfTheEntryOn) {
   member_.Grant(2, 20);
   member_.SetTime(ClusterTime{9000});
   const auto renewed = member_.Renew({1, 5, 2});
-  EXPECT_EQ(renewed.body.ShortDebugString(), "ttls: 10 ttls: 0 ttls: 20");
+  EXPECT_THAT(renewed.body.ttls(), testing::ElementsAre(10, 0, 20));
   EXPECT_EQ(renewed.revision, Revision{1});
   EXPECT_EQ(LeasesOf(member_), "1: 10 s until 19000, 9 left, []; 2: 20 s until 29000, 19 left, []");
 }
