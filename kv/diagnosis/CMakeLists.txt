@@ -1,4 +1,4 @@
 cairn_library(cairn_diagnosis
-  SOURCES history.cc reports.cc rules.cc
+  SOURCES history.cc local_commands.cc reports.cc rules.cc
   DEPS cairn_base cairn_proto_diagnosis absl::time
   PCH grpc)

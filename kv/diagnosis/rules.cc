@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "kv/diagnosis/history.h"
+#include "kv/diagnosis/local_commands.h"
 #include "kv/diagnosis/reports.h"
 
 namespace cairn::kv::diagnosis {
@@ -436,6 +437,7 @@ void Evaluate(cairn::v1::DiagnoseResponse& cluster) {
       if (finding.severity == severity) *cluster.add_findings() = ToMessage(finding);
     }
   }
+  UseLocalClusterCommands(cluster);
 }
 
 bool IsHealthy(const cairn::v1::DiagnoseResponse& cluster) {

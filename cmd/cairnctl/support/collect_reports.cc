@@ -111,6 +111,15 @@ std::optional<v1::VersionResponse> AnonymousVersion(const std::shared_ptr<grpc::
   return response;
 }
 
+// The peer port serves reports too, but no client.
+bool IsPeerPort(const std::shared_ptr<grpc::Channel>& channel) {
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + kVersionTimeout);
+  pb::AuthStatusResponse response;
+  return pb::Auth::NewStub(channel)->AuthStatus(&context, {}, &response).error_message() ==
+         "not served on the peer port";
+}
+
 void AskMissingMembers(Session& session, kv::diagnosis::Reports& reports) {
   std::vector<kv::client::Endpoint> endpoints;
   std::vector<v1::MemberReport*> missing;
@@ -152,7 +161,13 @@ void AskMissingMembers(Session& session, kv::diagnosis::Reports& reports) {
 absl::StatusOr<v1::DiagnoseResponse> CollectReports(Session& session) {
   kv::client::Client& client = session.client();
   std::vector<ClusterView> views(client.endpoints().size());
-  AskAll(client, [&](std::size_t i) { views[i] = ReportSource(client, i, kEndpointsTimeout).Ask({}); });
+  AskAll(client, [&](std::size_t i) {
+    views[i] = ReportSource(client, i, kEndpointsTimeout).Ask({});
+    if (views[i].ok() && IsPeerPort(client.endpoints().channel(i))) {
+      views[i] = absl::FailedPreconditionError(
+          fmt::format("{} is a peer port; give the member's client URL", client.endpoints().name(i)));
+    }
+  });
   const ClusterView& newest = *std::ranges::max_element(views, {}, Recency);
   if (!std::get<0>(Recency(newest))) return ExplainMissingReports(client.endpoints(), views);
 
