@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import subprocess
 import unittest
 
 import suite
@@ -19,14 +20,18 @@ except ImportError:
 MARKUP = "</script><img src=x onerror=document.title=1>"
 
 
-def start_browser():
+def start_browser(home=None):
+    """`home` has the client certificates."""
     options = webdriver.ChromeOptions()
     options.accept_insecure_certs = True  # It does not know the tests' CA.
     for flag in ("headless", "disable-gpu", "disable-quic", "no-first-run", "disable-background-networking", "disable-sync",
                  "disable-component-update", "no-proxy-server", "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
                  *(["no-sandbox"] if os.geteuid() == 0 else [])):
         options.add_argument(f"--{flag}")
-    return webdriver.Chrome(service=Service(shutil.which("chromedriver")), options=options)
+    choose_any = {"https://127.0.0.1:*,*": {"setting": {"filters": [{}]}}}
+    options.add_experimental_option("prefs", {"profile.content_settings.exceptions.auto_select_certificate": choose_any})
+    environment = {**os.environ, "HOME": str(home)} if home else None
+    return webdriver.Chrome(service=Service(shutil.which("chromedriver"), env=environment), options=options)
 
 
 @unittest.skipUnless(webdriver and shutil.which("chromedriver"), "needs chromium-driver and python3-selenium")
@@ -152,6 +157,23 @@ class StatusPageTest(unittest.TestCase):
         self.click("#logout")
         self.expect("h1", ["This member has no leader"])
         self.assertNotIn("app/key", self.browser.page_source)
+
+    @unittest.skipUnless(shutil.which("pk12util"), "needs libnss3-tools")
+    def test_a_browser_with_a_client_certificate(self):
+        cluster = self.cluster = self.enterContext(TlsCluster(nodes=1, extra=FAST))
+        files = client_files(cluster)
+        enable(cluster.nodes[0], files)
+        script = """openssl pkcs12 -export -in "$2" -inkey "$3" -out client.p12 -passout pass:
+                    mkdir -p .pki/nssdb
+                    certutil -d sql:.pki/nssdb -N --empty-password
+                    pk12util -d sql:.pki/nssdb -i client.p12 -W ''"""
+        subprocess.run(["sh", "-ec", script, "sh", *files], cwd=cluster.directory, check=True, timeout=60)
+        self.browser = self.enterContext(start_browser(cluster.directory))
+        self.browser.set_page_load_timeout(30)
+        self.origin = f"https://{cluster.nodes[0].client}/"
+        self.browser.get(self.origin + "ui")
+        self.submit(user="root", password=password("root"))
+        self.expect("#members .leader", ["leader"])
 
     def test_slow_requests(self):
         rpc = self.open(Cluster(cairnd_from_environment(), nodes=1, extra=["--warning-unary-request-duration=1ms", *FAST]))
