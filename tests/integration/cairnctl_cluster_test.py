@@ -34,9 +34,11 @@ class ClusterCommandTest(unittest.TestCase):
     def up(self, *flags, code=0):
         return self.run_verb("up", "--port", self.port, *flags, code=code)
 
-    def client(self, *arguments):
-        return subprocess.check_output(["/bin/sh", "-ec", self.run_verb("env") + '"$@"', "sh", self.program, *arguments],
-                                       env=self.environment, text=True, timeout=60)
+    def client(self, *arguments, code=0):
+        result = subprocess.run(["/bin/sh", "-ec", self.run_verb("env") + '"$@"', "sh", self.program, *arguments],
+                                env=self.environment, capture_output=True, text=True, timeout=60)
+        self.assertEqual(result.returncode, code, result.stdout + result.stderr)
+        return result.stdout + (result.stderr if code else "")
 
     def test_data_and_port_outlive_the_processes(self):
         with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -54,6 +56,27 @@ class ClusterCommandTest(unittest.TestCase):
         self.assertIn("holds a cluster of 3 nodes", self.up("--nodes", 1, code=1))
         self.assertIn(f"127.0.0.1:{self.port}/ui", self.run_verb("up"))
         self.assertEqual(self.client("get", "k"), "k\nv\n")
+
+    def test_a_cluster_with_a_password_starts_and_shows_its_status(self):
+        self.up("--nodes", 1)
+        self.client("user", "add", "root:secret")
+        self.client("auth", "enable")
+        self.run_verb("down")
+        self.assertIn("clients need --user", self.up("--nodes", 1))
+        self.assertEqual(len(json.loads(self.run_verb("status", "--user", "root:secret", "-w", "json"))), 1)
+
+    def test_each_data_directory_keeps_its_size(self):
+        self.up("--nodes", 1, "--data", "first")
+        self.run_verb("down")
+        self.assertIn(f"stays in {self.home / 'first'}", self.up("--nodes", 1))
+        self.run_verb("down")
+        self.assertIn("holds a cluster of 1 nodes", self.up("--data", "first", code=1))
+
+    def test_doctor_rejects_a_peer_port_and_suggests_these_commands(self):
+        self.up()
+        self.assertIn("is a peer port", self.client("doctor", f"--endpoints=127.0.0.1:{self.port + 1}", code=1))
+        self.run_verb("kill", 2)
+        self.assertIn("cairnctl cluster restart 2", self.client("doctor", code=7))
 
     def test_env_quotes_the_paths_of_certificates(self):
         self.up("--nodes", 1, "--secure")

@@ -22,10 +22,13 @@ constexpr Usage kClusterUpUsage = {
         "Runs the cairnd beside this program, or else the one on PATH, and waits until every node serves.\n"
         "Node 1 has the client port --port, node N has N * 10000 + --port, and the peer ports are one\n"
         "higher, all on 127.0.0.1. Running nodes and existing data are kept. The cluster commands ignore\n"
-        "--endpoints and the global TLS and login flags.",
+        "--endpoints and the global TLS flags. For the status page of a --secure cluster, add a user with a\n"
+        "password, and import certs/ca.crt and a client.p12 into the browser, as in the last examples.",
     .examples =
         "cairnctl cluster up\n"
-        "cairnctl cluster up --secure --dir second --port 2479   a second cluster",
+        "cairnctl cluster up --secure --dir second --port 2479   a second cluster\n"
+        "cairnctl user add admin && cairnctl user grant-role admin root\n"
+        "openssl pkcs12 -export -in \"$CAIRNCTL_CERT\" -inkey \"$CAIRNCTL_KEY\" -out client.p12",
 };
 
 class ClusterUpCommand final : public LauncherCommand {
@@ -52,10 +55,18 @@ class ClusterUpCommand final : public LauncherCommand {
     CAIRN_RETURN_IF_ERROR(LockDirectory());
     CAIRN_ASSIGN_OR_RETURN(const std::optional<ClusterLayout> previous, StoredLayout());
     if (previous) CAIRN_RETURN_IF_ERROR(TakeOverFrom(*previous));
+    CAIRN_RETURN_IF_ERROR(layout_.CheckAgainstData());
+    if (previous && previous->data != layout_.data) {
+      Say(fmt::format("the previous cluster's data stays in {}; --data selects it", previous->data.string()));
+    }
 
     const LocalCluster cluster = ClusterOf(layout_);
     CAIRN_RETURN_IF_ERROR(cluster.Up());
-    ShowEndpointStatus(cluster);
+    if (cluster.NeedsPassword()) {
+      Say("authentication is enabled; clients need --user");
+    } else {
+      ShowEndpointStatus(cluster);
+    }
     if (wrapped()) return absl::OkStatus();
     Say(fmt::format("data:        {}", layout_.data.string()));
     Say(fmt::format("status page: {}/ui", layout_.Url(layout_.client_port(1))));

@@ -13,6 +13,7 @@ namespace cairn::ctl {
 namespace {
 
 constexpr int kLocalNodesMax = 5;
+constexpr char kLayoutCopy[] = "cluster-layout";
 
 absl::Status InvalidStateFile(const std::filesystem::path& path, const char* expected) {
   return absl::DataLossError(fmt::format("{} must hold {}", path.string(), expected));
@@ -49,12 +50,22 @@ absl::StatusOr<std::optional<ClusterLayout>> ClusterLayout::Load(const std::file
 }
 
 absl::Status ClusterLayout::Save() const {
-  CAIRN_RETURN_IF_ERROR(WriteSmallFile(directory / "data-dir", data.string()));
-  CAIRN_RETURN_IF_ERROR(WriteSmallFile(directory / "scheme", scheme()));
-  CAIRN_RETURN_IF_ERROR(WriteSmallFile(directory / "regions", regions ? "1" : "0"));
-  CAIRN_RETURN_IF_ERROR(WriteSmallFile(directory / "port", std::to_string(port)));
-  // Last, because Load() takes it to mean that the others exist.
-  return WriteSmallFile(directory / "nodes", std::to_string(nodes));
+  // The copy stays with the data when `directory` goes on to another cluster.
+  for (const std::filesystem::path& target : {data / kLayoutCopy, directory}) {
+    CAIRN_RETURN_IF_ERROR(EnsureDirectory(target));
+    CAIRN_RETURN_IF_ERROR(WriteSmallFile(target / "data-dir", data.string()));
+    CAIRN_RETURN_IF_ERROR(WriteSmallFile(target / "scheme", scheme()));
+    CAIRN_RETURN_IF_ERROR(WriteSmallFile(target / "regions", regions ? "1" : "0"));
+    CAIRN_RETURN_IF_ERROR(WriteSmallFile(target / "port", std::to_string(port)));
+    // Last, because Load() takes it to mean that the others exist.
+    CAIRN_RETURN_IF_ERROR(WriteSmallFile(target / "nodes", std::to_string(nodes)));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ClusterLayout::CheckAgainstData() const {
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<ClusterLayout> previous, Load(data / kLayoutCopy, port));
+  return previous ? CheckChangeFrom(*previous) : absl::OkStatus();
 }
 
 absl::Status ClusterLayout::Validate() const {

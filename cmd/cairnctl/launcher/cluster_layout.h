@@ -30,6 +30,8 @@ struct ClusterLayout {
   absl::Status Validate() const;
   // Rejects a change that the member list in the existing data would contradict.
   absl::Status CheckChangeFrom(const ClusterLayout& previous) const;
+  // The same, from the layout that last used `data`.
+  absl::Status CheckAgainstData() const;
 
   int client_port(int node) const { return static_cast<int>(port) + (node == 1 ? 0 : node * 10000); }
   int peer_port(int node) const { return client_port(node) + 1; }

@@ -138,6 +138,10 @@ void LauncherCommand::ShowEndpointStatus(const LocalCluster& cluster) {
   if (running.empty() || exit_code_ != kSuccess) return;
   GlobalOptions options = cluster.ClientOptions(running);
   options.format = prints_text() ? "table" : session_->options().format;
+  if (!session_->options().user.empty() && cluster.NeedsPassword()) {
+    options.user = session_->options().user;
+    options.password = session_->options().password;
+  }
   Session local(options);
   exit_code_ = NewEndpointStatusCommand()->Run(local, {});
 }

@@ -59,6 +59,10 @@ absl::StatusOr<std::vector<std::string>> LocalNodeFlags(const ClusterLayout& lay
   return flags;
 }
 
+bool IsMissingLogin(const absl::Status& status) {
+  return MessageOf(status).starts_with("etcdserver: user name is empty");
+}
+
 absl::Status EnableCertificateLogin(kv::client::Auth& auth, const kv::client::CallOptions& options) {
   if (!auth.UserGet("root", options).ok())
     CAIRN_RETURN_IF_ERROR(auth.UserAdd("root", std::nullopt, options).status());
@@ -86,6 +90,16 @@ GlobalOptions LocalCluster::ClientOptions(const std::vector<int>& nodes) const {
                            .key_file = layout_.certificates() + "/client.key"};
   }
   return options;
+}
+
+bool LocalCluster::NeedsPassword() const {
+  for (const int node : RunningNodes()) {
+    Session session(ClientOptions({node}));
+    if (!session.PrepareClient().ok()) return false;
+    const absl::Status status = session.client().maintenance().Status(0, session.call_options()).status();
+    if (status.ok() || IsMissingLogin(status)) return !status.ok();
+  }
+  return false;
 }
 
 absl::Status LocalCluster::Up() const {
@@ -161,7 +175,10 @@ absl::Status LocalCluster::WaitUntilServing() const {
   for (int node = 1; node <= layout_.nodes; ++node) {
     Session session(ClientOptions({node}));
     CAIRN_RETURN_IF_ERROR(session.PrepareClient());
-    const auto read = [&] { return session.client().maintenance().Health(0, session.call_options()); };
+    const auto read = [&] {
+      const absl::Status status = session.client().maintenance().Health(0, session.call_options());
+      return IsMissingLogin(status) ? absl::OkStatus() : status;
+    };
     CAIRN_RETURN_IF_ERROR(Retry(fmt::format("node {} to serve reads", node), read));
   }
   if (!layout_.secure) return absl::OkStatus();
@@ -172,6 +189,7 @@ absl::Status LocalCluster::WaitUntilServing() const {
   CAIRN_RETURN_IF_ERROR(Retry("authentication to be enabled", enable));
   report_(fmt::format("authentication is enabled; {}/client.crt identifies the user root",
                       layout_.certificates()));
+  report_("the status page needs that certificate and a password; see 'cairnctl cluster up --help'");
   return absl::OkStatus();
 }
 

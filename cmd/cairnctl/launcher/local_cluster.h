@@ -25,6 +25,8 @@ class LocalCluster {
   std::vector<int> RunningNodes() const;
   // For these nodes alone: the user's endpoints and credentials may belong to another cluster.
   GlobalOptions ClientOptions(const std::vector<int>& nodes) const;
+  // True once a user has enabled authentication on a cluster without certificates.
+  bool NeedsPassword() const;
 
   // Saves the layout, starts what is not running, and waits until each node serves a linearizable read.
   absl::Status Up() const;
