@@ -20,6 +20,10 @@
 extern std::int64_t tcmalloc_sample_parameter __asm__(
     "_ZN61FLAG__namespace_do_not_use_directly_use_DECLARE_int64_instead31FLAGS_tcmalloc_sample_parameterE")
     __attribute__((weak));
+// Its name in 2.16.
+extern std::int64_t tcmalloc_sample_parameter_renamed __asm__(
+    "_ZN63FLAG__namespace_do_not_use_directly_use_DECLARE_int64_t_instead31FLAGS_tcmalloc_sample_parameterE")
+    __attribute__((weak));
 
 namespace cairn::kv::profile {
 namespace {
@@ -68,8 +72,9 @@ absl::StatusOr<std::string> CpuProfile(absl::FunctionRef<void()> wait) {
 
 void StartHeapSampling() {
   if (MallocExtension::instance()->SetNumericProperty("tcmalloc.sample_parameter", kHeapSampleBytes)) return;
-  if (&tcmalloc_sample_parameter != nullptr && tcmalloc_sample_parameter == 0)
-    tcmalloc_sample_parameter = kHeapSampleBytes;
+  for (std::int64_t* period : {&tcmalloc_sample_parameter, &tcmalloc_sample_parameter_renamed}) {
+    if (period != nullptr && *period == 0) *period = kHeapSampleBytes;
+  }
   // Drops this thread's cache, whose sampler would not look at the period for another 16 MiB.
   MallocExtension::instance()->MarkThreadIdle();
 }
