@@ -40,6 +40,8 @@ class Uses : public clang::RecursiveASTVisitor<Uses> {
  private:
   bool Check(clang::SourceLocation use, const clang::NamedDecl& used) {
     if (!IsInSource(use)) return true;
+    // Clang declares a builtin at its first use.
+    if (used.getIdentifier() != nullptr && used.getName().starts_with("__builtin_")) return true;
     for (const clang::Decl* declaration : used.redecls()) {
       const clang::SourceLocation at = declaration->getLocation();
       if (!IsInSource(at) || FileOf(at) == FileOf(use)) return true;

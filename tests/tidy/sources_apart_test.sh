@@ -15,7 +15,7 @@ struct Private {};
 using Alias = int;
 int Overloaded(int) { return 1; }
 }
-int Shared() { return Overloaded(0); }
+int Shared() { return Overloaded(__builtin_abs(0)); }
 END
 printf '#include "%s"\n' first.cc second.cc >group.cc
 
@@ -32,5 +32,5 @@ refused 'Overloaded belongs to' 'template <class T> int G(T t) { return Overload
 refused 'Private belongs to' 'int F() { return sizeof(Private); }'
 refused 'Alias belongs to' 'Alias F() { return 0; }'
 refused 'kSpare is not used' 'constexpr int kSpare = 1;'
-said=$(verdict $'#include "shared.h"\nint F() { return Shared(); }')
+said=$(verdict $'#include "shared.h"\nint F() { return __builtin_abs(Shared()); }')
 [ -z "$said" ] || { echo "refused what a header declares: $said" >&2; exit 1; }
