@@ -20,6 +20,7 @@ class OtlpExporter {
   OtlpExporter(const Options& options, const Member& member, SpanCounts& counts);
 
   void Add(const Span& span);
+  [[nodiscard]] std::size_t queued() const { return queued_.size(); }
   // Sends the next batch, if the last one ends within `wait`.
   void Step(std::chrono::milliseconds wait = {});
 

@@ -7,8 +7,12 @@
 namespace cairn::kv::trace {
 namespace {
 
-// An entry must still be in a peer's timeline after two of these.
-constexpr std::chrono::milliseconds kExportInterval{100};
+constexpr std::chrono::milliseconds kStepInterval{100};
+// A call costs far more than a span, so a small batch waits. An entry must stay in the peers' timelines
+// meanwhile.
+constexpr std::uint64_t kStepsPerNotification = 5;
+constexpr std::uint64_t kStepsPerExport = 10;
+constexpr std::size_t kFullBatch = 512;
 // After this, an entry is exported without the stages that have not ended.
 constexpr std::chrono::seconds kEntryTimeout{10};
 
@@ -51,21 +55,25 @@ void SpanPipeline::AddFromPeer(std::span<const TracedEntry> entries) {
 }
 
 void SpanPipeline::Loop() {
-  for (bool last = false; !last;) {
+  std::vector<TracedEntry> unannounced;
+  std::uint64_t step = 1;
+  for (bool last = false; !last; ++step) {
     std::unique_lock lock(mutex_);
-    last = stop_requested_.wait_for(lock, kExportInterval, [this] { return stopping_; });
+    last = stop_requested_.wait_for(lock, kStepInterval, [this] { return stopping_; });
     const Inbox inbox = std::exchange(inbox_, {});
     lock.unlock();
-    peers_.Step(inbox.own_entries);
+    unannounced.insert(unannounced.end(), inbox.own_entries.begin(), inbox.own_entries.end());
+    if (last || step % kStepsPerNotification == 0 || unannounced.size() >= kFullBatch)
+      peers_.Step(std::exchange(unannounced, {}));
     for (const Span& span : inbox.spans) exporter_.Add(span);
     Await(inbox.own_entries);
     Await(inbox.peer_entries);
     ExportFinishedEntries();
-    exporter_.Step();
+    if (last || step % kStepsPerExport == 0 || exporter_.queued() >= kFullBatch) exporter_.Step();
   }
   // One batch may be in flight, and another queued.
-  exporter_.Step(2 * kExportInterval);
-  exporter_.Step(2 * kExportInterval);
+  exporter_.Step(2 * kStepInterval);
+  exporter_.Step(2 * kStepInterval);
 }
 
 void SpanPipeline::Await(std::span<const TracedEntry> entries) {
