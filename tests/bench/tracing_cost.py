@@ -2,18 +2,22 @@
 
 /usr/bin/python3 tests/bench/tracing_cost.py [--baseline PATH/cairnd]
 
-The clusters take short loads in random order. Each trial starts new ones, because two processes of one program differ too.
+The clusters take their loads at the same time, so they share the noise of the machine. Each trial starts new ones, because two
+processes of one program differ too.
 With --baseline, a build that takes no timings, it also reports the cost while tracing is off.
 """
 
 import argparse
+import concurrent.futures
 import contextlib
 import itertools
 import math
 import os
 import random
+import shutil
 import statistics
 import sys
+import tempfile
 
 from side_by_side import LOADS, ROOT, bench, fill
 
@@ -32,12 +36,19 @@ def trial(variants, options):
     """cairn-bench's results by load and variant."""
     results = {load: {name: [] for name in variants} for load in ("get", "put")}
     with contextlib.ExitStack() as stack:
-        clusters = {name: stack.enter_context(Cluster(program, extra=flags)) for name, (program, flags) in variants.items()}
+        # Copies, because clusters that run one file share its code in the CPU's caches.
+        copies = stack.enter_context(tempfile.TemporaryDirectory())
+        clusters = {name: stack.enter_context(Cluster(shutil.copy(program, tempfile.mkdtemp(dir=copies)), extra=flags))
+                    for name, (program, flags) in random.sample(list(variants.items()), len(variants))}
+        os.sync()
         for cluster in clusters.values():
             fill(cluster, options, "sequential", options.keys)
+        pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(len(clusters)))
         for load, _ in itertools.product(results, range(options.rounds)):
-            for name in random.sample(list(clusters), len(clusters)):
-                results[load][name].append(bench(clusters[name], options, 256, *LOADS[load], "--duration=0.5", "--target=leader"))
+            running = {name: pool.submit(bench, clusters[name], options, 256, *LOADS[load], "--duration=2")
+                       for name in random.sample(list(clusters), len(clusters))}
+            for name, result in running.items():
+                results[load][name].append(result.result())
         if not all(node.metric("cairn_trace_spans_exported_total") for node in clusters["on"].nodes):
             sys.exit("a member exported no spans")
     return results
@@ -57,7 +68,7 @@ def main():
     parser.add_argument("--cairn", default=str(ROOT / "build/release/bin/cairnd"))
     parser.add_argument("--baseline")
     parser.add_argument("--bench", default=str(ROOT / "build/release/bin/cairn-bench"))
-    parser.add_argument("--rounds", type=int, default=10, help="per trial")
+    parser.add_argument("--rounds", type=int, default=5, help="per trial")
     parser.add_argument("--keys", type=int, default=10_000, help="whole hundreds")
     options = parser.parse_args()
     address = f"127.0.0.1:{free_ports(1)[0]}"
