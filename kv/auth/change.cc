@@ -125,10 +125,7 @@ absl::Status DeleteRole(State& state, const AuthChange& change) {
 absl::Status GrantPermission(State& state, const AuthChange& change) {
   if (!change.has_permission()) return PermissionNotGiven();
   const authpb::Permission& granted = change.permission();
-  if (granted.key().empty() || KeyRange::FromRequest(granted.key(), granted.range_end()).IsEmpty() ||
-      !authpb::Permission::Type_IsValid(granted.permtype())) {
-    return InvalidManagement();
-  }
+  if (!GrantsAccessInEtcd(granted)) return InvalidManagement();
   CAIRN_ASSIGN_OR_RETURN(std::vector<Permission> permissions, CopyOfPermissions(state, change.role()));
   const auto same = std::ranges::find_if(permissions, HasRangeOf(granted));
   (same != permissions.end() ? *same : permissions.emplace_back()) = FromProto(granted);
@@ -196,6 +193,12 @@ bool Restricts(const State& before, const AuthChange& change) {
   }
   return change.kind() != AuthChange::ADD_USER && change.kind() != AuthChange::ADD_ROLE &&
          change.kind() != AuthChange::GRANT_ROLE;
+}
+
+bool GrantsAccessInEtcd(const authpb::Permission& permission) {
+  return !permission.key().empty() &&
+         !KeyRange::FromRequest(permission.key(), permission.range_end()).IsEmpty() &&
+         authpb::Permission::Type_IsValid(permission.permtype());
 }
 
 Permission FromProto(const authpb::Permission& permission) {

@@ -19,6 +19,10 @@ absl::StatusOr<State> StateAfter(const State& before, const v1::AuthChange& chan
 // Whether `change` can take access away in `before`.
 bool Restricts(const State& before, const v1::AuthChange& change);
 
+// Older etcd versions store permissions with an empty key, an empty range or an unknown type, which allow
+// nothing there.
+bool GrantsAccessInEtcd(const authpb::Permission& permission);
+
 Permission FromProto(const authpb::Permission& permission);  // REQUIRES: its type is valid.
 authpb::Permission ToProto(const Permission& permission);
 

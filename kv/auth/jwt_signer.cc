@@ -1,15 +1,11 @@
 #include "kv/auth/jwt_signer.h"
 
-#include <fmt/format.h>
-#include <jwt.h>
-#include <openssl/err.h>
-#include <openssl/pem.h>
+#include <absl/strings/escaping.h>
 
-#include <cerrno>
-#include <cstdlib>
-#include <fstream>
-#include <memory>
-#include <system_error>
+#include <algorithm>
+#include <cmath>
+#include <cstdint>
+#include <nlohmann/json.hpp>
 
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
@@ -17,117 +13,101 @@
 namespace cairn::kv::auth {
 namespace {
 
-using OwnedJwt = std::unique_ptr<jwt_t, decltype(&jwt_free)>;
-using OwnedBio = std::unique_ptr<BIO, decltype(&BIO_free)>;
-using OwnedKey = std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)>;
+using nlohmann::json;
 
-constexpr std::size_t kMaxKeyFileBytes = 64 << 10;
+// JSON cannot hold a name that is not UTF-8. Such a token has this claim and no "username".
+constexpr const char* kEncodedUserClaim = "username_base64";
+// etcd up to 3.5 rejects a token that was issued in the future; later versions ignore "iat".
+constexpr std::chrono::seconds kIssuerClockSkew{60};
+constexpr double kMaxClaimNumber = 9e18;
 
-const unsigned char* KeyBytes(const std::string& key) {
-  return reinterpret_cast<const unsigned char*>(key.data());
-}
-
-absl::StatusOr<std::string> ReadKeyFile(const std::string& path) {
-  if (path.empty()) return "";
-  std::ifstream file(path, std::ios::binary);
-  if (!file)
-    return absl::InvalidArgumentError(
-        fmt::format("cannot read {}: {}", path, std::generic_category().message(errno)));
-  std::string bytes(kMaxKeyFileBytes + 1, '\0');
-  bytes.resize(static_cast<std::size_t>(file.read(bytes.data(), std::ssize(bytes)).gcount()));
-  if (bytes.empty() || bytes.size() > kMaxKeyFileBytes) {
-    return absl::InvalidArgumentError(
-        fmt::format("{} must be a file of 1 to {} bytes", path, kMaxKeyFileBytes));
-  }
+std::optional<std::string> FromBase64Url(std::string_view text) {
+  // Abseil would skip white space and padding, which RFC 7515 forbids.
+  if (text.find_first_of("=. \t\n\v\f\r") != std::string_view::npos) return std::nullopt;
+  std::string bytes;
+  if (!absl::WebSafeBase64Unescape({text.data(), text.size()}, &bytes)) return std::nullopt;
   return bytes;
 }
 
-// etcd takes a public key or a certificate, or else the private key; libjwt takes only the first.
-absl::StatusOr<std::string> PublicKeyIn(const std::string& path, const char* type) {
-  CAIRN_ASSIGN_OR_RETURN(const std::string pem, ReadKeyFile(path));
-  const auto read = [&pem](auto function) {
-    const OwnedBio input(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())), &BIO_free);
-    return function(input.get(), nullptr, [](char*, int, int, void*) { return -1; }, nullptr);  // No prompt.
-  };
-  OwnedKey key(read(&PEM_read_bio_PUBKEY), &EVP_PKEY_free);
-  if (key == nullptr) key.reset(read(&PEM_read_bio_PrivateKey));
-  const std::unique_ptr<X509, decltype(&X509_free)> certificate(read(&PEM_read_bio_X509), &X509_free);
-  if (key == nullptr && certificate != nullptr) key.reset(X509_get_pubkey(certificate.get()));
-  ERR_clear_error();
-  const OwnedBio output(BIO_new(BIO_s_mem()), &BIO_free);
-  if (key == nullptr || EVP_PKEY_is_a(key.get(), type) != 1 ||
-      PEM_write_bio_PUBKEY(output.get(), key.get()) != 1) {
-    return absl::InvalidArgumentError(
-        fmt::format("{} holds no unencrypted {} key in PEM format (ASCII or UTF-8)", path, type));
-  }
-  std::string text(BIO_ctrl_pending(output.get()), '\0');
-  BIO_read(output.get(), text.data(), static_cast<int>(text.size()));
-  return text;
+// A fraction of a second is rounded towards the shorter validity.
+std::optional<std::chrono::sys_seconds> TimeClaim(const json& claims, const char* name,
+                                                  std::chrono::sys_seconds if_absent) {
+  const auto claim = claims.find(name);
+  if (claim == claims.end()) return if_absent;
+  if (!claim->is_number()) return std::nullopt;
+  const double seconds = std::clamp(claim->get<double>(), -kMaxClaimNumber, kMaxClaimNumber);
+  const bool is_expiry = if_absent == std::chrono::sys_seconds::max();
+  return std::chrono::sys_seconds(
+      std::chrono::seconds(static_cast<std::int64_t>(is_expiry ? std::floor(seconds) : std::ceil(seconds))));
+}
+
+std::optional<std::string> UserClaim(const json& claims) {
+  if (const auto name = claims.find("username"); name != claims.end())
+    return name->is_string() ? std::optional(name->get<std::string>()) : std::nullopt;
+  const auto encoded = claims.find(kEncodedUserClaim);
+  if (encoded == claims.end() || !encoded->is_string()) return std::nullopt;
+  return FromBase64Url(encoded->get<std::string>());
+}
+
+std::string DumpClaims(const json& claims) {
+  return claims.dump(-1, ' ', false, json::error_handler_t::ignore);
 }
 
 }  // namespace
 
 absl::StatusOr<JwtSigner> JwtSigner::Open(const JwtOptions& options) {
-  const jwt_alg_t algorithm = jwt_str_alg(options.sign_method.c_str());
-  if (algorithm == JWT_ALG_INVAL || algorithm == JWT_ALG_NONE) {
-    return absl::InvalidArgumentError(fmt::format(
-        "sign-method '{}' is not supported: use HS, RS or ES with 256, 384 or 512", options.sign_method));
-  }
-  JwtSigner signer;
-  signer.method_ = jwt_alg_str(algorithm);
-  CAIRN_ASSIGN_OR_RETURN(signer.signing_key_, ReadKeyFile(options.private_key_file));
-  signer.verifying_key_ = signer.signing_key_;
-  for (const std::string& path : {options.private_key_file, options.public_key_file}) {
-    if (path.empty() || signer.method_.starts_with("HS")) continue;
-    CAIRN_ASSIGN_OR_RETURN(signer.verifying_key_,
-                           PublicKeyIn(path, signer.method_.starts_with("ES") ? "EC" : "RSA"));
-  }
-  if (signer.verifying_key_.empty()) return absl::InvalidArgumentError("priv-key is missing");
-  if (signer.signing_key_.empty()) return signer;
-  const absl::StatusOr<std::string> sample =
-      signer.Sign({.principal = {.user = "sample", .login_revision = 1}, .expiry = {}});
-  if (!sample.ok())
-    return absl::InvalidArgumentError(options.private_key_file + " is no private key for " + signer.method_);
-  if (!signer.Verify(*sample)) return absl::InvalidArgumentError("pub-key does not belong to priv-key");
-  return signer;
+  CAIRN_ASSIGN_OR_RETURN(JwtKey key, JwtKey::Open(options));
+  return JwtSigner(std::move(key));
 }
 
-absl::StatusOr<std::string> JwtSigner::Sign(const Claims& claims) const {
-  if (signing_key_.empty()) return absl::UnknownError("auth: JWT signing attempted with verify-only key");
-  // libjwt would cut the name there, and sign that of another user.
-  if (claims.principal.user.find('\0') != std::string::npos) {
-    return absl::InvalidArgumentError("auth: a user name with a zero byte cannot be put into a JWT");
+absl::StatusOr<std::string> JwtSigner::Sign(const Principal& principal,
+                                            std::chrono::sys_seconds expiry) const {
+  if (!can_sign()) return absl::UnknownError("auth: JWT signing attempted with verify-only key");
+  json claims = {{"revision", principal.login_revision}, {"exp", expiry.time_since_epoch().count()}};
+  if (json::parse(DumpClaims(principal.user), nullptr, false) == principal.user) {
+    claims["username"] = principal.user;
+  } else {
+    claims[kEncodedUserClaim] = absl::WebSafeBase64Escape(principal.user);
   }
-  jwt_t* jwt = nullptr;
-  const bool made = jwt_new(&jwt) == 0;
-  const OwnedJwt owner(jwt, &jwt_free);
-  const bool filled =
-      made && jwt_add_grant(jwt, "username", claims.principal.user.c_str()) == 0 &&
-      jwt_add_grant_int(jwt, "revision", static_cast<std::int64_t>(claims.principal.login_revision)) == 0 &&
-      jwt_add_grant_int(jwt, "exp", claims.expiry.time_since_epoch().count()) == 0 &&
-      jwt_set_alg(jwt, jwt_str_alg(method_.c_str()), KeyBytes(signing_key_),
-                  static_cast<int>(signing_key_.size())) == 0;
-  const std::unique_ptr<char, decltype(&std::free)> token(filled ? jwt_encode_str(jwt) : nullptr, &std::free);
-  ERR_clear_error();
-  if (token == nullptr) return absl::InternalError("auth: cannot sign the token");
-  return std::string(token.get());
+  const json header = {{"alg", key_.method()}, {"typ", "JWT"}};
+  const std::string text =
+      absl::WebSafeBase64Escape(DumpClaims(header)) + "." + absl::WebSafeBase64Escape(DumpClaims(claims));
+  const std::optional<std::string> signature = key_.Sign(text);
+  if (!signature) return absl::InternalError("auth: cannot sign the token");
+  return text + "." + absl::WebSafeBase64Escape(*signature);
 }
 
-std::optional<JwtSigner::Claims> JwtSigner::Verify(const std::string& token) const {
-  jwt_t* jwt = nullptr;
-  const int error =
-      jwt_decode(&jwt, token.c_str(), KeyBytes(verifying_key_), static_cast<int>(verifying_key_.size()));
-  ERR_clear_error();  // gRPC's TLS code on this thread would take them for its own.
-  if (error != 0) return std::nullopt;
-  const OwnedJwt owner(jwt, &jwt_free);
-  // libjwt believes the token's header, which could name HMAC with our public key as the secret.
-  if (jwt_get_alg(jwt) != jwt_str_alg(method_.c_str()) && !Sabotaged("auth-jwt-trusts-its-header"))
+std::optional<JwtSigner::Claims> JwtSigner::Verify(std::string_view token) const {
+  const std::size_t first = token.find('.');
+  const std::size_t last = token.rfind('.');
+  if (first == last) return std::nullopt;
+  const std::optional<std::string> header = FromBase64Url(token.substr(0, first));
+  const std::optional<std::string> claims = FromBase64Url(token.substr(first + 1, last - first - 1));
+  const std::optional<std::string> signature = FromBase64Url(token.substr(last + 1));
+  if (!header || !claims || !signature) return std::nullopt;
+  if (signature->empty() && Sabotaged("auth-jwt-trusts-its-header")) return ParseClaims(*claims);
+  // The configured method decides, and no JSON is parsed before the signature is known to be good.
+  if (!key_.Verify(token.substr(0, last), *signature)) return std::nullopt;
+  const json fields = json::parse(*header, nullptr, false);
+  if (!fields.is_object() || fields.value("alg", json()) != std::string(key_.method())) return std::nullopt;
+  return ParseClaims(*claims);
+}
+
+std::optional<JwtSigner::Claims> JwtSigner::ParseClaims(std::string_view text) {
+  const json claims = json::parse(text, nullptr, false);
+  if (!claims.is_object()) return std::nullopt;
+  std::optional<std::string> user = UserClaim(claims);
+  const auto revision = claims.find("revision");
+  if (!user || revision == claims.end() || !revision->is_number() || revision->get<double>() < 1)
     return std::nullopt;
-  const char* const user = jwt_get_grant(jwt, "username");
-  const std::int64_t revision = jwt_get_grant_int(jwt, "revision");
-  if (user == nullptr || revision <= 0) return std::nullopt;
-  return Claims{.principal = {.user = user, .login_revision = static_cast<std::uint64_t>(revision)},
-                .expiry = std::chrono::sys_seconds(std::chrono::seconds(jwt_get_grant_int(jwt, "exp")))};
+  const auto expiry = TimeClaim(claims, "exp", std::chrono::sys_seconds::max());
+  const auto not_before = TimeClaim(claims, "nbf", std::chrono::sys_seconds::min());
+  const auto issued = TimeClaim(claims, "iat", std::chrono::sys_seconds());
+  if (!expiry || !not_before || !issued) return std::nullopt;
+  const auto login_revision = static_cast<std::uint64_t>(std::min(revision->get<double>(), kMaxClaimNumber));
+  return Claims{.principal = {.user = *std::move(user), .login_revision = login_revision},
+                .not_before = std::max(*not_before, *issued - kIssuerClockSkew),
+                .expiry = *expiry};
 }
 
 }  // namespace cairn::kv::auth

@@ -5,33 +5,39 @@
 #include <chrono>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 
+#include "kv/auth/jwt_key.h"
 #include "kv/auth/options.h"
 #include "kv/model/user_command.h"
 
 namespace cairn::kv::auth {
 
-// JSON Web Tokens with etcd's claims (username, revision, exp), by libjwt. Thread-safe.
+// JSON Web Tokens (RFC 7519) with etcd's claims: username, revision and exp. Thread-safe.
 class JwtSigner {
  public:
   struct Claims {
     Principal principal;
-    std::chrono::sys_seconds expiry;
+    // Valid from `not_before` on, and before `expiry`.
+    std::chrono::sys_seconds not_before = std::chrono::sys_seconds::min();
+    std::chrono::sys_seconds expiry = std::chrono::sys_seconds::max();
   };
 
-  // Reads the keys, and checks that they fit the method and each other.
   static absl::StatusOr<JwtSigner> Open(const JwtOptions& options);
 
-  [[nodiscard]] absl::StatusOr<std::string> Sign(const Claims& claims) const;
-  // Checks the signature and its method, but not the expiry.
-  [[nodiscard]] std::optional<Claims> Verify(const std::string& token) const;
+  [[nodiscard]] bool can_sign() const { return key_.can_sign(); }
+  [[nodiscard]] absl::StatusOr<std::string> Sign(const Principal& principal,
+                                                 std::chrono::sys_seconds expiry) const;
+  // Checks the signature and its method, but not the times.
+  [[nodiscard]] std::optional<Claims> Verify(std::string_view token) const;
+
+  static std::optional<Claims> ParseClaims(std::string_view json);
 
  private:
-  JwtSigner() = default;
+  explicit JwtSigner(JwtKey key) : key_(std::move(key)) {}
 
-  std::string method_;
-  std::string signing_key_;
-  std::string verifying_key_;
+  JwtKey key_;
 };
 
 }  // namespace cairn::kv::auth

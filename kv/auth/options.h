@@ -7,7 +7,7 @@
 namespace cairn::kv::auth {
 
 struct JwtOptions {
-  std::string sign_method;            // HS, RS or ES, with 256, 384 or 512.
+  std::string sign_method;            // HS, RS, PS or ES with 256, 384 or 512, or EdDSA.
   std::string private_key_file = {};  // Empty: this member verifies tokens and issues none.
   std::string public_key_file = {};   // Empty: derived from the private key.
 };

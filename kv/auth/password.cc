@@ -1,16 +1,46 @@
 #include "kv/auth/password.h"
 
+#include <absl/strings/ascii.h>
 #include <crypt.h>
+#include <fmt/format.h>
 #include <openssl/crypto.h>
+#include <openssl/hmac.h>
+#include <openssl/rand.h>
+#include <openssl/sha.h>
 
 #include <array>
 #include <memory>
+
+#include "raft/base/assert.h"
 
 namespace cairn::kv::auth {
 namespace {
 
 constexpr std::size_t kMaxPasswordBytes = 72;
-constexpr std::size_t kHashBytes = 60;
+constexpr std::size_t kSaltLetters = 22;
+constexpr std::size_t kChecksumLetters = 31;
+constexpr std::size_t kMaxMatchedPasswords = 16'384;
+
+struct HashParts {
+  int cost = 0;
+  std::string_view salt;
+  std::string_view checksum;
+};
+
+// As Go's bcrypt reads "$2a$10$<salt><checksum>": the variant letter is optional and has no effect, and
+// anything after the checksum, such as a line break, is ignored.
+std::optional<HashParts> SplitHash(std::string_view hash) {
+  if (hash.size() < 3 || !hash.starts_with("$2")) return std::nullopt;
+  const std::size_t cost_at = hash[2] == '$' ? 3 : 4;
+  if (hash.size() < cost_at + 3 + kSaltLetters + kChecksumLetters) return std::nullopt;
+  hash.remove_prefix(cost_at);
+  if (!absl::ascii_isdigit(hash[0]) || !absl::ascii_isdigit(hash[1])) return std::nullopt;
+  const int cost = (hash[0] - '0') * 10 + (hash[1] - '0');
+  if (cost < 4 || cost > 31) return std::nullopt;
+  return HashParts{.cost = cost,
+                   .salt = hash.substr(3, kSaltLetters),
+                   .checksum = hash.substr(3 + kSaltLetters, kChecksumLetters)};
+}
 
 // Empty on failure.
 std::string Crypt(const std::string& password, const char* setting) {
@@ -36,16 +66,47 @@ absl::StatusOr<std::string> HashPassword(const std::string& password, int cost) 
   return hash;
 }
 
-bool PasswordMatches(std::string_view password, const std::string& hash) {
-  if (!IsPasswordHash(hash) || password.find('\0') != std::string_view::npos) return false;
+bool PasswordMatches(std::string_view password, std::string_view hash) {
+  const std::optional<HashParts> parts = SplitHash(hash);
   // A hash imported from etcd 3.4 may be of a truncated password.
-  const std::string given = Crypt(std::string(password.substr(0, kMaxPasswordBytes)), hash.c_str());
-  return given.size() == hash.size() && CRYPTO_memcmp(given.data(), hash.data(), hash.size()) == 0;
+  password = password.substr(0, kMaxPasswordBytes);
+  if (!parts || password.find('\0') != std::string_view::npos) return false;
+  // libxcrypt's variants "a" and "x" differ from Go's on some bytes above 127.
+  const std::string given =
+      Crypt(std::string(password), fmt::format("$2b${:02}${}", parts->cost, parts->salt).c_str());
+  return given.size() > kChecksumLetters && CRYPTO_memcmp(&given[given.size() - kChecksumLetters],
+                                                          parts->checksum.data(), kChecksumLetters) == 0;
 }
 
-bool IsPasswordHash(const std::string& text) {
-  return text.size() == kHashBytes && text.starts_with("$2") &&
-         ::crypt_checksalt(text.c_str()) != CRYPT_SALT_INVALID;
+std::optional<int> CostOfHash(std::string_view hash) {
+  const std::optional<HashParts> parts = SplitHash(hash);
+  return parts ? std::optional(parts->cost) : std::nullopt;
+}
+
+MatchedPasswords::MatchedPasswords() : key_(SHA256_DIGEST_LENGTH, '\0') {
+  const int result = RAND_bytes(reinterpret_cast<unsigned char*>(key_.data()), SHA256_DIGEST_LENGTH);
+  CAIRN_ASSERT(result == 1, "the random generator has failed");
+}
+
+std::string MatchedPasswords::DigestOf(std::string_view password, std::string_view hash) const {
+  const std::string text = fmt::format("{}:{}{}", hash.size(), hash, password.substr(0, kMaxPasswordBytes));
+  std::string digest(SHA256_DIGEST_LENGTH, '\0');
+  const unsigned char* const result = HMAC(EVP_sha256(), key_.data(), SHA256_DIGEST_LENGTH,
+                                           reinterpret_cast<const unsigned char*>(text.data()), text.size(),
+                                           reinterpret_cast<unsigned char*>(digest.data()), nullptr);
+  CAIRN_ASSERT(result != nullptr, "HMAC-SHA-256 is not available");
+  return digest;
+}
+
+bool MatchedPasswords::Contains(const std::string& digest) const {
+  const absl::MutexLock lock(&mu_);
+  return digests_.contains(digest);
+}
+
+void MatchedPasswords::Add(std::string digest) {
+  const absl::MutexLock lock(&mu_);
+  if (digests_.size() >= kMaxMatchedPasswords) digests_.erase(digests_.begin());
+  digests_.insert(std::move(digest));
 }
 
 }  // namespace cairn::kv::auth

@@ -1,17 +1,37 @@
 #pragma once
 
 #include <absl/status/statusor.h>
+#include <absl/synchronization/mutex.h>
 
+#include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_set>
 
 namespace cairn::kv::auth {
 
-// bcrypt, from libxcrypt. Hashing and matching take tens of milliseconds: not for a poller or the applier.
+// bcrypt, from libxcrypt. Hashing and matching take from a millisecond to days: see PasswordQueue.
 
 // InvalidArgument for a password that bcrypt would truncate: above 72 bytes, or with a zero byte.
 absl::StatusOr<std::string> HashPassword(const std::string& password, int cost);
-bool PasswordMatches(std::string_view password, const std::string& hash);
-bool IsPasswordHash(const std::string& text);
+bool PasswordMatches(std::string_view password, std::string_view hash);
+// Nothing unless etcd could match a password with `hash`.
+std::optional<int> CostOfHash(std::string_view hash);
+
+// The passwords that have matched their hashes. Go clients log in again for every stream, so after an auth
+// change or a restart all of them do at once. Holds only digests under a random key. Thread-safe.
+class MatchedPasswords {
+ public:
+  MatchedPasswords();
+
+  [[nodiscard]] std::string DigestOf(std::string_view password, std::string_view hash) const;
+  [[nodiscard]] bool Contains(const std::string& digest) const;
+  void Add(std::string digest);
+
+ private:
+  std::string key_;
+  mutable absl::Mutex mu_;
+  std::unordered_set<std::string> digests_ ABSL_GUARDED_BY(mu_);
+};
 
 }  // namespace cairn::kv::auth

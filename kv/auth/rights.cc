@@ -8,6 +8,8 @@
 namespace cairn::kv::auth {
 namespace {
 
+constexpr std::size_t kLookupsBeforeCache = 16;
+
 Access ToChange(bool prev_kv) {
   return prev_kv && !Sabotaged("auth-prev-kv-needs-no-read") ? Access::kReadWrite : Access::kWrite;
 }
@@ -27,13 +29,43 @@ absl::StatusOr<Rights> Rights::Of(const State& state, const Principal& principal
   return Rights(state, user, user->HasRole(kRoot));
 }
 
+// Going from role to role is quadratic at worst, and merging them is wasteful for one look-up beside a large
+// role. So they are merged once the look-ups have cost a fraction of what merging does.
+bool Rights::MaybeMergeRoles() const {
+  if (++lookups_ < kLookupsBeforeCache || user_->roles.size() < 2) return false;
+  if (lookups_ == kLookupsBeforeCache) {
+    merged_ = state_->merged_roles.Find(user_->name);
+    if (merged_ != nullptr) return true;
+    for (const std::string& name : user_->roles) {
+      if (const Role* const role = state_->roles.Find(name)) merge_after_ += role->permissions.size() / 8;
+    }
+  }
+  if (lookups_ < merge_after_) return false;
+  const auto merged = std::make_shared<MergedRoles>();
+  for (const std::string& name : user_->roles) {
+    const Role* const role = state_->roles.Find(name);
+    if (role == nullptr) continue;
+    merged->readable.AddAll(role->readable);
+    merged->writable.AddAll(role->writable);
+    merged->permissions += role->permissions.size();
+  }
+  merged_ = merged;
+  state_->merged_roles.Add(user_->name, merged_);
+  return true;
+}
+
 // Adjacent ranges of different roles join up.
-std::optional<std::string_view> Rights::FirstOutside(KeyIntervals Role::* keys, std::string_view from) const {
+std::optional<std::string_view> Rights::FirstOutside(Access access, std::string_view from) const {
+  const auto first_outside = [access, &from](const auto& keys) {
+    return (access == Access::kRead ? keys.readable : keys.writable).FirstOutside(from);
+  };
+  if (merged_ != nullptr) return first_outside(*merged_);
   for (bool advanced = true; std::exchange(advanced, false);) {
     for (const std::string& name : user_->roles) {
+      if (MaybeMergeRoles()) return first_outside(*merged_);
       const Role* const role = state_->roles.Find(name);
       if (role == nullptr) continue;
-      const std::optional<std::string_view> outside = (role->*keys).FirstOutside(from);
+      const std::optional<std::string_view> outside = first_outside(*role);
       if (!outside) return std::nullopt;
       advanced = advanced || *outside != from;
       from = *outside;
@@ -44,8 +76,8 @@ std::optional<std::string_view> Rights::FirstOutside(KeyIntervals Role::* keys, 
 
 std::optional<std::string_view> Rights::FirstDenied(Access access, std::string_view from) const {
   if (unrestricted_) return std::nullopt;
-  const auto unreadable = access == Access::kWrite ? std::nullopt : FirstOutside(&Role::readable, from);
-  const auto unwritable = access == Access::kRead ? std::nullopt : FirstOutside(&Role::writable, from);
+  const auto unreadable = access == Access::kWrite ? std::nullopt : FirstOutside(Access::kRead, from);
+  const auto unwritable = access == Access::kRead ? std::nullopt : FirstOutside(Access::kWrite, from);
   if (unreadable && unwritable) return std::min(*unreadable, *unwritable);
   return unreadable ? unreadable : unwritable;
 }

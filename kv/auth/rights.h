@@ -3,6 +3,8 @@
 #include <absl/functional/function_ref.h>
 #include <absl/status/statusor.h>
 
+#include <cstddef>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -17,6 +19,7 @@
 namespace cairn::kv::auth {
 
 // What one principal may do in one state, which must outlive this. The API and the applier share these rules.
+// For one thread.
 class Rights {
  public:
   // Unrestricted while auth is disabled. Otherwise an error unless the principal is a current user.
@@ -43,12 +46,16 @@ class Rights {
       : state_(&state), user_(user), unrestricted_(unrestricted) {}
   // The smallest key at or above `from` that is not allowed; nothing if there is none.
   [[nodiscard]] std::optional<std::string_view> FirstDenied(Access access, std::string_view from) const;
-  [[nodiscard]] std::optional<std::string_view> FirstOutside(KeyIntervals Role::* keys,
-                                                             std::string_view from) const;
+  [[nodiscard]] std::optional<std::string_view> FirstOutside(Access access, std::string_view from) const;
+  // Counts a look-up in one role, and says whether `merged_` can be used instead.
+  [[nodiscard]] bool MaybeMergeRoles() const;
 
   const State* state_;
   const User* user_;
   bool unrestricted_;
+  mutable std::size_t lookups_ = 0;
+  mutable std::size_t merge_after_ = 0;  // Look-ups; set once the cache has been tried.
+  mutable std::shared_ptr<const MergedRoles> merged_;
 };
 
 }  // namespace cairn::kv::auth

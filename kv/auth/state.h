@@ -9,11 +9,15 @@
 #include <utility>
 #include <vector>
 
+#include "kv/auth/merged_roles.h"
 #include "kv/model/key_intervals.h"
 
 namespace cairn::kv::auth {
 
 inline constexpr std::string_view kRoot = "root";  // The name of both the user and the role.
+
+// In place of a hash: no password matches, but the user can be given one.
+inline constexpr std::string_view kLockedPassword = "!";
 
 enum class Access : std::uint8_t { kRead = 0, kWrite = 1, kReadWrite = 2 };  // As authpb.Permission.Type.
 
@@ -92,6 +96,7 @@ struct State {
   std::uint64_t disabled_at = 0;  // Tokens of earlier auth revisions are invalid.
   NameTable<User> users = {};
   NameTable<Role> roles = {};
+  mutable MergedRolesCache merged_roles = {};
 };
 
 }  // namespace cairn::kv::auth

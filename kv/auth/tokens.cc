@@ -31,7 +31,7 @@ Tokens::Time Tokens::Time::Now() {
 }
 
 absl::StatusOr<std::string> Tokens::Issue(const Principal& principal, Time now) const {
-  if (jwt_) return jwt_->Sign({.principal = principal, .expiry = now.wall + ttl_});
+  if (jwt_) return jwt_->Sign(principal, now.wall + ttl_);
   std::string secret(kSecretLetters, '\0');
   for (char& letter : secret) {
     while ((letter < 'a' || letter > 'z') && (letter < 'A' || letter > 'Z')) {
@@ -80,7 +80,7 @@ std::optional<Principal> Tokens::Lookup(const std::string& digest, std::uint64_t
   const auto found = by_digest_.find(digest);
   if (found == by_digest_.end() || found->second->index != index) return std::nullopt;
   Entry& entry = *found->second;
-  if ((now.steady - entry.used > ttl_ || now.wall > entry.expiry) && !Sabotaged("auth-token-never-expires"))
+  if ((now.steady - entry.used > ttl_ || now.wall >= entry.expiry) && !Sabotaged("auth-token-never-expires"))
     return std::nullopt;
   entry.used = now.steady;
   by_use_.splice(by_use_.end(), by_use_, found->second);
@@ -94,8 +94,8 @@ std::optional<Principal> Tokens::Find(std::string_view token, Time now) {
   if (!jwt_) return std::nullopt;
   std::string digest = DigestOf(token);
   if (std::optional<Principal> cached = Lookup(digest, 0, now)) return cached;
-  const std::optional<JwtSigner::Claims> claims = jwt_->Verify(std::string(token));
-  if (!claims || now.wall > claims->expiry) return std::nullopt;
+  const std::optional<JwtSigner::Claims> claims = jwt_->Verify(token);
+  if (!claims || now.wall < claims->not_before || now.wall >= claims->expiry) return std::nullopt;
   const absl::MutexLock lock(&mu_);
   Insert({.digest = std::move(digest),
           .principal = claims->principal,

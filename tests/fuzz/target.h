@@ -25,5 +25,6 @@ extern const Target kHistoryText;
 extern const Target kPemText;
 extern const Target kEtcdDatabase;
 extern const Target kEtcdWal;
+extern const Target kJwtClaims;
 
 }  // namespace cairn::fuzz

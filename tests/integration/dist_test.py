@@ -73,7 +73,7 @@ class DistTest(unittest.TestCase):
     def test_sbom_and_notices_name_what_is_linked(self):
         components = {each["name"]: each for each in json.loads((self.dist / "sbom.cdx.json").read_text())["components"]}
         notices = (self.dist / "THIRD-PARTY-NOTICES").read_text(encoding="utf-8")
-        for linkage, names in {"static": "grpc protobuf abseil rocksdb google-perftools", "shared": "openssl jansson",
+        for linkage, names in {"static": "grpc protobuf abseil rocksdb google-perftools", "shared": "openssl",
                                "headers": "cli11 nlohmann-json3"}.items():
             for name in names.split():
                 self.assertIn({"name": "cairn:linkage", "value": linkage}, components[name]["properties"])

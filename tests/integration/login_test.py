@@ -51,6 +51,30 @@ class Login(unittest.TestCase):
         root.AuthEnable()
         self.assertEqual(outcome(root.Status), BAD_TOKEN)
 
+    def test_a_change_without_a_password_locks_the_account(self):
+        node = self.start()
+        root = enable(node)
+        add_user(root, "ann")
+        root.UserChangePassword(name="ann")
+        for given in ("", "!", password("ann")):
+            self.assertEqual(outcome(root.Authenticate, name="ann", password=given), BAD_LOGIN)
+        root.UserChangePassword(name="ann", password=password("ann"))
+        self.assertEqual(outcome(login(node, "ann").Status), "OK")
+
+    def test_an_expensive_hash_blocks_neither_logins_nor_the_stop(self):
+        node = self.start()
+        root = enable(node)
+        add_user(root, "slow")
+        root.UserChangePassword(name="slow", hashedPassword=base64.b64encode(b"$2a$31$" + b"e" * 53))
+        for _ in range(3):
+            self.addCleanup(root.stream("Authenticate").send(name="slow", password="typo").close)
+        self.assertIn("DEADLINE_EXCEEDED", outcome(Rpc(node.client, seconds=0.5).Authenticate, name="slow"))
+        add_user(login(node, "root"), "ann")
+        root.UserChangePassword(name="slow", password=password("slow"))
+        self.assertEqual(outcome(login(node, "slow").Status), "OK")
+        node.signal(signal.SIGTERM)
+        self.assertEqual(node.wait(), 0)
+
     def test_cluster_version_and_a_lagging_member(self):
         self.start(nodes=3)
         leader = self.cluster.leader()

@@ -2,6 +2,8 @@
 
 #include <absl/strings/str_replace.h>
 
+#include <charconv>
+
 #include "etcd/rpc.pb.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
@@ -22,6 +24,24 @@ absl::Status CheckIn(const auth::State& state, const Caller& caller, Need need,
   return allowed || Sabotaged("auth-reads-are-not-checked") ? absl::OkStatus() : auth::PermissionDenied();
 }
 
+std::string_view MetadataValue(const grpc::ServerContext& context, const char* name) {
+  const auto found = context.client_metadata().find(name);
+  if (found == context.client_metadata().end()) return {};
+  return {found->second.data(), found->second.size()};
+}
+
+// etcd's Go client up to late 3.4 releases. Its balancer does not compile with grpc-go 1.46 or later.
+bool NeedsFirstToken(const grpc::ServerContext& context) {
+  constexpr std::string_view kGrpcGo = "grpc-go/1.";
+  const std::string_view api = MetadataValue(context, "client-api-version");
+  const std::string_view agent = MetadataValue(context, "user-agent");
+  const std::size_t at = agent.find(kGrpcGo);
+  if ((api != "3.3" && api != "3.4") || at == std::string_view::npos) return false;
+  int minor = 0;
+  std::from_chars(agent.data() + at + kGrpcGo.size(), agent.data() + agent.size(), minor);
+  return minor < 46;
+}
+
 }  // namespace
 
 Requirement ReadAccessTo(const etcdserverpb::RangeRequest& range) {
@@ -35,13 +55,18 @@ std::string_view WithoutBearer(std::string_view token) {
   return token.starts_with(kBearer) ? token.substr(kBearer.size()) : token;
 }
 
-Caller AccessControl::OwnerOf(std::string_view token) const {
+Caller AccessControl::OwnerOf(std::string_view token, std::uint64_t revision) const {
   std::optional<Principal> principal = deps_.tokens->Find(token, auth::Tokens::Time::Now());
-  return principal ? Caller{.principal = *std::move(principal)} : Caller{.error = auth::InvalidToken()};
+  if (!principal) return {.error = auth::InvalidToken()};
+  const bool ahead = principal->login_revision > revision;
+  // An outside issuer cannot know the auth revision, and etcd accepts any that is not too low.
+  if (ahead && deps_.tokens->verifies_only()) principal->login_revision = revision;
+  return {.principal = *std::move(principal), .token_is_ahead = ahead};
 }
 
-Caller AccessControl::Identify(const grpc::ServerContext& context, std::string_view token) const {
-  if (!token.empty()) return OwnerOf(token);
+Caller AccessControl::Identify(const grpc::ServerContext& context, std::string_view token,
+                               std::uint64_t revision) const {
+  if (!token.empty()) return OwnerOf(token, revision);
   if (!deps_.identify_by_certificate) return {};
   std::optional<TlsClients::Client> client = tls_clients_.Find(context.peer());
   if (!client || !client->common_name) return {};
@@ -52,19 +77,22 @@ Caller AccessControl::Identify(const grpc::ServerContext& context, std::string_v
 AccessControl::Admission AccessControl::Admit(MethodIndex method, const grpc::ServerContext& context,
                                               std::string_view token) const {
   const AccessRule& rule = RuleFor(method);
-  if (!deps_.state || rule.need == Need::kNothing) return {};
+  if (!deps_.state) return {};
+  if (rule.need == Need::kNothing)
+    return {.caller = {.needs_first_token =
+                           Methods()[method].name == "Authenticate" && NeedsFirstToken(context)}};
   if (deps_.anonymous_member_list && Methods()[method].name == "MemberList") return {};
   const std::shared_ptr<const auth::State> now = state();
   // A stream may outlive the enabling of auth.
   if (token.empty() && now->users.all().empty() && !rule.audited && !Methods()[method].is_served_as_stream())
     return {};
 
-  Admission admission{.caller = Identify(context, token)};
+  Admission admission{.caller = Identify(context, token, now->revision)};
   const Caller& caller = admission.caller;
   const bool user_suffices = rule.need == Need::kPermission || rule.need == Need::kPerWatch;
   const absl::Status status = CheckIn(*now, caller, user_suffices ? Need::kUser : rule.need, nullptr);
-  admission.may_be_stale = !status.ok() || caller.principal.login_revision > now->revision ||
-                           (!caller.error.ok() && deps_.tokens->MayBePending(token));
+  admission.may_be_stale =
+      !status.ok() || caller.token_is_ahead || (!caller.error.ok() && deps_.tokens->MayBePending(token));
   admission.login_pending = !status.ok() && deps_.tokens->MayBePending(token);
   if (rule.need != Need::kPerWatch) admission.status = status;
   return admission;
@@ -72,8 +100,9 @@ AccessControl::Admission AccessControl::Admit(MethodIndex method, const grpc::Se
 
 absl::Status AccessControl::AdmitHttp(std::string_view path, std::string_view authorization) {
   const AccessRule& rule = RuleFor(Surface::kHttp, path);
-  const Caller caller =
-      deps_.state && !authorization.empty() ? OwnerOf(WithoutBearer(authorization)) : Caller();
+  const Caller caller = deps_.state && !authorization.empty()
+                            ? OwnerOf(WithoutBearer(authorization), state()->revision)
+                            : Caller();
   absl::Status status = Check(caller, rule.need);
   Record(rule, caller, nullptr, status);
   return status;

@@ -17,6 +17,8 @@
 #include "kv/api/rpc/rpc_metrics.h"
 #include "kv/api/rpc/wire.h"
 #include "kv/api/rpc/worker.h"
+#include "kv/auth/password.h"
+#include "kv/auth/password_queue.h"
 #include "raft/replica/metrics.h"
 
 namespace cairn::kv::api {
@@ -60,7 +62,7 @@ struct Backend {
   Worker range_worker{256, ReaderCount()};  // For reads that are too much for a poller.
   // For single keys that are not in memory: after a start, all requests in flight, which are bounded.
   Worker key_worker{std::numeric_limits<std::size_t>::max(), ReaderCount()};
-  Worker stream_worker{256};  // For streamed ranges, which come back again and again.
+  Worker stream_worker{256};   // For streamed ranges, which come back again and again.
   // For what Lock, Campaign and Observe look at while they wait. A call has one such read at a time, so the
   // calls bound them; one that was refused would lose its place in the queue.
   Worker recipe_worker{std::numeric_limits<std::size_t>::max()};
@@ -68,7 +70,11 @@ struct Backend {
   Worker backup_worker{kBackupsMax};
   raft::DurationHistogram backup_durations;  // Of those that were sent to their end.
   raft::DurationHistogram defragmentations;
-  Worker password_worker{1024, (ReaderCount() + 1) / 2};  // For bcrypt: a quarter of the processors.
+  auth::PasswordQueue password_queue{(ReaderCount() + 1) / 2};  // A quarter of the processors.
+  const std::shared_ptr<auth::MatchedPasswords> matched_passwords =
+      std::make_shared<auth::MatchedPasswords>();
+  // For signing tokens, and asking the members before the first auth change. Calls in flight bound it.
+  Worker auth_worker{std::numeric_limits<std::size_t>::max(), (ReaderCount() + 1) / 2};
   Worker members_worker{16};  // For changes of membership, which wait for one another.
 
   std::atomic<bool> draining{false};  // No new streams; unary requests that come are answered still.

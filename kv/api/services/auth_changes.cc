@@ -5,6 +5,7 @@
 #include "kv/api/rpc/header.h"
 #include "kv/api/rpc/results.h"
 #include "kv/api/services/auth_service.h"
+#include "kv/api/services/password_job.h"
 #include "kv/auth/change.h"
 #include "kv/auth/password.h"
 #include "raft/base/status.h"
@@ -55,7 +56,7 @@ void ReplicateFirstChange(UnaryCall& call) {
       CAIRN_RETURN_IF_ERROR(backend.deps.check_members_support(kClusterVersionWithAuth));
     return KvResult();
   };
-  call.OnWorker(call.backend().password_worker, ask_members, &RaiseVersionThenPropose);
+  call.OnWorker(call.backend().auth_worker, ask_members, &RaiseVersionThenPropose);
 }
 
 void Replicate(UnaryCall& call) {
@@ -64,14 +65,12 @@ void Replicate(UnaryCall& call) {
 }
 
 void HashThenReplicate(UnaryCall& call, const std::string& password, AuthChange& change) {
-  const auto hash = [&password, &change](Backend& backend) -> absl::StatusOr<KvResult> {
-    CAIRN_ASSIGN_OR_RETURN(*change.mutable_password_hash(),
-                           auth::HashPassword(password, backend.deps.auth.bcrypt_cost));
-    return KvResult();
-  };
-  call.OnWorker(call.backend().password_worker, hash, [](UnaryCall& hashed) {
-    if (!hashed.RefusedAfterWait()) Replicate(hashed);
-  });
+  const int cost = call.backend().deps.auth.bcrypt_cost;
+  const auto hash = [password, cost] { return auth::HashPassword(password, cost); };
+  AfterPasswordJob(call, {.account = "new " + change.user(), .cost = cost, .run = hash},
+                   change.mutable_password_hash(), [](UnaryCall& hashed) {
+                     if (!hashed.RefusedAfterWait()) Replicate(hashed);
+                   });
 }
 
 }  // namespace
@@ -102,10 +101,11 @@ void ServeUserChangePassword(UnaryCall& call) {
   const auto* request = call.Parse<etcdserverpb::AuthUserChangePasswordRequest>();
   if (request == nullptr) return;
   AuthChange& change = NewChange(call, AuthChange::CHANGE_PASSWORD, request->name(), "");
-  if (!request->password().empty() || request->hashedpassword().empty())
-    return HashThenReplicate(call, request->password(), change);
-  if (!absl::Base64Unescape(request->hashedpassword(), change.mutable_password_hash()) ||
-      !auth::IsPasswordHash(change.password_hash())) {
+  if (!request->password().empty()) return HashThenReplicate(call, request->password(), change);
+  if (request->hashedpassword().empty()) {
+    change.set_password_hash(std::string(auth::kLockedPassword));  // As etcd 3.5 and later.
+  } else if (!absl::Base64Unescape(request->hashedpassword(), change.mutable_password_hash()) ||
+             !auth::CostOfHash(change.password_hash())) {
     return call.Refuse(absl::InvalidArgumentError("auth: hashedPassword is not a bcrypt hash in base64"));
   }
   Replicate(call);

@@ -1,10 +1,12 @@
 #include "kv/auth/rights.h"
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
 
 #include <set>
 
 #include "raft/base/rng.h"
+#include "tests/kv/auth/changes.h"
 
 namespace cairn::kv::auth {
 namespace {
@@ -28,7 +30,11 @@ TEST(AuthRights, AgreeWithACheckOfEveryKey) {
   const auto draw_end = [&] { return rng.Chance(1, 3) ? std::string(rng.Below(2), '\0') : draw_key(); };
   for (int round = 0; round < 5000; ++round) {
     State state{.enabled = true};
-    state.users.Put({.name = "u", .roles = {"1", "2", "3"}});
+    // With the roles that do not exist, a user has enough for them to be merged at different points.
+    std::vector<std::string> roles = {"1", "2", "3"};
+    for (std::uint64_t more = rng.Below(20); more > 0; --more) roles.push_back("2-" + std::to_string(more));
+    std::ranges::sort(roles);
+    state.users.Put({.name = "u", .roles = roles});
     const auto draw = [&] { return Permission{static_cast<Access>(rng.Below(3)), draw_key(), draw_end()}; };
     for (const char* name : {"1", "2", "3"}) state.roles.Put(Role(name, {draw(), draw()}));
     const Rights rights = *Rights::Of(state, {.user = "u"});
@@ -49,6 +55,38 @@ TEST(AuthRights, AgreeWithACheckOfEveryKey) {
     };
     ASSERT_EQ(*rights.AllowsAll(access, seek), std::ranges::all_of(leased, covered)) << round;
   }
+}
+
+State StateWithShards(int shards) {
+  State state{.enabled = true};
+  User user{.name = "u"};
+  for (int i = 0; i < shards; ++i) {
+    user.roles.push_back(fmt::format("{:06}", i));
+    state.roles.Put(Role(user.roles.back(), {{.access = Access::kReadWrite,
+                                              .key = fmt::format("{:06}", shards - i - 1),
+                                              .range_end = fmt::format("{:06}", shards - i)}}));
+  }
+  state.users.Put(user);
+  return state;
+}
+
+// Going from role to role would take 10^9 look-ups for each of these checks.
+TEST(AuthRights, ManyRolesAreMergedOncePerState) {
+  const State state = StateWithShards(30'000);
+  const Rights rights = *Rights::Of(state, {.user = "u"});
+  EXPECT_TRUE(rights.Allows(Access::kReadWrite, "000000", "030000"));
+  const auto merged = state.merged_roles.Find("u");
+  ASSERT_NE(merged, nullptr);
+  EXPECT_FALSE(Rights::Of(state, {.user = "u"})->Allows(Access::kRead, "000000", "030001"));
+  EXPECT_EQ(state.merged_roles.Find("u"), merged);
+}
+
+TEST(AuthRights, MergedRolesDoNotOutliveAChange) {
+  State state = StateWithShards(100);
+  ASSERT_TRUE(Rights::Of(state, {.user = "u"})->Allows(Access::kRead, "000000", "000100"));
+  ASSERT_NE(state.merged_roles.Find("u"), nullptr);
+  state = *StateAfter(state, ChangeOf("DELETE_ROLE role: '000050'"));
+  EXPECT_FALSE(Rights::Of(state, {.user = "u"})->Allows(Access::kRead, "000000", "000100"));
 }
 
 }  // namespace

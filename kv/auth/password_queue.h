@@ -1,0 +1,47 @@
+#pragma once
+
+#include <absl/functional/any_invocable.h>
+#include <absl/status/statusor.h>
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <thread>
+
+namespace cairn::kv::auth {
+
+// Schedules bcrypt, which cannot be interrupted and may run for days. No hash delays the jobs of another
+// account by more than an ordinary hash takes, and none delays shutdown. Thread-safe.
+//
+// The jobs of one account run in order, and accounts take turns. Each hash has a detached thread; a
+// dispatcher thread starts them and runs the callbacks.
+class PasswordQueue {
+ public:
+  struct Job {
+    std::string account;
+    int cost = 0;
+    // Polled until `done` is called. An error ends the job with it; a running hash is abandoned.
+    absl::AnyInvocable<absl::Status()> wanted = nullptr;
+    absl::AnyInvocable<absl::StatusOr<std::string>()> run;  // Must own its inputs: it may outlive the queue.
+    absl::AnyInvocable<void(absl::StatusOr<std::string>)> done = nullptr;  // Called once.
+  };
+
+  // Beyond it, the newest job of the account with the most gets TooManyRequests().
+  static constexpr std::size_t kMaxWaiting = 1024;
+  // Up to this cost, about a quarter of a second, hashes share the `concurrency` places.
+  static constexpr int kMaxOrdinaryCost = 12;
+  static constexpr std::size_t kMaxExpensiveRunning = 16;
+
+  explicit PasswordQueue(std::size_t concurrency);
+  ~PasswordQueue();  // REQUIRES: every `done` was called.
+
+  void Submit(Job job);
+
+ private:
+  class Scheduler;
+
+  const std::shared_ptr<Scheduler> scheduler_;  // Shared with the detached threads.
+  std::thread dispatcher_;
+};
+
+}  // namespace cairn::kv::auth
