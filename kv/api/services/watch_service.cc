@@ -32,6 +32,8 @@ class WatchDriver final : public StreamDriver, private Mail {
   void Start() override {
     stream_ = call_.backend().deps.hub.OpenStream([waker = waker_] { waker->Wake(); });
     stream_->SetAuthorizer([this](const KeyRange& range) { return Authorize(range); });
+    had_user_ = !NeedsLogin();
+    compacted_at_start_ = call_.backend().deps.reader.compacted_revision();
     call_.Read();
     Pump();
   }
@@ -65,19 +67,41 @@ class WatchDriver final : public StreamDriver, private Mail {
 
   void OnAuthChanged() override {
     if (stream_ == nullptr) return;
-    stream_->Reauthorize();
+    had_user_&& NeedsLogin() ? BeginReconnect() : stream_ -> Reauthorize();
     if (!writing_) Pump();
   }
 
   [[nodiscard]] bool Retire() override { return waker_->DetachUnlessPending(); }
 
  private:
+  [[nodiscard]] bool NeedsLogin() {
+    return auth::NeedsLogin(call_.backend().access.Check(call_.caller(), Need::kUser));
+  }
+
+  // An auth change has invalidated the stream's credentials, but the client may have valid ones. A cancelled
+  // watch is final for clients; after Unavailable they log in and resume.
+  void BeginReconnect() {
+    if (std::exchange(reconnecting_, true)) return;
+    // Idle watches would resume from their last event, which may be compacted by now.
+    if (call_.backend().deps.reader.compacted_revision() == compacted_at_start_) return;
+    etcdserverpb::WatchRequest request;
+    request.mutable_progress_request();
+    stream_->Handle(request);
+  }
+
   // Clients compare the reason with the text of a Go error.
   absl::Status Authorize(const KeyRange& range) {
     absl::Status status = call_.backend().access.Check(
         call_.caller(), Need::kPerWatch,
         [&range](const auth::Rights& rights) { return rights.Allows(auth::Access::kRead, range); });
-    if (status.ok()) return status;
+    if (status.ok()) {
+      had_user_ = true;
+      return status;
+    }
+    if (had_user_ && auth::NeedsLogin(status)) {
+      reconnecting_ = discard_responses_ = true;
+      return status;
+    }
     call_.RecordDenial(status);
     return {status.code(),
             fmt::format("rpc error: code = {} desc = {}", kCodeNames[static_cast<std::size_t>(status.code())],
@@ -96,6 +120,10 @@ class WatchDriver final : public StreamDriver, private Mail {
   void Pump() {
     if (stream_ == nullptr || call_.finished()) return;
     if (!next_) next_ = Take();
+    if (!next_ && reconnecting_) {
+      return call_.Finish(absl::UnavailableError(
+          "etcdserver: an auth change has invalidated this stream's login; log in and watch again"));
+    }
     if (!next_) return;
     const grpc::ByteBuffer message = *std::exchange(next_, std::nullopt);
     next_ = Take();
@@ -108,7 +136,7 @@ class WatchDriver final : public StreamDriver, private Mail {
 
   [[nodiscard]] std::optional<grpc::ByteBuffer> Take() {
     const std::optional<EncodedMessage> response = stream_->Take();
-    if (!response) return std::nullopt;
+    if (!response || discard_responses_) return std::nullopt;
     return EncodePieces(*response);
   }
   [[nodiscard]] bool IsLarge(const grpc::ByteBuffer& message) const {
@@ -128,6 +156,10 @@ class WatchDriver final : public StreamDriver, private Mail {
   std::unique_ptr<WatchStream> stream_;   // Null once the client has gone.
   std::optional<grpc::ByteBuffer> next_;  // Goes out after the one that is being written.
   bool writing_ = false;
+  bool had_user_ = false;           // Its credentials were accepted at some time, or none were needed.
+  bool reconnecting_ = false;       // It ends once nothing is ready to send.
+  bool discard_responses_ = false;  // They may include a cancellation that the client must not see.
+  Revision compacted_at_start_;
 };
 
 }  // namespace
