@@ -14,6 +14,7 @@
 #include "kv/api/rpc/lease_renewals.h"
 #include "kv/api/rpc/methods.h"
 #include "kv/api/rpc/options.h"
+#include "kv/api/rpc/queue_index.h"
 #include "kv/api/rpc/rpc_metrics.h"
 #include "kv/api/rpc/wire.h"
 #include "kv/api/rpc/worker.h"
@@ -63,6 +64,7 @@ struct Backend {
   // For single keys that are not in memory: after a start, all requests in flight, which are bounded.
   Worker key_worker{std::numeric_limits<std::size_t>::max(), ReaderCount()};
   Worker stream_worker{256};   // For streamed ranges, which come back again and again.
+  QueueIndexes queue_indexes;  // Only the one thread of `recipe_worker` may search them.
   // For what Lock, Campaign and Observe look at while they wait. A call has one such read at a time, so the
   // calls bound them; one that was refused would lose its place in the queue.
   Worker recipe_worker{std::numeric_limits<std::size_t>::max()};

@@ -87,6 +87,7 @@ class QueueCall final : public StreamDriver {
 
   void Join() {
     key_.emplace(request_.name, request_.lease);
+    index_ = call_.backend().queue_indexes.Of(KeysOfQueue(request_.name));
     own_.Propose(CommandKind::kTxn, JoinQueue(*key_, request_.value),
                  [this](const Answer& answer) { OnJoined(answer); });
   }
@@ -119,9 +120,11 @@ class QueueCall final : public StreamDriver {
   }
 
   void Look() {
-    own_.Read([txn = LookBefore(*key_, created_)](
-                  Reader& reader, const ReadLimits& limits) { return reader.ReadOnlyTxn(txn, limits); },
-              [this](const Answer& answer) { OnLooked(answer); });
+    own_.Read(
+        [this](Reader& reader, const ReadLimits& limits) {
+          return LookBefore(reader, limits, *index_, *key_, created_);
+        },
+        [this](const Answer& answer) { OnLooked(answer); });
   }
 
   void OnLooked(const Answer& answer) {
@@ -216,6 +219,7 @@ class QueueCall final : public StreamDriver {
   QueueRequest request_;                // Empty while waiting and afterwards.
   std::optional<LeaseId> granted_;      // By this call.
   std::optional<QueueKey> key_;         // Set once the call joins.
+  std::shared_ptr<QueueIndex> index_;   // Likewise.
   bool put_ = false;                    // By this call, and not known to be gone.
   Revision created_;                    // Of the key, once it is there.
   bool fresh_ = true;                   // The state here is not older than this call's last request to Raft.

@@ -3,6 +3,10 @@
 #include <absl/status/status.h>
 #include <fmt/format.h>
 
+#include <algorithm>
+
+#include "kv/api/rpc/results.h"
+#include "kv/model/errors.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::api {
@@ -15,6 +19,7 @@ using etcdserverpb::TxnResponse;
 using etcdserverpb::WatchCreateRequest;
 
 constexpr char kSeparator = '/';
+constexpr std::uint64_t kMaxScannedWaiters = 128;
 
 std::string QueueBegin(std::string_view name) { return std::string(name) + kSeparator; }
 std::string QueueEnd(std::string_view name) { return std::string(name) + static_cast<char>(kSeparator + 1); }
@@ -37,6 +42,18 @@ void TakeFirst(RangeRequest& range, std::string_view name, RangeRequest::SortOrd
   range.set_sort_target(RangeRequest::CREATE);
   range.set_sort_order(order);
   range.set_limit(1);
+}
+
+TxnRequest ScanBefore(const QueueKey& key, Revision created) {
+  TxnRequest txn;
+  RangeRequest& before = *txn.add_success()->mutable_request_range();
+  TakeFirst(before, key.name(), RangeRequest::DESCEND);
+  before.set_max_create_revision(created.value() - 1);
+  before.set_keys_only(true);
+  RangeRequest& mine = *txn.add_success()->mutable_request_range();
+  mine.set_key(key.key());
+  mine.set_keys_only(true);
+  return txn;
 }
 
 // Bytes that this process has made; still, what is not there must not be looked at.
@@ -96,17 +113,26 @@ TxnRequest DeleteIfCreatedAt(const std::string& key, Revision created) {
   return txn;
 }
 
-TxnRequest LookBefore(const QueueKey& key, Revision created) {
-  TxnRequest txn;
-  RangeRequest& before = *txn.add_success()->mutable_request_range();
-  TakeFirst(before, key.name(), RangeRequest::DESCEND);
-  before.set_max_create_revision(created.value() - 1);
-  before.set_keys_only(true);
-  RangeRequest& mine = *txn.add_success()->mutable_request_range();
-  mine.set_key(key.key());
-  mine.set_keys_only(true);
-  return txn;
+absl::StatusOr<ReadAnswer> LookBefore(Reader& reader, const ReadLimits& limits, QueueIndex& index,
+                                      const QueueKey& key, Revision created) {
+  if (limits.max_keys != KeyBudget::kUnlimited) {
+    if (index.in_use()) return errors::TooMuchForNow();
+    ReadLimits short_queue = limits;
+    short_queue.max_keys = std::min(limits.max_keys, kMaxScannedWaiters);
+    return reader.ReadOnlyTxn(ScanBefore(key, created), short_queue);
+  }
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<QueueIndex::Position> position,
+                         index.Find(reader, key.key(), created));
+  if (!position) return reader.ReadOnlyTxn(ScanBefore(key, created), limits);
+  TxnResponse response;
+  etcdserverpb::RangeResponse& before = *response.add_responses()->mutable_response_range();
+  if (position->before) before.add_kvs()->set_key(*position->before);
+  etcdserverpb::RangeResponse& mine = *response.add_responses()->mutable_response_range();
+  if (position->exists) mine.add_kvs()->set_create_revision(created.value());
+  return ReadAnswer{.revision = position->revision, .body = ResultOf(response, position->revision).body};
 }
+
+KeyRange KeysOfQueue(std::string_view name) { return {.begin = QueueBegin(name), .end = QueueEnd(name)}; }
 
 absl::StatusOr<QueueView> ReadQueueView(const TxnResponse& response, Revision created) {
   CAIRN_ASSIGN_OR_RETURN(const etcdserverpb::RangeResponse* const before, RangeAt(response, 0));

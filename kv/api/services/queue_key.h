@@ -9,7 +9,9 @@
 #include <string_view>
 
 #include "etcd/rpc.pb.h"
+#include "kv/api/rpc/queue_index.h"
 #include "kv/model/revision.h"
+#include "kv/store/reader.h"
 
 // How contenders for a name line up in the store, which is etcd's layout and known to its clients: each has
 // the key `<name>/<its lease in hex>`, attached to the lease, and the oldest creation is the front. Here are
@@ -48,8 +50,11 @@ etcdserverpb::TxnRequest PutIfCreatedAt(const std::string& key, Revision created
                                         LeaseId lease);
 etcdserverpb::TxnRequest DeleteIfCreatedAt(const std::string& key, Revision created);
 
-// What is before a key, at one moment. Reads only.
-etcdserverpb::TxnRequest LookBefore(const QueueKey& key, Revision created);
+// What is before a key, at one moment, for ReadQueueView(). A short queue is scanned; a long one is looked up
+// in `index`, but only under `limits` without a bound on keys.
+absl::StatusOr<ReadAnswer> LookBefore(Reader& reader, const ReadLimits& limits, QueueIndex& index,
+                                      const QueueKey& key, Revision created);
+KeyRange KeysOfQueue(std::string_view name);
 
 struct QueueView {
   bool mine_is_there = false;
