@@ -25,6 +25,12 @@ bool TakeAuthSetting(std::string_view key, std::string_view value, auth::State& 
   return key == kAuthRevisionRow && value.size() == 8;
 }
 
+// An empty hash means "never has a password" here, and "has none at present" in etcd.
+std::string PasswordHashOf(const authpb::User& user) {
+  if (user.options().no_password()) return "";
+  return user.password().empty() ? std::string(auth::kLockedPassword) : user.password();
+}
+
 bool TakeUser(std::string_view name, std::string_view value, auth::State& state) {
   authpb::User stored;
   if (!stored.ParseFromString(std::string(value)) || stored.name() != name) return false;
@@ -32,7 +38,7 @@ bool TakeUser(std::string_view name, std::string_view value, auth::State& state)
   state.revision = std::max(state.revision, id);
   // etcd accepts only tokens of its current auth revision, so older ones must not become valid again.
   auth::User user{.name = stored.name(),
-                  .password_hash = stored.options().no_password() ? "" : stored.password(),
+                  .password_hash = PasswordHashOf(stored),
                   .roles = {stored.roles().begin(), stored.roles().end()},
                   .id = id,
                   .password_revision = state.revision};
@@ -46,8 +52,8 @@ bool TakeRole(std::string_view name, std::string_view value, auth::State& state)
   if (!stored.ParseFromString(std::string(value)) || stored.name() != name) return false;
   std::vector<auth::Permission> permissions;
   for (const authpb::Permission& permission : stored.keypermission()) {
-    // etcd stores a permission of an unknown type, but it grants nothing.
-    if (authpb::Permission::Type_IsValid(permission.permtype()))
+    // In etcd both allow nothing. Here an empty key would be the lowest one.
+    if (!permission.key().empty() && authpb::Permission::Type_IsValid(permission.permtype()))
       permissions.push_back(auth::FromProto(permission));
   }
   state.roles.Put(auth::Role(stored.name(), std::move(permissions)));
@@ -77,7 +83,7 @@ absl::Status WriteAuthBuckets(const auth::State& state, bolt::Writer& out) {
   for (const auto& user : state.users.all()) {
     authpb::User stored;
     stored.set_name(user->name);
-    stored.set_password(user->password_hash);
+    if (user->password_hash != auth::kLockedPassword) stored.set_password(user->password_hash);
     stored.mutable_options()->set_no_password(user->password_hash.empty());
     for (const std::string& role : user->roles) stored.add_roles(role);
     CAIRN_RETURN_IF_ERROR(out.Put(user->name, stored.SerializeAsString()));

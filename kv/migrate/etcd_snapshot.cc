@@ -73,9 +73,9 @@ absl::Status Snapshot::ReadMetaRow(std::string_view key, std::string_view value)
     if (value.size() != 8) return InvalidRow(kMetaBucket, key);
     consistent_index_ = FromBigEndian(value);
   } else if (key == kStorageVersionRow && !value.empty() && !value.starts_with("3.5.") &&
-             !value.starts_with("3.6.")) {
+             !value.starts_with("3.6.") && !value.starts_with("3.7.")) {
     return absl::FailedPreconditionError(
-        fmt::format("{} has etcd's storage version {}; versions up to 3.6 are supported", input_->name(),
+        fmt::format("{} has etcd's storage version {}; versions up to 3.7 are supported", input_->name(),
                     Printable(value)));
   }
   return absl::OkStatus();

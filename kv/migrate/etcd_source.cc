@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <charconv>
 #include <cstdint>
 #include <filesystem>
 #include <memory>
@@ -96,10 +97,16 @@ absl::Status CheckComplete(Snapshot& database, const std::filesystem::path& wal)
     CAIRN_RETURN_IF_ERROR(check.Read(*segment));
   }
   CAIRN_RETURN_IF_ERROR(check.Finish());
-  return database.file().Scan(kMembersBucket, [&](std::string_view id, std::string_view /*member*/) {
-    if (id == fmt::format("{:x}", check.member())) return absl::OkStatus();
-    return absl::FailedPreconditionError("the cluster has other members, which may hold later writes");
-  });
+  std::set<std::uint64_t> listed;
+  const auto add_member = [&](std::string_view id, std::string_view /*member*/) {
+    std::uint64_t member = 0;
+    if (std::from_chars(id.data(), id.data() + id.size(), member, 16).ec != std::errc())
+      return database.InvalidRow(kMembersBucket, id);
+    listed.insert(member);
+    return absl::OkStatus();
+  };
+  CAIRN_RETURN_IF_ERROR(database.file().Scan(kMembersBucket, add_member));
+  return check.CheckSoleMember(listed);
 }
 
 absl::StatusOr<Snapshot> OpenDirectory(const std::filesystem::path& path, const Progress& progress) {

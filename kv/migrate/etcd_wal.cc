@@ -21,6 +21,7 @@ enum RecordType : std::uint8_t {
   kCrcRecord,
   kSnapshotRecord
 };
+enum ConfChangeType : std::uint8_t { kAddNode, kRemoveNode, kUpdateNode, kAddLearnerNode };
 enum RequestField : std::uint8_t { kV2Request = 2, kCompaction = 7, kLeaseGrant = 8, kLeaseRevoke = 9 };
 
 // Fields of InternalRaftRequest that change nothing that is imported.
@@ -28,7 +29,7 @@ constexpr auto kHarmlessFields = std::to_array<std::uint32_t>({
     1, 100,                              // ID and header.
     3, 10, 11,                           // Range, alarm and lease checkpoint.
     1012, 1013, 1102, 1106, 1107, 1202,  // Login, and reads of users and roles.
-    1300, 1301, 1302                     // Cluster version, member attributes and downgrade.
+    1300, 1301, 1302, 9900               // Cluster version, member attributes and downgrade.
 });
 constexpr std::size_t kTailMax = 1 << 20;
 
@@ -92,19 +93,33 @@ bool WalCheck::TakeRecord(std::string_view record) {
     case kSnapshotRecord:
       snapshot_index_ = std::max(snapshot_index_, LowFields(data).numbers[1]);
       return true;
+    case kStateRecord:
+      commit_index_ = LowFields(data).numbers[3];
+      return true;
     default:
-      return type == kStateRecord || type == kCrcRecord;
+      return type == kCrcRecord;
   }
 }
 
 bool WalCheck::TakeEntry(std::string_view entry) {
   const LowFields fields(entry);
   if (!fields.ok) return false;
+  if (fields.numbers[3] > last_index_ + 1) from_first_entry_ = false;
   last_index_ = fields.numbers[3];
   // A later leader's entry replaces the log from its index on.
   while (!tail_.empty() && tail_.back().index >= last_index_) tail_.pop_back();
-  const bool configuration_change = fields.numbers[1] != 0;
-  if (last_index_ <= applied_.index || configuration_change) return true;
+  while (!member_changes_.empty() && member_changes_.back().index >= last_index_) member_changes_.pop_back();
+  if (fields.numbers[1] != 0) {  // A ConfChange: request ID, type, member ID.
+    const LowFields change(fields.bytes[4]);
+    if (change.numbers[2] != kUpdateNode) {
+      member_changes_.push_back({.index = last_index_,
+                                 .member = change.numbers[3],
+                                 .removal = change.numbers[2] == kRemoveNode,
+                                 .founder = change.numbers[1] == 0});
+    }
+    return change.ok;
+  }
+  if (last_index_ <= applied_.index) return true;
   wire::Reader request(fields.bytes[4]);
   // Members publish their URLs as bare v2 requests, whose second field is the method.
   while (request.Next() && request.field() != kV2Request) {
@@ -135,6 +150,21 @@ absl::Status WalCheck::Finish() const {
     if (request->kind == kLeaseRevoke) revoked_later.insert(lease);
   }
   return absl::OkStatus();
+}
+
+absl::Status WalCheck::CheckSoleMember(const std::set<std::uint64_t>& listed) const {
+  const bool log_is_whole = from_first_entry_ && last_index_ >= snapshot_index_ && !member_changes_.empty();
+  std::set<std::uint64_t> members;
+  if (!log_is_whole) members = listed;
+  for (const MemberChange& change : member_changes_) {
+    if (change.removal) {
+      if (change.index <= std::max(applied_.index, commit_index_)) members.erase(change.member);
+    } else if (change.founder || change.index > applied_.index || listed.contains(change.member)) {
+      members.insert(change.member);  // Any other was applied and rejected, or removed later.
+    }
+  }
+  if (members == std::set{member_}) return absl::OkStatus();
+  return absl::FailedPreconditionError("the cluster has other members, which may hold later writes");
 }
 
 }  // namespace cairn::kv::etcd

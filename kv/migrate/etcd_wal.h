@@ -30,7 +30,9 @@ class WalCheck {
   absl::Status Read(BackupBytesInput& segment);
   // OK if the database reflects every entry, committed or not.
   [[nodiscard]] absl::Status Finish() const;
-  [[nodiscard]] std::uint64_t member() const { return member_; }  // Whose log it is.
+  // OK if the log's member was alone in its cluster. `listed` are the rows of the database's members bucket,
+  // which after a restore by etcd 3.4 are still those of the snapshot's cluster.
+  [[nodiscard]] absl::Status CheckSoleMember(const std::set<std::uint64_t>& listed) const;
 
  private:
   // A request after the consistent index that may change keys, leases, users or roles.
@@ -38,6 +40,13 @@ class WalCheck {
     std::uint64_t index = 0;
     std::uint32_t kind = 0;     // A field number of InternalRaftRequest.
     std::int64_t argument = 0;  // A lease ID or a compact revision.
+  };
+
+  struct MemberChange {
+    std::uint64_t index = 0;
+    std::uint64_t member = 0;
+    bool removal = false;
+    bool founder = false;  // Written by the first start or a restore, so it cannot have been rejected.
   };
 
   [[nodiscard]] bool TakeRecord(std::string_view record);
@@ -48,7 +57,10 @@ class WalCheck {
   std::uint64_t member_ = 0;
   std::uint64_t last_index_ = 0;
   std::uint64_t snapshot_index_ = 0;
+  std::uint64_t commit_index_ = 0;
+  bool from_first_entry_ = true;  // No entry is missing, from index 1 on.
   std::vector<Request> tail_;
+  std::vector<MemberChange> member_changes_;
 };
 
 }  // namespace cairn::kv::etcd

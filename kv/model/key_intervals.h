@@ -16,6 +16,7 @@ class KeyIntervals {
   [[nodiscard]] bool Contains(std::string_view key) const;
   // The smallest key at or above `from` that is not in the union; nothing if there is none.
   [[nodiscard]] std::optional<std::string_view> FirstOutside(std::string_view from) const;
+  bool operator==(const KeyIntervals&) const = default;
 
  private:
   using End = std::optional<std::string>;  // Exclusive; nothing: no end.

@@ -354,6 +354,7 @@ absl::Status Member::Step(steady_clock::time_point now) {
   if (!withdrawal_->IsFit(now)) return absl::OkStatus();
   absl::Status published = publisher_->Step(now);
   if (!published.ok()) return Annotate(published, "the cluster refuses this member");
+  auth_.RevokeEmptyKeyPermissions(database(), *as_root_);
   lease_expiry_->Step(now);
   member_changes_->GiveVotes();
   auto_compaction_->Step(now);

@@ -1,5 +1,7 @@
 #include "kv/node/node_auth.h"
 
+#include "kv/auth/change.h"
+#include "kv/model/command.h"
 #include "kv/node/log.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
@@ -85,6 +87,26 @@ void NodeAuth::Step(const kv::KvDatabase& database) {
     LogWarning(
         "the peer port requires no certificate, so whoever reaches it can bypass authentication: set "
         "--peer-trusted-ca-file and https:// peer URLs");
+  }
+}
+
+void NodeAuth::RevokeEmptyKeyPermissions(const kv::KvDatabase& database, raft::Group& as_root) {
+  const auto now = std::chrono::steady_clock::now();
+  if (now < next_empty_key_check_ || !as_root.has_leader()) return;
+  next_empty_key_check_ = now + std::chrono::seconds(5);
+  const std::shared_ptr<const kv::auth::State> state = database.auth();
+  for (const auto& role : state->roles.all()) {
+    for (const kv::auth::Permission& permission : role->permissions) {
+      if (!permission.key.empty()) break;  // They are sorted by key.
+      LogWarning("revoking an imported permission with an empty key, which allowed nothing in etcd",
+                 {{"role", role->name}});
+      kv::v1::AuthChange change;
+      change.set_kind(kv::v1::AuthChange::REVOKE_PERMISSION);
+      change.set_role(role->name);
+      *change.mutable_permission() = kv::auth::ToProto(permission);
+      as_root.Propose(kv::EncodeCommand(kv::CommandKind::kAuthChange, change.SerializeAsString()),
+                      [](const absl::StatusOr<std::unique_ptr<raft::ApplyResult>>& /*result*/) {});
+    }
   }
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <memory>
 
 #include "kv/api/rpc/access_control.h"
@@ -20,6 +21,9 @@ class NodeAuth {
   [[nodiscard]] kv::api::AuthDependencies Dependencies(kv::KvDatabase& database) const;
   // Logs changes of the cluster version, and of whether auth is enabled.
   void Step(const kv::KvDatabase& database);
+  // Release 99aff86 imported permissions with an empty key, which allow nothing in etcd and everything from
+  // the lowest key here. Revoking them through the log keeps members of both versions equal.
+  void RevokeEmptyKeyPermissions(const kv::KvDatabase& database, raft::Group& as_root);
 
  private:
   kv::auth::Options options_;
@@ -28,6 +32,7 @@ class NodeAuth {
   std::unique_ptr<kv::api::AuditLog> audit_log_;
   raft::EntryId replayed_;
   bool enabled_ = false;
+  std::chrono::steady_clock::time_point next_empty_key_check_;
   kv::ClusterVersion version_ = kv::kFirstClusterVersion;
 };
 

@@ -47,7 +47,9 @@ std::vector<std::string> EtcdDatabaseSeeds() {
 bool CheckEtcdWal(std::string_view bytes) {
   kv::test::MemoryFile segment(bytes);
   kv::etcd::WalCheck check({.index = 1, .compacted = kv::Revision{3}, .leases = {kv::LeaseId{7}}});
-  return check.Read(segment).ok() && check.Finish().ok();
+  const bool read = check.Read(segment).ok();
+  check.CheckSoleMember({1}).IgnoreError();
+  return read && check.Finish().ok();
 }
 
 // As a segment, then as one entry with a valid checksum.

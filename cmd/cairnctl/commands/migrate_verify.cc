@@ -22,7 +22,7 @@ constexpr Usage kMigrateVerifyUsage = {
     .details =
         "--endpoints names the source. Each cluster may be etcd or cairn. Compares every key with its "
         "value,\n"
-        "revisions, version and lease, then users and roles. Exits with 6 if they differ.",
+        "revisions, version and lease, then what each user and role may do. Exits with 6 if they differ.",
     .examples = "cairnctl --endpoints 10.0.1.1:2379 migrate verify 10.0.0.1:2379 --rev 6189",
 };
 

@@ -11,7 +11,9 @@
 #include <utility>
 
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/auth/change.h"
 #include "kv/client/auth.h"
+#include "kv/model/key_intervals.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -87,13 +89,14 @@ class KeyScan {
   std::int64_t total_ = 0;
 };
 
-// A user's roles or a role's permissions, by name.
-using Grants = std::map<std::string, std::set<std::string>>;
+// By name: a user's roles, or the keys that a role can read and write.
+using Users = std::map<std::string, std::set<std::string>>;
+using Roles = std::map<std::string, std::pair<kv::KeyIntervals, kv::KeyIntervals>>;
 
-absl::StatusOr<Grants> UsersOf(const ComparedCluster& cluster) {
+absl::StatusOr<Users> UsersOf(const ComparedCluster& cluster) {
   kv::client::Auth auth(cluster.client.caller());
   CAIRN_ASSIGN_OR_RETURN(const auto list, cluster.Named(auth.UserList(cluster.call)));
-  Grants users;
+  Users users;
   for (const std::string& name : list.users()) {
     CAIRN_ASSIGN_OR_RETURN(const auto user, cluster.Named(auth.UserGet(name, cluster.call)));
     users[name].insert(user.roles().begin(), user.roles().end());
@@ -101,17 +104,49 @@ absl::StatusOr<Grants> UsersOf(const ComparedCluster& cluster) {
   return users;
 }
 
-absl::StatusOr<Grants> RolesOf(const ComparedCluster& cluster) {
+// Asks each endpoint until one responds.
+absl::StatusOr<bool> IsCairn(const ComparedCluster& cluster) {
+  absl::Status status;
+  for (std::size_t endpoint = 0; endpoint < cluster.client.endpoints().size(); ++endpoint) {
+    status = cluster.client.maintenance().Version(endpoint, cluster.call).status();
+    if (status.ok() || absl::IsUnimplemented(status)) return status.ok();
+  }
+  return Annotate(status, cluster.name);
+}
+
+absl::StatusOr<Roles> RolesOf(const ComparedCluster& cluster) {
   kv::client::Auth auth(cluster.client.caller());
   CAIRN_ASSIGN_OR_RETURN(const auto list, cluster.Named(auth.RoleList(cluster.call)));
-  Grants roles;
+  Roles roles;
   for (const std::string& name : list.roles()) {
-    std::set<std::string>& permissions = roles[name];
+    auto& [readable, writable] = roles[name];
     if (name == "root") continue;  // It may do everything, which etcd's versions report differently.
     CAIRN_ASSIGN_OR_RETURN(const auto role, cluster.Named(auth.RoleGet(name, cluster.call)));
-    for (const auto& permission : role.perm()) permissions.insert(permission.SerializeAsString());
+    for (authpb::Permission permission : role.perm()) {
+      if (permission.key().empty() && !permission.range_end().empty()) {
+        CAIRN_ASSIGN_OR_RETURN(const bool is_lowest_key, IsCairn(cluster));
+        if (is_lowest_key) permission.set_key(std::string(1, '\0'));
+      }
+      if (!kv::auth::GrantsAccessInEtcd(permission)) continue;
+      if (permission.permtype() != authpb::Permission::WRITE)
+        readable.Add(permission.key(), permission.range_end());
+      if (permission.permtype() != authpb::Permission::READ)
+        writable.Add(permission.key(), permission.range_end());
+    }
   }
   return roles;
+}
+
+absl::StatusOr<bool> HasAuthEnabled(const ComparedCluster& cluster) {
+  kv::client::Auth auth(cluster.client.caller());
+  const auto response = auth.Status(cluster.call);
+  if (response.ok()) return response->enabled();
+  if (!absl::IsUnimplemented(response.status())) return Annotate(response.status(), cluster.name);
+  // etcd 3.4 shows it only in how a login fails.
+  const absl::Status login = auth.Authenticate("", "", cluster.call).status();
+  if (absl::IsFailedPrecondition(login) || absl::IsUnimplemented(login)) return false;
+  if (login.ok() || absl::IsInvalidArgument(login)) return true;
+  return Annotate(login, cluster.name);
 }
 
 class ClusterComparer {
@@ -135,6 +170,11 @@ class ClusterComparer {
     CAIRN_RETURN_IF_ERROR(CompareLeases());
     CAIRN_ASSIGN_OR_RETURN(result_.users, CompareGrants("user", "roles", UsersOf));
     CAIRN_ASSIGN_OR_RETURN(result_.roles, CompareGrants("role", "permissions", RolesOf));
+    CAIRN_ASSIGN_OR_RETURN(const bool source_auth, HasAuthEnabled(source_));
+    CAIRN_ASSIGN_OR_RETURN(const bool destination_auth, HasAuthEnabled(destination_));
+    if (source_auth != destination_auth)
+      Differ(fmt::format("authentication is enabled only in the {}",
+                         (source_auth ? source_ : destination_).name));
     for (const ComparedCluster* cluster : {&source_, &destination_}) {
       CAIRN_ASSIGN_OR_RETURN(const api::ResponseHeader now, cluster->Header());
       if (now.revision() == result_.revision) continue;
@@ -205,6 +245,7 @@ class ClusterComparer {
     return now.revision() > result_.revision ? std::nullopt : std::optional<std::int64_t>(0);
   }
 
+  template <typename Grants>
   absl::StatusOr<std::int64_t> CompareGrants(std::string_view kind, std::string_view granted,
                                              absl::StatusOr<Grants> (*read)(const ComparedCluster&)) {
     // Releases of cairn without the Auth service have no users or roles.

@@ -68,8 +68,10 @@ TEST(EtcdSnapshot, AMissingRevisionIsRefusedUnlessCompacted) {
 
 TEST(EtcdSnapshot, OnlyKnownStorageVersionsAreRead) {
   BoltContents contents = EtcdContents(5);
-  contents["meta"]["storageVersion"] = "3.6.0";
-  EXPECT_EQ(ErrorOfSnapshot(WriteBolt(contents)), "");
+  for (const char* version : {"3.6.0", "3.7.0"}) {
+    contents["meta"]["storageVersion"] = version;
+    EXPECT_EQ(ErrorOfSnapshot(WriteBolt(contents)), "");
+  }
   contents["meta"]["storageVersion"] = "4.0.0";
   EXPECT_THAT(ErrorOfSnapshot(WriteBolt(contents)), HasSubstr("storage version 4.0.0"));
   contents.erase("meta");

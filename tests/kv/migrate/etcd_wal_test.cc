@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -53,6 +54,55 @@ TEST(EtcdWal, AShortOrDamagedLogProvesNothing) {
   EXPECT_FALSE(IsComplete(wal.substr(0, wal.size() - 9)));
   wal[wal.rfind('x')] = 'y';
   EXPECT_FALSE(IsComplete(wal));
+}
+
+// The log of member 1, whose database has applied entry 5.
+class MembershipLog {
+ public:
+  MembershipLog() { wal_.Record(1, "\x08\x01"); }
+
+  MembershipLog& Found(int index, int member) { return Change(index, 0, 0, member); }
+  MembershipLog& Add(int index, int member) { return Change(index, 77, 0, member); }
+  MembershipLog& Remove(int index, int member) { return Change(index, 77, 1, member); }
+
+  [[nodiscard]] bool IsAlone(const std::set<std::uint64_t>& listed) const {
+    etcd::WalCheck check({.index = 5});
+    MemoryFile segment(wal_.bytes());
+    return check.Read(segment).ok() && check.CheckSoleMember(listed).ok();
+  }
+
+ private:
+  MembershipLog& Change(int index, int request, int type, int member) {
+    std::string change;
+    wire::AppendInt(change, 1, request);
+    wire::AppendInt(change, 2, type);
+    wire::AppendInt(change, 3, member);
+    std::string entry;
+    wire::AppendInt(entry, 1, 1);
+    wire::AppendInt(entry, 3, index);
+    wire::AppendBytes(entry, 4, change);
+    wal_.Record(2, entry);
+    return *this;
+  }
+
+  WalBuilder wal_;
+};
+
+TEST(EtcdWal, OtherMembersAreFoundInTheLogOrTheDatabase) {
+  EXPECT_FALSE(MembershipLog().Found(1, 1).Found(2, 2).IsAlone({1}));
+  EXPECT_FALSE(MembershipLog().Found(1, 1).Add(2, 2).IsAlone({1, 2}));
+  EXPECT_FALSE(MembershipLog().Add(6, 2).IsAlone({1}));
+  EXPECT_FALSE(MembershipLog().Remove(6, 2).IsAlone({1, 2}));  // Not committed.
+  EXPECT_FALSE(MembershipLog().Found(1, 1).Add(2, 2).Remove(3, 1).IsAlone({}));
+  EXPECT_FALSE(MembershipLog().IsAlone({1, 2}));
+  EXPECT_FALSE(MembershipLog().IsAlone({}));  // It joined and received nothing.
+}
+
+TEST(EtcdWal, FormerAndRejectedMembersDoNotCount) {
+  EXPECT_TRUE(MembershipLog().IsAlone({1}));
+  EXPECT_TRUE(MembershipLog().Found(1, 1).Found(2, 2).Remove(3, 2).IsAlone({1}));
+  EXPECT_TRUE(MembershipLog().Found(1, 1).Add(2, 2).IsAlone({1}));
+  EXPECT_TRUE(MembershipLog().Found(1, 1).IsAlone({7, 8, 9}));  // Restored by etcd 3.4.
 }
 
 }  // namespace
