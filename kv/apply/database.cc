@@ -19,6 +19,7 @@ class StoreDatabase final : public KvDatabase {
         store_(std::move(store)),
         machine_(*store_, {.batch_bytes = options.batch_bytes,
                            .answer_bytes = options.answer_bytes,
+                           .session_answer_bytes = options.session_answer_bytes,
                            .pin_bytes = options.store.pin_bytes,
                            .feed_bytes = options.feed_bytes,
                            .answers = options.answers,
@@ -81,6 +82,10 @@ absl::StatusOr<std::unique_ptr<KvDatabase>> Make(StoreHome& home, std::unique_pt
                                                  const DatabaseOptions& options, const Members& bootstrap) {
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Store> store,
                          Store::Open(home, std::move(worker), options.store, bootstrap));
+  if (options.answers != nullptr) {
+    options.answers->files().SetLocation(store->generation()->store().scratch,
+                                         options.store.scratch_reserve_bytes);
+  }
   return std::make_unique<StoreDatabase>(std::move(owned), std::move(store), options);
 }
 

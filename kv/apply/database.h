@@ -36,10 +36,13 @@ struct DatabaseOptions {
   // Changes of one revision that are kept in memory for the feed, which reads larger ones from the history.
   // Not more than the watch hub keeps: it would throw them away.
   std::size_t feed_bytes = 32 << 20;
-  // The answer of one transaction or deletion; above it the client learns that the request took effect, not
-  // the answer. The same on every member, whatever its memory.
-  std::size_t answer_bytes = std::size_t{256} << 20;
-  // What all answers hold, those of reads too; when it is full, a large one is replaced in the same way.
+  // The response of one transaction or deletion; above it the client learns only that the request took
+  // effect.
+  std::size_t answer_bytes = kMaxAnswerBytes;
+  // A session stores another error for a response, or a sort, above this size. That is replicated state, so
+  // the value must never change. The first attempt still gets the response.
+  std::size_t session_answer_bytes = std::size_t{256} << 20;
+  // What all responses hold, those of reads too. Its files are put beside the store.
   // Null: nobody counts. Must outlive the database and every answer.
   AnswerMemory* answers = nullptr;
   // Hears what the members say of their states. Null: nobody compares. Must outlive the database.

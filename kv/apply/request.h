@@ -16,6 +16,7 @@
 #include "kv/model/alarm.h"
 #include "kv/model/command.h"
 #include "kv/model/message_writer.h"
+#include "kv/store/range/range_query.h"
 #include "kv/store/writer.h"
 #include "proto/etcd/rpc_fwd.h"
 
@@ -34,19 +35,22 @@ struct ApplyContext {
   raft::Term term;
   AuthEffects& auth_effects;
   Principal principal = {};
-  bool answer = false;           // Somebody waits for the body.
-  std::size_t answer_bytes = 0;  // The largest body.
+  bool answer = false;                   // Somebody waits for the body.
+  std::size_t answer_bytes = 0;          // The largest body.
+  std::size_t session_answer_bytes = 0;  // As in DatabaseOptions.
   std::size_t pin_bytes = 0;
   std::size_t keep_bytes = SIZE_MAX;  // A larger body is measured, and then dropped.
-  AnswerMemory* answers = nullptr;    // Where answers of this member are counted; null: nowhere.
   AnswerShare share = {};             // What is collected for the answer.
-  // Found out on the way: nothing more is collected, the effects go on.
-  bool answer_too_large = false;
-  bool answer_has_no_room = false;  // Too many large answers are held already.
+  // Set in a session. `exceeded` also tells of a body above its `bytes`.
+  std::optional<ReplicatedSort> session_limit = std::nullopt;
+  bool answer_too_large = false;  // Nothing more is collected, the effects go on.
   bool body_dropped = false;
 
   [[nodiscard]] MessageWriter NewBody() const { return MessageWriter(pin_bytes, keep_bytes); }
-  [[nodiscard]] bool collects() const { return answer && !answer_too_large && !answer_has_no_room; }
+  // In a session the size of the body is needed even if there is no space for it.
+  [[nodiscard]] bool collects() const {
+    return answer && !answer_too_large && (session_limit.has_value() || share.failure().ok());
+  }
 };
 
 // A client's mistake, apart from errors of our own: OK if there is none.
@@ -127,6 +131,8 @@ absl::Status AppendRecord(ApplyContext& context, std::uint32_t field, const Vers
 // --- Results ---
 
 std::unique_ptr<KvResult> RefusedResult(const ApplyContext& context, absl::Status status);
+// For a request that took effect, and whose body exceeds `bytes`. Sessions store this text.
+absl::Status TookEffectButTooLarge(Revision revision, std::size_t bytes);
 // With `out` as its body if somebody waits for it. The request took effect: an answer that cannot be given is
 // replaced by an error that says why and leaves no doubt about the effect.
 std::unique_ptr<KvResult> FinishResult(ApplyContext& context, MessageWriter&& out);

@@ -14,27 +14,34 @@ std::unique_ptr<KvResult> RefusedResult(const ApplyContext& context, absl::Statu
   return result;
 }
 
+// Unavailable, because clients take any other code as "not done".
+absl::Status TookEffectButTooLarge(Revision revision, std::size_t bytes) {
+  return absl::UnavailableError(fmt::format(
+      "etcdserver: the request took effect at revision {}, but its answer exceeds {} bytes: read the "
+      "keys in parts",
+      revision, bytes));
+}
+
 std::unique_ptr<KvResult> FinishResult(ApplyContext& context, MessageWriter&& out) {
   auto result = std::make_unique<KvResult>();
   result->revision = context.writer.visible_revision();
   if (!context.answer) return result;
+  if (context.session_limit && (context.answer_too_large || out.bytes() > context.session_limit->bytes))
+    context.session_limit->exceeded = true;
   if (context.answer_too_large || out.bytes() > context.answer_bytes) {
-    // Unavailable, because clients take any other code as "not done".
-    result->status = absl::UnavailableError(fmt::format(
-        "etcdserver: the request took effect at revision {}, but its answer exceeds {} bytes: read the "
-        "keys in parts",
-        result->revision, context.answer_bytes));
-    return result;
-  }
-  if (context.answer_has_no_room) {
-    result->status = absl::UnavailableError(
-        fmt::format("etcdserver: the request took effect at revision {}, but too many large answers are on "
-                    "their way for its own: read the keys",
-                    result->revision));
+    result->status = TookEffectButTooLarge(result->revision, context.answer_bytes);
     return result;
   }
   context.body_dropped = out.dropped();
   result->body = std::move(out).Finish();
+  if (const absl::Status settled = context.share.Settle(result->body); !settled.ok()) {
+    context.body_dropped = true;
+    result->body.clear();
+    result->status = absl::UnavailableError(fmt::format(
+        "etcdserver: the request took effect at revision {}, but its response is lost ({}): read the keys",
+        result->revision, MessageOf(settled)));
+    return result;
+  }
   result->share = std::move(context.share);
   return result;
 }
@@ -43,15 +50,13 @@ absl::Status AppendRecord(ApplyContext& context, std::uint32_t field, const Vers
                           MessageWriter& out) {
   if (!context.collects()) return absl::OkStatus();
   CAIRN_ASSIGN_OR_RETURN(FoundRecord record, context.writer.view().RecordOf(info));
-  if (!context.share.MaybeGrow(record.bytes().size())) {
-    context.answer_has_no_room = true;
-    return absl::OkStatus();
-  }
+  const std::size_t before = out.bytes();
   if (record.bytes().size() < out.pin_bytes()) {
     out.Message(field, record.bytes());
   } else {
     out.Message(field, std::move(record).Share(context.writer.view().generation()));
   }
+  context.share.Add(out, out.bytes() - before);
   if (out.bytes() > context.answer_bytes) context.answer_too_large = true;
   return absl::OkStatus();
 }

@@ -32,6 +32,7 @@ struct Room {
   std::size_t session;  // Before the client has to say what has arrived. The last answer may exceed it.
 };
 constexpr Room kUsualRoom = {.answer = std::size_t{32} << 10, .session = std::size_t{1} << 20};
+static_assert(kUsualRoom.answer < kLargeAnswer, "a response that is remembered never needs a file");
 // When all together remember this much, each has still so much.
 constexpr std::size_t kAllBytes = std::size_t{256} << 20;
 constexpr Room kLeastRoom = {.answer = 1 << 10, .session = 1 << 10};
@@ -93,7 +94,9 @@ std::size_t SizeOf(const EncodedMessage& message) {
 RememberedAnswer AnswerToRemember(const ApplyContext& context, const KvResult& result,
                                   std::uint64_t answered) {
   RememberedAnswer answer{.answered = answered, .revision = result.revision, .status = result.status};
-  if (!context.body_dropped && SizeOf(result.body) <= RoomIn(context.writer.sessions()).answer) {
+  if (context.session_limit->exceeded) {
+    answer.status = TookEffectButTooLarge(result.revision, context.session_limit->bytes);
+  } else if (!context.body_dropped && SizeOf(result.body) <= RoomIn(context.writer.sessions()).answer) {
     answer.body = Flatten(result.body);
   } else {
     answer.status = absl::UnavailableError(fmt::format(
@@ -113,27 +116,20 @@ absl::StatusOr<std::unique_ptr<KvResult>> AnswerAgain(std::string_view remembere
   return result;
 }
 
-// Applies the command and remembers what it answers. That is made on every member, and whether there is room
-// for it on this one must not show in it: so it is counted afterwards.
+// Applies the command and remembers its response. That is built on every member, and neither this member's
+// free space nor whether its client waits may show in what is remembered.
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyAndRemember(ApplyContext& context, const SessionCommand& in,
                                                            std::uint64_t answered) {
-  const bool somebody_waits = std::exchange(context.answer, true);
-  context.share = AnswerShare();
-  // Of a response that is too large to cache, only the size is replicated state.
-  if (!somebody_waits) {
+  context.session_limit =
+      ReplicatedSort{.bytes = std::min(context.session_answer_bytes, context.answer_bytes)};
+  if (!std::exchange(context.answer, true)) {
+    // Of a response that is too large to cache, only the size is replicated state.
     context.keep_bytes = kUsualRoom.answer;
-  } else if (context.answers != nullptr) {
-    context.keep_bytes = std::max(kUsualRoom.answer, context.answers->capacity());
+    context.answer_bytes = context.session_limit->bytes;
   }
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<KvResult> result, ApplyAny(context, in.command));
   context.writer.Remember(in.place.session, in.place.sequence, AnswerToRemember(context, *result, answered));
   NoteSignOfLife(context, in.place.session);
-  if (!somebody_waits || context.answers == nullptr) return result;
-  result->share = AnswerShare(*context.answers);
-  if (context.body_dropped || !result->share.MaybeGrow(SizeOf(result->body))) {
-    context.answer_has_no_room = true;
-    return FinishResult(context, MessageWriter(context.pin_bytes));
-  }
   return result;
 }
 

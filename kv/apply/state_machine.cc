@@ -111,8 +111,8 @@ absl::StatusOr<std::unique_ptr<KvResult>> KvStateMachine::ApplyCommand(const raf
                        .auth_effects = auth_effects_,
                        .answer = answer,
                        .answer_bytes = options_.answer_bytes,
-                       .pin_bytes = options_.pin_bytes,
-                       .answers = options_.answers};
+                       .session_answer_bytes = options_.session_answer_bytes,
+                       .pin_bytes = options_.pin_bytes};
   if (answer && options_.answers != nullptr) context.share = AnswerShare(*options_.answers);
   return ApplyAny(context, command);
 }

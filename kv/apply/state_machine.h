@@ -23,6 +23,7 @@ class KvStateMachine final : public raft::StateMachine {
   struct Options {
     std::size_t batch_bytes;
     std::size_t answer_bytes;
+    std::size_t session_answer_bytes = SIZE_MAX;  // DatabaseOptions::session_answer_bytes.
     std::size_t pin_bytes;
     std::size_t feed_bytes = 32 << 20;
     AnswerMemory* answers = nullptr;  // DatabaseOptions::answers.

@@ -90,15 +90,14 @@ absl::Status ExecuteRange(ApplyContext& context, const etcdserverpb::RangeReques
   if (!context.collects()) return absl::OkStatus();
   out.Message(kHeader, InnerHeader(context.writer.visible_revision()));
   KeyBudget unlimited = KeyBudget::Unlimited();
-  absl::Status status =
-      AppendRange(context.writer.view(), request, context.writer.now(),
-                  {.max_bytes = context.answer_bytes, .budget = unlimited, .share = context.share}, out);
-  if (status == errors::TooManyRequests()) {
-    context.answer_has_no_room = true;
-    return absl::OkStatus();
-  }
+  absl::Status status = AppendRange(context.writer.view(), request, context.writer.now(),
+                                    {.max_bytes = context.answer_bytes,
+                                     .budget = unlimited,
+                                     .share = context.share,
+                                     .replicated = context.session_limit ? &*context.session_limit : nullptr},
+                                    out);
   if (!absl::IsResourceExhausted(status)) return status;
-  context.answer_too_large = true;
+  if (status != context.share.failure()) context.answer_too_large = true;
   return absl::OkStatus();
 }
 
@@ -128,6 +127,7 @@ absl::Status ExecuteOp(ApplyContext& context, const RequestOp& op, std::vector<P
   MessageWriter wrapped = context.NewBody();
   wrapped.Message(kind, std::move(response));
   out.Message(kResponses, std::move(wrapped));
+  context.share.Add(out, 0);
   if (out.bytes() > context.answer_bytes) context.answer_too_large = true;
   return absl::OkStatus();
 }

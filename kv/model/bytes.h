@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -12,6 +13,7 @@ namespace cairn::kv {
 struct Bytes {
   std::shared_ptr<const void> owner;
   std::string_view view;
+  bool in_file = false;  // A mapping of a temporary file, which no memory budget counts.
 
   static Bytes Own(std::string bytes) {
     auto owner = std::make_shared<const std::string>(std::move(bytes));
@@ -23,5 +25,12 @@ struct Bytes {
 // An encoded protobuf message in pieces, so that a record is referenced and not copied on its way to the
 // wire.
 using EncodedMessage = std::vector<Bytes>;
+
+// The size of the pieces that are not in a file.
+inline std::size_t MemoryBytesOf(const EncodedMessage& message) {
+  std::size_t bytes = 0;
+  for (const Bytes& piece : message) bytes += piece.in_file ? 0 : piece.view.size();
+  return bytes;
+}
 
 }  // namespace cairn::kv

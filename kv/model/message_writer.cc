@@ -28,11 +28,15 @@ void MessageWriter::Message(std::uint32_t field, std::string_view encoded) {
 }
 
 void MessageWriter::Message(std::uint32_t field, Bytes encoded) {
-  if (encoded.view.size() < pin_bytes_) return Message(field, encoded.view);
   Append(HeadOf(field, encoded.view.size()));
-  CloseText();
-  bytes_ += encoded.view.size();
-  pieces_.push_back(std::move(encoded));
+  Append(std::move(encoded));
+}
+
+void MessageWriter::Message(std::uint32_t field, EncodedMessage inner) {
+  std::size_t bytes = 0;
+  for (const Bytes& piece : inner) bytes += piece.view.size();
+  Append(HeadOf(field, bytes));
+  for (Bytes& piece : inner) Append(std::move(piece));
 }
 
 void MessageWriter::Message(std::uint32_t field, MessageWriter&& inner) {
@@ -44,7 +48,21 @@ void MessageWriter::Message(std::uint32_t field, MessageWriter&& inner) {
   CloseText();
   inner.CloseText();
   bytes_ += inner.bytes_;
+  file_bytes_ += inner.file_bytes_;
   for (Bytes& piece : inner.pieces_) pieces_.push_back(std::move(piece));
+  if (inner.dropped()) Drop();
+}
+
+absl::Status MessageWriter::Relocate(absl::FunctionRef<absl::Status(EncodedMessage&)> move) {
+  CloseText();
+  absl::Status status = move(pieces_);
+  file_bytes_ = bytes_ - MemoryBytesOf(pieces_);
+  return status;
+}
+
+void MessageWriter::Drop() {
+  keep_bytes_ = 0;
+  CloseText();
 }
 
 void MessageWriter::Expect(std::size_t bytes) {
@@ -55,6 +73,14 @@ void MessageWriter::Expect(std::size_t bytes) {
 void MessageWriter::Append(std::string_view text) {
   if (text_.size() >= kLargeText && text.size() > text_.capacity() - text_.size()) CloseText();
   text_.append(text);
+}
+
+void MessageWriter::Append(Bytes piece) {
+  if (piece.view.size() < pin_bytes_) return Append(piece.view);
+  CloseText();
+  bytes_ += piece.view.size();
+  if (piece.in_file) file_bytes_ += piece.view.size();
+  pieces_.push_back(std::move(piece));
 }
 
 void MessageWriter::CloseText() {

@@ -1,5 +1,8 @@
 #pragma once
 
+#include <absl/functional/function_ref.h>
+#include <absl/status/status.h>
+
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -22,25 +25,34 @@ class MessageWriter {
   void Int(std::uint32_t field, std::int64_t value);            // Zero is left out.
   void Message(std::uint32_t field, std::string_view encoded);  // Copied. Empty is written, as presence.
   void Message(std::uint32_t field, Bytes encoded);             // Referenced if large.
-  void Message(std::uint32_t field, MessageWriter&& inner);     // REQUIRES: the same `keep_bytes`.
+  void Message(std::uint32_t field, MessageWriter&& inner);     // Dropped if `inner` is.
+  void Message(std::uint32_t field, EncodedMessage inner);      // Large pieces are referenced.
+
+  // Lets `move` replace the pieces so far with others that have the same bytes.
+  absl::Status Relocate(absl::FunctionRef<absl::Status(EncodedMessage&)> move);
+  // From now on the message is only measured.
+  void Drop();
 
   // About so many bytes are to come: makes room for them at once.
   void Expect(std::size_t bytes);
 
   [[nodiscard]] std::size_t bytes() const { return bytes_ + text_.size(); }
+  [[nodiscard]] std::size_t memory_bytes() const { return bytes() - file_bytes_; }
   [[nodiscard]] std::size_t pin_bytes() const { return pin_bytes_; }
   [[nodiscard]] bool dropped() const { return bytes() > keep_bytes_; }
   [[nodiscard]] EncodedMessage Finish() &&;  // Empty if dropped().
 
  private:
   void Append(std::string_view text);
+  void Append(Bytes piece);
   void CloseText();
 
   std::size_t pin_bytes_;
   std::size_t keep_bytes_;
   EncodedMessage pieces_;
-  std::size_t bytes_ = 0;  // In `pieces_`, or dropped.
-  std::string text_;       // What follows them.
+  std::size_t bytes_ = 0;       // In `pieces_`, or dropped.
+  std::size_t file_bytes_ = 0;  // The part of bytes_ that is in files.
+  std::string text_;            // What follows them.
 };
 
 // The whole message in one string.

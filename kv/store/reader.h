@@ -38,7 +38,7 @@ struct ReadLimits {
   bool in_memory = false;
   // Set, by any thread, when nobody waits for the answer any more: then it looks at no further key.
   const std::atomic<bool>* abandoned = nullptr;
-  // Grows by what is collected, the answer and what is sorted for it. Null: nobody counts.
+  // Counts the response, and moves it to files when the memory is full. Null: nobody counts.
   AnswerShare* share = nullptr;
 };
 
@@ -105,7 +105,7 @@ class Reader {
   // Body: etcdserverpb.RangeResponse. The caller has validated the request and, if it is linearizable,
   // waited. Refuses with ResourceExhausted when the answer would exceed `limits.max_bytes`, and with
   // errors::TooMuchForNow() when it would look at more than `limits` allow, or is abandoned, and with
-  // errors::TooManyRequests() when `limits.share` cannot grow.
+  // the share's failure() when neither memory nor disk has space.
   virtual absl::StatusOr<ReadAnswer> Range(const etcdserverpb::RangeRequest& request,
                                            const ReadLimits& limits) = 0;
 

@@ -91,6 +91,8 @@ absl::StatusOr<ReadAnswer> StoreReader::ReadOnlyTxn(const etcdserverpb::TxnReque
     MessageWriter response(out.pin_bytes());
     response.Message(kResponseRange, std::move(range));
     out.Message(kResponses, std::move(response));
+    share.Add(out, 0);
+    CAIRN_RETURN_IF_ERROR(share.failure());
   }
   return ReadAnswer{.revision = view.current(), .body = std::move(out).Finish()};
 }

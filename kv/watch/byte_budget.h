@@ -47,6 +47,7 @@ class ByteCharge {
     bytes_ = bytes;
     return true;
   }
+  void Release() { budget_->GiveBack(std::exchange(bytes_, 0)); }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
  private:

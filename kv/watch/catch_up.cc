@@ -50,7 +50,8 @@ absl::StatusOr<Search> FromHistory(const Search& search, const KeyRange& range, 
 
 bool EndsBefore(const Draft& draft, Revision revision, const SearchLimits& limits) {
   if (!draft.newest() || *draft.newest() == revision) return false;
-  return draft.header() || draft.revisions() >= limits.revisions || draft.bytes() >= limits.bytes;
+  return draft.header() || draft.spilled().events > 0 || draft.revisions() >= limits.revisions ||
+         draft.bytes() >= limits.bytes;
 }
 
 // The search has stopped inside `revision`, at next().
@@ -61,23 +62,27 @@ Step StopInside(Draft& draft, Revision revision) {
   return Step::kComplete;
 }
 
-// Whether the response may be as large as it now is.
-absl::Status CheckSize(Draft& draft, const SearchLimits& limits) {
+bool MaybeCharge(Draft& draft) {
+  return draft.charge().MaybeRaiseTo((draft.held_bytes() / kChargeStep + 1) * kChargeStep);
+}
+
+bool MaybeKeepInMemory(Draft& draft, const SearchLimits& limits) {
   const std::size_t held = draft.held_bytes();
-  if (held <= limits.piece_bytes) return absl::OkStatus();
-  const Revision revision = *draft.newest();
-  if (held > limits.response_bytes) {
+  if (draft.bytes() > limits.response_bytes) return false;
+  if (held <= limits.piece_bytes) return true;
+  return draft.spilled().events == 0 && held <= limits.memory_bytes && MaybeCharge(draft);
+}
+
+// For a response of one revision. Without disk space it may use all of the hub's memory.
+absl::Status KeepInFile(Draft& draft, const SearchLimits& limits) {
+  if (draft.bytes() > limits.response_bytes) {
+    const Revision revision = *draft.newest();
     return absl::ResourceExhaustedError(fmt::format(
         "etcdserver: the events of revision {} exceed {} bytes; watch with fragments, or from revision {} on",
         revision, limits.response_bytes, Next(revision)));
   }
-  if (!draft.charge().MaybeRaiseTo((held / kChargeStep + 1) * kChargeStep)) {
-    return absl::ResourceExhaustedError(
-        fmt::format("etcdserver: too many large watch responses are under way to send revision {}; watch "
-                    "with fragments, or again later",
-                    revision));
-  }
-  return absl::OkStatus();
+  if (draft.Spill(limits.files).ok() || MaybeCharge(draft)) return absl::OkStatus();
+  return draft.spill_failure();
 }
 
 absl::StatusOr<Step> Choose(Draft& draft, const Search& search, Reader& reader, const SearchLimits& limits) {
@@ -111,12 +116,12 @@ absl::StatusOr<Step> Choose(Draft& draft, const Search& search, Reader& reader, 
       if (Sabotaged("tell-an-event-twice")) draft.Add(part.slot, event, bytes);
       draft.Add(part.slot, std::move(event), bytes);
       added += bytes;
-      if (watcher.fragment) continue;
-      if (absl::Status status = CheckSize(draft, limits); !status.ok()) {
-        if (!draft.has_earlier_revisions()) return status;
+      if (watcher.fragment || MaybeKeepInMemory(draft, limits)) continue;
+      if (draft.has_earlier_revisions()) {
         draft.DropNewestRevision();  // What comes before is sent first.
         return Step::kComplete;
       }
+      CAIRN_RETURN_IF_ERROR(KeepInFile(draft, limits));
     }
   }
   draft.GoOnAt(search.end);

@@ -32,7 +32,9 @@ struct SearchLimits {
   std::size_t revisions = 0;       // In one response.
   std::size_t bytes = 0;           // Then it ends after the revision that exceeds it.
   std::size_t piece_bytes = 0;     // Of one piece, and about what is brought in one turn.
-  std::size_t response_bytes = 0;  // Held at most for a response that must be whole.
+  std::size_t response_bytes = 0;  // Of a response that must be whole.
+  std::size_t memory_bytes = 0;    // What such a response holds before it moves to `files`.
+  SpillFiles& files;
 };
 
 enum class Step : std::uint8_t {
@@ -44,7 +46,8 @@ enum class Step : std::uint8_t {
 
 // Looks for what comes next in a response: one turn, bounded in what it reads. Reads the store when the
 // search has no parts or the watcher wants previous records. Compacted() when the history at the draft's
-// place is gone; ResourceExhausted, with a sentence for the client, when the response cannot be whole.
+// place is gone; ResourceExhausted, with a sentence for the client, when the response cannot be whole. If
+// that is for lack of space, it is the draft's spill_failure().
 absl::StatusOr<Step> Extend(Draft& draft, const Search& search, Reader& reader, const SearchLimits& limits);
 
 }  // namespace cairn::kv

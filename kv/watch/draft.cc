@@ -51,6 +51,20 @@ ChosenEvents Draft::TakePiece(const WatchHeader& header) {
   return std::exchange(chosen_, {});
 }
 
+absl::Status Draft::Spill(SpillFiles& files) {
+  CAIRN_ASSERT(!has_earlier_revisions(), "the newest revision could not be dropped any more");
+  if (!spill_failure_.ok()) return spill_failure_;
+  EncodedMessage encoded = EncodeMoreEvents(chosen_.events);
+  spill_failure_ = files.Spill(encoded);
+  if (!spill_failure_.ok()) return spill_failure_;
+  for (Bytes& piece : encoded) spilled_.encoded.push_back(std::move(piece));
+  spilled_.events += chosen_.events.size();
+  spilled_.bytes += std::exchange(bytes_, 0);
+  chosen_ = {};
+  charge_.Release();
+  return absl::OkStatus();
+}
+
 std::size_t Draft::held_bytes() const { return bytes_ + chosen_.events.size() * kHeldOverhead; }
 
 }  // namespace cairn::kv

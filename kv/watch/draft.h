@@ -1,9 +1,12 @@
 #pragma once
 
+#include <absl/status/status.h>
+
 #include <cstddef>
 #include <optional>
 
 #include "kv/model/revision.h"
+#include "kv/store/spill_files.h"
 #include "kv/watch/byte_budget.h"
 #include "kv/watch/response.h"
 #include "kv/watch/watcher.h"
@@ -33,6 +36,18 @@ class Draft {
   void DropNewestRevision();
   // Takes what was chosen so far out, as a piece that is sent. `header` is that of all pieces.
   ChosenEvents TakePiece(const WatchHeader& header);
+  // Moves what was chosen so far to a file. After one failure it returns that again.
+  // REQUIRES: !has_earlier_revisions().
+  absl::Status Spill(SpillFiles& files);
+
+  // The events that precede chosen().
+  struct Spilled {
+    EncodedMessage encoded;
+    std::size_t events = 0;
+    std::size_t bytes = 0;
+  };
+  [[nodiscard]] const Spilled& spilled() const { return spilled_; }
+  [[nodiscard]] const absl::Status& spill_failure() const { return spill_failure_; }
 
   [[nodiscard]] Watcher& watcher() const { return *watcher_; }
   // Its watcher does not keep up: the response may span many revisions.
@@ -43,7 +58,7 @@ class Draft {
   [[nodiscard]] bool has_earlier_revisions() const { return earlier_.events > 0; }
   [[nodiscard]] std::size_t revisions() const { return revisions_; }
   [[nodiscard]] const ChosenEvents& chosen() const { return chosen_; }
-  [[nodiscard]] std::size_t bytes() const { return bytes_; }  // In the message.
+  [[nodiscard]] std::size_t bytes() const { return spilled_.bytes + bytes_; }  // In the message.
   // About what `chosen` costs while it is held: small events cost more than they take in a message.
   [[nodiscard]] std::size_t held_bytes() const;
   [[nodiscard]] ByteCharge& charge() { return charge_; }
@@ -69,6 +84,8 @@ class Draft {
   std::optional<Revision> newest_before_;  // What newest_ was before its present value.
   Extent earlier_;                         // The part of `chosen_` that is older than newest_.
   std::optional<WatchHeader> header_;
+  Spilled spilled_;
+  absl::Status spill_failure_;
 };
 
 }  // namespace cairn::kv

@@ -28,17 +28,17 @@ struct WatchOptions {
   std::size_t previous_bytes = 16 << 20;    // Replaced records kept beside them for watchers with prev_kv.
   std::size_t catch_up_revisions = 1000;    // Whole revisions in one catch-up response.
   std::size_t catch_up_bytes = 1 << 20;     // Then a response ends after the revision that exceeds it.
-  // A watch that does not ask for fragments ends with a reason when one revision makes a response larger than
-  // this. Counted as held, so small events count for more than they take on the wire.
-  std::size_t response_bytes = 256 << 20;
-  // Of all responses together that are larger than `fragment_bytes`, until they were written; the watch for
-  // whose response too little is left ends with a reason.
+  // A watch that does not ask for fragments ends with a reason when one revision makes a larger response.
+  std::size_t response_bytes = kMaxAnswerBytes;
+  // A response that holds more is built in files. Small events hold more than they take on the wire.
+  std::size_t response_memory_bytes = 16 << 20;
+  // Memory of all responses that are larger than `fragment_bytes`, until they were written. Others use files.
   std::size_t large_responses_bytes = 512 << 20;
+  SpillFiles* files = nullptr;  // Must outlive the hub. Null: the hub has its own.
   // Of what is left to chance: jitter, and the shape of trees, which a client must not know. Tests keep the
   // default.
   std::uint64_t seed = 1;
-  std::size_t watches_per_stream = 100'000;  // One more is refused.
-  std::size_t watch_bytes = 256 << 20;       // Of all watches together: their keys and what is kept of each.
+  std::size_t watch_bytes = 1 << 30;  // Of all watches together: their keys and what is kept of each.
   // Revisions remembered for all ranges together, about; 24 bytes each. At least 16 for each range.
   std::size_t hits = 4 << 20;
   std::size_t max_key_bytes = 1536 << 10;                                  // Key and range end of a watch.

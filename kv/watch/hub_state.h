@@ -67,6 +67,8 @@ struct HubState {
   const std::shared_ptr<ByteBudget> previous_budget;
   const std::shared_ptr<ByteBudget> response_budget;
   const std::shared_ptr<ByteBudget> watch_budget;
+  SpillFiles own_files;
+  SpillFiles& files = options.files != nullptr ? *options.files : own_files;
 
   std::atomic<std::uint64_t> events_sent{0};  // To all watchers together.
 

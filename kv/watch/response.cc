@@ -83,6 +83,27 @@ void Fill(const WatchHeader& header, etcdserverpb::ResponseHeader& message) {
   message.set_raft_term(header.raft_term);
 }
 
+EncodedMessage AppendEvents(std::string begun, std::span<const ChosenEvent> events) {
+  Assembler assembler(std::move(begun));
+  std::size_t copied = 0;
+  for (const ChosenEvent& chosen : events) {
+    const std::size_t size = EncodedSize(chosen);
+    copied += size < kReferenceFrom ? size : 32;
+  }
+  assembler.Reserve(copied);
+  for (const ChosenEvent& chosen : events) {
+    assembler.Byte(kResponseEvents);
+    assembler.Length(EventSize(chosen));
+    if (chosen.event->deletion) {
+      assembler.Byte(kEventType);
+      assembler.Byte(mvccpb::Event::DELETE);
+    }
+    assembler.Record(kEventKv, chosen.event->record);
+    if (chosen.previous_record) assembler.Record(kEventPrevKv, *chosen.previous_record);
+  }
+  return std::move(assembler).Finish();
+}
+
 }  // namespace
 
 EncodedMessage EncodeNotice(const WatchHeader& header, const WatchNotice& notice) {
@@ -106,26 +127,10 @@ EncodedMessage EncodeEvents(const WatchHeader& header, std::int64_t watch_id, Pi
   Fill(header, *response.mutable_header());
   response.set_watch_id(watch_id);
   response.set_fragment(piece == Piece::kMoreFollow);
-
-  Assembler assembler(response.SerializeAsString());
-  std::size_t copied = 0;
-  for (const ChosenEvent& chosen : events) {
-    const std::size_t size = EncodedSize(chosen);
-    copied += size < kReferenceFrom ? size : 32;
-  }
-  assembler.Reserve(copied);
-  for (const ChosenEvent& chosen : events) {
-    assembler.Byte(kResponseEvents);
-    assembler.Length(EventSize(chosen));
-    if (chosen.event->deletion) {
-      assembler.Byte(kEventType);
-      assembler.Byte(mvccpb::Event::DELETE);
-    }
-    assembler.Record(kEventKv, chosen.event->record);
-    if (chosen.previous_record) assembler.Record(kEventPrevKv, *chosen.previous_record);
-  }
-  return std::move(assembler).Finish();
+  return AppendEvents(response.SerializeAsString(), events);
 }
+
+EncodedMessage EncodeMoreEvents(std::span<const ChosenEvent> events) { return AppendEvents({}, events); }
 
 void Attach(ByteCharge charge, EncodedMessage& message) {
   if (charge.bytes() == 0) return;

@@ -61,6 +61,9 @@ inline constexpr std::size_t kResponseOverhead = 64;
 EncodedMessage EncodeEvents(const WatchHeader& header, std::int64_t watch_id, Piece piece,
                             std::span<const ChosenEvent> events);
 
+// The same events alone, to follow such a message.
+EncodedMessage EncodeMoreEvents(std::span<const ChosenEvent> events);
+
 // Keeps `charge` as long as the message is kept: until it was written to the client.
 void Attach(ByteCharge charge, EncodedMessage& message);
 

@@ -38,6 +38,9 @@ constexpr int kTakeBudget = 512;
 // range.
 constexpr std::size_t kWatchOverhead = 512;
 
+constexpr int kFirstPauseTicks = 5;
+constexpr int kMaxPauseTicks = 80;
+
 KeyRange RangeOf(const etcdserverpb::WatchCreateRequest& request) {
   // The empty key is not a key; as a place to begin it means the smallest one.
   const std::string_view key = request.key().empty() ? std::string_view("\0", 1) : request.key();
@@ -118,9 +121,6 @@ void Stream::Create(const etcdserverpb::WatchCreateRequest& request) {
     refusal = kDuplicateId;
   } else if (request.key().size() + request.range_end().size() > hub_.options.max_key_bytes) {
     refusal = kTooLarge;
-  } else if (watchers_.size() >= hub_.options.watches_per_stream) {
-    refusal = fmt::format("etcdserver: the stream has {} watches already; cancel some or open another stream",
-                          watchers_.size());
   } else if (!charge.MaybeRaiseTo(kWatchOverhead + range.begin.size() + range.end.size())) {
     refusal = fmt::format(
         "etcdserver: the watches of this member take the {} bytes that are set aside for them; cancel some "
@@ -246,7 +246,7 @@ Stream::Turn Stream::NextTurn() {
   }
   if (!draft_) {
     Watcher* const watcher = ready_.front();
-    if (watcher == nullptr) {
+    if (watcher == nullptr || paused_ticks_ > 0) {
       parked_ = true;
       return turn;
     }
@@ -298,8 +298,13 @@ std::optional<EncodedMessage> Stream::Deliver(const Search& search) {
                                            {.revisions = hub_.options.catch_up_revisions,
                                             .bytes = hub_.options.catch_up_bytes,
                                             .piece_bytes = hub_.options.fragment_bytes,
-                                            .response_bytes = hub_.options.response_bytes});
-  if (!step.ok()) return CancelFailed(draft_->watcher(), step.status());
+                                            .response_bytes = hub_.options.response_bytes,
+                                            .memory_bytes = hub_.options.response_memory_bytes,
+                                            .files = hub_.files});
+  if (!step.ok()) {
+    if (step.status() == draft_->spill_failure() && MaybeWaitForSpace()) return std::nullopt;
+    return CancelFailed(draft_->watcher(), step.status());
+  }
   const absl::Status permitted = Authorize(draft_->watcher().group->range);
   if (!permitted.ok() && !Sabotaged("auth-watch-outlives-its-permission"))
     return CancelFailed(draft_->watcher(), permitted);
@@ -314,6 +319,21 @@ std::optional<EncodedMessage> Stream::Deliver(const Search& search) {
       return FinishResponse();
   }
   return std::nullopt;
+}
+
+// Discards the draft, so that the others can finish, and begins it again later. False if nobody else holds
+// any space: then waiting does not help.
+bool Stream::MaybeWaitForSpace() {
+  const bool alone = hub_.response_budget->used() == draft_->charge().bytes() &&
+                     hub_.files.bytes() == draft_->spilled().bytes;
+  if (alone) return false;
+  Watcher& watcher = draft_->watcher();
+  draft_.reset();
+  absl::MutexLock lock(&hub_.mu);
+  progress_.Settle(watcher.next);  // Place() owes it again.
+  Place(watcher, {.main = watcher.next, .sub = watcher.passed});
+  paused_ticks_ = last_pause_ticks_ = std::clamp(2 * last_pause_ticks_, kFirstPauseTicks, kMaxPauseTicks);
+  return true;
 }
 
 EncodedMessage Stream::Encode(const WatchHeader& header, const Watcher& watcher, Piece piece,
@@ -333,6 +353,7 @@ std::optional<EncodedMessage> Stream::FinishResponse() {
     Place(watcher, next);
     if (!draft.newest()) return std::nullopt;
     watcher.sent_since_tick = true;
+    last_pause_ticks_ = 0;
     // etcd reports the store's revision while more chunks are to come, and a client that resumes from there
     // misses them. A chunk promises what was looked at, which may be ahead of the feed; only the one that
     // catches up may promise what the feed has brought since.
@@ -340,7 +361,16 @@ std::optional<EncodedMessage> Stream::FinishResponse() {
     if (draft.behind() && watcher.waiting_hook.linked) revision = std::max(revision, hub_.ring.last());
   }
   const WatchHeader header = draft.header() ? *draft.header() : hub_.Header(revision);
-  EncodedMessage message = Encode(header, watcher, Piece::kLast, draft.chosen());
+  const Draft::Spilled& spilled = draft.spilled();
+  if (spilled.events == 0) {
+    EncodedMessage message = Encode(header, watcher, Piece::kLast, draft.chosen());
+    Attach(std::move(draft.charge()), message);
+    return message;
+  }
+  hub_.events_sent.fetch_add(spilled.events + draft.chosen().events.size(), std::memory_order_relaxed);
+  EncodedMessage message = EncodeEvents(header, watcher.id, Piece::kLast, {});
+  message.insert(message.end(), spilled.encoded.begin(), spilled.encoded.end());
+  for (Bytes& piece : EncodeMoreEvents(draft.chosen().events)) message.push_back(std::move(piece));
   Attach(std::move(draft.charge()), message);
   return message;
 }
@@ -440,10 +470,13 @@ std::shared_ptr<WakeGate> Stream::TakeWake() {
   return gate_;
 }
 
-bool Stream::HasSomething() const { return !ready_.empty() || progress_.is_ready(hub_.ring.last()); }
+bool Stream::HasSomething() const {
+  return (!ready_.empty() && paused_ticks_ == 0) || progress_.is_ready(hub_.ring.last());
+}
 
 void Stream::Tick(std::chrono::steady_clock::time_point now) {
   hub_.mu.AssertHeld();
+  if (paused_ticks_ > 0) --paused_ticks_;
   if (tick_due_ && now < *tick_due_) return;
   const bool first = !tick_due_;
   tick_due_ = now + hub_.NextProgressInterval();

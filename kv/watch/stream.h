@@ -68,6 +68,7 @@ class Stream final : public WatchStream {
   std::optional<EncodedMessage> FinishResponse();
   EncodedMessage Encode(const WatchHeader& header, const Watcher& watcher, Piece piece,
                         const ChosenEvents& chosen);
+  bool MaybeWaitForSpace();
   EncodedMessage CancelFailed(Watcher& watcher, const absl::Status& status);
   [[nodiscard]] absl::Status Authorize(const KeyRange& range) const {
     return authorizer_ ? authorizer_(range) : absl::OkStatus();
@@ -96,6 +97,9 @@ class Stream final : public WatchStream {
   bool parked_ ABSL_GUARDED_BY(hub_.mu) = true;
   ProgressRequest progress_ ABSL_GUARDED_BY(hub_.mu);
   std::optional<std::chrono::steady_clock::time_point> tick_due_ ABSL_GUARDED_BY(hub_.mu);
+  // After a response has found no space, no other is begun for so many ticks. The pause doubles each time.
+  int paused_ticks_ ABSL_GUARDED_BY(hub_.mu) = 0;
+  int last_pause_ticks_ ABSL_GUARDED_BY(hub_.mu) = 0;
 };
 
 }  // namespace cairn::kv

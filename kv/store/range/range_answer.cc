@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "etcd/rpc.pb.h"
+#include "raft/base/probe.h"
+#include "raft/base/status.h"
 
 namespace cairn::kv {
 namespace {
@@ -43,6 +45,44 @@ std::uint64_t LimitOf(const RangeRequest& request) {
 absl::StatusOr<KeyValueView> KeyValueOf(const FoundRecord& record, RevisionId id) {
   if (const std::optional<KeyValueView> kv = DecodeKeyValue(record.bytes())) return *kv;
   return absl::DataLossError(fmt::format("store: the record {}.{} is not a key and value", id.main, id.sub));
+}
+
+absl::StatusOr<SortKey> SortKeyOf(const View& view, const RangeRequest& request, const VersionInfo& info,
+                                  std::uint64_t place) {
+  SortKey key{.place = place, .id = info.id};
+  switch (request.sort_target()) {
+    case RangeRequest::VERSION:
+      key.number = info.version;
+      break;
+    case RangeRequest::CREATE:
+      key.number = info.create.value();
+      break;
+    case RangeRequest::MOD:
+      key.number = info.id.main.value();
+      break;
+    case RangeRequest::VALUE: {
+      CAIRN_ASSIGN_OR_RETURN(const FoundRecord record, view.RecordOf(info));
+      CAIRN_ASSIGN_OR_RETURN(const KeyValueView kv, KeyValueOf(record, info.id));
+      key.value.assign(kv.value);
+      break;
+    }
+    default:
+      key.number = static_cast<std::int64_t>(place);
+  }
+  return key;
+}
+
+SortedRuns::Options SortOptionsOf(const Generation& generation, const RangeRequest& request,
+                                  std::size_t bytes) {
+  const bool descending = request.sort_order() == RangeRequest::DESCEND;
+  return {
+      .direction = descending ? SortDirection::kDescending : SortDirection::kAscending,
+      .limit = LimitOf(request),
+      .bytes = bytes,
+      .open_file = [path = generation.store().scratch, reserve = generation.options().scratch_reserve_bytes] {
+        CAIRN_PROBE("range_cursor_sorts_on_disk");
+        return ScratchFile::Open(path, reserve);
+      }};
 }
 
 void AppendRecord(MessageWriter& out, FoundRecord record, const View& view) {

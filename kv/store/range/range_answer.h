@@ -8,6 +8,7 @@
 #include "kv/model/key_value.h"
 #include "kv/model/message_writer.h"
 #include "kv/store/index/key_table.h"
+#include "kv/store/range/sorted_runs.h"
 #include "kv/store/view.h"
 #include "proto/etcd/rpc_fwd.h"
 
@@ -32,6 +33,13 @@ std::uint64_t LimitOf(const etcdserverpb::RangeRequest& request);
 
 // The record `id` as a key and value; data loss if it is none.
 absl::StatusOr<KeyValueView> KeyValueOf(const FoundRecord& record, RevisionId id);
+
+// What the request sorts a key by. `place` is the key's position in the range.
+absl::StatusOr<SortKey> SortKeyOf(const View& view, const etcdserverpb::RangeRequest& request,
+                                  const VersionInfo& info, std::uint64_t place);
+// Sorts as the request asks, in `bytes` of memory and a temporary file beside the store.
+SortedRuns::Options SortOptionsOf(const Generation& generation, const etcdserverpb::RangeRequest& request,
+                                  std::size_t bytes);
 
 // Copied if it is small, else referenced. `record` is from `view`.
 void AppendRecord(MessageWriter& out, FoundRecord record, const View& view);

@@ -18,7 +18,6 @@
 #include "kv/store/range/range_answer.h"
 #include "kv/store/range/range_iterator.h"
 #include "kv/store/range/range_query.h"
-#include "kv/store/range/scratch_file.h"
 #include "kv/store/range/sorted_runs.h"
 #include "kv/store/view.h"
 #include "raft/base/assert.h"
@@ -338,16 +337,12 @@ class Descending final : public CursorBase {
 // By anything but the key: one walk that collects what to sort by, and then the records in that order.
 class Sorted final : public CursorBase {
  public:
-  Sorted(Generations generation, const RangeRequest& request, const StreamLimits& limits,
+  Sorted(const Generations& generation, const RangeRequest& request, const StreamLimits& limits,
          std::unique_ptr<SortShare> share)
-      : CursorBase(std::move(generation), request, limits),
+      : CursorBase(generation, request, limits),
         share_(std::move(share)),
         sorts_all_(SortsAll(request)),
-        runs_({.direction = request.sort_order() == RangeRequest::DESCEND ? SortDirection::kDescending
-                                                                          : SortDirection::kAscending,
-               .limit = limit_,
-               .bytes = share_->bytes(),
-               .open_file = [this] { return OpenScratch(); }}) {}
+        runs_(SortOptionsOf(*generation(), request, share_->bytes())) {}
 
  private:
   enum class Phase : std::uint8_t { kCollecting, kSorting, kSending };
@@ -378,44 +373,15 @@ class Sorted final : public CursorBase {
     return Progress::kDone;
   }
 
-  absl::StatusOr<std::unique_ptr<ScratchFile>> OpenScratch() const {
-    CAIRN_PROBE("range_cursor_sorts_on_disk");
-    const Generation& generation = *view().generation();
-    return ScratchFile::Open(generation.store().scratch, generation.options().scratch_reserve_bytes);
-  }
-
   absl::StatusOr<bool> Collect(const VersionInfo& info) {
     CountOne();
     if (!Passes(request_, info)) return true;
     if (!sorts_all_ && seen_ > limit_) return true;  // Only to count.
     ++seen_;
-    CAIRN_ASSIGN_OR_RETURN(SortKey key, SortKeyOf(info));
+    CAIRN_ASSIGN_OR_RETURN(SortKey key, SortKeyOf(view(), request_, info, seen_));
+    PayFor(key.value);
     CAIRN_RETURN_IF_ERROR(runs_.Add(std::move(key)));
     return true;
-  }
-
-  absl::StatusOr<SortKey> SortKeyOf(const VersionInfo& info) {
-    SortKey key{.place = seen_, .id = info.id};
-    switch (request_.sort_target()) {
-      case RangeRequest::VERSION:
-        key.number = info.version;
-        break;
-      case RangeRequest::CREATE:
-        key.number = info.create.value();
-        break;
-      case RangeRequest::MOD:
-        key.number = info.id.main.value();
-        break;
-      default: {
-        CAIRN_ASSERT(request_.sort_target() == RangeRequest::VALUE, "sorted by {}",
-                     static_cast<int>(request_.sort_target()));
-        CAIRN_ASSIGN_OR_RETURN(const FoundRecord record, view().RecordOf(info));
-        CAIRN_ASSIGN_OR_RETURN(const KeyValueView kv, KeyValueOf(record, info.id));
-        key.value.assign(kv.value);
-        PayFor(kv.value);
-      }
-    }
-    return key;
   }
 
   const std::unique_ptr<SortShare> share_;

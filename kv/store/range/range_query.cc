@@ -33,6 +33,9 @@ constexpr std::size_t kRecordsAtOnce = 1024;
 // Of those, so many are read together.
 constexpr std::size_t kRecordsTogether = 64;
 
+// Memory of a sort that uses a file.
+constexpr std::size_t kFileSortBytes = 8 << 20;
+
 absl::Status TooLarge(std::size_t max_bytes) {
   return absl::ResourceExhaustedError(fmt::format(
       "etcdserver: the answer exceeds {} bytes: ask for fewer keys with limit, or for parts of the range",
@@ -60,6 +63,7 @@ class RangeQuery {
         max_bytes_(limits.max_bytes),
         budget_(limits.budget),
         share_(limits.share),
+        replicated_(limits.replicated),
         out_(out),
         limit_(LimitOf(request)) {}
 
@@ -163,10 +167,23 @@ class RangeQuery {
   // For what was appended since the message had so many bytes.
   absl::Status Account(std::size_t before) {
     if (out_.bytes() > max_bytes_) return TooLarge(max_bytes_);
-    return share_.MaybeGrow(out_.bytes() - before) ? absl::OkStatus() : errors::TooManyRequests();
+    share_.Add(out_, out_.bytes() - before);
+    return replicated_ != nullptr ? absl::OkStatus() : share_.failure();
   }
 
   absl::Status RunSorted() {
+    bool fits = true;
+    absl::Status status = SortInMemory(fits);
+    if (fits || !share_.counted()) return status;
+    count_ = 0;
+    return SortInFile();
+  }
+
+  // Fails and clears `fits`, before anything is appended, if the candidates need too much memory.
+  absl::Status SortInMemory(bool& fits) {
+    // The size of a Candidate is part of what ReplicatedSort measures, and must not change.
+    const std::size_t most = replicated_ != nullptr ? replicated_->bytes : max_bytes_;
+    AnswerShare sorting = replicated_ != nullptr ? AnswerShare() : share_.Another();
     const bool sorts_all = SortsAll(request_);
     const auto before = [this](const Candidate& a, const Candidate& b) { return Before(a, b); };
     std::vector<Candidate> best;  // A heap whose front is the worst, once it has `limit_` members.
@@ -184,14 +201,18 @@ class RangeQuery {
         if (!before(candidate, best.front())) return absl::OkStatus();
         std::pop_heap(best.begin(), best.end(), before);
         bytes -= best.back().bytes();
-        share_.Shrink(best.back().bytes());
+        sorting.Shrink(best.back().bytes());
         best.pop_back();
       }
-      if (!share_.MaybeGrow(candidate.bytes())) return errors::TooManyRequests();
       bytes += candidate.bytes();
+      fits = bytes <= most && sorting.MaybeGrow(candidate.bytes());
+      if (!fits) {
+        if (replicated_ != nullptr) replicated_->exceeded = true;
+        return TooLarge(most);
+      }
       best.push_back(std::move(candidate));
       if (limit_ > 0) std::push_heap(best.begin(), best.end(), before);
-      return bytes > max_bytes_ ? TooLarge(max_bytes_) : absl::OkStatus();
+      return absl::OkStatus();
     }));
     std::sort(best.begin(), best.end(), before);
     more_ = limit_ > 0 && seen > limit_;
@@ -199,8 +220,46 @@ class RangeQuery {
       if (budget_.IsAbandoned()) return errors::TooMuchForNow();
       CAIRN_RETURN_IF_ERROR(Append(candidate.key, candidate.info));
     }
-    share_.Shrink(bytes);
     return absl::OkStatus();
+  }
+
+  absl::Status SortInFile() {
+    const bool sorts_all = SortsAll(request_);
+    SortedRuns runs(SortOptionsOf(*view_.generation(), request_, kFileSortBytes));
+    std::uint64_t seen = 0;
+    CAIRN_RETURN_IF_ERROR(ForEach([&](std::string_view /*key*/, const VersionInfo& info) -> absl::Status {
+      if (!Passes(request_, info) || (!sorts_all && seen > limit_)) return absl::OkStatus();
+      CAIRN_ASSIGN_OR_RETURN(SortKey key, SortKeyOf(view_, request_, info, ++seen));
+      return CheckSortFile(runs.Add(std::move(key)));
+    }));
+    more_ = limit_ > 0 && seen > limit_;
+    const absl::StatusOr<bool> sorted = runs.Finish(budget_);
+    CAIRN_RETURN_IF_ERROR(CheckSortFile(sorted.status()));
+    if (!*sorted) return errors::TooMuchForNow();
+    for (std::uint64_t left = more_ ? limit_ : seen; left > 0; --left) {
+      if (budget_.IsAbandoned()) return errors::TooMuchForNow();
+      CAIRN_RETURN_IF_ERROR(AppendById(runs.front()->id));
+      CAIRN_RETURN_IF_ERROR(CheckSortFile(runs.PopFront()));
+    }
+    return absl::OkStatus();
+  }
+
+  // Any error of the file only costs the response: the applier must not take it for one of the store.
+  absl::Status CheckSortFile(const absl::Status& status) {
+    if (status.ok()) return status;
+    share_.Fail(absl::ResourceExhaustedError(fmt::format(
+        "etcdserver: the range can be sorted neither in memory nor on disk: {}", MessageOf(status))));
+    return share_.failure();
+  }
+
+  absl::Status AppendById(RevisionId id) {
+    CAIRN_ASSIGN_OR_RETURN(FoundRecord record, view_.RecordOf({.id = id}));
+    if (!request_.keys_only()) return AppendFound(std::move(record));
+    CAIRN_ASSIGN_OR_RETURN(KeyValueView kv, KeyValueOf(record, id));
+    kv.value = {};
+    const std::size_t before = out_.bytes();
+    AppendKeyValue(out_, kv);
+    return Account(before);
   }
 
   // The order asked for; equals go by key, so that every member gives the same answer.
@@ -246,6 +305,7 @@ class RangeQuery {
   const std::size_t max_bytes_;
   KeyBudget& budget_;
   AnswerShare& share_;
+  ReplicatedSort* const replicated_;
   MessageWriter& out_;
   const std::uint64_t limit_;  // 0: none.
   std::int64_t count_ = 0;

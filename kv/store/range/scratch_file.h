@@ -24,6 +24,8 @@ class ScratchFile {
   ScratchFile& operator=(const ScratchFile&) = delete;
 
   [[nodiscard]] std::uint64_t size() const { return size_; }
+  [[nodiscard]] int descriptor() const { return descriptor_; }
+  absl::Status CheckRoomFor(std::size_t bytes) const;
   absl::Status Append(std::string_view bytes);
   // Fewer bytes only at the end.
   absl::Status ReadAt(std::uint64_t offset, std::size_t length, std::string& out) const;
@@ -33,8 +35,6 @@ class ScratchFile {
  private:
   ScratchFile(int descriptor, std::string path, std::uint64_t reserve)
       : descriptor_(descriptor), path_(std::move(path)), reserve_(reserve) {}
-
-  absl::Status CheckRoomFor(std::size_t bytes) const;
 
   const int descriptor_;
   const std::string path_;
