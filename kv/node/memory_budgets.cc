@@ -16,12 +16,12 @@ void MemoryBudgets::Lower(std::size_t& bytes, std::size_t smallest_mib, std::siz
 
 void MemoryBudgets::Fit(kv::ApiOptions& options) const {
   Lower(options.max_request_bytes_in_flight, 8, /*requests=*/3);
-  Lower(options.max_response_bytes, 32, /*requests=*/3);
   Lower(options.max_response_bytes_in_flight, 40, /*requests=*/4);
   Lower(options.grpc_memory_bytes, 64, /*requests=*/8);
   Lower(options.http_buffer_bytes, 8);
   options.max_requests_in_flight = resources_.Scale(2048, options.max_requests_in_flight);
-  options.max_streams = resources_.Scale(4096, options.max_streams);
+  options.max_waiting_requests = resources_.Scale(4096, options.max_waiting_requests);
+  options.max_streams = resources_.Scale(8192, options.max_streams);
 }
 
 void MemoryBudgets::Fit(kv::DatabaseOptions& options) const {
@@ -38,9 +38,9 @@ void MemoryBudgets::Fit(kv::DatabaseOptions& options) const {
 void MemoryBudgets::Fit(kv::WatchOptions& options) const {
   Lower(options.ring_bytes, 4);
   Lower(options.previous_bytes, 2);
-  Lower(options.response_bytes, 32, /*requests=*/3);
+  Lower(options.response_memory_bytes, 4);
   Lower(options.large_responses_bytes, 40, /*requests=*/4);
-  Lower(options.watch_bytes, 16, /*requests=*/3);
+  Lower(options.watch_bytes, 64, /*requests=*/3);
   options.hits = resources_.Scale(256 << 10, options.hits);
 }
 

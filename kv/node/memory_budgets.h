@@ -15,7 +15,8 @@ namespace cairn::node {
 // Lowers the default sizes of caches and budgets to fit the memory limit; docs/sizing.md has the table.
 //
 // Members differ in memory, so nothing here may decide the result of an applied command
-// (DatabaseOptions::answer_bytes) or the size of what a peer may send (TransportOptions::max_message_bytes).
+// (DatabaseOptions::session_answer_bytes) or the size of what a peer may send
+// (TransportOptions::max_message_bytes).
 class MemoryBudgets {
  public:
   // The resources must outlive it.

@@ -202,7 +202,9 @@ void Member::MakeReplica(raft::RestoredState restored) {
   quota_ = std::make_unique<kv::Quota>(
       *as_root_, kv::QuotaOptions{.bytes = static_cast<std::uint64_t>(settings_.quota_bytes), .self = self},
       [this] { return database().reader().sizes().allocated; }, [this] { return database().alarms(); });
-  hub_ = kv::Hub::Create(database().reader(), MakeHeaderIdentity(), WatchOptionsOf(settings_, resources_));
+  kv::WatchOptions watch_options = WatchOptionsOf(settings_, resources_);
+  watch_options.files = &storage_.answers().files();
+  hub_ = kv::Hub::Create(database().reader(), MakeHeaderIdentity(), watch_options);
   database().SetFeed(hub_.get());
 }
 

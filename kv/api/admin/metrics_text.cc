@@ -68,6 +68,35 @@ void AddRpc(const Backend& backend, MetricFamilies& out) {
               backend.metrics.bytes_sent());
 }
 
+// etcd's name for a request that it reads from the store or proposes; empty for the others.
+std::string RequestTypeOf(const MethodInfo& method) {
+  const std::string name(method.name);
+  if (method.is_served_as_stream()) return "";
+  if (method.service == services::kKv) return name == "Compact" ? "Compaction" : name;
+  if (method.service == services::kAuth) return name.starts_with("Auth") ? name : "Auth" + name;
+  return name == "LeaseGrant" || name == "LeaseRevoke" || name == "Alarm" ? name : "";
+}
+
+// The series of the KV service are there from the start, the others once they have a sample.
+void AddRequestDurations(const Backend& backend, MetricFamilies& out) {
+  out.Begin("etcd_server_request_duration_seconds",
+            "Time to serve a request, by type. A write that was applied counts as a success.",
+            MetricType::Histogram);
+  const auto add = [&](MethodIndex method, const std::string& type, bool always) {
+    for (const bool success : {false, true}) {
+      const RpcMetrics::RequestDurations served = backend.metrics.ReadServed(method, success);
+      if (!always && std::reduce(served.counts.begin(), served.counts.end()) == 0) continue;
+      out.AddHistogram(RpcMetrics::kRequestBuckets, served.counts, served.seconds,
+                       {{"success", success ? "true" : "false"}, {"type", type}});
+    }
+  };
+  add(RpcMetrics::kReadOnlyTxn, "ReadonlyTxn", true);
+  for (MethodIndex i = 0; i < kMethods; ++i) {
+    const std::string type = RequestTypeOf(Methods()[i]);
+    if (!type.empty()) add(i, type, Methods()[i].service == services::kKv);
+  }
+}
+
 // etcd counts what took effect, wherever it came from; we, what was answered here.
 std::uint64_t Succeeded(const Backend& backend, std::string_view method) {
   return backend.metrics.Read(MethodNamed("etcdserverpb.KV", method)).handled[0];
@@ -327,8 +356,14 @@ void AddProcess(const Backend& backend, MetricFamilies& out) {
               backend.metrics.gone());
   out.Gauge("cairn_request_bytes_in_flight", "Bytes of unary requests in flight.",
             static_cast<double>(backend.request_bytes_in_flight.load(std::memory_order_relaxed)));
-  out.Gauge("cairn_response_bytes_in_flight", "Bytes of responses being built and sent.",
+  out.Gauge("cairn_response_bytes_in_flight", "Memory of responses being built and sent.",
             static_cast<double>(backend.answers.held()));
+  out.Gauge("cairn_requests_waiting", "Unary requests that wait for others to finish.",
+            static_cast<double>(backend.requests.waiting()));
+  out.Gauge("cairn_spill_bytes", "Bytes of responses and waiting requests in temporary files.",
+            static_cast<double>(backend.answers.files().bytes()));
+  out.Counter("cairn_spill_shortages_total", "Checks that found no space in memory or in temporary files.",
+              backend.answers.files().shortages());
   out.Gauge("cairn_streams", "Open gRPC streams.",
             static_cast<double>(backend.streams.load(std::memory_order_relaxed)));
 }
@@ -344,6 +379,7 @@ std::string MetricsText(const Backend& backend) {
   AddLeases(backend, out);
   AddPeers(backend, out);
   AddRpc(backend, out);
+  AddRequestDurations(backend, out);
   AddTlsMetrics(backend.deps.tls_sources, out);
   AddProcess(backend, out);
   if (backend.options.add_metrics) backend.options.add_metrics(out);

@@ -95,8 +95,10 @@ void ProfileRoutes::Start(const Kind& kind, std::atomic<bool>& running, const Ht
           ProfileError(absl::IsUnimplemented(body.status()) ? 501 : 500, MessageOf(body.status())));
     }
     const auto share = std::make_shared<AnswerShare>(backend_.answers);
-    if (!share->MaybeGrow(body->size()))
+    if (!share->MaybeGrow(body->size())) {
+      backend_.answers.files().CountShortage();
       return exchange.Respond(ProfileError(429, "too many responses are in flight"));
+    }
     exchange.Respond(
         {.content_type = kind.content_type, .body = *std::move(body), .headers = {}, .keep = share});
   });

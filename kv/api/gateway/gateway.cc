@@ -18,9 +18,6 @@
 namespace cairn::kv::api {
 namespace {
 
-// Each holds a connection, so the limit of descriptors bounds them too.
-constexpr std::size_t kMaxCalls = 4096;
-
 constexpr std::chrono::milliseconds kLastGatewayAnswers{500};
 
 void RespondError(const HttpServer::Exchange& exchange, const absl::Status& status) {
@@ -69,8 +66,7 @@ std::unique_ptr<grpc::CompletionQueue> MakeUnpolledQueue() {
 
 absl::Status RefusalOf(const HttpBody& body, const HttpRequest& request, const Backend& backend) {
   if (backend.draining.load()) return errors::Stopped();
-  if (!body.refused) return absl::OkStatus();
-  if (*body.refused == HttpBody::Refused::kNoRoom) return errors::TooManyRequests();
+  if (!body.too_large) return absl::OkStatus();
   return MessageTooLarge(request.body_bytes, backend.options.receive_limit());
 }
 
@@ -92,7 +88,8 @@ void Gateway::Handle(const HttpRequest& request, HttpBody body, const HttpServer
   }
   const absl::Status refusal = RefusalOf(body, request, backend_);
   if (!refusal.ok()) return RespondError(exchange, refusal);
-  if (calls_in_all_.fetch_add(1) >= kMaxCalls) {
+  // They share one gRPC connection. Each also holds a descriptor.
+  if (calls_in_all_.fetch_add(1) >= static_cast<std::size_t>(backend_.options.max_calls_per_connection)) {
     calls_in_all_.fetch_sub(1);
     return RespondError(exchange, errors::TooManyRequests());
   }

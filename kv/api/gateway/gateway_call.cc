@@ -8,6 +8,9 @@
 namespace cairn::kv::api {
 namespace {
 
+// At least kLargeAnswer, so that the write of each piece has a timeout.
+constexpr std::size_t kJsonPieceBytes = 128 << 10;
+
 HttpResponse JsonHead(int status) {
   return {.status = status,
           .content_type = "application/json",
@@ -24,10 +27,14 @@ GatewayCall::GatewayCall(Gateway& gateway, Id id, Request request)
     : gateway_(gateway),
       backend_(gateway.backend()),
       id_(id),
+      handoff_token_(backend_.handoff.Open()),
       request_(std::move(request)),
       values_(request_.body.bytes) {
   for (const auto& [name, value] : request_.metadata) context_.AddMetadata(name, value);
+  context_.AddMetadata(ResponseHandoff::kMetadataKey, handoff_token_);
 }
+
+GatewayCall::~GatewayCall() { backend_.handoff.Close(handoff_token_); }
 
 void GatewayCall::Begin() {
   if (backend_.draining.load()) return Refuse(errors::Stopped());
@@ -118,7 +125,9 @@ void GatewayCall::ReadAnswer() {
 }
 
 void GatewayCall::ReadOn() {
-  if (!reading_ && !finish_called_) Read();
+  if (reading_ || finish_called_) return;
+  if (large_) return SendPieceOfLarge();
+  is_unary() ? Finish() : Read();
 }
 
 void GatewayCall::Read() {
@@ -129,7 +138,9 @@ void GatewayCall::Read() {
 
 void GatewayCall::OnRead(bool ok) {
   reading_ = false;
-  if (ok && !cancelled_ && !is_unary()) {
+  if (ok && !cancelled_ && MaybeBeginLarge()) {
+    SendPieceOfLarge();
+  } else if (ok && !cancelled_ && !is_unary()) {
     SendPiece();
   } else {
     if (ok && !cancelled_) {
@@ -151,9 +162,36 @@ void GatewayCall::SendPiece() {
     return Finish();
   }
   line += "}\n";
+  Write(std::move(line));
+}
+
+bool GatewayCall::MaybeBeginLarge() {
+  std::optional<ResponseHandoff::Response> response = backend_.handoff.Take(handoff_token_, incoming_);
+  if (!response) return false;
+  large_.emplace(AnswerTypeOf(request_.method), response->message, kJsonPieceBytes);
+  large_share_ = std::move(response->share);
+  return true;
+}
+
+void GatewayCall::SendPieceOfLarge() {
+  std::string json = !is_unary() && !large_->begun() ? "{\"result\":" : "";
+  broken_ = large_->AppendPiece(json);
+  if (!broken_.ok()) {
+    context_.TryCancel();
+    return Finish();
+  }
+  if (large_->done()) {
+    if (!is_unary()) json += "}\n";
+    large_.reset();
+    large_share_.Set(0);
+  }
+  Write(std::move(json));
+}
+
+void GatewayCall::Write(std::string json) {
   BeginPieces();
-  std::shared_ptr<const void> held = Hold(line);
-  request_.exchange.Write(std::move(line), std::move(held), gateway_.Wake(id_, &GatewayCall::ReadOn));
+  std::shared_ptr<const void> held = Hold(json);
+  request_.exchange.Write(std::move(json), std::move(held), gateway_.Wake(id_, &GatewayCall::ReadOn));
 }
 
 void GatewayCall::BeginPieces() {
@@ -182,6 +220,7 @@ void GatewayCall::Finish() {
 
 absl::Status GatewayCall::StatusForClient() {
   if (!broken_.ok()) return broken_;
+  if (large_) return errors::Stopped();  // Cancelled in the middle of a message.
   if (status_.ok()) return absl::OkStatus();
   // A client that leaves cancels its call, and says nothing about the connection, which others use.
   const bool of_connection = !cancelled_ && !IsOfServer(status_) &&

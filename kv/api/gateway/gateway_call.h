@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "kv/api/gateway/gateway_json.h"
+#include "kv/api/gateway/gateway_json_stream.h"
 #include "kv/api/http/http_server.h"
 #include "kv/api/rpc/backend.h"
 #include "kv/api/rpc/member_tag.h"
@@ -25,7 +26,8 @@ class Gateway;
 // One request to the gateway: an RPC that the gateway makes as a client, and the HTTP answer that comes of
 // it. Lives on the gateway's thread; the queue has tags of it until it says that it is over.
 //
-// It holds one message of the RPC at a time: the next is read when the client has taken the one before.
+// It holds one message of the RPC at a time: the next is read when the client has taken the one before. A
+// large message is converted no faster than the client reads.
 class GatewayCall {
  public:
   struct Request {
@@ -37,6 +39,7 @@ class GatewayCall {
   using Id = std::uint64_t;
 
   GatewayCall(Gateway& gateway, Id id, Request request);
+  ~GatewayCall();
   GatewayCall(const GatewayCall&) = delete;
   GatewayCall& operator=(const GatewayCall&) = delete;
 
@@ -63,6 +66,9 @@ class GatewayCall {
   void Finish();
   void Answer(const absl::Status& status);
   void SendPiece();
+  [[nodiscard]] bool MaybeBeginLarge();
+  void SendPieceOfLarge();
+  void Write(std::string json);
   void BeginPieces();
   [[nodiscard]] absl::Status StatusForClient();
   // Says that the bytes of `json` wait for a client.
@@ -72,6 +78,7 @@ class GatewayCall {
   Gateway& gateway_;
   Backend& backend_;
   const Id id_;
+  const std::string handoff_token_;
   Request request_;
   JsonValues values_;                      // Of request_.body.
   std::optional<grpc::ByteBuffer> first_;  // Until it is sent.
@@ -83,6 +90,8 @@ class GatewayCall {
   grpc::Status status_;
   std::optional<std::string> answer_;  // Of a unary RPC.
   absl::Status broken_;                // An answer that is no message.
+  std::optional<JsonStream> large_;    // A message that is being sent in pieces.
+  AnswerShare large_share_;
 
   int tags_ = 0;  // In the queue, or about to be.
   bool reading_ = false;

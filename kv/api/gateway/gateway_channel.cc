@@ -7,12 +7,6 @@
 #include <array>
 
 namespace cairn::kv::api {
-namespace {
-
-// What becomes JSON in one piece, on a thread that all clients of the gateway share: some tenths of a second.
-constexpr int kMaxAnswerBytes = 64 << 20;
-
-}  // namespace
 
 std::shared_ptr<grpc::Channel> GatewayChannel::Get() {
   const absl::MutexLock lock(&mu_);
@@ -20,8 +14,8 @@ std::shared_ptr<grpc::Channel> GatewayChannel::Get() {
   std::array<int, 2> ends{};
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0) return nullptr;
   grpc::ChannelArguments arguments;
-  arguments.SetMaxReceiveMessageSize(kMaxAnswerBytes);
-  arguments.SetMaxSendMessageSize(-1);  // The server refuses what is too large, with the right words.
+  arguments.SetMaxReceiveMessageSize(-1);  // Large responses come through the ResponseHandoff.
+  arguments.SetMaxSendMessageSize(-1);     // The server refuses what is too large, with the right words.
   connect_(UniqueFd(ends[0]));
   channel_ = grpc::CreateCustomInsecureChannelFromFd("gateway", ends[1], arguments);
   return channel_;

@@ -38,6 +38,7 @@ void LinkDescriptors() {
 
 struct Types {
   const pb::Descriptor* request_type = nullptr;
+  const pb::Descriptor* answer_type = nullptr;
   std::string request;  // As URLs.
   std::string answer;
 };
@@ -58,6 +59,7 @@ const Types& TypesOf(MethodIndex method) {
       const pb::MethodDescriptor* found = service->FindMethodByName(std::string(info.name));
       CAIRN_ASSERT(found != nullptr, "{} is not in its .proto", info.Path());
       (*types)[i] = {.request_type = found->input_type(),
+                     .answer_type = found->output_type(),
                      .request = UrlOf(*found->input_type()),
                      .answer = UrlOf(*found->output_type())};
     }
@@ -90,6 +92,15 @@ absl::StatusOr<std::string> Encode(const Types& types, std::string_view json) {
       pb::util::JsonToBinaryStream(&Resolver(), types.request, &in, &out, pb::util::JsonParseOptions());
   if (status.ok()) return bytes;
   return absl::InvalidArgumentError(FirstLine({status.message().data(), status.message().size()}));
+}
+
+absl::Status Decode(const std::string& type_url, pb::io::ZeroCopyInputStream& in, std::string& out) {
+  pb::util::JsonPrintOptions options;
+  options.preserve_proto_field_names = true;
+  pb::io::StringOutputStream text(&out);
+  const auto status = pb::util::BinaryToJsonStream(&Resolver(), type_url, &in, &text, options);
+  if (status.ok()) return absl::OkStatus();
+  return absl::InternalError(FirstLine({status.message().data(), status.message().size()}));
 }
 
 bool IsSpace(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
@@ -149,14 +160,16 @@ absl::StatusOr<grpc::ByteBuffer> RequestFromJson(MethodIndex method, std::string
 absl::Status AppendAnswerJson(MethodIndex method, grpc::ByteBuffer answer, std::string& out) {
   // Bytes become a third longer, and most of a large answer is bytes.
   out.reserve(out.size() + answer.Length() + answer.Length() / 2 + 256);
-  pb::util::JsonPrintOptions options;
-  options.preserve_proto_field_names = true;
   grpc::ProtoBufferReader in(&answer);
-  pb::io::StringOutputStream text(&out);
-  const auto status = pb::util::BinaryToJsonStream(&Resolver(), TypesOf(method).answer, &in, &text, options);
-  if (status.ok()) return absl::OkStatus();
-  return absl::InternalError(FirstLine({status.message().data(), status.message().size()}));
+  return Decode(TypesOf(method).answer, in, out);
 }
+
+absl::Status AppendMessageJson(const pb::Descriptor& type, std::string_view message, std::string& out) {
+  pb::io::ArrayInputStream in(message.data(), static_cast<int>(message.size()));
+  return Decode(UrlOf(type), in, out);
+}
+
+const pb::Descriptor& AnswerTypeOf(MethodIndex method) { return *TypesOf(method).answer_type; }
 
 absl::StatusOr<std::optional<std::string_view>> JsonValues::Next() {
   while (!rest_.empty() && IsSpace(rest_.front())) rest_.remove_prefix(1);

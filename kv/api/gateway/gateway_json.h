@@ -2,6 +2,7 @@
 
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
+#include <google/protobuf/descriptor.h>
 #include <grpcpp/support/byte_buffer.h>
 
 #include <optional>
@@ -21,6 +22,11 @@ absl::StatusOr<grpc::ByteBuffer> RequestFromJson(MethodIndex method, std::string
 
 // Appends the JSON of an answer to `out`.
 absl::Status AppendAnswerJson(MethodIndex method, grpc::ByteBuffer answer, std::string& out);
+
+// The same for any encoded message.
+absl::Status AppendMessageJson(const google::protobuf::Descriptor& type, std::string_view message,
+                               std::string& out);
+const google::protobuf::Descriptor& AnswerTypeOf(MethodIndex method);
 
 // The JSON values of a request's body, one after the other.
 class JsonValues {

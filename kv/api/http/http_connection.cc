@@ -18,6 +18,17 @@ constexpr std::size_t kMaxDiscardedBodyBytes = 64 << 10;
 constexpr std::size_t kWriteProgressBytes = 1 << 20;  // Restarts the write timeout.
 constexpr std::chrono::seconds kLingerTimeout{2};
 constexpr std::chrono::milliseconds kDisconnectPollInterval{250};
+constexpr std::chrono::milliseconds kBodyBudgetPollInterval{10};
+
+struct BodyReservation {
+  explicit BodyReservation(std::shared_ptr<std::atomic<std::size_t>> with_all) : all(std::move(with_all)) {}
+  ~BodyReservation() { *all -= bytes; }
+  BodyReservation(const BodyReservation&) = delete;
+  BodyReservation& operator=(const BodyReservation&) = delete;
+
+  const std::shared_ptr<std::atomic<std::size_t>> all;
+  std::size_t bytes = 0;
+};
 
 }  // namespace
 
@@ -44,7 +55,7 @@ void HttpConnection::Close() {
   ErrorCode ignored;
   socket_.close(ignored);
   timeout_.cancel();
-  disconnect_poll_.cancel();
+  poll_.cancel();
   if (on_gone_) std::exchange(on_gone_, nullptr)();
 }
 
@@ -62,6 +73,10 @@ void HttpConnection::AwaitReadable() {
 void HttpConnection::OnReadable() {
   if (taken_over_ || state_ == State::kStreaming) return CheckForDisconnect();
   if (!IsReading() && state_ != State::kLingering) return;  // OnFlushed() resumes reading.
+  if (state_ == State::kReadingBody && !MayReadMoreBody()) {
+    SetTimeout(shared_.options.body_deadline);  // The delay is not the client's.
+    return PollAfter(kBodyBudgetPollInterval);
+  }
   std::array<char, kHttpReadBytes> buffer;
   ErrorCode error;
   const std::size_t bytes = socket_.read_some(boost::asio::buffer(buffer), error);
@@ -78,8 +93,12 @@ void HttpConnection::CheckForDisconnect() {
   if (::poll(&status, 1, 0) <= 0) return AwaitReadable();
   if (status.revents != POLLIN) return Close();
   // Pipelined input keeps the socket readable, and Asio cannot wait for a disconnect alone.
-  disconnect_poll_.expires_after(kDisconnectPollInterval);
-  disconnect_poll_.async_wait([self = shared_from_this()](const ErrorCode& error) {
+  PollAfter(kDisconnectPollInterval);
+}
+
+void HttpConnection::PollAfter(std::chrono::milliseconds pause) {
+  poll_.expires_after(pause);
+  poll_.async_wait([self = shared_from_this()](const ErrorCode& error) {
     if (!error && self->state_ != State::kClosed) self->AwaitReadable();
   });
 }
@@ -127,10 +146,7 @@ void HttpConnection::StartRequest() {
     discard_bytes_ = request.body_bytes;
     return CallHandler();
   }
-  if (request.body_bytes > options.max_body_bytes) return RefuseBody(HttpBody::Refused::kTooLarge);
-  if (*shared_.bodies_bytes + request.body_bytes > options.max_all_bodies_bytes) {
-    return RefuseBody(HttpBody::Refused::kNoRoom);
-  }
+  if (request.body_bytes > options.max_body_bytes) return RefuseBody();
   state_ = State::kReadingBody;
   SetTimeout(options.body_deadline);
   if (awaits_continue) {
@@ -142,19 +158,26 @@ void HttpConnection::StartRequest() {
 void HttpConnection::ReadBody() {
   const HttpParser::Result result = parser_->ParseBody(input_, body_.bytes, shared_.options.max_body_bytes);
   if (result == HttpParser::Result::kBad) return Refuse(parser_->error_status());
-  if (result == HttpParser::Result::kBodyTooLarge) return RefuseBody(HttpBody::Refused::kTooLarge);
-  if (!MaybeReserveBody()) return RefuseBody(HttpBody::Refused::kNoRoom);
+  if (result == HttpParser::Result::kBodyTooLarge) return RefuseBody();
+  ReserveBody();
   if (result == HttpParser::Result::kDone) CallHandler();
 }
 
 // Only received bytes count, so that announcing a large body does not use up the budget.
-bool HttpConnection::MaybeReserveBody() {
-  const std::size_t bytes = body_.bytes.size();
-  body_.reservation.reset();
-  if (*shared_.bodies_bytes + bytes > shared_.options.max_all_bodies_bytes) return false;
-  *shared_.bodies_bytes += bytes;
-  body_.reservation = {nullptr, [all = shared_.bodies_bytes, bytes](const void* /*none*/) { *all -= bytes; }};
-  return true;
+void HttpConnection::ReserveBody() {
+  if (body_.reservation == nullptr)
+    body_.reservation = std::make_shared<BodyReservation>(shared_.bodies_bytes);
+  auto& reservation = *static_cast<BodyReservation*>(body_.reservation.get());
+  *reservation.all += body_.bytes.size() - reservation.bytes;
+  reservation.bytes = body_.bytes.size();
+}
+
+// One body may exceed the budget, or incomplete bodies would wait for each other.
+bool HttpConnection::MayReadMoreBody() {
+  if (body_.bytes.size() < kHttpReadBytes || *shared_.bodies_bytes < shared_.options.max_all_bodies_bytes)
+    return true;
+  if (shared_.body_over_budget.expired()) shared_.body_over_budget = body_.reservation;
+  return shared_.body_over_budget.lock() == body_.reservation;
 }
 
 void HttpConnection::Refuse(int status) {
@@ -165,9 +188,9 @@ void HttpConnection::Refuse(int status) {
   Respond({.status = status, .body = std::string(HttpReason(status)) + "\n", .headers = {}});
 }
 
-void HttpConnection::RefuseBody(HttpBody::Refused reason) {
+void HttpConnection::RefuseBody() {
   response_.keep_alive = false;
-  body_ = {.refused = reason, .bytes = ""};
+  body_ = {.too_large = true, .bytes = ""};
   CallHandler();
 }
 

@@ -33,10 +33,11 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
     // Shared with every HttpBody::reservation, which any thread may release.
     const std::shared_ptr<std::atomic<std::size_t>> bodies_bytes =
         std::make_shared<std::atomic<std::size_t>>(0);
+    std::weak_ptr<void> body_over_budget = {};  // The reservation of the one body that may exceed the budget.
   };
 
   HttpConnection(boost::asio::io_context& io, Shared& shared)
-      : shared_(shared), socket_(io), timeout_(io), disconnect_poll_(io) {}
+      : shared_(shared), socket_(io), timeout_(io), poll_(io) {}
 
   // Joins the table, which keeps the connection alive until Close().
   void Start(UniqueFd socket, std::string first_bytes);
@@ -72,10 +73,12 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   void ReadHead();
   void StartRequest();
   void ReadBody();
-  [[nodiscard]] bool MaybeReserveBody();
+  void ReserveBody();
+  [[nodiscard]] bool MayReadMoreBody();
+  void PollAfter(std::chrono::milliseconds pause);
   // After either, the connection closes with the response. RefuseBody() leaves the response to the handler.
   void Refuse(int status);
-  void RefuseBody(HttpBody::Refused reason);
+  void RefuseBody();
   void CallHandler();
 
   void StartFinishing();
@@ -96,7 +99,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   HttpConnectionTable::Position position_;
   boost::asio::generic::stream_protocol::socket socket_;
   boost::asio::steady_timer timeout_;
-  boost::asio::steady_timer disconnect_poll_;
+  boost::asio::steady_timer poll_;
   State state_ = State::kReadingHead;
   std::uint64_t request_number_ = 0;
   bool taken_over_ = false;

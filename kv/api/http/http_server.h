@@ -25,10 +25,9 @@ class HttpInbox;
 // The body of a request, for handlers that asked for it. Its bytes count in the server's budget until it is
 // destroyed.
 struct HttpBody {
-  enum class Refused : std::uint8_t { kTooLarge, kNoRoom };
-  std::optional<Refused> refused = std::nullopt;  // Not read; the connection ends with the answer.
+  bool too_large = false;  // Not read; the connection ends with the answer.
   std::string bytes;
-  std::shared_ptr<const void> reservation = nullptr;
+  std::shared_ptr<void> reservation = nullptr;
 };
 
 // An HTTP/1.1 server on one Asio thread. It does not listen: connections come from the acceptor. Everything
@@ -84,6 +83,7 @@ class HttpServer {
     // Whose bodies are kept for the handler; all others are thrown away. Empty: nobody's.
     std::function<bool(const HttpRequest& request)> keeps_body = nullptr;
     std::size_t max_body_bytes = 4 << 20;
+    // Above it, one connection at a time reads on; the others wait, unless their body is small.
     std::size_t max_all_bodies_bytes = 64 << 20;
     // Between requests. Longer than clients keep idle connections (Go: 90 s), so that they close first.
     std::chrono::milliseconds idle_timeout = std::chrono::minutes(10);

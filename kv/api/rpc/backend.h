@@ -15,6 +15,8 @@
 #include "kv/api/rpc/methods.h"
 #include "kv/api/rpc/options.h"
 #include "kv/api/rpc/queue_index.h"
+#include "kv/api/rpc/request_queue.h"
+#include "kv/api/rpc/response_handoff.h"
 #include "kv/api/rpc/rpc_metrics.h"
 #include "kv/api/rpc/wire.h"
 #include "kv/api/rpc/worker.h"
@@ -52,19 +54,23 @@ struct Backend {
 
   const ApiOptions options;
   ApiDependencies deps;
-  AnswerMemory own_answers{options.max_response_bytes_in_flight};  // For a server that counts for itself.
+  // For a server that counts for itself.
+  AnswerMemory own_answers{options.max_response_bytes_in_flight, options.max_spill_bytes};
   // Of answers being made and those that have not left.
   AnswerMemory& answers = deps.answers != nullptr ? *deps.answers : own_answers;
+  ResponseHandoff handoff;
   AccessControl access{deps.auth};
   RpcMetrics metrics;
   LeaderWait leader_wait{deps.group};
   LeaseRenewals lease_renewals{deps.group};
   Worker history_worker{16};  // For the few calls that walk the whole history, and may run for seconds.
-  Worker range_worker{256, ReaderCount()};  // For reads that are too much for a poller.
-  // For single keys that are not in memory: after a start, all requests in flight, which are bounded.
-  Worker key_worker{std::numeric_limits<std::size_t>::max(), ReaderCount()};
-  Worker stream_worker{256};   // For streamed ranges, which come back again and again.
-  QueueIndexes queue_indexes;  // Only the one thread of `recipe_worker` may search them.
+  // A call has one job at a time, so the limits on calls bound the queues of the next four.
+  static constexpr std::size_t kBoundedByCalls = std::numeric_limits<std::size_t>::max();
+  Worker range_worker{kBoundedByCalls, ReaderCount()};  // For reads that are too much for a poller.
+  Worker key_worker{kBoundedByCalls, ReaderCount()};    // For single keys that are not in memory.
+  Worker stream_worker{kBoundedByCalls};  // For streamed ranges, which come back again and again.
+  Worker space_worker{kBoundedByCalls};   // For requests that wait for space for their response.
+  QueueIndexes queue_indexes;             // Only the one thread of `recipe_worker` may search them.
   // For what Lock, Campaign and Observe look at while they wait. A call has one such read at a time, so the
   // calls bound them; one that was refused would lose its place in the queue.
   Worker recipe_worker{std::numeric_limits<std::size_t>::max()};
@@ -89,6 +95,7 @@ struct Backend {
   std::atomic<std::size_t> leases{0};  // As of the last tick.
   std::atomic<std::size_t> streams{0};
   std::atomic<std::size_t> request_bytes_in_flight{0};  // Of unanswered requests.
+  RequestQueue requests{options, unanswered, request_bytes_in_flight, answers.files()};
 
   Diagnostics* diagnostics = nullptr;  // The ApiServer's; null on the peer port.
 };

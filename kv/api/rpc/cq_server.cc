@@ -122,6 +122,7 @@ absl::Status CqServer::Build() {
         backend_.deps.hub.Tick(now);
         backend_.lease_renewals.Tick(now);
         backend_.leader_wait.Tick(now);
+        backend_.requests.Tick();
         backend_.leases = backend_.deps.reader.sizes().leases;
       };
     }

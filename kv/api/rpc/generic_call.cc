@@ -117,9 +117,8 @@ void GenericCall::OnMail() {
 }
 
 LeaderWait::Limit GenericCall::leader_limit() {
-  return {.deadline = std::chrono::steady_clock::now() + backend().options.leader_timeout,
-          .wait = !require_leader_,
-          .gone = &done_};
+  const auto deadline = std::chrono::steady_clock::now() + backend().options.leader_timeout;
+  return {.deadline = deadline, .wait = !require_leader_, .gone = &done_, .overload_deadline = deadline};
 }
 
 absl::Status GenericCall::Require(Requirement requirement) {
@@ -187,7 +186,13 @@ void GenericCall::Write(const grpc::ByteBuffer& message, Leaves leaves) {
   // chttp2_transport.cc), and a message that may wait makes nothing leave. The next would never be written.
   const bool first = !std::exchange(has_written_, true);
   if (leaves == Leaves::kWithTheNext && !first) options.set_buffer_hint();
-  stream_.Write(message, options, static_cast<raft::CompletionTag*>(&write_tag_));
+  std::optional<grpc::ByteBuffer> placeholder;
+  if (message.Length() >= ResponseHandoff::kAlwaysBytes) {
+    AnswerShare none;
+    placeholder = backend().handoff.MaybeKeep(context_, message, none, ResponseHandoff::kAlwaysBytes);
+  }
+  stream_.Write(placeholder ? *placeholder : message, options,
+                static_cast<raft::CompletionTag*>(&write_tag_));
 }
 
 void GenericCall::OnWriteDone(bool ok) {

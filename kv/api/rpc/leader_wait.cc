@@ -19,6 +19,8 @@ void LeaderWait::ReadBarrier(const Limit& limit, raft::ReadDone done) {
 }
 
 void LeaderWait::Park(const Limit& limit, Resume resume) {
+  if (limit.deadline == std::chrono::steady_clock::time_point{})
+    return resume(raft::MakeRaftError(raft::RaftError::kTimeout, "the request does not wait"));
   absl::ReleasableMutexLock lock(&mu_);
   if (!stopped_ && waiting_.size() < kMaxWaiting) {
     waiting_.emplace_back(limit, std::move(resume));

@@ -12,7 +12,7 @@
 
 namespace cairn::kv::api {
 
-// Holds requests that Raft has refused for lack of a leader, and submits them again when there is one
+// Holds requests that Raft has refused for lack of a leader or for load, and submits them again later
 // (docs/adr/0007-requests-wait-for-a-leader.md). They are in no log, so that is safe. Thread-safe.
 class LeaderWait {
  public:
@@ -20,6 +20,8 @@ class LeaderWait {
     std::chrono::steady_clock::time_point deadline;
     bool wait = true;                         // False: the refusal is passed on, as `hasleader` asks.
     const std::atomic<bool>* gone = nullptr;  // Set when the client has cancelled.
+    // Until then a request that is refused for load is submitted again, at every tick.
+    std::chrono::steady_clock::time_point overload_deadline = {};
   };
   // OK: there is a leader. Otherwise the request's error.
   using Resume = absl::AnyInvocable<void(absl::Status)>;
@@ -30,11 +32,21 @@ class LeaderWait {
   static bool Applies(const absl::Status& status) {
     return !status.ok() && raft::RaftErrorOf(status) == raft::RaftError::kNoLeader;
   }
+  static bool IsOverload(const absl::Status& status) {
+    return !status.ok() && raft::RaftErrorOf(status) == raft::RaftError::kOverloaded;
+  }
 
-  // Calls `attempt` with a callback until that gets another result than "no leader"; `done` gets it, once.
+  // Calls `attempt` with a callback until that gets a result that is not waited on; `done` gets it, once.
   template <typename Result, typename Attempt>
   void Retry(const Limit& limit, Attempt attempt, absl::AnyInvocable<void(Result)> done) {
     attempt([this, limit, attempt, done = std::move(done)](Result result) mutable {
+      if (IsOverload(StatusIn(result))) {
+        return Park({.deadline = limit.overload_deadline, .gone = limit.gone},
+                    [this, limit, attempt = std::move(attempt), done = std::move(done),
+                     overload = StatusIn(result)](const absl::Status& status) mutable {
+                      status.ok() ? Retry(limit, std::move(attempt), std::move(done)) : done(overload);
+                    });
+      }
       if (!limit.wait || !Applies(StatusIn(result))) return done(std::move(result));
       Park(limit,
            [this, limit, attempt = std::move(attempt), done = std::move(done)](absl::Status status) mutable {

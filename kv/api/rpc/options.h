@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "kv/api/net/listen_address.h"
+#include "kv/store/answer_memory.h"
 #include "raft/transport/peer_url.h"
 
 namespace cairn::v1 {
@@ -64,24 +65,27 @@ struct ApiOptions {
   std::size_t max_leases = 2'000'000;  // Checked ten times a second, so a burst of grants can exceed it.
 
   // Of one Range or read-only transaction; a larger answer is refused with ResourceExhausted.
-  std::size_t max_response_bytes = std::size_t{256} << 20;
-  // Of all answers being made and sent; beyond this no further large one is: "too many requests". Not used
-  // with ApiDependencies::answers.
+  std::size_t max_response_bytes = kMaxAnswerBytes;
+  // Memory of all responses being built and sent, and the temporary files that large ones use beyond it. Not
+  // used with ApiDependencies::answers.
   std::size_t max_response_bytes_in_flight = std::size_t{512} << 20;
-  // A large answer that its client has not taken by then is given up; that of a watch, above receive_limit(),
-  // with its stream.
+  std::uint64_t max_spill_bytes = SpillFiles::kDefaultMaxBytes;
+  // A large response that its client has not taken by then is cancelled if another one needs its space. A
+  // chunk of a stream that holds a view of the store is cancelled in any case.
   std::chrono::milliseconds large_answer_deadline = std::chrono::seconds(60);
-  // Unary requests begun and not yet answered, and their bytes; beyond either "too many requests".
+  // Unary requests being served, and their bytes; beyond either, requests wait (RequestQueue).
   std::size_t max_requests_in_flight = 16384;
   std::size_t max_request_bytes_in_flight = std::size_t{256} << 20;
-  // How long a request without `hasleader` waits for a leader: etcd's default request timeout.
+  std::size_t max_waiting_requests = 65536;  // Beyond this "too many requests".
+  // How long a request without `hasleader` waits for a leader, and any request for an overloaded one: etcd's
+  // default request timeout.
   std::chrono::milliseconds leader_timeout = std::chrono::seconds(7);
   // For a change of membership: an election, and the log's way to a majority.
   std::chrono::milliseconds membership_budget = std::chrono::seconds(7);
   // Streams open at once; beyond this "too many requests".
-  std::size_t max_streams = 100'000;
+  std::size_t max_streams = 1'000'000;
   // Calls open at once on one connection; a client that knows HTTP/2 waits, any other is disconnected.
-  int max_calls_per_connection = 16384;
+  int max_calls_per_connection = 65536;
   // A client that pings more often is disconnected. Go's clients ping every 10 s, idle watches too.
   std::chrono::milliseconds ping_interval_min = std::chrono::seconds(5);
   // What gRPC may hold for all connections together before it takes streams and connections away.

@@ -3,6 +3,7 @@
 #include <grpc/support/time.h>
 #include <pthread.h>
 
+#include <utility>
 #include <vector>
 
 #include "kv/api/net/batch_scheduling.h"
@@ -69,13 +70,21 @@ void Poller::EndIfOver() {
 }
 
 void Poller::LargeAnswerMoves(grpc::ServerContextBase& call) {
-  large_answers_.insert_or_assign(&call, std::chrono::steady_clock::now());
+  large_answers_.insert_or_assign(&call, LargeAnswer{.began = std::chrono::steady_clock::now()});
+}
+
+void Poller::ChunkMoves(grpc::ServerContextBase& call) {
+  large_answers_.insert_or_assign(&call,
+                                  LargeAnswer{.began = std::chrono::steady_clock::now(), .is_chunk = true});
 }
 
 void Poller::GiveUpLargeAnswers(std::chrono::steady_clock::time_point now) {
-  std::erase_if(large_answers_, [&](const auto& answer) {
-    const auto& [call, moved] = answer;
-    if (now - moved < backend_.options.large_answer_deadline) return false;
+  const std::uint64_t shortages = backend_.answers.files().shortages();
+  const bool space_is_needed = std::exchange(shortages_, shortages) != shortages;
+  std::erase_if(large_answers_, [&](const auto& entry) {
+    const auto& [call, answer] = entry;
+    if (now - answer.began < backend_.options.large_answer_deadline) return false;
+    if (!answer.is_chunk && !space_is_needed) return false;
     call->TryCancel();  // Its events come as for any client that has gone.
     return true;
   });

@@ -58,9 +58,11 @@ class Poller {
   void StreamBegan(GenericCall& stream) { streams_.insert(&stream); }
   void StreamEnded(GenericCall& stream) { streams_.erase(&stream); }
 
-  // A large answer is on its way, or some of it has been taken: it is cancelled if neither is said again
-  // within ApiOptions::large_answer_deadline.
+  // A large response is being sent. gRPC does not report its progress, so after
+  // ApiOptions::large_answer_deadline it is cancelled only if another one needs the space.
   void LargeAnswerMoves(grpc::ServerContextBase& call);
+  // The same for a chunk of a stream that holds more than the chunk: it is cancelled in any case.
+  void ChunkMoves(grpc::ServerContextBase& call);
   void LargeAnswerOver(grpc::ServerContextBase& call) { large_answers_.erase(&call); }
 
  private:
@@ -113,7 +115,12 @@ class Poller {
   std::size_t hot_calls_ = 0;
   bool ending_ = false;
   std::unordered_set<GenericCall*> streams_;
-  std::unordered_map<grpc::ServerContextBase*, std::chrono::steady_clock::time_point> large_answers_;
+  struct LargeAnswer {
+    std::chrono::steady_clock::time_point began;
+    bool is_chunk = false;
+  };
+  std::unordered_map<grpc::ServerContextBase*, LargeAnswer> large_answers_;
+  std::uint64_t shortages_ = 0;  // SpillFiles::shortages() at the last tick.
   std::chrono::steady_clock::time_point next_leader_check_{};
   int checks_without_leader_ = 0;
   std::shared_ptr<const auth::State> auth_state_;  // That the streams were last checked against.

@@ -27,7 +27,6 @@ bool IsTooMuch(const absl::Status& status) {
 void AnswerResult(UnaryCall& call) {
   if (call.RefusedAfterWait()) return;
   const KvResult& result = call.result();
-  if (!call.MaybeHold(SizeOf(result.body))) return call.Refuse(errors::TooManyRequests());
   call.Answer(result.revision, result.body);
 }
 

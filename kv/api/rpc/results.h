@@ -17,8 +17,7 @@ KvResult ResultOf(const google::protobuf::MessageLite& headless, Revision revisi
 // Of a read with bounds, in keys or in bytes: it is to be done elsewhere.
 bool IsTooMuch(const absl::Status& status);
 
-// The step after a job on a worker. A large answer that was not counted while it was made is refused now when
-// too much is held already.
+// The step after a job on a worker.
 void AnswerResult(UnaryCall& call);
 
 // The step after a proposal whose result is the response.

@@ -21,10 +21,16 @@ class RpcMetrics {
   static constexpr std::size_t kCodes = 17;
   // Seconds; the buckets of grpc_server_handling_seconds.
   static constexpr std::array<double, 11> kBuckets = {.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10};
+  // Those of etcd_server_request_duration_seconds.
+  static constexpr std::array<double, 14> kRequestBuckets = {.001, .002, .004, .008,  .016,  .032,  .064,
+                                                             .128, .256, .512, 1.024, 2.048, 4.096, 8.192};
+  static constexpr MethodIndex kReadOnlyTxn = kMethods;  // Served() counts it apart from Txn.
   static constexpr std::size_t kMaxClientVersions = 16;
 
   void Started(MethodIndex method) { Add(methods_[method].started); }
   void Handled(MethodIndex method, absl::StatusCode code, std::chrono::nanoseconds duration);
+  // A unary request that has passed admission.
+  void Served(MethodIndex method, bool success, std::chrono::nanoseconds duration);
   void Received(MethodIndex method, std::size_t bytes) {
     Add(methods_[method].messages_received);
     Add(bytes_received_, bytes);
@@ -48,6 +54,12 @@ class RpcMetrics {
     double seconds = 0;
   };
   [[nodiscard]] PerMethod Read(MethodIndex method) const;
+
+  struct RequestDurations {
+    std::array<std::uint64_t, kRequestBuckets.size() + 1> counts{};  // Not cumulative.
+    double seconds = 0;
+  };
+  [[nodiscard]] RequestDurations ReadServed(MethodIndex method, bool success) const;
 
   struct ClientVersion {
     std::string version;
@@ -78,6 +90,11 @@ class RpcMetrics {
     Counter nanoseconds{0};
   };
   std::array<Counters, kMethods> methods_;
+  struct alignas(64) ServedCounters {
+    Counter nanoseconds{0};
+    std::array<Counter, kRequestBuckets.size() + 1> counts{};
+  };
+  std::array<std::array<ServedCounters, 2>, kMethods + 1> served_;  // By method and success.
   Counter bytes_received_{0};
   Counter bytes_sent_{0};
   Counter gone_{0};

@@ -80,20 +80,30 @@ void UnaryCall::Begin(MethodIndex method, Step service, grpc::ServerContext& con
   began_ = steady_clock::now();
   deadline_ = ToSteadyClock(context.raw_deadline(), began_);
   request_bytes_ = request.Length();
-  const std::size_t requests = backend_.unanswered.Begin();
-  const std::size_t bytes =
-      backend_.request_bytes_in_flight.fetch_add(request_bytes_, std::memory_order_relaxed) + request_bytes_;
+  backend_.unanswered.Begin();
   backend_.metrics.Started(method);
   backend_.metrics.Received(method, request_bytes_);
   // First: whoever is told to try again later should not be, by a server that stops.
   if (backend_.stopping.load()) return Refuse(errors::Stopped());
+  if (!Admit(context, request)) return;
   const raft::Lane lane =
       IsSignOfLife(Methods()[method], request) ? raft::Lane::kUrgent : raft::Lane::kOrdinary;
-  if (requests > raft::BoundFor(lane, backend_.options.max_requests_in_flight) ||
-      bytes > raft::BoundFor(lane, backend_.options.max_request_bytes_in_flight)) {
-    return Refuse(errors::TooManyRequests());
-  }
-  if (Admit(context, request)) Authenticate(false);
+  in_flight_ = backend_.requests.MaybeEnter(request_bytes_, lane);
+  in_flight_ ? Authenticate(false) : WaitForAdmission();
+}
+
+void UnaryCall::WaitForAdmission() {
+  Wait([](UnaryCall& call) {
+    call.in_flight_ = call.wait_status_.ok();
+    if (call.RefusedAfterWait()) return;
+    if (call.backend_.stopping.load()) return call.Refuse(errors::Stopped());
+    const absl::Status fit = call.backend_.CheckFitness(Methods()[call.method_]);
+    fit.ok() ? call.Authenticate(false) : call.Refuse(fit);
+  });
+  if (backend_.requests.Wait(request_, gone_, [this](absl::Status status) { Wake(std::move(status)); }))
+    return;
+  next_ = nullptr;
+  Refuse(errors::TooManyRequests());
 }
 
 void UnaryCall::Authenticate(bool after_barrier) {
@@ -202,9 +212,21 @@ void UnaryCall::ProposeBeside(CommandKind kind, std::string_view request, Step n
   Submit(backend_.access.AsRoot(EncodeCommand(kind, request)), next);
 }
 
+bool UnaryCall::IsTooLarge(std::size_t command_bytes) const {
+  return command_bytes > backend_.options.max_request_bytes + (in_session() ? kSessionOverhead : 0);
+}
+
+bool UnaryCall::RefusedAsTooLarge() {
+  // The envelope has the same size for every kind and body, and is far smaller than half the limit.
+  const std::size_t bytes = request_bytes().size();
+  if (bytes < backend_.options.max_request_bytes / 2) return false;
+  if (!IsTooLarge(CommandOf(CommandKind::kPut, {}).size() + bytes)) return false;
+  Refuse(errors::RequestTooLarge());
+  return true;
+}
+
 void UnaryCall::ProposeCommand(Payload command, Step next) {
-  const std::size_t most = backend_.options.max_request_bytes + (in_session() ? kSessionOverhead : 0);
-  if (command.size() > most) return Refuse(errors::RequestTooLarge());
+  if (IsTooLarge(command.size())) return Refuse(errors::RequestTooLarge());
   proposed_ = true;
   Submit(backend_.access.AsUser(caller_.principal, std::move(command)), next);
 }
@@ -236,11 +258,15 @@ void UnaryCall::WakeAfterBarrier(absl::Status status) {
 }
 
 bool UnaryCall::WaitsForLeader(const absl::Status& status) const {
-  return LeaderWait::Applies(status) && !require_leader_;
+  return (LeaderWait::Applies(status) && !require_leader_) || LeaderWait::IsOverload(status);
 }
 
 LeaderWait::Limit UnaryCall::leader_limit() const {
-  return {.deadline = std::min(deadline_, began_ + backend_.options.leader_timeout), .gone = &gone_};
+  const auto timeout = backend_.options.leader_timeout;
+  return {.deadline = std::min(deadline_, began_ + timeout),
+          .wait = !require_leader_,
+          .gone = &gone_,
+          .overload_deadline = std::min(deadline_, steady_clock::now() + timeout)};
 }
 
 void UnaryCall::AfterReadBarrier(Step next) {
@@ -286,6 +312,11 @@ void UnaryCall::OnWorker(Worker& worker, absl::AnyInvocable<absl::StatusOr<KvRes
     absl::StatusOr<KvResult> result = job(backend_);
     // For a client that has gone the job may have stopped half-way.
     if (!result.ok()) return Wake(gone_ ? RequestCanceled() : result.status());
+    if (!result->share.counted()) {
+      result->share = AnswerShare(backend_.answers);
+      if (absl::Status settled = result->share.Settle(result->body); !settled.ok())
+        return Wake(std::move(settled));
+    }
     Wake(absl::OkStatus(), std::make_unique<KvResult>(*std::move(result)));
   });
   if (accepted) return;
@@ -309,6 +340,7 @@ bool UnaryCall::RefusedAfterWait() {
 void UnaryCall::Answer(Revision revision, const EncodedMessage& body) {
   // Found out while the answer was being made. What a write did elsewhere nobody here can say.
   if (!backend_.CheckFitness(Methods()[method_]).ok()) return Refuse(errors::Stopped());
+  response_file_bytes_ = SizeOf(body) - MemoryBytesOf(body);
   FinishIfPermitted(EncodeResponse(backend_.Header(revision), body));
 }
 
@@ -327,9 +359,14 @@ void UnaryCall::Finish(const grpc::ByteBuffer& response, const absl::Status& sta
   if (admitted_)
     backend_.access.Record(RuleFor(method_), caller_, context_of_call_, status, audited_request_);
   if (status.ok()) backend_.metrics.Sent(method_, response.Length());
-  share_.Set(status.ok() ? response.Length() : 0);
+  share_.Set(status.ok() ? response.Length() - response_file_bytes_ : 0);
   const steady_clock::time_point now = steady_clock::now();
   backend_.metrics.Handled(method_, status.code(), now - began_);
+  if (admitted_) {
+    // As in etcd, a write that was applied has succeeded, whatever its result.
+    backend_.metrics.Served(read_only_ ? RpcMetrics::kReadOnlyTxn : method_,
+                            status.ok() || (proposed_ && progress_.index.has_value()), now - began_);
+  }
   if (WantsCall(backend_, now - began_)) {
     RecordCall(backend_, method_, *context_of_call_, caller_,
                {.traceparent = traceparent_,
@@ -358,12 +395,18 @@ void UnaryCall::SendHeld() {
 }
 
 void UnaryCall::Send(const grpc::ByteBuffer& response, const grpc::Status& status) {
-  SendAndEnd(response, status);
+  std::optional<grpc::ByteBuffer> placeholder;
+  if (const std::size_t bytes = response.Length();
+      bytes >= kLargeAnswer &&
+      (bytes >= ResponseHandoff::kAlwaysBytes || response_file_bytes_ > 0 || backend_.answers.full())) {
+    placeholder = backend_.handoff.MaybeKeep(*context_of_call_, response, share_, /*placeholder_bytes=*/1);
+  }
+  SendAndEnd(placeholder ? *placeholder : response, status);
   // A client that does not take its answer holds the answer, but neither a place nor its request.
   DropRequest();
   result_.reset();
-  backend_.request_bytes_in_flight.fetch_sub(std::exchange(request_bytes_, 0), std::memory_order_relaxed);
   backend_.unanswered.End();
+  if (std::exchange(in_flight_, false)) backend_.requests.Leave(request_bytes_);
 }
 
 void UnaryCall::DropRequest() {
@@ -384,6 +427,8 @@ void UnaryCall::End() {
   requirement_.reset();
   admitted_ = false;
   proposed_ = false;
+  read_only_ = false;
+  response_file_bytes_ = 0;
   wait_status_ = absl::OkStatus();
   gone_ = false;
   ended_ = false;

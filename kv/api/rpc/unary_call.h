@@ -68,6 +68,11 @@ class UnaryCall : private Mail {
   // Whether the request stands in a session: then it may have been made before, and only applying it tells.
   [[nodiscard]] bool in_session() const { return place_.session != SessionId{0}; }
 
+  // True, and the call refused, if the request is too large to be proposed.
+  [[nodiscard]] bool RefusedAsTooLarge();
+  // For metrics: it is a transaction that only reads.
+  void SetReadOnly() { read_only_ = true; }
+
   // Replicates the request as it was received, at its place in the client's session if it has one, and
   // answers with its result. One proposal for each call: a place is that of one command.
   void Propose(CommandKind kind);
@@ -93,8 +98,7 @@ class UnaryCall : private Mail {
   // Set when the client has gone. While the call waits, any thread may look.
   [[nodiscard]] const std::atomic<bool>& gone() const { return gone_; }
 
-  // Whether there is room for an answer of this size; then it is taken. Clients that do not take large
-  // answers must not stop small ones, nor each other without bound.
+  // Whether there is memory for a response of this size; then it is taken. A small one always fits.
   [[nodiscard]] bool MaybeHold(std::size_t bytes) {
     return bytes <= share_.bytes() || share_.MaybeGrow(bytes - share_.bytes());
   }
@@ -129,6 +133,7 @@ class UnaryCall : private Mail {
   void OnMail() final;
   bool Admit(const grpc::ServerContext& context, const grpc::ByteBuffer& request);
   void Finish(const grpc::ByteBuffer& response, const absl::Status& status);
+  void WaitForAdmission();
   void Authenticate(bool after_barrier);
   void FinishIfPermitted(const grpc::ByteBuffer& response);
   void Send(const grpc::ByteBuffer& response, const grpc::Status& status);
@@ -141,6 +146,7 @@ class UnaryCall : private Mail {
   void Submit(Payload command, Step next);
   void WakeWith(absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result);
   void WakeAfterBarrier(absl::Status status);
+  [[nodiscard]] bool IsTooLarge(std::size_t command_bytes) const;
   [[nodiscard]] bool WaitsForLeader(const absl::Status& status) const;
   [[nodiscard]] LeaderWait::Limit leader_limit() const;
 
@@ -160,7 +166,9 @@ class UnaryCall : private Mail {
   Payload submitted_;  // While it is in flight.
   Caller caller_;
   std::optional<Requirement> requirement_;
-  bool admitted_ = false;  // It got as far as authentication.
+  bool admitted_ = false;   // It got as far as authentication.
+  bool in_flight_ = false;  // The RequestQueue has admitted it.
+  bool read_only_ = false;
   bool proposed_ = false;  // Then the applier has authorised it.
   std::string audited_request_;
   ReceivedMessage request_;
@@ -168,8 +176,9 @@ class UnaryCall : private Mail {
   SessionPlace place_;  // Without a session: none.
   std::chrono::steady_clock::time_point began_;
   std::chrono::steady_clock::time_point deadline_;  // Does not change from Begin() to End().
-  std::size_t request_bytes_ = 0;                   // In request_bytes_in_flight.
-  AnswerShare share_{backend_.answers};             // What the answer holds, until it has left.
+  std::size_t request_bytes_ = 0;
+  std::size_t response_file_bytes_ = 0;  // The part of the response that needs no memory.
+  AnswerShare share_{backend_.answers};  // What the answer holds, until it has left.
   std::atomic<bool> gone_{false};
   bool ended_ = false;
 

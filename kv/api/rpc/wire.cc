@@ -44,14 +44,6 @@ class HeaderBytes {
   std::size_t size_ = 2;
 };
 
-grpc::Slice Reference(const Bytes& piece) {
-  if (piece.owner == nullptr) return {piece.view.data(), piece.view.size(), grpc::Slice::STATIC_SLICE};
-  auto* owner = new std::shared_ptr<const void>(piece.owner);
-  // gRPC does not write to it; its signature is that of a buffer it may be asked to free.
-  return {const_cast<char*>(piece.view.data()), piece.view.size(),
-          [](void* held) { delete static_cast<std::shared_ptr<const void>*>(held); }, owner};
-}
-
 // One slice for everything in [first, last) and the bytes before it.
 grpc::Slice Copy(std::string_view prefix, const Bytes* first, const Bytes* last) {
   std::size_t size = prefix.size();
@@ -78,7 +70,7 @@ grpc::ByteBuffer Encode(std::string_view prefix, const EncodedMessage& body) {
     if (piece->view.size() < kCopyBelow) continue;
     if (run != piece || !prefix.empty()) slices.push_back(Copy(prefix, run, piece));
     prefix = {};
-    slices.push_back(Reference(*piece));
+    slices.push_back(SliceOf(*piece));
     run = piece + 1;
   }
   if (slices.empty()) {  // Everything fits one slice: nearly every answer.
@@ -90,6 +82,14 @@ grpc::ByteBuffer Encode(std::string_view prefix, const EncodedMessage& body) {
 }
 
 }  // namespace
+
+grpc::Slice SliceOf(const Bytes& piece) {
+  if (piece.owner == nullptr) return {piece.view.data(), piece.view.size(), grpc::Slice::STATIC_SLICE};
+  auto* owner = new std::shared_ptr<const void>(piece.owner);
+  // gRPC does not write to it; its signature is that of a buffer it may be asked to free.
+  return {const_cast<char*>(piece.view.data()), piece.view.size(),
+          [](void* held) { delete static_cast<std::shared_ptr<const void>*>(held); }, owner};
+}
 
 std::size_t SizeOf(const EncodedMessage& message) {
   std::size_t size = 0;

@@ -23,6 +23,9 @@ struct HeaderFields {
   std::uint64_t raft_term = 0;
 };
 
+// Refers to the piece, and keeps its owner alive.
+grpc::Slice SliceOf(const Bytes& piece);
+
 // The header as field 1 of a response.
 std::string EncodeHeader(const HeaderFields& header);
 

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <chrono>
+#include <cstdint>
+#include <limits>
 
 #include "cairn/members.pb.h"
 #include "kv/api/rpc/errors.h"
@@ -131,8 +133,10 @@ void ServeHash(UnaryCall& call) {
       call.backend().history_worker,
       [](Backend& backend) -> absl::StatusOr<KvResult> {
         CAIRN_ASSIGN_OR_RETURN(const Reader::Hash hash, backend.deps.reader.HashKv(Revision{0}));
+        // Clients take 0, the checksum of an empty history, for a missing hash. Every other value, and
+        // HashKV, stays comparable with members of earlier releases.
         etcdserverpb::HashResponse response;
-        response.set_hash(hash.hash);
+        response.set_hash(hash.hash != 0 ? hash.hash : std::numeric_limits<std::uint32_t>::max());
         return ResultOf(response, hash.current);
       },
       &AnswerResult);

@@ -20,6 +20,7 @@
 #include "kv/api/rpc/wire.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
+#include "raft/base/assert.h"
 #include "raft/base/status.h"
 #include "raft/transport/arena_message.h"
 
@@ -121,16 +122,14 @@ class RangeStream final : public StreamDriver, private Mail {
     const absl::Status permitted =
         call_.Require([this](const auth::Rights& rights) { return rights.Allows(*request_); });
     if (!permitted.ok()) return call_.Finish(permitted);
-    waiting_ = call_.backend().stream_worker.Run([this] {
+    waiting_ = true;
+    const bool accepted = call_.backend().stream_worker.Run([this] {
       piece_ = ReadPiece();
       call_.poller().mailbox().Push(*this);
     });
-    if (waiting_) return;
-    if (!begun_) return call_.Finish(errors::TooManyRequests());
-    WaitForRoom();
+    CAIRN_ASSERT(accepted, "the worker's queue has no bound of its own");
   }
 
-  // What has begun is not cut because others ask for much.
   void WaitForRoom() {
     waiting_ = true;
     const auto pause = gpr_time_from_millis(kNoRoomPause.count(), GPR_TIMESPAN);
@@ -144,20 +143,22 @@ class RangeStream final : public StreamDriver, private Mail {
     Backend& backend = call_.backend();
     if (backend.stopping.load()) return errors::Stopped();
     if (abandoned_) return RequestCanceled();
-    no_room_ = begun_ && share_.bytes() == 0 && backend.answers.full();
+    // A chunk that is being collected cannot go to a file, so the memory has a second limit.
+    AnswerMemory& memory = backend.answers;
+    no_room_ = share_.bytes() == 0 && (memory.held() / 4 >= memory.capacity() || !memory.HasRoom());
     if (no_room_) return RangePiece{};
     if (cursor_ == nullptr) {
-      CAIRN_ASSIGN_OR_RETURN(cursor_, backend.deps.reader.OpenRange(*request_, {.abandoned = &abandoned_}));
+      auto opened = backend.deps.reader.OpenRange(*request_, {.abandoned = &abandoned_});
+      no_room_ = opened.status() == errors::TooManyRequests();  // Other streams have the memory for sorting.
+      if (no_room_) return RangePiece{};
+      CAIRN_ASSIGN_OR_RETURN(cursor_, std::move(opened));
     }
     CAIRN_ASSIGN_OR_RETURN(RangePiece piece, cursor_->Next({.bytes = kChunkBytes, .keys = kKeysOfAJob}));
+    // A chunk that finds no space on disk after all stays in memory, and the next one waits.
+    if (SizeOf(piece.body) >= kLargeAnswer && memory.full()) memory.files().Spill(piece.body).IgnoreError();
     // What is collected between two jobs counts as the chunk that it will be, so that the chunk can be made
     // whatever others hold by then.
-    const std::size_t bytes =
-        piece.collected > 0 ? std::max(piece.collected, kChunkBytes) : SizeOf(piece.body);
-    // As everywhere: clients that do not take large answers must not stop small ones.
-    const bool grows = bytes > share_.bytes();
-    if (!begun_ && grows && !share_.MaybeGrow(bytes - share_.bytes())) return errors::TooManyRequests();
-    share_.Set(bytes);
+    share_.Set(piece.collected > 0 ? std::max(piece.collected, kChunkBytes) : MemoryBytesOf(piece.body));
     return piece;
   }
 
@@ -168,9 +169,8 @@ class RangeStream final : public StreamDriver, private Mail {
     }
     if (no_room_) return WaitForRoom();
     if (piece->body.empty() && !piece->last) return ReadOnWorker();
-    begun_ = true;
     // Only while it is the client's turn: nobody is given up for the time that we take.
-    call_.poller().LargeAnswerMoves(call_.context());
+    call_.poller().ChunkMoves(call_.context());
     if (!piece->last) return call_.Write(EncodePieces(Wrap(std::move(piece->body))));
     const Revision revision = cursor_->revision();
     cursor_.reset();  // Not when the client has taken the end.
@@ -203,7 +203,6 @@ class RangeStream final : public StreamDriver, private Mail {
   std::unique_ptr<RangeCursor> cursor_;
   std::optional<absl::StatusOr<RangePiece>> piece_;
   bool no_room_ = false;                        // Why `piece_` is empty.
-  bool begun_ = false;                          // A chunk was sent.
   AnswerShare share_{call_.backend().answers};  // Of the chunk, until it has left.
   grpc::Alarm alarm_;
   MemberTag<RangeStream, &RangeStream::OnAlarm> alarm_tag_{this};

@@ -20,7 +20,6 @@
 #include "kv/api/rpc/unary_call.h"
 #include "kv/api/rpc/wire.h"
 #include "kv/api/services/space_check.h"
-#include "kv/apply/space_cost.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 #include "kv/model/message_writer.h"
@@ -68,7 +67,6 @@ struct Encoded {
   CommandKind kind;
   std::uint32_t field;  // Of ResponseOp.
   std::string request;
-  std::uint64_t cost = 0;
 };
 
 // Before parsing, which would make an object of each.
@@ -84,13 +82,12 @@ absl::Status CheckNumberOfCommands(std::string_view request) {
   return fields.ok() ? absl::OkStatus() : MalformedRequest("PipelineRequest");
 }
 
-absl::StatusOr<Encoded> Encode(const RequestOp& op, const Backend& backend, const Caller& caller) {
+absl::StatusOr<Encoded> Encode(const RequestOp& op, const Backend& backend) {
   if (op.has_request_put()) {
     const etcdserverpb::PutRequest& put = op.request_put();
     return Encoded{.kind = CommandKind::kPut,
                    .field = ResponseOp::kResponsePutFieldNumber,
-                   .request = put.SerializeAsString(),
-                   .cost = CostFor(backend, caller, put)};
+                   .request = put.SerializeAsString()};
   }
   if (op.has_request_delete_range()) {
     return Encoded{.kind = CommandKind::kDeleteRange,
@@ -102,8 +99,7 @@ absl::StatusOr<Encoded> Encode(const RequestOp& op, const Backend& backend, cons
     if (absl::Status valid = CheckTxn(txn, backend.options.max_txn_ops); !valid.ok()) return valid;
     return Encoded{.kind = CommandKind::kTxn,
                    .field = ResponseOp::kResponseTxnFieldNumber,
-                   .request = txn.SerializeAsString(),
-                   .cost = CostFor(backend, caller, txn)};
+                   .request = txn.SerializeAsString()};
   }
   return absl::InvalidArgumentError("cairn: a pipeline takes puts, deletions and transactions");
 }
@@ -124,7 +120,7 @@ MessageWriter AnswerOf(const KvResult& result, std::uint32_t field) {
     return answer;
   }
   MessageWriter response;
-  response.Message(field, Flatten(result.body));
+  response.Message(field, result.body);
   answer.Message(kResponse, std::move(response));
   return answer;
 }
@@ -184,14 +180,14 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
  private:
   absl::Status Propose(const SessionPlace& place, const RequestOp& op, std::optional<trace::Time> began) {
     Backend& backend = call_.backend();
-    absl::StatusOr<Encoded> encoded = Encode(op, backend, call_.caller());
+    absl::StatusOr<Encoded> encoded = Encode(op, backend);
     if (!encoded.ok()) return encoded.status();
     if (encoded->request.size() > backend.options.max_request_bytes) return errors::RequestTooLarge();
     const std::size_t bytes = encoded->request.size() + kBytesBesideCommand;
     const std::size_t all = backend.request_bytes_in_flight.fetch_add(bytes, std::memory_order_relaxed);
     bytes_ += bytes;
     if (all > backend.options.max_request_bytes_in_flight) return errors::TooManyRequests();
-    RaiseIfFull(backend, encoded->cost);
+    RaiseIfFull(backend, call_.caller(), op);
     call_.poller().raft().Propose(
         backend.access.AsUser(call_.caller().principal,
                               EncodeInSession(place, encoded->kind, encoded->request)),
@@ -205,12 +201,13 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     if (one.request.began) Trace(one.request, *one.result);
     if (!one.result->ok()) return;
     auto& result = static_cast<KvResult&>(***one.result);
-    const std::size_t bytes = SizeOf(result.body);
+    const std::size_t bytes = MemoryBytesOf(result.body);
     if (bytes == 0) return;
     result.share.Set(0);
     if (results_.MaybeGrow(bytes)) {
       one.request.result_bytes = bytes;
     } else {
+      call_.backend().answers.files().CountShortage();
       one.result = errors::TooManyRequests();
     }
   }
@@ -259,7 +256,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     if (answers.bytes() > 0) {
       writing_ = true;
       // However small: what waits behind it is memory that others cannot have.
-      call_.poller().LargeAnswerMoves(call_.context());
+      call_.poller().ChunkMoves(call_.context());
       return call_.Write(EncodeResponse(call_.backend().Header(revision), std::move(answers).Finish()));
     }
     if (!unanswered().empty()) return;

@@ -1,7 +1,8 @@
 #include "kv/api/services/snapshot_stream.h"
 
 #include <absl/functional/any_invocable.h>
-#include <fmt/format.h>
+#include <grpc/support/time.h>
+#include <grpcpp/alarm.h>
 
 #include <atomic>
 #include <chrono>
@@ -14,6 +15,7 @@
 
 #include "etcd/rpc.pb.h"
 #include "kv/api/rpc/errors.h"
+#include "kv/api/rpc/member_tag.h"
 #include "kv/api/rpc/wire.h"
 #include "kv/backup/backup_source.h"
 #include "kv/model/errors.h"
@@ -26,12 +28,8 @@ namespace {
 // Of one message, as in etcd.
 constexpr std::size_t kBlobBytes = 32 << 10;
 
-absl::Status TooManyBackups() {
-  return absl::ResourceExhaustedError(fmt::format(
-      "cairn: this member is making {} backups already; wait for one of them to end, or ask another "
-      "member",
-      kBackupsMax));
-}
+// How often a stream that waits for another backup to end looks again.
+constexpr int kBackupPollMillis = 50;
 
 // The worker reads one piece ahead of what is being sent, so a client holds two of them however slowly it
 // reads, and with them the copy of the store until it is given up.
@@ -57,12 +55,7 @@ class SnapshotStream final : public StreamDriver, private Mail {
     if (!call_.backend().deps.make_image) {
       return call_.Finish(NotImplemented("backups", "this server keeps nothing on a disk"));
     }
-    if (call_.backend().backups.fetch_add(1) >= kBackupsMax) {
-      call_.backend().backups.fetch_sub(1);
-      return call_.Finish(TooManyBackups());
-    }
-    counted_ = true;
-    ReadAhead();
+    BeginOrWait();
   }
 
   void OnHalfClosed() override { call_.Finish(RequestMissing()); }
@@ -75,7 +68,7 @@ class SnapshotStream final : public StreamDriver, private Mail {
     abandoned_ = true;
     return false;
   }
-  [[nodiscard]] bool Retire() override { return !reading_; }
+  [[nodiscard]] bool Retire() override { return !reading_ && !queued_; }
 
  private:
   // What the worker made of one job. All of it is the worker's until the mail has come.
@@ -83,6 +76,22 @@ class SnapshotStream final : public StreamDriver, private Mail {
     std::string bytes;
     bool last = false;  // The digest.
   };
+
+  void BeginOrWait() {
+    counted_ = call_.backend().backups.fetch_add(1) < kBackupsMax;
+    if (counted_) return ReadAhead();
+    call_.backend().backups.fetch_sub(1);
+    queued_ = true;
+    const auto pause = gpr_time_from_millis(kBackupPollMillis, GPR_TIMESPAN);
+    alarm_.Set(&call_.poller().queue(), gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), pause),
+               static_cast<raft::CompletionTag*>(&alarm_tag_));
+  }
+
+  void OnAlarm(bool /*ok*/) {
+    queued_ = false;
+    if (!call_.finished() && !call_.gone()) BeginOrWait();
+    call_.EndIfOver();  // May destroy this.
+  }
 
   void OnMail() override {
     reading_ = false;
@@ -139,7 +148,7 @@ class SnapshotStream final : public StreamDriver, private Mail {
       sent_ = 0;
       if (!present_.last) ReadAhead();
     }
-    call_.poller().LargeAnswerMoves(call_.context());
+    call_.poller().ChunkMoves(call_.context());
     etcdserverpb::SnapshotResponse message;
     message.set_version(call_.backend().options.etcd_version);
     message.set_blob(present_.bytes.substr(sent_, kBlobBytes));
@@ -151,6 +160,9 @@ class SnapshotStream final : public StreamDriver, private Mail {
   }
 
   GenericCall& call_;
+  bool queued_ = false;  // The alarm is set.
+  grpc::Alarm alarm_;
+  MemberTag<SnapshotStream, &SnapshotStream::OnAlarm> alarm_tag_{this};
   bool counted_ = false;                // In Backend::backups.
   std::atomic<bool> abandoned_{false};  // Nobody wants the rest.
   Piece present_;                       // Being sent.

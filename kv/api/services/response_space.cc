@@ -1,0 +1,55 @@
+#include "kv/api/services/response_space.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <thread>
+
+#include "kv/api/rpc/errors.h"
+#include "kv/model/errors.h"
+#include "raft/base/status.h"
+
+namespace cairn::kv::api {
+namespace {
+
+// Polled: the disk gains free space without telling anybody.
+constexpr std::chrono::milliseconds kSpacePollInterval{20};
+
+// Unread responses are cancelled within large_answer_deadline while somebody waits here.
+absl::Status AwaitSpace(Backend& backend, const std::atomic<bool>& gone, absl::FunctionRef<bool()> ready,
+                        const absl::Status& on_timeout) {
+  const auto deadline = std::chrono::steady_clock::now() + backend.options.large_answer_deadline +
+                        backend.options.leader_timeout;
+  while (!ready()) {
+    if (backend.draining.load()) return errors::Stopped();
+    if (gone) return RequestCanceled();
+    if (std::chrono::steady_clock::now() >= deadline) return on_timeout;
+    backend.answers.files().CountShortage();
+    std::this_thread::sleep_for(kSpacePollInterval);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<KvResult> ReadWhenThereIsSpace(Backend& backend, const std::atomic<bool>& gone,
+                                              absl::FunctionRef<absl::StatusOr<KvResult>()> read) {
+  const auto used = [&answers = backend.answers] { return answers.held() + answers.files().bytes(); };
+  const std::uint64_t negligible = backend.answers.capacity() / 8;
+  while (true) {
+    const std::uint64_t before = used();
+    CAIRN_ASSIGN_OR_RETURN(KvResult result, read());
+    if (result.status.ok()) return result;
+    const std::uint64_t others = std::max<std::uint64_t>(before, used());
+    if (others <= negligible) return result.status;
+    CAIRN_RETURN_IF_ERROR(
+        AwaitSpace(backend, gone, [&] { return used() + negligible <= others; }, result.status));
+  }
+}
+
+absl::Status AwaitResponseSpace(Backend& backend, const std::atomic<bool>& gone) {
+  return AwaitSpace(
+      backend, gone, [&backend] { return backend.answers.HasRoom(); }, errors::TooManyRequests());
+}
+
+}  // namespace cairn::kv::api
