@@ -14,8 +14,8 @@ from client import OPTIONS, Client, Writers
 from cluster import Cluster, cairnd_from_environment, wait_for
 
 MIB = 1 << 20
-# docs/sizing.md: an answer has at most this much, and all that are made and sent together.
 ANSWER = 256 * MIB
+# docs/sizing.md: the memory of all responses. More goes to temporary files.
 ANSWERS = 512 * MIB
 
 
@@ -118,33 +118,20 @@ class GiganticRangeTest(unittest.TestCase):
         self.assertEqual(len(came), len(limits))
         return came
 
-    def test_several_that_are_too_large_are_refused_within_the_bound(self):
-        peak = Peak(self.node)
-        came = self.ask([0] * 6)
-        grown = peak.grown()
-        print(f"peak {grown // MIB} MiB above; {came}")
-        self.assertIn("RESOURCE_EXHAUSTED", " ".join(map(str, came)))
-        for answer in came:
-            self.assertRegex(str(answer), "RESOURCE_EXHAUSTED|too many requests")
-        self.assertLess(grown, ANSWERS + 64 * MIB)
-
-    def test_several_that_just_fit_are_served_or_refused_within_the_bound(self):
+    def test_several_that_exceed_the_memory_are_served_within_the_bound(self):
         fits = ANSWER // MIB - 8
         peak = Peak(self.node)
-        came = self.ask([fits] * 8)
+        came = self.ask([0] + [fits] * 5)
         grown = peak.grown()
         print(f"peak {grown // MIB} MiB above; {came}")
-        self.assertIn(fits, came)
-        for answer in came:
-            if answer != fits:
-                self.assertRegex(answer, "RESOURCE_EXHAUSTED|too many requests")
-        self.assertLess(grown, ANSWERS + 64 * MIB)
+        self.assertEqual(sorted(came), [fits] * 5 + [self.keys])
+        self.assertLess(grown, ANSWERS + 128 * MIB)
         # The memory of those that were sent is free again.
         self.assertEqual(self.ask([fits]), [fits])
         # And the system gets it back, but for what fills the caches.
         wait_for(lambda: memory(self.node, "VmRSS") < peak.before + ANSWER, "the memory of the answers to be given back", 60)
 
-    def test_those_of_transactions_that_write_are_served_or_dropped_within_the_bound(self):
+    def test_those_of_transactions_that_write_are_served_within_the_bound(self):
         """They are admitted before anybody knows what they will read, and have happened when it is known."""
         fits = ANSWER // MIB - 8
         with Client(self.node) as client:
@@ -164,15 +151,10 @@ class GiganticRangeTest(unittest.TestCase):
         came = self.ask([fits] * len(starts), read_and_put)
         grown = peak.grown()
         print(f"peak {grown // MIB} MiB above; {came}")
-        self.assertIn(fits, came)
-        refused = 0
-        for answer in came:
-            if answer != fits:
-                self.assertRegex(answer, "took effect at revision|too many requests")
-                refused += "too many requests" in answer
-        self.assertLess(grown, ANSWERS + 64 * MIB)
+        self.assertEqual(came, [fits] * len(starts))
+        self.assertLess(grown, ANSWERS + 128 * MIB)
         with Client(self.node) as client:
-            self.assertEqual(client.count(b"written/"), len(came) - refused)
+            self.assertEqual(client.count(b"written/"), len(came))
 
     def test_in_pieces_it_is_all_there(self):
         seen, key = 0, b"g/"
@@ -187,11 +169,9 @@ class GiganticRangeTest(unittest.TestCase):
         print(f"peak {peak.grown() // MIB} MiB above")
         self.assertEqual(seen, self.keys)
 
-    def test_cairnctl_streams_what_is_larger_than_an_answer_may_be(self):
+    def test_cairnctl_streams_all_of_it(self):
         """All values, through a pipe: neither end ever has all of it."""
         arguments = [os.environ["CAIRNCTL"], "--endpoints", self.node.client, "get", "--prefix", "g/", "--print-value-only"]
-        whole = subprocess.run(arguments, capture_output=True, timeout=60, check=False)
-        self.assertEqual((whole.returncode, whole.stdout), (1, b""), whole.stderr)
         for order in ((), ("--sort-by", "MODIFY", "--order", "DESCEND")):
             peak = Peak(self.node)
             with subprocess.Popen([*arguments, "--stream", *order], stdout=subprocess.PIPE) as ctl:

@@ -68,7 +68,7 @@ class MemoryLimitTest(unittest.TestCase):
                     self.assertTrue(client.get(node.name.encode()) == value)
                 wait_for_equal_hashes(cluster.nodes)
             with Client(small) as client:
-                self.assertRaisesRegex(grpc.RpcError, "RESOURCE_EXHAUSTED", client.get, b"n1")
+                self.assertTrue(client.get(b"n1") == value)
 
             small.kill()
             for node in (unlimited, large_requests):  # Whoever leads drops the entries, and has to send a snapshot.
@@ -87,7 +87,7 @@ class MemoryLimitTest(unittest.TestCase):
             wait_for_equal_hashes(cluster.nodes)
             self.assertGreater(small.metric("cairn_raft_snapshots_installed_total"), 0)
 
-    def test_a_huge_response_in_a_session_is_not_built(self):
+    def test_a_huge_response_in_a_session_is_built_in_files_on_one_member(self):
         if re.search(rb"__[at]san_init", CAIRND.read_bytes()):
             self.skipTest("a sanitizer multiplies the memory")
         cluster = Cluster(CAIRND, extra=SLOW_ELECTIONS)
@@ -103,7 +103,7 @@ class MemoryLimitTest(unittest.TestCase):
             for number in range(200):
                 wait_for(lambda: try_put(client, b"k%03d" % number, b"v" * 10_000), "a put")
             response_of_240_mb = "\nput done yes\n" + "get k l\n" * 120 + "\n\n"
-            self.assertIn("the request took effect", cairnctl(limited[0], "txn", text=response_of_240_mb).stderr)
+            self.assertEqual(cairnctl(limited[0], "txn", text=response_of_240_mb).stdout.count("v" * 10_000), 120 * 200)
             # One member builds this response and two only measure it; all have to cache the same.
             self.assertEqual(cairnctl(unlimited, "del", "k", "l", "--prev-kv").stdout.count("v" * 10_000), 200)
             check = cairnctl(unlimited, "check")

@@ -54,7 +54,7 @@ absl::Status FakeStore::Hold(const ReadLimits& limits) {
   const absl::MutexLock lock(&reads_mu_);
   if (keys_of_a_read_ == 0) return absl::OkStatus();
   if (keys_of_a_read_ > limits.max_keys) return errors::TooMuchForNow();
-  if (limits.share != nullptr && !limits.share->MaybeGrow(big_value_)) return errors::TooManyRequests();
+  if (limits.share != nullptr) limits.share->Set(big_value_);
   ++held_reads_;
   const auto released = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(reads_mu_) { return keys_of_a_read_ == 0; };
   reads_mu_.Await(absl::Condition(&released));

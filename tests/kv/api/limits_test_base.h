@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "etcd/v3election.grpc.pb.h"
+#include "tests/eventually.h"
 #include "tests/kv/api/api_test_base.h"
 
 namespace cairn::kv::api {
@@ -23,6 +24,12 @@ class Limits : public ApiTest {
       metrics = HttpGet(port_, "/metrics");
     }
     EXPECT_NE(metrics.find("\n" + line), std::string::npos) << line;
+  }
+
+  void AwaitShortage() {
+    ASSERT_TRUE(Eventually([this] {
+      return HttpGet(port_, "/metrics").find("\ncairn_spill_shortages_total 0\n") == std::string::npos;
+    }));
   }
 
   static std::string RangeOf(const std::string& key) {

@@ -294,23 +294,41 @@ TEST_F(CountedReads, HoldWhatTheyHaveCollectedAndNothingElse) {
   EXPECT_EQ(memory.held(), 0U);
 }
 
-TEST_F(CountedReads, EndWhereTheMemoryDoes) {
+TEST_F(CountedReads, ASortWithoutMemoryGivesTheSameResponse) {
+  for (int i = 0; i < 3000; ++i)
+    member_.Put(fmt::format("m{}", i * 7919 % 1009), std::to_string(i * 31 % 17));
+  AnswerMemory full(0);
+  for (int shape = 0; shape < 5 * 3 * 8; ++shape) {
+    RangeRequest request = All();
+    request.set_sort_target(static_cast<RangeRequest::SortTarget>(shape % 5));
+    request.set_sort_order(static_cast<RangeRequest::SortOrder>(shape / 5 % 3));
+    request.set_keys_only((shape / 15 & 1) != 0);
+    request.set_limit((shape / 15 & 2) != 0 ? 900 : 0);
+    request.set_min_create_revision((shape / 15 & 4) != 0 ? 50 : 0);
+    AnswerShare share(full);
+    const auto got = member_.Range(request, {.share = &share});
+    ASSERT_TRUE(got.ok()) << got.text();
+    ASSERT_TRUE(got.body.SerializeAsString() == member_.Range(request).body.SerializeAsString()) << shape;
+  }
+}
+
+TEST_F(CountedReads, BeyondTheMemoryGoToFilesOrFail) {
+  for (int i = 0; i < 30; ++i)
+    member_.Put(fmt::format("m{:02}", i), std::string(100'000, static_cast<char>(i)));
+  etcdserverpb::TxnRequest txn;  // Each range is too small for a file of its own.
+  for (int i = 0; i < 5; ++i) *txn.add_success()->mutable_request_range() = i % 2 == 0 ? All() : ByValue();
   AnswerMemory memory(150'000);
-  AnswerShare other(memory);
-  other.Set(70'000);  // Of another answer, on its way to a slow client.
-  const auto refused = [&memory](auto read) {
-    AnswerShare share(memory);
-    EXPECT_EQ(read(ReadLimits{.share = &share}), errors::TooManyRequests());
-    EXPECT_LT(memory.held(), 152'000U) << "it went on";
-  };
-  refused([this](const ReadLimits& limits) { return member_.Range(All(), limits).status; });
-  refused(
-      [this](const ReadLimits& limits) { return member_.reader().ReadOnlyTxn(Twice(), limits).status(); });
-  // The answer alone would fit; with what is remembered to sort it, it does not.
-  other.Set(0);
-  refused([this](const ReadLimits& limits) { return member_.Range(ByValue(), limits).status; });
   AnswerShare share(memory);
-  EXPECT_TRUE(member_.Range(All(), {.share = &share}).ok());
+  const absl::StatusOr<ReadAnswer> got = member_.reader().ReadOnlyTxn(txn, {.share = &share});
+  ASSERT_TRUE(got.ok()) << got.status();
+  EXPECT_LT(MemoryBytesOf(got->body), kSpillBytes);
+  EXPECT_LT(memory.held(), kSpillBytes);
+  EXPECT_TRUE(Flatten(got->body) == Flatten(member_.reader().ReadOnlyTxn(txn, {})->body));
+
+  AnswerMemory no_disk(150'000, /*file_bytes=*/0);
+  AnswerShare failing(no_disk);
+  EXPECT_TRUE(absl::IsResourceExhausted(member_.reader().ReadOnlyTxn(txn, {.share = &failing}).status()));
+  EXPECT_EQ(no_disk.held(), 0U);
 }
 
 TEST_F(CountedReads, SmallOnesAreAnsweredWhateverIsHeld) {

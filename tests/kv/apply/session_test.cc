@@ -220,6 +220,61 @@ TEST_F(Sessions, CacheTheSameWhereNobodyWaits) {
   }
 }
 
+// One member sends the response from files, one has no space for it, and on one nobody waits.
+TEST_F(Sessions, CacheTheSameWhateverSpaceAMemberHas) {
+  AnswerMemory with_files(0);
+  AnswerMemory without_files(0, /*file_bytes=*/0);
+  const auto options_with = [](AnswerMemory* memory) {
+    DatabaseOptions options = SmallOptions();
+    options.session_answer_bytes = 8'000'000;
+    options.answers = memory;
+    return options;
+  };
+  MemoryHome homes[3];
+  MemberUnderTest sender(homes[0], options_with(&with_files));
+  MemberUnderTest cramped(homes[1], options_with(&without_files));
+  MemberUnderTest follower(homes[2], options_with(nullptr));
+  for (MemberUnderTest* member : {&sender, &cramped, &follower}) {
+    member->OpenSession(7, 60);
+    for (int i = 0; i < 10; ++i) member->Put("k" + std::to_string(i), std::string(1'000'000, 'x'));
+  }
+  struct Case {
+    int keys;
+    bool sorts_keys_by_value;
+    std::string_view cached;
+  };
+  std::uint64_t sequence = 0;
+  for (const Case& each :
+       {Case{1, false, "too large to be remembered"}, Case{6, false, "too large to be remembered"},
+        Case{10, false, "exceeds 8000000 bytes"}, Case{6, true, ""},
+        Case{10, true, "exceeds 8000000 bytes"}}) {
+    etcdserverpb::TxnRequest txn;
+    *txn.add_success()->mutable_request_put() = PutOf("written", "v");
+    etcdserverpb::RangeRequest& range = *txn.add_success()->mutable_request_range();
+    range.set_key("k");
+    range.set_range_end("l");
+    range.set_max_create_revision(1 + each.keys);
+    range.set_keys_only(each.sorts_keys_by_value);
+    if (each.sorts_keys_by_value) range.set_sort_target(etcdserverpb::RangeRequest::VALUE);
+    const Payload command =
+        EncodeInSession({SessionId{7}, ++sequence, 0}, CommandKind::kTxn, txn.SerializeAsString());
+    SCOPED_TRACE(sequence);
+    const auto first = sender.DoCommand<etcdserverpb::TxnResponse>(command);
+    ASSERT_TRUE(first.ok()) << first.text();
+    EXPECT_EQ(first.body.responses(1).response_range().kvs_size(), each.keys);
+    EXPECT_EQ(cramped.Apply(command)->status.ok(), each.sorts_keys_by_value);
+    std::vector<raft::ApplyItem> items(1);
+    items[0].entry = follower.NextEntry(raft::EntryKind::kCommand, command);
+    ASSERT_TRUE(follower.machine().Apply(items).ok());
+    for (MemberUnderTest* member : {&sender, &cramped, &follower}) {
+      const auto again = member->DoCommand<etcdserverpb::TxnResponse>(command);
+      EXPECT_EQ(again.ok(), each.cached.empty());
+      EXPECT_NE(again.text().find(each.cached), std::string::npos) << again.text();
+      EXPECT_EQ(member->database().digest().value, sender.database().digest().value);
+    }
+  }
+}
+
 TEST_F(Sessions, SurviveRestartsAndLeaveNothingBehind) {
   member_.OpenSession(7, 60);
   member_.OpenSession(8, 60);

@@ -288,10 +288,40 @@ TEST_F(Txns, AnAnswerThatIsTooLargeSaysThatTheRequestTookEffect) {
   EXPECT_EQ(member.Get("a").body.count(), 0);
 }
 
+TEST_F(Txns, AResponseLargerThanTheMemoryIsWhole) {
+  MemoryHome home;
+  AnswerMemory memory(150'000);
+  DatabaseOptions options = SmallOptions();
+  options.answers = &memory;
+  MemberUnderTest member(home, options);
+  const auto value_of = [](int i) { return std::string(500'000, static_cast<char>('a' + i)); };
+  for (int i = 0; i < 20; ++i) member.Put(std::string(1, static_cast<char>('a' + i)), value_of(i));
+  TxnRequest txn;
+  etcdserverpb::RangeRequest& range =
+      *txn.add_success()->mutable_request_txn()->add_success()->mutable_request_range();
+  range.set_key("a");
+  range.set_range_end("z");
+  etcdserverpb::DeleteRangeRequest& erase = *txn.add_success()->mutable_request_delete_range();
+  erase.set_key("a");
+  erase.set_range_end("z");
+  erase.set_prev_kv(true);
+  const auto result = member.Apply(EncodeCommand(CommandKind::kTxn, txn.SerializeAsString()));
+  ASSERT_TRUE(result->status.ok()) << result->status;
+  EXPECT_LT(MemoryBytesOf(result->body), 150'000U);
+  etcdserverpb::TxnResponse response;
+  ASSERT_TRUE(response.ParseFromString(Flatten(result->body)));
+  const auto& read = response.responses(0).response_txn().responses(0).response_range().kvs();
+  const auto& deleted = response.responses(1).response_delete_range().prev_kvs();
+  ASSERT_EQ(read.size(), 20);
+  ASSERT_EQ(deleted.size(), 20);
+  for (int i = 0; i < 20; ++i)
+    EXPECT_TRUE(read[i].value() == value_of(i) && deleted[i].value() == value_of(i)) << i;
+}
+
 // Several that were admitted while there was room may each bring a large answer.
 TEST_F(Txns, ALargeAnswerWithoutRoomSaysThatTheRequestTookEffect) {
   MemoryHome home;
-  AnswerMemory memory(150'000);
+  AnswerMemory memory(250'000, /*file_bytes=*/0);
   DatabaseOptions options = SmallOptions();
   options.answers = &memory;
   MemberUnderTest member(home, options);
@@ -303,7 +333,7 @@ TEST_F(Txns, ALargeAnswerWithoutRoomSaysThatTheRequestTookEffect) {
   ASSERT_TRUE(held->status.ok());
   EXPECT_GE(memory.held(), 100'000U);
   const auto other = member.Apply(EncodeCommand(CommandKind::kTxn, read_and_put.SerializeAsString()));
-  ASSERT_TRUE(other->status.ok()) << "the last step";
+  ASSERT_TRUE(other->status.ok());
 
   const auto refused = member.Txn(read_and_put);
   EXPECT_EQ(refused.status.code(), absl::StatusCode::kUnavailable);

@@ -8,7 +8,7 @@ cairn_test(kv_store_test
           rocksdb/rocks_bulk_write_test.cc rocksdb/rocks_debt_test.cc rocksdb/rocks_deletions_test.cc
           rocksdb/rocks_kv_test.cc rocksdb/rocks_log_test.cc rocksdb/rocks_options_test.cc schema_test.cc
           session_rows_test.cc snapshot/incoming_files_test.cc store_check_test.cc store_test.cc stored_answers_test.cc
-          record_arena_test.cc worker_test.cc writer_test.cc
+          record_arena_test.cc spill_files_test.cc worker_test.cc writer_test.cc
   DEPS cairn_memory_store
   PCH grpc)
 cairn_reads_source_tree(schema_test.cc)

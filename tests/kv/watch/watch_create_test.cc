@@ -81,29 +81,12 @@ class WatchCaps : public WatchTest {
  protected:
   static WatchOptions Small() {
     WatchOptions options;
-    options.watches_per_stream = 3;
     options.watch_bytes = 4000;
     options.max_key_bytes = 2000;
     return options;
   }
   WatchCaps() : WatchTest(Small()) {}
 };
-
-TEST_F(WatchCaps, OneWatchMoreThanAStreamMayHaveIsRefusedAndTheOthersGoOn) {
-  for (int i = 0; i < 3; ++i) client.Created({.key = "a"});
-  client.Create({.key = "a"});
-
-  const auto refusal = client.Take();
-  EXPECT_EQ(refusal->watch_id(), -1);
-  EXPECT_EQ(Describe(*refusal),
-            "1: created canceled \"etcdserver: the stream has 3 watches already; cancel some or open another "
-            "stream\"");
-  store.Put("a", "1");
-  EXPECT_THAT(client.TakeAll(), ElementsAre("2: PUT a=1", "2: PUT a=1", "2: PUT a=1"));
-  client.Cancel(0);
-  client.TakeAll();
-  EXPECT_FALSE(client.Created({.key = "a"}).canceled());
-}
 
 TEST_F(WatchCaps, WatchesThatTakeTooMuchTogetherAreRefusedAndTheOthersGoOn) {
   client.Created({.key = "a", .range_end = std::string(1500, 'b')});

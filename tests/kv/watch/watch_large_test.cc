@@ -257,27 +257,78 @@ TEST_F(WatchLargeFromHistory, WhatComesBeforeAResponseThatIsTooLargeIsSent) {
   EXPECT_TRUE(client.Take()->canceled());
 }
 
-TEST_F(WatchLarge, LargeResponsesCountTogetherUntilTheyAreWritten) {
-  WatchOptions options = Small();
-  options.large_responses_bytes = 1 << 20;
-  auto narrow = Hub::Create(store, TestIdentity(), options);
-  store.SetFeed(narrow.get());
-  TestClient first(*narrow);
-  TestClient second(*narrow);
-  TestClient third(*narrow);
-  for (TestClient* each : {&first, &second, &third}) each->Created({.key = "k", .range_end = "l"});
-  PutAll(300, 1000);
+// Two streams, and memory for one large response.
+class WatchLargeShortOfMemory : public WatchLarge {
+ protected:
+  explicit WatchLargeShortOfMemory(std::uint64_t file_bytes = SpillFiles::kDefaultMaxBytes)
+      : files_(file_bytes) {
+    WatchOptions options = Small();
+    options.response_bytes = kMaxAnswerBytes;
+    options.large_responses_bytes = 1 << 20;
+    options.files = &files_;
+    narrow_ = Hub::Create(store, TestIdentity(), options);
+    store.SetFeed(narrow_.get());
+    for (auto* each : {&first_, &second_}) {
+      each->emplace(*narrow_);
+      (*each)->Created({.key = "k", .range_end = "l", .prev_kv = true});
+    }
+  }
+  EncodedMessage TakeWithoutWriting() {
+    std::optional<EncodedMessage> unwritten;
+    while (!unwritten) unwritten = first_->stream().Take();
+    return *std::move(unwritten);
+  }
 
-  std::optional<EncodedMessage> unwritten;
-  while (!unwritten) unwritten = first.stream().Take();
-  const auto refused = second.Take();
-  ASSERT_TRUE(refused);
-  EXPECT_EQ(refused->cancel_reason(),
-            "etcdserver: too many large watch responses are under way to send revision 2; watch with "
-            "fragments, or again later");
-  unwritten.reset();
-  EXPECT_EQ(third.Take()->events_size(), 300);
-  EXPECT_EQ(narrow->counts().large_response_bytes, 0U);
+  SpillFiles files_;
+  std::unique_ptr<Hub> narrow_;
+  std::optional<TestClient> first_;
+  std::optional<TestClient> second_;
+};
+
+TEST_F(WatchLargeShortOfMemory, FurtherResponsesAreBuiltInFiles) {
+  PutAll(300, 1000);
+  store.Put("k", "after");
+  {
+    const EncodedMessage in_memory = TakeWithoutWriting();
+    EXPECT_EQ(files_.bytes(), 0U);
+    EXPECT_EQ(narrow_->counts().large_response_bytes, 1U << 20);
+    EXPECT_TRUE(second_->Take()->SerializeAsString() == Flatten(in_memory));
+  }
+  EXPECT_EQ(Describe(*second_->Take()), "3: PUT k=after");
+  EXPECT_EQ(narrow_->counts().large_response_bytes, 0U);
+  EXPECT_EQ(files_.bytes(), 0U);
+}
+
+TEST_F(WatchLargeShortOfMemory, AResponseLargerThanTheMemoryIsWhole) {
+  PutAll(3000, 1000);
+  const EncodedMessage message = TakeWithoutWriting();
+  EXPECT_LE(MemoryBytesOf(message), Small().fragment_bytes);
+  etcdserverpb::WatchResponse response;
+  ASSERT_TRUE(response.ParseFromString(Flatten(message)));
+  ASSERT_EQ(response.events_size(), 3000);
+  for (int i = 0; i < 3000; ++i) ASSERT_EQ(response.events(i).kv().key(), fmt::format("k{:06}", i));
+  EXPECT_EQ(narrow_->counts().events_sent, 3000U);
+}
+
+class WatchLargeShortOfDisk : public WatchLargeShortOfMemory {
+ protected:
+  WatchLargeShortOfDisk() : WatchLargeShortOfMemory(0) {}
+};
+
+TEST_F(WatchLargeShortOfDisk, AWatchWaitsForTheSpaceThatAnotherHolds) {
+  PutAll(300, 1000);
+  {
+    const EncodedMessage in_memory = TakeWithoutWriting();
+    EXPECT_FALSE(second_->Take());
+    EXPECT_GT(files_.shortages(), 0U);
+  }
+  for (int i = 0; i < 5; ++i) narrow_->Tick({});
+  EXPECT_EQ(second_->Take().value().events_size(), 300);
+}
+
+TEST_F(WatchLargeShortOfDisk, AResponseThatFitsNowhereEndsTheWatchWithTheCause) {
+  PutAll(3000, 1000);
+  EXPECT_THAT(first_->Take().value().cancel_reason(), ::testing::HasSubstr("neither in memory nor on disk"));
 }
 
 }  // namespace

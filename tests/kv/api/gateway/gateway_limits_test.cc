@@ -5,7 +5,7 @@
 #include <chrono>
 #include <memory>
 #include <string>
-#include <utility>
+#include <thread>
 #include <vector>
 
 #include "tests/eventually.h"
@@ -34,19 +34,16 @@ class GatewayLimits : public ApiTest {
 constexpr std::string_view kTooMany =
     R"({"error":"etcdserver: too many requests","code":2,"message":"etcdserver: too many requests"})";
 
-TEST_F(GatewayLimits, AnAnswerCountsUntilItIsTaken) {
-  options_.max_response_bytes_in_flight = 8 << 20;
+TEST_F(GatewayLimits, ALargeResponseCountsAndIsConvertedAsItIsRead) {
   Start();
   store_.SetBigValue(16 << 20);
   {
     RawClient slow(port_);
     Send(slow, "/v3/kv/range", kGetK);
-    AwaitMetric("cairn_response_bytes_in_flight 22369");  // Base64 is a third longer.
-    EXPECT_EQ(BodyOfPost("/v3/kv/range", kGetK), kTooMany);
-    ExpectStatus(Get("k"), grpc::StatusCode::UNKNOWN, "etcdserver: too many requests");
+    AwaitMetric("cairn_response_bytes_in_flight 16");  // All of its JSON would be 22 MB.
+    EXPECT_TRUE(Get("k").ok());
   }
   AwaitMetric("cairn_response_bytes_in_flight 0");
-  EXPECT_TRUE(Get("k").ok());
 }
 
 TEST_F(GatewayLimits, ALargeAnswerThatNobodyTakesIsGivenUp) {
@@ -55,17 +52,8 @@ TEST_F(GatewayLimits, ALargeAnswerThatNobodyTakesIsGivenUp) {
   store_.SetBigValue(16 << 20);
   RawClient slow(port_);
   Send(slow, "/v3/kv/range", kGetK);
-  AwaitMetric("cairn_response_bytes_in_flight 22369");
+  AwaitMetric("cairn_response_bytes_in_flight 16");
   AwaitMetric("cairn_response_bytes_in_flight 0");
-}
-
-TEST_F(GatewayLimits, AnAnswerThatWouldKeepTheOthersWaitingIsRefused) {
-  Start();
-  store_.SetBigValue(65 << 20);
-  const std::string refusal = BodyOfPost("/v3/kv/range", kGetK);
-  EXPECT_NE(refusal.find("\"code\":8"), std::string::npos) << refusal.substr(0, 200);
-  store_.SetBigValue(1 << 10);
-  EXPECT_NE(BodyOfPost("/v3/kv/range", kGetK).find("kvs"), std::string::npos);
 }
 
 TEST_F(GatewayLimits, ALargeAnswerIsSentToTheEndThoughItsClientReadsSlowly) {
@@ -82,18 +70,22 @@ TEST_F(GatewayLimits, ALargeAnswerIsSentToTheEndThoughItsClientReadsSlowly) {
   }
 }
 
-TEST_F(GatewayLimits, APieceOfAStreamCountsUntilItIsTaken) {
+TEST_F(GatewayLimits, ALargeMessageOfAStreamIsOneLine) {
   Start();
   {
-    RawClient slow(port_);
-    Send(slow, "/v3/watch", R"({"create_request":{"key":"aw=="}})");
-    slow.ReadUntil("created");
+    RawClient client(port_);
+    Send(client, "/v3/watch", R"({"create_request":{"key":"aw=="}})");
+    client.ReadUntil("created");
     etcdserverpb::WatchResponse event;
     event.mutable_header()->set_revision(2);
-    event.add_events()->mutable_kv()->set_value(std::string(16 << 20, 'v'));
+    event.add_events()->mutable_kv()->set_value(std::string(6 << 20, 'v'));
     hub_.Emit(event);
-    AwaitMetric("cairn_response_bytes_in_flight 22369");
-    hub_.AwaitStreams(1);
+    event.mutable_events(0)->mutable_kv()->set_value("last");
+    hub_.Emit(event);
+    const std::string text = client.ReadUntil("bGFzdA==");
+    EXPECT_GT(text.size(), 8U << 20);
+    EXPECT_NE(text.find(R"("events":[{"kv":{"value":"dnZ2)"), std::string::npos);
+    EXPECT_LT(text.find("\"}}]}}\n"), text.find("bGFzdA=="));
   }
   hub_.AwaitStreams(0);
   AwaitMetric("cairn_response_bytes_in_flight 0");
@@ -124,36 +116,22 @@ TEST_F(GatewayBodies, TakeNoRoomBeforeTheyCome) {
   EXPECT_NE(BodyOfPost("/v3/kv/range", kGetK), kTooMany);
 }
 
-TEST_F(GatewayBodies, AreBoundedTogetherByWhatHasCome) {
+TEST_F(GatewayBodies, BeyondTheBudgetTakeTurns) {
   Start();
-  const std::string almost(kLargeBody - 1, ' ');
-  const std::string small = std::string(kLargeBodies, ' ') + std::string(kGetK);
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
-  std::vector<std::unique_ptr<RawClient>> clients;
-  std::unique_ptr<RawClient> late;
-  // The last bytes of a large body can come while a small one, which asks whether all are there, is looked
-  // at: then the large one is refused, and they will never be all. So it begins anew from time to time.
-  auto anew = std::chrono::steady_clock::now();
-  do {
-    const auto now = std::chrono::steady_clock::now();
-    ASSERT_LT(now, deadline);
-    if (now < anew) continue;
-    anew = now + std::chrono::seconds(3);
-    clients.clear();
-    clients = Announce(kLargeBodies + 1);
-    late = std::move(clients.back());
-    clients.pop_back();
-    for (const auto& client : clients) client->Send(almost);
-  } while (BodyOfPost("/v3/kv/range", small) != kTooMany);
-  late->Send(almost);
-  EXPECT_NE(late->ReadUntil(kTooMany).find(kTooMany), std::string::npos) << "in the middle of its body";
-  clients.clear();
-  while (BodyOfPost("/v3/kv/range", small) == kTooMany) {
-    ASSERT_LT(std::chrono::steady_clock::now(), deadline);
+  const std::string body = std::string(kLargeBody - kGetK.size(), ' ') + std::string(kGetK);
+  std::vector<std::thread> senders;
+  const auto clients = Announce(kLargeBodies + 8);
+  for (const auto& client : clients) {
+    senders.emplace_back([&body, &client] {
+      client->Send(body);
+      EXPECT_NE(client->ReadUntil("raft_term").find("raft_term"), std::string::npos);
+    });
   }
+  for (std::thread& sender : senders) sender.join();
 }
 
 TEST_F(GatewayLimits, RequestsThatWaitAreBounded) {
+  options_.max_waiting_requests = 0;
   options_.max_requests_in_flight = 2;
   Start();
   group_.Hold();

@@ -87,7 +87,7 @@ class HttpServerTest : public ::testing::Test {
       exchange.Begin(response);
       return exchange.Write("one", nullptr, [exchange] { exchange.End(""); });
     }
-    if (body.refused) response.status = body.refused == HttpBody::Refused::kTooLarge ? 413 : 429;
+    if (body.too_large) response.status = 413;
     response.body = "<" + request.path + body.bytes + ">";
     if (request.path == "/large") response.body.resize(kLargeResponseBytes);
     exchange.Respond(std::move(response));
@@ -189,14 +189,21 @@ TEST_F(HttpServerTest, IncompleteHeadsAreBoundedTogether) {
 }
 
 TEST_F(HttpServerTest, BodiesAreBoundedSinglyAndTogether) {
-  options_.max_body_bytes = options_.max_all_bodies_bytes = 4;
+  options_.max_body_bytes = 50'000;
+  options_.max_all_bodies_bytes = 20'000;
   const std::string post = "POST / HTTP/1.1\r\nContent-Length: ";
-  EXPECT_THAT(Connect(post + "5\r\n\r\n").ReadToClose(), StartsWith("HTTP/1.1 413 "));
-  PairClient slow = Connect(post + "4\r\n\r\nabc");
-  EXPECT_THAT(Connect(post + "2\r\n\r\n").ReadToClose(), StartsWith("HTTP/1.1 429 "));
-  slow.Send("d");
-  slow.ReadThrough("</abcd>");
+  EXPECT_THAT(Connect(post + "50001\r\n\r\n").ReadToClose(), StartsWith("HTTP/1.1 413 "));
+  // Each is larger than the budget. One at a time is read, and a small one passes them.
+  const std::string almost(49'999, 'x');
+  PairClient first = Connect(post + "50000\r\n\r\n");
+  PairClient second = Connect(post + "50000\r\n\r\n");
+  first.Send(almost);
+  second.Send(almost);
   Connect(post + "2\r\n\r\nab").ReadThrough("</ab>");
+  first.Send("1");
+  second.Send("2");
+  first.ReadThrough("x1>");
+  second.ReadThrough("x2>");
 }
 
 TEST_F(HttpServerTest, SendsContinueOnlyForABodyThatItKeeps) {

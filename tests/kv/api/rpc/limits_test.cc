@@ -44,6 +44,7 @@ TEST_F(Limits, AMessageFarAboveIsRefusedWhileItArrives) {
 }
 
 TEST_F(Limits, TooManyRequestsInFlightLeaveRoomForAProbe) {
+  options_.max_waiting_requests = 0;
   options_.max_requests_in_flight = 4;
   Start();
   group_.Hold();
@@ -63,6 +64,7 @@ TEST_F(Limits, TooManyRequestsInFlightLeaveRoomForAProbe) {
 }
 
 TEST_F(Limits, TooManyRequestsInFlightLeaveRoomForTheReadOfHealth) {
+  options_.max_waiting_requests = 0;
   options_.max_requests_in_flight = 4;
   Start();
   const auto read = [this](const std::string& key) {
@@ -101,23 +103,64 @@ TEST_F(Limits, CompressedRequestsAreRefusedUnread) {
   EXPECT_TRUE(Put("k", "v").ok());
 }
 
-TEST_F(Limits, BytesOfRequestsInFlightAreBounded) {
+TEST_F(Limits, LargeRequestsWaitInMemoryOrInAFileAndSmallOnesPassThem) {
   options_.max_request_bytes_in_flight = 3 << 20;
   Start();
   group_.Hold();
-  const std::string value(1400 << 10, 'v');
+  const auto value_of = [](int i) { return std::string(1400 << 10, static_cast<char>('a' + i)); };
   std::vector<std::thread> clients;
-  for (int i = 0; i < 2; ++i) {
-    clients.emplace_back([&] { EXPECT_TRUE(Put("k", value).ok()); });
+  for (int i = 0; i < 5; ++i) {
+    clients.emplace_back([&, i] { EXPECT_TRUE(Put(std::to_string(i), value_of(i)).ok()); });
   }
-  group_.AwaitHeld(2);
-  grpc::Status refused;
-  std::thread third([&] { refused = Put("k", value); });
-  third.join();
-  ExpectStatus(refused, grpc::StatusCode::UNKNOWN, "etcdserver: too many requests");
+  AwaitMetric("cairn_requests_waiting 3");
+  AwaitMetric("cairn_spill_bytes 14336");
+  clients.emplace_back([this] { EXPECT_TRUE(Put("small", "v").ok()); });
+  group_.AwaitHeld(3);
   group_.Release();
   for (std::thread& client : clients) client.join();
-  EXPECT_TRUE(Put("k", value).ok());
+  for (int i = 0; i < 5; ++i) {
+    etcdserverpb::RangeResponse response;
+    ASSERT_TRUE(Get(std::to_string(i), &response).ok());
+    EXPECT_TRUE(response.kvs(0).value() == value_of(i)) << i;
+  }
+  AwaitMetric("cairn_spill_bytes 0");
+  AwaitMetric("cairn_request_bytes_in_flight 0");
+}
+
+TEST_F(Limits, WaitingRequestsAreBoundedAndLeaveWithTheirClients) {
+  options_.max_requests_in_flight = 1;
+  options_.max_waiting_requests = 1;
+  Start();
+  group_.Hold();
+  std::thread first([this] { EXPECT_TRUE(Put("k", "v").ok()); });
+  group_.AwaitHeld(1);
+  grpc::ClientContext context;
+  std::thread leaving([&] { EXPECT_EQ(PutWith(context).error_code(), grpc::StatusCode::CANCELLED); });
+  AwaitMetric("cairn_requests_waiting 1");
+  ExpectStatus(Put("k", "v"), grpc::StatusCode::UNKNOWN, "etcdserver: too many requests");
+  context.TryCancel();
+  leaving.join();
+  AwaitMetric("cairn_requests_waiting 0");
+  std::thread last([this] { EXPECT_TRUE(Put("k", "v").ok()); });
+  AwaitMetric("cairn_requests_waiting 1");
+  group_.Release();
+  first.join();
+  last.join();
+  EXPECT_EQ(group_.proposals(), 2U);
+}
+
+TEST_F(Limits, AWriteWaitsForAnOverloadedLeader) {
+  options_.leader_timeout = std::chrono::minutes(1);
+  Start();
+  group_.FailWith(raft::MakeRaftError(raft::RaftError::kOverloaded, "too far behind"));
+  grpc::ClientContext context;
+  SetDeadline(context);
+  context.AddMetadata("hasleader", "true");
+  std::thread client([&] { EXPECT_TRUE(PutWith(context).ok()); });
+  EXPECT_TRUE(Eventually([this] { return group_.proposals() >= 3; }));
+  group_.FailWith(absl::OkStatus());
+  client.join();
+  EXPECT_EQ(store_.current_revision(), Revision{2});
 }
 
 TEST_F(Limits, BytesOfAStreamedRangesRequestCountUntilItsEnd) {

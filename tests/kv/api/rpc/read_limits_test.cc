@@ -1,12 +1,11 @@
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
 
-#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
 #include <thread>
-#include <utility>
+#include <tuple>
 #include <vector>
 
 #include "health/health.grpc.pb.h"
@@ -30,48 +29,70 @@ TEST_F(Limits, ALargeAnswerArrivesWhole) {
   EXPECT_EQ(response.kvs(0).value().size(), std::size_t{64} << 20);
 }
 
-// A client that asks for much and reads nothing must not be able to ask again and again; who asks for little
-// is served all the same.
+// A client that asks for much and reads nothing holds no memory beyond the budget, and delays nobody.
 TEST_F(Limits, LargeAnswersOnTheirWayAreBounded) {
   options_.max_response_bytes_in_flight = 8 << 20;
   Start();
   store_.SetBigValue(16 << 20);
   {
     RawClient slow(port_);
-    slow.Send(Http2Call("/etcdserverpb.KV/Range", RangeOf("k")));
-    AwaitMetric("cairn_response_bytes_in_flight 167772");
-    ExpectStatus(Get("k"), grpc::StatusCode::UNKNOWN, "etcdserver: too many requests");
-    ExpectStatus(Get("k", nullptr, true), grpc::StatusCode::UNKNOWN, "etcdserver: too many requests");
-    store_.SetBigValue(1 << 10);
-    EXPECT_TRUE(Get("k").ok());
-    EXPECT_TRUE(Get("k", nullptr, true).ok());
+    slow.Send(Http2Call("/etcdserverpb.KV/Range", RangeOfAll().SerializeAsString()));
+    AwaitMetric("cairn_spill_bytes 167772");
+    etcdserverpb::RangeResponse response;
+    ASSERT_TRUE(Get("k", &response).ok());
+    EXPECT_TRUE(response.kvs(0).value() == std::string(16 << 20, 'v'));
     EXPECT_TRUE(Put("k", "v").ok());
   }
-  AwaitMetric("cairn_response_bytes_in_flight 0");  // Its connection is closed: what it held is given back.
+  AwaitMetric("cairn_spill_bytes 0");  // Its connection is closed: what it held is given back.
+  AwaitMetric("cairn_response_bytes_in_flight 0");
+}
+
+TEST_F(Limits, WithoutDiskSpaceAReadWaitsForOtherResponses) {
+  options_.max_response_bytes_in_flight = 8 << 20;
+  options_.max_spill_bytes = 0;
+  Start();
+  store_.SetBigValue(6 << 20);
+  std::thread reader;
+  {
+    RawClient slow(port_);
+    slow.Send(Http2Call("/etcdserverpb.KV/Range", RangeOfAll().SerializeAsString()));
+    AwaitMetric("cairn_response_bytes_in_flight 62914");
+    reader = Reader(ReadsOfManyKeys().front());
+    AwaitShortage();
+  }
+  reader.join();
+}
+
+TEST_F(Limits, AResponseThatFitsNowhereIsRejectedWithTheCause) {
+  options_.max_response_bytes_in_flight = 8 << 20;
+  options_.max_spill_bytes = 0;
+  Start();
   store_.SetBigValue(16 << 20);
-  EXPECT_TRUE(Get("k").ok());
+  grpc::ClientContext context;
+  SetDeadline(context);
+  const grpc::Status status = ReadsOfManyKeys().front()(context);
+  EXPECT_EQ(status.error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED);
+  EXPECT_NE(status.error_message().find("neither in memory nor on disk"), std::string::npos);
+  AwaitMetric("cairn_response_bytes_in_flight 0");
 }
 
 TEST_F(Limits, AnAnswerCountsWhileItIsMade) {
-  options_.max_response_bytes_in_flight = 8 << 20;
   Start();
   std::vector<Read> reads = ReadsOfManyKeys();
   reads.pop_back();  // A streamed one is made chunk by chunk.
+  store_.SetBigValue(16 << 20);
   for (const Read& read : reads) {
-    store_.SetBigValue(16 << 20);
     store_.HoldReads(1'000'000);
     std::thread reader = Reader(read);
     store_.AwaitHeldReads(1);
-    ExpectStatus(Get("k"), grpc::StatusCode::UNKNOWN, "etcdserver: too many requests");
-    store_.SetBigValue(1 << 10);
-    EXPECT_TRUE(Get("k").ok());
+    AwaitMetric("cairn_response_bytes_in_flight 167772");
     store_.ReleaseReads();
     reader.join();
     AwaitMetric("cairn_response_bytes_in_flight 0");
   }
 }
 
-TEST_F(Limits, AStreamedRangeCountsUntilItIsTaken) {
+TEST_F(Limits, WhileTheMemoryIsFullChunksGoToFiles) {
   options_.max_response_bytes_in_flight = 8 << 20;
   Start();
   store_.SetBigValue(16 << 20);
@@ -79,11 +100,13 @@ TEST_F(Limits, AStreamedRangeCountsUntilItIsTaken) {
     RawClient slow(port_);
     slow.Send(Http2Call("/etcdserverpb.KV/RangeStream", RangeOf("k")));
     AwaitMetric("cairn_response_bytes_in_flight 167772");
-    ExpectStatus(Get("k"), grpc::StatusCode::UNKNOWN, "etcdserver: too many requests");
-    ExpectStatus(Stream(RangeOfAll()).status, grpc::StatusCode::UNKNOWN, "etcdserver: too many requests");
+    RawClient second(port_);
+    second.Send(Http2Call("/etcdserverpb.KV/RangeStream", RangeOf("k")));
+    AwaitMetric("cairn_spill_bytes 167772");
+    EXPECT_TRUE(Stream(RangeOfAll()).status.ok());
   }
   AwaitMetric("cairn_response_bytes_in_flight 0");
-  EXPECT_TRUE(Get("k").ok());
+  AwaitMetric("cairn_spill_bytes 0");
 }
 
 // A job on the worker may end before its chunk is full.
@@ -120,6 +143,7 @@ TEST_F(Limits, AStreamedRangeIsReadNoFasterThanItIsTaken) {
 }
 
 TEST_F(Limits, AStreamedRangeThatHasBegunWaitsForRoomAndIsNotRefused) {
+  options_.max_spill_bytes = 0;
   options_.max_response_bytes_in_flight = 8 << 20;
   Start();
   for (int i = 0; i < 80; ++i) ASSERT_TRUE(Put("k" + std::to_string(10 + i), std::string(400'000, 'v')).ok());
@@ -149,14 +173,9 @@ TEST_F(Limits, AStreamedRangeThatHasBegunWaitsForRoomAndIsNotRefused) {
 // What a write gives back is known only when it has happened, and then it must be answered.
 TEST_F(Limits, WritesThatMayReturnMuchWaitTheirTurn) {
   options_.max_response_bytes_in_flight = 8 << 20;
+  options_.max_spill_bytes = 0;
   Start();
   store_.SetBigValue(16 << 20);
-  RawClient slow(port_);
-  slow.Send(Http2Call("/etcdserverpb.KV/Range", RangeOf("k")));
-  AwaitMetric("cairn_response_bytes_in_flight 167772");
-  const auto refused = [](const grpc::Status& status) {
-    ExpectStatus(status, grpc::StatusCode::UNKNOWN, "etcdserver: too many requests");
-  };
   etcdserverpb::PutRequest put;
   put.set_key("k");
   put.set_prev_kv(true);
@@ -166,34 +185,49 @@ TEST_F(Limits, WritesThatMayReturnMuchWaitTheirTurn) {
   etcdserverpb::TxnRequest txn;
   txn.add_success()->mutable_request_put()->set_key("k");
   txn.add_failure()->mutable_request_txn()->add_success()->mutable_request_range()->set_key("k");
+  etcdserverpb::PutResponse put_response;
+  etcdserverpb::DeleteRangeResponse erase_response;
+  etcdserverpb::TxnResponse txn_response;
+  std::vector<std::thread> writers;
   {
-    grpc::ClientContext context;
-    etcdserverpb::PutResponse response;
-    refused(kv_->Put(&context, put, &response));
+    RawClient slow(port_);
+    slow.Send(Http2Call("/etcdserverpb.KV/Range", RangeOf("k")));
+    AwaitMetric("cairn_response_bytes_in_flight 167772");
+    writers.push_back(Reader([&](auto& context) { return kv_->Put(&context, put, &put_response); }));
+    writers.push_back(
+        Reader([&](auto& context) { return kv_->DeleteRange(&context, erase, &erase_response); }));
+    writers.push_back(Reader([&](auto& context) { return kv_->Txn(&context, txn, &txn_response); }));
+    AwaitMetric("cairn_requests_in_flight 3");
+    EXPECT_TRUE(Put("k", "v").ok());
+    EXPECT_EQ(group_.proposals(), 1U);
   }
-  {
-    grpc::ClientContext context;
-    etcdserverpb::DeleteRangeResponse response;
-    refused(kv_->DeleteRange(&context, erase, &response));
-  }
-  {
-    grpc::ClientContext context;
-    etcdserverpb::TxnResponse response;
-    refused(kv_->Txn(&context, txn, &response));
-  }
-  EXPECT_EQ(group_.proposals(), 0U);
-  EXPECT_TRUE(Put("k", "v").ok());
+  for (std::thread& writer : writers) writer.join();
+  EXPECT_EQ(group_.proposals(), 4U);
 }
 
-TEST_F(Limits, ALargeAnswerThatNobodyTakesIsGivenUp) {
+TEST_F(Limits, AnUnreadResponseIsCancelledOnlyWhenAnotherNeedsItsSpace) {
+  options_.large_answer_deadline = std::chrono::milliseconds(200);
+  options_.max_response_bytes_in_flight = 8 << 20;
+  options_.max_spill_bytes = 0;
+  Start();
+  store_.SetBigValue(7 << 20);
+  RawClient slow(port_);
+  slow.Send(Http2Call("/etcdserverpb.KV/Range", RangeOf("k")));
+  AwaitMetric("cairn_response_bytes_in_flight 73400");
+  hub_.AwaitTicks(hub_.ticks() + 5);
+  AwaitMetric("cairn_calls_gone_total 0");
+  std::thread reader = Reader(ReadsOfManyKeys().front());
+  reader.join();
+  AwaitMetric("cairn_calls_gone_total 1");
+}
+
+TEST_F(Limits, AnUnreadChunkOfAStreamedRangeIsCancelled) {
   options_.large_answer_deadline = std::chrono::milliseconds(200);
   Start();
   store_.SetBigValue(16 << 20);
   RawClient slow(port_);
-  slow.Send(Http2Call("/etcdserverpb.KV/Range", RangeOf("k")));
-  RawClient slow_stream(port_);
-  slow_stream.Send(Http2Call("/etcdserverpb.KV/RangeStream", RangeOf("k")));
-  AwaitMetric("cairn_calls_gone_total 2");  // Both stay: the server has let them go.
+  slow.Send(Http2Call("/etcdserverpb.KV/RangeStream", RangeOf("k")));
+  AwaitMetric("cairn_calls_gone_total 1");
   store_.AwaitCursors(0);
   AwaitMetric("cairn_response_bytes_in_flight 0");
 }
@@ -308,55 +342,21 @@ TEST_F(Limits, AReadUnderWayHearsThatItsClientHasGone) {
   }
 }
 
-TEST_F(Limits, ReadsOfManyKeysThatWaitAreBounded) {
-  Start();
-  store_.HoldReads(1'000'000);
-  constexpr int kReaders = 300;
-  std::atomic<int> refused{0};
-  std::vector<std::thread> readers;
-  for (int i = 0; i < kReaders; ++i) {
-    readers.emplace_back([&] {
-      etcdserverpb::RangeRequest request;
-      request.set_key("a");
-      request.set_range_end("z");
-      etcdserverpb::RangeResponse response;
-      grpc::ClientContext context;
-      SetDeadline(context);
-      const grpc::Status status = kv_->Range(&context, request, &response);
-      if (status.ok()) return;
-      ExpectStatus(status, grpc::StatusCode::UNKNOWN, "etcdserver: too many requests");
-      ++refused;
-      refused.notify_all();
-    });
-  }
-  refused.wait(0);
-  store_.ReleaseReads();
-  for (std::thread& reader : readers) reader.join();
-  EXPECT_LE(refused, kReaders - 256);
-}
-
-TEST_F(Limits, ManyReadsOfOneKindRefuseNoneOfAnother) {
+TEST_F(Limits, ManyReadsOfOneKindWaitAndDelayNoneOfAnother) {
+  options_.readers = 1;
   Start();
   ASSERT_TRUE(Put("election/1", "v").ok());
   const Read range = ReadsOfManyKeys().front();
   const Read stream = ReadsOfManyKeys().back();
-  const std::vector<std::pair<Read, std::vector<Read>>> crowds = {{range, {stream, Observation()}},
-                                                                  {stream, {range, Observation()}}};
-  for (const auto& [crowd, others] : crowds) {
+  const std::vector<std::tuple<Read, std::string, Read>> crowds = {
+      {range, "cairn_requests_in_flight 300", stream}, {stream, "cairn_streams 300", range}};
+  for (const auto& [crowd, all_there, other] : crowds) {
     store_.HoldReads(1'000'000);
-    std::atomic<int> refused{0};
     std::vector<std::thread> threads;
-    for (int i = 0; i < 300; ++i) {
-      threads.emplace_back([&read = crowd, &refused] {
-        grpc::ClientContext context;
-        SetDeadline(context);
-        if (read(context).ok()) return;
-        ++refused;
-        refused.notify_all();
-      });
-    }
-    refused.wait(0);
-    for (const Read& other : others) threads.push_back(Reader(other));
+    for (int i = 0; i < 300; ++i) threads.push_back(Reader(crowd));
+    AwaitMetric(all_there);
+    threads.push_back(Reader(other));
+    threads.push_back(Reader(Observation()));
     store_.AwaitHeldReads(3);
     store_.ReleaseReads();
     for (std::thread& thread : threads) thread.join();

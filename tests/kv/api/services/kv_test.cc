@@ -134,6 +134,7 @@ TEST_F(KvService, ResultsThatAreErrorsKeepCodeAndText) {
 }
 
 TEST_F(KvService, ErrorsOfRaftBecomeEtcdsSentences) {
+  options_.leader_timeout = std::chrono::milliseconds(1);
   Start();
   const std::vector<std::tuple<raft::RaftError, grpc::StatusCode, std::string>> cases = {
       {raft::RaftError::kTimeout, grpc::StatusCode::UNAVAILABLE, "etcdserver: request timed out"},

@@ -91,7 +91,7 @@ TEST_F(SnapshotStreams, OneThatIsCancelledLetsGoOfItsCopyAndWasNotReadAhead) {
   EXPECT_EQ(stream->Finish().error_code(), grpc::StatusCode::CANCELLED);
 }
 
-TEST_F(SnapshotStreams, AThirdOneIsRefusedUntilAnotherHasEnded) {
+TEST_F(SnapshotStreams, AThirdOneWaitsUntilAnotherHasEnded) {
   Start();
   grpc::ClientContext first_context;
   grpc::ClientContext second_context;
@@ -100,26 +100,13 @@ TEST_F(SnapshotStreams, AThirdOneIsRefusedUntilAnotherHasEnded) {
   ASSERT_TRUE(first->Read(&part));
   const SnapshotReader second = Begin(second_context);
   ASSERT_TRUE(second->Read(&part));
-  {
-    grpc::ClientContext context;
-    const SnapshotReader third = Begin(context);
-    EXPECT_FALSE(third->Read(&part));
-    ExpectStatus(
-        third->Finish(), grpc::StatusCode::RESOURCE_EXHAUSTED,
-        "cairn: this member is making 2 backups already; wait for one of them to end, or ask another "
-        "member");
-  }
+  grpc::ClientContext third_context;
+  const SnapshotReader third = Begin(third_context);
+  hub_.AwaitTicks(hub_.ticks() + 3);
+  AwaitImages(2);
   first_context.TryCancel();
-  AwaitImages(1);
-  bool begun = false;
-  // The place is free a moment after the copy has gone.
-  for (int i = 0; i < 1000 && !begun; ++i) {
-    grpc::ClientContext next;
-    const SnapshotReader stream = Begin(next);
-    begun = stream->Read(&part);
-    next.TryCancel();
-  }
-  EXPECT_TRUE(begun);
+  EXPECT_TRUE(third->Read(&part));
+  third_context.TryCancel();
   second_context.TryCancel();
 }
 

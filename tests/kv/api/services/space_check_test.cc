@@ -58,6 +58,21 @@ TEST_F(SpaceCheck, APutThatFitsIsMadeAndOneThatDoesNotRaisesTheAlarm) {
   EXPECT_EQ(store_.current_revision(), Revision{2});
 }
 
+TEST_F(SpaceCheck, AWriteIsChargedOnce) {
+  Start();
+  EXPECT_TRUE(Put("k", std::string(700, 'v')).ok());
+  room_.Step();
+  EXPECT_TRUE(PutInTxn("k", std::string(700, 'v')).ok());
+}
+
+TEST_F(SpaceCheck, AnOversizeWriteIsTooLargeAndRaisesNoAlarm) {
+  Start();
+  const std::string value(options_.max_request_bytes, 'v');
+  ExpectStatus(Put("k", value), grpc::StatusCode::INVALID_ARGUMENT, "etcdserver: request is too large");
+  ExpectStatus(PutInTxn("k", value), grpc::StatusCode::INVALID_ARGUMENT, "etcdserver: request is too large");
+  EXPECT_EQ(group_.proposals(), 0U);
+}
+
 TEST_F(SpaceCheck, WhereTheAlarmIsOnNothingIsProposed) {
   alarms_ =
       std::make_shared<const Alarms>(Alarms{.raised = {{.member = kMemberId, .type = AlarmType::kNoSpace}}});

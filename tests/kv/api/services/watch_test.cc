@@ -182,8 +182,10 @@ TEST_F(WatchService, AClientThatIsOwedAnswersIsNotReadFromWhileTheHubSearches) {
   writer.join();
 }
 
-// It would keep the bytes of its response from all other watches.
+// Only when the space of its response is needed.
 TEST_F(WatchService, AClientThatDoesNotTakeALargeResponseLosesItsStream) {
+  options_.max_response_bytes_in_flight = 1 << 20;
+  options_.max_spill_bytes = 0;
   options_.large_answer_deadline = std::chrono::seconds(3);
   Start();
   RawClient slow(port_);
@@ -194,6 +196,11 @@ TEST_F(WatchService, AClientThatDoesNotTakeALargeResponseLosesItsStream) {
   hub_.Emit(Event(2, 3 << 20));
   WatchResponse response;
   ASSERT_TRUE(stream->Read(&response));
+  hub_.AwaitTicks(hub_.ticks() + 32);
+  hub_.AwaitStreams(2);
+  store_.SetBigValue(2 << 20);
+  store_.SetCold(true);
+  EXPECT_EQ(Get("k").error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED);
   hub_.AwaitStreams(1);
   // Who took it is left alone, also afterwards.
   hub_.AwaitTicks(hub_.ticks() + 3);
