@@ -90,7 +90,8 @@ class LargeResponseTest(unittest.TestCase):
             return responses
 
         whole, fragmented = watch(), watch(b"\x40\x01")  # The stubs predate the field `fragment`.
-        lines = self.post("/v3/watch", {"create_request": {**{name: base64_of(key) for name, key in ALL.items()}, "prev_kv": True}})
+        request = {name: base64_of(key) for name, key in ALL.items()}
+        lines = self.post("/v3/watch", {"create_request": {**request, "prev_kv": True}})
         self.assertTrue(json.loads(lines.readline())["result"]["created"])
 
         self.assert_all(self.client.kv.DeleteRange(etcdrpc.DeleteRangeRequest(**ALL, prev_kv=True), timeout=SECONDS).prev_kvs)
