@@ -28,8 +28,11 @@ def memory(node, name):
 @unittest.skipUnless((kubernetes_test.PROGRAMS / "kube-apiserver").exists(), "KUBERNETES_BIN has no kube-apiserver")
 class LargeResourceTest(unittest.TestCase):
     def test_the_api_server_becomes_ready_at_every_memory_limit(self):
-        cluster = self.enterContext(TlsCluster(1))
+        cluster = TlsCluster(1)
         node = cluster.nodes[0]
+        flags = list(node.extra)
+        node.extra = [*flags, "--memory-limit", "256MiB"]
+        self.enterContext(cluster)
         api = kubernetes_test.ApiServer(cluster)
         self.addCleanup(api.stop)
         api.restart()
@@ -45,7 +48,7 @@ class LargeResourceTest(unittest.TestCase):
         for limit in (256 * MIB, 1024 * MIB):
             api.stop()
             node.kill()
-            node.extra = [*node.extra, "--memory-limit", str(limit)]
+            node.extra = [*flags, "--memory-limit", str(limit)]
             node.start()
             cluster.wait_ready()
             anonymous, ready = [], threading.Event()
