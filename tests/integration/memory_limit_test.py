@@ -1,6 +1,5 @@
 """Members with --memory-limit: under overload, and beside members that have more memory."""
 
-import json
 import os
 import pathlib
 import re
@@ -41,8 +40,10 @@ class MemoryLimitTest(unittest.TestCase):
             for clients, value_size in ((20000, 256), (1500, 200_000)):
                 command = [CAIRND.with_name("cairn-bench"), "put", "--endpoints", cluster.endpoints, "--channels", 8, "--json",
                            "--clients", clients, "--value-size", value_size, "--key-space", 1000, "--duration", 5]
-                result = subprocess.run(map(str, command), capture_output=True, timeout=120, check=False)
-                self.assertGreater(json.loads(result.stdout)["per_second"], 0)
+                # Requests wait their turn, so on a slow machine none may finish within the five measured seconds.
+                before = sum(node.metric("etcd_mvcc_put_total") for node in cluster.nodes)
+                subprocess.run(map(str, command), capture_output=True, timeout=120, check=False)
+                self.assertGreater(sum(node.metric("etcd_mvcc_put_total") for node in cluster.nodes), before)
             self.assertEqual([node.metric("etcd_server_leader_changes_seen_total") for node in cluster.nodes], elections)
             self.assertLess(max(map(peak_bytes, cluster.nodes)), 256 * MIB)
             for node in cluster.nodes:

@@ -104,6 +104,7 @@ TEST_F(Limits, CompressedRequestsAreRefusedUnread) {
 }
 
 TEST_F(Limits, LargeRequestsWaitInMemoryOrInAFileAndSmallOnesPassThem) {
+  options_.pollers = 1;
   options_.max_request_bytes_in_flight = 3 << 20;
   Start();
   group_.Hold();
