@@ -2,6 +2,11 @@ cmake_minimum_required(VERSION 3.25)
 project(cairn VERSION 0.1.0 LANGUAGES CXX)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
+if(NOT PROJECT_IS_TOP_LEVEL)
+  include(CairnSubproject)
+  return()
+endif()
+
 include(CairnOptions)
 include(CairnDependencies)
 include(CairnTargets)

@@ -16,9 +16,14 @@ if(CAIRN_SANITIZE MATCHES "thread")
   set(CAIRN_TEST_OPTIMISATION -O1)  # There every call and every access to memory is dear: tests took minutes.
 endif()
 
-add_custom_target(cairn_precompiled_headers)
+# Inside another project there are none: its flags may differ from target to target.
+set(precompiled "")
+if(PROJECT_IS_TOP_LEVEL)
+  set(precompiled light grpc client)
+  add_custom_target(cairn_precompiled_headers)
+endif()
 function(cairn_pch_host name header)
-  set(stub ${CMAKE_BINARY_DIR}/pch/${name}.cc)
+  set(stub ${PROJECT_BINARY_DIR}/pch/${name}.cc)
   if(NOT EXISTS ${stub})
     file(WRITE ${stub} "// Carries a precompiled header.\n")
   endif()
@@ -29,13 +34,13 @@ function(cairn_pch_host name header)
   target_precompile_headers(${name} PRIVATE <cmake/${header}>)
   if(CCACHE)
     set_target_properties(${name} PROPERTIES
-      CXX_COMPILER_LAUNCHER "${CMAKE_SOURCE_DIR}/cmake/sum_pch.sh;${CMAKE_CXX_COMPILER_LAUNCHER}")
+      CXX_COMPILER_LAUNCHER "${PROJECT_SOURCE_DIR}/cmake/sum_pch.sh;${CMAKE_CXX_COMPILER_LAUNCHER}")
   endif()
 endfunction()
 set(CAIRN_PCH_LIBRARIES_light absl::status fmt::fmt)
 set(CAIRN_PCH_LIBRARIES_grpc gRPC::grpc++ protobuf::libprotobuf ${CAIRN_PCH_LIBRARIES_light})
 set(CAIRN_PCH_LIBRARIES_client ${CAIRN_PCH_LIBRARIES_grpc})
-foreach(pch light grpc client)
+foreach(pch IN LISTS precompiled)
   set(hosts cairn_pch_${pch})
   cairn_pch_host(cairn_pch_${pch} pch_${pch}.h ${CAIRN_PCH_LIBRARIES_${pch}})
   if(CAIRN_TESTS)
@@ -46,7 +51,7 @@ foreach(pch light grpc client)
   endif()
   if(pch STREQUAL "client")
     foreach(host IN LISTS hosts)
-      target_include_directories(${host} SYSTEM PRIVATE ${CMAKE_BINARY_DIR}/generated)
+      target_include_directories(${host} SYSTEM PRIVATE ${PROJECT_BINARY_DIR}/generated)
       add_dependencies(${host} cairn_proto_etcd_sources cairn_proto_etcd_stubs_sources cairn_proto_members_sources
                        cairn_proto_session_sources)
     endforeach()
@@ -62,13 +67,15 @@ function(cairn_common_ name pch)
   elseif(NOT pch)
     set(pch light)
   endif()
-  target_precompile_headers(${name} REUSE_FROM cairn_pch_${pch}${ARGN})
+  if(PROJECT_IS_TOP_LEVEL)
+    target_precompile_headers(${name} REUSE_FROM cairn_pch_${pch}${ARGN})
+  endif()
   target_link_libraries(${name} PRIVATE ${CAIRN_PCH_LIBRARIES_${pch}})
 endfunction()
 
 # Executables of the thread sanitizer's build tell it about Abseil's locks (the file says why).
 if(CAIRN_SANITIZE MATCHES "thread")
-  add_library(cairn_absl_synchronization_tsan OBJECT ${CMAKE_SOURCE_DIR}/tests/sanitize/absl_synchronization_tsan.cc)
+  add_library(cairn_absl_synchronization_tsan OBJECT ${PROJECT_SOURCE_DIR}/tests/sanitize/absl_synchronization_tsan.cc)
   target_link_libraries(cairn_absl_synchronization_tsan PRIVATE cairn_flags absl::synchronization)
 endif()
 function(cairn_sanitized_ name)
@@ -113,7 +120,7 @@ endfunction()
 # cairn_reads_source_tree(a_test.cc ...): files that read golden files or traces find them below CAIRN_SOURCE_DIR. Only they
 # are told, so that nothing else depends on where the clone is.
 function(cairn_reads_source_tree)
-  set_source_files_properties(${ARGN} PROPERTIES COMPILE_DEFINITIONS CAIRN_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
+  set_source_files_properties(${ARGN} PROPERTIES COMPILE_DEFINITIONS CAIRN_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 endfunction()
 
 # cairn_bench(NAME SOURCES ... [DEPS ...]): Google Benchmark; built with the tests, run by hand.
@@ -141,15 +148,15 @@ endfunction()
 
 # Appends to `generated` the files with this suffix that protoc makes of each proto, given these arguments.
 function(cairn_protoc_ protos suffix)
-  set(out ${CMAKE_BINARY_DIR}/generated)
+  set(out ${PROJECT_BINARY_DIR}/generated)
   foreach(proto IN LISTS protos)
     string(REGEX REPLACE "\\.proto$" ${suffix} stem ${out}/${proto})
     add_custom_command(
       OUTPUT ${stem}.cc ${stem}.h
       COMMAND ${CMAKE_COMMAND} -E make_directory ${out}
-      COMMAND protobuf::protoc --proto_path=${CMAKE_SOURCE_DIR}/proto ${ARGN} ${proto}
-      WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}/proto
-      DEPENDS ${CMAKE_SOURCE_DIR}/proto/${proto}
+      COMMAND protobuf::protoc --proto_path=${PROJECT_SOURCE_DIR}/proto ${ARGN} ${proto}
+      WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/proto
+      DEPENDS ${PROJECT_SOURCE_DIR}/proto/${proto}
       VERBATIM)
     list(APPEND generated ${stem}.cc ${stem}.h)
   endforeach()
@@ -160,7 +167,7 @@ endfunction()
 # stubs for the services of some. Files are named relative to proto/.
 function(cairn_proto_library name)
   cmake_parse_arguments(ARG "" "" "MESSAGES;STUBS;DEPS" ${ARGN})
-  set(out ${CMAKE_BINARY_DIR}/generated)
+  set(out ${PROJECT_BINARY_DIR}/generated)
   set(generated "")
   cairn_protoc_("${ARG_MESSAGES}" .pb --cpp_out=${out})
   cairn_protoc_("${ARG_STUBS}" .grpc.pb --grpc_out=${out} --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>)
@@ -173,7 +180,7 @@ function(cairn_proto_library name)
   target_compile_options(${name} PRIVATE -w)
   if(CAIRN_SANITIZE OR CAIRN_FUZZERS)
     target_compile_options(${name} PRIVATE -O0)  # As for tests. The precompiled header does not go with that.
-  else()
+  elseif(PROJECT_IS_TOP_LEVEL)
     target_precompile_headers(${name} REUSE_FROM cairn_pch_grpc)
   endif()
   target_link_libraries(${name} PRIVATE absl::status fmt::fmt gRPC::grpc++)

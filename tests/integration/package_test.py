@@ -36,7 +36,7 @@ class PackageTest(unittest.TestCase):
     def write_app(self):
         """The page's program, beside a file that includes every header there is: each has to find all that it includes."""
         self.app.mkdir()
-        (cmake,), (source,) = blocks("cmake"), blocks("cpp")
+        (cmake, _), (source,) = blocks("cmake"), blocks("cpp")
         (self.app / "app.cc").write_text(source, encoding="utf-8")
         root = self.prefix / "include" / "cairn"
         headers = sorted(path.relative_to(root) for path in root.rglob("*.h"))

@@ -7,6 +7,8 @@ cairn_library(cairn_recipes
 target_link_libraries(cairn_recipes PRIVATE $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 
 # examples/CMakeLists.txt builds the same programs against the installed package.
-foreach(name registry topic job_queue)
-  cairn_binary(${name}_example SOURCES examples/${name}_example.cc DEPS cairn_recipes PCH client)
-endforeach()
+if(PROJECT_IS_TOP_LEVEL)
+  foreach(name registry topic job_queue)
+    cairn_binary(${name}_example SOURCES examples/${name}_example.cc DEPS cairn_recipes PCH client)
+  endforeach()
+endif()
