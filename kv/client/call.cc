@@ -51,6 +51,26 @@ std::string Message(const CallOptions& options, const Attempt& attempt) {
   return said;
 }
 
+bool IsConnectTimeout(const Attempt& attempt) {
+  return !attempt.sent && attempt.status.error_message().ends_with(": timed out");
+}
+
+// CallOptions::attempt_timeout, which grows so that a request that is slow on every member can finish.
+class AttemptTimeout {
+ public:
+  explicit AttemptTimeout(const CallOptions& options) : value_(options.attempt_timeout) {}
+
+  [[nodiscard]] milliseconds value() const { return value_; }
+  void Observe(const grpc::Status& status, std::size_t endpoints) {
+    if (status.error_code() != grpc::StatusCode::DEADLINE_EXCEEDED) return;
+    if (++timeouts_ % endpoints == 0 && value_ < std::chrono::hours(1)) value_ *= 2;
+  }
+
+ private:
+  milliseconds value_;
+  std::size_t timeouts_ = 0;
+};
+
 // One call's attempts. Exists for the time of RunCall().
 class AttemptLoop {
  public:
@@ -59,19 +79,24 @@ class AttemptLoop {
         options_(options),
         ports_(ports),
         start_(ports.Now()),
+        attempt_timeout_(options),
         backoff_(options.backoff, static_cast<std::uint64_t>(start_.time_since_epoch().count())) {}
 
   absl::Status Run(AttemptFunction attempt) {
     while (true) {
       const std::vector<std::size_t> order = ports_.Order();
+      const bool after_dial_timeout = Left() == milliseconds(0);
       for (const std::size_t endpoint : order) {
-        if (OutOfTime()) return TimedOut();
+        // At least one attempt is always made, so that there is an error to report.
+        if (last_endpoint_.has_value() && Used() >= options_.timeout) return TimedOut();
         last_endpoint_ = endpoint;
         last_ = attempt(endpoint, TimeFor(order.size()));
         if (last_.status.error_message().starts_with("etcdserver: ") &&
             Judge(kind_, last_) == Verdict::kTryElsewhere) {
           refusal_ = {endpoint, last_};
         }
+        if (!IsConnectTimeout(last_)) cause_ = {endpoint, last_};
+        attempt_timeout_.Observe(last_.status, order.size());
         any_sent_ = any_sent_ || last_.sent;
         if (OutcomeOf(last_) == Outcome::kUnknown) outcome_ = Outcome::kUnknown;
         if (kind_ == CallKind::kInSession && IsRefusedForGood(last_)) outcome_ = Outcome::kNotApplied;
@@ -88,33 +113,32 @@ class AttemptLoop {
             break;
         }
       }
-      if (OutOfTime()) return TimedOut();
+      // After the dial timeout, one more round finds an endpoint that connected while others were tried.
+      if (Left() == milliseconds(0) && (after_dial_timeout || order.size() == 1)) return TimedOut();
       ports_.Sleep(std::min(backoff_.Next(), Left()));
     }
   }
 
  private:
+  milliseconds Used() const { return std::chrono::duration_cast<milliseconds>(ports_.Now() - start_); }
+
   milliseconds Left() const {
-    const auto used = std::chrono::duration_cast<milliseconds>(ports_.Now() - start_);
     const milliseconds budget =
         any_sent_ ? options_.timeout : std::min(options_.timeout, options_.dial_timeout);
-    return std::max(milliseconds(0), budget - used);
+    return std::max(milliseconds(0), budget - Used());
   }
-
-  // At least one attempt is always made, so that there is an error to report.
-  bool OutOfTime() const { return last_endpoint_.has_value() && Left() == milliseconds(0); }
 
   // What may be asked again moves on after a while if there is somewhere to move to. A write stays: once
   // sent, it is final.
   milliseconds TimeFor(std::size_t endpoints) const {
-    const auto used = std::chrono::duration_cast<milliseconds>(ports_.Now() - start_);
-    const milliseconds left = std::max(milliseconds(1), options_.timeout - used);
-    return kind_ != CallKind::kWrite && endpoints > 1 ? std::min(left, options_.attempt_timeout) : left;
+    const milliseconds left = std::max(milliseconds(1), options_.timeout - Used());
+    return kind_ != CallKind::kWrite && endpoints > 1 ? std::min(left, attempt_timeout_.value()) : left;
   }
 
   // One member's "no leader" explains more than another's closed port, or a last attempt that had no time
   // left.
   absl::Status TimedOut() {
+    if (cause_.has_value()) std::tie(last_endpoint_, last_) = *cause_;
     if (refusal_.has_value()) std::tie(last_endpoint_, last_) = *refusal_;
     return GaveUp();
   }
@@ -134,11 +158,13 @@ class AttemptLoop {
   const CallOptions& options_;
   CallPorts& ports_;
   const SteadyTime start_;
+  AttemptTimeout attempt_timeout_;
   Backoff backoff_;
   std::optional<std::size_t> last_endpoint_;
   Attempt last_;
   std::optional<std::pair<std::size_t, Attempt>>
       refusal_;  // The last error that a member sent, and its endpoint.
+  std::optional<std::pair<std::size_t, Attempt>> cause_;  // The last error but for timeouts to connect.
   bool any_sent_ = false;
   Outcome outcome_ = Outcome::kNotApplied;  // Of all attempts together.
 };
@@ -238,22 +264,61 @@ absl::Status Caller::RunAttempts(CallKind kind, const CallOptions& options, std:
                                  Invoke invoke) {
   LivePorts ports(endpoints_, only);
   CallToken token(endpoints_.login());
+  const bool fails_over = !only.has_value() && endpoints_.size() > 1;
+  const milliseconds dial_timeout = std::min(options.dial_timeout, options.timeout);
+  const SteadyTime dial_end = std::chrono::steady_clock::now() + dial_timeout;
+  bool any_connected = false;
+  // The login and the probe fail over even for a write, so they do not get the write's whole timeout.
+  AttemptTimeout preparation(options);
   return RunCall(kind, options, ports, [&](std::size_t endpoint, milliseconds time) {
     const auto now = std::chrono::system_clock::now();
     const SteadyTime end = std::chrono::steady_clock::now() + time;
-    const grpc::Status connected = endpoints_.Connect(endpoint, now + std::min(time, options.dial_timeout));
+    milliseconds connect_timeout =
+        std::min(time, fails_over ? endpoints_.ConnectShare(dial_timeout) : dial_timeout);
+    if (fails_over && !any_connected) connect_timeout = std::min(connect_timeout, LeftUntil(dial_end));
+    const grpc::Status connected = endpoints_.Connect(endpoint, now + connect_timeout);
     if (!connected.ok()) return Attempt{.status = connected, .sent = false};
-    // Even for a write the login may fail over, so it does not get the write's whole timeout.
-    const milliseconds login_timeout = endpoints_.size() > 1 ? options.attempt_timeout : time;
+    any_connected = true;
+
+    const auto preparation_timeout = [&] {
+      return endpoints_.size() > 1 ? std::min(preparation.value(), LeftUntil(end)) : LeftUntil(end);
+    };
+    const auto not_sent = [&](const grpc::Status& status) {
+      preparation.Observe(status, endpoints_.size());
+      return Attempt{.status = status, .login_failed = true};
+    };
+    // A write that cannot be repeated would be lost at a member that hangs behind an open connection.
+    if (kind == CallKind::kWrite && fails_over && !endpoints_.RespondedRecently(endpoint)) {
+      const grpc::Status probed = Probe(endpoint, token, preparation_timeout());
+      if (!probed.ok()) return not_sent(probed);
+    }
     while (true) {
       grpc::ClientContext context;
       context.set_deadline(now + time);
-      const grpc::Status login = token.Attach(endpoint, std::min(login_timeout, LeftUntil(end)), context);
-      if (!login.ok()) return Attempt{.status = login, .login_failed = true};
+      const grpc::Status login = token.Attach(endpoint, preparation_timeout(), context);
+      if (!login.ok()) return not_sent(login);
       const grpc::Status status = invoke(endpoint, context);
-      if (!token.MaybeRefresh(status.error_message())) return Attempt{.status = status};
+      const std::string error = status.error_message();
+      if (token.MaybeRefresh(error)) continue;
+      return Attempt{.status = status, .new_token_rejected = token.IsNewTokenRejected(error)};
     }
   });
+}
+
+grpc::Status Caller::Probe(std::size_t endpoint, CallToken& token, milliseconds timeout) {
+  grpc::ClientContext context;
+  if (grpc::Status login = token.Attach(endpoint, timeout, context); !login.ok()) return login;
+  context.set_deadline(std::chrono::system_clock::now() + timeout);
+  RequireLeader(context);
+  pb::MemberListRequest request;
+  request.set_linearizable(true);
+  pb::MemberListResponse response;
+  const grpc::Status status = std::get<std::unique_ptr<pb::Cluster::Stub>>(stubs_[endpoint])
+                                  ->MemberList(&context, request, &response);
+  const bool disconnected = status.error_code() == grpc::StatusCode::UNAVAILABLE &&
+                            !status.error_message().starts_with("etcdserver: ");
+  return disconnected || status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED ? status
+                                                                                    : grpc::Status::OK;
 }
 
 }  // namespace cairn::kv::client

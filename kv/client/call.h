@@ -24,8 +24,8 @@ struct CallOptions {
   std::chrono::milliseconds timeout{5000};
   // While no endpoint could be reached at all, the call is given up after this time.
   std::chrono::milliseconds dial_timeout{2000};
-  // A read that is not answered is asked elsewhere after this time: a frozen node must not eat the whole
-  // budget.
+  // A request that may be repeated goes to the next endpoint after this time without a response. The time
+  // doubles whenever as many attempts have timed out as there are endpoints.
   std::chrono::milliseconds attempt_timeout{2000};
   // Pauses between rounds over all endpoints.
   Backoff::Options backoff = {};
@@ -98,6 +98,8 @@ class Caller {
   absl::Status Run(CallKind kind, const CallOptions& options, std::optional<std::size_t> only, Invoke invoke);
   absl::Status RunAttempts(CallKind kind, const CallOptions& options, std::optional<std::size_t> only,
                            Invoke invoke);
+  // Not OK if the member does not respond to a linearizable read within `timeout`. Any response will do.
+  grpc::Status Probe(std::size_t endpoint, CallToken& token, std::chrono::milliseconds timeout);
   // As a call of the kind `without` where the cluster has no sessions.
   absl::Status RunInSession(CallKind without, const CallOptions& options, std::optional<std::size_t> only,
                             Invoke invoke);

@@ -6,6 +6,7 @@
 #include <grpcpp/completion_queue.h>
 #include <grpcpp/support/async_stream.h>
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 
@@ -22,9 +23,10 @@ class Download {
   // An error ends the download.
   using Take = absl::FunctionRef<absl::Status(const Part& part)>;
 
-  // `context` must outlive it.
-  Download(grpc::ClientContext& context, std::chrono::milliseconds silence)
-      : context_(context), silence_(silence) {}
+  // `context` must outlive it. The first part must also come before `first_part_by`.
+  Download(grpc::ClientContext& context, std::chrono::milliseconds silence,
+           std::chrono::system_clock::time_point first_part_by = std::chrono::system_clock::time_point::max())
+      : context_(context), silence_(silence), deadline_(first_part_by) {}
   ~Download() {
     queue_.Shutdown();
     void* tag = nullptr;
@@ -46,6 +48,7 @@ class Download {
       stream->Read(&part, this);
       more = Await();
       if (!more) break;
+      deadline_ = std::chrono::system_clock::time_point::max();
       taken = take(part);
       if (taken.ok()) continue;
       context_.TryCancel();
@@ -64,7 +67,7 @@ class Download {
   bool Await() {
     void* tag = nullptr;
     bool ok = false;
-    const auto deadline = std::chrono::system_clock::now() + silence_;
+    const auto deadline = std::min(deadline_, std::chrono::system_clock::now() + silence_);
     if (queue_.AsyncNext(&tag, &ok, deadline) == grpc::CompletionQueue::GOT_EVENT) return ok;
     fell_silent_ = true;
     context_.TryCancel();  // Which ends it.
@@ -74,6 +77,7 @@ class Download {
 
   grpc::ClientContext& context_;
   const std::chrono::milliseconds silence_;
+  std::chrono::system_clock::time_point deadline_;
   grpc::CompletionQueue queue_;
   grpc::Status status_;
   bool fell_silent_ = false;

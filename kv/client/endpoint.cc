@@ -4,7 +4,9 @@
 #include <grpcpp/security/credentials.h>
 
 #include <charconv>
+#include <fstream>
 
+#include "kv/client/hosts_file.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::client {
@@ -70,6 +72,20 @@ std::shared_ptr<grpc::ChannelCredentials> CredentialsOf(const Endpoint& endpoint
   return endpoint.tls != nullptr ? endpoint.tls : grpc::InsecureChannelCredentials();
 }
 
+void ConfigureResolver(const Endpoint& endpoint, grpc::ChannelArguments& arguments) {
+  // A member may come back at another address; gRPC would look again only after 30 s.
+  arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, 1000);
+  arguments.SetInt(GRPC_ARG_SERVICE_CONFIG_DISABLE_RESOLUTION, 1);
+  const std::string host = endpoint.target.substr(0, endpoint.target.rfind(':'));
+  const bool is_address = host.starts_with('[') || host.find_first_not_of("0123456789.") == std::string::npos;
+  if (is_address) return;
+  // c-ares, gRPC's resolver, asks DNS for the address family that the file lacks, and reports the address
+  // from the file only when that query has ended. Another resolver can be chosen only for the whole process.
+  // Dialling the address itself would miss later changes of the file.
+  std::ifstream hosts("/etc/hosts");
+  if (ListsHost(hosts, host)) arguments.SetInt(GRPC_ARG_DNS_ARES_QUERY_TIMEOUT_MS, 200);
+}
+
 std::shared_ptr<grpc::Channel> MakeChannel(const Endpoint& endpoint, const ChannelOptions& options) {
   grpc::ChannelArguments arguments;
   arguments.SetMaxReceiveMessageSize(-1);
@@ -85,6 +101,7 @@ std::shared_ptr<grpc::Channel> MakeChannel(const Endpoint& endpoint, const Chann
   arguments.SetInt("grpc.http2.ping_timeout_ms", static_cast<int>(options.keepalive_timeout.count()));
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  ConfigureResolver(endpoint, arguments);
   if (options.own_connection) arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   return grpc::CreateCustomChannel(endpoint.target, CredentialsOf(endpoint), arguments);
 }

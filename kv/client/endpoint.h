@@ -2,6 +2,7 @@
 
 #include <absl/status/statusor.h>
 #include <grpcpp/channel.h>
+#include <grpcpp/support/channel_arguments.h>
 
 #include <chrono>
 #include <memory>
@@ -46,6 +47,9 @@ struct ChannelOptions {
 
 // For callers that create channels themselves. Never null.
 std::shared_ptr<grpc::ChannelCredentials> CredentialsOf(const Endpoint& endpoint);
+
+// For callers that create channels themselves: a name in /etc/hosts then resolves while DNS is down.
+void ConfigureResolver(const Endpoint& endpoint, grpc::ChannelArguments& arguments);
 
 // Does not connect yet. Messages of any size are received: the server bounds what it sends.
 std::shared_ptr<grpc::Channel> MakeChannel(const Endpoint& endpoint, const ChannelOptions& options);

@@ -46,6 +46,7 @@ std::string ConnectError(const std::shared_ptr<grpc::Channel>& channel) {
 Endpoints::Endpoints(std::vector<Endpoint> endpoints, const ChannelOptions& options, std::size_t first)
     : endpoints_(std::move(endpoints)),
       health_(endpoints_.size(), first),
+      recent_until_(endpoints_.size(), SteadyTime::min()),
       login_(*this, options.user, options.password) {
   for (const Endpoint& endpoint : endpoints_) channels_.push_back(MakeChannel(endpoint, options));
 }
@@ -56,6 +57,23 @@ grpc::Status Endpoints::Connect(std::size_t endpoint, std::chrono::system_clock:
   return {grpc::StatusCode::UNAVAILABLE, what + ConnectError(channel(endpoint))};
 }
 
+std::chrono::milliseconds Endpoints::ConnectShare(std::chrono::milliseconds timeout) const {
+  if (size() == 1) return timeout;
+  constexpr std::chrono::milliseconds kLongest{300};
+  return std::clamp(timeout / static_cast<int>(size() + 1), std::chrono::milliseconds(1), kLongest);
+}
+
+std::chrono::milliseconds Endpoints::PrepareStream(std::size_t endpoint, grpc::ClientContext& context,
+                                                   std::chrono::milliseconds timeout,
+                                                   std::chrono::milliseconds retry_timeout) const {
+  const grpc_connectivity_state state = channel(endpoint)->GetState(/*try_to_connect=*/true);
+  if (state == GRPC_CHANNEL_READY) return timeout;
+  if (state != GRPC_CHANNEL_TRANSIENT_FAILURE) return ConnectShare(timeout);
+  // The stream would fail at once, and then nobody would drive the next attempt to connect.
+  context.set_wait_for_ready(true);
+  return std::min(timeout, retry_timeout);
+}
+
 std::vector<std::size_t> Endpoints::Order() const {
   const absl::MutexLock lock(&mu_);
   return health_.Order(std::chrono::steady_clock::now());
@@ -64,11 +82,18 @@ std::vector<std::size_t> Endpoints::Order() const {
 void Endpoints::Succeeded(std::size_t endpoint) {
   const absl::MutexLock lock(&mu_);
   health_.Succeeded(endpoint);
+  recent_until_[endpoint] = std::chrono::steady_clock::now() + std::chrono::seconds(1);
 }
 
 void Endpoints::Failed(std::size_t endpoint) {
   const absl::MutexLock lock(&mu_);
   health_.Failed(endpoint, std::chrono::steady_clock::now());
+  recent_until_[endpoint] = SteadyTime::min();
+}
+
+bool Endpoints::RespondedRecently(std::size_t endpoint) const {
+  const absl::MutexLock lock(&mu_);
+  return std::chrono::steady_clock::now() < recent_until_.at(endpoint);
 }
 
 std::string Endpoints::Names() const {

@@ -3,6 +3,7 @@
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
+#include <chrono>
 #include <memory>
 #include <vector>
 
@@ -28,9 +29,20 @@ class Endpoints {
   // Waits for a connection. An error starts with "cannot connect" and names the cause.
   grpc::Status Connect(std::size_t endpoint, std::chrono::system_clock::time_point deadline) const;
 
+  // How much of `timeout` to wait for a connection to one endpoint before the next is tried. The attempt goes
+  // on in the background, so a slow endpoint is found connected in a later round.
+  std::chrono::milliseconds ConnectShare(std::chrono::milliseconds timeout) const;
+  // Starts connecting for a stream. Returns how long to wait for the stream to start: at most `timeout`, and
+  // `retry_timeout` if the last attempt to connect failed.
+  std::chrono::milliseconds PrepareStream(std::size_t endpoint, grpc::ClientContext& context,
+                                          std::chrono::milliseconds timeout,
+                                          std::chrono::milliseconds retry_timeout) const;
+
   std::vector<std::size_t> Order() const ABSL_LOCKS_EXCLUDED(mu_);
   void Succeeded(std::size_t endpoint) ABSL_LOCKS_EXCLUDED(mu_);
   void Failed(std::size_t endpoint) ABSL_LOCKS_EXCLUDED(mu_);
+  // Whether it succeeded within the last second, and has not failed since.
+  bool RespondedRecently(std::size_t endpoint) const ABSL_LOCKS_EXCLUDED(mu_);
 
   // "a, b, c", for messages.
   std::string Names() const;
@@ -40,6 +52,7 @@ class Endpoints {
   std::vector<std::shared_ptr<grpc::Channel>> channels_;  // Fixed after construction.
   mutable absl::Mutex mu_;
   HealthMemory health_ ABSL_GUARDED_BY(mu_);
+  std::vector<SteadyTime> recent_until_ ABSL_GUARDED_BY(mu_);  // Per endpoint, for RespondedRecently().
   Login login_;
 };
 

@@ -132,14 +132,10 @@ absl::Status KeepAlive::Open(SteadyTime now) {
     FailOver();
     return absl::OkStatus();
   }
-  // As with a watch: a call at a channel whose last attempt to connect failed would fail at once, and then
-  // nobody would drive the next attempt; so such a call waits, but not for long.
-  const std::shared_ptr<grpc::Channel>& channel = endpoints_.channel(rotation_.endpoint());
-  const bool failed_before = channel->GetState(/*try_to_connect=*/true) == GRPC_CHANNEL_TRANSIENT_FAILURE;
-  context.set_wait_for_ready(failed_before);
-  const std::chrono::milliseconds patience = schedule_.patience();
-  stream_->start_by = Now() + (failed_before ? std::min(patience, rotation_.patience()) : patience);
-  stream_->rpc.Start(pb::Lease::NewStub(channel)->PrepareAsyncLeaseKeepAlive(&context, &queue_));
+  stream_->start_by = Now() + endpoints_.PrepareStream(rotation_.endpoint(), context, schedule_.patience(),
+                                                       rotation_.patience());
+  stream_->rpc.Start(pb::Lease::NewStub(endpoints_.channel(rotation_.endpoint()))
+                         ->PrepareAsyncLeaseKeepAlive(&context, &queue_));
   return absl::OkStatus();
 }
 
@@ -179,8 +175,10 @@ absl::Status KeepAlive::OnStreamEnd() {
   if (!stream_->given_up) Remember(status.ok() ? "the server ended the stream" : status.error_message());
   stream_.reset();
   schedule_.OnStreamEnd();
-  if (token_.MaybeRefresh(status.error_message())) return absl::OkStatus();
-  if (IsAuthRefusal(status.error_message())) return ToStatus(status, endpoints_.name(rotation_.endpoint()));
+  const std::string error = status.error_message();
+  if (token_.MaybeRefresh(error)) return absl::OkStatus();
+  if (IsAuthRefusal(error) && !token_.IsNewTokenRejected(error))
+    return ToStatus(status, endpoints_.name(rotation_.endpoint()));
   FailOver();
   return absl::OkStatus();
 }

@@ -30,9 +30,10 @@ absl::StatusOr<pb::RangeResponse> Kv::GetAt(std::size_t endpoint, const pb::Rang
 absl::Status Kv::Stream(const pb::RangeRequest& request, const CallOptions& options, TakePiece take) {
   absl::Status taken;
   const auto talk = [&](pb::KV::Stub& stub, grpc::ClientContext& context) {
+    const auto attempt_end = context.deadline();  // Until the first piece, another member can be asked.
     context.set_deadline(gpr_inf_future(GPR_CLOCK_REALTIME));  // Each step has one instead.
     if (NeedsLeader(request)) RequireLeader(context);
-    Download<pb::RangeStreamResponse> download(context, options.timeout);
+    Download<pb::RangeStreamResponse> download(context, options.timeout, attempt_end);
     const auto prepare = [&](grpc::CompletionQueue* queue) {
       return stub.PrepareAsyncRangeStream(&context, request, queue);
     };

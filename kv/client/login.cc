@@ -2,6 +2,9 @@
 
 #include <absl/time/time.h>
 
+#include <algorithm>
+#include <vector>
+
 #include "kv/client/endpoints.h"
 #include "kv/client/proto.h"
 #include "kv/client/require_leader.h"
@@ -37,21 +40,31 @@ void Login::Invalidate(const Token& token) {
   if (last_.token == token) last_.token = nullptr;
 }
 
-Login::Result Login::Authenticate(std::size_t first, std::chrono::system_clock::time_point deadline) const {
-  Result result = AuthenticateAt(first, deadline);
-  if (result.status.ok() || IsFinalLoginFailure(result.status)) return result;
+Login::Result Login::Authenticate(std::size_t first, std::chrono::system_clock::time_point deadline) {
   // A learner or a quarantined member issues no token, but requires one for its status.
-  for (const std::size_t other : endpoints_.Order()) {
-    if (other == first || std::chrono::system_clock::now() >= deadline) continue;
-    Result next = AuthenticateAt(other, deadline);
-    if (next.status.ok() || IsFinalLoginFailure(next.status)) return next;
+  std::vector<std::size_t> order = endpoints_.Order();
+  std::stable_partition(order.begin(), order.end(), [&](std::size_t each) { return each == first; });
+  // Concurrent callers wait for this login, so a member that hangs must not take each one's time.
+  std::stable_partition(order.begin(), order.end(),
+                        [&](std::size_t each) { return !unresponsive_.contains(each); });
+  Result failure;
+  for (const std::size_t endpoint : order) {
+    Result result = AuthenticateAt(endpoint, deadline);
+    if (result.status.ok()) unresponsive_.clear();
+    if (result.status.ok() || IsFinalLoginFailure(result.status)) return result;
+    if (result.status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) unresponsive_.insert(endpoint);
+    if (failure.status.ok()) failure = std::move(result);
+    if (std::chrono::system_clock::now() >= deadline) break;
   }
-  return result;
+  return failure;
 }
 
 Login::Result Login::AuthenticateAt(std::size_t endpoint,
                                     std::chrono::system_clock::time_point deadline) const {
-  if (grpc::Status status = endpoints_.Connect(endpoint, deadline); !status.ok()) return {.status = status};
+  const auto now = std::chrono::system_clock::now();
+  const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - now);
+  if (grpc::Status status = endpoints_.Connect(endpoint, now + endpoints_.ConnectShare(left)); !status.ok())
+    return {.status = status};
   grpc::ClientContext context;
   context.set_deadline(deadline);
   RequireLeader(context);
@@ -86,5 +99,9 @@ bool CallToken::Refresh() {
 }
 
 bool CallToken::MaybeRefresh(std::string_view error) { return IsStaleToken(error) && Refresh(); }
+
+bool CallToken::IsNewTokenRejected(std::string_view error) const {
+  return token_ != nullptr && IsRejectedToken(error);
+}
 
 }  // namespace cairn::kv::client

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -35,7 +36,7 @@ class Login {
   void Invalidate(const Token& token) ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
-  Result Authenticate(std::size_t first, std::chrono::system_clock::time_point deadline) const;
+  Result Authenticate(std::size_t first, std::chrono::system_clock::time_point deadline);
   Result AuthenticateAt(std::size_t endpoint, std::chrono::system_clock::time_point deadline) const;
 
   Endpoints& endpoints_;
@@ -45,6 +46,8 @@ class Login {
   Result last_ ABSL_GUARDED_BY(mu_);
   std::uint64_t finished_ ABSL_GUARDED_BY(mu_) = 0;  // Counts logins, failed ones too.
   bool in_flight_ ABSL_GUARDED_BY(mu_) = false;
+  // Endpoints at which a login timed out since the last one that succeeded. Only the login in flight uses it.
+  std::set<std::size_t> unresponsive_;
 };
 
 // Puts the token on the successive attempts of one call or stream, and bounds their logins. Not thread-safe.
@@ -60,6 +63,9 @@ class CallToken {
   bool Refresh();
   // The same, if a new token can cure `error`: a status message or a watch's cancel reason.
   bool MaybeRefresh(std::string_view error);
+  // After MaybeRefresh() declined: whether the login works, but its tokens are rejected. Another member, or
+  // this one after a pause, may accept the next.
+  [[nodiscard]] bool IsNewTokenRejected(std::string_view error) const;
   // The server accepted the token, so the count of refreshes starts over.
   void Accepted() { refreshes_ = 0; }
 

@@ -66,7 +66,7 @@ Pipeline::~Pipeline() {
 absl::Status Pipeline::Send(pb::RequestOp command) {
   if (ended_) return *ended_;
   const std::size_t bytes = command.ByteSizeLong();
-  if (unanswered_.empty()) heard_ = last_answer_ = steady_clock::now();
+  if (unanswered_.empty()) RestartTimeouts();
   unanswered_.push_back({.command = std::move(command), .bytes = bytes});
   bytes_ += bytes;
   if (!IsFull() && unanswered_.size() - written_ < kBatch) return absl::OkStatus();
@@ -83,6 +83,9 @@ absl::Status Pipeline::Flush() {
 absl::Status Pipeline::Step(SteadyTime deadline) {
   if (ended_) return *ended_;
   const SteadyTime now = steady_clock::now();
+  // Nothing is sent or received between two steps, so a caller's pause is not the member's silence.
+  last_answer_ += now - paused_at_;
+  respond_by_ += now - paused_at_;
   if (now > last_answer_ + options_.patience) {
     ended_ = ToStatus({.code = absl::StatusCode::kUnavailable,
                        .message = last_trouble_.empty() ? "no response" : last_trouble_,
@@ -93,22 +96,27 @@ absl::Status Pipeline::Step(SteadyTime deadline) {
   }
   if (stream_ == nullptr && now >= rotation_.open_at()) CAIRN_RETURN_IF_ERROR(OpenStream());
   WriteWhatWaits();
-  const SteadyTime silent_by = heard_ + options_.silence;
-  if (stream_ != nullptr && !stream_->broken() && now >= silent_by) {
+  if (stream_ != nullptr && !stream_->broken() && now >= respond_by_) {
     last_trouble_ = "the node stopped responding";
     stream_->Cancel();
-    heard_ = now;  // The stream's end comes soon.
+    respond_by_ = now + options_.silence;  // The stream's end comes soon.
   }
-  const SteadyTime own = std::min(stream_ == nullptr ? rotation_.open_at() : heard_ + options_.silence,
+  const SteadyTime own = std::min(stream_ == nullptr ? rotation_.open_at() : respond_by_,
                                   last_answer_ + options_.patience + milliseconds(1));
   void* pointer = nullptr;
   bool ok = false;
   const auto got = queue_.AsyncNext(&pointer, &ok, ToSystem(std::min(deadline, own)));
   CAIRN_ASSERT(got != grpc::CompletionQueue::SHUTDOWN, "the queue is shut down only by the destructor");
+  paused_at_ = steady_clock::now();
   if (got == grpc::CompletionQueue::TIMEOUT) return absl::OkStatus();
   OnTag(ToTag(pointer), ok);
   if (ToTag(pointer) == StreamTag::kRead && ok) CAIRN_RETURN_IF_ERROR(OnResponse());
   return stream_->ended() ? OnStreamEnd() : absl::OkStatus();
+}
+
+void Pipeline::RestartTimeouts() {
+  last_answer_ = paused_at_ = steady_clock::now();
+  respond_by_ = last_answer_ + options_.silence;
 }
 
 absl::Status Pipeline::OpenStream() {
@@ -120,11 +128,11 @@ absl::Status Pipeline::OpenStream() {
     stream_.reset();
     return IsFinalLoginFailure(login) ? End(login) : FailOver(login);
   }
-  heard_ = steady_clock::now();
   // Without a leader the node would take commands and answer none.
   RequireLeader(stream_->context());
+  respond_by_ = steady_clock::now() + endpoints_.PrepareStream(rotation_.endpoint(), stream_->context(),
+                                                               options_.silence, rotation_.patience());
   const std::shared_ptr<grpc::Channel>& channel = endpoints_.channel(rotation_.endpoint());
-  stream_->context().set_wait_for_ready(channel->GetState(true) == GRPC_CHANNEL_TRANSIENT_FAILURE);
   stream_->Start(v1::Session::NewStub(channel)->PrepareAsyncPipeline(&stream_->context(), &queue_));
   return absl::OkStatus();
 }
@@ -148,6 +156,7 @@ void Pipeline::OnTag(StreamTag tag, bool ok) {
   stream_->OnTag(tag, ok);
   if (tag != StreamTag::kStarted || !ok) return;
   started_ = true;
+  respond_by_ = steady_clock::now() + options_.silence;
   stream_->Read();
 }
 
@@ -155,7 +164,7 @@ absl::Status Pipeline::OnResponse() {
   v1::PipelineResponse response;
   response.Swap(&stream_->incoming());
   stream_->Read();  // Of a broken one, too: its status comes behind what the server has said before.
-  heard_ = last_answer_ = steady_clock::now();
+  RestartTimeouts();
   rotation_.Succeeded();
   token_.Accepted();
   endpoints_.Succeeded(rotation_.endpoint());
@@ -176,7 +185,8 @@ absl::Status Pipeline::OnStreamEnd() {
   const grpc::Status status = stream_->status();
   stream_.reset();
   if (token_.MaybeRefresh(status.error_message())) return absl::OkStatus();
-  return IsWorthSendingAgain(status) ? FailOver(status) : End(status);
+  const bool retry = IsWorthSendingAgain(status) || token_.IsNewTokenRejected(status.error_message());
+  return retry ? FailOver(status) : End(status);
 }
 
 absl::Status Pipeline::End(const grpc::Status& status) {

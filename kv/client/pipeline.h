@@ -73,6 +73,7 @@ class Pipeline {
   }
   // Opens a stream, writes what waits, takes what comes; waits for that until `deadline`.
   absl::Status Step(SteadyTime deadline);
+  void RestartTimeouts();
   absl::Status OpenStream();
   void WriteWhatWaits();
   void OnTag(StreamTag tag, bool ok);
@@ -92,6 +93,7 @@ class Pipeline {
   std::size_t bytes_ = 0;              // Of `unanswered_`.
   std::size_t written_ = 0;            // So many of them have been written on the present stream.
   SteadyTime last_answer_;             // Or since when there is something to answer.
+  SteadyTime paused_at_;               // When the last step stopped waiting.
 
   grpc::CompletionQueue queue_;
   grpc::Alarm wake_;  // Never set; the queue is closed with it.
@@ -99,7 +101,7 @@ class Pipeline {
   CallToken token_{endpoints_.login()};
   std::unique_ptr<Rpc> stream_;  // Null: none is open.
   bool started_ = false;         // It is, and takes writes.
-  SteadyTime heard_;             // From its node.
+  SteadyTime respond_by_;        // Then its member is left for another.
   std::int64_t resumptions_ = 0;
   std::string last_trouble_;
   std::optional<absl::Status> ended_;

@@ -69,6 +69,14 @@ Verdict Judge(CallKind kind, const Attempt& attempt) {
   if (attempt.sent && attempt.status.ok()) return Verdict::kDone;
   if (IsRefusalOfLearner(attempt.status)) return Verdict::kTryOthers;
   if (CertainlyNotProposed(attempt)) return Verdict::kTryElsewhere;
+  if (attempt.new_token_rejected) {
+    // A member that is cut off never learns of the token; a series of auth changes ends.
+    const bool unknown = attempt.status.error_message().ends_with("invalid auth token");
+    return unknown ? Verdict::kTryOthers : Verdict::kTryElsewhere;
+  }
+  if (attempt.login_failed && IsRejectedToken(attempt.status.error_message())) {
+    return Verdict::kTryElsewhere;  // An auth change came between the password check and the token.
+  }
   if (attempt.login_failed && attempt.status.error_code() == grpc::StatusCode::CANCELLED) {
     return Verdict::kTryElsewhere;  // The member is shutting down.
   }
@@ -109,9 +117,13 @@ bool IsSessionLost(const absl::Status& status) {
 }
 
 bool IsStaleToken(std::string_view error) {
+  return IsRejectedToken(error) || BareError(error) == "user name is empty";
+}
+
+bool IsRejectedToken(std::string_view error) {
   const std::string_view bare = BareError(error);
-  return bare == "invalid auth token" || bare == "user name is empty" ||
-         bare == "revision of auth store is old" || bare == "revision in header is old";
+  return bare == "invalid auth token" || bare == "revision of auth store is old" ||
+         bare == "revision in header is old";
 }
 
 bool IsAuthRefusal(std::string_view error) {
@@ -123,7 +135,7 @@ bool IsFinalLoginFailure(const grpc::Status& status) {
 }
 
 bool IsEndpointFailure(const Attempt& attempt) {
-  if (!attempt.sent) return true;
+  if (!attempt.sent || attempt.new_token_rejected) return true;
   if (IsOverload(attempt.status) || IsRefusalOfLearner(attempt.status)) return true;
   return attempt.status.error_code() == grpc::StatusCode::UNAVAILABLE ||
          attempt.status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED;

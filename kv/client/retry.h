@@ -23,7 +23,8 @@ enum class CallKind {
 struct Attempt {
   grpc::Status status;
   bool sent = true;           // False: no connection could be had, so the server cannot have seen it.
-  bool login_failed = false;  // The status is that of the login; the request itself was not sent.
+  bool login_failed = false;  // The status is that of the login or probe; the request itself was not sent.
+  bool new_token_rejected = false;  // See CallToken::IsNewTokenRejected().
 };
 
 enum class Verdict {
@@ -48,6 +49,8 @@ bool IsSessionLost(const absl::Status& status);
 
 // Whether a new login can cure `error`: a status message or a watch's cancel reason.
 bool IsStaleToken(std::string_view error);
+// The same, and the request had a token.
+bool IsRejectedToken(std::string_view error);
 // A stale or missing token, or a missing permission. The attempt was not applied; an earlier one may have
 // been.
 bool IsAuthRefusal(std::string_view error);

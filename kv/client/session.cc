@@ -10,14 +10,20 @@ namespace cairn::kv::client {
 using std::chrono::milliseconds;
 
 absl::StatusOr<std::unique_ptr<Session>> Session::Open(Client& client, const SessionOptions& options) {
-  const auto asked = std::chrono::steady_clock::now();
+  auto asked = std::chrono::steady_clock::now();
   const absl::StatusOr<pb::LeaseGrantResponse> granted =
       client.lease().Grant(options.ttl, /*id=*/0, options.call);
   if (!granted.ok()) return granted.status();
+  const milliseconds ttl = std::chrono::seconds(granted->ttl());
+  // Time spent on a member that did not respond would count against the lease, and might exceed it.
+  if (const auto now = std::chrono::steady_clock::now();
+      std::chrono::duration_cast<milliseconds>(now - asked) > ttl / 3) {
+    if (client.lease().KeepAliveOnce(granted->id(), options.call).ok()) asked = now;
+  }
   // The lease lives since some moment after it was asked for, and nobody may rely on it longer than the
   // cluster does.
   const auto took = std::chrono::duration_cast<milliseconds>(std::chrono::steady_clock::now() - asked);
-  const milliseconds life = milliseconds(std::chrono::seconds(granted->ttl())) - took;
+  const milliseconds life = ttl - took;
   return absl::WrapUnique(new Session(client, granted->id(), std::max(milliseconds(1), life)));
 }
 

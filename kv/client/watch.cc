@@ -48,7 +48,9 @@ absl::Status RefusalOf(const std::string& reason, const std::string& endpoint) {
 struct Watcher::Stream {
   BidiStream<pb::WatchRequest, pb::WatchResponse> rpc;
   bool confirmed = false;  // The server said created.
+  bool timed_out = false;  // Cancelled, since it was not confirmed in time.
   bool reopen = false;     // Cancelled, to be opened again with a new token.
+  std::string rejection;   // With `reopen`: why a new token was rejected too. The next member is tried.
   SteadyTime confirm_by;   // Given up if not confirmed by then.
 };
 
@@ -132,16 +134,23 @@ absl::Status Watcher::DoWhatIsDue() {
 
 absl::Status Watcher::OnStreamEnd() {
   const grpc::Status status = stream_->rpc.status();
+  if (!stream_->rejection.empty()) {
+    last_trouble_ = stream_->rejection;
+    RetryLater();
+    return absl::OkStatus();
+  }
   if (stream_->reopen || token_.MaybeRefresh(status.error_message())) {
     stream_.reset();
     return absl::OkStatus();
   }
-  if (!IsWorthResuming(status)) {
+  if (!IsWorthResuming(status) && !token_.IsNewTokenRejected(status.error_message())) {
     return End(ToStatus({.code = static_cast<absl::StatusCode>(status.error_code()),
                          .message = status.error_message(),
                          .endpoint = endpoints_.name(rotation_.endpoint())}));
   }
-  last_trouble_ = status.ok() ? "the server ended the stream" : status.error_message();
+  // One that we cancelled has its reason already.
+  if (!stream_->timed_out)
+    last_trouble_ = status.ok() ? "the server ended the stream" : status.error_message();
   RetryLater();
   return absl::OkStatus();
 }
@@ -156,26 +165,28 @@ SteadyTime Watcher::NextOwnDeadline() const {
   return std::min(time, std::chrono::steady_clock::now() + std::chrono::hours(1));
 }
 
+milliseconds Watcher::OpenTimeout() const {
+  if (streams_confirmed_ > 0 || endpoints_.size() == 1) return options_.open_timeout;
+  // Leaves time for a third member if two hang.
+  return std::min(options_.open_timeout, std::max(options_.first_open_timeout / 5 * 2, milliseconds(1000)));
+}
+
 absl::Status Watcher::Open() {
   stream_ = std::make_unique<Stream>();
   // A node that lost its leader ends the stream instead of keeping quiet, and we go on at one that has it.
   grpc::ClientContext& context = stream_->rpc.context();
   RequireLeader(context);
-  if (const grpc::Status login = token_.Attach(rotation_.endpoint(), options_.open_timeout, context);
-      !login.ok()) {
+  if (const grpc::Status login = token_.Attach(rotation_.endpoint(), OpenTimeout(), context); !login.ok()) {
     const std::string& endpoint = endpoints_.name(rotation_.endpoint());
     last_trouble_ = login.error_message();
     RetryLater();
     return IsFinalLoginFailure(login) ? End(ToStatus(login, endpoint)) : absl::OkStatus();
   }
-  // A call at a channel whose last attempt to connect failed would fail at once, and then nobody would drive
-  // the next attempt; so such a call waits, but not for long.
-  const std::shared_ptr<grpc::Channel>& channel = endpoints_.channel(rotation_.endpoint());
-  const bool failed_before = channel->GetState(/*try_to_connect=*/true) == GRPC_CHANNEL_TRANSIENT_FAILURE;
-  context.set_wait_for_ready(failed_before);
-  const milliseconds patience = failed_before ? rotation_.patience() : options_.open_timeout;
-  stream_->confirm_by = std::chrono::steady_clock::now() + std::min(patience, options_.open_timeout);
-  stream_->rpc.Start(pb::Watch::NewStub(channel)->PrepareAsyncWatch(&context, &queue_));
+  stream_->confirm_by =
+      std::chrono::steady_clock::now() +
+      endpoints_.PrepareStream(rotation_.endpoint(), context, OpenTimeout(), rotation_.patience());
+  stream_->rpc.Start(
+      pb::Watch::NewStub(endpoints_.channel(rotation_.endpoint()))->PrepareAsyncWatch(&context, &queue_));
   cursor_.OnStreamStart();
   return absl::OkStatus();
 }
@@ -192,7 +203,7 @@ void Watcher::OnTag(StreamTag tag, bool ok) {
 }
 
 void Watcher::Create() {
-  stream_->confirm_by = std::chrono::steady_clock::now() + options_.open_timeout;
+  stream_->confirm_by = std::chrono::steady_clock::now() + OpenTimeout();
   pb::WatchRequest request;
   pb::WatchCreateRequest& create = *request.mutable_create_request();
   create.set_key(options_.key);
@@ -209,6 +220,7 @@ void Watcher::CheckOpenTimeout() {
   if (stream_ == nullptr || stream_->confirmed || stream_->rpc.broken()) return;
   if (std::chrono::steady_clock::now() < stream_->confirm_by) return;
   last_trouble_ = "the node did not confirm the watch in time";
+  stream_->timed_out = true;
   stream_->rpc.Cancel();
   stream_->confirm_by = SteadyTime::max();
 }
@@ -252,7 +264,9 @@ std::optional<absl::StatusOr<pb::WatchResponse>> Watcher::OnCancelled(const pb::
   const std::string& reason = response.cancel_reason();
   // etcd 3.4 reports a stale token on a new watch as "permission denied", so that is worth one login.
   const bool may_be_stale = !stream_->confirmed && !token_.refreshed() && IsAuthRefusal(reason);
-  if ((may_be_stale || IsStaleToken(reason)) && token_.Refresh()) {
+  const bool refreshed = (may_be_stale || IsStaleToken(reason)) && token_.Refresh();
+  if (refreshed || token_.IsNewTokenRejected(reason)) {
+    if (!refreshed) stream_->rejection = reason;
     // Not CloseStream(), which would drop the alarm of a concurrent Stop().
     stream_->reopen = true;
     stream_->rpc.Cancel();

@@ -94,6 +94,8 @@ class Watcher {
   // The stream's last word is in: go on elsewhere, or end with its error.
   absl::Status OnStreamEnd();
   void RetryLater();
+  // How long one member may take for the login, and to confirm the watch.
+  std::chrono::milliseconds OpenTimeout() const;
   // What `incoming` says; unset if there is nothing to tell the caller yet.
   std::optional<absl::StatusOr<pb::WatchResponse>> OnResponse();
   std::optional<absl::StatusOr<pb::WatchResponse>> OnCancelled(const pb::WatchResponse& response);

@@ -25,6 +25,7 @@ std::shared_ptr<grpc::Channel> MakeLeanChannel(const kv::client::Endpoint& endpo
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 50);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 500);
   arguments.SetMaxReceiveMessageSize(-1);
+  kv::client::ConfigureResolver(endpoint, arguments);
   return grpc::CreateCustomChannel(endpoint.target, kv::client::CredentialsOf(endpoint), arguments);
 }
 

@@ -176,6 +176,22 @@ TEST(RunCall, TheDeadlineHoldsOverAllAttempts) {
   EXPECT_LE(script.Now() - start, milliseconds(5010));
 }
 
+TEST(RunCall, AttemptsGetLongerWhenEveryEndpointIsSlow) {
+  Script script(2, {kSilent, kSilent, kSilent, kSilent, kOk});
+  EXPECT_TRUE(script.Run(CallKind::kRead, {.timeout = milliseconds(60'000)}).ok());
+  EXPECT_EQ(script.times[1], milliseconds(2000));
+  EXPECT_EQ(script.times[2], milliseconds(4000));
+  EXPECT_EQ(script.times[4], milliseconds(8000));
+}
+
+TEST(RunCall, TheDialTimeoutSkipsNoEndpoint) {
+  Script script(3, {kUnreachable, kUnreachable, kOk});
+  EXPECT_TRUE(script.Run(CallKind::kWrite, {.dial_timeout = milliseconds(1)}).ok());
+  Script dead(3, {kUnreachable});
+  EXPECT_FALSE(dead.Run(CallKind::kWrite, {.dial_timeout = milliseconds(1)}).ok());
+  EXPECT_EQ(dead.asked.size(), 6U);
+}
+
 TEST(RunCall, ARefusalIsFinalAndKeepsTheServersWords) {
   Script script(3, {kRefused});
   const absl::Status status = script.Run(CallKind::kRead);

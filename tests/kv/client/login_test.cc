@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <future>
+#include <mutex>
 #include <thread>
 
 #include "kv/client/client.h"
@@ -56,9 +57,40 @@ TEST_F(Logins, WrongPasswordIsTriedOnceAndNothingIsSent) {
 }
 
 TEST_F(Logins, RefreshesAreBounded) {
-  cluster.FailWith(0, {grpc::StatusCode::INVALID_ARGUMENT, "etcdserver: revision of auth store is old"});
+  for (const std::size_t node : {0U, 1U})
+    cluster.FailWith(node, {grpc::StatusCode::INVALID_ARGUMENT, "etcdserver: user name is empty"});
   EXPECT_TRUE(absl::IsInvalidArgument(Write()));
   EXPECT_EQ(cluster.logins(), 1 + CallToken::kMaxRefreshes);
+}
+
+TEST_F(Logins, AMemberThatRejectsEveryTokenIsLeft) {
+  const std::chrono::seconds timeout{30};
+  cluster.AddLease(1, 30);
+  for (const grpc::Status& rejection :
+       {grpc::Status(grpc::StatusCode::INVALID_ARGUMENT, "etcdserver: revision of auth store is old"),
+        grpc::Status(grpc::StatusCode::UNAUTHENTICATED, "etcdserver: invalid auth token")}) {
+    cluster.FailWith(0, rejection);
+    Client fresh(cluster.endpoints(), {.user = "ann", .password = "secret"});
+    pb::PutRequest request;
+    request.set_key("k");
+    const std::int64_t before = cluster.revision();
+    EXPECT_EQ(fresh.kv().Put(request, {.timeout = timeout}).status(), absl::OkStatus());
+    EXPECT_EQ(cluster.revision(), before + 1);
+
+    const auto watcher =
+        fresh.Watch({.key = "k", .start_revision = before + 1, .first = 0, .first_open_timeout = timeout});
+    EXPECT_EQ(watcher->Next(timeout).status(), absl::OkStatus());
+
+    std::promise<absl::Status> first;
+    std::once_flag once;
+    const auto report = [&](const absl::Status& status) {
+      std::call_once(once, [&] { first.set_value(status); });
+    };
+    const auto keep = fresh.KeepLeaseAlive(
+        {.lease = 1, .life = timeout, .first = 0},
+        {.answered = [&](const pb::LeaseKeepAliveResponse&) { report(absl::OkStatus()); }, .ended = report});
+    EXPECT_EQ(first.get_future().get(), absl::OkStatus());
+  }
 }
 
 TEST_F(Logins, OnlySerializableReadsGoToAMemberWithoutLeader) {

@@ -1,0 +1,66 @@
+"""Names in /etc/hosts work while DNS is down or silent. Runs in network and mount namespaces of its own, with loopback only."""
+
+import os
+import pathlib
+import socket
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import suite
+from cluster import Cluster, cairnd_from_environment
+from ctl import Background, ctl
+
+
+class HostsFileTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        directory = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="cairn-hosts-")))
+        subprocess.run(["ip", "link", "set", "lo", "up"], check=True, timeout=30)
+        for name, text in (("hosts", ""), ("resolv.conf", "nameserver 127.0.0.1\n")):
+            (directory / name).write_text(text)
+            subprocess.run(["mount", "--bind", directory / name, f"/etc/{name}"], check=True, timeout=30)
+        cls.hosts = directory / "hosts"
+        cls.cluster = cls.enterClassContext(Cluster(cairnd_from_environment(), nodes=1))
+        cls.port = cls.cluster.endpoints.split(":")[1]
+
+    def setUp(self):
+        self.hosts.write_text("127.0.0.1 localhost\n127.0.0.1 Store.Example.Test alias # comment\n")
+
+    def silence_dns(self):
+        self.enterContext(socket.socket(type=socket.SOCK_DGRAM)).bind(("127.0.0.1", 53))
+
+    def check_names(self):
+        for host in ("store.example.test", "alias", "localhost"):
+            ctl(f"{host}:{self.port}", "put", "k", "v")
+        ctl(f"unlisted.example.test:{self.port},alias:{self.port}", "put", "k", "v")
+
+    def test_dns_is_down(self):
+        self.check_names()
+
+    def test_dns_is_silent(self):
+        self.silence_dns()
+        self.check_names()
+
+    def test_a_changed_entry_is_read_again(self):
+        self.silence_dns()
+        ctl(self.cluster.endpoints, "put", "moved", "found")
+        self.hosts.write_text("127.0.0.2 alias\n")
+        with socket.create_server(("127.0.0.2", int(self.port))) as old, \
+                Background(f"alias:{self.port}", "--command-timeout=60s", "watch", "moved", "--rev=1") as watch:
+            old.settimeout(30)
+            old.accept()[0].close()
+            old.close()
+            self.hosts.write_text("127.0.0.1 alias\n")
+            watch.expect(b"found")
+
+
+if __name__ == "__main__":
+    if "CAIRN_IN_NAMESPACE" not in os.environ:
+        UNSHARE = ["unshare", "--map-root-user", "--net", "--mount"]
+        if subprocess.run([*UNSHARE, "true"], check=False, timeout=30).returncode != 0:
+            print("skipped: this system does not allow namespaces")
+            sys.exit(suite.SKIPPED)
+        os.execvpe("unshare", [*UNSHARE, sys.executable, *sys.argv], os.environ | {"CAIRN_IN_NAMESPACE": "1"})
+    suite.main()
