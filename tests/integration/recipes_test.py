@@ -12,7 +12,10 @@ import grpc
 
 import suite
 from cluster import Cluster, cairnd_from_environment
+from ctl import ctl
 from package_test import ROOT, run
+from pki import TlsCluster, client_files
+from users import FAST
 
 BIN = pathlib.Path(cairnd_from_environment()).parent
 SERVER = os.environ.get("RECIPES_SERVER", cairnd_from_environment())  # Set it to etcd to test against that.
@@ -70,6 +73,18 @@ class RecipesTest(unittest.TestCase):
 
     def test_examples(self):
         check_examples(self, BIN)
+
+    def test_examples_with_tls_and_a_login(self):
+        with TlsCluster(nodes=1, extra=FAST, binary=SERVER) as cluster:
+            ca, certificate, key = client_files(cluster)
+            tls = ["--cacert", ca, f"--cert={certificate}", "--key", key]
+            for command in ("user add root:r", "auth enable"):
+                ctl(cluster.endpoints, *tls, *command.split())
+            self.assertIn("order 17 paid", run(BIN / "topic_example", cluster.endpoints, *tls, "--user=root:r"))
+            run("env", "CAIRNCTL_PASSWORD=r", BIN / "registry_example", "--endpoints", cluster.endpoints, *tls, "--user", "root")
+            for flags, error in ((["--user=root:wrong"], "authentication failed"), (["--bogus"], "--cacert FILE")):
+                with self.assertRaisesRegex(AssertionError, error):
+                    run(BIN / "job_queue_example", cluster.endpoints, *tls, *flags)
 
 
 if __name__ == "__main__":
