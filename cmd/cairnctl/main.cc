@@ -4,6 +4,7 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/grpc_log.h"
 #include "cmd/cairnctl/cli/help.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -22,6 +24,7 @@ using Commands = std::vector<std::unique_ptr<Command>>;
 struct Invocation {
   std::string path;  // Words that name a command or a group of them.
   std::vector<std::string> rest;
+  std::optional<std::string> unknown;  // The first word that continued no command.
   bool help = false;
   bool version = false;
 };
@@ -77,8 +80,10 @@ Invocation Take(const Commands& commands, const FlagSet& global, const std::vect
         complete = IsCommand(commands, longer) && !IsGroup(commands, longer);  // "check", "check perf"
       } else {
         invocation.rest.push_back(argument);
+        if (!invocation.unknown.has_value()) invocation.unknown = argument;
       }
     } else {
+      if (argument != "--" && !invocation.unknown.has_value()) invocation.unknown = argument;
       invocation.rest.push_back(argument);
     }
   }
@@ -86,7 +91,7 @@ Invocation Take(const Commands& commands, const FlagSet& global, const std::vect
 }
 
 int Fail(std::string_view message, std::string_view advice) {
-  fmt::print(stderr, "Error: {}\n{}\n", message, advice);
+  fmt::print(stderr, "Error: {}\n{}\n", Printable(message), advice);
   return kError;
 }
 
@@ -115,9 +120,8 @@ int Run(const std::vector<std::string>& arguments) {
   if (invocation.help) return Help(commands, invocation);
   if (invocation.version) return Print(VersionText());
   if (invocation.path.empty() || !IsCommand(commands, invocation.path)) {
-    for (const std::string& word : invocation.rest) {
-      if (word.starts_with('-')) continue;
-      return Fail(fmt::format("unknown command \"{}\" for \"cairnctl{}{}\"", word,
+    if (invocation.unknown.has_value()) {
+      return Fail(fmt::format("unknown command \"{}\" for \"cairnctl{}{}\"", *invocation.unknown,
                               invocation.path.empty() ? "" : " ", invocation.path),
                   "Run 'cairnctl --help' for usage.");
     }

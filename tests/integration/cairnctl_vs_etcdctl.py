@@ -301,7 +301,7 @@ def cases():
                       ["put", "@a", "--ignore-value", "b"], ["put", "@a", "--lease", "12", "--ignore-lease", "v"],
                       ["put", "@a", "--lease", "12", "v"], ["put", "@none", "--ignore-value"], ["del"], ["del", "a", "b", "c"],
                       ["del", "a", "b", "--prefix"], ["del", "a", "--prefix", "--from-key"], ["compaction"], ["compaction", "x"],
-                      ["compaction", "99999999"], ["move-leader"], ["move-leader", "xx"], ["move-leader", "12"], ["watch"],
+                      ["compaction", "99999999"], ["move-leader"], ["move-leader", "12"], ["watch"],
                       ["watch", "a", "b", "--prefix"], ["watch", "--", "echo", "x"], ["txn", "extra"]):
         yield case(*arguments)
     for stdin in (b"", b"bogus\n\n\n\n", b'foo("@a") = "b"\n\n\n\n', b'mod("@a") = "b"\n\n\n\n', b"value(a) = b\n\n\n\n",
@@ -373,9 +373,9 @@ def member_cases(case):
     for arguments in (["add"], ["add", "n2"], ["add", "n2", "--peer-urls="], ["add", "n2", "http://a:1", "http://b:2"], ["add", "n2", "x"],
                       ["add", "n2", "--peer-urls=x"], ["add", "n2", "--peer-urls=http://a"], ["add", "n2", "--peer-urls=http://a:1/x"],
                       ["add", "n2", "--peer-urls=http://a:1,ftp://b:1"], ["add", "n2", "--bogus"],
-                      ["remove"], ["remove", "zz"], ["remove", "7b", "7c"], ["remove", "10000000000000000"], ["remove", "7b"],
-                      ["update"], ["update", "7b"], ["update", "zz", "--peer-urls=http://a:1"], ["update", "7b", "--peer-urls=http://a:1"],
-                      ["promote"], ["promote", "zz"], ["promote", "--", "-7b"], ["promote", "7b"]):
+                      ["remove"], ["remove", "7b", "7c"], ["remove", "7b"],
+                      ["update"], ["update", "7b"], ["update", "7b", "--peer-urls=http://a:1"],
+                      ["promote"], ["promote", "7b"]):
         yield case("member", *arguments)
     yield case("member", "promote", "7b", "-w", "bogus")
 

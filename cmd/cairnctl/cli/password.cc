@@ -10,6 +10,7 @@
 
 #include "cmd/cairnctl/cli/exit_code.h"
 #include "cmd/cairnctl/cli/text_input.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -61,7 +62,7 @@ absl::StatusOr<std::string> ReadPassword(std::string_view prompt, PasswordSource
   std::optional<EchoOff> echo_off;
   if (isatty(fileno(file)) != 0) {
     echo_off.emplace(fileno(file));
-    std::fwrite(prompt.data(), 1, prompt.size(), stderr);
+    std::fputs(Printable(prompt).c_str(), stderr);
   }
   LineReader reader(file);
   std::optional<std::string> line = reader.Next();
@@ -70,18 +71,17 @@ absl::StatusOr<std::string> ReadPassword(std::string_view prompt, PasswordSource
       fmt::format("failed to ask password: {}", reader.status().ok() ? "EOF" : MessageOf(reader.status())));
 }
 
-absl::StatusOr<Credentials> ResolveCredentials(Credentials flags, PasswordSource source) {
+absl::StatusOr<Credentials> ResolveCredentials(Credentials flags, PasswordSource source,
+                                               std::string_view prompt) {
   if (flags.user.empty()) return Credentials{};
   const std::size_t colon = flags.user.find(':');
   if (flags.password.empty() && colon != std::string::npos) {
     flags.password = flags.user.substr(colon + 1);
     flags.user.resize(colon);
   } else if (flags.password.empty()) {
-    CAIRN_ASSIGN_OR_RETURN(flags.password, ReadPassword("Password: ", source));
+    CAIRN_ASSIGN_OR_RETURN(flags.password, ReadPassword(prompt, source));
   }
   if (flags.user.empty()) return BadArguments("empty user name is not allowed");
-  if (!IsUtf8(flags.user) || !IsUtf8(flags.password))
-    return BadArguments("names and passwords must be UTF-8");
   return flags;
 }
 

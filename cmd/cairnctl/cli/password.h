@@ -20,6 +20,7 @@ struct Credentials {
 };
 
 // From --user and --password: without a password, `user` is name:password, or else the password is read.
-absl::StatusOr<Credentials> ResolveCredentials(Credentials flags, PasswordSource source);
+absl::StatusOr<Credentials> ResolveCredentials(Credentials flags, PasswordSource source,
+                                               std::string_view prompt = "Password: ");
 
 }  // namespace cairn::ctl

@@ -1,11 +1,13 @@
 #include "cmd/cairnctl/cli/session.h"
 
+#include <absl/strings/str_replace.h>
 #include <fmt/format.h>
 
 #include <cerrno>
 #include <cstdio>
 #include <system_error>
 
+#include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -47,8 +49,9 @@ kv::client::ChannelOptions Session::channel_options() const {
           .password = credentials_.password};
 }
 
-absl::StatusOr<kv::client::ChannelOptions> Session::ChannelOptionsFor(const Credentials& flags) const {
-  CAIRN_ASSIGN_OR_RETURN(const Credentials credentials, ResolveCredentials(flags, password_source_));
+absl::StatusOr<kv::client::ChannelOptions> Session::DestinationOptions(const Credentials& flags) const {
+  CAIRN_ASSIGN_OR_RETURN(const Credentials credentials,
+                         ResolveCredentials(flags, password_source_, "Password for the destination: "));
   kv::client::ChannelOptions options = channel_options();
   options.user = credentials.user;
   options.password = credentials.password;
@@ -69,19 +72,30 @@ ExitCode Session::Out(std::string_view text) {
 }
 
 void Session::Err(std::string_view text) {
+  const std::string printable = PrintableLines(text);
   const absl::MutexLock lock(&mu_);
-  std::fwrite(text.data(), 1, text.size(), stderr);
+  std::fwrite(printable.data(), 1, printable.size(), stderr);
 }
 
 ExitCode Session::Fail(const absl::Status& status) {
-  std::string text = fmt::format("Error: {}\n", MessageOf(status));
+  // Indented, so that a line break in a name does not begin what looks like another message.
+  std::string text = fmt::format("Error: {}\n", absl::StrReplaceAll(status.message(), {{"\n", "\n    "}}));
   const std::string endpoint = kv::client::EndpointOf(status);
   std::string advice = kv::client::AdviceOf(status);
   if (advice.empty()) advice = AdviceForRefusal(MessageOf(status));
+  const bool at_destination = endpoint.ends_with(kDestinationSuffix);
+  if (at_destination) {
+    advice = absl::StrReplaceAll(advice, {{"--user", "--dest-user"},
+                                          {"--password", "--dest-password"},
+                                          {"--cacert", "--dest-cacert"},
+                                          {"--cert", "--dest-cert"},
+                                          {"--key", "--dest-key"},
+                                          {"--insecure-transport", "--dest-insecure-transport"}});
+  }
   if (!endpoint.empty()) {
-    text += fmt::format("  endpoint: {}", endpoint);
-    if (client_ != nullptr && client_->endpoints().size() > 1) {
-      text += fmt::format(" (of {})", client_->endpoints().Names());
+    text += fmt::format("  endpoint: {}", Printable(endpoint));
+    if (!at_destination && client_ != nullptr && client_->endpoints().size() > 1) {
+      text += fmt::format(" (of {})", Printable(client_->endpoints().Names()));
     }
     text += '\n';
   }
@@ -100,6 +114,7 @@ std::string AdviceForRefusal(std::string_view message) {
       {"required revision is a future revision", "leave out --rev for the present, or give an earlier one"},
       {"key is not provided", "give a key that is not empty; `get \"\" --prefix` reads all keys"},
       {"user name is empty", "name a user; with authentication enabled, log in with --user"},
+      {"authentication failed", "check the name and password given with --user or --password"},
       {"etcdserver: permission denied", "see the user's permissions with `cairnctl user get NAME --detail`"},
       {"root user does not exist", "create it with `cairnctl user add root`"},
       {"key not found", "--ignore-value and --ignore-lease need a key that exists: put it first"},

@@ -36,11 +36,14 @@ class Session {
   const kv::client::TlsCredentials& tls() const { return tls_; }  // For other endpoints of the same cluster.
   kv::client::CallOptions call_options() const;
   kv::client::ChannelOptions channel_options() const;  // With the login, so for this cluster only.
-  // For another cluster, with the login from its own flags.
-  absl::StatusOr<kv::client::ChannelOptions> ChannelOptionsFor(const Credentials& flags) const;
+  // For the second cluster of a command, with the login from its --dest-* flags.
+  absl::StatusOr<kv::client::ChannelOptions> DestinationOptions(const Credentials& flags) const;
+  // Ends the names of that cluster's endpoints, so that Fail() knows whose flags to advise.
+  static constexpr std::string_view kDestinationSuffix = " (the destination)";
 
   // kSuccess once the system has taken all of it; else says on standard error why not.
   [[nodiscard]] ExitCode Out(std::string_view text) ABSL_LOCKS_EXCLUDED(mu_);
+  // Control characters are escaped, but for line breaks and tabs.
   void Err(std::string_view text) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Prints "Error: …", and below it what else the status knows: the endpoint and what to try. Returns the

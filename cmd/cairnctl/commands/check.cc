@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/support/endpoint_set.h"
 #include "cmd/cairnctl/support/state_verdict.h"
 #include "kv/datadir/directory_check.h"
@@ -107,7 +108,7 @@ class MemberComparison {
     AskAll(client_, [&](std::size_t i) { answers[i] = client_.maintenance().Digest(i, index, options_); });
     std::vector<v1::DigestResponse> given(answers.size());
     for (std::size_t i = 0; i < answers.size(); ++i) {
-      states_[i].endpoint = client_.endpoints().name(i);
+      states_[i].endpoint = Printable(client_.endpoints().name(i));
       if (answers[i].ok()) {
         given[i] = *std::move(answers[i]);
       } else {
@@ -144,7 +145,7 @@ class CheckCommand final : public Command {
     const absl::StatusOr<std::unique_ptr<kv::client::Client>> client = EndpointClient(session, cluster_);
     if (!client.ok()) return session.Fail(client.status());
     const StateVerdict verdict = JudgeStates(MemberComparison(**client, session.call_options()).Run());
-    const ExitCode shown = session.Out(verdict.text);
+    const ExitCode shown = session.Out(PrintableLines(verdict.text));
     if (verdict.damaged) return kDamaged;
     return verdict.equal ? shown : kError;
   }
@@ -153,8 +154,8 @@ class CheckCommand final : public Command {
     const absl::StatusOr<node::DirectoryCheck> check = node::CheckDirectory(data_directory_, log_directory_);
     if (!check.ok()) return session.Fail(check.status());
     std::string text;
-    for (const std::string& note : check->notes) text += fmt::format("note: {}\n", note);
-    for (const std::string& damage : check->damage) text += fmt::format("damaged: {}\n", damage);
+    for (const std::string& note : check->notes) text += fmt::format("note: {}\n", Printable(note));
+    for (const std::string& damage : check->damage) text += fmt::format("damaged: {}\n", Printable(damage));
     text +=
         fmt::format("{} log segments and {} tables read, {}\n", check->segments, check->tables,
                     check->damage.empty() ? "all whole" : fmt::format("{} damaged", check->damage.size()));

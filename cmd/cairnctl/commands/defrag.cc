@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/support/endpoint_set.h"
 #include "raft/base/status.h"
 
@@ -38,7 +39,7 @@ class DefragCommand final : public Command {
     if (!client.ok()) return session.Fail(client.status());
     ExitCode code = kSuccess;
     for (std::size_t i = 0; i < (*client)->endpoints().size(); ++i) {
-      const std::string& name = (*client)->endpoints().name(i);
+      const std::string name = Printable((*client)->endpoints().name(i));
       const absl::Status status = (*client)->maintenance().Defragment(i, session.call_options()).status();
       if (status.ok()) {
         const ExitCode shown = session.Out(fmt::format("Finished defragmenting etcd member[{}]\n", name));

@@ -4,6 +4,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/interrupt.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/support/child_process.h"
 #include "cmd/cairnctl/support/held_key.h"
 #include "raft/base/status.h"
@@ -85,8 +86,8 @@ class LockCommand final : public Command {
     {
       // Whether the command should be killed only its owner knows.
       const std::stop_callback warn(lease.lost(), [&] {
-        session.Err(
-            fmt::format("warning: {} is not held any more: {}\n", lock.key(), MessageOf(lease.status())));
+        session.Err(fmt::format("warning: {} is not held any more: {}\n", Printable(lock.key()),
+                                MessageOf(lease.status())));
       });
       end = RunChild(command,
                      {"ETCD_LOCK_KEY=" + lock.key(), fmt::format("ETCD_LOCK_REV={}", lock.acquired_at())});

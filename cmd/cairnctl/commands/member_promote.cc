@@ -5,7 +5,7 @@ namespace {
 
 constexpr Usage kMemberPromoteUsage = {
     .path = "member promote",
-    .arguments = "<memberID>",
+    .arguments = "<memberID or name>",
     .summary = "Promotes a non-voting member in the cluster",
     .details = "A learner that has caught up with the leader votes from now on. Refused while it is behind.",
     .examples =

@@ -5,7 +5,7 @@ namespace {
 
 constexpr Usage kMemberRemoveUsage = {
     .path = "member remove",
-    .arguments = "<memberID>",
+    .arguments = "<memberID or name>",
     .summary = "Removes a member from the cluster",
     .details =
         "It stops serving, and its ID is never reused: to return, it is added anew with an empty data\n"

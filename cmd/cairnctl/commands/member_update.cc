@@ -6,7 +6,7 @@ namespace {
 
 constexpr Usage kMemberUpdateUsage = {
     .path = "member update",
-    .arguments = "<memberID> [options]",
+    .arguments = "<memberID or name> [options]",
     .summary = "Updates a member in the cluster",
     .details =
         "The others reach it at its new peer URLs from now on. Restart it with the same ones: "
@@ -22,8 +22,8 @@ class MemberUpdateCommand final : public Command {
   }
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {
-    const absl::StatusOr<std::uint64_t> member = MemberArgument(parsed.arguments);
-    if (!member.ok()) return session.Fail(member.status());
+    const absl::StatusOr<std::string> argument = MemberArgument(parsed.arguments);
+    if (!argument.ok()) return session.Fail(argument.status());
     const absl::StatusOr<std::vector<std::string>> urls = PeerUrls(peer_urls_);
     if (!urls.ok()) return session.Fail(urls.status());
     // An etcd 3.4 does not check them, and ends.
@@ -31,6 +31,8 @@ class MemberUpdateCommand final : public Command {
     if (absl::Status status = session.Prepare(); !status.ok()) {
       return session.Fail(status);
     }
+    const absl::StatusOr<std::uint64_t> member = ResolveMember(session, *argument);
+    if (!member.ok()) return session.Fail(member.status());
     const absl::StatusOr<pb::MemberUpdateResponse> response =
         session.client().cluster().MemberUpdate(*member, *urls, session.call_options());
     if (!response.ok()) return session.Fail(response.status());

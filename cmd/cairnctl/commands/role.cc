@@ -4,6 +4,7 @@
 #include <span>
 
 #include "cmd/cairnctl/output/auth_text.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/support/auth_command.h"
 #include "cmd/cairnctl/support/requests.h"
 
@@ -50,7 +51,7 @@ class RoleAddCommand final : public AuthCommand {
  private:
   absl::StatusOr<std::string> Execute(const Arguments& arguments) override {
     CAIRN_ASSIGN_OR_RETURN(const auto response, auth().RoleAdd(arguments[0], call()));
-    return Format(fmt::format("Role {} created\n", arguments[0]), response);
+    return Format(fmt::format("Role {} created\n", PrintableName(arguments[0])), response);
   }
 };
 
@@ -70,7 +71,7 @@ class RoleDeleteCommand final : public AuthCommand {
  private:
   absl::StatusOr<std::string> Execute(const Arguments& arguments) override {
     CAIRN_ASSIGN_OR_RETURN(const auto response, auth().RoleDelete(arguments[0], call()));
-    return Format(fmt::format("Role {} deleted\n", arguments[0]), response);
+    return Format(fmt::format("Role {} deleted\n", PrintableName(arguments[0])), response);
   }
 };
 
@@ -143,7 +144,7 @@ class RoleGrantPermissionCommand final : public AuthCommand {
     permission.set_key(range_.span.key);
     permission.set_range_end(range_.span.end);
     CAIRN_ASSIGN_OR_RETURN(const auto response, auth().RoleGrantPermission(arguments[0], permission, call()));
-    return Format(fmt::format("Role {} updated\n", arguments[0]), response);
+    return Format(fmt::format("Role {} updated\n", PrintableName(arguments[0])), response);
   }
 
   PermissionRange range_;
@@ -176,7 +177,7 @@ class RoleRevokePermissionCommand final : public AuthCommand {
                            auth().RoleRevokePermission(arguments[0], span.key, span.end, call()));
     return Format(
         fmt::format("Permission of {} {} is revoked from role {}\n", span.end.empty() ? "key" : "range",
-                    RangeText(arguments[1], span.end), arguments[0]),
+                    RangeText(arguments[1], span.end), PrintableName(arguments[0])),
         response);
   }
 

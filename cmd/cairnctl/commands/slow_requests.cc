@@ -50,13 +50,14 @@ std::string SlowRequestsText(const std::vector<SlowAtEndpoint>& all) {
   std::string text;
   for (const SlowAtEndpoint& slow : all) {
     const v1::SlowRequest& request = slow.request;
-    text += fmt::format("{} {} {}{} {}\n", slow.Start(), slow.endpoint, request.method(),
-                        request.key().empty() ? "" : " " + Quoted(request.key()), request.code());
+    text +=
+        fmt::format("{} {} {}{} {}\n", slow.Start(), Printable(slow.endpoint), Printable(request.method()),
+                    request.key().empty() ? "" : " " + Quoted(request.key()), request.code());
     for (const auto& [name, micros] : slow.Durations()) {
       if (micros > 0) text += fmt::format("  {} {:.1f}ms", name, static_cast<double>(micros) / 1000);
     }
     text += fmt::format("\n  request {}  response {}  client {}", HumanBytes(request.request_bytes()),
-                        HumanBytes(request.response_bytes()), request.client());
+                        HumanBytes(request.response_bytes()), Printable(request.client()));
     if (!request.user().empty()) text += "  user " + Quoted(request.user());
     if (!request.trace_id().empty()) text += "  trace " + request.trace_id();
     text += '\n';

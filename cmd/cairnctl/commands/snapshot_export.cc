@@ -5,6 +5,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/interrupt.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/support/progress_lines.h"
 #include "kv/migrate/export_backup.h"
 
@@ -36,7 +37,8 @@ class SnapshotExportCommand final : public Command {
     const absl::StatusOr<kv::Revision> revision =
         kv::ExportBackup(parsed.arguments[0], output_, ProgressLines(session, interrupt.token()));
     if (!revision.ok()) return session.Fail(revision.status());
-    return session.Out(fmt::format("Exported revision {} to {}\n", revision->value(), output_));
+    return session.Out(
+        fmt::format("Exported revision {} to {}\n", revision->value(), PrintableName(output_)));
   }
 
  private:

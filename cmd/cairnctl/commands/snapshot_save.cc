@@ -4,6 +4,8 @@
 #include <chrono>
 
 #include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/support/endpoint_set.h"
 #include "cmd/cairnctl/support/snapshot_file.h"
 #include "raft/base/status.h"
 
@@ -17,7 +19,7 @@ constexpr Usage kSnapshotSaveUsage = {
     .details =
         "The node goes on serving meanwhile. The file holds everything as of one revision; it appears under\n"
         "its name when all of it is on the disk and was compared with its checksum. With several endpoints\n"
-        "the first one that responds is used.",
+        "the first voter that knows a leader is used, or else the first member that responds.",
     .examples =
         "cairnctl snapshot save /backup/cairn-$(date +%F).db\n"
         "cairnctl --endpoints 10.0.0.2:2379 snapshot save backup.db   of this node",
@@ -36,21 +38,22 @@ class SnapshotSaveCommand final : public Command {
       return session.Fail(BadArguments("snapshot save expects one argument"));
     }
     if (absl::Status status = session.PrepareClient(); !status.ok()) return session.Fail(status);
-    const absl::StatusOr<std::size_t> endpoint = FirstThatAnswers(session);
+    const absl::StatusOr<std::size_t> endpoint = ChooseEndpoint(session);
     if (!endpoint.ok()) return session.Fail(endpoint.status());
     const std::string& path = parsed.arguments[0];
     if (absl::Status status = Save(session, *endpoint, path); !status.ok()) return session.Fail(status);
-    return session.Out(fmt::format("Snapshot saved at {}\n", path));
+    return session.Out(fmt::format("Snapshot saved at {}\n", PrintableName(path)));
   }
 
  private:
-  static absl::StatusOr<std::size_t> FirstThatAnswers(Session& session) {
-    absl::Status status;
-    for (std::size_t i = 0; i < session.client().endpoints().size(); ++i) {
-      status = session.client().maintenance().Status(i, session.call_options()).status();
-      if (status.ok()) return i;
-    }
-    return status;
+  // A member without a leader may be far behind, but after the loss of a quorum there is no other.
+  static absl::StatusOr<std::size_t> ChooseEndpoint(Session& session) {
+    const EndpointSearch search = FindEndpoint(session, [](const pb::StatusResponse& status) {
+      return status.leader() != 0 && !status.islearner();
+    });
+    if (search.found.has_value()) return search.found->endpoint;
+    if (search.other.has_value()) return search.other->endpoint;
+    return search.failure;
   }
 
   static absl::Status Save(Session& session, std::size_t endpoint, const std::string& path) {

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include "cmd/cairnctl/output/auth_text.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/support/auth_command.h"
 
 namespace cairn::ctl {
@@ -16,13 +17,10 @@ struct NewPassword {
   absl::Status Read(const std::string& user) {
     CAIRN_ASSIGN_OR_RETURN(text, ReadPassword(fmt::format("Password of {}: ", user)));
     if (text.empty()) return BadArguments("empty password");
-    if (!interactive) return CheckEncoding();
+    if (!interactive) return absl::OkStatus();
     CAIRN_ASSIGN_OR_RETURN(const std::string again,
                            ReadPassword(fmt::format("Type password of {} again for confirmation: ", user)));
-    return again == text ? CheckEncoding() : BadArguments("given passwords are different");
-  }
-  absl::Status CheckEncoding() const {
-    return IsUtf8(text) ? absl::OkStatus() : BadArguments("names and passwords must be UTF-8");
+    return again == text ? absl::OkStatus() : BadArguments("given passwords are different");
   }
 };
 
@@ -50,7 +48,7 @@ class UserAddCommand final : public AuthCommand {
  private:
   absl::Status ReadInput(const Arguments& arguments) override {
     name_ = arguments[0];
-    if (no_password_ || !password_.text.empty()) return password_.CheckEncoding();
+    if (no_password_ || !password_.text.empty()) return absl::OkStatus();
     const std::size_t colon = name_.find(':');
     if (colon == std::string::npos) return password_.Read(name_);
     password_.text = name_.substr(colon + 1);
@@ -60,7 +58,7 @@ class UserAddCommand final : public AuthCommand {
   absl::StatusOr<std::string> Execute(const Arguments& /*arguments*/) override {
     const std::optional<std::string> password = no_password_ ? std::nullopt : std::optional(password_.text);
     CAIRN_ASSIGN_OR_RETURN(const auto response, auth().UserAdd(name_, password, call()));
-    return Format(fmt::format("User {} created\n", name_), response);
+    return Format(fmt::format("User {} created\n", PrintableName(name_)), response);
   }
 
   std::string name_;
@@ -84,7 +82,7 @@ class UserDeleteCommand final : public AuthCommand {
  private:
   absl::StatusOr<std::string> Execute(const Arguments& arguments) override {
     CAIRN_ASSIGN_OR_RETURN(const auto response, auth().UserDelete(arguments[0], call()));
-    return Format(fmt::format("User {} deleted\n", arguments[0]), response);
+    return Format(fmt::format("User {} deleted\n", PrintableName(arguments[0])), response);
   }
 };
 
@@ -107,10 +105,10 @@ class UserGetCommand final : public AuthCommand {
  private:
   absl::StatusOr<std::string> Execute(const Arguments& arguments) override {
     CAIRN_ASSIGN_OR_RETURN(const auto response, auth().UserGet(arguments[0], call()));
-    std::string text = fmt::format("User: {}\n", arguments[0]);
+    std::string text = fmt::format("User: {}\n", PrintableName(arguments[0]));
     if (!detail_) {
       text += "Roles:";
-      for (const std::string& role : response.roles()) text += " " + role;
+      for (const std::string& role : response.roles()) text += " " + PrintableName(role);
       return Format(text + "\n", response);
     }
     for (const std::string& name : response.roles()) {
@@ -184,7 +182,9 @@ class UserGrantRoleCommand final : public AuthCommand {
  private:
   absl::StatusOr<std::string> Execute(const Arguments& arguments) override {
     CAIRN_ASSIGN_OR_RETURN(const auto response, auth().UserGrantRole(arguments[0], arguments[1], call()));
-    return Format(fmt::format("Role {} is granted to user {}\n", arguments[1], arguments[0]), response);
+    return Format(fmt::format("Role {} is granted to user {}\n", PrintableName(arguments[1]),
+                              PrintableName(arguments[0])),
+                  response);
   }
 };
 
@@ -205,7 +205,9 @@ class UserRevokeRoleCommand final : public AuthCommand {
  private:
   absl::StatusOr<std::string> Execute(const Arguments& arguments) override {
     CAIRN_ASSIGN_OR_RETURN(const auto response, auth().UserRevokeRole(arguments[0], arguments[1], call()));
-    return Format(fmt::format("Role {} is revoked from user {}\n", arguments[1], arguments[0]), response);
+    return Format(fmt::format("Role {} is revoked from user {}\n", PrintableName(arguments[1]),
+                              PrintableName(arguments[0])),
+                  response);
   }
 };
 

@@ -74,12 +74,13 @@ class WatchFollower {
     }
   }
 
+  bool cancelled_by_server() const { return watcher_->cancellation().has_value(); }
   void Stop() { watcher_->Stop(); }
   void RequestProgress() { watcher_->RequestProgress(); }
 
  private:
   absl::Status Ended(const absl::Status& status) {
-    if (watcher_->cancellation().has_value()) {
+    if (cancelled_by_server()) {
       session_.Err(fmt::format("watch was canceled ({})\n", MessageOf(status)));
       // It ends with an error either way.
       static_cast<void>(session_.Out(session_.printer().Watch(*watcher_->cancellation())));
@@ -188,15 +189,17 @@ class WatchCommand final : public Command {
       return kError;
     }
     session.Fail(absl::CancelledError("watch is canceled by the server"));
-    const std::string advice = AdviceFor(end);
+    const std::string advice = AdviceFor(end, follower.cancelled_by_server());
     if (!advice.empty()) session.Err(fmt::format("  try: {}\n", advice));
     return kInterrupted;
   }
 
  private:
-  static std::string AdviceFor(const absl::Status& end) {
+  static std::string AdviceFor(const absl::Status& end, bool cancelled_by_server) {
     const std::int64_t oldest = kv::client::CompactRevisionOf(end);
-    return oldest > 0 ? fmt::format("--rev {}, the oldest revision that can be watched", oldest) : "";
+    if (oldest > 0) return fmt::format("--rev {}, the oldest revision that can be watched", oldest);
+    // Ended() has advised on any other error.
+    return cancelled_by_server ? AdviceForRefusal(MessageOf(end)) : "";
   }
 
   WatchFlags flags_;

@@ -31,7 +31,7 @@ std::string PermissionLines(const pb::AuthRoleGetResponse& role, authpb::Permiss
     if (each.permtype() != type && each.permtype() != authpb::Permission::READWRITE) continue;
     out += '\t' + RangeText(each.key(), each.range_end());
     if (!each.key().empty() && kv::client::PrefixEnd(each.key()) == each.range_end())
-      out += fmt::format(" (prefix {})", each.key());
+      out += fmt::format(" (prefix {})", PrintableName(each.key()));
     out += '\n';
   }
   return out;
@@ -40,20 +40,20 @@ std::string PermissionLines(const pb::AuthRoleGetResponse& role, authpb::Permiss
 }  // namespace
 
 std::string RangeText(const std::string& key, const std::string& end) {
-  if (end.empty()) return key;
-  return end == std::string(1, '\0') ? fmt::format("[{}, <open ended>", key)
-                                     : fmt::format("[{}, {})", key, end);
+  if (end.empty()) return PrintableName(key);
+  return PrintableName(end == std::string(1, '\0') ? fmt::format("[{}, <open ended>", key)
+                                                   : fmt::format("[{}, {})", key, end));
 }
 
 std::string RoleText(const std::string& name, const pb::AuthRoleGetResponse& role) {
-  return fmt::format("Role {}\nKV Read:\n{}KV Write:\n{}", name,
+  return fmt::format("Role {}\nKV Read:\n{}KV Write:\n{}", PrintableName(name),
                      PermissionLines(role, authpb::Permission::READ),
                      PermissionLines(role, authpb::Permission::WRITE));
 }
 
 std::string NameLines(const google::protobuf::RepeatedPtrField<std::string>& names) {
   std::string out;
-  for (const std::string& name : names) out += name + '\n';
+  for (const std::string& name : names) out += PrintableName(name) + '\n';
   return out;
 }
 

@@ -121,8 +121,10 @@ std::string GoJson(const Message& message) {
     } else if (field.containing_oneof() != nullptr) {
       add(GoName(field.containing_oneof()->name()),
           "{\"" + GoName(field.name()) + "\":" + Single(message, field) + '}');
-    } else {
-      add(field.name(), Single(message, field));
+    } else if (const std::string value = Single(message, field);
+               value != "0" && value != "false" && value != "\"\"") {
+      // Go omits a zero even if a proto2 message has it set.
+      add(field.name(), value);
     }
   }
   return out + '}';

@@ -57,6 +57,31 @@ void AppendEscaped(std::string& out, char32_t point) {
   }
 }
 
+// What a terminal acts on, and what reorders or breaks a line.
+bool IsControl(char32_t point) {
+  return point < 0x20 || (point >= 0x7f && point < 0xa0) || (point >= 0x2028 && point <= 0x202e) ||
+         (point >= 0x2066 && point <= 0x2069);
+}
+
+// `keep` is asked about the first byte of what would be escaped, and whether that begins valid UTF-8.
+std::string EscapeControls(std::string_view bytes, bool (*keep)(unsigned char byte, bool valid)) {
+  std::string out;
+  while (!bytes.empty()) {
+    const auto [length, point] = DecodeUtf8(bytes);
+    const auto first = static_cast<unsigned char>(bytes[0]);
+    const std::size_t taken = std::max<std::size_t>(length, 1);
+    if ((length > 0 && !IsControl(point)) || keep(first, length > 0)) {
+      out += bytes.substr(0, taken);
+    } else if (length == 0) {
+      out += fmt::format("\\x{:02x}", first);
+    } else {
+      AppendEscaped(out, point);
+    }
+    bytes.remove_prefix(taken);
+  }
+  return out;
+}
+
 void AppendUtf8(std::string& out, char32_t point) {
   const auto put = [&](char32_t byte) { out += static_cast<char>(static_cast<unsigned char>(byte)); };
   if (point < 0x80) {
@@ -188,6 +213,19 @@ std::string Quoted(std::string_view bytes) {
     bytes.remove_prefix(std::max<std::size_t>(length, 1));
   }
   return out + '"';
+}
+
+std::string Printable(std::string_view bytes) {
+  return EscapeControls(bytes, [](unsigned char, bool) { return false; });
+}
+
+std::string PrintableLines(std::string_view bytes) {
+  return EscapeControls(bytes, [](unsigned char byte, bool) { return byte == '\n' || byte == '\t'; });
+}
+
+std::string PrintableName(std::string_view bytes) {
+  return EscapeControls(bytes,
+                        [](unsigned char byte, bool valid) { return valid ? byte == 0 : byte >= 0xa0; });
 }
 
 std::optional<Unquoted> Unquote(std::string_view text) {

@@ -15,6 +15,14 @@ namespace cairn::ctl {
 // Like Go's %q: double quotes, escapes for what cannot be printed, UTF-8 left as it is.
 std::string Quoted(std::string_view bytes);
 
+// For a terminal: control characters and bytes that are not UTF-8 are escaped as by Quoted(), without quotes.
+std::string Printable(std::string_view bytes);
+// The same, but line breaks and tabs stay.
+std::string PrintableLines(std::string_view bytes);
+// For output that scripts read too. As Printable(), but NUL and the letters of Latin-1 stay: a terminal does
+// not act on them.
+std::string PrintableName(std::string_view bytes);
+
 // Reads a double-quoted Go string at the beginning of `text`: its bytes, and how many characters it took.
 struct Unquoted {
   std::string bytes;

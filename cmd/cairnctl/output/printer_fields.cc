@@ -128,8 +128,9 @@ class FieldsPrinter final : public Printer {
                          Quoted(status.version()), status.dbsize(), status.leader(), status.islearner());
       out += fmt::format("\"RaftIndex\" : {}\n\"RaftTerm\" : {}\n\"RaftAppliedIndex\" : {}\n",
                          status.raftindex(), status.raftterm(), status.raftappliedindex());
-      out += fmt::format("\"Errors\" : [{}]\n\"Endpoint\" : {}\n\n", fmt::join(status.errors(), " "),
-                         Quoted(endpoint.endpoint));
+      out +=
+          fmt::format("\"Errors\" : [{}]\n\"Endpoint\" : {}\n\n",
+                      Printable(fmt::to_string(fmt::join(status.errors(), " "))), Quoted(endpoint.endpoint));
     }
     return out;
   }
@@ -137,8 +138,9 @@ class FieldsPrinter final : public Printer {
   std::string Health(const std::vector<EndpointHealth>& endpoints) const override {
     std::string out;
     for (const EndpointHealth& endpoint : endpoints) {
-      out += fmt::format("\"Endpoint\" : {}\n\"Health\" : {}\n\"Took\" : {}\n\"Error\" : {}\n\n",
-                         Quoted(endpoint.endpoint), endpoint.healthy, endpoint.took, endpoint.error);
+      out +=
+          fmt::format("\"Endpoint\" : {}\n\"Health\" : {}\n\"Took\" : {}\n\"Error\" : {}\n\n",
+                      Quoted(endpoint.endpoint), endpoint.healthy, endpoint.took, Printable(endpoint.error));
     }
     return out;
   }

@@ -94,7 +94,7 @@ class SimplePrinter final : public Printer {
     return std::string(simple);
   }
   std::string MemberChange(std::string_view sentence, const google::protobuf::Message&) const override {
-    return fmt::format("{}\n", sentence);
+    return fmt::format("{}\n", Printable(sentence));
   }
   // As Go's protobuf prints a message on one line: each field with a space behind it, none that is zero.
   std::string Alarms(const pb::AlarmResponse& response) const override {
@@ -121,9 +121,9 @@ class SimplePrinter final : public Printer {
     std::string out;
     for (const EndpointHealth& endpoint : endpoints) {
       out += endpoint.healthy ? fmt::format("{} is healthy: successfully committed proposal: took = {}\n",
-                                            endpoint.endpoint, endpoint.took)
+                                            Printable(endpoint.endpoint), endpoint.took)
                               : fmt::format("{} is unhealthy: failed to commit proposal: {}\n",
-                                            endpoint.endpoint, endpoint.error);
+                                            Printable(endpoint.endpoint), Printable(endpoint.error));
     }
     return out;
   }
@@ -136,7 +136,7 @@ class SimplePrinter final : public Printer {
 
   static std::string Lines(const Rows& rows) {
     std::string out;
-    for (const std::vector<std::string>& row : rows.rows) out += Join(row, ", ") + "\n";
+    for (const std::vector<std::string>& row : rows.rows) out += PrintableName(Join(row, ", ")) + "\n";
     return out;
   }
 

@@ -79,7 +79,7 @@ std::string DrawTable(const Rows& rows) {
   for (const std::vector<std::string>& row : rows.rows) {
     broken.emplace_back();
     for (std::size_t column = 0; column < columns; ++column) {
-      broken.back().push_back(BreakLines(row[column], kCellWidth));
+      broken.back().push_back(BreakLines(Printable(row[column]), kCellWidth));
       for (const std::string& line : broken.back().back()) {
         widths[column] = std::max(widths[column], Width(line));
       }

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/cli/text_input.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -28,8 +27,6 @@ class AuthCommand : public Command {
     const Arguments& arguments = parsed.arguments;
     if (arguments.size() < arity_.min || arguments.size() > arity_.max)
       return session.Fail(BadArguments(arity_.error));
-    if (!arguments.empty() && !IsUtf8(arguments[0]))
-      return session.Fail(BadArguments("names and passwords must be UTF-8"));
     if (absl::Status status = ReadInput(arguments); !status.ok()) return session.Fail(status);
     if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
     session_ = &session;

@@ -1,5 +1,6 @@
 #include "cmd/cairnctl/support/child_process.h"
 
+#include <absl/strings/str_split.h>
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <spawn.h>
@@ -10,7 +11,9 @@
 #include <cctype>
 #include <cerrno>
 #include <csignal>
+#include <cstdlib>
 #include <cstring>
+#include <filesystem>
 #include <string_view>
 
 #include "cmd/cairnctl/output/go_text.h"
@@ -82,11 +85,30 @@ class SpawnSetup {
   posix_spawnattr_t attributes_;
 };
 
-std::string NotStarted(const std::string& program, int error) {
-  if (program.find('/') == std::string::npos) {
+bool ProgramExists(const std::string& program) {
+  if (program.find('/') != std::string::npos) return access(program.c_str(), F_OK) == 0;
+  const char* const path = std::getenv("PATH");  // NOLINT(concurrency-mt-unsafe): no thread changes it.
+  const std::vector<std::string> directories = absl::StrSplit(path == nullptr ? "" : path, ':');
+  return !program.empty() && std::ranges::any_of(directories, [&](const std::string& directory) {
+    return access((std::filesystem::path(directory) / program).c_str(), F_OK) == 0;
+  });
+}
+
+std::string NotStarted(const std::string& program, const std::vector<std::string>& variables, int error) {
+  const bool exists = ProgramExists(program);
+  if (!exists && program.find('/') == std::string::npos && (error == ENOENT || error == EACCES)) {
     return fmt::format("exec: {}: executable file not found in $PATH", Quoted(program));
   }
-  return fmt::format("fork/exec {}: {}", program, SmallLetters(strerrordesc_np(error)));
+  std::string text = fmt::format("fork/exec {}: {}", program, SmallLetters(strerrordesc_np(error)));
+  if (exists && error == ENOENT) text += ": its interpreter is missing; check its #! line and line endings";
+  if (error != E2BIG) return text;
+  const auto limit = static_cast<std::size_t>(32 * sysconf(_SC_PAGESIZE));  // MAX_ARG_STRLEN in execve(2).
+  for (const std::string& variable : variables) {
+    if (variable.size() < limit) continue;
+    text += fmt::format(": {} is too large for an environment variable ({} bytes; the system allows {})",
+                        NameOf(variable), variable.size(), limit - 1);
+  }
+  return text;
 }
 
 ChildEnd EndOf(int status) {
@@ -108,7 +130,7 @@ absl::StatusOr<pid_t> SpawnChild(std::vector<std::string> command, const std::ve
   pid_t pid = 0;
   const int error = posix_spawnp(&pid, command[0].c_str(), setup.actions(), setup.attributes(),
                                  Pointers(command).data(), Pointers(environment).data());
-  if (error != 0) return absl::UnknownError(NotStarted(command[0], error));
+  if (error != 0) return absl::UnknownError(NotStarted(command[0], variables, error));
   return pid;
 }
 

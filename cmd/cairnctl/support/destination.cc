@@ -21,7 +21,8 @@ absl::StatusOr<std::unique_ptr<kv::client::Client>> Destination::Connect(Session
   CAIRN_ASSIGN_OR_RETURN(const kv::client::TlsCredentials tls, tls_.Load());
   auto endpoints = kv::client::ParseEndpoints(addresses, tls);
   if (!endpoints.ok()) return BadArguments(std::string(MessageOf(endpoints.status())));
-  CAIRN_ASSIGN_OR_RETURN(const auto channel, session.ChannelOptionsFor({user_, password_}));
+  CAIRN_ASSIGN_OR_RETURN(const auto channel, session.DestinationOptions({user_, password_}));
+  for (kv::client::Endpoint& endpoint : *endpoints) endpoint.name += Session::kDestinationSuffix;
   return std::make_unique<kv::client::Client>(*std::move(endpoints), channel);
 }
 

@@ -1,18 +1,48 @@
 #include "cmd/cairnctl/support/member_arguments.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cmd/cairnctl/cli/exit_code.h"
 #include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/support/replacement.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
 
-absl::StatusOr<std::uint64_t> MemberArgument(const std::vector<std::string>& arguments) {
-  if (arguments.size() != 1) return BadArguments("member ID is not provided");
-  absl::StatusOr<std::uint64_t> id = ParseUint(arguments[0], 16);
+absl::StatusOr<std::string> MemberArgument(const std::vector<std::string>& arguments) {
+  // An empty name would be that of a member that has not started.
+  if (arguments.size() != 1 || arguments[0].empty()) return BadArguments("member ID is not provided");
+  return arguments[0];
+}
+
+absl::StatusOr<std::uint64_t> FindMember(const pb::MemberListResponse& members, const std::string& text) {
+  absl::StatusOr<std::uint64_t> id = ParseUint(text, 16);
+  std::vector<std::uint64_t> named;
+  std::vector<std::string> all;
+  for (const pb::Member& member : members.members()) {
+    if (id.ok() && member.id() == *id) return id;
+    if (!text.empty() && member.name() == text) named.push_back(member.id());
+    all.push_back(NameAndId(member));
+  }
+  if (named.size() == 1) return named.front();
+  if (named.size() > 1) {
+    return BadArguments(fmt::format("several members are named {}: give one of the IDs {:x}", Quoted(text),
+                                    fmt::join(named, ", ")));
+  }
   if (id.ok()) return id;
-  return BadArguments(fmt::format("bad member ID arg ({}), expecting ID in Hex", MessageOf(id.status())));
+  return BadArguments(
+      fmt::format("no member has the name or ID {}; the members are {}", Quoted(text), fmt::join(all, ", ")));
+}
+
+absl::StatusOr<std::uint64_t> ResolveMember(Session& session, const std::string& text) {
+  // An ID as `member list` prints it needs no look-up. Shorter ones may be names, such as "db1".
+  constexpr std::size_t kFullIdDigits = 14;
+  absl::StatusOr<std::uint64_t> id = ParseUint(text, 16);
+  if (id.ok() && text.size() >= kFullIdDigits) return id;
+  CAIRN_ASSIGN_OR_RETURN(const pb::MemberListResponse members,
+                         session.client().cluster().MemberList(session.call_options()));
+  return FindMember(members, text);
 }
 
 absl::StatusOr<std::vector<std::string>> PeerUrls(std::string_view list) {

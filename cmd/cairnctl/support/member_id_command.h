@@ -24,11 +24,13 @@ class MemberIdCommand final : public Command {
   void AddFlags(FlagSet&) override {}
 
   int Run(Session& session, const FlagSet::Parsed& parsed) override {
-    const absl::StatusOr<std::uint64_t> member = MemberArgument(parsed.arguments);
-    if (!member.ok()) return session.Fail(member.status());
+    const absl::StatusOr<std::string> argument = MemberArgument(parsed.arguments);
+    if (!argument.ok()) return session.Fail(argument.status());
     if (absl::Status status = session.Prepare(); !status.ok()) {
       return session.Fail(status);
     }
+    const absl::StatusOr<std::uint64_t> member = ResolveMember(session, *argument);
+    if (!member.ok()) return session.Fail(member.status());
     const absl::StatusOr<Response> response =
         (session.client().cluster().*ask_)(*member, session.call_options());
     if (!response.ok()) return session.Fail(response.status());

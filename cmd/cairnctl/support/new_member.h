@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "cmd/cairnctl/output/printer.h"
 
@@ -16,7 +17,8 @@ struct NewMember {
   std::string peer_urls;  // Separated by commas, as the user wrote them.
 };
 
-// As variables of its environment, byte for byte what etcdctl prints below the answer of `member add`.
+// As variables of its environment: what etcdctl prints after `member add`, but quoted otherwise where a shell
+// would not read that back.
 std::string SettingsOf(const NewMember& member, const MemberViews& members);
 
 // As a command line for a shell. It is to take clients at the host of its peer URL, with the scheme and port
@@ -24,6 +26,9 @@ std::string SettingsOf(const NewMember& member, const MemberViews& members);
 // IsPlainName(member.name).
 std::string StartCommandOf(const NewMember& member, const MemberViews& members,
                            std::string_view old_client_url);
+
+// `text` as one word of a shell command; quoted only if it must be.
+std::string ShellWord(std::string_view text);
 
 // Whether a name means itself in a shell and in --initial-cluster: letters, digits, dots, dashes,
 // underscores.

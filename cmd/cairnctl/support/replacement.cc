@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/support/new_member.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -23,7 +24,7 @@ absl::Status Refused(fmt::format_string<Arguments...> format, Arguments&&... arg
 
 std::string NameAndId(const pb::Member& member) {
   return member.name().empty() ? fmt::format("{:x}", member.id())
-                               : fmt::format("{} ({:x})", member.name(), member.id());
+                               : fmt::format("{} ({:x})", Printable(member.name()), member.id());
 }
 
 bool IsBehind(const absl::Status& status) {
@@ -94,7 +95,7 @@ absl::StatusOr<ReplacePlan> Replacement::SameMember(const pb::Member& member, An
       "{} is at {} and does not respond. If it has its data, start it. If it lost them, name it by its id, "
       "so "
       "that the new member is not mistaken for it: cairnctl member replace {:x} {}",
-      NameAndId(member), url_, member.id(), url_);
+      NameAndId(member), url_, member.id(), ShellWord(url_));
 }
 
 absl::StatusOr<ReplacePlan> Replacement::WithoutOld(const pb::Member* new_member) const {

@@ -87,10 +87,26 @@ TEST(NewMember, PlainNamesMeanThemselvesInAShell) {
     EXPECT_FALSE(IsPlainName(name)) << name;
 }
 
-TEST(MemberArguments, AnIdIsInHexadecimal) {
-  EXPECT_EQ(*MemberArgument({"cce3e65e1bb10250"}), 0xcce3e65e1bb10250);
-  EXPECT_EQ(MessageOf(MemberArgument({"zz"}).status()),
-            "bad member ID arg (strconv.ParseUint: parsing \"zz\": invalid syntax), expecting ID in Hex");
+TEST(MemberArguments, AnIdComesBeforeANameAndANameMustBeUnique) {
+  pb::MemberListResponse list;
+  for (const char* name : {"n1", "db1", "1", "twin", "twin", ""}) {
+    pb::Member& member = *list.add_members();
+    member.set_id(static_cast<std::uint64_t>(list.members_size()));
+    member.set_name(name);
+  }
+  EXPECT_EQ(FindMember(list, "n1").value(), 1U);
+  EXPECT_EQ(FindMember(list, "db1").value(), 2U);
+  EXPECT_EQ(FindMember(list, "1").value(), 1U);
+  EXPECT_EQ(FindMember(list, "cce3e65e1bb10250").value(), 0xcce3e65e1bb10250);
+  EXPECT_EQ(MessageOf(FindMember(list, "twin").status()),
+            "several members are named \"twin\": give one of the IDs 4, 5");
+  EXPECT_TRUE(MessageOf(FindMember(list, "zz").status())
+                  .starts_with("no member has the name or ID \"zz\"; the members are n1 (1), "));
+  EXPECT_EQ(ExitCodeOf(FindMember(list, "").status()), kBadArguments);
+}
+
+TEST(MemberArguments, ExactlyOneMemberIsNamed) {
+  EXPECT_EQ(ExitCodeOf(MemberArgument({""}).status()), kBadArguments);
   EXPECT_EQ(ExitCodeOf(MemberArgument({}).status()), kBadArguments);
   EXPECT_EQ(ExitCodeOf(MemberArgument({"1", "2"}).status()), kBadArguments);
 }

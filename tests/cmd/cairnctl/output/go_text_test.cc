@@ -97,5 +97,15 @@ TEST(GoJson, WrapsOneofsAndDropsZeros) {
             R"({"Response":{"ResponseRange":{"count":1}}}]})");
 }
 
+TEST(Printable, EscapesOnlyWhatATerminalActsOn) {
+  const std::string ordinary = "a \"b\" \\ é\u00a0山田\u3000太郎";
+  EXPECT_EQ(Printable(ordinary), ordinary);
+  const std::string odd = "\x1b[2J\r\n\t\x7f\xc2\x9b\x9b\xe9";
+  EXPECT_EQ(Printable(odd), R"(\x1b[2J\r\n\t\x7f\u009b\x9b\xe9)");
+  EXPECT_EQ(PrintableLines(odd), "\\x1b[2J\\r\n\t\\x7f\\u009b\\x9b\\xe9");
+  EXPECT_EQ(PrintableName(odd), "\\x1b[2J\\r\\n\\t\\x7f\\u009b\\x9b\xe9");
+  EXPECT_EQ(Printable(std::string{'\xe2', '\x80', '\xae'}), "\\u202e");  // Right-to-left override.
+}
+
 }  // namespace
 }  // namespace cairn::ctl

@@ -32,6 +32,12 @@ TEST(ChildProcess, TellsThatItCouldNotBeStarted) {
   EXPECT_EQ(error("/tmp"), "fork/exec /tmp: permission denied");
 }
 
+TEST(ChildProcess, NamesAVariableThatIsTooLarge) {
+  const absl::Status status = RunChild({"true"}, {"SMALL=1", "LARGE=" + std::string(4 << 20, 'x')}).status();
+  EXPECT_TRUE(MessageOf(status).starts_with("fork/exec true: argument list too long: LARGE is too large"))
+      << status;
+}
+
 TEST(ChildProcess, SeesItsVariablesInsteadOfThoseOfTheSameName) {
   ASSERT_EQ(setenv("CAIRN_CHILD_A", "outer", 1), 0);  // NOLINT(concurrency-mt-unsafe): there is one thread.
   ASSERT_EQ(setenv("CAIRN_CHILD_AB", "kept", 1), 0);  // NOLINT(concurrency-mt-unsafe): as above.
