@@ -70,6 +70,7 @@ TEST(Client, RemembersWhichNodeWorks) {
 TEST(Client, AReadLeavesAFrozenNode) {
   FakeCluster cluster(2);
   Client client(cluster.endpoints());
+  testing::ConnectAll(client.endpoints());
   cluster.Freeze(0);
   CallOptions options;
   options.attempt_timeout = milliseconds(100);
@@ -81,6 +82,7 @@ TEST(Client, AReadLeavesAFrozenNode) {
 TEST(Client, AWriteToAFrozenNodeEndsWithItsDeadlineAndAnUnknownOutcome) {
   FakeCluster cluster(2);
   Client client(cluster.endpoints());
+  testing::ConnectAll(client.endpoints());
   cluster.Freeze(0);
   CallOptions options;
   options.timeout = milliseconds(150);
@@ -130,6 +132,7 @@ TEST(Client, AStreamedRangeThatBreaksOffIsNotBegunAnew) {
   cluster.PutMany({"a", "b", "c"}, "v");
   cluster.BreakRangesAfter(2);
   Client client(cluster.endpoints());
+  testing::ConnectAll(client.endpoints());
   Pieces pieces;
   const absl::Status status =
       client.kv().Stream(AllKeys(), {}, [&](const pb::RangeResponse& piece) { return pieces.Take(piece); });
@@ -144,6 +147,7 @@ TEST(Client, AStreamedRangeEndsWithTheErrorOfItsTaker) {
   FakeCluster cluster(2);
   cluster.PutMany({"a", "b", "c"}, "v");
   Client client(cluster.endpoints());
+  testing::ConnectAll(client.endpoints());
   int pieces = 0;
   const absl::Status status = client.kv().Stream(AllKeys(), {}, [&](const pb::RangeResponse&) {
     ++pieces;

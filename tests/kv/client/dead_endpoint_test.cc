@@ -86,6 +86,7 @@ TEST(HungEndpoint, TheTimeLostThereDoesNotEndANewSession) {
   testing::FakeCluster cluster(2);
   cluster.Freeze(0);
   Client client(cluster.endpoints());
+  testing::ConnectAll(client.endpoints());
   const std::chrono::seconds ttl{2};
   const auto session = Session::Open(
       client, {.ttl = ttl, .call = {.timeout = std::chrono::seconds(30), .attempt_timeout = ttl}});

@@ -3,11 +3,12 @@
 #include <absl/synchronization/mutex.h>
 #include <grpcpp/server.h>
 
+#include <chrono>
 #include <memory>
 #include <string>
 #include <vector>
 
-#include "kv/client/endpoint.h"
+#include "kv/client/endpoints.h"
 #include "kv/client/proto.h"
 
 namespace cairn::kv::client::testing {
@@ -91,5 +92,12 @@ class FakeCluster {
   class Node;
   std::unique_ptr<State> state_;
 };
+
+// For tests that count on the order of endpoints: one that is slow to connect would be passed over.
+inline void ConnectAll(const Endpoints& endpoints) {
+  for (std::size_t i = 0; i < endpoints.size(); ++i) {
+    endpoints.Connect(i, std::chrono::system_clock::now() + std::chrono::minutes(1));
+  }
+}
 
 }  // namespace cairn::kv::client::testing

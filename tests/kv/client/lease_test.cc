@@ -57,6 +57,7 @@ TEST(Lease, ListsAndRevokes) {
 TEST(Lease, AGrantWithoutAnIdIsAskedForElsewhereAndOneWithAnIdIsNot) {
   FakeCluster cluster(2);
   Client client(cluster.endpoints());
+  testing::ConnectAll(client.endpoints());
   cluster.Freeze(0);
   CallOptions options;
   options.timeout = milliseconds(300);
@@ -76,6 +77,7 @@ TEST(Lease, AGrantWithoutAnIdIsAskedForElsewhereAndOneWithAnIdIsNot) {
 TEST(Lease, ARevocationIsNotRepeated) {
   FakeCluster cluster(2);
   Client client(cluster.endpoints());
+  testing::ConnectAll(client.endpoints());
   cluster.AddLease(7, 30);
   cluster.Freeze(0);
   CallOptions options;
@@ -88,6 +90,7 @@ TEST(Lease, ARevocationIsNotRepeated) {
 TEST(Lease, KeepAliveOnceRenewsItAndEndsItsStream) {
   FakeCluster cluster(1);
   Client client(cluster.endpoints());
+  testing::ConnectAll(client.endpoints());
   cluster.AddLease(7, 30);
   const auto response = client.lease().KeepAliveOnce(7);
   ASSERT_TRUE(response.ok()) << MessageOf(response.status());
@@ -100,6 +103,7 @@ TEST(Lease, KeepAliveOnceRenewsItAndEndsItsStream) {
 TEST(Lease, KeepAliveOnceOfNoLeaseIsToldLikeARefusal) {
   FakeCluster cluster(2);
   Client client(cluster.endpoints());
+  testing::ConnectAll(client.endpoints());
   const absl::Status status = client.lease().KeepAliveOnce(7).status();
   EXPECT_TRUE(absl::IsNotFound(status));
   EXPECT_EQ(MessageOf(status), "etcdserver: requested lease not found");
@@ -110,6 +114,7 @@ TEST(Lease, KeepAliveOnceOfNoLeaseIsToldLikeARefusal) {
 TEST(Lease, KeepAliveOnceLeavesANodeThatIsFrozenOrHasNoLeader) {
   FakeCluster cluster(3);
   Client client(cluster.endpoints());
+  testing::ConnectAll(client.endpoints());
   cluster.AddLease(7, 30);
   cluster.Freeze(0);
   cluster.FailWith(1, {grpc::StatusCode::UNAVAILABLE, "etcdserver: no leader"});

@@ -96,6 +96,7 @@ TEST_F(Logins, AMemberThatRejectsEveryTokenIsLeft) {
 TEST_F(Logins, OnlySerializableReadsGoToAMemberWithoutLeader) {
   cluster.RequirePassword("secret");
   cluster.LoseLeader(0);
+  testing::ConnectAll(client.endpoints());
   pb::RangeRequest request;
   request.set_key("k");
   request.set_serializable(true);
@@ -125,6 +126,7 @@ TEST_F(Logins, WatchResumesWithANewToken) {
 TEST_F(Logins, KeepAliveRefreshesItsTokenAndEndsWhenDenied) {
   ASSERT_TRUE(Write().ok());
   cluster.RequirePassword("secret");
+  cluster.FailWith(1, {grpc::StatusCode::PERMISSION_DENIED, "etcdserver: permission denied"});
   cluster.FailWith(0, {grpc::StatusCode::PERMISSION_DENIED, "etcdserver: permission denied"});
   std::promise<absl::Status> end;
   const auto keep = client.KeepLeaseAlive(
