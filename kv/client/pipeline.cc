@@ -19,6 +19,7 @@ constexpr std::size_t kMessageBytes = std::size_t{256} << 10;
 constexpr std::size_t kMessageCommands = 4096;
 // So many commands are worth a look at the stream before there is a reason to wait.
 constexpr std::size_t kBatch = 128;
+constexpr milliseconds kLongPause{1000};
 
 // Whether the commands without an answer may be sent again to where the session is known.
 bool IsWorthSendingAgain(const grpc::Status& status) {
@@ -45,16 +46,16 @@ absl::StatusOr<std::unique_ptr<Pipeline>> Pipeline::Open(Client& client, OnAnswe
                                                          const PipelineOptions& options) {
   absl::StatusOr<std::int64_t> session = client.caller().OpenSession(options.call);
   if (!session.ok()) return session.status();
-  return std::unique_ptr<Pipeline>(new Pipeline(client.endpoints(), *session, std::move(on_answer), options));
+  return std::unique_ptr<Pipeline>(new Pipeline(client.caller(), *session, std::move(on_answer), options));
 }
 
-Pipeline::Pipeline(Endpoints& endpoints, std::int64_t session, OnAnswer on_answer,
-                   const PipelineOptions& options)
-    : endpoints_(endpoints),
+Pipeline::Pipeline(Caller& caller, std::int64_t session, OnAnswer on_answer, const PipelineOptions& options)
+    : caller_(caller),
+      endpoints_(caller.endpoints()),
       session_(session),
       on_answer_(std::move(on_answer)),
       options_(options),
-      rotation_(endpoints.size(), endpoints.Order().front(), steady_clock::now(),
+      rotation_(endpoints_.size(), endpoints_.Order().front(), steady_clock::now(),
                 static_cast<std::uint64_t>(session)) {}
 
 Pipeline::~Pipeline() {
@@ -69,6 +70,8 @@ absl::Status Pipeline::Send(pb::RequestOp command) {
   if (unanswered_.empty()) RestartTimeouts();
   unanswered_.push_back({.command = std::move(command), .bytes = bytes});
   bytes_ += bytes;
+  // A slow caller gives too few steps to log in and reconnect before a token or the session expires.
+  if (steady_clock::now() - paused_at_ > kLongPause) return Flush();
   if (!IsFull() && unanswered_.size() - written_ < kBatch) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(Step(steady_clock::now()));
   while (IsFull()) CAIRN_RETURN_IF_ERROR(Step(SteadyTime::max()));
@@ -142,8 +145,8 @@ void Pipeline::WriteWhatWaits() {
   if (written_ == unanswered_.size()) return;
   v1::PipelineRequest request;
   request.set_session(session_);
-  request.set_first(first_ + written_);
-  request.set_answered(first_ - 1);
+  request.set_first(first_ + written_ - before_session_);
+  request.set_answered(first_ - 1 - before_session_);
   const std::size_t end = std::min(unanswered_.size(), written_ + kMessageCommands);
   for (std::size_t bytes = 0; written_ < end && bytes < kMessageBytes; ++written_) {
     *request.add_commands() = unanswered_[written_].command;
@@ -184,9 +187,27 @@ absl::Status Pipeline::OnResponse() {
 absl::Status Pipeline::OnStreamEnd() {
   const grpc::Status status = stream_->status();
   stream_.reset();
+  // These two reject the first unanswered command, and no later one is applied without it.
+  const bool session_lost = IsSessionLost(ToStatus(status, endpoints_.name(rotation_.endpoint())));
+  if (!session_lost && !IsStaleToken(status.error_message()))
+    in_doubt_below_ = std::max(in_doubt_below_, first_ + written_);
+  // It has expired, or was opened without a user before authentication was enabled.
+  if (session_lost && first_ >= in_doubt_below_) return ReplaceSession();
   if (token_.MaybeRefresh(status.error_message())) return absl::OkStatus();
   const bool retry = IsWorthSendingAgain(status) || token_.IsNewTokenRejected(status.error_message());
   return retry ? FailOver(status) : End(status);
+}
+
+absl::Status Pipeline::ReplaceSession() {
+  const absl::StatusOr<std::int64_t> session = caller_.OpenSession(options_.call);
+  paused_at_ = steady_clock::now();
+  if (!session.ok()) {
+    ended_ = session.status();
+    return *ended_;
+  }
+  session_ = *session;
+  before_session_ = first_ - 1;
+  return absl::OkStatus();
 }
 
 absl::Status Pipeline::End(const grpc::Status& status) {

@@ -66,7 +66,7 @@ class Pipeline {
     std::size_t bytes;
   };
 
-  Pipeline(Endpoints& endpoints, std::int64_t session, OnAnswer on_answer, const PipelineOptions& options);
+  Pipeline(Caller& caller, std::int64_t session, OnAnswer on_answer, const PipelineOptions& options);
 
   [[nodiscard]] bool IsFull() const {
     return unanswered_.size() > options_.window || bytes_ > options_.window_bytes;
@@ -80,11 +80,17 @@ class Pipeline {
   absl::Status OnResponse();
   // Goes on elsewhere, or ends with its error.
   absl::Status OnStreamEnd();
+  // REQUIRES: no unanswered command can have taken effect.
+  absl::Status ReplaceSession();
   absl::Status End(const grpc::Status& status);
   absl::Status FailOver(const grpc::Status& status);
 
+  Caller& caller_;
   Endpoints& endpoints_;
-  const std::int64_t session_;
+  std::int64_t session_;
+  std::uint64_t before_session_ = 0;  // Commands answered in earlier sessions; a session counts from 1.
+  // A command with a lower number was written on a stream that broke, so it may have taken effect.
+  std::uint64_t in_doubt_below_ = 0;
   const OnAnswer on_answer_;
   const PipelineOptions options_;
 

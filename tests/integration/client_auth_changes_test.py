@@ -48,8 +48,17 @@ class AuthChangesTest(unittest.TestCase):
         mirror = start("make-mirror", "--prefix=k", "--dest-prefix=m", "--dest-user=app:p", at)
         cairn = server == cairnd_from_environment()
         loader = start("put", "--from-file", "-", "--raw") if cairn else None
-        lines = 200  # More than the pipeline collects before it sends.
+        lines = 0
 
+        def load():
+            nonlocal lines
+            loader.assert_running()
+            loader.process.stdin.write(b"count\t\n" * 200)  # More than the pipeline collects before it sends.
+            loader.process.stdin.flush()
+            lines += 200
+
+        if loader:  # Its session is then one without a user, and has commands behind it.
+            wait_for(lambda: load() or ctl(at, "get", "count"), "the first line to be written")
         for number, change in enumerate(CHANGES):
             if change == "expiry":
                 time.sleep(TOKEN_SECONDS + 1.5)
@@ -61,9 +70,7 @@ class AuthChangesTest(unittest.TestCase):
             wait_for(lambda v=value: v in ctl(at, ROOT, "get", "m"), lambda c=change: f"the mirror after {c}: {mirror.output()}")
             renewals.expect(b"keepalived", renewals.output().count(b"keepalived") + 1)
             if loader:
-                loader.assert_running()
-                loader.process.stdin.write(b"count\t\n" * lines)
-                loader.process.stdin.flush()
+                load()
             for each in (renewals, watch, holder, leader, waiter, candidate, observer, mirror):
                 each.assert_running()
 
@@ -79,7 +86,7 @@ class AuthChangesTest(unittest.TestCase):
         if loader:
             loader.process.communicate(timeout=60)
             loader.expect(b"keys written")
-            self.assertEqual(json.loads(ctl(at, APP, "get", "count", "-w", "json"))["kvs"][0]["version"], lines * len(CHANGES))
+            self.assertEqual(json.loads(ctl(at, APP, "get", "count", "-w", "json"))["kvs"][0]["version"], lines)
 
     def test_cairnd_with_simple_tokens(self):
         self.check(cairnd_from_environment(), [f"--auth-token-ttl={TOKEN_SECONDS}"])

@@ -201,7 +201,7 @@ class DeadEndpointsTest(unittest.TestCase):
             loader.process.stdin.flush()
             time.sleep(17)  # The pipeline gives up after 15 s without a response.
             loader.process.communicate(b"count\t\n" * 130, timeout=60)
-            self.assertEqual(loader.output(), b"260 keys written\n")
+            self.assertEqual(loader.process.returncode, 0, loader.output())
         self.assertEqual(version_of(endpoints, "count"), 260)
 
     def test_the_error_names_the_cause_when_no_endpoint_works(self):

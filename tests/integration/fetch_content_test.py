@@ -44,7 +44,7 @@ class FetchContentTest(unittest.TestCase):
         self.assertNotIn("-Werror", (build / "compile_commands.json").read_text(encoding="utf-8"))
         run("cmake", "--build", build, "--parallel", 2, timeout=1500)
 
-        self.assertEqual(sorted(build.rglob("cairnd")) + sorted(build.rglob("CTestTestfile.cmake")), [])
+        self.assertEqual([path for name in ("cairnd", "CTestTestfile.cmake") for path in build.rglob(name) if path.is_file()], [])
         run("cmake", "--install", build, "--prefix", app / "installed")
         self.assertFalse((app / "installed").exists())
         with Cluster(cairnd_from_environment(), nodes=1) as cluster:
