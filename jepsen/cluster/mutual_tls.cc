@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "kv/tls/issue.h"
+#include "kv/tls/certificate_directory.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

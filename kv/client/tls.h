@@ -4,7 +4,12 @@
 #include <grpcpp/security/credentials.h>
 
 #include <memory>
+#include <optional>
 #include <string>
+
+namespace cairn::tls {
+struct Identity;
+}
 
 namespace cairn::kv::client {
 
@@ -22,7 +27,10 @@ struct TlsOptions {
 using TlsCredentials = std::shared_ptr<grpc::ChannelCredentials>;
 
 // Reads and validates the files, once; the result goes to ParseEndpoints() and is never null. InvalidArgument
-// names the file that cannot be used.
+// names the file that cannot be used. Servers are verified by the rules of etcd's Go client.
 absl::StatusOr<TlsCredentials> LoadTls(const TlsOptions& options);
+
+// For the library's own use: the client certificate, or null. Nothing unless LoadTls() made `credentials`.
+std::optional<const tls::Identity*> IdentityOf(const TlsCredentials& credentials);
 
 }  // namespace cairn::kv::client

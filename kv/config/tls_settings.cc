@@ -79,13 +79,16 @@ absl::Status CheckCombination(const FlagValues& flags, const PortFlags& names, b
   for (const auto& [flag, needed] : {std::pair{names.certificate, names.key},
                                      {names.key, names.certificate},
                                      {names.outbound_certificate, names.outbound_key},
-                                     {names.outbound_key, names.outbound_certificate},
-                                     {names.require, names.ca},
-                                     {names.crl, names.ca},
-                                     {names.allowed_cn, names.ca},
-                                     {names.allowed_host, names.ca}}) {
+                                     {names.outbound_key, names.outbound_certificate}}) {
     if (given(flag) && !given(needed))
       return absl::InvalidArgumentError(fmt::format("--{} needs --{}", flag, needed));
+  }
+  // As in etcd, the system's CAs stand in for a missing CA file. With automatic TLS they would reject every
+  // member.
+  const bool verifies = given(names.ca) || (given(names.require) && given(names.certificate));
+  for (const std::string_view flag : {names.require, names.crl, names.allowed_cn, names.allowed_host}) {
+    if (given(flag) && !verifies)
+      return absl::InvalidArgumentError(fmt::format("--{} needs --{}", flag, names.ca));
   }
   if (given(names.allowed_cn) && given(names.allowed_host)) {
     return absl::InvalidArgumentError(
@@ -116,6 +119,7 @@ absl::StatusOr<std::optional<tls::Policy>> PolicyOf(const FlagValues& flags, con
   policy.outbound_certificate_file = flags.Text(names.outbound_certificate, "");
   policy.outbound_key_file = flags.Text(names.outbound_key, "");
   policy.ca_file = flags.Text(names.ca, "");
+  policy.client_cert_auth = flags.Switch(names.require);
   policy.crl_file = flags.Text(names.crl, "");
   CAIRN_ASSIGN_OR_RETURN(policy.allowed_common_names, NameList(flags, names.allowed_cn));
   CAIRN_ASSIGN_OR_RETURN(policy.allowed_hosts, NameList(flags, names.allowed_host));
@@ -143,19 +147,6 @@ absl::Status CheckGrpcIsProtected(const FlagValues& flags, const Settings& setti
   return absl::OkStatus();
 }
 
-// gRPC dials with a fixed list of TLS 1.2 suites.
-absl::Status CheckPeersCanDial(const tls::Policy& policy) {
-  const auto offered = [](const std::string& suite) {
-    return suite.starts_with("TLS_ECDHE_") && suite.find("_GCM_") != std::string::npos;
-  };
-  if (policy.max_version == tls::Version::k13 || policy.cipher_suites.empty() ||
-      std::ranges::any_of(policy.cipher_suites, offered)) {
-    return absl::OkStatus();
-  }
-  return absl::InvalidArgumentError(
-      "members connect with ECDHE and AES-GCM: add such a suite to --cipher-suites, or allow TLS 1.3");
-}
-
 }  // namespace
 
 absl::Status TakeTls(const FlagValues& flags, Settings& settings) {
@@ -166,9 +157,7 @@ absl::Status TakeTls(const FlagValues& flags, Settings& settings) {
   CAIRN_ASSIGN_OR_RETURN(settings.peer_tls, PolicyOf(flags, kPeerFlags, HasHttps(settings.listen_peer_urls),
                                                      settings.data_directory));
   CAIRN_RETURN_IF_ERROR(CheckGrpcIsProtected(flags, settings));
-  if (HasHttps(settings.listen_peer_urls)) {
-    CAIRN_RETURN_IF_ERROR(CheckPeersCanDial(*settings.peer_tls));
-  } else if (!clients) {
+  if (!settings.client_tls && !settings.peer_tls) {
     // Not refused: released versions start with these.
     for (const std::string_view flag : {"cipher-suites", "tls-min-version", "tls-max-version"}) {
       if (flags.Has(flag))

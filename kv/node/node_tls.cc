@@ -6,6 +6,8 @@
 #include <filesystem>
 
 #include "kv/node/log.h"
+#include "kv/tls/certificate_directory.h"
+#include "kv/tls/protocol.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {
@@ -41,6 +43,23 @@ absl::Status EnsureSelfSigned(const tls::Policy& policy, const std::vector<std::
   return tls::WriteKeyPair(stem, issued);
 }
 
+void WarnOfSetup(const tls::Source& source) {
+  const std::shared_ptr<const tls::Credentials> current = source.current();
+  const tls::Policy& policy = current->policy();
+  for (const std::string& suite : policy.cipher_suites) {
+    if (tls::IsWeakCipherSuite(suite))
+      LogWarning("skipping an insecure cipher suite", {{"port", source.port()}, {"suite", suite}});
+  }
+  for (const auto& [file, count] : current->damaged_blocks()) {
+    LogWarning("skipping PEM blocks that are truncated or damaged",
+               {{"port", source.port()}, {"file", file}, {"blocks", fmt::to_string(count)}});
+  }
+  if (policy.client_cert_auth && policy.ca_file.empty()) {
+    LogWarning("without a CA file, a certificate from any of the system's CAs is accepted",
+               {{"port", source.port()}});
+  }
+}
+
 absl::StatusOr<std::shared_ptr<tls::Source>> OpenSource(const std::string& port, const tls::Policy& policy,
                                                         const std::vector<std::string>& advertised,
                                                         int days) {
@@ -52,6 +71,7 @@ absl::StatusOr<std::shared_ptr<tls::Source>> OpenSource(const std::string& port,
                                              {"suppressed", fmt::to_string(failure.suppressed)}});
   });
   if (!source.ok()) return Annotate(source.status(), fmt::format("TLS of the {} port", port));
+  WarnOfSetup(**source);
   return source;
 }
 
@@ -100,9 +120,19 @@ absl::StatusOr<NodeTls> NodeTls::Open(const Settings& settings) {
   if (settings.peer_tls) {
     CAIRN_ASSIGN_OR_RETURN(node.peer_, OpenSource("peer", *settings.peer_tls, settings.advertise_peer_urls,
                                                   settings.self_signed_days));
-    node.outbound_ = std::make_shared<PeerCredentials>(node.peer_);
     WarnOfPlainListeners(settings.listen_peer_urls);
   }
+  std::shared_ptr<tls::Source> dialling = node.peer_;
+  if (dialling == nullptr) {  // Other members may have https:// URLs all the same.
+    tls::Policy policy;
+    if (settings.client_tls) {
+      policy.min_version = settings.client_tls->min_version;
+      policy.max_version = settings.client_tls->max_version;
+      policy.cipher_suites = settings.client_tls->cipher_suites;
+    }
+    CAIRN_ASSIGN_OR_RETURN(dialling, OpenSource("peer", policy, {}, settings.self_signed_days));
+  }
+  CAIRN_ASSIGN_OR_RETURN(node.outbound_, PeerCredentials::Make(std::move(dialling)));
   return node;
 }
 

@@ -12,11 +12,11 @@
 
 namespace cairn::node {
 
-// TLS for connections to other members. gRPC runs the handshake; the certificate is verified by the same code
-// as on our listeners. Thread-safe. Shared with the channels made from it.
+// TLS for connections to other members. gRPC runs the handshake, with the versions, cipher suites and
+// verifier of our listeners. Thread-safe. Shared with the channels made from it.
 class PeerCredentials : public std::enable_shared_from_this<PeerCredentials> {
  public:
-  explicit PeerCredentials(std::shared_ptr<tls::Source> source) : source_(std::move(source)) {}
+  static absl::StatusOr<std::shared_ptr<PeerCredentials>> Make(std::shared_ptr<tls::Source> source);
 
   // Presents the certificate that is in force now.
   std::shared_ptr<grpc::ChannelCredentials> For(const raft::PeerUrl& url);
@@ -24,12 +24,15 @@ class PeerCredentials : public std::enable_shared_from_this<PeerCredentials> {
   [[nodiscard]] bool LostTrust();
 
  private:
-  class Verifier;
   static constexpr std::size_t kMaxAccepted = 256;
+
+  PeerCredentials(std::shared_ptr<tls::Source> source, std::string protocol_carrier)
+      : source_(std::move(source)), protocol_carrier_(std::move(protocol_carrier)) {}
 
   absl::Status Verify(const raft::PeerUrl& url, std::string chain_pem);
 
   const std::shared_ptr<tls::Source> source_;
+  const std::string protocol_carrier_;
   absl::Mutex mu_;
   // Hosts with the certificate chains that they have presented.
   std::set<std::pair<std::string, std::string>> accepted_ ABSL_GUARDED_BY(mu_);

@@ -2,26 +2,23 @@
 
 #include <absl/status/statusor.h>
 
-#include <cstdint>
 #include <ctime>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
-#include <vector>
 
-#include "kv/tls/issue.h"
-#include "kv/tls/pem.h"
+#include "kv/tls/identity.h"
 #include "kv/tls/policy.h"
+#include "kv/tls/revocations.h"
 #include "kv/tls/server_context.h"
+#include "kv/tls/trust_store.h"
 
 namespace cairn::tls {
 
 // The contents of a policy's files, by path.
 using FileContents = std::map<std::string, std::string>;
 absl::StatusOr<FileContents> ReadPolicyFiles(const Policy& policy);
-
-// An open connection outlives the expiry of its certificate, as in etcd, but not a loss of trust.
-enum class Check : std::uint8_t { kHandshake, kOpenConnection };
 
 // One consistent version of a policy's certificates, keys and revocation lists. Immutable; thread-safe.
 class Credentials {
@@ -42,33 +39,31 @@ class Credentials {
   [[nodiscard]] const KeyPair& outbound() const { return outbound_; }  // Empty if there is no certificate.
   // When the first certificate in each file expires, by path.
   [[nodiscard]] const std::map<std::string, std::time_t>& expiries() const { return expiries_; }
+  // How many PEM blocks were skipped, by path; only files that have some.
+  [[nodiscard]] const std::map<std::string, int>& damaged_blocks() const { return damaged_blocks_; }
 
  private:
-  enum class Side : std::uint8_t { kClient, kServer };
-  struct Identity {
-    Certificates chain;
-    Owned<EVP_PKEY> key;
-  };
-
   explicit Credentials(Policy policy) : policy_(std::move(policy)) {}
 
-  absl::StatusOr<Certificates> LoadCertificates(const FileContents& files, const std::string& path);
+  absl::Status NoteFile(const std::string& path, std::string_view pem, const Certificates& certificates);
   absl::StatusOr<Identity> LoadIdentity(const FileContents& files, const std::string& certificate_file,
                                         const std::string& key_file);
   absl::Status LoadIdentities(const FileContents& files);
   absl::Status LoadTrust(const FileContents& files);
 
-  [[nodiscard]] absl::Status VerifyChain(X509* leaf, STACK_OF(X509) * others, Side side, Check check) const;
-  [[nodiscard]] absl::Status Verify(X509_STORE_CTX* chain, Side side) const;
-  [[nodiscard]] bool IsRevoked(STACK_OF(X509) * verified) const;
-  [[nodiscard]] bool HasAllowedName(X509& leaf) const;
+  [[nodiscard]] const TrustStore& trust() const { return trust_ ? *trust_ : TrustStore::System(); }
+  [[nodiscard]] std::optional<Rejection> VerifyClient(const Presented& presented, Check check) const;
+  [[nodiscard]] std::optional<Rejection> CheckRevocation(const Presented& by_serial, const Path& path) const;
+  [[nodiscard]] std::optional<Rejection> CheckAllowedNames(const X509& leaf) const;
   static int VerifyInHandshake(X509_STORE_CTX* chain, void* credentials);
 
   const Policy policy_;
   Owned<SSL_CTX> context_;
-  std::vector<Owned<X509_CRL>> revocation_lists_;
+  std::optional<TrustStore> trust_;  // Of the CA file.
+  Revocations revocations_;
   KeyPair outbound_;
   std::map<std::string, std::time_t> expiries_;
+  std::map<std::string, int> damaged_blocks_;
 };
 
 }  // namespace cairn::tls

@@ -4,17 +4,12 @@
 #include <absl/strings/escaping.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <sys/stat.h>
-#include <unistd.h>
+#include <openssl/err.h>
 
 #include <algorithm>
-#include <cstdlib>
-#include <filesystem>
-#include <map>
 #include <set>
 
-#include "kv/tls/pem.h"
-#include "raft/base/errno_text.h"
+#include "kv/tls/path.h"
 #include "raft/base/status.h"
 
 namespace cairn::tls {
@@ -23,12 +18,10 @@ namespace {
 using Use = CertificateRequest::Use;
 
 constexpr long kClockSkewSeconds = 3600;
-constexpr int kAuthorityDays = 3650;
-constexpr int kMaxDays = 36500;
 constexpr std::size_t kMaxHostBytes = 240;  // It becomes a file name.
 
 // The check keeps a host from being read as OpenSSL's extension syntax, or as a path.
-absl::StatusOr<std::string> AlternativeNames(const std::vector<std::string>& hosts) {
+absl::StatusOr<std::string> AlternativeNamesText(const std::vector<std::string>& hosts) {
   const auto in_name = [](unsigned char c) {
     return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == '_';
   };
@@ -46,13 +39,15 @@ absl::StatusOr<std::string> AlternativeNames(const std::vector<std::string>& hos
   return fmt::format("{}", fmt::join(names, ","));
 }
 
-bool AddExtensions(X509* certificate, X509* issuer, Use use, const std::string& alternative_names) {
+bool AddExtension(X509* certificate, X509* issuer, int nid, const char* value) {
   X509V3_CTX context{};
   X509V3_set_ctx(&context, issuer, certificate, nullptr, nullptr, 0);
-  const auto add = [&](int nid, const char* value) {
-    const Owned<X509_EXTENSION> extension(X509V3_EXT_conf_nid(nullptr, &context, nid, value));
-    return extension != nullptr && X509_add_ext(certificate, extension.get(), -1) == 1;
-  };
+  const Owned<X509_EXTENSION> extension(X509V3_EXT_conf_nid(nullptr, &context, nid, value));
+  return extension != nullptr && X509_add_ext(certificate, extension.get(), -1) == 1;
+}
+
+bool AddExtensions(X509* certificate, X509* issuer, Use use, const std::string& alternative_names) {
+  const auto add = [&](int nid, const char* value) { return AddExtension(certificate, issuer, nid, value); };
   if (!add(NID_subject_key_identifier, "hash")) return false;
   if (issuer != certificate && !add(NID_authority_key_identifier, "keyid,issuer")) return false;
   if (use == Use::kAuthority) {
@@ -64,128 +59,123 @@ bool AddExtensions(X509* certificate, X509* issuer, Use use, const std::string& 
          (alternative_names.empty() || add(NID_subject_alt_name, alternative_names.c_str()));
 }
 
-bool SetSubjectAndValidity(X509* certificate, const CertificateRequest& request) {
+bool SetSerialAndValidity(X509* certificate, int days) {
   const Owned<BIGNUM> serial(BN_new());
-  const auto* const name = reinterpret_cast<const unsigned char*>(request.common_name.c_str());
   return serial != nullptr && BN_rand(serial.get(), 127, BN_RAND_TOP_ONE, BN_RAND_BOTTOM_ANY) == 1 &&
          BN_to_ASN1_INTEGER(serial.get(), X509_get_serialNumber(certificate)) != nullptr &&
          X509_set_version(certificate, X509_VERSION_3) == 1 &&
          X509_gmtime_adj(X509_getm_notBefore(certificate), -kClockSkewSeconds) != nullptr &&
-         X509_time_adj_ex(X509_getm_notAfter(certificate), request.days, 0, nullptr) != nullptr &&
-         X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_UTF8, name, -1, -1,
-                                    0) == 1;
+         X509_time_adj_ex(X509_getm_notAfter(certificate), days, 0, nullptr) != nullptr;
 }
 
-absl::Status WriteWithMode(const std::string& path, const std::string& content, mode_t mode) {
-  std::string temporary = path + ".XXXXXX";
-  const int fd = ::mkstemp(temporary.data());
-  if (fd >= 0) errno = ENOSPC;  // A short write sets none.
-  const bool written = fd >= 0 && ::fchmod(fd, mode) == 0 &&
-                       ::write(fd, content.data(), content.size()) == std::ssize(content) &&
-                       ::fsync(fd) == 0 && ::rename(temporary.c_str(), path.c_str()) == 0;
-  const int error = errno;
-  if (fd >= 0) ::close(fd);
-  if (written) return absl::OkStatus();
-  if (fd >= 0) ::unlink(temporary.c_str());
-  return absl::FailedPreconditionError(fmt::format("cannot write {}: {}", path, ErrnoText(error)));
+bool SetCommonName(X509* certificate, const std::string& name) {
+  return X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_UTF8,
+                                    reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1, 0) == 1;
 }
 
-absl::StatusOr<bool> HasKeyPair(const std::string& stem) {
-  std::error_code error;
-  const bool has_certificate = std::filesystem::exists(stem + ".crt", error);
-  if (has_certificate == std::filesystem::exists(stem + ".key", error)) return has_certificate;
-  return absl::FailedPreconditionError(
-      fmt::format("only one of {0}.crt and {0}.key exists; bring back the other, or move it away", stem));
+struct Signer {
+  Certificates all;  // During a rotation the file holds more than one CA.
+  X509* certificate = nullptr;
+  Owned<EVP_PKEY> key;
+};
+
+absl::StatusOr<Signer> SignerOf(const KeyPair& authority) {
+  Signer signer;
+  CAIRN_ASSIGN_OR_RETURN(signer.all, ParseCertificates(authority.certificate));
+  CAIRN_ASSIGN_OR_RETURN(signer.key, ParsePrivateKey(authority.key));
+  for (const Owned<X509>& each : signer.all) {
+    if (X509_check_private_key(each.get(), signer.key.get()) != 1) continue;
+    if (signer.certificate == nullptr || CheckDates(*signer.certificate)) signer.certificate = each.get();
+  }
+  ERR_clear_error();
+  if (signer.certificate == nullptr)
+    return absl::InvalidArgumentError("the CA's key does not match its certificate");
+  return signer;
+}
+
+absl::Status CheckCanSign(const Signer& signer) {
+  const std::optional<Rejection> dates = CheckDates(*signer.certificate);
+  if (!dates || dates->error != X509_V_ERR_CERT_HAS_EXPIRED) return absl::OkStatus();
+  return absl::FailedPreconditionError(fmt::format("the CA's {}; renew it first", dates->reason));
+}
+
+bool IsIssuedByOneOf(X509& certificate, const Certificates& authorities) {
+  const bool issued = std::ranges::any_of(authorities, [&](const Owned<X509>& each) {
+    return X509_verify(&certificate, X509_get0_pubkey(each.get())) == 1;
+  });
+  ERR_clear_error();
+  return issued;
+}
+
+// A copy of `old` with a new serial number and new dates, signed by `signer`.
+absl::StatusOr<Owned<X509>> Reissued(const X509& old, const Signer& signer, int days) {
+  Owned<X509> renewed(X509_new());
+  X509* const raw = renewed.get();
+  bool made = raw != nullptr && SetSerialAndValidity(raw, days) &&
+              X509_set_subject_name(raw, X509_get_subject_name(&old)) == 1 &&
+              X509_set_issuer_name(raw, X509_get_subject_name(signer.certificate)) == 1 &&
+              X509_set_pubkey(raw, X509_get0_pubkey(&old)) == 1;
+  for (int i = 0; made && i < X509_get_ext_count(&old); ++i) {
+    X509_EXTENSION* const extension = X509_get_ext(&old, i);
+    if (OBJ_obj2nid(X509_EXTENSION_get_object(extension)) != NID_authority_key_identifier)
+      made = X509_add_ext(raw, extension, -1) == 1;
+  }
+  if (made && &old != signer.certificate)
+    made = AddExtension(raw, signer.certificate, NID_authority_key_identifier, "keyid,issuer");
+  if (!made || X509_sign(raw, signer.key.get(), nullptr) <= 0)
+    return absl::InternalError("cannot renew a certificate: " + TakeOpenSslError());
+  return renewed;
 }
 
 }  // namespace
 
+absl::Status CheckHosts(const std::vector<std::string>& hosts) {
+  return AlternativeNamesText(hosts).status();
+}
+
 absl::StatusOr<KeyPair> IssueCertificate(const CertificateRequest& request, const KeyPair* authority) {
-  CAIRN_ASSIGN_OR_RETURN(const std::string names, AlternativeNames(request.hosts));
-  Certificates issuers;
-  Owned<EVP_PKEY> issuer_key;
+  CAIRN_ASSIGN_OR_RETURN(const std::string names, AlternativeNamesText(request.hosts));
+  Signer signer;
   if (authority != nullptr) {
-    CAIRN_ASSIGN_OR_RETURN(issuers, ParseCertificates(authority->certificate));
-    CAIRN_ASSIGN_OR_RETURN(issuer_key, ParsePrivateKey(authority->key));
-    // During a rotation the file holds more than one CA.
-    std::erase_if(issuers, [&](const Owned<X509>& each) {
-      return X509_check_private_key(each.get(), issuer_key.get()) != 1;
-    });
-    if (issuers.empty()) return absl::InvalidArgumentError("the CA's key does not match its certificate");
+    CAIRN_ASSIGN_OR_RETURN(signer, SignerOf(*authority));
+    CAIRN_RETURN_IF_ERROR(CheckCanSign(signer));
   }
   const Owned<EVP_PKEY> key(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"));
   const Owned<X509> certificate(X509_new());
-  X509* const issuer = authority != nullptr ? issuers.front().get() : certificate.get();
+  if (certificate != nullptr && !SetCommonName(certificate.get(), request.common_name)) {
+    ERR_clear_error();
+    return absl::InvalidArgumentError("a certificate's name has 1 to 64 characters in UTF-8");
+  }
+  X509* const issuer = authority != nullptr ? signer.certificate : certificate.get();
   const bool issued =
-      key != nullptr && certificate != nullptr && SetSubjectAndValidity(certificate.get(), request) &&
+      key != nullptr && certificate != nullptr && SetSerialAndValidity(certificate.get(), request.days) &&
       X509_set_pubkey(certificate.get(), key.get()) == 1 &&
       X509_set_issuer_name(certificate.get(), X509_get_subject_name(issuer)) == 1 &&
       AddExtensions(certificate.get(), issuer, request.use, names) &&
-      X509_sign(certificate.get(), authority != nullptr ? issuer_key.get() : key.get(), nullptr) > 0;
+      X509_sign(certificate.get(), authority != nullptr ? signer.key.get() : key.get(), nullptr) > 0;
   if (!issued) return absl::InternalError("cannot issue a certificate: " + TakeOpenSslError());
   return KeyPair{.certificate = ToPem(*certificate), .key = ToPem(*key)};
 }
 
-absl::Status WriteKeyPair(const std::string& stem, const KeyPair& pair) {
-  std::error_code error;  // Writing reports it.
-  std::filesystem::create_directories(std::filesystem::path(stem).parent_path(), error);
-  CAIRN_RETURN_IF_ERROR(WriteWithMode(stem + ".key", pair.key, 0600));
-  return WriteWithMode(stem + ".crt", pair.certificate, 0644);
+absl::StatusOr<std::string> RenewCertificate(std::string_view pem, const KeyPair& authority, int days) {
+  CAIRN_ASSIGN_OR_RETURN(const Signer signer, SignerOf(authority));
+  CAIRN_ASSIGN_OR_RETURN(Certificates chain, ParseCertificates(pem));
+  if (!IsIssuedByOneOf(*chain.front(), signer.all) || X509_check_ca(chain.front().get()) != 0)
+    return absl::NotFoundError("it is not a member or client certificate of this CA");
+  CAIRN_RETURN_IF_ERROR(CheckCanSign(signer));
+  CAIRN_ASSIGN_OR_RETURN(chain.front(), Reissued(*chain.front(), signer, days));
+  return ToPem(chain);
 }
 
-absl::StatusOr<std::vector<std::string>> WriteClusterCertificates(const std::string& directory,
-                                                                  const std::vector<std::string>& hosts,
-                                                                  int days) {
-  if (directory.empty()) return absl::InvalidArgumentError("the directory has no name");
-  if (hosts.empty()) return absl::InvalidArgumentError("no host is given");
-  if (days < 1 || days > kMaxDays) {
-    return absl::InvalidArgumentError(
-        fmt::format("a certificate is valid for 1 to {} days, not {}", kMaxDays, days));
+absl::StatusOr<std::string> RenewAuthority(const KeyPair& authority, int days) {
+  CAIRN_ASSIGN_OR_RETURN(Signer signer, SignerOf(authority));
+  if (X509_self_signed(signer.certificate, 1) != 1) {
+    ERR_clear_error();
+    return absl::FailedPreconditionError("it is not self-signed; the CA that issued it has to renew it");
   }
-  CAIRN_RETURN_IF_ERROR(AlternativeNames(hosts).status());
-  std::map<std::string, CertificateRequest> requests;
-  requests["client"] = {.common_name = "root", .use = Use::kClient, .days = days};
-  for (const std::string& host : hosts) {
-    if (host == "ca" || host == "client") {
-      return absl::InvalidArgumentError(
-          fmt::format("the file name '{}' is reserved; give the host's full name", host));
-    }
-    requests[host] = {.common_name = std::string(kMemberCommonName),
-                      .hosts = {host, "localhost", "127.0.0.1", "::1"},
-                      .days = days};
-  }
-
-  std::vector<std::pair<std::string, KeyPair>> missing;
-  const std::string ca = directory + "/ca";
-  KeyPair authority;
-  CAIRN_ASSIGN_OR_RETURN(const bool has_authority, HasKeyPair(ca));
-  if (has_authority) {
-    CAIRN_ASSIGN_OR_RETURN(authority.certificate, ReadTlsFile(ca + ".crt"));
-    CAIRN_ASSIGN_OR_RETURN(authority.key, ReadTlsFile(ca + ".key"));
-  } else {
-    const CertificateRequest request{
-        .common_name = "cairn CA", .use = Use::kAuthority, .days = std::max(days, kAuthorityDays)};
-    CAIRN_ASSIGN_OR_RETURN(authority, IssueCertificate(request, nullptr));
-    missing.emplace_back(ca, authority);
-  }
-  for (const auto& [name, request] : requests) {
-    const std::string stem = fmt::format("{}/{}", directory, name);
-    CAIRN_ASSIGN_OR_RETURN(const bool exists, HasKeyPair(stem));
-    if (exists && !has_authority) {
-      return absl::FailedPreconditionError(
-          fmt::format("{}.crt exists without its CA, {}.crt; use another directory", stem, ca));
-    }
-    if (exists) continue;
-    absl::StatusOr<KeyPair> pair = IssueCertificate(request, &authority);
-    if (!pair.ok()) return Annotate(pair.status(), fmt::format("signing with {0}.crt and {0}.key", ca));
-    missing.emplace_back(stem, *std::move(pair));
-  }
-  std::vector<std::string> written;
-  for (const auto& [stem, pair] : missing) {
-    CAIRN_RETURN_IF_ERROR(WriteKeyPair(stem, pair));
-    written.insert(written.end(), {stem + ".crt", stem + ".key"});
-  }
-  return written;
+  const auto own = std::ranges::find(signer.all, signer.certificate, &Owned<X509>::get);
+  CAIRN_ASSIGN_OR_RETURN(*own, Reissued(*signer.certificate, signer, days));
+  return ToPem(signer.all);
 }
 
 }  // namespace cairn::tls

@@ -7,16 +7,9 @@
 #include <string_view>
 #include <vector>
 
+#include "kv/tls/pem.h"
+
 namespace cairn::tls {
-
-// Shared by all members, so that --peer-cert-allowed-cn can keep client certificates off the peer port.
-inline constexpr std::string_view kMemberCommonName = "cairn-member";
-
-// Both in PEM form.
-struct KeyPair {
-  std::string certificate;
-  std::string key;
-};
 
 struct CertificateRequest {
   enum class Use : std::uint8_t { kAuthority, kServerAndClient, kClient };
@@ -26,16 +19,16 @@ struct CertificateRequest {
   int days = 365;                       // From now until it expires.
 };
 
+// InvalidArgument unless each is a host name or an IP address.
+absl::Status CheckHosts(const std::vector<std::string>& hosts);
+
 // A new P-256 key with its certificate; self-signed if `authority` is null.
 absl::StatusOr<KeyPair> IssueCertificate(const CertificateRequest& request, const KeyPair* authority);
 
-// Writes STEM.key (mode 0600) and then STEM.crt, each atomically. Replaces what is there.
-absl::Status WriteKeyPair(const std::string& stem, const KeyPair& pair);
-
-// Writes those of the pairs `ca`, `client` and one named after each host that `directory` lacks, and returns
-// the paths written. Overwrites nothing, and writes nothing if an argument is invalid.
-absl::StatusOr<std::vector<std::string>> WriteClusterCertificates(const std::string& directory,
-                                                                  const std::vector<std::string>& hosts,
-                                                                  int days);
+// Both keep key, names and usages, and return the new text of the certificate's file.
+// NotFound unless a CA in `authority` issued it, and it is no CA itself.
+absl::StatusOr<std::string> RenewCertificate(std::string_view pem, const KeyPair& authority, int days);
+// What the CA has issued stays valid.
+absl::StatusOr<std::string> RenewAuthority(const KeyPair& authority, int days);
 
 }  // namespace cairn::tls

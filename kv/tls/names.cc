@@ -1,29 +1,22 @@
 #include "kv/tls/names.h"
 
-#include <netdb.h>
+#include <absl/strings/ascii.h>
+#include <absl/strings/escaping.h>
+#include <absl/strings/str_split.h>
+#include <arpa/inet.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
+#include <optional>
 
 namespace cairn::tls {
 namespace {
 
-// Each address of `host` as getnameinfo() gives it with `flags`.
-std::vector<std::string> LookUp(const std::string& host, int flags) {
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  if (::getaddrinfo(host.c_str(), nullptr, &hints, &found) != 0) return {};
-  std::vector<std::string> results;
-  for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
-    std::array<char, NI_MAXHOST> text{};
-    if (::getnameinfo(one->ai_addr, one->ai_addrlen, text.data(), text.size(), nullptr, 0, flags) == 0) {
-      results.emplace_back(text.data());
-    }
-  }
-  ::freeaddrinfo(found);
-  return results;
-}
+constexpr std::size_t kMaxQuotedBytes = 64;
+constexpr std::size_t kMaxListedHosts = 8;
+constexpr std::string_view kMappedIpv4Prefix{"\0\0\0\0\0\0\0\0\0\0\xFF\xFF", 12};
 
 std::string Utf8Of(const ASN1_STRING* value) {
   unsigned char* bytes = nullptr;
@@ -34,48 +27,112 @@ std::string Utf8Of(const ASN1_STRING* value) {
   return text;
 }
 
+std::string CommonNameIn(const X509_NAME* name) {
+  std::string common;  // Of several, Go takes the last.
+  for (int i = -1; (i = X509_NAME_get_index_by_NID(name, NID_commonName, i)) >= 0;)
+    common = Utf8Of(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(name, i)));
+  return common;
+}
+
+std::string AsIpv6(const std::string& address) {
+  return address.size() == sizeof(in_addr) ? std::string(kMappedIpv4Prefix) + address : address;
+}
+
+std::optional<std::string> BinaryAddress(std::string host) {
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  std::array<char, sizeof(in6_addr)> bytes{};
+  if (::inet_pton(AF_INET, host.c_str(), bytes.data()) == 1)
+    return std::string(bytes.data(), sizeof(in_addr));
+  if (::inet_pton(AF_INET6, host.c_str(), bytes.data()) == 1) return std::string(bytes.data(), bytes.size());
+  return std::nullopt;
+}
+
+bool IsHostName(const std::string& name) {
+  const auto in_label = [](unsigned char c) { return absl::ascii_isalnum(c) || c == '-' || c == '_'; };
+  for (const absl::string_view label : absl::StrSplit(name, '.')) {
+    if (label.empty() || label.front() == '-' || !std::ranges::all_of(label, in_label)) return false;
+  }
+  return true;
+}
+
+// REQUIRES: both are in lower case.
+bool MatchesHost(const std::string& pattern, const std::string& host) {
+  const std::string relative = host.substr(0, host.size() - (host.ends_with('.') ? 1 : 0));
+  if (relative.empty()) return false;
+  if (pattern == host) return true;  // The only way for a malformed name to match.
+  if (!IsHostName(relative)) return false;
+  const std::size_t dot = relative.find('.');
+  return pattern == relative || (dot != std::string::npos && pattern == "*" + relative.substr(dot));
+}
+
 }  // namespace
 
 std::string CommonNameOf(const X509& certificate) {
-  const X509_NAME* const subject = X509_get_subject_name(&certificate);
-  std::string name;  // Of several, Go takes the last.
-  for (int i = -1; (i = X509_NAME_get_index_by_NID(subject, NID_commonName, i)) >= 0;) {
-    name = Utf8Of(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, i)));
-  }
-  return name;
+  return CommonNameIn(X509_get_subject_name(&certificate));
 }
 
-bool NamesHost(X509& certificate, const std::string& host) {
-  if (IsIpAddress(host)) return X509_check_ip_asc(&certificate, host.c_str(), 0) == 1;
-  return X509_check_host(&certificate, host.c_str(), host.size() - (host.ends_with('.') ? 1 : 0),
-                         X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS,
-                         nullptr) == 1;
+std::string Quoted(const X509_NAME* name) {
+  std::string text = CommonNameIn(name);
+  std::array<char, 2 * kMaxQuotedBytes> whole{};
+  if (text.empty() && X509_NAME_oneline(name, whole.data(), whole.size()) != nullptr) text = whole.data();
+  return fmt::format("'{}'", absl::CEscape(text.substr(0, kMaxQuotedBytes)));
 }
 
-HostNames HostNamesOf(const X509& certificate) {
-  const Owned<GENERAL_NAMES> all(
-      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(&certificate, NID_subject_alt_name, nullptr, nullptr)));
-  HostNames names;
-  for (int i = 0; i < sk_GENERAL_NAME_num(all.get()); ++i) {
-    const GENERAL_NAME* const name = sk_GENERAL_NAME_value(all.get(), i);
-    if (name->type == GEN_IPADD) names.has_addresses = true;
-    if (name->type == GEN_DNS) names.dns.push_back(Utf8Of(name->d.dNSName));
+bool AlternativeNames::Add(const GENERAL_NAME& name) {
+  switch (name.type) {
+    case GEN_DNS:
+      dns.emplace_back(BytesOf(name.d.dNSName));
+      return true;
+    case GEN_IPADD:
+      addresses.emplace_back(BytesOf(name.d.iPAddress));
+      return true;
+    case GEN_EMAIL:
+      emails.emplace_back(BytesOf(name.d.rfc822Name));
+      return true;
+    case GEN_URI:
+      uris.emplace_back(BytesOf(name.d.uniformResourceIdentifier));
+      return true;
+    default:
+      return false;
   }
+}
+
+std::string AlternativeNames::HostList() const {
+  std::vector<std::string> hosts;
+  hosts.reserve(dns.size() + addresses.size());
+  for (const std::string& name : dns) hosts.push_back(absl::CEscape(name.substr(0, kMaxQuotedBytes)));
+  for (const std::string& address : addresses) {
+    const bool is_ipv4 = address.size() == sizeof(in_addr);
+    if (!is_ipv4 && address.size() != sizeof(in6_addr)) continue;
+    std::array<char, INET6_ADDRSTRLEN> text{};
+    ::inet_ntop(is_ipv4 ? AF_INET : AF_INET6, address.data(), text.data(), text.size());
+    hosts.emplace_back(text.data());
+  }
+  if (hosts.size() > kMaxListedHosts) {
+    hosts.resize(kMaxListedHosts);
+    hosts.emplace_back("...");
+  }
+  return fmt::format("{}", fmt::join(hosts, ", "));
+}
+
+AlternativeNames AlternativeNamesOf(const X509& certificate) {
+  const auto all = ExtensionOf<GENERAL_NAMES>(certificate, NID_subject_alt_name);
+  AlternativeNames names;
+  for (int i = 0; i < sk_GENERAL_NAME_num(all.get()); ++i) names.Add(*sk_GENERAL_NAME_value(all.get(), i));
   return names;
 }
 
-bool ResolvesTo(const std::vector<std::string>& names, const std::string& address) {
-  if (names.empty()) return false;
-  for (const std::string& name : names) {
-    if (name.starts_with("*.") || name.find('\0') != std::string::npos) continue;
-    if (std::ranges::count(LookUp(name, NI_NUMERICHOST), address) > 0) return true;
+bool NamesHost(const X509& certificate, const std::string& host) {
+  const AlternativeNames names = AlternativeNamesOf(certificate);
+  if (const std::optional<std::string> address = BinaryAddress(host)) {
+    return std::ranges::any_of(names.addresses,
+                               [&](const std::string& each) { return AsIpv6(each) == AsIpv6(*address); });
   }
-  for (const std::string& reverse : LookUp(address, NI_NAMEREQD)) {
-    for (const std::string& name : names) {
-      if (name.starts_with("*.") ? reverse.ends_with(name.substr(1)) : reverse == name) return true;
-    }
-  }
-  return false;
+  return std::ranges::any_of(names.dns, [&](const std::string& pattern) {
+    return MatchesHost(LowerCase(pattern), LowerCase(host));
+  });
 }
+
+std::string LowerCase(std::string_view text) { return absl::AsciiStrToLower({text.data(), text.size()}); }
 
 }  // namespace cairn::tls

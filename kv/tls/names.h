@@ -1,6 +1,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "kv/tls/openssl.h"
@@ -9,16 +10,28 @@ namespace cairn::tls {
 
 std::string CommonNameOf(const X509& certificate);  // Empty if there is none.
 
-// Whether a subject alternative name matches a host name or IP address. As in Go, the CN does not count.
-bool NamesHost(X509& certificate, const std::string& host);
+// For messages: the CN, or else the whole name, shortened, escaped and in quotes.
+std::string Quoted(const X509_NAME* name);
 
-struct HostNames {
+// The kinds of subject alternative names that Go knows.
+struct AlternativeNames {
   std::vector<std::string> dns;
-  bool has_addresses = false;
-};
-HostNames HostNamesOf(const X509& certificate);
+  std::vector<std::string> addresses;  // In binary form.
+  std::vector<std::string> emails;
+  std::vector<std::string> uris;
 
-// Whether one of `names` resolves to the IP address, or matches its reverse lookup. Blocks.
-bool ResolvesTo(const std::vector<std::string>& names, const std::string& address);
+  // False for any other kind.
+  bool Add(const GENERAL_NAME& name);
+  [[nodiscard]] bool has_hosts() const { return !dns.empty() || !addresses.empty(); }
+  // The first few hosts, escaped, for messages.
+  [[nodiscard]] std::string HostList() const;
+};
+AlternativeNames AlternativeNamesOf(const X509& certificate);
+
+// Whether a subject alternative name matches a host name or IP address, by Go's rules: the CN does not count,
+// and a first label "*" stands for exactly one label.
+bool NamesHost(const X509& certificate, const std::string& host);
+
+std::string LowerCase(std::string_view text);  // ASCII only.
 
 }  // namespace cairn::tls

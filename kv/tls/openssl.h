@@ -5,11 +5,14 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 
 namespace cairn::tls {
 
 struct OpenSslFree {
   void operator()(BIO* p) const { BIO_free(p); }
+  void operator()(EXTENDED_KEY_USAGE* p) const { EXTENDED_KEY_USAGE_free(p); }
+  void operator()(NAME_CONSTRAINTS* p) const { NAME_CONSTRAINTS_free(p); }
   void operator()(BIGNUM* p) const { BN_free(p); }
   void operator()(EVP_PKEY* p) const { EVP_PKEY_free(p); }
   void operator()(GENERAL_NAMES* p) const { GENERAL_NAMES_free(p); }
@@ -23,6 +26,16 @@ struct OpenSslFree {
 };
 template <typename T>
 using Owned = std::unique_ptr<T, OpenSslFree>;
+
+// Null if the extension is missing, repeated or malformed.
+template <typename T>
+Owned<T> ExtensionOf(const X509& certificate, int nid) {
+  return Owned<T>(static_cast<T*>(X509_get_ext_d2i(&certificate, nid, nullptr, nullptr)));
+}
+
+// Views of the object's own bytes.
+std::string_view BytesOf(const ASN1_STRING* text);
+std::string_view DerOf(const X509_NAME* name);
 
 // The first reason in this thread's error queue, which is cleared.
 std::string TakeOpenSslError();

@@ -1,15 +1,19 @@
 #include "kv/tls/pem.h"
 
+#include <absl/cleanup/cleanup.h>
 #include <absl/strings/ascii.h>
+#include <absl/strings/escaping.h>
 #include <absl/strings/str_replace.h>
 #include <absl/strings/str_split.h>
 #include <fmt/format.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
-#include <filesystem>
-#include <fstream>
-#include <sstream>
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdio>
+#include <optional>
 
 #include "raft/base/assert.h"
 #include "raft/base/errno_text.h"
@@ -17,49 +21,75 @@
 namespace cairn::tls {
 namespace {
 
-constexpr std::uintmax_t kMaxFileBytes = 16 << 20;
+constexpr std::size_t kMaxFileBytes = 16 << 20;
+constexpr std::string_view kPemBegin = "-----BEGIN ";
+constexpr std::string_view kPemEnd = "-----END ";
+constexpr std::string_view kPemDashes = "-----";
 
-// OpenSSL silently skips a block that is indented or follows a byte order mark, as in concatenated files.
-std::string Normalized(std::string_view pem) {
-  const std::string text = absl::StrReplaceAll(
-      {pem.data(), pem.size()}, {{"\xEF\xBB\xBF", ""}, {"----------BEGIN", "-----\n-----BEGIN"}});
-  std::string lines;
-  for (absl::string_view line : absl::StrSplit(text, absl::ByAnyChar("\r\n"), absl::SkipWhitespace())) {
-    line = absl::StripAsciiWhitespace(line);
-    lines.append(line.data(), line.size()).push_back('\n');
+// Collects blocks from lines that have no white space around them.
+class PemSplitter {
+ public:
+  void Add(std::string_view line) {
+    if (line.starts_with(kPemBegin)) return Begin(line.substr(kPemBegin.size()));
+    if (!open_) return;
+    if (line.starts_with(kPemEnd)) return End(line.substr(kPemEnd.size()));
+    if (base64_.empty() && line.find(':') != std::string_view::npos) {  // A header.
+      open_->encrypted = open_->encrypted || line.ends_with("ENCRYPTED");
+      return;
+    }
+    base64_ += line;
   }
-  return lines;
-}
 
-// OpenSSL takes a first line that is cut short for a comment.
-bool EndsInsideBeginLine(const std::string& lines) {
-  const std::size_t last = lines.rfind("\n-");
-  return last != std::string::npos && lines.compare(last + 1, 8, "-----END") != 0;
-}
+  // `last_line` is what follows the last line break.
+  PemText Finish(std::string_view last_line) && {
+    // Dashes alone are a separator, not the start of a block.
+    const bool ends_in_begin = last_line.size() > kPemDashes.size() && kPemBegin.starts_with(last_line);
+    if (open_ || ends_in_begin) ++text_.damaged;
+    return std::move(text_);
+  }
 
-Owned<BIO> InputOf(std::string_view text) {
-  return Owned<BIO>(BIO_new_mem_buf(text.empty() ? "" : text.data(), static_cast<int>(text.size())));
-}
+ private:
+  void Begin(std::string_view rest) {
+    if (open_) ++text_.damaged;
+    open_.reset();
+    base64_.clear();
+    if (!rest.ends_with(kPemDashes)) {
+      ++text_.damaged;
+      return;
+    }
+    rest.remove_suffix(kPemDashes.size());
+    open_ = PemBlock{.label = std::string(rest), .der = "", .encrypted = rest.starts_with("ENCRYPTED")};
+  }
 
-// Without this OpenSSL would prompt on the terminal.
-int NoPassphrase(char* /*buffer*/, int /*size*/, int /*writing*/, void* /*argument*/) { return -1; }
+  void End(std::string_view rest) {
+    if (rest == open_->label + std::string(kPemDashes) && absl::Base64Unescape(base64_, &open_->der)) {
+      text_.blocks.push_back(*std::move(open_));
+    } else {
+      ++text_.damaged;
+    }
+    open_.reset();
+  }
 
+  PemText text_;
+  std::optional<PemBlock> open_;
+  std::string base64_;
+};
+
+// Consumes one object from the front of `der`; null if there is none.
 template <typename T>
-absl::StatusOr<std::vector<Owned<T>>> ParseBlocks(std::string_view pem, std::string_view what,
-                                                  T* (*read)(BIO*, T**, pem_password_cb*, void*)) {
-  const std::string lines = Normalized(pem);
-  const Owned<BIO> input = InputOf(lines);
+Owned<T> TakeDer(std::string_view& der, T* (*decode)(T**, const unsigned char**, long)) {
+  const auto* const start = reinterpret_cast<const unsigned char*>(der.data());
+  const unsigned char* next = start;
+  Owned<T> item(der.empty() ? nullptr : decode(nullptr, &next, static_cast<long>(der.size())));
   ERR_clear_error();
-  std::vector<Owned<T>> items;
-  while (T* const item = read(input.get(), nullptr, &NoPassphrase, nullptr)) items.emplace_back(item);
-  if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE || EndsInsideBeginLine(lines)) {
-    return absl::InvalidArgumentError(
-        fmt::format("{} {} is truncated or damaged ({})", what, items.size() + 1, TakeOpenSslError()));
-  }
-  ERR_clear_error();
-  if (items.empty())
-    return absl::InvalidArgumentError(fmt::format("no {} in PEM form (ASCII or UTF-8)", what));
-  return items;
+  if (item != nullptr) der.remove_prefix(static_cast<std::size_t>(next - start));
+  return item;
+}
+
+absl::Status NoPemItem(std::string_view what, const PemText& text) {
+  return absl::InvalidArgumentError(text.damaged > 0
+                                        ? fmt::format("the {} is truncated or damaged", what)
+                                        : fmt::format("no {} in PEM form (ASCII or UTF-8)", what));
 }
 
 template <typename Write>
@@ -78,43 +108,96 @@ absl::StatusOr<std::string> ReadTlsFile(const std::string& path) {
   const auto failed = [&path](std::string_view why) {
     return absl::InvalidArgumentError(fmt::format("cannot read {}: {}", path, why));
   };
-  std::error_code error;
-  const std::uintmax_t size = std::filesystem::file_size(path, error);
-  if (error) return failed(error.message());
-  if (size > kMaxFileBytes) return failed("it is larger than 16 MiB");
-  const std::ifstream file(path, std::ios::binary);
-  if (!file) return failed(ErrnoText(errno));
-  std::ostringstream content;
-  content << file.rdbuf();
-  return std::move(content).str();
+  std::FILE* const file = std::fopen(path.c_str(), "rbe");
+  if (file == nullptr) return failed(ErrnoText(errno));
+  const absl::Cleanup close_file = [file] { std::fclose(file); };
+  std::string content;
+  std::array<char, 4096> buffer{};
+  while (std::feof(file) == 0) {
+    const std::size_t count = std::fread(buffer.data(), 1, buffer.size(), file);
+    if (std::ferror(file) != 0) return failed(ErrnoText(errno));
+    content.append(buffer.data(), count);
+    if (content.size() > kMaxFileBytes) return failed("it is larger than 16 MiB");
+  }
+  return content;
+}
+
+PemText SplitPem(std::string_view text) {
+  // Concatenated files may have byte order marks, or no line break between them.
+  const std::string lines = absl::StrReplaceAll(
+      {text.data(), text.size()}, {{"\xEF\xBB\xBF", ""}, {"----------BEGIN", "-----\n-----BEGIN"}});
+  PemSplitter splitter;
+  std::string_view line;
+  for (absl::string_view raw : absl::StrSplit(lines, absl::ByAnyChar("\r\n"))) {
+    raw = absl::StripAsciiWhitespace(raw);
+    line = {raw.data(), raw.size()};
+    splitter.Add(line);
+  }
+  return std::move(splitter).Finish(line);
+}
+
+Owned<X509> ParseDerCertificate(std::string_view der) {
+  Owned<X509> certificate = TakeDer(der, &d2i_X509);
+  return der.empty() ? std::move(certificate) : nullptr;
 }
 
 absl::StatusOr<Certificates> ParseCertificates(std::string_view pem) {
-  return ParseBlocks(pem, "certificate", &PEM_read_bio_X509);
+  const PemText text = SplitPem(pem);
+  Certificates certificates;
+  for (const PemBlock& block : text.blocks) {
+    if (!block.label.ends_with("CERTIFICATE")) continue;
+    Owned<X509> certificate = ParseDerCertificate(block.der);
+    if (certificate != nullptr) {
+      certificates.push_back(std::move(certificate));
+    } else if (block.label != "TRUSTED CERTIFICATE") {  // That has trust settings, which we would ignore.
+      return absl::InvalidArgumentError(
+          fmt::format("certificate {} is truncated or damaged", certificates.size() + 1));
+    }
+  }
+  if (certificates.empty()) return NoPemItem("certificate", text);
+  return certificates;
 }
 
 absl::StatusOr<Owned<EVP_PKEY>> ParsePrivateKey(std::string_view pem) {
-  const std::string lines = Normalized(pem);
-  Owned<EVP_PKEY> key(PEM_read_bio_PrivateKey(InputOf(lines).get(), nullptr, &NoPassphrase, nullptr));
-  ERR_clear_error();
-  if (key != nullptr) return key;
-  return absl::InvalidArgumentError(lines.find("ENCRYPTED") != std::string::npos
-                                        ? "the private key is encrypted; remove its passphrase"
-                                        : "no complete private key in PEM form (ASCII or UTF-8)");
+  const PemText text = SplitPem(pem);
+  const auto block = std::ranges::find_if(
+      text.blocks, [](const PemBlock& each) { return each.label.ends_with("PRIVATE KEY"); });
+  if (block == text.blocks.end()) return NoPemItem("private key", text);
+  if (block->encrypted)
+    return absl::InvalidArgumentError("the private key is encrypted; remove its passphrase");
+  // As in Go, the content decides between PKCS #1, PKCS #8 and SEC 1, whatever the label says.
+  std::string_view der = block->der;
+  Owned<EVP_PKEY> key = TakeDer(der, &d2i_AutoPrivateKey);
+  if (key == nullptr) return absl::InvalidArgumentError("the private key is damaged or in an unknown format");
+  return key;
 }
 
 absl::StatusOr<std::vector<Owned<X509_CRL>>> ParseRevocationLists(std::string_view pem_or_der) {
-  const Owned<BIO> input = InputOf(pem_or_der);
   std::vector<Owned<X509_CRL>> lists;
-  while (X509_CRL* const list = d2i_X509_CRL_bio(input.get(), nullptr)) {
-    lists.emplace_back(list);
-    if (BIO_eof(input.get()) != 0) return lists;
+  std::string_view rest = pem_or_der;
+  while (Owned<X509_CRL> list = TakeDer(rest, &d2i_X509_CRL)) lists.push_back(std::move(list));
+  const bool only_space_left = rest.find_first_not_of(" \t\r\n") == std::string_view::npos;
+  if (!lists.empty() && only_space_left) return lists;
+  const PemText text = SplitPem(rest);
+  const absl::Status damaged = absl::InvalidArgumentError("a revocation list is truncated or damaged");
+  if (!lists.empty() || text.damaged > 0) return damaged;
+  for (const PemBlock& block : text.blocks) {
+    if (block.label != "X509 CRL") continue;
+    std::string_view der = block.der;
+    if (lists.emplace_back(TakeDer(der, &d2i_X509_CRL)) == nullptr) return damaged;
   }
-  return ParseBlocks(pem_or_der, "revocation list", &PEM_read_bio_X509_CRL);
+  if (lists.empty()) return absl::InvalidArgumentError("no revocation list in PEM or DER form");
+  return lists;
 }
 
 std::string ToPem(const X509& certificate) {
   return Written([&](BIO* out) { return PEM_write_bio_X509(out, &certificate); });
+}
+
+std::string ToPem(const Certificates& certificates) {
+  std::string pem;
+  for (const Owned<X509>& certificate : certificates) pem += ToPem(*certificate);
+  return pem;
 }
 
 std::string ToPem(const EVP_PKEY& private_key) {

@@ -12,15 +12,38 @@ namespace cairn::tls {
 
 using Certificates = std::vector<Owned<X509>>;
 
-// A regular file of at most 16 MiB. Errors name the file.
+// Both in PEM form. Intermediates may follow the certificate.
+struct KeyPair {
+  std::string certificate;
+  std::string key;
+};
+
+// A file or pipe of at most 16 MiB. Errors name the file.
 absl::StatusOr<std::string> ReadTlsFile(const std::string& path);
 
-// Each returns at least one item, or InvalidArgument. A truncated or damaged block fails the whole text.
+struct PemBlock {
+  std::string label;
+  std::string der;
+  bool encrypted = false;
+};
+struct PemText {
+  std::vector<PemBlock> blocks;
+  int damaged = 0;  // Blocks left out because they are truncated or not base64.
+};
+// Like Go's decoder, skips damaged blocks and any text around blocks.
+PemText SplitPem(std::string_view text);
+
+// Null unless `der` is exactly one certificate.
+Owned<X509> ParseDerCertificate(std::string_view der);
+
+// Each returns at least one item, or InvalidArgument.
 absl::StatusOr<Certificates> ParseCertificates(std::string_view pem);
 absl::StatusOr<Owned<EVP_PKEY>> ParsePrivateKey(std::string_view pem);
+// A damaged block is an error here, since skipping it would lose revocations.
 absl::StatusOr<std::vector<Owned<X509_CRL>>> ParseRevocationLists(std::string_view pem_or_der);
 
 std::string ToPem(const X509& certificate);
+std::string ToPem(const Certificates& certificates);
 std::string ToPem(const EVP_PKEY& private_key);
 
 }  // namespace cairn::tls

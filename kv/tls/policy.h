@@ -14,8 +14,8 @@ struct Policy {
   std::string key_file;
   std::string outbound_certificate_file;  // Presented when dialling, instead of the pair above.
   std::string outbound_key_file;
-  // Clients must present a certificate that it verifies. Without it the system's CAs verify servers.
-  std::string ca_file;
+  std::string ca_file;            // Without it, the system's CAs are trusted.
+  bool client_cert_auth = false;  // Clients must present a certificate. A CA file implies it.
   std::string crl_file;
   std::vector<std::string> allowed_common_names;
   std::vector<std::string> allowed_hosts;

@@ -1,14 +1,10 @@
 #include "kv/tls/server_context.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
+#include "kv/tls/protocol.h"
 #include "raft/base/status.h"
 
 namespace cairn::tls {
 namespace {
-
-constexpr char kDefaultCiphers[] = "ECDHE+AESGCM:ECDHE+CHACHA20";
 
 // gRPC clients offer h2 alone. curl and Go offer both, and only HTTP/1.1 serves their paths here.
 int SelectProtocol(SSL* session, const unsigned char** selected, unsigned char* selected_size,
@@ -21,35 +17,15 @@ int SelectProtocol(SSL* session, const unsigned char** selected, unsigned char* 
   return result == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
 }
 
-// The TLS 1.2 suites among `suites`, in OpenSSL's names.
-absl::StatusOr<std::string> CipherList(const std::vector<std::string>& suites) {
-  if (suites.empty()) return kDefaultCiphers;
-  std::vector<std::string_view> names;
-  for (const std::string& suite : suites) {
-    // Go has shorter names for these too.
-    const std::string iana = suite.ends_with("_POLY1305") ? suite + "_SHA256" : suite;
-    const std::string_view name = OPENSSL_cipher_name(iana.c_str());
-    if (name == "(NONE)" || suite.find("_NULL_") != std::string::npos ||
-        suite.find("_anon_") != std::string::npos) {
-      return absl::InvalidArgumentError(fmt::format("the cipher suite '{}' is unknown or insecure", suite));
-    }
-    if (!name.starts_with("TLS_")) names.push_back(name);
-  }
-  return fmt::format("{}", fmt::join(names, ":"));
-}
-
 }  // namespace
 
 absl::StatusOr<Owned<SSL_CTX>> MakeServerContext(const Policy& policy) {
-  CAIRN_ASSIGN_OR_RETURN(const std::string ciphers, CipherList(policy.cipher_suites));
-  const int min = policy.min_version == Version::k13 || ciphers.empty() ? TLS1_3_VERSION : TLS1_2_VERSION;
-  const int max = policy.max_version == Version::k13 ? TLS1_3_VERSION : TLS1_2_VERSION;
-  if (min > max) return absl::InvalidArgumentError("none of the cipher suites is one of TLS 1.2");
+  CAIRN_ASSIGN_OR_RETURN(const Protocol protocol, ProtocolOf(policy));
   Owned<SSL_CTX> context(SSL_CTX_new(TLS_server_method()));
   SSL_CTX* const raw = context.get();
-  if (raw == nullptr || SSL_CTX_set_min_proto_version(raw, min) != 1 ||
-      SSL_CTX_set_max_proto_version(raw, max) != 1 ||
-      (!ciphers.empty() && SSL_CTX_set_cipher_list(raw, ciphers.c_str()) != 1)) {
+  if (raw == nullptr || SSL_CTX_set_min_proto_version(raw, protocol.min_version) != 1 ||
+      SSL_CTX_set_max_proto_version(raw, protocol.max_version) != 1 ||
+      SSL_CTX_set_cipher_list(raw, protocol.ciphers.c_str()) != 1) {
     return absl::InvalidArgumentError("cannot set TLS versions and cipher suites: " + TakeOpenSslError());
   }
   // No resumption: it would skip the verification of the client's certificate.

@@ -5,6 +5,22 @@
 #include "raft/base/status.h"
 
 namespace cairn::tls {
+namespace {
+
+// At a start a damaged block is skipped, as in etcd. One that appears later is more likely an unfinished
+// write.
+absl::StatusOr<std::shared_ptr<const Credentials>> ParseSuccessor(const Credentials& before,
+                                                                  const FileContents& files) {
+  CAIRN_ASSIGN_OR_RETURN(std::shared_ptr<const Credentials> next, Credentials::Parse(before.policy(), files));
+  for (const auto& [path, count] : next->damaged_blocks()) {
+    const auto known = before.damaged_blocks().find(path);
+    if (known == before.damaged_blocks().end() || count > known->second)
+      return absl::InvalidArgumentError(path + ": a PEM block is truncated or damaged");
+  }
+  return next;
+}
+
+}  // namespace
 
 absl::StatusOr<std::shared_ptr<Source>> Source::Open(std::string port, const Policy& policy, Report report) {
   CAIRN_ASSIGN_OR_RETURN(const FileContents files, ReadPolicyFiles(policy));
@@ -23,7 +39,7 @@ absl::StatusOr<bool> Source::Reload() {
   if (last_read_ != previous || last_read_ == last_tried_) return false;
   last_tried_ = last_read_;
   absl::StatusOr<std::shared_ptr<const Credentials>> parsed =
-      last_read_.ok() ? Credentials::Parse(before->policy(), *last_read_) : last_read_.status();
+      last_read_.ok() ? ParseSuccessor(*before, *last_read_) : last_read_.status();
   reload_failing_ = !parsed.ok();
   if (!parsed.ok()) return parsed.status();
   const absl::MutexLock lock(&mu_);

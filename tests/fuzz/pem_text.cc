@@ -1,6 +1,10 @@
-// Certificate files and revocation lists: what we do to their text before OpenSSL reads it.
+// Certificate files, keys and revocation lists, the names in a certificate, and the hosts file.
 
-#include "kv/tls/pem.h"
+#include <tuple>
+
+#include "kv/tls/address_lookup.h"
+#include "kv/tls/name_constraints.h"
+#include "kv/tls/trust_store.h"
 #include "raft/base/assert.h"
 #include "tests/fuzz/target.h"
 
@@ -8,9 +12,21 @@ namespace cairn::fuzz {
 namespace {
 
 bool RunPemText(std::string_view bytes) {
+  tls::NamesInHostsFile(bytes, "127.0.0.1");
+  tls::NamesInDnsResponse(bytes);
+  tls::ParsePrivateKey(bytes).IgnoreError();
   tls::ParseRevocationLists(bytes).IgnoreError();
   const absl::StatusOr<tls::Certificates> certificates = tls::ParseCertificates(bytes);
   if (!certificates.ok()) return false;
+  const tls::Presented presented = tls::AsPresented(*certificates);
+  tls::Certificates trusted;
+  X509_up_ref(presented.back());
+  trusted.emplace_back(presented.back());
+  std::ignore =
+      tls::TrustStore(std::move(trusted)).VerifyServer(presented, "a.test", tls::Check::kOpenConnection);
+  // A mutated signature ends the verification before names are compared.
+  if (const auto constraints = tls::NameConstraints::Of(*presented.back()))
+    std::ignore = constraints->Permit(tls::AlternativeNamesOf(*presented.front()));
   const auto with_mark = tls::ParseCertificates("\xEF\xBB\xBF" + std::string(bytes) + "\r\n");
   CAIRN_ASSERT(with_mark.ok() && with_mark->size() == certificates->size(),
                "a byte order mark changes the result");

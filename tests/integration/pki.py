@@ -10,6 +10,8 @@ import tempfile
 
 from cluster import Cluster, cairnd_from_environment, wait_for
 
+HTTP2_PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes([0, 0, 0, 4, 0, 0, 0, 0, 0])
+
 
 class Authority:
     def __init__(self, parent):

@@ -1,5 +1,6 @@
 """TLS on the client, peer and metrics ports of real processes, seen by etcdctl, curl and Python's ssl."""
 
+import os
 import pathlib
 import re
 import signal
@@ -8,12 +9,11 @@ import ssl
 import subprocess
 import time
 import unittest
+import unittest.mock
 
 import suite
 from cluster import Cluster, cairnd_from_environment, free_ports, http_get, wait_for
-from pki import Authority, TlsCluster, client_context
-
-HTTP2_PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes([0, 0, 0, 4, 0, 0, 0, 0, 0])
+from pki import HTTP2_PREFACE, Authority, TlsCluster, client_context
 
 
 def reaches_grpc(address, context):
@@ -86,9 +86,10 @@ class TlsTest(unittest.TestCase):
 
     def test_versions_ciphers_and_allowed_names_are_enforced(self):
         flags = ["--tls-max-version=TLS1.2", "--peer-cert-allowed-cn=member",
-                 "--cipher-suites=TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305,TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"]
+                 "--cipher-suites=TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305,TLS_RSA_WITH_3DES_EDE_CBC_SHA"]
         with TlsCluster(1, flags) as cluster:
             node = cluster.nodes[0]
+            self.assertRegex(node.log_text(), "skipping an insecure cipher suite.*3DES")
             good, newer, other_cipher = (client_context(cluster.ca, cluster.pair_of(node)) for _ in range(3))
             newer.minimum_version = ssl.TLSVersion.TLSv1_3
             other_cipher.set_ciphers("ECDHE+AES128")
@@ -103,6 +104,17 @@ class TlsTest(unittest.TestCase):
             cluster.wait_ready()
             good.maximum_version = ssl.TLSVersion.TLSv1_2
             self.assertFalse(reaches_grpc(node.client, good))
+
+    def test_without_a_ca_file_the_authorities_of_the_system_verify(self):
+        cluster = TlsCluster()
+        for node in cluster.nodes:
+            node.extra = [flag for flag in node.extra if "trusted-ca-file" not in flag]
+        with unittest.mock.patch.dict(os.environ, SSL_CERT_FILE=cluster.ca), cluster:
+            self.assert_replicates(cluster)
+            node = cluster.nodes[0]
+            for pair in (None, Authority(cluster.directory).issue("foreign")):
+                for address in (node.client, node.peer):
+                    self.assertFalse(reaches_grpc(address, client_context(cluster.ca, pair)))
 
     def test_the_authority_is_rotated_without_a_restart(self):
         with TlsCluster() as cluster:

@@ -84,6 +84,11 @@ TEST_F(ClientTls, VerifiesHostAndAuthorityUnlessToldNotTo) {
   EXPECT_TRUE(Reaches("elsewhere"));
 }
 
+TEST_F(ClientTls, TriesEveryAuthorityOfTheIssuersName) {
+  Write("ca.crt", NewAuthority().certificate + ca_.certificate + NewAuthority().certificate + "---");
+  EXPECT_TRUE(Reaches("127.0.0.1"));
+}
+
 TEST_F(ClientTls, ReadsBundlesWithCrlfAndByteOrderMarks) {
   const auto windows = [](const std::string& pem) {
     return "\xEF\xBB\xBF" + absl::StrReplaceAll(pem, {{"\n", "\r\n"}});
@@ -99,8 +104,8 @@ TEST_F(ClientTls, ReadsBundlesWithCrlfAndByteOrderMarks) {
 TEST_F(ClientTls, NamesTheFileThatCannotBeUsed) {
   for (const std::string& path :
        {directory_.path() + "/missing", directory_.path(), Write("empty", ""), Write("text", "hello\n"),
-        Write("binary", std::string(3, '\0')), Write("large", std::string(5 << 20, 'x')),
-        Write("truncated", client_.certificate + ca_.certificate.substr(0, 200))}) {
+        Write("binary", std::string(3, '\0')), Write("large", std::string(17 << 20, 'x')),
+        Write("truncated", client_.certificate.substr(0, 200))}) {
     for (const auto file : {&TlsOptions::ca_file, &TlsOptions::cert_file, &TlsOptions::key_file}) {
       TlsOptions options = options_;
       options.*file = path;

@@ -24,7 +24,7 @@ TEST(TlsSettings, AFlagThatCannotBeEnforcedIsRefused) {
       {"--trusted-ca-file=a", "would protect nothing"},
       {"--auto-tls", "would protect nothing"},
       {"--peer-client-cert-auth --peer-trusted-ca-file=a", "would protect nothing"},
-      {client + "--client-cert-auth", "needs --trusted-ca-file"},
+      {"--listen-client-urls=https://h:1 --auto-tls --client-cert-auth", "needs --trusted-ca-file"},
       {client + "--client-crl-file=r", "needs --trusted-ca-file"},
       {client + "--client-cert-allowed-hostname=h", "needs --trusted-ca-file"},
       {client + "--tls-min-version=TLS1.1", "either TLS1.2 or TLS1.3"},
@@ -35,11 +35,18 @@ TEST(TlsSettings, AFlagThatCannotBeEnforcedIsRefused) {
       {peer + "--peer-trusted-ca-file=a --peer-cert-allowed-cn=n --peer-cert-allowed-hostname=h", "either"},
       {"--listen-metrics-urls=https://h:1 --auto-tls --trusted-ca-file=a --client-cert-auth",
        "would not protect the data"},
-      {peer + "--tls-max-version=TLS1.2 --cipher-suites=TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305", "AES-GCM"},
       {"--peer-auto-tls --peer-trusted-ca-file=a", "self-signed"}};
   for (const auto& [line, error] : cases) {
     EXPECT_THAT(SettingsOfLine(line).status().ToString(), testing::HasSubstr(error)) << line;
   }
+}
+
+TEST(TlsSettings, CertificatesCanBeRequiredWithoutACaFile) {
+  const Settings settings = SettingsOfLine(
+                                "--listen-peer-urls=https://h:2 --peer-cert-file=c --peer-key-file=k "
+                                "--peer-client-cert-auth --peer-cert-allowed-cn=n")
+                                .value();
+  EXPECT_TRUE(settings.peer_tls->client_cert_auth);
 }
 
 TEST(TlsSettings, APlaintextMemberStillTakesTheFlagsThatItTookBefore) {

@@ -1,3 +1,3 @@
 cairn_test(kv_tls_test
-  SOURCES source_test.cc
+  SOURCES address_lookup_test.cc source_test.cc
   DEPS cairn_tls)

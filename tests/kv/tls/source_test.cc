@@ -1,8 +1,10 @@
 #include "kv/tls/source.h"
 
+#include <absl/strings/escaping.h>
 #include <absl/strings/str_replace.h>
 #include <gmock/gmock.h>
 
+#include "kv/tls/protocol.h"
 #include "tests/kv/tls/test_pki.h"
 
 namespace cairn::tls {
@@ -58,11 +60,65 @@ TEST_F(TlsSource, OnlyAllowedNamesPass) {
   EXPECT_THAT(Dial(Issue("one.test")), HasSubstr("allowed names"));
 }
 
-TEST_F(TlsSource, ABundleThatIsCutInsideACertificateIsRefused) {
+TEST_F(TlsSource, ACutCertificateIsSkippedAndCounted) {
   const std::string second = NewAuthority().certificate;
   for (std::size_t size = 1; size + 1 < second.size(); ++size) {
-    EXPECT_FALSE(ParseCertificates(authority.certificate + second.substr(0, size)).ok()) << size;
+    const std::string cut = authority.certificate + second.substr(0, size);
+    EXPECT_EQ(ParseCertificates(cut).value().size(), 1U) << size;
+    EXPECT_EQ(SplitPem(cut).damaged, size > 5 ? 1 : 0) << size;  // Dashes alone are a separator.
   }
+}
+
+TEST_F(TlsSource, ADamagedBlockIsSkippedAtTheStartButNewDamageFailsAReload) {
+  const std::string cut = NewAuthority().certificate.substr(0, 200) + "\n";
+  Write("ca.crt", cut + authority.certificate);
+  const std::shared_ptr<Source> source = Open().value();
+  EXPECT_EQ(source->current()->damaged_blocks().at(policy.ca_file), 1);
+
+  Write("ca.crt", cut + authority.certificate + "---\n");
+  EXPECT_TRUE(source->Reload().value() || source->Reload().value());
+  Write("ca.crt", cut + authority.certificate + cut);
+  EXPECT_FALSE(source->Reload().value());
+  EXPECT_THAT(source->Reload().status().ToString(), HasSubstr("ca.crt: a PEM block is truncated"));
+}
+
+TEST_F(TlsSource, ADamagedRevocationListIsNeverSkipped) {
+  const std::string der = ReadTlsFile(policy.crl_file).value();
+  const std::string pem =
+      "-----BEGIN X509 CRL-----\n" + absl::Base64Escape(der) + "\n-----END X509 CRL-----\n";
+  EXPECT_EQ(ParseRevocationLists(der + der + "\n").value().size(), 2U);
+  EXPECT_EQ(ParseRevocationLists(pem + pem + "---").value().size(), 2U);
+  EXPECT_FALSE(ParseRevocationLists(der + der.substr(0, 50)).ok());
+  EXPECT_FALSE(ParseRevocationLists(pem + pem.substr(0, 50)).ok());
+}
+
+TEST_F(TlsSource, AKeyIsReadWhateverItsLabel) {
+  EXPECT_TRUE(ParsePrivateKey(absl::StrReplaceAll(authority.key, {{"PRIVATE", "RSA PRIVATE"}})).ok());
+  EXPECT_THAT(ParsePrivateKey(absl::StrReplaceAll(authority.key, {{"PRIVATE", "ENCRYPTED PRIVATE"}}))
+                  .status()
+                  .ToString(),
+              HasSubstr("passphrase"));
+}
+
+TEST_F(TlsSource, AWeakCipherSuiteIsSkippedAmongGoodOnes) {
+  policy.cipher_suites = {"TLS_RSA_WITH_3DES_EDE_CBC_SHA", "TLS_ECDHE_ECDSA_WITH_RC4_128_SHA"};
+  EXPECT_THAT(Open().status().ToString(), HasSubstr("insecure"));
+  policy.cipher_suites.emplace_back("TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256");
+  EXPECT_EQ(ProtocolOf(policy).value().ciphers, "ECDHE-RSA-AES128-GCM-SHA256");
+}
+
+TEST_F(TlsSource, LookAlikeIntermediatesEndTheSearch) {
+  KeyPair issuer = NewAuthority(&authority);
+  std::string chain = issuer.certificate;
+  for (int i = 0; i < 20; ++i) {  // All have the same name.
+    issuer = NewAuthority(&issuer);
+    chain += issuer.certificate;
+  }
+  KeyPair leaf = *IssueCertificate({.common_name = "a", .hosts = {"127.0.0.1"}}, &issuer);
+  leaf.certificate += chain;
+  EXPECT_EQ(Dial(leaf), "OK");
+  Write("ca.crt", NewAuthority().certificate);
+  EXPECT_THAT(Dial(leaf), HasSubstr("too many certificates"));
 }
 
 TEST_F(TlsSource, ABundleIsReadWholeHoweverItsPartsWereSaved) {
@@ -80,7 +136,7 @@ TEST_F(TlsSource, AHalfReplacedPairLeavesTheOldOneInForce) {
   const KeyPair next = Issue("next");
   Write("server.crt", next.certificate);
   EXPECT_FALSE(source->Reload().value());
-  EXPECT_THAT(source->Reload().status().ToString(), HasSubstr("server.key does not match"));
+  EXPECT_THAT(source->Reload().status().ToString(), HasSubstr("server.key: the key does not match"));
   EXPECT_FALSE(source->Reload().value());
   EXPECT_TRUE(source->reload_failing());
   EXPECT_EQ(source->current(), before);

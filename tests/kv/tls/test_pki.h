@@ -4,6 +4,7 @@
 
 #include <fstream>
 
+#include "kv/tls/issue.h"
 #include "kv/tls/source.h"
 #include "tests/kv/store/temp_directory.h"
 

@@ -1,0 +1,231 @@
+#include "kv/tls/certificate_directory.h"
+
+#include <absl/strings/ascii.h>
+#include <absl/strings/escaping.h>
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <map>
+#include <optional>
+
+#include "raft/base/errno_text.h"
+#include "raft/base/status.h"
+
+namespace cairn::tls {
+namespace {
+
+constexpr int kAuthorityDays = 3650;
+constexpr int kMaxDays = 36500;
+
+using PairsByName = std::vector<std::pair<std::string, KeyPair>>;
+
+absl::Status WriteWithMode(const std::string& path, const std::string& content, mode_t mode) {
+  std::string temporary = path + ".XXXXXX";
+  const int fd = ::mkstemp(temporary.data());
+  if (fd >= 0) errno = ENOSPC;  // A short write sets none.
+  const bool written = fd >= 0 && ::fchmod(fd, mode) == 0 &&
+                       ::write(fd, content.data(), content.size()) == std::ssize(content) &&
+                       ::fsync(fd) == 0 && ::rename(temporary.c_str(), path.c_str()) == 0;
+  const int error = errno;
+  if (fd >= 0) ::close(fd);
+  if (written) return absl::OkStatus();
+  if (fd >= 0) ::unlink(temporary.c_str());
+  return absl::FailedPreconditionError(fmt::format("cannot write {}: {}", path, ErrnoText(error)));
+}
+
+absl::Status CheckDirectoryAndDays(const std::string& directory, int days) {
+  if (directory.empty()) return absl::InvalidArgumentError("the directory has no name");
+  if (days >= 1 && days <= kMaxDays) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      fmt::format("a certificate is valid for 1 to {} days, not {}", kMaxDays, days));
+}
+
+absl::Status CheckPairName(const std::string& name) {
+  const auto unfit = [](unsigned char c) { return c == '/' || absl::ascii_iscntrl(c); };
+  if (!name.empty() && name[0] != '.' && std::ranges::none_of(name, unfit)) return absl::OkStatus();
+  return absl::InvalidArgumentError(fmt::format(
+      "'{}' cannot name a certificate's files: it is empty, starts with a dot, or has a slash or a "
+      "control character",
+      absl::CEscape(name)));
+}
+
+class PairFiles {
+ public:
+  explicit PairFiles(std::string directory) : directory_(std::move(directory)) {}
+
+  [[nodiscard]] std::string Stem(const std::string& name) const {
+    return fmt::format("{}/{}", directory_, name);
+  }
+
+  [[nodiscard]] absl::StatusOr<bool> Has(const std::string& name) const {
+    std::error_code error;
+    const bool has_certificate = std::filesystem::exists(Stem(name) + ".crt", error);
+    if (has_certificate == std::filesystem::exists(Stem(name) + ".key", error)) return has_certificate;
+    return absl::FailedPreconditionError(fmt::format(
+        "only one of {0}.crt and {0}.key exists; bring back the other, or move it away", Stem(name)));
+  }
+
+  [[nodiscard]] absl::StatusOr<KeyPair> Read(const std::string& name) const {
+    KeyPair pair;
+    CAIRN_ASSIGN_OR_RETURN(pair.certificate, ReadTlsFile(Stem(name) + ".crt"));
+    CAIRN_ASSIGN_OR_RETURN(pair.key, ReadTlsFile(Stem(name) + ".key"));
+    return pair;
+  }
+
+  [[nodiscard]] absl::StatusOr<KeyPair> ReadAuthority() const {
+    CAIRN_ASSIGN_OR_RETURN(const bool exists, Has("ca"));
+    if (exists) return Read("ca");
+    return absl::FailedPreconditionError(fmt::format(
+        "{0}.crt and {0}.key do not exist; name the directory that `cert init` wrote", Stem("ca")));
+  }
+
+  // The text of every NAME.crt, by name.
+  [[nodiscard]] absl::StatusOr<std::map<std::string, std::string>> ReadCertificates() const {
+    std::map<std::string, std::string> texts;
+    std::error_code error;
+    for (std::filesystem::directory_iterator entry(directory_, error), end; !error && entry != end;
+         entry.increment(error)) {
+      std::error_code ignored;
+      if (entry->path().extension() != ".crt" || !entry->is_regular_file(ignored)) continue;
+      CAIRN_ASSIGN_OR_RETURN(texts[entry->path().stem()], ReadTlsFile(entry->path()));
+    }
+    if (!error) return texts;
+    return absl::FailedPreconditionError(fmt::format("cannot list {}: {}", directory_, error.message()));
+  }
+
+  [[nodiscard]] absl::StatusOr<KeyPair> Issue(const CertificateRequest& request,
+                                              const KeyPair& authority) const {
+    absl::StatusOr<KeyPair> pair = IssueCertificate(request, &authority);
+    if (!pair.ok())
+      return Annotate(pair.status(), fmt::format("signing with {0}.crt and {0}.key", Stem("ca")));
+    return pair;
+  }
+
+  [[nodiscard]] WrittenPaths Write(const PairsByName& pairs) const {
+    std::vector<std::string> written;
+    for (const auto& [name, pair] : pairs) {
+      CAIRN_RETURN_IF_ERROR(WriteKeyPair(Stem(name), pair));
+      written.insert(written.end(), {Stem(name) + ".crt", Stem(name) + ".key"});
+    }
+    return written;
+  }
+
+ private:
+  const std::string directory_;
+};
+
+}  // namespace
+
+absl::Status WriteKeyPair(const std::string& stem, const KeyPair& pair) {
+  std::error_code error;  // Writing reports it.
+  std::filesystem::create_directories(std::filesystem::path(stem).parent_path(), error);
+  CAIRN_RETURN_IF_ERROR(WriteWithMode(stem + ".key", pair.key, 0600));
+  return WriteWithMode(stem + ".crt", pair.certificate, 0644);
+}
+
+WrittenPaths WriteClusterCertificates(const std::string& directory, const std::vector<std::string>& hosts,
+                                      int days) {
+  using Use = CertificateRequest::Use;
+  CAIRN_RETURN_IF_ERROR(CheckDirectoryAndDays(directory, days));
+  if (hosts.empty()) return absl::InvalidArgumentError("no host is given");
+  CAIRN_RETURN_IF_ERROR(CheckHosts(hosts));
+  std::map<std::string, CertificateRequest> requests;
+  requests["root"] = requests["client"] = {.common_name = "root", .use = Use::kClient, .days = days};
+  for (const std::string& host : hosts) {  // A host called root takes that file name.
+    if (host == "ca" || host == "client")
+      return absl::InvalidArgumentError(
+          fmt::format("the file name '{}' is reserved; give the host's full name", host));
+    requests[host] = {.common_name = std::string(kMemberCommonName),
+                      .hosts = {host, "localhost", "127.0.0.1", "::1"},
+                      .days = days};
+  }
+
+  const PairFiles files(directory);
+  PairsByName missing;
+  const CertificateRequest new_authority{
+      .common_name = "cairn CA", .use = Use::kAuthority, .days = std::max(days, kAuthorityDays)};
+  CAIRN_ASSIGN_OR_RETURN(const bool has_authority, files.Has("ca"));
+  CAIRN_ASSIGN_OR_RETURN(const KeyPair authority,
+                         has_authority ? files.Read("ca") : IssueCertificate(new_authority, nullptr));
+  if (!has_authority) missing.emplace_back("ca", authority);
+  std::optional<KeyPair> root;  // Issued once for both of its names.
+  for (const auto& [name, request] : requests) {
+    CAIRN_ASSIGN_OR_RETURN(const bool exists, files.Has(name));
+    if (exists && !has_authority) {
+      return absl::FailedPreconditionError(fmt::format(
+          "{}.crt exists without its CA, {}.crt; use another directory", files.Stem(name), files.Stem("ca")));
+    }
+    if (exists) continue;
+    const bool is_root = request.use == Use::kClient;
+    CAIRN_ASSIGN_OR_RETURN(
+        KeyPair pair, is_root && root ? absl::StatusOr<KeyPair>(*root) : files.Issue(request, authority));
+    if (is_root) root = pair;
+    missing.emplace_back(name, std::move(pair));
+  }
+  return files.Write(missing);
+}
+
+WrittenPaths WriteUserCertificate(const std::string& directory, const std::string& user,
+                                  const std::vector<std::string>& hosts, int days) {
+  CAIRN_RETURN_IF_ERROR(CheckDirectoryAndDays(directory, days));
+  CAIRN_RETURN_IF_ERROR(CheckPairName(user));
+  CAIRN_RETURN_IF_ERROR(CheckHosts(hosts));
+  if (user == "ca" || user == "client")
+    return absl::InvalidArgumentError(fmt::format("the file name '{}' is reserved", user));
+  if (user == kMemberCommonName)
+    return absl::InvalidArgumentError(
+        fmt::format("'{}' is the name of members, and would open the peer port", user));
+  const PairFiles files(directory);
+  CAIRN_ASSIGN_OR_RETURN(const KeyPair authority, files.ReadAuthority());
+  CAIRN_ASSIGN_OR_RETURN(const bool exists, files.Has(user));
+  if (exists) {
+    return absl::FailedPreconditionError(fmt::format(
+        "{}.crt exists; `cert renew` extends it, or remove both files for a new key", files.Stem(user)));
+  }
+  const CertificateRequest request{
+      .common_name = user, .use = CertificateRequest::Use::kClient, .hosts = hosts, .days = days};
+  CAIRN_ASSIGN_OR_RETURN(const KeyPair pair, files.Issue(request, authority));
+  return files.Write({{user, pair}});
+}
+
+WrittenPaths RenewCertificates(const std::string& directory, const std::vector<std::string>& names,
+                               int days) {
+  CAIRN_RETURN_IF_ERROR(CheckDirectoryAndDays(directory, days));
+  const PairFiles files(directory);
+  CAIRN_ASSIGN_OR_RETURN(KeyPair authority, files.ReadAuthority());
+  CAIRN_ASSIGN_OR_RETURN(const auto texts, files.ReadCertificates());
+  for (const std::string& name : names) {
+    CAIRN_RETURN_IF_ERROR(CheckPairName(name));
+    if (!texts.contains(name)) return absl::InvalidArgumentError(files.Stem(name) + ".crt does not exist");
+  }
+
+  std::map<std::string, std::string> renewed;  // By the old text, so that copies stay copies.
+  if (std::ranges::count(names, "ca") > 0) {
+    const absl::StatusOr<std::string> text = RenewAuthority(authority, std::max(days, kAuthorityDays));
+    if (!text.ok()) return Annotate(text.status(), files.Stem("ca") + ".crt");
+    renewed[authority.certificate] = *text;
+    authority.certificate = *text;
+  }
+  for (const auto& [name, old] : texts) {
+    const bool named = std::ranges::count(names, name) > 0;
+    if (name == "ca" || renewed.contains(old) || (!named && !names.empty())) continue;
+    const absl::StatusOr<std::string> text = RenewCertificate(old, authority, days);
+    if (absl::IsNotFound(text.status()) && !named) continue;
+    if (!text.ok()) return Annotate(text.status(), fmt::format("renewing {}.crt", files.Stem(name)));
+    renewed[old] = *text;
+  }
+
+  std::vector<std::string> written;
+  for (const auto& [name, old] : texts) {
+    const auto text = renewed.find(old);
+    if (text == renewed.end()) continue;
+    CAIRN_RETURN_IF_ERROR(WriteWithMode(written.emplace_back(files.Stem(name) + ".crt"), text->second, 0644));
+  }
+  return written;
+}
+
+}  // namespace cairn::tls

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/tls/issue.h"
+
+// The directory that `cairnctl cert` manages: pairs NAME.crt and NAME.key, of which `ca` signs the others.
+// Each function returns the paths that it wrote, and writes nothing if an argument is invalid.
+namespace cairn::tls {
+
+// Shared by all members, so that --peer-cert-allowed-cn can keep client certificates off the peer port.
+inline constexpr std::string_view kMemberCommonName = "cairn-member";
+
+using WrittenPaths = absl::StatusOr<std::vector<std::string>>;
+
+// Writes STEM.key (mode 0600) and then STEM.crt, each atomically. Replaces what is there.
+absl::Status WriteKeyPair(const std::string& stem, const KeyPair& pair);
+
+// Writes those pairs that `directory` lacks: `ca`, one named after each host, and `root` and `client`, which
+// are both for the user root. Overwrites nothing.
+WrittenPaths WriteClusterCertificates(const std::string& directory, const std::vector<std::string>& hosts,
+                                      int days);
+
+// Writes the pair `user`, with that CN and for clients only. `hosts` may be empty. Overwrites nothing.
+WrittenPaths WriteUserCertificate(const std::string& directory, const std::string& user,
+                                  const std::vector<std::string>& hosts, int days);
+
+// Replaces the named certificates and their copies, or without names all that the CA issued. Keys stay. The
+// CA itself is renewed only by name, and for at least ten years.
+WrittenPaths RenewCertificates(const std::string& directory, const std::vector<std::string>& names, int days);
+
+}  // namespace cairn::tls

@@ -1,0 +1,19 @@
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <string>
+
+#include "kv/tls/protocol.h"
+
+namespace cairn::tls {
+
+// gRPC 1.51 dials with TLS 1.2 or 1.3, AES-GCM and P-256, and has no setting for any of them. It does put the
+// root certificates that it is given into its OpenSSL context. This returns, in PEM form, a certificate that
+// carries `protocol`, and installs a hook in OpenSSL: a client session whose only root is such a certificate
+// gets that protocol before its first message. Other sessions of the process are unchanged.
+//
+// The certificate has signed nothing, and its key is discarded. Thread-safe.
+absl::StatusOr<std::string> MakeProtocolCarrier(const Protocol& protocol);
+
+}  // namespace cairn::tls

@@ -1,0 +1,173 @@
+#include "kv/tls/trust_store.h"
+
+#include <fmt/format.h>
+#include <openssl/err.h>
+
+#include <algorithm>
+
+#include "kv/tls/names.h"
+#include "kv/tls/system_authorities.h"
+#include "raft/base/sabotage.h"
+
+namespace cairn::tls {
+namespace {
+
+// Go's limit. It bounds the work that a chain of look-alike certificates can cause.
+constexpr int kMaxCandidates = 100;
+
+std::string_view SubjectOf(const X509* certificate) { return DerOf(X509_get_subject_name(certificate)); }
+
+bool IsSignedBy(X509* certificate, const X509* issuer) {
+  EVP_PKEY* const key = X509_get0_pubkey(issuer);
+  return key != nullptr && X509_verify(certificate, key) == 1;
+}
+
+// Cross-signed copies of one CA are the same step of a path.
+bool IsSameAuthority(const X509* a, const X509* b) {
+  const auto alternative_names = [](const X509* certificate) {
+    const int index = X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1);
+    return index < 0 ? std::string_view()
+                     : BytesOf(X509_EXTENSION_get_data(X509_get_ext(certificate, index)));
+  };
+  return SubjectOf(a) == SubjectOf(b) &&
+         BytesOf(X509_get0_pubkey_bitstr(a)) == BytesOf(X509_get0_pubkey_bitstr(b)) &&
+         alternative_names(a) == alternative_names(b);
+}
+
+}  // namespace
+
+// A depth-first search that ends at the first valid path.
+class TrustStore::Search {
+ public:
+  Search(const TrustStore& store, const Presented& presented, Purpose purpose, Check check)
+      : store_(store), presented_(presented), purpose_(purpose), check_(check), path_{presented.front()} {}
+
+  Verdict Run() && {
+    if (store_.Contains(*path_.front()) ? IsValid() : Extend())
+      return {.rejection = std::nullopt, .path = std::move(path_)};
+    if (invalid_) return {.rejection = std::move(invalid_), .path = {}};
+    return {
+        .rejection = Rejection{.error = X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY, .reason = untrusted_},
+        .path = {}};
+  }
+
+ private:
+  struct Candidate {
+    X509* certificate;
+    bool trusted;
+  };
+
+  [[nodiscard]] std::vector<Candidate> IssuersOf(X509* child) const {
+    const std::string_view name = DerOf(X509_get_issuer_name(child));
+    std::vector<Candidate> candidates;
+    for (auto [each, end] = store_.by_subject_.equal_range(name); each != end; ++each)
+      candidates.push_back({.certificate = each->second, .trusted = true});
+    for (X509* const each : presented_) {
+      if (SubjectOf(each) == name && !store_.Contains(*each))
+        candidates.push_back({.certificate = each, .trusted = false});
+    }
+    std::erase_if(candidates, [this](const Candidate& candidate) {
+      return std::ranges::any_of(path_,
+                                 [&](X509* each) { return IsSameAuthority(each, candidate.certificate); });
+    });
+    std::ranges::stable_partition(candidates, [child](const Candidate& candidate) {
+      return BytesOf(X509_get0_subject_key_id(candidate.certificate)) ==
+             BytesOf(X509_get0_authority_key_id(child));
+    });
+    return candidates;
+  }
+
+  bool Extend() {
+    X509* const child = path_.back();
+    const std::vector<Candidate> candidates = IssuersOf(child);
+    if (candidates.empty()) NoteUntrusted(*child, "is not a trusted CA");
+    for (const auto& [issuer, trusted] : candidates) {
+      if (++tried_ > kMaxCandidates) {
+        untrusted_ = "too many certificates could be its issuer";
+        return false;
+      }
+      // Validation checks every signature, so here one is checked only to choose.
+      if (candidates.size() > 1 && !IsSignedBy(child, issuer)) {
+        NoteUntrusted(*child, kOtherKey);
+        continue;
+      }
+      path_.push_back(issuer);
+      if (trusted ? IsValid() : Extend()) return true;
+      path_.pop_back();
+    }
+    return false;
+  }
+
+  bool IsValid() {
+    std::optional<Rejection> rejection = ValidatePath(path_, purpose_, check_);
+    if (!rejection) return true;
+    // The faults of a CA that did not sign the certificate explain nothing.
+    for (std::size_t i = path_.size() - 1; i > 0; --i) {
+      if (IsSignedBy(path_[i - 1], path_[i])) continue;
+      NoteUntrusted(*path_[i - 1], kOtherKey);
+      return false;
+    }
+    if (!invalid_) invalid_ = std::move(rejection);
+    return false;
+  }
+
+  void NoteUntrusted(const X509& child, std::string_view why) {
+    untrusted_ = fmt::format("its issuer {} {}", Quoted(X509_get_issuer_name(&child)), why);
+  }
+
+  static constexpr std::string_view kOtherKey = "is not a trusted CA (the CA of that name has another key)";
+
+  const TrustStore& store_;
+  const Presented& presented_;
+  const Purpose purpose_;
+  const Check check_;
+  Path path_;
+  int tried_ = 0;
+  std::optional<Rejection> invalid_;  // Of the first path whose signatures lead to a trusted certificate.
+  std::string untrusted_;
+};
+
+Presented AsPresented(const Certificates& certificates) {
+  Presented presented;
+  for (const Owned<X509>& certificate : certificates) presented.push_back(certificate.get());
+  return presented;
+}
+
+TrustStore::TrustStore(Certificates trusted) : trusted_(std::move(trusted)) {
+  for (const Owned<X509>& each : trusted_) {
+    if (!Contains(*each)) by_subject_.emplace(SubjectOf(each.get()), each.get());
+  }
+  ERR_clear_error();
+}
+
+const TrustStore& TrustStore::System() {
+  // Never destroyed: gRPC's threads may verify during exit.
+  static const TrustStore* const system = new TrustStore(LoadSystemAuthorities());
+  return *system;
+}
+
+bool TrustStore::Contains(const X509& certificate) const {
+  const auto [first, last] = by_subject_.equal_range(SubjectOf(&certificate));
+  return std::any_of(first, last, [&](const auto& each) { return X509_cmp(each.second, &certificate) == 0; });
+}
+
+Verdict TrustStore::Verify(const Presented& presented, Purpose purpose, Check check) const {
+  Verdict verdict = Search(*this, presented, purpose, check).Run();
+  ERR_clear_error();  // Left over, an error would fail another connection of this thread.
+  if (verdict.rejection && Sabotaged("tls-trust-any-chain"))
+    return {.rejection = std::nullopt, .path = presented};
+  return verdict;
+}
+
+Verdict TrustStore::VerifyServer(const Presented& presented, const std::string& host, Check check) const {
+  Verdict verdict = Verify(presented, Purpose::kServer, check);
+  if (verdict.rejection || NamesHost(*presented.front(), host) || Sabotaged("tls-any-server-name"))
+    return verdict;
+  const AlternativeNames names = AlternativeNamesOf(*presented.front());
+  const std::string reason = fmt::format(
+      "no subject alternative name matches {}; {}", host,
+      names.has_hosts() ? "it is valid for " + names.HostList() : "it has none, and the CN does not count");
+  return {.rejection = Rejection{.error = X509_V_ERR_HOSTNAME_MISMATCH, .reason = reason}, .path = {}};
+}
+
+}  // namespace cairn::tls

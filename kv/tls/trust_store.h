@@ -1,0 +1,48 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/tls/path.h"
+#include "kv/tls/pem.h"
+
+namespace cairn::tls {
+
+// What the other side sent: its own certificate first, the rest in any order. Does not own them.
+using Presented = std::vector<X509*>;
+Presented AsPresented(const Certificates& certificates);
+
+struct Verdict {
+  std::optional<Rejection> rejection;  // Nothing: it is trusted.
+  Path path;                           // The valid one, if it is trusted.
+};
+
+// The trusted certificates, and the one verifier behind listeners, dialling members and clients. It finds
+// paths as Go's crypto/x509 does: every certificate with the issuer's exact name is a candidate, whatever its
+// key ID, and any trusted certificate ends a path. Immutable; thread-safe.
+class TrustStore {
+ public:
+  explicit TrustStore(Certificates trusted);
+  // The system's CAs, read at the first call.
+  static const TrustStore& System();
+
+  // REQUIRES for both: `presented` is not empty.
+  [[nodiscard]] Verdict Verify(const Presented& presented, Purpose purpose, Check check) const;
+  // Also requires that the certificate names `host`.
+  [[nodiscard]] Verdict VerifyServer(const Presented& presented, const std::string& host, Check check) const;
+
+  [[nodiscard]] const Certificates& certificates() const { return trusted_; }
+
+ private:
+  class Search;
+
+  [[nodiscard]] bool Contains(const X509& certificate) const;
+
+  Certificates trusted_;
+  std::multimap<std::string_view, X509*> by_subject_;  // By the name's DER bytes, which trusted_ owns.
+};
+
+}  // namespace cairn::tls
