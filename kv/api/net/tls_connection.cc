@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <array>
 
+#include "kv/tls/address_lookup.h"
 #include "kv/tls/names.h"
 #include "raft/base/status.h"
 
@@ -27,7 +28,7 @@ bool WouldBlock() { return errno == EAGAIN || errno == EINTR; }
 
 TlsConnection::TlsConnection(Host& host, const ListenAddress& listener, UniqueFd socket,
                              Clock::time_point deadline)
-    : host_(host),
+    : host_(&host),
       listener_(listener),
       client_(std::move(socket)),
       credentials_(listener.tls->current()),
@@ -59,6 +60,10 @@ TlsConnection::TlsConnection(Host& host, const ListenAddress& listener, UniqueFd
     address_.erase(0, kMapped.size());
   const bool is_ipv6 = address_.find(':') != std::string::npos;
   peer_ = fmt::format("{}:{}", is_ipv6 ? "[" + address_ + "]" : address_, port.data());
+}
+
+bool TlsConnection::unstarted() const {
+  return state_ == State::kHandshake && BIO_number_written(SSL_get_wbio(session_.get())) == 0;
 }
 
 std::uint32_t TlsConnection::client_interest() const {
@@ -105,11 +110,34 @@ void TlsConnection::Handshake() {
 void TlsConnection::CheckAddress() {
   X509* const leaf = SSL_get0_peer_certificate(session_.get());
   if (leaf == nullptr || !credentials_->policy().check_client_address) return Detect();
-  tls::HostNames names = tls::HostNamesOf(*leaf);
-  if ((names.dns.empty() && !names.has_addresses) || tls::NamesHost(*leaf, address_)) return Detect();
-  lookup_ = host_.Resolve(std::move(names.dns), address_);
-  if (!lookup_.valid()) return Reject("too many DNS lookups of certificate names are in flight");
+  const tls::AlternativeNames names = tls::AlternativeNamesOf(*leaf);
+  if (!names.has_hosts() || tls::NamesHost(*leaf, address_)) return Detect();
+  if (!names.dns.empty()) {
+    if (tls::MatchesHostsFile(names.dns, address_)) return Detect();
+    // Side by side, since a name server may be silent about one zone only.
+    for (const Host::Lookup kind : {&tls::MatchesForwardLookup, &tls::MatchesReverseLookup}) {
+      std::shared_future<bool> lookup = host_->Resolve(kind, names.dns, address_);
+      if (lookup.valid()) lookups_.push_back(std::move(lookup));
+    }
+    if (lookups_.empty()) return Reject("too many DNS lookups of certificate names are in flight");
+  }
   state_ = State::kLookup;
+  CollectLookups();
+}
+
+void TlsConnection::CollectLookups() {
+  bool matches = false;
+  std::erase_if(lookups_, [&matches](const std::shared_future<bool>& lookup) {
+    const bool finished = lookup.wait_for(Clock::duration::zero()) == std::future_status::ready;
+    matches = matches || (finished && lookup.get());
+    return finished;
+  });
+  if (matches) {
+    lookups_.clear();
+    Detect();
+  } else if (lookups_.empty()) {
+    Reject("no subject alternative name of the certificate matches " + address_);
+  }
 }
 
 void TlsConnection::Detect() {
@@ -121,6 +149,7 @@ void TlsConnection::Detect() {
   if (protocol == Protocol::kNeedMore || protocol == Protocol::kUnknown) return Linger();
   // A client could hold its handshake open across a reload.
   Tick(Clock::now());
+  Recheck();
   if (state_ != State::kDetect) return;
   if (!ConnectServer(protocol)) return Reject("the limit of open files is reached");
   state_ = State::kRelay;
@@ -133,7 +162,7 @@ bool TlsConnection::ConnectServer(Protocol protocol) {
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0) return false;
   server_ = UniqueFd(ends[0]);
   UniqueFd theirs(ends[1]);
-  if (theirs.get() >= host_.max_descriptor()) return false;
+  if (theirs.get() >= host_->max_descriptor()) return false;
   if (listener_.tls_clients != nullptr) {
     // A certificate is requested only where it is verified.
     const X509* const leaf = SSL_get0_peer_certificate(session_.get());
@@ -143,12 +172,12 @@ bool TlsConnection::ConnectServer(Protocol protocol) {
          .common_name = leaf == nullptr ? std::nullopt : std::optional(tls::CommonNameOf(*leaf))});
     if (registration_ == nullptr) return false;
   }
-  host_.HandOver(listener_, protocol, std::move(theirs), std::exchange(to_server_, {}));
+  host_->HandOver(listener_, protocol, std::move(theirs), std::exchange(to_server_, {}));
   return true;
 }
 
 std::string_view TlsConnection::Decrypt() {
-  const std::span<char> buffer = host_.scratch();
+  const std::span<char> buffer = host_->scratch();
   std::size_t size = 0;
   do {
     std::size_t got = 0;
@@ -180,7 +209,7 @@ void TlsConnection::RelayToClient() {
   std::string_view bytes = to_client_;
   ERR_clear_error();
   if (bytes.empty()) {
-    const std::span<char> buffer = host_.scratch();
+    const std::span<char> buffer = host_->scratch();
     const ssize_t got = ::recv(server_.get(), buffer.data(), buffer.size(), 0);
     if (got < 0 && WouldBlock()) return;
     if (got <= 0) {
@@ -202,10 +231,10 @@ void TlsConnection::Tick(Clock::time_point now) {
     if (state_ == State::kLookup) Reject("the DNS lookup of the certificate's names timed out");
     state_ = State::kClosed;
   }
-  if (state_ == State::kLookup && lookup_.wait_for(Clock::duration::zero()) == std::future_status::ready) {
-    return lookup_.get() ? Detect()
-                         : Reject("no subject alternative name of the certificate matches " + address_);
-  }
+  if (state_ == State::kLookup) CollectLookups();
+}
+
+void TlsConnection::Recheck() {
   if (state_ != State::kDetect && !relaying()) return;
   std::shared_ptr<const tls::Credentials> current = listener_.tls->current();
   if (current == credentials_) return;
@@ -237,7 +266,7 @@ void TlsConnection::Linger() {
 }
 
 void TlsConnection::Discard() {
-  const std::span<char> buffer = host_.scratch();
+  const std::span<char> buffer = host_->scratch();
   const ssize_t got = ::recv(client_.get(), buffer.data(), buffer.size(), 0);
   if (got == 0 || (got < 0 && !WouldBlock())) state_ = State::kClosed;
 }

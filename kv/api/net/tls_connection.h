@@ -27,8 +27,10 @@ class TlsConnection {
    public:
     virtual ~Host() = default;
     virtual std::span<char> scratch() = 0;
-    // tls::ResolvesTo() on another thread; not valid() if too many lookups are in flight.
-    virtual std::shared_future<bool> Resolve(std::vector<std::string> names, std::string address) = 0;
+    // Runs `lookup` on another thread; not valid() if too many are in flight.
+    using Lookup = bool (*)(const std::vector<std::string>& names, const std::string& address);
+    virtual std::shared_future<bool> Resolve(Lookup lookup, const std::vector<std::string>& names,
+                                             const std::string& address) = 0;
     [[nodiscard]] virtual int max_descriptor() const = 0;
     // Gives the server its end of the socket pair.
     virtual void HandOver(const ListenAddress& listener, Protocol protocol, UniqueFd socket,
@@ -43,13 +45,18 @@ class TlsConnection {
   // With the events of level-triggered epoll.
   void OnClientReady(std::uint32_t events);
   void OnServerReady(std::uint32_t events);
-  void Tick(Clock::time_point now);  // Timeouts, finished lookups and reloaded credentials.
+  void Tick(Clock::time_point now);  // Timeouts and finished lookups.
+  void Recheck();                    // Verifies the client again if the credentials were reloaded.
   void Drain();                      // Sends what the server has written so far, then closes.
+  // Changes the thread that it belongs to. REQUIRES: relaying().
+  void MoveTo(Host& host) { host_ = &host; }
 
   [[nodiscard]] int client_fd() const { return client_.get(); }
   [[nodiscard]] int server_fd() const { return server_.get(); }  // Negative unless relaying.
   [[nodiscard]] std::uint32_t client_interest() const;
   [[nodiscard]] std::uint32_t server_interest() const;
+  // Whether the costly first step of the handshake is still ahead.
+  [[nodiscard]] bool unstarted() const;
   [[nodiscard]] bool relaying() const { return state_ == State::kRelay; }
   [[nodiscard]] bool closed() const { return state_ == State::kClosed; }
 
@@ -58,6 +65,7 @@ class TlsConnection {
 
   void Handshake();
   void CheckAddress();
+  void CollectLookups();
   void Detect();
   bool ConnectServer(Protocol protocol);
   void RelayToServer();
@@ -67,7 +75,7 @@ class TlsConnection {
   void Linger();
   void Discard();
 
-  Host& host_;
+  Host* host_;
   const ListenAddress& listener_;
   UniqueFd client_;
   UniqueFd server_;
@@ -77,7 +85,7 @@ class TlsConnection {
   std::shared_ptr<const tls::Credentials> credentials_;  // That the client was last checked against.
   tls::HandshakeState handshake_{.serves_http = listener_.serves_http};
   tls::Owned<SSL> session_;
-  std::shared_future<bool> lookup_;
+  std::vector<std::shared_future<bool>> lookups_;  // One match suffices.
   State state_ = State::kHandshake;
   Clock::time_point deadline_;
   std::string to_server_;

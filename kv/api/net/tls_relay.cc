@@ -12,53 +12,62 @@
 #include <optional>
 #include <set>
 #include <thread>
+#include <tuple>
 
 #include "kv/api/net/batch_scheduling.h"
 #include "kv/api/net/tls_connection.h"
-#include "kv/tls/names.h"
 #include "raft/base/assert.h"
 #include "raft/base/errno_text.h"
 
 namespace cairn::kv::api {
 namespace {
 
-class EpollRelay final : public TlsRelay, private TlsConnection::Host {
+// One thread and its connections.
+class ConnectionLoop final : private TlsConnection::Host {
  public:
   using Clock = TlsConnection::Clock;
 
-  EpollRelay(const Options& options, Deliver deliver) : options_(options), deliver_(std::move(deliver)) {}
-  ~EpollRelay() override {
+  // Connections move on to `successor`, if there is one, once they relay. It outlives this loop.
+  ConnectionLoop(const TlsRelay::Options& options, TlsRelay::Deliver deliver, ConnectionLoop* successor)
+      : options_(options), deliver_(std::move(deliver)), successor_(successor) {}
+  ~ConnectionLoop() override {
     Drain(Clock::now());
-    if (thread_.joinable()) thread_.join();
+    Join();
   }
 
-  bool StartThread() {
+  bool StartThread(const char* name) {
     std::optional<std::uint32_t> registered;
     if (!wake_.valid() || !SetInterest(wake_.get(), kWakeTag, EPOLLIN, registered)) return false;
     thread_ = std::thread([this] { Run(); });
-    pthread_setname_np(thread_.native_handle(), "cairn-tls");
+    pthread_setname_np(thread_.native_handle(), name);
     return true;
   }
 
-  void Add(const ListenAddress& listener, UniqueFd socket) override {
+  void Add(const ListenAddress& listener, UniqueFd socket) {
     const absl::MutexLock lock(&mu_);
     if (end_at_ || added_.size() >= options_.max_half_open) return;
     added_.emplace_back(&listener, std::move(socket));
     ::eventfd_write(wake_.get(), 1);
   }
 
-  void Drain(Clock::time_point deadline) override {
+  void Drain(Clock::time_point deadline) {
     const absl::MutexLock lock(&mu_);
     if (!end_at_) end_at_ = deadline;
     ::eventfd_write(wake_.get(), 1);
   }
 
+  void Join() {  // REQUIRES: Drain().
+    if (thread_.joinable()) thread_.join();
+  }
+
  private:
   // A connection's tags are twice its id for the client's socket, and one more for the server's.
   static constexpr std::uint64_t kWakeTag = 0;
-  static constexpr std::size_t kMaxLookups = 16;
+  static constexpr std::size_t kMaxLookups = 32;
   static constexpr std::chrono::milliseconds kTick{100};
-  static constexpr std::chrono::milliseconds kTickDuringLookups{2};
+  static constexpr std::chrono::milliseconds kTickWhileWaiting{2};  // For lookups or checks.
+  // After a reload every client is verified again, in slices between which data is relayed.
+  static constexpr std::chrono::milliseconds kRecheckSlice{10};
 
   struct Entry {
     std::unique_ptr<TlsConnection> connection;
@@ -67,6 +76,16 @@ class EpollRelay final : public TlsRelay, private TlsConnection::Host {
   };
   using Entries = std::map<std::uint64_t, Entry>;
   using Added = std::vector<std::pair<const ListenAddress*, UniqueFd>>;
+  using Adopted = std::vector<std::unique_ptr<TlsConnection>>;
+  using LookupKey = std::tuple<std::uintptr_t, std::vector<std::string>, std::string>;
+
+  // Bounded by the limit on descriptors.
+  void Adopt(std::unique_ptr<TlsConnection> connection) {
+    connection->MoveTo(*this);
+    const absl::MutexLock lock(&mu_);
+    adopted_.push_back(std::move(connection));
+    ::eventfd_write(wake_.get(), 1);
+  }
 
   void Run() {
     sigset_t signals;  // OpenSSL writes without MSG_NOSIGNAL.
@@ -78,21 +97,36 @@ class EpollRelay final : public TlsRelay, private TlsConnection::Host {
     Clock::time_point ticked = Clock::now();
     BatchScheduling scheduling;
     while (!draining_until_ || (!entries_.empty() && Clock::now() < *draining_until_)) {
-      const std::chrono::milliseconds tick = lookups_.empty() ? kTick : kTickDuringLookups;
-      const int count =
-          ::epoll_wait(epoll_.get(), events.data(), events.size(), static_cast<int>(tick.count()));
+      const std::chrono::milliseconds tick =
+          lookups_.empty() && recheck_from_ == 0 ? kTick : kTickWhileWaiting;
+      const int timeout = queued_.empty() ? static_cast<int>(tick.count()) : 0;
+      const int count = ::epoll_wait(epoll_.get(), events.data(), events.size(), timeout);
       CAIRN_ASSERT(count >= 0 || errno == EINTR, "epoll_wait: {}", ErrnoText(errno));
       for (int i = 0; i < count; ++i) Handle(events[static_cast<std::size_t>(i)]);
+      StartNewestHandshake();
       const Clock::time_point now = Clock::now();
-      scheduling.Update(now);
+      if (successor_ == nullptr) scheduling.Update(now);
       if (now - ticked < tick) continue;
       ticked = now;
-      std::erase_if(lookups_, [](const std::shared_future<bool>& lookup) {
-        return lookup.wait_for(Clock::duration::zero()) == std::future_status::ready;
+      std::erase_if(lookups_, [](const auto& lookup) {
+        return lookup.second.wait_for(Clock::duration::zero()) == std::future_status::ready;
       });
       ForEach([ticked](TlsConnection& connection) { connection.Tick(ticked); });
+      if (RecheckSlice()) ticked = Clock::now();
     }
     entries_.clear();
+  }
+
+  // True if some connections are left for the next slice.
+  bool RecheckSlice() {
+    const Clock::time_point end = Clock::now() + kRecheckSlice;
+    auto entry = entries_.lower_bound(recheck_from_);
+    while (entry != entries_.end() && Clock::now() < end) {
+      entry->second.connection->Recheck();
+      Update(entry++);
+    }
+    recheck_from_ = entry == entries_.end() ? 0 : entry->first;
+    return recheck_from_ != 0;
   }
 
   void Handle(const epoll_event& event) {
@@ -101,7 +135,20 @@ class EpollRelay final : public TlsRelay, private TlsConnection::Host {
     const auto entry = entries_.find(tag / 2);
     if (entry == entries_.end()) return;  // An earlier event of this round closed it.
     TlsConnection& connection = *entry->second.connection;
-    tag % 2 == 0 ? connection.OnClientReady(event.events) : connection.OnServerReady(event.events);
+    if (!connection.unstarted()) {
+      tag % 2 == 0 ? connection.OnClientReady(event.events) : connection.OnServerReady(event.events);
+    } else if (!queued_.insert(entry->first).second) {
+      return Erase(entry);  // The client gave up while it was queued.
+    }
+    Update(entry);
+  }
+
+  // One in each round, so that handshakes in progress finish first. Under overload the newest client is the
+  // one most likely to be still waiting when its handshake ends.
+  void StartNewestHandshake() {
+    if (queued_.empty()) return;
+    const auto entry = entries_.find(queued_.extract(std::prev(queued_.end())).value());
+    entry->second.connection->OnClientReady(EPOLLIN);
     Update(entry);
   }
 
@@ -109,19 +156,24 @@ class EpollRelay final : public TlsRelay, private TlsConnection::Host {
     eventfd_t ignored = 0;
     ::eventfd_read(wake_.get(), &ignored);
     Added added;
+    Adopted adopted;
     {
       const absl::MutexLock lock(&mu_);
       added.swap(added_);
+      adopted.swap(adopted_);
       draining_until_ = end_at_;
+    }
+    for (std::unique_ptr<TlsConnection>& connection : adopted) {
+      const auto entry = entries_.try_emplace(next_id_++).first;
+      entry->second.connection = std::move(connection);
+      Update(entry);
     }
     if (draining_until_) return ForEach([](TlsConnection& connection) { connection.Drain(); });
     for (auto& [listener, socket] : added) {
-      if (half_open_.size() >= options_.max_half_open)
-        entries_.erase(half_open_.extract(half_open_.begin()).value());
+      if (entries_.size() >= options_.max_half_open) Erase(entries_.begin());  // The oldest.
       const auto entry = entries_.try_emplace(next_id_++).first;
       entry->second.connection = std::make_unique<TlsConnection>(
           static_cast<Host&>(*this), *listener, std::move(socket), Clock::now() + options_.half_open_timeout);
-      half_open_.insert(entry->first);
       Update(entry);
     }
   }
@@ -137,12 +189,25 @@ class EpollRelay final : public TlsRelay, private TlsConnection::Host {
   void Update(Entries::iterator position) {
     auto& [id, entry] = *position;
     const TlsConnection& connection = *entry.connection;
+    if (successor_ != nullptr && connection.relaying()) {
+      // The server's socket is new, and not registered yet.
+      ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, connection.client_fd(), nullptr);
+      successor_->Adopt(std::move(entry.connection));
+      return Erase(position);
+    }
+    if (!connection.unstarted()) queued_.erase(id);
+    const std::uint32_t from_client =
+        queued_.contains(id) ? std::uint32_t{EPOLLRDHUP} : connection.client_interest();
     const bool open =
         !connection.closed() &&
-        SetInterest(connection.client_fd(), 2 * id, connection.client_interest(), entry.client_events) &&
+        SetInterest(connection.client_fd(), 2 * id, from_client, entry.client_events) &&
         SetInterest(connection.server_fd(), 2 * id + 1, connection.server_interest(), entry.server_events);
-    if (!open || connection.relaying()) half_open_.erase(id);
-    if (!open) entries_.erase(position);
+    if (!open) Erase(position);
+  }
+
+  void Erase(Entries::iterator position) {
+    queued_.erase(position->first);
+    entries_.erase(position);
   }
 
   bool SetInterest(int fd, std::uint64_t tag, std::uint32_t events,
@@ -159,10 +224,14 @@ class EpollRelay final : public TlsRelay, private TlsConnection::Host {
 
   std::span<char> scratch() override { return scratch_; }
 
-  std::shared_future<bool> Resolve(std::vector<std::string> names, std::string address) override {
+  // Connections of one peer share a lookup, so that a silent name server does not use up the limit.
+  std::shared_future<bool> Resolve(Lookup lookup, const std::vector<std::string>& names,
+                                   const std::string& address) override {
+    LookupKey key{reinterpret_cast<std::uintptr_t>(lookup), names, address};
+    if (const auto running = lookups_.find(key); running != lookups_.end()) return running->second;
     if (lookups_.size() >= kMaxLookups) return {};
-    return lookups_.emplace_back(
-        std::async(std::launch::async, &tls::ResolvesTo, std::move(names), std::move(address)));
+    return lookups_.emplace(std::move(key), std::async(std::launch::async, lookup, names, address))
+        .first->second;
   }
 
   [[nodiscard]] int max_descriptor() const override { return options_.max_descriptor; }
@@ -172,31 +241,61 @@ class EpollRelay final : public TlsRelay, private TlsConnection::Host {
     deliver_(listener, protocol, std::move(socket), std::move(first_bytes));
   }
 
-  const Options options_;
-  const Deliver deliver_;
+  const TlsRelay::Options options_;
+  const TlsRelay::Deliver deliver_;
+  ConnectionLoop* const successor_;
   UniqueFd epoll_{::epoll_create1(EPOLL_CLOEXEC)};
   UniqueFd wake_{::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)};
   std::thread thread_;
 
   absl::Mutex mu_;
   Added added_ ABSL_GUARDED_BY(mu_);
+  Adopted adopted_ ABSL_GUARDED_BY(mu_);
   std::optional<Clock::time_point> end_at_ ABSL_GUARDED_BY(mu_);
 
   // The thread's own.
   Entries entries_;
-  std::set<std::uint64_t> half_open_;
+  std::set<std::uint64_t> queued_;  // Ids of unstarted connections that have input.
   std::uint64_t next_id_ = 1;
+  std::uint64_t recheck_from_ = 0;  // An id; 0 unless a round of checks is unfinished.
   // Held until they finish, because dropping the last reference to one would block.
-  std::vector<std::shared_future<bool>> lookups_;
+  std::map<LookupKey, std::shared_future<bool>> lookups_;
   std::optional<Clock::time_point> draining_until_;
   std::array<char, 64 << 10> scratch_{};
+};
+
+// A handshake costs as much CPU time as hundreds of requests, and anyone can start one. So handshakes have
+// their own thread, and a burst of them cannot delay established connections.
+class TwoThreadRelay final : public TlsRelay {
+ public:
+  TwoThreadRelay(const Options& options, Deliver deliver)
+      : established_(options, nullptr, nullptr), handshakes_(options, std::move(deliver), &established_) {}
+
+  bool StartThreads() {
+    return established_.StartThread("cairn-tls") && handshakes_.StartThread("cairn-handshake");
+  }
+
+  void Add(const ListenAddress& listener, UniqueFd socket) override {
+    handshakes_.Add(listener, std::move(socket));
+  }
+
+  void Drain(std::chrono::steady_clock::time_point deadline) override {
+    // First, so that no connection is on its way between the two.
+    handshakes_.Drain(std::chrono::steady_clock::now());
+    handshakes_.Join();
+    established_.Drain(deadline);
+  }
+
+ private:
+  ConnectionLoop established_;
+  ConnectionLoop handshakes_;
 };
 
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<TlsRelay>> TlsRelay::Start(const Options& options, Deliver deliver) {
-  auto relay = std::make_unique<EpollRelay>(options, std::move(deliver));
-  if (!relay->StartThread())
+  auto relay = std::make_unique<TwoThreadRelay>(options, std::move(deliver));
+  if (!relay->StartThreads())
     return absl::ResourceExhaustedError("cannot start the TLS relay: " + ErrnoText(errno));
   return relay;
 }

@@ -14,8 +14,8 @@
 
 namespace cairn::kv::api {
 
-// A thread that terminates TLS, so that the servers behind it see plain sockets
-// (docs/adr/0021-tls-termination.md).
+// Terminates TLS, so that the servers behind it see plain sockets (docs/adr/0021-tls-termination.md). One
+// thread runs the handshakes, and another relays the established connections.
 class TlsRelay {
  public:
   struct Options {
@@ -23,7 +23,7 @@ class TlsRelay {
     std::chrono::milliseconds half_open_timeout;
     int max_descriptor;
   };
-  // On the relay's thread, with a non-blocking socket; must not block.
+  // On the handshake thread, with a non-blocking socket; must not block.
   using Deliver = std::function<void(const ListenAddress& listener, Protocol protocol, UniqueFd socket,
                                      std::string first_bytes)>;
 
@@ -31,9 +31,10 @@ class TlsRelay {
   // Waits for the end of Drain() if that was called, else closes all connections at once.
   virtual ~TlsRelay() = default;
 
-  // Thread-safe, both. `listener` outlives the relay.
+  // Thread-safe. `listener` outlives the relay.
   virtual void Add(const ListenAddress& listener, UniqueFd socket) = 0;
   // Begins to close every connection after what its server has written, until `deadline` at the latest.
+  // From one thread at a time.
   virtual void Drain(std::chrono::steady_clock::time_point deadline) = 0;
 };
 

@@ -29,10 +29,12 @@ class TlsPort : public testing::Test, public tls::TestPki {
   void Listen(Acceptor::Options options = {}) {
     std::signal(SIGPIPE, SIG_IGN);
     source_ = tls::Source::Open("client", policy, [this](const tls::Failure& failure) {
+                if (failed_.HasBeenNotified()) return;
                 failure_ = failure;
                 failed_.Notify();
+                if (hold_handshakes_) release_.WaitForNotification();
               }).value();
-    options.listen = {{.host = "127.0.0.1", .port = 0, .tls = source_}};
+    options.listen = {{.host = "127.0.0.1", .port = 0, .tls = source_}, {.host = "127.0.0.1", .port = 0}};
     acceptor_ = Acceptor::Bind(options).value();
     acceptor_->Start(nullptr, [this](UniqueFd socket, const std::string& first_bytes) {
       EXPECT_EQ(first_bytes, kTlsGreeting);
@@ -79,6 +81,8 @@ class TlsPort : public testing::Test, public tls::TestPki {
     EXPECT_FALSE(delivered_.HasBeenNotified());
   }
 
+  bool hold_handshakes_ = false;  // The thread that reports a failure waits for release_.
+  absl::Notification release_;
   absl::Notification failed_;
   tls::Failure failure_;
   absl::Notification delivered_;
@@ -133,6 +137,40 @@ TEST_F(TlsPort, ShutdownSendsWhatWasWritten) {
   EXPECT_EQ(ClientReadsToEnd(), "response");
   EXPECT_EQ(SSL_get_shutdown(client_.get()), SSL_RECEIVED_SHUTDOWN);
   socket_.reset();
+}
+
+TEST_F(TlsPort, AnEstablishedConnectionDoesNotWaitForHandshakes) {
+  hold_handshakes_ = true;
+  Connect(Issue("client"));
+  ASSERT_TRUE(Delivered());
+  RawClient plain(acceptor_->ports().at(0));
+  plain.Send(Http2Preface());
+  EXPECT_TRUE(failed_.WaitForNotificationWithTimeout(absl::Seconds(20)));
+
+  Send("x");
+  char byte = 0;
+  EXPECT_EQ(::recv(server_.get(), &byte, 1, 0), 1);
+  release_.Notify();
+}
+
+TEST_F(TlsPort, ClientsThatGaveUpInTheQueueCostNoHandshake) {
+  hold_handshakes_ = true;
+  Listen();
+  const std::uint16_t port = acceptor_->ports().at(0);
+  RawClient holder(port);
+  holder.Send(Http2Preface());
+  ASSERT_TRUE(failed_.WaitForNotificationWithTimeout(absl::Seconds(20)));
+  constexpr int kClients = 100;
+  for (int i = 0; i < kClients; ++i) RawClient(port).Send(Http2Preface());
+  // The same thread accepts for the plain port, so all of those have been passed on after this.
+  RawClient last(acceptor_->ports().at(1));
+  last.Send("\x01 no protocol\r\n");
+  EXPECT_TRUE(last.AwaitClose());
+  release_.Notify();
+
+  Connect(Issue("client"));
+  EXPECT_TRUE(Delivered());
+  EXPECT_LT(source_->failures(), kClients / 2U);  // Each that is started fails.
 }
 
 TEST_F(TlsPort, RejectsAClientWithoutCertificate) {
