@@ -1,0 +1,42 @@
+#pragma once
+
+#include <absl/base/thread_annotations.h>
+#include <absl/status/status.h>
+#include <absl/synchronization/mutex.h>
+
+#include <chrono>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "kv/client/endpoint.h"
+
+namespace cairn::kv::client {
+
+class Endpoints;
+
+// Finds out why gRPC could not connect. Where a server accepted the connection and ended it, gRPC knows no
+// more than that, so this connects once more to see the server's protocol and TLS alert. Thread-safe.
+class ConnectDiagnosis {
+ public:
+  // The cause behind gRPC's `error`. Blocks for at most half a second, and for one endpoint once a second.
+  std::string CauseOf(const Endpoint& endpoint, std::string_view error) ABSL_LOCKS_EXCLUDED(mu_);
+
+ private:
+  struct Finding {
+    std::string cause;  // Empty: none was found.
+    std::chrono::steady_clock::time_point valid_until;
+  };
+
+  absl::Mutex mu_;
+  std::map<std::string, Finding> findings_ ABSL_GUARDED_BY(mu_);  // By the endpoint's name.
+};
+
+// What to try about a failure to connect, given a message that contains the cause.
+std::string ConnectAdvice(std::string_view message);
+
+// For a stream that failed, which has only gRPC's words: if TLS keeps its endpoint from connecting, `failure`
+// with that cause and advice; otherwise `failure`. Blocks like CauseOf().
+absl::Status WithTlsCause(const Endpoints& endpoints, const absl::Status& failure);
+
+}  // namespace cairn::kv::client

@@ -1,0 +1,80 @@
+"""When TLS keeps cairnctl from connecting, its error names the cause and what to try, against cairnd and against etcd."""
+
+import concurrent.futures
+import contextlib
+import os
+import subprocess
+import unittest
+
+import suite
+from cluster import Cluster, cairnd_from_environment
+from pki import Authority, TlsCluster
+
+ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith(("ETCDCTL_", "CAIRNCTL_"))}
+EXPIRED = ("-startdate", "200101000000Z", "-enddate", "200102000000Z")
+GET = ("get", "k")
+
+
+def flags(ca, pair=None):
+    return [f"--cacert={ca}", *([f"--cert={pair[0]}", f"--key={pair[1]}"] if pair else [])]
+
+
+class MessagesTest(unittest.TestCase):
+    def check(self, cases):
+        """Each case is an endpoint, the other arguments, and a pattern for all of standard error."""
+        def run(case):
+            return subprocess.run([os.environ["CAIRNCTL"], f"--endpoints={case[0]}", *case[1]], env=ENVIRONMENT,
+                                  capture_output=True, text=True, timeout=120)
+
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:  # Each waits for its dial timeout.
+            for (_, arguments, pattern), done in zip(cases, pool.map(run, cases)):
+                with self.subTest(pattern, arguments=arguments):
+                    self.assertNotEqual(done.returncode, 0)
+                    self.assertRegex(done.stderr, rf"(?s)\AError: cannot connect.*{pattern}")
+                    self.assertNotRegex(done.stderr, "gRPC|node is running")
+
+    def client_faults(self, cluster, revoked, foreign):
+        ca, address = cluster.ca, cluster.nodes[0].client
+        bad = cluster.authority.issue("gone")
+        cluster.authority.revoke(bad[0])
+        return [
+            (address, GET, "requires TLS.*try: use an https://"),
+            (address, [*flags(ca), *GET], "requires a client certificate.*try: .*--cert"),
+            (address, [*flags(ca, cluster.authority.issue("old", EXPIRED)), *GET],
+             r"client certificate with CN 'old': certificate has expired \(valid until 2020-01-02.*try: renew"),
+            (address, [*flags(ca, bad), *GET], f"client certificate with CN 'gone': {revoked}"),
+            (address, [*flags(ca, Authority(cluster.directory).issue("far")), *GET],
+             f"client certificate with CN 'far': {foreign}"),
+        ]
+
+    def test_faults_of_the_client(self):
+        exact = ("it has been revoked", "the server does not trust its CA")
+        for binary, extra, (revoked, foreign) in ((cairnd_from_environment(), [], exact),
+                                                  (cairnd_from_environment(), ["--tls-max-version=TLS1.2"], exact),
+                                                  ("etcd", [], (".*revoked", ".*CA"))):
+            cluster = TlsCluster(1, extra, binary)
+            cases = self.client_faults(cluster, revoked, foreign)
+            if binary == "etcd":  # It reads only DER from version 3.6 on.
+                cluster.authority.openssl("crl", "-in", "crl.pem", "-outform", "DER", "-out", "crl.der")
+                cluster.nodes[0].extra.append(f"--client-crl-file={cluster.authority.directory}/crl.der")
+            with self.subTest(binary, extra=extra), cluster:
+                self.check(cases)
+
+    def test_faults_of_the_server_and_commands_with_streams(self):
+        expired = TlsCluster(1)
+        expired.install(expired.nodes[0], expired.authority.issue("member", EXPIRED))
+        with contextlib.closing(expired), TlsCluster(1) as cluster, Cluster(cairnd_from_environment(), 1) as plain:
+            expired.nodes[0].start()
+            address, good = cluster.nodes[0].client, flags(cluster.ca, cluster.client_pair)
+            streams = (["watch", "k"], ["lease", "keep-alive", "1"], ["snapshot", "save", cluster.directory / "snapshot"])
+            self.check([
+                (address, [*flags(expired.ca, cluster.client_pair), *GET], "server's .* is not a trusted CA.*try: .*--cacert"),
+                (address.replace("127.0.0.1", "localhost"), [*good, *GET], "matches localhost; it is valid for 127.0.0.1"),
+                (plain.endpoints, [*good, *GET], "does not speak TLS.*try: use an http://"),
+                *((address, ["--command-timeout=2s", *command], "requires TLS") for command in streams),
+                (expired.endpoints, [*flags(expired.ca, expired.client_pair), *GET], "server's .* has expired.*try: renew"),
+            ])
+
+
+if __name__ == "__main__":
+    suite.main()
