@@ -1,7 +1,7 @@
 # A library, so that its parts can be tested, and the program.
 cairn_library(cairnctl_parts
   SOURCES cli/completion.cc cli/exit_code.cc cli/flags.cc cli/global_options.cc cli/grpc_log.cc cli/help.cc cli/interrupt.cc
-          cli/session.cc cli/tls_flags.cc commands/alarm_disarm.cc commands/alarm_list.cc commands/cert_init.cc
+          cli/session.cc cli/tls_flags.cc commands/alarm_disarm.cc commands/alarm_list.cc commands/cert.cc
           commands/check.cc commands/check_perf.cc commands/compaction.cc
           commands/defrag.cc commands/del.cc commands/elect.cc commands/endpoint_hashkv.cc commands/endpoint_health.cc
           commands/endpoint_status.cc commands/get.cc commands/lease_grant.cc commands/lease_keep_alive.cc

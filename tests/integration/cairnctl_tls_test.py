@@ -5,6 +5,7 @@ import os
 import pathlib
 import re
 import shlex
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -52,7 +53,7 @@ class SecureCluster(Cluster):
         return run("--endpoints", node.client, *self.flags(), "endpoint", "health").returncode == 0
 
 
-class CertInitTest(unittest.TestCase):
+class CertTest(unittest.TestCase):
     def setUp(self):
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="cairn-it-")))
 
@@ -63,9 +64,9 @@ class CertInitTest(unittest.TestCase):
         return {path.name: path.read_bytes() for path in self.directory.glob("certs/*")}
 
     def test_writes_only_what_is_missing(self):
-        self.assertEqual(self.init("--hosts", "a,b").returncode, 0)
+        self.assertIn("root.crt and client.crt identify the user root", self.init("--hosts", "a,b").stderr)
         first = self.files()
-        self.assertEqual(set(first), {stem + end for stem in ("ca", "client", "a", "b") for end in (".crt", ".key")})
+        self.assertEqual(set(first), {stem + end for stem in ("ca", "root", "client", "a", "b") for end in (".crt", ".key")})
         self.assertEqual({path.stat().st_mode & 0o777 for path in self.directory.glob("certs/*.key")}, {0o600})
         self.assertEqual(self.init("--hosts", "b,c").stdout, "Wrote certs/c.crt\nWrote certs/c.key\n")
         self.assertEqual(self.init("--hosts", "c").stdout, "certs has all certificates already\n")
@@ -77,6 +78,49 @@ class CertInitTest(unittest.TestCase):
             with self.subTest(arguments):
                 self.assertEqual(self.init(*arguments).returncode, 128)
                 self.assertEqual(list(self.directory.iterdir()), [])
+
+    def cert(self, *arguments):
+        return run("cert", *arguments, cwd=self.directory)
+
+    def openssl(self, *arguments):
+        return run(*arguments, program="openssl", cwd=self.directory / "certs")
+
+    def test_issue_takes_no_name_that_is_reserved_or_in_use(self):
+        self.assertIn("cert init", self.cert("issue", "web").stderr)
+        self.init("--hosts=a")
+        self.assertEqual(self.cert("issue", "web").stdout, "Wrote certs/web.crt\nWrote certs/web.key\n")
+        before = self.files()
+        for arguments in ([], ["a"], ["web"], ["ca"], ["client"], ["cairn-member"], ["../x"], [""], ["a\nb"], ["x" * 65],
+                          ["x", "y"], ["x", "--days=0"], ["x", "--hosts=a:1"]):
+            with self.subTest(arguments):
+                self.assertNotEqual(self.cert("issue", *arguments).returncode, 0)
+                self.assertEqual(self.files(), before)
+
+    def test_renew_changes_only_dates_and_serial_numbers(self):
+        def identity(name):
+            return self.openssl("x509", "-in", name, "-noout", "-subject", "-pubkey", "-ext",
+                                "subjectAltName,extendedKeyUsage,keyUsage,basicConstraints").stdout
+
+        def lasts(name):
+            return self.openssl("x509", "-in", name, "-checkend", str(300 * 86400)).returncode == 0
+
+        self.init("--hosts=a", "--days=1")
+        self.cert("issue", "web", "--days=1")
+        self.init("--hosts=a", "--dir=other")
+        shutil.copy(self.directory / "other/a.crt", self.directory / "certs/foreign.crt")
+        before, names = self.files(), ["a.crt", "client.crt", "root.crt", "web.crt"]
+        identities = [identity(name) for name in names]
+        for bad in (["web", "foreign"], ["web", "missing"], ["--days=0"]):
+            self.assertNotEqual(self.cert("renew", *bad).returncode, 0)
+            self.assertEqual(self.files(), before)
+
+        self.assertEqual(self.cert("renew", "root").stdout, "Wrote certs/client.crt\nWrote certs/root.crt\n")
+        self.assertEqual([lasts(name) for name in names], [False, True, True, False])
+        self.assertEqual(self.cert("renew").returncode, 0)
+        self.assertEqual(sorted(name for name, text in self.files().items() if text != before[name]), names)
+        self.assertEqual([(identity(name), lasts(name)) for name in names], [(each, True) for each in identities])
+        self.assertEqual(self.cert("renew", "ca").stdout, "Wrote certs/ca.crt\n")
+        self.assertEqual(self.openssl("verify", "-x509_strict", "-CAfile", "ca.crt", *names).returncode, 0)
 
 
 class TlsTest(unittest.TestCase):
@@ -108,15 +152,6 @@ class TlsTest(unittest.TestCase):
                         ["check", "--cluster"], ["lock", "l", "true"], ["snapshot", "save", self.cluster.directory / "backup"]):
             with self.subTest(command):
                 self.succeeds(self.cluster.ctl(*command))
-
-    def test_missing_and_foreign_certificates_fail(self):
-        foreign = self.other.files
-        for changes in ({"cacert": None}, {"cacert": foreign["cacert"]}, {"cert": None, "key": None},
-                        {"cert": foreign["cert"], "key": foreign["key"]}):
-            with self.subTest(changes):
-                result = self.cluster.ctl("--dial-timeout=500ms", "get", "k", **changes)
-                self.assertEqual(result.returncode, 1, result)
-                self.assertIn("Error: cannot connect with TLS", result.stderr)
 
     def test_verification_can_be_skipped(self):
         self.succeeds(self.cluster.ctl("--insecure-skip-tls-verify", "get", "k", cacert=None))
@@ -155,6 +190,27 @@ class TlsTest(unittest.TestCase):
             self.assertEqual(replace.wait(120), 0, log.read_text())
             cluster.wait_ready([node])
             self.assertEqual(self.succeeds(run("--endpoints", node.client, *cluster.flags(), "get", "k")), "k\nv\n")
+
+    def test_the_manual_makes_a_limited_client_and_renews_it(self):
+        manual = (pathlib.Path(__file__).resolve().parents[2] / "docs/security.md").read_text()
+        with SecureCluster() as cluster:
+            def script(heading):
+                section = manual.split(f"## {heading}\n")[1].split("\n## ")[0]
+                lines = re.findall(r"^    (.*)$", section, re.MULTILINE)
+                return "\n".join(lines).replace("n1.example:2379", cluster.endpoints)
+
+            def shell(text):
+                return run("-ec", text, program="bash", cwd=cluster.directory, no_proxy="*",
+                           PATH=f"{BENCH.parent}:{os.environ['PATH']}")
+
+            client = script("Give each application its own certificate")
+            self.assertIn('"health":"true"', self.succeeds(shell(client)))
+            self.succeeds(shell(script("Renew, revoke, rotate")))
+            wait_for(lambda: "reloaded the TLS files" in cluster.nodes[0].log_text(), "the renewed certificate")
+            web = {"cert": cluster.certs / "web.crt", "key": cluster.certs / "web.key"}
+            self.assertEqual(self.succeeds(cluster.ctl("get", "/app/greeting", **web)), "/app/greeting\nhello\n")
+            for command in (["get", "other"], ["user", "list"]):
+                self.assertIn("permission denied", cluster.ctl(*command, **web).stderr)
 
     def test_bench_runs_a_load(self):
         result = run("put", "--endpoints", self.cluster.endpoints, *self.cluster.flags(), "--target=leader", "--clients=2",

@@ -75,8 +75,12 @@ class DevTest(DevFixture):
         self.assertIn("stopped", self.dev("down"))
 
     def test_up_secure_serves_only_clients_with_a_certificate(self):
-        self.assertIn("hello again", self.dev("up", "--secure"))
+        shown = self.dev("up", "--secure")
+        self.assertIn("hello again", shown)
         certs = f"{self.state}/certs"
+        export = "\n".join(re.findall(r"^  (export .*)$", shown, re.MULTILINE))
+        for key, code in (("greeting", 0), ("other", 1)):  # The examples' certificate is not root's.
+            self.assertEqual(subprocess.call(["bash", "-c", f"{export}\n{ROOT}/build/release/bin/cairnctl put {key} v"], timeout=30), code)
         curl = ["curl", "-fs", "--noproxy", "*", "--cacert", f"{certs}/ca.crt", f"https://127.0.0.1:{self.port}/version"]
         self.assertNotEqual(subprocess.call(curl, timeout=30), 0)
         self.assertEqual(subprocess.call([*curl, "--cert", f"{certs}/client.crt", "--key", f"{certs}/client.key"], timeout=30), 0)

@@ -28,7 +28,9 @@ constexpr Usage kClusterUpUsage = {
         "cairnctl cluster up\n"
         "cairnctl cluster up --secure --dir second --port 2479   a second cluster\n"
         "cairnctl user add admin && cairnctl user grant-role admin root\n"
-        "openssl pkcs12 -export -in \"$CAIRNCTL_CERT\" -inkey \"$CAIRNCTL_KEY\" -out client.p12",
+        "cairnctl cert issue browser --dir \"$(dirname \"$CAIRNCTL_CACERT\")\"   a certificate without "
+        "permissions\n"
+        "openssl pkcs12 -export -in browser.crt -inkey browser.key -out client.p12   in that directory",
 };
 
 class ClusterUpCommand final : public LauncherCommand {
@@ -156,7 +158,9 @@ constexpr Usage kClusterEnvUsage = {
     .path = "cluster env",
     .arguments = "",
     .summary = "Prints shell commands that point cairnctl at the local cluster",
-    .details = "They also unset the logins and certificates of other clusters.",
+    .details =
+        "They also unset the logins and certificates of other clusters. For a --secure cluster they select\n"
+        "the root certificate, which may do everything; `cert issue` makes limited ones.",
     .examples = "eval \"$(cairnctl cluster env)\"",
 };
 

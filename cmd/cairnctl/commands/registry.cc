@@ -59,6 +59,8 @@ constexpr std::array kCommandFactories = {
     NewRoleGrantPermissionCommand,
     NewRoleRevokePermissionCommand,
     NewCertInitCommand,
+    NewCertIssueCommand,
+    NewCertRenewCommand,
     NewClusterUpCommand,
     NewClusterStatusCommand,
     NewClusterDownCommand,

@@ -13,7 +13,7 @@
 #include "cmd/cairnctl/support/enable_auth.h"
 #include "jepsen/cluster/mutual_tls.h"
 #include "jepsen/cluster/ports.h"
-#include "kv/tls/issue.h"
+#include "kv/tls/certificate_directory.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -85,9 +85,12 @@ GlobalOptions LocalCluster::ClientOptions(const std::vector<int>& nodes) const {
   for (const int node : nodes)
     options.endpoints += (options.endpoints.empty() ? "" : ",") + layout_.Endpoint(node);
   if (layout_.secure) {
-    options.tls.options = {.ca_file = layout_.certificates() + "/ca.crt",
-                           .cert_file = layout_.certificates() + "/client.crt",
-                           .key_file = layout_.certificates() + "/client.key"};
+    // A cluster that an earlier release started has the root certificate only under its other name.
+    std::error_code error;
+    const bool has_root = std::filesystem::exists(layout_.certificates() + "/root.crt", error);
+    const std::string stem = layout_.certificates() + (has_root ? "/root" : "/client");
+    options.tls.options = {
+        .ca_file = layout_.certificates() + "/ca.crt", .cert_file = stem + ".crt", .key_file = stem + ".key"};
   }
   return options;
 }
@@ -187,9 +190,11 @@ absl::Status LocalCluster::WaitUntilServing() const {
   // A new cluster rejects auth changes until it has agreed on its cluster version.
   const auto enable = [&] { return EnableCertificateLogin(session.client().auth(), session.call_options()); };
   CAIRN_RETURN_IF_ERROR(Retry("authentication to be enabled", enable));
-  report_(fmt::format("authentication is enabled; {}/client.crt identifies the user root",
-                      layout_.certificates()));
-  report_("the status page needs that certificate and a password; see 'cairnctl cluster up --help'");
+  report_(
+      fmt::format("authentication is enabled; {}/root.crt identifies the user root, who may do everything",
+                  layout_.certificates()));
+  report_("for a limited client, see 'cairnctl cert issue --help'");
+  report_("the status page needs a certificate and a password; see 'cairnctl cluster up --help'");
   return absl::OkStatus();
 }
 
