@@ -1,0 +1,22 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+// Output forms of text that a user chose, such as a name or a path. It may hold any bytes.
+namespace cairn::kv {
+
+// For one line of a terminal or a log. Control characters, line separators and bidirectional overrides become
+// \n, \t, \r or \uXXXX, and bytes that are not UTF-8 become \xNN. All else is unchanged.
+std::string EscapeUnprintable(std::string_view text);
+
+// For a protobuf string, which must be UTF-8: only the bytes that are not become \xNN.
+std::string EscapeInvalidUtf8(std::string_view text);
+
+// A printable JSON string, with its quotes. A byte that is not UTF-8 becomes the four characters \xNN.
+std::string JsonString(std::string_view text);
+
+// One printable word that a shell expands to `text`.
+std::string ShellWord(std::string_view text);
+
+}  // namespace cairn::kv
