@@ -9,25 +9,22 @@
 #include <cerrno>
 #include <cmath>
 #include <fstream>
+#include <map>
 #include <set>
 
 #include "kv/config/flags.h"
+#include "kv/config/yaml_document.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {
 namespace {
 
-constexpr std::size_t kMaxConfigBytes = 1 << 20;
-// Aliases can repeat a node, or make a mapping contain itself.
+// Also bounds the depth of merges, and the number of warnings.
 constexpr int kMaxConfigKeys = 1000;
 
 constexpr std::string_view kClientSection = "client-transport-security";
 constexpr std::string_view kPeerSection = "peer-transport-security";
-
-absl::Status BadNode(const YAML::Node& node, std::string_view cause) {
-  return absl::InvalidArgumentError(fmt::format("line {}: {}", node.Mark().line + 1, cause));
-}
 
 bool IsSection(std::string_view key) {
   return key == kClientSection || key == kPeerSection || key == "socket-options" || key == "discovery-config";
@@ -43,23 +40,24 @@ std::string FlagOfKey(std::string_view section, const std::string& key) {
   return key;
 }
 
-absl::StatusOr<std::string> FlagText(const FlagSpec& flag, const YAML::Node& node) {
+absl::StatusOr<std::string> FlagText(const FlagSpec& flag, const YamlNode& node) {
   if (flag.kind == FlagKind::kOlderName) return FlagText(*FindFlag(flag.help), node);
-  if (node.IsMap())
-    return BadNode(node, fmt::format("{} takes a value, not a mapping; check the indentation", flag.name));
+  if (node.kind == YamlNode::Kind::kMapping) {
+    return ErrorInLine(node.line,
+                       fmt::format("{} takes a value, not a mapping; check the indentation", flag.name));
+  }
   std::string text;
-  if (node.IsSequence()) {
-    for (const YAML::Node& item : node) {
-      if (item.IsMap() || item.IsSequence() || text.size() > kMaxConfigBytes)
-        return BadNode(node, "the list is nested or too long");
+  if (node.kind == YamlNode::Kind::kList) {
+    for (const auto& item : node.items) {
+      if (!item->items.empty()) return ErrorInLine(item->line, "the list is nested");
       if (!text.empty()) text += ',';
-      text += item.Scalar();
+      text += item->text;
     }
     return text;
   }
-  text = node.Scalar();
+  text = node.text;
   while (text.ends_with('\n')) text.pop_back();  // Of a block scalar.
-  if (bool on = false; flag.is_switch() && YAML::convert<bool>::decode(node, on))
+  if (bool on = false; flag.is_switch() && YAML::convert<bool>::decode(YAML::Node(text), on))
     return std::string(on ? "true" : "false");
   // Templates write large integers as 8.589934592e+09, and Go writes durations in nanoseconds.
   if (double number = 0; absl::SimpleAtod(text, &number) && number == std::floor(number)) {
@@ -71,90 +69,106 @@ absl::StatusOr<std::string> FlagText(const FlagSpec& flag, const YAML::Node& nod
 
 class ConfigReader {
  public:
-  absl::Status TakeMapping(const YAML::Node& mapping, std::string_view section) {
-    if (mapping.IsNull()) return absl::OkStatus();
-    if (!mapping.IsMap()) return BadNode(mapping, "expected lines of the form 'key: value'");
-    for (const auto& entry : mapping) {
-      if (++keys_ > kMaxConfigKeys)
-        return BadNode(entry.first, "too many keys, or an alias that contains itself");
-      if (entry.first.Scalar() == "<<") CAIRN_RETURN_IF_ERROR(Merge(entry.second, section));
-    }
+  // In the order of the file, as etcd does: unlike in the YAML specification, a merge also overrides the keys
+  // above it.
+  absl::Status TakeMapping(const YamlNode& mapping, const std::string& section) {
+    if (mapping.kind == YamlNode::Kind::kNull) return absl::OkStatus();
+    if (mapping.kind != YamlNode::Kind::kMapping)
+      return ErrorInLine(mapping.line, "expected lines of the form 'key: value'");
     std::set<std::string> seen;
-    for (const auto& entry : mapping) {
-      const std::string key = absl::AsciiStrToLower(entry.first.Scalar());
-      if (key == "<<") continue;
+    for (std::size_t i = 0; i + 1 < mapping.items.size(); i += 2) {
+      const YamlNode& value = *mapping.items[i + 1];
+      const int line = mapping.items[i]->line;
+      const std::string key = absl::AsciiStrToLower(mapping.items[i]->text);
+      if (++keys_ > kMaxConfigKeys) return ErrorInLine(line, "too many keys");
+      if (key.empty()) return ErrorInLine(line, "expected the name of a setting before the colon");
       // A pasted no-break space looks like indentation, and would turn a setting into an unknown key.
       if (!std::ranges::all_of(key, absl::ascii_isprint))
-        return BadNode(entry.first, "the key or its indentation has an invisible or non-ASCII character");
-      const int line = entry.first.Mark().line + 1;
-      if (!seen.insert(key).second)
-        file_.warnings.push_back(fmt::format("line {}: {} is repeated; the last value counts", line, key));
-      CAIRN_RETURN_IF_ERROR(section.empty() && IsSection(key)
-                                ? TakeMapping(entry.second, key)
-                                : TakeValue(FlagOfKey(section, key), entry.second, line));
+        return ErrorInLine(line, "the key or its indentation has an invisible or non-ASCII character");
+      if (key == "<<") {
+        if (!seen.empty()) Warn(line, "<< overrides the keys above it, as in etcd; put it first");
+        CAIRN_RETURN_IF_ERROR(Merge(value, section));
+        continue;
+      }
+      const bool is_section = section.empty() && IsSection(key);
+      if (!seen.insert(key).second) {
+        Warn(line, fmt::format("{} is repeated; {}", key,
+                               is_section ? "the settings of both count" : "the last value counts"));
+      }
+      CAIRN_RETURN_IF_ERROR(is_section ? TakeMapping(value, key) : TakeValue(section, key, value, line));
     }
     return absl::OkStatus();
   }
 
-  ConfigFile Finish() && { return std::move(file_); }
+  ConfigFile Finish() && {
+    // etcd knows these settings only in their section, so that one wins.
+    for (const auto& [name, setting] : in_sections_) {
+      const auto outside = file_.settings.find(name);
+      if (outside != file_.settings.end() && outside->second.value != setting.value)
+        Warn(outside->second.line, fmt::format("{} yields to line {}", name, setting.line));
+      file_.settings[name] = setting;
+    }
+    return std::move(file_);
+  }
 
  private:
-  // yaml-cpp leaves merge keys to its caller. The first mapping of a list wins.
-  absl::Status Merge(const YAML::Node& merged, std::string_view section) {
-    if (!merged.IsSequence()) return TakeMapping(merged, section);
-    for (std::size_t i = merged.size(); i > 0; --i)
-      CAIRN_RETURN_IF_ERROR(TakeMapping(merged[i - 1], section));
+  void Warn(int line, std::string_view text) {
+    file_.warnings.push_back(fmt::format("line {}: {}", line, text));
+  }
+
+  // The first mapping of a list wins.
+  absl::Status Merge(const YamlNode& merged, const std::string& section) {
+    if (merged.kind != YamlNode::Kind::kList) return TakeMapping(merged, section);
+    for (std::size_t i = merged.items.size(); i > 0; --i)
+      CAIRN_RETURN_IF_ERROR(TakeMapping(*merged.items[i - 1], section));
     return absl::OkStatus();
   }
 
-  absl::Status TakeValue(const std::string& name, const YAML::Node& value, int line) {
-    file_.settings.erase(name);
-    if (value.size() == 0 && value.Scalar().empty()) return absl::OkStatus();
-    if (name == "client-cert-allowed-cn")
-      return BadNode(value,
-                     "allowed-cn is not enforced for clients; use allowed-hostname, or users and roles");
+  absl::Status TakeValue(const std::string& section, const std::string& key, const YamlNode& value,
+                         int line) {
+    const std::string name = FlagOfKey(section, key);
+    auto& settings = section.empty() ? file_.settings : in_sections_;
+    settings.erase(name);
+    if (name == "client-cert-allowed-cn") {
+      if (value.empty()) return absl::OkStatus();
+      return ErrorInLine(line,
+                         "allowed-cn is not enforced for clients; use allowed-hostname, or users and roles");
+    }
     const FlagSpec* const flag = FindFlag(name);
-    if (flag == nullptr || name == "help" || name == "version") {
-      file_.warnings.push_back(fmt::format("line {}: ignoring the unknown setting {}", line, name));
+    if (flag == nullptr || name == "help" || name == "version" || name == "config-file") {
+      Warn(line, "ignoring the unknown setting " + name);
       return absl::OkStatus();
     }
+    if (value.empty()) return absl::OkStatus();
     CAIRN_ASSIGN_OR_RETURN(std::string text, FlagText(*flag, value));
-    file_.settings[name] = {.value = std::move(text), .line = line};
+    // A path or a host name would end there.
+    if (text.find('\0') != std::string::npos) return ErrorInLine(line, "the value has a NUL character");
+    settings[name] = {.value = std::move(text), .line = line};
     return absl::OkStatus();
   }
 
   ConfigFile file_;
+  std::map<std::string, ConfigFile::Setting> in_sections_;
   int keys_ = 0;
 };
 
 }  // namespace
 
-absl::StatusOr<ConfigFile> ParseConfigFile(std::string text) {
-  if (text.find('\0') == std::string::npos) {  // Otherwise UTF-16 or UTF-32, which yaml-cpp decodes.
-    // yaml-cpp 0.7 takes no lone CR for a line break, and misses an unclosed quote before a final one.
-    for (std::size_t i = 0; i < text.size(); ++i) {
-      if (text[i] == '\r' && text[i + 1] != '\n') text[i] = '\n';
-    }
-    absl::StripTrailingAsciiWhitespace(&text);
-  }
-  try {
-    ConfigReader reader;
-    CAIRN_RETURN_IF_ERROR(reader.TakeMapping(YAML::Load(text), ""));
-    return std::move(reader).Finish();
-  } catch (const YAML::Exception& error) {
-    return absl::InvalidArgumentError(
-        fmt::format("line {}: invalid YAML: {}", error.mark.line + 1, error.msg));
-  }
+absl::StatusOr<ConfigFile> ParseConfigFile(std::string_view text) {
+  CAIRN_ASSIGN_OR_RETURN(const auto root, ParseYamlDocument(text));
+  ConfigReader reader;
+  CAIRN_RETURN_IF_ERROR(reader.TakeMapping(*root, ""));
+  return std::move(reader).Finish();
 }
 
 absl::StatusOr<ConfigFile> ReadConfigFile(const std::string& path) {
-  std::string text(kMaxConfigBytes, '\0');
+  std::string text(kMaxYamlBytes, '\0');
   std::ifstream file(path, std::ios::binary);
   if (file.read(text.data(), std::ssize(text)))
     return absl::InvalidArgumentError("the file must be smaller than 1 MiB");
   if (!file.eof()) return absl::InvalidArgumentError(ErrnoText(errno));
   text.resize(static_cast<std::size_t>(file.gcount()));
-  return ParseConfigFile(std::move(text));
+  return ParseConfigFile(text);
 }
 
 }  // namespace cairn::node

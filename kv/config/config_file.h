@@ -4,6 +4,7 @@
 
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace cairn::node {
@@ -18,8 +19,8 @@ struct ConfigFile {
   std::vector<std::string> warnings;
 };
 
-// InvalidArgument with the cause, and the line if there is one.
-absl::StatusOr<ConfigFile> ParseConfigFile(std::string text);
+// The file is used whole or not at all. InvalidArgument with the cause, and the line if there is one.
+absl::StatusOr<ConfigFile> ParseConfigFile(std::string_view text);
 absl::StatusOr<ConfigFile> ReadConfigFile(const std::string& path);
 
 }  // namespace cairn::node

@@ -1,5 +1,6 @@
 #include "kv/config/flags.h"
 
+#include <absl/strings/ascii.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -23,6 +24,15 @@ constexpr std::string_view kEnvironmentPrefix = "ETCD_";
 constexpr auto kLenientFlags =
     std::to_array<std::string_view>({"auth-token-ttl", "bcrypt-cost", "distributed-tracing-sampling-rate",
                                      "warning-apply-duration", "warning-unary-request-duration"});
+
+// etcd does not have these, so nothing makes 010 octal.
+constexpr auto kDecimalFlags =
+    std::to_array<std::string_view>({"backup-retention", "disk-low-bytes", "disk-reserve-bytes"});
+
+// Go reads a number with a leading zero as octal, in flags and in YAML.
+std::optional<std::int64_t> ParseLeadingZeroOctal(const std::string& text) {
+  return text.size() > 1 && text.front() == '0' ? ParseNumber("0o" + text) : std::nullopt;
+}
 
 // Levenshtein's distance, one row at a time.
 std::size_t EditDistance(std::string_view a, std::string_view b) {
@@ -65,12 +75,16 @@ const FlagSpec* FindFlag(std::string_view name) {
 std::optional<std::int64_t> ParseNumber(std::string_view text) {
   const bool negative = text.starts_with('-');
   if (negative || text.starts_with('+')) text.remove_prefix(1);
-  const bool hex = text.starts_with("0x") || text.starts_with("0X");
-  std::string digits(text.substr(hex ? 2 : 0));
+  int base = 10;
+  if (text.size() > 1 && text.front() == '0') {
+    const char prefix = absl::ascii_tolower(static_cast<unsigned char>(text[1]));
+    base = prefix == 'x' ? 16 : prefix == 'o' ? 8 : prefix == 'b' ? 2 : 10;
+  }
+  std::string digits(text.substr(base == 10 ? 0 : 2));
   std::erase(digits, '_');
   std::uint64_t magnitude = 0;
   const char* const end = digits.data() + digits.size();
-  const auto [stopped, error] = std::from_chars(digits.data(), end, magnitude, hex ? 16 : 10);
+  const auto [stopped, error] = std::from_chars(digits.data(), end, magnitude, base);
   if (error != std::errc() || stopped != end) return std::nullopt;
   // etcd's unsigned flags are given their maximum to mean "no limit".
   const auto number =
@@ -108,7 +122,8 @@ std::optional<std::int64_t> ParseMilliseconds(std::string_view text) {
     text.remove_prefix(unit->name.size());
   }
   if (total > 1e15) return std::nullopt;
-  return std::llround(total);
+  // Zero often means "off" or "the default".
+  return total > 0 ? std::max<std::int64_t>(std::llround(total), 1) : 0;
 }
 
 std::string EnvironmentName(std::string_view flag) {
@@ -208,7 +223,13 @@ class FlagParser {
           return absl::InvalidArgumentError(fmt::format("--{} needs a value", name));
         }
         value = arguments[i];
+        if (value.starts_with("--") && FindFlag(value.substr(2, value.find('=') - 2)) != nullptr) {
+          result_.warnings_.push_back(
+              fmt::format("{} is taken as the value of --{}, not as a flag", value, name));
+        }
       }
+      if (result_.Text(flag->name, value) != value)
+        result_.notices_.push_back(fmt::format("--{} is repeated; the last value counts", flag->name));
       CAIRN_RETURN_IF_ERROR(Take(*flag, std::move(value), fmt::format("--{}", flag->name)));
     }
     return absl::OkStatus();
@@ -308,6 +329,12 @@ class FlagParser {
     switch (flag.kind) {
       case FlagKind::kNumber:
         if (!ParseNumber(value)) return wrong("a whole number");
+        if (const auto octal = ParseLeadingZeroOctal(value);
+            octal && octal != ParseNumber(value) && std::ranges::count(kDecimalFlags, flag.name) == 0) {
+          result_.warnings_.push_back(
+              fmt::format("{} is {}, which is octal as in etcd: {}", given_as, value, *octal));
+          value = fmt::to_string(*octal);
+        }
         break;
       case FlagKind::kDuration:
         if (!ParseMilliseconds(value)) return wrong("a duration such as 10m or 1.5s");

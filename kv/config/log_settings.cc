@@ -1,12 +1,15 @@
 #include "kv/config/log_settings.h"
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/numbers.h>
 #include <absl/strings/str_split.h>
 #include <fmt/format.h>
-#include <yaml-cpp/yaml.h>
 
 #include <algorithm>
 #include <array>
+#include <cstdint>
+
+#include "kv/config/yaml_document.h"
 
 namespace cairn::node {
 namespace {
@@ -27,21 +30,31 @@ std::vector<std::string> LogOutputsOf(const std::string& list) {
 absl::Status TakeRotation(const std::string& json, Settings& settings) {
   LogSettings& log = settings.log;
   log.rotate_bytes = 100 << 20;
-  try {
-    for (const auto& [name, value] : YAML::Load(json).as<std::map<std::string, YAML::Node>>()) {
-      const std::string key = absl::AsciiStrToLower(name);
-      if (value.IsNull() || value.Scalar() == "0" || value.Scalar() == "false") continue;
-      if (key == "maxsize") {
-        log.rotate_bytes = std::size_t{value.as<std::uint32_t>()} << 20;
-      } else if (key == "maxbackups") {
-        log.rotated_files = std::min(value.as<std::size_t>(), log.rotated_files);
-      } else {
-        settings.warnings.push_back(fmt::format("--log-rotation-config-json: {} has no effect", name));
-      }
-    }
-  } catch (const YAML::Exception&) {
+  const auto malformed = [] {
     return absl::InvalidArgumentError(
         R"(--log-rotation-config-json should look like {"maxsize": 100, "maxbackups": 5})");
+  };
+  const auto root = ParseYamlDocument(json);
+  if (!root.ok() || (*root)->kind != YamlNode::Kind::kMapping) return malformed();
+  const auto& items = (*root)->items;
+  for (std::size_t i = 0; i + 1 < items.size(); i += 2) {
+    const std::string key = absl::AsciiStrToLower(items[i]->text);
+    const YamlNode& value = *items[i + 1];
+    const bool known = key == "maxsize" || key == "maxbackups";
+    // Not for an unknown key: {maxsize:1} is one without a value.
+    if (value.text == "0" || value.text == "false" || (known && value.kind == YamlNode::Kind::kNull))
+      continue;
+    std::uint32_t number = 0;
+    if (!known) {
+      settings.warnings.push_back(
+          fmt::format("--log-rotation-config-json: {} has no effect", items[i]->text));
+    } else if (!absl::SimpleAtoi(value.text, &number)) {
+      return malformed();
+    } else if (key == "maxsize") {
+      log.rotate_bytes = std::size_t{number} << 20;
+    } else {
+      log.rotated_files = std::min<std::size_t>(number, log.rotated_files);
+    }
   }
   return absl::OkStatus();
 }

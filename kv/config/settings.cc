@@ -1,6 +1,5 @@
 #include "kv/config/settings.h"
 
-#include <absl/strings/str_split.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -79,7 +78,7 @@ absl::Status TakeHttp(const FlagValues& flags, Settings& settings) {
   const auto list = [&flags](std::string_view flag) -> std::vector<std::string> {
     const std::string text = flags.Text(flag, "");
     if (text.empty()) return {"*"};
-    return absl::StrSplit(text, ',', absl::SkipWhitespace());
+    return SplitAtCommas(text);
   };
   settings.http_hosts = list("host-whitelist");
   settings.http_origins = list("cors");

@@ -10,8 +10,8 @@ namespace {
 // Zero keeps the default: etcd's generated configuration files have it for "not set".
 void TakeThreshold(const FlagValues& flags, std::string_view flag, std::chrono::milliseconds& threshold) {
   constexpr std::int64_t kYearMs = std::int64_t{365} * 24 * 3'600'000;
-  if (flags.Text(flag, "").find_first_of("123456789") == std::string::npos) return;
-  threshold = std::chrono::milliseconds(std::clamp<std::int64_t>(flags.Milliseconds(flag, 0), 1, kYearMs));
+  if (const std::int64_t given = flags.Milliseconds(flag, 0); given > 0)
+    threshold = std::chrono::milliseconds(std::min(given, kYearMs));
 }
 
 }  // namespace

@@ -17,12 +17,6 @@
 namespace cairn::node {
 namespace {
 
-std::vector<std::string> SplitAtCommas(std::string_view text) {
-  std::vector<std::string> parts = absl::StrSplit(std::string(text), ',', absl::SkipWhitespace());
-  for (std::string& part : parts) absl::StripAsciiWhitespace(&part);
-  return parts;
-}
-
 // Each as the bytes of a sockaddr.
 std::set<std::string> AddressesOf(const std::string& host) {
   addrinfo* found = nullptr;
@@ -38,6 +32,12 @@ std::set<std::string> AddressesOf(const std::string& host) {
 
 }  // namespace
 
+std::vector<std::string> SplitAtCommas(std::string_view text) {
+  std::vector<std::string> parts = absl::StrSplit(std::string(text), ',', absl::SkipWhitespace());
+  for (std::string& part : parts) absl::StripAsciiWhitespace(&part);
+  return parts;
+}
+
 absl::StatusOr<Url> ParseUrl(std::string_view text) {
   const auto wrong = [&](std::string_view why) {
     return absl::InvalidArgumentError(fmt::format("'{}' is not usable as a URL: {}", text, why));
@@ -48,6 +48,7 @@ absl::StatusOr<Url> ParseUrl(std::string_view text) {
   std::string_view rest = text.substr(separator + 3);
   const std::string normalized = fmt::format("{}://{}", scheme, rest);
   const bool tls = scheme.ends_with('s');
+  if (rest.find("://") != std::string_view::npos) return wrong("separate URLs with commas");
   if (scheme == "unix" || scheme == "unixs") {
     if (rest.empty()) return wrong("the path of the socket is missing");
     return Url{.host = "localhost", .text = normalized, .tls = tls, .path = std::string(rest)};
@@ -65,6 +66,8 @@ absl::StatusOr<Url> ParseUrl(std::string_view text) {
   } else if (host.find(':') != std::string_view::npos) {
     return wrong("an IPv6 address stands in brackets");
   }
+  if (std::ranges::any_of(host, [](unsigned char c) { return c == ' ' || absl::ascii_iscntrl(c); }))
+    return wrong("the host has a space or a control character");
   Url url{.host = std::string(host), .text = normalized, .tls = tls};
   const char* const end = port_text.data() + port_text.size();
   const auto [stopped, error] = std::from_chars(port_text.data(), end, url.port);

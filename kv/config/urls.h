@@ -25,6 +25,9 @@ struct Url {
 
 absl::StatusOr<Url> ParseUrl(std::string_view text);
 
+// Without the white space around entries, and without empty ones.
+std::vector<std::string> SplitAtCommas(std::string_view text);
+
 // Comma-separated, at least one. Empty entries and repetitions are dropped.
 absl::StatusOr<std::vector<Url>> ParseUrls(std::string_view text);
 

@@ -119,6 +119,17 @@ class ConfigurationTest(unittest.TestCase):
                     socket.create_connection(("::1", 2379), 30).close()
         self.assertIn("ignoring --name, ETCD_SNAPSHOT_COUNT", self.log())
 
+    def test_a_configuration_file_is_used_whole_or_rejected(self):
+        file, whole = self.directory / "etcd.yml", "name: filed\ndata-dir: data\n"
+        file.write_text(whole)
+        with self.serving("--config-file=etcd.yml") as process:
+            file.write_text(" " + whole)
+            process.send_signal(signal.SIGHUP)
+            wait_for(lambda: "settings are read only at start" in self.log(), "the signal")
+            wait_for(lambda: ", filed, " in self.ctl("member", "list"), "the name")
+        self.assertEqual(self.start("--config-file=etcd.yml").wait(30), 2)
+        self.assertIn("--config-file etcd.yml: line 2: ", self.log())
+
     def test_data_of_etcd_is_neither_hidden_nor_touched(self):
         (self.directory / "default.etcd/member/snap").mkdir(parents=True)
         for flags in ([], ["--data-dir=default.etcd", "--peer-auto-tls"]):

@@ -206,7 +206,8 @@ TEST(Flags, NumbersAndDurationsAreChecked) {
   EXPECT_EQ(Parse({"--snapshot-count=5"})->Number("snapshot-count", 1), 5);
   EXPECT_EQ(Parse({"--quota-backend-bytes=-1"})->Number("quota-backend-bytes", 1), -1);
   EXPECT_EQ(Parse({})->Number("snapshot-count", 1), 1);
-  for (const char* text : {"0x400", "+1024", "1_024"}) EXPECT_EQ(ParseNumber(text), 1024);
+  for (const char* text : {"0x400", "0o2000", "0b10000000000", "+1024", "1_024"})
+    EXPECT_EQ(ParseNumber(text), 1024);
   for (const char* text : {"5x", "", "1.5", "99999999999999999999"}) {
     EXPECT_THAT(Refusal({std::string("--snapshot-count=") + text}), HasSubstr("not a whole number"));
   }
@@ -219,10 +220,26 @@ TEST(Flags, NumbersAndDurationsAreChecked) {
   EXPECT_EQ(milliseconds("1.5s"), 1500);
   EXPECT_EQ(milliseconds("250ms"), 250);
   EXPECT_EQ(milliseconds("0"), 0);
+  EXPECT_EQ(milliseconds("5us"), 1);
   for (const char* text : {"5", "-1s", "m", "1y", "", "inf", "nans", "1e99h"}) {
     EXPECT_THAT(Refusal({std::string("--watch-progress-notify-interval=") + text}),
                 HasSubstr("not a duration"));
   }
+}
+
+TEST(Flags, ALeadingZeroIsOctalInTheFlagsOfEtcd) {
+  const auto flags = Parse({"--snapshot-count=0100", "--max-txn-ops=09", "--backup-retention=024"});
+  EXPECT_EQ(flags->Number("snapshot-count", 0), 64);
+  EXPECT_EQ(flags->Number("max-txn-ops", 0), 9);
+  EXPECT_EQ(flags->Number("backup-retention", 0), 24);
+  EXPECT_THAT(flags->warnings(), ElementsAre("--snapshot-count is 0100, which is octal as in etcd: 64"));
+}
+
+TEST(Flags, WhatHasNoEffectIsNamed) {
+  EXPECT_THAT(Parse({"--name", "--client-cert-auth"})->warnings(),
+              ElementsAre("--client-cert-auth is taken as the value of --name, not as a flag"));
+  EXPECT_THAT(Parse({"--cors=a", "--cors=b"})->notices(),
+              ElementsAre("--cors is repeated; the last value counts"));
 }
 
 TEST(FlagTable, NamesAndVariablesAreUnique) {

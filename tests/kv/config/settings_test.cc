@@ -47,6 +47,21 @@ TEST(Settings, MalformedNumbersThatAReleaseIgnoredOnlyWarn) {
   EXPECT_EQ(Make({"--warning-apply-duration=+1s5000\u03bcs"}).value().trace.slow_execution.count(), 1005);
 }
 
+TEST(Settings, ListsAreReadWholeOrRejected) {
+  EXPECT_THAT(Make({"--host-whitelist=a, b\r"}).value().http_hosts, ElementsAre("a", "b"));
+  for (const std::string bad :
+       {"--listen-client-urls=unix://a http://b:1", "--listen-client-urls=http://a:1;http://b:1",
+        "--initial-cluster=default=unix://a\nother=unix://b"}) {
+    EXPECT_THAT(RefusedSettings({bad}), HasSubstr("separate URLs with commas"));
+  }
+  EXPECT_THAT(RefusedSettings({"--advertise-client-urls=http://a b:1"}), HasSubstr("the host has a space"));
+  for (const std::string json :
+       {R"({"maxsize": 1} {"maxbackups": 2})", R"(,{"maxsize": 1})", R"({"maxsize": [1]})"}) {
+    EXPECT_THAT(RefusedSettings({"--enable-log-rotation", "--log-rotation-config-json=" + json}),
+                HasSubstr("should look like"));
+  }
+}
+
 TEST(Settings, AWarningDurationOfZeroIsTheDefault) {
   const auto settings =
       Make({"--warning-unary-request-duration=0s", "--experimental-warning-apply-duration=10us"});

@@ -1,0 +1,221 @@
+#include "kv/config/yaml_document.h"
+
+#include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
+#include <absl/strings/str_replace.h>
+#include <absl/strings/str_split.h>
+#include <fmt/format.h>
+#include <yaml-cpp/depthguard.h>
+#include <yaml-cpp/eventhandler.h>
+#include <yaml-cpp/yaml.h>
+
+#include <algorithm>
+#include <map>
+#include <sstream>
+#include <utility>
+
+#include "raft/base/status.h"
+
+namespace cairn::node {
+namespace {
+
+void AppendCodePoint(std::uint32_t point, std::string& utf8) {
+  const int more = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x10000 ? 2 : 3;
+  utf8 += static_cast<char>((more == 0 ? 0 : 0xff80U >> more) | point >> (6 * more));
+  for (int i = more - 1; i >= 0; --i) utf8 += static_cast<char>(0x80 | (point >> (6 * i) & 0x3f));
+}
+
+// The encoding follows from the first character, a byte order mark or ASCII (YAML 1.2, section 5.2).
+absl::StatusOr<std::string> YamlAsUtf8(std::string_view bytes) {
+  std::size_t width = 0;
+  bool big_endian = false;
+  const auto unit_at = [&](std::size_t at) {
+    std::uint32_t unit = 0;
+    for (std::size_t i = 0; i < width; ++i)
+      unit = unit << 8 | static_cast<unsigned char>(bytes[at + (big_endian ? i : width - 1 - i)]);
+    return unit;
+  };
+  const auto detect = [&](std::size_t tried_width, bool tried_big_endian) {
+    width = tried_width;
+    big_endian = tried_big_endian;
+    return bytes.size() >= width && (unit_at(0) == 0xfeff || (unit_at(0) > 0 && unit_at(0) < 0x80));
+  };
+  if (!detect(4, true) && !detect(4, false) && !detect(2, true) && !detect(2, false))
+    return std::string(bytes);
+  std::string text;
+  const auto invalid = [&] {
+    return ErrorInLine(static_cast<int>(std::ranges::count(text, '\n')) + 1,
+                       fmt::format("invalid UTF-{}; save the file as UTF-8", 8 * width));
+  };
+  for (std::size_t at = 0; at < bytes.size(); at += width) {
+    if (bytes.size() - at < width) return invalid();
+    std::uint32_t point = unit_at(at);
+    if (point >> 10 == 0x36 && bytes.size() - at >= 2 * width && unit_at(at + width) >> 10 == 0x37) {
+      at += width;
+      point = 0x10000 + ((point & 0x3ff) << 10 | (unit_at(at) & 0x3ff));
+    }
+    if (point > 0x10ffff || point >> 11 == 0x1b) return invalid();
+    AppendCodePoint(point, text);
+  }
+  return text;
+}
+
+// yaml-cpp ends its input at U+0004, reads U+0000 as an escape, and skips unknown directives.
+absl::Status CheckYamlLines(const std::string& text) {
+  int number = 0;
+  for (const absl::string_view line : absl::StrSplit(text, '\n')) {
+    ++number;
+    for (const char c : line) {
+      const auto byte = static_cast<unsigned char>(c);
+      if (absl::ascii_iscntrl(byte) && c != '\t')
+        return ErrorInLine(number, fmt::format("the control character 0x{:02x} is not allowed", byte));
+    }
+    if (absl::StartsWith(line, "%") && !absl::StartsWith(line, "%YAML ") && !absl::StartsWith(line, "%TAG "))
+      return ErrorInLine(number, "stray '%'; a comment begins with '#'");
+  }
+  return absl::OkStatus();
+}
+
+// Builds the first document, and rejects content in later ones. An exception is the only way to stop the
+// parser, so errors are yaml-cpp's own.
+class YamlBuilder final : public YAML::EventHandler {
+ public:
+  [[nodiscard]] std::shared_ptr<const YamlNode> root() const { return root_; }
+
+  void OnDocumentStart(const YAML::Mark& mark) override {
+    // The parser reports an empty document for a token that it cannot use, and does not advance.
+    if (mark.pos == std::exchange(document_start_, mark.pos)) Reject(mark, "stray character");
+    ++documents_;
+  }
+  void OnDocumentEnd() override {}
+
+  void OnNull(const YAML::Mark& mark, YAML::anchor_t anchor) override {
+    if (documents_ > 1) return;
+    // For a word without a colon, the parser reports a null value at the position of the key.
+    if (!open_.empty() && open_.back().block_mapping && open_.back().node->items.size() % 2 == 1 &&
+        mark.pos <= open_.back().last_item_start) {
+      Reject(mark, "expected 'key: value', with a space after the colon");
+    }
+    Begin(YamlNode::Kind::kNull, mark, "", anchor);
+    End();
+  }
+
+  void OnAlias(const YAML::Mark& mark, YAML::anchor_t anchor) override {
+    const auto target = anchors_.find(anchor);
+    if (target == anchors_.end()) Reject(mark, "an alias that contains itself");
+    CountRepeated(mark, target->second.bytes);
+    Add(target->second, mark);
+  }
+
+  void OnScalar(const YAML::Mark& mark, const std::string& tag, YAML::anchor_t anchor,
+                const std::string& value) override {
+    Begin(YamlNode::Kind::kScalar, mark, tag, anchor);
+    open_.back().node->text = value;
+    open_.back().bytes += value.size();
+    End();
+  }
+
+  void OnSequenceStart(const YAML::Mark& mark, const std::string& tag, YAML::anchor_t anchor,
+                       YAML::EmitterStyle::value /*style*/) override {
+    Begin(YamlNode::Kind::kList, mark, tag, anchor);
+  }
+  void OnSequenceEnd() override { End(); }
+
+  void OnMapStart(const YAML::Mark& mark, const std::string& tag, YAML::anchor_t anchor,
+                  YAML::EmitterStyle::value style) override {
+    Begin(YamlNode::Kind::kMapping, mark, tag, anchor);
+    open_.back().block_mapping = style == YAML::EmitterStyle::Block;
+  }
+  void OnMapEnd() override { End(); }
+
+ private:
+  struct Complete {
+    std::shared_ptr<const YamlNode> node;
+    std::size_t bytes = 0;  // With its aliases expanded, and one more for each node.
+  };
+  struct Open {
+    std::shared_ptr<YamlNode> node;
+    YAML::Mark mark;
+    YAML::anchor_t anchor = YAML::NullAnchor;
+    std::size_t bytes = 1;
+    bool block_mapping = false;
+    int last_item_start = 0;
+  };
+
+  [[noreturn]] static void Reject(const YAML::Mark& mark, const std::string& cause) {
+    throw YAML::ParserException(mark, cause);
+  }
+
+  void CountRepeated(const YAML::Mark& mark, std::size_t bytes) {
+    repeated_bytes_ += bytes;
+    if (repeated_bytes_ > kMaxYamlBytes) Reject(mark, "aliases and tags expand to more than 1 MiB");
+  }
+
+  void Begin(YamlNode::Kind kind, const YAML::Mark& mark, const std::string& tag, YAML::anchor_t anchor) {
+    if (documents_ > 1) {
+      Reject(mark,
+             "text after the end of the document; check the indentation, and remove any '---' or "
+             "stray character before it");
+    }
+    if (tag.size() > 1) CountRepeated(mark, tag.size());  // Each use of a %TAG prefix copies it.
+    open_.push_back({.node = std::make_shared<YamlNode>(YamlNode{.kind = kind, .line = mark.line + 1}),
+                     .mark = mark,
+                     .anchor = anchor});
+  }
+
+  void End() {
+    const Open ended = std::move(open_.back());
+    open_.pop_back();
+    const Complete complete{.node = ended.node, .bytes = ended.bytes};
+    if (ended.anchor != YAML::NullAnchor) anchors_[ended.anchor] = complete;
+    Add(complete, ended.mark);
+  }
+
+  void Add(const Complete& item, const YAML::Mark& mark) {
+    if (open_.empty()) {
+      root_ = item.node;
+      return;
+    }
+    open_.back().node->items.push_back(item.node);
+    open_.back().bytes += item.bytes;
+    open_.back().last_item_start = mark.pos;
+  }
+
+  std::shared_ptr<const YamlNode> root_ = std::make_shared<YamlNode>();
+  std::vector<Open> open_;  // Innermost last.
+  std::map<YAML::anchor_t, Complete> anchors_;
+  std::size_t repeated_bytes_ = 0;
+  int documents_ = 0;
+  int document_start_ = -1;
+};
+
+}  // namespace
+
+absl::Status ErrorInLine(int line, std::string_view cause) {
+  return absl::InvalidArgumentError(fmt::format("line {}: {}", line, cause));
+}
+
+absl::StatusOr<std::shared_ptr<const YamlNode>> ParseYamlDocument(std::string_view bytes) {
+  CAIRN_ASSIGN_OR_RETURN(std::string text, YamlAsUtf8(bytes));
+  if (text.starts_with("\ufeff")) text.erase(0, 3);
+  // The line breaks of YAML 1.1, which etcd reads. For yaml-cpp a comment would continue after them.
+  text = absl::StrReplaceAll(
+      text, {{"\r\n", "\n"}, {"\r", "\n"}, {"\xc2\x85", "\n"}, {"\u2028", "\n"}, {"\u2029", "\n"}});
+  absl::StripTrailingAsciiWhitespace(&text);  // yaml-cpp 0.7 misses an unclosed quote before a final break.
+  CAIRN_RETURN_IF_ERROR(CheckYamlLines(text));
+  const int last_line = static_cast<int>(std::ranges::count(text, '\n')) + 1;
+  try {
+    std::istringstream stream("\ufeff" + text);  // The mark turns off the parser's detection of encodings.
+    YAML::Parser parser(stream);
+    YamlBuilder builder;
+    while (parser.HandleNextDocument(builder)) {
+    }
+    return builder.root();
+  } catch (const YAML::DeepRecursion& error) {
+    return ErrorInLine(error.mark.line + 1, "invalid YAML: nested too deeply");
+  } catch (const YAML::Exception& error) {
+    return ErrorInLine(error.mark.is_null() ? last_line : error.mark.line + 1, "invalid YAML: " + error.msg);
+  }
+}
+
+}  // namespace cairn::node
