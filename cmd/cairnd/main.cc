@@ -1,6 +1,7 @@
 // cairnd: a node of cairn.
 #include <absl/synchronization/mutex.h>
 #include <fmt/format.h>
+#include <google/protobuf/stubs/common.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -17,11 +18,16 @@
 #include "kv/config/flags.h"
 #include "kv/config/settings.h"
 #include "kv/datadir/data_directory.h"
+#include "kv/model/text.h"
 #include "kv/node/limited_warning.h"
 #include "kv/node/log.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 #include "raft/transport/grpc_log.h"
+
+#if GOOGLE_PROTOBUF_VERSION < 4022000
+#include <google/protobuf/stubs/logging.h>
+#endif
 
 namespace cairn::node {
 namespace {
@@ -37,8 +43,10 @@ std::vector<std::pair<std::string, std::string>> ReadEnvironment() {
   return variables;
 }
 
+void PrintError(std::string_view text) { fmt::print(stderr, "cairnd: {}\n", kv::EscapeUnprintable(text)); }
+
 int Usage(const absl::Status& status) {
-  fmt::print(stderr, "cairnd: {}\n", MessageOf(status));
+  PrintError(MessageOf(status));
   return kExitUsage;
 }
 
@@ -70,6 +78,19 @@ void TakeGrpcLog() {
   });
 }
 
+// Protobuf reports each string that is not UTF-8. Later versions log through Abseil, as later gRPC does.
+void TakeProtobufLog() {
+#if GOOGLE_PROTOBUF_VERSION < 4022000
+  google::protobuf::SetLogHandler(
+      [](google::protobuf::LogLevel level, const char* /*file*/, int /*line*/, const std::string& message) {
+        static auto* const warning = new LimitedWarning("Protobuf error");
+        if (level == google::protobuf::LOGLEVEL_FATAL)
+          return LogError("Protobuf error", {{"cause", message}});
+        warning->Log(message);
+      });
+#endif
+}
+
 void LogStart(const Settings& settings, const FlagValues& flags) {
   LogInfo("cairnd starts",
           {{"version", CAIRN_VERSION}, {"commit", CAIRN_COMMIT}, {"pid", fmt::to_string(getpid())}});
@@ -83,6 +104,7 @@ int Run(const Settings& settings, const FlagValues& flags) {
   if (!stop.ok()) return Usage(stop.status());
   if (const absl::Status log = SetUpLog(settings.log); !log.ok()) return Usage(log);
   TakeGrpcLog();
+  TakeProtobufLog();
   LogStart(settings, flags);
   return RunMember(settings, **stop);
 }
@@ -100,7 +122,7 @@ int Main(const std::vector<std::string>& arguments) {
   }
   const absl::StatusOr<Settings> settings = MakeSettings(*flags, &DataDirectory::HoldsMember);
   if (!settings.ok()) {
-    for (const std::string& warning : flags->warnings()) fmt::print(stderr, "cairnd: {}\n", warning);
+    for (const std::string& warning : flags->warnings()) PrintError(warning);
     return Usage(settings.status());
   }
   SwitchOffDeadlockDetection();

@@ -13,6 +13,7 @@
 #include "kv/node/log.h"
 #include "kv/node/node.h"
 #include "kv/node/repair/offline_repair.h"
+#include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {

@@ -1,5 +1,6 @@
 #include "kv/node/log.h"
 
+#include <absl/strings/str_replace.h>
 #include <fmt/format.h>
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/base_sink.h>
@@ -20,6 +21,7 @@
 #include <utility>
 #include <vector>
 
+#include "kv/model/text.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {
@@ -43,34 +45,10 @@ spdlog::level::level_enum LevelOf(LogLevel level) {
   return spdlog::level::info;
 }
 
-std::string Quoted(std::string_view text) {
-  std::string quoted = "\"";
-  for (const char c : text) {
-    switch (c) {
-      case '"':
-        quoted += "\\\"";
-        break;
-      case '\\':
-        quoted += "\\\\";
-        break;
-      case '\n':
-        quoted += "\\n";
-        break;
-      case '\r':
-        quoted += "\\r";
-        break;
-      case '\t':
-        quoted += "\\t";
-        break;
-      default:
-        if (static_cast<unsigned char>(c) < 0x20) {
-          quoted += fmt::format("\\u{:04x}", static_cast<unsigned>(c));
-        } else {
-          quoted += c;
-        }
-    }
-  }
-  return quoted + '"';
+std::string TextFieldValue(const std::string& value) {
+  std::string escaped = kv::EscapeUnprintable(absl::StrReplaceAll(value, {{"\\", "\\\\"}, {"\"", "\\\""}}));
+  if (!value.empty() && escaped.find_first_of(" \\") == std::string::npos) return escaped;
+  return fmt::format("\"{}\"", escaped);
 }
 
 void Log(spdlog::level::level_enum level, std::string_view message, std::initializer_list<LogField> fields) {
@@ -116,18 +94,15 @@ const std::shared_ptr<spdlog::sinks::dist_sink_mt>& AllOutputs() {
 }  // namespace
 
 std::string LineAsText(std::string_view message, std::initializer_list<LogField> fields) {
-  std::string line(message);
-  for (const LogField& field : fields) {
-    const bool plain = !field.value.empty() && field.value.find_first_of(" \"\\\n\r\t") == std::string::npos;
-    line += fmt::format(" {}={}", field.key, plain ? field.value : Quoted(field.value));
-  }
+  std::string line = kv::EscapeUnprintable(message);
+  for (const LogField& field : fields) line += fmt::format(" {}={}", field.key, TextFieldValue(field.value));
   return line;
 }
 
 std::string MembersAsJson(std::string_view message, std::initializer_list<LogField> fields) {
-  std::string members = "\"msg\":" + Quoted(message);
+  std::string members = "\"msg\":" + kv::JsonString(message);
   for (const LogField& field : fields)
-    members += fmt::format(",{}:{}", Quoted(field.key), Quoted(field.value));
+    members += fmt::format(",{}:{}", kv::JsonString(field.key), kv::JsonString(field.value));
   return members;
 }
 

@@ -22,8 +22,8 @@ absl::Status SetUpLog(const LogSettings& settings);
 // Opens the outputs again, after a file was moved away. On an error the old ones stay. Thread-safe.
 absl::Status ReopenLog(const LogSettings& settings);
 
-// One line each. Thread-safe. Messages are sentences without a final stop, without values inside: those are
-// fields.
+// One printable line each, whatever the bytes. Thread-safe. Messages are sentences without a final stop,
+// without values inside: those are fields.
 void LogDebug(std::string_view message, std::initializer_list<LogField> fields = {});
 void LogInfo(std::string_view message, std::initializer_list<LogField> fields = {});
 void LogWarning(std::string_view message, std::initializer_list<LogField> fields = {});

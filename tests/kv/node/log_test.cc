@@ -24,6 +24,20 @@ TEST(Log, JsonIsJsonWhateverTheMessage) {
   EXPECT_EQ(parsed["key"], nasty);
 }
 
+TEST(Log, TextHasNoControlCharacters) {
+  EXPECT_EQ(LineAsText("a\x1b[2J\n",
+                       {{"k", "\x1b[2J"}, {"c1", "\xc2\x9b"}, {"latin1", "caf\xe9"}, {"utf8", "caf\u00e9"}}),
+            R"(a\u001b[2J\n k="\u001b[2J" c1="\u009b" latin1="caf\xe9" utf8=caf)"
+            "\u00e9");
+}
+
+TEST(Log, JsonIsValidForAnyTwoBytes) {
+  for (int pair = 0; pair < 0x10000; pair += 7) {
+    const std::string bytes = {static_cast<char>(pair >> 8), static_cast<char>(pair)};
+    ASSERT_TRUE(nlohmann::json::accept("{" + MembersAsJson(bytes, {{"key", bytes}}) + "}")) << pair;
+  }
+}
+
 TEST(Log, RefusesAFileThatCannotBeOpened) {
   LogSettings settings;
   settings.outputs = {"/dev/null/log"};
