@@ -60,10 +60,10 @@ void NodeTracing::Step(std::chrono::steady_clock::time_point now) {
 void NodeTracing::AddMetrics(kv::api::MetricFamilies& out) {
   out.Counter("cairn_slow_requests_total", "Requests that reached a --warning-*-duration threshold.",
               tracer_.slow_log().total());
-  out.Counter("cairn_trace_spans_exported_total", "Spans that the collector has acknowledged.",
+  out.Counter("cairn_trace_spans_exported_total", "Spans that the collector has accepted.",
               tracer_.counts().exported);
   out.Counter("cairn_trace_spans_dropped_total",
-              "Spans lost to a full queue, a failed export or missing timings; a lower bound.",
+              "Spans lost to a full queue, a failed or rejected export, or missing timings; a lower bound.",
               tracer_.counts().dropped);
 }
 

@@ -34,7 +34,8 @@ void BatchSender::Send(const google::protobuf::MessageLite& request) {
   call_->reader->Finish(&call_->response, &call_->status, this);
 }
 
-std::optional<grpc::Status> BatchSender::Poll(std::chrono::milliseconds wait) {
+std::optional<grpc::Status> BatchSender::Poll(std::chrono::milliseconds wait,
+                                              google::protobuf::MessageLite* response) {
   if (!busy()) return std::nullopt;
   void* tag = nullptr;
   bool ok = false;
@@ -43,7 +44,14 @@ std::optional<grpc::Status> BatchSender::Poll(std::chrono::milliseconds wait) {
           ? gpr_time_0(GPR_CLOCK_MONOTONIC)
           : gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), gpr_time_from_millis(wait.count(), GPR_TIMESPAN));
   if (queue_.AsyncNext(&tag, &ok, deadline) != grpc::CompletionQueue::GOT_EVENT) return std::nullopt;
-  return std::exchange(call_, nullptr)->status;
+  const std::unique_ptr<Call> call = std::move(call_);
+  if (response == nullptr || !call->status.ok() || call->response.Length() == 0) return call->status;
+  grpc::Slice bytes;
+  if (call->response.DumpToSingleSlice(&bytes).ok() &&
+      response->ParseFromArray(bytes.begin(), static_cast<int>(bytes.size()))) {
+    return call->status;
+  }
+  return grpc::Status(grpc::StatusCode::INTERNAL, "the response is malformed");
 }
 
 }  // namespace cairn::kv::trace

@@ -22,8 +22,10 @@ class BatchSender {
 
   [[nodiscard]] bool busy() const { return call_ != nullptr; }
   void Send(const google::protobuf::MessageLite& request);  // REQUIRES: !busy().
-  // The result of the call in flight, if it ends within `wait`.
-  std::optional<grpc::Status> Poll(std::chrono::milliseconds wait = {});
+  // The result of the call in flight, if it ends within `wait`. A `response` that cannot be parsed is an
+  // error.
+  std::optional<grpc::Status> Poll(std::chrono::milliseconds wait = {},
+                                   google::protobuf::MessageLite* response = nullptr);
 
  private:
   struct Call;

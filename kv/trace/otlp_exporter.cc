@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "kv/model/text.h"
 #include "otlp/trace.pb.h"
 
 namespace cairn::kv::trace {
@@ -78,16 +79,30 @@ void OtlpExporter::Add(const Span& span) {
 }
 
 void OtlpExporter::Step(std::chrono::milliseconds wait) {
-  if (const std::optional<grpc::Status> status = sender_.Poll(wait)) {
-    (status->ok() ? counts_.exported : counts_.dropped) += in_flight_;
-    if (!status->ok()) {
-      const bool silent = status->error_code() == grpc::StatusCode::DEADLINE_EXCEEDED;
-      member_.on_export_failure(
-          fmt::format("{}: {}", options_.collector,
-                      silent ? "no OTLP/gRPC collector responds" : status->error_message()));
-    }
-  }
+  CollectResult(wait);
   if (!sender_.busy() && !queued_.empty()) SendBatch();
+}
+
+void OtlpExporter::CollectResult(std::chrono::milliseconds wait) {
+  otlp::ExportResponse response;
+  const std::optional<grpc::Status> status = sender_.Poll(wait, &response);
+  if (!status) return;
+  std::size_t dropped = in_flight_;
+  std::string cause = status->error_message();
+  if (status->ok()) {
+    const auto& partial = response.partial_success();
+    dropped = static_cast<std::size_t>(
+        std::clamp<std::int64_t>(partial.rejected_spans(), 0, static_cast<std::int64_t>(in_flight_)));
+    cause = fmt::format("the collector rejected {} of {} spans{}{}", dropped, in_flight_,
+                        partial.error_message().empty() ? "" : ": ", partial.error_message());
+  } else if (status->error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) {
+    cause = "no OTLP/gRPC collector responds";
+  }
+  counts_.exported += in_flight_ - dropped;
+  counts_.dropped += dropped;
+  constexpr std::size_t kMaxCauseBytes = 1000;
+  if (dropped > 0)
+    member_.on_export_failure(fmt::format("{}: {}", options_.collector, cause.substr(0, kMaxCauseBytes)));
 }
 
 void OtlpExporter::SendBatch() {
@@ -97,8 +112,11 @@ void OtlpExporter::SendBatch() {
 
   otlp::ExportRequest request;
   otlp::ResourceSpans& all = *request.add_resource_spans();
-  AddAttribute(*all.mutable_resource(), "service.name").set_string_value(options_.service_name);
-  AddAttribute(*all.mutable_resource(), "service.instance.id").set_string_value(options_.instance_id);
+  // A collector rejects the whole request for one string that is not UTF-8.
+  AddAttribute(*all.mutable_resource(), "service.name")
+      .set_string_value(EscapeInvalidUtf8(options_.service_name));
+  AddAttribute(*all.mutable_resource(), "service.instance.id")
+      .set_string_value(EscapeInvalidUtf8(options_.instance_id));
   AddAttribute(*all.mutable_resource(), "service.version").set_string_value(member_.version);
   otlp::ScopeSpans& scope = *all.add_scope_spans();
   scope.mutable_scope()->set_name("cairn");

@@ -10,7 +10,7 @@
 
 namespace cairn::kv::trace {
 
-// Sends spans to the collector by OTLP/gRPC. A failed batch is dropped. Not thread-safe.
+// Sends spans to the collector by OTLP/gRPC. Failed and rejected spans are dropped. Not thread-safe.
 class OtlpExporter {
  public:
   static constexpr std::size_t kMaxQueued = 16384;
@@ -25,6 +25,7 @@ class OtlpExporter {
   void Step(std::chrono::milliseconds wait = {});
 
  private:
+  void CollectResult(std::chrono::milliseconds wait);
   void SendBatch();
 
   const Options& options_;

@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "kv/model/text.h"
 #include "kv/trace/span_pipeline.h"
 #include "raft/base/status.h"
 
@@ -58,7 +59,7 @@ void Tracer::Record(const Request& request, absl::FunctionRef<std::string()> cli
   if (duration < options_.slow_request && parts.execution < options_.slow_execution) return;
   slow_log_.Add(request.ended, duration, [&] {
     SlowLog::Record record = DescribeSlow(request, parts);
-    record.set_client(client_address());
+    record.set_client(EscapeUnprintable(client_address()));
     if (parent) record.set_trace_id(parent->TraceId());
     return record;
   });

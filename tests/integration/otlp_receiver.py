@@ -10,10 +10,9 @@ SERVICE = "opentelemetry.proto.collector.trace.v1.TraceService"
 
 @contextlib.contextmanager
 def receiver(address, on_export):
-    """Calls `on_export` with the bytes of each request."""
+    """Calls `on_export` with the bytes of each request, and responds with the bytes that it returns, if any."""
     def export(request, _):
-        on_export(request)
-        return b""
+        return on_export(request) or b""
 
     service = grpc.method_handlers_generic_handler(SERVICE, {"Export": grpc.unary_unary_rpc_method_handler(export)})
     server = grpc.server(concurrent.futures.ThreadPoolExecutor(2), [service])

@@ -116,6 +116,22 @@ class TracingTest(TracingCase):
         self.start_receiver()
         wait_for(lambda: rpc.Put(traceparent(2), key=b"k") and node.metric("cairn_trace_spans_exported_total"), "an export")
 
+    def test_rejected_spans_are_dropped_and_names_are_utf8(self):
+        def reject_one(request):
+            self.exports.append(request)
+            return b"\x0a\x07\x08\x01\x12\x03old"  # partial_success {rejected_spans: 1, error_message: "old"}
+
+        self.enterContext(receiver(self.address, reject_one))
+        node = self.start(*self.flags, "--distributed-tracing-instance-id=caf\udce9")
+        Rpc(node.client).Put(traceparent(1), key=b"k")
+
+        def counts():
+            return node.metric("cairn_trace_spans_dropped_total"), node.metric("cairn_trace_spans_exported_total")
+        wait_for(lambda: sum(counts()) == 7, "all spans")
+        self.assertEqual(counts(), (len(self.exports), 7 - len(self.exports)))
+        wait_for(lambda: "spans: old" in node.log_text(), "a warning")
+        self.assertEqual({span.member for span in self.spans()}, {"caf\\xe9"})
+
 
 if __name__ == "__main__":
     suite.main()
