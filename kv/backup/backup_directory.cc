@@ -99,17 +99,23 @@ absl::StatusOr<bool> BackupDirectory::VerifyNext() {
   return !block.has_value();
 }
 
-absl::StatusOr<std::string> BackupDirectory::Publish(absl::Time taken) {
+absl::StatusOr<BackupDirectory::Published> BackupDirectory::Publish(absl::Time taken) {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<BackupName> names, List());
   std::string path = PathOf({.sequence = names.empty() ? 1 : names.back().sequence + 1, .time = taken});
   CAIRN_RETURN_IF_ERROR(files::Rename(PartialPath(), path));
-  CAIRN_RETURN_IF_ERROR(files::Sync(options_.path));
-  return path;
+  const absl::Status synced = files::Sync(options_.path);
+  if (synced.ok()) return Published{.path = std::move(path), .pruned = Prune()};
+  // A power loss may take this name away, so it must not displace a durable backup. It is the newest data
+  // though, and replaces the previous such file.
+  if (files::Rename(path, UnsyncedPath()).ok())
+    return Annotate(synced, fmt::format("the backup is in {}, but may not be durable", UnsyncedPath()));
+  RemoveBackupFile(path).IgnoreError();  // The first error is the cause.
+  return synced;
 }
 
 absl::Status BackupDirectory::Prune() {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<BackupName> names, List());
-  absl::Status status;
+  absl::Status status = RemoveBackupFile(UnsyncedPath());
   for (std::size_t i = 0; i + options_.retention < names.size(); ++i)
     status.Update(RemoveBackupFile(PathOf(names[i])));
   return status;

@@ -25,6 +25,11 @@ class BackupDirectory {
     std::uint64_t keep_free_bytes = 0;  // Raised to 512 MiB, or to half of a file system below 1 GiB.
   };
 
+  struct Published {
+    std::string path;
+    absl::Status pruned;
+  };
+
   explicit BackupDirectory(Options options) : options_(std::move(options)) {}
 
   // Oldest first.
@@ -34,9 +39,9 @@ class BackupDirectory {
   absl::Status Create();
   absl::Status Expect(std::uint64_t bytes);
   absl::Status Append(std::string_view bytes);
-  absl::StatusOr<bool> VerifyNext();                      // True when the whole file has been read back.
-  absl::StatusOr<std::string> Publish(absl::Time taken);  // Returns the path.
-  absl::Status Prune();
+  absl::StatusOr<bool> VerifyNext();  // True when the whole file has been read back.
+  // Names the backup and deletes older ones. One step, since one that times out is followed by no other.
+  absl::StatusOr<Published> Publish(absl::Time taken);
 
   // Removes the temporary file, if there is one.
   absl::Status Discard();
@@ -46,7 +51,11 @@ class BackupDirectory {
   [[nodiscard]] std::string PathOf(const BackupName& name) const {
     return options_.path + "/" + name.Format(options_.prefix);
   }
+  [[nodiscard]] std::string UnsyncedPath() const {
+    return options_.path + "/" + options_.prefix + "unsynced.db";
+  }
   absl::Status CheckSpace() const;
+  absl::Status Prune();
 
   const Options options_;
   std::uint64_t remaining_ = 0;

@@ -64,23 +64,26 @@ void BackupSchedule::Run() {
   absl::Duration retry = kFirstBackupRetry;
   for (absl::Duration wait = AwaitBegin(); Pause(wait).ok();) {
     const auto began = std::chrono::steady_clock::now();
-    const absl::StatusOr<std::string> path = TakeBackup();
-    const absl::Status cleaned =
-        destination_.Call(path.ok() ? &BackupDirectory::Prune : &BackupDirectory::Discard);
+    const auto backup = TakeBackup();
+    if (!backup.ok()) destination_.Call(&BackupDirectory::Discard).IgnoreError();  // Create() repeats it.
     if (!Pause().ok()) return;
-    if (!path.ok() || !cleaned.ok()) {
-      const absl::MutexLock lock(&mu_);
-      ++stats_.failures;
-    }
-    options_.on_result(path.ok() && !cleaned.ok() ? Annotate(cleaned, "saved " + *path) : path);
+    const absl::Status error =
+        backup.ok() ? Annotate(backup->pruned, "saved " + backup->path) : backup.status();
     const absl::Duration took = absl::FromChrono(std::chrono::steady_clock::now() - began);
     // However short the interval, backups run at most half of the time.
-    wait = std::max(took, path.ok() ? options_.interval - took : std::min(retry, options_.interval));
-    retry = path.ok() ? kFirstBackupRetry : 2 * retry;
+    wait = std::max(took, backup.ok() ? options_.interval - took : std::min(retry, options_.interval));
+    retry = backup.ok() ? kFirstBackupRetry : 2 * retry;
+    {
+      const absl::MutexLock lock(&mu_);
+      if (!error.ok()) ++stats_.failures;
+      stats_.last_error = error;
+      stats_.next_attempt = absl::Now() + wait;
+    }
+    options_.on_result(error.ok() ? absl::StatusOr<std::string>(backup->path) : error);
   }
 }
 
-absl::StatusOr<std::string> BackupSchedule::TakeBackup() {
+absl::StatusOr<BackupDirectory::Published> BackupSchedule::TakeBackup() {
   CAIRN_RETURN_IF_ERROR(destination_.Call(&BackupDirectory::Create));
   const absl::Time taken = absl::Now();
   CAIRN_RETURN_IF_ERROR(CopyStore());
@@ -88,16 +91,15 @@ absl::StatusOr<std::string> BackupSchedule::TakeBackup() {
     CAIRN_RETURN_IF_ERROR(Pause());
     CAIRN_ASSIGN_OR_RETURN(verified, destination_.Call(&BackupDirectory::VerifyNext));
   }
-  CAIRN_ASSIGN_OR_RETURN(std::string path, destination_.Call(&BackupDirectory::Publish, taken));
+  CAIRN_ASSIGN_OR_RETURN(auto published, destination_.Call(&BackupDirectory::Publish, taken));
   const absl::MutexLock lock(&mu_);
   stats_.last_success = taken;
-  return path;
+  return published;
 }
 
 absl::Status BackupSchedule::CopyStore() {
-  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<StoreImage> owned, options_.make_image());
-  StoreImage& image = *owned;
-  CAIRN_ASSIGN_OR_RETURN(const auto source, BackupSource::Open(std::move(owned), options_.origin));
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<StoreImage> image, options_.make_image());
+  CAIRN_ASSIGN_OR_RETURN(const auto source, BackupSource::Open(std::move(image), options_.origin));
   CAIRN_RETURN_IF_ERROR(destination_.Call(&BackupDirectory::Expect, source->bytes() + Sha256::kBytes));
   while (true) {
     CAIRN_RETURN_IF_ERROR(Pause());
@@ -105,18 +107,7 @@ absl::Status BackupSchedule::CopyStore() {
     if (piece.empty()) break;
     CAIRN_RETURN_IF_ERROR(destination_.Call(&BackupDirectory::Append, std::move(piece)));
   }
-  CAIRN_RETURN_IF_ERROR(CheckTables(image));
   return destination_.Call(&BackupDirectory::Append, source->Digest());
-}
-
-// The backup's own checksums would also match a table that was corrupt before it was copied.
-absl::Status BackupSchedule::CheckTables(StoreImage& image) {
-  CAIRN_ASSIGN_OR_RETURN(const std::shared_ptr<OrderedKv> store, image.Open());
-  for (const std::string& table : store->Tables()) {
-    CAIRN_RETURN_IF_ERROR(Pause());
-    CAIRN_RETURN_IF_ERROR(store->CheckTable(table));
-  }
-  return absl::OkStatus();
 }
 
 }  // namespace cairn::kv

@@ -33,6 +33,8 @@ class BackupSchedule {
     absl::Duration interval = absl::ZeroDuration();
     absl::Time last_success = absl::UnixEpoch();  // After a start, that of the newest file.
     std::uint64_t failures = 0;
+    absl::Status last_error = absl::OkStatus();  // OK if the last attempt succeeded.
+    absl::Time next_attempt = absl::InfinitePast();
   };
 
   explicit BackupSchedule(Options options);
@@ -48,9 +50,8 @@ class BackupSchedule {
   void Run();
   absl::Duration AwaitBegin();                                     // Returns the time until the first backup.
   absl::Status Pause(absl::Duration time = absl::ZeroDuration());  // An error if cancelled.
-  absl::StatusOr<std::string> TakeBackup();
+  absl::StatusOr<BackupDirectory::Published> TakeBackup();
   absl::Status CopyStore();
-  absl::Status CheckTables(StoreImage& image);
 
   const Options options_;
   BackupDestination destination_;

@@ -8,7 +8,7 @@ import subprocess
 import suite
 import users
 from client import Client, wait_for_equal_hashes
-from cluster import free_ports, http_get, wait_for
+from cluster import Cluster, cairnd_from_environment, free_ports, http_get, wait_for
 from damage_test import flip, tables
 from doctor import DoctorCase
 from pki import TlsCluster, client_files
@@ -94,6 +94,22 @@ class RepairTest(DoctorCase):
         self.assert_repaired(leader)
         self.assertEqual(http_get(leader.client, "/debug/pprof/heap")[0], 200)
         stop(leader)
+
+    def test_a_streamed_backup_finds_damage(self):
+        victim, _, _ = self.start_filled()
+        ctl(victim, "defrag")
+        damage_table(victim)
+        with self.assertRaises(subprocess.CalledProcessError):
+            ctl(victim, "snapshot", "save", self.cluster.directory / "backup.db")
+        self.assert_repaired(victim)
+
+    def test_a_scheduled_backup_finds_damage(self):
+        cluster = Cluster(cairnd_from_environment())
+        cluster.nodes[0].extra = [f"--backup-dir={cluster.directory / 'backups'}", "--backup-interval=1s"]
+        victim, _, _ = self.start_filled(cluster=cluster)
+        ctl(victim, "defrag")
+        damage_table(victim)
+        self.assert_repaired(victim)
 
     def test_diverged_store(self):
         # The entry applied alone must have the leader's term.

@@ -130,7 +130,7 @@ TEST_F(ScheduledBackups, ACrashAtAnyStepLeavesABackupAndNoBadOne) {
     return absl::OkStatus();
   };
   ASSERT_EQ(RunOnce(), absl::OkStatus());
-  EXPECT_THAT(steps, testing::EndsWith("append sync rename sync remove"));
+  EXPECT_THAT(steps, testing::EndsWith("append sync rename sync remove remove"));
 }
 
 TEST_F(ScheduledBackups, AFailedStepChangesNothing) {
@@ -143,6 +143,41 @@ TEST_F(ScheduledBackups, AFailedStepChangesNothing) {
   }
 }
 
+TEST_F(ScheduledBackups, WhileTheDirectoryDoesNotSyncOneBackupIsKeptBesideTheDurableOnes) {
+  before_ = [this](std::string_view operation, const std::string& path) {
+    return operation == "sync" && path == directory_.path() ? absl::InternalError("I/O error")
+                                                            : absl::OkStatus();
+  };
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_THAT(RunOnce().ToString(), testing::HasSubstr("I/O error"));
+    EXPECT_EQ(Files(), (Names{kOld, "a-unsynced.db"}));
+  }
+  EXPECT_EQ(Verify("a-unsynced.db"), absl::OkStatus());
+
+  before_ = nullptr;
+
+  EXPECT_EQ(RunOnce(), absl::OkStatus());
+  EXPECT_THAT(Files(), testing::ElementsAre(testing::StartsWith("a-000008-")));
+}
+
+TEST_F(ScheduledBackups, ASyncThatEndsAfterItsTimeoutStillPrunes) {
+  const auto resume = std::make_shared<absl::Notification>();
+  before_ = [resume, directory = directory_.path()](std::string_view operation, const std::string& path) {
+    if (operation == "sync" && path == directory) resume->WaitForNotification();
+    return absl::OkStatus();
+  };
+  options_.io_timeout = absl::InfiniteDuration();
+  {
+    BackupSchedule schedule(options_);
+    schedule.Begin();
+    ASSERT_TRUE(Eventually([&] { return Files().size() == 2 && !Files().contains("a-partial"); }));
+  }  // Times the call out.
+
+  resume->Notify();
+
+  EXPECT_TRUE(Eventually([&] { return !Files().contains(kOld); }));
+}
+
 TEST_F(ScheduledBackups, ACorruptCopyReplacesNothing) {
   before_ = [](std::string_view operation, const std::string& path) {
     if (operation == "sync") Damage(path, 1'090'000);
@@ -152,9 +187,12 @@ TEST_F(ScheduledBackups, ACorruptCopyReplacesNothing) {
   EXPECT_EQ(Files(), Names{kOld});
 }
 
-TEST_F(ScheduledBackups, ACorruptStoreReplacesNothing) {
+TEST_F(ScheduledBackups, ACorruptStoreIsReportedAndReplacesNothing) {
   const TempDirectory data;
-  MemberUnderTest member(data.path() + "/store");
+  std::atomic<bool> reported = false;
+  DatabaseOptions database = SmallOptions();
+  database.store.on_damage = [&reported](const absl::Status& /*damage*/) { reported = true; };
+  MemberUnderTest member(data.path() + "/store", database);
   std::string value;
   for (int i = 0; i < 20'000; ++i) value += std::to_string(i * 7919);
   member.Put("k", value);
@@ -164,6 +202,7 @@ TEST_F(ScheduledBackups, ACorruptStoreReplacesNothing) {
   options_.make_image = [&member] { return member.database().MakeImage(); };
 
   EXPECT_EQ(RunOnce().code(), absl::StatusCode::kDataLoss);
+  EXPECT_TRUE(reported);
   EXPECT_EQ(Files(), Names{kOld});
 }
 
