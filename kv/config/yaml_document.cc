@@ -76,26 +76,42 @@ absl::Status CheckYamlLines(const std::string& text) {
   return absl::OkStatus();
 }
 
+// The parser's own messages, such as "illegal map value", do not name these common causes.
+std::string_view YamlErrorHint(const std::string& text, int line_number) {
+  const std::vector<absl::string_view> lines = absl::StrSplit(text, '\n');
+  const absl::string_view line = lines[static_cast<std::size_t>(line_number - 1)];
+  if (absl::StartsWith(line, "\t")) return "; indent with spaces, not tabs";
+  if (absl::StrContains(text, "\u00a0")) return "; the file has a no-break space";
+  if (absl::StartsWith(line, "```")) return "; remove the Markdown fence";
+  if (absl::StartsWith(text, "//") || absl::StrContains(text, "\n//")) return "; a comment begins with '#'";
+  return "";
+}
+
+constexpr char kNoColon[] = "expected 'key: value', with a space after the colon";
+
 // Builds the first document, and rejects content in later ones. An exception is the only way to stop the
 // parser, so errors are yaml-cpp's own.
 class YamlBuilder final : public YAML::EventHandler {
  public:
   [[nodiscard]] std::shared_ptr<const YamlNode> root() const { return root_; }
+  [[nodiscard]] int last_line() const { return last_line_; }  // Of the last node read.
 
   void OnDocumentStart(const YAML::Mark& mark) override {
     // The parser reports an empty document for a token that it cannot use, and does not advance.
     if (mark.pos == std::exchange(document_start_, mark.pos)) Reject(mark, "stray character");
     ++documents_;
   }
-  void OnDocumentEnd() override {}
+  void OnDocumentEnd() override {
+    if (!unused_empty_anchors_.empty())
+      Reject(unused_empty_anchors_.begin()->second,
+             "'&' makes the value an anchor; quote it or remove the '&'");
+  }
 
   void OnNull(const YAML::Mark& mark, YAML::anchor_t anchor) override {
     if (documents_ > 1) return;
     // For a word without a colon, the parser reports a null value at the position of the key.
-    if (!open_.empty() && open_.back().block_mapping && open_.back().node->items.size() % 2 == 1 &&
-        mark.pos <= open_.back().last_item_start) {
-      Reject(mark, "expected 'key: value', with a space after the colon");
-    }
+    if (AtBlockValue() && mark.pos <= open_.back().last_item.pos) Reject(mark, kNoColon);
+    if (anchor != YAML::NullAnchor) unused_empty_anchors_[anchor] = mark;
     Begin(YamlNode::Kind::kNull, mark, "", anchor);
     End();
   }
@@ -103,12 +119,17 @@ class YamlBuilder final : public YAML::EventHandler {
   void OnAlias(const YAML::Mark& mark, YAML::anchor_t anchor) override {
     const auto target = anchors_.find(anchor);
     if (target == anchors_.end()) Reject(mark, "an alias that contains itself");
+    unused_empty_anchors_.erase(anchor);
     CountRepeated(mark, target->second.bytes);
     Add(target->second, mark);
   }
 
   void OnScalar(const YAML::Mark& mark, const std::string& tag, YAML::anchor_t anchor,
                 const std::string& value) override {
+    // After a key without a value, the parser takes such a word for that value.
+    if (AtBlockValue() && mark.column <= open_.back().last_item.column) Reject(mark, kNoColon);
+    if (value.empty() && tag.size() > 1 && tag.front() == '!')
+      Reject(mark, "'!' makes the value a tag; quote it or remove the '!'");
     Begin(YamlNode::Kind::kScalar, mark, tag, anchor);
     open_.back().node->text = value;
     open_.back().bytes += value.size();
@@ -139,11 +160,15 @@ class YamlBuilder final : public YAML::EventHandler {
     YAML::anchor_t anchor = YAML::NullAnchor;
     std::size_t bytes = 1;
     bool block_mapping = false;
-    int last_item_start = 0;
+    YAML::Mark last_item = {};
   };
 
   [[noreturn]] static void Reject(const YAML::Mark& mark, const std::string& cause) {
     throw YAML::ParserException(mark, cause);
+  }
+
+  [[nodiscard]] bool AtBlockValue() const {
+    return !open_.empty() && open_.back().block_mapping && open_.back().node->items.size() % 2 == 1;
   }
 
   void CountRepeated(const YAML::Mark& mark, std::size_t bytes) {
@@ -157,6 +182,7 @@ class YamlBuilder final : public YAML::EventHandler {
              "text after the end of the document; check the indentation, and remove any '---' or "
              "stray character before it");
     }
+    last_line_ = mark.line + 1;
     if (tag.size() > 1) CountRepeated(mark, tag.size());  // Each use of a %TAG prefix copies it.
     open_.push_back({.node = std::make_shared<YamlNode>(YamlNode{.kind = kind, .line = mark.line + 1}),
                      .mark = mark,
@@ -178,13 +204,15 @@ class YamlBuilder final : public YAML::EventHandler {
     }
     open_.back().node->items.push_back(item.node);
     open_.back().bytes += item.bytes;
-    open_.back().last_item_start = mark.pos;
+    open_.back().last_item = mark;
   }
 
   std::shared_ptr<const YamlNode> root_ = std::make_shared<YamlNode>();
   std::vector<Open> open_;  // Innermost last.
   std::map<YAML::anchor_t, Complete> anchors_;
+  std::map<YAML::anchor_t, YAML::Mark> unused_empty_anchors_;
   std::size_t repeated_bytes_ = 0;
+  int last_line_ = 1;
   int documents_ = 0;
   int document_start_ = -1;
 };
@@ -201,20 +229,25 @@ absl::StatusOr<std::shared_ptr<const YamlNode>> ParseYamlDocument(std::string_vi
   // The line breaks of YAML 1.1, which etcd reads. For yaml-cpp a comment would continue after them.
   text = absl::StrReplaceAll(
       text, {{"\r\n", "\n"}, {"\r", "\n"}, {"\xc2\x85", "\n"}, {"\u2028", "\n"}, {"\u2029", "\n"}});
-  absl::StripTrailingAsciiWhitespace(&text);  // yaml-cpp 0.7 misses an unclosed quote before a final break.
+  absl::StripTrailingAsciiWhitespace(&text);
   CAIRN_RETURN_IF_ERROR(CheckYamlLines(text));
   const int last_line = static_cast<int>(std::ranges::count(text, '\n')) + 1;
+  YamlBuilder builder;
   try {
-    std::istringstream stream("\ufeff" + text);  // The mark turns off the parser's detection of encodings.
+    // The byte order mark turns off the parser's detection of encodings. Without the end marker, yaml-cpp 0.7
+    // misses some unclosed quotes.
+    std::istringstream stream("\ufeff" + text + "\n...\n");
     YAML::Parser parser(stream);
-    YamlBuilder builder;
     while (parser.HandleNextDocument(builder)) {
     }
     return builder.root();
   } catch (const YAML::DeepRecursion& error) {
     return ErrorInLine(error.mark.line + 1, "invalid YAML: nested too deeply");
   } catch (const YAML::Exception& error) {
-    return ErrorInLine(error.mark.is_null() ? last_line : error.mark.line + 1, "invalid YAML: " + error.msg);
+    if (error.msg == YAML::ErrorMsg::DOC_IN_SCALAR)
+      return ErrorInLine(builder.last_line(), "invalid YAML: a quote from here on is not closed");
+    const int line = error.mark.is_null() ? last_line : std::clamp(error.mark.line + 1, 1, last_line);
+    return ErrorInLine(line, fmt::format("invalid YAML: {}{}", error.msg, YamlErrorHint(text, line)));
   }
 }
 

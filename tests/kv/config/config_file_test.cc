@@ -90,7 +90,12 @@ TEST(ConfigFile, TextThatWouldBeLeftOutIsRejectedWithItsLine) {
                                                              {"name: a\n%auto-tls: true\n", 2},
                                                              {"name: a\nauto-tls:true\n", 2},
                                                              {"name: a\nauto-tls\n", 2},
+                                                             {"wal-dir:\nauto-tls:true\n", 2},
                                                              {"name: a\n: true\n", 2},
+                                                             {"name: a\ncert-file: '", 2},
+                                                             {"name: a\ncert-file: 'c\nauto-tls: true\n", 2},
+                                                             {"name: a\nauto-tls: &true\n", 2},
+                                                             {"name: a\nauto-tls: !true\n", 2},
                                                              {"name: a\ndata-dir: \"a\\0b\"\n", 2}}) {
     EXPECT_THAT(std::string(MessageOf(ParseConfigFile(text).status())),
                 testing::StartsWith(fmt::format("line {}: ", line)))
@@ -151,6 +156,7 @@ TEST(ConfigFile, NamesWhatItCannotRead) {
        FileFlags{{"ETCD_NAME=a\n", "line 1: expected lines"},
                  {"name: 'a\ndata-dir: d\n", "invalid YAML"},
                  {"name:\n  data-dir: d", "line 2: name takes a value"},
+                 {"peer-transport-security:\n\tauto-tls: true", "not tabs"},
                  {"&a {<<: *a}", "contains itself"},
                  {"peer-transport-security:\n\u00a0 auto-tls: true", "line 2: the key or its indentation"},
                  {"client-transport-security: {allowed-cn: a}", "not enforced"}}) {
