@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <future>
 #include <vector>
 
 #include "kv/datadir/finding_file.h"
@@ -130,7 +131,13 @@ void NodeStorage::StartScrub() {
 
 // On a thread of the API's, whose client may have gone.
 absl::Status NodeStorage::Defragment() {
-  absl::Status status = database_->Defragment();
+  // `compaction --physical` waits for one member only. On the others, rows that the compactor has yet to
+  // delete would keep their space.
+  const auto compacted = std::make_shared<std::promise<absl::Status>>();
+  database_->WhenCompacted(database_->reader().compacted_revision(),
+                           [compacted](absl::Status done) { compacted->set_value(std::move(done)); });
+  absl::Status status = compacted->get_future().get();
+  if (status.ok()) status = database_->Defragment();
   if (!status.ok()) LogWarning("defragmenting has failed", {{"reason", std::string(MessageOf(status))}});
   return status;
 }
