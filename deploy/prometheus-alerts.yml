@@ -170,4 +170,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has completed no backup for two intervals."
-          description: Its log names the error. Check the backup directory's free space and permissions.
+          description: Run cairnctl doctor. Check the backup directory's free space and permissions.

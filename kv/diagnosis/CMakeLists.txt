@@ -1,4 +1,5 @@
 cairn_library(cairn_diagnosis
-  SOURCES history.cc local_commands.cc reports.cc rules.cc
-  DEPS cairn_base cairn_proto_diagnosis absl::time
+  SOURCES certificate_probe.cc commands.cc connectivity_checks.cc finding.cc history.cc reports.cc rules.cc space_checks.cc
+          storage_checks.cc tls_checks.cc
+  DEPS cairn_base cairn_kv_model cairn_proto_diagnosis cairn_tls absl::time
   PCH grpc)

@@ -1,21 +1,30 @@
 #pragma once
 
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "cairn/diagnosis.pb.h"
+#include "kv/diagnosis/commands.h"
 
 namespace cairn::kv::diagnosis {
 
-// Replaces the findings by those that follow from the member reports, most severe first.
-void Evaluate(cairn::v1::DiagnoseResponse& cluster);
+// What only a client knows.
+struct ClientView {
+  struct FailedEndpoint {
+    std::string name;
+    std::string error;
+    std::optional<cairn::v1::MemberDetails::Certificate> certificate = {};  // From ProbeCertificate().
+  };
+  ConnectionFlags flags = {};
+  std::vector<FailedEndpoint> failed_endpoints = {};
+};
+
+// Replaces the findings by those that follow from the member reports, most severe first. Without reports,
+// they are what the failed endpoints show: an expired certificate, or a login that needs a quorum.
+void Evaluate(cairn::v1::DiagnoseResponse& cluster, const ClientView& client = {});
 
 // Whether there are only notes.
 bool IsHealthy(const cairn::v1::DiagnoseResponse& cluster);
-
-// Also for a caller that has no reports, because a login needs a quorum.
-cairn::v1::DiagnosisFinding NoQuorum(const std::string& evidence);
-
-// For what only a client sees: a member that runs, but does not respond at `endpoint`.
-cairn::v1::DiagnosisFinding EndpointUnreachable(const std::string& endpoint, const std::string& error);
 
 }  // namespace cairn::kv::diagnosis

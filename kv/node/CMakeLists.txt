@@ -6,7 +6,7 @@ cairn_library(cairn_node_duties
 cairn_library(cairn_node
   SOURCES force_new_cluster.cc join.cc membership_watch.cc memory_budgets.cc node.cc node_auth.cc node_backups.cc
           node_metrics.cc node_options.cc node_storage.cc node_tls.cc peer_credentials.cc peer_listener.cc
-          node_tracing.cc peers_of.cc scrubbed_log.cc stored_member.cc
+          node_tracing.cc peers_of.cc scrubbed_log.cc storage_details.cc stored_member.cc
           repair/majority_watch.cc repair/offline_probes.cc repair/offline_repair.cc repair/peer_client.cc
           repair/peer_server.cc repair/report.cc
   DEPS cairn_node_duties cairn_repair cairn_api cairn_integrity cairn_profile cairn_watch cairn_version

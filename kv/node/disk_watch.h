@@ -3,6 +3,7 @@
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -33,7 +34,7 @@ struct DiskWatchOptions {
 // plenty: what a full store still has to write (deletions, renewals, the removal of history) goes where it
 // was.
 //
-// One thread, free_bytes() excepted.
+// One thread, except where noted.
 class DiskWatch {
  public:
   using Look = std::function<absl::StatusOr<DiskSpace>(const std::string& path)>;
@@ -46,6 +47,11 @@ class DiskWatch {
 
   // Of the disk with less of it, at the last look; the reserve does not count. Any thread.
   [[nodiscard]] std::uint64_t free_bytes() const { return free_.load(); }
+  // With this much free on each disk, none is low. Any thread.
+  [[nodiscard]] std::uint64_t sufficient_bytes() const {
+    const std::uint64_t low = std::max(data_.low_bytes, log_.low_bytes);
+    return low + low / 4;
+  }
 
  private:
   struct Disk {

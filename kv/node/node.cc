@@ -38,6 +38,7 @@
 #include "kv/node/repair/majority_watch.h"
 #include "kv/node/repair/peer_server.h"
 #include "kv/node/repair/report.h"
+#include "kv/node/storage_details.h"
 #include "kv/node/stored_member.h"
 #include "kv/node/withdrawal.h"
 #include "kv/profile/profiler.h"
@@ -289,7 +290,11 @@ kv::ApiDependencies Member::MakeApiDependencies() {
 // The replica begins when both ports are bound: an address in use is the likeliest reason not to start.
 absl::Status Member::StartServers() {
   kv::ApiOptions options = ListeningApiOptionsOf(settings_, resources_, tls_);
-  options.add_details = [this](auto& details) { DescribeRepairs(repairs_, CanSelfRepair(), details); };
+  options.add_details = [this](auto& details) {
+    DescribeRepairs(repairs_, CanSelfRepair(), details);
+    DescribeStorage(storage_, details);
+    if (backups_ != nullptr) DescribeBackups(*settings_.backup, backups_->stats(), details);
+  };
   options.add_metrics = [this](kv::api::MetricFamilies& out) {
     AddNodeMetrics(resources_, backups_.get(), out);
     AddRepairMetrics(repairs_, /*in_progress=*/false, out);

@@ -1,8 +1,14 @@
 #include "kv/node/node_backups.h"
 
+#include <absl/time/clock.h>
 #include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
 
 #include "cairn_version.h"
+#include "kv/model/text.h"
 #include "kv/node/log.h"
 #include "raft/base/status.h"
 
@@ -34,6 +40,21 @@ std::unique_ptr<kv::BackupSchedule> ScheduleBackups(const Settings& settings, co
     LogWarning("the scheduled backup failed", {{"reason", std::string(MessageOf(path.status()))}});
   };
   return std::make_unique<kv::BackupSchedule>(std::move(options));
+}
+
+void DescribeBackups(const BackupSettings& settings, const kv::BackupSchedule::Stats& stats,
+                     cairn::v1::MemberDetails& details) {
+  auto& backups = *details.mutable_backups();
+  std::error_code error;
+  backups.set_directory(std::filesystem::absolute(settings.directory, error).string());
+  backups.set_uid(::geteuid());
+  backups.set_error(kv::EscapeInvalidUtf8(MessageOf(stats.last_error)));
+  const auto seconds = [](absl::Duration time) {
+    return std::max<std::int64_t>(absl::ToInt64Seconds(time), 0);
+  };
+  backups.set_seconds_since_success(
+      stats.last_success == absl::UnixEpoch() ? -1 : seconds(absl::Now() - stats.last_success));
+  backups.set_seconds_until_attempt(seconds(stats.next_attempt - absl::Now()));
 }
 
 }  // namespace cairn::node

@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "cairn/diagnosis.pb.h"
 #include "kv/backup/backup_schedule.h"
 #include "kv/config/settings.h"
 #include "kv/node/node_storage.h"
@@ -12,5 +13,8 @@ namespace cairn::node {
 // Null without --backup-dir. The open store and the group must outlive the result.
 std::unique_ptr<kv::BackupSchedule> ScheduleBackups(const Settings& settings, const NodeStorage& storage,
                                                     raft::Group& group);
+
+void DescribeBackups(const BackupSettings& settings, const kv::BackupSchedule::Stats& stats,
+                     cairn::v1::MemberDetails& details);
 
 }  // namespace cairn::node

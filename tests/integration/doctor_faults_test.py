@@ -1,6 +1,7 @@
 """`cairnctl doctor` on faults that take seconds to show."""
 
 import os
+import re
 import signal
 
 import suite
@@ -37,7 +38,8 @@ class DoctorFaultsTest(DoctorCase):
 
     def test_members_fail_until_there_is_no_quorum(self):
         first, second, third = self.start()
-        self.expect(first, ["endpoint-unreachable"], f"--endpoints={first.client},127.0.0.1:{free_ports(1)[0]}")
+        finding, = self.expect(first, ["endpoint-unreachable"], f"--endpoints={first.client},127.0.0.1:{free_ports(1)[0]}")
+        self.assertIn(first.client, self.follow(finding, first))
         third.signal(signal.SIGSTOP)
         finding, = self.expect(first, ["member-unreachable"], f"--endpoints={self.cluster.endpoints}")
         self.assertEqual(finding["members"], ["n3"])
@@ -47,8 +49,13 @@ class DoctorFaultsTest(DoctorCase):
         done = self.doctor(second)
         self.assertEqual(done.returncode, 1)
         self.assertIn("cannot connect", done.stderr)
-        third.signal(signal.SIGCONT)
-        second.start()
+        self.follow(finding, second)
+        finding, = self.expect(first, ["member-unreachable"])
+        self.assertIn("Restart a process that hangs", finding["advice"])
+        self.systemctl("restart", third)
+        self.expect(first, [])
+        third.kill()
+        self.follow(*self.expect(first, ["member-unreachable"]), third)
         self.expect(first, [])
 
     def test_no_quorum_with_auth(self):
@@ -66,6 +73,7 @@ class DoctorFaultsTest(DoctorCase):
             self.proxies.rejected = {(source, target)}
             finding, = self.expect(first, ["one-way-partition"])
             self.assertEqual(finding["members"], [source.name, target.name])
+            self.assertIn(target.peer, self.follow(finding, first))
         self.proxies.rejected = set()
         self.expect(first, [])
 
@@ -76,6 +84,10 @@ class DoctorFaultsTest(DoctorCase):
         for node in (first, third):
             partition, lag = self.expect(node, ["partition", "lagging-member"])
             self.assertEqual((partition["members"], lag["members"]), (["n1", "n3"], ["n3"]))
+        self.assertEqual(self.doctor(first).stdout.count("[partition]"), 1)
+        partition, lag = self.expect(first, ["partition", "lagging-member"])
+        self.assertIn(third.peer, self.follow(partition, first))
+        self.assertIn(third.client, self.follow(lag, first))
         self.proxies.dropped = set()
         self.expect(first, [])
 
@@ -91,8 +103,14 @@ class DoctorFaultsTest(DoctorCase):
         def reported():
             for _ in range(20):
                 self.put(node)
-            return cause in self.doctor(node).stdout
-        wait_for(reported, cause, seconds=60)
+            return cause in (text := self.doctor(node).stdout) and text
+        report = wait_for(reported, cause, seconds=60)
+        third = self.cluster.nodes[2]
+        self.follow({"command": re.search(r"\[slow-disk\](?s:.*?)command: +(.*)", report).group(1)}, third)
+        third.kill()
+        del third.run  # Without the delay.
+        third.start()
+        self.expect(node, [])
 
     def test_slow_disk(self):
         self.expect_disk_finding(self.start_with_delayed_syncs("150ms")[0], "WARNING [slow-disk] The disk of n3 is slow")
@@ -110,6 +128,7 @@ class DoctorFaultsTest(DoctorCase):
             rpc.Put(key=b"k", value=bytes(1 << 20))
         finding, = self.expect(node, ["slow-watchers"])
         self.assertIn("1 of 1", finding["evidence"])
+        self.assertIn(node.client, self.follow(finding, node))
         watch.close()
         self.expect(node, [])
 
@@ -125,6 +144,9 @@ class DoctorFaultsTest(DoctorCase):
         alarm, corruption = self.expect(first, ["alarm", "corruption"])
         self.assertEqual((alarm["members"], corruption["members"]), (["n3"], ["n3"]))
         self.assertIn(table.name, corruption["evidence"])
+        self.assertIn(table.name, self.follow(alarm, first, code=6))
+        self.follow_replacement(corruption, third)
+        self.expect(first, [])
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 """`cairnctl doctor` on set-ups that need a released binary or a network namespace."""
 
+import json
 import os
 import subprocess
 import unittest
@@ -27,6 +28,19 @@ class DoctorSetupTest(DoctorCase):
         third.kill()
         self.expect(second, ["no-quorum", "incomplete", "member-unreachable"])
 
+    @unittest.skipUnless(RELEASED, "RELEASED_CAIRND is not set")
+    def test_upgrade_is_finished(self):
+        first, *others = self.start(Cluster(RELEASED))
+        self.cluster.binary = cairnd_from_environment()
+        self.systemctl("restart", first)
+        report = wait_for(lambda: "mixed-versions" in (out := self.doctor(first, "-w", "json").stdout) and out, "two versions")
+        for finding in json.loads(report)["findings"]:
+            if finding["check"] in ("mixed-versions", "incomplete"):
+                self.assertIn(others[0].client, self.follow(finding, first))
+        for node in others:
+            self.systemctl("restart", node)
+        self.expect(first, [])
+
     @unittest.skipIf(subprocess.run(["unshare", "-rn", "true"], capture_output=True).returncode, "no user namespaces")
     def test_wildcard_listeners_without_tls(self):
         """In a namespace that has only loopback, so that nothing is exposed."""
@@ -42,6 +56,7 @@ class DoctorSetupTest(DoctorCase):
         self.launcher = ["nsenter", "--user", "--net", "--preserve-credentials", f"--target={node.process.pid}"]
         finding, = self.expect(node, ["no-tls"])
         self.assertEqual(finding["evidence"], f"It listens for clients on {client}, peers on {peer}.".replace("0.0.0.0", "*"))
+        self.assertIn("--hosts", self.follow(finding, node))
 
 
 if __name__ == "__main__":

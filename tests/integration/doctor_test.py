@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import shutil
 
 import suite
 from cluster import Cluster, cairnd_from_environment, http_get, wait_for
@@ -9,6 +10,8 @@ from doctor import DoctorCase
 from pki import TlsCluster, client_files
 from rpc import Rpc, outcome
 from users import FAST, NO_USER, add_user, enable, login, password
+
+EXPIRED = ("-startdate", "20200101000000Z", "-enddate", "20200102000000Z")
 
 
 class DoctorTest(DoctorCase):
@@ -19,22 +22,69 @@ class DoctorTest(DoctorCase):
         for _ in range(4):
             leader = self.cluster.leader()
             Rpc(leader.client).MoveLeader(targetID=Rpc(nodes[nodes.index(leader) - 1].client).Status().header.member_id)
-        self.expect(nodes[0], ["election-churn"])
+        finding, = self.expect(nodes[0], ["election-churn"])
+        self.assertIn("leader", self.follow(finding, nodes[0]))
         self.assertRegex(self.doctor(nodes[0]).stdout,
                          r"\nWARNING \[election-churn\] .+\n  evidence: n\d saw \d+ leader .+\n  advice: .+\n  command: .+\n")
 
-    def test_quota_and_alarm(self):
-        node, = self.start(nodes=1, extra=["--quota-backend-bytes=4000000"])
-        rpc = Rpc(node.client)
+    def test_quota_filled_by_history(self):
+        nodes = self.start(extra=["--quota-backend-bytes=4000000"])
+        rpc = Rpc(nodes[0].client)
         wait_for(lambda: "space exceeded" in outcome(rpc.Put, key=b"k", value=os.urandom(200_000)), "the quota")
-        alarm, _ = self.expect(node, ["alarm", "quota"])
-        self.assertEqual((alarm["severity"], alarm["members"], alarm["command"]), ("critical", ["n1"], "cairnctl alarm disarm"))
+        alarm, _ = self.expect(nodes[0], ["alarm", "quota"])
+        self.assertEqual((alarm["severity"], alarm["members"][0]), ("critical", "n1"))
+        self.assertEqual(self.doctor(nodes[0]).stdout.count("[quota] Stores use over 80 % of their quota: n1, n2, n3\n"), 1)
+        self.follow(alarm, nodes[0])
+        for node in nodes:
+            Rpc(node.client).Put(key=b"k", value=os.urandom(200_000))
+        self.expect(nodes[0], [])
+
+    def test_member_that_lost_its_data(self):
+        first, _, third = self.start()
+        wait_for(lambda: all(member.clientURLs for member in Rpc(first.client).MemberList().members), "the client URLs")
+        third.kill()
+        shutil.rmtree(third.data)
+        third.start()
+        for node in (first, third):
+            finding, = self.expect(node, ["data-lost"])
+            self.assertEqual(finding["members"], ["n3"])
+        self.follow_replacement(finding, third)
+        self.expect(first, [])
+
+    def test_expired_certificate(self):
+        first, _, third = self.start(TlsCluster())
+        self.cluster.install(third, self.cluster.authority.issue("member", EXPIRED))
+        finding, = self.expect(first, ["certificate-expiry"])
+        self.assertEqual((finding["severity"], finding["members"]), ("critical", ["n3"]))
+        self.assertIn("was valid until 2020-01-02", finding["evidence"])
+        self.assertNotIn("replace", self.doctor(first).stdout)
+        page = Rpc(first.client, files=client_files(self.cluster)).Diagnose()
+        self.assertIn("A certificate of n3 has expired", [each.cause for each in page.merged_findings])
+        self.expect(third, ["certificate-expiry"])
+        self.cluster.install(third, self.cluster.authority.issue("member"))
+        self.expect(first, [])
+
+    def test_failing_backups_and_names_that_are_not_text(self):
+        cluster = Cluster(cairnd_from_environment(), extra=["--backup-interval=1s"])
+        backups = cluster.directory / "a b'$(touch ran)\x1b[2J\udce9"
+        backups.write_text("in the way")
+        cluster.extra.append(f"--backup-dir={backups}")
+        first, *_ = self.start(cluster)
+        finding, = self.expect(first, ["backup-failing"])
+        text = wait_for(lambda: "Scheduled backups fail: n1, n2, n3" in (out := self.doctor(first).stdout) and out, "one finding")
+        self.assertEqual((text.count("[backup-failing]"), text.replace("\n", "").isprintable()), (1, True), text)
+        self.assertEqual(self.doctor(first, "-w", "json").stdout.count('"backup-failing"'), 3)
+        self.assertIn(" a b'$(touch ran)", self.follow(finding, first))
+        self.assertFalse((cluster.directory / "ran").exists())
+        backups.unlink()
+        self.expect(first, [])
 
     def test_full_disk(self):
         cluster = Cluster(cairnd_from_environment())
         cluster.nodes[1].extra = [f"--disk-low-bytes={1 << 50}"]
         finding, = self.expect(self.start(cluster)[0], ["full-disk"])
         self.assertEqual((finding["severity"], finding["members"]), ("warning", ["n2"]))
+        self.assertIn("Avail", self.follow(finding, cluster.nodes[1]))
 
     def test_certificates_with_auth(self):
         cluster = TlsCluster(extra=FAST)
@@ -55,7 +105,10 @@ class DoctorTest(DoctorCase):
             self.assertIn(error, done.stderr)
         self.assertEqual([http_get(first.client, path, context=first.context)[0] for path in ("/ui", "/ui/other")], [200, 404])
         pathlib.Path(cluster.pair_of(third)[1]).write_text("no key")
-        self.expect(first, ["certificate-expiry", "tls-reload"], user)
+        _, finding = self.expect(first, ["certificate-expiry", "tls-reload"], user)
+        self.assertIn(cluster.pair_of(third)[1], self.follow(finding, third))
+        cluster.install(third, cluster.authority.issue("n3"))
+        self.expect(first, [], user)
 
     def test_bad_arguments(self):
         other, = self.start(nodes=1)

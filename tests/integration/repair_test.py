@@ -72,6 +72,7 @@ class RepairTest(DoctorCase):
         self.assertEqual((victim.data / "store/damaged" / table.name).read_bytes(), damaged)
         [finding] = self.expect(other, ["self-repair"])
         self.assertIn(table.name, finding["evidence"])
+        self.follow(finding, victim)
 
     def test_log_entries_are_fetched(self):
         victim, _, _ = self.start_filled()
@@ -192,7 +193,7 @@ class RepairTest(DoctorCase):
             self.wait_for_repairs(victim, count)
             self.assertEqual(victim.metric("cairn_repair_backoff"), count == 3)
         self.assertEqual(len(list(victim.data.glob("store/*/CURRENT"))), 2)
-        self.expect(other, ["repeated-repairs"])
+        self.follow(*self.expect(other, ["repeated-repairs"]), victim)
         # On a slow machine the first delays have passed by now; each one doubles.
         while "backing off" not in victim.log_text():
             victim.kill()

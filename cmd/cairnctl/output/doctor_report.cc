@@ -1,15 +1,15 @@
 #include "cmd/cairnctl/output/doctor_report.h"
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/str_replace.h>
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <vector>
 
-#include "cmd/cairnctl/output/go_text.h"
 #include "kv/diagnosis/reports.h"
 #include "kv/diagnosis/rules.h"
+#include "kv/model/text.h"
 
 namespace cairn::ctl {
 namespace {
@@ -20,31 +20,25 @@ std::string RaftRoleOf(const v1::MemberReport& report) {
   return report.voter() ? "follower" : "learner";
 }
 
-// Names and paths must not control the terminal.
-std::string QuotedIfControl(const std::string& text) {
-  return std::ranges::any_of(text, [](char c) { return absl::ascii_iscntrl(static_cast<unsigned char>(c)); })
-             ? Quoted(text)
-             : text;
-}
-
 }  // namespace
 
 std::string DoctorText(const v1::DiagnoseResponse& cluster) {
   std::string text;
   for (const auto& report : cluster.members()) {
     text += fmt::format("{:>16x}  {:<11}  {}\n", report.member().id(), RaftRoleOf(report),
-                        QuotedIfControl(report.member().name()));
+                        kv::EscapeUnprintable(report.member().name()));
   }
-  for (const auto& finding : cluster.findings()) {
+  for (const auto& finding : cluster.merged_findings()) {
     text += fmt::format("{}{} [{}] {}\n  evidence: {}\n  advice:   {}\n  command:  {}\n",
                         text.empty() ? "" : "\n", absl::AsciiStrToUpper(finding.severity()), finding.check(),
-                        QuotedIfControl(finding.cause()), QuotedIfControl(finding.evidence()),
-                        finding.advice(), finding.command());
+                        finding.cause(), finding.evidence(), finding.advice(),
+                        absl::StrReplaceAll(finding.command(), {{"\n", "\n            "}}));
   }
   if (kv::diagnosis::IsHealthy(cluster)) text += "\nNo problems found.\n";
   return text;
 }
 
+// Not merged: programs expect one finding for each member.
 std::string DoctorJson(const v1::DiagnoseResponse& cluster) {
   using Json = nlohmann::ordered_json;
   Json json = {{"healthy", kv::diagnosis::IsHealthy(cluster)},

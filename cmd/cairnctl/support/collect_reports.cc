@@ -8,6 +8,7 @@
 
 #include "cairn/diagnosis.grpc.pb.h"
 #include "cmd/cairnctl/support/endpoint_set.h"
+#include "kv/diagnosis/certificate_probe.h"
 #include "kv/diagnosis/reports.h"
 #include "kv/diagnosis/rules.h"
 #include "raft/base/status.h"
@@ -83,23 +84,27 @@ std::tuple<bool, bool, std::uint64_t> Recency(const ClusterView& view) {
   return {true, !own->member().peerurls().empty(), own->status().raftappliedindex()};
 }
 
-ClusterView ExplainMissingReports(const kv::client::Endpoints& endpoints,
-                                  const std::vector<ClusterView>& views) {
+ClusterView ExplainMissingReports(const std::vector<ClusterView>& views,
+                                  const kv::diagnosis::ClientView& seen) {
+  v1::DiagnoseResponse response;
+  kv::diagnosis::Evaluate(response, seen);
   // A rejection says more than another endpoint's silence.
   for (const ClusterView& view : views) {
     if (view.ok()) return absl::DataLossError("the response has no report of the member that sent it");
     if (!absl::IsUnavailable(view.status()) && !absl::IsDeadlineExceeded(view.status())) return view.status();
   }
-  for (std::size_t i = 0; i < views.size(); ++i) {
-    if (MessageOf(views[i].status()) != "etcdserver: no leader") continue;
-    v1::DiagnoseResponse response;
-    *response.add_findings() =
-        kv::diagnosis::NoQuorum(fmt::format("{} knows no leader. A password login needs one, so nothing else "
-                                            "was checked; a client certificate does not.",
-                                            endpoints.name(i)));
-    return response;
-  }
-  return views.front().status();
+  if (response.findings().empty()) return views.front().status();
+  return response;
+}
+
+using PresentedCertificate = std::optional<v1::MemberDetails::Certificate>;
+
+PresentedCertificate ProbeEndpoint(const kv::client::Endpoints& endpoints, std::size_t i,
+                                   const absl::Status& error) {
+  if (!endpoints.uses_tls(i)) return std::nullopt;
+  return kv::diagnosis::ProbeCertificate(
+      endpoints.name(i), std::string(MessageOf(error)),
+      std::chrono::steady_clock::now() + kv::diagnosis::kCertificateProbeTimeout);
 }
 
 // A member that is cut off does not know a new token, but tells anybody its version.
@@ -140,9 +145,12 @@ void AskMissingMembers(Session& session, kv::diagnosis::Reports& reports) {
   request.set_local(true);
   std::vector<ClusterView> views(missing.size());
   std::vector<std::optional<v1::VersionResponse>> versions(missing.size());
+  std::vector<PresentedCertificate> certificates(missing.size());
   AskAll(client, [&](std::size_t i) {
     views[i] = ReportSource(client, i, kMissingMembersTimeout).Ask(request);
-    if (!views[i].ok()) versions[i] = AnonymousVersion(client.endpoints().channel(i));
+    if (views[i].ok()) return;
+    versions[i] = AnonymousVersion(client.endpoints().channel(i));
+    certificates[i] = ProbeEndpoint(client.endpoints(), i, views[i].status());
   });
   for (std::size_t i = 0; i < views.size(); ++i) {
     v1::MemberReport& report = *missing[i];
@@ -150,6 +158,8 @@ void AskMissingMembers(Session& session, kv::diagnosis::Reports& reports) {
     if (report.has_status()) continue;
     if (versions[i] && versions[i]->header().member_id() == report.member().id())
       *report.mutable_version() = *versions[i];
+    if (certificates[i] && !kv::diagnosis::HasExpiredCertificate(report))
+      *report.mutable_presented_certificate() = *certificates[i];
     report.set_error(fmt::format(
         "{}{}{}: {}", report.error(), report.error().empty() ? "" : "; ", client.endpoints().name(i),
         views[i].ok() ? "another member responds there" : MessageOf(views[i].status())));
@@ -158,18 +168,28 @@ void AskMissingMembers(Session& session, kv::diagnosis::Reports& reports) {
 
 }  // namespace
 
-absl::StatusOr<v1::DiagnoseResponse> CollectReports(Session& session) {
+absl::StatusOr<v1::DiagnoseResponse> CollectReports(Session& session,
+                                                    const kv::diagnosis::ConnectionFlags& flags) {
   kv::client::Client& client = session.client();
   std::vector<ClusterView> views(client.endpoints().size());
+  std::vector<PresentedCertificate> certificates(views.size());
   AskAll(client, [&](std::size_t i) {
     views[i] = ReportSource(client, i, kEndpointsTimeout).Ask({});
+    if (!views[i].ok()) certificates[i] = ProbeEndpoint(client.endpoints(), i, views[i].status());
     if (views[i].ok() && IsPeerPort(client.endpoints().channel(i))) {
       views[i] = absl::FailedPreconditionError(
           fmt::format("{} is a peer port; give the member's client URL", client.endpoints().name(i)));
     }
   });
+  kv::diagnosis::ClientView seen{.flags = flags};
+  for (std::size_t i = 0; i < views.size(); ++i) {
+    if (views[i].ok()) continue;
+    seen.failed_endpoints.push_back({.name = client.endpoints().name(i),
+                                     .error = std::string(MessageOf(views[i].status())),
+                                     .certificate = certificates[i]});
+  }
   const ClusterView& newest = *std::ranges::max_element(views, {}, Recency);
-  if (!std::get<0>(Recency(newest))) return ExplainMissingReports(client.endpoints(), views);
+  if (!std::get<0>(Recency(newest))) return ExplainMissingReports(views, seen);
 
   v1::DiagnoseResponse cluster = *newest;
   for (const ClusterView& view : views) {
@@ -182,15 +202,7 @@ absl::StatusOr<v1::DiagnoseResponse> CollectReports(Session& session) {
     kv::diagnosis::FillGaps(view->members(), *cluster.mutable_members());
   }
   AskMissingMembers(session, *cluster.mutable_members());
-  kv::diagnosis::Evaluate(cluster);
-  // Otherwise a missing member explains an endpoint that failed.
-  if (std::ranges::all_of(cluster.members(), &v1::MemberReport::has_status)) {
-    for (std::size_t i = 0; i < views.size(); ++i) {
-      if (views[i].ok()) continue;
-      *cluster.add_findings() = kv::diagnosis::EndpointUnreachable(client.endpoints().name(i),
-                                                                   std::string(MessageOf(views[i].status())));
-    }
-  }
+  kv::diagnosis::Evaluate(cluster, seen);
   return cluster;
 }
 

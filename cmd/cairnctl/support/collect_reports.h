@@ -4,12 +4,14 @@
 
 #include "cairn/diagnosis.pb.h"
 #include "cmd/cairnctl/cli/session.h"
+#include "kv/diagnosis/commands.h"
 
 namespace cairn::ctl {
 
 // Asks the session's endpoints for reports, then the client URLs of members that are still missing, and
-// evaluates them. Takes at most 8 s. An error if nothing could be learned. REQUIRES: the session has a
+// evaluates them. Takes at most 9 s. An error if nothing could be learned. REQUIRES: the session has a
 // client.
-absl::StatusOr<v1::DiagnoseResponse> CollectReports(Session& session);
+absl::StatusOr<v1::DiagnoseResponse> CollectReports(Session& session,
+                                                    const kv::diagnosis::ConnectionFlags& flags);
 
 }  // namespace cairn::ctl

@@ -15,9 +15,11 @@
 #include "kv/api/services/member_details.h"
 #include "kv/api/services/peer_calls.h"
 #include "kv/cluster/peer_channel.h"
+#include "kv/diagnosis/certificate_probe.h"
 #include "kv/diagnosis/reports.h"
 #include "kv/diagnosis/rules.h"
 #include "kv/model/errors.h"
+#include "kv/model/text.h"
 #include "kv/trace/tracer.h"
 #include "raft/base/status.h"
 
@@ -41,7 +43,7 @@ std::string PeerCallError(const PeerTarget& target, const grpc::Status& status) 
   if (const std::size_t last = cause.rfind(": ");
       cause.starts_with("failed to connect") && last != std::string::npos)
     cause.erase(0, last + 2);
-  return ForStringField(fmt::format("{}: {}", target.url, cause));
+  return EscapeInvalidUtf8(fmt::format("{}: {}", target.url, cause));
 }
 
 diagnosis::Reports EmptyReports(const Backend& backend) {
@@ -75,8 +77,10 @@ std::vector<PeerTarget> ProbePeers(const Backend& backend, diagnosis::Reports& r
     }
   }
   std::vector<PeerTarget> reached;
-  for (const auto& result : CallPeers<cairn::v1::VersionResponse>(
-           targets, "/cairn.v1.Members/Version", cairn::v1::VersionRequest(), kPeerProbeTimeout)) {
+  const auto results = CallPeers<cairn::v1::VersionResponse>(targets, "/cairn.v1.Members/Version",
+                                                             cairn::v1::VersionRequest(), kPeerProbeTimeout);
+  const auto probe_deadline = std::chrono::steady_clock::now() + diagnosis::kCertificateProbeTimeout;
+  for (const auto& result : results) {
     auto& report = ReportFor(reports, result.target.member);
     if (report.has_version()) continue;
     if (result.status.ok() || result.unimplemented()) {
@@ -85,6 +89,9 @@ std::vector<PeerTarget> ProbePeers(const Backend& backend, diagnosis::Reports& r
       reached.push_back(result.target);
     } else {
       report.set_error(PeerCallError(result.target, result.status));
+      if (const auto certificate =
+              diagnosis::ProbeCertificate(result.target.url, result.status.error_message(), probe_deadline))
+        *report.mutable_presented_certificate() = *certificate;
     }
   }
   return reached;
@@ -137,6 +144,22 @@ void Diagnostics::Step(std::chrono::steady_clock::time_point now) {
   history_.Add(TakeSample(backend_));
 }
 
+// Cached, since the status page asks every second. Deleting keys changes their number, and so the estimate.
+std::int64_t Diagnostics::LiveBytes() {
+  if (backend_.deps.fitness != nullptr && backend_.deps.fitness->lost()) return 0;
+  const auto now = std::chrono::steady_clock::now();
+  const std::uint64_t keys = backend_.deps.reader.sizes().keys;
+  {
+    const absl::MutexLock lock(&mu_);
+    const bool similar = 10 * std::max(keys, live_.keys) <= 11 * std::min(keys, live_.keys);
+    if (now < live_.expires && similar) return live_.bytes;
+  }
+  const std::int64_t bytes = EstimateLiveBytes(backend_.deps.reader);
+  const absl::MutexLock lock(&mu_);
+  live_ = {.bytes = bytes, .keys = keys, .expires = now + std::chrono::seconds(10)};
+  return bytes;
+}
+
 absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::Collect(
     const std::optional<Principal>& ask_peers_as) {
   if (backend_.draining.load()) return errors::Stopped();
@@ -156,6 +179,8 @@ absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::Collect(
   DescribeState(backend_, details);
   *own.mutable_version() = DescribeVersion(backend_);
   *own.mutable_status() = DescribeStatus(backend_);
+  const bool disk_is_low = details.disk_free_bytes() < details.disk_sufficient_bytes();
+  if (disk_is_low || diagnosis::IsNearQuota(own.status().dbsize(), own)) details.set_live_bytes(LiveBytes());
   {
     const absl::MutexLock lock(&mu_);
     history_.Describe(TakeSample(backend_), details);

@@ -34,6 +34,13 @@ class Diagnostics {
   void Stop();
 
  private:
+  struct LiveEstimate {
+    std::int64_t bytes = 0;
+    std::uint64_t keys = 0;
+    std::chrono::steady_clock::time_point expires = {};
+  };
+
+  std::int64_t LiveBytes();
   absl::StatusOr<cairn::v1::DiagnoseResponse> Collect(const std::optional<Principal>& ask_peers_as);
   absl::StatusOr<cairn::v1::DiagnoseResponse> CollectForPeer(const raft::UnaryRequest& call);
 
@@ -42,6 +49,7 @@ class Diagnostics {
   absl::Mutex mu_;
   diagnosis::History history_ ABSL_GUARDED_BY(mu_);
   std::chrono::steady_clock::time_point next_sample_ ABSL_GUARDED_BY(mu_);
+  LiveEstimate live_ ABSL_GUARDED_BY(mu_);
   // Two workers, since the jobs of clients wait for those of peers.
   std::unique_ptr<Worker> peer_worker_ ABSL_GUARDED_BY(mu_) = std::make_unique<Worker>(16, 8);
   Worker client_worker_{16, 4};

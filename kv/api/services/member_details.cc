@@ -1,17 +1,19 @@
 #include "kv/api/services/member_details.h"
 
-#include <absl/strings/escaping.h>
 #include <fmt/format.h>
 #include <netdb.h>
 #include <netinet/in.h>
 
 #include <algorithm>
 #include <ctime>
+#include <filesystem>
 #include <map>
 #include <numeric>
+#include <set>
 #include <thread>
 
 #include "kv/api/rpc/unary_call.h"
+#include "kv/model/text.h"
 #include "kv/tls/source.h"
 
 namespace cairn::kv::api {
@@ -58,23 +60,29 @@ void DescribeWatchers(Hub& hub, cairn::v1::MemberDetails& details) {
 
 void DescribeCertificates(const ApiDependencies& deps, cairn::v1::MemberDetails& details) {
   std::map<std::string, std::time_t> expiries;  // Both ports may use the same files.
+  std::set<std::string> authorities;
   for (const auto& source : deps.tls_sources) {
     if (source == nullptr) continue;
     const auto current = source->current();
     expiries.insert(current->expiries().begin(), current->expiries().end());
+    if (current->policy().ca_file != current->policy().certificate_file)
+      authorities.insert(current->policy().ca_file);
     if (source->reload_failing()) details.add_failing_tls_reloads(source->port());
   }
   for (const auto& [file, expiry] : expiries) {
     auto& certificate = *details.add_certificates();
-    certificate.set_file(ForStringField(file));
+    certificate.set_file(EscapeInvalidUtf8(file));
     certificate.set_expiry(expiry);
     certificate.set_seconds_left(expiry - std::time(nullptr));
+    certificate.set_authority(authorities.contains(file));
+    std::error_code error;
+    const std::filesystem::path directory = std::filesystem::absolute(file, error).parent_path();
+    if (std::filesystem::exists(directory / "ca.key", error))
+      certificate.set_signing_directory(directory.string());
   }
 }
 
 }  // namespace
-
-std::string ForStringField(const std::string& text) { return IsUtf8(text) ? text : absl::CHexEscape(text); }
 
 diagnosis::Sample TakeSample(const Backend& backend) {
   diagnosis::Sample sample{.time = std::chrono::steady_clock::now()};
@@ -110,6 +118,36 @@ cairn::v1::MemberDetails DescribeListeners(const ApiOptions& options) {
   return details;
 }
 
+std::int64_t EstimateLiveBytes(Reader& reader) {
+  constexpr double kIndexBytesPerKey = 32;  // Beside a second copy of the key.
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(200);
+  etcdserverpb::RangeRequest everything;
+  everything.set_key(std::string(1, '\0'));
+  everything.set_range_end(everything.key());
+  const auto cursor = reader.OpenRange(everything, {});
+  if (!cursor.ok()) return 0;
+  double bytes = 0;
+  double keys = 0;
+  for (bool last = false; !last;) {
+    const absl::StatusOr<RangePiece> piece = (*cursor)->Next({.keys = 1000});
+    if (!piece.ok()) return 0;
+    std::string encoded;
+    for (const Bytes& part : piece->body) encoded += part.view;
+    etcdserverpb::RangeResponse response;
+    if (!response.ParseFromString(encoded)) return 0;
+    bytes += static_cast<double>(encoded.size());
+    for (const auto& kv : response.kvs()) bytes += static_cast<double>(kv.key().size()) + kIndexBytesPerKey;
+    keys += response.kvs_size();
+    last = piece->last;
+    if (!last && std::chrono::steady_clock::now() > deadline) {
+      if (keys == 0) return 0;
+      bytes *= static_cast<double>(reader.sizes().keys) / keys;
+      break;
+    }
+  }
+  return std::max<std::int64_t>(static_cast<std::int64_t>(bytes), 1);
+}
+
 void DescribeState(const Backend& backend, cairn::v1::MemberDetails& details) {
   const ApiDependencies& deps = backend.deps;
   DescribeWatchers(deps.hub, details);
@@ -119,7 +157,7 @@ void DescribeState(const Backend& backend, cairn::v1::MemberDetails& details) {
   details.set_quota_bytes(backend.options.quota_bytes);
   details.set_keys(deps.reader.sizes().keys);
   if (deps.disk_free) details.set_disk_free_bytes(deps.disk_free());
-  if (deps.fitness != nullptr) details.set_corruption(ForStringField(deps.fitness->finding()));
+  if (deps.fitness != nullptr) details.set_corruption(EscapeInvalidUtf8(deps.fitness->finding()));
   const raft::TransportStats transport =
       deps.transport_stats ? deps.transport_stats() : raft::TransportStats{};
   for (auto& link : *details.mutable_links()) {
@@ -128,6 +166,7 @@ void DescribeState(const Backend& backend, cairn::v1::MemberDetails& details) {
     link.set_stream(peer != transport.peers.end() && peer->connected);
     const auto follower = std::ranges::find(group.followers, id, &raft::FollowerStatus::id);
     if (follower != group.followers.end()) link.set_match(follower->match.value());
+    link.set_lost_entries(std::ranges::count(group.lost_acknowledged, id) > 0);
   }
   if (backend.options.add_details) backend.options.add_details(details);
 }

@@ -19,7 +19,7 @@ cairn::v1::MemberDetails DescribeListeners(const ApiOptions& options);
 // behind.
 void DescribeState(const Backend& backend, cairn::v1::MemberDetails& details);
 
-// Escapes text that is not UTF-8, which would make the whole response unparsable.
-std::string ForStringField(const std::string& text);
+// The size of all current keys and values, extrapolated from those read within 200 ms. 0 on an error.
+std::int64_t EstimateLiveBytes(Reader& reader);
 
 }  // namespace cairn::kv::api

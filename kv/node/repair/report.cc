@@ -5,7 +5,7 @@
 
 #include <utility>
 
-#include "kv/api/services/member_details.h"
+#include "kv/model/text.h"
 #include "kv/node/log.h"
 #include "raft/base/status.h"
 
@@ -29,7 +29,7 @@ void DescribeRepairs(const RepairHistory& history, bool enabled, cairn::v1::Memb
   repairs.set_recent_attempts(history.RecentAttempts(now));
   repairs.set_backoff(history.BacksOff(now));
   repairs.set_seconds_since_attempt(absl::ToInt64Seconds(now - history.last_attempt));
-  repairs.set_cause(kv::api::ForStringField(history.cause));
+  repairs.set_cause(kv::EscapeInvalidUtf8(history.cause));
 }
 
 absl::Status CheckBackoff(const RepairHistory& history) {

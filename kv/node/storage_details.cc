@@ -1,0 +1,26 @@
+#include "kv/node/storage_details.h"
+
+#include <filesystem>
+#include <string>
+
+namespace cairn::node {
+
+void DescribeStorage(const NodeStorage& storage, cairn::v1::MemberDetails& details) {
+  const auto absolute = [](const std::string& path) {
+    std::error_code error;
+    return (std::filesystem::absolute(path, error) / "").lexically_normal().parent_path().string();
+  };
+  const std::string data = absolute(storage.directory().path());
+  const std::string log = absolute(storage.directory().log_path());
+  details.add_directories(data);
+  if (!log.starts_with(data + "/")) details.add_directories(log);
+  details.set_disk_sufficient_bytes(storage.disk_watch().sufficient_bytes());
+
+  details.set_incarnation(storage.identity().incarnation.value());
+  for (auto& link : *details.mutable_links()) {
+    if (const auto known = storage.seen_peers().IncarnationOf(raft::NodeId{link.to()}))
+      link.set_incarnation(known->value());
+  }
+}
+
+}  // namespace cairn::node
