@@ -55,6 +55,12 @@ absl::StatusOr<std::vector<StoreImage::FileInfo>> ListFiles(const std::string& d
   return files;
 }
 
+// Damage in an image is damage in the store: they share their tables.
+absl::Status ReportImageDamage(const StoreOptions& options, absl::Status status) {
+  if (options.on_damage && absl::IsDataLoss(status)) options.on_damage(status);
+  return status;
+}
+
 class DiskImage final : public StoreImage {
  public:
   DiskImage(std::string directory, std::string origin, std::vector<FileInfo> files,
@@ -71,10 +77,16 @@ class DiskImage final : public StoreImage {
   [[nodiscard]] const std::string& origin() const override { return origin_; }
   absl::Status Read(std::size_t file, std::uint64_t offset, std::size_t length, std::string& out) override {
     if (file >= files_.size()) return absl::OutOfRangeError("no such file in the image");
-    return files::ReadAt(directory_ + "/" + files_[file].name, offset, length, out);
+    const std::string path = directory_ + "/" + files_[file].name;
+    CAIRN_RETURN_IF_ERROR(files::ReadAt(path, offset, length, out));
+    // The checksums of a backup or a transfer would also match a table that was corrupt before.
+    const bool last_bytes = offset + length >= files_[file].size;
+    return last_bytes && IsTable(path) ? ReportImageDamage(options_, CheckTableFile(path)) : absl::OkStatus();
   }
   absl::StatusOr<std::shared_ptr<OrderedKv>> Open() override {
-    return OpenRocksKvReadOnly(directory_, options_);
+    absl::StatusOr<std::unique_ptr<OrderedKv>> kv = OpenRocksKvReadOnly(directory_, options_);
+    CAIRN_RETURN_IF_ERROR(ReportImageDamage(options_, kv.status()));
+    return std::shared_ptr<OrderedKv>(*std::move(kv));
   }
 
  private:
@@ -183,7 +195,8 @@ absl::StatusOr<OpenedStore> DiskHome::OpenStore(const std::string& name) const {
 
 absl::StatusOr<std::unique_ptr<StoreImage>> DiskHome::MakeImage(const OpenedStore& store) {
   absl::StatusOr<std::string> identity = files::ReadAll(directory_ + "/" + store.name + "/IDENTITY");
-  if (absl::IsNotFound(identity.status())) return absl::DataLossError(identity.status().message());
+  if (absl::IsNotFound(identity.status()))
+    return ReportImageDamage(options_, absl::DataLossError(identity.status().message()));
   CAIRN_ASSIGN_OR_RETURN(std::string origin, std::move(identity));
   origin.erase(std::remove(origin.begin(), origin.end(), '\n'), origin.end());
   const std::string copy = directory_ + "/" + NewName(kOutgoingPrefix);

@@ -38,6 +38,7 @@ class StoreImage {
   [[nodiscard]] virtual const std::vector<FileInfo>& files() const = 0;
   // Which store the files come from: files of the same name, size and origin have the same content.
   [[nodiscard]] virtual const std::string& origin() const = 0;
+  // The last bytes of a table come only if its checksums are right; else DataLoss, also to `on_damage`.
   virtual absl::Status Read(std::size_t file, std::uint64_t offset, std::size_t length, std::string& out) = 0;
   // The copy itself, for reading. Must not outlive the image.
   virtual absl::StatusOr<std::shared_ptr<OrderedKv>> Open() = 0;
