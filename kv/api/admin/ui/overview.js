@@ -66,7 +66,7 @@ function showFigures(members, own, leader) {
   }).map(([label, value]) => make("div", {}, label, make("b", {}, value))));
 }
 
-function showOverview({header, members, findings = []}) {
+function showOverview({header, members, merged_findings: findings = []}) {
   const withId = (id) => members.find((report) => report.member.ID === id);
   const own = withId(header.member_id);
   const leader = withId(own.status.leader) ?? members.find((report) => roleOf(report) === "leader");
