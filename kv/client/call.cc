@@ -2,14 +2,13 @@
 
 #include <thread>
 
+#include "kv/client/connect_diagnosis.h"
 #include "raft/base/assert.h"
 
 namespace cairn::kv::client {
 namespace {
 
 using std::chrono::milliseconds;
-
-constexpr char kNoTlsConnection[] = "cannot connect with TLS";
 
 std::string Seconds(milliseconds time) {
   return fmt::format("{:g} s", static_cast<double>(time.count()) / 1000);
@@ -21,11 +20,7 @@ std::string Advice(CallKind kind, const Attempt& attempt, Outcome outcome) {
     return "the request may or may not have been applied: read the current state before you retry";
   }
   const std::string message = attempt.status.error_message();
-  if (message.starts_with(kNoTlsConnection)) {
-    return "check that a node serves TLS there, that its certificate names this host and is signed by the "
-           "given CA, and that it accepts the client certificate";
-  }
-  if (!attempt.sent) return "check that a node is running there, or name another endpoint";
+  if (!attempt.sent) return ConnectAdvice(message);
   if (message == "etcdserver: no leader") {
     return "the cluster has no leader: check that a majority of its nodes is running";
   }

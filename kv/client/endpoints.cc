@@ -34,11 +34,7 @@ std::string ConnectError(const std::shared_ptr<grpc::Channel>& channel) {
   pb::StatusResponse response;
   const grpc::Status status = pb::Maintenance::NewStub(channel)->Status(&context, {}, &response);
   if (status.error_code() != grpc::StatusCode::UNAVAILABLE) return "timed out";
-  std::string message = status.error_message();
-  // "failed to connect to all addresses; last error: CODE: ADDRESS: ...: Connection refused"
-  const std::size_t colon = message.rfind(": ");
-  if (message.starts_with("failed to connect") && colon != std::string::npos) message.erase(0, colon + 2);
-  return message;
+  return status.error_message();
 }
 
 }  // namespace
@@ -54,7 +50,8 @@ Endpoints::Endpoints(std::vector<Endpoint> endpoints, const ChannelOptions& opti
 grpc::Status Endpoints::Connect(std::size_t endpoint, std::chrono::system_clock::time_point deadline) const {
   if (AwaitReady(*channel(endpoint), deadline)) return grpc::Status::OK;
   const char* const what = uses_tls(endpoint) ? "cannot connect with TLS: " : "cannot connect: ";
-  return {grpc::StatusCode::UNAVAILABLE, what + ConnectError(channel(endpoint))};
+  const std::string cause = diagnosis_.CauseOf(endpoints_.at(endpoint), ConnectError(channel(endpoint)));
+  return {grpc::StatusCode::UNAVAILABLE, what + cause};
 }
 
 std::chrono::milliseconds Endpoints::ConnectShare(std::chrono::milliseconds timeout) const {

@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "kv/client/connect_diagnosis.h"
 #include "kv/client/endpoint.h"
 #include "kv/client/health_memory.h"
 #include "kv/client/login.h"
@@ -50,6 +51,7 @@ class Endpoints {
  private:
   const std::vector<Endpoint> endpoints_;
   std::vector<std::shared_ptr<grpc::Channel>> channels_;  // Fixed after construction.
+  mutable ConnectDiagnosis diagnosis_;
   mutable absl::Mutex mu_;
   HealthMemory health_ ABSL_GUARDED_BY(mu_);
   std::vector<SteadyTime> recent_until_ ABSL_GUARDED_BY(mu_);  // Per endpoint, for RespondedRecently().

@@ -116,10 +116,11 @@ absl::Status Watcher::DoWhatIsDue() {
   if (stopped_) return End(absl::CancelledError("the watch was stopped"));
   const SteadyTime now = std::chrono::steady_clock::now();
   if (streams_confirmed_ == 0 && now - created_at_ > options_.first_open_timeout) {
-    return End(ToStatus({.code = absl::StatusCode::kUnavailable,
-                         .message = last_trouble_.empty() ? "no response" : last_trouble_,
-                         .endpoint = endpoints_.name(rotation_.endpoint()),
-                         .advice = "check that a node is running there, or name another endpoint"}));
+    return End(WithTlsCause(
+        endpoints_, ToStatus({.code = absl::StatusCode::kUnavailable,
+                              .message = last_trouble_.empty() ? "no response" : last_trouble_,
+                              .endpoint = endpoints_.name(rotation_.endpoint()),
+                              .advice = "check that a node is running there, or name another endpoint"})));
   }
   if (stream_ == nullptr && now >= rotation_.open_at()) CAIRN_RETURN_IF_ERROR(Open());
   CheckOpenTimeout();

@@ -9,5 +9,5 @@ cairn_library(cairn_node
           node_tracing.cc peers_of.cc scrubbed_log.cc storage_details.cc stored_member.cc
           repair/majority_watch.cc repair/offline_probes.cc repair/offline_repair.cc repair/peer_client.cc
           repair/peer_server.cc repair/report.cc
-  DEPS cairn_node_duties cairn_repair cairn_api cairn_integrity cairn_profile cairn_watch cairn_version
+  DEPS cairn_node_duties cairn_tls_dial cairn_repair cairn_api cairn_integrity cairn_profile cairn_watch cairn_version
   PCH grpc)

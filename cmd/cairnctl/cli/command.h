@@ -83,6 +83,8 @@ std::unique_ptr<Command> NewRoleListCommand();
 std::unique_ptr<Command> NewRoleGrantPermissionCommand();
 std::unique_ptr<Command> NewRoleRevokePermissionCommand();
 std::unique_ptr<Command> NewCertInitCommand();
+std::unique_ptr<Command> NewCertIssueCommand();
+std::unique_ptr<Command> NewCertRenewCommand();
 std::unique_ptr<Command> NewClusterUpCommand();
 std::unique_ptr<Command> NewClusterStatusCommand();
 std::unique_ptr<Command> NewClusterDownCommand();

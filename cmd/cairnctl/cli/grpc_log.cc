@@ -13,8 +13,11 @@ void DeduplicateGrpcLog() {
   raft::RedirectGrpcLog([](std::string_view message) {
     // A hash needs no destructor, and gRPC's threads may log during exit.
     static std::atomic<std::size_t> last = 0;
-    // These two follow every TLS alert, and add nothing to it.
-    if (message == "Corruption detected." || message.starts_with("Decryption error")) return;
+    // What gRPC logs about a failed TLS connection; the command's error names the cause.
+    for (const char* start : {"Corruption detected", "Decryption error", "Handshake failed with fatal",
+                              "error:0A", "TlsChannelSecurityConnector::cancel"}) {
+      if (message.starts_with(start)) return;
+    }
     const std::size_t hash = std::hash<std::string_view>()(message);
     if (last.exchange(hash) != hash)
       std::fprintf(stderr, "gRPC: %.*s\n", static_cast<int>(message.size()), message.data());

@@ -77,7 +77,9 @@ void Session::Err(std::string_view text) {
   std::fwrite(printable.data(), 1, printable.size(), stderr);
 }
 
-ExitCode Session::Fail(const absl::Status& status) {
+ExitCode Session::Fail(const absl::Status& failure) {
+  const absl::Status status =
+      client_ != nullptr ? kv::client::WithTlsCause(client_->endpoints(), failure) : failure;
   // Indented, so that a line break in a name does not begin what looks like another message.
   std::string text = fmt::format("Error: {}\n", absl::StrReplaceAll(status.message(), {{"\n", "\n    "}}));
   const std::string endpoint = kv::client::EndpointOf(status);

@@ -48,7 +48,7 @@ class Session {
 
   // Prints "Error: …", and below it what else the status knows: the endpoint and what to try. Returns the
   // exit code.
-  ExitCode Fail(const absl::Status& status);
+  ExitCode Fail(const absl::Status& failure);
 
  private:
   const GlobalOptions options_;
