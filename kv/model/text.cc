@@ -78,7 +78,7 @@ std::string JsonString(std::string_view text) {
 std::string ShellWord(std::string_view text) {
   const auto is_plain = [](char c) {
     return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
-           std::string_view("/._-:,@").find(c) != std::string_view::npos;
+           std::string_view("/._-:,@=%+").find(c) != std::string_view::npos;
   };
   if (!text.empty() && std::ranges::all_of(text, is_plain)) return std::string(text);
   if (EscapeUnprintable(text) == text)

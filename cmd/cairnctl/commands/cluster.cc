@@ -8,6 +8,7 @@
 
 #include "cmd/cairnctl/launcher/launcher_command.h"
 #include "cmd/cairnctl/launcher/small_file.h"
+#include "kv/model/text.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 
@@ -178,7 +179,8 @@ class ClusterEnvCommand final : public LauncherCommand {
     if (!cluster.layout().secure) return absl::OkStatus();
     const kv::client::TlsOptions files = cluster.ClientOptions({}).tls.options;
     Print(fmt::format("export CAIRNCTL_CACERT={} CAIRNCTL_CERT={} CAIRNCTL_KEY={}",
-                      AsShellWord(files.ca_file), AsShellWord(files.cert_file), AsShellWord(files.key_file)));
+                      kv::ShellWord(files.ca_file), kv::ShellWord(files.cert_file),
+                      kv::ShellWord(files.key_file)));
     return absl::OkStatus();
   }
 };

@@ -14,6 +14,7 @@
 #include <cstdlib>
 #include <system_error>
 
+#include "kv/model/text.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 
@@ -57,13 +58,6 @@ absl::StatusOr<std::filesystem::path> ResolvedPath(const std::filesystem::path& 
   if (!error) resolved = std::filesystem::weakly_canonical(resolved, error);
   if (error) return absl::UnavailableError(fmt::format("cannot use {}: {}", path.string(), error.message()));
   return resolved.has_filename() ? resolved : resolved.parent_path();
-}
-
-std::string AsShellWord(const std::string& text) {
-  const bool plain = std::ranges::all_of(text, [](char c) {
-    return absl::ascii_isalnum(static_cast<unsigned char>(c)) || c == '/' || c == '.' || c == '_' || c == '-';
-  });
-  return plain && !text.empty() ? text : fmt::format("'{}'", absl::StrReplaceAll(text, {{"'", "'\\''"}}));
 }
 
 void LauncherCommand::AddFlags(FlagSet& flags) {
@@ -149,7 +143,7 @@ void LauncherCommand::ShowEndpointStatus(const LocalCluster& cluster) {
 std::string LauncherCommand::Hint(std::string_view verb) const {
   if (wrapped()) return fmt::format("{} {}", invoked_as_, verb);
   return fmt::format("cairnctl cluster {}{}", verb,
-                     directory_flag_.empty() ? "" : " --dir " + AsShellWord(directory_flag_));
+                     directory_flag_.empty() ? "" : " --dir " + kv::ShellWord(directory_flag_));
 }
 
 }  // namespace cairn::ctl

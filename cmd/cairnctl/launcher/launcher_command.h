@@ -64,7 +64,4 @@ class LauncherCommand : public Command {
 // Absolute, without symbolic links and without a final slash. The path need not exist.
 absl::StatusOr<std::filesystem::path> ResolvedPath(const std::filesystem::path& path);
 
-// Quoted for a POSIX shell, if it needs that.
-std::string AsShellWord(const std::string& text);
-
 }  // namespace cairn::ctl

@@ -9,6 +9,7 @@
 #include <functional>
 
 #include "cmd/cairnctl/output/go_text.h"
+#include "kv/model/text.h"
 
 namespace cairn::ctl {
 namespace {
@@ -37,27 +38,11 @@ std::string ClientUrlAt(std::string_view peer_url, std::string_view old_client_u
 
 // etcdctl's double quotes where they are safe. systemd's EnvironmentFile reads those and single quotes too.
 std::string ShellValue(const std::string& text) {
-  if (text.find_first_of("$`!") != std::string::npos || Printable(text) != text) return ShellWord(text);
+  if (text.find_first_of("$`!") != std::string::npos || Printable(text) != text) return kv::ShellWord(text);
   return '"' + absl::StrReplaceAll(text, {{"\\", "\\\\"}, {"\"", "\\\""}}) + '"';
 }
 
 }  // namespace
-
-std::string ShellWord(std::string_view text) {
-  const auto is_plain = [](char c) {
-    // Brackets are those of IPv6 addresses.
-    return absl::ascii_isalnum(static_cast<unsigned char>(c)) ||
-           std::string_view("._-/:=,@%+[]").find(c) != std::string_view::npos;
-  };
-  if (!text.empty() && std::ranges::all_of(text, is_plain)) return std::string(text);
-  if (Printable(text) == text) return "'" + absl::StrReplaceAll(std::string(text), {{"'", "'\\''"}}) + "'";
-  // With the quote in octal too, a shell that lacks $'...' reads a wrong value but executes nothing.
-  std::string word = "$'";
-  for (const char c : text) {
-    word += is_plain(c) ? std::string(1, c) : fmt::format("\\{:03o}", static_cast<unsigned char>(c));
-  }
-  return word + "'";
-}
 
 std::string SettingsOf(const NewMember& member, const MemberViews& members) {
   return fmt::format(
@@ -79,12 +64,12 @@ std::string StartCommandOf(const NewMember& member, const MemberViews& members,
                ? other.name()
                : fmt::format("{:x}", other.id());
   };
-  const std::string url = ShellWord(member.peer_urls);
-  const std::string client_url = ShellWord(ClientUrlAt(member.peer_urls, old_client_url));
+  const std::string url = kv::ShellWord(member.peer_urls);
+  const std::string client_url = kv::ShellWord(ClientUrlAt(member.peer_urls, old_client_url));
   return fmt::format(
       "cairnd --name {} --listen-peer-urls {} --initial-advertise-peer-urls {} --listen-client-urls {} "
       "--advertise-client-urls {} --initial-cluster {} --initial-cluster-state existing",
-      member.name, url, url, client_url, client_url, ShellWord(InitialCluster(member, members, name_of)));
+      member.name, url, url, client_url, client_url, kv::ShellWord(InitialCluster(member, members, name_of)));
 }
 
 bool IsPlainName(std::string_view name) {

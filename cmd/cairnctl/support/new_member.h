@@ -27,9 +27,6 @@ std::string SettingsOf(const NewMember& member, const MemberViews& members);
 std::string StartCommandOf(const NewMember& member, const MemberViews& members,
                            std::string_view old_client_url);
 
-// `text` as one word of a shell command; quoted only if it must be.
-std::string ShellWord(std::string_view text);
-
 // Whether a name means itself in a shell and in --initial-cluster: letters, digits, dots, dashes,
 // underscores.
 bool IsPlainName(std::string_view name);

@@ -6,6 +6,7 @@
 
 #include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/support/new_member.h"
+#include "kv/model/text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -95,7 +96,7 @@ absl::StatusOr<ReplacePlan> Replacement::SameMember(const pb::Member& member, An
       "{} is at {} and does not respond. If it has its data, start it. If it lost them, name it by its id, "
       "so "
       "that the new member is not mistaken for it: cairnctl member replace {:x} {}",
-      NameAndId(member), url_, member.id(), ShellWord(url_));
+      NameAndId(member), url_, member.id(), kv::ShellWord(url_));
 }
 
 absl::StatusOr<ReplacePlan> Replacement::WithoutOld(const pb::Member* new_member) const {
