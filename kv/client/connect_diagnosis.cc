@@ -17,7 +17,8 @@ namespace cairn::kv::client {
 namespace {
 
 constexpr std::chrono::milliseconds kDiagnosisTimeout{500};
-constexpr std::chrono::seconds kDiagnosisLifetime{1};
+constexpr std::chrono::seconds kDiagnosisRetryPause{1};
+constexpr std::chrono::seconds kDiagnosisLifetime{5};
 
 constexpr std::string_view kOfServerCertificate = "the server's certificate";
 constexpr char kServerNeedsTls[] = "the server requires TLS, and this connection is plaintext";
@@ -94,12 +95,13 @@ std::string ConnectDiagnosis::CauseOf(const Endpoint& endpoint, std::string_view
     Finding& known = findings_[endpoint.name];
     const auto now = std::chrono::steady_clock::now();
     if (now < known.valid_until) return known.cause.empty() ? LastPartOf(error) : known.cause;
-    known.valid_until = now + kDiagnosisTimeout + kDiagnosisLifetime;  // Other threads do not probe too.
+    known.valid_until = now + kDiagnosisTimeout + kDiagnosisRetryPause;  // Other threads do not probe too.
   }
   const std::string cause = ProbeForCause(endpoint);
   const absl::MutexLock lock(&mu_);
   findings_[endpoint.name] = {.cause = cause,
-                              .valid_until = std::chrono::steady_clock::now() + kDiagnosisLifetime};
+                              .valid_until = std::chrono::steady_clock::now() +
+                                             (cause.empty() ? kDiagnosisRetryPause : kDiagnosisLifetime)};
   return cause.empty() ? LastPartOf(error) : cause;
 }
 

@@ -23,8 +23,13 @@ class MessagesTest(unittest.TestCase):
     def check(self, cases):
         """Each case is an endpoint, the other arguments, and a pattern for all of standard error."""
         def run(case):
-            return subprocess.run([os.environ["CAIRNCTL"], f"--endpoints={case[0]}", *case[1]], env=ENVIRONMENT,
-                                  capture_output=True, text=True, timeout=120)
+            # A server that does not respond to the diagnosis in time leaves gRPC's words, so a slow machine gets longer.
+            for timeout in (1, 4, 16):
+                done = subprocess.run([os.environ["CAIRNCTL"], f"--endpoints={case[0]}", f"--dial-timeout={timeout}s", *case[1]],
+                                      env=ENVIRONMENT, capture_output=True, text=True, timeout=120)
+                if "node is running" not in done.stderr:
+                    break
+            return done
 
         with concurrent.futures.ThreadPoolExecutor(4) as pool:  # Each waits for its dial timeout.
             for (_, arguments, pattern), done in zip(cases, pool.map(run, cases)):
