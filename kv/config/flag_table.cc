@@ -42,8 +42,7 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"cert-file", kText, "FILE", "none", "server certificate for clients, followed by any intermediates"},
     {"key-file", kText, "FILE", "none", "private key of --cert-file"},
     {"trusted-ca-file", kText, "FILE", "none", "require client certificates signed by one of these CAs"},
-    {"client-cert-auth", kSwitch, "", "",
-     "require client certificates, and take their CN as the user; needs --trusted-ca-file"},
+    {"client-cert-auth", kSwitch, "", "", "require client certificates, and take their CN as the user"},
     {"client-crl-file", kText, "FILE", "none", "revocation lists for client certificates, PEM or DER"},
     {"client-cert-allowed-hostname", kText, "NAME,...", "any",
      "a client certificate must be valid for one of these hosts"},
@@ -55,7 +54,7 @@ constexpr auto kTable = std::to_array<FlagSpec>({
      "certificate presented when connecting to peers"},
     {"peer-client-key-file", kText, "FILE", "--peer-key-file", "private key of --peer-client-cert-file"},
     {"peer-trusted-ca-file", kText, "FILE", "none", "require peer certificates signed by one of these CAs"},
-    {"peer-client-cert-auth", kSwitch, "", "", "require peer certificates; needs --peer-trusted-ca-file"},
+    {"peer-client-cert-auth", kSwitch, "", "", "require peer certificates"},
     {"peer-crl-file", kText, "FILE", "none", "revocation lists for peer certificates, PEM or DER"},
     {"peer-cert-allowed-cn", kText, "NAME,...", "any",
      "a peer certificate must have one of these common names"},
@@ -70,7 +69,7 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     // TLS on all listeners.
     {"tls-min-version", kText, "VERSION", "TLS1.2", "lowest TLS version accepted: TLS1.2 or TLS1.3"},
     {"tls-max-version", kText, "VERSION", "TLS1.3", "highest TLS version accepted"},
-    {"cipher-suites", kText, "NAME,...", "ECDHE with AES-GCM or ChaCha20",
+    {"cipher-suites", kText, "NAME,...", "ECDHE with AES or ChaCha20",
      "TLS 1.2 cipher suites accepted, by IANA name"},
     {"self-signed-cert-validity", kText, "YEARS", "1", "lifetime of a self-signed certificate"},
     // The cluster, when the data directory is made.

@@ -15,7 +15,7 @@ void DeduplicateGrpcLog() {
     static std::atomic<std::size_t> last = 0;
     // What gRPC logs about a failed TLS connection; the command's error names the cause.
     for (const char* start : {"Corruption detected", "Decryption error", "Handshake failed with fatal",
-                              "error:0A", "TlsChannelSecurityConnector::cancel"}) {
+                              "SSL_write failed", "error:0A", "TlsChannelSecurityConnector::cancel"}) {
       if (message.starts_with(start)) return;
     }
     const std::size_t hash = std::hash<std::string_view>()(message);
