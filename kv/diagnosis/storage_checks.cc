@@ -25,8 +25,6 @@ void CheckCorruption(const Reports& all, const MemberReport& member, const Comma
   if (member.details().corruption().empty()) return;
   const std::string name = DisplayName(member);
   Commands::Remedy remedy = commands.Replace(member);
-  // Its alarm outlives it.
-  if (HasQuorumWithout(all, member)) remedy.command += " && " + commands.CtlWithout(member, "alarm disarm");
   if (member.details().repairs().enabled()) {
     remedy = {.advice =
                   "It repairs itself once the others form a healthy majority; its log says what it "

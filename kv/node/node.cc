@@ -64,6 +64,16 @@ absl::Status CannotListen(const absl::Status& status, std::string_view port, std
                                      port, MessageOf(status), flag)};
 }
 
+// The state keeps a quarantined member listed after its removal, and no `alarm disarm` clears that.
+std::shared_ptr<const kv::Alarms> AlarmsOfCurrentMembers(kv::KvDatabase& database) {
+  std::shared_ptr<const kv::Alarms> alarms = database.alarms();
+  if (alarms->unfit.empty()) return alarms;
+  const auto members = database.members();
+  auto current = std::make_shared<kv::Alarms>(*alarms);
+  std::erase_if(current->unfit, [&](raft::NodeId id) { return members->WasRemoved(id); });
+  return current;
+}
+
 class Member final : public Node {
  public:
   Member(const Settings& settings, const Resources& resources, std::shared_ptr<const raft::NodeClock> clock,
@@ -253,7 +263,7 @@ kv::ApiDependencies Member::MakeApiDependencies() {
           .hub = *hub_,
           .identity = MakeHeaderIdentity(),
           .members = [this] { return database().members(); },
-          .alarms = [this] { return database().alarms(); },
+          .alarms = [this] { return AlarmsOfCurrentMembers(database()); },
           .when_compacted =
               [this](kv::Revision revision, absl::AnyInvocable<void(absl::Status)> done) {
                 database().WhenCompacted(revision, std::move(done));

@@ -134,8 +134,9 @@ class DoctorAdviceTest(DoctorCase):
         self.follow(finding, first)
         wait_for(lambda: "expire within 30 days: n2, n3" in self.doctor(first, trust).stdout, "n1 to reload")
 
-        expired = subprocess.check_output(["openssl", "x509", "-in", "n3.crt", "-CA", "ca.crt", "-CAkey", "ca.key", "-days", "-1"],
-                                          cwd=certs, timeout=30)
+        expired = subprocess.check_output(
+            "openssl x509 -x509toreq -in n3.crt -key n3.key -copy_extensions copy -ext subjectAltName | "
+            "openssl x509 -req -copy_extensions copy -CA ca.crt -CAkey ca.key -days -1", shell=True, cwd=certs, timeout=30)
         (certs / "n3.crt").write_bytes(expired)
         wait_for(lambda: "n3 has expired" in self.doctor(second, trust).stdout, "n3 to reload")
         self.follow(*self.expect(first, ["certificate-expiry"], trust), first)

@@ -112,8 +112,7 @@ TEST(Rules, NamesAndPathsStayText) {
   EXPECT_EQ(
       finding.command(),
       R"(systemctl stop cairnd && mv -T $'/d\073\040rm\012\351' $'/d\073\040rm\012\351'.before-replace && )"
-      "cairnctl member replace 3 p3 --endpoints=c1,c2 --user=root && "
-      "cairnctl alarm disarm --endpoints=c1,c2 --user=root");
+      "cairnctl member replace 3 p3 --endpoints=c1,c2 --user=root");
 }
 
 }  // namespace
