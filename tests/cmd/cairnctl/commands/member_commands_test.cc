@@ -78,7 +78,7 @@ TEST(NewMember, KeepsTheSchemeAndPortOfTheOldClientUrl) {
   const std::string command =
       StartCommandOf({.id = added.member().id(), .name = "n2", .peer_urls = "http://[::1]:2380"},
                      added.members(), "https://old:4001");
-  EXPECT_NE(command.find("--listen-client-urls https://[::1]:4001 "), std::string::npos) << command;
+  EXPECT_NE(command.find("--listen-client-urls 'https://[::1]:4001' "), std::string::npos) << command;
 }
 
 TEST(NewMember, PlainNamesMeanThemselvesInAShell) {
