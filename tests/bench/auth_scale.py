@@ -16,22 +16,15 @@ sys.path.insert(0, str(ROOT / "tests/integration"))
 os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
 
 from cluster import Cluster, wait_for  # noqa: E402
-from rpc import MESSAGES, METHODS, Rpc  # noqa: E402
+from rpc import Rpc  # noqa: E402
 from users import FAST, enable, login, password  # noqa: E402
 
 SAMPLES = 100
 
 
-def start(rpc, name, **fields):
-    """A unary call in flight; unlike Rpc's, it needs no thread."""
-    method = METHODS[name]
-    request = MESSAGES.GetPrototype(method.input_type)(**fields).SerializeToString()
-    return rpc.channel.unary_unary(f"/{method.containing_service.full_name}/{name}").future(request, 1800, rpc.metadata)
-
-
 def each(rpc, method, requests):
     for first in range(0, len(requests), 64):
-        for call in [start(rpc, method, **fields) for fields in requests[first:first + 64]]:
+        for call in [rpc.start(method, **fields) for fields in requests[first:first + 64]]:
             call.result()
 
 
@@ -81,14 +74,14 @@ def auth(node, size):
 
 
 def lock(node, size):
-    rpc = Rpc(node.client)
+    rpc = Rpc(node.client, seconds=1800)
     each(rpc, "LeaseGrant", [{"ID": i + 1, "TTL": 3600} for i in range(size)])
     before = cpu_us(node)
-    calls = {b"q/%x" % (i + 1): start(rpc, "Lock", name=b"q", lease=i + 1) for i in range(size)}
+    calls = {b"q/%x" % (i + 1): rpc.start("Lock", name=b"q", lease=i + 1) for i in range(size)}
     wait_for(lambda: rpc.Range(key=b"q/", range_end=b"q0", count_only=True).count == size, "all to join", 1800)
     for kv in rpc.Range(key=b"q/", range_end=b"q0", sort_target="CREATE", sort_order="ASCEND").kvs:
         calls[kv.key].result()
-        start(rpc, "Unlock", key=kv.key).result()
+        rpc.start("Unlock", key=kv.key).result()
     yield "lock and unlock", (cpu_us(node) - before) / size
 
 
