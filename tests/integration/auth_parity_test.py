@@ -44,10 +44,11 @@ def cairn(*flags):
 
 
 def abilities(cluster, name):
+    """The ranges that the user can read, and those that it can delete."""
     user = login(cluster.nodes[0], name)
     ranges = [{"key": key, "range_end": end} for key in BOUNDS for end in (b"", *BOUNDS) if end <= b"\0" or end > key]
-    return {(method, *keys.values()) for method in ("Range", "DeleteRange") for keys in ranges
-            if outcome(getattr(user, method), **keys) == "OK"}
+    calls = {(method, *keys.values()): user.start(method, **keys) for method in ("Range", "DeleteRange") for keys in ranges}
+    return {request for request, call in calls.items() if call.exception() is None}
 
 
 def can_log_in(cluster, name, given):
@@ -184,7 +185,7 @@ class Jwt(unittest.TestCase):
                             (False, {"nbf": now + 999}), (False, {"nbf": now + 999.5}), (False, {"iat": now + 999}),
                             (False, {"exp": str(now + 999)}), (False, {"nbf": "0"}), (False, {"nbf": None}),
                             (True, {"aud": "other", "iss": "x", "sub": "y"}), (True, {"revision": 3.0}),
-                            (True, {"revision": 10**9}), (False, {"revision": 0}), (False, {"revision": 1}),
+                            (False, {"revision": 10**9}), (False, {"revision": 0}), (False, {"revision": 1}),
                             (False, {"username": "root\0x"})):
             token = self.signed(key, {"username": "root", "revision": 3, **more})
             self.assertEqual((self.accepts(ours, token), self.accepts(theirs, token)), (valid, valid), more)

@@ -35,7 +35,8 @@ rules() {
   done
   rule "kv/api kv/apply kv/store" '"kv/(node|datadir|config)/' "the node is made of these"
   rule "kv/config kv/datadir kv/diagnosis" '"kv/(node|api)/' "cairnctl uses these without a server"
-  rule "kv/client" '"(kv/(?!client/)|raft/(?!base/))' "the client includes nothing of the server"
+  rule "kv/client" '"(kv/(?!client/|tls/(dial_credentials|dial_protocol|identity|path|probe|trust_store)\.h)|raft/(?!base/))' \
+    "the client includes nothing of the server, only the certificate verifier"
   for folder in cairnd cairnctl cairn-bench cairn-torture; do
     rule "cmd/$folder" "\"cmd/(?!$folder/)" "programs share code through libraries"
   done
