@@ -62,7 +62,7 @@ absl::StatusOr<JwtSigner> JwtSigner::Open(const JwtOptions& options) {
 
 absl::StatusOr<std::string> JwtSigner::Sign(const Principal& principal,
                                             std::chrono::sys_seconds expiry) const {
-  if (!can_sign()) return absl::UnknownError("auth: JWT signing attempted with verify-only key");
+  if (!key_.can_sign()) return absl::UnknownError("auth: JWT signing attempted with verify-only key");
   json claims = {{"revision", principal.login_revision}, {"exp", expiry.time_since_epoch().count()}};
   if (json::parse(DumpClaims(principal.user), nullptr, false) == principal.user) {
     claims["username"] = principal.user;

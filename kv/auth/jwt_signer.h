@@ -26,7 +26,6 @@ class JwtSigner {
 
   static absl::StatusOr<JwtSigner> Open(const JwtOptions& options);
 
-  [[nodiscard]] bool can_sign() const { return key_.can_sign(); }
   [[nodiscard]] absl::StatusOr<std::string> Sign(const Principal& principal,
                                                  std::chrono::sys_seconds expiry) const;
   // Checks the signature and its method, but not the times.

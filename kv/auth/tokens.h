@@ -35,7 +35,6 @@ class Tokens {
   Tokens(std::chrono::seconds ttl, std::optional<JwtSigner> jwt) : ttl_(ttl), jwt_(std::move(jwt)) {}
 
   [[nodiscard]] bool uses_jwt() const { return jwt_.has_value(); }
-  [[nodiscard]] bool verifies_only() const { return jwt_ && !jwt_->can_sign(); }
   // A JWT, or the secret of a simple token, which is valid once its login is applied. May take milliseconds.
   [[nodiscard]] absl::StatusOr<std::string> Issue(const Principal& principal, Time now) const;
   static std::string DigestOf(std::string_view secret);

@@ -55,18 +55,13 @@ std::string_view WithoutBearer(std::string_view token) {
   return token.starts_with(kBearer) ? token.substr(kBearer.size()) : token;
 }
 
-Caller AccessControl::OwnerOf(std::string_view token, std::uint64_t revision) const {
+Caller AccessControl::OwnerOf(std::string_view token) const {
   std::optional<Principal> principal = deps_.tokens->Find(token, auth::Tokens::Time::Now());
-  if (!principal) return {.error = auth::InvalidToken()};
-  const bool ahead = principal->login_revision > revision;
-  // An outside issuer cannot know the auth revision, and etcd accepts any that is not too low.
-  if (ahead && deps_.tokens->verifies_only()) principal->login_revision = revision;
-  return {.principal = *std::move(principal), .token_is_ahead = ahead};
+  return principal ? Caller{.principal = *std::move(principal)} : Caller{.error = auth::InvalidToken()};
 }
 
-Caller AccessControl::Identify(const grpc::ServerContext& context, std::string_view token,
-                               std::uint64_t revision) const {
-  if (!token.empty()) return OwnerOf(token, revision);
+Caller AccessControl::Identify(const grpc::ServerContext& context, std::string_view token) const {
+  if (!token.empty()) return OwnerOf(token);
   if (!deps_.identify_by_certificate) return {};
   std::optional<TlsClients::Client> client = tls_clients_.Find(context.peer());
   if (!client || !client->common_name) return {};
@@ -87,12 +82,12 @@ AccessControl::Admission AccessControl::Admit(MethodIndex method, const grpc::Se
   if (token.empty() && now->users.all().empty() && !rule.audited && !Methods()[method].is_served_as_stream())
     return {};
 
-  Admission admission{.caller = Identify(context, token, now->revision)};
+  Admission admission{.caller = Identify(context, token)};
   const Caller& caller = admission.caller;
   const bool user_suffices = rule.need == Need::kPermission || rule.need == Need::kPerWatch;
   const absl::Status status = CheckIn(*now, caller, user_suffices ? Need::kUser : rule.need, nullptr);
-  admission.may_be_stale =
-      !status.ok() || caller.token_is_ahead || (!caller.error.ok() && deps_.tokens->MayBePending(token));
+  admission.may_be_stale = !status.ok() || caller.principal.login_revision > now->revision ||
+                           (!caller.error.ok() && deps_.tokens->MayBePending(token));
   admission.login_pending = !status.ok() && deps_.tokens->MayBePending(token);
   if (rule.need != Need::kPerWatch) admission.status = status;
   return admission;
@@ -100,9 +95,8 @@ AccessControl::Admission AccessControl::Admit(MethodIndex method, const grpc::Se
 
 absl::Status AccessControl::AdmitHttp(std::string_view path, std::string_view authorization) {
   const AccessRule& rule = RuleFor(Surface::kHttp, path);
-  const Caller caller = deps_.state && !authorization.empty()
-                            ? OwnerOf(WithoutBearer(authorization), state()->revision)
-                            : Caller();
+  const Caller caller =
+      deps_.state && !authorization.empty() ? OwnerOf(WithoutBearer(authorization)) : Caller();
   absl::Status status = Check(caller, rule.need);
   Record(rule, caller, nullptr, status);
   return status;

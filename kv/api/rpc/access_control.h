@@ -34,7 +34,6 @@ struct AuthDependencies {
 struct Caller {
   Principal principal = {};
   absl::Status error = absl::OkStatus();  // Why its credentials name no user. Ignored while auth is disabled.
-  bool token_is_ahead = false;  // Its token names an auth revision that this member has not reached.
   // Of Authenticate: a client that never sends a token unless its first login succeeded.
   bool needs_first_token = false;
 };
@@ -89,10 +88,8 @@ class AccessControl {
   [[nodiscard]] std::uint64_t denials() const { return denials_; }
 
  private:
-  // `revision` is the current auth revision.
-  [[nodiscard]] Caller OwnerOf(std::string_view token, std::uint64_t revision) const;
-  [[nodiscard]] Caller Identify(const grpc::ServerContext& context, std::string_view token,
-                                std::uint64_t revision) const;
+  [[nodiscard]] Caller OwnerOf(std::string_view token) const;
+  [[nodiscard]] Caller Identify(const grpc::ServerContext& context, std::string_view token) const;
 
   const AuthDependencies& deps_;
   const std::shared_ptr<const auth::State> empty_ = std::make_shared<auth::State>();
