@@ -25,10 +25,6 @@ constexpr auto kLenientFlags =
     std::to_array<std::string_view>({"auth-token-ttl", "bcrypt-cost", "distributed-tracing-sampling-rate",
                                      "warning-apply-duration", "warning-unary-request-duration"});
 
-// etcd does not have these, so nothing makes 010 octal.
-constexpr auto kDecimalFlags =
-    std::to_array<std::string_view>({"backup-retention", "disk-low-bytes", "disk-reserve-bytes"});
-
 // Go reads a number with a leading zero as octal, in flags and in YAML.
 std::optional<std::int64_t> ParseLeadingZeroOctal(const std::string& text) {
   return text.size() > 1 && text.front() == '0' ? ParseNumber("0o" + text) : std::nullopt;
@@ -329,11 +325,9 @@ class FlagParser {
     switch (flag.kind) {
       case FlagKind::kNumber:
         if (!ParseNumber(value)) return wrong("a whole number");
-        if (const auto octal = ParseLeadingZeroOctal(value);
-            octal && octal != ParseNumber(value) && std::ranges::count(kDecimalFlags, flag.name) == 0) {
+        if (const auto octal = ParseLeadingZeroOctal(value); octal && octal != ParseNumber(value)) {
           result_.warnings_.push_back(
-              fmt::format("{} is {}, which is octal as in etcd: {}", given_as, value, *octal));
-          value = fmt::to_string(*octal);
+              fmt::format("{} is {}, read as decimal; etcd reads it as octal, {}", given_as, value, *octal));
         }
         break;
       case FlagKind::kDuration:

@@ -227,12 +227,13 @@ TEST(Flags, NumbersAndDurationsAreChecked) {
   }
 }
 
-TEST(Flags, ALeadingZeroIsOctalInTheFlagsOfEtcd) {
-  const auto flags = Parse({"--snapshot-count=0100", "--max-txn-ops=09", "--backup-retention=024"});
-  EXPECT_EQ(flags->Number("snapshot-count", 0), 64);
+TEST(Flags, ALeadingZeroIsDecimalWithAWarning) {
+  const auto flags = Parse({"--snapshot-count=0100", "--max-txn-ops=09"});
+  ASSERT_TRUE(flags.ok());
+  EXPECT_EQ(flags->Number("snapshot-count", 0), 100);
   EXPECT_EQ(flags->Number("max-txn-ops", 0), 9);
-  EXPECT_EQ(flags->Number("backup-retention", 0), 24);
-  EXPECT_THAT(flags->warnings(), ElementsAre("--snapshot-count is 0100, which is octal as in etcd: 64"));
+  EXPECT_THAT(flags->warnings(),
+              ElementsAre("--snapshot-count is 0100, read as decimal; etcd reads it as octal, 64"));
 }
 
 TEST(Flags, WhatHasNoEffectIsNamed) {
