@@ -95,16 +95,25 @@ Commands::Remedy Commands::Replace(const MemberReport& member) const {
             .command = Ctl("endpoint status -w table")};
   }
   if (local_ || !member.voter()) {
-    return {.advice = local_ ? "Remove it. To have all nodes again, stop the cluster and delete its data."
-                             : "Remove this learner, then add it again with an empty data directory.",
-            .command = ReplaceStopped(member)};
+    return {
+        .advice = local_
+                      ? "Remove it. To have all nodes again, save a snapshot and restore it as a new cluster."
+                      : "Remove this learner, then add it again with an empty data directory.",
+        .command = ReplaceStopped(member)};
   }
-  std::string command = "systemctl stop cairnd && ";
-  for (const std::string& directory : member.details().directories())
+  const auto& directories = member.details().directories();
+  std::string command;
+  // Pasted on another host, it would take a healthy member's data away.
+  if (!directories.empty())
+    command = fmt::format("grep -x 'member {:016x}' {}/identity && ", member.member().id(),
+                          ShellWord(directories[0]));
+  command += "systemctl stop cairnd && ";
+  for (const std::string& directory : directories)
     command += fmt::format("mv -T {0} {0}.before-replace && ", ShellWord(directory));
-  return {.advice = fmt::format("Replace it. While the command waits, start the member with "
-                                "ETCD_INITIAL_CLUSTER_STATE=existing{}.",
-                                member.details().directories().empty() ? " and an empty data directory" : ""),
+  return {.advice = fmt::format(
+              "Replace it: run the command on the host of {}. While it waits, start the member with "
+              "ETCD_INITIAL_CLUSTER_STATE=existing{}.",
+              DisplayName(member), directories.empty() ? " and an empty data directory" : ""),
           .command = command + ReplaceStopped(member)};
 }
 

@@ -111,6 +111,7 @@ TEST(Rules, NamesAndPathsStayText) {
   EXPECT_EQ(finding.evidence(), R"(\n)");
   EXPECT_EQ(
       finding.command(),
+      R"(grep -x 'member 0000000000000003' $'/d\073\040rm\012\351'/identity && )"
       R"(systemctl stop cairnd && mv -T $'/d\073\040rm\012\351' $'/d\073\040rm\012\351'.before-replace && )"
       "cairnctl member replace 3 p3 --endpoints=c1,c2 --user=root");
 }
