@@ -61,8 +61,7 @@ bool MatchesAny(const std::vector<std::string>& names, const std::vector<std::st
   for (std::string_view host : found) {
     if (host.ends_with('.')) host.remove_suffix(1);
     for (const std::string& name : names) {
-      if (name.starts_with("*.") ? host.ends_with(name.substr(1)) : LowerCase(host) == LowerCase(name))
-        return true;
+      if (name.starts_with("*.") ? host.ends_with(name.substr(1)) : host == name) return true;
     }
   }
   return false;
@@ -103,7 +102,13 @@ std::vector<std::string> NamesInDnsResponse(std::string_view response) {
 }
 
 bool MatchesHostsFile(const std::vector<std::string>& names, const std::string& address) {
-  return MatchesAny(names, NamesInHostsFile(ReadTlsFile("/etc/hosts").value_or(""), address));
+  const std::vector<std::string> listed = NamesInHostsFile(ReadTlsFile("/etc/hosts").value_or(""), address);
+  // etcd's reverse look-up compares exactly, but its forward look-up ignores case.
+  const auto resolves = [&listed](const std::string& name) {
+    return std::ranges::any_of(
+        listed, [&name](const std::string& host) { return LowerCase(host) == LowerCase(name); });
+  };
+  return MatchesAny(names, listed) || std::ranges::any_of(names, resolves);
 }
 
 bool MatchesReverseLookup(const std::vector<std::string>& names, const std::string& address) {
