@@ -20,7 +20,8 @@ namespace cairn::kv::auth {
 
 class PasswordQueue::Scheduler : public std::enable_shared_from_this<Scheduler> {
  public:
-  explicit Scheduler(std::size_t concurrency) : ordinary_places_(concurrency) {}
+  Scheduler(std::size_t concurrency, int usual_cost)
+      : max_ordinary_cost_(std::clamp(usual_cost, 12, 15)), ordinary_places_(concurrency) {}
 
   void Add(Job job) {
     const absl::MutexLock lock(&mu_);
@@ -100,7 +101,7 @@ class PasswordQueue::Scheduler : public std::enable_shared_from_this<Scheduler> 
   }
 
   std::size_t& FreePlacesFor(const Job& job) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    return job.cost <= kMaxOrdinaryCost ? ordinary_places_ : expensive_places_;
+    return job.cost <= max_ordinary_cost_ ? ordinary_places_ : expensive_places_;
   }
 
   Account* NextToRun() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
@@ -140,6 +141,7 @@ class PasswordQueue::Scheduler : public std::enable_shared_from_this<Scheduler> 
     changed_ = true;
   }
 
+  const int max_ordinary_cost_;
   absl::Mutex mu_;
   std::map<std::string, Account> accounts_ ABSL_GUARDED_BY(mu_);  // Those with a job.
   std::vector<absl::AnyInvocable<void()>> callbacks_ ABSL_GUARDED_BY(mu_);
@@ -151,8 +153,9 @@ class PasswordQueue::Scheduler : public std::enable_shared_from_this<Scheduler> 
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
 };
 
-PasswordQueue::PasswordQueue(std::size_t concurrency)
-    : scheduler_(std::make_shared<Scheduler>(concurrency)), dispatcher_([this] { scheduler_->Dispatch(); }) {
+PasswordQueue::PasswordQueue(std::size_t concurrency, int usual_cost)
+    : scheduler_(std::make_shared<Scheduler>(concurrency, usual_cost)),
+      dispatcher_([this] { scheduler_->Dispatch(); }) {
   pthread_setname_np(dispatcher_.native_handle(), "cairn-login");
 }
 

@@ -28,11 +28,11 @@ class PasswordQueue {
 
   // Beyond it, the newest job of the account with the most gets TooManyRequests().
   static constexpr std::size_t kMaxWaiting = 1024;
-  // Up to this cost, about a quarter of a second, hashes share the `concurrency` places.
-  static constexpr int kMaxOrdinaryCost = 12;
   static constexpr std::size_t kMaxExpensiveRunning = 16;
 
-  explicit PasswordQueue(std::size_t concurrency);
+  // Hashes up to `usual_cost` share the `concurrency` places; the bound is kept between a quarter of a second
+  // and two seconds for one hash. Others are expensive.
+  PasswordQueue(std::size_t concurrency, int usual_cost);
   ~PasswordQueue();  // REQUIRES: every `done` was called.
 
   void Submit(Job job);

@@ -64,13 +64,15 @@ struct Backend {
   LeaderWait leader_wait{deps.group};
   LeaseRenewals lease_renewals{deps.group};
   Worker history_worker{16};  // For the few calls that walk the whole history, and may run for seconds.
-  // A call has one job at a time, so the limits on calls bound the queues of the next four.
+  // A call has one job at a time, so the limits on calls bound the queues of the next five.
   static constexpr std::size_t kBoundedByCalls = std::numeric_limits<std::size_t>::max();
   Worker range_worker{kBoundedByCalls, ReaderCount()};  // For reads that are too much for a poller.
   Worker key_worker{kBoundedByCalls, ReaderCount()};    // For single keys that are not in memory.
   Worker stream_worker{kBoundedByCalls};  // For streamed ranges, which come back again and again.
-  Worker space_worker{kBoundedByCalls};   // For requests that wait for space for their response.
-  QueueIndexes queue_indexes;             // Only the one thread of `recipe_worker` may search them.
+  Worker space_worker{kBoundedByCalls};   // For reads that wait for space for their response.
+  Worker write_space_worker{
+      kBoundedByCalls};        // For such writes, which need less and must not wait behind them.
+  QueueIndexes queue_indexes;  // Only the one thread of `recipe_worker` may search them.
   // For what Lock, Campaign and Observe look at while they wait. A call has one such read at a time, so the
   // calls bound them; one that was refused would lose its place in the queue.
   Worker recipe_worker{std::numeric_limits<std::size_t>::max()};
@@ -78,7 +80,8 @@ struct Backend {
   Worker backup_worker{kBackupsMax};
   raft::DurationHistogram backup_durations;  // Of those that were sent to their end.
   raft::DurationHistogram defragmentations;
-  auth::PasswordQueue password_queue{(ReaderCount() + 1) / 2};  // A quarter of the processors.
+  // On a quarter of the processors.
+  auth::PasswordQueue password_queue{(ReaderCount() + 1) / 2, deps.auth.bcrypt_cost};
   const std::shared_ptr<auth::MatchedPasswords> matched_passwords =
       std::make_shared<auth::MatchedPasswords>();
   // For signing tokens, and asking the members before the first auth change. Calls in flight bound it.

@@ -38,7 +38,7 @@ class AuthPasswordQueue : public ::testing::Test {
   const std::shared_ptr<absl::Notification> release_ = std::make_shared<absl::Notification>();
   const std::shared_ptr<std::atomic<int>> began_ = std::make_shared<std::atomic<int>>(0);
   std::atomic<bool> wanted_{true};
-  std::unique_ptr<PasswordQueue> queue_ = std::make_unique<PasswordQueue>(1);
+  std::unique_ptr<PasswordQueue> queue_ = std::make_unique<PasswordQueue>(1, 10);
 };
 
 TEST_F(AuthPasswordQueue, AnExpensiveHashBlocksNeitherOtherAccountsNorShutdown) {
