@@ -14,6 +14,7 @@
 namespace cairn::kv::api {
 namespace {
 
+constexpr int kDeadlinesUntilAbandoned = 60;
 // A stream that asked for a leader is ended when this many checks in a row, one per election timeout, saw
 // none: an ordinary election is shorter.
 constexpr int kChecksWithoutLeader = 3;
@@ -84,7 +85,10 @@ void Poller::GiveUpLargeAnswers(std::chrono::steady_clock::time_point now) {
   std::erase_if(large_answers_, [&](const auto& entry) {
     const auto& [call, answer] = entry;
     if (now - answer.began < backend_.options.large_answer_deadline) return false;
-    if (!answer.is_chunk && !space_is_needed) return false;
+    // Its records may keep a replaced store on disk, which no shortage shows.
+    const bool abandoned =
+        now - answer.began >= kDeadlinesUntilAbandoned * backend_.options.large_answer_deadline;
+    if (!answer.is_chunk && !space_is_needed && !abandoned) return false;
     call->TryCancel();  // Its events come as for any client that has gone.
     return true;
   });

@@ -59,7 +59,7 @@ class Poller {
   void StreamEnded(GenericCall& stream) { streams_.erase(&stream); }
 
   // A large response is being sent. gRPC does not report its progress, so after
-  // ApiOptions::large_answer_deadline it is cancelled only if another one needs the space.
+  // ApiOptions::large_answer_deadline it is cancelled only if another one needs the space, or much later.
   void LargeAnswerMoves(grpc::ServerContextBase& call);
   // The same for a chunk of a stream that holds more than the chunk: it is cancelled in any case.
   void ChunkMoves(grpc::ServerContextBase& call);

@@ -133,7 +133,7 @@ template <CommandKind kKind>
 void ProposeWhenThereIsSpace(UnaryCall& call, bool may_return_much) {
   if (!may_return_much || call.backend().answers.HasRoom()) return call.Propose(kKind);
   call.OnWorker(
-      call.backend().space_worker,
+      call.backend().write_space_worker,
       [&gone = call.gone()](Backend& backend) -> absl::StatusOr<KvResult> {
         CAIRN_RETURN_IF_ERROR(AwaitResponseSpace(backend, gone));
         return KvResult();
