@@ -103,7 +103,7 @@ absl::StatusOr<BackupDirectory::Published> BackupDirectory::Publish(absl::Time t
   CAIRN_ASSIGN_OR_RETURN(const std::vector<BackupName> names, List());
   std::string path = PathOf({.sequence = names.empty() ? 1 : names.back().sequence + 1, .time = taken});
   CAIRN_RETURN_IF_ERROR(files::Rename(PartialPath(), path));
-  const absl::Status synced = files::Sync(options_.path);
+  absl::Status synced = files::Sync(options_.path);
   if (synced.ok()) return Published{.path = std::move(path), .pruned = Prune()};
   // A power loss may take this name away, so it must not displace a durable backup. It is the newest data
   // though, and replaces the previous such file.

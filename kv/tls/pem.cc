@@ -179,7 +179,7 @@ absl::StatusOr<std::vector<Owned<X509_CRL>>> ParseRevocationLists(std::string_vi
   const bool only_space_left = rest.find_first_not_of(" \t\r\n") == std::string_view::npos;
   if (!lists.empty() && only_space_left) return lists;
   const PemText text = SplitPem(rest);
-  const absl::Status damaged = absl::InvalidArgumentError("a revocation list is truncated or damaged");
+  absl::Status damaged = absl::InvalidArgumentError("a revocation list is truncated or damaged");
   if (!lists.empty() || text.damaged > 0) return damaged;
   for (const PemBlock& block : text.blocks) {
     if (block.label != "X509 CRL") continue;
