@@ -53,7 +53,7 @@ class Rpc:
     def stream(self, name, metadata=()):
         return Stream(self.channel, name, [*self.metadata, *metadata], self.seconds)
 
-    def start(self, name, **fields):
+    def start(self, name, /, **fields):
         """A unary call in flight, as a future. Unlike a stream, it needs no thread."""
         method = METHODS[name]
         request = MESSAGES.GetPrototype(method.input_type)(**fields).SerializeToString()
