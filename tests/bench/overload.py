@@ -6,7 +6,7 @@ renewals of leases and probes of health still get through? Ends with 1, and says
 The caches of a new node fill under any load, that of blocks for eight million small puts or an hour of large ones. So
 --history puts come first, and reads across the keys: what grows after them does so because of the overload.
 
-On two cores small puts pile up in the client. Those of --large the nodes have to refuse.
+On two cores small puts pile up in the client. Those of --large wait in the members until their deadline.
 """
 
 import argparse
