@@ -61,7 +61,7 @@ INSTANTIATE_TEST_SUITE_P(
         Mistake{{"put", "--rate", "-1"}, "--rate"}, Mistake{{"put", "--range-size", "5"}, "--range-size"},
         Mistake{{"put", "--total", "5", "--duration", "5"}, "--total excludes --duration"},
         Mistake{{"put", "--endpoints", "ftp://a:1"}, "the scheme"},
-        Mistake{{"put", "--cacert", "/dev/null"}, "/dev/null: it contains no PEM certificate"},
+        Mistake{{"put", "--cacert", "/dev/null"}, "/dev/null: no certificate in PEM form"},
         Mistake{{"put", "--key-size", "8", "--key-space", "100000000"}, "--key-size has to be 9 or more"},
         Mistake{{"range", "--range-size", "500", "--key-space", "100"}, "make --range-size smaller"}));
 
