@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "raft/replica/node_clock.h"
+#include "raft/replica/runtime/node_clock.h"
 
 namespace cairn::node {
 

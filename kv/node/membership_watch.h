@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "kv/node/node_storage.h"
-#include "raft/replica/runtime.h"
+#include "raft/replica/runtime/runtime.h"
 
 namespace cairn::node {
 

@@ -49,7 +49,7 @@
 #include "kv/store/schema.h"
 #include "kv/watch/hub.h"
 #include "raft/base/status.h"
-#include "raft/replica/runtime.h"
+#include "raft/replica/runtime/runtime.h"
 #include "raft/transport/transport.h"
 
 namespace cairn::node {

@@ -12,7 +12,7 @@
 #include "kv/datadir/repair_files.h"
 #include "kv/node/repair/damage.h"
 #include "kv/node/resources.h"
-#include "raft/replica/node_clock.h"
+#include "raft/replica/runtime/node_clock.h"
 
 namespace cairn::node {
 

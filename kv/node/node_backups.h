@@ -6,7 +6,7 @@
 #include "kv/backup/backup_schedule.h"
 #include "kv/config/settings.h"
 #include "kv/node/node_storage.h"
-#include "raft/replica/runtime.h"
+#include "raft/replica/runtime/runtime.h"
 
 namespace cairn::node {
 

@@ -1,23 +1,23 @@
 cairn_library(cairn_replica
   SOURCES
-    admission.cc
-    apply_worker.cc
-    client_requests.cc
+    requests/admission.cc
+    runtime/apply_worker.cc
+    requests/client_requests.cc
     cluster_clock.cc
-    forwards.cc
+    requests/forwards.cc
     group.cc
-    inbox.cc
+    runtime/inbox.cc
     log_keeper.cc
     log_queue.cc
-    log_worker.cc
+    runtime/log_worker.cc
     outgoing_snapshots.cc
     peer_book.cc
-    pending.cc
-    reads.cc
+    requests/pending.cc
+    requests/reads.cc
     reconcile.cc
     replica.cc
-    runtime.cc
-    stand_in.cc
+    runtime/runtime.cc
+    runtime/stand_in.cc
     succession.cc
     timeline.cc
   DEPS cairn_core cairn_log cairn_base absl::synchronization absl::strings)

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "raft/core/core.h"
-#include "raft/replica/admission.h"
+#include "raft/replica/requests/admission.h"
 #include "raft/replica/apply_backlog.h"
-#include "raft/replica/client_requests.h"
+#include "raft/replica/requests/client_requests.h"
 #include "raft/replica/cluster_clock.h"
 #include "raft/replica/group.h"
 #include "raft/replica/log_keeper.h"

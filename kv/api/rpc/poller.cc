@@ -9,7 +9,7 @@
 #include "kv/api/net/batch_scheduling.h"
 #include "kv/api/rpc/generic_call.h"
 #include "raft/base/assert.h"
-#include "raft/replica/stand_in.h"
+#include "raft/replica/runtime/stand_in.h"
 
 namespace cairn::kv::api {
 namespace {

@@ -8,7 +8,7 @@
 #include "kv/api/rpc/worker.h"
 #include "kv/node/node_storage.h"
 #include "kv/repair/service.h"
-#include "raft/replica/runtime.h"
+#include "raft/replica/runtime/runtime.h"
 #include "raft/transport/transport.h"
 
 namespace cairn::node {

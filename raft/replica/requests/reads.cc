@@ -1,4 +1,4 @@
-#include "raft/replica/reads.h"
+#include "raft/replica/requests/reads.h"
 
 #include <algorithm>
 #include <iterator>

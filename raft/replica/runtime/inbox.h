@@ -13,7 +13,7 @@
 #include "raft/replica/lane.h"
 #include "raft/replica/ports.h"
 #include "raft/replica/replica.h"
-#include "raft/replica/stand_in.h"
+#include "raft/replica/runtime/stand_in.h"
 
 namespace cairn::raft {
 

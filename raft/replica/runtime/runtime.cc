@@ -1,4 +1,4 @@
-#include "raft/replica/runtime.h"
+#include "raft/replica/runtime/runtime.h"
 
 #include <fmt/format.h>
 #include <pthread.h>
@@ -8,11 +8,11 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
-#include "raft/replica/apply_worker.h"
-#include "raft/replica/inbox.h"
-#include "raft/replica/log_worker.h"
+#include "raft/replica/runtime/apply_worker.h"
+#include "raft/replica/runtime/inbox.h"
+#include "raft/replica/runtime/log_worker.h"
 #include "raft/replica/replica.h"
-#include "raft/replica/tick_plan.h"
+#include "raft/replica/runtime/tick_plan.h"
 
 namespace cairn::raft {
 namespace {

@@ -1,4 +1,4 @@
-#include "raft/replica/tick_plan.h"
+#include "raft/replica/runtime/tick_plan.h"
 
 #include <gtest/gtest.h>
 

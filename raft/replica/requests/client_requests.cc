@@ -1,4 +1,4 @@
-#include "raft/replica/client_requests.h"
+#include "raft/replica/requests/client_requests.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "raft/replica/apply_worker.h"
+#include "raft/replica/runtime/apply_worker.h"
 
 #include <pthread.h>
 

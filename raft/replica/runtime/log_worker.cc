@@ -1,4 +1,4 @@
-#include "raft/replica/log_worker.h"
+#include "raft/replica/runtime/log_worker.h"
 
 #include <pthread.h>
 

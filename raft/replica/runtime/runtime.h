@@ -13,7 +13,7 @@
 #include "raft/log/segmented_log.h"
 #include "raft/replica/group.h"
 #include "raft/replica/metrics.h"
-#include "raft/replica/node_clock.h"
+#include "raft/replica/runtime/node_clock.h"
 #include "raft/replica/options.h"
 #include "raft/replica/ports.h"
 

@@ -1,4 +1,4 @@
-#include "raft/replica/stand_in.h"
+#include "raft/replica/runtime/stand_in.h"
 
 #include <absl/synchronization/mutex.h>
 #include <gtest/gtest.h>
@@ -11,7 +11,7 @@
 #include <thread>
 #include <vector>
 
-#include "raft/replica/inbox.h"
+#include "raft/replica/runtime/inbox.h"
 
 namespace cairn::raft {
 namespace {

@@ -1,4 +1,4 @@
-#include "raft/replica/pending.h"
+#include "raft/replica/requests/pending.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "raft/replica/forwards.h"
+#include "raft/replica/requests/forwards.h"
 
 #include <algorithm>
 #include <cstddef>

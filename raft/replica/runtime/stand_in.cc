@@ -1,4 +1,4 @@
-#include "raft/replica/stand_in.h"
+#include "raft/replica/runtime/stand_in.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "raft/replica/inbox.h"
+#include "raft/replica/runtime/inbox.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "raft/replica/admission.h"
+#include "raft/replica/requests/admission.h"
 
 #include <algorithm>
 #include <utility>

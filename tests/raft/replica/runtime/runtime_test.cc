@@ -1,4 +1,4 @@
-#include "raft/replica/runtime.h"
+#include "raft/replica/runtime/runtime.h"
 
 #include <absl/synchronization/notification.h>
 #include <absl/time/time.h>
