@@ -23,7 +23,7 @@
 #include "kv/node/log.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
-#include "raft/transport/grpc_log.h"
+#include "raft/transport/grpc/grpc_log.h"
 
 #if GOOGLE_PROTOBUF_VERSION < 4022000
 #include <google/protobuf/stubs/logging.h>

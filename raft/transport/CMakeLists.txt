@@ -1,4 +1,4 @@
-cairn_library(cairn_window_updates SOURCES window_updates.cc DEPS cairn_base gRPC::grpc++ PCH grpc)
+cairn_library(cairn_window_updates SOURCES grpc/window_updates.cc DEPS cairn_base gRPC::grpc++ PCH grpc)
 get_target_property(grpc_file gRPC::grpc LOCATION)
 if(gRPC_VERSION MATCHES "^1[.]51[.]" AND grpc_file MATCHES "[.]a$")
   set(take_update _ZN9grpc_core6chttp217StreamFlowControl15MaybeSendUpdateEv)
@@ -8,10 +8,10 @@ endif()
 
 cairn_library(cairn_transport
   SOURCES
-    byte_stream.cc
-    channel.cc
+    grpc/byte_stream.cc
+    grpc/channel.cc
     codec.cc
-    completion_loop.cc
+    grpc/completion_loop.cc
     dialer.cc
     environment.cc
     exchange.cc
@@ -23,17 +23,17 @@ cairn_library(cairn_transport
     reachability.cc
     round_trip.cc
     send_queue.cc
-    silence_watch.cc
-    snapshot_codec.cc
-    snapshot_receiver.cc
-    snapshot_sender.cc
+    snapshot/silence_watch.cc
+    snapshot/snapshot_codec.cc
+    snapshot/snapshot_receiver.cc
+    snapshot/snapshot_sender.cc
     transport.cc
     unary_calls.cc
     wire_convert.cc
   DEPS cairn_base cairn_proto_raft cairn_window_updates gRPC::grpc++
   PCH grpc)
 
-cairn_library(cairn_grpc_log SOURCES grpc_log.cc DEPS gRPC::gpr PCH none)
+cairn_library(cairn_grpc_log SOURCES grpc/grpc_log.cc DEPS gRPC::gpr PCH none)
 if(gRPC_VERSION VERSION_GREATER_EQUAL 1.65)
   target_compile_definitions(cairn_grpc_log PRIVATE CAIRN_GRPC_LOGS_TO_ABSEIL)
   target_link_libraries(cairn_grpc_log PRIVATE absl::log_globals absl::log_initialize absl::log_sink_registry)

@@ -10,7 +10,7 @@
 #include "cairn/raft_wire.pb.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
-#include "raft/transport/arena_message.h"
+#include "raft/transport/grpc/arena_message.h"
 #include "raft/transport/framing.h"
 #include "raft/transport/wire_convert.h"
 

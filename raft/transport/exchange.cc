@@ -6,7 +6,7 @@
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/transport/codec.h"
-#include "raft/transport/window_updates.h"
+#include "raft/transport/grpc/window_updates.h"
 
 namespace cairn::raft {
 namespace {

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "raft/transport/byte_stream.h"
+#include "raft/transport/grpc/byte_stream.h"
 #include "raft/transport/environment.h"
 #include "raft/transport/frame.h"
 #include "raft/transport/peer_link.h"

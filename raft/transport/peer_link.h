@@ -8,7 +8,7 @@
 #include <memory>
 #include <vector>
 
-#include "raft/transport/byte_stream.h"
+#include "raft/transport/grpc/byte_stream.h"
 #include "raft/transport/environment.h"
 #include "raft/transport/frame.h"
 #include "raft/transport/round_trip.h"

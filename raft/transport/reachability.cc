@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "raft/transport/channel.h"
+#include "raft/transport/grpc/channel.h"
 
 namespace cairn::raft {
 namespace {

@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-#include "raft/transport/completion_loop.h"
+#include "raft/transport/grpc/completion_loop.h"
 #include "raft/transport/environment.h"
 
 namespace cairn::raft {

@@ -12,13 +12,13 @@
 #include "cairn/snapshot.grpc.pb.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
-#include "raft/transport/channel.h"
-#include "raft/transport/completion_loop.h"
+#include "raft/transport/grpc/channel.h"
+#include "raft/transport/grpc/completion_loop.h"
 #include "raft/transport/environment.h"
 #include "raft/transport/peer_url.h"
 #include "raft/transport/peers.h"
-#include "raft/transport/snapshot_receiver.h"
-#include "raft/transport/snapshot_sender.h"
+#include "raft/transport/snapshot/snapshot_receiver.h"
+#include "raft/transport/snapshot/snapshot_sender.h"
 #include "raft/transport/unary_calls.h"
 
 namespace cairn::raft {

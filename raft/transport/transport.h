@@ -130,7 +130,7 @@ class Transport final : public PeerPort {
   //
   // `busy`: a queue that a thread of the process serves anyway, at least until Stop() has returned, with a
   // raft::CompletionTag for each operation. The peers' streams live there then: a thread of their own would
-  // be woken for everybody's I/O (completion_loop.h).
+  // be woken for everybody's I/O (raft/transport/grpc/completion_loop.h).
   absl::Status Start(ReplicaEvents& events, grpc::CompletionQueue* busy = nullptr);
 
   // Breaks all streams, stops listening and joins the threads; no event comes afterwards. Drains nothing.

@@ -2,7 +2,7 @@
 
 #include <cstddef>
 
-#include "raft/transport/byte_stream.h"
+#include "raft/transport/grpc/byte_stream.h"
 #include "raft/transport/environment.h"
 
 namespace cairn::raft {

@@ -5,7 +5,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/rng.h"
 #include "raft/base/status.h"
-#include "raft/transport/snapshot_codec.h"
+#include "raft/transport/snapshot/snapshot_codec.h"
 #include "tests/fuzz/target.h"
 #include "tests/fuzz/wrapped_frame.h"
 #include "tests/raft/transport/random_frame.h"

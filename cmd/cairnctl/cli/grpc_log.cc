@@ -5,7 +5,7 @@
 #include <functional>
 #include <string_view>
 
-#include "raft/transport/grpc_log.h"
+#include "raft/transport/grpc/grpc_log.h"
 
 namespace cairn::ctl {
 

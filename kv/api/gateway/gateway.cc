@@ -55,7 +55,7 @@ std::vector<std::pair<std::string, std::string>> MetadataOf(const HttpRequest& r
 }
 
 // Our calls end at a poller of this process, which does their I/O at both ends: a thread that waits at an
-// ordinary queue would be woken for that of all clients (raft/transport/completion_loop.h). gRPC allows this
+// ordinary queue would be woken for that of all clients (raft/transport/grpc/completion_loop.h). gRPC allows this
 // for a channel that was made from a socket; with others it aborts.
 std::unique_ptr<grpc::CompletionQueue> MakeUnpolledQueue() {
   const grpc_completion_queue_attributes attributes{GRPC_CQ_CURRENT_VERSION, GRPC_CQ_NEXT,

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "raft/transport/completion_tag.h"
+#include "raft/transport/grpc/completion_tag.h"
 
 namespace cairn::kv::api {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "kv/api/rpc/grpc_internals.h"
-#include "raft/transport/completion_tag.h"
+#include "raft/transport/grpc/completion_tag.h"
 
 namespace cairn::kv::api {
 

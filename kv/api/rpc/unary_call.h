@@ -23,7 +23,7 @@
 #include "kv/model/command.h"
 #include "kv/model/session_command.h"
 #include "kv/trace/request.h"
-#include "raft/transport/arena_message.h"
+#include "raft/transport/grpc/arena_message.h"
 
 namespace cairn::kv::api {
 

@@ -22,7 +22,7 @@
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
-#include "raft/transport/arena_message.h"
+#include "raft/transport/grpc/arena_message.h"
 
 namespace cairn::kv::api {
 namespace {

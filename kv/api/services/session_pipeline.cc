@@ -27,7 +27,7 @@
 #include "kv/model/wire.h"
 #include "kv/store/answer_memory.h"
 #include "raft/base/status.h"
-#include "raft/transport/arena_message.h"
+#include "raft/transport/grpc/arena_message.h"
 
 namespace cairn::kv::api {
 namespace {

@@ -14,7 +14,7 @@
 #include "kv/watch/hub.h"
 #include "kv/watch/watch_stream.h"
 #include "raft/base/status.h"
-#include "raft/transport/arena_message.h"
+#include "raft/transport/grpc/arena_message.h"
 
 namespace cairn::kv::api {
 namespace {

@@ -1,7 +1,7 @@
 cairn_test(raft_transport_test
   SOURCES
     broken_stream_test.cc
-    byte_stream_test.cc
+    grpc/byte_stream_test.cc
     child_process.cc
     codec_test.cc
     flow_control_test.cc
@@ -14,7 +14,7 @@ cairn_test(raft_transport_test
     raw_call.cc
     recorder.cc
     refusal_test.cc
-    snapshot_test.cc
+    snapshot/snapshot_test.cc
     transport_test.cc
   DEPS cairn_transport
   PCH grpc)

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
-#include "raft/transport/window_updates.h"
+#include "raft/transport/grpc/window_updates.h"
 #include "tests/raft/transport/recorder.h"
 #include "tests/raft/transport/tcp_segments.h"
 

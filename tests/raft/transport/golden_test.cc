@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "raft/transport/codec.h"
-#include "raft/transport/snapshot_codec.h"
+#include "raft/transport/snapshot/snapshot_codec.h"
 #include "tests/raft/transport/random_frame.h"
 
 // What members of one cluster send each other while they are upgraded one after the other: bytes that an

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "raft/transport/completion_tag.h"
+#include "raft/transport/grpc/completion_tag.h"
 #include "raft/transport/peer_url.h"
 
 namespace cairn::raft::testing {

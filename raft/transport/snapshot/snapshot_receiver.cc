@@ -1,4 +1,4 @@
-#include "raft/transport/snapshot_receiver.h"
+#include "raft/transport/snapshot/snapshot_receiver.h"
 
 #include <utility>
 
@@ -6,7 +6,7 @@
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
-#include "raft/transport/silence_watch.h"
+#include "raft/transport/snapshot/silence_watch.h"
 
 namespace cairn::raft {
 namespace {

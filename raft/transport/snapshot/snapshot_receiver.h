@@ -6,10 +6,10 @@
 #include <set>
 #include <utility>
 
-#include "raft/transport/byte_stream.h"
+#include "raft/transport/grpc/byte_stream.h"
 #include "raft/transport/environment.h"
 #include "raft/transport/peers.h"
-#include "raft/transport/snapshot_codec.h"
+#include "raft/transport/snapshot/snapshot_codec.h"
 
 namespace cairn::raft {
 

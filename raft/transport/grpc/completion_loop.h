@@ -16,7 +16,7 @@
 #include <utility>
 #include <vector>
 
-#include "raft/transport/completion_tag.h"
+#include "raft/transport/grpc/completion_tag.h"
 
 namespace cairn::raft {
 

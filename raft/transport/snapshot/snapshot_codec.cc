@@ -1,4 +1,4 @@
-#include "raft/transport/snapshot_codec.h"
+#include "raft/transport/snapshot/snapshot_codec.h"
 
 #include <utility>
 

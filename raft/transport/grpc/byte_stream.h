@@ -16,7 +16,7 @@
 #include <memory>
 #include <string>
 
-#include "raft/transport/completion_loop.h"
+#include "raft/transport/grpc/completion_loop.h"
 
 namespace cairn::raft {
 

@@ -1,4 +1,4 @@
-#include "raft/transport/snapshot_sender.h"
+#include "raft/transport/snapshot/snapshot_sender.h"
 
 #include <algorithm>
 #include <tuple>
@@ -7,8 +7,8 @@
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
-#include "raft/transport/channel.h"
-#include "raft/transport/silence_watch.h"
+#include "raft/transport/grpc/channel.h"
+#include "raft/transport/snapshot/silence_watch.h"
 
 namespace cairn::raft {
 namespace {

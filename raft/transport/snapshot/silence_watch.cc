@@ -1,4 +1,4 @@
-#include "raft/transport/silence_watch.h"
+#include "raft/transport/snapshot/silence_watch.h"
 
 #include <utility>
 

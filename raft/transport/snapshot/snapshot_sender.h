@@ -7,10 +7,10 @@
 #include <optional>
 #include <string>
 
-#include "raft/transport/byte_stream.h"
+#include "raft/transport/grpc/byte_stream.h"
 #include "raft/transport/environment.h"
 #include "raft/transport/peers.h"
-#include "raft/transport/snapshot_codec.h"
+#include "raft/transport/snapshot/snapshot_codec.h"
 
 namespace cairn::raft {
 

@@ -1,4 +1,4 @@
-#include "raft/transport/grpc_log.h"
+#include "raft/transport/grpc/grpc_log.h"
 
 #ifdef CAIRN_GRPC_LOGS_TO_ABSEIL
 #include <absl/log/globals.h>

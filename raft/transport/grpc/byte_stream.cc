@@ -1,4 +1,4 @@
-#include "raft/transport/byte_stream.h"
+#include "raft/transport/grpc/byte_stream.h"
 
 #include <grpcpp/channel.h>
 

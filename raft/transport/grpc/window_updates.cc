@@ -1,4 +1,4 @@
-#include "raft/transport/window_updates.h"
+#include "raft/transport/grpc/window_updates.h"
 
 #include <cstdint>
 

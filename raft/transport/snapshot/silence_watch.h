@@ -3,7 +3,7 @@
 #include <chrono>
 #include <optional>
 
-#include "raft/transport/completion_loop.h"
+#include "raft/transport/grpc/completion_loop.h"
 
 namespace cairn::raft {
 

@@ -4,7 +4,7 @@
 #include <chrono>
 
 #include "raft/base/status.h"
-#include "raft/transport/snapshot_codec.h"
+#include "raft/transport/snapshot/snapshot_codec.h"
 #include "tests/raft/transport/memory_snapshot.h"
 #include "tests/raft/transport/random_frame.h"
 #include "tests/raft/transport/raw_call.h"

@@ -1,4 +1,4 @@
-#include "raft/transport/completion_loop.h"
+#include "raft/transport/grpc/completion_loop.h"
 
 #include <grpc/support/time.h>
 #include <pthread.h>

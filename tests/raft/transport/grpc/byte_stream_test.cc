@@ -1,4 +1,4 @@
-#include "raft/transport/byte_stream.h"
+#include "raft/transport/grpc/byte_stream.h"
 
 #include <absl/synchronization/notification.h>
 #include <absl/time/time.h>
@@ -10,7 +10,7 @@
 #include <string>
 #include <utility>
 
-#include "raft/transport/completion_loop.h"
+#include "raft/transport/grpc/completion_loop.h"
 
 namespace cairn::raft {
 namespace {
