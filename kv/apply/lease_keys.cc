@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "kv/store/lease_rows.h"
+#include "kv/store/schema/lease_rows.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

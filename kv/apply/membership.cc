@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/store/schema.h"
+#include "kv/store/schema/schema.h"
 #include "raft/base/probe.h"
 #include "raft/base/status.h"
 #include "raft/core/member_config.h"

@@ -9,7 +9,7 @@
 #include "kv/apply/command_key.h"
 #include "kv/apply/membership.h"
 #include "kv/model/command.h"
-#include "kv/store/snapshot/snapshot_transfer.h"
+#include "kv/store/directory/snapshot_transfer.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "kv/model/revision.h"
-#include "kv/store/store_home.h"
+#include "kv/store/directory/store_home.h"
 
 // How a backup is laid out, byte by byte. The page that draws it: kv/backup/README.md.
 namespace cairn::kv {

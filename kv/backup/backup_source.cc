@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "kv/store/snapshot/snapshot_transfer.h"
+#include "kv/store/directory/snapshot_transfer.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"

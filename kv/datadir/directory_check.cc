@@ -10,7 +10,7 @@
 
 #include "kv/datadir/claimed_directory.h"
 #include "kv/datadir/finding_file.h"
-#include "kv/store/store_check.h"
+#include "kv/store/directory/store_check.h"
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"
 #include "raft/log/recovery.h"

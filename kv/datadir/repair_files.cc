@@ -7,7 +7,7 @@
 
 #include "kv/datadir/sealed_file.h"
 #include "kv/store/files.h"
-#include "kv/store/schema.h"
+#include "kv/store/schema/schema.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"

@@ -11,7 +11,7 @@
 #include "kv/backup/byte_order.h"
 #include "kv/migrate/etcd_auth.h"
 #include "kv/migrate/etcd_schema.h"
-#include "kv/store/lease_rows.h"
+#include "kv/store/schema/lease_rows.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

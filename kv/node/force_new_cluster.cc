@@ -6,7 +6,7 @@
 #include "kv/datadir/finding_file.h"
 #include "kv/node/log.h"
 #include "kv/node/stored_member.h"
-#include "kv/store/schema.h"
+#include "kv/store/schema/schema.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
 #include "raft/log/posix_disk.h"

@@ -15,7 +15,7 @@
 #include "kv/cluster/peer_channel.h"
 #include "kv/model/cluster_version.h"
 #include "kv/node/log.h"
-#include "kv/store/schema.h"
+#include "kv/store/schema/schema.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {

@@ -46,7 +46,7 @@
 #include "kv/space/auto_compaction.h"
 #include "kv/space/disk_report.h"
 #include "kv/space/quota.h"
-#include "kv/store/schema.h"
+#include "kv/store/schema/schema.h"
 #include "kv/watch/hub.h"
 #include "raft/base/status.h"
 #include "raft/replica/runtime/runtime.h"

@@ -12,7 +12,7 @@
 #include "kv/node/repair/damage.h"
 #include "kv/node/scrubbed_log.h"
 #include "kv/node/stored_member.h"
-#include "kv/store/disk_home.h"
+#include "kv/store/directory/disk_home.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
 #include "raft/log/recovery.h"

@@ -6,7 +6,7 @@
 
 #include "cairn/command.pb.h"
 #include "kv/model/command.h"
-#include "kv/store/schema.h"
+#include "kv/store/schema/schema.h"
 #include "raft/base/checksum.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"

@@ -4,7 +4,7 @@
 
 #include "kv/repair/source_search.h"
 #include "kv/store/options.h"
-#include "kv/store/store_home.h"
+#include "kv/store/directory/store_home.h"
 
 namespace cairn::kv::repair {
 

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "kv/store/schema.h"
+#include "kv/store/schema/schema.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/core/quorum.h"

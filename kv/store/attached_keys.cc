@@ -9,7 +9,7 @@
 
 #include "kv/model/errors.h"
 #include "kv/model/key_value.h"
-#include "kv/store/lease_rows.h"
+#include "kv/store/schema/lease_rows.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "kv/model/revision.h"
-#include "kv/store/schema.h"
+#include "kv/store/schema/schema.h"
 
 namespace cairn::kv {
 

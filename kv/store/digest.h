@@ -17,7 +17,7 @@
 #include "kv/model/member.h"
 #include "kv/model/revision.h"
 #include "kv/session/session_book.h"
-#include "kv/store/schema.h"
+#include "kv/store/schema/schema.h"
 #include "raft/base/types.h"
 
 // The state digest: eight bytes that are equal on all members that have applied the same entries, and differ

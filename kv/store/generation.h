@@ -24,9 +24,9 @@
 #include "kv/store/index/key_index.h"
 #include "kv/store/options.h"
 #include "kv/store/record_cache.h"
-#include "kv/store/schema.h"
-#include "kv/store/store_home.h"
-#include "kv/store/stored_answers.h"
+#include "kv/store/schema/schema.h"
+#include "kv/store/directory/store_home.h"
+#include "kv/store/schema/stored_answers.h"
 
 namespace cairn::kv {
 

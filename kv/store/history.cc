@@ -12,7 +12,7 @@
 #include "kv/model/key_value.h"
 #include "kv/store/crc32c.h"
 #include "kv/store/range/range_query.h"
-#include "kv/store/schema.h"
+#include "kv/store/schema/schema.h"
 #include "raft/base/checksum.h"
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"

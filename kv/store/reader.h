@@ -17,7 +17,7 @@
 #include "kv/model/event.h"
 #include "kv/model/range.h"
 #include "kv/model/revision.h"
-#include "kv/store/answer_memory.h"
+#include "kv/store/response/answer_memory.h"
 #include "kv/store/key_budget.h"
 #include "proto/etcd/rpc_fwd.h"
 

@@ -5,7 +5,7 @@
 
 #include "kv/store/compactor.h"
 #include "kv/store/index/index_writer.h"
-#include "kv/store/snapshot/snapshot_transfer.h"
+#include "kv/store/directory/snapshot_transfer.h"
 #include "kv/store/store_reader.h"
 #include "kv/store/tiny_sizes.h"
 #include "raft/base/assert.h"

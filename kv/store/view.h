@@ -13,7 +13,7 @@
 #include "kv/model/event.h"
 #include "kv/model/revision.h"
 #include "kv/store/generation.h"
-#include "kv/store/schema.h"
+#include "kv/store/schema/schema.h"
 
 namespace cairn::kv {
 

@@ -4,9 +4,9 @@
 #include <string>
 #include <utility>
 
-#include "kv/store/auth_rows.h"
+#include "kv/store/schema/auth_rows.h"
 #include "kv/store/count/key_change_log.h"
-#include "kv/store/lease_rows.h"
+#include "kv/store/schema/lease_rows.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
 #include "raft/base/probe.h"

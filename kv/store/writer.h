@@ -22,7 +22,7 @@
 #include "kv/store/digest.h"
 #include "kv/store/generation.h"
 #include "kv/store/record_arena.h"
-#include "kv/store/session_rows.h"
+#include "kv/store/schema/session_rows.h"
 #include "kv/store/view.h"
 
 namespace cairn::kv {

@@ -18,9 +18,9 @@
 #include "etcd/rpc.pb.h"
 #include "kv/apply/database.h"
 #include "kv/model/command.h"
-#include "kv/store/disk_home.h"
+#include "kv/store/directory/disk_home.h"
 #include "kv/store/rocksdb/rocks_kv.h"
-#include "kv/store/schema.h"
+#include "kv/store/schema/schema.h"
 #include "raft/base/rng.h"
 #include "raft/base/status.h"
 

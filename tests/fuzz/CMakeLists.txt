@@ -41,7 +41,7 @@ cairn_fuzz_target(peer_messages kPeerMessages SOURCES peer_messages.cc ${fuzz_wi
 cairn_fuzz_target(snapshot_chunks kSnapshotChunks SOURCES snapshot_chunks.cc ${fuzz_wire_sources} DEPS ${fuzz_wire_deps})
 cairn_fuzz_target(first_bytes kFirstBytes SOURCES ${fuzz_first_bytes_sources} DEPS cairn_base Boost::headers)
 cairn_fuzz_target(stored_bytes kStoredBytes SOURCES ${fuzz_stored_sources} DEPS ${fuzz_stored_deps})
-cairn_fuzz_target(backup_file kBackupFile SOURCES ${fuzz_backup_sources} ${CMAKE_SOURCE_DIR}/kv/store/store_home.cc
+cairn_fuzz_target(backup_file kBackupFile SOURCES ${fuzz_backup_sources} ${CMAKE_SOURCE_DIR}/kv/store/directory/store_home.cc
   DEPS ${fuzz_backup_deps})
 cairn_fuzz_target(etcd_database kEtcdDatabase SOURCES ${fuzz_etcd_sources} DEPS ${fuzz_backup_deps} cairn_auth absl::strings)
 cairn_fuzz_target(etcd_wal kEtcdWal SOURCES ${fuzz_etcd_sources} DEPS ${fuzz_backup_deps} cairn_auth absl::strings)

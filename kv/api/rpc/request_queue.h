@@ -12,7 +12,7 @@
 #include "kv/api/rpc/call_count.h"
 #include "kv/api/rpc/options.h"
 #include "kv/api/rpc/wire.h"
-#include "kv/store/spill_files.h"
+#include "kv/store/response/spill_files.h"
 #include "raft/replica/lane.h"
 
 namespace cairn::kv::api {

@@ -12,7 +12,7 @@
 #include <string>
 #include <unordered_map>
 
-#include "kv/store/answer_memory.h"
+#include "kv/store/response/answer_memory.h"
 
 namespace cairn::kv::api {
 

@@ -16,7 +16,7 @@
 #include "kv/node/repair/peer_client.h"
 #include "kv/node/repair/report.h"
 #include "kv/repair/recovery.h"
-#include "kv/store/disk_home.h"
+#include "kv/store/directory/disk_home.h"
 #include "raft/log/posix_disk.h"
 #include "raft/log/rebuild.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "kv/store/generation.h"
-#include "kv/store/schema.h"
+#include "kv/store/schema/schema.h"
 #include "kv/store/view.h"
 #include "raft/base/probe.h"
 #include "raft/base/status.h"

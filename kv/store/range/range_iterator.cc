@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "kv/model/errors.h"
-#include "kv/store/schema.h"
+#include "kv/store/schema/schema.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

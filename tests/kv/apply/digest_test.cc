@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/store/schema.h"
+#include "kv/store/schema/schema.h"
 #include "tests/kv/apply/member_under_test.h"
 #include "tests/kv/apply/random_requests.h"
 #include "tests/kv/store/older_format.h"

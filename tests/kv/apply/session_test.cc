@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "kv/model/errors.h"
-#include "kv/store/session_rows.h"
+#include "kv/store/schema/session_rows.h"
 #include "tests/kv/apply/member_under_test.h"
 
 namespace cairn::kv::test {

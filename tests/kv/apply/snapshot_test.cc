@@ -10,8 +10,8 @@
 
 #include "cairn/command.pb.h"
 #include "kv/apply/database.h"
-#include "kv/store/disk_home.h"
-#include "kv/store/snapshot/incoming_files.h"
+#include "kv/store/directory/disk_home.h"
+#include "kv/store/directory/incoming_files.h"
 #include "raft/base/rng.h"
 #include "raft/core/member_config.h"
 #include "tests/kv/apply/member_under_test.h"

@@ -10,8 +10,8 @@
 
 #include "kv/model/errors.h"
 #include "kv/model/key_value.h"
-#include "kv/store/disk_home.h"
-#include "kv/store/schema.h"
+#include "kv/store/directory/disk_home.h"
+#include "kv/store/schema/schema.h"
 #include "tests/kv/apply/member_under_test.h"
 #include "tests/kv/backup/backup_in_memory.h"
 #include "tests/kv/store/temp_directory.h"

@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "kv/store/ordered_kv.h"
-#include "kv/store/schema.h"
+#include "kv/store/schema/schema.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::test {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "kv/store/ordered_kv.h"
-#include "kv/store/schema.h"
+#include "kv/store/schema/schema.h"
 
 namespace cairn::kv {
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "kv/store/schema.h"
+#include "kv/store/schema/schema.h"
 #include "kv/store/writer.h"
 #include "tests/kv/store/memory/memory_home.h"
 

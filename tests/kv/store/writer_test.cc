@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "kv/store/index/index_writer.h"
-#include "kv/store/lease_rows.h"
+#include "kv/store/schema/lease_rows.h"
 #include "tests/kv/store/memory/memory_kv.h"
 
 namespace cairn::kv::test {

@@ -3,7 +3,7 @@
 #include <memory>
 #include <string>
 
-#include "kv/store/store_home.h"
+#include "kv/store/directory/store_home.h"
 #include "tests/kv/store/memory/memory_kv.h"
 
 namespace cairn::kv {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/store/disk_home.h"
+#include "kv/store/directory/disk_home.h"
 #include "kv/store/files.h"
 #include "kv/store/rocksdb/manifest_records.h"
 #include "kv/store/tiny_sizes.h"

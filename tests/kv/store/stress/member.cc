@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "kv/apply/kv_result.h"
-#include "kv/store/disk_home.h"
+#include "kv/store/directory/disk_home.h"
 #include "raft/base/status.h"
 #include "tests/kv/store/memory/memory_home.h"
 
