@@ -1,5 +1,4 @@
 add_subdirectory(model)
-add_subdirectory(session)
 add_subdirectory(lease)
 add_subdirectory(auth)
 add_subdirectory(store)

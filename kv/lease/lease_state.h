@@ -3,7 +3,7 @@
 #include <memory>
 
 #include "kv/lease/lease_book.h"
-#include "kv/session/session_book.h"
+#include "kv/lease/session_book.h"
 
 namespace cairn::kv {
 

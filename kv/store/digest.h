@@ -16,7 +16,7 @@
 #include "kv/model/cluster_version.h"
 #include "kv/model/member.h"
 #include "kv/model/revision.h"
-#include "kv/session/session_book.h"
+#include "kv/lease/session_book.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/types.h"
 

@@ -18,7 +18,7 @@
 #include "kv/model/alarm.h"
 #include "kv/model/cluster_version.h"
 #include "kv/model/member.h"
-#include "kv/session/session_book.h"
+#include "kv/lease/session_book.h"
 #include "kv/store/compactor.h"
 #include "kv/store/digest.h"
 #include "kv/store/index/key_index.h"

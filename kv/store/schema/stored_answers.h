@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/session/session_book.h"
+#include "kv/lease/session_book.h"
 #include "kv/store/ordered_kv.h"
 #include "kv/store/schema/session_rows.h"
 

@@ -1,4 +1,4 @@
-#include "kv/session/session_book.h"
+#include "kv/lease/session_book.h"
 
 #include "raft/base/assert.h"
 
