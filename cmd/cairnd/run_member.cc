@@ -10,7 +10,7 @@
 
 #include "cmd/cairnd/heap.h"
 #include "cmd/cairnd/test_clock.h"
-#include "kv/node/log.h"
+#include "kv/telemetry/log/log.h"
 #include "kv/node/node.h"
 #include "kv/node/repair/offline_repair.h"
 #include "raft/base/errno_text.h"

@@ -5,7 +5,7 @@
 #include <fstream>
 #include <utility>
 
-#include "kv/node/log.h"
+#include "kv/telemetry/log/log.h"
 
 namespace cairn::node {
 namespace {

@@ -16,7 +16,7 @@
 #include "kv/config/urls.h"
 #include "kv/model/retention.h"
 #include "kv/tls/policy.h"
-#include "kv/trace/options.h"
+#include "kv/telemetry/trace/options.h"
 
 namespace cairn::node {
 

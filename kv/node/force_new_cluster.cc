@@ -4,7 +4,7 @@
 
 #include "kv/apply/database.h"
 #include "kv/datadir/finding_file.h"
-#include "kv/node/log.h"
+#include "kv/telemetry/log/log.h"
 #include "kv/node/stored_member.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/status.h"

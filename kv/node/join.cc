@@ -14,7 +14,7 @@
 #include "cairn/member_changes.grpc.pb.h"
 #include "kv/cluster/peer_channel.h"
 #include "kv/model/cluster_version.h"
-#include "kv/node/log.h"
+#include "kv/telemetry/log/log.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/status.h"
 

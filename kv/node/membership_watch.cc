@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "kv/datadir/repair_files.h"
-#include "kv/node/log.h"
+#include "kv/telemetry/log/log.h"
 #include "kv/node/node.h"
 #include "raft/base/status.h"
 

@@ -2,7 +2,7 @@
 
 #include "kv/auth/change.h"
 #include "kv/model/command.h"
-#include "kv/node/log.h"
+#include "kv/telemetry/log/log.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 

@@ -9,7 +9,7 @@
 
 #include "cairn_version.h"
 #include "kv/model/text.h"
-#include "kv/node/log.h"
+#include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {

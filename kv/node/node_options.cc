@@ -5,7 +5,7 @@
 
 #include "cairn_version.h"
 #include "kv/apply/command_lane.h"
-#include "kv/profile/profiler.h"
+#include "kv/telemetry/profile/profiler.h"
 #include "raft/base/assert.h"
 #include "raft/log/entropy.h"
 

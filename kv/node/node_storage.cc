@@ -8,7 +8,7 @@
 
 #include "kv/datadir/finding_file.h"
 #include "kv/node/join.h"
-#include "kv/node/log.h"
+#include "kv/telemetry/log/log.h"
 #include "kv/node/repair/damage.h"
 #include "kv/node/scrubbed_log.h"
 #include "kv/node/stored_member.h"

@@ -5,7 +5,7 @@
 
 #include <filesystem>
 
-#include "kv/node/log.h"
+#include "kv/telemetry/log/log.h"
 #include "kv/tls/certificate_directory.h"
 #include "kv/tls/protocol.h"
 #include "raft/base/status.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "cairn_version.h"
-#include "kv/node/log.h"
+#include "kv/telemetry/log/log.h"
 
 namespace cairn::node {
 namespace {

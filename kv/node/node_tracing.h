@@ -4,9 +4,9 @@
 
 #include "kv/api/admin/metric_families.h"
 #include "kv/config/settings.h"
-#include "kv/node/limited_warning.h"
+#include "kv/telemetry/log/limited_warning.h"
 #include "kv/node/node_storage.h"
-#include "kv/trace/tracer.h"
+#include "kv/telemetry/trace/tracer.h"
 
 namespace cairn::node {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "kv/node/limited_warning.h"
+#include "kv/telemetry/log/limited_warning.h"
 #include "kv/node/node_options.h"
 #include "raft/base/status.h"
 

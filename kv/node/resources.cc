@@ -9,7 +9,7 @@
 #include <sstream>
 #include <thread>
 
-#include "kv/node/log.h"
+#include "kv/telemetry/log/log.h"
 
 namespace cairn::node {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "kv/node/log.h"
+#include "kv/telemetry/log/log.h"
 
 namespace cairn::node {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "kv/datadir/finding_file.h"
-#include "kv/node/log.h"
+#include "kv/telemetry/log/log.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 

@@ -34,7 +34,7 @@ rules() {
     above+="|$folder"
   done
   rule "kv/api kv/apply kv/store" '"kv/(node|datadir|config)/' "the node is made of these"
-  rule "kv/config kv/datadir kv/diagnosis" '"kv/(node|api)/' "cairnctl uses these without a server"
+  rule "kv/config kv/datadir kv/telemetry/diagnosis" '"kv/(node|api)/' "cairnctl uses these without a server"
   rule "kv/client" '"(kv/(?!client/|tls/(dial_credentials|dial_protocol|identity|path|probe|trust_store)\.h)|raft/(?!base/))' \
     "the client includes nothing of the server, only the certificate verifier"
   for folder in cairnd cairnctl cairn-bench cairn-torture; do
@@ -68,7 +68,7 @@ for folder in admin gateway services rpc http net; do
   plant "kv/api/$folder/a.h" "#include \"kv/api/$above\""
   above=$folder/a.h
 done
-plant kv/apply/a.h '#include "kv/node/log.h"'
+plant kv/apply/a.h '#include "kv/telemetry/log/log.h"'
 plant kv/config/a.h '#include "kv/api/server.h"'
 plant kv/client/a.h '#include "kv/api/rpc/wire.h"'
 plant cmd/cairnctl/a.h '#include "cmd/cairnd/heap.h"'

@@ -7,7 +7,7 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/output/doctor_report.h"
 #include "cmd/cairnctl/support/collect_reports.h"
-#include "kv/diagnosis/rules.h"
+#include "kv/telemetry/diagnosis/rules.h"
 #include "kv/model/text.h"
 
 namespace cairn::ctl {

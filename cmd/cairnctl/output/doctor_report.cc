@@ -7,8 +7,8 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
-#include "kv/diagnosis/reports.h"
-#include "kv/diagnosis/rules.h"
+#include "kv/telemetry/diagnosis/reports.h"
+#include "kv/telemetry/diagnosis/rules.h"
 #include "kv/model/text.h"
 
 namespace cairn::ctl {

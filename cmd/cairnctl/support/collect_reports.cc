@@ -8,9 +8,9 @@
 
 #include "cairn/diagnosis.grpc.pb.h"
 #include "cmd/cairnctl/support/endpoint_set.h"
-#include "kv/diagnosis/certificate_probe.h"
-#include "kv/diagnosis/reports.h"
-#include "kv/diagnosis/rules.h"
+#include "kv/telemetry/diagnosis/certificate_probe.h"
+#include "kv/telemetry/diagnosis/reports.h"
+#include "kv/telemetry/diagnosis/rules.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

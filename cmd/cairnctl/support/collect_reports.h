@@ -4,7 +4,7 @@
 
 #include "cairn/diagnosis.pb.h"
 #include "cmd/cairnctl/cli/session.h"
-#include "kv/diagnosis/commands.h"
+#include "kv/telemetry/diagnosis/commands.h"
 
 namespace cairn::ctl {
 

@@ -7,7 +7,7 @@
 #include <thread>
 #include <utility>
 
-#include "kv/trace/tracer.h"
+#include "kv/telemetry/trace/tracer.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 

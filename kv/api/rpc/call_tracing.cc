@@ -2,7 +2,7 @@
 
 #include "etcd/rpc.pb.h"
 #include "kv/model/wire.h"
-#include "kv/trace/tracer.h"
+#include "kv/telemetry/trace/tracer.h"
 
 namespace cairn::kv::api {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "kv/api/rpc/backend.h"
 #include "kv/api/rpc/methods.h"
-#include "kv/trace/request.h"
+#include "kv/telemetry/trace/request.h"
 
 namespace cairn::kv::api {
 

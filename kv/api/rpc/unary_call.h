@@ -22,7 +22,7 @@
 #include "kv/apply/kv_result.h"
 #include "kv/model/command.h"
 #include "kv/model/session_command.h"
-#include "kv/trace/request.h"
+#include "kv/telemetry/trace/request.h"
 #include "raft/transport/grpc/arena_message.h"
 
 namespace cairn::kv::api {

@@ -15,12 +15,12 @@
 #include "kv/api/services/member_details.h"
 #include "kv/api/services/peer_calls.h"
 #include "kv/cluster/peer_channel.h"
-#include "kv/diagnosis/certificate_probe.h"
-#include "kv/diagnosis/reports.h"
-#include "kv/diagnosis/rules.h"
+#include "kv/telemetry/diagnosis/certificate_probe.h"
+#include "kv/telemetry/diagnosis/reports.h"
+#include "kv/telemetry/diagnosis/rules.h"
 #include "kv/model/errors.h"
 #include "kv/model/text.h"
-#include "kv/trace/tracer.h"
+#include "kv/telemetry/trace/tracer.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::api {

@@ -8,7 +8,7 @@
 
 #include "cairn/diagnosis.pb.h"
 #include "kv/api/rpc/backend.h"
-#include "kv/diagnosis/history.h"
+#include "kv/telemetry/diagnosis/history.h"
 #include "raft/transport/unary_request.h"
 
 namespace cairn::kv::api {

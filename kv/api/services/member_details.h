@@ -4,7 +4,7 @@
 
 #include "cairn/diagnosis.pb.h"
 #include "kv/api/rpc/backend.h"
-#include "kv/diagnosis/history.h"
+#include "kv/telemetry/diagnosis/history.h"
 
 namespace cairn::kv::api {
 

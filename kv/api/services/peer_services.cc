@@ -20,8 +20,8 @@
 #include "kv/api/services/maintenance_service.h"
 #include "kv/cluster/member_changes.h"
 #include "kv/model/errors.h"
-#include "kv/trace/peer_notifier.h"
-#include "kv/trace/tracer.h"
+#include "kv/telemetry/trace/peer_notifier.h"
+#include "kv/telemetry/trace/tracer.h"
 
 namespace cairn::kv {
 namespace {

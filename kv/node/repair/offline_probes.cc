@@ -1,6 +1,6 @@
 #include "kv/node/repair/offline_probes.h"
 
-#include "kv/node/log.h"
+#include "kv/telemetry/log/log.h"
 #include "kv/node/repair/report.h"
 #include "raft/base/status.h"
 

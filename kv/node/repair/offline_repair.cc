@@ -8,7 +8,7 @@
 
 #include "kv/datadir/data_directory.h"
 #include "kv/datadir/finding_file.h"
-#include "kv/node/log.h"
+#include "kv/telemetry/log/log.h"
 #include "kv/node/membership_watch.h"
 #include "kv/node/node_options.h"
 #include "kv/node/node_tls.h"

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "kv/model/text.h"
-#include "kv/node/log.h"
+#include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {

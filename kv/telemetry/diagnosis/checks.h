@@ -1,0 +1,23 @@
+#pragma once
+
+#include "kv/telemetry/diagnosis/commands.h"
+#include "kv/telemetry/diagnosis/finding.h"
+#include "kv/telemetry/diagnosis/reports.h"
+
+// The groups of checks that Evaluate() runs. Each appends to `out`. REQUIRES: `all` is not empty.
+namespace cairn::kv::diagnosis {
+
+void CheckConnectivity(const Reports& all, const Commands& commands, Findings& out);
+void CheckStorage(const Reports& all, const Commands& commands, Findings& out);
+void CheckSpace(const Reports& all, const Commands& commands, Findings& out);
+void CheckTls(const Reports& all, const Commands& commands, Findings& out);
+
+// With its members and its evidence.
+Finding RaisedAlarm(const Reports& all, const std::string& type);
+
+// These two also serve a client that has no reports.
+Finding NoQuorum(const std::string& evidence);
+Finding CertificateExpiry(const std::string& holder, const cairn::v1::MemberDetails::Certificate& certificate,
+                          const Commands& commands);
+
+}  // namespace cairn::kv::diagnosis

@@ -1,0 +1,184 @@
+// Quorum, members that do not take part, peer links and lag.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "kv/telemetry/diagnosis/checks.h"
+#include "kv/telemetry/diagnosis/history.h"
+
+namespace cairn::kv::diagnosis {
+namespace {
+
+void CheckQuorum(const Reports& all, const Commands& commands, Findings& out) {
+  if (std::ranges::any_of(all, [](const MemberReport& each) { return each.status().leader() != 0; })) return;
+  const auto count = [&](auto holds) {
+    return std::ranges::count_if(all, [&](const MemberReport& each) { return each.voter() && holds(each); });
+  };
+  const auto voters = std::ranges::count_if(all, &MemberReport::voter);
+  const auto quorum = voters / 2 + 1;
+  const auto running = count([&](const MemberReport& each) { return IsListening(all, each); });
+  Finding& finding = out.emplace_back(NoQuorum(
+      fmt::format("No member that reported knows a leader. Voters that respond: {} of {}; a quorum is {}.",
+                  running, voters, quorum)));
+  if (count([&](const MemberReport& each) { return !HasLostData(all, each); }) < quorum) {
+    finding.advice = "Too many voters have lost their data. See \"Recover from lost quorum\" in the runbook.";
+    finding.command = commands.Ctl("endpoint status -w table");
+  } else if (running >= quorum) {
+    finding.advice =
+        "Enough voters run, so the other findings name the cause. Without any, an election is in progress.";
+    finding.command = commands.Ctl("endpoint status -w table");
+  } else if (commands.local()) {
+    finding.command = "cairnctl cluster status";
+  }
+}
+
+void CheckReachable(const Reports& all, const MemberReport& member, const Commands& commands, Findings& out) {
+  if (member.has_details() || HasExpiredCertificate(member) || HasLostData(all, member)) return;
+  const std::string name = DisplayName(member);
+  Finding finding{.check = "member-unreachable", .members = {name}, .evidence = member.error()};
+  // A member with an expired certificate cannot call any other.
+  if (IsRunning(all, member) ||
+      (member.has_presented_certificate() && std::ranges::any_of(all, [](const MemberReport& each) {
+         return each.has_details() && HasExpiredCertificate(each);
+       }))) {
+    finding.check = "incomplete";
+    finding.severity = Severity::kNote;
+    finding.cause = name + " was only partly checked";
+    finding.summary = "Members were only partly checked";
+    if (finding.evidence.empty()) finding.evidence = "Its version does not report diagnostics.";
+    finding.advice = "See its /metrics for disk latency, elections, peers, certificates and watchers.";
+    finding.command = commands.EndpointStatus();
+  } else if (member.has_presented_certificate()) {
+    finding.cause = name + " runs, but TLS connections to it fail";
+    finding.summary = "Members run, but TLS connections to them fail";
+    finding.advice =
+        "Its certificate has not expired. Check the CA and the names in it, its own CA file, and the clocks.";
+    finding.command = commands.Log(member);
+  } else {
+    const bool started = !member.member().name().empty();
+    const bool stopped = !started || member.error().find("Connection refused") != std::string::npos;
+    finding.cause = name + (started ? " does not respond" : " was added but has not started");
+    finding.summary = started ? "Members do not respond" : "Members were added but have not started";
+    finding.advice = stopped ? "Start the member. If it exits, its log says why."
+                             : "Check the network and the process on its host. Restart a process that hangs.";
+    if (started && HasQuorumWithout(all, member)) {
+      finding.member_advice =
+          fmt::format("Only if the data of {} is lost, run `{}`.", name, commands.ReplaceStopped(member));
+    }
+    finding.command = stopped ? commands.Start(member) : commands.ServiceStatus(member);
+  }
+  out.push_back(std::move(finding));
+}
+
+void CheckDataLost(const Reports& all, const MemberReport& member, const Commands& commands, Findings& out) {
+  if (!HasLostData(all, member)) return;
+  const std::string name = DisplayName(member);
+  auto [advice, command] = commands.Replace(member);
+  out.push_back({.check = "data-lost",
+                 .severity = Severity::kCritical,
+                 .members = {name},
+                 .cause = name + " has lost its data",
+                 .summary = "Members have lost their data",
+                 .evidence = HasNewDataDirectory(all, member)
+                                 ? "It runs with another data directory than the one its peers know, so they "
+                                   "reject it: it has forgotten its votes and log entries."
+                                 : "Its log lacks entries that it had acknowledged: an old copy of its "
+                                   "directory was put back, or its disk ignores fdatasync.",
+                 .advice = std::move(advice),
+                 .command = std::move(command)});
+}
+
+void CheckLinks(const MemberReport& a, const MemberReport& b, const Commands& commands, Findings& out) {
+  const auto* const forward = LinkOf(a, b);
+  const auto* const back = LinkOf(b, a);
+  const auto fails = [](const auto* link) { return link != nullptr && !link->error().empty(); };
+  const auto lacks_stream = [](const auto* link) { return link != nullptr && !link->stream(); };
+  if (fails(back) && !fails(forward)) return CheckLinks(b, a, commands, out);
+  const bool no_stream = lacks_stream(forward) || lacks_stream(back);
+  const std::string from = DisplayName(a);
+  const std::string to = DisplayName(b);
+  if (fails(forward)) {
+    const bool one_way = back != nullptr && !fails(back);
+    out.push_back(
+        {.check = one_way ? "one-way-partition" : "partition",
+         .members = {from, to},
+         .cause = one_way ? fmt::format("{0} cannot connect to {1}, but {1} can connect to {0}", from, to)
+                  : fails(back)
+                      ? fmt::format("{} and {} are running but cannot connect to each other", from, to)
+                      : fmt::format("{} cannot connect to {}, which is running", from, to),
+         .summary = one_way ? "Members can connect in one direction only"
+                            : "Members are running but cannot connect to each other",
+         .evidence = fmt::format("{} to {}. Their Raft stream is {}.", from, forward->error(),
+                                 no_stream ? "down" : "up"),
+         .advice = fmt::format(
+             "Check the peer URLs, and the firewall, routes and peer certificates on both hosts.{}",
+             one_way ? "" : " Packet loss in one direction has this effect too."),
+         .command = commands.Ctl("member list -w table")});
+  } else if (no_stream) {
+    out.push_back({.check = "partition",
+                   .members = {from, to},
+                   .cause = fmt::format("{} and {} have no Raft stream", from, to),
+                   .summary = "Members have no Raft stream",
+                   .evidence = "The peer port responds, but the handshake has not completed.",
+                   .advice = "Unless one has just started, their logs say why one rejects the other.",
+                   .command = commands.Log(a)});
+  }
+}
+
+// Compares with an earlier commit index, since reports are not taken at the same moment.
+void CheckLag(const Reports& all, const MemberReport& member, const Commands& commands, Findings& out) {
+  if (!member.has_status()) return;
+  std::uint64_t due = 0;
+  std::uint64_t reached = member.status().raftappliedindex();
+  for (const MemberReport& other : all) {
+    due = std::max(due, other.details().earlier_commit());
+    const auto* const link = LinkOf(other, member);
+    if (link != nullptr && link->match() > 0) reached = std::min(reached, link->match());
+  }
+  if (reached >= due) return;
+  const std::string name = DisplayName(member);
+  out.push_back(
+      {.check = "lagging-member",
+       .members = {name},
+       .cause = fmt::format("{} is more than {} s behind", name, kLagWindow.count()),
+       .summary = fmt::format("Members are more than {} s behind", kLagWindow.count()),
+       .evidence = fmt::format("It has stored and applied entry {}; entry {} was committed {} s ago.",
+                               reached, due, kLagWindow.count()),
+       .advice = "See whether its index advances. If it does not catch up, check its disk, CPU and link to "
+                 "the leader.",
+       .command = commands.EndpointStatus()});
+}
+
+}  // namespace
+
+Finding NoQuorum(const std::string& evidence) {
+  return {.check = "no-quorum",
+          .severity = Severity::kCritical,
+          .cause = "There is no quorum: writes and linearizable reads fail",
+          .evidence = evidence,
+          .advice =
+              "Ask another member too, in case only this one is cut off. Start or reconnect the missing "
+              "voters. If a majority is lost for good, see \"Recover from lost quorum\" in the runbook.",
+          .command = "systemctl start cairnd"};
+}
+
+void CheckConnectivity(const Reports& all, const Commands& commands, Findings& out) {
+  CheckQuorum(all, commands, out);
+  // Lost data and expired certificates explain failing links and lag, and have their own findings.
+  const auto is_unexplained = [&](const MemberReport& member) {
+    return IsRunning(all, member) && !HasLostData(all, member) && !HasExpiredCertificate(member);
+  };
+  for (int i = 0; i < all.size(); ++i) {
+    CheckReachable(all, all[i], commands, out);
+    CheckDataLost(all, all[i], commands, out);
+    for (int j = 0; j < i; ++j) {
+      if (is_unexplained(all[j]) && is_unexplained(all[i])) CheckLinks(all[j], all[i], commands, out);
+    }
+  }
+  for (const MemberReport& member : all) {
+    if (is_unexplained(member)) CheckLag(all, member, commands, out);
+  }
+}
+
+}  // namespace cairn::kv::diagnosis

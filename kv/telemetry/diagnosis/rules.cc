@@ -1,0 +1,125 @@
+#include "kv/telemetry/diagnosis/rules.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <map>
+#include <vector>
+
+#include "kv/telemetry/diagnosis/checks.h"
+#include "kv/telemetry/diagnosis/history.h"
+
+namespace cairn::kv::diagnosis {
+namespace {
+
+constexpr std::uint64_t kChurnChanges = 4;  // A rolling restart of three members causes up to three.
+
+void CheckElections(const Reports& all, const Commands& commands, Findings& out) {
+  const auto most = std::ranges::max_element(
+      all, {}, [](const MemberReport& each) { return each.details().leader_changes(); });
+  if (most->details().leader_changes() < kChurnChanges) return;
+  out.push_back(
+      {.check = "election-churn",
+       .cause = "The leader changes often",
+       .evidence =
+           fmt::format("{} saw {} leader changes in the last {} minutes; the term is {}.", DisplayName(*most),
+                       most->details().leader_changes(), kChurnWindow.count(), most->status().raftterm()),
+       .advice =
+           "Look for restarts, CPU starvation and packet loss. On a slow network, raise --election-timeout.",
+       .command = commands.local() ? commands.Log(*most) : "journalctl -u cairnd --since -10min"});
+}
+
+void CheckVersions(const Reports& all, const Commands& commands, Findings& out) {
+  std::map<std::string, std::vector<std::string>> by_version;
+  for (const MemberReport& member : all) {
+    if (!member.has_version()) continue;
+    const auto& version = member.version();
+    by_version[version.server().empty() ? "an older build"
+                                        : fmt::format("{} ({})", version.server(), version.commit())]
+        .push_back(DisplayName(member));
+  }
+  if (by_version.size() < 2) return;
+  std::vector<std::string> groups;
+  for (const auto& [version, names] : by_version)
+    groups.push_back(fmt::format("{}: {}", fmt::join(names, ", "), version));
+  out.push_back({.check = "mixed-versions",
+                 .cause = "The members run different versions",
+                 .evidence = fmt::format("{}.", fmt::join(groups, "; ")),
+                 .advice = "Finish the upgrade, one member at a time.",
+                 .command = commands.Ctl("endpoint status --cluster --versions -w table")});
+}
+
+void CheckWatchers(const MemberReport& member, Findings& out) {
+  if (member.details().slow_watchers() == 0) return;
+  const std::string name = DisplayName(member);
+  out.push_back({.check = "slow-watchers",
+                 .members = {name},
+                 .cause = fmt::format("Watchers on {} do not keep up", name),
+                 .summary = "Watchers do not keep up",
+                 .evidence = fmt::format("Watchers that stay behind the current revision: {} of {}.",
+                                         member.details().slow_watchers(), member.details().watchers()),
+                 .advice = "Look for a stalled client among its connections. A compaction past a watcher's "
+                           "revision cancels the watch.",
+                 .command = "ss -tni state established"});
+}
+
+void CheckEndpoints(const Reports& all, const ClientView& client, const Commands& commands, Findings& out) {
+  // Otherwise a finding about a member explains the endpoints that failed.
+  if (!std::ranges::all_of(all, &MemberReport::has_status)) return;
+  const bool expiry_reported = std::ranges::any_of(all, HasExpiredCertificate);
+  for (const auto& endpoint : client.failed_endpoints) {
+    if (endpoint.certificate && endpoint.certificate->seconds_left() <= 0) {
+      if (!expiry_reported) out.push_back(CertificateExpiry(endpoint.name, *endpoint.certificate, commands));
+    } else if (!all.empty()) {
+      out.push_back(
+          {.check = "endpoint-unreachable",
+           .cause = fmt::format("The endpoint {} does not serve this client", endpoint.name),
+           .evidence = endpoint.error,
+           .advice = "Compare it with the members' client URLs, and check the firewall and certificates.",
+           .command = commands.Ctl("member list -w table")});
+    }
+  }
+}
+
+void CheckLoginQuorum(const ClientView& client, Findings& out) {
+  const auto found =
+      std::ranges::find(client.failed_endpoints, "etcdserver: no leader", &ClientView::FailedEndpoint::error);
+  if (found == client.failed_endpoints.end()) return;
+  out.push_back(
+      NoQuorum(fmt::format("{} knows no leader. A password login needs one, so nothing else was checked; a "
+                           "client certificate does not.",
+                           found->name)));
+}
+
+}  // namespace
+
+void Evaluate(cairn::v1::DiagnoseResponse& cluster, const ClientView& client) {
+  const Reports& all = cluster.members();
+  const Commands commands(all, client.flags);
+  Findings findings;
+  if (all.empty()) {
+    CheckLoginQuorum(client, findings);
+  } else {
+    CheckConnectivity(all, commands, findings);
+    CheckSpace(all, commands, findings);
+    CheckStorage(all, commands, findings);
+    CheckTls(all, commands, findings);
+    for (const MemberReport& member : all) CheckWatchers(member, findings);
+    CheckElections(all, commands, findings);
+    CheckVersions(all, commands, findings);
+  }
+  CheckEndpoints(all, client, commands, findings);
+  for (Finding& finding : findings) {
+    if (commands.local() && finding.command.find("cairnctl cluster ") != std::string::npos)
+      finding.advice += " After `./dev up`, use `./dev` in place of `cairnctl cluster`.";
+  }
+  SetFindings(findings, cluster);
+}
+
+bool IsHealthy(const cairn::v1::DiagnoseResponse& cluster) {
+  return std::ranges::all_of(cluster.findings(),
+                             [](const auto& finding) { return finding.severity() == "note"; });
+}
+
+}  // namespace cairn::kv::diagnosis

@@ -1,0 +1,140 @@
+// Full disks, quotas and the NOSPACE alarm.
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "kv/telemetry/diagnosis/checks.h"
+#include "kv/model/text.h"
+
+namespace cairn::kv::diagnosis {
+namespace {
+
+std::string Mebibytes(auto bytes) {
+  return fmt::format("{:.1f} MiB", static_cast<double>(bytes) / (1 << 20));
+}
+
+// An upper bound after a compaction and a defragmentation, if the member has estimated its live data.
+std::int64_t SizeWithoutHistory(const MemberReport& member) {
+  return std::min(member.status().dbsize(), member.details().live_bytes());
+}
+
+std::string SizeEvidence(const MemberReport& member) {
+  if (member.details().live_bytes() == 0) return "";
+  return fmt::format(" The current keys and values take about {} of it.",
+                     Mebibytes(SizeWithoutHistory(member)));
+}
+
+// With a semicolon, since a compaction fails if the history is compacted already.
+std::string DiscardHistory(const Reports& all, const Commands& commands) {
+  std::int64_t revision = 1;
+  for (const MemberReport& member : all) revision = std::max(revision, member.status().header().revision());
+  return fmt::format("{}; {}",
+                     commands.Ctl(fmt::format("compaction --physical {} --command-timeout=1h", revision)),
+                     commands.Ctl("defrag --cluster --command-timeout=1h"));
+}
+
+// Ends with the alarm, which returns unless every store is below its quota by then.
+Commands::Remedy QuotaRemedy(const Reports& all, const Commands& commands) {
+  const std::string disarm = commands.Ctl("alarm disarm");
+  const std::string then_disarm = HasStatusError(all, "alarm:NOSPACE") ? " && " + disarm : "";
+  const auto any = [&](auto holds) { return std::ranges::any_of(all, holds); };
+  if (any([](const MemberReport& each) { return IsNearQuota(SizeWithoutHistory(each), each); })) {
+    std::int64_t largest = 0;
+    for (const MemberReport& each : all)
+      largest = std::max({largest, each.status().dbsize(), each.details().quota_bytes()});
+    return {.advice =
+                "The current keys fill the quota, so a compaction alone will not help. Delete keys, or run "
+                "the command on each host, one after the other. If a flag or a configuration file sets "
+                "--quota-backend-bytes, raise it there.",
+            .command = commands.RestartWithQuota(2 * std::min(largest, std::int64_t{1} << 60)) + then_disarm};
+  }
+  // The size and the quota of a member without details are not both known.
+  if (any([](const MemberReport& each) {
+        return IsNearQuota(each.status().dbsize(), each) || (each.has_status() && !each.has_details());
+      })) {
+    return {.advice =
+                "Discard the history; watchers that are behind must list again. To keep less of it, lower "
+                "--auto-compaction-retention. If the store stays full, raise --quota-backend-bytes.",
+            .command = DiscardHistory(all, commands) + then_disarm};
+  }
+  return {.advice = "The stores have space again. The alarm stays until it is disarmed.", .command = disarm};
+}
+
+void CheckQuota(const Reports& all, const MemberReport& member, const Commands& commands, Findings& out) {
+  if (!IsNearQuota(member.status().dbsize(), member)) return;
+  const std::string name = DisplayName(member);
+  const Commands::Remedy remedy = QuotaRemedy(all, commands);
+  out.push_back({.check = "quota",
+                 .members = {name},
+                 .cause = fmt::format("The store of {} uses over 80 % of its quota", name),
+                 .summary = "Stores use over 80 % of their quota",
+                 .evidence = fmt::format("{} of {}.{}", Mebibytes(member.status().dbsize()),
+                                         Mebibytes(member.details().quota_bytes()), SizeEvidence(member)),
+                 .advice = remedy.advice,
+                 .command = remedy.command});
+}
+
+void CheckDiskSpace(const Reports& all, const MemberReport& member, const Commands& commands, Findings& out) {
+  const auto is_low = [&](const MemberReport& each) {
+    return HasStatusError(all, fmt::format("memberID:{} low on disk space", each.member().id()));
+  };
+  if (!is_low(member)) return;
+  const auto& details = member.details();
+  const auto low_voters =
+      std::ranges::count_if(all, [&](const MemberReport& each) { return each.voter() && is_low(each); });
+  const bool rejected = 2 * low_voters >= std::ranges::count_if(all, &MemberReport::voter);
+  const std::string name = DisplayName(member);
+  const std::string consequence = rejected ? ", and puts are rejected" : "";
+  Finding finding{.check = "full-disk",
+                  .severity = rejected ? Severity::kCritical : Severity::kWarning,
+                  .members = {name},
+                  .cause = fmt::format("The disk of {} is nearly full{}", name, consequence),
+                  .summary = "Disks are nearly full" + consequence,
+                  .evidence = "Free space is below --disk-low-bytes.",
+                  .advice = "Free space on its host, or enlarge the disk.",
+                  .command = "df -h"};
+  for (const std::string& directory : details.directories()) finding.command += " " + ShellWord(directory);
+  if (member.has_details()) {
+    finding.evidence = fmt::format("Free space is below --disk-low-bytes: {}. The store has {}.{}",
+                                   Mebibytes(details.disk_free_bytes()), Mebibytes(member.status().dbsize()),
+                                   SizeEvidence(member));
+  }
+  const auto history = static_cast<std::uint64_t>(member.status().dbsize() - SizeWithoutHistory(member));
+  if (details.live_bytes() > 0 && details.disk_free_bytes() + history >= details.disk_sufficient_bytes()) {
+    finding.advice = "Discard the history, which takes enough of the space; or free space on its host.";
+    finding.command = DiscardHistory(all, commands);
+  }
+  out.push_back(std::move(finding));
+}
+
+}  // namespace
+
+Finding RaisedAlarm(const Reports& all, const std::string& type) {
+  Finding finding{.check = "alarm", .severity = Severity::kCritical};
+  for (const MemberReport& member : all) {
+    if (HasStatusError(all, fmt::format("memberID:{} alarm:{}", member.member().id(), type)))
+      finding.members.push_back(DisplayName(member));
+  }
+  finding.evidence = finding.members.empty()
+                         ? "Raised for the cluster."
+                         : fmt::format("Raised for {}.", fmt::join(finding.members, ", "));
+  return finding;
+}
+
+void CheckSpace(const Reports& all, const Commands& commands, Findings& out) {
+  if (HasStatusError(all, "alarm:NOSPACE")) {
+    const Commands::Remedy remedy = QuotaRemedy(all, commands);
+    Finding& finding = out.emplace_back(RaisedAlarm(all, "NOSPACE"));
+    finding.cause = "The NOSPACE alarm is active, and puts are rejected";
+    finding.advice = remedy.advice;
+    finding.command = remedy.command;
+  }
+  for (const MemberReport& member : all) {
+    CheckDiskSpace(all, member, commands, out);
+    CheckQuota(all, member, commands, out);
+  }
+}
+
+}  // namespace cairn::kv::diagnosis

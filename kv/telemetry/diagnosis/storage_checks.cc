@@ -1,0 +1,173 @@
+// Corruption, repairs, disk latency and scheduled backups.
+
+#include <absl/time/time.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "kv/telemetry/diagnosis/checks.h"
+#include "kv/telemetry/diagnosis/history.h"
+#include "kv/model/text.h"
+
+namespace cairn::kv::diagnosis {
+namespace {
+
+// Such an alarm is listed without a member ID.
+bool HasClusterWideCorruptAlarm(const Reports& all) {
+  return std::ranges::any_of(all, [](const MemberReport& member) {
+    return std::ranges::any_of(member.status().errors(),
+                               [](const std::string& error) { return error.starts_with("alarm:CORRUPT"); });
+  });
+}
+
+void CheckCorruption(const Reports& all, const MemberReport& member, const Commands& commands,
+                     Findings& out) {
+  if (member.details().corruption().empty()) return;
+  const std::string name = DisplayName(member);
+  Commands::Remedy remedy = commands.Replace(member);
+  if (member.details().repairs().enabled()) {
+    remedy = {.advice =
+                  "It repairs itself once the others form a healthy majority; its log says what it "
+                  "waits for. Replace it only if that fails.",
+              .command = commands.Log(member)};
+  } else if (all.size() == 1) {
+    remedy = {.advice =
+                  "It is the only member: restore a backup. See \"Corruption and divergence\" in the "
+                  "runbook.",
+              .command = "cairnctl snapshot restore --help"};
+  }
+  out.push_back({.check = "corruption",
+                 .severity = Severity::kCritical,
+                 .members = {name},
+                 .cause = name + " found its data corrupt and is quarantined",
+                 .summary = "Members found their data corrupt and are quarantined",
+                 .evidence = member.details().corruption(),
+                 .advice = remedy.advice,
+                 .command = remedy.command});
+}
+
+void CheckRepairs(const MemberReport& member, Findings& out) {
+  constexpr std::int64_t kReportedSeconds = 86400;
+  const auto& repairs = member.details().repairs();
+  if (repairs.cause().empty() || repairs.seconds_since_attempt() > kReportedSeconds) return;
+  if (!repairs.backoff() && !member.details().corruption().empty()) return;
+  const std::string name = DisplayName(member);
+  out.push_back(
+      {.check = repairs.backoff() ? "repeated-repairs" : "self-repair",
+       .severity = repairs.backoff() ? Severity::kWarning : Severity::kNote,
+       .members = {name},
+       .cause = repairs.backoff() ? fmt::format("{} began {} repairs in a row, and delays the next", name,
+                                                repairs.recent_attempts())
+                                  : name + " repaired itself",
+       .summary =
+           repairs.backoff() ? "Members began several repairs in a row" : "Members repaired themselves",
+       .evidence = fmt::format("{} s ago: {}. Repairs completed: {}.", repairs.seconds_since_attempt(),
+                               repairs.cause(), repairs.completed()),
+       .advice = "Check the disk and the memory of its host.",
+       .command = "journalctl --dmesg --priority=warning"});
+}
+
+void CheckDiskLatency(const MemberReport& member, Findings& out) {
+  const auto& details = member.details();
+  const bool slow = details.slow_log_writes() >= std::max<std::uint64_t>(3, details.log_writes() / 10);
+  if (!slow && !details.disk_stalled()) return;
+  const std::string name = DisplayName(member);
+  Finding finding{.check = "slow-disk",
+                  .members = {name},
+                  .advice = "Look for other load on that disk, or put --wal-dir on a faster one.",
+                  .command = "iostat -x 1 5"};
+  if (details.disk_stalled()) {
+    finding.severity = Severity::kCritical;
+    finding.cause = fmt::format("The disk of {} is stalled", name);
+    finding.summary = "Disks are stalled";
+    finding.evidence = "A log write has not returned for several election timeouts.";
+  } else {
+    finding.cause = fmt::format("The disk of {} is slow", name);
+    finding.summary = "Disks are slow";
+    finding.evidence = fmt::format(
+        "{} of {} log writes in the last {} s took over {} ms; the mean is {:.0f} ms.",
+        details.slow_log_writes(), details.log_writes(), kDiskWindow.count(), kSlowLogWrite.count(),
+        1000 * details.log_write_seconds() / static_cast<double>(details.log_writes()));
+  }
+  if (member.status().leader() == member.member().id())
+    finding.member_advice = name + " is the leader: consider `cairnctl move-leader`.";
+  out.push_back(std::move(finding));
+}
+
+Commands::Remedy BackupRemedy(const cairn::v1::MemberDetails::Backups& backups, const Commands& commands) {
+  const auto mentions = [&](const char* part) { return backups.error().find(part) != std::string::npos; };
+  const std::string directory = ShellWord(backups.directory());
+  if (mentions("has no leader")) {
+    return {.advice = "It had no leader at the last attempt. If it has had one since, wait for the next.",
+            .command = commands.EndpointStatus()};
+  }
+  if (mentions("Permission denied") || mentions("Operation not permitted")) {
+    return {
+        .advice = "Give the member's user the directory.",
+        .command = fmt::format("mkdir -p {0} && chown {1} {0} && chmod u+rwx {0}", directory, backups.uid())};
+  }
+  if (mentions("not enough space") || mentions("No space left") || mentions("quota exceeded")) {
+    return {.advice = "Free space there, for instance by moving old backups away.",
+            .command = "df -h " + directory};
+  }
+  if (mentions("Read-only file system")) {
+    return {.advice =
+                "With cairn's systemd unit, add the directory to ReadWritePaths=. Otherwise check the mount.",
+            .command = "findmnt --target " + directory};
+  }
+  if (mentions("Not a directory") || mentions("File exists")) {
+    return {.advice = "Move the file that is in the way, or change --backup-dir.",
+            .command = fmt::format("namei -l {}", directory)};
+  }
+  return {.advice = "Check the disk or the mount of --backup-dir.",
+          .command = "findmnt --target " + directory};
+}
+
+void CheckBackups(const MemberReport& member, const Commands& commands, Findings& out) {
+  const auto& backups = member.details().backups();
+  // A member takes none while it is corrupt or has no leader, which have their own findings.
+  if (backups.error().empty() || !member.details().corruption().empty() || member.status().leader() == 0)
+    return;
+  const std::string name = DisplayName(member);
+  const auto duration = [](std::int64_t seconds) { return absl::FormatDuration(absl::Seconds(seconds)); };
+  const Commands::Remedy remedy = BackupRemedy(backups, commands);
+  out.push_back({.check = "backup-failing",
+                 .members = {name},
+                 .cause = fmt::format("The scheduled backups of {} fail", name),
+                 .summary = "Scheduled backups fail",
+                 .evidence = fmt::format("{}. {}", backups.error(),
+                                         backups.seconds_since_success() < 0
+                                             ? "It has no backup."
+                                             : fmt::format("Its newest backup is {} old.",
+                                                           duration(backups.seconds_since_success()))),
+                 .advice = remedy.advice,
+                 .member_advice = fmt::format("{} tries again in {}, or at its next start.", name,
+                                              duration(backups.seconds_until_attempt())),
+                 .command = remedy.command});
+}
+
+}  // namespace
+
+void CheckStorage(const Reports& all, const Commands& commands, Findings& out) {
+  if (HasStatusError(all, "alarm:CORRUPT")) {
+    Finding& finding = out.emplace_back(RaisedAlarm(all, "CORRUPT"));
+    finding.cause = "The CORRUPT alarm is active";
+    finding.advice =
+        "A member that repairs itself clears its alarm; its log says what it waits for. Otherwise find the "
+        "members that agree, and replace the others.";
+    finding.command = commands.Ctl("check --cluster");
+    if (finding.members.empty() && !HasClusterWideCorruptAlarm(all)) {
+      finding.evidence = "Raised for a member that has been removed.";
+      finding.advice = "The alarm stays until it is disarmed.";
+      finding.command = commands.Ctl("alarm disarm");
+    }
+  }
+  for (const MemberReport& member : all) {
+    CheckCorruption(all, member, commands, out);
+    CheckRepairs(member, out);
+    CheckDiskLatency(member, out);
+    CheckBackups(member, commands, out);
+  }
+}
+
+}  // namespace cairn::kv::diagnosis

@@ -1,0 +1,150 @@
+#include "kv/telemetry/log/log.h"
+
+#include <absl/strings/str_replace.h>
+#include <fmt/format.h>
+#include <spdlog/pattern_formatter.h>
+#include <spdlog/sinks/base_sink.h>
+#include <spdlog/sinks/basic_file_sink.h>
+#include <spdlog/sinks/dist_sink.h>
+#include <spdlog/sinks/rotating_file_sink.h>
+#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/spdlog.h>
+#include <syslog.h>
+#include <systemd/sd-journal.h>
+#include <unistd.h>
+
+#include <array>
+#include <atomic>
+#include <filesystem>
+#include <memory>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "kv/model/text.h"
+#include "raft/base/status.h"
+
+namespace cairn::node {
+namespace {
+
+std::atomic<LogFormat> line_format{LogFormat::kText};
+
+spdlog::level::level_enum LevelOf(LogLevel level) {
+  switch (level) {
+    case LogLevel::kDebug:
+      return spdlog::level::debug;
+    case LogLevel::kInfo:
+      return spdlog::level::info;
+    case LogLevel::kWarning:
+      return spdlog::level::warn;
+    case LogLevel::kError:
+      return spdlog::level::err;
+    case LogLevel::kFatal:
+      return spdlog::level::critical;
+  }
+  return spdlog::level::info;
+}
+
+std::string TextFieldValue(const std::string& value) {
+  std::string escaped = kv::EscapeUnprintable(absl::StrReplaceAll(value, {{"\\", "\\\\"}, {"\"", "\\\""}}));
+  if (!value.empty() && escaped.find_first_of(" \\") == std::string::npos) return escaped;
+  return fmt::format("\"{}\"", escaped);
+}
+
+void Log(spdlog::level::level_enum level, std::string_view message, std::initializer_list<LogField> fields) {
+  spdlog::logger& logger = *spdlog::default_logger_raw();
+  if (!logger.should_log(level)) return;
+  const bool json = line_format.load(std::memory_order_relaxed) == LogFormat::kJson;
+  const std::string line = json ? MembersAsJson(message, fields) : LineAsText(message, fields);
+  logger.log(level, spdlog::string_view_t(line.data(), line.size()));
+}
+
+// spdlog 1.10's own journal sink skips the formatter, which completes a JSON line.
+class JournalSink final : public spdlog::sinks::base_sink<std::mutex> {
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    constexpr std::array kPriorities = {LOG_DEBUG, LOG_DEBUG, LOG_INFO, LOG_WARNING, LOG_ERR, LOG_CRIT};
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    sd_journal_send("MESSAGE=%.*s", static_cast<int>(line.size() - 1), line.data(), "PRIORITY=%d",
+                    kPriorities.at(static_cast<std::size_t>(message.level)), nullptr);
+  }
+  void flush_() override {}
+};
+
+// Throws spdlog_ex.
+spdlog::sink_ptr OpenSink(const std::string& output, const LogSettings& settings) {
+  namespace sinks = spdlog::sinks;
+  // Without a journal, libsystemd drops lines silently.
+  if (output == kJournalOutput && ::access("/run/systemd/journal/socket", W_OK) == 0)
+    return std::make_shared<JournalSink>();
+  if (output == "stderr" || output == kJournalOutput) return std::make_shared<sinks::stderr_sink_mt>();
+  if (output == "stdout") return std::make_shared<sinks::stdout_sink_mt>();
+  std::error_code error;
+  if (settings.rotate_bytes == 0 || std::filesystem::is_other(output, error))
+    return std::make_shared<sinks::basic_file_sink_mt>(output);
+  return std::make_shared<sinks::rotating_file_sink_mt>(output, settings.rotate_bytes,
+                                                        settings.rotated_files);
+}
+
+const std::shared_ptr<spdlog::sinks::dist_sink_mt>& AllOutputs() {
+  static const auto outputs = std::make_shared<spdlog::sinks::dist_sink_mt>();
+  return outputs;
+}
+
+}  // namespace
+
+std::string LineAsText(std::string_view message, std::initializer_list<LogField> fields) {
+  std::string line = kv::EscapeUnprintable(message);
+  for (const LogField& field : fields) line += fmt::format(" {}={}", field.key, TextFieldValue(field.value));
+  return line;
+}
+
+std::string MembersAsJson(std::string_view message, std::initializer_list<LogField> fields) {
+  std::string members = "\"msg\":" + kv::JsonString(message);
+  for (const LogField& field : fields)
+    members += fmt::format(",{}:{}", kv::JsonString(field.key), kv::JsonString(field.value));
+  return members;
+}
+
+absl::Status ReopenLog(const LogSettings& settings) {
+  const std::string pattern = settings.format == LogFormat::kJson
+                                  ? R"({"level":"%l","ts":"%Y-%m-%dT%H:%M:%S.%eZ",%v})"
+                                  : "%Y-%m-%dT%H:%M:%S.%eZ %-7l %v";
+  std::vector<spdlog::sink_ptr> sinks;
+  for (const std::string& output : settings.outputs) {
+    try {
+      sinks.push_back(OpenSink(output, settings));
+    } catch (const spdlog::spdlog_ex& error) {
+      return absl::InvalidArgumentError(fmt::format("--log-outputs: {}", error.what()));
+    }
+    sinks.back()->set_formatter(
+        std::make_unique<spdlog::pattern_formatter>(pattern, spdlog::pattern_time_type::utc));
+  }
+  AllOutputs()->set_sinks(std::move(sinks));
+  return absl::OkStatus();
+}
+
+absl::Status SetUpLog(const LogSettings& settings) {
+  CAIRN_RETURN_IF_ERROR(ReopenLog(settings));
+  auto logger = std::make_shared<spdlog::logger>("cairnd", AllOutputs());
+  logger->set_level(LevelOf(settings.level));
+  logger->flush_on(spdlog::level::info);
+  line_format.store(settings.format, std::memory_order_relaxed);
+  spdlog::set_default_logger(std::move(logger));
+  return absl::OkStatus();
+}
+
+void LogDebug(std::string_view message, std::initializer_list<LogField> fields) {
+  Log(spdlog::level::debug, message, fields);
+}
+void LogInfo(std::string_view message, std::initializer_list<LogField> fields) {
+  Log(spdlog::level::info, message, fields);
+}
+void LogWarning(std::string_view message, std::initializer_list<LogField> fields) {
+  Log(spdlog::level::warn, message, fields);
+}
+void LogError(std::string_view message, std::initializer_list<LogField> fields) {
+  Log(spdlog::level::err, message, fields);
+}
+
+}  // namespace cairn::node

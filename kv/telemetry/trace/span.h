@@ -1,0 +1,48 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/telemetry/trace/request.h"
+#include "kv/telemetry/trace/traceparent.h"
+
+namespace cairn::kv::trace {
+
+// All its texts are static, so a span holds nothing that a client wrote.
+struct Span {
+  Context context = {};
+  std::uint64_t parent = 0;  // 0 for a root, as in OTLP.
+  std::string_view name = {};
+  Time start = {};
+  Time end = {};
+  std::string_view service = {};  // Only the span of an RPC has this and `code`.
+  absl::StatusCode code = absl::StatusCode::kOk;
+  std::optional<raft::Index> index = {};
+  std::string_view role = {};
+
+  [[nodiscard]] std::string FullName() const;
+};
+
+// The log entry of a traced request.
+struct TracedEntry {
+  Context request;
+  raft::Index index;
+};
+
+std::uint64_t RandomId();  // Never 0. Thread-safe.
+
+// The span of the RPC first, then those of its stages outside the log.
+std::vector<Span> RequestSpans(const Request& request, const Context& parent, const raft::Timeline& timeline,
+                               bool is_leader);
+
+// This member's work on an entry, as far as the timeline has it.
+std::vector<Span> EntrySpans(const TracedEntry& entry, const raft::Timeline& timeline, bool is_leader);
+
+// In Chrome's trace event format.
+std::string TraceEventJson(std::span<const Span> spans);
+
+}  // namespace cairn::kv::trace

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <condition_variable>
+#include <mutex>
+#include <span>
+#include <thread>
+#include <vector>
+
+#include "kv/telemetry/trace/otlp_exporter.h"
+#include "kv/telemetry/trace/peer_notifier.h"
+
+namespace cairn::kv::trace {
+
+// The thread that completes traces with the spans of their log entries, and exports them. All its queues are
+// bounded. Thread-safe.
+class SpanPipeline {
+ public:
+  // The arguments must outlive it.
+  SpanPipeline(const Options& options, const Member& member, SpanCounts& counts);
+  ~SpanPipeline();  // Gives the collector a moment to take what is queued.
+
+  void AddRequest(std::span<const Span> spans);  // From RequestSpans().
+  void AddFromPeer(std::span<const TracedEntry> entries);
+
+ private:
+  struct Inbox {
+    std::vector<Span> spans;
+    std::vector<TracedEntry> own_entries;
+    std::vector<TracedEntry> peer_entries;
+  };
+  struct PendingEntry {
+    TracedEntry entry;
+    Time deadline;
+  };
+
+  void Loop();
+  void Await(std::span<const TracedEntry> entries);
+  void ExportFinishedEntries();
+
+  const Member& member_;
+  SpanCounts& counts_;
+
+  // The thread's.
+  OtlpExporter exporter_;
+  PeerNotifier peers_;
+  std::vector<PendingEntry> pending_;  // Not yet both synced and applied here.
+
+  std::mutex mutex_;  // Guards the next three. Abseil's timed waits follow the system clock.
+  std::condition_variable stop_requested_;
+  Inbox inbox_;
+  bool stopping_ = false;
+
+  std::thread thread_;
+};
+
+}  // namespace cairn::kv::trace

@@ -1,0 +1,61 @@
+#pragma once
+
+#include <absl/functional/function_ref.h>
+#include <absl/synchronization/mutex.h>
+
+#include <algorithm>
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kv/telemetry/trace/member.h"
+#include "kv/telemetry/trace/options.h"
+#include "kv/telemetry/trace/slow_log.h"
+#include "kv/telemetry/trace/span.h"
+
+namespace cairn::kv::trace {
+
+class SpanPipeline;
+
+// Turns finished requests into spans and slow request records. Thread-safe, and never waits for I/O.
+class Tracer {
+ public:
+  static constexpr std::size_t kMaxCapturedSpans = 30'000;
+
+  Tracer(Options options, Member member);
+  ~Tracer();
+
+  // False if Record() would do nothing with a request of this duration.
+  [[nodiscard]] bool Wants(Clock::duration duration) const {
+    return duration >= lower_threshold_ || pipeline_ != nullptr || capturing_.load(std::memory_order_relaxed);
+  }
+  void Record(const Request& request, absl::FunctionRef<std::string()> client_address);
+
+  absl::Status OnTraceEntries(std::string_view message);  // From a peer.
+
+  // This member's spans of all requests from now on, sampled or not, until there are too many or `wait`
+  // returns false. That should pause for a moment. REQUIRES: one at a time.
+  std::vector<Span> Capture(absl::FunctionRef<bool()> wait);
+
+  [[nodiscard]] SlowLog& slow_log() { return slow_log_; }
+  [[nodiscard]] const SpanCounts& counts() const { return counts_; }
+
+ private:
+  void AddToCapture(const Request& request, const Context& parent);
+
+  const Options options_;
+  const Member member_;
+  const Clock::duration lower_threshold_ = std::min(options_.slow_request, options_.slow_execution);
+  SlowLog slow_log_;
+  SpanCounts counts_;
+  std::unique_ptr<SpanPipeline> pipeline_;  // Null without a collector.
+
+  std::atomic<bool> capturing_{false};  // Changes under `mu_`, except to begin.
+  absl::Mutex mu_;
+  std::vector<Span> captured_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace cairn::kv::trace

@@ -1,0 +1,120 @@
+#include "kv/telemetry/diagnosis/rules.h"
+
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <google/protobuf/text_format.h>
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+namespace cairn::kv::diagnosis {
+namespace {
+
+// Healthy voters with the IDs 1, 2 and so on, after `changes` are merged into their reports.
+cairn::v1::DiagnoseResponse Diagnosed(const std::vector<std::string>& changes,
+                                      const ClientView& client = {}) {
+  cairn::v1::DiagnoseResponse cluster;
+  for (const std::string& change : changes) {
+    const std::string healthy = fmt::format(
+        "member {{ID: {0} peerURLs: 'p{0}' clientURLs: 'c{0}'}} voter: true version {{}} "
+        "status {{leader: 1 raftAppliedIndex: 100}} details {{}} ",
+        cluster.members_size() + 1);
+    EXPECT_TRUE(google::protobuf::TextFormat::MergeFromString(healthy + change, cluster.add_members()));
+  }
+  Evaluate(cluster, client);
+  return cluster;
+}
+
+std::string FindingsWith(const std::string& first, const std::string& second = "") {
+  const auto cluster = Diagnosed({first, second});
+  std::string found;
+  for (const auto& finding : cluster.findings())
+    found.append(finding.severity()).append(" ").append(finding.check()).append(";");
+  return found;
+}
+
+TEST(Rules, OutliersAreNoFinding) {
+  EXPECT_EQ(FindingsWith("details {log_writes: 2 slow_log_writes: 2}"), "");
+  EXPECT_EQ(FindingsWith("details {log_writes: 100 slow_log_writes: 9}"), "");
+  EXPECT_EQ(FindingsWith("details {log_writes: 100 slow_log_writes: 10}"), "warning slow-disk;");
+  EXPECT_EQ(FindingsWith("details {leader_changes: 3}"), "");
+}
+
+TEST(Rules, LagIsMeasuredInTimeAndIncludesTheLog) {
+  EXPECT_EQ(FindingsWith("status {raftAppliedIndex: 900000} details {earlier_commit: 100}"), "");
+  EXPECT_EQ(FindingsWith("details {earlier_commit: 100 links {to: 2 stream: true match: 99}}"),
+            "warning lagging-member;");
+}
+
+TEST(Rules, AnAlarmThatOnlyALaggingMemberListsHasEnded) {
+  EXPECT_EQ(FindingsWith("status {raftAppliedIndex: 99 errors: 'alarm:NOSPACE '}"), "");
+}
+
+TEST(Rules, AFullDiskIsCriticalWithoutAMajorityOfOthers) {
+  const std::string low = "status {errors: 'memberID:2 low on disk space '}";
+  EXPECT_EQ(FindingsWith(low), "critical full-disk;");
+  EXPECT_EQ(FindingsWith(low, "voter: false"), "warning full-disk;");
+}
+
+TEST(Rules, CriticalFindingsComeFirst) {
+  EXPECT_EQ(FindingsWith("details {links {to: 2 stream: false}}", "details {disk_stalled: true}"),
+            "critical slow-disk;warning partition;");
+}
+
+TEST(Rules, AnExpiredCertificateExplainsALinkButAnExpiredAuthorityMayNot) {
+  const std::string down = "details {links {to: 2 error: 'handshake failed'}}";
+  EXPECT_EQ(FindingsWith(down, "details {certificates {seconds_left: -1}}"), "critical certificate-expiry;");
+  EXPECT_EQ(FindingsWith(down, "details {certificates {seconds_left: -1 authority: true}}"),
+            "critical certificate-expiry;warning partition;");
+}
+
+TEST(Rules, OnlyKnownIncarnationsAreCompared) {
+  const std::string knows = "details {links {to: 2 incarnation: 7}}";
+  EXPECT_EQ(FindingsWith(knows, "details {incarnation: 8}"), "critical data-lost;");
+  EXPECT_EQ(FindingsWith(knows, ""), "warning partition;");
+  EXPECT_EQ(FindingsWith("details {links {to: 2}}", "details {incarnation: 8}"), "warning partition;");
+}
+
+TEST(Rules, NoMemberIsStoppedThatTheQuorumNeeds) {
+  const auto cluster = Diagnosed({"", "details {corruption: 'x'}"});
+  EXPECT_EQ(cluster.findings(0).command(), "cairnctl endpoint status -w table");
+}
+
+TEST(Rules, OnlyTheCorruptAlarmOfARemovedMemberIsSimplyDisarmed) {
+  const auto command = [](const std::string& alarm) {
+    return Diagnosed({"status {errors: '" + alarm + "'}"}).findings(0).command();
+  };
+  EXPECT_EQ(command("memberID:9 alarm:CORRUPT "), "cairnctl alarm disarm");
+  EXPECT_EQ(command("memberID:1 alarm:CORRUPT "), "cairnctl check --cluster");
+  EXPECT_EQ(command("alarm:CORRUPT "), "cairnctl check --cluster");
+}
+
+TEST(Rules, ARepeatedFindingIsMergedForPeopleOnly) {
+  const std::string failing = "details {backups {directory: '/b' error: 'No space left'}}";
+  const auto cluster = Diagnosed({failing, failing, failing + " details {backups {directory: '/c'}}"});
+  EXPECT_EQ(cluster.findings_size(), 3);
+  ASSERT_EQ(cluster.merged_findings_size(), 1);
+  const auto& merged = cluster.merged_findings(0);
+  EXPECT_THAT(merged.members(), testing::ElementsAre("1", "2", "3"));
+  EXPECT_EQ(merged.cause(), "Scheduled backups fail: 1, 2, 3");
+  EXPECT_EQ(merged.evidence(), cluster.findings(0).evidence());
+  EXPECT_EQ(merged.command(), "df -h /b  # 1,2\ndf -h /c  # 3");
+}
+
+TEST(Rules, NamesAndPathsStayText) {
+  const auto cluster = Diagnosed(
+      {"", "", R"(member {name: 'a\033[2J'} details {corruption: '\n' directories: '/d; rm\n\351'})"},
+      {.flags = {.endpoints = "--endpoints=c3", .others = "--user=root"}});
+  const auto& finding = cluster.findings(0);
+  EXPECT_EQ(finding.cause(), R"(a\u001b[2J found its data corrupt and is quarantined)");
+  EXPECT_EQ(finding.evidence(), R"(\n)");
+  EXPECT_EQ(
+      finding.command(),
+      R"(grep -x 'member 0000000000000003' $'/d\073\040rm\012\351'/identity && )"
+      R"(systemctl stop cairnd && mv -T $'/d\073\040rm\012\351' $'/d\073\040rm\012\351'.before-replace && )"
+      "cairnctl member replace 3 p3 --endpoints=c1,c2 --user=root");
+}
+
+}  // namespace
+}  // namespace cairn::kv::diagnosis
