@@ -7,11 +7,11 @@
 #include <vector>
 
 #include "kv/datadir/finding_file.h"
-#include "kv/node/join.h"
+#include "kv/membership/join.h"
 #include "kv/telemetry/log/log.h"
 #include "kv/node/repair/damage.h"
 #include "kv/node/scrubbed_log.h"
-#include "kv/node/stored_member.h"
+#include "kv/membership/stored_member.h"
 #include "kv/store/directory/disk_home.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"

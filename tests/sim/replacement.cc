@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "kv/cluster/plan.h"
+#include "kv/membership/plan.h"
 #include "raft/base/assert.h"
 #include "tests/sim/cluster.h"
 

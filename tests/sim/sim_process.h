@@ -12,10 +12,10 @@
 #include <vector>
 
 #include "kv/apply/database.h"
-#include "kv/cluster/member_changes.h"
+#include "kv/membership/member_changes.h"
 #include "kv/lease/expiry.h"
 #include "kv/model/member.h"
-#include "kv/node/publisher.h"
+#include "kv/membership/publisher.h"
 #include "kv/repair/service.h"
 #include "kv/watch/hub.h"
 #include "raft/base/rng.h"

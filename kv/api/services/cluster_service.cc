@@ -13,7 +13,7 @@
 #include "kv/api/rpc/errors.h"
 #include "kv/api/rpc/header.h"
 #include "kv/api/rpc/results.h"
-#include "kv/cluster/member_changes.h"
+#include "kv/membership/member_changes.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
 #include "raft/transport/peer_url.h"

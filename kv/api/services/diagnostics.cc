@@ -14,7 +14,7 @@
 #include "kv/api/services/maintenance_service.h"
 #include "kv/api/services/member_details.h"
 #include "kv/api/services/peer_calls.h"
-#include "kv/cluster/peer_channel.h"
+#include "kv/membership/peer_channel.h"
 #include "kv/telemetry/diagnosis/certificate_probe.h"
 #include "kv/telemetry/diagnosis/reports.h"
 #include "kv/telemetry/diagnosis/rules.h"

@@ -18,7 +18,7 @@
 #include "kv/api/rpc/wire.h"
 #include "kv/api/services/cluster_service.h"
 #include "kv/api/services/maintenance_service.h"
-#include "kv/cluster/member_changes.h"
+#include "kv/membership/member_changes.h"
 #include "kv/model/errors.h"
 #include "kv/telemetry/trace/peer_notifier.h"
 #include "kv/telemetry/trace/tracer.h"

@@ -9,7 +9,7 @@
 #include "kv/datadir/data_directory.h"
 #include "kv/datadir/finding_file.h"
 #include "kv/telemetry/log/log.h"
-#include "kv/node/membership_watch.h"
+#include "kv/membership/membership_watch.h"
 #include "kv/node/node_options.h"
 #include "kv/node/node_tls.h"
 #include "kv/node/repair/offline_probes.h"

@@ -2,7 +2,7 @@
 
 #include <stop_token>
 
-#include "kv/cluster/peer_channel.h"
+#include "kv/membership/peer_channel.h"
 #include "kv/datadir/identity.h"
 #include "kv/repair/procedure.h"
 

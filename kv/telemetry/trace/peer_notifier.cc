@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "cairn/traced_entries.pb.h"
-#include "kv/cluster/peer_channel.h"
+#include "kv/membership/peer_channel.h"
 
 namespace cairn::kv::trace {
 

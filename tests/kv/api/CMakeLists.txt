@@ -12,7 +12,7 @@ cairn_test(kv_api_test
           services/lease_keep_alive_test.cc services/lease_test.cc services/lock_service_test.cc services/membership_test.cc
           services/range_stream_test.cc services/services_test.cc services/session_pipeline_test.cc services/session_test.cc
           services/snapshot_stream_test.cc services/space_check_test.cc services/watch_test.cc shutdown_test.cc ../../raft/transport/recorder.cc
-  DEPS cairn_raw_client cairn_memory_store cairn_api cairn_transport cairn_client cairn_cluster cairn_apply cairn_watch cairn_kv_model cairn_replica cairn_proto_etcd_stubs cairn_proto_health nlohmann_json::nlohmann_json
+  DEPS cairn_raw_client cairn_memory_store cairn_api cairn_transport cairn_client cairn_membership cairn_apply cairn_watch cairn_kv_model cairn_replica cairn_proto_etcd_stubs cairn_proto_health nlohmann_json::nlohmann_json
   PCH client)
 
 cairn_test(kv_response_batch_test SOURCES rpc/response_batch_test.cc DEPS cairn_api_rpc PCH grpc)

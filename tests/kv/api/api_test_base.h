@@ -9,7 +9,7 @@
 
 #include "etcd/rpc.grpc.pb.h"
 #include "kv/api/server.h"
-#include "kv/cluster/member_changes.h"
+#include "kv/membership/member_changes.h"
 #include "tests/kv/api/fake_group.h"
 #include "tests/kv/api/fake_hub.h"
 #include "tests/kv/api/fake_store.h"

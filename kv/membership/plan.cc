@@ -1,4 +1,4 @@
-#include "kv/cluster/plan.h"
+#include "kv/membership/plan.h"
 
 #include <fmt/format.h>
 

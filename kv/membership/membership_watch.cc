@@ -1,4 +1,4 @@
-#include "kv/node/membership_watch.h"
+#include "kv/membership/membership_watch.h"
 
 #include <fmt/format.h>
 

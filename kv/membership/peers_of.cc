@@ -1,4 +1,4 @@
-#include "kv/node/peers_of.h"
+#include "kv/membership/peers_of.h"
 
 #include <map>
 

@@ -1,4 +1,4 @@
-#include "kv/node/publisher.h"
+#include "kv/membership/publisher.h"
 
 #include <algorithm>
 #include <string>

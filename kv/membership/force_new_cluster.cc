@@ -1,11 +1,11 @@
-#include "kv/node/force_new_cluster.h"
+#include "kv/membership/force_new_cluster.h"
 
 #include <fmt/format.h>
 
 #include "kv/apply/database.h"
 #include "kv/datadir/finding_file.h"
 #include "kv/telemetry/log/log.h"
-#include "kv/node/stored_member.h"
+#include "kv/membership/stored_member.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"

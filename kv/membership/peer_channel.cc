@@ -1,4 +1,4 @@
-#include "kv/cluster/peer_channel.h"
+#include "kv/membership/peer_channel.h"
 
 #include <grpcpp/create_channel.h>
 #include <grpcpp/security/credentials.h>

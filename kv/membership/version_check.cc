@@ -1,4 +1,4 @@
-#include "kv/cluster/version_check.h"
+#include "kv/membership/version_check.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "kv/node/join.h"
+#include "kv/membership/join.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "cairn/member_changes.grpc.pb.h"
-#include "kv/cluster/peer_channel.h"
+#include "kv/membership/peer_channel.h"
 #include "kv/model/cluster_version.h"
 #include "kv/telemetry/log/log.h"
 #include "kv/store/schema/schema.h"

@@ -1,4 +1,4 @@
-#include "kv/node/stored_member.h"
+#include "kv/membership/stored_member.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -1,4 +1,4 @@
-#include "kv/cluster/member_changes.h"
+#include "kv/membership/member_changes.h"
 
 #include <absl/synchronization/notification.h>
 #include <grpcpp/grpcpp.h>
@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "cairn/member_changes.grpc.pb.h"
-#include "kv/cluster/peer_channel.h"
-#include "kv/cluster/plan.h"
+#include "kv/membership/peer_channel.h"
+#include "kv/membership/plan.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
 
