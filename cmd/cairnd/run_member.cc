@@ -12,7 +12,7 @@
 #include "cmd/cairnd/test_clock.h"
 #include "kv/telemetry/log/log.h"
 #include "kv/node/node.h"
-#include "kv/node/repair/offline_repair.h"
+#include "kv/integrity/repair/runtime/offline_repair.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 

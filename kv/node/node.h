@@ -10,7 +10,7 @@
 
 #include "kv/config/settings.h"
 #include "kv/datadir/repair_files.h"
-#include "kv/node/repair/damage.h"
+#include "kv/integrity/repair/runtime/damage.h"
 #include "kv/node/resources.h"
 #include "raft/replica/runtime/node_clock.h"
 

@@ -4,7 +4,7 @@
 #include <memory>
 #include <vector>
 
-#include "kv/repair/recovery.h"
+#include "kv/integrity/repair/recovery.h"
 
 namespace cairn::sim {
 

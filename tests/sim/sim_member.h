@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "kv/model/member.h"
-#include "kv/repair/recovery.h"
+#include "kv/integrity/repair/recovery.h"
 #include "raft/base/types.h"
 #include "tests/kv/store/memory/memory_home.h"
 #include "tests/sim/sim_disk.h"

@@ -16,7 +16,7 @@
 #include "kv/lease/expiry.h"
 #include "kv/model/member.h"
 #include "kv/membership/publisher.h"
-#include "kv/repair/service.h"
+#include "kv/integrity/repair/service.h"
 #include "kv/watch/hub.h"
 #include "raft/base/rng.h"
 #include "raft/replica/replica.h"

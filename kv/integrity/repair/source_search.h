@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "kv/model/member.h"
-#include "kv/repair/procedure.h"
+#include "kv/integrity/repair/procedure.h"
 #include "kv/store/digest.h"
 
 namespace cairn::kv::repair {

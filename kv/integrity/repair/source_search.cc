@@ -1,4 +1,4 @@
-#include "kv/repair/source_search.h"
+#include "kv/integrity/repair/source_search.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

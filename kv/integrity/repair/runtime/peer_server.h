@@ -7,7 +7,7 @@
 
 #include "kv/api/rpc/worker.h"
 #include "kv/node/node_storage.h"
-#include "kv/repair/service.h"
+#include "kv/integrity/repair/service.h"
 #include "raft/replica/runtime/runtime.h"
 #include "raft/transport/transport.h"
 

@@ -1,4 +1,4 @@
-#include "kv/repair/snapshot_fetch.h"
+#include "kv/integrity/repair/snapshot_fetch.h"
 
 #include <gtest/gtest.h>
 

@@ -4,7 +4,7 @@
 
 #include "kv/membership/peer_channel.h"
 #include "kv/datadir/identity.h"
-#include "kv/repair/procedure.h"
+#include "kv/integrity/repair/procedure.h"
 
 namespace cairn::node {
 

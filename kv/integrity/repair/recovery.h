@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "kv/apply/database.h"
-#include "kv/repair/source_search.h"
+#include "kv/integrity/repair/source_search.h"
 #include "raft/log/disk.h"
 
 namespace cairn::kv::repair {

@@ -1,4 +1,4 @@
-#include "kv/repair/service.h"
+#include "kv/integrity/repair/service.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "kv/node/repair/report.h"
+#include "kv/integrity/repair/runtime/report.h"
 
 #include <absl/time/clock.h>
 #include <fmt/format.h>

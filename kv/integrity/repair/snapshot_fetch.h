@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "kv/repair/source_search.h"
+#include "kv/integrity/repair/source_search.h"
 #include "kv/store/options.h"
 #include "kv/store/directory/store_home.h"
 

@@ -1,4 +1,4 @@
-#include "kv/node/repair/peer_client.h"
+#include "kv/integrity/repair/runtime/peer_client.h"
 
 #include <chrono>
 #include <map>

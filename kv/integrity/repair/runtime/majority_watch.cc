@@ -1,13 +1,13 @@
-#include "kv/node/repair/majority_watch.h"
+#include "kv/integrity/repair/runtime/majority_watch.h"
 
 #include <absl/time/clock.h>
 
 #include <condition_variable>
 #include <mutex>
 
-#include "kv/node/repair/peer_client.h"
-#include "kv/node/repair/report.h"
-#include "kv/repair/source_search.h"
+#include "kv/integrity/repair/runtime/peer_client.h"
+#include "kv/integrity/repair/runtime/report.h"
+#include "kv/integrity/repair/source_search.h"
 
 namespace cairn::node {
 namespace {

@@ -1,7 +1,7 @@
-#include "kv/node/repair/offline_probes.h"
+#include "kv/integrity/repair/runtime/offline_probes.h"
 
 #include "kv/telemetry/log/log.h"
-#include "kv/node/repair/report.h"
+#include "kv/integrity/repair/runtime/report.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {

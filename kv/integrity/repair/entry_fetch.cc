@@ -1,4 +1,4 @@
-#include "kv/repair/entry_fetch.h"
+#include "kv/integrity/repair/entry_fetch.h"
 
 #include <fmt/format.h>
 

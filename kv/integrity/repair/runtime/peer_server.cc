@@ -1,4 +1,4 @@
-#include "kv/node/repair/peer_server.h"
+#include "kv/integrity/repair/runtime/peer_server.h"
 
 #include "kv/api/rpc/errors.h"
 #include "kv/api/rpc/wire.h"

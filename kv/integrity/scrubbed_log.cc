@@ -1,4 +1,4 @@
-#include "kv/node/scrubbed_log.h"
+#include "kv/integrity/scrubbed_log.h"
 
 #include <fmt/format.h>
 

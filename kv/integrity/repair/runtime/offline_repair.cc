@@ -1,4 +1,4 @@
-#include "kv/node/repair/offline_repair.h"
+#include "kv/integrity/repair/runtime/offline_repair.h"
 
 #include <absl/time/clock.h>
 #include <fmt/format.h>
@@ -12,10 +12,10 @@
 #include "kv/membership/membership_watch.h"
 #include "kv/node/node_options.h"
 #include "kv/node/node_tls.h"
-#include "kv/node/repair/offline_probes.h"
-#include "kv/node/repair/peer_client.h"
-#include "kv/node/repair/report.h"
-#include "kv/repair/recovery.h"
+#include "kv/integrity/repair/runtime/offline_probes.h"
+#include "kv/integrity/repair/runtime/peer_client.h"
+#include "kv/integrity/repair/runtime/report.h"
+#include "kv/integrity/repair/recovery.h"
 #include "kv/store/directory/disk_home.h"
 #include "raft/log/posix_disk.h"
 #include "raft/log/rebuild.h"

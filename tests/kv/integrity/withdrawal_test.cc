@@ -1,4 +1,4 @@
-#include "kv/node/withdrawal.h"
+#include "kv/integrity/withdrawal.h"
 
 #include <gtest/gtest.h>
 

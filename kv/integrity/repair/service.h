@@ -9,7 +9,7 @@
 
 #include "kv/apply/database.h"
 #include "kv/integrity/fitness.h"
-#include "kv/repair/procedure.h"
+#include "kv/integrity/repair/procedure.h"
 #include "raft/replica/group.h"
 
 namespace cairn::kv::repair {

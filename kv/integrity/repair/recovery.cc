@@ -1,7 +1,7 @@
-#include "kv/repair/recovery.h"
+#include "kv/integrity/repair/recovery.h"
 
-#include "kv/repair/entry_fetch.h"
-#include "kv/repair/snapshot_fetch.h"
+#include "kv/integrity/repair/entry_fetch.h"
+#include "kv/integrity/repair/snapshot_fetch.h"
 #include "raft/base/probe.h"
 #include "raft/base/status.h"
 #include "raft/log/rebuild.h"

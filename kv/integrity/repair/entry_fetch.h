@@ -3,7 +3,7 @@
 #include <memory>
 
 #include "kv/apply/database.h"
-#include "kv/repair/source_search.h"
+#include "kv/integrity/repair/source_search.h"
 
 namespace cairn::kv::repair {
 
