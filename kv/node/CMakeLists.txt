@@ -1,7 +1,7 @@
 pkg_check_modules(systemd REQUIRED IMPORTED_TARGET GLOBAL libsystemd)
 # Apart from the node, so that tests and the simulator can link them without the servers.
 cairn_library(cairn_node_duties
-  SOURCES cgroup.cc disk_watch.cc ../telemetry/log/limited_warning.cc ../telemetry/log/log.cc ../telemetry/log/news.cc ../membership/publisher.cc resources.cc ../integrity/withdrawal.cc
+  SOURCES cgroup.cc ../space/disk_watch.cc ../telemetry/log/limited_warning.cc ../telemetry/log/log.cc ../telemetry/log/news.cc ../membership/publisher.cc resources.cc ../integrity/withdrawal.cc
   DEPS cairn_datadir cairn_proto_command spdlog::spdlog PkgConfig::systemd)
 cairn_library(cairn_node
   SOURCES ../membership/force_new_cluster.cc ../membership/join.cc ../membership/membership_watch.cc memory_budgets.cc node.cc node_auth.cc node_backups.cc

@@ -11,7 +11,7 @@
 #include "kv/integrity/digest_court.h"
 #include "kv/integrity/fitness.h"
 #include "kv/integrity/scrub.h"
-#include "kv/node/disk_watch.h"
+#include "kv/space/disk_watch.h"
 #include "kv/store/response/answer_memory.h"
 #include "raft/log/posix_disk.h"
 #include "raft/log/segmented_log.h"

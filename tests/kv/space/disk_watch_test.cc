@@ -1,4 +1,4 @@
-#include "kv/node/disk_watch.h"
+#include "kv/space/disk_watch.h"
 
 #include <gtest/gtest.h>
 #include <sys/stat.h>

@@ -1,4 +1,4 @@
-#include "kv/node/disk_watch.h"
+#include "kv/space/disk_watch.h"
 
 #include <fcntl.h>
 #include <sys/statvfs.h>
