@@ -11,7 +11,7 @@
 #include "kv/config/settings.h"
 #include "kv/datadir/repair_files.h"
 #include "kv/integrity/repair/runtime/damage.h"
-#include "kv/node/resources.h"
+#include "kv/node/resources/resources.h"
 #include "raft/replica/runtime/node_clock.h"
 
 namespace cairn::node {

@@ -2,7 +2,7 @@
 
 #include "kv/api/admin/metric_families.h"
 #include "kv/backup/backup_schedule.h"
-#include "kv/node/resources.h"
+#include "kv/node/resources/resources.h"
 
 namespace cairn::node {
 

@@ -5,7 +5,7 @@
 #include "kv/api/server.h"
 #include "kv/config/settings.h"
 #include "kv/datadir/identity.h"
-#include "kv/node/memory_budgets.h"
+#include "kv/node/resources/memory_budgets.h"
 #include "kv/node/node_tls.h"
 #include "kv/watch/hub.h"
 #include "raft/replica/options.h"

@@ -5,7 +5,7 @@
 
 #include "kv/api/rpc/options.h"
 #include "kv/apply/database.h"
-#include "kv/node/resources.h"
+#include "kv/node/resources/resources.h"
 #include "kv/watch/hub.h"
 #include "raft/replica/options.h"
 #include "raft/transport/transport.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "kv/config/settings.h"
-#include "kv/node/cgroup.h"
+#include "kv/node/resources/cgroup.h"
 
 namespace cairn::node {
 

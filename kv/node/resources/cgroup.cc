@@ -1,4 +1,4 @@
-#include "kv/node/cgroup.h"
+#include "kv/node/resources/cgroup.h"
 
 #include <absl/strings/escaping.h>
 #include <absl/strings/match.h>

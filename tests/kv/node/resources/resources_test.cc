@@ -1,4 +1,4 @@
-#include "kv/node/resources.h"
+#include "kv/node/resources/resources.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

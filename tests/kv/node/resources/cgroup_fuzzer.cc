@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "kv/node/cgroup.h"
+#include "kv/node/resources/cgroup.h"
 #include "raft/base/assert.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

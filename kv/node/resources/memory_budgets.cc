@@ -1,4 +1,4 @@
-#include "kv/node/memory_budgets.h"
+#include "kv/node/resources/memory_budgets.h"
 
 #include <absl/strings/numbers.h>
 
