@@ -11,7 +11,7 @@
 
 #include "kv/api/server.h"
 #include "kv/api/services/diagnostics.h"
-#include "kv/api/services/peer_services.h"
+#include "kv/api/peer/peer_services.h"
 #include "kv/apply/database.h"
 #include "kv/membership/member_changes.h"
 #include "kv/membership/version_check.h"

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <memory>
 
-#include "kv/api/rpc/access_control.h"
+#include "kv/api/access/access_control.h"
 #include "kv/apply/database.h"
 #include "kv/config/settings.h"
 #include "raft/replica/group.h"

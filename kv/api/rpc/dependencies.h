@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/api/rpc/access_control.h"
+#include "kv/api/access/access_control.h"
 #include "kv/integrity/fitness.h"
 #include "kv/lease/lease_counts.h"
 #include "kv/model/alarm.h"

@@ -13,7 +13,7 @@
 #include "kv/api/services/cluster_service.h"
 #include "kv/api/services/maintenance_service.h"
 #include "kv/api/services/member_details.h"
-#include "kv/api/services/peer_calls.h"
+#include "kv/api/peer/peer_calls.h"
 #include "kv/membership/peer_channel.h"
 #include "kv/telemetry/diagnosis/certificate_probe.h"
 #include "kv/telemetry/diagnosis/reports.h"

@@ -13,7 +13,7 @@
 #include "etcd/v3election.pb.h"
 #include "etcd/v3lock.pb.h"
 #include "health/health.pb.h"
-#include "kv/api/rpc/access_control.h"
+#include "kv/api/access/access_control.h"
 
 namespace cairn::kv::api {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "kv/api/rpc/backend.h"
 #include "kv/api/rpc/generic_call.h"
-#include "kv/api/services/queue_key.h"
+#include "kv/api/services/concurrency/queue_key.h"
 #include "kv/model/revision.h"
 
 namespace cairn::kv::api {

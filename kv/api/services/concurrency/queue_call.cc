@@ -1,4 +1,4 @@
-#include "kv/api/services/queue_call.h"
+#include "kv/api/services/concurrency/queue_call.h"
 
 #include <array>
 #include <cstddef>
@@ -8,7 +8,7 @@
 #include "etcd/rpc.pb.h"
 #include "kv/api/rpc/errors.h"
 #include "kv/api/rpc/wire.h"
-#include "kv/api/services/key_watch.h"
+#include "kv/api/services/concurrency/key_watch.h"
 #include "kv/api/services/lease_service.h"
 #include "kv/api/services/own_request.h"
 #include "kv/model/errors.h"

@@ -1,4 +1,4 @@
-#include "kv/api/services/election_service.h"
+#include "kv/api/services/concurrency/election_service.h"
 
 #include <string>
 #include <utility>
@@ -8,8 +8,8 @@
 #include "kv/api/rpc/header.h"
 #include "kv/api/services/lease_service.h"
 #include "kv/api/services/own_request.h"
-#include "kv/api/services/queue_call.h"
-#include "kv/api/services/queue_key.h"
+#include "kv/api/services/concurrency/queue_call.h"
+#include "kv/api/services/concurrency/queue_key.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"

@@ -1,4 +1,4 @@
-#include "kv/api/services/peer_services.h"
+#include "kv/api/peer/peer_services.h"
 
 #include <absl/time/clock.h>
 #include <fmt/format.h>

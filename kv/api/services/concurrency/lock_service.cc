@@ -1,4 +1,4 @@
-#include "kv/api/services/lock_service.h"
+#include "kv/api/services/concurrency/lock_service.h"
 
 #include <utility>
 
@@ -6,7 +6,7 @@
 #include "kv/api/rpc/errors.h"
 #include "kv/api/rpc/header.h"
 #include "kv/api/services/own_request.h"
-#include "kv/api/services/queue_call.h"
+#include "kv/api/services/concurrency/queue_call.h"
 #include "kv/apply/validate.h"
 
 namespace cairn::kv::api {

@@ -1,4 +1,4 @@
-#include "kv/api/services/queue_key.h"
+#include "kv/api/services/concurrency/queue_key.h"
 
 #include <absl/status/status.h>
 #include <fmt/format.h>

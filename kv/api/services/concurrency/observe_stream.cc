@@ -1,4 +1,4 @@
-#include "kv/api/services/observe_stream.h"
+#include "kv/api/services/concurrency/observe_stream.h"
 
 #include <array>
 #include <string>
@@ -9,9 +9,9 @@
 #include "kv/api/rpc/errors.h"
 #include "kv/api/rpc/header.h"
 #include "kv/api/rpc/wire.h"
-#include "kv/api/services/key_watch.h"
+#include "kv/api/services/concurrency/key_watch.h"
 #include "kv/api/services/own_request.h"
-#include "kv/api/services/queue_key.h"
+#include "kv/api/services/concurrency/queue_key.h"
 
 namespace cairn::kv::api {
 namespace {

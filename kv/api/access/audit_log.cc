@@ -1,4 +1,4 @@
-#include "kv/api/rpc/audit_log.h"
+#include "kv/api/access/audit_log.h"
 
 #include <absl/time/clock.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-#include "kv/api/rpc/access_table.h"
+#include "kv/api/access/access_table.h"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "kv/api/services/key_watch.h"
+#include "kv/api/services/concurrency/key_watch.h"
 
 #include <utility>
 

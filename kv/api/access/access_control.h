@@ -10,8 +10,8 @@
 #include <string_view>
 
 #include "kv/api/net/tls_clients.h"
-#include "kv/api/rpc/access_table.h"
-#include "kv/api/rpc/audit_log.h"
+#include "kv/api/access/access_table.h"
+#include "kv/api/access/audit_log.h"
 #include "kv/auth/errors.h"
 #include "kv/auth/rights.h"
 #include "kv/auth/tokens.h"

@@ -1,4 +1,4 @@
-#include "kv/api/rpc/access_control.h"
+#include "kv/api/access/access_control.h"
 
 #include <absl/strings/str_replace.h>
 
