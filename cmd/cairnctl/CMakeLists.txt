@@ -1,24 +1,24 @@
 # A library, so that its parts can be tested, and the program.
 cairn_library(cairnctl_parts
   SOURCES cli/completion.cc cli/exit_code.cc cli/flags.cc cli/global_options.cc cli/grpc_log.cc cli/help.cc cli/interrupt.cc
-          cli/session.cc cli/tls_flags.cc commands/alarm_disarm.cc commands/alarm_list.cc commands/cert.cc
-          commands/check.cc commands/check_perf.cc commands/compaction.cc
-          commands/defrag.cc commands/del.cc commands/elect.cc commands/endpoint_hashkv.cc commands/endpoint_health.cc
-          commands/endpoint_status.cc commands/get.cc commands/lease_grant.cc commands/lease_keep_alive.cc
-          commands/lease_list.cc commands/lease_revoke.cc commands/lease_timetolive.cc commands/lock.cc
-          commands/make_mirror.cc commands/member_add.cc commands/member_list.cc commands/member_promote.cc
-          commands/member_remove.cc commands/member_replace.cc commands/member_update.cc commands/move_leader.cc
-          commands/put.cc commands/registry.cc commands/snapshot_restore.cc commands/snapshot_save.cc
-          commands/snapshot_status.cc commands/txn.cc commands/version.cc commands/watch.cc output/go_json.cc
+          cli/session.cc cli/tls_flags.cc commands/diagnose/alarm_disarm.cc commands/diagnose/alarm_list.cc commands/auth/cert.cc
+          commands/diagnose/check.cc commands/diagnose/check_perf.cc commands/kv/compaction.cc
+          commands/diagnose/defrag.cc commands/kv/del.cc commands/lease/elect.cc commands/diagnose/endpoint_hashkv.cc commands/diagnose/endpoint_health.cc
+          commands/diagnose/endpoint_status.cc commands/kv/get.cc commands/lease/lease_grant.cc commands/lease/lease_keep_alive.cc
+          commands/lease/lease_list.cc commands/lease/lease_revoke.cc commands/lease/lease_timetolive.cc commands/lease/lock.cc
+          commands/kv/make_mirror.cc commands/member/member_add.cc commands/member/member_list.cc commands/member/member_promote.cc
+          commands/member/member_remove.cc commands/member/member_replace.cc commands/member/member_update.cc commands/member/move_leader.cc
+          commands/kv/put.cc commands/registry.cc commands/snapshot/snapshot_restore.cc commands/snapshot/snapshot_save.cc
+          commands/snapshot/snapshot_status.cc commands/kv/txn.cc commands/version.cc commands/kv/watch.cc output/go_json.cc
           output/go_text.cc output/perf_report.cc output/printer.cc output/printer_fields.cc output/printer_json.cc
           output/printer_protobuf.cc output/printer_simple.cc output/printer_table.cc output/rows.cc output/table.cc
-          support/child_process.cc support/endpoint_set.cc support/exec_hook.cc support/held_key.cc
-          support/lease_arguments.cc support/member_arguments.cc support/mirror.cc support/new_member.cc support/put_file.cc
-          support/replacement.cc support/requests.cc support/snapshot_file.cc support/state_verdict.cc
-          support/txn_grammar.cc support/watch_arguments.cc cli/password.cc cli/text_input.cc commands/auth.cc
-          commands/role.cc commands/user.cc output/auth_text.cc support/put_line.cc commands/migrate_verify.cc
-          commands/snapshot_export.cc support/cluster_comparison.cc support/destination.cc
-          commands/doctor.cc commands/slow_requests.cc output/doctor_report.cc support/collect_reports.cc
+          cli/child_process.cc cli/endpoint_set.cc commands/kv/exec_hook.cc commands/lease/held_key.cc
+          commands/lease/lease_arguments.cc commands/member/member_arguments.cc commands/kv/mirror.cc commands/member/new_member.cc commands/kv/put_file.cc
+          commands/member/replacement.cc commands/kv/requests.cc commands/snapshot/snapshot_file.cc commands/diagnose/state_verdict.cc
+          commands/kv/txn_grammar.cc commands/kv/watch_arguments.cc cli/password.cc cli/text_input.cc commands/auth/auth.cc
+          commands/auth/role.cc commands/auth/user.cc output/auth_text.cc commands/kv/put_line.cc commands/snapshot/migrate_verify.cc
+          commands/snapshot/snapshot_export.cc commands/snapshot/cluster_comparison.cc cli/destination.cc
+          commands/diagnose/doctor.cc commands/diagnose/slow_requests.cc output/doctor_report.cc commands/diagnose/collect_reports.cc
           commands/cluster.cc launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc
           launcher/local_cluster.cc launcher/small_file.cc
   DEPS cairn_client cairn_grpc_log cairn_proto_ctl cairn_datadir cairn_migrate cairn_tls cairn_version cairn_diagnosis nlohmann_json::nlohmann_json

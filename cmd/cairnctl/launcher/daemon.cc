@@ -12,7 +12,7 @@
 #include <thread>
 
 #include "cmd/cairnctl/launcher/small_file.h"
-#include "cmd/cairnctl/support/child_process.h"
+#include "cmd/cairnctl/cli/child_process.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 

@@ -1,18 +1,18 @@
 cairn_test(cairnctl_test
-  SOURCES cli/flags_test.cc commands/member_commands_test.cc output/alarm_printer_test.cc output/go_text_test.cc
+  SOURCES cli/flags_test.cc commands/member/member_commands_test.cc output/alarm_printer_test.cc output/go_text_test.cc
           output/lease_printer_test.cc output/perf_report_test.cc output/printer_test.cc output/snapshot_printer_test.cc
-          output/table_printer_test.cc support/child_process_test.cc support/lease_arguments_test.cc support/mirror_test.cc
-          support/replacement_test.cc support/requests_test.cc support/snapshot_file_test.cc support/state_verdict_test.cc
-          support/txn_grammar_test.cc
+          output/table_printer_test.cc cli/child_process_test.cc commands/lease/lease_arguments_test.cc commands/kv/mirror_test.cc
+          commands/member/replacement_test.cc commands/kv/requests_test.cc commands/snapshot/snapshot_file_test.cc commands/diagnose/state_verdict_test.cc
+          commands/kv/txn_grammar_test.cc
           ${CMAKE_SOURCE_DIR}/tests/kv/client/fake_cluster.cc
   DEPS cairnctl_parts
   PCH client
   LABELS cmd)
 
 # The parser alone, without the client behind it.
-set(put_line_sources cli/exit_code.cc cli/text_input.cc output/go_text.cc support/put_line.cc)
+set(put_line_sources cli/exit_code.cc cli/text_input.cc output/go_text.cc commands/kv/put_line.cc)
 list(TRANSFORM put_line_sources PREPEND ${CMAKE_SOURCE_DIR}/cmd/cairnctl/)
-cairn_fuzzer(put_line_fuzzer SOURCES support/put_line_fuzzer.cc ${put_line_sources} DEPS cairn_base absl::strings PCH grpc)
+cairn_fuzzer(put_line_fuzzer SOURCES commands/kv/put_line_fuzzer.cc ${put_line_sources} DEPS cairn_base absl::strings PCH grpc)
 
 # Needs Debian's etcdctl, and its etcd for the first; without them it is skipped with a note. The first shows that cairnctl is like etcdctl,
 # the second that the two of them see no difference in cairnd either.

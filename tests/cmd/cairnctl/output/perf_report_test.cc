@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "cmd/cairnctl/support/pacer.h"
+#include "cmd/cairnctl/commands/diagnose/pacer.h"
 
 namespace cairn::ctl {
 namespace {

@@ -1,0 +1,65 @@
+#include "cmd/cairnctl/cli/endpoint_set.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <numeric>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+
+absl::StatusOr<std::unique_ptr<kv::client::Client>> EndpointClient(Session& session, bool whole_cluster) {
+  absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
+      kv::client::ParseEndpoints(session.options().endpoints, session.tls());
+  if (!endpoints.ok()) return endpoints.status();
+  if (whole_cluster) {
+    const absl::StatusOr<pb::MemberListResponse> members =
+        session.client().cluster().MemberList(session.call_options());
+    if (!members.ok()) {
+      return Annotate(members.status(), "failed to fetch endpoints from etcd cluster member list");
+    }
+    endpoints = kv::client::ClientEndpoints(*members, session.tls());
+    if (!endpoints.ok()) return endpoints.status();
+    if (endpoints->empty()) return absl::NotFoundError("no member has published a client URL");
+  }
+  return std::make_unique<kv::client::Client>(*std::move(endpoints), session.channel_options());
+}
+
+EndpointSearch FindEndpoint(Session& session, bool (*wanted)(const pb::StatusResponse& status)) {
+  kv::client::Client& client = session.client();
+  std::vector<std::size_t> left(client.endpoints().size());
+  std::iota(left.begin(), left.end(), 0);
+  kv::client::CallOptions quick = session.call_options();
+  quick.timeout = std::min(quick.timeout, std::chrono::milliseconds(500));
+  EndpointSearch search;
+  const auto ask_those_left = [&](const kv::client::CallOptions& options) {
+    search.failure = absl::OkStatus();
+    for (const std::size_t endpoint : std::exchange(left, {})) {
+      const absl::StatusOr<pb::StatusResponse> status = client.maintenance().Status(endpoint, options);
+      if (!status.ok()) {
+        search.failure = status.status();
+        left.push_back(endpoint);
+      } else if (wanted(*status)) {
+        search.found = RespondingEndpoint{.endpoint = endpoint, .status = *status};
+        return;
+      } else if (!search.other.has_value()) {
+        search.other = RespondingEndpoint{.endpoint = endpoint, .status = *status};
+      }
+    }
+  };
+  if (left.size() > 1) ask_those_left(quick);
+  if (!search.found.has_value()) ask_those_left(session.call_options());
+  return search;
+}
+
+void AskAll(kv::client::Client& client, const std::function<void(std::size_t endpoint)>& ask) {
+  std::vector<std::thread> threads;
+  for (std::size_t i = 0; i < client.endpoints().size(); ++i) threads.emplace_back(ask, i);
+  for (std::thread& thread : threads) thread.join();
+}
+
+}  // namespace cairn::ctl

@@ -1,0 +1,191 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <random>
+#include <thread>
+#include <utility>
+
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/output/perf_report.h"
+#include "cmd/cairnctl/commands/diagnose/pacer.h"
+#include "cmd/cairnctl/commands/kv/requests.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+constexpr Usage kCheckPerfUsage = {
+    .path = "check perf",
+    .arguments = "",
+    .summary = "Checks the performance of the cluster",
+    .details =
+        "Writes keys of 256 bytes with values of 1 KiB for a minute, then deletes them. Loads: s 150 "
+        "writes/s "
+        "by 50\n"
+        "clients, m 1000 by 200, l 8000 by 500, xl 15000 by 1000. Passes if nine of ten writes are done in "
+        "time, none\n"
+        "takes more than 0.5 s, and they take about equally long.",
+    .examples =
+        "cairnctl check perf\n"
+        "cairnctl check perf --load l --auto-compact",
+};
+
+constexpr std::size_t kKeyBytes = 256;
+constexpr std::size_t kValueBytes = 1024;
+// Clients beyond this many share connections.
+constexpr std::size_t kMaxConnections = 64;
+// Clearing up takes longer than a single write.
+constexpr std::chrono::milliseconds kAfterwards{30'000};
+
+// Some clients that write at a common pace. Exists for the time of Run().
+class Writers {
+ public:
+  Writers(const PerfLoad& load, std::string prefix, const kv::client::CallOptions& call)
+      : load_(load), prefix_(std::move(prefix)), call_(call), value_(kValueBytes, '\0') {}
+
+  PerfResult Run(const std::vector<kv::client::Endpoint>& endpoints, kv::client::ChannelOptions channel,
+                 std::chrono::milliseconds time) {
+    channel.own_connection = true;
+    const auto writers = static_cast<std::size_t>(load_.clients);
+    std::vector<std::unique_ptr<kv::client::Client>> clients;
+    for (std::size_t i = 0; i < std::min(writers, kMaxConnections); ++i) {
+      clients.push_back(std::make_unique<kv::client::Client>(endpoints, channel, i % endpoints.size()));
+    }
+    const Clock::time_point start = Clock::now();
+    Pacer pacer(load_.writes_per_second, start, start + time);
+    std::vector<std::thread> threads;
+    for (std::size_t i = 0; i < writers; ++i) {
+      threads.emplace_back([this, &pacer, &client = *clients[i % clients.size()], i] {
+        Write(pacer, client, static_cast<std::uint64_t>(i));
+      });
+    }
+    for (std::thread& thread : threads) thread.join();
+    const absl::MutexLock lock(&mu_);
+    result_.total_seconds = std::chrono::duration<double>(Clock::now() - start).count();
+    return std::move(result_);
+  }
+
+ private:
+  void Write(Pacer& pacer, kv::client::Client& client, std::uint64_t seed) {
+    std::mt19937_64 random(seed + static_cast<std::uint64_t>(Clock::now().time_since_epoch().count()));
+    while (const std::optional<Clock::time_point> slot = pacer.Next(Clock::now())) {
+      std::this_thread::sleep_until(*slot);
+      pb::PutRequest request;
+      std::string key = fmt::format("{:016x}", random());
+      key.resize(kKeyBytes, '\0');
+      request.set_key(prefix_ + key);
+      request.set_value(value_);
+      const Clock::time_point sent = Clock::now();
+      const absl::Status status = client.kv().Put(request, call_).status();
+      const double took = std::chrono::duration<double>(Clock::now() - sent).count();
+      const absl::MutexLock lock(&mu_);
+      if (status.ok()) {
+        result_.seconds.push_back(took);
+      } else {
+        ++result_.errors[std::string(MessageOf(status))];
+      }
+    }
+  }
+
+  const PerfLoad load_;
+  const std::string prefix_;
+  const kv::client::CallOptions call_;
+  const std::string value_;
+  absl::Mutex mu_;
+  PerfResult result_ ABSL_GUARDED_BY(mu_);
+};
+
+class CheckPerfCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kCheckPerfUsage; }
+  void AddFlags(FlagSet& flags) override {
+    flags.Add("load", &load_, "the load: s(small), m(medium), l(large), xl(xLarge)", {"s", "m", "l", "xl"})
+        .Add("prefix", &prefix_, "what the keys begin with; there must be none before")
+        .Add("duration", &duration_, "how long to write")
+        .Add("auto-compact", &compact_, "compact the history afterwards")
+        .Add("auto-defrag", &defragment_, "defragment the nodes afterwards");
+  }
+
+  int Run(Session& session, const FlagSet::Parsed&) override {
+    const std::optional<PerfLoad> load = FindPerfLoad(load_);
+    if (!load.has_value()) return session.Fail(BadFeature("unknown load option " + load_));
+    if (prefix_.empty())
+      return session.Fail(BadArguments("--prefix must not be empty: its keys are deleted"));
+    if (absl::Status status = session.PrepareClient(); !status.ok()) return session.Fail(status);
+    const absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
+        kv::client::ParseEndpoints(session.options().endpoints, session.tls());
+    if (!endpoints.ok()) return session.Fail(endpoints.status());
+    if (absl::Status status = CheckThatNoneAreThere(session); !status.ok()) return session.Fail(status);
+
+    session.Err(fmt::format("writing for {}: {} writes/s by {} clients\n", DurationText(duration_),
+                            load->writes_per_second, load->clients));
+    const PerfResult result =
+        Writers(*load, prefix_, session.call_options()).Run(*endpoints, session.channel_options(), duration_);
+    if (absl::Status status = ClearUp(session); !status.ok()) return session.Fail(status);
+    const PerfVerdict verdict = JudgePerf(*load, result);
+    const ExitCode shown = session.Out(verdict.text);
+    return verdict.passed ? shown : kError;
+  }
+
+ private:
+  template <typename Request>
+  Request All() const {
+    Request request;
+    const KeySpan span = PrefixSpan(prefix_);
+    request.set_key(span.key);
+    request.set_range_end(span.end);
+    return request;
+  }
+
+  absl::Status CheckThatNoneAreThere(Session& session) const {
+    auto request = All<pb::RangeRequest>();
+    request.set_limit(1);
+    request.set_keys_only(true);
+    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse found,
+                           session.client().kv().Get(request, session.call_options()));
+    if (found.kvs().empty()) return absl::OkStatus();
+    return BadInput(fmt::format("prefix {} has keys. Delete with cairnctl del --prefix {} first",
+                                Quoted(prefix_), prefix_));
+  }
+
+  absl::Status ClearUp(Session& session) const {
+    kv::client::Client& client = session.client();
+    kv::client::CallOptions options = session.call_options();
+    options.timeout = kAfterwards;
+    CAIRN_ASSIGN_OR_RETURN(const pb::DeleteRangeResponse deleted,
+                           client.kv().Delete(All<pb::DeleteRangeRequest>(), options));
+    const std::int64_t revision = deleted.header().revision();
+    if (compact_) {
+      // Only progress; whether the verdict can be written is what counts. So below.
+      static_cast<void>(session.Out(fmt::format("Compacting with revision {}\n", revision)));
+      pb::CompactionRequest request;
+      request.set_revision(revision);
+      request.set_physical(true);
+      CAIRN_RETURN_IF_ERROR(client.kv().Compact(request, options).status());
+      static_cast<void>(session.Out(fmt::format("Compacted with revision {}\n", revision)));
+    }
+    if (!defragment_) return absl::OkStatus();
+    for (std::size_t i = 0; i < client.endpoints().size(); ++i) {
+      const std::string name = Quoted(client.endpoints().name(i));
+      static_cast<void>(session.Out(fmt::format("Defragmenting {}\n", name)));
+      CAIRN_RETURN_IF_ERROR(client.maintenance().Defragment(i, options).status());
+      static_cast<void>(session.Out(fmt::format("Defragmented {}\n", name)));
+    }
+    return absl::OkStatus();
+  }
+
+  std::string load_ = "s";
+  std::string prefix_ = "/etcdctl-check-perf/";
+  std::chrono::milliseconds duration_{60'000};
+  bool compact_ = false;
+  bool defragment_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewCheckPerfCommand() { return std::make_unique<CheckPerfCommand>(); }
+
+}  // namespace cairn::ctl

@@ -1,0 +1,209 @@
+#include "cmd/cairnctl/commands/diagnose/collect_reports.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <vector>
+
+#include "cairn/diagnosis.grpc.pb.h"
+#include "cmd/cairnctl/cli/endpoint_set.h"
+#include "kv/telemetry/diagnosis/certificate_probe.h"
+#include "kv/telemetry/diagnosis/reports.h"
+#include "kv/telemetry/diagnosis/rules.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+using ClusterView = absl::StatusOr<v1::DiagnoseResponse>;
+
+constexpr std::chrono::milliseconds kEndpointsTimeout{4500};
+constexpr std::chrono::milliseconds kMissingMembersTimeout{2500};
+constexpr std::chrono::milliseconds kVersionTimeout{500};
+
+// The calls to one endpoint, under one deadline.
+class ReportSource {
+ public:
+  ReportSource(kv::client::Client& client, std::size_t endpoint, std::chrono::milliseconds timeout)
+      : client_(client), endpoint_(endpoint), deadline_(std::chrono::steady_clock::now() + timeout) {}
+
+  ClusterView Ask(const v1::DiagnoseRequest& request) {
+    const auto stub = v1::Diagnosis::NewStub(client_.endpoints().channel(endpoint_));
+    v1::DiagnoseResponse response;
+    // The caller has no stub of this service, but connects, logs in and retries.
+    const absl::Status status =
+        client_.caller().Converse<v1::Members::Stub>(kv::client::CallKind::kRead, Remaining(), endpoint_,
+                                                     [&](v1::Members::Stub&, grpc::ClientContext& context) {
+                                                       return stub->Diagnose(&context, request, &response);
+                                                     });
+    if (absl::IsUnimplemented(status)) return AskOlderServer();
+    CAIRN_RETURN_IF_ERROR(status);
+    return response;
+  }
+
+ private:
+  [[nodiscard]] kv::client::CallOptions Remaining() const {
+    const auto left =
+        std::chrono::ceil<std::chrono::milliseconds>(deadline_ - std::chrono::steady_clock::now());
+    return {.timeout = std::max(left, std::chrono::milliseconds(1)), .dial_timeout = std::chrono::seconds(1)};
+  }
+
+  ClusterView AskOlderServer() {
+    CAIRN_ASSIGN_OR_RETURN(const auto status, client_.maintenance().Status(endpoint_, Remaining()));
+    const auto version = client_.maintenance().Version(endpoint_, Remaining());
+    v1::DiagnoseResponse response;
+    *response.mutable_header() = status.header();
+    auto& own = *response.add_members();
+    own.mutable_member()->set_id(status.header().member_id());
+    *own.mutable_status() = status;
+    if (version.ok() || absl::IsUnimplemented(version.status()))
+      *own.mutable_version() = version.value_or(v1::VersionResponse());
+    // Not linearizable, so that it needs no quorum. A learner or a quarantined member rejects it.
+    const auto list = client_.caller().Call(kv::client::CallKind::kRead, Remaining(), endpoint_,
+                                            pb::MemberListRequest(), &pb::Cluster::Stub::MemberList);
+    if (!list.ok()) return response;
+    for (const pb::Member& member : list->members()) {
+      auto& report = member.id() == own.member().id() ? own : *response.add_members();
+      *report.mutable_member() = member;
+      report.set_voter(!member.islearner());
+    }
+    return response;
+  }
+
+  kv::client::Client& client_;
+  const std::size_t endpoint_;
+  const std::chrono::steady_clock::time_point deadline_;
+};
+
+// The member list is taken from the view that has one and is the most recent.
+std::tuple<bool, bool, std::uint64_t> Recency(const ClusterView& view) {
+  if (!view.ok()) return {};
+  const auto* const own = kv::diagnosis::FindReport(view->members(), view->header().member_id());
+  if (own == nullptr) return {};
+  return {true, !own->member().peerurls().empty(), own->status().raftappliedindex()};
+}
+
+ClusterView ExplainMissingReports(const std::vector<ClusterView>& views,
+                                  const kv::diagnosis::ClientView& seen) {
+  v1::DiagnoseResponse response;
+  kv::diagnosis::Evaluate(response, seen);
+  // A rejection says more than another endpoint's silence.
+  for (const ClusterView& view : views) {
+    if (view.ok()) return absl::DataLossError("the response has no report of the member that sent it");
+    if (!absl::IsUnavailable(view.status()) && !absl::IsDeadlineExceeded(view.status())) return view.status();
+  }
+  if (response.findings().empty()) return views.front().status();
+  return response;
+}
+
+using PresentedCertificate = std::optional<v1::MemberDetails::Certificate>;
+
+PresentedCertificate ProbeEndpoint(const kv::client::Endpoints& endpoints, std::size_t i,
+                                   const absl::Status& error) {
+  if (!endpoints.uses_tls(i)) return std::nullopt;
+  return kv::diagnosis::ProbeCertificate(
+      endpoints.name(i), std::string(MessageOf(error)),
+      std::chrono::steady_clock::now() + kv::diagnosis::kCertificateProbeTimeout);
+}
+
+// A member that is cut off does not know a new token, but tells anybody its version.
+std::optional<v1::VersionResponse> AnonymousVersion(const std::shared_ptr<grpc::Channel>& channel) {
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + kVersionTimeout);
+  v1::VersionResponse response;
+  if (!v1::Members::NewStub(channel)->Version(&context, {}, &response).ok()) return std::nullopt;
+  return response;
+}
+
+// The peer port serves reports too, but no client.
+bool IsPeerPort(const std::shared_ptr<grpc::Channel>& channel) {
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + kVersionTimeout);
+  pb::AuthStatusResponse response;
+  return pb::Auth::NewStub(channel)->AuthStatus(&context, {}, &response).error_message() ==
+         "not served on the peer port";
+}
+
+void AskMissingMembers(Session& session, kv::diagnosis::Reports& reports) {
+  std::vector<kv::client::Endpoint> endpoints;
+  std::vector<v1::MemberReport*> missing;
+  for (auto& report : reports) {
+    if (report.has_status()) continue;
+    if (report.error().empty() && report.member().clienturls().empty())
+      report.set_error("It has no client URL.");
+    for (const std::string& url : report.member().clienturls()) {
+      auto endpoint = kv::client::ParseEndpoint(url, session.tls());
+      if (!endpoint.ok()) continue;
+      endpoints.push_back(*std::move(endpoint));
+      missing.push_back(&report);
+    }
+  }
+  if (endpoints.empty()) return;
+  kv::client::Client client(std::move(endpoints), session.channel_options());
+  v1::DiagnoseRequest request;
+  request.set_local(true);
+  std::vector<ClusterView> views(missing.size());
+  std::vector<std::optional<v1::VersionResponse>> versions(missing.size());
+  std::vector<PresentedCertificate> certificates(missing.size());
+  AskAll(client, [&](std::size_t i) {
+    views[i] = ReportSource(client, i, kMissingMembersTimeout).Ask(request);
+    if (views[i].ok()) return;
+    versions[i] = AnonymousVersion(client.endpoints().channel(i));
+    certificates[i] = ProbeEndpoint(client.endpoints(), i, views[i].status());
+  });
+  for (std::size_t i = 0; i < views.size(); ++i) {
+    v1::MemberReport& report = *missing[i];
+    if (views[i].ok()) kv::diagnosis::FillGaps(views[i]->members(), reports);
+    if (report.has_status()) continue;
+    if (versions[i] && versions[i]->header().member_id() == report.member().id())
+      *report.mutable_version() = *versions[i];
+    if (certificates[i] && !kv::diagnosis::HasExpiredCertificate(report))
+      *report.mutable_presented_certificate() = *certificates[i];
+    report.set_error(fmt::format(
+        "{}{}{}: {}", report.error(), report.error().empty() ? "" : "; ", client.endpoints().name(i),
+        views[i].ok() ? "another member responds there" : MessageOf(views[i].status())));
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<v1::DiagnoseResponse> CollectReports(Session& session,
+                                                    const kv::diagnosis::ConnectionFlags& flags) {
+  kv::client::Client& client = session.client();
+  std::vector<ClusterView> views(client.endpoints().size());
+  std::vector<PresentedCertificate> certificates(views.size());
+  AskAll(client, [&](std::size_t i) {
+    views[i] = ReportSource(client, i, kEndpointsTimeout).Ask({});
+    if (!views[i].ok()) certificates[i] = ProbeEndpoint(client.endpoints(), i, views[i].status());
+    if (views[i].ok() && IsPeerPort(client.endpoints().channel(i))) {
+      views[i] = absl::FailedPreconditionError(
+          fmt::format("{} is a peer port; give the member's client URL", client.endpoints().name(i)));
+    }
+  });
+  kv::diagnosis::ClientView seen{.flags = flags};
+  for (std::size_t i = 0; i < views.size(); ++i) {
+    if (views[i].ok()) continue;
+    seen.failed_endpoints.push_back({.name = client.endpoints().name(i),
+                                     .error = std::string(MessageOf(views[i].status())),
+                                     .certificate = certificates[i]});
+  }
+  const ClusterView& newest = *std::ranges::max_element(views, {}, Recency);
+  if (!std::get<0>(Recency(newest))) return ExplainMissingReports(views, seen);
+
+  v1::DiagnoseResponse cluster = *newest;
+  for (const ClusterView& view : views) {
+    if (!view.ok()) continue;
+    if (view->header().cluster_id() != cluster.header().cluster_id()) {
+      return absl::FailedPreconditionError(
+          fmt::format("the endpoints belong to different clusters, {:x} and {:x}",
+                      cluster.header().cluster_id(), view->header().cluster_id()));
+    }
+    kv::diagnosis::FillGaps(view->members(), *cluster.mutable_members());
+  }
+  AskMissingMembers(session, *cluster.mutable_members());
+  kv::diagnosis::Evaluate(cluster, seen);
+  return cluster;
+}
+
+}  // namespace cairn::ctl

@@ -1,0 +1,64 @@
+#include <fmt/format.h>
+
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/cli/endpoint_set.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kDefragUsage = {
+    .path = "defrag",
+    .arguments = "",
+    .summary = "Defragments the storage of the members with given endpoints",
+    .details =
+        "One after the other. With etcd, a member does not serve meanwhile; cairn's storage compacts in the "
+        "background, and\n"
+        "its nodes keep serving.",
+    .examples =
+        "cairnctl defrag\n"
+        "cairnctl defrag --cluster --command-timeout 60s   all members",
+};
+
+class DefragCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kDefragUsage; }
+  void AddFlags(FlagSet& flags) override {
+    flags.Add("cluster", &cluster_, "use all endpoints from the cluster member list")
+        .Add("data-dir", &data_directory_, "a directory that no server uses; not supported");
+  }
+
+  int Run(Session& session, const FlagSet::Parsed&) override {
+    if (!data_directory_.empty()) {
+      return session.Fail(
+          BadFeature("files of a server that does not run cannot be defragmented: leave out --data-dir"));
+    }
+    if (absl::Status status = session.PrepareClient(); !status.ok()) return session.Fail(status);
+    const absl::StatusOr<std::unique_ptr<kv::client::Client>> client = EndpointClient(session, cluster_);
+    if (!client.ok()) return session.Fail(client.status());
+    ExitCode code = kSuccess;
+    for (std::size_t i = 0; i < (*client)->endpoints().size(); ++i) {
+      const std::string name = Printable((*client)->endpoints().name(i));
+      const absl::Status status = (*client)->maintenance().Defragment(i, session.call_options()).status();
+      if (status.ok()) {
+        const ExitCode shown = session.Out(fmt::format("Finished defragmenting etcd member[{}]\n", name));
+        if (shown != kSuccess) code = shown;
+      } else {
+        session.Err(fmt::format("Failed to defragment etcd member[{}] ({})\n", name, MessageOf(status)));
+        code = kError;
+      }
+    }
+    return code;
+  }
+
+ private:
+  bool cluster_ = false;
+  std::string data_directory_;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewDefragCommand() { return std::make_unique<DefragCommand>(); }
+
+}  // namespace cairn::ctl

@@ -1,0 +1,95 @@
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <filesystem>
+#include <map>
+
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/output/doctor_report.h"
+#include "cmd/cairnctl/commands/diagnose/collect_reports.h"
+#include "kv/telemetry/diagnosis/rules.h"
+#include "kv/model/text.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kDoctorUsage = {
+    .path = "doctor",
+    .arguments = "",
+    .summary = "Finds problems in the cluster and says what to do",
+    .details =
+        "Checks quorum, peer links, lost data, disks, lag, elections, alarms, backups, certificates, "
+        "versions,\n"
+        "watchers and TLS on all members. One endpoint is enough. Changes nothing, and ends within 10 s\n"
+        "whatever the timeout flags.\n"
+        "Exit code 0: no problem. 7: at least one. 1: the cluster could not be examined.",
+    .examples =
+        "cairnctl doctor\n"
+        "cairnctl doctor -w json",
+};
+
+// The flags that say which cluster is meant and who asks, by name. Never the password.
+std::map<std::string, std::string> ConnectionSettings(const FlagSet& flags) {
+  std::map<std::string, std::string> settings;
+  for (const FlagSet::Flag& flag : flags.flags()) {
+    for (const char* name :
+         {"endpoints", "cacert", "cert", "key", "user", "insecure-transport", "insecure-skip-tls-verify"}) {
+      if (flag.name != name) continue;
+      const auto* const text = std::get_if<std::string*>(&flag.target);
+      settings[name] = text != nullptr ? **text : fmt::to_string(*std::get<bool*>(flag.target));
+    }
+  }
+  settings["user"] = settings["user"].substr(0, settings["user"].find(':'));
+  return settings;
+}
+
+class DoctorCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kDoctorUsage; }
+  void AddFlags(FlagSet& flags) override {
+    flags_ = &flags;
+    from_environment_ = ConnectionSettings(flags);
+  }
+
+  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+    if (!parsed.arguments.empty())
+      return session.Fail(BadArguments("doctor takes no arguments; name members with --endpoints"));
+    const std::string& format = session.options().format;
+    if (format != "simple" && format != "json")
+      return session.Fail(BadFeature("doctor supports the output formats simple and json"));
+    if (absl::Status status = session.PrepareClient(); !status.ok()) return session.Fail(status);
+    const absl::StatusOr<v1::DiagnoseResponse> cluster =
+        CollectReports(session, CommandLineFlags(session.options()));
+    if (!cluster.ok()) return session.Fail(cluster.status());
+    const ExitCode shown = session.Out(format == "json" ? DoctorJson(*cluster) : DoctorText(*cluster));
+    return shown != kSuccess || kv::diagnosis::IsHealthy(*cluster) ? shown : kProblemsFound;
+  }
+
+ private:
+  // Without them an advised command would fail, or act on another cluster.
+  [[nodiscard]] kv::diagnosis::ConnectionFlags CommandLineFlags(const GlobalOptions& options) const {
+    kv::diagnosis::ConnectionFlags given;
+    std::vector<std::string> others;
+    for (const auto& [name, value] : ConnectionSettings(*flags_)) {
+      if (value == from_environment_.at(name)) continue;
+      (name == "endpoints" ? given.endpoints : others.emplace_back()) =
+          fmt::format("--{}={}", name, kv::ShellWord(value));
+    }
+    given.others = fmt::to_string(fmt::join(others, " "));
+    const std::filesystem::path ca_file = options.tls.options.ca_file;
+    std::error_code error;
+    const std::filesystem::path directory = std::filesystem::absolute(ca_file, error).parent_path();
+    if (!ca_file.empty() && std::filesystem::exists(directory / "ca.key", error))
+      given.signing_directory = directory.string();
+    return given;
+  }
+
+  const FlagSet* flags_ = nullptr;
+  std::map<std::string, std::string> from_environment_;  // AddFlags() precedes the command line.
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewDoctorCommand() { return std::make_unique<DoctorCommand>(); }
+
+}  // namespace cairn::ctl

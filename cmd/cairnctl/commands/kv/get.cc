@@ -1,0 +1,81 @@
+#include <algorithm>
+#include <chrono>
+
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/commands/kv/requests.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kGetUsage = {
+    .path = "get",
+    .arguments = "<key> [range_end]",
+    .summary = "Gets the key or a range of keys",
+    .details =
+        "Reads are linearizable on every node: they see every acknowledged write. With "
+        "--consistency=s the\n"
+        "node reads its local state, which may be stale but needs no majority.\n"
+        "With --stream the result may have any size, in any order: it is printed while it arrives, a JSON\n"
+        "document per piece. An interrupted stream ends with an error.",
+    .examples =
+        "cairnctl get greeting                 one key\n"
+        "cairnctl get --prefix app/            all keys that begin with app/\n"
+        "cairnctl get a m                      keys from a up to, and not including, m\n"
+        "cairnctl get --prefix \"\" --keys-only  all keys, without values\n"
+        "cairnctl get greeting --rev 7         as it was at revision 7\n"
+        "cairnctl get --prefix app/ --sort-by MODIFY --order DESCEND --limit 1\n"
+        "cairnctl get greeting -w json         with revisions and version\n"
+        "cairnctl get --stream --prefix app/   more than fits in one response",
+};
+
+// Before the first piece of a sorted result the node looks at all of its keys.
+constexpr std::chrono::milliseconds kStreamPatience{30'000};
+
+class GetCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kGetUsage; }
+  void AddFlags(FlagSet& flags) override {
+    flags_.AddTo(flags);
+    flags.Add("stream", &stream_, "for results of any size: print them while they arrive");
+  }
+
+  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+    const absl::StatusOr<pb::RangeRequest> request = flags_.Request(parsed.arguments);
+    if (!request.ok()) return session.Fail(request.status());
+    if (flags_.count_only && session.options().format != "fields" && session.options().format != "json") {
+      return session.Fail(
+          BadArguments("--count-only is only for `--write-out=fields` and `--write-out=json`"));
+    }
+    if (absl::Status status = session.Prepare(flags_.value_only); !status.ok()) {
+      return session.Fail(status);
+    }
+    if (stream_) return Stream(session, *request);
+    const absl::StatusOr<pb::RangeResponse> response =
+        session.client().kv().Get(*request, session.call_options());
+    if (!response.ok()) return session.Fail(response.status());
+    return session.Out(session.printer().Get(*response));
+  }
+
+ private:
+  static int Stream(Session& session, const pb::RangeRequest& request) {
+    kv::client::CallOptions options = session.call_options();
+    options.timeout = std::max(options.timeout, kStreamPatience);
+    ExitCode printed = kSuccess;
+    const absl::Status status =
+        session.client().kv().Stream(request, options, [&](const pb::RangeResponse& piece) {
+          printed = session.Out(session.printer().GetPiece(piece));
+          return printed == kSuccess ? absl::OkStatus() : absl::CancelledError();
+        });
+    if (printed != kSuccess) return printed;  // Which was told.
+    return status.ok() ? kSuccess : session.Fail(status);
+  }
+
+  GetFlags flags_;
+  bool stream_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewGetCommand() { return std::make_unique<GetCommand>(); }
+
+}  // namespace cairn::ctl

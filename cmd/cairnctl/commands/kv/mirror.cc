@@ -1,0 +1,124 @@
+#include "cmd/cairnctl/commands/kv/mirror.h"
+
+#include <algorithm>
+
+#include "cmd/cairnctl/commands/kv/requests.h"
+#include "raft/base/assert.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr std::int64_t kPage = 1000;
+// Well below what a server takes in one request, 1.5 MiB. A single key may be larger.
+constexpr std::size_t kMaxBatchBytes = 512 * 1024;
+
+}  // namespace
+
+absl::Status Mirror::Run(OnReport on_report) {
+  next_report_ = std::chrono::steady_clock::now() + options_.report_interval;
+  if (options_.revision > 0) return CopyChanges(options_.revision, on_report);
+  CAIRN_ASSIGN_OR_RETURN(const std::int64_t copied, CopyPresent(on_report));
+  return CopyChanges(copied + 1, on_report);
+}
+
+absl::StatusOr<std::int64_t> Mirror::CopyPresent(OnReport on_report) {
+  const KeySpan span = PrefixSpan(options_.prefix);
+  pb::RangeRequest request;
+  request.set_key(span.key);
+  request.set_range_end(span.end);
+  request.set_limit(kPage);
+  while (true) {
+    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse page, source_.kv().Get(request, options_.call));
+    // All pages at the revision of the first, so that the changes that follow belong to what was copied.
+    if (request.revision() == 0) request.set_revision(page.header().revision());
+    for (const mvccpb::KeyValue& kv : page.kvs()) {
+      CAIRN_RETURN_IF_ERROR(MakeRoom(kv.key().size() + kv.value().size()));
+      AddPut(kv);
+    }
+    CAIRN_RETURN_IF_ERROR(Flush());
+    CAIRN_RETURN_IF_ERROR(Report(on_report));
+    if (!page.more() || page.kvs().empty()) return request.revision();
+    request.set_key(page.kvs().rbegin()->key() + '\0');
+  }
+}
+
+absl::Status Mirror::CopyChanges(std::int64_t from, OnReport on_report) {
+  const KeySpan span = PrefixSpan(options_.prefix);
+  kv::client::WatchOptions options;
+  options.key = span.key;
+  options.range_end = span.end;
+  options.start_revision = from;
+  options.first_open_timeout = options_.call.timeout;
+  const std::unique_ptr<kv::client::Watcher> watcher = source_.Watch(std::move(options));
+  while (true) {
+    CAIRN_RETURN_IF_ERROR(Report(on_report));
+    const auto left = std::chrono::ceil<milliseconds>(next_report_ - std::chrono::steady_clock::now());
+    const absl::StatusOr<pb::WatchResponse> response =
+        watcher->Next(std::max<milliseconds>(milliseconds(0), left));
+    if (absl::IsDeadlineExceeded(response.status())) continue;
+    if (!response.ok()) return response.status();
+    CAIRN_RETURN_IF_ERROR(CopyEvents(*response));
+  }
+}
+
+absl::Status Mirror::CopyEvents(const pb::WatchResponse& response) {
+  std::int64_t revision = 0;
+  for (const mvccpb::Event& event : response.events()) {
+    // What was one revision there is to be one here.
+    if (event.kv().mod_revision() != revision) CAIRN_RETURN_IF_ERROR(Flush());
+    revision = event.kv().mod_revision();
+    // Only by their number: what the source took in one request, the destination takes as well.
+    CAIRN_RETURN_IF_ERROR(MakeRoom(0));
+    if (event.type() == mvccpb::Event::DELETE) {
+      AddDelete(event.kv().key());
+    } else {
+      AddPut(event.kv());
+    }
+  }
+  return Flush();
+}
+
+absl::Status Mirror::Report(OnReport on_report) {
+  const auto now = std::chrono::steady_clock::now();
+  if (now < next_report_) return absl::OkStatus();
+  next_report_ = now + options_.report_interval;
+  return on_report(total_);
+}
+
+std::string Mirror::DestinationOf(const std::string& key) const {
+  CAIRN_ASSERT(key.starts_with(options_.prefix), "a key that was not asked for");
+  return options_.destination_prefix + key.substr(options_.prefix.size());
+}
+
+void Mirror::AddPut(const mvccpb::KeyValue& kv) {
+  pb::PutRequest& put = *batch_.add_success()->mutable_request_put();
+  put.set_key(DestinationOf(kv.key()));
+  put.set_value(kv.value());
+  batch_bytes_ += put.key().size() + put.value().size();
+  ++total_;
+}
+
+void Mirror::AddDelete(const std::string& key) {
+  batch_.add_success()->mutable_request_delete_range()->set_key(DestinationOf(key));
+  ++total_;
+}
+
+absl::Status Mirror::MakeRoom(std::size_t bytes) {
+  const bool full = batch_.success_size() >= options_.max_operations ||
+                    (bytes > 0 && batch_bytes_ + bytes > kMaxBatchBytes);
+  return full ? Flush() : absl::OkStatus();
+}
+
+absl::Status Mirror::Flush() {
+  if (batch_.success().empty()) return absl::OkStatus();
+  // A write that is not repeated: one that was late could undo what was copied after it.
+  const absl::Status status = destination_.kv().Txn(batch_, options_.call).status();
+  batch_.Clear();
+  batch_bytes_ = 0;
+  return status;
+}
+
+}  // namespace cairn::ctl

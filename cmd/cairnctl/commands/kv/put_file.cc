@@ -1,0 +1,118 @@
+#include "cmd/cairnctl/commands/kv/put_file.h"
+
+#include <absl/functional/function_ref.h>
+#include <fmt/format.h>
+
+#include <cerrno>
+#include <deque>
+#include <system_error>
+#include <utility>
+
+#include "cmd/cairnctl/commands/kv/put_line.h"
+#include "kv/client/pipeline.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+using kv::client::Pipeline;
+namespace v1 = kv::client::v1;
+
+struct CloseInput {
+  void operator()(std::FILE* file) const {
+    if (file != stdin) std::fclose(file);
+  }
+};
+using InputFile = std::unique_ptr<std::FILE, CloseInput>;
+
+// What came back so far.
+struct Progress {
+  std::deque<std::uint64_t> in_flight;  // Line numbers; bounded by the pipeline's window.
+  std::uint64_t written = 0;
+  absl::Status refused;  // The first line that was; those behind it may have been written.
+};
+
+absl::Status InputError(std::string_view what) {
+  return BadArguments(fmt::format("cannot {}: {}", what, std::generic_category().message(errno)));
+}
+
+absl::Status ForEachPut(std::FILE* file, LineReader::Mode mode,
+                        absl::FunctionRef<absl::Status(std::uint64_t number, const PutLine& put)> take) {
+  LineReader reader(file, mode);
+  while (const std::optional<std::string> line = reader.Next()) {
+    const absl::StatusOr<std::optional<PutLine>> put = ParsePutLine(*line, mode);
+    if (!put.ok()) return BadArguments(fmt::format("line {} {}", reader.number(), MessageOf(put.status())));
+    if (put->has_value()) CAIRN_RETURN_IF_ERROR(take(reader.number(), **put));
+  }
+  return reader.status().ok() ? absl::OkStatus() : BadArguments(std::string(MessageOf(reader.status())));
+}
+
+// A pipe cannot be read twice, and may hold more than fits in memory.
+absl::StatusOr<InputFile> CopyToTemporaryFile(std::FILE* pipe) {
+  InputFile copy(std::tmpfile());
+  if (copy == nullptr) return InputError("create a temporary file");
+  char buffer[64 << 10];
+  while (std::feof(pipe) == 0) {
+    const std::size_t count = std::fread(buffer, 1, sizeof buffer, pipe);
+    if (std::ferror(pipe) != 0) return InputError("read the input");
+    if (std::fwrite(buffer, 1, count, copy.get()) != count) return InputError("write a temporary file");
+  }
+  if (std::fseek(copy.get(), 0, SEEK_SET) != 0) return InputError("write a temporary file");
+  return copy;
+}
+
+absl::StatusOr<InputFile> OpenValidated(const std::string& path, LineReader::Mode mode) {
+  InputFile file(path == "-" ? stdin : std::fopen(path.c_str(), "rbe"));
+  if (file == nullptr) return InputError("open " + path);
+  if (mode == LineReader::Mode::kRaw) return file;
+  if (std::ftell(file.get()) < 0) {
+    CAIRN_ASSIGN_OR_RETURN(file, CopyToTemporaryFile(file.get()));
+  }
+  const auto start = std::ftell(file.get());
+  const absl::Status status =
+      ForEachPut(file.get(), mode, [](std::uint64_t, const PutLine&) { return absl::OkStatus(); });
+  if (!status.ok())
+    return BadArguments(fmt::format("{}. Nothing was written (--raw loads exact bytes)", MessageOf(status)));
+  if (std::fseek(file.get(), start, SEEK_SET) != 0) return InputError("read the input again");
+  return file;
+}
+
+}  // namespace
+
+int PutFile(Session& session, const std::string& path, const PutFlags& flags, LineReader::Mode mode) {
+  const absl::StatusOr<InputFile> file = OpenValidated(path, mode);
+  if (!file.ok()) return session.Fail(file.status());
+  session.ReserveStdin();  // The path may be /dev/stdin.
+  if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
+  Progress progress;
+  const auto on_answer = [&progress](std::uint64_t /*number*/, const v1::PipelineAnswer& answer) {
+    if (answer.code() == 0) {
+      ++progress.written;
+    } else if (progress.refused.ok()) {
+      progress.refused =
+          absl::Status(static_cast<absl::StatusCode>(answer.code()),
+                       fmt::format("line {}: {}", progress.in_flight.front(), answer.message()));
+    }
+    progress.in_flight.pop_front();
+  };
+  absl::StatusOr<std::unique_ptr<Pipeline>> pipeline =
+      Pipeline::Open(session.client(), on_answer, {.call = session.call_options()});
+  if (!pipeline.ok()) return session.Fail(pipeline.status());
+  const auto send = [&](std::uint64_t number, const PutLine& put) -> absl::Status {
+    pb::RequestOp command;
+    CAIRN_ASSIGN_OR_RETURN(*command.mutable_request_put(),
+                           flags.Request({std::string(put.key), std::string(put.value)}));
+    progress.in_flight.push_back(number);
+    CAIRN_RETURN_IF_ERROR((*pipeline)->Send(std::move(command)));
+    return progress.refused;
+  };
+  absl::Status status = ForEachPut(file->get(), mode, send);
+  // What was sent before an error takes effect: its end is awaited.
+  const absl::Status end = (*pipeline)->Flush();
+  if (!end.ok()) status = end;
+  if (status.ok()) status = progress.refused;
+  const ExitCode told = session.Out(fmt::format("{} keys written\n", progress.written));
+  return status.ok() ? told : session.Fail(status);
+}
+
+}  // namespace cairn::ctl

@@ -1,0 +1,36 @@
+#include "cmd/cairnctl/commands/kv/put_line.h"
+
+namespace cairn::ctl {
+namespace {
+
+bool IsInQuotes(std::string_view cell) {
+  return cell.size() >= 2 && cell.front() == '"' && cell.back() == '"';
+}
+
+// As spreadsheets export a cell that contains quotes. No JSON string looks like this.
+bool HasDoubledQuotes(std::string_view cell) {
+  return IsInQuotes(cell) && cell.substr(1, cell.size() - 2).find("\"\"") != std::string_view::npos;
+}
+
+}  // namespace
+
+absl::StatusOr<std::optional<PutLine>> ParsePutLine(std::string_view line, LineReader::Mode mode) {
+  const bool text = mode == LineReader::Mode::kText;
+  // 0x1A is the end-of-file mark of DOS tools.
+  if (line.empty() || (text && line.find_first_not_of(" \t\x1A") == std::string_view::npos))
+    return std::nullopt;
+  const std::size_t tab = line.find('\t');
+  if (tab == 0 || tab == std::string_view::npos)
+    return absl::InvalidArgumentError("is not a key, a tab and a value");
+  const PutLine put{.key = line.substr(0, tab), .value = line.substr(tab + 1)};
+  if (!text) return put;
+  if (!IsUtf8(line)) return absl::InvalidArgumentError("is not UTF-8: save the file as UTF-8");
+  if (IsInQuotes(put.key) || HasDoubledQuotes(put.value)) {
+    return absl::InvalidArgumentError("is quoted as by a spreadsheet: export it without quoting");
+  }
+  if (put.key.front() == ' ' || put.key.back() == ' ')
+    return absl::InvalidArgumentError("has spaces around its key");
+  return put;
+}
+
+}  // namespace cairn::ctl

@@ -1,0 +1,44 @@
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/commands/lease/lease_arguments.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kLeaseTimetoliveUsage = {
+    .path = "lease timetolive",
+    .arguments = "<leaseID>",
+    .summary = "Gets lease information",
+    .details =
+        "Prints the TTL it was granted, and how many whole seconds are left. Asking does not renew it.",
+    .examples =
+        "cairnctl lease timetolive 32695410dcc0ca06\n"
+        "cairnctl lease timetolive 32695410dcc0ca06 --keys   and the keys that go away with it",
+};
+
+class LeaseTimeToLiveCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kLeaseTimetoliveUsage; }
+  void AddFlags(FlagSet& flags) override { flags.Add("keys", &keys_, "get keys attached to this lease"); }
+
+  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+    const absl::StatusOr<std::int64_t> lease =
+        LeaseArgument(parsed.arguments, "lease timetolive command needs lease ID as argument");
+    if (!lease.ok()) return session.Fail(lease.status());
+    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
+    const auto keys = keys_ ? kv::client::AttachedKeys::kInclude : kv::client::AttachedKeys::kLeaveOut;
+    absl::StatusOr<pb::LeaseTimeToLiveResponse> response =
+        session.client().lease().TimeToLive(*lease, keys, session.call_options());
+    if (!response.ok()) return session.Fail(BadConnection(response.status()));
+    return session.Out(
+        session.printer().LeaseTimeToLive({.left = *std::move(response), .keys_asked = keys_}));
+  }
+
+ private:
+  bool keys_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewLeaseTimeToLiveCommand() { return std::make_unique<LeaseTimeToLiveCommand>(); }
+
+}  // namespace cairn::ctl

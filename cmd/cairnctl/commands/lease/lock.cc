@@ -1,0 +1,111 @@
+#include "kv/client/lock.h"
+
+#include <fmt/format.h>
+
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/interrupt.h"
+#include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/cli/child_process.h"
+#include "cmd/cairnctl/commands/lease/held_key.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kLockUsage = {
+    .path = "lock",
+    .arguments = "<lockname> [exec-command arg1 arg2 ...]",
+    .summary = "Acquires a named lock",
+    .details =
+        "Waits for its turn, prints the key that stands for the lock and holds it until it is interrupted. "
+        "With a\n"
+        "command it holds it while that runs, and ends with its exit code; the command sees ETCD_LOCK_KEY "
+        "and\n"
+        "ETCD_LOCK_REV. Should the lock be lost meanwhile, a warning is written, and the command goes on.",
+    .examples =
+        "cairnctl lock deploy\n"
+        "cairnctl lock deploy ./deploy.sh production\n"
+        "cairnctl lock deploy --ttl 30 -- sh -c 'echo $ETCD_LOCK_KEY $ETCD_LOCK_REV'",
+};
+
+class LockCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kLockUsage; }
+  void AddFlags(FlagSet& flags) override {
+    flags.Add("ttl", &ttl_, "seconds without a keepalive after which the lock is released");
+  }
+
+  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+    if (parsed.arguments.empty()) {
+      return session.Fail(BadArguments("lock takes a lock name argument and an optional command to execute"));
+    }
+    const std::vector<std::string> command(parsed.arguments.begin() + 1, parsed.arguments.end());
+    const Interrupt interrupt;
+    // A command prints for itself.
+    const absl::Status ready = command.empty() ? session.Prepare() : session.PrepareClient();
+    if (!ready.ok()) return session.Fail(ready);
+    const auto lease = OpenSession(session, ttl_);
+    if (!lease.ok()) return session.Fail(lease.status());
+    kv::client::Lock lock(**lease, parsed.arguments[0]);
+    int code = kSuccess;
+    const absl::Status acquired =
+        lock.Acquire({.cancel = interrupt.token(), .timeout = {}, .call = session.call_options()});
+    if (!acquired.ok()) {
+      code = session.Fail(InGoWords(acquired));
+    } else if (command.empty()) {
+      code = Hold(session, interrupt, lock, **lease);
+    } else {
+      code = RunUnder(session, lock, **lease, command);
+    }
+    // The lock has been given back; this spares the cluster a lease that nobody uses. It also ends by itself.
+    (*lease)->Close(session.call_options()).IgnoreError();
+    return code;
+  }
+
+ private:
+  static int Hold(Session& session, const Interrupt& interrupt, kv::client::Lock& lock,
+                  const kv::client::Session& lease) {
+    const absl::StatusOr<pb::RangeResponse> key = ReadKey(session, lock.key());
+    if (!key.ok()) return session.Fail(key.status());
+    if (key->kvs().empty()) return session.Fail(absl::UnknownError("lock lost on init"));
+    if (session.Out(session.printer().Get(*key)) != kSuccess) {
+      lock.Release(session.call_options()).IgnoreError();
+      return kError;
+    }
+    interrupt.WaitOr(lease.lost());
+    if (!interrupt.token().stop_requested()) {
+      return session.Fail(Reworded(lease.status(), "session expired"));
+    }
+    const absl::Status released = lock.Release(session.call_options());
+    return released.ok() ? static_cast<int>(kSuccess) : session.Fail(released);
+  }
+
+  static int RunUnder(Session& session, kv::client::Lock& lock, const kv::client::Session& lease,
+                      const std::vector<std::string>& command) {
+    absl::StatusOr<ChildEnd> end;
+    {
+      // Whether the command should be killed only its owner knows.
+      const std::stop_callback warn(lease.lost(), [&] {
+        session.Err(fmt::format("warning: {} is not held any more: {}\n", Printable(lock.key()),
+                                MessageOf(lease.status())));
+      });
+      end = RunChild(command,
+                     {"ETCD_LOCK_KEY=" + lock.key(), fmt::format("ETCD_LOCK_REV={}", lock.acquired_at())});
+    }
+    const absl::Status released = lock.Release(session.call_options());
+    if (!end.ok()) return session.Fail(end.status());
+    if (end->code != 0) {
+      session.Fail(absl::UnknownError(end->text));
+      return end->code;
+    }
+    return released.ok() ? static_cast<int>(kSuccess) : session.Fail(released);
+  }
+
+  std::int64_t ttl_ = 10;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewLockCommand() { return std::make_unique<LockCommand>(); }
+
+}  // namespace cairn::ctl

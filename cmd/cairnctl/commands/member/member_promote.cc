@@ -1,0 +1,23 @@
+#include "cmd/cairnctl/commands/member/member_id_command.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kMemberPromoteUsage = {
+    .path = "member promote",
+    .arguments = "<memberID or name>",
+    .summary = "Promotes a non-voting member in the cluster",
+    .details = "A learner that has caught up with the leader votes from now on. Refused while it is behind.",
+    .examples =
+        "cairnctl member list                       shows the ids, and who is a learner\n"
+        "cairnctl member promote 40b1a58b25ee520b",
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewMemberPromoteCommand() {
+  return std::make_unique<MemberIdCommand<pb::MemberPromoteResponse>>(
+      kMemberPromoteUsage, &kv::client::Cluster::MemberPromote, "promoted in");
+}
+
+}  // namespace cairn::ctl

@@ -1,0 +1,25 @@
+#include "cmd/cairnctl/commands/member/member_id_command.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kMemberRemoveUsage = {
+    .path = "member remove",
+    .arguments = "<memberID or name>",
+    .summary = "Removes a member from the cluster",
+    .details =
+        "It stops serving, and its ID is never reused: to return, it is added anew with an empty data\n"
+        "directory. Refused where those that remain would have no majority of running members.",
+    .examples =
+        "cairnctl member list                      shows the ids\n"
+        "cairnctl member remove 8e9e05c52164694d",
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewMemberRemoveCommand() {
+  return std::make_unique<MemberIdCommand<pb::MemberRemoveResponse>>(
+      kMemberRemoveUsage, &kv::client::Cluster::MemberRemove, "removed from");
+}
+
+}  // namespace cairn::ctl

@@ -1,0 +1,262 @@
+#include <absl/synchronization/mutex.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <thread>
+
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/cli/endpoint_set.h"
+#include "cmd/cairnctl/commands/member/member_arguments.h"
+#include "cmd/cairnctl/commands/member/new_member.h"
+#include "cmd/cairnctl/commands/member/replacement.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::steady_clock;
+
+constexpr Usage kMemberReplaceUsage = {
+    .path = "member replace",
+    .arguments = "<memberID or name> <new peer URL>",
+    .summary = "Puts a new member in the place of an old one",
+    .details =
+        "Adds the new member as a learner, shows how to start it, waits until it has the data, and swaps\n"
+        "the two in one change: the number of voters never drops. The old one may be dead, lead, or\n"
+        "have lost its disk; in that case the new one may have its URL. Stop it at any time: called again\n"
+        "with the same arguments it resumes.",
+    .examples =
+        "cairnctl member replace n3 http://10.0.0.4:2380\n"
+        "cairnctl member replace 8e9e05c52164694d http://10.0.0.3:2380 --timeout 2h   its disk was lost",
+};
+
+// Between two looks at the cluster; what is waited for takes seconds at least.
+constexpr milliseconds kPause{500};
+// Between two lines that say how far the new member is.
+constexpr milliseconds kProgressPause{2000};
+// For questions that are asked besides, of members that may be dead.
+constexpr milliseconds kShortTime{1000};
+
+// One run of the routine: Replacement says what is next, this does it and tells about it.
+class Replacer {
+ public:
+  // `name`: of the new member; empty for that of the old one.
+  Replacer(Session& session, const std::string& old_member, std::string url, std::string name)
+      : session_(session),
+        routine_(old_member, url),
+        old_member_(old_member),
+        url_(std::move(url)),
+        name_(std::move(name)) {}
+
+  // Until the end, which is returned as it is to be printed, or for `timeout`.
+  absl::StatusOr<std::string> Run(milliseconds timeout) {
+    const steady_clock::time_point deadline = steady_clock::now() + timeout;
+    while (true) {
+      const absl::StatusOr<Next> next = Advance();
+      if (!next.ok()) {
+        // Who never reached the cluster has named the wrong endpoints.
+        if (!looked_ || !Replacement::PassesWithTime(next.status())) return next.status();
+        Tell(why_not_yet_, fmt::format("not yet: {}", MessageOf(next.status())));
+      } else if (*next == Next::kNever) {
+        return end_;
+      }
+      if (steady_clock::now() >= deadline) {
+        return absl::DeadlineExceededError(fmt::format(
+            "not done within {}: the same command goes on where this one stopped", DurationText(timeout)));
+      }
+      if (!next.ok() || *next == Next::kLater) std::this_thread::sleep_for(kPause);
+    }
+  }
+
+ private:
+  enum class Next { kNow, kLater, kNever };  // When to look again.
+
+  absl::StatusOr<Next> Advance() {
+    kv::client::Cluster& cluster = session_.client().cluster();
+    CAIRN_ASSIGN_OR_RETURN(const pb::MemberListResponse members, cluster.MemberList(session_.call_options()));
+    looked_ = true;
+    CAIRN_ASSIGN_OR_RETURN(const ReplacePlan plan, routine_.Next(members, [this](const pb::Member& member) {
+      return Answers(member);
+    }));
+    switch (plan.step) {
+      case ReplaceStep::kFreeUrl:
+        Tell(step_, fmt::format("{} gives up its URL {}", NameAndId(plan.old_member), url_));
+        CAIRN_RETURN_IF_ERROR(cluster
+                                  .MemberUpdate(plan.old_member.id(),
+                                                {Replacement::ParkedUrl(plan.old_member)},
+                                                session_.call_options())
+                                  .status());
+        return Next::kNow;
+      case ReplaceStep::kAddLearner:
+        CAIRN_RETURN_IF_ERROR(NameFor(plan).status());  // Before anything has changed.
+        Tell(step_, fmt::format("adding a learner at {} for {}", url_, NameAndId(plan.old_member)));
+        CAIRN_RETURN_IF_ERROR(
+            cluster.MemberAdd({url_}, kv::client::MemberKind::kLearner, session_.call_options()).status());
+        return Next::kNow;
+      case ReplaceStep::kAwaitStart:
+        return TellHowToStart(plan, members);
+      case ReplaceStep::kSwap:
+        return Swap(plan);
+      case ReplaceStep::kDone:
+        break;
+    }
+    v1::ReplaceResponse answer;
+    *answer.mutable_header() = members.header();
+    *answer.mutable_members() = members.members();
+    end_ = session_.printer().MemberChange(
+        fmt::format("Nothing is left to do: {} at {} votes, and there is no other member {}",
+                    NameAndId(plan.new_member), url_, old_member_),
+        answer);
+    return Next::kNever;
+  }
+
+  absl::StatusOr<std::string> NameFor(const ReplacePlan& plan) const {
+    const std::string& name = name_.empty() ? plan.old_member.name() : name_;
+    if (IsPlainName(name)) return name;
+    return BadArguments(fmt::format(
+        "{} is no name for the new member: give it one of letters and digits with --name", Quoted(name)));
+  }
+
+  absl::StatusOr<Next> TellHowToStart(const ReplacePlan& plan, const pb::MemberListResponse& members) {
+    CAIRN_ASSIGN_OR_RETURN(const std::string name, NameFor(plan));
+    const pb::Member& old_member = plan.old_member;
+    const std::string old_client_url = old_member.clienturls().empty() ? "" : old_member.clienturls(0);
+    const bool secure = url_.starts_with("https://") || old_client_url.starts_with("https://");
+    Tell(progress_,
+         fmt::format(
+             "{} waits for its first start. Start it with an empty data directory (--data-dir){}:\n\n  {}\n\n"
+             "This command may be stopped meanwhile, and called again.",
+             NameAndId(plan.new_member), secure ? " and TLS flags like those of the other members" : "",
+             StartCommandOf({.id = plan.new_member.id(), .name = name, .peer_urls = url_}, members.members(),
+                            old_client_url)));
+    return Next::kLater;
+  }
+
+  absl::StatusOr<Next> Swap(const ReplacePlan& plan) {
+    const absl::StatusOr<v1::ReplaceResponse> answer = session_.client().cluster().MemberReplace(
+        plan.old_member.id(), plan.new_member.id(), session_.call_options());
+    if (answer.ok()) {
+      end_ = session_.printer().MemberChange(
+          MemberSentence(plan.old_member.id(), fmt::format("replaced by {:x} in", plan.new_member.id()),
+                         answer->header()),
+          *answer);
+      return Next::kNever;
+    }
+    if (absl::IsUnimplemented(answer.status())) {
+      return absl::UnimplementedError(fmt::format(
+          "these servers cannot swap two members in one change. The new one is there and started: call "
+          "`cairnctl member remove {:x}`, then `cairnctl member promote {:x}`",
+          plan.old_member.id(), plan.new_member.id()));
+    }
+    if (!IsBehind(answer.status())) return answer.status();
+    TellProgress(plan.new_member);
+    return Next::kLater;
+  }
+
+  void TellProgress(const pb::Member& learner) {
+    if (steady_clock::now() - last_progress_ < kProgressPause) return;
+    last_progress_ = steady_clock::now();
+    std::uint64_t has = 0;
+    if (const std::unique_ptr<kv::client::Client> client = ClientOf(learner); client != nullptr) {
+      has = AppliedBy(*client);
+    }
+    Tell(progress_, fmt::format("{} gets the data: {} of {} entries", NameAndId(learner), has,
+                                AppliedBy(session_.client())));
+  }
+
+  // The most that any of its endpoints has applied; 0 if none answers.
+  std::uint64_t AppliedBy(kv::client::Client& client) const {
+    absl::Mutex mu;
+    std::uint64_t most = 0;
+    AskAll(client, [&](std::size_t endpoint) {
+      const absl::StatusOr<pb::StatusResponse> status = client.maintenance().Status(endpoint, ShortCall());
+      const absl::MutexLock lock(&mu);
+      if (status.ok()) most = std::max(most, status->raftappliedindex());
+    });
+    return most;
+  }
+
+  bool Answers(const pb::Member& member) const {
+    const std::unique_ptr<kv::client::Client> client = ClientOf(member);
+    if (client == nullptr) return false;
+    std::atomic<bool> answers = false;
+    AskAll(*client, [&](std::size_t endpoint) {
+      if (client->maintenance().Health(endpoint, ShortCall()).ok()) answers = true;
+    });
+    return answers;
+  }
+
+  // Null if it has not said where it takes clients.
+  std::unique_ptr<kv::client::Client> ClientOf(const pb::Member& member) const {
+    pb::MemberListResponse alone;
+    *alone.add_members() = member;
+    absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
+        kv::client::ClientEndpoints(alone, session_.tls());
+    if (!endpoints.ok() || endpoints->empty()) return nullptr;
+    return std::make_unique<kv::client::Client>(*std::move(endpoints), session_.channel_options());
+  }
+
+  kv::client::CallOptions ShortCall() const {
+    kv::client::CallOptions options = session_.call_options();
+    options.timeout = std::min(options.timeout, kShortTime);
+    options.dial_timeout = std::min(options.dial_timeout, kShortTime);
+    return options;
+  }
+
+  // Says it unless that is what was said of the same matter last. On standard error: the other one has the
+  // answer of the cluster.
+  void Tell(std::string& last, std::string text) {
+    if (text == last) return;
+    last = std::move(text);
+    session_.Err(last + "\n");
+  }
+
+  Session& session_;
+  const Replacement routine_;
+  const std::string old_member_;
+  const std::string url_;
+  const std::string name_;
+  bool looked_ = false;  // The cluster has answered once.
+  std::string step_;     // What was said last of these three.
+  std::string why_not_yet_;
+  std::string progress_;
+  steady_clock::time_point last_progress_;
+  std::string end_;  // What is printed; complete when there is nothing left to do.
+};
+
+class MemberReplaceCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kMemberReplaceUsage; }
+  void AddFlags(FlagSet& flags) override {
+    flags.Add("name", &name_, "of the new member; else it gets that of the old one")
+        .Add("timeout", &timeout_, "how long to wait for the new member to start and to get the data");
+  }
+
+  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+    if (parsed.arguments.size() != 2) {
+      return session.Fail(
+          BadArguments("member replace needs the old member and the peer URL of the new one"));
+    }
+    const std::string& url = parsed.arguments[1];
+    if (absl::Status status = CheckPeerUrls({url}); !status.ok()) return session.Fail(status);
+    if (absl::Status status = session.Prepare(); !status.ok()) {
+      return session.Fail(status);
+    }
+    const absl::StatusOr<std::string> end = Replacer(session, parsed.arguments[0], url, name_).Run(timeout_);
+    return end.ok() ? session.Out(*end) : session.Fail(end.status());
+  }
+
+ private:
+  std::string name_;
+  milliseconds timeout_{std::chrono::minutes(10)};
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewMemberReplaceCommand() { return std::make_unique<MemberReplaceCommand>(); }
+
+}  // namespace cairn::ctl

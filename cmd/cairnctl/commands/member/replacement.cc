@@ -1,0 +1,134 @@
+#include "cmd/cairnctl/commands/member/replacement.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/commands/member/new_member.h"
+#include "kv/model/text.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+bool HasUrl(const pb::Member& member, const std::string& url) {
+  return std::find(member.peerurls().begin(), member.peerurls().end(), url) != member.peerurls().end();
+}
+
+template <typename... Arguments>
+absl::Status Refused(fmt::format_string<Arguments...> format, Arguments&&... arguments) {
+  return absl::FailedPreconditionError(fmt::format(format, std::forward<Arguments>(arguments)...));
+}
+
+}  // namespace
+
+std::string NameAndId(const pb::Member& member) {
+  return member.name().empty() ? fmt::format("{:x}", member.id())
+                               : fmt::format("{} ({:x})", Printable(member.name()), member.id());
+}
+
+bool IsBehind(const absl::Status& status) {
+  return MessageOf(status).find("in sync with leader") != std::string_view::npos;
+}
+
+std::string Replacement::ParkedUrl(const pb::Member& old_member) {
+  const bool secure = !old_member.peerurls().empty() && old_member.peerurls(0).starts_with("https://");
+  // RFC 2606: nobody can ever have a name below "invalid".
+  return fmt::format("{}://{:x}.invalid:2380", secure ? "https" : "http", old_member.id());
+}
+
+absl::StatusOr<ReplacePlan> Replacement::Next(const pb::MemberListResponse& members, Answers answers) const {
+  const auto found = std::find_if(members.members().begin(), members.members().end(),
+                                  [this](const pb::Member& member) { return HasUrl(member, url_); });
+  const pb::Member* const new_member = found == members.members().end() ? nullptr : &*found;
+  CAIRN_ASSIGN_OR_RETURN(const pb::Member* const old_member, FindOld(members, new_member));
+  if (old_member == nullptr) return WithoutOld(new_member);
+  if (old_member->islearner()) {
+    return Refused("{} is a learner and has no vote to hand over: remove it, and add another",
+                   NameAndId(*old_member));
+  }
+  if (old_member == new_member) return SameMember(*old_member, answers);
+  if (new_member == nullptr) {
+    return ReplacePlan{.step = ReplaceStep::kAddLearner, .old_member = *old_member};
+  }
+  if (!new_member->islearner()) {
+    return Refused(
+        "{} belongs to {}, which votes already: choose another URL; or if that one is to stay in the place "
+        "of {}, call `cairnctl member remove {:x}`",
+        url_, NameAndId(*new_member), NameAndId(*old_member), old_member->id());
+  }
+  return ReplacePlan{.step = new_member->name().empty() ? ReplaceStep::kAwaitStart : ReplaceStep::kSwap,
+                     .old_member = *old_member,
+                     .new_member = *new_member};
+}
+
+// The new member often has the name of the old one, so where a name fits both, it means the other.
+absl::StatusOr<const pb::Member*> Replacement::FindOld(const pb::MemberListResponse& members,
+                                                       const pb::Member* new_member) const {
+  const absl::StatusOr<std::uint64_t> id = ParseUint(old_member_, 16);
+  const pb::Member* named = nullptr;
+  for (const pb::Member& member : members.members()) {
+    if (id.ok() && member.id() == *id) return &member;
+    if (member.name() != old_member_ || &member == new_member) continue;
+    if (named != nullptr) {
+      return Refused("{} and {} have the same name: name the one that is to go by its id", NameAndId(*named),
+                     NameAndId(member));
+    }
+    named = &member;
+  }
+  if (named == nullptr && new_member != nullptr && new_member->name() == old_member_) return new_member;
+  return named;
+}
+
+// The one that is to go has the URL of the one that is to come. Either its disk is lost and the new one takes
+// its address; or all is done, and the new one has the old one's name.
+absl::StatusOr<ReplacePlan> Replacement::SameMember(const pb::Member& member, Answers answers) const {
+  const bool by_name = member.name() == old_member_;
+  if (answers(member)) {
+    if (by_name) return ReplacePlan{.step = ReplaceStep::kDone, .new_member = member};
+    return Refused("{} is at {} and responds: stop it first, if a new member is to start there",
+                   NameAndId(member), url_);
+  }
+  if (!by_name) return ReplacePlan{.step = ReplaceStep::kFreeUrl, .old_member = member};
+  // After the routine has ended, its arguments would mean the new member.
+  return Refused(
+      "{} is at {} and does not respond. If it has its data, start it. If it lost them, name it by its id, "
+      "so "
+      "that the new member is not mistaken for it: cairnctl member replace {:x} {}",
+      NameAndId(member), url_, member.id(), kv::ShellWord(url_));
+}
+
+absl::StatusOr<ReplacePlan> Replacement::WithoutOld(const pb::Member* new_member) const {
+  if (new_member == nullptr) {
+    return Refused("there is no member {}, and none at {}: see `cairnctl member list`", old_member_, url_);
+  }
+  if (new_member->islearner()) {
+    return Refused(
+        "there is no member {} (any more); {} at {} is a learner: `cairnctl member promote {:x}` gives it a "
+        "vote",
+        old_member_, NameAndId(*new_member), url_, new_member->id());
+  }
+  return ReplacePlan{.step = ReplaceStep::kDone, .new_member = *new_member};
+}
+
+bool Replacement::PassesWithTime(const absl::Status& status) {
+  switch (status.code()) {
+    case absl::StatusCode::kUnavailable:       // No leader, a majority that is not connected, a lost answer.
+    case absl::StatusCode::kDeadlineExceeded:  // The same.
+    case absl::StatusCode::kCancelled:
+    case absl::StatusCode::kNotFound:  // One of the two has gone since we looked.
+      return true;
+    default: {
+      const std::string_view message = MessageOf(status);
+      constexpr std::string_view kPassing[] = {"too many requests",
+                                               // The answer to an earlier attempt was lost.
+                                               "Peer URLs already exists"};
+      return std::any_of(std::begin(kPassing), std::end(kPassing), [message](std::string_view part) {
+        return message.find(part) != std::string_view::npos;
+      });
+    }
+  }
+}
+
+}  // namespace cairn::ctl

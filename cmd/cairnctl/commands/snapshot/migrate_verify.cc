@@ -1,0 +1,71 @@
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/commands/snapshot/cluster_comparison.h"
+#include "cmd/cairnctl/cli/destination.h"
+#include "cmd/cairnctl/commands/snapshot/progress_lines.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kMigrateVerifyUsage = {
+    .path = "migrate verify",
+    .arguments = "<destination>",
+    .summary = "Compares two running clusters at one revision",
+    .details =
+        "--endpoints names the source. Each cluster may be etcd or cairn. Compares every key with its "
+        "value,\n"
+        "revisions, version and lease, then what each user and role may do. Exits with 6 if they differ.",
+    .examples = "cairnctl --endpoints 10.0.1.1:2379 migrate verify 10.0.0.1:2379 --rev 6189",
+};
+
+class MigrateVerifyCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kMigrateVerifyUsage; }
+  void AddFlags(FlagSet& flags) override {
+    flags.Add("rev", &revision_, "the revision to compare; 0: the source's current one");
+    destination_.AddFlags(flags);
+  }
+
+  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+    if (parsed.arguments.size() != 1)
+      return session.Fail(BadArguments("migrate verify takes one destination argument"));
+    if (revision_ < 0) return session.Fail(BadArguments("--rev must not be negative"));
+    const absl::StatusOr<ClusterComparison> result = Compare(session, parsed.arguments[0]);
+    if (!result.ok()) return session.Fail(result.status());
+    for (const std::string& warning : result->warnings) session.Err(fmt::format("Warning: {}\n", warning));
+    if (result->differences == 0) {
+      return session.Out(fmt::format("Equal at revision {} (keys: {}, leases: {}, users: {}, roles: {})\n",
+                                     result->revision, result->keys, result->leases, result->users,
+                                     result->roles));
+    }
+    const ExitCode written =
+        session.Out(fmt::format("{}\nDifferences at revision {}: {}\n", fmt::join(result->examples, "\n"),
+                                result->revision, result->differences));
+    return written == kSuccess ? kDamaged : written;
+  }
+
+ private:
+  absl::StatusOr<ClusterComparison> Compare(Session& session, const std::string& addresses) const {
+    CAIRN_RETURN_IF_ERROR(session.PrepareClient());
+    CAIRN_ASSIGN_OR_RETURN(const auto destination, destination_.Connect(session, addresses));
+    return CompareClusters(session.client(), *destination, revision_, session.call_options(),
+                           ProgressLines(session));
+  }
+
+  std::int64_t revision_ = 0;
+  Destination destination_;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewMigrateVerifyCommand() { return std::make_unique<MigrateVerifyCommand>(); }
+
+}  // namespace cairn::ctl

@@ -1,0 +1,52 @@
+#include <fmt/format.h>
+
+#include <memory>
+#include <string>
+
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/cli/interrupt.h"
+#include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/commands/snapshot/progress_lines.h"
+#include "kv/migrate/export_backup.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kSnapshotExportUsage = {
+    .path = "snapshot export",
+    .arguments = "<filename>",
+    .summary = "Converts a backup into a snapshot file for etcd",
+    .details =
+        "Keys, history, revisions, leases, users and roles are kept. Restore the result with etcd's own\n"
+        "`snapshot restore`. The backup is unpacked into a temporary directory beside the output file.",
+    .examples = "cairnctl snapshot export backup.db --output etcd.db",
+};
+
+class SnapshotExportCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kSnapshotExportUsage; }
+  void AddFlags(FlagSet& flags) override {
+    flags.Add("output", &output_, "the file to create; it must not exist");
+  }
+
+  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+    if (parsed.arguments.size() != 1 || output_.empty()) {
+      return session.Fail(BadArguments("snapshot export requires exactly one argument, and --output"));
+    }
+    const Interrupt interrupt;
+    const absl::StatusOr<kv::Revision> revision =
+        kv::ExportBackup(parsed.arguments[0], output_, ProgressLines(session, interrupt.token()));
+    if (!revision.ok()) return session.Fail(revision.status());
+    return session.Out(
+        fmt::format("Exported revision {} to {}\n", revision->value(), PrintableName(output_)));
+  }
+
+ private:
+  std::string output_;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewSnapshotExportCommand() { return std::make_unique<SnapshotExportCommand>(); }
+
+}  // namespace cairn::ctl

@@ -1,0 +1,80 @@
+#include "cmd/cairnctl/commands/snapshot/snapshot_file.h"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "kv/store/files.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+namespace files = kv::files;
+
+constexpr std::size_t kWriteBytes = 1 << 20;
+constexpr std::uint64_t kPageBytes = 512;
+// All at once at the end, a disk would be busy for so long that a member beside it had to wait for its log.
+constexpr std::uint64_t kSyncBytes = 16 << 20;
+
+std::string DirectoryOf(const std::string& path) {
+  const std::string parent = std::filesystem::path(path).parent_path().string();
+  return parent.empty() ? "." : parent;
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<SnapshotFile>> SnapshotFile::Create(const std::string& path) {
+  std::unique_ptr<SnapshotFile> file(new SnapshotFile(path));
+  files::RemoveTree(file->part_);  // Of a run that was killed.
+  CAIRN_RETURN_IF_ERROR(files::Append(file->part_, {}));
+  std::error_code error;
+  std::filesystem::permissions(
+      file->part_, std::filesystem::perms::owner_read | std::filesystem::perms::owner_write, error);
+  if (error) {
+    return absl::PermissionDeniedError(fmt::format("cannot protect {}: {}", file->part_, error.message()));
+  }
+  return file;
+}
+
+SnapshotFile::~SnapshotFile() {
+  if (!finished_) files::RemoveTree(part_);
+}
+
+absl::Status SnapshotFile::Append(std::string_view bytes) {
+  waiting_.append(bytes);
+  return waiting_.size() < kWriteBytes + kv::Sha256::kBytes ? absl::OkStatus() : Write(kv::Sha256::kBytes);
+}
+
+absl::Status SnapshotFile::Write(std::size_t keep) {
+  const std::string_view bytes = std::string_view(waiting_).substr(0, waiting_.size() - keep);
+  CAIRN_RETURN_IF_ERROR(files::Append(part_, bytes));
+  digest_.Add(bytes);
+  written_ += bytes.size();
+  waiting_.erase(0, bytes.size());
+  if (written_ - synced_ < kSyncBytes) return absl::OkStatus();
+  synced_ = written_;
+  return files::Sync(part_);
+}
+
+absl::Status SnapshotFile::Finish() {
+  if (waiting_.size() >= kv::Sha256::kBytes) CAIRN_RETURN_IF_ERROR(Write(kv::Sha256::kBytes));
+  if (waiting_.size() != kv::Sha256::kBytes || written_ % kPageBytes != 0) {
+    return absl::DataLossError(fmt::format(
+        "the snapshot ended after {} bytes, which are not whole blocks and a checksum: take it once more",
+        written_ + waiting_.size()));
+  }
+  if (digest_.Finish() != waiting_) {
+    return absl::DataLossError(fmt::format(
+        "the {} bytes that have come are not what their SHA-256 says: take it once more", written_));
+  }
+  CAIRN_RETURN_IF_ERROR(files::Append(part_, waiting_));
+  CAIRN_RETURN_IF_ERROR(files::Sync(part_));
+  CAIRN_RETURN_IF_ERROR(files::Rename(part_, path_));
+  finished_ = true;
+  return files::Sync(DirectoryOf(path_));
+}
+
+}  // namespace cairn::ctl

@@ -1,0 +1,137 @@
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/commands/snapshot/progress_lines.h"
+#include "kv/config/flags.h"
+#include "kv/config/settings.h"
+#include "kv/datadir/restored_directory.h"
+#include "kv/migrate/etcd_source.h"
+#include "kv/migrate/import_store.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kSnapshotRestoreUsage = {
+    .path = "snapshot restore",
+    .arguments = "<filename>",
+    .summary = "Makes the data directory of a member of a new cluster from a backup",
+    .details =
+        "Run it once for each member, with the same file and the flags that its cairnd will get; then start\n"
+        "them all. Keys, leases and their versions are those of the backup. The revision is raised, and\n"
+        "what was before it counts as compacted, so that no watcher and no cache takes the new cluster for\n"
+        "the old one at an earlier time. Give each restored cluster a token of its own.\n"
+        "Also takes etcd's snapshot file, or the data directory of a stopped single-member etcd. Then\n"
+        "--bump-revision defaults to 0, so that revisions and history stay and watches resume.",
+    .examples =
+        "cairnctl snapshot restore backup.db --data-dir /var/lib/cairn   one node, which listens on 2380\n"
+        "cairnctl snapshot restore backup.db --name n1 --data-dir /var/lib/cairn \\\n"
+        "    --initial-cluster-token 2026-12 \\\n"
+        "    --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,n3=http://10.0.0.3:2380 \\\n"
+        "    --initial-advertise-peer-urls http://10.0.0.1:2380",
+};
+
+class SnapshotRestoreCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kSnapshotRestoreUsage; }
+
+  void AddFlags(FlagSet& flags) override {
+    flags.Add("name", &name_, "as cairnd's")
+        .Add("data-dir", &data_directory_, "as cairnd's: where to restore to; NAME.cairn if empty")
+        .Add("wal-dir", &log_directory_, "as cairnd's: the log's directory; one below --data-dir if empty")
+        .Add("initial-cluster", &initial_cluster_, "as cairnd's: all members as NAME=URL,...")
+        .Add("initial-cluster-token", &token_, "as cairnd's: tells this cluster from others")
+        .Add("initial-advertise-peer-urls", &peer_urls_,
+             "as cairnd's: this member's URLs in --initial-cluster")
+        .Add("skip-hash-check", &skip_hash_check_, "take a file that lacks the SHA-256 at its end")
+        .Add("bump-revision", &bump_, "by how much to raise the revision; 0: time goes back for watchers")
+        .Add("mark-compacted", &mark_compacted_,
+             "what is before the raised revision is compacted; always so");
+    flags_ = &flags;
+  }
+
+  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+    if (parsed.arguments.size() != 1) {
+      return session.Fail(BadArguments("snapshot restore requires exactly one argument"));
+    }
+    const absl::StatusOr<node::RestoredMember> member = Restore(session, parsed.arguments[0]);
+    if (!member.ok()) return session.Fail(member.status());
+    session.Err(fmt::format("restored revision {} as member {:x} of the new cluster {:x}\n",
+                            member->store.revision.value(), member->identity.member.value(),
+                            member->identity.cluster.value()));
+    if (initial_cluster_.find(',') != std::string::npos && !flags_->IsSet("initial-cluster-token")) {
+      session.Err(
+          "whoever restores this backup once more with the same flags gets the same cluster: if a member of "
+          "an earlier restore may still run, give an --initial-cluster-token that was never used\n");
+    }
+    return kSuccess;
+  }
+
+ private:
+  absl::StatusOr<node::RestoredMember> Restore(Session& session, const std::string& path) {
+    const bool from_etcd = kv::etcd::IsSource(path);
+    if (from_etcd && !flags_->IsSet("bump-revision")) bump_ = 0;
+    CAIRN_RETURN_IF_ERROR(CheckBump());
+    CAIRN_ASSIGN_OR_RETURN(const node::Settings settings, MakeSettings());
+    const auto digest = skip_hash_check_ ? kv::BackupDigest::kOptional : kv::BackupDigest::kRequired;
+    if (from_etcd) {
+      CAIRN_ASSIGN_OR_RETURN(kv::etcd::Snapshot source,
+                             kv::etcd::OpenSource(path, digest, ProgressLines(session)));
+      const auto convert = [&source](const std::string& directory, const kv::RestoreOptions& options) {
+        return kv::ImportStore(source, directory, options);
+      };
+      return node::RestoreDirectory(settings, convert, bump_);
+    }
+    CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::BackupBytesInput> input, kv::OpenBackupFile(path));
+    CAIRN_ASSIGN_OR_RETURN(const auto backup, kv::BackupReader::Open(std::move(input), digest));
+    return node::RestoreDirectory(settings, *backup, bump_);
+  }
+
+  // etcdutl knows the two apart and takes them only together.
+  absl::Status CheckBump() const {
+    if (bump_ < 0) return BadArguments("--bump-revision must not be negative");
+    if (flags_->IsSet("mark-compacted") && mark_compacted_ != (bump_ > 0)) {
+      return BadArguments(
+          "--mark-compacted goes with --bump-revision, and one without the other means nothing");
+    }
+    return absl::OkStatus();
+  }
+
+  // By cairnd's own rules and with its defaults.
+  absl::StatusOr<node::Settings> MakeSettings() const {
+    std::vector<std::string> arguments;
+    const auto add = [&arguments](const char* flag, const std::string& value) {
+      if (!value.empty()) arguments.insert(arguments.end(), {flag, value});
+    };
+    add("--name", name_);
+    add("--data-dir", data_directory_);
+    add("--wal-dir", log_directory_);
+    add("--initial-cluster", initial_cluster_);
+    add("--initial-cluster-token", token_);
+    add("--initial-advertise-peer-urls", peer_urls_);
+    const absl::StatusOr<node::FlagValues> flags = node::ParseFlags(arguments, {});
+    if (!flags.ok()) return BadArguments(std::string(MessageOf(flags.status())));
+    absl::StatusOr<node::Settings> settings = node::MakeSettings(*flags);
+    if (!settings.ok()) return BadArguments(std::string(MessageOf(settings.status())));
+    return settings;
+  }
+
+  const FlagSet* flags_ = nullptr;
+  std::string name_ = "default";
+  std::string data_directory_;
+  std::string log_directory_;
+  std::string initial_cluster_;
+  std::string token_ = "etcd-cluster";
+  std::string peer_urls_;
+  bool skip_hash_check_ = false;
+  std::int64_t bump_ = kv::kRevisionBump;
+  bool mark_compacted_ = true;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewSnapshotRestoreCommand() { return std::make_unique<SnapshotRestoreCommand>(); }
+
+}  // namespace cairn::ctl

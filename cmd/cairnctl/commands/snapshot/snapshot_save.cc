@@ -1,0 +1,73 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/cli/endpoint_set.h"
+#include "cmd/cairnctl/commands/snapshot/snapshot_file.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kSnapshotSaveUsage = {
+    .path = "snapshot save",
+    .arguments = "<filename>",
+    .summary = "Stores a backup of a node's state in a file",
+    .details =
+        "The node goes on serving meanwhile. The file holds everything as of one revision; it appears under\n"
+        "its name when all of it is on the disk and was compared with its checksum. With several endpoints\n"
+        "the first voter that knows a leader is used, or else the first member that responds.",
+    .examples =
+        "cairnctl snapshot save /backup/cairn-$(date +%F).db\n"
+        "cairnctl --endpoints 10.0.0.2:2379 snapshot save backup.db   of this node",
+};
+
+// A node first makes its own files durable, which a slow disk may take a while for.
+constexpr std::chrono::milliseconds kPatience{30'000};
+
+class SnapshotSaveCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kSnapshotSaveUsage; }
+  void AddFlags(FlagSet& /*flags*/) override {}
+
+  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+    if (parsed.arguments.size() != 1) {
+      return session.Fail(BadArguments("snapshot save expects one argument"));
+    }
+    if (absl::Status status = session.PrepareClient(); !status.ok()) return session.Fail(status);
+    const absl::StatusOr<std::size_t> endpoint = ChooseEndpoint(session);
+    if (!endpoint.ok()) return session.Fail(endpoint.status());
+    const std::string& path = parsed.arguments[0];
+    if (absl::Status status = Save(session, *endpoint, path); !status.ok()) return session.Fail(status);
+    return session.Out(fmt::format("Snapshot saved at {}\n", PrintableName(path)));
+  }
+
+ private:
+  // A member without a leader may be far behind, but after the loss of a quorum there is no other.
+  static absl::StatusOr<std::size_t> ChooseEndpoint(Session& session) {
+    const EndpointSearch search = FindEndpoint(session, [](const pb::StatusResponse& status) {
+      return status.leader() != 0 && !status.islearner();
+    });
+    if (search.found.has_value()) return search.found->endpoint;
+    if (search.other.has_value()) return search.other->endpoint;
+    return search.failure;
+  }
+
+  static absl::Status Save(Session& session, std::size_t endpoint, const std::string& path) {
+    CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<SnapshotFile> file, SnapshotFile::Create(path));
+    kv::client::CallOptions options = session.call_options();
+    options.timeout = std::max(options.timeout, kPatience);
+    CAIRN_RETURN_IF_ERROR(session.client().maintenance().Snapshot(
+        endpoint, options, [&file](const pb::SnapshotResponse& part) { return file->Append(part.blob()); }));
+    return file->Finish();
+  }
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewSnapshotSaveCommand() { return std::make_unique<SnapshotSaveCommand>(); }
+
+}  // namespace cairn::ctl

@@ -1,0 +1,62 @@
+#include "cmd/cairnctl/cli/command.h"
+#include "cmd/cairnctl/commands/snapshot/progress_lines.h"
+#include "kv/backup/backup_reader.h"
+#include "kv/migrate/etcd_source.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr Usage kSnapshotStatusUsage = {
+    .path = "snapshot status",
+    .arguments = "<filename>",
+    .summary = "Says what a backup holds, and whether it is whole",
+    .details =
+        "Simple output has hash, revision, total keys, total size. All of the file is read and compared "
+        "with\n"
+        "its checksums. The hash is that of the file: two backups of the same state need not have the same\n"
+        "one. For etcd's snapshot file or data directory, the figures are those of etcdctl 3.4 and 3.5.",
+    .examples = "cairnctl snapshot status backup.db -w table",
+};
+
+absl::StatusOr<SnapshotStatus> Examine(Session& session, const std::string& path) {
+  if (kv::etcd::IsSource(path)) {
+    CAIRN_ASSIGN_OR_RETURN(kv::etcd::Snapshot source,
+                           kv::etcd::OpenSource(path, kv::BackupDigest::kOptional, ProgressLines(session)));
+    CAIRN_ASSIGN_OR_RETURN(const kv::etcd::Snapshot::Summary summary, source.Summarize());
+    return SnapshotStatus{.hash = summary.hash,
+                          .revision = summary.revision.value(),
+                          .keys = summary.rows,
+                          .bytes = summary.bytes};
+  }
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::BackupBytesInput> input, kv::OpenBackupFile(path));
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<kv::BackupReader> backup,
+                         kv::BackupReader::Open(std::move(input), kv::BackupDigest::kOptional));
+  CAIRN_RETURN_IF_ERROR(backup->ReadToTheEnd());
+  return SnapshotStatus{.hash = static_cast<std::uint32_t>(backup->checksum()),
+                        .revision = backup->info().revision.value(),
+                        .keys = backup->info().keys,
+                        .bytes = backup->size()};
+}
+
+class SnapshotStatusCommand final : public Command {
+ public:
+  const Usage& usage() const override { return kSnapshotStatusUsage; }
+  void AddFlags(FlagSet& /*flags*/) override {}
+
+  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+    if (parsed.arguments.size() != 1) {
+      return session.Fail(BadArguments("snapshot status requires exactly one argument"));
+    }
+    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
+    const absl::StatusOr<SnapshotStatus> status = Examine(session, parsed.arguments[0]);
+    if (!status.ok()) return session.Fail(status.status());
+    return session.Out(session.printer().Snapshot(*status));
+  }
+};
+
+}  // namespace
+
+std::unique_ptr<Command> NewSnapshotStatusCommand() { return std::make_unique<SnapshotStatusCommand>(); }
+
+}  // namespace cairn::ctl

@@ -1,0 +1,160 @@
+#include "cmd/cairnctl/commands/member/replacement.h"
+
+#include <gtest/gtest.h>
+
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+namespace {
+
+constexpr char kOldUrl[] = "http://old:2380";
+constexpr char kNewUrl[] = "http://new:2380";
+
+// A cluster of a (0xa1), b (0xb2) and c (0xc3); what is done to it is what the steps ask for.
+class FakeMembers {
+ public:
+  FakeMembers() {
+    Add(0xa1, "a", "http://a:2380");
+    Add(0xb2, "b", "http://b:2380");
+    Add(0xc3, "c", kOldUrl);
+  }
+
+  pb::Member& Add(std::uint64_t id, const std::string& name, const std::string& url) {
+    pb::Member& member = *list.add_members();
+    member.set_id(id);
+    member.set_name(name);
+    member.add_peerurls(url);
+    return member;
+  }
+  pb::Member& AddLearner(std::uint64_t id, const std::string& name, const std::string& url) {
+    pb::Member& member = Add(id, name, url);
+    member.set_islearner(true);
+    return member;
+  }
+  void Remove(std::uint64_t id) {
+    for (int i = 0; i < list.members_size(); ++i) {
+      if (list.members(i).id() == id) list.mutable_members()->DeleteSubrange(i, 1);
+    }
+  }
+  pb::Member& operator[](std::uint64_t id) {
+    for (pb::Member& member : *list.mutable_members()) {
+      if (member.id() == id) return member;
+    }
+    ADD_FAILURE() << "no member " << id;
+    return *list.add_members();
+  }
+
+  absl::StatusOr<ReplacePlan> Next(const std::string& old_member, const std::string& url,
+                                   bool answers = false) const {
+    return Replacement(old_member, url).Next(list, [answers](const pb::Member&) { return answers; });
+  }
+  std::string Refusal(const std::string& old_member, const std::string& url, bool answers = false) const {
+    return std::string(MessageOf(Next(old_member, url, answers).status()));
+  }
+
+  pb::MemberListResponse list;
+};
+
+#define EXPECT_HAS(text, part) EXPECT_NE((text).find(part), std::string::npos) << (text)
+
+TEST(Replacement, GoesThroughItsStepsWhoeverAsks) {
+  // By id and by name; each answer comes from a new object, as after kill -9.
+  for (const std::string old_member : {"c3", "c"}) {
+    FakeMembers members;
+    auto plan = members.Next(old_member, kNewUrl);
+    ASSERT_TRUE(plan.ok()) << plan.status();
+    EXPECT_EQ(plan->step, ReplaceStep::kAddLearner);
+    EXPECT_EQ(plan->old_member.id(), 0xc3U);
+
+    members.AddLearner(0xd4, "", kNewUrl);
+    plan = members.Next(old_member, kNewUrl);
+    ASSERT_TRUE(plan.ok()) << plan.status();
+    EXPECT_EQ(plan->step, ReplaceStep::kAwaitStart);
+
+    members[0xd4].set_name("c");  // It has started, under the name of the old one.
+    plan = members.Next(old_member, kNewUrl);
+    ASSERT_TRUE(plan.ok()) << plan.status();
+    EXPECT_EQ(plan->step, ReplaceStep::kSwap);
+    EXPECT_EQ(plan->old_member.id(), 0xc3U);
+    EXPECT_EQ(plan->new_member.id(), 0xd4U);
+
+    members.Remove(0xc3);
+    members[0xd4].set_islearner(false);
+    plan = members.Next(old_member, kNewUrl, /*answers=*/true);
+    ASSERT_TRUE(plan.ok()) << plan.status();
+    EXPECT_EQ(plan->step, ReplaceStep::kDone);
+    EXPECT_EQ(plan->new_member.id(), 0xd4U);
+  }
+}
+
+TEST(Replacement, TheNewMemberMayHaveTheUrlOfOneThatIsGone) {
+  FakeMembers members;
+  auto plan = members.Next("c3", kOldUrl);
+  ASSERT_TRUE(plan.ok()) << plan.status();
+  EXPECT_EQ(plan->step, ReplaceStep::kFreeUrl);
+  members[0xc3].set_peerurls(0, Replacement::ParkedUrl(plan->old_member));
+
+  plan = members.Next("c3", kOldUrl);
+  ASSERT_TRUE(plan.ok()) << plan.status();
+  EXPECT_EQ(plan->step, ReplaceStep::kAddLearner);
+  members.AddLearner(0xd4, "c", kOldUrl);
+
+  plan = members.Next("c3", kOldUrl);
+  ASSERT_TRUE(plan.ok()) << plan.status();
+  EXPECT_EQ(plan->step, ReplaceStep::kSwap);
+  members.Remove(0xc3);
+  members[0xd4].set_islearner(false);
+
+  // Even if the new one is down at that moment, it is not replaced in its turn.
+  plan = members.Next("c3", kOldUrl);
+  ASSERT_TRUE(plan.ok()) << plan.status();
+  EXPECT_EQ(plan->step, ReplaceStep::kDone);
+}
+
+TEST(Replacement, AMemberThatAnswersKeepsItsUrl) {
+  const FakeMembers members;
+  EXPECT_HAS(members.Refusal("c3", kOldUrl, /*answers=*/true), "stop it first");
+}
+
+TEST(Replacement, ANameDoesNotTellTheMemberThatIsGoneFromTheOneThatCame) {
+  const FakeMembers members;
+  const std::string refusal = members.Refusal("c", kOldUrl);
+  EXPECT_HAS(refusal, "cairnctl member replace c3 http://old:2380");
+  const auto plan = members.Next("c", kOldUrl, /*answers=*/true);
+  ASSERT_TRUE(plan.ok()) << plan.status();
+  EXPECT_EQ(plan->step, ReplaceStep::kDone);
+}
+
+TEST(Replacement, RefusesWhatCannotWork) {
+  FakeMembers members;
+  EXPECT_HAS(members.Refusal("x", kNewUrl), "there is no member x, and none at http://new:2380");
+  EXPECT_HAS(members.Refusal("c3", "http://b:2380"), "belongs to b (b2), which votes already");
+
+  members.AddLearner(0xd4, "d", kNewUrl);
+  EXPECT_HAS(members.Refusal("d", "http://other:2380"), "d (d4) is a learner");
+  EXPECT_HAS(members.Refusal("d4", kNewUrl), "d (d4) is a learner");
+  // It may be a slip of the pen, so the learner does not get a vote unasked.
+  EXPECT_HAS(members.Refusal("x", kNewUrl), "`cairnctl member promote d4`");
+
+  members.Add(0xe5, "c", "http://e:2380");
+  EXPECT_HAS(members.Refusal("c", kNewUrl), "name the one that is to go by its id");
+  EXPECT_TRUE(members.Next("c3", kNewUrl).ok());
+}
+
+TEST(Replacement, WhatPassesWithTimeIsNoReasonToEnd) {
+  using absl::StatusCode;
+  const auto passes = [](StatusCode code, const char* message) {
+    return Replacement::PassesWithTime(absl::Status(code, message));
+  };
+  EXPECT_TRUE(passes(StatusCode::kUnavailable, "etcdserver: unhealthy cluster"));
+  EXPECT_TRUE(passes(StatusCode::kDeadlineExceeded, "no answer within 5 s"));
+  EXPECT_TRUE(passes(StatusCode::kNotFound, "etcdserver: member not found"));
+  EXPECT_TRUE(passes(StatusCode::kFailedPrecondition, "etcdserver: Peer URLs already exists"));
+  EXPECT_FALSE(passes(StatusCode::kFailedPrecondition, "etcdserver: too many learner members in cluster"));
+  EXPECT_FALSE(passes(StatusCode::kInvalidArgument, "etcdserver: given member URLs are invalid"));
+  EXPECT_FALSE(
+      passes(StatusCode::kUnknown, "etcdserver: re-configuration failed due to not enough started members"));
+}
+
+}  // namespace
+}  // namespace cairn::ctl
