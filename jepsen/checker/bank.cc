@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 
-#include "jepsen/checker/versions.h"
+#include "jepsen/checker/transactions/versions.h"
 
 namespace cairn::jepsen {
 namespace {

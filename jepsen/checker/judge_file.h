@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "jepsen/checker/linearizable.h"
+#include "jepsen/checker/linearizability/linearizable.h"
 #include "jepsen/checker/verdict.h"
 #include "jepsen/history/jepsen_shape.h"
 

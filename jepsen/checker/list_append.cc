@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "jepsen/checker/versions.h"
+#include "jepsen/checker/transactions/versions.h"
 
 namespace cairn::jepsen {
 namespace {

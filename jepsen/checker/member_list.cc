@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "jepsen/checker/known_mistakes.h"
-#include "jepsen/checker/versions.h"
+#include "jepsen/checker/transactions/versions.h"
 
 namespace cairn::jepsen {
 namespace {

@@ -1,8 +1,8 @@
 #include "jepsen/checker/registry.h"
 
 #include "jepsen/checker/judges.h"
-#include "jepsen/checker/linearizable.h"
-#include "jepsen/checker/register_transactions.h"
+#include "jepsen/checker/linearizability/linearizable.h"
+#include "jepsen/checker/transactions/register_transactions.h"
 
 namespace cairn::jepsen {
 namespace {

@@ -4,7 +4,7 @@ cairn_test(jepsen_promises_test
   DEPS cairn_jepsen_promises
   LABELS jepsen)
 cairn_test(jepsen_checker_test
-  SOURCES all_orders.cc jepsen_histories_test.cc known_verdicts_test.cc linearizable_test.cc random_histories_test.cc
-          revision_search_test.cc
+  SOURCES linearizability/all_orders.cc jepsen_histories_test.cc known_verdicts_test.cc linearizability/linearizable_test.cc linearizability/random_histories_test.cc
+          linearizability/revision_search_test.cc
   DEPS cairn_jepsen_checker cairn_jepsen_model
   LABELS jepsen)

@@ -13,7 +13,7 @@
 #include <utility>
 #include <variant>
 
-#include "jepsen/checker/linearizable.h"
+#include "jepsen/checker/linearizability/linearizable.h"
 #include "jepsen/history/form.h"
 #include "jepsen/history/jepsen_files.h"
 #include "raft/base/status.h"

@@ -1,4 +1,4 @@
-#include "jepsen/checker/versions.h"
+#include "jepsen/checker/transactions/versions.h"
 
 #include <fmt/format.h>
 

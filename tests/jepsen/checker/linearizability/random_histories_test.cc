@@ -8,11 +8,11 @@
 #include <utility>
 #include <vector>
 
-#include "jepsen/checker/linearizable.h"
+#include "jepsen/checker/linearizability/linearizable.h"
 #include "jepsen/history/key_lines.h"
 #include "jepsen/model/simulated_store.h"
 #include "raft/base/rng.h"
-#include "tests/jepsen/checker/all_orders.h"
+#include "tests/jepsen/checker/linearizability/all_orders.h"
 
 namespace cairn::jepsen {
 namespace {

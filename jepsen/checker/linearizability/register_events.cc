@@ -1,4 +1,4 @@
-#include "jepsen/checker/register_events.h"
+#include "jepsen/checker/linearizability/register_events.h"
 
 #include <absl/container/flat_hash_map.h>
 

@@ -1,4 +1,4 @@
-#include "jepsen/checker/register_calls.h"
+#include "jepsen/checker/linearizability/register_calls.h"
 
 #include <absl/container/flat_hash_map.h>
 
@@ -6,8 +6,8 @@
 #include <tuple>
 #include <utility>
 
-#include "jepsen/checker/pending_calls.h"
-#include "jepsen/checker/register_events.h"
+#include "jepsen/checker/linearizability/pending_calls.h"
+#include "jepsen/checker/linearizability/register_events.h"
 #include "raft/base/assert.h"
 
 namespace cairn::jepsen {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "jepsen/checker/budget.h"
-#include "jepsen/checker/revision_order.h"
+#include "jepsen/checker/linearizability/budget.h"
+#include "jepsen/checker/linearizability/revision_order.h"
 #include "jepsen/checker/verdict.h"
 #include "jepsen/history/key_history.h"
 

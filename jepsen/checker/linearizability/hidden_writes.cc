@@ -1,4 +1,4 @@
-#include "jepsen/checker/hidden_writes.h"
+#include "jepsen/checker/linearizability/hidden_writes.h"
 
 #include <algorithm>
 #include <tuple>

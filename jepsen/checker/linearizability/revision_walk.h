@@ -2,7 +2,7 @@
 
 #include <span>
 
-#include "jepsen/checker/revision_order.h"
+#include "jepsen/checker/linearizability/revision_order.h"
 #include "jepsen/history/key_history.h"
 
 namespace cairn::jepsen {

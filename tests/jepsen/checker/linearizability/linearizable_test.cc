@@ -1,4 +1,4 @@
-#include "jepsen/checker/linearizable.h"
+#include "jepsen/checker/linearizability/linearizable.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

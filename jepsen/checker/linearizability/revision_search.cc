@@ -1,10 +1,10 @@
-#include "jepsen/checker/revision_search.h"
+#include "jepsen/checker/linearizability/revision_search.h"
 
 #include <algorithm>
 #include <optional>
 #include <tuple>
 
-#include "jepsen/checker/revision_order.h"
+#include "jepsen/checker/linearizability/revision_order.h"
 #include "raft/base/rng.h"
 
 namespace cairn::jepsen {

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "jepsen/checker/budget.h"
+#include "jepsen/checker/linearizability/budget.h"
 #include "jepsen/checker/verdict.h"
 #include "jepsen/history/key_history.h"
 #include "jepsen/model/versioned_register.h"

@@ -1,4 +1,4 @@
-#include "jepsen/checker/register_transactions.h"
+#include "jepsen/checker/transactions/register_transactions.h"
 
 #include <absl/container/flat_hash_map.h>
 #include <fmt/format.h>
@@ -13,9 +13,9 @@
 #include <utility>
 #include <vector>
 
-#include "jepsen/checker/budget.h"
-#include "jepsen/checker/linearizable.h"
-#include "jepsen/checker/model_search.h"
+#include "jepsen/checker/linearizability/budget.h"
+#include "jepsen/checker/linearizability/linearizable.h"
+#include "jepsen/checker/linearizability/model_search.h"
 #include "jepsen/model/register_store.h"
 
 namespace cairn::jepsen {

@@ -1,4 +1,4 @@
-#include "jepsen/checker/key_check.h"
+#include "jepsen/checker/linearizability/key_check.h"
 
 #include <fmt/format.h>
 
@@ -7,12 +7,12 @@
 #include <cstdint>
 #include <utility>
 
-#include "jepsen/checker/model_search.h"
-#include "jepsen/checker/register_calls.h"
-#include "jepsen/checker/revision_search.h"
-#include "jepsen/checker/revision_walk.h"
-#include "jepsen/checker/smallest.h"
-#include "jepsen/checker/words.h"
+#include "jepsen/checker/linearizability/model_search.h"
+#include "jepsen/checker/linearizability/register_calls.h"
+#include "jepsen/checker/linearizability/revision_search.h"
+#include "jepsen/checker/linearizability/revision_walk.h"
+#include "jepsen/checker/linearizability/smallest.h"
+#include "jepsen/checker/linearizability/words.h"
 #include "jepsen/model/append_text.h"
 #include "jepsen/model/step.h"
 #include "jepsen/model/versioned_register.h"

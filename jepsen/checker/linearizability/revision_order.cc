@@ -1,4 +1,4 @@
-#include "jepsen/checker/revision_order.h"
+#include "jepsen/checker/linearizability/revision_order.h"
 
 #include <fmt/format.h>
 
@@ -7,7 +7,7 @@
 #include <string_view>
 #include <tuple>
 
-#include "jepsen/checker/words.h"
+#include "jepsen/checker/linearizability/words.h"
 
 namespace cairn::jepsen {
 namespace {

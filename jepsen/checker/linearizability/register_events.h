@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "jepsen/checker/register_calls.h"
+#include "jepsen/checker/linearizability/register_calls.h"
 
 namespace cairn::jepsen {
 

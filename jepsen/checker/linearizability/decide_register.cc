@@ -1,7 +1,7 @@
 #include <chrono>
 
-#include "jepsen/checker/register_calls.h"
-#include "jepsen/checker/smallest.h"
+#include "jepsen/checker/linearizability/register_calls.h"
+#include "jepsen/checker/linearizability/smallest.h"
 
 namespace cairn::jepsen {
 

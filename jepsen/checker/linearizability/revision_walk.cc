@@ -1,4 +1,4 @@
-#include "jepsen/checker/revision_walk.h"
+#include "jepsen/checker/linearizability/revision_walk.h"
 
 #include <fmt/format.h>
 
@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "jepsen/checker/hidden_writes.h"
-#include "jepsen/checker/words.h"
+#include "jepsen/checker/linearizability/hidden_writes.h"
+#include "jepsen/checker/linearizability/words.h"
 #include "jepsen/model/step.h"
 
 namespace cairn::jepsen {

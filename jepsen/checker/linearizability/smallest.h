@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "jepsen/checker/budget.h"
-#include "jepsen/checker/register_calls.h"
+#include "jepsen/checker/linearizability/budget.h"
+#include "jepsen/checker/linearizability/register_calls.h"
 
 namespace cairn::jepsen {
 

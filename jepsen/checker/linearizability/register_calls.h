@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "jepsen/checker/budget.h"
+#include "jepsen/checker/linearizability/budget.h"
 #include "jepsen/checker/verdict.h"
 #include "jepsen/history/key_history.h"
 #include "jepsen/model/step.h"

@@ -4,7 +4,7 @@
 #include <span>
 #include <vector>
 
-#include "jepsen/checker/dependency_graph.h"
+#include "jepsen/checker/transactions/dependency_graph.h"
 
 namespace cairn::jepsen {
 

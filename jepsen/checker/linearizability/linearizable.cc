@@ -1,4 +1,4 @@
-#include "jepsen/checker/linearizable.h"
+#include "jepsen/checker/linearizability/linearizable.h"
 
 #include <fmt/format.h>
 
@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "jepsen/checker/budget.h"
-#include "jepsen/checker/key_check.h"
-#include "jepsen/checker/revision_order.h"
+#include "jepsen/checker/linearizability/budget.h"
+#include "jepsen/checker/linearizability/key_check.h"
+#include "jepsen/checker/linearizability/revision_order.h"
 #include "jepsen/history/key_lines.h"
 #include "raft/base/status.h"
 

@@ -1,4 +1,4 @@
-#include "jepsen/checker/smallest.h"
+#include "jepsen/checker/linearizability/smallest.h"
 
 #include <algorithm>
 #include <chrono>

@@ -1,10 +1,10 @@
-#include "jepsen/checker/cycle.h"
+#include "jepsen/checker/transactions/cycle.h"
 
 #include <algorithm>
 #include <array>
 #include <deque>
 
-#include "jepsen/checker/components.h"
+#include "jepsen/checker/transactions/components.h"
 
 namespace cairn::jepsen {
 namespace {

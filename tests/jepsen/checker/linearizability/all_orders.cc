@@ -1,4 +1,4 @@
-#include "tests/jepsen/checker/all_orders.h"
+#include "tests/jepsen/checker/linearizability/all_orders.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "jepsen/checker/components.h"
+#include "jepsen/checker/transactions/components.h"
 
 #include <algorithm>
 #include <limits>

@@ -1,4 +1,4 @@
-#include "jepsen/checker/words.h"
+#include "jepsen/checker/linearizability/words.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "jepsen/checker/revision_search.h"
+#include "jepsen/checker/linearizability/revision_search.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "jepsen/checker/dependency_graph.h"
+#include "jepsen/checker/transactions/dependency_graph.h"
 
 #include <algorithm>
 

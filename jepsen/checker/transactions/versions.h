@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "jepsen/checker/call.h"
-#include "jepsen/checker/cycle.h"
+#include "jepsen/checker/transactions/cycle.h"
 #include "jepsen/checker/judgement.h"
 
 namespace cairn::jepsen {
