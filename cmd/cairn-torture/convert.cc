@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "cmd/cairn-torture/verbs.h"
-#include "jepsen/history/edn_writer.h"
+#include "jepsen/history/foreign/edn_writer.h"
 #include "jepsen/history/history_reader.h"
 #include "jepsen/history/printable.h"
 #include "jepsen/history/split.h"

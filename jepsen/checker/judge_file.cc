@@ -8,7 +8,7 @@
 #include "jepsen/checker/registry.h"
 #include "jepsen/history/form.h"
 #include "jepsen/history/history_reader.h"
-#include "jepsen/history/jepsen_files.h"
+#include "jepsen/history/foreign/jepsen_files.h"
 #include "jepsen/history/key_lines.h"
 #include "jepsen/history/line_reader.h"
 #include "jepsen/history/split.h"

@@ -8,7 +8,7 @@
 
 #include "jepsen/checker/linearizability/linearizable.h"
 #include "jepsen/checker/verdict.h"
-#include "jepsen/history/jepsen_shape.h"
+#include "jepsen/history/foreign/jepsen_shape.h"
 
 namespace cairn::jepsen {
 

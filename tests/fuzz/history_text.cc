@@ -5,8 +5,8 @@
 
 #include <string>
 
-#include "jepsen/history/edn.h"
-#include "jepsen/history/jepsen_events.h"
+#include "jepsen/history/foreign/edn.h"
+#include "jepsen/history/foreign/jepsen_events.h"
 #include "jepsen/history/key_lines.h"
 #include "jepsen/history/line_reader.h"
 #include "raft/base/assert.h"

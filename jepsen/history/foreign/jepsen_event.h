@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "jepsen/history/edn.h"
+#include "jepsen/history/foreign/edn.h"
 #include "jepsen/history/operation.h"
 
 namespace cairn::jepsen {

@@ -2,8 +2,8 @@
 
 #include <absl/status/status.h>
 
-#include "jepsen/history/jepsen_calls.h"
-#include "jepsen/history/jepsen_shape.h"
+#include "jepsen/history/foreign/jepsen_calls.h"
+#include "jepsen/history/foreign/jepsen_shape.h"
 #include "jepsen/history/key_history.h"
 
 namespace cairn::jepsen {

@@ -1,4 +1,4 @@
-#include "jepsen/history/jepsen_events.h"
+#include "jepsen/history/foreign/jepsen_events.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "jepsen/history/jepsen_calls.h"
+#include "jepsen/history/foreign/jepsen_calls.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "jepsen/history/jepsen_records.h"
+#include "jepsen/history/foreign/jepsen_records.h"
 
 #include <fmt/format.h>
 

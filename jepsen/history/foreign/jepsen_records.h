@@ -5,8 +5,8 @@
 #include <set>
 #include <string>
 
-#include "jepsen/history/jepsen_calls.h"
-#include "jepsen/history/jepsen_shape.h"
+#include "jepsen/history/foreign/jepsen_calls.h"
+#include "jepsen/history/foreign/jepsen_shape.h"
 #include "jepsen/history/operation.h"
 
 namespace cairn::jepsen {

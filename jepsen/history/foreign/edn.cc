@@ -1,4 +1,4 @@
-#include "jepsen/history/edn.h"
+#include "jepsen/history/foreign/edn.h"
 
 namespace cairn::jepsen {
 namespace {

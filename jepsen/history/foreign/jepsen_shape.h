@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "jepsen/history/jepsen_event.h"
+#include "jepsen/history/foreign/jepsen_event.h"
 
 namespace cairn::jepsen {
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "jepsen/history/jepsen_event.h"
-#include "jepsen/history/jepsen_shape.h"
+#include "jepsen/history/foreign/jepsen_event.h"
+#include "jepsen/history/foreign/jepsen_shape.h"
 #include "jepsen/history/operation.h"
 
 namespace cairn::jepsen {

@@ -1,11 +1,11 @@
-#include "jepsen/history/edn_writer.h"
+#include "jepsen/history/foreign/edn_writer.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <string_view>
 
-#include "jepsen/history/edn.h"
+#include "jepsen/history/foreign/edn.h"
 
 namespace cairn::jepsen {
 namespace {

@@ -1,13 +1,13 @@
-#include "jepsen/history/jepsen_files.h"
+#include "jepsen/history/foreign/jepsen_files.h"
 
 #include <fmt/format.h>
 
 #include <utility>
 
-#include "jepsen/history/jepsen_calls.h"
-#include "jepsen/history/jepsen_events.h"
-#include "jepsen/history/jepsen_keys.h"
-#include "jepsen/history/jepsen_records.h"
+#include "jepsen/history/foreign/jepsen_calls.h"
+#include "jepsen/history/foreign/jepsen_events.h"
+#include "jepsen/history/foreign/jepsen_keys.h"
+#include "jepsen/history/foreign/jepsen_records.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

@@ -1,4 +1,4 @@
-#include "jepsen/history/jepsen_keys.h"
+#include "jepsen/history/foreign/jepsen_keys.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "jepsen/history/jepsen_shape.h"
+#include "jepsen/history/foreign/jepsen_shape.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
