@@ -4,29 +4,10 @@
 #include <cstddef>
 #include <system_error>
 
+#include "raft/base/utf8.h"
+
 namespace cairn::jepsen {
-namespace {
-
-void AppendUtf8(std::uint32_t code, std::string& text) {
-  const auto tail = [&text](std::uint32_t bits) { text += static_cast<char>(0x80 | (bits & 0x3F)); };
-  if (code < 0x80) {
-    text += static_cast<char>(code);
-  } else if (code < 0x800) {
-    text += static_cast<char>(0xC0 | (code >> 6));
-    tail(code);
-  } else if (code < 0x10000) {
-    text += static_cast<char>(0xE0 | (code >> 12));
-    tail(code >> 6);
-    tail(code);
-  } else {
-    text += static_cast<char>(0xF0 | (code >> 18));
-    tail(code >> 12);
-    tail(code >> 6);
-    tail(code);
-  }
-}
-
-}  // namespace
+namespace {}  // namespace
 
 bool JsonFields::Next() {
   SkipSpace();
@@ -104,7 +85,7 @@ bool JsonFields::Unescape(std::string& unescaped) {
     if (!TakeWord("\\u") || !TakeHex(low) || low < 0xDC00 || low > 0xDFFF) return false;
     code = 0x10000 + ((code - 0xD800) << 10) + (low - 0xDC00);
   }
-  AppendUtf8(code, unescaped);
+  AppendUtf8(unescaped, code);
   return true;
 }
 

@@ -33,7 +33,6 @@ using api::HttpResponse;
 using api::HttpRoutes;
 using api::HttpServer;
 using api::ProbePort;
-using api::UniqueFd;
 
 // Of the limit of descriptors, this many are left for log, store, other members and ourselves.
 constexpr rlim_t kOwnDescriptors = 768;

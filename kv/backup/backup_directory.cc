@@ -7,7 +7,7 @@
 #include <cerrno>
 #include <filesystem>
 
-#include "kv/store/files.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

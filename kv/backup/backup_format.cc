@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "cairn/backup.pb.h"
-#include "kv/backup/byte_order.h"
 #include "raft/base/assert.h"
+#include "raft/base/byte_order.h"
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
 

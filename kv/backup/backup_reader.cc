@@ -5,8 +5,8 @@
 #include <string_view>
 #include <utility>
 
-#include "kv/store/files.h"
 #include "raft/base/checksum.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

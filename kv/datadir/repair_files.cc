@@ -6,8 +6,8 @@
 #include <algorithm>
 
 #include "kv/datadir/sealed_file.h"
-#include "kv/store/files.h"
 #include "kv/store/schema/schema.h"
+#include "raft/base/files.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"
@@ -26,8 +26,7 @@ absl::Status WriteRepairFile(const std::string& directory, const char* name, std
 }
 
 absl::StatusOr<std::string> ReadRepairFile(const std::string& directory, const char* name) {
-  CAIRN_RETURN_IF_ERROR(
-      kv::files::Size(directory + "/" + name).status());  // Opening would create the directory.
+  CAIRN_RETURN_IF_ERROR(files::Size(directory + "/" + name).status());  // Opening would create the directory.
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(directory));
   CAIRN_ASSIGN_OR_RETURN(const std::string text, ReadSealed(*disk, name));
   CAIRN_ASSIGN_OR_RETURN(const std::string_view fields, FieldsOf(text, 1, name));

@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "kv/datadir/claimed_directory.h"
-#include "kv/store/files.h"
 #include "raft/base/checksum.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"
 #include "raft/log/segmented_log.h"
@@ -56,20 +56,20 @@ absl::StatusOr<std::unique_ptr<ClaimedDirectory>> Begin(const std::string& path,
   CAIRN_RETURN_IF_ERROR(CheckUnused(path, flag));  // Before a lock is made in what is somebody else's.
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<ClaimedDirectory> directory, ClaimedDirectory::Open(path, flag));
   CAIRN_RETURN_IF_ERROR(CheckUnused(path, flag));
-  CAIRN_RETURN_IF_ERROR(kv::files::Append(MarkOf(path), "a backup is being restored here\n"));
-  CAIRN_RETURN_IF_ERROR(kv::files::Sync(path));
+  CAIRN_RETURN_IF_ERROR(files::Append(MarkOf(path), "a backup is being restored here\n"));
+  CAIRN_RETURN_IF_ERROR(files::Sync(path));
   std::error_code error;
   for (const fs::directory_entry& entry : fs::directory_iterator(path, error)) {
     const std::string name = entry.path().filename();
     if (name != ClaimedDirectory::kRestoring && name != "LOCK" && name != "lost+found")
-      kv::files::RemoveTree(entry.path());
+      files::RemoveTree(entry.path());
   }
   return directory;
 }
 
 absl::Status End(const std::string& path) {
-  kv::files::RemoveTree(MarkOf(path));
-  return kv::files::Sync(path);
+  files::RemoveTree(MarkOf(path));
+  return files::Sync(path);
 }
 
 // One that has let go of everything up to where the store stands.
@@ -107,7 +107,7 @@ absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeSt
   const std::string directory = data->path() + "/store";
   const auto contents = make_store(directory, {.members = bootstrap.members, .revision_bump = revision_bump});
   if (!contents.ok()) {
-    kv::files::RemoveTree(directory);  // The marker stays, so that cairnd does not start empty here.
+    files::RemoveTree(directory);  // The marker stays, so that cairnd does not start empty here.
     return contents.status();
   }
   const kv::RestoredStore& store = contents->store;

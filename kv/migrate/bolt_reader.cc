@@ -4,8 +4,8 @@
 
 #include <bit>
 
-#include "kv/backup/byte_order.h"
 #include "kv/migrate/bolt_format.h"
+#include "raft/base/byte_order.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::bolt {

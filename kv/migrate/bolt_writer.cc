@@ -4,9 +4,9 @@
 
 #include <span>
 
-#include "kv/backup/byte_order.h"
 #include "kv/migrate/bolt_format.h"
 #include "raft/base/assert.h"
+#include "raft/base/byte_order.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::bolt {

@@ -9,7 +9,7 @@
 
 #include "etcd/auth.pb.h"
 #include "kv/auth/change.h"
-#include "kv/backup/byte_order.h"
+#include "raft/base/byte_order.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::etcd {

@@ -4,8 +4,8 @@
 #include <limits>
 #include <utility>
 
-#include "kv/backup/byte_order.h"
 #include "kv/model/wire.h"
+#include "raft/base/byte_order.h"
 
 namespace cairn::kv::etcd {
 namespace {

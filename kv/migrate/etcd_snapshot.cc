@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <optional>
 
-#include "kv/backup/byte_order.h"
 #include "kv/store/crc32c.h"
+#include "raft/base/byte_order.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::etcd {

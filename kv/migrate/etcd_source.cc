@@ -17,7 +17,7 @@
 #include <utility>
 
 #include "kv/migrate/etcd_wal.h"
-#include "kv/store/files.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::etcd {

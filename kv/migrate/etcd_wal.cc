@@ -6,9 +6,9 @@
 #include <array>
 #include <string>
 
-#include "kv/backup/byte_order.h"
 #include "kv/model/wire.h"
 #include "kv/store/crc32c.h"
+#include "raft/base/byte_order.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::etcd {

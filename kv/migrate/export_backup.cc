@@ -18,7 +18,7 @@
 #include "kv/migrate/etcd_snapshot.h"
 #include "kv/migrate/export_store.h"
 #include "kv/store/directory/disk_home.h"
-#include "kv/store/files.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

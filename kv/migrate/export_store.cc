@@ -8,10 +8,10 @@
 #include <string>
 #include <string_view>
 
-#include "kv/backup/byte_order.h"
 #include "kv/migrate/etcd_auth.h"
 #include "kv/migrate/etcd_schema.h"
 #include "kv/store/schema/lease_rows.h"
+#include "raft/base/byte_order.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

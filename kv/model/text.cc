@@ -5,9 +5,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <optional>
+
+#include "raft/base/utf8.h"
 
 namespace cairn::kv {
 namespace {
@@ -19,19 +20,8 @@ struct TextUnit {
 
 // REQUIRES: `text` is not empty.
 TextUnit FirstTextUnit(std::string_view text) {
-  const auto first = static_cast<unsigned char>(text.front());
-  const TextUnit invalid{.bytes = text.substr(0, 1)};
-  if (first < 0x80) return {.bytes = invalid.bytes, .code_point = first};
-  const std::size_t length = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-  if (first < 0xc2 || first > 0xf4 || text.size() < length) return invalid;
-  std::uint32_t point = first & (0x7fU >> length);
-  for (const char c : text.substr(1, length - 1)) {
-    const auto next = static_cast<unsigned char>(c);
-    if ((next & 0xc0) != 0x80) return invalid;
-    point = point << 6 | (next & 0x3fU);
-  }
-  constexpr std::array<std::uint32_t, 5> kSmallest = {0, 0, 0x80, 0x800, 0x10000};
-  if (point < kSmallest[length] || point > 0x10ffff || (point >= 0xd800 && point <= 0xdfff)) return invalid;
+  const auto [length, point] = DecodeUtf8(text);
+  if (length == 0) return {.bytes = text.substr(0, 1)};
   return {.bytes = text.substr(0, length), .code_point = point};
 }
 

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <limits>
 
-#include "kv/telemetry/log/limited_warning.h"
 #include "kv/node/node_options.h"
+#include "kv/telemetry/log/limited_warning.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {
@@ -28,7 +28,7 @@ absl::StatusOr<std::unique_ptr<kv::api::Acceptor>> ListenForPeers(const std::vec
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::api::Acceptor> acceptor,
                          kv::api::Acceptor::Bind(std::move(options)));
   acceptor->Start(
-      [&transport](kv::api::UniqueFd socket, const std::string& first_bytes) {
+      [&transport](UniqueFd socket, const std::string& first_bytes) {
         transport.AddConnection(socket.release(), first_bytes);
       },
       nullptr);

@@ -1,6 +1,6 @@
 # Without RocksDB, for kv/watch.
 cairn_library(cairn_answer_memory
-  SOURCES response/answer_memory.cc files.cc range/scratch_file.cc response/spill_files.cc
+  SOURCES response/answer_memory.cc range/scratch_file.cc response/spill_files.cc
   DEPS cairn_kv_model absl::synchronization)
 
 cairn_library(cairn_store

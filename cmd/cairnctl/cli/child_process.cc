@@ -17,9 +17,9 @@
 #include <string_view>
 
 #include "cmd/cairnctl/output/go_text.h"
-#include "kv/api/net/unique_fd.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::ctl {
 namespace {
@@ -137,7 +137,7 @@ absl::StatusOr<pid_t> SpawnChild(std::vector<std::string> command, const std::ve
 }  // namespace
 
 absl::StatusOr<pid_t> StartDetached(const std::vector<std::string>& command, const std::string& log) {
-  const kv::api::UniqueFd output(open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644));
+  const UniqueFd output(open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644));
   if (!output.valid())
     return absl::UnavailableError(fmt::format("cannot write {}: {}", log, ErrnoText(errno)));
   SpawnSetup setup;

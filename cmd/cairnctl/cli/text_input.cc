@@ -6,18 +6,8 @@
 #include <system_error>
 
 #include "cmd/cairnctl/cli/exit_code.h"
-#include "cmd/cairnctl/output/go_text.h"
 
 namespace cairn::ctl {
-
-bool IsUtf8(std::string_view text) {
-  while (!text.empty()) {
-    const std::size_t length = DecodeUtf8(text).first;
-    if (length == 0) return false;
-    text.remove_prefix(length);
-  }
-  return true;
-}
 
 std::optional<std::string> LineReader::Next() {
   constexpr std::size_t kMaxLineBytes = 128 << 20;  // Above any server's request limit.

@@ -10,8 +10,6 @@
 
 namespace cairn::ctl {
 
-bool IsUtf8(std::string_view text);
-
 // Reads lines as editors save them: drops byte order marks and the CR of CRLF, and rejects UTF-16 and a CR
 // within a line. Errors name the line but never quote it, because it may be a password.
 class LineReader {

@@ -12,7 +12,7 @@
 
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/launcher/local_cluster.h"
-#include "kv/api/net/unique_fd.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::ctl {
 
@@ -57,7 +57,7 @@ class LauncherCommand : public Command {
   std::filesystem::path directory_;
   std::vector<std::string> arguments_;
   Session* session_ = nullptr;
-  kv::api::UniqueFd lock_;
+  UniqueFd lock_;
   int exit_code_ = 0;
 };
 

@@ -6,6 +6,8 @@
 #include <charconv>
 #include <cmath>
 
+#include "raft/base/utf8.h"
+
 namespace cairn::ctl {
 namespace {
 
@@ -82,25 +84,6 @@ std::string EscapeControls(std::string_view bytes, bool (*keep)(unsigned char by
   return out;
 }
 
-void AppendUtf8(std::string& out, char32_t point) {
-  const auto put = [&](char32_t byte) { out += static_cast<char>(static_cast<unsigned char>(byte)); };
-  if (point < 0x80) {
-    put(point);
-  } else if (point < 0x800) {
-    put(0xc0 | (point >> 6));
-    put(0x80 | (point & 0x3f));
-  } else if (point < 0x10000) {
-    put(0xe0 | (point >> 12));
-    put(0x80 | ((point >> 6) & 0x3f));
-    put(0x80 | (point & 0x3f));
-  } else {
-    put(0xf0 | (point >> 18));
-    put(0x80 | ((point >> 12) & 0x3f));
-    put(0x80 | ((point >> 6) & 0x3f));
-    put(0x80 | (point & 0x3f));
-  }
-}
-
 // `digits` digits of a number in `base` at the beginning of `text`.
 std::optional<std::uint32_t> Digits(std::string_view text, std::size_t digits, std::uint32_t base) {
   if (text.size() < digits) return std::nullopt;
@@ -163,38 +146,6 @@ absl::Status NoNumber(std::string_view function, std::string_view text, std::err
 }
 
 }  // namespace
-
-std::pair<std::size_t, char32_t> DecodeUtf8(std::string_view text) {
-  if (text.empty()) return {0, 0};
-  const auto byte = [&](std::size_t i) { return static_cast<unsigned char>(text[i]); };
-  const unsigned char lead = byte(0);
-  if (lead < 0x80) return {1, lead};
-  std::size_t length = 0;
-  char32_t point = 0;
-  char32_t least = 0;
-  if ((lead & 0xe0) == 0xc0) {
-    length = 2;
-    point = lead & 0x1f;
-    least = 0x80;
-  } else if ((lead & 0xf0) == 0xe0) {
-    length = 3;
-    point = lead & 0x0f;
-    least = 0x800;
-  } else if ((lead & 0xf8) == 0xf0) {
-    length = 4;
-    point = lead & 0x07;
-    least = 0x10000;
-  } else {
-    return {0, 0};
-  }
-  if (text.size() < length) return {0, 0};
-  for (std::size_t i = 1; i < length; ++i) {
-    if ((byte(i) & 0xc0) != 0x80) return {0, 0};
-    point = (point << 6) | (byte(i) & 0x3f);
-  }
-  if (point < least || point > 0x10ffff || (point >= 0xd800 && point < 0xe000)) return {0, 0};
-  return {length, point};
-}
 
 std::string Quoted(std::string_view bytes) {
   std::string out = "\"";

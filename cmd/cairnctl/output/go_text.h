@@ -45,8 +45,4 @@ std::string HexBytes(std::string_view bytes);
 
 std::string Base64(std::string_view bytes);
 
-// Length in bytes of the valid UTF-8 sequence at the beginning of `text`, and its code point; 0 if it is not
-// valid.
-std::pair<std::size_t, char32_t> DecodeUtf8(std::string_view text);
-
 }  // namespace cairn::ctl

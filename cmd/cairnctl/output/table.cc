@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "cmd/cairnctl/output/go_text.h"
+#include "raft/base/utf8.h"
 
 namespace cairn::ctl {
 namespace {

@@ -11,9 +11,9 @@
 #include <nlohmann/json.hpp>
 #include <system_error>
 
-#include "kv/api/net/unique_fd.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv::api {
 namespace {

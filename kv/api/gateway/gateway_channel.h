@@ -7,7 +7,7 @@
 #include <functional>
 #include <memory>
 
-#include "kv/api/net/unique_fd.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv::api {
 

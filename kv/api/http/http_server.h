@@ -15,7 +15,7 @@
 #include "kv/api/http/http_access.h"
 #include "kv/api/http/http_request.h"
 #include "kv/api/http/http_response.h"
-#include "kv/api/net/unique_fd.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv::api {
 

@@ -19,7 +19,7 @@
 
 #include "kv/api/net/listen_address.h"
 #include "kv/api/net/tls_relay.h"
-#include "kv/api/net/unique_fd.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv::api {
 

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <unordered_map>
 
-#include "kv/api/net/unique_fd.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv::api {
 

@@ -11,8 +11,8 @@
 #include "kv/api/net/first_bytes.h"
 #include "kv/api/net/listen_address.h"
 #include "kv/api/net/tls_clients.h"
-#include "kv/api/net/unique_fd.h"
 #include "kv/tls/source.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv::api {
 

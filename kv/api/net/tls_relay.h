@@ -10,7 +10,7 @@
 
 #include "kv/api/net/first_bytes.h"
 #include "kv/api/net/listen_address.h"
-#include "kv/api/net/unique_fd.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv::api {
 

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "kv/api/net/unique_fd.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv::api {
 

@@ -13,11 +13,11 @@
 #include <vector>
 
 #include "kv/api/net/acceptor.h"
-#include "kv/api/net/unique_fd.h"
 #include "kv/api/rpc/backend.h"
 #include "kv/api/rpc/generic_call.h"
 #include "kv/api/rpc/hot_call.h"
 #include "kv/api/rpc/poller.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv::api {
 

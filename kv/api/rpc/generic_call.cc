@@ -7,6 +7,7 @@
 #include "kv/api/rpc/unary_call.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
+#include "raft/base/utf8.h"
 
 namespace cairn::kv::api {
 namespace {

@@ -10,6 +10,7 @@
 #include "kv/api/rpc/wire.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
+#include "raft/base/utf8.h"
 #include "raft/replica/lane.h"
 
 namespace cairn::kv::api {
@@ -35,27 +36,6 @@ bool IsSignOfLife(const MethodInfo& method, const grpc::ByteBuffer& request) {
 }
 
 }  // namespace
-
-bool IsUtf8(std::string_view text) {
-  std::size_t i = 0;
-  while (i < text.size()) {
-    const auto first = static_cast<unsigned char>(text[i++]);
-    if (first < 0x80) continue;
-    const int more = first >= 0xf0 ? 3 : first >= 0xe0 ? 2 : 1;
-    if (first < 0xc2 || first > 0xf4) return false;
-    std::uint32_t point = first & (0x3fU >> more);
-    for (int n = 0; n < more; ++n) {
-      if (i == text.size()) return false;
-      const auto next = static_cast<unsigned char>(text[i++]);
-      if ((next & 0xc0) != 0x80) return false;
-      point = point << 6 | (next & 0x3fU);
-    }
-    constexpr std::array<std::uint32_t, 4> kShortest = {0, 0x80, 0x800, 0x10000};
-    const bool surrogate = point >= 0xd800 && point <= 0xdfff;
-    if (point < kShortest[static_cast<std::size_t>(more)] || point > 0x10ffff || surrogate) return false;
-  }
-  return true;
-}
 
 ClientMetadata ReadMetadata(const grpc::ServerContext& context) {
   ClientMetadata metadata;

@@ -208,7 +208,6 @@ struct ClientMetadata {  // Views into the context.
   SessionMetadata session;
 };
 ClientMetadata ReadMetadata(const grpc::ServerContext& context);
-bool IsUtf8(std::string_view text);
 
 template <class Request>
 Request* UnaryCall::Parse() {

@@ -11,10 +11,10 @@
 #include <utility>
 #include <vector>
 
-#include "kv/store/files.h"
-#include "kv/store/rocksdb/rocks_kv.h"
 #include "kv/store/directory/incoming_files.h"
+#include "kv/store/rocksdb/rocks_kv.h"
 #include "raft/base/assert.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

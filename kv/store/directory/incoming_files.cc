@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "kv/store/directory/disk_home.h"
-#include "kv/store/files.h"
 #include "raft/base/assert.h"
+#include "raft/base/files.h"
 #include "raft/base/probe.h"
 #include "raft/base/status.h"
 

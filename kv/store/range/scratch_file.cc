@@ -11,7 +11,7 @@
 #include <system_error>
 #include <tuple>
 
-#include "kv/store/files.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

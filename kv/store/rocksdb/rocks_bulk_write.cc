@@ -15,9 +15,9 @@
 #include <utility>
 #include <vector>
 
-#include "kv/store/files.h"
 #include "kv/store/rocksdb/rocks_status.h"
 #include "raft/base/assert.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv {

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/api/net/unique_fd.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv::api {
 

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/store/files.h"
+#include "raft/base/files.h"
 #include "raft/base/rng.h"
 #include "tests/kv/apply/member_under_test.h"
 #include "tests/kv/store/file_observer.h"

@@ -10,7 +10,7 @@
 #include <future>
 #include <set>
 
-#include "kv/store/files.h"
+#include "raft/base/files.h"
 #include "tests/eventually.h"
 #include "tests/kv/apply/member_under_test.h"
 #include "tests/kv/backup/fake_image.h"

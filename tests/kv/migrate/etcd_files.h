@@ -10,12 +10,12 @@
 #include <string_view>
 
 #include "kv/backup/backup_reader.h"
-#include "kv/backup/byte_order.h"
 #include "kv/migrate/bolt_writer.h"
 #include "kv/migrate/etcd_snapshot.h"
 #include "kv/model/wire.h"
 #include "kv/store/crc32c.h"
 #include "raft/base/assert.h"
+#include "raft/base/byte_order.h"
 #include "raft/base/status.h"
 
 namespace cairn::kv::test {

@@ -13,7 +13,7 @@
 #include "kv/migrate/export_backup.h"
 #include "kv/migrate/export_store.h"
 #include "kv/store/directory/disk_home.h"
-#include "kv/store/files.h"
+#include "raft/base/files.h"
 #include "raft/base/rng.h"
 #include "tests/kv/apply/member_under_test.h"
 #include "tests/kv/backup/backup_in_memory.h"

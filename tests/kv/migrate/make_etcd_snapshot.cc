@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "kv/backup/byte_order.h"
 #include "kv/migrate/bolt_writer.h"
 #include "kv/migrate/etcd_snapshot.h"
-#include "kv/store/files.h"
+#include "raft/base/byte_order.h"
+#include "raft/base/files.h"
 #include "raft/base/rng.h"
 #include "raft/base/status.h"
 

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "kv/store/files.h"
+#include "raft/base/files.h"
 
 namespace cairn::kv::test {
 

@@ -1,5 +1,7 @@
 #include "cmd/cairnctl/commands/kv/put_line.h"
 
+#include "raft/base/utf8.h"
+
 namespace cairn::ctl {
 namespace {
 

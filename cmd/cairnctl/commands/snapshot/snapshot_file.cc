@@ -6,13 +6,11 @@
 #include <system_error>
 #include <utility>
 
-#include "kv/store/files.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
-
-namespace files = kv::files;
 
 constexpr std::size_t kWriteBytes = 1 << 20;
 constexpr std::uint64_t kPageBytes = 512;

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string>
 
-#include "kv/api/net/unique_fd.h"
+#include "raft/base/unique_fd.h"
 #include "tests/kv/api/raw_client.h"
 
 namespace cairn::kv::api {

@@ -7,7 +7,7 @@
 #include <memory>
 #include <string>
 
-#include "kv/store/files.h"
+#include "raft/base/files.h"
 #include "tests/kv/store/file_observer.h"
 #include "tests/kv/store/temp_directory.h"
 

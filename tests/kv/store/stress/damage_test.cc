@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "kv/store/directory/disk_home.h"
-#include "kv/store/files.h"
 #include "kv/store/rocksdb/manifest_records.h"
 #include "kv/store/tiny_sizes.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
 #include "tests/kv/store/stress/faulty_disk.h"
 #include "tests/kv/store/stress/model.h"

@@ -13,9 +13,9 @@
 #include <thread>
 
 #include "kv/store/crc32c.h"
-#include "kv/store/files.h"
 #include "kv/store/rocksdb/manifest_records.h"
 #include "kv/store/rocksdb/rocks_kv.h"
+#include "raft/base/files.h"
 #include "raft/base/status.h"
 #include "tests/eventually.h"
 #include "tests/kv/store/stress/faulty_disk.h"

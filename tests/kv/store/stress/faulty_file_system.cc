@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/store/files.h"
+#include "raft/base/files.h"
 
 namespace cairn::kv::stress {
 namespace {

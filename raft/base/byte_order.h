@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-namespace cairn::kv {
+namespace cairn {
 
 // Unsigned integers of up to eight bytes.
 
@@ -31,4 +31,4 @@ inline std::uint64_t FromBigEndian(std::string_view bytes) {
   return value;
 }
 
-}  // namespace cairn::kv
+}  // namespace cairn

@@ -8,7 +8,7 @@
 #include <string_view>
 
 // The few operations on files that the stores need beside RocksDB's own. Errors name the file.
-namespace cairn::kv::files {
+namespace cairn::files {
 
 absl::StatusOr<std::string> ReadAll(const std::string& path);  // NotFound if it is not there.
 // Both: fewer bytes only at the end of the file.
@@ -42,4 +42,4 @@ void SetObserver(Observer* observer);
 // An operation of somebody else's, RocksDB's, that is to be observed as ours are.
 absl::Status Observe(std::string_view operation, const std::string& path);
 
-}  // namespace cairn::kv::files
+}  // namespace cairn::files

@@ -1,4 +1,4 @@
-#include "kv/store/files.h"
+#include "raft/base/files.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -14,7 +14,7 @@
 
 #include "raft/base/status.h"
 
-namespace cairn::kv::files {
+namespace cairn::files {
 namespace {
 
 absl::Status Failed(std::string_view doing, const std::string& path) {
@@ -150,4 +150,4 @@ absl::StatusOr<std::uint64_t> FreeBytes(const std::string& path) {
   return space.available;
 }
 
-}  // namespace cairn::kv::files
+}  // namespace cairn::files
