@@ -10,9 +10,9 @@
 
 #include "cmd/cairnd/heap.h"
 #include "cmd/cairnd/test_clock.h"
-#include "kv/telemetry/log/log.h"
-#include "kv/node/node.h"
 #include "kv/integrity/repair/runtime/offline_repair.h"
+#include "kv/node/node.h"
+#include "kv/telemetry/log/log.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 

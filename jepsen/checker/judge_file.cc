@@ -6,9 +6,9 @@
 #include <variant>
 
 #include "jepsen/checker/registry.h"
+#include "jepsen/history/foreign/jepsen_files.h"
 #include "jepsen/history/form.h"
 #include "jepsen/history/history_reader.h"
-#include "jepsen/history/foreign/jepsen_files.h"
 #include "jepsen/history/key_lines.h"
 #include "jepsen/history/line_reader.h"
 #include "jepsen/history/split.h"

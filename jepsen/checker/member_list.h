@@ -31,9 +31,9 @@ struct MemberOperation {
 // Whether the list of members is linearizable: each is added once, removed once, and never comes back.
 //
 // Rules: "unknown member", "refused member", "removed twice", "another id", "duplicate ID", "vote of one
-// that never ran", and the names of cycles (jepsen/checker/transactions/cycle.h) for lists that are stale or contradict one another. Of a
-// list that lacks a member and lasted from before its add to its removal, nobody can tell which one it
-// missed: that says nothing.
+// that never ran", and the names of cycles (jepsen/checker/transactions/cycle.h) for lists that are stale or
+// contradict one another. Of a list that lacks a member and lasted from before its add to its removal, nobody
+// can tell which one it missed: that says nothing.
 //
 // `stale_lists_are_known`: of this server, and therefore excused (known_mistakes.h).
 Judgement CheckMembers(std::span<const MemberOperation> history, bool stale_lists_are_known = false);

@@ -8,11 +8,11 @@
 #include <utility>
 
 #include "kv/backup/revision_bump.h"
-#include "kv/store/schema/auth_rows.h"
 #include "kv/store/directory/disk_home.h"
-#include "kv/store/generation.h"
-#include "kv/store/schema/schema.h"
 #include "kv/store/directory/snapshot_transfer.h"
+#include "kv/store/generation.h"
+#include "kv/store/schema/auth_rows.h"
+#include "kv/store/schema/schema.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 

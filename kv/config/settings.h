@@ -15,8 +15,8 @@
 #include "kv/config/flags.h"
 #include "kv/config/urls.h"
 #include "kv/model/retention.h"
-#include "kv/tls/policy.h"
 #include "kv/telemetry/trace/options.h"
+#include "kv/tls/policy.h"
 
 namespace cairn::node {
 

@@ -24,7 +24,8 @@ struct Session {
   ClusterTime deadline;          // Nobody may end it before.
   std::uint64_t owner = 0;       // The auth::User::id of who opened it; 0: anonymous.
   std::uint64_t answered = 0;    // No request up to here will come again; if it does it is refused.
-  // By sequence number, as they are stored (kv/store/schema/session_rows.h). Invariant: all are above `answered`.
+  // By sequence number, as they are stored (kv/store/schema/session_rows.h). Invariant: all are above
+  // `answered`.
   absl::btree_map<std::uint64_t, std::string> answers = {};
   std::size_t bytes = 0;  // Invariant: the sum of RememberedBytes() of the answers.
   struct Row {

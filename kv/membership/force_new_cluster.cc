@@ -4,9 +4,9 @@
 
 #include "kv/apply/database.h"
 #include "kv/datadir/finding_file.h"
-#include "kv/telemetry/log/log.h"
 #include "kv/membership/stored_member.h"
 #include "kv/store/schema/schema.h"
+#include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
 #include "raft/log/posix_disk.h"

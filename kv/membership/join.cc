@@ -14,8 +14,8 @@
 #include "cairn/member_changes.grpc.pb.h"
 #include "kv/membership/peer_channel.h"
 #include "kv/model/cluster_version.h"
-#include "kv/telemetry/log/log.h"
 #include "kv/store/schema/schema.h"
+#include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "kv/datadir/repair_files.h"
-#include "kv/telemetry/log/log.h"
 #include "kv/node/node.h"
+#include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {

@@ -7,12 +7,12 @@
 #include <vector>
 
 #include "kv/datadir/finding_file.h"
-#include "kv/membership/join.h"
-#include "kv/telemetry/log/log.h"
 #include "kv/integrity/repair/runtime/damage.h"
 #include "kv/integrity/scrubbed_log.h"
+#include "kv/membership/join.h"
 #include "kv/membership/stored_member.h"
 #include "kv/store/directory/disk_home.h"
+#include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
 #include "raft/log/recovery.h"

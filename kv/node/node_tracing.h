@@ -4,8 +4,8 @@
 
 #include "kv/api/admin/metric_families.h"
 #include "kv/config/settings.h"
-#include "kv/telemetry/log/limited_warning.h"
 #include "kv/node/node_storage.h"
+#include "kv/telemetry/log/limited_warning.h"
 #include "kv/telemetry/trace/tracer.h"
 
 namespace cairn::node {

@@ -5,11 +5,11 @@
 #include <string>
 #include <string_view>
 
-#include "kv/store/schema/auth_rows.h"
 #include "kv/store/generation.h"
 #include "kv/store/key_budget.h"
-#include "kv/store/schema/lease_rows.h"
 #include "kv/store/range/range_iterator.h"
+#include "kv/store/schema/auth_rows.h"
+#include "kv/store/schema/lease_rows.h"
 #include "kv/store/schema/session_rows.h"
 #include "kv/store/view.h"
 #include "raft/base/assert.h"

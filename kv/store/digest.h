@@ -12,11 +12,11 @@
 #include <vector>
 
 #include "kv/lease/lease_book.h"
+#include "kv/lease/session_book.h"
 #include "kv/model/alarm.h"
 #include "kv/model/cluster_version.h"
 #include "kv/model/member.h"
 #include "kv/model/revision.h"
-#include "kv/lease/session_book.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/types.h"
 

@@ -8,11 +8,11 @@
 #include <utility>
 
 #include "kv/model/key_value.h"
-#include "kv/store/schema/auth_rows.h"
 #include "kv/store/count/key_change_log.h"
 #include "kv/store/count/rank_cache.h"
-#include "kv/store/schema/format_upgrade.h"
 #include "kv/store/index/index_writer.h"
+#include "kv/store/schema/auth_rows.h"
+#include "kv/store/schema/format_upgrade.h"
 #include "kv/store/schema/lease_rows.h"
 #include "kv/store/schema/session_rows.h"
 #include "kv/store/view.h"

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "kv/store/compactor.h"
-#include "kv/store/index/index_writer.h"
 #include "kv/store/directory/snapshot_transfer.h"
+#include "kv/store/index/index_writer.h"
 #include "kv/store/store_reader.h"
 #include "kv/store/tiny_sizes.h"
 #include "raft/base/assert.h"

@@ -14,10 +14,10 @@
 #include <vector>
 
 #include "kv/model/member.h"
+#include "kv/store/directory/store_home.h"
 #include "kv/store/generation.h"
 #include "kv/store/options.h"
 #include "kv/store/reader.h"
-#include "kv/store/directory/store_home.h"
 #include "kv/store/worker.h"
 #include "raft/replica/ports.h"
 

@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "kv/store/schema/auth_rows.h"
 #include "kv/store/count/key_change_log.h"
+#include "kv/store/schema/auth_rows.h"
 #include "kv/store/schema/lease_rows.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"

@@ -10,9 +10,7 @@
 #include <vector>
 
 #include "raft/core/core.h"
-#include "raft/replica/requests/admission.h"
 #include "raft/replica/apply_backlog.h"
-#include "raft/replica/requests/client_requests.h"
 #include "raft/replica/cluster_clock.h"
 #include "raft/replica/group.h"
 #include "raft/replica/log_keeper.h"
@@ -23,6 +21,8 @@
 #include "raft/replica/peer_book.h"
 #include "raft/replica/ports.h"
 #include "raft/replica/received_snapshots.h"
+#include "raft/replica/requests/admission.h"
+#include "raft/replica/requests/client_requests.h"
 #include "raft/replica/succession.h"
 #include "raft/replica/throttle.h"
 

@@ -10,8 +10,8 @@
 #include "cairn/raft_wire.pb.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
-#include "raft/transport/grpc/arena_message.h"
 #include "raft/transport/framing.h"
+#include "raft/transport/grpc/arena_message.h"
 #include "raft/transport/wire_convert.h"
 
 namespace cairn::raft {

@@ -7,9 +7,9 @@
 #include <optional>
 #include <string>
 
-#include "raft/transport/grpc/byte_stream.h"
 #include "raft/transport/environment.h"
 #include "raft/transport/frame.h"
+#include "raft/transport/grpc/byte_stream.h"
 #include "raft/transport/peer_link.h"
 
 namespace cairn::raft {

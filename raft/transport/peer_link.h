@@ -8,9 +8,9 @@
 #include <memory>
 #include <vector>
 
-#include "raft/transport/grpc/byte_stream.h"
 #include "raft/transport/environment.h"
 #include "raft/transport/frame.h"
+#include "raft/transport/grpc/byte_stream.h"
 #include "raft/transport/round_trip.h"
 #include "raft/transport/send_queue.h"
 #include "raft/transport/stats.h"

@@ -9,8 +9,8 @@
 #include <memory>
 #include <string>
 
-#include "raft/transport/grpc/completion_loop.h"
 #include "raft/transport/environment.h"
+#include "raft/transport/grpc/completion_loop.h"
 
 namespace cairn::raft {
 

@@ -2,8 +2,8 @@
 
 #include <cstddef>
 
-#include "raft/transport/grpc/byte_stream.h"
 #include "raft/transport/environment.h"
+#include "raft/transport/grpc/byte_stream.h"
 
 namespace cairn::raft {
 

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <memory>
 
-#include "kv/model/member.h"
 #include "kv/integrity/repair/recovery.h"
+#include "kv/model/member.h"
 #include "raft/base/types.h"
 #include "tests/kv/store/memory/memory_home.h"
 #include "tests/sim/sim_disk.h"

@@ -12,11 +12,11 @@
 #include <vector>
 
 #include "kv/apply/database.h"
-#include "kv/membership/member_changes.h"
-#include "kv/lease/expiry.h"
-#include "kv/model/member.h"
-#include "kv/membership/publisher.h"
 #include "kv/integrity/repair/service.h"
+#include "kv/lease/expiry.h"
+#include "kv/membership/member_changes.h"
+#include "kv/membership/publisher.h"
+#include "kv/model/member.h"
 #include "kv/watch/hub.h"
 #include "raft/base/rng.h"
 #include "raft/replica/replica.h"

@@ -11,8 +11,8 @@
 #include <system_error>
 #include <thread>
 
-#include "cmd/cairnctl/launcher/small_file.h"
 #include "cmd/cairnctl/cli/child_process.h"
+#include "cmd/cairnctl/launcher/small_file.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
 

@@ -8,9 +8,9 @@
 #include <optional>
 #include <thread>
 
+#include "cmd/cairnctl/cli/enable_auth.h"
 #include "cmd/cairnctl/cli/session.h"
 #include "cmd/cairnctl/launcher/small_file.h"
-#include "cmd/cairnctl/cli/enable_auth.h"
 #include "jepsen/cluster/mutual_tls.h"
 #include "jepsen/cluster/ports.h"
 #include "kv/tls/certificate_directory.h"

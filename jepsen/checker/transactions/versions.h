@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "jepsen/checker/call.h"
-#include "jepsen/checker/transactions/cycle.h"
 #include "jepsen/checker/judgement.h"
+#include "jepsen/checker/transactions/cycle.h"
 
 namespace cairn::jepsen {
 

@@ -5,8 +5,8 @@
 
 #include <string>
 
-#include "jepsen/history/form.h"
 #include "jepsen/history/foreign/jepsen_event.h"
+#include "jepsen/history/form.h"
 
 namespace cairn::jepsen {
 

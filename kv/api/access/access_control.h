@@ -9,9 +9,9 @@
 #include <string>
 #include <string_view>
 
-#include "kv/api/net/tls_clients.h"
 #include "kv/api/access/access_table.h"
 #include "kv/api/access/audit_log.h"
+#include "kv/api/net/tls_clients.h"
 #include "kv/auth/errors.h"
 #include "kv/auth/rights.h"
 #include "kv/auth/tokens.h"

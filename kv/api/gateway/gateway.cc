@@ -55,8 +55,8 @@ std::vector<std::pair<std::string, std::string>> MetadataOf(const HttpRequest& r
 }
 
 // Our calls end at a poller of this process, which does their I/O at both ends: a thread that waits at an
-// ordinary queue would be woken for that of all clients (raft/transport/grpc/completion_loop.h). gRPC allows this
-// for a channel that was made from a socket; with others it aborts.
+// ordinary queue would be woken for that of all clients (raft/transport/grpc/completion_loop.h). gRPC allows
+// this for a channel that was made from a socket; with others it aborts.
 std::unique_ptr<grpc::CompletionQueue> MakeUnpolledQueue() {
   const grpc_completion_queue_attributes attributes{GRPC_CQ_CURRENT_VERSION, GRPC_CQ_NEXT,
                                                     GRPC_CQ_NON_POLLING, nullptr};

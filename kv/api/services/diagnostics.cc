@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kv/api/peer/peer_calls.h"
 #include "kv/api/rpc/errors.h"
 #include "kv/api/rpc/header.h"
 #include "kv/api/rpc/results.h"
@@ -13,13 +14,12 @@
 #include "kv/api/services/cluster_service.h"
 #include "kv/api/services/maintenance_service.h"
 #include "kv/api/services/member_details.h"
-#include "kv/api/peer/peer_calls.h"
 #include "kv/membership/peer_channel.h"
+#include "kv/model/errors.h"
+#include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/certificate_probe.h"
 #include "kv/telemetry/diagnosis/reports.h"
 #include "kv/telemetry/diagnosis/rules.h"
-#include "kv/model/errors.h"
-#include "kv/model/text.h"
 #include "kv/telemetry/trace/tracer.h"
 #include "raft/base/status.h"
 

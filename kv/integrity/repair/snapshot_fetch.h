@@ -3,8 +3,8 @@
 #include <memory>
 
 #include "kv/integrity/repair/source_search.h"
-#include "kv/store/options.h"
 #include "kv/store/directory/store_home.h"
+#include "kv/store/options.h"
 
 namespace cairn::kv::repair {
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "kv/model/member.h"
 #include "kv/integrity/repair/procedure.h"
+#include "kv/model/member.h"
 #include "kv/store/digest.h"
 
 namespace cairn::kv::repair {

@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <string>
 
-#include "kv/store/options.h"
 #include "kv/store/directory/store_home.h"
+#include "kv/store/options.h"
 
 namespace cairn::kv {
 

@@ -5,9 +5,9 @@
 #include <memory>
 #include <string_view>
 
+#include "kv/store/directory/store_home.h"
 #include "kv/store/generation.h"
 #include "kv/store/options.h"
-#include "kv/store/directory/store_home.h"
 #include "raft/replica/ports.h"
 
 // Snapshots as raft/replica/ports.h sees them, on the images of a StoreHome.

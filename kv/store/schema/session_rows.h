@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/model/revision.h"
 #include "kv/lease/session_book.h"
+#include "kv/model/revision.h"
 #include "kv/store/ordered_kv.h"
 
 // What the session family holds: a row for each session, rows of answers that it remembers, and a journal of

@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "kv/telemetry/diagnosis/checks.h"
 #include "kv/model/text.h"
+#include "kv/telemetry/diagnosis/checks.h"
 
 namespace cairn::kv::diagnosis {
 namespace {

@@ -5,9 +5,9 @@
 
 #include <algorithm>
 
+#include "kv/model/text.h"
 #include "kv/telemetry/diagnosis/checks.h"
 #include "kv/telemetry/diagnosis/history.h"
-#include "kv/model/text.h"
 
 namespace cairn::kv::diagnosis {
 namespace {

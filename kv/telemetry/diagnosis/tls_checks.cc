@@ -7,8 +7,8 @@
 #include <filesystem>
 #include <vector>
 
-#include "kv/telemetry/diagnosis/checks.h"
 #include "kv/model/text.h"
+#include "kv/telemetry/diagnosis/checks.h"
 
 namespace cairn::kv::diagnosis {
 namespace {

@@ -8,10 +8,10 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
+#include "raft/replica/replica.h"
 #include "raft/replica/runtime/apply_worker.h"
 #include "raft/replica/runtime/inbox.h"
 #include "raft/replica/runtime/log_worker.h"
-#include "raft/replica/replica.h"
 #include "raft/replica/runtime/tick_plan.h"
 
 namespace cairn::raft {

@@ -13,9 +13,9 @@
 #include "raft/log/segmented_log.h"
 #include "raft/replica/group.h"
 #include "raft/replica/metrics.h"
-#include "raft/replica/runtime/node_clock.h"
 #include "raft/replica/options.h"
 #include "raft/replica/ports.h"
+#include "raft/replica/runtime/node_clock.h"
 
 namespace cairn::raft {
 

@@ -6,8 +6,8 @@
 #include <set>
 #include <utility>
 
-#include "raft/transport/grpc/byte_stream.h"
 #include "raft/transport/environment.h"
+#include "raft/transport/grpc/byte_stream.h"
 #include "raft/transport/peers.h"
 #include "raft/transport/snapshot/snapshot_codec.h"
 

@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
-#include "raft/transport/grpc/byte_stream.h"
 #include "raft/transport/environment.h"
+#include "raft/transport/grpc/byte_stream.h"
 #include "raft/transport/peers.h"
 #include "raft/transport/snapshot/snapshot_codec.h"
 

@@ -14,8 +14,8 @@
 #include <variant>
 
 #include "jepsen/checker/linearizability/linearizable.h"
-#include "jepsen/history/form.h"
 #include "jepsen/history/foreign/jepsen_files.h"
+#include "jepsen/history/form.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

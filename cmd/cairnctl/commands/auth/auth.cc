@@ -1,7 +1,7 @@
 #include <fmt/format.h>
 
-#include "cmd/cairnctl/commands/auth/auth_command.h"
 #include "cmd/cairnctl/cli/enable_auth.h"
+#include "cmd/cairnctl/commands/auth/auth_command.h"
 
 namespace cairn::ctl {
 namespace {

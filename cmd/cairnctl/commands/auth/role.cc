@@ -3,10 +3,10 @@
 
 #include <span>
 
-#include "cmd/cairnctl/output/auth_text.h"
-#include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/commands/auth/auth_command.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
+#include "cmd/cairnctl/output/auth_text.h"
+#include "cmd/cairnctl/output/go_text.h"
 
 namespace cairn::ctl {
 namespace {

@@ -1,8 +1,8 @@
 #include <fmt/format.h>
 
+#include "cmd/cairnctl/commands/auth/auth_command.h"
 #include "cmd/cairnctl/output/auth_text.h"
 #include "cmd/cairnctl/output/go_text.h"
-#include "cmd/cairnctl/commands/auth/auth_command.h"
 
 namespace cairn::ctl {
 namespace {

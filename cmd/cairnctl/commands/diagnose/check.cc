@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/cli/endpoint_set.h"
 #include "cmd/cairnctl/commands/diagnose/state_verdict.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "kv/datadir/directory_check.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"

@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/output/go_text.h"
-#include "cmd/cairnctl/output/perf_report.h"
 #include "cmd/cairnctl/commands/diagnose/pacer.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
+#include "cmd/cairnctl/output/go_text.h"
+#include "cmd/cairnctl/output/perf_report.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

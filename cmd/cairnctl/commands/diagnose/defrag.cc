@@ -1,8 +1,8 @@
 #include <fmt/format.h>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/cli/endpoint_set.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

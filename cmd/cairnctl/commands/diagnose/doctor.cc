@@ -5,10 +5,10 @@
 #include <map>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/output/doctor_report.h"
 #include "cmd/cairnctl/commands/diagnose/collect_reports.h"
-#include "kv/telemetry/diagnosis/rules.h"
+#include "cmd/cairnctl/output/doctor_report.h"
 #include "kv/model/text.h"
+#include "kv/telemetry/diagnosis/rules.h"
 
 namespace cairn::ctl {
 namespace {

@@ -8,8 +8,8 @@
 
 #include "cairn/diagnosis.grpc.pb.h"
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/cli/endpoint_set.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/cli/child_process.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

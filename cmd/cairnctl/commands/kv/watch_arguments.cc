@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "cmd/cairnctl/cli/exit_code.h"
-#include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
+#include "cmd/cairnctl/output/go_text.h"
 
 namespace cairn::ctl {
 

@@ -4,8 +4,8 @@
 #include <fmt/ranges.h>
 
 #include "cmd/cairnctl/cli/exit_code.h"
-#include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/commands/member/replacement.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

@@ -7,11 +7,11 @@
 #include <thread>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/cli/endpoint_set.h"
 #include "cmd/cairnctl/commands/member/member_arguments.h"
 #include "cmd/cairnctl/commands/member/new_member.h"
 #include "cmd/cairnctl/commands/member/replacement.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "cmd/cairnctl/output/go_text.h"
 #include "cmd/cairnctl/commands/member/new_member.h"
+#include "cmd/cairnctl/output/go_text.h"
 #include "kv/model/text.h"
 #include "raft/base/status.h"
 

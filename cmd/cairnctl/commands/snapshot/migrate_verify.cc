@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/commands/snapshot/cluster_comparison.h"
 #include "cmd/cairnctl/cli/destination.h"
+#include "cmd/cairnctl/commands/snapshot/cluster_comparison.h"
 #include "cmd/cairnctl/commands/snapshot/progress_lines.h"
 #include "raft/base/status.h"
 

@@ -10,8 +10,8 @@
 #include "kv/api/rpc/header.h"
 #include "kv/api/rpc/wire.h"
 #include "kv/api/services/concurrency/key_watch.h"
-#include "kv/api/services/own_request.h"
 #include "kv/api/services/concurrency/queue_key.h"
+#include "kv/api/services/own_request.h"
 
 namespace cairn::kv::api {
 namespace {

@@ -1,7 +1,7 @@
 #include "kv/integrity/repair/runtime/offline_probes.h"
 
-#include "kv/telemetry/log/log.h"
 #include "kv/integrity/repair/runtime/report.h"
+#include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {

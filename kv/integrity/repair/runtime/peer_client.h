@@ -2,9 +2,9 @@
 
 #include <stop_token>
 
-#include "kv/membership/peer_channel.h"
 #include "kv/datadir/identity.h"
 #include "kv/integrity/repair/procedure.h"
+#include "kv/membership/peer_channel.h"
 
 namespace cairn::node {
 

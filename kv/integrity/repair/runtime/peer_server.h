@@ -6,8 +6,8 @@
 #include <memory>
 
 #include "kv/api/rpc/worker.h"
-#include "kv/node/node_storage.h"
 #include "kv/integrity/repair/service.h"
+#include "kv/node/node_storage.h"
 #include "raft/replica/runtime/runtime.h"
 #include "raft/transport/transport.h"
 
