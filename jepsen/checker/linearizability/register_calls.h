@@ -7,20 +7,11 @@
 #include <vector>
 
 #include "jepsen/checker/linearizability/budget.h"
+#include "jepsen/checker/linearizability/register_events.h"
 #include "jepsen/checker/verdict.h"
 #include "jepsen/history/key_history.h"
-#include "jepsen/model/step.h"
 
 namespace cairn::jepsen {
-
-// An operation on one register, for a search.
-struct RegisterCall {
-  Nanoseconds start = 0;
-  Nanoseconds end = KeyOperation::kNever;  // It takes effect before, if at all.
-  Step step = {};
-  bool must = true;             // It took effect. If not: it may have.
-  std::uint32_t operation = 0;  // Whatever the caller knows it by.
-};
 
 struct RegisterResult {
   Answer answer = Answer::kLegal;
