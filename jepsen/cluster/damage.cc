@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "raft/base/status.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -29,33 +30,29 @@ using Block = std::array<char, 128 * kSector>;
 class File {
  public:
   File(const std::string& path, int flags) : descriptor_(open(path.c_str(), flags | O_CLOEXEC)) {}
-  ~File() {
-    if (descriptor_ >= 0) close(descriptor_);
-  }
-  File(const File&) = delete;
-  File& operator=(const File&) = delete;
 
-  bool good() const { return descriptor_ >= 0; }
+  bool good() const { return descriptor_.valid(); }
   std::uint64_t size() const {
     struct stat about{};
-    return fstat(descriptor_, &about) == 0 ? static_cast<std::uint64_t>(about.st_size) : 0;
+    return fstat(descriptor_.get(), &about) == 0 ? static_cast<std::uint64_t>(about.st_size) : 0;
   }
   // Zeros beyond the end, and from a file that is not there.
   template <typename Bytes>
   Bytes Read(std::uint64_t offset) const {
     Bytes bytes{};
-    if (good() && pread(descriptor_, bytes.data(), bytes.size(), static_cast<off_t>(offset)) < 0) bytes = {};
+    if (good() && pread(descriptor_.get(), bytes.data(), bytes.size(), static_cast<off_t>(offset)) < 0)
+      bytes = {};
     return bytes;
   }
   template <typename Bytes>
   bool Write(std::uint64_t offset, const Bytes& bytes) const {
     const std::size_t length = std::min<std::uint64_t>(bytes.size(), size() - offset);
-    return pwrite(descriptor_, bytes.data(), length, static_cast<off_t>(offset)) ==
+    return pwrite(descriptor_.get(), bytes.data(), length, static_cast<off_t>(offset)) ==
            static_cast<ssize_t>(length);
   }
 
  private:
-  const int descriptor_;
+  const UniqueFd descriptor_;
 };
 
 absl::StatusOr<std::vector<std::string>> FilesBelow(const std::string& directory) {

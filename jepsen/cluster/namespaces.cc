@@ -35,7 +35,7 @@ absl::Status Ip(std::optional<int> network, const std::string& arguments) {
 }
 
 // Where this thread is; -1 if there are no namespaces.
-int OpenOwn() { return open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC); }
+UniqueFd OpenOwn() { return UniqueFd(open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC)); }
 
 absl::Status MoveToNewOne() {
   if (unshare(CLONE_NEWNET) == 0) return absl::OkStatus();
@@ -48,20 +48,15 @@ std::string Namespaces::AddressOf(std::size_t node) { return fmt::format("10.66.
 
 absl::StatusOr<std::unique_ptr<Namespaces>> Namespaces::Create(std::size_t nodes) {
   std::unique_ptr<Namespaces> namespaces(new Namespaces());
-  const int before = OpenOwn();
-  if (before < 0) return absl::PermissionDeniedError("this system has no network namespaces");
+  const UniqueFd before = OpenOwn();
+  if (!before.valid()) return absl::PermissionDeniedError("this system has no network namespaces");
   absl::Status status = namespaces->Build(nodes);
   if (!status.ok()) {
-    const int back = setns(before, CLONE_NEWNET);
+    const int back = setns(before.get(), CLONE_NEWNET);
     CAIRN_ASSERT(back == 0, "cannot return to the original network namespace: errno {}", errno);
+    return status;
   }
-  close(before);
-  if (!status.ok()) return status;
   return namespaces;
-}
-
-Namespaces::~Namespaces() {
-  for (const int node : nodes_) close(node);
 }
 
 absl::Status Namespaces::Build(std::size_t nodes) {
@@ -79,7 +74,7 @@ absl::Status Namespaces::Build(std::size_t nodes) {
 }
 
 absl::Status Namespaces::Connect(std::size_t node) const {
-  const int there = nodes_[node];
+  const int there = nodes_[node].get();
   const std::string name = fmt::format("n{}", node + 1);
   CAIRN_RETURN_IF_ERROR(Ip(
       {}, fmt::format("link add {} type veth peer name cable netns /proc/{}/fd/{}", name, getpid(), there)));
@@ -94,15 +89,15 @@ void Namespaces::SetLink(std::size_t from, std::size_t to, const LinkRules& rule
   if (from == to) return;
   const std::string address = AddressOf(to);
   const absl::Status status =
-      Ip(nodes_[from],
+      Ip(nodes_[from].get(),
          rules.cut ? fmt::format("neighbour replace {} lladdr {} nud permanent dev cable", address, kNobody)
                    : fmt::format("neighbour flush to {} nud permanent dev cable", address));
   CAIRN_ASSERT(status.ok(), "{}", MessageOf(status));
 }
 
 void Namespaces::Heal() {
-  for (const int node : nodes_) {
-    const absl::Status status = Ip(node, "neighbour flush nud permanent dev cable");
+  for (const UniqueFd& node : nodes_) {
+    const absl::Status status = Ip(node.get(), "neighbour flush nud permanent dev cable");
     CAIRN_ASSERT(status.ok(), "{}", MessageOf(status));
   }
 }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "jepsen/cluster/links.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::jepsen {
 
@@ -23,13 +24,10 @@ class Namespaces final : public Links {
   // PermissionDenied, with the reason: this machine does not let us. Then nothing has changed.
   // REQUIRES: the main thread, and no other yet that opens connections; later ones follow us.
   static absl::StatusOr<std::unique_ptr<Namespaces>> Create(std::size_t nodes);
-  ~Namespaces() override;
-  Namespaces(const Namespaces&) = delete;
-  Namespaces& operator=(const Namespaces&) = delete;
 
   static std::string AddressOf(std::size_t node);
   // For setns().
-  int descriptor(std::size_t node) const { return nodes_.at(node); }
+  int descriptor(std::size_t node) const { return nodes_.at(node).get(); }
 
   // REQUIRES: the rules say no more than whether it is cut.
   void SetLink(std::size_t from, std::size_t to, const LinkRules& rules) override;
@@ -41,7 +39,7 @@ class Namespaces final : public Links {
   absl::Status Build(std::size_t nodes);
   absl::Status Connect(std::size_t node) const;
 
-  std::vector<int> nodes_;  // The namespace of each.
+  std::vector<UniqueFd> nodes_;  // The namespace of each.
 };
 
 }  // namespace cairn::jepsen

@@ -28,10 +28,10 @@ sockaddr_in Loopback(std::uint16_t port) {
   return address;
 }
 
-int MakeSocket() {
+UniqueFd MakeSocket() {
   const int made = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   CAIRN_ASSERT(made >= 0, "no socket: errno {}", errno);
-  return made;
+  return UniqueFd(made);
 }
 
 void SendAtOnce(int socket) {
@@ -39,10 +39,10 @@ void SendAtOnce(int socket) {
   setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
 }
 
-void Reset(int socket) {
+void Reset(UniqueFd& socket) {
   const linger hard{.l_onoff = 1, .l_linger = 0};
-  setsockopt(socket, SOL_SOCKET, SO_LINGER, &hard, sizeof(hard));
-  close(socket);
+  setsockopt(socket.get(), SOL_SOCKET, SO_LINGER, &hard, sizeof(hard));
+  socket.reset();
 }
 
 }  // namespace
@@ -57,31 +57,23 @@ Network::Network(std::size_t nodes, std::uint64_t seed, std::size_t buffer_bytes
       rng_(seed),
       links_((nodes + 1) * (nodes + 1)),
       dialers_(nodes) {
-  CAIRN_ASSERT(wake_ >= 0, "no eventfd: errno {}", errno);
+  CAIRN_ASSERT(wake_.valid(), "no eventfd: errno {}", errno);
 }
 
 Network::~Network() {
   stop_ = true;
   Wake();
   if (thread_.joinable()) thread_.join();
-  for (const Proxy& proxy : proxies_) {
-    if (proxy.listener >= 0) close(proxy.listener);
-  }
-  for (const std::unique_ptr<Connection>& connection : connections_) {
-    close(connection->dialer);
-    if (connection->target >= 0) close(connection->target);
-  }
-  close(wake_);
 }
 
 absl::Status Network::Open(std::size_t node, std::uint16_t port, std::uint16_t behind) {
   Proxy& proxy = proxies_[node];
   proxy = {.listener = MakeSocket(), .port = port, .behind = behind};
   const int on = 1;
-  setsockopt(proxy.listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+  setsockopt(proxy.listener.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
   const sockaddr_in address = Loopback(port);
-  if (bind(proxy.listener, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0 ||
-      listen(proxy.listener, SOMAXCONN) != 0) {
+  if (bind(proxy.listener.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)) != 0 ||
+      listen(proxy.listener.get(), SOMAXCONN) != 0) {
     return absl::UnavailableError(
         fmt::format("cannot listen on port {}: {}", port, std::generic_category().message(errno)));
   }
@@ -116,7 +108,7 @@ void Network::Heal() {
 void Network::Wake() const {
   const std::uint64_t one = 1;
   // Full means that it is awake.
-  [[maybe_unused]] const ssize_t written = write(wake_, &one, sizeof(one));
+  [[maybe_unused]] const ssize_t written = write(wake_.get(), &one, sizeof(one));
 }
 
 // ---- The thread ----
@@ -129,13 +121,13 @@ void Network::Loop() {
     const Link::Time now = Clock::now();
     for (const std::unique_ptr<Connection>& connection : connections_) Move(*connection, now);
     std::erase_if(connections_,
-                  [](const std::unique_ptr<Connection>& connection) { return connection->dialer < 0; });
+                  [](const std::unique_ptr<Connection>& connection) { return !connection->dialer.valid(); });
   }
 }
 
 void Network::TakeNews() {
   std::uint64_t count = 0;
-  [[maybe_unused]] const ssize_t got = read(wake_, &count, sizeof(count));
+  [[maybe_unused]] const ssize_t got = read(wake_.get(), &count, sizeof(count));
   std::vector<const Link*> changed;
   {
     const absl::MutexLock lock(&mu_);
@@ -158,12 +150,12 @@ void Network::TakeNews() {
 }
 
 void Network::Accept(std::size_t node, const Proxy& proxy) {
-  if (proxy.listener < 0) return;
+  if (!proxy.listener.valid()) return;
   while (true) {
     sockaddr_in address{};
     socklen_t size = sizeof(address);
-    const int dialer =
-        accept4(proxy.listener, reinterpret_cast<sockaddr*>(&address), &size, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    const int dialer = accept4(proxy.listener.get(), reinterpret_cast<sockaddr*>(&address), &size,
+                               SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (dialer < 0) return;
     SendAtOnce(dialer);
     const std::optional<pid_t> process = FindDialer(ntohs(address.sin_port), proxy.port, dialers_);
@@ -172,32 +164,31 @@ void Network::Accept(std::size_t node, const Proxy& proxy) {
                                          : static_cast<std::ptrdiff_t>(nodes_));
     connections_.push_back(std::make_unique<Connection>(Connection{.there = &LinkOf(from, node),
                                                                    .back = &LinkOf(node, from),
-                                                                   .dialer = dialer,
+                                                                   .dialer = UniqueFd(dialer),
                                                                    .behind = proxy.behind}));
   }
 }
 
 void Network::Dial(Connection& connection) const {
   connection.target = MakeSocket();
-  SendAtOnce(connection.target);
+  SendAtOnce(connection.target.get());
   // What comes of it is seen by reading: until then there is nothing, and if it is refused, an error.
   const sockaddr_in address = Loopback(connection.behind);
   [[maybe_unused]] const int under_way =
-      connect(connection.target, reinterpret_cast<const sockaddr*>(&address), sizeof(address));
-  connection.out.emplace(connection.dialer, connection.target, buffer_bytes_);
-  connection.in.emplace(connection.target, connection.dialer, buffer_bytes_);
+      connect(connection.target.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address));
+  connection.out.emplace(connection.dialer.get(), connection.target.get(), buffer_bytes_);
+  connection.in.emplace(connection.target.get(), connection.dialer.get(), buffer_bytes_);
 }
 
 void Network::Move(Connection& connection, Link::Time now) {
   if (connection.there->rules().reset || connection.back->rules().reset) {
     Reset(connection.dialer);
-    if (connection.target >= 0) Reset(connection.target);
-    connection.dialer = -1;
+    if (connection.target.valid()) Reset(connection.target);
     return;
   }
   const bool there_is_cut = connection.there->rules().cut;
   const bool back_is_cut = connection.back->rules().cut;
-  if (connection.target < 0) {
+  if (!connection.target.valid()) {
     if (there_is_cut || back_is_cut) return;
     Dial(connection);
   }
@@ -209,20 +200,17 @@ void Network::Move(Connection& connection, Link::Time now) {
     Reset(connection.dialer);
     Reset(connection.target);
   } else if (connection.out->done() && connection.in->done()) {
-    close(connection.dialer);
-    close(connection.target);
-  } else {
-    return;
+    connection.dialer.reset();
+    connection.target.reset();
   }
-  connection.dialer = -1;
 }
 
 // Until a socket can be read, or written where something has arrived; or something arrives; or there is news.
 void Network::WaitForEvents() {
   events_.clear();
-  events_.push_back({.fd = wake_, .events = POLLIN, .revents = 0});
+  events_.push_back({.fd = wake_.get(), .events = POLLIN, .revents = 0});
   for (const Proxy& proxy : proxies_)
-    events_.push_back({.fd = proxy.listener, .events = POLLIN, .revents = 0});
+    events_.push_back({.fd = proxy.listener.get(), .events = POLLIN, .revents = 0});
   const Link::Time now = Clock::now();
   std::optional<Link::Time> next;
   const auto watch = [&](const Link& link, const Pipe& pipe, std::size_t& event) {

@@ -16,6 +16,7 @@
 #include "jepsen/cluster/link.h"
 #include "jepsen/cluster/links.h"
 #include "jepsen/cluster/pipe.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::jepsen {
 
@@ -50,15 +51,15 @@ class Network final : public Links {
 
  private:
   struct Proxy {
-    int listener = -1;
+    UniqueFd listener;
     std::uint16_t port = 0;
     std::uint16_t behind = 0;
   };
   struct Connection {
     Link* there = nullptr;  // Of the dialer's bytes.
     Link* back = nullptr;
-    int dialer = -1;
-    int target = -1;  // Not dialled while the link is cut: its first packet does not get through either.
+    UniqueFd dialer;
+    UniqueFd target = {};  // Not dialled while the link is cut: its first packet does not get through either.
     std::uint16_t behind = 0;
     std::optional<Pipe> out = {};
     std::optional<Pipe> in = {};
@@ -79,7 +80,7 @@ class Network final : public Links {
 
   const std::size_t nodes_;
   const std::size_t buffer_bytes_;
-  const int wake_;  // An eventfd.
+  const UniqueFd wake_;  // An eventfd.
   std::atomic<bool> stop_ = false;
   std::vector<Proxy> proxies_;
 

@@ -4,11 +4,12 @@
 #include <fmt/format.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <cerrno>
 #include <random>
 #include <system_error>
+
+#include "raft/base/unique_fd.h"
 
 namespace cairn::jepsen {
 namespace {
@@ -19,19 +20,18 @@ constexpr std::uint16_t kEnd = 32000;  // Linux gives away those from 32768 on.
 }  // namespace
 
 absl::Status CheckPort(std::uint16_t port) {
-  const int probe = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (probe < 0)
+  const UniqueFd probe(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  if (!probe.valid())
     return absl::UnavailableError("cannot create a socket: " + std::generic_category().message(errno));
   // As servers do: connections of an earlier run that wait for their end are no obstacle.
   const int on = 1;
-  setsockopt(probe, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+  setsockopt(probe.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
   sockaddr_in address{};
   address.sin_family = AF_INET;
   address.sin_port = htons(port);
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
   const int error =
-      bind(probe, reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0 ? 0 : errno;
-  close(probe);
+      bind(probe.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0 ? 0 : errno;
   if (error == 0) return absl::OkStatus();
   return absl::FailedPreconditionError(
       fmt::format("port {} cannot be had: {}; stop who has it (ss -ltnp 'sport = :{}' names it)", port,

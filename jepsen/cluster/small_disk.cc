@@ -11,6 +11,8 @@
 #include <filesystem>
 #include <system_error>
 
+#include "raft/base/unique_fd.h"
+
 namespace cairn::jepsen {
 namespace {
 
@@ -39,12 +41,12 @@ SmallDisk::~SmallDisk() {
 }
 
 absl::Status SmallDisk::Fill(std::uint64_t bytes) {
-  const int file = open(BallastOf(directory_).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-  int error = file < 0 ? errno : ENOSPC;
+  const UniqueFd file(open(BallastOf(directory_).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+  int error = file.valid() ? ENOSPC : errno;
   // In small steps: servers that write take some of the room in between, and one large step would fail each
   // time.
   std::uint64_t taken = 0;
-  while (file >= 0 && error == ENOSPC) {
+  while (file.valid() && error == ENOSPC) {
     struct statvfs room{};
     statvfs(directory_.c_str(), &room);
     const std::uint64_t free = room.f_bavail * room.f_frsize;
@@ -53,12 +55,11 @@ absl::Status SmallDisk::Fill(std::uint64_t bytes) {
       break;
     }
     const std::uint64_t step = std::min(free - bytes, kStep);
-    error = posix_fallocate(file, static_cast<off_t>(taken), static_cast<off_t>(step));
+    error = posix_fallocate(file.get(), static_cast<off_t>(taken), static_cast<off_t>(step));
     if (error != 0) continue;  // If somebody was quicker, there is less to take.
     taken += step;
     error = ENOSPC;  // There may be more.
   }
-  if (file >= 0) close(file);
   if (error == 0) return absl::OkStatus();
   return absl::UnavailableError("cannot fill the small disk: " + std::generic_category().message(error));
 }

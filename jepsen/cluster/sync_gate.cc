@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "raft/base/assert.h"
+#include "raft/base/unique_fd.h"
 
 // Missing from the headers of Linux before 5.19.
 #ifndef SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
@@ -143,12 +144,12 @@ bool SyncGate::Install(const Handover& handover) {
 
 absl::Status SyncGate::Attach(const Handover& handover) {
   close(handover.child);
-  const int listener = ReceiveDescriptor(handover.parent);
+  UniqueFd listener(ReceiveDescriptor(handover.parent));
   close(handover.parent);
-  if (listener < 0)
+  if (!listener.valid())
     return absl::UnimplementedError("cannot intercept fsync: this kernel lacks seccomp notifications");
   if (thread_.joinable()) thread_.join();
-  thread_ = std::thread([this, listener] { Loop(listener); });
+  thread_ = std::thread([this, fd = std::move(listener)] { Loop(fd.get()); });
   return absl::OkStatus();
 }
 
@@ -181,7 +182,6 @@ void SyncGate::Loop(int listener) {
       return true;
     });
   }
-  close(listener);
 }
 
 }  // namespace cairn::jepsen

@@ -59,16 +59,16 @@ absl::Status HistoryWriter::Close() {
     const absl::MutexLock lock(&mu_);
     chunk.swap(waiting_);
   }
-  if (file_ >= 0) {
+  if (file_.valid()) {
     WriteChunk(chunk);
-    ::close(std::exchange(file_, -1));
+    file_.reset();
   }
   const absl::MutexLock lock(&mu_);
   return status_;
 }
 
 void HistoryWriter::WriteChunk(const std::string& chunk) {
-  const absl::Status written = WriteAll(file_, chunk);
+  const absl::Status written = WriteAll(file_.get(), chunk);
   if (written.ok()) return;
   const absl::MutexLock lock(&mu_);
   if (status_.ok()) status_ = Annotate(written, fmt::format("cannot write {}", path_));

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "jepsen/history/operation.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::jepsen {
 
@@ -36,7 +37,7 @@ class HistoryWriter {
 
   void WriteChunk(const std::string& chunk);
 
-  int file_;  // -1: closed.
+  UniqueFd file_;  // -1: closed.
   const std::string path_;
   absl::Mutex mu_;
   std::string waiting_ ABSL_GUARDED_BY(mu_);  // Whole lines.

@@ -7,7 +7,6 @@
 #include "raft/base/utf8.h"
 
 namespace cairn::jepsen {
-namespace {}  // namespace
 
 bool JsonFields::Next() {
   SkipSpace();

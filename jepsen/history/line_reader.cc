@@ -38,13 +38,6 @@ absl::StatusOr<LineReader> LineReader::Open(const std::string& path) {
   return LineReader(file, path);
 }
 
-LineReader::LineReader(LineReader&& other) noexcept
-    : file_(std::exchange(other.file_, -1)), path_(std::move(other.path_)) {}
-
-LineReader::~LineReader() {
-  if (file_ >= 0) ::close(file_);
-}
-
 bool LineReader::Next() {
   constexpr std::string_view kBlank = " \t\f\x1A";  // DOS tools end a file with Ctrl-Z.
   while (NextVerbatim()) {
@@ -88,7 +81,7 @@ bool LineReader::Refill() {
   if (piece_.size() - have_ < kPieceBytes / 2) piece_.resize(std::max(kPieceBytes, piece_.size() * 2));
   ssize_t count = 0;
   do {
-    count = ::read(file_, piece_.data() + have_, piece_.size() - have_);
+    count = ::read(file_.get(), piece_.data() + have_, piece_.size() - have_);
   } while (count < 0 && errno == EINTR);
   if (count < 0) status_ = absl::UnavailableError(fmt::format("cannot read {}: {}", path_, ErrnoText(errno)));
   if (count <= 0) return false;

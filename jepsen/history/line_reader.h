@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "raft/base/unique_fd.h"
+
 namespace cairn::jepsen {
 
 // A file line by line, without holding more of it than a piece. Lines end with LF, CRLF or CR; byte
@@ -14,9 +16,6 @@ namespace cairn::jepsen {
 class LineReader {
  public:
   static absl::StatusOr<LineReader> Open(const std::string& path);
-  LineReader(LineReader&& other) noexcept;
-  LineReader& operator=(LineReader&&) = delete;
-  ~LineReader();
 
   // Goes to the next line. False at the end of the file, and when it cannot be read further (see status()).
   bool NextVerbatim();
@@ -39,7 +38,7 @@ class LineReader {
   // Appends the `count` bytes just read to what is filled, with LF for each CRLF and CR.
   void Accept(std::size_t count);
 
-  int file_;
+  UniqueFd file_;
   std::string path_;
   std::string piece_;
   std::size_t at_ = 0;    // In piece_: where the next line begins.
