@@ -1,12 +1,11 @@
 #pragma once
 
-#include <absl/status/statusor.h>
+#include <absl/status/status.h>
 
 #include <map>
 #include <utility>
 #include <vector>
 
-#include "cmd/cairn-bench/compare/compare_options.h"
 #include "cmd/cairn-bench/compare/contenders.h"
 #include "cmd/cairn-bench/compare/loads.h"
 #include "cmd/cairn-bench/load/measure.h"
@@ -25,10 +24,5 @@ struct Comparison {
   std::vector<absl::Status> failed_trials;  // What was not measured, and why.
   std::string etcd_version;
 };
-
-// Starts one contender after the other, in each round again, and measures it with its loads; then come the
-// trials. An error in the first round is returned; later, the rounds before it are. Everything it started has
-// ended when it returns. Main thread only.
-absl::StatusOr<Comparison> Compare(const CompareOptions& options);
 
 }  // namespace cairn::bench

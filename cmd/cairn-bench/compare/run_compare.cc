@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "cmd/cairn-bench/compare/compare_report.h"
-#include "cmd/cairn-bench/compare/comparison.h"
+#include "cmd/cairn-bench/compare/runner.h"
 #include "cmd/cairn-bench/report/json_report.h"
 #include "cmd/cairn-bench/report/write_page.h"
 #include "cmd/cairn-bench/verbs.h"

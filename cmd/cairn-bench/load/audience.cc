@@ -20,7 +20,7 @@ enum Step { kOpened, kWritten, kRead };
 constexpr std::chrono::milliseconds kNoteBusyEvery{250};
 
 std::optional<Clock::time_point> StampOf(const std::string& value) {
-  if (value.size() < Audience::kStampBytes) return std::nullopt;
+  if (value.size() < kStampBytes) return std::nullopt;
   Clock::rep stamp = 0;
   std::memcpy(&stamp, value.data(), sizeof stamp);
   return Clock::time_point(Clock::duration(stamp));

@@ -26,8 +26,6 @@ namespace cairn::bench {
 // the delay has the commit in it. Has a thread of its own; its methods are for one other.
 class Audience {
  public:
-  static constexpr std::size_t kStampBytes = sizeof(Clock::rep);
-
   // Notes in `value` when its put was due. REQUIRES: it has kStampBytes.
   static void Stamp(std::string& value, Clock::time_point due);
 

@@ -1,7 +1,5 @@
 #include "cmd/cairn-bench/load/load_loop.h"
 
-#include "cmd/cairn-bench/load/closed_loop.h"
-#include "cmd/cairn-bench/load/open_loop.h"
 #include "cmd/cairn-bench/operation/kinds.h"
 
 namespace cairn::bench {
@@ -61,11 +59,6 @@ bool LoadLoop::Ends(const Event& event, bool ok) {
     phase_.failed.fetch_add(1, std::memory_order_relaxed);
   }
   return true;
-}
-
-std::unique_ptr<LoadLoop> MakeLoop(const Share& share) {
-  if (share.options.rate) return std::make_unique<OpenLoop>(share);
-  return std::make_unique<ClosedLoop>(share);
 }
 
 }  // namespace cairn::bench

@@ -79,7 +79,4 @@ class LoadLoop {
   BusyShare busy_;
 };
 
-// The loop that the options ask for.
-std::unique_ptr<LoadLoop> MakeLoop(const Share& share);
-
 }  // namespace cairn::bench

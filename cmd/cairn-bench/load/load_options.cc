@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <thread>
 
-#include "cmd/cairn-bench/load/audience.h"
-
 namespace cairn::bench {
 
 LoadOptions WithKubernetesDefaults(LoadOptions options) {
@@ -30,10 +28,10 @@ absl::StatusOr<LoadOptions> Complete(LoadOptions options) {
         fmt::format("there are no {} keys to read among {}: make --range-size smaller or --key-space larger",
                     options.range_size, options.key_space));
   }
-  if (options.watchers > 0 && options.value_size < Audience::kStampBytes) {
+  if (options.watchers > 0 && options.value_size < kStampBytes) {
     return absl::InvalidArgumentError(
         fmt::format("with --watchers a value carries the time of its put: --value-size has to be {} or more",
-                    Audience::kStampBytes));
+                    kStampBytes));
   }
   const int nodes = static_cast<int>(options.endpoints.size());
   if (options.channels == 0) options.channels = std::max(nodes, std::clamp(options.clients / 16, 1, 16));

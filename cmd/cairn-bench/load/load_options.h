@@ -14,6 +14,9 @@
 
 namespace cairn::bench {
 
+// With watchers, each value begins with the scheduled time of its put.
+inline constexpr std::size_t kStampBytes = sizeof(std::chrono::steady_clock::rep);
+
 // Which node a channel goes to.
 enum class Target {
   kAll,       // Channels are dealt out to the endpoints in turn.

@@ -11,9 +11,10 @@
 
 #include "cmd/cairn-bench/kubernetes/control_plane.h"
 #include "cmd/cairn-bench/load/audience.h"
+#include "cmd/cairn-bench/load/closed_loop.h"
 #include "cmd/cairn-bench/load/connections.h"
 #include "cmd/cairn-bench/load/listener_search.h"
-#include "cmd/cairn-bench/load/load_loop.h"
+#include "cmd/cairn-bench/load/open_loop.h"
 #include "cmd/cairn-bench/load/process_usage.h"
 #include "cmd/cairn-bench/load/target.h"
 #include "jepsen/cluster/interrupt.h"
@@ -108,6 +109,11 @@ void AwaitLogin(LoadLogin& login, const Channels& channels, const LoadOptions& o
 }
 
 }  // namespace
+
+std::unique_ptr<LoadLoop> MakeLoop(const Share& share) {
+  if (share.options.rate) return std::make_unique<OpenLoop>(share);
+  return std::make_unique<ClosedLoop>(share);
+}
 
 double Measurement::PerSecond() const {
   return seconds > 0 ? static_cast<double>(total.latencies.count() - tally.late()) / seconds : 0;

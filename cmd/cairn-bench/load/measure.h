@@ -4,9 +4,11 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
+#include "cmd/cairn-bench/load/load_loop.h"
 #include "cmd/cairn-bench/load/load_options.h"
 #include "cmd/cairn-bench/load/progress_line.h"
 #include "cmd/cairn-bench/load/tally.h"
@@ -41,6 +43,9 @@ struct Measurement {
   double CpuPerOperation(double of_seconds) const;
   double ServerCpuSeconds() const;
 };
+
+// Returns an OpenLoop if the options set a rate, otherwise a ClosedLoop.
+std::unique_ptr<LoadLoop> MakeLoop(const Share& share);
 
 // Puts the load on the endpoints and waits for its end. The options are completed first.
 absl::StatusOr<Measurement> Measure(const LoadOptions& wanted, ProgressLine& progress);

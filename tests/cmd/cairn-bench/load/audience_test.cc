@@ -13,7 +13,7 @@ namespace {
 class AudienceTest : public ::testing::Test {
  protected:
   void Put() {
-    std::string value(Audience::kStampBytes, '\0');
+    std::string value(kStampBytes, '\0');
     Audience::Stamp(value, Clock::now());
     cluster_.Put("07", value);
   }

@@ -7,7 +7,7 @@
 #include <string>
 #include <thread>
 
-#include "cmd/cairn-bench/load/load_loop.h"
+#include "cmd/cairn-bench/load/measure.h"
 #include "tests/eventually.h"
 #include "tests/kv/client/fake_cluster.h"
 

@@ -1,4 +1,4 @@
-#include "cmd/cairn-bench/compare/comparison.h"
+#include "cmd/cairn-bench/compare/runner.h"
 
 #include <fmt/format.h>
 #include <linux/magic.h>
