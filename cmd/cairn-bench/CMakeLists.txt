@@ -1,12 +1,10 @@
-# The frame, the looks and the chart over time are those of cairn-torture's page.
 set(page_files ${CMAKE_BINARY_DIR}/generated/cmd/cairn-bench/report/page_files.h)
 cairn_page_files(cmd/cairn-bench/report/page_files.h cairn::bench
-  cmd/cairn-bench/report/page.html jepsen/report/page.css cmd/cairn-bench/report/page.css
-  jepsen/report/dom.js jepsen/report/span.js jepsen/report/time_chart.js
+  cmd/cairn-bench/report/page.html cmd/cairn-bench/report/page.css jepsen/report/span.js jepsen/report/time_chart.js
   cmd/cairn-bench/report/latency_chart.js cmd/cairn-bench/report/page.js)
 
 cairn_library(cairn_bench_parts
-  SOURCES compare/compare_report.cc compare/comparison.cc compare/contenders.cc compare/doubts.cc compare/folder.cc
+  SOURCES compare/compare_report.cc compare/runner.cc compare/contenders.cc compare/doubts.cc compare/folder.cc
           compare/loads.cc compare/others_cpu.cc compare/rounds.cc compare/run_compare.cc compare/goals.cc
           compare/meter.cc compare/trial_chores.cc compare/trial_failover.cc compare/trial_growth.cc compare/trial_restart.cc
           compare/trial_sessions.cc compare/load_user.cc compare/trial_kubernetes.cc

@@ -1,8 +1,10 @@
-# cairn_page_files(HEADER NAMESPACE file...): a page's files are compiled in, so that a program that writes pages is one file.
-# HEADER is named from the root, as sources include it.
+# cairn_page_files(HEADER NAMESPACE file...): embeds a page's files, after those of kv/api/admin/ui/common,
+# in a generated header. Paths are relative to the root.
 function(cairn_page_files header namespace)
   set(out ${CMAKE_BINARY_DIR}/generated/${header})
-  list(TRANSFORM ARGN PREPEND ${CMAKE_SOURCE_DIR}/ OUTPUT_VARIABLE parts)
+  set(common kv/api/admin/ui/common)
+  set(parts ${common}/base.css ${common}/dom.js ${common}/chart.js ${ARGN})
+  list(TRANSFORM parts PREPEND ${CMAKE_SOURCE_DIR}/)
   list(JOIN parts "," files)
   set(script ${CMAKE_SOURCE_DIR}/jepsen/report/embed_page.cmake)
   add_custom_command(
@@ -19,8 +21,7 @@ cairn_library(cairn_html_page SOURCES html_page.cc DEPS cairn_base nlohmann_json
 
 set(page_files ${CMAKE_BINARY_DIR}/generated/jepsen/report/page_files.h)
 cairn_page_files(jepsen/report/page_files.h cairn::jepsen::report
-  jepsen/report/page.html jepsen/report/page.css
-  jepsen/report/dom.js jepsen/report/span.js jepsen/report/time_chart.js jepsen/report/timeline.js jepsen/report/page.js)
+  jepsen/report/page.html jepsen/report/span.js jepsen/report/time_chart.js jepsen/report/timeline.js jepsen/report/page.js)
 cairn_library(cairn_jepsen_report
   SOURCES error_texts.cc figures.cc history_scan.cc page_data.cc recovery.cc run_folder.cc run_report.cc
           summary.cc text_page.cc witness.cc words.cc write_report.cc ${page_files}

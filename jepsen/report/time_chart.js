@@ -8,11 +8,7 @@ const OUTCOMES = [["ok", "ok"], ["fail", "failed"], ["unknown", "unknown"]];
 const CURVES = [["p50", "p50"], ["p99", "p99"], ["max", "slowest"]];
 
 // Of 1, 2 and 5 times a power of ten, the smallest step that keeps `most` of them below `range`.
-function niceStep(range, most) {
-  const rough = range / Math.max(1, most);
-  const power = 10 ** Math.floor(Math.log10(rough));
-  return [1, 2, 5, 10].map((factor) => factor * power).find((step) => step >= rough * 0.999);
-}
+const niceStep = (range, most) => roundUp((range / Math.max(1, most)) * 0.999, [1, 2, 5, 10]);
 
 // The same for time, which is read in minutes and hours where it is long.
 function niceTimeStep(range, most) {
@@ -31,8 +27,9 @@ function unionOf(faults) {
   return union;
 }
 
-class TimeChart {
+class TimeChart extends Chart {
   constructor(container, heading, {levels, faults, marks, last}) {
+    super("Charts of operations per second, latency and faults. Arrow keys read values, plus and minus zoom, 0 shows all.", "readout");
     this.levels = levels;
     this.faults = faults;
     this.marks = marks;
@@ -42,20 +39,13 @@ class TimeChart {
     this.span = new Span(0, last, levels[0].slice * 8);
     this.at = null;  // The cursor: a time, or null.
 
-    this.readout = make("p", {class: "readout", "aria-live": "polite"});
-    this.plot = make("div", {
-      class: "plot", tabindex: 0, role: "group",
-      "aria-label": "Charts of operations per second, latency and faults. Arrow keys read values, plus and minus zoom, 0 shows all.",
-    });
     container.append(make("div", {class: "tools"}, heading, ...zoomButtons(this.span)), this.plot, this.readout);
 
     const valueAt = (clientX) => this.timeAt(clientX - this.plot.getBoundingClientRect().left);
     redrawWith(this.plot, this.span, () => this.draw());
     zoomByKeys(this.plot, this.span, {step: (direction) => this.step(direction), cursor: () => this.at ?? undefined});
     zoomByPointer(this.plot, this.span, {valueAt, mark: (from, to) => this.mark(from, to)});
-    this.plot.addEventListener("pointermove", (event) => this.point(valueAt(event.clientX)));
-    this.plot.addEventListener("pointerdown", (event) => this.point(valueAt(event.clientX)));
-    this.plot.addEventListener("pointerleave", () => this.point(null));
+    this.trackPointer((event) => valueAt(event.clientX));
   }
 
   // --- where things are ---
@@ -65,12 +55,8 @@ class TimeChart {
     return this.levels.find((level) => pixels(level) >= 2) ?? this.levels.at(-1);
   }
 
-  x(time) { return this.left + ((time - this.span.from) / this.span.length) * (this.right - this.left); }
-
-  timeAt(x) {
-    const time = this.span.from + ((x - this.left) / (this.right - this.left)) * this.span.length;
-    return Math.min(Math.max(time, this.span.from), this.span.to);
-  }
+  x(time) { return rescale(time, [this.span.from, this.span.to], [this.left, this.right]); }
+  timeAt(x) { return clamp(rescale(x, [this.left, this.right], [this.span.from, this.span.to]), this.span.from, this.span.to); }
 
   // Indices of the slices in view, one more on each side so that lines leave the picture.
   visible(level) {
@@ -92,7 +78,7 @@ class TimeChart {
     const bottom = lanes.bottom + 22;
 
     this.svg = make("svg", {viewBox: `0 0 ${width} ${bottom}`, "aria-hidden": "true"},
-      make("defs", {}, this.clip(bottom)),
+      clipArea("in-view", this, bottom),
       this.timeAxis(rates.top, lanes.bottom),
       this.rates(rates), this.latencies(latencies), ...[rates, latencies].map((panel) => this.shading(panel)),
       this.lanes(lanes, laneHeight, narrow), this.drawMarks(rates.top, lanes, laneHeight, narrow));
@@ -101,13 +87,6 @@ class TimeChart {
     this.svg.append(this.selection, this.cursor);
     this.plot.replaceChildren(this.svg);
     this.point(this.at);
-  }
-
-  clip(bottom) {
-    const clip = document.createElementNS(SVG, "clipPath");
-    clip.id = "in-view";
-    clip.append(make("rect", {x: this.left, y: 0, width: this.right - this.left, height: bottom}));
-    return clip;
   }
 
   shading({top, bottom}) {
@@ -122,10 +101,7 @@ class TimeChart {
     const step = niceTimeStep(this.span.length, (this.right - this.left) / 90);
     const axis = make("g");
     for (let time = Math.ceil(this.span.from / step) * step; time <= this.span.to; time += step) {
-      const x = this.x(time);
-      const anchor = x > this.right - 20 ? "end" : "middle";
-      axis.append(make("line", {class: "grid", x1: x, x2: x, y1: top, y2: bottom + 4}),
-        make("text", {x, y: bottom + 18, "text-anchor": anchor}, clock(time, Math.min(step, 1e6), this.span.to >= 120e6)));
+      axis.append(...xTick({right: this.right, top, bottom}, this.x(time), clock(time, Math.min(step, 1e6), this.span.to >= 120e6)));
     }
     return axis;
   }
@@ -142,11 +118,6 @@ class TimeChart {
     return panel;
   }
 
-  gridLine(y, label) {
-    return [make("line", {class: "grid", x1: this.left, x2: this.right, y1: y, y2: y}),
-      make("text", {x: this.left - 6, y: y + 4, "text-anchor": "end"}, label)];
-  }
-
   rates({top, bottom}) {
     const level = this.level;
     const {first, end} = this.visible(level);
@@ -160,7 +131,7 @@ class TimeChart {
     const panel = this.title(top, this.right < 560 ? "Per second" : "Operations per second", OUTCOMES.map(([name, word]) =>
       ({word, sample: make("rect", {class: `area-${name}`, y: -9, width: 12, height: 10, rx: 2})})));
     for (let value = 0; value * scale <= bottom - top + 0.5; value += step) {
-      panel.append(...this.gridLine(bottom - value * scale, short(value)));
+      panel.append(...yTick(this, bottom - value * scale, short(value)));
     }
     const areas = make("g", {"clip-path": "url(#in-view)"});
     OUTCOMES.forEach(([name], place) => {
@@ -185,21 +156,15 @@ class TimeChart {
     for (let i = first; i < end; ++i) if (level.p50[i] !== null) values.push(level.p50[i], level.max[i]);
     const low = Math.floor(Math.log10(Math.max(1, values.reduce((a, b) => Math.min(a, b), 1e3))));
     const high = Math.max(low + 1, Math.ceil(Math.log10(values.reduce((a, b) => Math.max(a, b), 1e4))));
-    const y = (micros) => bottom - ((Math.log10(Math.max(micros, 10 ** low)) - low) / (high - low)) * (bottom - top);
+    const y = (micros) => rescale(Math.log10(Math.max(micros, 10 ** low)), [low, high], [bottom, top]);
 
     const panel = this.title(top, this.right < 560 ? "Latency" : "Latency of successful requests", CURVES.map(([name, word]) =>
       ({word, sample: make("path", {class: `curve ${name}`, d: "M0 -4H16"})})));
-    for (let power = low; power <= high; ++power) panel.append(...this.gridLine(y(10 ** power), duration(10 ** power)));
+    for (let power = low; power <= high; ++power) panel.append(...yTick(this, y(10 ** power), duration(10 ** power)));
     const curves = make("g", {"clip-path": "url(#in-view)"});
     for (const name of ["max", "p99", "p50"]) {
-      let path = "";
-      for (let i = first; i < end; ++i) {
-        if (level[name][i] === null) continue;
-        const height = y(level[name][i]).toFixed(1);
-        const joined = i > first && level[name][i - 1] !== null;
-        path += `${joined ? "L" : "M"}${this.x((i + 0.5) * level.slice).toFixed(1)} ${height}${joined ? "" : "h0.1"}`;
-      }
-      curves.append(make("path", {class: `curve ${name}`, d: path}));
+      curves.append(lineSeries(`curve ${name}`, level[name].slice(first, end).map((micros, i) =>
+        (micros === null ? null : [this.x((first + i + 0.5) * level.slice), y(micros)]))));
     }
     panel.append(curves);
     return panel;
@@ -237,7 +202,7 @@ class TimeChart {
     for (const {name, time} of this.marks) {
       const x = this.x(time);
       const y = this.topOfRow(name, place, height, narrow) + 8;
-      marks.append(make("line", {class: "mark-line", x1: x, x2: x, y1: top, y2: y}),
+      marks.append(verticalLine("mark-line", {top, bottom: y}, x),
         make("circle", {class: "mark", cx: x, cy: y, r: 8}),
         make("text", {class: "mark-sign", x, y: y + 4, "text-anchor": "middle"}, "✕"));
     }
@@ -245,11 +210,6 @@ class TimeChart {
   }
 
   // --- reading values ---
-
-  mark(from, to) {
-    this.selection.setAttribute("x", from === undefined ? 0 : this.x(from));
-    this.selection.setAttribute("width", from === undefined ? 0 : this.x(to) - this.x(from));
-  }
 
   step(direction) {
     const {slice} = this.level;

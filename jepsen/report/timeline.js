@@ -11,8 +11,10 @@ const LETTER = 7.3;      // The width of one, of the monospaced labels.
 const SMALLEST_GAP = 16;  // Between two moments, in pixels when nothing is zoomed.
 const SIGN_OF = {ok: "", fail: "✕ ", unknown: "? "};
 
-class Timeline {
+class Timeline extends Chart {
   constructor(container, {operations, blame, faults}) {
+    super(`Timeline of ${operations.length} operations. Arrow keys go from one to the next, plus and minus zoom, 0 shows all.`);
+    this.clipName = `lanes-${Timeline.made = (Timeline.made ?? 0) + 1}`;
     this.operations = operations;
     this.blame = blame;
     this.moments = [...new Set(operations.flatMap((each) => [each.start, this.endOf(each) ?? each.start]))].sort((a, b) => a - b);
@@ -26,11 +28,6 @@ class Timeline {
     this.arrange();
     this.span = new Span(0, this.length, 40);
 
-    this.readout = make("p", {class: "readout short", "aria-live": "polite"});
-    this.plot = make("div", {
-      class: "plot", tabindex: 0, role: "group",
-      "aria-label": `Timeline of ${operations.length} operations. Arrow keys go from one to the next, plus and minus zoom, 0 shows all.`,
-    });
     container.append(make("div", {class: "tools"}, this.legend(), this.scaleButton(), ...zoomButtons(this.span)), this.plot, this.readout);
 
     const valueAt = (clientX) => this.placeAt(clientX - this.plot.getBoundingClientRect().left);
@@ -126,7 +123,7 @@ class Timeline {
     this.above = 14 + this.faultRows.length * FAULT_ROW;
     const bottom = this.above + this.lanes.length * this.lane;
     const svg = make("svg", {viewBox: `0 0 ${width} ${bottom + 24}`, "aria-hidden": "true"},
-      this.clip(bottom), this.axis(bottom), this.faultBars(bottom));
+      clipArea(this.clipName, this, bottom + 24), this.axis(bottom), this.faultBars(bottom));
     this.drawn = this.operations.map((operation, i) => this.bar(operation, i));
     this.selection = make("rect", {class: "selection", y: 0, height: bottom, width: 0});
     const order = [...this.drawn.keys()].sort((a, b) => this.blame.includes(a) - this.blame.includes(b));
@@ -136,21 +133,13 @@ class Timeline {
     return this.choose(this.chosen);
   }
 
-  clip(bottom) {
-    this.clipName ??= `lanes-${Timeline.made = (Timeline.made ?? 0) + 1}`;
-    const clip = document.createElementNS(SVG, "clipPath");
-    clip.id = this.clipName;
-    clip.append(make("rect", {x: this.left, y: 0, width: this.right - this.left, height: bottom + 24}));
-    return make("defs", {}, clip);
-  }
-
   axis(bottom) {
     const axis = make("g");
     let free = this.left;
     this.moments.forEach((moment, i) => {
       const x = this.x(this.places[i]);
       if (x < this.left - 1 || x > this.right) return;
-      axis.append(make("line", {class: "grid", x1: x, x2: x, y1: this.above - 4, y2: bottom}));
+      axis.append(verticalLine("grid", {top: this.above - 4, bottom}, x));
       const label = moment === this.first ? clock(moment, 1e3) : `+${duration(moment - this.first)}`;
       if (x < free || x + label.length * 7 > this.right) return;
       axis.append(make("text", {x, y: bottom + 16}, label));
@@ -225,11 +214,6 @@ class Timeline {
   }
 
   // --- choosing ---
-
-  mark(from, to) {
-    this.selection.setAttribute("x", from === undefined ? 0 : this.x(from));
-    this.selection.setAttribute("width", from === undefined ? 0 : this.x(to) - this.x(from));
-  }
 
   middleOfChosen() {
     if (this.chosen === null) return undefined;

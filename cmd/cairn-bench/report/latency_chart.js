@@ -7,19 +7,13 @@ const NINES = [[0, "0 %"], [0.5, "50 %"], [0.9, "90 %"], [0.99, "99 %"], [0.999,
 
 const nines = (part) => -Math.log10(1 - part);
 
-class LatencyChart {
+class LatencyChart extends Chart {
   constructor(container, runs) {
+    super("Share of requests completed within a time. Arrow keys up and down read values.");
     this.runs = runs.filter(({curve}) => curve.length > 1);
     this.height = null;  // The cursor: a place on the upward axis, or null.
-    this.readout = make("p", {class: "readout short", "aria-live": "polite"});
-    this.plot = make("div", {
-      class: "plot", tabindex: 0, role: "group",
-      "aria-label": "Share of requests completed within a time. Arrow keys up and down read values.",
-    });
     container.append(this.plot, this.readout);
-    this.plot.addEventListener("pointermove", (event) => this.point(this.heightAt(event.clientY)));
-    this.plot.addEventListener("pointerdown", (event) => this.point(this.heightAt(event.clientY)));
-    this.plot.addEventListener("pointerleave", () => this.point(null));
+    this.trackPointer((event) => this.heightAt(event.clientY));
     this.plot.addEventListener("keydown", (event) => this.step(event));
     new ResizeObserver(() => this.draw()).observe(this.plot);
     this.draw();
@@ -29,13 +23,13 @@ class LatencyChart {
 
   get top() { return Math.max(1, ...this.runs.map(({curve}) => nines(curve.at(-1)[1]))); }
 
-  x(micros) { return this.left + ((Math.log10(Math.max(micros, 1)) - this.low) / (this.high - this.low)) * (this.right - this.left); }
+  x(micros) { return rescale(Math.log10(Math.max(micros, 1)), [this.low, this.high], [this.left, this.right]); }
 
-  y(height) { return this.bottom - (height / this.top) * (this.bottom - 10); }
+  y(height) { return rescale(height, [0, this.top], [this.bottom, 10]); }
 
   heightAt(clientY) {
     const y = clientY - this.plot.getBoundingClientRect().top;
-    return Math.min(this.top, Math.max(0, ((this.bottom - y) / (this.bottom - 10)) * this.top));
+    return clamp(rescale(y, [this.bottom, 10], [0, this.top]), 0, this.top);
   }
 
   // --- drawing ---
@@ -60,9 +54,7 @@ class LatencyChart {
     const grid = make("g");
     for (const [part, name] of NINES) {
       if (nines(part) > this.top + 0.01) continue;
-      const y = this.y(nines(part));
-      grid.append(make("line", {class: "grid", x1: this.left, x2: this.right, y1: y, y2: y}),
-        make("text", {x: this.left - 6, y: y + 4, "text-anchor": "end"}, name));
+      grid.append(...yTick(this, this.y(nines(part)), name));
     }
     // On a wide screen 1, 2 and 5 of each power of ten have a label; on a narrow one or over many powers, only 1.
     const factors = (this.right - this.left) / (this.high - this.low) > 200 ? [1, 2, 5] : [1];
@@ -70,16 +62,14 @@ class LatencyChart {
       for (const factor of factors) {
         const x = this.x(factor * 10 ** power);
         if (x < this.left - 0.5 || x > this.right + 0.5) continue;
-        grid.append(make("line", {class: "grid", x1: x, x2: x, y1: 10, y2: this.bottom + 4}),
-          make("text", {x, y: this.bottom + 18, "text-anchor": x > this.right - 20 ? "end" : "middle"}, duration(factor * 10 ** power)));
+        grid.append(...xTick({right: this.right, top: 10, bottom: this.bottom}, x, duration(factor * 10 ** power)));
       }
     }
     return grid;
   }
 
   curve({curve}, place) {
-    const points = curve.map(([micros, part]) => `${this.x(micros).toFixed(1)} ${this.y(nines(part)).toFixed(1)}`);
-    return make("path", {class: `run run-${place}`, d: `M${points.join("L")}`});
+    return lineSeries(`run run-${place}`, curve.map(([micros, part]) => [this.x(micros), this.y(nines(part))]));
   }
 
   // --- reading values ---
@@ -103,7 +93,7 @@ class LatencyChart {
     }
     const part = 1 - 10 ** -height;
     const y = this.y(height);
-    this.cursor?.append(make("line", {class: "cursor", x1: this.left, x2: this.right, y1: y, y2: y}));
+    this.cursor?.append(horizontalLine("cursor", this, y));
     const words = this.runs.map(({name, curve}) => {
       const micros = (curve.find(([, reached]) => reached >= part - 1e-9) ?? curve.at(-1))[0];
       this.cursor?.append(make("circle", {class: "run-mark", cx: this.x(micros), cy: y, r: 4}));

@@ -1,7 +1,6 @@
-# The status page shares its base style and DOM helpers with the reports.
-set(page_files page.html page.css api.js charts.js overview.js keys.js slow.js page.js)
+set(page_files common/base.css common/dom.js common/chart.js
+    page.html page.css api.js charts.js overview.js keys.js slow.js page.js)
 list(TRANSFORM page_files PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/ui/)
-list(PREPEND page_files ${CMAKE_SOURCE_DIR}/jepsen/report/page.css ${CMAKE_SOURCE_DIR}/jepsen/report/dom.js)
 list(JOIN page_files "," joined)
 set(page_source ${CMAKE_BINARY_DIR}/generated/kv/api/admin/status_page_files.cc)
 add_custom_command(

@@ -11,21 +11,8 @@ const MEASURES = [
 
 let pointedAge = null;  // Seconds before now; null unless the pointer is over a chart.
 
-const xOfAge = (age) => CHART.right - (CHART.right - CHART.left) * age / CHART.seconds;
-
-function axisMaximum(largest) {
-  const power = 10 ** Math.floor(Math.log10(Math.max(largest, 1)));
-  return power * [2, 4, 6, 8, 10].find((step) => step * power >= largest);
-}
-
-// An interval without a value interrupts the line.
-function curvePath(points, y) {
-  return points.map(({age, value}, i) => {
-    if (value === null) return "";
-    const place = `${xOfAge(age).toFixed(1)},${y(value).toFixed(1)}`;
-    return i > 0 && points[i - 1].value !== null ? `L${place}` : `M${place}h0`;
-  }).join("");
-}
+const xOfAge = (age) => rescale(age, [0, CHART.seconds], [CHART.right, CHART.left]);
+const axisMaximum = (largest) => roundUp(Math.max(largest, 1), [2, 4, 6, 8, 10]);
 
 function legendEntry({name, style, points}, format) {
   const value = points.findLast(({age}) => age >= (pointedAge ?? 0))?.value ?? null;
@@ -40,17 +27,15 @@ function chart(measure, members) {
     points: (report.details?.intervals ?? []).map((each) => ({age: number(each.age_seconds), value: measure.of(each)})),
   }));
   const maximum = axisMaximum(Math.max(0, ...series.flatMap(({points}) => points.map(({value}) => value))));
-  const y = (value) => CHART.bottom - (CHART.bottom - CHART.top) * value / maximum;
+  const y = (value) => rescale(value, [0, maximum], [CHART.bottom, CHART.top]);
   const plot = make("svg", {viewBox: `0 0 ${CHART.width} ${CHART.height}`, role: "img", "aria-label": measure.title});
-  for (const value of [0, maximum / 2, maximum]) {
-    plot.append(make("line", {class: "grid", x1: CHART.left, x2: CHART.right, y1: y(value), y2: y(value)}),
-      make("text", {x: CHART.left - 6, y: y(value) + 4, "text-anchor": "end"}, measure.format(value)));
-  }
+  for (const value of [0, maximum / 2, maximum]) plot.append(...yTick(CHART, y(value), measure.format(value)));
   for (const [age, label, anchor] of [[120, "2 min ago", "start"], [60, "1 min ago", "middle"], [0, "now", "end"]]) {
     plot.append(make("text", {x: xOfAge(age), y: CHART.bottom + 16, "text-anchor": anchor}, label));
   }
-  plot.append(...series.map(({style, points}) => make("path", {class: style, d: curvePath(points, y)})));
-  if (pointedAge !== null) plot.append(make("path", {class: "cursor", d: `M${xOfAge(pointedAge)},${CHART.top}V${CHART.bottom}`}));
+  plot.append(...series.map(({style, points}) =>
+    lineSeries(style, points.map(({age, value}) => (value === null ? null : [xOfAge(age), y(value)])))));
+  if (pointedAge !== null) plot.append(verticalLine("cursor", CHART, xOfAge(pointedAge)));
   return make("figure", {}, make("h3", {}, measure.title), plot,
     make("div", {class: "legend"}, ...series.map((each) => legendEntry(each, measure.format))));
 }
@@ -61,7 +46,7 @@ function showCharts(members) {
   charts.onpointermove = charts.onpointerleave = (event) => {
     const box = event.target.closest("figure > svg")?.getBoundingClientRect();
     const x = box ? (event.clientX - box.left) * CHART.width / box.width : -1;
-    pointedAge = x >= CHART.left && x <= CHART.right ? CHART.seconds * (CHART.right - x) / (CHART.right - CHART.left) : null;
+    pointedAge = x >= CHART.left && x <= CHART.right ? rescale(x, [CHART.right, CHART.left], [0, CHART.seconds]) : null;
     showCharts(members);
   };
 }

@@ -1,7 +1,7 @@
 // Elements, and figures as people read them. Text only ever becomes a text node, so whatever a key or an error contains, it stays text.
 
 const SVG = "http://www.w3.org/2000/svg";
-const SVG_NAMES = new Set(["svg", "g", "rect", "path", "line", "text", "circle", "defs", "pattern", "title"]);
+const SVG_NAMES = new Set(["svg", "g", "rect", "path", "line", "text", "circle", "defs", "clipPath", "pattern", "title"]);
 
 // make("td", {class: "number"}, "17", ...): attributes that are null or false are left out.
 function make(name, attributes, ...children) {
