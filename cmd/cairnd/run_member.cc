@@ -10,7 +10,7 @@
 
 #include "cmd/cairnd/heap.h"
 #include "cmd/cairnd/test_clock.h"
-#include "kv/integrity/repair/runtime/offline_repair.h"
+#include "kv/membership/membership_watch.h"
 #include "kv/node/node.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/errno_text.h"
@@ -144,7 +144,7 @@ int MemberRunner::Shutdown(Node& node, const absl::Status& reason) {
 }
 
 std::optional<int> MemberRunner::Repair(const Damage& damage, IfRepairFails if_fails) {
-  const absl::Status status = RepairOffline(settings_, resources_, damage, if_fails, repairs_);
+  const absl::Status status = RepairMember(settings_, resources_, damage, if_fails, repairs_);
   if (!status.ok()) return FailToStart(status);
   settings_.force_new_cluster = false;  // A second time it would drop the members added since.
   return std::nullopt;

@@ -63,15 +63,12 @@ absl::StatusOr<std::unique_ptr<StopSignal>> StopSignal::Create() {
   return std::unique_ptr<StopSignal>(new StopSignal(raised));
 }
 
-StopSignal::~StopSignal() {
-  ExitOnNext();
-  close(raised_);
-}
+StopSignal::~StopSignal() { ExitOnNext(); }
 
-void StopSignal::CatchNext() { catching.store(raised_); }
+void StopSignal::CatchNext() { catching.store(raised_.get()); }
 
 bool StopSignal::Wait(std::chrono::milliseconds timeout) {
-  pollfd descriptor{.fd = raised_, .events = POLLIN, .revents = 0};
+  pollfd descriptor{.fd = raised_.get(), .events = POLLIN, .revents = 0};
   // The signal itself may interrupt the first look.
   int ready = poll(&descriptor, 1, static_cast<int>(timeout.count()));
   if (ready < 0) ready = poll(&descriptor, 1, 0);
@@ -82,7 +79,7 @@ bool StopSignal::TakeHangup() { return hangup.exchange(false); }
 
 void StopSignal::Raise() {
   const std::uint64_t one = 1;
-  const ssize_t written = write(raised_, &one, sizeof(one));
+  const ssize_t written = write(raised_.get(), &one, sizeof(one));
   CAIRN_ASSERT(written == sizeof(one) || errno == EAGAIN, "written={}", written);
 }
 
@@ -91,7 +88,7 @@ void StopSignal::ExitOnNext() { catching.store(kStopping); }
 bool StopSignal::Reset() {
   catching.store(kNothingBegan);
   eventfd_t count = 0;
-  eventfd_read(raised_, &count);
+  eventfd_read(raised_.get(), &count);
   return !signalled.load();
 }
 

@@ -6,6 +6,8 @@
 #include <chrono>
 #include <memory>
 
+#include "raft/base/unique_fd.h"
+
 namespace cairn::node {
 
 // SIGTERM and SIGINT: before CatchNext() they end the process with status 0, for nothing has begun that could
@@ -39,7 +41,7 @@ class StopSignal {
  private:
   explicit StopSignal(int raised) : raised_(raised) {}
 
-  const int raised_;  // An eventfd.
+  const UniqueFd raised_;  // An eventfd.
 };
 
 }  // namespace cairn::node

@@ -9,6 +9,7 @@
 
 #include "raft/base/files.h"
 #include "raft/base/status.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv {
 namespace {
@@ -28,10 +29,9 @@ absl::Status RemoveBackupFile(const std::string& path) {
 // Verification should read the disk, not the page cache.
 absl::Status SyncAndEvict(const std::string& path) {
   CAIRN_RETURN_IF_ERROR(files::Sync(path));
-  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return absl::ErrnoToStatus(errno, "cannot open " + path);
-  ::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-  ::close(fd);
+  const UniqueFd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!fd.valid()) return absl::ErrnoToStatus(errno, "cannot open " + path);
+  ::posix_fadvise(fd.get(), 0, 0, POSIX_FADV_DONTNEED);
   return absl::OkStatus();
 }
 
@@ -55,9 +55,8 @@ absl::Status BackupDirectory::Create() {
   CAIRN_RETURN_IF_ERROR(files::MakeDirectory(options_.path));
   CAIRN_RETURN_IF_ERROR(Discard());
   const std::string path = PartialPath();
-  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (fd < 0) return absl::ErrnoToStatus(errno, "cannot create " + path);
-  ::close(fd);
+  const UniqueFd fd(::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  if (!fd.valid()) return absl::ErrnoToStatus(errno, "cannot create " + path);
   return absl::OkStatus();
 }
 

@@ -31,11 +31,6 @@ absl::Status EndsTooSoon(const BackupBytesInput& input, std::uint64_t needed) {
                     fmt::format("it ends here, and should have {} bytes", needed));
 }
 
-// Not a word of damage where it is not a backup at all.
-absl::Status AtTheBeginning(const BackupBytesInput& input, const absl::Status& status) {
-  return Annotate(status, input.name());
-}
-
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<BackupBytesInput>> OpenBackupFile(const std::string& path) {
@@ -49,7 +44,7 @@ absl::StatusOr<std::unique_ptr<BackupReader>> BackupReader::Open(std::unique_ptr
   CAIRN_RETURN_IF_ERROR(input->Read(0, kBackupPreludeBytes, head));
   if (head.size() < kBackupPreludeBytes) return EndsTooSoon(*input, kBackupPreludeBytes);
   const absl::StatusOr<std::size_t> bytes = BackupHeadBytes(head);
-  if (!bytes.ok()) return AtTheBeginning(*input, bytes.status());
+  if (!bytes.ok()) return Annotate(bytes.status(), input->name());
   if (*bytes > input->size()) return EndsTooSoon(*input, *bytes);
   CAIRN_RETURN_IF_ERROR(input->Read(0, *bytes, head));
   if (head.size() < *bytes) return EndsTooSoon(*input, *bytes);

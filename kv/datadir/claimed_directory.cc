@@ -51,14 +51,12 @@ absl::Status Advise(const absl::Status& error, const std::string& path) {
   return {error.code(), fmt::format("cannot make {}: {}{}", path, MessageOf(error), advice)};
 }
 
-absl::StatusOr<int> Lock(const std::string& path, std::string_view flag) {
+absl::StatusOr<UniqueFd> Lock(const std::string& path, std::string_view flag) {
   const std::string name = path + "/" + kLockFile;
-  const int lock = open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  if (lock < 0) return SystemError(errno, name, "cannot open");
-  if (flock(lock, LOCK_EX | LOCK_NB) == 0) return lock;
-  const int error = errno;
-  close(lock);
-  if (error != EWOULDBLOCK) return SystemError(error, name, "cannot lock");
+  UniqueFd lock(open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+  if (!lock.valid()) return SystemError(errno, name, "cannot open");
+  if (flock(lock.get(), LOCK_EX | LOCK_NB) == 0) return lock;
+  if (errno != EWOULDBLOCK) return SystemError(errno, name, "cannot lock");
   return absl::FailedPreconditionError(fmt::format(
       "{} is in use by another cairnd; stop that one, or give this one a {} of its own", path, flag));
 }
@@ -101,11 +99,9 @@ absl::StatusOr<std::unique_ptr<ClaimedDirectory>> ClaimedDirectory::Open(const s
                                                                          std::string_view flag) {
   if (const absl::Status made = raft::MakeDirectories(path); !made.ok()) return Advise(made, path);
   if (access(path.c_str(), R_OK | W_OK | X_OK) != 0) return SystemError(errno, path, "cannot use");
-  CAIRN_ASSIGN_OR_RETURN(const int lock, Lock(path, flag));
-  return std::unique_ptr<ClaimedDirectory>(new ClaimedDirectory(path, lock));
+  CAIRN_ASSIGN_OR_RETURN(UniqueFd lock, Lock(path, flag));
+  return std::unique_ptr<ClaimedDirectory>(new ClaimedDirectory(path, std::move(lock)));
 }
-
-ClaimedDirectory::~ClaimedDirectory() { close(lock_); }
 
 absl::StatusOr<std::optional<OwnerRecord>> ClaimedDirectory::OwnerOf(const std::string& path) {
   const std::string name = path + "/" + kIdentityFile;

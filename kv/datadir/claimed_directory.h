@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "kv/datadir/identity.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::node {
 
@@ -32,9 +33,6 @@ class ClaimedDirectory {
   // FailedPrecondition: used by another process; PermissionDenied; ResourceExhausted: disk full.
   static absl::StatusOr<std::unique_ptr<ClaimedDirectory>> Open(const std::string& path,
                                                                 std::string_view flag);
-  ~ClaimedDirectory();
-  ClaimedDirectory(const ClaimedDirectory&) = delete;
-  ClaimedDirectory& operator=(const ClaimedDirectory&) = delete;
 
   [[nodiscard]] const std::string& path() const { return path_; }
 
@@ -54,10 +52,10 @@ class ClaimedDirectory {
   static bool HasContent(const std::string& path);
 
  private:
-  ClaimedDirectory(std::string path, int lock) : path_(std::move(path)), lock_(lock) {}
+  ClaimedDirectory(std::string path, UniqueFd lock) : path_(std::move(path)), lock_(std::move(lock)) {}
 
   const std::string path_;
-  const int lock_;  // Of LOCK.
+  const UniqueFd lock_;  // Of LOCK.
 };
 
 }  // namespace cairn::node

@@ -3,13 +3,13 @@
 #include <absl/time/time.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <unistd.h>
 
 #include <filesystem>
 #include <system_error>
 #include <utility>
 
 #include "raft/base/sabotage.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv {
 namespace {
@@ -17,10 +17,8 @@ namespace {
 // What the kernel has in memory says nothing of the disk, and a file that is read every round would stay
 // there for ever. The check brings it back. Where this fails, it still checks what readers would get.
 void DropFromPageCache(const std::string& path) {
-  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return;
-  ::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-  ::close(fd);
+  const UniqueFd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (fd.valid()) ::posix_fadvise(fd.get(), 0, 0, POSIX_FADV_DONTNEED);
 }
 
 }  // namespace

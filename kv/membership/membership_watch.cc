@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "kv/datadir/repair_files.h"
-#include "kv/node/node.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 
@@ -24,7 +23,7 @@ absl::Status RemovalError(const std::string& reason) {
 
 absl::Status MembershipWatch::Step(raft::ReplicaRuntime& replica) {
   CAIRN_RETURN_IF_ERROR(CheckNotRemoved());
-  std::shared_ptr<const kv::Members> members = storage_.database().members();
+  std::shared_ptr<const kv::Members> members = database_.members();
   if (members == seen_members_) return absl::OkStatus();
   seen_members_ = std::move(members);
   is_learner_ = IsLearnerIn(*seen_members_);
@@ -33,8 +32,7 @@ absl::Status MembershipWatch::Step(raft::ReplicaRuntime& replica) {
   // addresses, and of who was removed.
   CAIRN_RETURN_IF_ERROR(RecordIncarnations());
   replica.PeersChanged();
-  if (const absl::Status recorded = RecordMembers(storage_.directory().path(), *seen_members_);
-      !recorded.ok()) {
+  if (const absl::Status recorded = RecordMembers(directory_.path(), *seen_members_); !recorded.ok()) {
     LogWarning("cannot record the peer URLs for self-repair", {{"reason", std::string(MessageOf(recorded))}});
   }
   return absl::OkStatus();
@@ -43,19 +41,19 @@ absl::Status MembershipWatch::Step(raft::ReplicaRuntime& replica) {
 // Who joins begins with the state of the founders, which does not know of it: until it has found itself in
 // the log it has to say no to what only an up-to-date member can answer, the list of members above all.
 bool MembershipWatch::IsLearnerIn(const kv::Members& members) const {
-  const kv::MemberInfo* const self = members.Find(storage_.identity().member);
+  const kv::MemberInfo* const self = members.Find(directory_.identity().member);
   return self == nullptr || self->learner;
 }
 
 // By its own state, or by the word of a member that is ahead: the log does not tell whoever is removed.
 absl::Status MembershipWatch::CheckNotRemoved() {
-  const raft::NodeId self = storage_.identity().member;
+  const raft::NodeId self = directory_.identity().member;
   std::string reason;
-  if (storage_.database().members()->WasRemoved(self)) {
+  if (database_.members()->WasRemoved(self)) {
     reason = fmt::format(
         "member {:x} was removed from cluster {:x}: to use its machine again, add a member and start it with "
         "an empty data directory",
-        self, storage_.identity().cluster);
+        self, directory_.identity().cluster);
   } else {
     const absl::MutexLock lock(&removal_mu_);
     if (removal_.empty()) return absl::OkStatus();
@@ -68,8 +66,8 @@ absl::Status MembershipWatch::CheckNotRemoved() {
 // first then.
 absl::Status MembershipWatch::RecordIncarnations() {
   for (const kv::MemberInfo& member : seen_members_->members) {
-    if (!member.incarnation || member.id == storage_.identity().member) continue;
-    CAIRN_RETURN_IF_ERROR(Annotate(storage_.seen_peers().Replace(member.id, *member.incarnation),
+    if (!member.incarnation || member.id == directory_.identity().member) continue;
+    CAIRN_RETURN_IF_ERROR(Annotate(seen_peers_.Replace(member.id, *member.incarnation),
                                    "cannot record the incarnation of a member"));
   }
   return absl::OkStatus();
@@ -83,7 +81,7 @@ void MembershipWatch::OnRemovalReported(std::string_view reason) {
 // A voter never becomes a learner again. A promotion is in the state before Step() sees it, and a client that
 // knows of it must not be refused.
 bool MembershipWatch::IsLearner() const {
-  return is_learner_.load(std::memory_order_relaxed) && IsLearnerIn(*storage_.database().members());
+  return is_learner_.load(std::memory_order_relaxed) && IsLearnerIn(*database_.members());
 }
 
 }  // namespace cairn::node

@@ -7,18 +7,23 @@
 #include <string>
 #include <string_view>
 
-#include "kv/node/node_storage.h"
+#include "kv/apply/database.h"
+#include "kv/datadir/data_directory.h"
+#include "kv/datadir/seen_peers.h"
 #include "raft/replica/runtime/runtime.h"
 
 namespace cairn::node {
 
-absl::Status RemovalError(const std::string& reason);  // TellsOfRemoval() holds for it.
+// The error that stops a member after its removal from the cluster.
+absl::Status RemovalError(const std::string& reason);
+bool TellsOfRemoval(const absl::Status& status);
 
 // Follows the applied membership: this member's promotion or removal, and changes of its peers.
 // Thread-safe, except for Step(). REQUIRES, for every call: the store is open.
 class MembershipWatch {
  public:
-  explicit MembershipWatch(const NodeStorage& storage) : storage_(storage) {}
+  MembershipWatch(const kv::KvDatabase& database, const DataDirectory& directory, SeenPeers& seen_peers)
+      : database_(database), directory_(directory), seen_peers_(seen_peers) {}
 
   absl::Status Step(raft::ReplicaRuntime& replica);  // An error is final.
   absl::Status CheckNotRemoved();                    // TellsOfRemoval() holds for its error.
@@ -29,7 +34,9 @@ class MembershipWatch {
   [[nodiscard]] bool IsLearnerIn(const kv::Members& members) const;
   absl::Status RecordIncarnations();
 
-  const NodeStorage& storage_;
+  const kv::KvDatabase& database_;
+  const DataDirectory& directory_;
+  SeenPeers& seen_peers_;
   std::shared_ptr<const kv::Members> seen_members_;  // As the replica last heard of them.
   std::atomic<bool> is_learner_{true};               // As last seen by Step().
   absl::Mutex removal_mu_;

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/file.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -19,6 +18,7 @@
 #include "kv/migrate/etcd_wal.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv::etcd {
 namespace {
@@ -28,25 +28,20 @@ class LockedInput final : public BackupBytesInput {
  public:
   static absl::StatusOr<std::unique_ptr<LockedInput>> Open(const std::string& path) {
     std::unique_ptr<LockedInput> input(new LockedInput(path));
-    if (input->descriptor_ < 0) return input->ReadError();
+    if (!input->descriptor_.valid()) return input->ReadError();
     // Other errors mean a file system without locks, on which etcd does not run.
-    if (flock(input->descriptor_, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+    if (flock(input->descriptor_.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
       return absl::FailedPreconditionError(fmt::format(
           "{} is in use by a running etcd: use `etcdctl snapshot save FILE`, and give FILE", path));
     }
     CAIRN_ASSIGN_OR_RETURN(input->size_, files::Size(path));
     return input;
   }
-  ~LockedInput() override {
-    if (descriptor_ >= 0) close(descriptor_);
-  }
-  LockedInput(const LockedInput&) = delete;
-  LockedInput& operator=(const LockedInput&) = delete;
 
   [[nodiscard]] const std::string& name() const override { return path_; }
   [[nodiscard]] std::uint64_t size() const override { return size_; }
   absl::Status Read(std::uint64_t offset, std::size_t length, std::string& out) override {
-    return files::ReadAt(descriptor_, offset, length, out) ? absl::OkStatus() : ReadError();
+    return files::ReadAt(descriptor_.get(), offset, length, out) ? absl::OkStatus() : ReadError();
   }
 
  private:
@@ -59,7 +54,7 @@ class LockedInput final : public BackupBytesInput {
   }
 
   const std::string path_;
-  const int descriptor_;
+  const UniqueFd descriptor_;
   std::uint64_t size_ = 0;
 };
 

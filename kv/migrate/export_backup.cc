@@ -20,6 +20,7 @@
 #include "kv/store/directory/disk_home.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv {
 namespace {
@@ -47,13 +48,12 @@ absl::Status WriteError(const std::string& path) {
 }
 
 absl::Status WriteSnapshot(const View& view, const std::string& path, const Progress& progress) {
-  const int file = open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (file < 0) return WriteError(path);
-  const absl::Cleanup closer = [file] { close(file); };
+  const UniqueFd file(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  if (!file.valid()) return WriteError(path);
   const auto write_at = [&](std::uint64_t offset, std::string_view bytes) {
     for (std::size_t done = 0; done < bytes.size();) {
       const ssize_t count =
-          pwrite(file, bytes.data() + done, bytes.size() - done, static_cast<off_t>(offset + done));
+          pwrite(file.get(), bytes.data() + done, bytes.size() - done, static_cast<off_t>(offset + done));
       if (count < 0 && errno != EINTR) return WriteError(path);
       if (count > 0) done += static_cast<std::size_t>(count);
     }
@@ -65,7 +65,7 @@ absl::Status WriteSnapshot(const View& view, const std::string& path, const Prog
   CAIRN_ASSIGN_OR_RETURN(const auto written, OpenBackupFile(path));
   CAIRN_ASSIGN_OR_RETURN(const std::string digest, etcd::DigestOfFile(*written, written->size(), progress));
   CAIRN_RETURN_IF_ERROR(write_at(written->size(), digest));
-  return fsync(file) == 0 ? absl::OkStatus() : WriteError(path);
+  return fsync(file.get()) == 0 ? absl::OkStatus() : WriteError(path);
 }
 
 absl::StatusOr<View> Unpack(BackupReader& backup, const std::string& directory) {

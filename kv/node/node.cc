@@ -126,7 +126,7 @@ class Member final : public Node {
   NodeTls tls_;
   NodeAuth auth_;
   NodeStorage storage_{settings_, ApiOptionsOf(settings_, resources_).max_response_bytes_in_flight};
-  MembershipWatch membership_{storage_};
+  std::optional<MembershipWatch> membership_;
   std::unique_ptr<raft::ReplicaRuntime> replica_;
   std::unique_ptr<raft::Group> as_root_;
   std::unique_ptr<kv::MemberChanges> member_changes_;
@@ -180,7 +180,8 @@ absl::Status Member::OpenStore() {
   kv::DatabaseOptions options = DatabaseOptionsOf(settings_, resources_);
   options.on_login = auth_.login_listener();
   CAIRN_RETURN_IF_ERROR(storage_.OpenStore(std::move(options)));
-  CAIRN_RETURN_IF_ERROR(membership_.CheckNotRemoved());
+  membership_.emplace(database(), storage_.directory(), storage_.seen_peers());
+  CAIRN_RETURN_IF_ERROR(membership_->CheckNotRemoved());
   return CheckNotAnotherMember(*database().members(), storage_.identity().member, settings_);
 }
 
@@ -226,7 +227,14 @@ kv::MemberIdentity Member::MakeHeaderIdentity() {
 }
 
 void Member::MakeTransport() {
-  repair_server_.emplace(storage_, *replica_);
+  repair_server_.emplace(kv::repair::Service::Dependencies{
+      .cluster = storage_.identity().cluster,
+      .self = storage_.identity().member,
+      .group = *replica_,
+      .database = database(),
+      .fitness = storage_.fitness(),
+      .seen_incarnation = std::bind_front(&SeenPeers::IncarnationOf, &storage_.seen_peers()),
+      .read_committed = std::bind_front(&raft::ReplicaRuntime::ReadCommitted, replica_.get())});
   peer_services_ = kv::PeerServices::Create(ApiOptionsOf(settings_, resources_), MakeApiDependencies());
   raft::TransportOptions options = TransportOptionsOf(settings_, resources_, storage_.identity());
   options.tls_credentials = tls_.outbound();
@@ -250,7 +258,7 @@ void Member::MakeTransport() {
                                  : storage_.seen_peers().Replace(member, incarnation);
   };
   hooks.was_removed = [this](raft::NodeId member) { return database().members()->WasRemoved(member); };
-  hooks.told_of_removal = [this](std::string_view reason) { membership_.OnRemovalReported(reason); };
+  hooks.told_of_removal = [this](std::string_view reason) { membership_->OnRemovalReported(reason); };
   hooks.notice = [](raft::TransportHooks::Severity severity, std::string_view sentence) {
     severity == raft::TransportHooks::Severity::kWarning ? LogWarning(sentence) : LogInfo(sentence);
   };
@@ -271,7 +279,7 @@ kv::ApiDependencies Member::MakeApiDependencies() {
           .answers = &storage_.answers(),
           .member_changes = member_changes_.get(),
           .genesis = [this] { return kv::schema::EncodeMembers(database().genesis()); },
-          .is_learner = [this] { return membership_.IsLearner(); },
+          .is_learner = [this] { return membership_->IsLearner(); },
           .digest = [this](raft::Index index) -> std::optional<kv::StateDigest> {
             if (index == raft::Index{0}) return database().digest();
             const std::optional<std::uint64_t> value = database().DigestAt(index);
@@ -359,13 +367,13 @@ absl::Status Member::StartServers() {
 absl::Status Member::Step(steady_clock::time_point now) {
   api_->diagnostics().Step(now);
   tracing_->Step(now);
-  CAIRN_RETURN_IF_ERROR(membership_.Step(*replica_));
+  CAIRN_RETURN_IF_ERROR(membership_->Step(*replica_));
   if (tls_.Step(now)) transport_->RedialTls();
   auth_.Step(database());
   state_comparison_->Step(now);
   repair_server_->Step(now);
   if (settings_.self_repair && storage_.fitness().lost() && !majority_watch_)
-    majority_watch_.emplace(storage_, repairs_, tls_.outbound());
+    majority_watch_.emplace(database(), storage_.identity(), repairs_, tls_.outbound());
   news_->Tell(replica_->status(), replica_->metrics().snapshots_installed);
   // All that follows is proposed because of what this member believes to be the state.
   if (!withdrawal_->IsFit(now)) return absl::OkStatus();
@@ -462,6 +470,19 @@ absl::StatusOr<std::unique_ptr<Node>> Node::Start(const Settings& settings, cons
   auto node = std::make_unique<Member>(settings, resources, std::move(clock), repairs, std::move(on_fatal));
   CAIRN_RETURN_IF_ERROR(node->Start());
   return node;
+}
+
+absl::Status RepairMember(const Settings& settings, const Resources& resources, Damage damage,
+                          IfRepairFails if_fails, RepairHistory& history) {
+  NodeTls tls;
+  const auto open_environment = [&]() -> absl::StatusOr<RepairEnvironment> {
+    CAIRN_ASSIGN_OR_RETURN(tls, NodeTls::Open(settings));
+    return RepairEnvironment{.api = ListeningApiOptionsOf(settings, resources, tls),
+                             .database = DatabaseOptionsOf(settings, resources),
+                             .peer_credentials = tls.outbound(),
+                             .reload_tls = [&tls] { static_cast<void>(tls.Step(steady_clock::now())); }};
+  };
+  return RepairOffline(settings, open_environment, std::move(damage), if_fails, history);
 }
 
 }  // namespace cairn::node

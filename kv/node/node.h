@@ -11,6 +11,7 @@
 #include "kv/config/settings.h"
 #include "kv/datadir/repair_files.h"
 #include "kv/integrity/repair/runtime/damage.h"
+#include "kv/integrity/repair/runtime/offline_repair.h"
 #include "kv/node/resources/resources.h"
 #include "raft/replica/runtime/node_clock.h"
 
@@ -46,7 +47,8 @@ class Node {
   virtual absl::Status Stop(std::chrono::milliseconds patience) = 0;
 };
 
-// Whether an error of a node says that it was removed from its cluster.
-bool TellsOfRemoval(const absl::Status& status);
+// Runs RepairOffline() with the ports, TLS files and store options of the member. REQUIRES: no Node exists.
+absl::Status RepairMember(const Settings& settings, const Resources& resources, Damage damage,
+                          IfRepairFails if_fails, RepairHistory& history);
 
 }  // namespace cairn::node

@@ -2,13 +2,14 @@
 
 #include <fcntl.h>
 #include <sys/statvfs.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
 #include <system_error>
 #include <utility>
+
+#include "raft/base/unique_fd.h"
 
 namespace cairn::node {
 namespace {
@@ -18,11 +19,8 @@ constexpr std::uint64_t kReserveBytesMax = std::uint64_t{64} << 20;
 
 // A file with blocks of its own, not a hole. False where the file system cannot make one, or has no room.
 bool MakeFile(const std::string& path, std::uint64_t bytes) {
-  const int fd = ::open(path.c_str(), O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
-  if (fd < 0) return false;
-  const bool made = ::fallocate(fd, 0, 0, static_cast<off_t>(bytes)) == 0;
-  ::close(fd);
-  return made;
+  const UniqueFd fd(::open(path.c_str(), O_CREAT | O_WRONLY | O_CLOEXEC, 0600));
+  return fd.valid() && ::fallocate(fd.get(), 0, 0, static_cast<off_t>(bytes)) == 0;
 }
 
 void RemoveFile(const std::string& path) {

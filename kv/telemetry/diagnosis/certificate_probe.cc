@@ -8,7 +8,6 @@
 #include <openssl/ssl.h>
 #include <poll.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -16,6 +15,7 @@
 
 #include "kv/model/text.h"
 #include "kv/tls/openssl.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv::diagnosis {
 namespace {
@@ -92,11 +92,12 @@ std::optional<cairn::v1::MemberDetails::Certificate> ProbeCertificate(const std:
   if (::getaddrinfo(host.c_str(), address.c_str() + colon + 1, &hints, &found) != 0) return std::nullopt;
   const absl::Cleanup free_addresses = [found] { ::freeaddrinfo(found); };
   for (const addrinfo* each = found; each != nullptr; each = each->ai_next) {
-    const int fd = ::socket(each->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd < 0) continue;
-    const absl::Cleanup close_socket = [fd] { ::close(fd); };
-    if (::connect(fd, each->ai_addr, each->ai_addrlen) != 0 && !AwaitSocket(fd, POLLOUT, deadline)) continue;
-    const std::optional<std::time_t> expiry = ReadFirstExpiry(fd, host, deadline);
+    const UniqueFd fd(::socket(each->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    if (!fd.valid()) continue;
+    if (::connect(fd.get(), each->ai_addr, each->ai_addrlen) != 0 &&
+        !AwaitSocket(fd.get(), POLLOUT, deadline))
+      continue;
+    const std::optional<std::time_t> expiry = ReadFirstExpiry(fd.get(), host, deadline);
     if (!expiry) continue;
     cairn::v1::MemberDetails::Certificate certificate;
     certificate.set_url(EscapeInvalidUtf8(url));

@@ -2,11 +2,9 @@
 
 #ifdef CAIRN_WITH_GPERFTOOLS
 
-#include <absl/cleanup/cleanup.h>
 #include <gperftools/malloc_extension.h>
 #include <gperftools/profiler.h>
 #include <sys/mman.h>
-#include <unistd.h>
 
 #include <cerrno>
 #include <cmath>
@@ -15,6 +13,7 @@
 
 #include "kv/telemetry/profile/pprof_encoder.h"
 #include "raft/base/errno_text.h"
+#include "raft/base/unique_fd.h"
 
 // Older gperftools take the sampling period only from the environment, before main(), into this variable.
 extern std::int64_t tcmalloc_sample_parameter __asm__(
@@ -55,10 +54,9 @@ absl::Status ReadCpuSamples(const std::string& path, Profile& profile) {
 }  // namespace
 
 absl::StatusOr<std::string> CpuProfile(absl::FunctionRef<void()> wait) {
-  const int file = ::memfd_create("cpu-profile", MFD_CLOEXEC);
-  if (file < 0) return absl::InternalError("cannot create the profile's buffer: " + ErrnoText(errno));
-  const absl::Cleanup close_file = [file] { ::close(file); };
-  const std::string path = "/proc/self/fd/" + std::to_string(file);
+  const UniqueFd file(::memfd_create("cpu-profile", MFD_CLOEXEC));
+  if (!file.valid()) return absl::InternalError("cannot create the profile's buffer: " + ErrnoText(errno));
+  const std::string path = "/proc/self/fd/" + std::to_string(file.get());
   Profile profile{.count_type = "samples", .amount_type = "cpu", .amount_unit = "nanoseconds"};
   const auto start = std::chrono::steady_clock::now();
   if (ProfilerStart(path.c_str()) == 0)

@@ -12,19 +12,19 @@
 namespace cairn::node {
 namespace {
 
-bool WaitForMajority(const NodeStorage& storage, const RepairHistory& history,
+bool WaitForMajority(const kv::KvDatabase& database, const Identity& identity, const RepairHistory& history,
                      const raft::TlsCredentialsFor& tls, const std::stop_token& stop) {
-  const raft::NodeId self = storage.identity().member;
+  const raft::NodeId self = identity.member;
   RepairWaitLog log;
   std::mutex mutex;
   std::unique_lock lock(mutex);
   for (std::condition_variable_any timer; !stop.stop_requested();
        timer.wait_for(lock, stop, std::chrono::seconds(1), [] { return false; })) {
-    const std::shared_ptr<const kv::Members> members = storage.database().members();
+    const std::shared_ptr<const kv::Members> members = database.members();
     if (!kv::repair::HasQuorumWithout(members->config, self)) continue;
     kv::repair::SourceSearch search(self, kv::repair::PeerUrlsWithout(*members, self));
     absl::Status status = CheckBackoff(history);
-    if (status.ok()) status = RunOnPeers(search, storage.identity(), tls, stop);
+    if (status.ok()) status = RunOnPeers(search, identity, tls, stop);
     if (status.ok()) return true;
     if (!stop.stop_requested()) log.Log(status);
   }
@@ -33,10 +33,10 @@ bool WaitForMajority(const NodeStorage& storage, const RepairHistory& history,
 
 }  // namespace
 
-MajorityWatch::MajorityWatch(const NodeStorage& storage, const RepairHistory& history,
-                             const raft::TlsCredentialsFor& tls)
-    : thread_([this, &storage, &history, tls](const std::stop_token& stop) {
-        can_repair_ = WaitForMajority(storage, history, tls, stop);
+MajorityWatch::MajorityWatch(const kv::KvDatabase& database, const Identity& identity,
+                             const RepairHistory& history, const raft::TlsCredentialsFor& tls)
+    : thread_([this, &database, &identity, &history, tls](const std::stop_token& stop) {
+        can_repair_ = WaitForMajority(database, identity, history, tls, stop);
       }) {}
 
 }  // namespace cairn::node

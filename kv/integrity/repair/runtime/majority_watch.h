@@ -3,8 +3,10 @@
 #include <atomic>
 #include <thread>
 
+#include "kv/apply/database.h"
+#include "kv/datadir/identity.h"
 #include "kv/datadir/repair_files.h"
-#include "kv/node/node_storage.h"
+#include "raft/transport/peer_url.h"
 
 namespace cairn::node {
 
@@ -12,7 +14,8 @@ namespace cairn::node {
 // its own, when they can and the back-off has passed. The arguments outlive it.
 class MajorityWatch {
  public:
-  MajorityWatch(const NodeStorage& storage, const RepairHistory& history, const raft::TlsCredentialsFor& tls);
+  MajorityWatch(const kv::KvDatabase& database, const Identity& identity, const RepairHistory& history,
+                const raft::TlsCredentialsFor& tls);
 
   [[nodiscard]] bool can_repair() const { return can_repair_; }
 

@@ -13,8 +13,6 @@
 #include "kv/integrity/repair/runtime/peer_client.h"
 #include "kv/integrity/repair/runtime/report.h"
 #include "kv/membership/membership_watch.h"
-#include "kv/node/node_options.h"
-#include "kv/node/node_tls.h"
 #include "kv/store/directory/disk_home.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/log/posix_disk.h"
@@ -25,10 +23,9 @@ namespace {
 
 struct OfflineRepair {
   const Settings& settings;
-  const kv::DatabaseOptions options;
+  const RepairEnvironment& environment;
   const DataDirectory& directory;
   raft::Disk& log;
-  NodeTls& tls;
   const Damage& damage;
   RepairHistory& history;
   const std::optional<kv::Members> members = ReadRecordedMembers(directory.path());
@@ -44,10 +41,10 @@ absl::Status OfflineRepair::Run(IfRepairFails if_fails, OfflineProbes& probes) {
   RepairWaitLog waiting;
   while (true) {
     probes.Update(history);
-    static_cast<void>(tls.Step(std::chrono::steady_clock::now()));
+    environment.reload_tls();
     // Also before a back-off: the search raises the alarm.
     kv::repair::SourceSearch search(self, PeerUrls());
-    absl::Status status = RunOnPeers(search, directory.identity(), tls.outbound());
+    absl::Status status = RunOnPeers(search, directory.identity(), environment.peer_credentials);
     if (absl::IsNotFound(status)) return RemovalError(std::string(MessageOf(status)));
     const bool needs_own_vote =
         members ? !kv::repair::HasQuorumWithout(members->config, self) : PeerUrls().empty();
@@ -84,13 +81,16 @@ absl::Status OfflineRepair::Attempt(const kv::repair::Source& source) {
   SaveHistory();
   LogInfo("a majority confirms the source of the repair",
           {{"source", source.url}, {"index", fmt::to_string(source.fence.index)}});
-  kv::DiskHome home(directory.store_path(), options.store);
+  kv::DiskHome home(directory.store_path(), environment.database.store);
   CAIRN_RETURN_IF_ERROR(home.OpenForRepair());
-  kv::repair::Target target{.home = home, .store_options = options.store, .log = log, .open_store = nullptr};
+  kv::repair::Target target{
+      .home = home, .store_options = environment.database.store, .log = log, .open_store = nullptr};
   if (!damage.in_store)
-    target.open_store = [this] { return kv::KvDatabase::Open(directory.store_path(), options, {}); };
+    target.open_store = [this] {
+      return kv::KvDatabase::Open(directory.store_path(), environment.database, {});
+    };
   kv::repair::Recovery recovery(source, std::move(target));
-  const absl::Status recovered = RunOnPeers(recovery, directory.identity(), tls.outbound());
+  const absl::Status recovered = RunOnPeers(recovery, directory.identity(), environment.peer_credentials);
   const absl::Time began =
       std::exchange(history.last_attempt, absl::Now());  // The delay counts from the end.
   CAIRN_RETURN_IF_ERROR(recovered);
@@ -112,8 +112,8 @@ void OfflineRepair::SaveHistory() const {
 
 }  // namespace
 
-absl::Status RepairOffline(const Settings& settings, const Resources& resources, Damage damage,
-                           IfRepairFails if_fails, RepairHistory& history) {
+absl::Status RepairOffline(const Settings& settings, const OpenRepairEnvironment& open_environment,
+                           Damage damage, IfRepairFails if_fails, RepairHistory& history) {
   CAIRN_ASSIGN_OR_RETURN(
       const auto directory,
       DataDirectory::Open(
@@ -135,13 +135,12 @@ absl::Status RepairOffline(const Settings& settings, const Resources& resources,
   LogWarning("this member goes offline to repair itself",
              {{"part", damage.in_store ? "store" : "log"}, {"cause", damage.cause}});
 
-  CAIRN_ASSIGN_OR_RETURN(NodeTls tls, NodeTls::Open(settings));
-  OfflineProbes probes(ListeningApiOptionsOf(settings, resources, tls));
+  CAIRN_ASSIGN_OR_RETURN(const RepairEnvironment environment, open_environment());
+  OfflineProbes probes(environment.api);
   OfflineRepair repair{.settings = settings,
-                       .options = DatabaseOptionsOf(settings, resources),
+                       .environment = environment,
                        .directory = *directory,
                        .log = *log,
-                       .tls = tls,
                        .damage = damage,
                        .history = history};
   return repair.Run(if_fails, probes);

@@ -1,9 +1,13 @@
 #pragma once
 
+#include <functional>
+
+#include "kv/api/rpc/options.h"
+#include "kv/apply/database.h"
 #include "kv/config/settings.h"
 #include "kv/datadir/repair_files.h"
 #include "kv/integrity/repair/runtime/damage.h"
-#include "kv/node/resources/resources.h"
+#include "raft/transport/peer_url.h"
 
 namespace cairn::node {
 
@@ -12,9 +16,20 @@ enum class IfRepairFails : std::uint8_t {
   kQuarantine,  // It can run in quarantine, where it votes.
 };
 
+// The parts of a member's configuration that an offline repair uses.
+struct RepairEnvironment {
+  kv::ApiOptions api;  // For its listen addresses.
+  kv::DatabaseOptions database;
+  raft::TlsCredentialsFor peer_credentials;
+  std::function<void()> reload_tls;
+};
+
+// Called with the data directory locked, because it may write self-signed certificates there.
+using OpenRepairEnvironment = std::function<absl::StatusOr<RepairEnvironment>()>;
+
 // Repairs the data directory of a member that is not running. OK: start the member. An error says what the
 // operator has to do. It may wait for a majority without end; the process may be killed at any point.
-absl::Status RepairOffline(const Settings& settings, const Resources& resources, Damage damage,
-                           IfRepairFails if_fails, RepairHistory& history);
+absl::Status RepairOffline(const Settings& settings, const OpenRepairEnvironment& open_environment,
+                           Damage damage, IfRepairFails if_fails, RepairHistory& history);
 
 }  // namespace cairn::node

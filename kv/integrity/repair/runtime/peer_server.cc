@@ -5,15 +5,6 @@
 
 namespace cairn::node {
 
-RepairServer::RepairServer(const NodeStorage& storage, raft::ReplicaRuntime& replica)
-    : service_({.cluster = storage.identity().cluster,
-                .self = storage.identity().member,
-                .group = replica,
-                .database = storage.database(),
-                .fitness = storage.fitness(),
-                .seen_incarnation = std::bind_front(&SeenPeers::IncarnationOf, &storage.seen_peers()),
-                .read_committed = std::bind_front(&raft::ReplicaRuntime::ReadCommitted, &replica)}) {}
-
 void RepairServer::Serve(raft::UnaryRequest request) {
   constexpr std::size_t kMaxRequestBytes = 4096;
   kv::v1::RepairRequest parsed;

@@ -4,11 +4,10 @@
 
 #include <chrono>
 #include <memory>
+#include <utility>
 
 #include "kv/api/rpc/worker.h"
 #include "kv/integrity/repair/service.h"
-#include "kv/node/node_storage.h"
-#include "raft/replica/runtime/runtime.h"
 #include "raft/transport/transport.h"
 
 namespace cairn::node {
@@ -16,7 +15,7 @@ namespace cairn::node {
 // Runs the repair service on the peer port, on a thread of its own. Thread-safe, except for Step().
 class RepairServer {
  public:
-  RepairServer(const NodeStorage& storage, raft::ReplicaRuntime& replica);
+  explicit RepairServer(kv::repair::Service::Dependencies dependencies) : service_(std::move(dependencies)) {}
 
   void Serve(raft::UnaryRequest request);  // Does not block.
   void Step(std::chrono::steady_clock::time_point now);
