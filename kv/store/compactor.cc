@@ -8,8 +8,6 @@
 
 #include "kv/model/key_value.h"
 #include "kv/store/background_write.h"
-#include "kv/store/generation.h"
-#include "kv/store/view.h"
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"
@@ -25,7 +23,7 @@ RevisionId After(RevisionId id) { return {.main = id.main, .sub = id.sub + 1}; }
 absl::Status Compactor::Load() {
   CAIRN_ASSIGN_OR_RETURN(
       const schema::Compaction stored,
-      ReadMeta(generation_.kv(), schema::kCompactionRow, schema::DecodeCompaction, schema::Compaction{}));
+      schema::ReadMeta(kv_, schema::kCompactionRow, schema::DecodeCompaction, schema::Compaction{}));
   done_.store(stored.done.value());
   target_.store(stored.target.value());
   if (stored.target != stored.done) {
@@ -38,53 +36,51 @@ absl::Status Compactor::Load() {
 
 bool Compactor::overtaken() const {
   const Revision target{target_.load()};
-  return done() < target && target < generation_.compacted();
+  return done() < target && target < Revision{compacted_.load()};
 }
 
 absl::StatusOr<bool> Compactor::Step() {
   if (!progress_) {
-    const Revision target = generation_.compacted();
+    const Revision target{compacted_.load()};
     if (target <= done()) return false;
     // Begins at the old mark itself: a deletion there was kept for the watchers.
     next_ = {.main = std::max(done(), Revision{0}), .sub = 0};
     progress_ = schema::Compaction{.done = done(), .target = target, .next = next_};
     target_.store(target.value());
   }
-  CAIRN_ASSIGN_OR_RETURN(const Revision watermark, ReadMeta(generation_.kv(), schema::kWatermarkRow,
-                                                            schema::DecodeRevision, Revision{0}));
+  CAIRN_ASSIGN_OR_RETURN(const Revision watermark,
+                         schema::ReadMeta(kv_, schema::kWatermarkRow, schema::DecodeRevision, Revision{0}));
   // The write-behind that the compaction asked for runs before it; a mark that moved on comes with its own.
-  if (watermark < progress_->target && !generation_.index().Empty()) return false;
+  if (watermark < progress_->target && !index_.Empty()) return false;
   CAIRN_ASSIGN_OR_RETURN(const bool finished, Walk());
-  return !finished || generation_.compacted() > done();
+  return !finished || Revision{compacted_.load()} > done();
 }
 
 // Looks at one step's worth of records; true at the end of the walk.
 absl::StatusOr<bool> Compactor::Walk() {
-  OrderedKv& kv = generation_.kv();
   const std::string from = schema::RevisionKey(next_);
-  const auto cursor = kv.NewCursor(Family::kRevisions,
-                                   {.lower = from,
-                                    .upper = schema::RevisionKey({.main = Next(progress_->target), .sub = 0}),
-                                    .cache = CacheUse::kPassBy});  // What it reads is old, and read once.
-  const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
+  const auto cursor = kv_.NewCursor(
+      Family::kRevisions, {.lower = from,
+                           .upper = schema::RevisionKey({.main = Next(progress_->target), .sub = 0}),
+                           .cache = CacheUse::kPassBy});  // What it reads is old, and read once.
+  const std::unique_ptr<WriteBatch> batch = kv_.NewBatch();
   std::size_t looked = 0;
   std::size_t bytes = 0;
-  const StoreOptions& options = generation_.options();
   for (cursor->Seek(from);
-       cursor->Valid() && looked < options.compaction_step && bytes < options.compaction_step_bytes;
+       cursor->Valid() && looked < options_.compaction_step && bytes < options_.compaction_step_bytes;
        cursor->Next()) {
     CAIRN_ASSIGN_OR_RETURN(const RevisionId id, schema::DecodeRevisionKey(cursor->key()));
     CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(cursor->value()));
     CAIRN_RETURN_IF_ERROR(Look(id, change, *batch));
-    CAIRN_RETURN_IF_ERROR(WriteIfLarge(kv, *batch));
+    CAIRN_RETURN_IF_ERROR(WriteIfLarge(kv_, *batch));
     next_ = After(id);
     ++looked;
     bytes += cursor->value().size();
   }
   CAIRN_RETURN_IF_ERROR(cursor->status());
   const bool finished = !cursor->Valid();
-  CAIRN_RETURN_IF_ERROR(kv.Write(*batch));
-  if (finished || window_.size() >= generation_.options().compaction_window) {
+  CAIRN_RETURN_IF_ERROR(kv_.Write(*batch));
+  if (finished || window_.size() >= options_.compaction_window) {
     CAIRN_RETURN_IF_ERROR(EndWindow(next_, finished));
   }
   return finished;
@@ -121,8 +117,7 @@ absl::Status Compactor::DropIndexRow(std::string_view key, RevisionId id, Dead d
   batch.Delete(Family::kVersions, schema::HistoryKey(key, id));
   if (dead == Dead::kReplaced) return absl::OkStatus();
   const std::string row = schema::LatestKey(key);
-  CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> latest,
-                         LatestVersion(generation_.kv(), nullptr, row));
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> latest, schema::LatestVersion(kv_, nullptr, row));
   if (latest && latest->id == id) batch.Delete(Family::kIndex, row);
   return absl::OkStatus();
 }
@@ -140,17 +135,16 @@ void Compactor::MarkDead(RevisionId id) {
 // Oldest first: after a crash in between the window is walked again, and a dead record that is left is found
 // only through the one that replaced it.
 absl::Status Compactor::EndWindow(RevisionId next, bool finished) {
-  OrderedKv& kv = generation_.kv();
-  const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
+  const std::unique_ptr<WriteBatch> batch = kv_.NewBatch();
   std::ranges::sort(dead_before_);
   for (const RevisionId id : dead_before_) {
     batch->Delete(Family::kRevisions, schema::RevisionKey(id));
-    CAIRN_RETURN_IF_ERROR(WriteIfLarge(kv, *batch));
+    CAIRN_RETURN_IF_ERROR(WriteIfLarge(kv_, *batch));
   }
   for (auto it = window_.begin(); it != window_.end();) {
     const auto end =
         std::find_if(it, window_.end(), [it](const Seen& seen) { return seen.dead != it->dead; });
-    if (it->dead && static_cast<std::size_t>(end - it) >= generation_.options().compaction_run) {
+    if (it->dead && static_cast<std::size_t>(end - it) >= options_.compaction_run) {
       CAIRN_PROBE("compaction_removes_a_run");
       batch->DeleteRange(Family::kRevisions, schema::RevisionKey(it->id),
                          schema::RevisionKey(After((end - 1)->id)));
@@ -159,13 +153,13 @@ absl::Status Compactor::EndWindow(RevisionId next, bool finished) {
     }
     for (; it != end; ++it) {
       if (it->dead) batch->Delete(Family::kRevisions, schema::RevisionKey(it->id));
-      CAIRN_RETURN_IF_ERROR(WriteIfLarge(kv, *batch));
+      CAIRN_RETURN_IF_ERROR(WriteIfLarge(kv_, *batch));
     }
   }
   progress_->next = next;
   if (finished) progress_->done = progress_->target;
   batch->Put(Family::kMeta, schema::kCompactionRow, schema::EncodeCompaction(*progress_));
-  CAIRN_RETURN_IF_ERROR(kv.Write(*batch));
+  CAIRN_RETURN_IF_ERROR(kv_.Write(*batch));
   window_.clear();
   dead_before_.clear();
   if (finished) {

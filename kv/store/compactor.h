@@ -9,12 +9,11 @@
 #include <vector>
 
 #include "kv/model/revision.h"
+#include "kv/store/index/key_index.h"
+#include "kv/store/options.h"
 #include "kv/store/schema/schema.h"
 
 namespace cairn::kv {
-
-class Generation;
-class WriteBatch;
 
 // Removes history below the compacted revision, step by step, from `revisions` and `index`.
 //
@@ -28,7 +27,10 @@ class WriteBatch;
 // One thread, the worker's, except for done() and overtaken().
 class Compactor {
  public:
-  explicit Compactor(Generation& generation) : generation_(generation) {}
+  // `compacted` is the published compact revision. All arguments must outlive the compactor.
+  Compactor(OrderedKv& kv, const KeyIndex& index, const StoreOptions& options,
+            const std::atomic<std::int64_t>& compacted)
+      : kv_(kv), index_(index), options_(options), compacted_(compacted) {}
 
   // One step; false when there is nothing left to do. Does nothing while the index family has not caught up
   // with the mark.
@@ -58,7 +60,10 @@ class Compactor {
   void MarkDead(RevisionId id);
   absl::Status EndWindow(RevisionId next, bool finished);
 
-  Generation& generation_;
+  OrderedKv& kv_;
+  const KeyIndex& index_;
+  const StoreOptions& options_;
+  const std::atomic<std::int64_t>& compacted_;
   std::atomic<std::int64_t> done_{kNeverCompacted.value()};
   std::atomic<std::int64_t> target_{kNeverCompacted.value()};  // Of the last walk that began.
   std::optional<schema::Compaction> progress_;  // Nothing: idle. `next` moves with the windows.

@@ -5,13 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "kv/store/generation.h"
-#include "kv/store/key_budget.h"
-#include "kv/store/range/range_iterator.h"
-#include "kv/store/schema/auth_rows.h"
 #include "kv/store/schema/lease_rows.h"
 #include "kv/store/schema/session_rows.h"
-#include "kv/store/view.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"
@@ -41,13 +36,6 @@ std::uint64_t SumOf(const SessionBook& sessions) {
   return sum;
 }
 
-DigestParts::DigestParts(const Generation& generation)
-    : members(Checksum(schema::EncodeMembers(*generation.members()))),
-      alarms(Checksum(schema::EncodeAlarms(*generation.alarms()))),
-      compacted(generation.compacted()),
-      cluster_version(generation.cluster_version()),
-      auth(schema::HashOfAuth(*generation.auth())) {}
-
 std::uint64_t DigestOf(const schema::State& state, const DigestParts& parts) {
   // The term and index are the log's, which has checks of its own; whoever compares names the index.
   const std::array<std::uint64_t, 9> numbers = {state.sum,
@@ -64,17 +52,27 @@ std::uint64_t DigestOf(const schema::State& state, const DigestParts& parts) {
   return Checksum({reinterpret_cast<const char*>(numbers.data()), count * sizeof(numbers[0])});
 }
 
-absl::StatusOr<std::uint64_t> SumOfKeys(const View& view) {
+absl::StatusOr<std::uint64_t> SumOfKeys(OrderedKv& kv, const KeyTable& recent) {
   std::uint64_t sum = 0;
-  KeyBudget unlimited = KeyBudget::Unlimited();
-  const std::string everything(1, '\0');
-  RangeIterator it(view, KeyRange::FromRequest(everything, everything), schema::EndOf(view.current()),
-                   unlimited);
-  for (; it.Valid(); it.Next()) {
-    CAIRN_ASSIGN_OR_RETURN(const FoundRecord record, view.RecordOf(it.info()));
-    sum += Checksum(record.bytes());
+  const auto add = [&](const VersionInfo& info) -> absl::Status {
+    if (info.deletion) return absl::OkStatus();
+    CAIRN_ASSIGN_OR_RETURN(const auto row, kv.Get(Family::kRevisions, schema::RevisionKey(info.id)));
+    if (row == nullptr) return schema::MissingRecord(info.id);
+    CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(row->bytes()));
+    sum += Checksum(change.record);
+    return absl::OkStatus();
+  };
+  KeyTable::Iterator it(recent);
+  for (it.SeekToFirst(); it.Valid(); it.NextKey()) CAIRN_RETURN_IF_ERROR(add(it.info()));
+  std::string scratch;
+  const auto cursor = kv.NewCursor(Family::kIndex, {});
+  for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
+    CAIRN_ASSIGN_OR_RETURN(const std::string_view key, schema::UserKeyOf(cursor->key(), scratch));
+    if (recent.Newest(key, schema::EndOf(Revision{INT64_MAX}))) continue;
+    CAIRN_ASSIGN_OR_RETURN(const VersionInfo info, schema::DecodeVersion(cursor->value()));
+    CAIRN_RETURN_IF_ERROR(add(info));
   }
-  CAIRN_RETURN_IF_ERROR(it.status());
+  CAIRN_RETURN_IF_ERROR(cursor->status());
   return sum;
 }
 

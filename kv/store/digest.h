@@ -25,9 +25,6 @@
 // versions do not compare.
 namespace cairn::kv {
 
-class Generation;
-class View;
-
 inline constexpr std::uint32_t kDigestVersion = 1;
 
 // The state after the entry `index`, in eight bytes.
@@ -49,8 +46,6 @@ std::uint64_t SumOf(const SessionBook& sessions);
 
 // What the digest is made of beside the state row.
 struct DigestParts {
-  explicit DigestParts(const Generation& generation);
-
   std::uint64_t members;  // Hashes of the rows that hold them.
   std::uint64_t alarms;
   Revision compacted;
@@ -62,7 +57,7 @@ std::uint64_t DigestOf(const schema::State& state, const DigestParts& parts);
 
 // schema::State::sum from what is there, at the view's revision, without leases and sessions: reads every
 // live record.
-absl::StatusOr<std::uint64_t> SumOfKeys(const View& view);
+absl::StatusOr<std::uint64_t> SumOfKeys(OrderedKv& kv, const KeyTable& recent);
 
 // The digests of the last entries. One thread appends, any thread looks.
 class DigestRing {

@@ -15,7 +15,6 @@
 #include "kv/store/schema/format_upgrade.h"
 #include "kv/store/schema/lease_rows.h"
 #include "kv/store/schema/session_rows.h"
-#include "kv/store/view.h"
 #include "raft/base/assert.h"
 #include "raft/base/checksum.h"
 #include "raft/base/probe.h"
@@ -66,7 +65,7 @@ absl::StatusOr<std::shared_ptr<Generation>> Generation::Open(OpenedStore store, 
   CAIRN_RETURN_IF_ERROR(generation->RebuildIndex());
   CAIRN_RETURN_IF_ERROR(generation->LoadLeases());
   CAIRN_RETURN_IF_ERROR(generation->LoadSessions());
-  CAIRN_RETURN_IF_ERROR(generation->LoadDigest(generation));
+  CAIRN_RETURN_IF_ERROR(generation->LoadDigest());
   return generation;
 }
 
@@ -110,14 +109,16 @@ absl::Status Generation::Load() {
     batch->Put(Family::kMeta, schema::kGenesisRow, schema::EncodeMembers(members));
     CAIRN_RETURN_IF_ERROR(kv().Write(*batch));
   }
-  CAIRN_ASSIGN_OR_RETURN(genesis_, ReadMeta(kv(), schema::kGenesisRow, schema::DecodeMembers, members));
-  CAIRN_ASSIGN_OR_RETURN(const Revision compacted,
-                         ReadMeta(kv(), schema::kCompactedRow, schema::DecodeRevision, kNeverCompacted));
+  CAIRN_ASSIGN_OR_RETURN(genesis_,
+                         schema::ReadMeta(kv(), schema::kGenesisRow, schema::DecodeMembers, members));
+  CAIRN_ASSIGN_OR_RETURN(const Revision compacted, schema::ReadMeta(kv(), schema::kCompactedRow,
+                                                                    schema::DecodeRevision, kNeverCompacted));
   if (compacted > state.revision) {
     return absl::DataLossError(
         fmt::format("store: compacted at {}, beyond its revision {}", compacted, state.revision));
   }
-  CAIRN_ASSIGN_OR_RETURN(Alarms alarms, ReadMeta(kv(), schema::kAlarmsRow, schema::DecodeAlarms, Alarms{}));
+  CAIRN_ASSIGN_OR_RETURN(Alarms alarms,
+                         schema::ReadMeta(kv(), schema::kAlarmsRow, schema::DecodeAlarms, Alarms{}));
   CAIRN_RETURN_IF_ERROR(compactor_.Load());
   if (Sabotaged("forget-alarms-after-a-restart")) alarms = Alarms{};
   CAIRN_ASSIGN_OR_RETURN(cluster_version_, schema::ReadClusterVersion(kv()));
@@ -198,25 +199,25 @@ absl::Status Generation::LoadSessions() {
   return answers_.Load(kv());
 }
 
-absl::Status Generation::LoadDigest(const std::shared_ptr<Generation>& self) {
+absl::Status Generation::LoadDigest() {
   schema::State state = this->state();
   if (state.sum == 0 && (state.live_keys > 0 || leases_.size() > 0 || sessions_.size() > 0)) {
     // Written before there were digests, or by such a program afterwards: it leaves the field out.
     CAIRN_PROBE("store_digest_computed");
-    CAIRN_ASSIGN_OR_RETURN(const View view, View::Take(self));
-    CAIRN_ASSIGN_OR_RETURN(state.sum, SumOfKeys(view));
+    // RebuildIndex() leaves no frozen table.
+    CAIRN_ASSIGN_OR_RETURN(state.sum, SumOfKeys(kv(), *index_.tables()->unwritten.front()));
     for (const LeaseId id : leases_.InOrder()) state.sum += HashOf(id, *leases_.Find(id));
     state.sum += SumOf(sessions_);
     Publish(state);
   }
-  const std::uint64_t digest = DigestOf(state, DigestParts(*this));
+  const std::uint64_t digest = DigestOf(state, digest_parts());
   digests_.Append(state.applied.index, {&digest, 1});
   return absl::OkStatus();
 }
 
 absl::Status Generation::RebuildIndex() {
   CAIRN_ASSIGN_OR_RETURN(const Revision watermark,
-                         ReadMeta(kv(), schema::kWatermarkRow, schema::DecodeRevision, Revision{0}));
+                         schema::ReadMeta(kv(), schema::kWatermarkRow, schema::DecodeRevision, Revision{0}));
   const std::string from = schema::RevisionKey({.main = Next(watermark), .sub = 0});
   const auto cursor =
       kv().NewCursor(Family::kRevisions, {.lower = from, .upper = std::nullopt, .cache = CacheUse::kPassBy});
@@ -228,7 +229,7 @@ absl::Status Generation::RebuildIndex() {
     if (index_.active_bytes() >= options_.key_index_bytes) {
       index_.Freeze(Previous(id.main));  // The revision this one belongs to may go on in the next table.
       ResetTail();
-      CAIRN_RETURN_IF_ERROR(WriteOldestBehind(*this));
+      CAIRN_RETURN_IF_ERROR(WriteOldestBehind(index_, kv()));
     }
     index_.Insert(record.key, {.id = id,
                                .create = record.create,
@@ -238,6 +239,14 @@ absl::Status Generation::RebuildIndex() {
                                .hash = change.deletion ? 0 : Checksum(change.record)});
   }
   return cursor->status();
+}
+
+DigestParts Generation::digest_parts() const {
+  return {.members = Checksum(schema::EncodeMembers(*members())),
+          .alarms = Checksum(schema::EncodeAlarms(*alarms())),
+          .compacted = compacted(),
+          .cluster_version = cluster_version(),
+          .auth = schema::HashOfAuth(*auth())};
 }
 
 schema::State Generation::state() const {

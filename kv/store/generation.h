@@ -71,6 +71,7 @@ class Generation {
   [[nodiscard]] std::shared_ptr<const Alarms> alarms() const;
   [[nodiscard]] std::shared_ptr<const auth::State> auth() const;
   [[nodiscard]] ClusterVersion cluster_version() const { return cluster_version_; }
+  [[nodiscard]] DigestParts digest_parts() const;
 
   // The applier, after the batch that says so has been written.
   void Publish(const schema::State& state);
@@ -108,8 +109,7 @@ class Generation {
   absl::Status RebuildIndex();
   absl::Status LoadLeases();
   absl::Status LoadSessions();
-  // Begins the ring of digests. `self` is this one.
-  absl::Status LoadDigest(const std::shared_ptr<Generation>& self);
+  absl::Status LoadDigest();
 
   OpenedStore store_;
   StoreOptions options_;
@@ -117,7 +117,6 @@ class Generation {
   RecordCache records_;
   std::unique_ptr<KeyChangeLog> key_changes_;  // Not null once open.
   std::unique_ptr<RankCache> ranks_;
-  Compactor compactor_{*this};
   LeaseBook leases_;
   SessionBook sessions_;
   StoredAnswers answers_{sessions_, options_.answer_journal_bytes};
@@ -126,6 +125,7 @@ class Generation {
   std::atomic<std::int64_t> current_{kFirstRevision.value()};
   std::atomic<std::int64_t> compacted_{kNeverCompacted.value()};
   std::atomic<ClusterVersion> cluster_version_{kFirstClusterVersion};
+  Compactor compactor_{*store_.kv, index_, options_, compacted_};
   std::uint64_t tail_bytes_ = 0;
   std::atomic<bool> retired_{false};
   Elsewhere elsewhere_;
@@ -135,15 +135,5 @@ class Generation {
   std::shared_ptr<const Alarms> alarms_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<const auth::State> auth_ ABSL_GUARDED_BY(mu_);
 };
-
-// A row of `meta`, decoded; `missing` if there is no such row.
-template <typename T, typename Decode>
-absl::StatusOr<T> ReadMeta(OrderedKv& kv, std::string_view row, Decode&& decode, T missing,
-                           const KvSnapshot* snapshot = nullptr) {
-  absl::StatusOr<std::unique_ptr<PinnedValue>> value = kv.Get(Family::kMeta, row, snapshot);
-  if (!value.ok()) return value.status();
-  if (*value == nullptr) return missing;
-  return decode((*value)->bytes());
-}
 
 }  // namespace cairn::kv

@@ -114,8 +114,8 @@ absl::StatusOr<Reader::Hash> HashHistory(const View& view, Revision revision) {
   CAIRN_RETURN_IF_ERROR(CheckReadable(revision, view.current(), compacted));
   if (revision.value() <= 0) revision = view.current();
   CAIRN_ASSIGN_OR_RETURN(const schema::Compaction physical,
-                         ReadMeta(view.kv(), schema::kCompactionRow, schema::DecodeCompaction,
-                                  schema::Compaction{}, view.snapshot()));
+                         schema::ReadMeta(view.kv(), schema::kCompactionRow, schema::DecodeCompaction,
+                                          schema::Compaction{}, view.snapshot()));
   // What the mark has made dead may still be there: members remove it at their own pace, and the hash must
   // not show it. Once this member has removed everything, what is there is what counts.
   const bool all_removed = physical.done == compacted;

@@ -74,7 +74,7 @@ void Store::FreezeIndex(Freeze when) {
     if (generation->retired()) return;
     // Not after a failure: the oldest table would be one that is written in part.
     absl::Status status = background_status();
-    if (status.ok()) status = WriteOldestBehind(*generation);
+    if (status.ok()) status = WriteOldestBehind(generation->index(), generation->kv());
     Report(status);
     // The applier may wait for room; it finds the error before it applies anything more.
     if (!status.ok()) generation->index().GiveUpWriting();

@@ -1,7 +1,5 @@
 #include "kv/store/view.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -62,13 +60,13 @@ absl::StatusOr<std::optional<VersionInfo>> View::Lookup(std::string_view key, Re
 absl::StatusOr<std::optional<VersionInfo>> View::LookupInFamily(std::string_view key, RevisionId at) const {
   CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> latest, Latest(key));
   if (!latest || latest->id <= at) return latest;
-  return OlderVersion(kv(), snapshot(), key, at);
+  return schema::OlderVersion(kv(), snapshot(), key, at);
 }
 
 absl::StatusOr<std::optional<VersionInfo>> View::Latest(std::string_view key) const {
   const std::string row = schema::LatestKey(key);
   const auto found = std::ranges::lower_bound(ahead_.rows, row);
-  if (found == ahead_.rows.end() || *found != row) return LatestVersion(kv(), snapshot(), row);
+  if (found == ahead_.rows.end() || *found != row) return schema::LatestVersion(kv(), snapshot(), row);
   return ahead_.latest[static_cast<std::size_t>(found - ahead_.rows.begin())];
 }
 
@@ -102,27 +100,6 @@ absl::StatusOr<View::RowsAhead> View::ReadAhead(std::span<const std::string_view
   return ahead;
 }
 
-absl::StatusOr<std::optional<VersionInfo>> LatestVersion(OrderedKv& kv, const KvSnapshot* snapshot,
-                                                         std::string_view row) {
-  CAIRN_ASSIGN_OR_RETURN(const auto stored, kv.Get(Family::kIndex, row, snapshot));
-  if (stored == nullptr) return std::nullopt;
-  return schema::DecodeVersion(stored->bytes());
-}
-
-absl::StatusOr<std::optional<VersionInfo>> OlderVersion(OrderedKv& kv, const KvSnapshot* snapshot,
-                                                        std::string_view key, RevisionId at) {
-  const std::string from = schema::HistoryKey(key, at);
-  // A cursor for this key alone: a wider one would walk over all that a compaction has removed behind it.
-  const auto cursor =
-      kv.NewCursor(Family::kVersions, {.lower = from, .upper = schema::IndexAfter(key)}, snapshot);
-  cursor->Seek(from);
-  if (!cursor->Valid()) {
-    CAIRN_RETURN_IF_ERROR(cursor->status());
-    return std::nullopt;
-  }
-  return schema::DecodeVersion(cursor->value());
-}
-
 absl::StatusOr<std::optional<FoundRecord>> View::Record(RevisionId id) const {
   if (pending_ != nullptr && !pending_->empty() && pending_->front().id <= id) {
     const auto found =
@@ -150,10 +127,7 @@ absl::StatusOr<std::optional<FoundRecord>> View::Record(RevisionId id) const {
 
 absl::StatusOr<FoundRecord> View::RecordOf(const VersionInfo& info) const {
   CAIRN_ASSIGN_OR_RETURN(std::optional<FoundRecord> found, Record(info.id));
-  if (!found) {
-    return absl::DataLossError(
-        fmt::format("store: the index names a record at {}.{} that is not there", info.id.main, info.id.sub));
-  }
+  if (!found) return schema::MissingRecord(info.id);
   return *std::move(found);
 }
 

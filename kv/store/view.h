@@ -113,13 +113,4 @@ class View {
   RowsAhead ahead_;
 };
 
-// What `index` has in `row`, a schema::LatestKey(); it may be a deletion. `snapshot` may be null.
-absl::StatusOr<std::optional<VersionInfo>> LatestVersion(OrderedKv& kv, const KvSnapshot* snapshot,
-                                                         std::string_view row);
-
-// For a key whose row in `index` is above `at`: its newest version at or below, which may be a deletion.
-// `snapshot` may be null.
-absl::StatusOr<std::optional<VersionInfo>> OlderVersion(OrderedKv& kv, const KvSnapshot* snapshot,
-                                                        std::string_view key, RevisionId at);
-
 }  // namespace cairn::kv

@@ -41,7 +41,7 @@ Writer::Writer(std::shared_ptr<Generation> generation, WriterOptions options)
       members_(generation_->members()),
       alarms_(generation_->alarms()),
       auth_(generation_->auth()),
-      digest_parts_(*generation_) {}
+      digest_parts_(generation_->digest_parts()) {}
 
 absl::Status Writer::Put(std::string_view key, std::string_view value, LeaseId lease,
                          const std::optional<VersionInfo>& previous) {

@@ -11,7 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "kv/store/directory/incoming_files.h"
 #include "kv/store/rocksdb/rocks_kv.h"
 #include "raft/base/assert.h"
 #include "raft/base/files.h"

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string>
 
+#include "kv/store/directory/incoming_files.h"
 #include "kv/store/directory/store_home.h"
 #include "kv/store/options.h"
 
@@ -25,7 +26,7 @@ namespace cairn::kv {
 // What CURRENT does not name is removed when the home is opened, except incoming/, which a later transfer may
 // go on with until ForgetIncoming(). Data loss, and nothing is removed, if CURRENT names nothing while there
 // is something it should name. Thread-safe.
-class DiskHome final : public StoreHome {
+class DiskHome final : public StoreHome, public IncomingTarget {
  public:
   DiskHome(std::string directory, const StoreOptions& options)
       : directory_(std::move(directory)), options_(options) {}
@@ -43,12 +44,10 @@ class DiskHome final : public StoreHome {
   // is kept as damaged/. Not thread-safe.
   absl::Status OpenForRepair();
 
-  // For the incoming store.
-  [[nodiscard]] const std::string& directory() const { return directory_; }
-  [[nodiscard]] absl::StatusOr<OpenedStore> OpenStore(const std::string& name) const;
-  [[nodiscard]] std::string NewName(const char* prefix);
-  // Durable when OK is returned; after an error CURRENT may name either store.
-  absl::Status PointTo(const std::string& name);
+  [[nodiscard]] const std::string& directory() const override { return directory_; }
+  [[nodiscard]] absl::StatusOr<OpenedStore> OpenStore(const std::string& name) const override;
+  [[nodiscard]] std::string NewName(const char* prefix) override;
+  absl::Status PointTo(const std::string& name) override;
 
  private:
   void ReserveNumberOf(std::string_view name);

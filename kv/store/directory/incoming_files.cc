@@ -6,7 +6,6 @@
 #include <set>
 #include <utility>
 
-#include "kv/store/directory/disk_home.h"
 #include "raft/base/assert.h"
 #include "raft/base/files.h"
 #include "raft/base/probe.h"
@@ -24,14 +23,14 @@ std::uint64_t MarkBelow(std::uint64_t bytes) {
 
 }  // namespace
 
-IncomingFiles::IncomingFiles(DiskHome& home, ImageManifest manifest)
+IncomingFiles::IncomingFiles(IncomingTarget& home, ImageManifest manifest)
     : home_(home), manifest_(std::move(manifest)), directory_(home.directory() + "/" + kIncoming) {}
 
 std::string IncomingFiles::PathOf(std::size_t file) const {
   return directory_ + "/" + manifest_.files[file].name;
 }
 
-absl::StatusOr<std::unique_ptr<IncomingStore>> IncomingFiles::Begin(DiskHome& home,
+absl::StatusOr<std::unique_ptr<IncomingStore>> IncomingFiles::Begin(IncomingTarget& home,
                                                                     const ImageManifest& manifest,
                                                                     std::uint64_t reserve_bytes) {
   for (const StoreImage::FileInfo& file : manifest.files) {

@@ -10,7 +10,16 @@
 
 namespace cairn::kv {
 
-class DiskHome;
+// The operations that IncomingFiles needs from the directory that holds the stores.
+class IncomingTarget {
+ public:
+  virtual ~IncomingTarget() = default;
+  [[nodiscard]] virtual const std::string& directory() const = 0;
+  [[nodiscard]] virtual absl::StatusOr<OpenedStore> OpenStore(const std::string& name) const = 0;
+  [[nodiscard]] virtual std::string NewName(const char* prefix) = 0;
+  // Replaces CURRENT. Durable when OK is returned; after an error CURRENT may name either store.
+  virtual absl::Status PointTo(const std::string& name) = 0;
+};
 
 // A snapshot arriving as files in a directory. Complete files carry their names; the one that grows ends in
 // ".part" and is synced at every kSyncBytes before it grows further, so that after a crash the last whole
@@ -24,7 +33,8 @@ class IncomingFiles final : public IncomingStore {
   // Goes on after an earlier attempt: with the same image where that ended, with another one of the same
   // origin after the tables that are at the beginning of both. FailedPrecondition, and nothing is kept, if
   // what is to come does not fit beside `reserve_bytes`.
-  static absl::StatusOr<std::unique_ptr<IncomingStore>> Begin(DiskHome& home, const ImageManifest& manifest,
+  static absl::StatusOr<std::unique_ptr<IncomingStore>> Begin(IncomingTarget& home,
+                                                              const ImageManifest& manifest,
                                                               std::uint64_t reserve_bytes);
 
   [[nodiscard]] Position next() const override { return next_; }
@@ -33,7 +43,7 @@ class IncomingFiles final : public IncomingStore {
   absl::Status MakeCurrent() override;
 
  private:
-  IncomingFiles(DiskHome& home, ImageManifest manifest);
+  IncomingFiles(IncomingTarget& home, ImageManifest manifest);
 
   absl::Status KeepCommonFiles();
   absl::Status FindPosition();
@@ -43,7 +53,7 @@ class IncomingFiles final : public IncomingStore {
   absl::Status SyncPart(std::uint64_t durable);
   [[nodiscard]] std::string PathOf(std::size_t file) const;
 
-  DiskHome& home_;
+  IncomingTarget& home_;
   const ImageManifest manifest_;
   const std::string directory_;
   Position next_;       // Invariant: below it everything is in the files, and durable up to the last mark.

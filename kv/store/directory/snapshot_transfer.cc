@@ -102,8 +102,8 @@ absl::StatusOr<ImageState> ReadImageState(StoreImage& image) {
   ImageState state;
   CAIRN_ASSIGN_OR_RETURN(state.state, schema::DecodeState(state_row->bytes()));
   CAIRN_ASSIGN_OR_RETURN(state.members, schema::DecodeMembers(members_row->bytes()));
-  CAIRN_ASSIGN_OR_RETURN(state.compacted,
-                         ReadMeta(*kv, schema::kCompactedRow, schema::DecodeRevision, kNeverCompacted));
+  CAIRN_ASSIGN_OR_RETURN(
+      state.compacted, schema::ReadMeta(*kv, schema::kCompactedRow, schema::DecodeRevision, kNeverCompacted));
   return state;
 }
 

@@ -6,9 +6,8 @@
 #include <string_view>
 #include <utility>
 
-#include "kv/store/generation.h"
+#include "kv/store/index/key_index.h"
 #include "kv/store/schema/schema.h"
-#include "kv/store/view.h"
 #include "raft/base/probe.h"
 #include "raft/base/status.h"
 
@@ -23,7 +22,7 @@ absl::Status WriteKey(OrderedKv& kv, BulkWrite& rows, KeyTable::Iterator& it) {
   // compaction leaves a version alone until the one that replaced it is written behind.
   std::optional<VersionInfo> latest = it.predecessor();
   if (!latest) {
-    CAIRN_ASSIGN_OR_RETURN(latest, LatestVersion(kv, nullptr, latest_row));
+    CAIRN_ASSIGN_OR_RETURN(latest, schema::LatestVersion(kv, nullptr, latest_row));
   }
   // A crash may have kept the rows of a table and lost its watermark.
   const auto is_new = [&] { return it.Valid() && it.key() == key && (!latest || it.info().id > latest->id); };
@@ -49,10 +48,9 @@ bool IsPopular(KeyTable::Iterator it) {
 
 }  // namespace
 
-absl::Status WriteOldestBehind(Generation& generation) {
-  const std::optional<KeyIndex::Frozen> frozen = generation.index().OldestFrozen();
+absl::Status WriteOldestBehind(KeyIndex& index, OrderedKv& kv) {
+  const std::optional<KeyIndex::Frozen> frozen = index.OldestFrozen();
   if (!frozen) return absl::OkStatus();
-  OrderedKv& kv = generation.kv();
   const std::unique_ptr<BulkWrite> rows = kv.NewBulkWrite();
   KeyTable::Iterator it(*frozen->table);
   std::shared_ptr<KeyTable> popular;
@@ -69,13 +67,14 @@ absl::Status WriteOldestBehind(Generation& generation) {
   batch->Put(Family::kMeta, schema::kWatermarkRow, schema::EncodeRevision(frozen->last));
   CAIRN_RETURN_IF_ERROR(kv.Write(*batch));
   // Only now: a reader that took the tables before finds the versions in both places, never in none.
-  generation.index().DropOldestFrozen(std::move(popular));
+  index.DropOldestFrozen(std::move(popular));
   return absl::OkStatus();
 }
 
 absl::Status TakeBack(OrderedKv& kv, WriteBatch& batch, std::string_view key, RevisionId at) {
   const std::string latest_row = schema::LatestKey(key);
-  CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> latest, LatestVersion(kv, nullptr, latest_row));
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> latest,
+                         schema::LatestVersion(kv, nullptr, latest_row));
   if (!latest || latest->id <= at) return absl::OkStatus();
   CAIRN_PROBE("index_unfinished_request_removed");
   batch.Delete(Family::kIndex, latest_row);

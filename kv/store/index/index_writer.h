@@ -8,7 +8,7 @@
 
 namespace cairn::kv {
 
-class Generation;
+class KeyIndex;
 class OrderedKv;
 class WriteBatch;
 
@@ -18,7 +18,7 @@ class WriteBatch;
 //
 // `index` has one row for the newest version of a key, `versions` one for each older version. A new version
 // moves the one before it there, in the same write.
-absl::Status WriteOldestBehind(Generation& generation);
+absl::Status WriteOldestBehind(KeyIndex& index, OrderedKv& kv);
 
 // Adds to `batch` what removes the versions of `key` above `at` from both families, if there are any: the
 // newest one that is left is the key's newest again. For a request that was not finished; may be repeated.

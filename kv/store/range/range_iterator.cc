@@ -114,7 +114,8 @@ class RangeIterator::FamilySource final : public Source {
     CAIRN_ASSIGN_OR_RETURN(key_, schema::UserKeyOf(cursor_->key(), scratch_));
     CAIRN_ASSIGN_OR_RETURN(info_, schema::DecodeVersion(cursor_->value()));
     if (info_.id > at_) {
-      CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> older, OlderVersion(kv_, snapshot_, key_, at_));
+      CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> older,
+                             schema::OlderVersion(kv_, snapshot_, key_, at_));
       if (older) info_ = *older;
     }
     valid_ = info_.id <= at_;

@@ -40,12 +40,10 @@ absl::StatusOr<std::unique_ptr<ScratchFile>> ScratchFile::Open(const std::string
   return std::unique_ptr<ScratchFile>(new ScratchFile(descriptor, path, reserve));
 }
 
-ScratchFile::~ScratchFile() { ::close(descriptor_); }
-
 absl::Status ScratchFile::CheckRoomFor(std::size_t bytes) const {
   if (path_.empty()) return absl::OkStatus();
   struct statvfs disk{};
-  if (::fstatvfs(descriptor_, &disk) != 0) return ScratchFailed("measure the free space for", path_);
+  if (::fstatvfs(descriptor(), &disk) != 0) return ScratchFailed("measure the free space for", path_);
   const std::uint64_t free = disk.f_bavail * disk.f_frsize;
   if (free >= reserve_ + bytes) return absl::OkStatus();
   return absl::ResourceExhaustedError(fmt::format(
@@ -55,7 +53,7 @@ absl::Status ScratchFile::CheckRoomFor(std::size_t bytes) const {
 absl::Status ScratchFile::Append(std::string_view bytes) {
   CAIRN_RETURN_IF_ERROR(CheckRoomFor(bytes.size()));
   while (!bytes.empty()) {
-    const ssize_t put = ::pwrite(descriptor_, bytes.data(), bytes.size(), static_cast<off_t>(size_));
+    const ssize_t put = ::pwrite(descriptor(), bytes.data(), bytes.size(), static_cast<off_t>(size_));
     if (put < 0 && errno == EINTR) continue;
     if (put < 0) return ScratchFailed("write to", path_);
     size_ += static_cast<std::uint64_t>(put);
@@ -65,12 +63,12 @@ absl::Status ScratchFile::Append(std::string_view bytes) {
 }
 
 absl::Status ScratchFile::ReadAt(std::uint64_t offset, std::size_t length, std::string& out) const {
-  return files::ReadAt(descriptor_, offset, length, out) ? absl::OkStatus() : ScratchFailed("read", path_);
+  return files::ReadAt(descriptor(), offset, length, out) ? absl::OkStatus() : ScratchFailed("read", path_);
 }
 
 void ScratchFile::Forget(std::uint64_t end) {
   std::ignore =
-      ::fallocate(descriptor_, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(end));
+      ::fallocate(descriptor(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(end));
 }
 
 }  // namespace cairn::kv

@@ -10,6 +10,8 @@
 #include <string_view>
 #include <utility>
 
+#include "raft/base/unique_fd.h"
+
 namespace cairn::kv {
 
 // Bytes for a while: a file without a name, gone with the object or the process. One thread at a time.
@@ -19,12 +21,9 @@ class ScratchFile {
   // `reserve`: so many bytes stay free on its file system; Append() is refused with ResourceExhausted
   // instead.
   static absl::StatusOr<std::unique_ptr<ScratchFile>> Open(const std::string& path, std::uint64_t reserve);
-  ~ScratchFile();
-  ScratchFile(const ScratchFile&) = delete;
-  ScratchFile& operator=(const ScratchFile&) = delete;
 
   [[nodiscard]] std::uint64_t size() const { return size_; }
-  [[nodiscard]] int descriptor() const { return descriptor_; }
+  [[nodiscard]] int descriptor() const { return descriptor_.get(); }
   absl::Status CheckRoomFor(std::size_t bytes) const;
   absl::Status Append(std::string_view bytes);
   // Fewer bytes only at the end.
@@ -36,7 +35,7 @@ class ScratchFile {
   ScratchFile(int descriptor, std::string path, std::uint64_t reserve)
       : descriptor_(descriptor), path_(std::move(path)), reserve_(reserve) {}
 
-  const int descriptor_;
+  const UniqueFd descriptor_;
   const std::string path_;
   const std::uint64_t reserve_;
   std::uint64_t size_ = 0;

@@ -5,7 +5,6 @@
 #include <string>
 
 #include "kv/auth/change.h"
-#include "kv/store/generation.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/checksum.h"
 #include "raft/base/status.h"

@@ -9,7 +9,6 @@
 #include <string_view>
 
 #include "kv/store/background_write.h"
-#include "kv/store/generation.h"
 #include "kv/store/ordered_kv.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/probe.h"
@@ -39,7 +38,7 @@ absl::Status MoveOlderVersions(OrderedKv& kv, WriteBatch& batch) {
 
 absl::Status UpgradeFormat(OrderedKv& kv) {
   CAIRN_ASSIGN_OR_RETURN(const Revision format,
-                         ReadMeta(kv, schema::kFormatRow, schema::DecodeRevision, Revision{0}));
+                         schema::ReadMeta(kv, schema::kFormatRow, schema::DecodeRevision, Revision{0}));
   if (format.value() < schema::kOldestFormat || format.value() > schema::kNewestFormat) {
     return absl::FailedPreconditionError(fmt::format(
         "the store has format {} and this program knows formats {} to {}: start the version that wrote it",

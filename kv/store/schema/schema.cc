@@ -112,6 +112,11 @@ absl::StatusOr<Change> DecodeChange(std::string_view value) {
   return change;
 }
 
+absl::Status MissingRecord(RevisionId id) {
+  return absl::DataLossError(
+      fmt::format("store: the index names a record at {}.{} that is not there", id.main, id.sub));
+}
+
 std::string LatestKey(std::string_view user_key) { return EscapedKey(user_key, kEnd, 0); }
 
 std::string HistoryKey(std::string_view user_key, RevisionId id) {
@@ -165,6 +170,26 @@ absl::StatusOr<VersionInfo> DecodeVersion(std::string_view value) {
   });
   if (!decoded || info.id.main.value() == 0) return Damaged("index entry", value);
   return info;
+}
+
+absl::StatusOr<std::optional<VersionInfo>> LatestVersion(OrderedKv& kv, const KvSnapshot* snapshot,
+                                                         std::string_view row) {
+  CAIRN_ASSIGN_OR_RETURN(const auto stored, kv.Get(Family::kIndex, row, snapshot));
+  if (stored == nullptr) return std::nullopt;
+  return DecodeVersion(stored->bytes());
+}
+
+absl::StatusOr<std::optional<VersionInfo>> OlderVersion(OrderedKv& kv, const KvSnapshot* snapshot,
+                                                        std::string_view key, RevisionId at) {
+  const std::string from = HistoryKey(key, at);
+  // A cursor for this key alone: a wider one would walk over all that a compaction has removed behind it.
+  const auto cursor = kv.NewCursor(Family::kVersions, {.lower = from, .upper = IndexAfter(key)}, snapshot);
+  cursor->Seek(from);
+  if (!cursor->Valid()) {
+    CAIRN_RETURN_IF_ERROR(cursor->status());
+    return std::nullopt;
+  }
+  return DecodeVersion(cursor->value());
 }
 
 std::string EncodeState(const State& state) {

@@ -11,6 +11,7 @@
 #include "kv/model/member.h"
 #include "kv/model/revision.h"
 #include "kv/store/index/key_table.h"
+#include "kv/store/ordered_kv.h"
 #include "raft/core/entry.h"
 
 // What the families of the store hold, byte by byte. The page that draws it: kv/store/README.md.
@@ -45,6 +46,8 @@ struct Change {
 enum class ChangeKind : std::uint8_t { kPut, kDeletion };
 std::string ChangeHead(ChangeKind kind, std::optional<RevisionId> previous);
 absl::StatusOr<Change> DecodeChange(std::string_view value);
+// The DataLoss error for an index entry without a record.
+absl::Status MissingRecord(RevisionId id);
 
 // --- index: user key -> its newest version; versions: (user key, descending id) -> an older one ---
 
@@ -60,6 +63,15 @@ absl::StatusOr<std::string_view> UserKeyOf(std::string_view row, std::string& sc
 
 std::string EncodeVersion(const VersionInfo& info);
 absl::StatusOr<VersionInfo> DecodeVersion(std::string_view value);
+
+// What `index` has in `row`, a LatestKey(); it may be a deletion. `snapshot` may be null.
+absl::StatusOr<std::optional<VersionInfo>> LatestVersion(OrderedKv& kv, const KvSnapshot* snapshot,
+                                                         std::string_view row);
+
+// For a key whose row in `index` is above `at`: its newest version at or below, which may be a deletion.
+// `snapshot` may be null.
+absl::StatusOr<std::optional<VersionInfo>> OlderVersion(OrderedKv& kv, const KvSnapshot* snapshot,
+                                                        std::string_view key, RevisionId at);
 
 // --- meta ---
 
@@ -108,5 +120,15 @@ absl::StatusOr<Members> DecodeMembers(std::string_view value);
 
 std::string EncodeAlarms(const Alarms& alarms);
 absl::StatusOr<Alarms> DecodeAlarms(std::string_view value);
+
+// A row of `meta`, decoded; `missing` if there is no such row.
+template <typename T, typename Decode>
+absl::StatusOr<T> ReadMeta(OrderedKv& kv, std::string_view row, Decode&& decode, T missing,
+                           const KvSnapshot* snapshot = nullptr) {
+  const auto value = kv.Get(Family::kMeta, row, snapshot);
+  if (!value.ok()) return value.status();
+  if (*value == nullptr) return missing;
+  return decode((*value)->bytes());
+}
 
 }  // namespace cairn::kv::schema

@@ -124,7 +124,7 @@ class WriterLookingAhead : public testing::Test {
   void WriteBehind() {
     ASSERT_TRUE(writer_.Commit().ok());
     generation_->index().Freeze(generation_->current());
-    ASSERT_TRUE(WriteOldestBehind(*generation_).ok());
+    ASSERT_TRUE(WriteOldestBehind(generation_->index(), generation_->kv()).ok());
     writer_.RefreshView();
   }
   void DamageRow(std::string_view key) {

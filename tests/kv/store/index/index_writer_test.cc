@@ -33,7 +33,7 @@ void Overwrite(const std::shared_ptr<Generation>& generation, std::int64_t times
 
 void WriteBehind(Generation& generation) {
   generation.index().Freeze(generation.current());
-  ASSERT_TRUE(WriteOldestBehind(generation).ok());
+  ASSERT_TRUE(WriteOldestBehind(generation.index(), generation.kv()).ok());
   ASSERT_TRUE(generation.index().Empty());
 }
 

@@ -42,7 +42,7 @@ TEST(FormatUpgrade, EndsWithTheRowsOfTodayWhereverACrashInterruptsIt) {
     ASSERT_TRUE(UpgradeFormat(*kv).ok());
     writes = kv->writes() - before;
     kv->Crash();
-    EXPECT_EQ(ReadMeta(*kv, schema::kFormatRow, schema::DecodeRevision, Revision{0}).value(),
+    EXPECT_EQ(schema::ReadMeta(*kv, schema::kFormatRow, schema::DecodeRevision, Revision{0}).value(),
               Revision{schema::kFormat})
         << "an older program would not find the versions that have moved";
 
