@@ -1,4 +1,3 @@
-#include "kv/apply/expiring.h"
 #include "kv/apply/request.h"
 #include "kv/auth/change.h"
 #include "kv/auth/errors.h"

@@ -1,5 +1,4 @@
 #include "etcd/rpc.pb.h"
-#include "kv/apply/expiring.h"
 #include "kv/apply/request.h"
 #include "kv/auth/errors.h"
 #include "kv/auth/rights.h"

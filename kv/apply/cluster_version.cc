@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 
 #include "cairn/command.pb.h"
-#include "kv/apply/expiring.h"
 #include "kv/apply/request.h"
 
 namespace cairn::kv {

@@ -9,7 +9,6 @@
 
 #include "cairn/command.pb.h"
 #include "etcd/rpc.pb.h"
-#include "kv/apply/expiring.h"
 #include "kv/apply/lease_keys.h"
 #include "kv/apply/request.h"
 #include "kv/apply/sessions.h"

@@ -58,6 +58,17 @@ struct Refusal {
   absl::Status status;
 };
 
+template <typename Request>
+std::optional<Request> ParseBody(std::string_view body) {
+  Request request;
+  if (!request.ParseFromArray(body.data(), static_cast<int>(body.size()))) return std::nullopt;
+  return request;
+}
+
+inline ClusterTime DeadlineAfter(ClusterTime time, std::int64_t ttl_seconds) {
+  return ClusterTime{time.value() + static_cast<std::uint64_t>(ttl_seconds) * 1000};
+}
+
 using ApplyRequest = absl::StatusOr<std::unique_ptr<KvResult>> (*)(ApplyContext& context,
                                                                    std::string_view body);
 

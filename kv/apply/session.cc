@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "cairn/command.pb.h"
-#include "kv/apply/expiring.h"
 #include "kv/apply/sessions.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
