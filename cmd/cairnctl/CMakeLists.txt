@@ -22,6 +22,6 @@ cairn_library(cairnctl_parts
           commands/cluster.cc launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc
           launcher/local_cluster.cc launcher/small_file.cc
   DEPS cairn_client cairn_grpc_log cairn_proto_ctl cairn_datadir cairn_migrate cairn_tls cairn_version cairn_diagnosis nlohmann_json::nlohmann_json
-       cairn_jepsen_cluster
+       cairn_config cairn_jepsen_cluster
   PCH client)
 cairn_binary(cairnctl SOURCES main.cc DEPS cairnctl_parts PCH client)

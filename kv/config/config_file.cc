@@ -12,7 +12,8 @@
 #include <map>
 #include <set>
 
-#include "kv/config/flags.h"
+#include "kv/config/flag_syntax.h"
+#include "kv/config/flag_table.h"
 #include "kv/config/yaml_document.h"
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"

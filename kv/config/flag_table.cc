@@ -1,6 +1,7 @@
-#include <array>
+#include "kv/config/flag_table.h"
 
-#include "kv/config/flags.h"
+#include <algorithm>
+#include <array>
 
 namespace cairn::node {
 namespace {
@@ -256,5 +257,17 @@ constexpr auto kTable = std::to_array<FlagSpec>({
 }  // namespace
 
 std::span<const FlagSpec> FlagTable() { return kTable; }
+
+bool FlagSpec::is_switch() const {
+  if (kind == FlagKind::kOlderName) return FindFlag(help)->is_switch();
+  return kind == FlagKind::kSwitch || kind == FlagKind::kIgnoredSwitch;
+}
+
+const FlagSpec* FindFlag(std::string_view name) {
+  const auto table = FlagTable();
+  const auto found =
+      std::find_if(table.begin(), table.end(), [&](const FlagSpec& flag) { return flag.name == name; });
+  return found == table.end() ? nullptr : &*found;
+}
 
 }  // namespace cairn::node

@@ -1,13 +1,10 @@
 #include "kv/config/flags.h"
 
-#include <absl/strings/ascii.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
-#include <charconv>
-#include <cmath>
 #include <iterator>
 #include <limits>
 
@@ -44,83 +41,7 @@ std::size_t EditDistance(std::string_view a, std::string_view b) {
   return row[b.size()];
 }
 
-std::optional<bool> ParseSwitch(std::string_view text) {
-  for (const std::string_view yes : {"1", "t", "T", "true", "TRUE", "True"}) {
-    if (text == yes) return true;
-  }
-  for (const std::string_view no : {"0", "f", "F", "false", "FALSE", "False"}) {
-    if (text == no) return false;
-  }
-  return std::nullopt;
-}
-
 }  // namespace
-
-bool FlagSpec::is_switch() const {
-  if (kind == FlagKind::kOlderName) return FindFlag(help)->is_switch();
-  return kind == FlagKind::kSwitch || kind == FlagKind::kIgnoredSwitch;
-}
-
-const FlagSpec* FindFlag(std::string_view name) {
-  const auto table = FlagTable();
-  const auto found =
-      std::find_if(table.begin(), table.end(), [&](const FlagSpec& flag) { return flag.name == name; });
-  return found == table.end() ? nullptr : &*found;
-}
-
-std::optional<std::int64_t> ParseNumber(std::string_view text) {
-  const bool negative = text.starts_with('-');
-  if (negative || text.starts_with('+')) text.remove_prefix(1);
-  int base = 10;
-  if (text.size() > 1 && text.front() == '0') {
-    const char prefix = absl::ascii_tolower(static_cast<unsigned char>(text[1]));
-    base = prefix == 'x' ? 16 : prefix == 'o' ? 8 : prefix == 'b' ? 2 : 10;
-  }
-  std::string digits(text.substr(base == 10 ? 0 : 2));
-  std::erase(digits, '_');
-  std::uint64_t magnitude = 0;
-  const char* const end = digits.data() + digits.size();
-  const auto [stopped, error] = std::from_chars(digits.data(), end, magnitude, base);
-  if (error != std::errc() || stopped != end) return std::nullopt;
-  // etcd's unsigned flags are given their maximum to mean "no limit".
-  const auto number =
-      static_cast<std::int64_t>(std::min<std::uint64_t>(magnitude, std::numeric_limits<std::int64_t>::max()));
-  return negative ? -number : number;
-}
-
-std::optional<std::int64_t> ParseMilliseconds(std::string_view text) {
-  struct Unit {
-    std::string_view name;
-    double milliseconds;
-  };
-  // Longer names first: "ms" begins like "m".
-  constexpr auto kUnits = std::to_array<Unit>({{"ns", 1e-6},
-                                               {"us", 1e-3},
-                                               {"µs", 1e-3},
-                                               {"\u03bcs", 1e-3},
-                                               {"ms", 1},
-                                               {"s", 1e3},
-                                               {"m", 6e4},
-                                               {"h", 3.6e6}});
-  if (text.starts_with('+')) text.remove_prefix(1);
-  if (text == "0") return 0;
-  if (text.empty()) return std::nullopt;
-  double total = 0;
-  while (!text.empty()) {
-    double number = 0;
-    const auto [stopped, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (error != std::errc() || !std::isfinite(number) || number < 0) return std::nullopt;
-    text.remove_prefix(static_cast<std::size_t>(stopped - text.data()));
-    const auto unit = std::find_if(kUnits.begin(), kUnits.end(),
-                                   [&](const Unit& each) { return text.starts_with(each.name); });
-    if (unit == kUnits.end()) return std::nullopt;
-    total += number * unit->milliseconds;
-    text.remove_prefix(unit->name.size());
-  }
-  if (total > 1e15) return std::nullopt;
-  // Zero often means "off" or "the default".
-  return total > 0 ? std::max<std::int64_t>(std::llround(total), 1) : 0;
-}
 
 std::string EnvironmentName(std::string_view flag) {
   std::string name(kEnvironmentPrefix);
@@ -196,33 +117,25 @@ std::int64_t FlagValues::Milliseconds(std::string_view flag, std::int64_t fallba
 class FlagParser {
  public:
   absl::Status TakeArguments(std::span<const std::string> arguments) {
-    for (std::size_t i = 0; i < arguments.size(); ++i) {
-      const std::string& argument = arguments[i];
-      if (argument == "--" && i + 1 == arguments.size()) break;
-      if (argument.size() < 2 || argument[0] != '-') {
+    for (FlagScanner scanner(arguments, FlagDialect::kServer); scanner.Next();) {
+      const std::string_view argument = scanner.argument();
+      if (argument == "--" && scanner.rest().empty()) break;
+      if (!scanner.is_flag()) {
         return absl::InvalidArgumentError(fmt::format("'{}' is not a flag; see cairnd --help", argument));
       }
-      std::string_view rest = argument;
-      rest.remove_prefix(rest.starts_with("--") ? 2 : 1);
-      const std::size_t equals = rest.find('=');
-      const std::string_view name = rest.substr(0, equals);
+      const std::string_view name = scanner.name();
       const FlagSpec* const flag = FindFlag(name == "h" ? "help" : name);
       if (flag == nullptr) {
         return absl::InvalidArgumentError(fmt::format(
             "there is no flag --{}; did you mean --{}? See cairnd --help", name, NearestFlag(name)));
       }
-      std::string value = "true";
-      if (equals != std::string_view::npos) {
-        value = rest.substr(equals + 1);
-      } else if (!flag->stands_alone()) {
-        if (++i == arguments.size()) {
-          return absl::InvalidArgumentError(fmt::format("--{} needs a value", name));
-        }
-        value = arguments[i];
-        if (value.starts_with("--") && FindFlag(value.substr(2, value.find('=') - 2)) != nullptr) {
-          result_.warnings_.push_back(
-              fmt::format("{} is taken as the value of --{}, not as a flag", value, name));
-        }
+      const std::optional<std::string_view> given = scanner.TakeValue(flag->stands_alone());
+      if (!given) return absl::InvalidArgumentError(fmt::format("--{} needs a value", name));
+      std::string value(*given);
+      if (!scanner.has_inline_value() && value.starts_with("--") &&
+          FindFlag(value.substr(2, value.find('=') - 2)) != nullptr) {
+        result_.warnings_.push_back(
+            fmt::format("{} is taken as the value of --{}, not as a flag", value, name));
       }
       if (result_.Text(flag->name, value) != value)
         result_.notices_.push_back(fmt::format("--{} is repeated; the last value counts", flag->name));

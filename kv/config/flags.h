@@ -4,50 +4,16 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "kv/config/flag_syntax.h"
+#include "kv/config/flag_table.h"
+
 namespace cairn::node {
-
-enum class FlagKind : std::uint8_t {
-  kText,
-  kNumber,         // An integer, negative ones included.
-  kDuration,       // As Go writes it: 10m, 1.5s, 300ms.
-  kSwitch,         // Needs no value; --flag=false turns it off.
-  kIgnored,        // Of etcd, with a value, means nothing here; named once in the log.
-  kIgnoredSwitch,  // Of etcd, without a value, means nothing here.
-  kRetired,        // Ignored by etcd as well, whatever its value; may stand without one.
-  kOlderName,      // Of etcd, means what the flag named by `help` means, and yields to it.
-  kRefused,        // Of etcd, and dangerous to ignore at a first start; a member with data ignores it.
-};
-
-// One flag. Its environment variable is ETCD_ and the name in capitals with underscores.
-struct FlagSpec {
-  std::string_view name;
-  FlagKind kind = FlagKind::kText;
-  std::string_view placeholder;  // Of its value in --help.
-  std::string_view fallback;     // The default in words, for --help only.
-  std::string_view help;         // For kRefused: why; for kOlderName: the flag it stands for.
-
-  // Its value, if it has one, is true or false.
-  [[nodiscard]] bool is_switch() const;
-  // Does not take the next word of the command line.
-  [[nodiscard]] bool stands_alone() const { return is_switch() || kind == FlagKind::kRetired; }
-};
-
-// Every flag there is, ours first, then those of etcd 3.4 to 3.6 that mean nothing here (flag_table.cc).
-std::span<const FlagSpec> FlagTable();
-
-// Null if there is none of that name.
-const FlagSpec* FindFlag(std::string_view name);
-
-std::optional<std::int64_t> ParseNumber(std::string_view text);
-// Go's durations: numbers with units, one after the other; a lone 0 needs none.
-std::optional<std::int64_t> ParseMilliseconds(std::string_view text);
 
 std::string EnvironmentName(std::string_view flag);
 

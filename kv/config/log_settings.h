@@ -2,6 +2,7 @@
 
 #include <absl/status/status.h>
 
+#include "kv/config/flags.h"
 #include "kv/config/settings.h"
 
 namespace cairn::node {

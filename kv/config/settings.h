@@ -1,18 +1,14 @@
 #pragma once
 
-#include <absl/status/statusor.h>
-
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <limits>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "kv/auth/options.h"
-#include "kv/config/flags.h"
 #include "kv/config/urls.h"
 #include "kv/model/retention.h"
 #include "kv/telemetry/trace/options.h"
@@ -94,10 +90,5 @@ struct Settings {
   LogSettings log;
   std::vector<std::string> warnings;  // To be logged at start.
 };
-
-// Fills in the defaults and checks that all of it fits together. InvalidArgument with a sentence that names
-// the flag. If `has_data` says so of the data directory, the flags for a first start are ignored.
-absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
-                                      const std::function<bool(const std::string&)>& has_data = nullptr);
 
 }  // namespace cairn::node

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "kv/config/flags.h"
 #include "kv/config/settings.h"
 
 namespace cairn::node {

@@ -15,15 +15,10 @@
 #include <utility>
 
 #include "raft/base/status.h"
+#include "raft/base/utf8.h"
 
 namespace cairn::node {
 namespace {
-
-void AppendCodePoint(std::uint32_t point, std::string& utf8) {
-  const int more = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x10000 ? 2 : 3;
-  utf8 += static_cast<char>((more == 0 ? 0 : 0xff80U >> more) | point >> (6 * more));
-  for (int i = more - 1; i >= 0; --i) utf8 += static_cast<char>(0x80 | (point >> (6 * i) & 0x3f));
-}
 
 // The encoding follows from the first character, a byte order mark or ASCII (YAML 1.2, section 5.2).
 absl::StatusOr<std::string> YamlAsUtf8(std::string_view bytes) {
@@ -55,7 +50,7 @@ absl::StatusOr<std::string> YamlAsUtf8(std::string_view bytes) {
       point = 0x10000 + ((point & 0x3ff) << 10 | (unit_at(at) & 0x3ff));
     }
     if (point > 0x10ffff || point >> 11 == 0x1b) return invalid();
-    AppendCodePoint(point, text);
+    AppendUtf8(text, point);
   }
   return text;
 }

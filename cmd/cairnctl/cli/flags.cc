@@ -4,7 +4,10 @@
 
 #include <charconv>
 
+#include "cmd/cairnctl/output/go_text.h"
+#include "kv/config/flag_syntax.h"
 #include "raft/base/assert.h"
+#include "raft/base/status.h"
 
 namespace cairn::ctl {
 namespace {
@@ -13,18 +16,6 @@ absl::Status Bad(const std::string& message) { return absl::InvalidArgumentError
 
 absl::Status BadValue(const FlagSet::Flag& flag, std::string_view value, std::string_view expected) {
   return Bad(fmt::format("invalid argument \"{}\" for \"--{}\": expected {}", value, flag.name, expected));
-}
-
-bool ParseBool(std::string_view text, bool& value) {
-  if (text == "true" || text == "1" || text == "t" || text == "T" || text == "TRUE" || text == "True") {
-    value = true;
-    return true;
-  }
-  if (text == "false" || text == "0" || text == "f" || text == "F" || text == "FALSE" || text == "False") {
-    value = false;
-    return true;
-  }
-  return false;
 }
 
 std::string DefaultText(const FlagSet::Target& target) {
@@ -67,7 +58,10 @@ absl::StatusOr<FlagSet::Flag*> FlagSet::FindShort(char name, std::string_view gr
 absl::Status FlagSet::Assign(Flag& flag, std::string_view value) {
   flag.set = true;
   if (auto* target = std::get_if<bool*>(&flag.target)) {
-    return ParseBool(value, **target) ? absl::OkStatus() : BadValue(flag, value, "true or false");
+    const std::optional<bool> on = node::ParseSwitch(value);
+    if (!on) return BadValue(flag, value, "true or false");
+    **target = *on;
+    return absl::OkStatus();
   }
   if (auto* target = std::get_if<std::int64_t*>(&flag.target)) {
     const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), **target);
@@ -78,9 +72,9 @@ absl::Status FlagSet::Assign(Flag& flag, std::string_view value) {
     **target = std::string(value);
     return absl::OkStatus();
   }
-  absl::StatusOr<std::chrono::milliseconds> time = ParseDuration(value);
-  if (!time.ok()) return BadValue(flag, value, "a time such as 5s or 250ms");
-  **std::get_if<std::chrono::milliseconds*>(&flag.target) = *time;
+  const std::optional<std::int64_t> time = node::ParseMilliseconds(value, node::FlagDialect::kClient);
+  if (!time) return BadValue(flag, value, "a time such as 5s or 250ms");
+  **std::get_if<std::chrono::milliseconds*>(&flag.target) = std::chrono::milliseconds(*time);
   return absl::OkStatus();
 }
 
@@ -99,89 +93,29 @@ bool FlagSet::IsSet(std::string_view name) const {
 
 absl::StatusOr<FlagSet::Parsed> FlagSet::Parse(const std::vector<std::string>& arguments) {
   Parsed parsed;
-  for (std::size_t i = 0; i < arguments.size(); ++i) {
-    const std::string_view argument = arguments[i];
-    if (argument == "--") {
-      parsed.before_dashes = parsed.arguments.size();
-      parsed.dashes = true;
-      parsed.arguments.insert(parsed.arguments.end(), arguments.begin() + static_cast<std::ptrdiff_t>(i) + 1,
-                              arguments.end());
-      return parsed;
-    }
-    // A lone dash is an argument.
-    if (argument.size() < 2 || argument[0] != '-') {
+  node::FlagScanner scanner(arguments, node::FlagDialect::kClient);
+  while (scanner.Next()) {
+    const std::string_view argument = scanner.argument();
+    parsed.dashes = argument == "--";
+    if (parsed.dashes) break;
+    if (!scanner.is_flag()) {
       parsed.arguments.emplace_back(argument);
       continue;
     }
-    Flag* flag = nullptr;
-    std::string_view value;
-    bool has_value = false;
-    if (argument[1] == '-') {
-      const std::size_t equals = argument.find('=');
-      flag = Find(argument.substr(2, equals == std::string_view::npos ? equals : equals - 2));
-      if (flag == nullptr) return Bad(fmt::format("unknown flag: {}", argument.substr(0, equals)));
-      has_value = equals != std::string_view::npos;
-      if (has_value) value = argument.substr(equals + 1);
-    } else {
-      absl::StatusOr<Flag*> found = FindShort(argument[1], argument);
-      if (!found.ok()) return found.status();
-      flag = *found;
-      has_value = argument.size() > 2;
-      if (has_value) value = argument.substr(argument[2] == '=' ? 3 : 2);
-    }
-    if (!has_value && std::holds_alternative<bool*>(flag->target)) {
-      value = "true";
-    } else if (!has_value) {
-      if (i + 1 == arguments.size()) return Bad(fmt::format("flag needs an argument: {}", argument));
-      value = arguments[++i];
-    }
-    if (absl::Status status = Assign(*flag, value); !status.ok()) return status;
+    CAIRN_ASSIGN_OR_RETURN(Flag* const flag,
+                           scanner.is_shorthand() ? FindShort(argument[1], argument) : Find(scanner.name()));
+    if (flag == nullptr) return Bad(fmt::format("unknown flag: --{}", scanner.name()));
+    const auto value = scanner.TakeValue(std::holds_alternative<bool*>(flag->target));
+    if (!value) return Bad(fmt::format("flag needs an argument: {}", argument));
+    CAIRN_RETURN_IF_ERROR(Assign(*flag, *value));
   }
   parsed.before_dashes = parsed.arguments.size();
+  for (const std::string& argument : scanner.rest()) parsed.arguments.push_back(argument);
   return parsed;
 }
 
-absl::StatusOr<std::chrono::milliseconds> ParseDuration(std::string_view text) {
-  const std::string whole(text);
-  double total = 0;
-  if (text == "0") return std::chrono::milliseconds(0);
-  if (text.empty()) return Bad("empty time");
-  while (!text.empty()) {
-    double number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (error != std::errc() || number < 0) return Bad("bad time: " + whole);
-    text.remove_prefix(static_cast<std::size_t>(end - text.data()));
-    double unit = 0;
-    std::size_t length = 1;
-    if (text.starts_with("ms")) {
-      unit = 1;
-      length = 2;
-    } else if (text.starts_with("s")) {
-      unit = 1000;
-    } else if (text.starts_with("m")) {
-      unit = 60'000;
-    } else if (text.starts_with("h")) {
-      unit = 3'600'000;
-    } else {
-      return Bad("missing unit in time: " + whole);
-    }
-    text.remove_prefix(length);
-    total += number * unit;
-  }
-  if (total > 1e12) return Bad("time too long: " + whole);
-  return std::chrono::milliseconds(static_cast<std::int64_t>(total));
-}
-
 std::string DurationText(std::chrono::milliseconds time) {
-  if (time.count() == 0) return "0s";
-  if (time.count() < 1000) return fmt::format("{}ms", time.count());
-  const std::int64_t hours = time.count() / 3'600'000;
-  const std::int64_t minutes = time.count() / 60'000 % 60;
-  const double seconds = static_cast<double>(time.count() % 60'000) / 1000;
-  std::string text;
-  if (hours > 0) text += fmt::format("{}h", hours);
-  if (hours > 0 || minutes > 0) text += fmt::format("{}m", minutes);
-  return text + fmt::format("{:g}s", seconds);
+  return GoDuration(std::chrono::nanoseconds(time).count());
 }
 
 }  // namespace cairn::ctl

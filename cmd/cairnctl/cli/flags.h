@@ -57,8 +57,6 @@ class FlagSet {
   std::vector<Flag> flags_;  // In the order of declaration.
 };
 
-// "5s", "1m30s", "250ms" as Go reads them; at least one millisecond's resolution.
-absl::StatusOr<std::chrono::milliseconds> ParseDuration(std::string_view text);
 std::string DurationText(std::chrono::milliseconds time);
 
 }  // namespace cairn::ctl

@@ -1,7 +1,7 @@
 #include <absl/strings/str_split.h>
 #include <gmock/gmock.h>
 
-#include "kv/config/settings.h"
+#include "kv/config/make_settings.h"
 
 namespace cairn::node {
 namespace {

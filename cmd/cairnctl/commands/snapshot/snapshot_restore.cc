@@ -5,7 +5,7 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/commands/snapshot/progress_lines.h"
 #include "kv/config/flags.h"
-#include "kv/config/settings.h"
+#include "kv/config/make_settings.h"
 #include "kv/datadir/restored_directory.h"
 #include "kv/migrate/etcd_source.h"
 #include "kv/migrate/import_store.h"

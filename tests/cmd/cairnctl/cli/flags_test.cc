@@ -9,6 +9,7 @@
 #include "cmd/cairnctl/cli/command.h"
 #include "cmd/cairnctl/cli/exit_code.h"
 #include "cmd/cairnctl/cli/global_options.h"
+#include "kv/config/flag_syntax.h"
 #include "raft/base/status.h"
 
 namespace cairn::ctl {
@@ -88,11 +89,16 @@ TEST(FlagSet, SaysWhatIsWrong) {
 }
 
 TEST(Duration, ReadsWhatGoReads) {
-  EXPECT_EQ(*ParseDuration("5s"), milliseconds(5000));
-  EXPECT_EQ(*ParseDuration("1m30s"), milliseconds(90'000));
-  EXPECT_EQ(*ParseDuration("1.5s"), milliseconds(1500));
-  EXPECT_EQ(*ParseDuration("250ms"), milliseconds(250));
-  for (const char* bad : {"", "5", "s", "5x", "-1s"}) EXPECT_FALSE(ParseDuration(bad).ok()) << bad;
+  const auto parse = [](const char* text) {
+    return node::ParseMilliseconds(text, node::FlagDialect::kClient);
+  };
+  EXPECT_EQ(parse("5s"), 5000);
+  EXPECT_EQ(parse("1m30s"), 90'000);
+  EXPECT_EQ(parse("1.5s"), 1500);
+  EXPECT_EQ(parse("250ms"), 250);
+  EXPECT_EQ(parse("0.9ms"), 0);
+  for (const char* bad : {"", "5", "s", "5x", "-1s", "+1s", "5us", "2e9s", "nans"})
+    EXPECT_FALSE(parse(bad).has_value()) << bad;
   EXPECT_EQ(DurationText(milliseconds(90'500)), "1m30.5s");
   EXPECT_EQ(DurationText(milliseconds(20)), "20ms");
 }

@@ -1,4 +1,4 @@
-#include "kv/config/settings.h"
+#include "kv/config/make_settings.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

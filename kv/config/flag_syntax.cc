@@ -1,0 +1,99 @@
+#include "kv/config/flag_syntax.h"
+
+#include <absl/strings/ascii.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <cmath>
+#include <limits>
+
+namespace cairn::node {
+
+bool FlagScanner::Next() {
+  if (rest_.empty()) return false;
+  argument_ = rest_.front();
+  rest_ = rest_.subspan(1);
+  if (!is_flag()) return true;
+  const std::string_view body = argument_.substr(argument_[1] == '-' ? 2 : 1);
+  name_ = body.substr(0, is_shorthand() ? 1 : body.find('='));
+  suffix_ = body.substr(name_.size());
+  return true;
+}
+
+std::optional<std::string_view> FlagScanner::TakeValue(bool is_switch) {
+  if (has_inline_value()) return suffix_.substr(suffix_[0] == '=' ? 1 : 0);
+  if (is_switch) return "true";
+  if (rest_.empty()) return std::nullopt;
+  const std::string_view value = rest_.front();
+  rest_ = rest_.subspan(1);
+  return value;
+}
+
+std::optional<bool> ParseSwitch(std::string_view text) {
+  for (const std::string_view yes : {"1", "t", "T", "true", "TRUE", "True"}) {
+    if (text == yes) return true;
+  }
+  for (const std::string_view no : {"0", "f", "F", "false", "FALSE", "False"}) {
+    if (text == no) return false;
+  }
+  return std::nullopt;
+}
+
+std::optional<std::int64_t> ParseNumber(std::string_view text) {
+  const bool negative = text.starts_with('-');
+  if (negative || text.starts_with('+')) text.remove_prefix(1);
+  int base = 10;
+  if (text.size() > 1 && text.front() == '0') {
+    const char prefix = absl::ascii_tolower(static_cast<unsigned char>(text[1]));
+    base = prefix == 'x' ? 16 : prefix == 'o' ? 8 : prefix == 'b' ? 2 : 10;
+  }
+  std::string digits(text.substr(base == 10 ? 0 : 2));
+  std::erase(digits, '_');
+  std::uint64_t magnitude = 0;
+  const char* const end = digits.data() + digits.size();
+  const auto [stopped, error] = std::from_chars(digits.data(), end, magnitude, base);
+  if (error != std::errc() || stopped != end) return std::nullopt;
+  // etcd's unsigned flags are given their maximum to mean "no limit".
+  const auto number =
+      static_cast<std::int64_t>(std::min<std::uint64_t>(magnitude, std::numeric_limits<std::int64_t>::max()));
+  return negative ? -number : number;
+}
+
+std::optional<std::int64_t> ParseMilliseconds(std::string_view text, FlagDialect dialect) {
+  struct Unit {
+    std::string_view name;
+    double milliseconds;
+  };
+  // Longer names first: "ms" begins like "m".
+  constexpr auto kUnits = std::to_array<Unit>({{"ns", 1e-6},
+                                               {"us", 1e-3},
+                                               {"µs", 1e-3},
+                                               {"\u03bcs", 1e-3},
+                                               {"ms", 1},
+                                               {"s", 1e3},
+                                               {"m", 6e4},
+                                               {"h", 3.6e6}});
+  const bool client = dialect == FlagDialect::kClient;
+  if (!client && text.starts_with('+')) text.remove_prefix(1);
+  if (text == "0") return 0;
+  if (text.empty()) return std::nullopt;
+  double total = 0;
+  while (!text.empty()) {
+    double number = 0;
+    const auto [stopped, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+    if (error != std::errc() || !std::isfinite(number) || number < 0) return std::nullopt;
+    text.remove_prefix(static_cast<std::size_t>(stopped - text.data()));
+    const auto unit = std::find_if(kUnits.begin(), kUnits.end(),
+                                   [&](const Unit& each) { return text.starts_with(each.name); });
+    if (unit == kUnits.end() || (client && unit->milliseconds < 1)) return std::nullopt;
+    total += number * unit->milliseconds;
+    text.remove_prefix(unit->name.size());
+  }
+  if (total > (client ? 1e12 : 1e15)) return std::nullopt;
+  if (client) return static_cast<std::int64_t>(total);
+  // A positive duration never rounds to zero, which often means "off" or "the default".
+  return total > 0 ? std::max<std::int64_t>(std::llround(total), 1) : 0;
+}
+
+}  // namespace cairn::node
