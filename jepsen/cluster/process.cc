@@ -3,27 +3,38 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sched.h>
+#include <spawn.h>
 #include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <csignal>
-#include <system_error>
 #include <thread>
 
 #include "jepsen/cluster/sync_gate.h"
 #include "raft/base/assert.h"
+#include "raft/base/errno_text.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::jepsen {
 namespace {
 
-// As execve() takes them; `words` outlives the result.
+// Returns a null-terminated array for execve(). `words` must outlive it.
 std::vector<char*> Pointers(std::vector<std::string>& words) {
   std::vector<char*> pointers;
   for (std::string& word : words) pointers.push_back(word.data());
   pointers.push_back(nullptr);
   return pointers;
+}
+
+std::vector<std::string> EnvironmentWith(const std::vector<std::string>& overrides) {
+  const auto name_of = [](std::string_view variable) { return variable.substr(0, variable.find('=')); };
+  std::vector<std::string> all = overrides;
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    if (std::ranges::count(overrides, name_of(*entry), name_of) == 0) all.emplace_back(*entry);
+  }
+  return all;
 }
 
 }  // namespace
@@ -38,24 +49,57 @@ std::string ProcessEnd::words() const {
 }
 
 Process::~Process() {
-  if (!running()) return;
+  if (!running() || options_.mode != ProcessMode::kSupervised) return;
   Signal(SIGKILL);
   Wait(std::chrono::milliseconds(0));
 }
 
 absl::Status Process::Start() {
-  CAIRN_ASSERT(!running(), "it runs as {}", pid_);
-  const int log = open(options_.log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
-  if (log < 0) {
-    return absl::UnavailableError(
-        fmt::format("cannot write {}: {}", options_.log, std::generic_category().message(errno)));
+  CAIRN_ASSERT(!running(), "already running as process {}", pid_);
+  UniqueFd output;
+  if (options_.mode != ProcessMode::kForeground) {
+    output.reset(open(options_.log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644));
+    if (!output.valid())
+      return absl::UnavailableError(fmt::format("cannot write {}: {}", options_.log, ErrnoText(errno)));
   }
-  // Prepared before fork(): we have threads, so the child may only make system calls.
   std::vector<std::string> words = options_.command;
-  std::vector<std::string> variables = options_.environment;
-  for (char** entry = environ; *entry != nullptr; ++entry) variables.emplace_back(*entry);
+  std::vector<std::string> variables = EnvironmentWith(options_.environment);
   const std::vector<char*> arguments = Pointers(words);
   const std::vector<char*> environment = Pointers(variables);
+  return options_.mode == ProcessMode::kSupervised
+             ? Fork(arguments.data(), environment.data(), output.get())
+             : Spawn(arguments.data(), environment.data(), output.get());
+}
+
+absl::Status Process::Spawn(char* const* arguments, char* const* environment, int output) {
+  posix_spawn_file_actions_t actions;
+  posix_spawn_file_actions_init(&actions);
+  posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+  posix_spawnattr_t attributes;
+  posix_spawnattr_init(&attributes);
+  // The parent may have blocked these signals for sigwait().
+  sigset_t mask;
+  pthread_sigmask(SIG_SETMASK, nullptr, &mask);
+  sigdelset(&mask, SIGINT);
+  sigdelset(&mask, SIGTERM);
+  posix_spawnattr_setsigmask(&attributes, &mask);
+  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+  if (options_.mode == ProcessMode::kDetached) {
+    posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
+    posix_spawn_file_actions_adddup2(&actions, output, STDERR_FILENO);
+    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSID);
+  }
+  spawn_errno_ = posix_spawnp(&pid_, arguments[0], &actions, &attributes, arguments, environment);
+  posix_spawn_file_actions_destroy(&actions);
+  posix_spawnattr_destroy(&attributes);
+  if (spawn_errno_ == 0) return absl::OkStatus();
+  pid_ = 0;
+  return absl::UnavailableError(fmt::format("cannot start a process: {}", ErrnoText(spawn_errno_)));
+}
+
+// posix_spawn() cannot set a parent-death signal, a namespace or a seccomp filter. The parent has threads, so
+// the child may only make system calls.
+absl::Status Process::Fork(char* const* arguments, char* const* environment, int output) {
   SyncGate::Handover handover;
   if (options_.gate != nullptr) handover = options_.gate->Prepare();
   const pid_t parent = getpid();
@@ -63,18 +107,15 @@ absl::Status Process::Start() {
   if (pid == 0) {
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent) _exit(125);
-    signal(SIGINT, SIG_IGN);  // Ctrl-C is for us; we end it.
-    dup2(log, 1);
-    dup2(log, 2);
+    signal(SIGINT, SIG_IGN);  // The parent handles Ctrl-C and stops the child.
+    dup2(output, 1);
+    dup2(output, 2);
     if (options_.network && setns(*options_.network, CLONE_NEWNET) != 0) _exit(123);
     if (options_.gate != nullptr && !SyncGate::Install(handover)) _exit(124);
-    execve(arguments[0], arguments.data(), environment.data());
+    execve(arguments[0], arguments, environment);
     _exit(126);
   }
-  close(log);
-  if (pid < 0) {
-    return absl::UnavailableError("cannot start a process: " + std::generic_category().message(errno));
-  }
+  if (pid < 0) return absl::UnavailableError(fmt::format("cannot start a process: {}", ErrnoText(errno)));
   pid_ = pid;
   return options_.gate != nullptr ? options_.gate->Attach(handover) : absl::OkStatus();
 }
@@ -87,25 +128,22 @@ void Process::Signal(int signal) {
 ProcessEnd Process::Wait(std::chrono::milliseconds patience) {
   CAIRN_ASSERT(running(), "no process to wait for");
   const auto deadline = std::chrono::steady_clock::now() + patience;
-  bool killed = patience == std::chrono::milliseconds(0);
-  int status = 0;
-  while (true) {
-    const pid_t ended = waitpid(pid_, &status, killed ? 0 : WNOHANG);
-    if (ended == pid_) break;
-    CAIRN_ASSERT(ended == 0 || errno == EINTR, "lost sight of process {}", pid_);
-    if (!killed && std::chrono::steady_clock::now() > deadline) {
-      kill(pid_, SIGKILL);
-      killed = true;
-    }
+  while (patience.count() != 0 && std::chrono::steady_clock::now() <= deadline) {
+    if (const std::optional<ProcessEnd> end = EndedByItself()) return *end;
     std::this_thread::sleep_for(std::chrono::milliseconds(2));
   }
-  pid_ = 0;
-  return ProcessEnd{.status = status};
+  if (patience.count() != 0) kill(pid_, SIGKILL);
+  const std::optional<ProcessEnd> end = Join();
+  CAIRN_ASSERT(end.has_value(), "cannot wait for process {}", pid_);
+  return *end;
 }
 
-std::optional<ProcessEnd> Process::EndedByItself() {
+std::optional<ProcessEnd> Process::Reap(int flags) {
+  if (!running()) return std::nullopt;
   int status = 0;
-  if (!running() || waitpid(pid_, &status, WNOHANG) != pid_) return std::nullopt;
+  for (pid_t ended = 0; (ended = waitpid(pid_, &status, flags)) != pid_;) {
+    if (ended == 0 || errno != EINTR) return std::nullopt;
+  }
   pid_ = 0;
   return ProcessEnd{.status = status};
 }

@@ -1,7 +1,7 @@
 #pragma once
 
 #include <absl/status/status.h>
-#include <sys/types.h>
+#include <sys/wait.h>
 
 #include <chrono>
 #include <optional>
@@ -12,48 +12,64 @@ namespace cairn::jepsen {
 
 class SyncGate;
 
+// The last two modes search PATH, read /dev/null, and unblock SIGINT and SIGTERM in the child.
+enum class ProcessMode {
+  kSupervised,  // Ignores SIGINT. Killed by ~Process(), or when the thread that started it exits.
+  kForeground,  // Shares the parent's process group and output; `log` is unused.
+  kDetached,    // Runs in a new session, so it outlives the parent and its terminal.
+};
+
 struct ProcessOptions {
-  std::vector<std::string> command = {};      // The program with its path, and its arguments.
-  std::string log = {};                       // Its output is appended to this file.
-  std::vector<std::string> environment = {};  // NAME=value, beside our own variables.
-  SyncGate* gate = nullptr;                   // What its disk syncs have to pass; outlives the process.
-  std::optional<int> network = {};            // Its network namespace, where it is not ours.
+  std::vector<std::string> command = {};      // The program and its arguments.
+  std::string log = {};                       // Output is appended to this file.
+  std::vector<std::string> environment = {};  // NAME=value; overrides inherited variables.
+  SyncGate* gate = nullptr;                   // kSupervised only: intercepts fsync. Outlives the process.
+  std::optional<int> network = {};            // kSupervised only: the network namespace to enter.
+  ProcessMode mode = ProcessMode::kSupervised;
 };
 
 struct ProcessEnd {
-  int status = 0;  // As of waitpid().
+  int status = 0;  // From waitpid().
 
-  // As a server ends that was asked to by SIGTERM: with 0, or by handing the signal on to itself.
+  // Whether the process exited with 0 or by SIGTERM, as a server does after a graceful shutdown.
   bool orderly() const;
   std::string words() const;
 };
 
-// One server process. It dies with the thread that started it, whatever happens to us. Not thread-safe; to be
-// used by the main thread only.
+// A child process. Not thread-safe. Use a supervised one only from the main thread.
 class Process {
  public:
   explicit Process(ProcessOptions options) : options_(std::move(options)) {}
-  ~Process();  // Kills it if it runs.
+  ~Process();
 
   Process(const Process&) = delete;
   Process& operator=(const Process&) = delete;
 
-  // REQUIRES: it does not run.
+  // If exec fails, a supervised child exits with 126; other modes fail here. REQUIRES: !running().
   absl::Status Start();
-  // SIGKILL, SIGSTOP, SIGCONT... to the process. REQUIRES: it runs.
+  // REQUIRES: running().
   void Signal(int signal);
-  // Until it has ended; SIGKILL when it has not after `patience`.
+  // Waits for the exit, and sends SIGKILL after `timeout` unless that is zero. REQUIRES: running().
   ProcessEnd Wait(std::chrono::milliseconds patience);
-  // It ended though nobody waited for that.
-  std::optional<ProcessEnd> EndedByItself();
+  // Waits for the exit. Returns nullopt if its status is unavailable, as when SIGCHLD is ignored.
+  std::optional<ProcessEnd> Join() { return Reap(0); }
+  // Reaps the process if it has exited. Does not block.
+  std::optional<ProcessEnd> EndedByItself() { return Reap(WNOHANG); }
 
   bool running() const { return pid_ > 0; }
-  pid_t pid() const { return pid_; }  // 0: does not run.
+  pid_t pid() const { return pid_; }                // 0 unless running.
+  int spawn_errno() const { return spawn_errno_; }  // Why Start() could not execute the program, or 0.
+  const ProcessOptions& options() const { return options_; }
   const std::string& log() const { return options_.log; }
 
  private:
+  absl::Status Fork(char* const* arguments, char* const* environment, int output);
+  absl::Status Spawn(char* const* arguments, char* const* environment, int output);
+  std::optional<ProcessEnd> Reap(int flags);
+
   const ProcessOptions options_;
-  pid_t pid_ = 0;  // 0: does not run.
+  pid_t pid_ = 0;
+  int spawn_errno_ = 0;
 };
 
 }  // namespace cairn::jepsen
