@@ -14,6 +14,7 @@
 
 #include "raft/base/errno_text.h"
 #include "raft/base/status.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::tls {
 namespace {
@@ -25,15 +26,14 @@ using PairsByName = std::vector<std::pair<std::string, KeyPair>>;
 
 absl::Status WriteWithMode(const std::string& path, const std::string& content, mode_t mode) {
   std::string temporary = path + ".XXXXXX";
-  const int fd = ::mkstemp(temporary.data());
-  if (fd >= 0) errno = ENOSPC;  // A short write sets none.
-  const bool written = fd >= 0 && ::fchmod(fd, mode) == 0 &&
-                       ::write(fd, content.data(), content.size()) == std::ssize(content) &&
-                       ::fsync(fd) == 0 && ::rename(temporary.c_str(), path.c_str()) == 0;
+  const UniqueFd fd(::mkstemp(temporary.data()));
+  if (fd.valid()) errno = ENOSPC;  // A short write sets none.
+  const bool written = fd.valid() && ::fchmod(fd.get(), mode) == 0 &&
+                       ::write(fd.get(), content.data(), content.size()) == std::ssize(content) &&
+                       ::fsync(fd.get()) == 0 && ::rename(temporary.c_str(), path.c_str()) == 0;
   const int error = errno;
-  if (fd >= 0) ::close(fd);
   if (written) return absl::OkStatus();
-  if (fd >= 0) ::unlink(temporary.c_str());
+  if (fd.valid()) ::unlink(temporary.c_str());
   return absl::FailedPreconditionError(fmt::format("cannot write {}: {}", path, ErrnoText(error)));
 }
 

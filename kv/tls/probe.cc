@@ -5,11 +5,12 @@
 #include <poll.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <unistd.h>
 
 #include <array>
 #include <cerrno>
 #include <string_view>
+
+#include "raft/base/unique_fd.h"
 
 namespace cairn::tls {
 namespace {
@@ -42,18 +43,15 @@ class ProbeSocket {
     hints.ai_socktype = SOCK_STREAM;
     addrinfo* found = nullptr;
     if (::getaddrinfo(host.c_str(), target.substr(colon + 1).c_str(), &hints, &found) != 0) return;
-    for (const addrinfo* one = found; one != nullptr && fd_ < 0; one = one->ai_next)
+    for (const addrinfo* one = found; one != nullptr && !fd_.valid(); one = one->ai_next)
       Connect(one->ai_addr, one->ai_addrlen);
     ::freeaddrinfo(found);
   }
-  ~ProbeSocket() { Close(); }
-  ProbeSocket(const ProbeSocket&) = delete;
-  ProbeSocket& operator=(const ProbeSocket&) = delete;
 
   // A failure shows in Receive().
   void Send(std::string_view bytes) {
     while (!bytes.empty() && Await(POLLOUT)) {
-      const ssize_t sent = ::send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+      const ssize_t sent = ::send(fd_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
       if (sent < 0) return;
       bytes.remove_prefix(static_cast<std::size_t>(sent));
     }
@@ -63,7 +61,7 @@ class ProbeSocket {
   std::string Receive() {
     if (!Await(POLLIN)) return "";
     std::array<char, 4096> buffer{};
-    const ssize_t got = ::recv(fd_, buffer.data(), buffer.size(), 0);
+    const ssize_t got = ::recv(fd_.get(), buffer.data(), buffer.size(), 0);
     closed_ = got <= 0;
     return closed_ ? "" : std::string(buffer.data(), static_cast<std::size_t>(got));
   }
@@ -72,27 +70,22 @@ class ProbeSocket {
 
  private:
   void Connect(const sockaddr* address, socklen_t length) {
-    fd_ = ::socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd_ < 0 || ::connect(fd_, address, length) == 0) return;
+    fd_.reset(::socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    if (!fd_.valid() || ::connect(fd_.get(), address, length) == 0) return;
     int error = errno;
     socklen_t size = sizeof(error);
-    if (error == EINPROGRESS && Await(POLLOUT)) ::getsockopt(fd_, SOL_SOCKET, SO_ERROR, &error, &size);
-    if (error != 0) Close();
-  }
-
-  void Close() {
-    if (fd_ >= 0) ::close(fd_);
-    fd_ = -1;
+    if (error == EINPROGRESS && Await(POLLOUT)) ::getsockopt(fd_.get(), SOL_SOCKET, SO_ERROR, &error, &size);
+    if (error != 0) fd_.reset();
   }
 
   [[nodiscard]] bool Await(short events) const {
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline_ - ProbeClock::now()).count();
-    pollfd wanted{.fd = fd_, .events = events, .revents = 0};
-    return fd_ >= 0 && left > 0 && ::poll(&wanted, 1, static_cast<int>(left)) == 1;
+    pollfd wanted{.fd = fd_.get(), .events = events, .revents = 0};
+    return fd_.valid() && left > 0 && ::poll(&wanted, 1, static_cast<int>(left)) == 1;
   }
 
   const ProbeClock::time_point deadline_;
-  int fd_ = -1;
+  UniqueFd fd_;
   bool closed_ = false;
 };
 
