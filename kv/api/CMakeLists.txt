@@ -1,12 +1,17 @@
 # A folder includes only those before it.
 add_subdirectory(net)
 add_subdirectory(http)
+add_subdirectory(async)
+add_subdirectory(protocol)
+add_subdirectory(access)
+add_subdirectory(backend)
 add_subdirectory(rpc)
 add_subdirectory(services)
+add_subdirectory(peer)
 add_subdirectory(gateway)
 add_subdirectory(admin)
 
 cairn_library(cairn_api
   SOURCES server.cc
-  DEPS cairn_api_admin cairn_api_gateway
+  DEPS cairn_api_admin cairn_api_gateway cairn_api_peer
   PCH grpc)

@@ -7,8 +7,8 @@
 #include <memory>
 #include <vector>
 
-#include "kv/api/rpc/dependencies.h"
-#include "kv/api/rpc/options.h"
+#include "kv/api/backend/dependencies.h"
+#include "kv/api/backend/options.h"
 
 namespace grpc {
 class CompletionQueue;

@@ -29,7 +29,7 @@ rules() {
   rule "kv" '"(cmd|tests)/' "kv is a library"
   rule "cmd" '"tests/' "programs do not need tests"
   local above=server folder
-  for folder in admin gateway services rpc http net; do
+  for folder in admin gateway peer services rpc backend access protocol async http net; do
     rule "kv/api/$folder" "\"kv/api/($above)[/.]" "a folder of kv/api includes only those below it"
     above+="|$folder"
   done
@@ -40,7 +40,7 @@ rules() {
   for folder in cairnd cairnctl cairn-bench cairn-torture; do
     rule "cmd/$folder" "\"cmd/(?!$folder/)" "programs share code through libraries"
   done
-  rule "jepsen" '"(cmd|tests|raft/(core|log|replica|transport)|kv/(api|apply|backup|cluster|config|datadir|lease|model|node|space|store|watch))/' "jepsen knows servers from outside"
+  rule "jepsen" '"(cmd|tests|raft/(core|log|replica|transport)|kv/(api|apply|backup|membership|config|datadir|lease|model|node|space|store|watch))/' "jepsen knows servers from outside"
 }
 
 root=$1
@@ -64,17 +64,17 @@ plant kv/store/a.h '#include "cmd/cairnd/heap.h"'
 plant cmd/cairnd/a.cc '#include "tests/sim/sim_disk.h"'
 plant jepsen/run/a.cc '#include "kv/store/writer.h"'
 above=server.h
-for folder in admin gateway services rpc http net; do
+for folder in admin gateway peer services rpc backend access protocol async http net; do
   plant "kv/api/$folder/a.h" "#include \"kv/api/$above\""
   above=$folder/a.h
 done
-plant kv/apply/a.h '#include "kv/telemetry/log/log.h"'
+plant kv/apply/a.h '#include "kv/node/node.h"'
 plant kv/config/a.h '#include "kv/api/server.h"'
-plant kv/client/a.h '#include "kv/api/rpc/wire.h"'
+plant kv/client/a.h '#include "kv/api/protocol/wire.h"'
 plant cmd/cairnctl/a.h '#include "cmd/cairnd/heap.h"'
 noticed=$(rules | grep -c -- '<-')
-if [ "$noticed" -ne 19 ]; then
-  echo "of 19 broken includes planted in an empty tree, $noticed were noticed:"
+if [ "$noticed" -ne 24 ]; then
+  echo "of 24 broken includes planted in an empty tree, $noticed were noticed:"
   rules
   exit 1
 fi

@@ -11,8 +11,8 @@
 #include <string_view>
 #include <utility>
 
-#include "kv/api/rpc/methods.h"
-#include "kv/api/rpc/worker.h"
+#include "kv/api/async/worker.h"
+#include "kv/api/protocol/methods.h"
 
 namespace cairn::kv::api {
 

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "kv/api/backend/backend.h"
 #include "kv/api/http/http_server.h"
-#include "kv/api/rpc/backend.h"
 
 namespace cairn::kv::api {
 

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "kv/api/rpc/backend.h"
+#include "kv/api/backend/backend.h"
 
 namespace cairn::kv::api {
 

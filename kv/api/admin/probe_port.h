@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "kv/api/admin/http_routes.h"
+#include "kv/api/backend/backend.h"
 #include "kv/api/http/http_server.h"
 #include "kv/api/net/acceptor.h"
-#include "kv/api/rpc/backend.h"
 
 namespace cairn::kv::api {
 

@@ -12,7 +12,7 @@
 
 #include "kv/api/gateway/gateway_json.h"
 #include "kv/api/gateway/gateway_paths.h"
-#include "kv/api/rpc/errors.h"
+#include "kv/api/protocol/errors.h"
 #include "kv/model/errors.h"
 
 namespace cairn::kv::api {

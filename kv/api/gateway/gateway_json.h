@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "kv/api/rpc/methods.h"
+#include "kv/api/protocol/methods.h"
 
 namespace cairn::kv::api {
 

@@ -3,7 +3,7 @@
 #include <optional>
 #include <string_view>
 
-#include "kv/api/rpc/methods.h"
+#include "kv/api/protocol/methods.h"
 
 namespace cairn::kv::api {
 

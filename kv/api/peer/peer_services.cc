@@ -13,9 +13,9 @@
 
 #include "cairn/member_changes.pb.h"
 #include "cairn/traced_entries.pb.h"
-#include "kv/api/rpc/backend.h"
-#include "kv/api/rpc/errors.h"
-#include "kv/api/rpc/wire.h"
+#include "kv/api/backend/backend.h"
+#include "kv/api/protocol/errors.h"
+#include "kv/api/protocol/wire.h"
 #include "kv/api/services/cluster_service.h"
 #include "kv/api/services/maintenance_service.h"
 #include "kv/membership/member_changes.h"

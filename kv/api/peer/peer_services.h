@@ -2,8 +2,8 @@
 
 #include <memory>
 
-#include "kv/api/rpc/dependencies.h"
-#include "kv/api/rpc/options.h"
+#include "kv/api/backend/dependencies.h"
+#include "kv/api/backend/options.h"
 #include "raft/transport/unary_request.h"
 
 namespace cairn::kv {

@@ -12,8 +12,8 @@
 #include <thread>
 #include <vector>
 
+#include "kv/api/backend/backend.h"
 #include "kv/api/net/acceptor.h"
-#include "kv/api/rpc/backend.h"
 #include "kv/api/rpc/generic_call.h"
 #include "kv/api/rpc/hot_call.h"
 #include "kv/api/rpc/poller.h"

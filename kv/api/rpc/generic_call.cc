@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "kv/api/rpc/call_tracing.h"
-#include "kv/api/rpc/errors.h"
+#include "kv/api/protocol/errors.h"
+#include "kv/api/rpc/call_telemetry.h"
 #include "kv/api/rpc/unary_call.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"

@@ -11,8 +11,8 @@
 #include <memory>
 #include <optional>
 
-#include "kv/api/rpc/member_tag.h"
-#include "kv/api/rpc/methods.h"
+#include "kv/api/async/member_tag.h"
+#include "kv/api/protocol/methods.h"
 #include "kv/api/rpc/poller.h"
 
 namespace cairn::kv::api {

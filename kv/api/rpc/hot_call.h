@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/api/rpc/member_tag.h"
+#include "kv/api/async/member_tag.h"
 #include "kv/api/rpc/poller.h"
 #include "kv/api/rpc/unary_call.h"
 

@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <deque>
 
-#include "kv/api/rpc/mailbox.h"
+#include "kv/api/async/mailbox.h"
 
 namespace cairn::kv::api {
 

@@ -9,9 +9,9 @@
 #include <unordered_map>
 #include <unordered_set>
 
-#include "kv/api/rpc/backend.h"
+#include "kv/api/async/mailbox.h"
+#include "kv/api/backend/backend.h"
 #include "kv/api/rpc/gathered_requests.h"
-#include "kv/api/rpc/mailbox.h"
 #include "kv/api/rpc/paced_mail.h"
 #include "kv/api/rpc/response_batch.h"
 

@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <utility>
 
-#include "kv/api/rpc/call_tracing.h"
-#include "kv/api/rpc/wire.h"
+#include "kv/api/protocol/wire.h"
+#include "kv/api/rpc/call_telemetry.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
 #include "raft/base/utf8.h"

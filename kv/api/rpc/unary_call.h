@@ -12,13 +12,13 @@
 #include <string>
 #include <string_view>
 
-#include "kv/api/rpc/backend.h"
-#include "kv/api/rpc/errors.h"
+#include "kv/api/async/mailbox.h"
+#include "kv/api/backend/backend.h"
+#include "kv/api/protocol/errors.h"
+#include "kv/api/protocol/methods.h"
+#include "kv/api/protocol/wire.h"
+#include "kv/api/rpc/client_metadata.h"
 #include "kv/api/rpc/gathered_requests.h"
-#include "kv/api/rpc/mailbox.h"
-#include "kv/api/rpc/methods.h"
-#include "kv/api/rpc/session_metadata.h"
-#include "kv/api/rpc/wire.h"
 #include "kv/apply/kv_result.h"
 #include "kv/model/command.h"
 #include "kv/model/session_command.h"

@@ -2,10 +2,10 @@
 
 #include "cairn/command.pb.h"
 #include "etcd/rpc.pb.h"
-#include "kv/api/rpc/header.h"
-#include "kv/api/rpc/results.h"
+#include "kv/api/backend/header.h"
 #include "kv/api/services/auth_service.h"
 #include "kv/api/services/password_job.h"
+#include "kv/api/services/results.h"
 #include "kv/auth/change.h"
 #include "kv/auth/password.h"
 #include "raft/base/status.h"

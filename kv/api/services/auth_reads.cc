@@ -1,7 +1,7 @@
 #include "etcd/rpc.pb.h"
-#include "kv/api/rpc/header.h"
-#include "kv/api/rpc/results.h"
+#include "kv/api/backend/header.h"
 #include "kv/api/services/auth_service.h"
+#include "kv/api/services/results.h"
 #include "kv/auth/change.h"
 #include "raft/base/status.h"
 

@@ -10,9 +10,9 @@
 #include <utility>
 
 #include "cairn/members.pb.h"
-#include "kv/api/rpc/errors.h"
-#include "kv/api/rpc/header.h"
-#include "kv/api/rpc/results.h"
+#include "kv/api/backend/header.h"
+#include "kv/api/protocol/errors.h"
+#include "kv/api/services/results.h"
 #include "kv/membership/member_changes.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"

@@ -5,15 +5,15 @@
 #include <algorithm>
 #include <utility>
 
-#include "kv/api/peer/peer_calls.h"
-#include "kv/api/rpc/errors.h"
-#include "kv/api/rpc/header.h"
-#include "kv/api/rpc/results.h"
+#include "kv/api/backend/header.h"
+#include "kv/api/protocol/errors.h"
+#include "kv/api/protocol/peer_calls.h"
+#include "kv/api/protocol/wire.h"
 #include "kv/api/rpc/unary_call.h"
-#include "kv/api/rpc/wire.h"
 #include "kv/api/services/cluster_service.h"
 #include "kv/api/services/maintenance_service.h"
 #include "kv/api/services/member_details.h"
+#include "kv/api/services/results.h"
 #include "kv/membership/peer_channel.h"
 #include "kv/model/errors.h"
 #include "kv/model/text.h"

@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "cairn/diagnosis.pb.h"
-#include "kv/api/rpc/backend.h"
+#include "kv/api/backend/backend.h"
 #include "kv/telemetry/diagnosis/history.h"
 #include "raft/transport/unary_request.h"
 

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "kv/api/rpc/errors.h"
+#include "kv/api/protocol/errors.h"
 #include "kv/api/services/auth_service.h"
 #include "kv/api/services/cluster_service.h"
 #include "kv/api/services/concurrency/election_service.h"

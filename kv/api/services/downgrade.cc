@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "etcd/rpc.pb.h"
-#include "kv/api/rpc/header.h"
+#include "kv/api/backend/header.h"
 
 namespace cairn::kv::api {
 namespace {

@@ -1,7 +1,7 @@
 #include "kv/api/services/health_service.h"
 
 #include "health/health.pb.h"
-#include "kv/api/rpc/errors.h"
+#include "kv/api/protocol/errors.h"
 
 namespace cairn::kv::api {
 namespace {

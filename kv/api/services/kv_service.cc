@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "etcd/rpc.pb.h"
-#include "kv/api/rpc/errors.h"
-#include "kv/api/rpc/results.h"
+#include "kv/api/protocol/errors.h"
 #include "kv/api/services/response_space.h"
+#include "kv/api/services/results.h"
 #include "kv/api/services/space_check.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"

@@ -4,10 +4,10 @@
 #include <cstdint>
 
 #include "etcd/rpc.pb.h"
-#include "kv/api/rpc/errors.h"
-#include "kv/api/rpc/header.h"
-#include "kv/api/rpc/ordered_requests.h"
-#include "kv/api/rpc/wire.h"
+#include "kv/api/async/ordered_requests.h"
+#include "kv/api/backend/header.h"
+#include "kv/api/protocol/errors.h"
+#include "kv/api/protocol/wire.h"
 #include "kv/model/errors.h"
 
 namespace cairn::kv::api {

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "etcd/rpc.pb.h"
-#include "kv/api/rpc/results.h"
+#include "kv/api/services/results.h"
 #include "kv/api/services/space_check.h"
 #include "kv/apply/space_cost.h"
 #include "kv/apply/validate.h"

@@ -7,9 +7,9 @@
 #include <limits>
 
 #include "cairn/members.pb.h"
-#include "kv/api/rpc/errors.h"
-#include "kv/api/rpc/header.h"
-#include "kv/api/rpc/results.h"
+#include "kv/api/backend/header.h"
+#include "kv/api/protocol/errors.h"
+#include "kv/api/services/results.h"
 #include "kv/api/services/space_check.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"

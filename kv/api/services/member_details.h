@@ -3,7 +3,7 @@
 #include <string>
 
 #include "cairn/diagnosis.pb.h"
-#include "kv/api/rpc/backend.h"
+#include "kv/api/backend/backend.h"
 #include "kv/telemetry/diagnosis/history.h"
 
 namespace cairn::kv::api {

@@ -3,7 +3,7 @@
 #include <memory>
 #include <utility>
 
-#include "kv/api/rpc/errors.h"
+#include "kv/api/protocol/errors.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
 

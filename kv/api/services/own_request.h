@@ -8,11 +8,11 @@
 #include <atomic>
 #include <functional>
 
-#include "kv/api/rpc/backend.h"
+#include "kv/api/async/mailbox.h"
+#include "kv/api/backend/backend.h"
 #include "kv/api/rpc/generic_call.h"
-#include "kv/api/rpc/mailbox.h"
-#include "kv/api/rpc/results.h"
 #include "kv/api/rpc/unary_call.h"
+#include "kv/api/services/results.h"
 #include "kv/apply/kv_result.h"
 #include "kv/model/bytes.h"
 #include "kv/model/command.h"

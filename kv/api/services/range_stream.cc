@@ -15,9 +15,9 @@
 #include <utility>
 
 #include "etcd/rpc.pb.h"
-#include "kv/api/rpc/errors.h"
-#include "kv/api/rpc/member_tag.h"
-#include "kv/api/rpc/wire.h"
+#include "kv/api/async/member_tag.h"
+#include "kv/api/protocol/errors.h"
+#include "kv/api/protocol/wire.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"

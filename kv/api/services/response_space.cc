@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <thread>
 
-#include "kv/api/rpc/errors.h"
+#include "kv/api/protocol/errors.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
 

@@ -6,7 +6,7 @@
 
 #include <atomic>
 
-#include "kv/api/rpc/backend.h"
+#include "kv/api/backend/backend.h"
 #include "kv/apply/kv_result.h"
 
 // Waiting for space when neither the memory nor the disk can take a response. These block, and are for

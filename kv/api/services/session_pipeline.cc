@@ -13,12 +13,12 @@
 #include <utility>
 
 #include "cairn/session.pb.h"
-#include "kv/api/rpc/call_tracing.h"
-#include "kv/api/rpc/errors.h"
-#include "kv/api/rpc/header.h"
-#include "kv/api/rpc/ordered_requests.h"
+#include "kv/api/async/ordered_requests.h"
+#include "kv/api/backend/header.h"
+#include "kv/api/protocol/errors.h"
+#include "kv/api/protocol/wire.h"
+#include "kv/api/rpc/call_telemetry.h"
 #include "kv/api/rpc/unary_call.h"
-#include "kv/api/rpc/wire.h"
 #include "kv/api/services/space_check.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"

@@ -4,8 +4,8 @@
 
 #include "cairn/command.pb.h"
 #include "cairn/session.pb.h"
-#include "kv/api/rpc/results.h"
 #include "kv/api/services/lease_service.h"
+#include "kv/api/services/results.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "etcd/rpc.pb.h"
-#include "kv/api/rpc/errors.h"
-#include "kv/api/rpc/waker.h"
-#include "kv/api/rpc/wire.h"
+#include "kv/api/async/waker.h"
+#include "kv/api/protocol/errors.h"
+#include "kv/api/protocol/wire.h"
 #include "kv/watch/hub.h"
 #include "kv/watch/watch_stream.h"
 #include "raft/base/status.h"

@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "kv/api/rpc/options.h"
+#include "kv/api/backend/options.h"
 #include "kv/apply/database.h"
 #include "kv/node/resources/resources.h"
 #include "kv/watch/hub.h"
@@ -30,14 +30,14 @@ class MemoryBudgets {
   void Fit(raft::TransportOptions& options) const;
 
  private:
-  // `smallest_mib` is the size at the smallest limit. Space for so many of the largest `requests` remains.
+  // Scales `bytes` down, to `smallest_mib` at the smallest limit, but still fits `requests` maximal requests.
   void Lower(std::size_t& bytes, std::size_t smallest_mib, std::size_t requests = 0) const;
 
   const Resources& resources_;
   const std::size_t request_bytes_;
 };
 
-// Recovery reads whole segments into memory.
+// Returns the log segment size. It scales with memory, because recovery reads whole segments.
 std::uint64_t LogSegmentBytesOf(const Resources& resources);
 
 }  // namespace cairn::node

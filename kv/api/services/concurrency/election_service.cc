@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "etcd/v3election.pb.h"
-#include "kv/api/rpc/errors.h"
-#include "kv/api/rpc/header.h"
+#include "kv/api/backend/header.h"
+#include "kv/api/protocol/errors.h"
 #include "kv/api/services/concurrency/queue_call.h"
 #include "kv/api/services/concurrency/queue_key.h"
 #include "kv/api/services/lease_service.h"

@@ -7,9 +7,9 @@
 #include <span>
 
 #include "etcd/rpc.pb.h"
+#include "kv/api/async/mailbox.h"
+#include "kv/api/async/waker.h"
 #include "kv/api/rpc/generic_call.h"
-#include "kv/api/rpc/mailbox.h"
-#include "kv/api/rpc/waker.h"
 #include "kv/watch/watch_stream.h"
 
 namespace cairn::kv::api {

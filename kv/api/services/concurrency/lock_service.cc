@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "etcd/v3lock.pb.h"
-#include "kv/api/rpc/errors.h"
-#include "kv/api/rpc/header.h"
+#include "kv/api/backend/header.h"
+#include "kv/api/protocol/errors.h"
 #include "kv/api/services/concurrency/queue_call.h"
 #include "kv/api/services/own_request.h"
 #include "kv/apply/validate.h"

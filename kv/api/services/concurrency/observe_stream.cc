@@ -6,9 +6,9 @@
 
 #include "etcd/rpc.pb.h"
 #include "etcd/v3election.pb.h"
-#include "kv/api/rpc/errors.h"
-#include "kv/api/rpc/header.h"
-#include "kv/api/rpc/wire.h"
+#include "kv/api/backend/header.h"
+#include "kv/api/protocol/errors.h"
+#include "kv/api/protocol/wire.h"
 #include "kv/api/services/concurrency/key_watch.h"
 #include "kv/api/services/concurrency/queue_key.h"
 #include "kv/api/services/own_request.h"

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "etcd/rpc.pb.h"
-#include "kv/api/rpc/errors.h"
-#include "kv/api/rpc/wire.h"
+#include "kv/api/protocol/errors.h"
+#include "kv/api/protocol/wire.h"
 #include "kv/api/services/concurrency/key_watch.h"
 #include "kv/api/services/lease_service.h"
 #include "kv/api/services/own_request.h"

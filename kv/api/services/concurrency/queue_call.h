@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "kv/api/rpc/backend.h"
+#include "kv/api/backend/backend.h"
 #include "kv/api/rpc/generic_call.h"
 #include "kv/api/services/concurrency/queue_key.h"
 #include "kv/model/revision.h"

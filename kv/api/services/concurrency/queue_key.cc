@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "kv/api/rpc/results.h"
+#include "kv/api/services/results.h"
 #include "kv/model/errors.h"
 #include "raft/base/status.h"
 

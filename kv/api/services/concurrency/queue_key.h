@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "etcd/rpc.pb.h"
-#include "kv/api/rpc/queue_index.h"
+#include "kv/api/backend/queue_index.h"
 #include "kv/model/revision.h"
 #include "kv/store/reader.h"
 

@@ -5,9 +5,9 @@
 #include <memory>
 #include <string>
 
+#include "kv/api/backend/options.h"
 #include "kv/api/http/http_server.h"
 #include "kv/api/net/acceptor.h"
-#include "kv/api/rpc/options.h"
 #include "kv/datadir/repair_files.h"
 
 namespace cairn::node {

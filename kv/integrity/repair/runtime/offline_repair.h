@@ -2,7 +2,7 @@
 
 #include <functional>
 
-#include "kv/api/rpc/options.h"
+#include "kv/api/backend/options.h"
 #include "kv/apply/database.h"
 #include "kv/config/settings.h"
 #include "kv/datadir/repair_files.h"
@@ -27,8 +27,8 @@ struct RepairEnvironment {
 // Called with the data directory locked, because it may write self-signed certificates there.
 using OpenRepairEnvironment = std::function<absl::StatusOr<RepairEnvironment>()>;
 
-// Repairs the data directory of a member that is not running. OK: start the member. An error says what the
-// operator has to do. It may wait for a majority without end; the process may be killed at any point.
+// Repairs the data directory of a stopped member. On OK, start the member; an error names the operator's next
+// step. May wait indefinitely for a majority. The process may be killed at any point.
 absl::Status RepairOffline(const Settings& settings, const OpenRepairEnvironment& open_environment,
                            Damage damage, IfRepairFails if_fails, RepairHistory& history);
 

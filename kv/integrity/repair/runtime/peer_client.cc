@@ -3,7 +3,7 @@
 #include <chrono>
 #include <map>
 
-#include "kv/api/peer/peer_calls.h"
+#include "kv/api/protocol/peer_calls.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {

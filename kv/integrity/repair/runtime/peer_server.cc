@@ -1,7 +1,7 @@
 #include "kv/integrity/repair/runtime/peer_server.h"
 
-#include "kv/api/rpc/errors.h"
-#include "kv/api/rpc/wire.h"
+#include "kv/api/protocol/errors.h"
+#include "kv/api/protocol/wire.h"
 
 namespace cairn::node {
 

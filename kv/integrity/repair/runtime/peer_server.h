@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "kv/api/rpc/worker.h"
+#include "kv/api/async/worker.h"
 #include "kv/integrity/repair/service.h"
 #include "raft/transport/transport.h"
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "kv/api/http/http_request.h"
-#include "kv/api/rpc/methods.h"
+#include "kv/api/protocol/methods.h"
 #include "tests/kv/api/api_test_base.h"
 
 namespace cairn::kv::api {

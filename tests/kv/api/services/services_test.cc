@@ -10,7 +10,7 @@
 
 #include "health/health.grpc.pb.h"
 #include "kv/api/peer/peer_services.h"
-#include "kv/api/rpc/methods.h"
+#include "kv/api/protocol/methods.h"
 #include "tests/kv/api/api_test_base.h"
 #include "tests/raft/transport/recorder.h"
 

@@ -1,0 +1,25 @@
+#include "kv/api/backend/backend.h"
+
+#include <algorithm>
+#include <thread>
+
+#include "kv/model/errors.h"
+#include "kv/model/member.h"
+#include "raft/base/sabotage.h"
+
+namespace cairn::kv::api {
+
+absl::Status Backend::CheckFitness(const MethodInfo& method) const {
+  if (deps.fitness == nullptr || method.by_unfit || !deps.fitness->lost()) return absl::OkStatus();
+  if (Sabotaged("unfit-member-answers")) return absl::OkStatus();
+  const bool others_have_it = !deps.members()->IsOnlyVoter(raft::NodeId{deps.identity.member_id});
+  if (others_have_it || deps.fitness->fault() != Fault::kDamage) return errors::Unfit();
+  return method.reads ? absl::OkStatus() : errors::Corrupt();
+}
+
+std::size_t Backend::ReaderCount() const {
+  if (options.readers > 0) return static_cast<std::size_t>(options.readers);
+  return std::max(2U, std::thread::hardware_concurrency() / 2);
+}
+
+}  // namespace cairn::kv::api

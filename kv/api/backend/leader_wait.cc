@@ -1,0 +1,58 @@
+#include "kv/api/backend/leader_wait.h"
+
+#include "kv/model/errors.h"
+
+namespace cairn::kv::api {
+
+void LeaderWait::Propose(const Limit& limit, Payload command, raft::ProposeDone done) {
+  Retry(
+      limit,
+      [this, command = std::move(command)](raft::ProposeDone attempted) {
+        group_.Propose(command, std::move(attempted));
+      },
+      std::move(done));
+}
+
+void LeaderWait::ReadBarrier(const Limit& limit, raft::ReadDone done) {
+  Retry(
+      limit, [this](raft::ReadDone attempted) { group_.ReadBarrier(std::move(attempted)); }, std::move(done));
+}
+
+void LeaderWait::Park(const Limit& limit, Resume resume) {
+  if (limit.deadline == std::chrono::steady_clock::time_point{})
+    return resume(raft::MakeRaftError(raft::RaftError::kTimeout, "the request does not wait"));
+  absl::ReleasableMutexLock lock(&mu_);
+  if (!stopped_ && waiting_.size() < kMaxWaiting) {
+    waiting_.emplace_back(limit, std::move(resume));
+    return;
+  }
+  absl::Status refusal = stopped_ ? errors::Stopped() : errors::TooManyRequests();
+  lock.Release();
+  resume(std::move(refusal));
+}
+
+void LeaderWait::Tick(std::chrono::steady_clock::time_point now) {
+  absl::ReleasableMutexLock lock(&mu_);
+  const bool stopped = stopped_;
+  std::vector<std::pair<Limit, Resume>> waiting = std::exchange(waiting_, {});
+  lock.Release();
+  for (auto& [limit, resume] : waiting) {
+    if (now >= limit.deadline || (limit.gone != nullptr && *limit.gone)) {
+      resume(raft::MakeRaftError(raft::RaftError::kTimeout, "no leader"));
+    } else if (!stopped && group_.has_leader()) {
+      resume(absl::OkStatus());
+    } else {
+      Park(limit, std::move(resume));
+    }
+  }
+}
+
+void LeaderWait::Stop() {
+  {
+    const absl::MutexLock lock(&mu_);
+    stopped_ = true;
+  }
+  Tick(std::chrono::steady_clock::now());
+}
+
+}  // namespace cairn::kv::api

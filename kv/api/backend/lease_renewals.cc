@@ -1,0 +1,116 @@
+#include "kv/api/backend/lease_renewals.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <iterator>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "cairn/command.pb.h"
+#include "kv/apply/kv_result.h"
+#include "kv/model/command.h"
+#include "kv/model/errors.h"
+#include "kv/model/message_writer.h"
+#include "raft/base/probe.h"
+
+namespace cairn::kv::api {
+namespace {
+
+constexpr std::size_t kMaxWaiting = 65536;
+constexpr std::size_t kMaxPerEntry = 4096;
+// How long renewals are gathered while an entry is on its way: that is longer than an entry usually takes.
+constexpr std::chrono::milliseconds kGather{20};
+// A leader that fails takes the entry with it. Renewing twice does no harm, so it is proposed again; the
+// budget of each attempt is the group's.
+constexpr int kMaxAttempts = 3;
+
+bool MayTryAgain(const absl::Status& status, int attempt) {
+  const std::optional<raft::RaftError> error = raft::RaftErrorOf(status);
+  return attempt < kMaxAttempts && (error == raft::RaftError::kLost || error == raft::RaftError::kUnknown);
+}
+
+// The times to live of one entry's answer; nothing if it is not such an answer for `count` leases.
+std::optional<v1::LeasesRenewed> TtlsIn(const KvResult& result, std::size_t count) {
+  v1::LeasesRenewed renewed;
+  if (!result.status.ok() || !renewed.ParseFromString(Flatten(result.body))) return std::nullopt;
+  if (static_cast<std::size_t>(renewed.ttls_size()) != count) return std::nullopt;
+  return renewed;
+}
+
+}  // namespace
+
+void LeaseRenewals::Renew(LeaseId id, Done done) {
+  const auto now = std::chrono::steady_clock::now();
+  Batch batch;
+  {
+    absl::MutexLock lock(&mu_);
+    if (waiting_.size() < kMaxWaiting) {
+      waiting_.push_back({.id = id, .done = std::exchange(done, nullptr)});
+      batch = TakeNext(now);
+    }
+  }
+  if (done != nullptr) return done(errors::TooManyRequests());
+  if (!batch.empty()) Propose(std::move(batch), 1);
+}
+
+void LeaseRenewals::Tick(std::chrono::steady_clock::time_point now) {
+  Batch batch;
+  {
+    absl::MutexLock lock(&mu_);
+    batch = TakeNext(now);
+  }
+  if (!batch.empty()) Propose(std::move(batch), 1);
+}
+
+void LeaseRenewals::Propose(Batch batch, int attempt) {
+  v1::RenewLeases body;
+  body.mutable_ids()->Reserve(static_cast<int>(batch.size()));
+  for (const Waiting& waiting : batch) body.add_ids(waiting.id.value());
+  group_.Propose(EncodeCommand(CommandKind::kLeaseRenew, body.SerializeAsString()),
+                 [this, batch = std::move(batch),
+                  attempt](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) mutable {
+                   Settled(std::move(batch), attempt, std::move(result));
+                 });
+}
+
+void LeaseRenewals::Settled(Batch batch, int attempt,
+                            absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
+  if (MayTryAgain(result.status(), attempt)) {
+    CAIRN_PROBE("lease_renewals_proposed_again");
+    return Propose(std::move(batch), attempt + 1);
+  }
+  Batch next;
+  {
+    absl::MutexLock lock(&mu_);
+    --on_their_way_;
+    next = TakeNext(std::chrono::steady_clock::now());
+  }
+  // First: what waits should not wait for those who take their answers.
+  if (!next.empty()) Propose(std::move(next), 1);
+  if (!result.ok()) {
+    for (Waiting& waiting : batch) std::move(waiting.done)(result.status());
+    return;
+  }
+  const std::optional<v1::LeasesRenewed> renewed =
+      TtlsIn(static_cast<const KvResult&>(**result), batch.size());
+  for (std::size_t i = 0; i < batch.size(); ++i) {
+    if (renewed) {
+      std::move(batch[i].done)(renewed->ttls(static_cast<int>(i)));
+    } else {
+      std::move(batch[i].done)(absl::InternalError("the response to renewals cannot be decoded"));
+    }
+  }
+}
+
+LeaseRenewals::Batch LeaseRenewals::TakeNext(std::chrono::steady_clock::time_point now) {
+  if (waiting_.empty() || (on_their_way_ > 0 && now - proposed_at_ < kGather)) return {};
+  const auto end = waiting_.begin() + static_cast<std::ptrdiff_t>(std::min(waiting_.size(), kMaxPerEntry));
+  Batch next(std::make_move_iterator(waiting_.begin()), std::make_move_iterator(end));
+  waiting_.erase(waiting_.begin(), end);
+  ++on_their_way_;
+  proposed_at_ = now;
+  return next;
+}
+
+}  // namespace cairn::kv::api

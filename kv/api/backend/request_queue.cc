@@ -1,0 +1,116 @@
+#include "kv/api/backend/request_queue.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "kv/api/protocol/errors.h"
+
+namespace cairn::kv::api {
+namespace {
+
+constexpr std::size_t kLargeRequestBytes = 16 << 10;
+// A smaller request takes less memory than its call does.
+constexpr std::size_t kSpilledRequestBytes = 4 << 10;
+
+}  // namespace
+
+RequestQueue::Queue& RequestQueue::QueueFor(std::size_t bytes) {
+  return bytes < kLargeRequestBytes ? small_ : large_;
+}
+
+std::size_t RequestQueue::RequestsInFlight() const {
+  const std::size_t unanswered = unanswered_.value();
+  return unanswered - std::min(unanswered, waiting());
+}
+
+// Small requests may use the space that is kept for urgent ones, and one large request is always admitted:
+// neither kind can starve the other.
+bool RequestQueue::MaybeTake(std::size_t bytes, raft::Lane lane, std::size_t requests) {
+  if (requests > raft::BoundFor(lane, options_.max_requests_in_flight)) return false;
+  const bool large = bytes >= kLargeRequestBytes;
+  const std::size_t all = bytes_in_flight_.fetch_add(bytes, std::memory_order_relaxed) + bytes;
+  std::size_t most = options_.max_request_bytes_in_flight;
+  if (!large) most = raft::BoundFor(lane, raft::BoundFor(raft::Lane::kUrgent, most));
+  if (all > most && (large ? large_in_flight_.load() > 0 : requests > 1)) {
+    bytes_in_flight_.fetch_sub(bytes, std::memory_order_relaxed);
+    return false;
+  }
+  if (large) ++large_in_flight_;
+  return true;
+}
+
+bool RequestQueue::MaybeEnter(std::size_t bytes, raft::Lane lane) {
+  if (lane == raft::Lane::kOrdinary && QueueFor(bytes).size.load() > 0) return false;
+  return MaybeTake(bytes, lane, RequestsInFlight());
+}
+
+bool RequestQueue::Wait(ReceivedMessage& request, const std::atomic<bool>& gone, Wake wake) {
+  if (waiting() >= options_.max_waiting_requests) return false;
+  const std::size_t bytes = request.bytes().size();
+  const bool spill = bytes >= kSpilledRequestBytes &&
+                     waiting_memory_bytes_.load() + bytes > options_.max_request_bytes_in_flight;
+  if (spill) {
+    EncodedMessage message = {Bytes{.owner = nullptr, .view = request.bytes()}};
+    if (!files_.Spill(message).ok()) return false;
+    request.owner = SliceOf(message.front());
+  } else {
+    request.owner = grpc::Slice(request.bytes().data(), bytes);
+    waiting_memory_bytes_ += bytes;
+  }
+  {
+    const absl::MutexLock lock(&mu_);
+    Queue& queue = QueueFor(bytes);
+    queue.waiters.push_back(
+        {.bytes = bytes, .memory_bytes = spill ? 0 : bytes, .gone = &gone, .wake = std::move(wake)});
+    ++queue.size;
+  }
+  AdmitWaiting();  // The last request in flight may have left meanwhile.
+  return true;
+}
+
+void RequestQueue::Leave(std::size_t bytes) {
+  bytes_in_flight_.fetch_sub(bytes, std::memory_order_relaxed);
+  if (bytes >= kLargeRequestBytes) --large_in_flight_;
+  if (waiting() > 0) AdmitWaiting();
+}
+
+bool RequestQueue::MaybeAdmitFirst(Queue& queue) {
+  if (queue.waiters.empty()) return false;
+  Waiter& first = queue.waiters.front();
+  if (!MaybeTake(first.bytes, raft::Lane::kOrdinary, RequestsInFlight() + 1)) return false;
+  waiting_memory_bytes_ -= first.memory_bytes;
+  --queue.size;
+  first.wake(absl::OkStatus());
+  queue.waiters.pop_front();
+  return true;
+}
+
+void RequestQueue::AdmitWaiting() {
+  const absl::MutexLock lock(&mu_);
+  for (bool admitted = true; admitted;) {
+    admitted = MaybeAdmitFirst(large_);
+    if (MaybeAdmitFirst(small_)) admitted = true;
+  }
+}
+
+void RequestQueue::Tick() {
+  if (waiting() == 0) return;
+  AdmitWaiting();  // Streams give back their bytes without Leave().
+  const absl::MutexLock lock(&mu_);
+  for (Queue* const queue : {&small_, &large_}) {
+    std::deque<Waiter> staying;
+    for (Waiter& waiter : queue->waiters) {
+      if (!*waiter.gone) {
+        staying.push_back(std::move(waiter));
+        continue;
+      }
+      waiting_memory_bytes_ -= waiter.memory_bytes;
+      --queue->size;
+      waiter.wake(RequestCanceled());
+    }
+    queue->waiters = std::move(staying);
+  }
+}
+
+}  // namespace cairn::kv::api

@@ -1,0 +1,74 @@
+#pragma once
+
+#include <absl/base/thread_annotations.h>
+#include <absl/functional/any_invocable.h>
+#include <absl/status/status.h>
+#include <absl/synchronization/mutex.h>
+
+#include <atomic>
+#include <cstddef>
+#include <deque>
+
+#include "kv/api/backend/call_count.h"
+#include "kv/api/backend/options.h"
+#include "kv/api/protocol/wire.h"
+#include "kv/store/response/spill_files.h"
+#include "raft/replica/lane.h"
+
+namespace cairn::kv::api {
+
+// Admits unary requests up to the limits on requests in flight; the others wait in order of arrival. Small
+// and large requests have a queue each, so that a bulk load does not delay a small write. Thread-safe.
+class RequestQueue {
+ public:
+  // OK: the request is admitted. Called once, from any thread; must not block.
+  using Wake = absl::AnyInvocable<void(absl::Status)>;
+
+  // `unanswered` counts every request from before MaybeEnter() until before Leave(), waiting ones too.
+  RequestQueue(const ApiOptions& options, const CallCount& unanswered,
+               std::atomic<std::size_t>& bytes_in_flight, SpillFiles& files)
+      : options_(options), unanswered_(unanswered), bytes_in_flight_(bytes_in_flight), files_(files) {}
+
+  // False: the request has to Wait().
+  [[nodiscard]] bool MaybeEnter(std::size_t bytes, raft::Lane lane);
+  // Moves `request` out of gRPC's buffers: to memory, or to a file once the waiting requests hold as much as
+  // those in flight may. False, and `wake` is not called, if there is no space. `gone` must last until then.
+  [[nodiscard]] bool Wait(ReceivedMessage& request, const std::atomic<bool>& gone, Wake wake);
+  // For every request that was admitted.
+  void Leave(std::size_t bytes);
+
+  // Fails the requests whose client has gone.
+  void Tick();
+  [[nodiscard]] std::size_t waiting() const { return small_.size.load() + large_.size.load(); }
+
+ private:
+  struct Waiter {
+    std::size_t bytes;
+    std::size_t memory_bytes;
+    const std::atomic<bool>* gone;
+    Wake wake;
+  };
+  struct Queue {
+    std::deque<Waiter> waiters;        // Guarded by mu_.
+    std::atomic<std::size_t> size{0};  // Invariant: that of `waiters`.
+  };
+
+  [[nodiscard]] Queue& QueueFor(std::size_t bytes);
+  [[nodiscard]] bool MaybeTake(std::size_t bytes, raft::Lane lane, std::size_t requests);
+  [[nodiscard]] std::size_t RequestsInFlight() const;
+  void AdmitWaiting();
+  bool MaybeAdmitFirst(Queue& queue) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  const ApiOptions& options_;
+  const CallCount& unanswered_;
+  std::atomic<std::size_t>& bytes_in_flight_;  // Streams count there too.
+  SpillFiles& files_;
+  std::atomic<std::size_t> large_in_flight_{0};
+  std::atomic<std::size_t> waiting_memory_bytes_{0};
+
+  absl::Mutex mu_;
+  Queue small_;
+  Queue large_;
+};
+
+}  // namespace cairn::kv::api

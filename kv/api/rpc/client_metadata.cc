@@ -1,0 +1,46 @@
+#include "kv/api/rpc/client_metadata.h"
+
+#include <fmt/format.h>
+
+#include <charconv>
+#include <cstdint>
+
+namespace cairn::kv::api {
+namespace {
+
+// Whether the text is a decimal number, not below `least`, and nothing else.
+template <typename Number>
+bool Parse(std::string_view text, Number least, Number& number) {
+  const char* const end = text.data() + text.size();
+  const auto [rest, error] = std::from_chars(text.data(), end, number);
+  return error == std::errc() && rest == end && number >= least;
+}
+
+}  // namespace
+
+void SessionMetadata::Take(std::string_view name, std::string_view text) {
+  if (name == "cairn-session") session = text;
+  if (name == "cairn-sequence") sequence = text;
+  if (name == "cairn-answered") answered = text;
+}
+
+absl::StatusOr<SessionPlace> SessionMetadata::PlaceFor(const MethodInfo& method) const {
+  if ((session.empty() && sequence.empty()) || method.reads) return SessionPlace{};
+  if (!method.in_session) {
+    return absl::InvalidArgumentError(
+        fmt::format("cairn: {} cannot be asked for in a session: leave cairn-session out", method.Path()));
+  }
+  std::int64_t id = 0;
+  SessionPlace place;
+  bool valid = Parse<std::int64_t>(session, 1, id) && Parse<std::uint64_t>(sequence, 1, place.sequence);
+  place.answered = place.sequence - 1;
+  if (!answered.empty()) valid = valid && Parse<std::uint64_t>(answered, 0, place.answered);
+  if (!valid) {
+    return absl::InvalidArgumentError(
+        "cairn: a request in a session has cairn-session and cairn-sequence, both decimal numbers above 0");
+  }
+  place.session = SessionId{id};
+  return place;
+}
+
+}  // namespace cairn::kv::api

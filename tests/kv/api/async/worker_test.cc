@@ -1,0 +1,47 @@
+#include "kv/api/async/worker.h"
+
+#include <absl/synchronization/barrier.h>
+#include <absl/synchronization/notification.h>
+#include <gtest/gtest.h>
+
+#include <vector>
+
+namespace cairn::kv::api {
+namespace {
+
+TEST(Worker, OfOneThreadRunsJobsInOrderAndAllOfThem) {
+  std::vector<int> ran;
+  {
+    Worker worker(100);
+    for (int i = 0; i < 100; ++i) ASSERT_TRUE(worker.Run([&ran, i] { ran.push_back(i); }));
+  }
+  ASSERT_EQ(ran.size(), 100U);
+  for (int i = 0; i < 100; ++i) EXPECT_EQ(ran[static_cast<std::size_t>(i)], i);
+}
+
+TEST(Worker, OfSeveralThreadsRunsAsManyJobsAtOnce) {
+  Worker worker(3, 3);
+  auto* barrier = new absl::Barrier(3);  // Nobody passes before all three are there.
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_TRUE(worker.Run([barrier] {
+      if (barrier->Block()) delete barrier;
+    }));
+  }
+}
+
+TEST(Worker, RefusesWhatWouldWaitBehindTooMany) {
+  absl::Notification began;
+  absl::Notification end;
+  Worker worker(1);
+  ASSERT_TRUE(worker.Run([&] {
+    began.Notify();
+    end.WaitForNotification();
+  }));
+  began.WaitForNotification();
+  EXPECT_TRUE(worker.Run([] {}));
+  EXPECT_FALSE(worker.Run([] {}));
+  end.Notify();
+}
+
+}  // namespace
+}  // namespace cairn::kv::api
