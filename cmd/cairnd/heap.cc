@@ -10,8 +10,8 @@ namespace cairn::node {
 
 void TrimHeap([[maybe_unused]] std::optional<std::uint64_t> memory_limit) {
 #ifdef CAIRN_WITH_TCMALLOC
-  constexpr std::size_t kKept = 64 << 20;   // Memtables and key tables come and go all the time.
-  constexpr std::size_t kAtOnce = 4 << 20;  // Whoever needs pages meanwhile waits.
+  constexpr std::size_t kKept = 64 << 20;   // Reused by the next memtables and key tables.
+  constexpr std::size_t kAtOnce = 4 << 20;  // Page allocations block during a release.
   MallocExtension& heap = *MallocExtension::instance();
   const auto bytes = [&heap](const char* property) {
     std::size_t value = 0;

@@ -5,13 +5,11 @@
 
 namespace cairn::node {
 
-// Hands a little of what a burst has left free back to the system; tcmalloc alone would keep it for as long
-// as the node is idle. To be called several times a second. While the heap exceeds half of `memory_limit`,
-// pages go back as soon as they are free.
+// Returns some free heap memory to the system; tcmalloc would keep it while the member is idle. Call several
+// times a second. While the heap exceeds half of `memory_limit`, freed pages are returned immediately.
 void TrimHeap(std::optional<std::uint64_t> memory_limit);
 
-// Hands back all that is free, while others wait: for after the start, which has read whole segments of the
-// log.
+// Returns all free memory, blocking other allocations. For use after recovery, which reads whole segments.
 void TrimHeapAtOnce();
 
 }  // namespace cairn::node

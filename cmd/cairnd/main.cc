@@ -1,4 +1,4 @@
-// cairnd: a node of cairn.
+// cairnd, the server: runs one cluster member.
 #include <absl/synchronization/mutex.h>
 #include <fmt/format.h>
 #include <google/protobuf/stubs/common.h>
@@ -58,8 +58,8 @@ void RaiseFileLimit() {
   setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-// Abseil's search for lock cycles is on in Debian's build and costs several per cent; it stays on where we
-// look for mistakes.
+// Debian builds Abseil with deadlock detection, which costs several per cent. Only debug and sanitizer builds
+// keep it.
 void SwitchOffDeadlockDetection() {
 #if defined(__OPTIMIZE__) && !defined(__SANITIZE_THREAD__) && !defined(__SANITIZE_ADDRESS__)
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);

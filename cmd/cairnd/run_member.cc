@@ -46,7 +46,7 @@ class MemberRunner {
  public:
   MemberRunner(Settings settings, StopSignal& stop) : settings_(std::move(settings)), stop_(stop) {}
 
-  // One start of the node. Returns the exit code, or nothing to start it again.
+  // Starts the member and runs it until it stops. Returns the exit code, or nullopt to restart it.
   std::optional<int> RunOnce();
 
  private:
@@ -92,10 +92,10 @@ std::optional<int> MemberRunner::RunOnce() {
 }
 
 absl::Status MemberRunner::Serve(Node& node) {
-  // Until here nothing was served: a signal simply ended us, however long recovery took.
+  // Up to here nothing was served, so a signal ended the process immediately, even during a long recovery.
   stop_.CatchNext();
   TrimHeapAtOnce();
-  // Cluster time is carried on by steps while there are leases, and may not wait for an election timeout.
+  // While leases exist, steps advance cluster time, so they must come well within an election timeout.
   const std::chrono::milliseconds step_time = std::min(kStep, settings_.election_timeout / 4);
   bool ready = false;
   // The first step comes at once: it publishes the name and URLs that the first clients look for.
@@ -146,7 +146,7 @@ int MemberRunner::Shutdown(Node& node, const absl::Status& reason) {
 std::optional<int> MemberRunner::Repair(const Damage& damage, IfRepairFails if_fails) {
   const absl::Status status = RepairMember(settings_, resources_, damage, if_fails, repairs_);
   if (!status.ok()) return FailToStart(status);
-  settings_.force_new_cluster = false;  // A second time it would drop the members added since.
+  settings_.force_new_cluster = false;  // Repeating it would drop the members added since.
   return std::nullopt;
 }
 

@@ -8,7 +8,7 @@ namespace cairn::node {
 constexpr int kExitOk = 0;
 constexpr int kExitFailed = 1;
 constexpr int kExitUsage = 2;
-// From the cluster: to start it again makes no sense (deploy/cairnd.service).
+// The member was removed from its cluster and should not be restarted (deploy/cairnd.service).
 constexpr int kExitRemoved = 3;
 
 // Runs the member, and starts it again after each self-repair. Returns the exit code.

@@ -16,8 +16,8 @@
 namespace cairn::node {
 namespace {
 
-// Where the handler writes that a signal came, or what below 0 it does instead: end the process, when there
-// was nothing yet to be stopped in order, or in the middle of that. The only way to tell a handler anything.
+// `catching` holds the eventfd that the handler writes to, or one of these values, which make it exit.
+// Global, because a signal handler takes no context.
 constexpr int kNothingBegan = -1;
 constexpr int kStopping = -2;
 std::atomic<int> catching{kNothingBegan};
@@ -26,15 +26,15 @@ static_assert(std::atomic<int>::is_always_lock_free, "a handler may use nothing 
 std::atomic<bool> hangup{false};
 std::atomic<bool> signalled{false};
 
-// A handler, and no blocked signals: those would be inherited by every thread made before CatchNext(), and
-// could end nothing while the main thread waits for a disk.
+// Uses a handler instead of blocking the signals: threads created before CatchNext() would inherit the mask,
+// and a blocked signal could not end the process while the main thread waits for the disk.
 void OnSignal(int /*signal*/) {
   signalled.store(true);
   const int raised = catching.load();
   if (raised < 0) _exit(raised == kNothingBegan ? 0 : 1);
   const int interrupted = errno;
   const std::uint64_t one = 1;
-  // Full is as good: it has been raised already.
+  // The write fails only if the eventfd is already signalled.
   [[maybe_unused]] const ssize_t written = write(raised, &one, sizeof(one));
   errno = interrupted;
 }
@@ -42,7 +42,7 @@ void OnSignal(int /*signal*/) {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<StopSignal>> StopSignal::Create() {
-  // A client that hangs up while we write is no reason to end.
+  // Writing to a closed client connection must not end the process.
   struct sigaction ignore{};
   ignore.sa_handler = SIG_IGN;
   sigaction(SIGPIPE, &ignore, nullptr);
@@ -69,7 +69,7 @@ void StopSignal::CatchNext() { catching.store(raised_.get()); }
 
 bool StopSignal::Wait(std::chrono::milliseconds timeout) {
   pollfd descriptor{.fd = raised_.get(), .events = POLLIN, .revents = 0};
-  // The signal itself may interrupt the first look.
+  // The signal itself may interrupt the first poll.
   int ready = poll(&descriptor, 1, static_cast<int>(timeout.count()));
   if (ready < 0) ready = poll(&descriptor, 1, 0);
   return ready > 0;

@@ -10,9 +10,10 @@
 
 namespace cairn::node {
 
-// SIGTERM and SIGINT: before CatchNext() they end the process with status 0, for nothing has begun that could
-// be left unfinished; then the first asks for an orderly stop; after ExitOnNext() the next one cuts that
-// short, with status 1. One at a time in a process.
+// Handles SIGTERM and SIGINT. At most one instance per process.
+// - Before CatchNext(), a signal exits with status 0: no work can be left unfinished yet.
+// - After CatchNext(), a signal wakes Wait() for a graceful shutdown.
+// - After ExitOnNext(), a signal aborts the shutdown and exits with status 1.
 class StopSignal {
  public:
   static absl::StatusOr<std::unique_ptr<StopSignal>> Create();
@@ -20,7 +21,6 @@ class StopSignal {
   StopSignal(const StopSignal&) = delete;
   StopSignal& operator=(const StopSignal&) = delete;
 
-  // From now on a signal is something to wait for.
   void CatchNext();
 
   // True when a caught signal came or Raise() was called; false after `timeout`.
@@ -29,10 +29,9 @@ class StopSignal {
   // Whether SIGHUP, which never ends the process, came since the last call.
   bool TakeHangup();
 
-  // As if a signal had come; any thread, does not block.
+  // Wakes Wait() as a signal would. Thread-safe; does not block.
   void Raise();
 
-  // From now on a signal ends the process again.
   void ExitOnNext();
 
   // Back to the state before CatchNext(). False if a signal has come.

@@ -50,7 +50,7 @@ TestClock::Time TestClock::OnMachine(Time time) const {
 
 std::shared_ptr<const raft::NodeClock> ClockOfThisNode() {
   auto machine = std::make_shared<raft::MachineClock>();
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): nobody changes the environment.
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread changes the environment.
   const char* const path = std::getenv("CAIRN_TEST_CLOCK");
   if (path == nullptr) return machine;
   LogWarning("CAIRN_TEST_CLOCK is set: a test decides what time it is here; never do this in production",

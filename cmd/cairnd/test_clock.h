@@ -11,22 +11,21 @@
 
 namespace cairn::node {
 
-// FOR TESTS ONLY: a clock that jumps ahead and runs fast or slow, as a file says. No production needs it, and
-// whoever sets it is told so at the start.
+// FOR TESTS ONLY: a clock whose jumps and rate are controlled by a file. Using it logs a warning at start.
 //
-// The file holds two numbers: by how many milliseconds the clock has jumped ahead in all, and how fast it
-// runs, 1000 being its true pace. It is read again every few milliseconds; while there is none the clock runs
-// true. The clock never goes back. Thread-safe.
+// The file holds two numbers: the sum of all forward jumps in milliseconds, and the rate, where 1000 is real
+// time. It is reread every few milliseconds; until it exists, the clock follows real time. The clock is
+// monotonic. Thread-safe.
 class TestClock final : public raft::NodeClock {
  public:
-  // `machine`: the true one.
+  // `machine` is the real clock.
   TestClock(std::string path, std::shared_ptr<const raft::NodeClock> machine);
 
   Time Now() const override ABSL_LOCKS_EXCLUDED(mu_);
   Time OnMachine(Time time) const override ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
-  // What it showed when the machine's showed what, and how it goes on from there.
+  // A linear mapping from machine time to this clock's time.
   struct Course {
     Time at;
     Time shows;
@@ -45,7 +44,7 @@ class TestClock final : public raft::NodeClock {
   mutable Time read_at_ ABSL_GUARDED_BY(mu_);
 };
 
-// The machine's, unless the environment variable CAIRN_TEST_CLOCK names a file.
+// Returns the machine's clock, or a TestClock if the environment variable CAIRN_TEST_CLOCK names a file.
 std::shared_ptr<const raft::NodeClock> ClockOfThisNode();
 
 }  // namespace cairn::node

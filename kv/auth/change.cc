@@ -187,7 +187,7 @@ absl::StatusOr<State> StateAfter(const State& before, const AuthChange& change) 
 
 bool Restricts(const State& before, const AuthChange& change) {
   if (!before.enabled) return change.kind() == AuthChange::ENABLE;
-  if (change.kind() == AuthChange::GRANT_PERMISSION) {  // It replaces the type of an existing one.
+  if (change.kind() == AuthChange::GRANT_PERMISSION) {  // A grant may replace a wider permission type.
     const Role* const role = before.roles.Find(change.role());
     return role != nullptr && std::ranges::any_of(role->permissions, HasRangeOf(change.permission()));
   }

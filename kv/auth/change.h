@@ -9,7 +9,7 @@
 
 namespace cairn::kv::auth {
 
-// Part of the replicated rules: changing one needs a new cluster version.
+// Limits of the auth state. They decide apply results, so changing one needs a new cluster version.
 inline constexpr std::size_t kMaxNameBytes = 1024;
 inline constexpr std::size_t kMaxStateBytes = std::size_t{32} << 20;
 

@@ -4,7 +4,7 @@
 
 namespace cairn::kv::auth {
 
-// etcd's codes and texts, byte for byte: clients match on them.
+// Auth errors with etcd's codes and texts, byte for byte: clients match on them.
 absl::Status UserEmpty();
 absl::Status RoleEmpty();
 absl::Status LoginFailed();
@@ -25,7 +25,7 @@ absl::Status UserHasNoPassword();
 
 // The request has no valid user. It was not executed, and may succeed after a login.
 bool NeedsLogin(const absl::Status& status);
-// That, or a missing permission. Matches the text, because Lock and Election change the code.
+// NeedsLogin(), or a missing permission. Matches the text, because Lock and Election change the code.
 bool IsDenial(const absl::Status& status);
 
 }  // namespace cairn::kv::auth

@@ -17,7 +17,7 @@ struct MergedRoles {
   std::size_t permissions = 0;
 };
 
-// By user name, for one State. A copy is empty, because it is made for the next state. Thread-safe.
+// Caches MergedRoles by user name for one State. A copy belongs to the next state and is empty. Thread-safe.
 class MergedRolesCache {
  public:
   MergedRolesCache() = default;

@@ -12,8 +12,9 @@ struct JwtOptions {
   std::string public_key_file = {};   // Empty: derived from the private key.
 };
 
+// The auth settings of one member, from its flags.
 struct Options {
-  std::optional<JwtOptions> jwt = std::nullopt;  // Nothing: simple tokens.
+  std::optional<JwtOptions> jwt = std::nullopt;  // Unset: simple tokens.
   std::chrono::seconds token_ttl{300};
   int bcrypt_cost = 10;
   bool identify_by_certificate = false;

@@ -15,7 +15,7 @@ namespace cairn::kv::auth {
 // InvalidArgument for a password that bcrypt would truncate: above 72 bytes, or with a zero byte.
 absl::StatusOr<std::string> HashPassword(const std::string& password, int cost);
 bool PasswordMatches(std::string_view password, std::string_view hash);
-// Nothing unless etcd could match a password with `hash`.
+// Returns the bcrypt cost, or nullopt if etcd could not parse `hash`.
 std::optional<int> CostOfHash(std::string_view hash);
 
 // The passwords that have matched their hashes. Go clients log in again for every stream, so after an auth

@@ -143,7 +143,7 @@ class PasswordQueue::Scheduler : public std::enable_shared_from_this<Scheduler> 
 
   const int max_ordinary_cost_;
   absl::Mutex mu_;
-  std::map<std::string, Account> accounts_ ABSL_GUARDED_BY(mu_);  // Those with a job.
+  std::map<std::string, Account> accounts_ ABSL_GUARDED_BY(mu_);  // Only accounts with a job.
   std::vector<absl::AnyInvocable<void()>> callbacks_ ABSL_GUARDED_BY(mu_);
   std::size_t waiting_ ABSL_GUARDED_BY(mu_) = 0;
   std::size_t ordinary_places_ ABSL_GUARDED_BY(mu_);

@@ -26,12 +26,12 @@ class PasswordQueue {
     absl::AnyInvocable<void(absl::StatusOr<std::string>)> done = nullptr;  // Called once.
   };
 
-  // Beyond it, the newest job of the account with the most gets TooManyRequests().
+  // Beyond this limit, the newest job of the longest account queue fails with TooManyRequests().
   static constexpr std::size_t kMaxWaiting = 1024;
   static constexpr std::size_t kMaxExpensiveRunning = 16;
 
-  // Hashes up to `usual_cost` share the `concurrency` places; the bound is kept between a quarter of a second
-  // and two seconds for one hash. Others are expensive.
+  // Hashes up to `usual_cost` share `concurrency` slots; the others count as expensive. The cost is clamped
+  // so that an ordinary hash may take between a quarter of a second and two seconds.
   PasswordQueue(std::size_t concurrency, int usual_cost);
   ~PasswordQueue();  // REQUIRES: every `done` was called.
 

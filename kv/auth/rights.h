@@ -18,8 +18,8 @@
 
 namespace cairn::kv::auth {
 
-// What one principal may do in one state, which must outlive this. The API and the applier share these rules.
-// For one thread.
+// Checks the permissions of one principal in one auth state, which must outlive this object. The API and the
+// applier share these rules. Not thread-safe.
 class Rights {
  public:
   // Unrestricted while auth is disabled. Otherwise an error unless the principal is a current user.
@@ -47,7 +47,7 @@ class Rights {
   // The smallest key at or above `from` that is not allowed; nothing if there is none.
   [[nodiscard]] std::optional<std::string_view> FirstDenied(Access access, std::string_view from) const;
   [[nodiscard]] std::optional<std::string_view> FirstOutside(Access access, std::string_view from) const;
-  // Counts a look-up in one role, and says whether `merged_` can be used instead.
+  // Counts a look-up in one role. Returns whether `merged_` can be used instead.
   [[nodiscard]] bool MaybeMergeRoles() const;
 
   const State* state_;

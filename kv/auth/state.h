@@ -44,7 +44,7 @@ struct User {
   std::string name;
   std::string password_hash = {};       // bcrypt. Empty: the user can only be identified by certificate.
   std::vector<std::string> roles = {};  // Sorted.
-  // Tells the user from an earlier one of the same name. Unique, not 0, and not above the auth revision.
+  // Distinguishes users that reuse a name. Unique, not 0, and not above the auth revision.
   std::uint64_t id = 0;
   std::uint64_t password_revision = 0;  // Tokens of earlier auth revisions are invalid.
 };

@@ -88,7 +88,7 @@ std::optional<Principal> Tokens::Lookup(const std::string& digest, std::uint64_t
 }
 
 std::optional<Principal> Tokens::Find(std::string_view token, Time now) {
-  // Also with JWT, so that a cluster can change its token type member by member.
+  // Simple tokens are accepted in JWT mode too, so that a cluster can switch member by member.
   if (const std::uint64_t index = LoginIndexOf(token); index != 0)
     return Lookup(DigestOf(token.substr(0, kSecretLetters)), index, now);
   if (!jwt_) return std::nullopt;

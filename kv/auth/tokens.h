@@ -18,10 +18,10 @@
 
 namespace cairn::kv::auth {
 
-// Maps tokens to principals on one member. Whether the user is still valid is for Rights::Of(). Thread-safe.
+// Maps tokens to principals on one member; Rights::Of() checks that the user is still valid. Thread-safe.
 //
-// A simple token is "<secret>.<log index of the login>" and expires when it goes unused for the TTL.
-// A JWT is verified once and then cached.
+// A simple token is "<secret>.<log index of the login>" and expires when it goes unused for the TTL. A JWT is
+// verified once and then cached.
 class Tokens {
  public:
   struct Time {

@@ -43,7 +43,7 @@ class BackupDestination {
 
   const absl::Status timed_out_;
   const absl::Duration timeout_;
-  const std::shared_ptr<Shared> shared_;  // With the thread.
+  const std::shared_ptr<Shared> shared_;  // Shared with the thread.
   std::thread thread_;
 };
 

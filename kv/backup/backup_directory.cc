@@ -79,7 +79,7 @@ absl::Status BackupDirectory::CheckSpace() const {
 }
 
 absl::Status BackupDirectory::Append(std::string_view bytes) {
-  CAIRN_RETURN_IF_ERROR(CheckSpace());  // Others write to the disk meanwhile.
+  CAIRN_RETURN_IF_ERROR(CheckSpace());  // Other processes may be filling the disk.
   CAIRN_RETURN_IF_ERROR(files::Append(PartialPath(), bytes));
   remaining_ -= bytes.size();
   unsynced_ += bytes.size();

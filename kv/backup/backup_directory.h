@@ -14,13 +14,13 @@
 
 namespace cairn::kv {
 
-// One member's backups in a directory that others may use too. A backup is written under a temporary name, in
-// steps of a few MiB at most. One thread at a time.
+// Manages one member's backup files in a directory that may be shared. A backup is written under a temporary
+// name, in steps of a few MiB at most. Not thread-safe.
 class BackupDirectory {
  public:
   struct Options {
     std::string path;
-    std::string prefix;  // Of this member's files; no other file is touched.
+    std::string prefix;  // File name prefix of this member; no other file is touched.
     std::size_t retention = 1;
     std::uint64_t keep_free_bytes = 0;  // Raised to 512 MiB, or to half of a file system below 1 GiB.
   };
@@ -40,7 +40,7 @@ class BackupDirectory {
   absl::Status Expect(std::uint64_t bytes);
   absl::Status Append(std::string_view bytes);
   absl::StatusOr<bool> VerifyNext();  // True when the whole file has been read back.
-  // Names the backup and deletes older ones. One step, since one that times out is followed by no other.
+  // Renames the backup and deletes older ones. A single step, because no step runs after a timeout.
   absl::StatusOr<Published> Publish(absl::Time taken);
 
   // Removes the temporary file, if there is one.

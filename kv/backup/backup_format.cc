@@ -16,12 +16,12 @@ namespace {
 
 constexpr std::string_view kMagic = "cairnbak";
 constexpr std::uint64_t kVersion = 1;
-// A million files have as much.
+// Enough for a million files.
 constexpr std::uint64_t kDescriptionMax = 64 << 20;
-// Of all files together: sums of sizes cannot overflow.
+// Limit on the total file size, so that sums cannot overflow.
 constexpr std::uint64_t kContentMax = std::uint64_t{1} << 60;
 
-// etcd's database is a file of bbolt, whose first page has this number at 16.
+// etcd's database is a bbolt file, which starts with page ID 0.
 constexpr std::string_view kBoltPage("\0\0\0\0\0\0\0\0", 8);
 
 absl::Status CheckContent(const ImageManifest& image) {
@@ -74,7 +74,7 @@ absl::StatusOr<std::size_t> BackupHeadBytes(std::string_view prelude) {
     }
     return absl::InvalidArgumentError("this is no backup of cairn");
   }
-  // Before the checksum: a later format may have another one.
+  // Check the version first: a newer format may use a different checksum.
   const std::uint64_t version = FromLittleEndian(prelude.substr(8, 4));
   if (version > kVersion) {
     return absl::FailedPreconditionError(fmt::format(

@@ -12,39 +12,38 @@
 #include "kv/model/revision.h"
 #include "kv/store/directory/store_home.h"
 
-// How a backup is laid out, byte by byte. The page that draws it: kv/backup/README.md.
+// The backup file format. See docs/formats/backup.md.
 namespace cairn::kv {
 
-// What a backup says of itself at its beginning.
+// The contents of a backup's header.
 struct BackupInfo {
   std::string program;  // The version of cairn that made it.
   std::uint64_t cluster_id = 0;
   std::uint64_t member_id = 0;
   Revision revision = kFirstRevision;
   Revision compacted = kNeverCompacted;
-  std::int64_t keys = 0;  // Alive at `revision`.
+  std::int64_t keys = 0;  // Live keys at `revision`.
   ImageManifest image;    // The files that follow.
 };
 
 inline constexpr std::size_t kBackupPreludeBytes = 16;
 inline constexpr std::size_t kBackupChecksumBytes = 8;
-// With its checksum a whole block has 1 MiB.
+// A full block and its checksum take 1 MiB.
 inline constexpr std::size_t kBackupBlockBytes = (1 << 20) - kBackupChecksumBytes;
 inline constexpr std::size_t kBackupPageBytes = 512;
 
-// Prelude, description, checksum.
+// Encodes the prelude, the description and their checksum.
 std::string EncodeBackupHead(const BackupInfo& info);
-// How long the head is that begins with these kBackupPreludeBytes. FailedPrecondition: a newer format;
-// InvalidArgument: not a backup, with what it may be instead.
+// Returns the header's length, given its first kBackupPreludeBytes. FailedPrecondition: a newer format.
+// InvalidArgument: not a backup; the message names the file type if it is recognized.
 absl::StatusOr<std::size_t> BackupHeadBytes(std::string_view prelude);
-// REQUIRES: `head` is as long as BackupHeadBytes() says.
+// REQUIRES: `head` has the length that BackupHeaderBytes() returned.
 absl::StatusOr<BackupInfo> DecodeBackupHead(std::string_view head);
 
-// The eight bytes of a checksum and back.
 std::string EncodeBackupChecksum(std::uint64_t checksum);
 std::uint64_t DecodeBackupChecksum(std::string_view bytes);
 
-// A part of one file, which stands in the backup with a checksum behind it.
+// A byte range of one store file. In the backup, a checksum follows it.
 struct BackupBlock {
   std::size_t file = 0;
   std::uint64_t offset = 0;
@@ -53,10 +52,10 @@ struct BackupBlock {
   friend bool operator==(const BackupBlock&, const BackupBlock&) = default;
 };
 
-// The blocks of a backup in their order. A file without bytes has none.
+// Iterates over the blocks of a backup. An empty file has no block. `files` must outlive the iterator.
 class BackupBlocks {
  public:
-  explicit BackupBlocks(const std::vector<StoreImage::FileInfo>& files) : files_(files) {}  // Outlive it.
+  explicit BackupBlocks(const std::vector<StoreImage::FileInfo>& files) : files_(files) {}
   [[nodiscard]] std::optional<BackupBlock> Next();
 
  private:
@@ -65,10 +64,10 @@ class BackupBlocks {
   std::uint64_t offset_ = 0;
 };
 
-// Head, blocks and padding; the digest comes on top. REQUIRES: DecodeBackupHead() took `info`, or this member
-// made it.
+// Returns the size of header, blocks and padding, without the SHA-256. REQUIRES: `info` was validated by
+// DecodeBackupHeader() or built by this member.
 std::uint64_t BackupBytes(const BackupInfo& info, std::size_t head_bytes);
-// The zeroes between the last block and the digest. REQUIRES: `end` is where the last block ends.
+// Returns the number of zero bytes between the last block, which ends at offset `end`, and the SHA-256.
 std::size_t BackupPadding(std::uint64_t end);
 
 }  // namespace cairn::kv

@@ -64,7 +64,7 @@ BackupReader::BackupReader(std::unique_ptr<BackupBytesInput> input, BackupInfo i
   digest_.Add(head);
 }
 
-// Before gigabytes are read, and written somewhere.
+// Detects a wrong length before gigabytes are copied.
 absl::Status BackupReader::CheckSize(BackupDigest digest) const {
   const std::uint64_t whole = end_ + Sha256::kBytes;
   if (size() == whole) return absl::OkStatus();
@@ -78,7 +78,7 @@ absl::Status BackupReader::CheckSize(BackupDigest digest) const {
 
 absl::Status BackupReader::Take(std::size_t length, std::string& bytes) {
   CAIRN_RETURN_IF_ERROR(input_->Read(offset_, length, bytes));
-  if (bytes.size() < length) return EndsTooSoon(*input_, end_ + Sha256::kBytes);  // Cut off since Open().
+  if (bytes.size() < length) return EndsTooSoon(*input_, end_ + Sha256::kBytes);  // Truncated since Open().
   offset_ += length;
   return absl::OkStatus();
 }

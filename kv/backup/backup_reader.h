@@ -13,38 +13,38 @@
 
 namespace cairn::kv {
 
-// Where a backup's bytes come from.
+// Random access to the bytes of a backup or of an etcd file.
 class BackupBytesInput {
  public:
   virtual ~BackupBytesInput() = default;
   [[nodiscard]] virtual const std::string& name() const = 0;  // For messages.
   [[nodiscard]] virtual std::uint64_t size() const = 0;
-  // Fewer than `length` only at the end.
+  // Reads fewer than `length` bytes only at the end of the input.
   virtual absl::Status Read(std::uint64_t offset, std::size_t length, std::string& out) = 0;
 };
 
 // NotFound if there is no such file.
 absl::StatusOr<std::unique_ptr<BackupBytesInput>> OpenBackupFile(const std::string& path);
 
-// Whether the digest at the end must be there. Without it, the checksum of each block still is.
+// Whether the trailing SHA-256 must be present. Block checksums are verified either way.
 enum class BackupDigest : std::uint8_t { kRequired, kOptional };
 
-// Reads a backup from its beginning to its end, and gives no byte that it has not compared with its checksum.
-// What is wrong is told as a Corruption(), with the place. One thread.
+// Reads a backup sequentially, and returns only bytes whose checksum it has verified. Reports damage as a
+// Corruption() with the offset. Not thread-safe.
 class BackupReader {
  public:
-  // Looks at the head and the size. InvalidArgument: not a backup. FailedPrecondition: one of a newer format.
+  // Checks the header and the file size. InvalidArgument: not a backup. FailedPrecondition: a newer format.
   static absl::StatusOr<std::unique_ptr<BackupReader>> Open(std::unique_ptr<BackupBytesInput> input,
                                                             BackupDigest digest);
 
   [[nodiscard]] const BackupInfo& info() const { return info_; }
   [[nodiscard]] std::uint64_t size() const { return input_->size(); }
 
-  // The next part of a file. Nothing at the end: then all of the backup has been read and is whole.
+  // Reads the next block into `bytes`. Returns nullopt once the whole backup has been read and verified.
   absl::StatusOr<std::optional<BackupBlock>> Next(std::string& bytes);
-  // Reads what is left and keeps nothing.
+  // Verifies and discards the remaining blocks.
   absl::Status ReadToTheEnd();
-  // Of everything read so far, the head included: of the whole backup at its end.
+  // The chained checksum of the header and all blocks read so far.
   [[nodiscard]] std::uint64_t checksum() const { return chain_; }
 
  private:
@@ -56,9 +56,9 @@ class BackupReader {
 
   const std::unique_ptr<BackupBytesInput> input_;
   const BackupInfo info_;
-  const std::uint64_t end_;  // Where the digest begins.
+  const std::uint64_t end_;  // Offset of the SHA-256.
   BackupBlocks blocks_{info_.image.files};
-  std::uint64_t offset_;  // Of the next byte.
+  std::uint64_t offset_;  // Read position.
   std::uint64_t chain_;   // The last checksum: the seed of the next one.
   Sha256 digest_;
 };

@@ -23,7 +23,7 @@ class BackupSchedule {
     BackupDirectory::Options directory;
     BackupOrigin origin;
     absl::Duration interval = absl::Hours(1);
-    absl::Duration io_timeout = absl::Minutes(1);  // Of one step at the destination.
+    absl::Duration io_timeout = absl::Minutes(1);  // Per step at the destination.
     // Both are called on the schedule's thread.
     std::function<absl::StatusOr<std::unique_ptr<StoreImage>>()> make_image;
     std::function<void(const absl::StatusOr<std::string>& path)> on_result;
@@ -31,7 +31,7 @@ class BackupSchedule {
 
   struct Stats {
     absl::Duration interval = absl::ZeroDuration();
-    absl::Time last_success = absl::UnixEpoch();  // After a start, that of the newest file.
+    absl::Time last_success = absl::UnixEpoch();  // After a restart, the time of the newest file.
     std::uint64_t failures = 0;
     absl::Status last_error = absl::OkStatus();  // OK if the last attempt succeeded.
     absl::Time next_attempt = absl::InfinitePast();

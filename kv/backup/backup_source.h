@@ -12,27 +12,27 @@
 
 namespace cairn::kv {
 
-// Who makes a backup.
+// Identifies the program version and the member that take a backup.
 struct BackupOrigin {
   std::string program;
   std::uint64_t cluster_id = 0;
   std::uint64_t member_id = 0;
 };
 
-// The bytes of a backup, made of a store's image while they are asked for. One thread at a time. Destroying
-// it removes the image, which may take a moment.
+// Streams a store image in the backup format. Not thread-safe. The destructor deletes the image, which may
+// block briefly.
 class BackupSource {
  public:
   static absl::StatusOr<std::unique_ptr<BackupSource>> Open(std::unique_ptr<StoreImage> image,
                                                             const BackupOrigin& origin);
 
-  // Of what Next() gives, all together.
+  // Total size of all pieces that Next() returns.
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
 
-  // What comes next, 1 MiB at most but for the first piece, which names the files; empty at the end.
+  // Returns the next piece, or an empty string at the end. Only the first, the header, may exceed 1 MiB.
   absl::StatusOr<std::string> Next();
 
-  // SHA-256 of all that Next() gave: the last thing in a backup. REQUIRES: Next() gave nothing more. Once.
+  // Returns the SHA-256 of all pieces, which ends the backup. Call once. REQUIRES: Next() reached the end.
   [[nodiscard]] std::string Digest() { return digest_.Finish(); }
 
  private:
@@ -43,7 +43,7 @@ class BackupSource {
   const std::unique_ptr<StoreImage> image_;
   const BackupInfo info_;
   BackupBlocks blocks_{info_.image.files};
-  std::string head_;  // Until it was given.
+  std::string head_;  // Empty once Next() has returned it.
   const std::uint64_t bytes_;
   std::uint64_t given_ = 0;
   std::uint64_t chain_ = 0;  // The last checksum: the seed of the next one.

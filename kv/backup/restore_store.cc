@@ -19,7 +19,7 @@
 namespace cairn::kv {
 namespace {
 
-// Each block goes to the disk when it has been compared; all of them, and the end, before anything is opened.
+// Each block is verified before it is written, and the whole backup before the store is opened.
 absl::Status CopyFiles(BackupReader& backup, IncomingStore& incoming) {
   std::string bytes;
   while (true) {
@@ -30,7 +30,7 @@ absl::Status CopyFiles(BackupReader& backup, IncomingStore& incoming) {
   }
 }
 
-// Alarms, former members and whatever else `meta` may say of a cluster are of the one that was backed up.
+// Deletes the `meta` rows that describe the old cluster, such as alarms and former members.
 absl::Status ForgetCluster(OrderedKv& kv, WriteBatch& batch) {
   constexpr std::array<std::string_view, 5> kOfTheKeys = {schema::kStateRow, schema::kFormatRow,
                                                           schema::kCompactedRow, schema::kCompactionRow,
@@ -52,12 +52,11 @@ absl::StatusOr<RestoredStore> RestoreStore(BackupReader& backup, const std::stri
                                            const RestoreOptions& options) {
   const StoreOptions store_options;
   DiskHome home(directory, store_options);
-  home.ForgetIncoming([](std::string_view /*position*/) { return true; });  // Of a restore that was killed.
+  home.ForgetIncoming([](std::string_view /*position*/) { return true; });  // Left by a killed restore.
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<IncomingStore> incoming, home.Receive(backup.info().image));
   CAIRN_RETURN_IF_ERROR(CopyFiles(backup, *incoming));
   CAIRN_ASSIGN_OR_RETURN(OpenedStore opened, incoming->Open());
-  // Opening takes back what a request had done that was under way: it must not come to life below the raised
-  // revision.
+  // Opening rolls back a partly applied request, whose rows would become visible below the raised revision.
   CAIRN_ASSIGN_OR_RETURN(const std::shared_ptr<Generation> generation,
                          Generation::Open(std::move(opened), store_options, nullptr));
   schema::State state = generation->state();

@@ -12,34 +12,33 @@
 
 namespace cairn::kv {
 
-// By how much the revision is raised where nobody says otherwise: more than the lost cluster can have come
-// further since its backup (100,000 changes a second for 115 days), and little enough to be done thousands of
-// times before clients that count in doubles lose the last digit. docs/adr/0010-backups.md.
+// The default revision bump of a restore. It exceeds the revisions that the lost cluster can have added since
+// the backup (100,000 a second for 115 days), yet allows thousands of restores before clients that use
+// doubles lose precision. See docs/adr/0010-backups.md.
 inline constexpr std::int64_t kRevisionBump = 1'000'000'000'000;
 
 struct RestoreOptions {
-  Members members;  // Of the new cluster.
-  // 0: the revision stays, and so does the history.
+  Members members;  // The new cluster's members.
+  // 0 keeps the revision and the history.
   std::int64_t revision_bump = kRevisionBump;
 };
 
 struct RestoredStore {
-  raft::SnapshotMeta meta;  // Where the new cluster's log begins.
+  raft::SnapshotMeta meta;  // The position at which the new cluster's log starts.
   Revision revision = kFirstRevision;
 };
 
 struct RestoredContents {
   RestoredStore store;
-  std::uint64_t checksum = 0;  // Members with different ones must not form a cluster.
+  std::uint64_t checksum = 0;  // Members whose checksums differ must not form a cluster.
 };
 
-// Makes the store of a backup the current one in `directory` (DiskHome), as the state that a new cluster
-// begins with: keys with their versions and revisions, and leases, are what they were; the members are other
-// ones. With a bump the present revision is raised by that, and everything before it counts as compacted.
+// Installs a backup as the current store in `directory`, as the initial state of a new cluster. Keys, with
+// their versions and revisions, and leases are kept; the members are replaced. A bump raises the current
+// revision and marks all earlier ones as compacted.
 //
-// Every member must be restored from the same backup with the same options: they begin with equal stores.
-// Durable when OK is returned; before that, the directory has no current store. REQUIRES: nobody has read
-// blocks from `backup`.
+// All members must use the same backup and options, so that their stores are equal. Durable when OK is
+// returned; until then the directory has no current store. REQUIRES: no block of `backup` has been read.
 absl::StatusOr<RestoredStore> RestoreStore(BackupReader& backup, const std::string& directory,
                                            const RestoreOptions& options);
 

@@ -10,7 +10,7 @@
 
 namespace cairn::kv {
 
-// InvalidArgument unless half of the revision range stays free.
+// Applies a restore's revision bump. InvalidArgument unless half of the revision range stays free.
 inline absl::StatusOr<Revision> RaiseRevision(Revision revision, std::int64_t by) {
   if (by < 0 || by > std::numeric_limits<std::int64_t>::max() / 2 - revision.value()) {
     return absl::InvalidArgumentError(

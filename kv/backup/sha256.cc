@@ -4,7 +4,7 @@
 
 namespace cairn::kv {
 
-// None of these can fail but for want of memory, or in a build of OpenSSL without SHA-256.
+// These calls fail only when out of memory, or if OpenSSL was built without SHA-256.
 Sha256::Sha256() : context_(EVP_MD_CTX_new()) {
   CAIRN_ASSERT(context_ != nullptr, "no memory for a digest");
   const int begun = EVP_DigestInit_ex(context_.get(), EVP_sha256(), nullptr);

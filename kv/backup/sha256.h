@@ -9,14 +9,14 @@
 
 namespace cairn::kv {
 
-// SHA-256 of bytes that come in pieces.
+// Incremental SHA-256.
 class Sha256 {
  public:
   static constexpr std::size_t kBytes = 32;
 
   Sha256();
   void Add(std::string_view bytes);
-  // Of everything added. REQUIRES: nothing is added afterwards.
+  // Returns the digest. REQUIRES: Add() is not called afterwards.
   [[nodiscard]] std::string Finish();
 
  private:

@@ -43,7 +43,7 @@ absl::Status SystemError(int error, const std::string& path, std::string_view do
   }
 }
 
-// For an error of making a directory.
+// Adds advice for the operator to an error from creating a directory.
 absl::Status Advise(const absl::Status& error, const std::string& path) {
   std::string_view advice;
   if (absl::IsPermissionDenied(error)) advice = "; it must be possible for the user that runs cairnd";

@@ -21,7 +21,7 @@ absl::Status Refuse(fmt::format_string<Arguments...> format, Arguments&&... argu
   return absl::FailedPreconditionError(fmt::format(format, std::forward<Arguments>(arguments)...));
 }
 
-// Nothing of this member may be there yet.
+// A directory without an identity must hold no log, store or unfinished restore.
 absl::Status CheckEmpty(const std::string& path, const std::vector<std::string>& parts) {
   std::error_code error;
   if (fs::exists(path + "/" + ClaimedDirectory::kRestoring, error)) {
@@ -113,7 +113,7 @@ absl::Status DataDirectory::TakeIdentity(const Wanted& wanted) {
   identity_ = owner ? owner->identity : identity;
   if (owner) {
     if (is_new_) CAIRN_RETURN_IF_ERROR(CheckSameMember(path(), owner->identity, identity));
-    // A first start that was cut short may have made any of them: nobody has relied on it.
+    // An interrupted first start may lack either part. That is safe: it has acknowledged nothing.
     if (owner->complete)
       CAIRN_RETURN_IF_ERROR(CheckWhole(wanted.store_may_be_lost ? std::vector{wanted.log_path} : parts));
   } else {
@@ -123,9 +123,9 @@ absl::Status DataDirectory::TakeIdentity(const Wanted& wanted) {
   CAIRN_ASSIGN_OR_RETURN(const std::optional<OwnerRecord> log_owner, log_->ReadOwner());
   log_made_by_ = owner ? owner->log : std::nullopt;
   CAIRN_RETURN_IF_ERROR(CheckLogOwner(log_owner));
-  // A first start that is repeated goes on with whatever log it is given: nobody has relied on any of them.
+  // A repeated first start adopts the log that it is given, since none holds acknowledged data yet.
   if (is_new_) log_made_by_ = log_owner ? log_owner->log : identity.incarnation;
-  // In this order: a log without its member's data directory is refused, the other way round it is made.
+  // Data directory first: after a crash, a missing log is created, but a log on its own is rejected.
   if (!owner) CAIRN_RETURN_IF_ERROR(data_->WriteOwner({.identity = identity_, .complete = false}));
   if (log_owner && log_owner->identity == identity_) return absl::OkStatus();
   return log_->WriteOwner({.identity = identity_, .complete = true, .log = log_made_by_});
@@ -148,7 +148,7 @@ absl::Status DataDirectory::CheckLogOwner(const std::optional<OwnerRecord>& owne
         log_path(), owner->identity.member.value(), owner->identity.cluster.value(), path());
   }
   if (is_new_ && !ClaimedDirectory::HasContent(log_path())) return absl::OkStatus();
-  // Of before logs had identities, and inside what is ours.
+  // A log inside the data directory may predate log identities.
   if (!is_new_ && log_path() == path() + "/log") return absl::OkStatus();
   return RefuseUnknownLog(log_path());
 }

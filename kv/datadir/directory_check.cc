@@ -18,7 +18,7 @@
 namespace cairn::node {
 namespace {
 
-// Each once: what one segment has is met again when all are read together.
+// Skips duplicates: a damaged segment is found both by its own check and by the recovery of the whole log.
 void AddDamage(DirectoryCheck& check, const std::string& where, const absl::Status& status) {
   std::string sentence = fmt::format("{}/{}", where, MessageOf(status));
   if (std::ranges::find(check.damage, sentence) == check.damage.end()) {

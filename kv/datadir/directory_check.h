@@ -11,12 +11,12 @@ namespace cairn::node {
 struct DirectoryCheck {
   std::size_t segments = 0;
   std::size_t tables = 0;
-  std::vector<std::string> damage;  // A sentence each, with file and offset. Empty: all is whole.
-  std::vector<std::string> notes;   // What is no damage, and good to know.
+  std::vector<std::string> damage;  // One message per defect, with file and offset. Empty if intact.
+  std::vector<std::string> notes;   // Observations that are not damage.
 };
 
-// Reads all that a member has on disk and compares the checksums; changes nothing. `log_directory` empty: it
-// is in the data directory. FailedPrecondition: a process uses it; NotFound: it is no member's.
+// Verifies the checksums of a stopped member's files without changing them. An empty `log_directory` means
+// the default. FailedPrecondition: the directory is in use; NotFound: it holds no member's data.
 absl::StatusOr<DirectoryCheck> CheckDirectory(const std::string& directory, const std::string& log_directory);
 
 }  // namespace cairn::node

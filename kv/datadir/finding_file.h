@@ -9,8 +9,8 @@
 
 namespace cairn::node {
 
-// The file `damaged` of a data directory: what this member has found to be wrong with its data, so that it
-// does not answer from it again after a restart.
+// The `damaged` file of a data directory. It records detected corruption, so that the member stays
+// quarantined after a restart.
 
 struct Finding {
   kv::Fault fault = kv::Fault::kDivergence;

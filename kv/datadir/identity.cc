@@ -9,7 +9,7 @@
 namespace cairn::node {
 namespace {
 
-// The first eight bytes of SHA-1, most significant first. A name, not a protection.
+// The first eight bytes of the SHA-1, big-endian. Used as an identifier, not for security.
 std::uint64_t ShortHash(std::string_view bytes) {
   std::array<unsigned char, SHA_DIGEST_LENGTH> digest;
   SHA1(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), digest.data());
@@ -44,7 +44,7 @@ Bootstrap MakeBootstrap(const Settings& settings) {
   for (const ClusterEntry& entry : settings.initial_cluster) {
     kv::MemberInfo member;
     member.id = MemberIdOf(entry.urls, settings.cluster_token);
-    member.peer_urls = entry.urls;  // Its name it publishes itself, once it has started.
+    member.peer_urls = entry.urls;  // Each member publishes its own name once it has started.
     bootstrap.members.config.voters.push_back(member.id);
     bootstrap.members.members.push_back(std::move(member));
   }

@@ -12,7 +12,7 @@
 
 namespace cairn::node {
 
-// Who a data directory belongs to.
+// Identifies the member that owns a data directory.
 struct Identity {
   raft::ClusterId cluster;
   raft::NodeId member;
@@ -21,12 +21,12 @@ struct Identity {
   friend bool operator==(const Identity&, const Identity&) = default;
 };
 
-// The ids of the first members and of their cluster, by etcd's rule: a member's id is made of its peer URLs
-// and the cluster's token, the cluster's of its members' ids. So all of them know all ids without asking.
+// The IDs of the initial members and their cluster, derived as in etcd: a member ID from the peer URLs and
+// the cluster token, the cluster ID from the member IDs. Every member can compute them from its flags.
 raft::NodeId MemberIdOf(const std::vector<std::string>& sorted_peer_urls, std::string_view cluster_token);
 raft::ClusterId ClusterIdOf(std::vector<raft::NodeId> members);
 
-// The cluster that the settings describe, as its state machine begins, and this node's part in it.
+// The initial membership of the state machine, with the IDs of the cluster and of this member.
 struct Bootstrap {
   raft::ClusterId cluster;
   raft::NodeId self;

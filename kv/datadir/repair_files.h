@@ -21,9 +21,9 @@ std::optional<kv::Members> ReadRecordedMembers(const std::string& directory);
 // The file `repairs`. An attempt begins when a healthy majority has been found.
 struct RepairHistory {
   std::uint64_t completed = 0;
-  std::uint64_t attempts = 0;  // In a row, each within an hour of the previous one.
+  std::uint64_t attempts = 0;  // Consecutive attempts, each within an hour of the previous one.
   absl::Time last_attempt = absl::UnixEpoch();
-  std::string cause = {};  // Of the last attempt.
+  std::string cause = {};  // The damage that led to the last attempt.
 
   void AddAttempt(absl::Time now, std::string_view why);
   [[nodiscard]] std::uint64_t RecentAttempts(absl::Time now) const;

@@ -28,12 +28,11 @@ raft::Incarnation NewIncarnation() {
   return raft::Incarnation{value == 0 ? 1 : value};
 }
 
-// Only members that begin with the same state may meet: neither one of the cluster that was backed up, which
-// may have the same flags, nor one that was restored from another file or otherwise.
+// Derives a cluster ID that only members with the same initial state share. It excludes the original cluster,
+// whose flags may be equal, and members restored from another file or with another bump.
 //
-// Who begins alone has nobody to agree with, and is of a cluster that there has never been. Several are
-// restored one by one and have nothing in common but what they are given, so a second restore of the same is
-// the same cluster, unless it gets another token (docs/adr/0010-backups.md).
+// A single member gets a unique ID. Several members are restored independently and share only their inputs,
+// so repeating a restore gives the same ID unless the token changes (docs/adr/0010-backups.md).
 raft::ClusterId ClusterIdAfter(const Bootstrap& bootstrap, std::uint64_t backup, std::int64_t revision_bump,
                                raft::Incarnation incarnation) {
   std::string begins_with = fmt::format("{:x} {}", bootstrap.cluster.value(), revision_bump);
@@ -51,9 +50,9 @@ absl::Status CheckUnused(const std::string& path, std::string_view flag) {
       fmt::format("{} exists and is not empty; give another {}, or move this one away", path, flag));
 }
 
-// For one restore, which has marked it as its own and has removed what an earlier one left.
+// Locks the directory, writes the restore marker, and removes the remains of an interrupted restore.
 absl::StatusOr<std::unique_ptr<ClaimedDirectory>> Begin(const std::string& path, std::string_view flag) {
-  CAIRN_RETURN_IF_ERROR(CheckUnused(path, flag));  // Before a lock is made in what is somebody else's.
+  CAIRN_RETURN_IF_ERROR(CheckUnused(path, flag));  // Avoids creating a lock file in a foreign directory.
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<ClaimedDirectory> directory, ClaimedDirectory::Open(path, flag));
   CAIRN_RETURN_IF_ERROR(CheckUnused(path, flag));
   CAIRN_RETURN_IF_ERROR(files::Append(MarkOf(path), "a backup is being restored here\n"));
@@ -72,7 +71,7 @@ absl::Status End(const std::string& path) {
   return files::Sync(path);
 }
 
-// One that has let go of everything up to where the store stands.
+// Creates an empty log that starts after `base`, the store's last applied entry.
 absl::Status BeginLog(const std::string& path, const raft::EntryId& base) {
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(path));
   // The next segment has the usual size.
@@ -122,7 +121,7 @@ absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeSt
   CAIRN_RETURN_IF_ERROR(log->WriteOwner(owner));
   CAIRN_RETURN_IF_ERROR(End(log->path()));
   CAIRN_RETURN_IF_ERROR(data->WriteOwner(owner));
-  // It is a member from here on, with the mark or without.
+  // The directory is now valid, even if the marker remains.
   CAIRN_RETURN_IF_ERROR(End(data->path()));
   return RestoredMember{.identity = owner.identity, .store = store};
 }

@@ -18,17 +18,17 @@ struct RestoredMember {
   kv::RestoredStore store;
 };
 
-// Makes the data directory of a member that begins a new cluster with the state of a backup: store, log,
-// identity. A cairnd that is given the same settings then starts on it. Every first member of the cluster is
-// restored so, each with its own settings, from the same backup with the same `revision_bump`.
+// Creates a data directory (store, log and identity) from a backup, for a cairnd with the same settings. Each
+// initial member of the new cluster is restored with its own settings, from the same backup and with the same
+// `revision_bump`.
 //
-// FailedPrecondition: the directory, or that of the log, is not empty. The identity is written last: what is
-// left of a restore that was killed is no member to cairnd, and makes way for the next restore. Durable when
-// OK is returned. REQUIRES: nobody has read blocks from `backup`.
+// FailedPrecondition: the data or log directory is not empty. The identity is written last, so cairnd rejects
+// an interrupted restore and the next restore overwrites it. Durable when OK is returned. REQUIRES: no block
+// of `backup` has been read.
 absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, kv::BackupReader& backup,
                                                 std::int64_t revision_bump);
 
-// The same with a store from another source.
+// As above, but `make_store` creates the store, for example from an etcd snapshot.
 using MakeStore = absl::FunctionRef<absl::StatusOr<kv::RestoredContents>(const std::string& directory,
                                                                          const kv::RestoreOptions& options)>;
 absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeStore make_store,

@@ -14,7 +14,7 @@
 namespace cairn::node {
 namespace {
 
-// Far more than a member of a cluster needs. A file that is longer fails its seal, so none is written.
+// Far more than any member needs. Reads stop here, so a longer file would fail its checksum.
 constexpr std::size_t kLongest = 1 << 20;
 
 absl::Status CheckSeal(std::string_view text, const std::string& path) {
@@ -64,7 +64,7 @@ absl::StatusOr<std::string_view> FieldsOf(std::string_view text, std::uint64_t n
   std::string_view rest = text;
   std::uint64_t format = 0;
   if (!TakeField(rest, "format", 10, format)) return Corruption(path, 0, "no format");
-  // Before the checksum: a later format may have another one.
+  // Check the version first: a newer format may use a different checksum.
   if (format > newest_format) {
     return absl::FailedPreconditionError(
         fmt::format("{} has format {}, and this cairnd knows formats up to {}; start a newer cairnd", path,

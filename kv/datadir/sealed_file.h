@@ -11,23 +11,23 @@
 
 namespace cairn::node {
 
-// A small text file of the data directory that begins with a line "format N" and ends with a line
-// "checksum ..." of what stands before it.
+// Small checksummed text files in the data directory. The first line is "format N"; the last line, "checksum
+// ...", covers all preceding bytes.
 
-// Beside the old one, synced, then renamed: there is a whole file under the name at every moment. Durable
-// when OK is returned. ResourceExhausted: it is longer than 1 MiB.
+// Appends the checksum and replaces the file atomically, by renaming a synced temporary file. Durable when OK
+// is returned. ResourceExhausted: the file would exceed 1 MiB.
 absl::Status ReplaceSealed(raft::Disk& disk, const std::string& name, std::string text);
 
-// The whole file, durable under its name from then on: whoever renamed it may have been killed before that.
-// NotFound if there is none.
+// Returns the whole file, or NotFound. Syncs the directory, because the writer may have been killed between
+// its rename and its sync.
 absl::StatusOr<std::string> ReadSealed(raft::Disk& disk, const std::string& name);
 
-// What follows the first line of `text`, seal included. FailedPrecondition: it has a format above
-// `newest_format`. DataLoss: it is not as it was written. Both name `path`.
+// Verifies `text` and returns all lines after the first, including the checksum. FailedPrecondition: the
+// format is above `newest_format`. DataLoss: the text is damaged. Both errors name `path`.
 absl::StatusOr<std::string_view> FieldsOf(std::string_view text, std::uint64_t newest_format,
                                           const std::string& path);
 
-// Takes "name number\n" off the front. False: something else stands there.
+// Consumes the line "name number" from the front of `text`. Returns false if the line does not match.
 bool TakeField(std::string_view& text, std::string_view name, int base, std::uint64_t& number);
 
 }  // namespace cairn::node

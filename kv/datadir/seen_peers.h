@@ -15,22 +15,19 @@
 
 namespace cairn::node {
 
-// With which incarnation each other member introduced itself to this one: the file `peers` of the data
-// directory. A member announces its incarnation to the cluster once it can; this is for the time until that
-// announcement has been applied and flushed here. Were it forgotten in a restart, a voter that came back
-// without its data would be taken for the one whose promises we have counted.
-//
-// Thread-safe.
+// The `peers` file of the data directory: the incarnation from each peer's first handshake. It covers the
+// time until the peer's published incarnation is applied and flushed here. Without it, a restart could let a
+// voter that lost its data pass for the one whose votes and acknowledgements were counted. Thread-safe.
 class SeenPeers {
  public:
   // DataLoss: the file is damaged. FailedPrecondition: it has a newer format.
   static absl::StatusOr<std::unique_ptr<SeenPeers>> Open(const std::string& directory);
 
-  // What the member says itself: the first counts. Durable when OK is returned; at once if it was recorded
-  // before. FailedPrecondition: another incarnation is recorded. Waits for the disk.
+  // Records the incarnation from a handshake. Durable when OK is returned; blocks on the disk unless it was
+  // already recorded. FailedPrecondition: a different incarnation is recorded.
   absl::Status Record(raft::NodeId member, raft::Incarnation incarnation) ABSL_LOCKS_EXCLUDED(writing_, mu_);
 
-  // What the membership says: takes the place of whatever is recorded. Else as Record().
+  // Like Record(), for an incarnation from the replicated membership, which overrides the recorded one.
   absl::Status Replace(raft::NodeId member, raft::Incarnation incarnation) ABSL_LOCKS_EXCLUDED(writing_, mu_);
 
   // Does not wait for the disk.
@@ -49,9 +46,9 @@ class SeenPeers {
   static absl::StatusOr<Seen> Decode(std::string_view text, const std::string& path);
 
   const std::unique_ptr<raft::PosixDisk> disk_;
-  absl::Mutex writing_ ABSL_ACQUIRED_BEFORE(mu_);  // One at a time writes the file; readers need `mu_` only.
+  absl::Mutex writing_ ABSL_ACQUIRED_BEFORE(mu_);  // Serializes file writes; readers need only `mu_`.
   mutable absl::Mutex mu_;
-  Seen seen_ ABSL_GUARDED_BY(mu_);  // What is on disk.
+  Seen seen_ ABSL_GUARDED_BY(mu_);  // Mirrors the file.
 };
 
 }  // namespace cairn::node

@@ -14,7 +14,7 @@
 
 namespace cairn::kv {
 
-// What a member says of its state after the entry `index`.
+// A member's state digest after applying entry `index`.
 struct DigestReport {
   raft::NodeId member;
   raft::Index index;
@@ -23,25 +23,24 @@ struct DigestReport {
   friend bool operator==(const DigestReport&, const DigestReport&) = default;
 };
 
-// Hears what the members say of their states, and finds who is wrong: what a majority of the voters says of
-// the same index is right.
+// Detects whether this member's state has diverged. The digest that a majority of voters reports for an index
+// is taken as correct.
 //
-// The leader says what it has from time to time. Who has the same is silent; who has not says so, and then
-// everybody speaks. All hear the same reports in the same order, since they are entries of the log.
-// Thread-safe.
+// The leader reports its digest periodically. A follower reports only on a mismatch, and then all members
+// report. Reports are log entries, so all members see them in the same order. Thread-safe.
 class DigestCourt {
  public:
   explicit DigestCourt(raft::NodeId self) : self_(self) {}
 
-  // A report was applied. `own` is this member's digest at the same index, if it still knows it.
+  // Records an applied report. `own` is this member's digest at the same index, if it is still known.
   void Hear(const DigestReport& report, std::optional<std::uint64_t> own, const raft::MemberConfig& config);
 
   struct Findings {
-    // This member is in the minority: the sentence says where. Nothing else is of interest then.
+    // Describes the mismatch if this member differs from the majority. The other fields are then unset.
     std::optional<std::string> minority;
-    // There are two opinions, and this member has not given its own.
+    // Set if digests differ and this member has not reported its own.
     std::optional<DigestReport> to_report;
-    // There are two opinions, and neither has a majority. Whoever is missing may still decide.
+    // Digests differ and none has a majority. Missing reports may still decide.
     bool undecided = false;
   };
   [[nodiscard]] Findings findings() const;
@@ -53,11 +52,11 @@ class DigestCourt {
     bool decided = false;
 
     [[nodiscard]] bool IsContested() const;
-    // What a majority says.
     [[nodiscard]] std::optional<std::uint64_t> Verdict(const raft::MemberConfig& config) const;
   };
 
-  static constexpr std::size_t kCasesMax = 16;  // Older ones are forgotten: the next report tells as much.
+  // Older rounds are dropped; divergence shows again in the next.
+  static constexpr std::size_t kCasesMax = 16;
 
   const raft::NodeId self_;
   mutable absl::Mutex mu_;

@@ -10,20 +10,19 @@
 
 namespace cairn::kv {
 
-// What can be wrong with a member's data.
 enum class Fault : std::uint8_t {
-  kDamage,      // Some of it cannot be read. What can be has checksums, and is right.
-  kDivergence,  // It can be read, and is not what the others have.
+  kDamage,      // Some data is unreadable. The rest is covered by checksums and is correct.
+  kDivergence,  // The data is readable, but differs from the majority's.
 };
 
-// Whether this member's data can be trusted. A read that meets damage, the scrub and the comparison of
-// digests say when it cannot; from then on the member answers nothing from it and does not lead. It still
-// keeps the log, which has checksums of its own, and votes: the others may need it for their majority.
+// Records that this member's data is corrupt, as detected by a read, the scrub or the digest comparison. A
+// corrupt member serves no requests from its data and gives up leadership. It still votes and keeps the log,
+// which has its own checksums, because the quorum may need it.
 //
-// It stays so until the data has been replaced. Thread-safe.
+// The state lasts until the data is replaced. Thread-safe.
 class Fitness {
  public:
-  // What is wrong and where. The first finding counts.
+  // `finding` describes the corruption and its location. Only the first call has an effect.
   void Lose(Fault fault, std::string_view finding) {
     absl::MutexLock lock(&mu_);
     if (lost()) return;
@@ -34,13 +33,13 @@ class Fitness {
 
   [[nodiscard]] bool lost() const { return lost_.load(std::memory_order_acquire); }
 
-  // REQUIRES: lost().
+  // REQUIRES: is_corrupt().
   [[nodiscard]] Fault fault() const {
     absl::MutexLock lock(&mu_);
     return fault_;
   }
 
-  // Empty while nothing is.
+  // Empty unless is_corrupt().
   [[nodiscard]] std::string finding() const {
     absl::MutexLock lock(&mu_);
     return finding_;

@@ -14,8 +14,8 @@
 namespace cairn::kv {
 namespace {
 
-// What the kernel has in memory says nothing of the disk, and a file that is read every round would stay
-// there for ever. The check brings it back. Where this fails, it still checks what readers would get.
+// Makes the check read the disk: a file read in every round would otherwise stay cached. The check refills
+// the cache. If eviction fails, the check still verifies the bytes that readers get.
 void DropFromPageCache(const std::string& path) {
   const UniqueFd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (fd.valid()) ::posix_fadvise(fd.get(), 0, 0, POSIX_FADV_DONTNEED);
@@ -53,7 +53,7 @@ void Scrub::CheckAll(const ScrubbedFiles& files) {
     if (gone) continue;
     DropFromPageCache(path);
     const absl::Status status = files.check(path);
-    // Other errors pass, or are met by whoever needs the file.
+    // Other errors are transient, or are reported by the file's next reader.
     if (absl::IsDataLoss(status) && !Sabotaged("scrub-passes-over-damage")) on_damage_(status);
     if (Rest(std::chrono::milliseconds(bytes * 1000 / options_.bytes_per_second))) return;
   }

@@ -14,24 +14,24 @@
 namespace cairn::kv {
 
 struct ScrubOptions {
-  std::uint64_t bytes_per_second = 16 << 20;  // Over files, each of which is read as fast as the disk allows.
+  std::uint64_t bytes_per_second = 16 << 20;  // Average rate; each single file is read at full speed.
   std::chrono::milliseconds between_rounds = std::chrono::hours(1);
 };
 
-// Some files of this member. Both functions are called by the scrub's thread alone.
+// A set of files to scrub. Both functions are called only on the scrub's thread.
 struct ScrubbedFiles {
   std::function<std::vector<std::string>()> list;  // Paths.
-  // Reads one from end to end. OK for one that has gone meanwhile.
+  // Verifies a whole file. Returns OK if the file has been deleted.
   std::function<absl::Status(const std::string& path)> check;
 };
 
-// Reads everything that lies on the disks, again and again, so that damage is found while the other members
-// still have what it took, and not when somebody asks for it.
+// Periodically verifies the checksums of the member's files, so that damage is found before a client reads it
+// and while other members still have intact copies.
 //
-// A thread of its own, joined by the destructor. It looks at the clock only to wait.
+// Runs on its own thread, which the destructor joins. Uses the clock only to sleep.
 class Scrub {
  public:
-  // `on_damage` is told of every damaged file, in each round, from the thread.
+  // `on_damage` is called on the scrub's thread, once per damaged file and round.
   Scrub(std::vector<ScrubbedFiles> files, const ScrubOptions& options,
         std::function<void(const absl::Status& damage)> on_damage);
   ~Scrub();
@@ -41,7 +41,7 @@ class Scrub {
  private:
   void Run();
   void CheckAll(const ScrubbedFiles& files);
-  // True: it is to end.
+  // Returns true if the scrub must stop.
   [[nodiscard]] bool Rest(std::chrono::milliseconds time);
 
   const std::vector<ScrubbedFiles> files_;
@@ -49,7 +49,7 @@ class Scrub {
   const std::function<void(const absl::Status&)> on_damage_;
   absl::Mutex mu_;
   bool stop_ ABSL_GUARDED_BY(mu_) = false;
-  std::thread thread_;  // Last: it uses the others.
+  std::thread thread_;  // Declared last, because it uses the other fields.
 };
 
 }  // namespace cairn::kv

@@ -1,4 +1,4 @@
-// The Raft log as files for the scrub. `disk` is that of `directory`, and outlives the results.
+// Exposes the Raft log's segments to the scrub. `disk` is opened on `directory` and must outlive the results.
 #pragma once
 
 #include <string>
@@ -10,7 +10,7 @@ namespace cairn::node {
 
 kv::ScrubbedFiles SealedSegmentsOf(raft::Disk& disk, const std::string& directory);
 
-// The segment that is being written, which is all the log of a quiet cluster. Not in the first round:
+// The open segment, which holds the whole log of a quiet cluster. Skipped in the first round, because
 // recovery has just read it.
 kv::ScrubbedFiles OpenSegmentOf(raft::Disk& disk, const std::string& directory);
 

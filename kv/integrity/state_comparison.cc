@@ -23,7 +23,7 @@ void StateComparison::Step(Clock::time_point now) {
   const auto patience =
       Sabotaged("raise-corrupt-before-all-have-spoken") ? Clock::duration(0) : options_.patience;
   if (now - *undecided_since_ >= patience && RaiseCorrupt()) return;
-  ReportAsLeader(now);  // Whoever was away may have forgotten the state that was asked for.
+  ReportAsLeader(now);  // A returning member may no longer have the digest of the disputed index.
 }
 
 bool StateComparison::TellFitness() {
@@ -51,7 +51,7 @@ void StateComparison::ReportAsLeader(Clock::time_point now) {
   if (now < next_report_) return;
   next_report_ = now + options_.interval;
   const StateDigest digest = state_.digest();
-  // The last report is an entry, too: alone it is no news.
+  // Skip the report if the only new entry is the previous report.
   if (last_reported_ && digest.index <= Next(*last_reported_)) return;
   if (!group_.status().is_leader()) return;
   last_reported_ = digest.index;
@@ -67,7 +67,7 @@ void StateComparison::Report(const DigestReport& report) {
   Propose(CommandKind::kReportDigest, message.SerializeAsString());
 }
 
-// An error passes: the next step looks again.
+// Errors are ignored: the next Step() retries.
 void StateComparison::Propose(CommandKind kind, const std::string& body) {
   on_its_way_->store(true);
   group_.Propose(

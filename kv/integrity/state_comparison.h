@@ -19,35 +19,35 @@ namespace cairn::kv {
 
 struct StateComparisonOptions {
   raft::NodeId self;
-  // Between two reports of the leader, if something was written: how long a member may answer wrongly.
+  // Time between the leader's reports while there are writes. Bounds how long a diverged member serves.
   std::chrono::milliseconds interval{1000};
-  // For members that are away, when those who are there disagree and are no majority.
+  // How long to wait for missing reports when digests differ and none has a majority.
   std::chrono::milliseconds patience{5000};
 };
 
-// Has the members compare their states, and draws the consequences of what the court finds: who is in the
-// minority loses its fitness; where there is no majority the alarm CORRUPT is raised, and nobody stops. Also
-// tells the cluster whether this member is fit, until that is what the cluster believes.
+// Proposes digest reports and acts on the DivergenceDetector's findings. A member in the minority marks
+// itself corrupt; without a majority, the CORRUPT alarm is raised and no member is quarantined. Also reports
+// this member's corruption state until the replicated state matches it.
 //
-// Driven by Step(), from one thread; its proposals answer from others.
+// Step() is called from one thread; proposal callbacks run on others.
 class StateComparison {
  public:
   using Clock = std::chrono::steady_clock;
   struct State {
     std::function<StateDigest()> digest;
-    std::function<std::shared_ptr<const Alarms>()> alarms;  // Those applied here.
+    std::function<std::shared_ptr<const Alarms>()> alarms;  // As applied on this member.
   };
 
-  // All outlive the proposals (Group::Stop).
+  // The arguments must outlive all proposals (Group::Stop).
   StateComparison(raft::Group& group, const DigestCourt& court, Fitness& fitness, State state,
                   const StateComparisonOptions& options)
       : group_(group), court_(court), fitness_(fitness), state_(std::move(state)), options_(options) {}
 
-  // To be called a few times a second. At most one proposal is on its way.
+  // Call a few times a second. At most one proposal is in flight.
   void Step(Clock::time_point now);
 
  private:
-  // Whether it had something to say.
+  // Both return whether they proposed an entry.
   bool TellFitness();
   bool RaiseCorrupt();
   void Report(const DigestReport& report);
@@ -62,7 +62,7 @@ class StateComparison {
   Clock::time_point next_report_;
   std::optional<raft::Index> last_reported_;
   std::optional<Clock::time_point> undecided_since_;
-  // Shared with a proposal's callback, which may come after this has gone.
+  // Shared with the proposal's callback, which may outlive this object.
   const std::shared_ptr<std::atomic<bool>> on_its_way_ = std::make_shared<std::atomic<bool>>(false);
 };
 

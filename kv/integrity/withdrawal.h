@@ -10,26 +10,26 @@
 
 namespace cairn::node {
 
-// What a member does whose data is wrong: it says so once, remembers it across restarts, and does not lead
-// for long. One thread.
+// Quarantines a member with corrupt data: logs the finding once, persists it across restarts, and transfers
+// leadership away. Not thread-safe.
 class Withdrawal {
  public:
   struct Options {
-    std::string directory;  // Where the finding is recorded.
-    // Leadership is handed over again after each of these in which that was in vain.
+    std::string directory;  // The data directory, where the finding is recorded.
+    // Time between attempts to transfer leadership.
     std::chrono::milliseconds patience;
-    std::function<bool()> is_alone;  // Nobody else has the data, or could lead.
+    std::function<bool()> is_alone;  // Whether this member is the only voter.
     std::function<bool()> can_self_repair = [] { return false; };
   };
 
-  // `fitness` and `group` outlive this.
+  // The referenced arguments must outlive this object.
   Withdrawal(const kv::Fitness& fitness, raft::Group& group, Options options)
       : fitness_(fitness), group_(group), options_(std::move(options)) {}
 
-  // Whether the data can be trusted, so that nothing is to be done.
+  // Enforces the quarantine if the data is corrupt. Returns true if the data is intact.
   bool IsFit(std::chrono::steady_clock::time_point now);
 
-  // Says and records what is wrong, if anything is and that was not done yet.
+  // Logs and persists the finding, if there is one. Idempotent.
   void Remember();
 
  private:

@@ -64,8 +64,8 @@ absl::Status ForceNewCluster(DataDirectory& directory, const std::vector<std::st
   CAIRN_ASSIGN_OR_RETURN(const raft::RestoredState log,
                          raft::Reconcile(std::move(opened.contents), machine.recovered(), *opened.log));
 
-  // First: once uncommitted entries are applied, no member of the old cluster may connect again, not even one
-  // that this member never heard of.
+  // Change the ID first: once uncommitted entries are applied, no member of the old cluster may connect
+  // again, including those unknown to this member.
   CAIRN_RETURN_IF_ERROR(directory.ChangeCluster(raft::ClusterId{RandomNonZero()}));
   CAIRN_RETURN_IF_ERROR(ApplyRestOfLog(log, self, machine));
   const std::shared_ptr<const kv::Members> before = database->members();

@@ -23,7 +23,7 @@ namespace {
 
 using std::chrono::steady_clock;
 
-// A member that was asked a moment too early has not applied the change that added us.
+// A peer may not yet have applied the change that added this member.
 constexpr std::chrono::seconds kPatience{10};
 constexpr std::chrono::seconds kForOneAnswer{2};
 constexpr std::chrono::milliseconds kBetweenRounds{200};
@@ -75,7 +75,7 @@ absl::StatusOr<Bootstrap> AskToJoin(const Settings& settings, const raft::TlsCre
     for (const std::string& url : others) {
       absl::StatusOr<Bootstrap> answer = Ask(url, settings, tls);
       if (answer.ok() || absl::IsFailedPrecondition(answer.status())) return answer;
-      // "You are not known" says more than silence.
+      // NotFound is more informative than a connection error.
       if (!absl::IsNotFound(last)) last = answer.status();
     }
     if (steady_clock::now() >= deadline) return last;

@@ -8,10 +8,9 @@
 
 namespace cairn::node {
 
-// Asks the other members that --initial-cluster names who this node is: somebody has added it to their
-// cluster ('member add'), and that counts, not the flags. Waits for them some seconds. Unavailable: nobody
-// answers. NotFound: nobody knows of it. FailedPrecondition: that member has been started before, with data
-// that are not here.
+// Fetches the identity that 'member add' assigned to this member from the peers in --initial-cluster. Retries
+// for several seconds. Unavailable: no peer responds. NotFound: the member was not added. FailedPrecondition:
+// the member has already run with another data directory.
 absl::StatusOr<Bootstrap> AskToJoin(const Settings& settings, const raft::TlsCredentialsFor& tls);
 
 }  // namespace cairn::node

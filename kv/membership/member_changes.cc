@@ -18,10 +18,10 @@
 namespace cairn::kv {
 namespace {
 
-// Members are near to one another, and whoever stops waits for this.
+// Short, because peers are nearby and shutdown waits for it.
 constexpr std::chrono::milliseconds kToConnect{500};
 
-// What somebody else's thread answers to one that waits for it. Shared, since the one that waits may give up.
+// A result that another thread sets. Held by shared_ptr, because the waiter may time out first.
 template <typename T>
 class Answer {
  public:
@@ -29,7 +29,7 @@ class Answer {
     value_ = std::move(value);
     set_.Notify();
   }
-  // Null if it did not come in time.
+  // Returns null on timeout.
   T* Await(absl::Time deadline) {
     return set_.WaitForNotificationWithDeadline(deadline) ? &*value_ : nullptr;
   }
@@ -44,13 +44,12 @@ raft::NodeId RandomId() {
   return raft::NodeId{std::uniform_int_distribution<std::uint64_t>(1)(generator)};
 }
 
-// Not an error of the proposal's way through the log: it was not taken, and nothing has happened.
+// Whether Raft rejected the change before appending it, so that it had no effect.
 bool WasNotTaken(const absl::Status& status) {
   return absl::IsFailedPrecondition(status) && !raft::RaftErrorOf(status);
 }
 
-// To the first of the member's addresses that answers; null if none does. Not all need be reachable from
-// here.
+// Connects to the member's first reachable peer URL. Returns null if there is none.
 std::shared_ptr<grpc::Channel> Connect(const MemberInfo& member, const raft::TlsCredentialsFor& tls) {
   for (const std::string& url : member.peer_urls) {
     const absl::StatusOr<std::shared_ptr<grpc::Channel>> channel = DialMember(url, tls);
@@ -79,7 +78,7 @@ absl::Status MemberChanges::AwaitReadBarrier(absl::Time deadline) {
   group_.ReadBarrier([answer](absl::Status status) { answer->Set(std::move(status)); });
   const absl::Status* status = answer->Await(deadline);
   if (status == nullptr) return errors::Timeout();
-  // Whoever changes the members of a cluster that has no majority is told so in etcd's words.
+  // etcd reports a membership change without a quorum as an unhealthy cluster.
   return raft::RaftErrorOf(*status) == raft::RaftError::kNoLeader ? errors::Unhealthy() : *status;
 }
 
@@ -95,14 +94,14 @@ absl::StatusOr<v1::MemberChanged> MemberChanges::Request(const v1::MemberChange&
   while (absl::Now() < deadline) {
     CAIRN_RETURN_IF_ERROR(AwaitReadBarrier(deadline));
     const raft::GroupStatus status = group_.status();
-    if (!status.leader) continue;  // Since then; the next barrier waits for one.
+    if (!status.leader) continue;  // Lost since the barrier; the next barrier waits for a leader.
     absl::StatusOr<v1::MemberChanged> changed =
         status.is_leader() ? Make(change, deadline) : AskLeader(*status.leader, change, deadline);
     if (changed.status() == errors::NotLeader()) continue;
     if (!changed.ok()) return changed;
-    // The answer lists the members, as they are now. Who was removed does not hear of that any more.
+    // The response lists the members, so wait for the local apply. A removed member never sees it.
     if (Removes(change, status.self) || AwaitReadBarrier(deadline).ok()) return changed;
-    // The change is made; any word of a refusal would deny that.
+    // The change is committed, so the error must not look like a rejection.
     return errors::TimeoutConnectionLost();
   }
   return errors::Timeout();
@@ -158,15 +157,15 @@ void MemberChanges::GiveVotes() {
     const absl::MutexLock lock(&mu_);
     if (std::exchange(making_, true)) return;
   }
-  // A member whose removal is committed and not yet applied here would come back as a voter that nobody lets
-  // in.
+  // Without the barrier, a member whose removal is committed but not yet applied here could be added back as
+  // a voter that all peers reject.
   group_.ReadBarrier([this](const absl::Status& status) {
     if (!status.ok()) return EndTurn();
     const std::shared_ptr<const Members> now = members_();
     const raft::GroupStatus raft = group_.status();
     raft::MembershipChange change = PlanVote({.members = *now, .raft = raft});
     if (change.steps.empty()) return EndTurn();
-    // Whatever becomes of it: the next call looks again.
+    // Errors are ignored: the next call retries.
     group_.ChangeMembership(std::move(change), [this](const auto& /*result*/) { EndTurn(); });
   });
 }
@@ -174,9 +173,9 @@ void MemberChanges::GiveVotes() {
 absl::StatusOr<v1::MemberChanged> MemberChanges::MakeInTurn(const v1::MemberChange& change,
                                                             absl::Time deadline) {
   while (absl::Now() < deadline) {
-    // Everything that was committed before is applied then, so nobody is added twice.
+    // After the barrier all earlier changes are applied, so no member is added twice.
     CAIRN_RETURN_IF_ERROR(AwaitReadBarrier(deadline));
-    if (members_()->config.joint()) continue;  // The leader is about to leave it.
+    if (members_()->config.joint()) continue;  // The leader is about to leave the joint configuration.
     if (options_.authorize)
       CAIRN_RETURN_IF_ERROR(
           options_.authorize({.user = change.user(), .login_revision = change.login_revision()}));
@@ -184,8 +183,7 @@ absl::StatusOr<v1::MemberChanged> MemberChanges::MakeInTurn(const v1::MemberChan
     while (members_()->Find(id) != nullptr || members_()->WasRemoved(id)) id = RandomId();
     CAIRN_ASSIGN_OR_RETURN(raft::MembershipChange planned, Plan(change, id));
     if (planned.steps.empty()) return v1::MemberChanged();
-    // What clients have asked of a leader that goes would be lost with its lead; its successor makes the
-    // change.
+    // A leader that removed itself would lose its requests in flight, so its successor makes the change.
     if (Removes(planned, group_.status().self) && HandOver(deadline)) return errors::NotLeader();
 
     const auto answer = std::make_shared<Answer<absl::Status>>();
@@ -193,12 +191,12 @@ absl::StatusOr<v1::MemberChanged> MemberChanges::MakeInTurn(const v1::MemberChan
                             [answer](const auto& applied) { answer->Set(applied.status()); });
     const absl::Status* made = answer->Await(deadline);
     if (made == nullptr) return errors::Timeout();
-    if (WasNotTaken(*made)) continue;  // Another change is under way, or somebody else leads.
+    if (WasNotTaken(*made)) continue;  // Another change is in flight, or the leader changed.
     CAIRN_RETURN_IF_ERROR(*made);
     v1::MemberChanged changed;
     if (change.has_add()) changed.set_added(id.value());
-    // A joint configuration counts as made when it is left. A leader that is no member any more cannot wait
-    // for that, and need not: its successor does it.
+    // A joint change is complete once the joint configuration is left. A removed leader cannot wait for that;
+    // its successor completes the change.
     while (members_()->config.joint() && AwaitReadBarrier(deadline).ok()) {
     }
     return changed;
@@ -213,7 +211,7 @@ absl::StatusOr<v1::MemberChanged> MemberChanges::AskLeader(raft::NodeId leader,
   const MemberInfo* const member = members->Find(leader);
   const std::shared_ptr<grpc::Channel> channel =
       member == nullptr ? nullptr : Connect(*member, options_.tls_credentials);
-  if (channel == nullptr) return errors::NotLeader();  // Nobody was asked anything: look again.
+  if (channel == nullptr) return errors::NotLeader();  // Nothing was sent, so the caller retries.
   const auto stub = v1::MemberChanges::NewStub(channel);
   grpc::ClientContext context;
   context.set_deadline(absl::ToChronoTime(deadline));
@@ -231,7 +229,7 @@ absl::StatusOr<v1::MemberChanged> MemberChanges::AskLeader(raft::NodeId leader,
   }
   if (status.ok()) return changed;
   if (status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) return errors::Timeout();
-  // gRPC's own words: the leader may have made the change before it was lost.
+  // A transport error: the leader may have made the change before the connection was lost.
   if (status.error_code() == grpc::StatusCode::UNAVAILABLE &&
       !status.error_message().starts_with("etcdserver"))
     return errors::TimeoutConnectionLost();

@@ -25,42 +25,39 @@ class ClientContext;
 
 namespace cairn::kv {
 
-// Changes of the membership: the leader makes them, one at a time, and the others send it what they are
-// asked.
+// Executes membership changes on the leader, one at a time. Other members forward them to the leader.
 //
-// Thread-safe. The calls block, for as long as elections and the log take and at most until their deadline;
-// they are for a worker's thread.
+// Thread-safe. Calls block on elections and commits, at most until their deadline: use a worker thread.
 class MemberChanges {
  public:
   struct Options {
-    std::size_t max_learners;  // That stay learners.
+    std::size_t max_learners;  // Excludes joining voters.
     raft::TlsCredentialsFor tls_credentials = nullptr;
-    // Asked on the leader, after a read barrier.
+    // Called on the leader, after a read barrier.
     std::function<absl::Status(const Principal&)> authorize = nullptr;
   };
-  // `group` and what `members` needs outlive this, and this outlives what it has asked of the group
-  // (Group::Stop).
+  // `group` and the captures of `members` must outlive this object, which must outlive its pending calls to
+  // the group (Group::Stop).
   MemberChanges(raft::Group& group, std::function<std::shared_ptr<const Members>()> members,
                 const Options& options)
       : group_(group), members_(std::move(members)), options_(options) {}
 
-  // On any member. OK: the change is applied here, too, unless it removed this member. Refusals are etcd's;
-  // of a change whose outcome is not known, Unavailable.
+  // Executes or forwards the change. On OK it is also applied locally, unless it removed this member.
+  // Rejections use etcd's errors; Unavailable may mean that the outcome is unknown.
   absl::StatusOr<v1::MemberChanged> Request(const v1::MemberChange& change, absl::Time deadline);
 
-  // On the leader; errors::NotLeader() elsewhere, and nothing was done.
+  // Executes the change on the leader. Elsewhere returns errors::NotLeader() without any effect.
   absl::StatusOr<v1::MemberChanged> Make(const v1::MemberChange& change, absl::Time deadline)
       ABSL_LOCKS_EXCLUDED(mu_);
 
-  // To be called now and then, from any thread; does not block. On the leader: gives a joining member that
-  // has caught up its vote, unless a change is being made.
+  // On the leader, promotes a joining member that has caught up, unless a change is in flight. Call
+  // periodically, from any thread; does not block.
   void GiveVotes() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Transfers leadership to the best follower; whether that succeeded by `deadline`.
+  // Transfers leadership to the best follower. Returns whether that succeeded by `deadline`.
   bool HandOver(absl::Time deadline);
 
-  // Ends a call to the leader that is under way; others do not begin. For what waits here there is the end of
-  // the Group.
+  // Cancels the forwarded call in flight and rejects new ones. Local waits end when the Group stops.
   void Stop() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
@@ -76,9 +73,9 @@ class MemberChanges {
   const Options options_;
 
   absl::Mutex mu_;
-  bool making_ ABSL_GUARDED_BY(mu_) = false;  // Others wait: they must see the members as they will be then.
+  bool making_ ABSL_GUARDED_BY(mu_) = false;  // Each plan must see the previous change's result.
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;
-  grpc::ClientContext* asking_ ABSL_GUARDED_BY(mu_) = nullptr;  // The call to the leader, while there is one.
+  grpc::ClientContext* asking_ ABSL_GUARDED_BY(mu_) = nullptr;  // The forwarded call in flight, or null.
 };
 
 }  // namespace cairn::kv

@@ -9,7 +9,7 @@
 namespace cairn::node {
 namespace {
 
-constexpr char kRemoval[] = "cairn/removal";  // The payload of TellsOfRemoval().
+constexpr char kRemoval[] = "cairn/removal";  // Status payload key of a RemovalError().
 
 }  // namespace
 
@@ -27,9 +27,8 @@ absl::Status MembershipWatch::Step(raft::ReplicaRuntime& replica) {
   if (members == seen_members_) return absl::OkStatus();
   seen_members_ = std::move(members);
   is_learner_ = IsLearnerIn(*seen_members_);
-  // A member's incarnation comes with its first announcement, not with a change of membership: the transport
-  // hears of it here, and holds it against whoever comes back without that member's data. So it does of new
-  // addresses, and of who was removed.
+  // Incarnations are published by commands, not by membership entries, so the transport learns them here and
+  // can reject a member that returns without its data. New URLs and removals reach it the same way.
   CAIRN_RETURN_IF_ERROR(RecordIncarnations());
   replica.PeersChanged();
   if (const absl::Status recorded = RecordMembers(directory_.path(), *seen_members_); !recorded.ok()) {
@@ -38,14 +37,14 @@ absl::Status MembershipWatch::Step(raft::ReplicaRuntime& replica) {
   return absl::OkStatus();
 }
 
-// Who joins begins with the state of the founders, which does not know of it: until it has found itself in
-// the log it has to say no to what only an up-to-date member can answer, the list of members above all.
+// A joining member starts from the initial membership, which does not list it. Until it applies its own
+// addition it counts as a learner, and rejects requests that need current state, above all MemberList.
 bool MembershipWatch::IsLearnerIn(const kv::Members& members) const {
   const kv::MemberInfo* const self = members.Find(directory_.identity().member);
   return self == nullptr || self->learner;
 }
 
-// By its own state, or by the word of a member that is ahead: the log does not tell whoever is removed.
+// Checks the local state and the peers' reports, because a removed member may never receive that entry.
 absl::Status MembershipWatch::CheckNotRemoved() {
   const raft::NodeId self = directory_.identity().member;
   std::string reason;
@@ -62,8 +61,7 @@ absl::Status MembershipWatch::CheckNotRemoved() {
   return RemovalError(reason);
 }
 
-// What is applied may be forgotten in a crash until it is flushed, and a member without its data might come
-// first then.
+// A crash loses applied state that is not flushed, and a peer without its data could connect before replay.
 absl::Status MembershipWatch::RecordIncarnations() {
   for (const kv::MemberInfo& member : seen_members_->members) {
     if (!member.incarnation || member.id == directory_.identity().member) continue;
@@ -78,8 +76,8 @@ void MembershipWatch::OnRemovalReported(std::string_view reason) {
   removal_ = reason;
 }
 
-// A voter never becomes a learner again. A promotion is in the state before Step() sees it, and a client that
-// knows of it must not be refused.
+// A voter never becomes a learner again. A promotion is applied before Step() sees it, and a client that
+// knows of the promotion must not be rejected.
 bool MembershipWatch::IsLearner() const {
   return is_learner_.load(std::memory_order_relaxed) && IsLearnerIn(*database_.members());
 }

@@ -26,7 +26,7 @@ class MembershipWatch {
       : database_(database), directory_(directory), seen_peers_(seen_peers) {}
 
   absl::Status Step(raft::ReplicaRuntime& replica);  // An error is final.
-  absl::Status CheckNotRemoved();                    // TellsOfRemoval() holds for its error.
+  absl::Status CheckNotRemoved();                    // Fails with a RemovalError().
   void OnRemovalReported(std::string_view reason);
   [[nodiscard]] bool IsLearner() const;
 
@@ -37,10 +37,10 @@ class MembershipWatch {
   const kv::KvDatabase& database_;
   const DataDirectory& directory_;
   SeenPeers& seen_peers_;
-  std::shared_ptr<const kv::Members> seen_members_;  // As the replica last heard of them.
+  std::shared_ptr<const kv::Members> seen_members_;  // As last passed to the replica.
   std::atomic<bool> is_learner_{true};               // As last seen by Step().
   absl::Mutex removal_mu_;
-  std::string removal_ ABSL_GUARDED_BY(removal_mu_);  // What another member said of it; empty: nothing.
+  std::string removal_ ABSL_GUARDED_BY(removal_mu_);  // The reason that a peer reported, or empty.
 };
 
 }  // namespace cairn::node

@@ -14,7 +14,7 @@ absl::StatusOr<std::shared_ptr<grpc::Channel>> DialMember(const std::string& pee
                                                           const raft::TlsCredentialsFor& tls) {
   CAIRN_ASSIGN_OR_RETURN(const raft::PeerUrl url, raft::ParsePeerUrl(peer_url));
   grpc::ChannelArguments arguments;
-  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // Members do not talk through a web proxy.
+  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // Peer traffic bypasses HTTP proxies.
   return grpc::CreateCustomChannel(url.host_and_port(), raft::CredentialsOf(url, tls), arguments);
 }
 

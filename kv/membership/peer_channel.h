@@ -10,8 +10,7 @@
 
 namespace cairn::kv {
 
-// A connection to a member's peer port, for questions about the membership. InvalidArgument for a URL that
-// nobody can dial.
+// Opens a channel for unary calls to a member's peer port. InvalidArgument for a malformed URL.
 absl::StatusOr<std::shared_ptr<grpc::Channel>> DialMember(const std::string& peer_url,
                                                           const raft::TlsCredentialsFor& tls);
 

@@ -10,8 +10,8 @@
 
 namespace cairn::node {
 
-// The other members' addresses and incarnations: from the entry that made the membership, else from what is
-// applied; the incarnation, else from who introduced itself here.
+// Returns the other members' URLs and incarnations for the transport. The membership entry takes precedence
+// over the applied state; an incarnation missing from both comes from `seen`.
 std::vector<raft::PeerPort::Peer> PeersOf(raft::NodeId self, const raft::Membership& membership,
                                           const kv::Members& applied, const SeenPeers& seen);
 

@@ -18,8 +18,8 @@ using raft::MembershipChange;
 using raft::NodeId;
 using Kind = raft::MembershipStep::Kind;
 
-// Entries that a learner may lack and count as in sync. etcd asks for nine tenths of the log, which in an old
-// cluster is a learner that lacks millions; then every write would wait for it once it votes.
+// Entries that an in-sync learner may lack. etcd requires only 90 % of the log, which in an old cluster
+// allows a lag of millions; after the promotion, writes would wait for that member.
 constexpr std::uint64_t kMaxLag = 5000;
 
 const FollowerStatus* Follower(const ClusterView& view, NodeId id) {
@@ -40,7 +40,7 @@ bool IsInSync(const ClusterView& view, NodeId id) {
   return match >= last || (last - match <= kMaxLag && match >= last - last / 10);
 }
 
-// What etcd counts: members that vote or are to, and those of them that have ever started.
+// Counted as in etcd: voters, including joining ones, and how many of them have ever started.
 struct Voters {
   std::size_t all = 0;
   std::size_t started = 0;
@@ -57,7 +57,7 @@ Voters CountVoters(const ClusterView& view, NodeId without = {}) {
   return voters;
 }
 
-// Refuses a change after which no majority would answer.
+// Rejects a change that would leave no active majority.
 absl::StatusOr<MembershipChange> IfQuorumAnswers(const ClusterView& view, MembershipChange change) {
   CAIRN_ASSIGN_OR_RETURN(const raft::MemberConfig after, raft::ApplyChange(view.members.config, change));
   if (!raft::QuorumAgrees(after, [&](NodeId id) { return IsActive(view, id); })) return errors::Unhealthy();
@@ -71,7 +71,7 @@ absl::StatusOr<MembershipChange> PlanAdd(const ClusterView& view, const NewMembe
   const bool votes = member.as == NewMember::As::kVoter;
   Voters voters = CountVoters(view);
   ++voters.all;
-  // A single member may get a second one: there is no other way to three.
+  // A single member may add a second one, or the cluster could never grow.
   if (votes && !voters.HaveQuorum() && voters.all != 2) return errors::NotEnoughStartedMembers();
   for (const std::string& url : member.peer_urls) {
     if (view.members.HasPeerUrl(url, {})) return errors::PeerUrlExists();
@@ -91,12 +91,12 @@ absl::StatusOr<MembershipChange> PlanAdd(const ClusterView& view, const NewMembe
 absl::StatusOr<MembershipChange> PlanRemove(const ClusterView& view, NodeId id) {
   const MemberInfo* member = view.members.Find(id);
   const bool votes = member == nullptr || !member->learner;
-  // etcd looks at this first, so that nothing can be removed from a cluster of one, whatever its id.
+  // etcd checks this first, so any removal from a single-member cluster gets this error, whatever the ID.
   if (votes && !CountVoters(view, id).HaveQuorum()) return errors::NotEnoughStartedMembers();
   if (member == nullptr) return errors::MemberNotFound();
   MembershipChange change{.steps = {{.kind = Kind::kRemove, .id = id}}, .context = {}};
   if (!view.members.config.IsVoter(id)) return change;
-  // The others are still to get their votes, which takes some moments.
+  // The other members are joining and not yet promoted.
   if (view.members.config.voters.size() == 1) return errors::Unhealthy();
   return IfQuorumAnswers(view, std::move(change));
 }
@@ -119,7 +119,7 @@ absl::StatusOr<MembershipChange> PlanReplace(const ClusterView& view, NodeId out
     return errors::MemberNotFound();
   }
   if (votes) return errors::NotALearner();
-  // There would be a voter more afterwards, which nobody has asked for.
+  // Replacing a learner would silently add a voter.
   if (leaves->learner) {
     return absl::FailedPreconditionError(fmt::format(
         "member {:x} is a learner and has no vote to hand over: remove it, and add another", outgoing));

@@ -11,9 +11,9 @@
 #include "raft/core/member_config.h"
 #include "raft/replica/group.h"
 
-// What a change of membership means for Raft, and whether it may be made. Functions of what the leader knows;
-// refusals are etcd's. Each protects the quorum: a change that would leave too few members that answer is
-// refused before it is in the log, where it would count at once (thesis 4.1).
+// Validates membership requests and translates them into Raft changes. Pure functions of the leader's view,
+// with etcd's errors. A change that would leave no active quorum is rejected before it is appended, because
+// it takes effect on append (Raft thesis §4.1).
 namespace cairn::kv {
 
 struct ClusterView {
@@ -27,8 +27,8 @@ struct NewMember {
   enum class As : std::uint8_t { kVoter, kLearner } as = As::kVoter;
 };
 
-// It is a learner of Raft's either way. One that is to vote does so by itself when it has caught up (see
-// PlanVote()): until then the quorum is what it was. `max_learners`: of those that are to stay learners.
+// Always adds a Raft learner, so the quorum is unchanged. A new voter is promoted once it has caught up
+// (PlanAutoPromote()). `max_learners` limits only the members that are added as learners.
 absl::StatusOr<raft::MembershipChange> PlanAdd(const ClusterView& view, const NewMember& member,
                                                std::size_t max_learners);
 
@@ -37,12 +37,12 @@ absl::StatusOr<raft::MembershipChange> PlanRemove(const ClusterView& view, raft:
 // A learner that is in sync becomes a voter.
 absl::StatusOr<raft::MembershipChange> PlanPromote(const ClusterView& view, raft::NodeId id);
 
-// `incoming`, a learner that is in sync, votes in place of `outgoing`, in one joint change. Without steps if
-// that is so already.
+// Replaces the voter `outgoing` by the in-sync learner `incoming` in one joint change. The result has no
+// steps if that is already done.
 absl::StatusOr<raft::MembershipChange> PlanReplace(const ClusterView& view, raft::NodeId outgoing,
                                                    raft::NodeId incoming);
 
-// Gives a joining member that has caught up its vote. Without steps if there is none.
+// Promotes a joining member that has caught up. The result has no steps if there is none.
 raft::MembershipChange PlanVote(const ClusterView& view);
 
 }  // namespace cairn::kv

@@ -55,7 +55,7 @@ void Publisher::Propose() {
                  [progress = progress_](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
                    absl::MutexLock lock(&progress->mu);
                    progress->waiting = false;
-                   // An error of Raft's (no leader, lost) passes: Step() looks and tries again.
+                   // Raft errors (no leader, proposal lost) are transient: Step() retries.
                    if (result.ok()) progress->refused = static_cast<const kv::KvResult&>(**result).status;
                  });
 }

@@ -14,12 +14,11 @@
 
 namespace cairn::node {
 
-// Tells the cluster what this member is called, where its clients find it, and which incarnation it is: one
-// command, proposed until it is applied here. Driven by Step(), from one thread; its proposals answer from
-// others.
+// Publishes this member's name, client URLs and incarnation, by proposing a command until it is applied
+// locally. Step() is called from one thread; proposal callbacks run on others.
 class Publisher {
  public:
-  // `members` gives the members as applied here. Both outlive the publisher's proposals (Group::Stop).
+  // `members` returns the applied membership. It and `group` must outlive all proposals (Group::Stop).
   Publisher(raft::Group& group, std::function<std::shared_ptr<const kv::Members>()> members,
             kv::MemberInfo self)
       : group_(group),
@@ -27,17 +26,16 @@ class Publisher {
         self_(std::move(self)),
         progress_(std::make_shared<Progress>()) {}
 
-  // Proposes if that is needed, and asks to be called again after a while; nothing when all is done. An
-  // error: the cluster does not accept this member, for a reason that waiting does not change.
+  // Proposes if needed; call periodically. An error means that the cluster rejects this member permanently.
   absl::Status Step(std::chrono::steady_clock::time_point now);
   [[nodiscard]] bool done() const { return done_; }
 
  private:
-  // Shared with a proposal's callback, which may come after the publisher has gone.
+  // Shared with the proposal's callback, which may outlive this object.
   struct Progress {
     absl::Mutex mu;
-    bool waiting ABSL_GUARDED_BY(mu) = false;  // A proposal has not been answered yet.
-    absl::Status refused ABSL_GUARDED_BY(mu);  // The answer, if it was the applier's and not OK.
+    bool waiting ABSL_GUARDED_BY(mu) = false;  // A proposal is in flight.
+    absl::Status refused ABSL_GUARDED_BY(mu);  // The applier's error, if any.
   };
 
   [[nodiscard]] bool IsPublished() const;

@@ -9,11 +9,12 @@
 
 namespace cairn::node {
 
-// A restart opens the store without initial members, so a store that has none was lost. DataLoss then.
+// Start-up check: DataLoss if the store lists no members. A restart opens the store without initial members,
+// so an empty list means that its contents were lost.
 absl::Status CheckStoreHasMembers(const kv::Members& stored, const std::string& store_path);
 
-// Refuses settings whose name and peer URL are those of another member: the directory is probably a copy, and
-// two processes with one identity could vote twice.
+// Rejects settings with another member's name and peer URL: the directory is probably a copy, and two
+// processes with one identity could vote twice.
 absl::Status CheckNotAnotherMember(const kv::Members& stored, raft::NodeId self, const Settings& settings);
 
 }  // namespace cairn::node

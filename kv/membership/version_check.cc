@@ -33,7 +33,7 @@ absl::Status CheckMembersSupport(ClusterVersion version, const Members& members,
   for (const MemberInfo& member : members.members) {
     if (member.id == self || Sabotaged("raise-the-cluster-version-unasked")) continue;
     const std::optional<ClusterVersion> supported = SupportedBy(member, tls);
-    // One that was added and has not started yet is checked when it joins.
+    // A member that was added but has not started is checked when it joins.
     if (!supported && !member.incarnation && !members.config.IsVoter(member.id)) continue;
     if (supported >= version) continue;
     return absl::FailedPreconditionError(fmt::format(

@@ -5,7 +5,7 @@
 
 namespace cairn::kv::bolt {
 
-// The layout is in README.md.
+// Constants of the bbolt file format. See docs/formats/etcd-database.md.
 inline constexpr std::uint32_t kMagic = 0xed0cdaed;
 inline constexpr std::uint32_t kVersion = 2;
 

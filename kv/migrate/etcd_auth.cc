@@ -52,7 +52,7 @@ bool TakeRole(std::string_view name, std::string_view value, auth::State& state)
   if (!stored.ParseFromString(std::string(value)) || stored.name() != name) return false;
   std::vector<auth::Permission> permissions;
   for (const authpb::Permission& permission : stored.keypermission()) {
-    // In etcd both allow nothing. Here an empty key would be the lowest one.
+    // In etcd, an empty key or unknown type allows nothing. Here an empty key would be the lowest key.
     if (!permission.key().empty() && authpb::Permission::Type_IsValid(permission.permtype()))
       permissions.push_back(auth::FromProto(permission));
   }

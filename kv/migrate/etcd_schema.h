@@ -10,7 +10,7 @@
 
 namespace cairn::kv::etcd {
 
-// The buckets and rows of etcd's database. The layout is in README.md.
+// The buckets and rows of etcd's database. See docs/formats/etcd-database.md.
 inline constexpr std::string_view kKeyBucket = "key";
 inline constexpr std::string_view kMetaBucket = "meta";
 inline constexpr std::string_view kLeaseBucket = "lease";

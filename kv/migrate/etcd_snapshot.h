@@ -23,7 +23,7 @@ class Snapshot {
   struct Summary {
     std::uint32_t hash = 0;
     Revision revision = kFirstRevision;
-    std::int64_t rows = 0;  // Of all buckets.
+    std::int64_t rows = 0;  // Total over all buckets.
     std::uint64_t bytes = 0;
   };
 
@@ -35,7 +35,7 @@ class Snapshot {
   [[nodiscard]] std::uint64_t consistent_index() const { return consistent_index_; }
   bolt::Reader& file() { return file_; }
 
-  // In ascending order; includes what an unfinished compaction has left. Returns the current revision.
+  // Visits changes in order, including those left by an unfinished compaction. Returns the current revision.
   absl::StatusOr<Revision> ScanChanges(absl::FunctionRef<absl::Status(const Change&)> visit);
   absl::Status ScanLeases(absl::FunctionRef<absl::Status(const Lease&)> visit);
   // Also decodes every change and lease.

@@ -11,8 +11,8 @@ namespace cairn::kv::etcd {
 // Whether `path` is a directory, or a file that starts like a bbolt file.
 bool IsSource(const std::string& path);
 
-// Opens a snapshot file or a data directory, read-only. A directory is refused unless its database provably
-// holds every acknowledged write. etcd cannot start on it while the result lives.
+// Opens a snapshot file or a data directory, read-only. A directory is rejected unless its database provably
+// holds every acknowledged write. The result holds a lock that keeps etcd from starting on it.
 absl::StatusOr<Snapshot> OpenSource(const std::string& path, BackupDigest digest, const Progress& progress);
 
 }  // namespace cairn::kv::etcd

@@ -14,7 +14,7 @@
 
 namespace cairn::kv::etcd {
 
-// What etcd's database says about the entries that it has applied.
+// The applied state recorded in etcd's database.
 struct AppliedState {
   std::uint64_t index = 0;  // The consistent index.
   Revision compacted = kNeverCompacted;

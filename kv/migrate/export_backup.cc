@@ -70,7 +70,7 @@ absl::Status WriteSnapshot(const View& view, const std::string& path, const Prog
 
 absl::StatusOr<View> Unpack(BackupReader& backup, const std::string& directory) {
   RestoreOptions options{.members = {}, .revision_bump = 0};
-  options.members.config.voters = {raft::NodeId{1}};  // A store needs one; it is not exported.
+  options.members.config.voters = {raft::NodeId{1}};  // A store needs a member; it is not exported.
   options.members.members = {MemberInfo{.id = raft::NodeId{1}}};
   CAIRN_RETURN_IF_ERROR(RestoreStore(backup, directory, options).status());
   const StoreOptions store_options;

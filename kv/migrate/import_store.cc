@@ -78,7 +78,7 @@ class Importer {
     checksum_ += schema::PutAuth({}, auth, *batch_);
   }
 
-  // The store's compactor later removes what is dead below `compacted`.
+  // The store's compactor later removes obsolete records below `compacted`.
   absl::StatusOr<RestoredContents> Finish(Revision revision, Revision compacted) {
     state_.revision = revision;
     // Not index 0: a member that joins later must need a snapshot, since no log entry holds this data.

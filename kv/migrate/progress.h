@@ -8,7 +8,7 @@
 
 namespace cairn::kv {
 
-// Told often how far a step has come; `total` may be an estimate. An error cancels the operation.
+// Progress callback of an import or export; `total` may be an estimate. An error cancels the operation.
 using Progress = std::function<absl::Status(std::string_view step, std::uint64_t done, std::uint64_t total)>;
 
 inline absl::Status IgnoreProgress(std::string_view /*step*/, std::uint64_t /*done*/,

@@ -122,7 +122,7 @@ class Member final : public Node {
   const RepairHistory& repairs_;
   const FatalCallback on_fatal_;
 
-  // In the order in which they are made; each uses only what stands above it.
+  // In construction order; each component uses only those above it.
   NodeTls tls_;
   NodeAuth auth_;
   NodeStorage storage_{settings_, ApiOptionsOf(settings_, resources_).max_response_bytes_in_flight};
@@ -246,7 +246,7 @@ void Member::MakeTransport() {
   raft::StateMachine& machine = database().state_machine();
   raft::TransportHooks hooks;
   hooks.open_snapshot = [this, &machine]() -> absl::StatusOr<std::unique_ptr<raft::SnapshotSource>> {
-    if (storage_.fitness().lost()) return kv::errors::Unfit();  // Nobody else shall have what is wrong here.
+    if (storage_.fitness().lost()) return kv::errors::Unfit();  // Corruption must not spread to peers.
     return machine.OpenSnapshot();
   };
   hooks.receive_snapshot = [&machine](const raft::SnapshotMeta& meta, std::string_view manifest) {
@@ -305,7 +305,7 @@ kv::ApiDependencies Member::MakeApiDependencies() {
               }};
 }
 
-// The replica begins when both ports are bound: an address in use is the likeliest reason not to start.
+// Binds both ports before starting the replica: an address in use is the likeliest start-up failure.
 absl::Status Member::StartServers() {
   kv::ApiOptions options = ListeningApiOptionsOf(settings_, resources_, tls_);
   options.add_details = [this](auto& details) {
@@ -375,7 +375,7 @@ absl::Status Member::Step(steady_clock::time_point now) {
   if (settings_.self_repair && storage_.fitness().lost() && !majority_watch_)
     majority_watch_.emplace(database(), storage_.identity(), repairs_, tls_.outbound());
   news_->Tell(replica_->status(), replica_->metrics().snapshots_installed);
-  // All that follows is proposed because of what this member believes to be the state.
+  // The remaining steps propose entries based on local state, so a corrupt member skips them.
   if (!withdrawal_->IsFit(now)) return absl::OkStatus();
   absl::Status published = publisher_->Step(now);
   if (!published.ok()) return Annotate(published, "the cluster refuses this member");
@@ -405,7 +405,7 @@ void Member::WatchDisk() {
 
 // --- Stop ---
 
-// While we still serve: requests that come meanwhile go to the new leader.
+// Runs while the API still serves, so that requests arriving meanwhile are forwarded to the new leader.
 void Member::HandOver(steady_clock::time_point deadline) {
   const raft::GroupStatus status = replica_->status();
   if (!status.is_leader() || status.config.voters.size() < 2) return;
@@ -426,7 +426,7 @@ absl::Status Member::Stop(milliseconds patience) {
   const bool graceful = patience.count() > 0;
   if (replica_ != nullptr && graceful)
     HandOver(std::min(deadline, steady_clock::now() + 4 * settings_.election_timeout));
-  // Compact(physical) waits for work that may take minutes, and that is done all the same.
+  // A physical Compact may wait for minutes. Failing the wait does not cancel the compaction.
   if (storage_.has_database()) database().GiveUpWaiting(kv::errors::Stopped());
   if (api_ != nullptr) api_->Drain(deadline);
   if (member_changes_ != nullptr) member_changes_->Stop();
@@ -434,12 +434,12 @@ absl::Status Member::Stop(milliseconds patience) {
     const auto left = std::chrono::duration_cast<milliseconds>(deadline - steady_clock::now());
     replica_->Stop({.hand_over = graceful, .patience = std::max(left, milliseconds(0))});
   }
-  // What the replica has answered at its end goes out before the connections are closed.
+  // Sends the responses that the replica completed while stopping, then closes the connections.
   if (api_ != nullptr) api_->Shutdown();
   lease_expiry_.reset();
   auto_compaction_.reset();
   publisher_.reset();
-  if (withdrawal_) withdrawal_->Remember();  // It may be what ends this process.
+  if (withdrawal_) withdrawal_->Remember();  // Corruption may be the cause of this shutdown.
   withdrawal_.reset();
   peer_listener_.reset();
   if (transport_ != nullptr) transport_->Stop();

@@ -17,23 +17,22 @@
 
 namespace cairn::node {
 
-// A running member: all parts, put together in the order in which they need each other, and taken apart in
-// the opposite one. Not thread-safe; owned by main.
+// A running member. Owns all components, starts them in dependency order and stops them in reverse. Not
+// thread-safe.
 class Node {
  public:
-  // Called at most once, from any thread, when the member cannot go on. Must not block or call the node.
+  // Called at most once, from any thread, on a fatal error. Must not block or call the Node.
   using FatalCallback = std::function<void(const absl::Status&)>;
 
-  // Opens the data directory, recovers, joins the other members and serves. An error is a sentence for the
-  // person who started it; nothing runs then. `repairs` must not change while the node exists.
+  // Opens the data directory, recovers, connects to the peers and starts serving. An error is worded for the
+  // operator and leaves nothing running. `repairs` must not change while the Node exists.
   static absl::StatusOr<std::unique_ptr<Node>> Start(const Settings& settings, const Resources& resources,
                                                      std::shared_ptr<const raft::NodeClock> clock,
                                                      const RepairHistory& repairs, FatalCallback on_fatal);
-  virtual ~Node() = default;  // As Stop() without patience, if that was not called.
+  virtual ~Node() = default;  // Calls Stop() with a zero timeout, unless already stopped.
 
-  // To be called about every 100 ms: publishes what this member is until the cluster knows it, logs who
-  // leads, and does what a leader does by the clock. An error is final; if TellsOfRemoval(), an orderly end
-  // is due.
+  // Runs periodic work such as lease expiry, auto-compaction and digest comparison. Call about every 100 ms.
+  // An error is final; if IsRemovalError() holds, the caller should stop gracefully.
   virtual absl::Status Step(std::chrono::steady_clock::time_point now) = 0;
 
   // Whether start-up is over: there is a leader, and this member is published or quarantined.
@@ -42,8 +41,8 @@ class Node {
   // Set once this member is quarantined and the others can repair it. The owner then stops it.
   [[nodiscard]] virtual std::optional<Damage> RepairableDamage() const = 0;
 
-  // Hands leadership over, stops accepting, lets requests in flight finish, makes everything durable. After
-  // `patience` what is left is cut off. The error is that of the last flush: the log still has everything.
+  // Transfers leadership, stops accepting requests, drains those in flight for up to `timeout`, and flushes
+  // the store. Returns the flush's status; a failed flush loses nothing, because the log has all entries.
   virtual absl::Status Stop(std::chrono::milliseconds patience) = 0;
 };
 

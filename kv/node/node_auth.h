@@ -21,8 +21,8 @@ class NodeAuth {
   [[nodiscard]] kv::api::AuthDependencies Dependencies(kv::KvDatabase& database) const;
   // Logs changes of the cluster version, and of whether auth is enabled.
   void Step(const kv::KvDatabase& database);
-  // Release 99aff86 imported permissions with an empty key, which allow nothing in etcd and everything from
-  // the lowest key here. Revoking them through the log keeps members of both versions equal.
+  // An earlier release imported permissions with an empty key, which allow nothing in etcd and everything
+  // from the lowest key here. Revoking them through the log keeps members of both versions equal.
   void RevokeEmptyKeyPermissions(const kv::KvDatabase& database, raft::Group& as_root);
 
  private:
@@ -38,7 +38,7 @@ class NodeAuth {
 
 absl::Status RequireRoot(const kv::KvDatabase& database, const kv::Principal& principal);
 
-// `group`, but proposing as root: for the compactions and alarms of the member itself.
+// Wraps `group` to propose as root, for the compactions and alarms that the member itself initiates.
 std::unique_ptr<raft::Group> ProposingAsRoot(raft::Group& group, const kv::KvDatabase& database);
 
 }  // namespace cairn::node

@@ -19,8 +19,8 @@ std::unique_ptr<kv::BackupSchedule> ScheduleBackups(const Settings& settings, co
   if (!settings.backup) return nullptr;
   const Identity& identity = storage.identity();
   kv::BackupSchedule::Options options;
-  // A cluster that is founded again, empty, has the same IDs. Its incarnations differ, so it does not delete
-  // the backups of the lost data.
+  // A cluster that is recreated empty has the same IDs. Its incarnations differ, so it does not delete the
+  // backups of the lost data.
   options.directory = {
       .path = settings.backup->directory,
       .prefix = fmt::format("cairn-{:x}-{:x}-", identity.member, identity.incarnation.value()),

@@ -10,7 +10,7 @@
 
 namespace cairn::node {
 
-// Null without --backup-dir. The open store and the group must outlive the result.
+// Sets up scheduled backups; null without --backup-dir. The open store and the group must outlive the result.
 std::unique_ptr<kv::BackupSchedule> ScheduleBackups(const Settings& settings, const NodeStorage& storage,
                                                     raft::Group& group);
 

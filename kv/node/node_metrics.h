@@ -6,7 +6,7 @@
 
 namespace cairn::node {
 
-// The metrics of the parts that the API does not know. `backups` may be null.
+// Adds the metrics of resource limits and scheduled backups. `backups` may be null.
 void AddNodeMetrics(const Resources& resources, const kv::BackupSchedule* backups,
                     kv::api::MetricFamilies& out);
 

@@ -13,7 +13,7 @@ namespace cairn::node {
 namespace {
 
 constexpr std::chrono::milliseconds kTick{10};
-// What a command costs beside the client's request: header, kind, version.
+// Allowance for a command's header, kind and version, on top of the client's request.
 constexpr std::size_t kCommandOverhead = 512 << 10;
 
 }  // namespace
@@ -76,7 +76,7 @@ kv::ApiOptions ApiOptionsOf(const Settings& settings, const Resources& resources
   options.max_txn_ops = settings.max_txn_ops;
   options.quota_bytes = settings.quota_bytes;
   options.election_timeout = 2 * settings.election_timeout;
-  // So that a lease outlives an election, as etcd reckons it.
+  // As in etcd, the minimum TTL lets a lease survive an election.
   const auto election = std::chrono::ceil<std::chrono::seconds>(settings.election_timeout * 3 / 2);
   options.min_lease_ttl_seconds = std::max<std::int64_t>(options.min_lease_ttl_seconds, election.count());
   return options;

@@ -13,7 +13,7 @@
 
 namespace cairn::node {
 
-// What a member's settings mean to each of its parts. Seeds and origin are new in every call.
+// Derives each component's options from the settings. Each call generates new random seeds and a new origin.
 raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Resources& resources,
                                       const Identity& identity);
 kv::ApiOptions ApiOptionsOf(const Settings& settings, const Resources& resources);  // Without listeners.

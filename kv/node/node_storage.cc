@@ -40,7 +40,7 @@ absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentia
     };
   }
   CAIRN_ASSIGN_OR_RETURN(directory_, DataDirectory::Open(wanted));
-  // It gives up the reserve of an earlier life: on a disk that is full, opening store and log needs the room.
+  // Deletes the previous run's reserve file: on a full disk, opening the store and the log needs that space.
   disk_watch_ = std::make_unique<DiskWatch>(DiskWatchOptions{.data_directory = directory_->path(),
                                                              .log_directory = directory_->log_path(),
                                                              .low_bytes = settings_.disk_low_bytes,
@@ -64,7 +64,7 @@ absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentia
 absl::Status NodeStorage::OpenStore(kv::DatabaseOptions options) {
   options.answers = &answers_;
   options.court = court_.get();
-  // A compaction that meets the damage would end all writes, and this process with its next entry.
+  // A RocksDB compaction that read the damage would fail all writes, and the next entry would be fatal.
   if (fitness_.lost()) options.store.background_jobs = 0;
   options.store.on_damage = [this](const absl::Status& damage) {
     fitness_.Lose(kv::Fault::kDamage, MessageOf(damage));
@@ -86,7 +86,7 @@ absl::Status NodeStorage::OpenStore(kv::DatabaseOptions options) {
 
 absl::StatusOr<raft::RestoredState> NodeStorage::OpenLog(std::uint64_t segment_bytes) {
   CAIRN_ASSIGN_OR_RETURN(log_disk_, raft::PosixDisk::Open(directory_->log_path()));
-  // TakeIdentity() has refused a directory that is empty; this is about one with other files in it.
+  // DataDirectory::Open() rejects an empty log directory; `must_exist` catches one with only unrelated files.
   absl::StatusOr<raft::SegmentedLog::Opened> opened = raft::SegmentedLog::Open(
       *log_disk_,
       {.segment_bytes = segment_bytes, .must_exist = !directory_->is_new(), .keep_metadata = true});
@@ -129,7 +129,7 @@ void NodeStorage::StartScrub() {
       [this](const absl::Status& damage) { fitness_.Lose(kv::Fault::kDamage, MessageOf(damage)); });
 }
 
-// On a thread of the API's, whose client may have gone.
+// Runs on an API thread. Logs failures, because the client may have disconnected.
 absl::Status NodeStorage::Defragment() {
   // `compaction --physical` waits for one member only. On the others, rows that the compactor has yet to
   // delete would keep their space.

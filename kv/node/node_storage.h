@@ -27,7 +27,7 @@ class NodeStorage {
   NodeStorage(const Settings& settings, std::size_t response_bytes_in_flight)
       : settings_(settings), bootstrap_(MakeBootstrap(settings)), answers_(response_bytes_in_flight) {}
 
-  // In this order. A member that joins asks the cluster for its identity, with `credentials`.
+  // Call these three in order. A joining member uses `credentials` to fetch its identity from the cluster.
   absl::Status OpenDirectory(const raft::TlsCredentialsFor& credentials);
   absl::Status OpenStore(kv::DatabaseOptions options);
   absl::StatusOr<raft::RestoredState> OpenLog(std::uint64_t segment_bytes);
@@ -62,7 +62,7 @@ class NodeStorage {
   std::unique_ptr<kv::DigestCourt> court_;
   std::unique_ptr<kv::KvDatabase> database_;
   std::unique_ptr<raft::PosixDisk> log_disk_;
-  std::unique_ptr<raft::SegmentedLog> log_;  // Until the replica has it.
+  std::unique_ptr<raft::SegmentedLog> log_;  // Null after TakeLog().
   std::unique_ptr<kv::Scrub> scrub_;
 };
 

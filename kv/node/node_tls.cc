@@ -123,7 +123,7 @@ absl::StatusOr<NodeTls> NodeTls::Open(const Settings& settings) {
     WarnOfPlainListeners(settings.listen_peer_urls);
   }
   std::shared_ptr<tls::Source> dialling = node.peer_;
-  if (dialling == nullptr) {  // Other members may have https:// URLs all the same.
+  if (dialling == nullptr) {  // Other members may still have https:// URLs.
     tls::Policy policy;
     if (settings.client_tls) {
       policy.min_version = settings.client_tls->min_version;

@@ -11,8 +11,8 @@
 
 namespace cairn::node {
 
-// A member's TLS credentials: loads and reloads them, and logs failures and approaching expiry.
-// Not thread-safe; what it hands out is.
+// A member's TLS credentials: loads and reloads them, and logs failures and approaching expiry. Not
+// thread-safe, but the objects that it returns are.
 class NodeTls {
  public:
   // Reads the files, after making the self-signed ones that are missing or about to expire.
@@ -23,7 +23,7 @@ class NodeTls {
   [[nodiscard]] const std::shared_ptr<tls::Source>& peer() const { return peer_; }
   [[nodiscard]] raft::TlsCredentialsFor outbound() const;
 
-  // True if the connections that this member dialled have to be made anew.
+  // Reloads changed files. Returns true if outgoing peer connections must be redialled.
   [[nodiscard]] bool Step(std::chrono::steady_clock::time_point now);
 
  private:

@@ -18,7 +18,7 @@ class PeerCredentials : public std::enable_shared_from_this<PeerCredentials> {
  public:
   static absl::StatusOr<std::shared_ptr<PeerCredentials>> Make(std::shared_ptr<tls::Source> source);
 
-  // Presents the certificate that is in force now.
+  // Returns credentials that present the current certificate.
   std::shared_ptr<grpc::ChannelCredentials> For(const raft::PeerUrl& url);
   // After a reload: whether a member that was accepted before is now rejected. If so the caller redials all.
   [[nodiscard]] bool LostTrust();

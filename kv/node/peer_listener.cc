@@ -17,7 +17,7 @@ absl::StatusOr<std::unique_ptr<kv::api::Acceptor>> ListenForPeers(const std::vec
   kv::api::Acceptor::Options options;
   options.max_half_open = 64;  // These use descriptors that are set aside for the log and the store.
   if (rlimit limit{}; ::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-    // More than clients may use, but the last ones stay free for files.
+    // Peers get a higher limit than clients, but the last descriptors stay free for files.
     const int all = static_cast<int>(std::min<rlim_t>(limit.rlim_cur, std::numeric_limits<int>::max()));
     options.max_descriptor = all - std::min(all / 8, 128);
   }

@@ -5,8 +5,7 @@
 
 namespace cairn::node {
 
-// For a diagnosis: the directories, the incarnations of this member and of its links, and the disk's
-// threshold.
+// Adds the directories, the known incarnations and the free-space threshold to a diagnosis report.
 void DescribeStorage(const NodeStorage& storage, cairn::v1::MemberDetails& details);
 
 }  // namespace cairn::node

@@ -34,9 +34,9 @@ void AutoCompaction::Propose(Revision revision) {
                  [progress = progress_, revision](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
                    absl::MutexLock lock(&progress->mu);
                    progress->waiting = false;
-                   if (!result.ok()) return;  // No leader, or lost: the schedule comes back to it.
+                   if (!result.ok()) return;  // No leader, or proposal lost: the schedule retries.
                    const absl::Status& status = static_cast<const KvResult&>(**result).status;
-                   // Somebody may have compacted further meanwhile; that is as good.
+                   // A concurrent compaction to a later revision counts as success.
                    if (status.ok() || status == errors::Compacted()) progress->compacted = revision;
                  });
 }

@@ -14,11 +14,11 @@
 
 namespace cairn::kv {
 
-// Proposes on the leader that history be compacted, as the schedule has it. Driven by Step(), from one
-// thread; its proposals answer from others.
+// Proposes compactions on the leader, following a CompactionSchedule. Step() is called from one thread;
+// proposal callbacks run on others.
 class AutoCompaction {
  public:
-  // `current` gives the revision applied here. Both outlive the proposals (Group::Stop).
+  // `current` returns the applied revision. It and `group` must outlive all proposals (Group::Stop).
   AutoCompaction(raft::Group& group, std::function<Revision()> current, const Retention& retention,
                  std::chrono::steady_clock::time_point start)
       : group_(group),
@@ -30,11 +30,11 @@ class AutoCompaction {
   void Step(std::chrono::steady_clock::time_point now);
 
  private:
-  // Shared with a proposal's callback, which may come after this has gone.
+  // Shared with the proposal's callback, which may outlive this object.
   struct Progress {
     absl::Mutex mu;
-    bool waiting ABSL_GUARDED_BY(mu) = false;                    // A proposal has not been answered yet.
-    std::optional<Revision> compacted ABSL_GUARDED_BY(mu) = {};  // Not yet told to the schedule.
+    bool waiting ABSL_GUARDED_BY(mu) = false;                    // A proposal is in flight.
+    std::optional<Revision> compacted ABSL_GUARDED_BY(mu) = {};  // Not yet passed to the schedule.
   };
 
   void Propose(Revision revision);

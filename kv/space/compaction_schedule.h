@@ -9,39 +9,37 @@
 
 namespace cairn::kv {
 
-// When history is to be compacted, and up to where: the arithmetic of etcd's --auto-compaction-mode, without
-// a clock and without a cluster. For a period, the revision is noted ten times in it (or in an hour, if it is
-// longer), and what was current a period ago is where to compact. For a number of revisions it is looked
-// every five minutes how many there are.
+// Decides when and to which revision to compact, like etcd's --auto-compaction-mode. It reads no clock.
+// Periodic mode samples the revision ten times per period (or per hour, if that is shorter) and compacts to
+// the sample from one period ago. Revision mode checks every five minutes.
 //
-// Every member keeps one, and only the leader acts on it: so a new leader knows what was current before it
-// led. The first period counts from the start of the process.
+// All members take samples, so a new leader has the history; only the leader acts. The first period starts
+// with the process.
 class CompactionSchedule {
  public:
   using Time = std::chrono::steady_clock::time_point;
 
   CompactionSchedule(const Retention& retention, Time start);
 
-  // To be called more often than the steps above; between them it does nothing. `current` is what is applied
-  // here. Where to compact now, if `leads`: Compacted() says that it is done; if nobody does, the next step
-  // tries again.
+  // Call more often than the sampling interval, with the applied revision. On the leader, returns the
+  // revision to compact to, if one is due. Retries at the next sample unless Compacted() is called.
   std::optional<Revision> Step(Time now, Revision current, bool leads);
   void Compacted(Revision revision);
 
  private:
-  // Up to where nothing need be kept any more.
+  // The oldest revision that the retention policy keeps.
   [[nodiscard]] std::optional<Revision> Mark(Revision current) const;
   void Note(Revision current);
 
-  std::chrono::milliseconds step_{0};   // From one look to the next.
-  std::chrono::milliseconds pause_{0};  // From one compaction to the next, at least.
-  std::size_t notes_max_ = 0;           // 0: it goes by the number of revisions.
-  std::deque<Revision> notes_;    // What was current at the last looks; when it is full, since the period.
-  std::int64_t revisions_ = 0;    // To be kept; 0: it goes by time.
-  Time next_look_ = Time::max();  // Never, if all is kept.
-  Time earliest_;                 // When to compact again.
+  std::chrono::milliseconds step_{0};   // Sampling interval.
+  std::chrono::milliseconds pause_{0};  // Minimum time between compactions.
+  std::size_t notes_max_ = 0;           // 0 in revision mode.
+  std::deque<Revision> notes_;          // Oldest first; spans one period when full.
+  std::int64_t revisions_ = 0;          // Revisions to keep; 0 in periodic mode.
+  Time next_look_ = Time::max();        // Stays at max() if all history is kept.
+  Time earliest_;                       // Earliest time of the next compaction.
   Time proposed_at_;
-  std::optional<Revision> last_;  // Where it was compacted last.
+  std::optional<Revision> last_;  // The last compact revision.
 };
 
 }  // namespace cairn::kv

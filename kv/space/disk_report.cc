@@ -18,7 +18,7 @@ void DiskReport::Step(bool low) {
   v1::ReportDisk report;
   report.set_member_id(self_.value());
   report.set_low(low);
-  // An error passes: the next step looks again.
+  // Errors are ignored: the next Step() retries.
   group_.Propose(
       EncodeCommand(CommandKind::kReportDisk, report.SerializeAsString()),
       [on_its_way = on_its_way_](const absl::StatusOr<std::unique_ptr<raft::ApplyResult>>& /*result*/) {

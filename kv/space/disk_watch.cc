@@ -17,14 +17,14 @@ namespace {
 constexpr std::uint64_t kLowBytesMax = std::uint64_t{256} << 20;
 constexpr std::uint64_t kReserveBytesMax = std::uint64_t{64} << 20;
 
-// A file with blocks of its own, not a hole. False where the file system cannot make one, or has no room.
+// Creates a file with allocated blocks. Returns false if the file system lacks the support or the space.
 bool MakeFile(const std::string& path, std::uint64_t bytes) {
   const UniqueFd fd(::open(path.c_str(), O_CREAT | O_WRONLY | O_CLOEXEC, 0600));
   return fd.valid() && ::fallocate(fd.get(), 0, 0, static_cast<off_t>(bytes)) == 0;
 }
 
 void RemoveFile(const std::string& path) {
-  std::error_code ignored;  // What is not gone is tried again.
+  std::error_code ignored;  // A later call retries.
   std::filesystem::remove(path, ignored);
 }
 
@@ -43,19 +43,19 @@ DiskWatch::DiskWatch(DiskWatchOptions options, Look look)
       log_{.path = std::move(options.log_directory)} {
   for (Disk* disk : {&log_, &data_}) {
     const absl::StatusOr<DiskSpace> space = look_(disk->path);
-    if (space.ok()) reserve_ = std::min(space->size / 8, kReserveBytesMax);  // The last counts: the data's.
+    if (space.ok()) reserve_ = std::min(space->size / 8, kReserveBytesMax);  // data_ is last and wins.
     disk->low_bytes = options.low_bytes.value_or(space.ok() ? std::min(space->size / 10, kLowBytesMax) : 0);
   }
   reserve_ = options.reserve_bytes.value_or(data_.low_bytes == 0 ? 0 : reserve_);
-  RemoveFile(ReservePath());  // An earlier life's; its size may have been another.
+  RemoveFile(ReservePath());  // The previous run's file may have a different size.
 }
 
 bool DiskWatch::Step() {
-  // A disk that does not answer has worse to tell than that it is full, and tells it to log and store.
+  // If a disk cannot be measured, keep the last result. The log and the store report I/O errors.
   const absl::StatusOr<DiskSpace> data = look_(data_.path);
   const absl::StatusOr<DiskSpace> log = look_(log_.path);
   if (!data.ok() || !log.ok()) return data_.low || log_.low;
-  // What would be free if the reserve were whole: giving it up makes no room for anybody else.
+  // Free space as if the reserve were allocated, so that releasing it does not admit more puts.
   const std::uint64_t room = data->free + held_ - std::min(data->free + held_, reserve_);
   Judge(data_, room);
   Judge(log_, log->free);
@@ -74,13 +74,13 @@ void DiskWatch::KeepReserve(std::uint64_t free) {
     if (data_.low || reserve_ == 0 || free < 2 * reserve_) return;
     if (!MakeFile(ReservePath(), reserve_)) {
       RemoveFile(ReservePath());
-      reserve_ = 0;  // A file system that cannot do it now will not do it later.
+      reserve_ = 0;  // Assume that the file system has no fallocate().
       return;
     }
     held_ = reserve_;
     return;
   }
-  // Whoever is still filling the disk would take it at once.
+  // Wait until free space stops falling: a process that is still filling the disk would consume the reserve.
   if (free >= reserve_ / 2 || !settled) return;
   RemoveFile(ReservePath());
   held_ = 0;

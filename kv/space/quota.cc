@@ -19,7 +19,7 @@ void Quota::Step() {
   const std::uint64_t size = size_();
   expected_.store(size);
   if (size <= options_.bytes || alarm_is_on() || raising_->exchange(true)) return;
-  // An error passes: the next step looks again.
+  // Errors are ignored: the next Step() retries.
   group_.Propose(EncodeCommand(CommandKind::kAlarm, Raise()),
                  [raising = raising_](const absl::StatusOr<std::unique_ptr<raft::ApplyResult>>& /*result*/) {
                    raising->store(false);
@@ -28,7 +28,7 @@ void Quota::Step() {
 
 bool Quota::HasRoomFor(std::uint64_t cost) {
   if (options_.bytes == 0) return true;
-  // Two that come at the same moment may both find the last room; the quota is no limit to the byte.
+  // Concurrent requests may both pass; the quota is approximate.
   if (expected_.load() + cost > options_.bytes) return false;
   expected_.fetch_add(cost);
   return true;

@@ -15,29 +15,28 @@
 namespace cairn::kv {
 
 struct QuotaOptions {
-  std::uint64_t bytes = 0;  // 0: there is none.
-  raft::NodeId self;        // Whose alarm is raised.
+  std::uint64_t bytes = 0;  // 0: no quota.
+  raft::NodeId self;        // The member named in the alarm.
 };
 
-// etcd's --quota-backend-bytes: the member whose store is larger, or would be with one more request, raises
-// NOSPACE for all. It stays on until somebody disarms it, and comes back if there is still no room.
+// Enforces etcd's --quota-backend-bytes. A member whose store exceeds the quota, or would with one more
+// request, raises the cluster-wide NOSPACE alarm. It stays until disarmed, and returns if the store is full.
 class Quota {
  public:
-  // `size` is that of the store, `alarms` are those applied here. All outlive the proposals (Group::Stop).
+  // `size` and `alarms` read the local store. All arguments must outlive the proposals (Group::Stop).
   Quota(raft::Group& group, QuotaOptions options, std::function<std::uint64_t()> size,
         std::function<std::shared_ptr<const Alarms>()> alarms);
 
-  // Looks how large the store is, and raises the alarm if it has outgrown the quota, by whatever got past
-  // HasRoomFor(). To be called a few times a second, and when room was made. Any thread.
+  // Measures the store and raises the alarm if it exceeds the quota despite TryReserve(). Call a few times a
+  // second, and after freeing space. Thread-safe.
   void Step();
 
-  // Whether a request of this cost may be proposed. Counts what it admits, until the next look shows it. Any
-  // thread.
+  // Returns whether a request of this cost fits. If so, counts the cost until the next Step(). Thread-safe.
   [[nodiscard]] bool HasRoomFor(std::uint64_t cost);
 
   // Whether this member's alarm is on. Any thread.
   [[nodiscard]] bool alarm_is_on() const;
-  // The AlarmRequest that raises it.
+  // Returns the serialized AlarmRequest that raises this member's alarm.
   [[nodiscard]] std::string Raise() const;
 
  private:
@@ -45,9 +44,9 @@ class Quota {
   const QuotaOptions options_;
   const std::function<std::uint64_t()> size_;
   const std::function<std::shared_ptr<const Alarms>()> alarms_;
-  absl::Mutex looking_;                     // So that no look ends after a later one.
-  std::atomic<std::uint64_t> expected_{0};  // The size at the last look and what was admitted since.
-  // A proposal has not been answered yet. Shared with its callback, which may come after this has gone.
+  absl::Mutex looking_;                     // Keeps a stale measurement from overwriting a newer one.
+  std::atomic<std::uint64_t> expected_{0};  // The last measured size plus the costs reserved since.
+  // True while a proposal is in flight. Shared with its callback, which may outlive this object.
   const std::shared_ptr<std::atomic<bool>> raising_ = std::make_shared<std::atomic<bool>>(false);
 };
 

@@ -82,7 +82,7 @@ void Service::Fence(std::uint64_t member, Done done) {
                       [this, done = std::move(done)](
                           const absl::StatusOr<std::unique_ptr<raft::ApplyResult>>& result) mutable {
                         if (!result.ok()) return done(result.status());
-                        done(DescribeState());  // On the applier, so digest and members are of one index.
+                        done(DescribeState());  // On the applier: digest and members share one index.
                       });
 }
 

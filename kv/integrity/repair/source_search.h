@@ -11,7 +11,7 @@
 
 namespace cairn::kv::repair {
 
-// A member to copy from, and its state after an entry that was proposed during the search.
+// A member to copy from. `fence` is its state digest after an entry that was proposed during the search.
 struct Source {
   std::string url = {};
   StateDigest fence = {};

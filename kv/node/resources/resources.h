@@ -23,7 +23,7 @@ struct Resources {
 
 Resources ChooseResources(const Settings& settings, const CgroupLimits& cgroup, int affinity_cores);
 
-// The same for this process. Logs the result.
+// Calls ChooseResources() with this process's limits, and logs the result.
 Resources DetectResources(const Settings& settings);
 
 }  // namespace cairn::node

@@ -46,7 +46,7 @@ int RecordFirstExpiry(X509_STORE_CTX* presented, void* result) {
   return 0;  // Ends the handshake.
 }
 
-// Through memory, since OpenSSL's own writes to a socket can raise SIGPIPE.
+// Uses a memory BIO, because OpenSSL's own socket writes can raise SIGPIPE.
 std::optional<std::time_t> ReadFirstExpiry(int fd, const std::string& host, ProbeDeadline deadline) {
   std::optional<std::time_t> expiry;
   const absl::Cleanup clear_errors = [] { ERR_clear_error(); };

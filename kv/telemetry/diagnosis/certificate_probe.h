@@ -10,9 +10,9 @@ namespace cairn::kv::diagnosis {
 
 inline constexpr std::chrono::milliseconds kCertificateProbeTimeout{500};
 
-// If `error`, of a call to `url` (https://HOST:PORT or HOST:PORT), is one of TLS: the first expiry in the
-// chain that the server presents. The error itself does not say whose certificate is at fault. The chain is
-// not verified, so the handshake is abandoned once it has arrived.
+// If a call to `url` (https://HOST:PORT or HOST:PORT) failed with a TLS `error`, returns the earliest expiry
+// in the server's chain; the error does not show which side's certificate is at fault. The chain is not
+// verified, so the handshake is abandoned once it has arrived.
 std::optional<cairn::v1::MemberDetails::Certificate> ProbeCertificate(
     const std::string& url, const std::string& error, std::chrono::steady_clock::time_point deadline);
 

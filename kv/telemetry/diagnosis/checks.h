@@ -12,7 +12,7 @@ void CheckStorage(const Reports& all, const Commands& commands, Findings& out);
 void CheckSpace(const Reports& all, const Commands& commands, Findings& out);
 void CheckTls(const Reports& all, const Commands& commands, Findings& out);
 
-// With its members and its evidence.
+// Returns a finding for the alarm `type`, with its members and evidence filled in.
 Finding RaisedAlarm(const Reports& all, const std::string& type);
 
 // These two also serve a client that has no reports.

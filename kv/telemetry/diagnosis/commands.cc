@@ -103,7 +103,7 @@ Commands::Remedy Commands::Replace(const MemberReport& member) const {
   }
   const auto& directories = member.details().directories();
   std::string command;
-  // Pasted on another host, it would take a healthy member's data away.
+  // Checks the identity first: on the wrong host, the command would move a healthy member's data away.
   if (!directories.empty())
     command = fmt::format("grep -x 'member {:016x}' {}/identity && ", member.member().id(),
                           ShellWord(directories[0]));

@@ -8,15 +8,15 @@
 
 namespace cairn::kv::diagnosis {
 
-// What a later cairnctl needs to reach the same cluster, as shell words. Empty where the environment has it.
+// The shell-quoted flags with which a suggested command reaches the cluster. Empty if set in the environment.
 struct ConnectionFlags {
   std::string endpoints = {};  // --endpoints=...
   std::string others = {};
-  std::string signing_directory = {};  // A path, not a word: that of --cacert, if ca.key is there too.
+  std::string signing_directory = {};  // The directory of --cacert, unquoted, if it also holds ca.key.
 };
 
-// The shell commands of findings. Members started by `cairnctl cluster up` get the launcher's, since those of
-// systemd would act on an unrelated service. The reports must outlive it.
+// Builds the shell commands that findings suggest. Members started by `cairnctl cluster up` get launcher
+// commands, because systemd's would act on an unrelated service. The reports must outlive this object.
 class Commands {
  public:
   Commands(const Reports& all, ConnectionFlags flags);
@@ -24,12 +24,12 @@ class Commands {
   [[nodiscard]] bool local() const { return local_; }
 
   [[nodiscard]] std::string Ctl(std::string_view arguments) const;
-  // Asks only the members other than `member`.
+  // Like Ctl(), with the endpoints of the members other than `member`.
   [[nodiscard]] std::string CtlWithout(const MemberReport& member, std::string_view arguments) const;
   [[nodiscard]] std::string EndpointStatus() const { return Ctl("endpoint status --cluster -w table"); }
   [[nodiscard]] std::string RenewCertificates() const;
 
-  // For the member's host.
+  // Commands to run on the member's host.
   [[nodiscard]] std::string Start(const MemberReport& member) const;
   [[nodiscard]] std::string ServiceStatus(const MemberReport& member) const;
   [[nodiscard]] std::string Log(const MemberReport& member) const;
@@ -39,9 +39,9 @@ class Commands {
     std::string advice;
     std::string command;
   };
-  // For a running member whose data cannot be used.
+  // Replaces a running member whose data is unusable.
   [[nodiscard]] Remedy Replace(const MemberReport& member) const;
-  // For one that is stopped, and has no data.
+  // Replaces a stopped member that has no data.
   [[nodiscard]] std::string ReplaceStopped(const MemberReport& member) const;
 
  private:

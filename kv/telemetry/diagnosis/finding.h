@@ -10,6 +10,7 @@ namespace cairn::kv::diagnosis {
 
 enum class Severity : std::uint8_t { kCritical, kWarning, kNote };
 
+// One diagnosed problem, with its evidence and a suggested remedy.
 struct Finding {
   std::string check = {};
   Severity severity = Severity::kWarning;

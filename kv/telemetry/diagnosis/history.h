@@ -26,7 +26,7 @@ struct Sample {
   double log_write_seconds = 0;
 };
 
-// Recent samples, so that a finding ends after its cause has. Not thread-safe.
+// A sliding window of samples, so that a finding clears after its cause has ended. Not thread-safe.
 class History {
  public:
   // REQUIRES, for both: the sample is not older than the last one added.

@@ -5,6 +5,7 @@
 
 #include "cairn/diagnosis.pb.h"
 
+// Queries over the member reports, shared by the checks.
 namespace cairn::kv::diagnosis {
 
 using cairn::v1::MemberReport;
@@ -13,28 +14,28 @@ using Reports = google::protobuf::RepeatedPtrField<MemberReport>;
 // Null if there is none.
 const cairn::v1::MemberReport* FindReport(const Reports& reports, std::uint64_t member);
 
-// Its name, or its ID in hexadecimal if it has not started yet.
+// The member's name, or its ID in hexadecimal if it has not started yet.
 std::string DisplayName(const cairn::v1::MemberReport& report);
 
-// What `from` reports of its connection to `to`; null if nothing.
+// The connection to `to` as reported by `from`, or null.
 const cairn::v1::MemberDetails::Link* LinkOf(const MemberReport& from, const MemberReport& to);
 
 // Whether the most recent status has an error that contains `part`. Every version lists the alarms there.
 bool HasStatusError(const Reports& all, const std::string& part);
 
-// Whether `bytes` are 80 % of its quota or more.
+// Whether `bytes` is at least 80 % of the member's quota.
 bool IsNearQuota(std::int64_t bytes, const MemberReport& member);
 
-// It responded to somebody.
+// Whether the member responded to the client or to a peer.
 bool IsRunning(const Reports& all, const MemberReport& member);
-// It runs, or at least presented a certificate.
+// Whether the member runs, or at least presented a certificate.
 bool IsListening(const Reports& all, const MemberReport& member);
 bool HasExpiredCertificate(const MemberReport& member);
-// A peer knows it with another incarnation.
+// Whether a peer knows the member under a different incarnation.
 bool HasNewDataDirectory(const Reports& all, const MemberReport& member);
-// That, or its log lacks entries that it had acknowledged.
+// HasNewDataDirectory(), or the member's log lacks entries that it acknowledged.
 bool HasLostData(const Reports& all, const MemberReport& member);
-// It runs with intact data.
+// Whether the member runs with intact data.
 bool IsUsable(const Reports& all, const MemberReport& member);
 bool HasQuorumWithout(const Reports& all, const MemberReport& member);
 

@@ -9,7 +9,7 @@
 
 namespace cairn::kv::diagnosis {
 
-// What only a client knows.
+// The client's own observations, which no member report contains.
 struct ClientView {
   struct FailedEndpoint {
     std::string name;
@@ -20,8 +20,8 @@ struct ClientView {
   std::vector<FailedEndpoint> failed_endpoints = {};
 };
 
-// Replaces the findings by those that follow from the member reports, most severe first. Without reports,
-// they are what the failed endpoints show: an expired certificate, or a login that needs a quorum.
+// Recomputes the findings from the member reports, most severe first. Without reports it diagnoses the failed
+// endpoints: an expired certificate, or a login that needs a quorum.
 void Evaluate(cairn::v1::DiagnoseResponse& cluster, const ClientView& client = {});
 
 // Whether there are only notes.

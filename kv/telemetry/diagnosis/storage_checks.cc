@@ -125,7 +125,7 @@ Commands::Remedy BackupRemedy(const cairn::v1::MemberDetails::Backups& backups, 
 
 void CheckBackups(const MemberReport& member, const Commands& commands, Findings& out) {
   const auto& backups = member.details().backups();
-  // A member takes none while it is corrupt or has no leader, which have their own findings.
+  // A corrupt or leaderless member takes no backups, and has its own finding.
   if (backups.error().empty() || !member.details().corruption().empty() || member.status().leader() == 0)
     return;
   const std::string name = DisplayName(member);

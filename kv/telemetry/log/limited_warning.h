@@ -9,8 +9,8 @@
 
 namespace cairn::node {
 
-// A warning that others can cause at any rate. At most kBurst lines are logged per kWindow; the next line
-// counts those that were dropped. Thread-safe.
+// A rate-limited warning, for events that remote parties can trigger. At most kBurst lines are logged per
+// kWindow; the next line counts those that were dropped. Thread-safe.
 class LimitedWarning {
  public:
   using Clock = std::chrono::steady_clock;

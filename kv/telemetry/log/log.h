@@ -10,26 +10,26 @@
 
 namespace cairn::node {
 
-// A named value of a log line: in text `key=value` after the message, in JSON a member of its own.
+// A field of a structured log line: `key=value` after the message in text, a separate property in JSON.
 struct LogField {
   std::string_view key;
   std::string value;
 };
 
-// From here on log lines go where the settings say. Until then they go to standard output as text.
-// InvalidArgument: a file that cannot be opened. To be called before threads that log are started.
+// Configures cairnd's logging; until then lines go to standard output as text. InvalidArgument: a file cannot
+// be opened. Call before starting threads that log.
 absl::Status SetUpLog(const LogSettings& settings);
 // Opens the outputs again, after a file was moved away. On an error the old ones stay. Thread-safe.
 absl::Status ReopenLog(const LogSettings& settings);
 
-// One printable line each, whatever the bytes. Thread-safe. Messages are sentences without a final stop,
-// without values inside: those are fields.
+// Each call writes one line, with unprintable bytes escaped. Thread-safe. A message has no final period, and
+// its values go into fields.
 void LogDebug(std::string_view message, std::initializer_list<LogField> fields = {});
 void LogInfo(std::string_view message, std::initializer_list<LogField> fields = {});
 void LogWarning(std::string_view message, std::initializer_list<LogField> fields = {});
 void LogError(std::string_view message, std::initializer_list<LogField> fields = {});
 
-// What a line looks like, without its time and level. Pure; for the formatters and their test.
+// Format a line without its time and level. Pure; exposed for tests.
 std::string LineAsText(std::string_view message, std::initializer_list<LogField> fields);
 std::string MembersAsJson(std::string_view message, std::initializer_list<LogField> fields);
 

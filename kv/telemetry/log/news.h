@@ -11,24 +11,24 @@
 
 namespace cairn::node {
 
-// Logs what has changed in the cluster since it was last asked to, as this member sees it. One thread.
+// Logs changes of the Raft status: leaders, installed snapshots, disk stalls, lost entries. Not thread-safe.
 class News {
  public:
-  // What it says when it serves: where clients and members find it.
+  // The URLs appear in the "serving" line.
   News(std::string client_urls, std::string peer_urls)
       : client_urls_(std::move(client_urls)), peer_urls_(std::move(peer_urls)) {}
 
-  // `snapshots`: how many have been installed since this process began.
+  // Logs the changes since the last call. `snapshots` counts those installed since the start.
   void Tell(const raft::GroupStatus& status, std::uint64_t snapshots);
 
  private:
   const std::string client_urls_;
   const std::string peer_urls_;
-  bool announced_ = false;              // That it serves.
+  bool announced_ = false;              // "serving" was logged.
   std::optional<raft::NodeId> leader_;  // As last logged, as are the next two.
   std::uint64_t snapshots_ = 0;
   bool disk_stalled_ = false;
-  std::set<raft::NodeId> told_of_lost_;  // Members that lost what they had acknowledged.
+  std::set<raft::NodeId> told_of_lost_;  // Members whose loss of acknowledged entries was logged.
 };
 
 }  // namespace cairn::node

@@ -59,7 +59,7 @@ class ProfileBuilder {
     out.set_memory_limit(mapping.limit);
     out.set_file_offset(mapping.file_offset);
     out.set_filename(Intern(mapping.file));
-    // Or pprof would take names from whatever file has this path where it runs.
+    // Otherwise pprof would take names from an unrelated file at this path on its own host.
     out.set_has_functions(true);
   }
 

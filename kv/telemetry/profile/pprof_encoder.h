@@ -30,7 +30,7 @@ struct Profile {
   }
 };
 
-// As pprof's profile.proto, with function names, so that it can be read without the binary.
+// Encodes pprof's profile.proto, with function names, so that it can be read without the binary.
 std::string EncodeForPprof(const Profile& profile);
 
 }  // namespace cairn::kv::profile

@@ -12,7 +12,7 @@ namespace {
 
 constexpr char kOwnProgram[] = "/proc/self/exe";  // Also after an upgrade has replaced the file.
 
-// What cannot be read stays zero.
+// Unreadable entries stay zero.
 template <class T>
 std::vector<T> ReadTable(std::ifstream& file, std::uint64_t offset, std::size_t count) {
   std::vector<T> table(count);

@@ -17,7 +17,7 @@ struct Mapping {
   std::string_view file = {};
 };
 
-std::vector<Mapping> ExecutableMappings();  // The program's first.
+std::vector<Mapping> ExecutableMappings();  // The main program comes first.
 
 // Gives each address the mangled name of its function, if the program's symbol table or a library's exports
 // have it. Reads the table once, where absl::Symbolize() would read it for each address.

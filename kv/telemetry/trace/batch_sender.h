@@ -12,7 +12,7 @@
 
 namespace cairn::kv::trace {
 
-// One unary call at a time, without blocking, so that one dead receiver delays no other. Not thread-safe.
+// Sends one unary call at a time without blocking, so that a dead receiver delays no other. Not thread-safe.
 class BatchSender {
  public:
   static constexpr std::chrono::seconds kTimeout{3};  // Includes the wait for a connection.

@@ -11,12 +11,12 @@
 
 namespace cairn::kv::trace {
 
-// What tracing needs of its member. The functions are called on the exporting thread.
+// The tracer's view of its member. The functions are called on the exporting thread.
 struct Member {
   const raft::ReplicaMetrics& replica;
   raft::ClusterId cluster;
   std::string version;
-  std::function<std::vector<std::vector<std::string>>()> peer_urls;  // Of each other member.
+  std::function<std::vector<std::vector<std::string>>()> peer_urls;  // One list per peer.
   raft::TlsCredentialsFor peer_credentials;
   std::function<void(const std::string& cause)> on_export_failure;
 

@@ -25,7 +25,7 @@ class PeerNotifier {
 
   void Step(std::span<const TracedEntry> entries);
 
-  // Of the message that it sends.
+  // Decodes a TraceEntriesRequest from a peer.
   static absl::StatusOr<std::vector<TracedEntry>> Decode(std::string_view message, raft::ClusterId cluster);
 
  private:

@@ -14,13 +14,13 @@ namespace cairn::kv::trace {
 using Clock = std::chrono::steady_clock;
 using Time = Clock::time_point;
 
-// What a call notes while it is in flight.
+// The milestones that a call records while it is in flight.
 struct Progress {
   bool proposed = false;
-  std::optional<raft::Index> index = {};  // Of its entry, once that is applied.
+  std::optional<raft::Index> index = {};  // Its log index, once applied.
   std::optional<Time> confirmed = {};     // Its read barrier ended.
-  std::optional<Time> resumed = {};       // A thread took it up after the barrier or a worker's queue.
-  std::optional<Time> submitted = {};     // It was proposed. Only noted after `resumed`.
+  std::optional<Time> resumed = {};       // It resumed after the barrier or a worker's queue.
+  std::optional<Time> submitted = {};     // It was proposed. Recorded only after `resumed`.
 };
 
 // A finished request.
@@ -36,7 +36,7 @@ struct Request {
   std::size_t response_bytes = 0;
   std::string_view key = {};
   std::string_view user = {};
-  bool reads_keys = false;  // Unless it was proposed.
+  bool reads_keys = false;  // Ignored if the request was proposed.
   bool may_be_slow = true;  // False for calls that wait by design.
 };
 

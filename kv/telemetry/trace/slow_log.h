@@ -31,13 +31,13 @@ class SlowLog {
     Clock::duration duration = {};
     std::uint64_t count = 0;
   };
-  Unreported TakeUnreported();  // What was added since the last call.
+  Unreported TakeUnreported();  // Summarizes the requests added since the last call.
 
  private:
   using Ranking = std::multimap<Clock::duration, Record, std::greater<>>;
 
   mutable absl::Mutex mu_;
-  std::map<Time, Ranking> by_minute_ ABSL_GUARDED_BY(mu_);  // By its end.
+  std::map<Time, Ranking> by_minute_ ABSL_GUARDED_BY(mu_);  // Keyed by the end of the minute.
   Unreported unreported_ ABSL_GUARDED_BY(mu_);
   std::uint64_t total_ ABSL_GUARDED_BY(mu_) = 0;
 };

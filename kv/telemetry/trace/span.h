@@ -12,7 +12,7 @@
 
 namespace cairn::kv::trace {
 
-// All its texts are static, so a span holds nothing that a client wrote.
+// A trace span. All its strings are static, so it holds no client data.
 struct Span {
   Context context = {};
   std::uint64_t parent = 0;  // 0 for a root, as in OTLP.
@@ -42,7 +42,7 @@ std::vector<Span> RequestSpans(const Request& request, const Context& parent, co
 // This member's work on an entry, as far as the timeline has it.
 std::vector<Span> EntrySpans(const TracedEntry& entry, const raft::Timeline& timeline, bool is_leader);
 
-// In Chrome's trace event format.
+// Encodes spans in Chrome's trace event format.
 std::string TraceEventJson(std::span<const Span> spans);
 
 }  // namespace cairn::kv::trace

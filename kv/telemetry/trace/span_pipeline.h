@@ -17,7 +17,7 @@ class SpanPipeline {
  public:
   // The arguments must outlive it.
   SpanPipeline(const Options& options, const Member& member, SpanCounts& counts);
-  ~SpanPipeline();  // Gives the collector a moment to take what is queued.
+  ~SpanPipeline();  // Waits briefly for queued spans to be exported.
 
   void AddRequest(std::span<const Span> spans);  // From RequestSpans().
   void AddFromPeer(std::span<const TracedEntry> entries);
@@ -40,7 +40,7 @@ class SpanPipeline {
   const Member& member_;
   SpanCounts& counts_;
 
-  // The thread's.
+  // Used only by `thread_`.
   OtlpExporter exporter_;
   PeerNotifier peers_;
   std::vector<PendingEntry> pending_;  // Not yet both synced and applied here.

@@ -7,7 +7,7 @@
 
 namespace cairn::kv::trace {
 
-// Names a span.
+// A W3C trace context, which identifies a span.
 struct Context {
   std::uint64_t trace_high = 0;
   std::uint64_t trace_low = 0;
@@ -18,7 +18,7 @@ struct Context {
   [[nodiscard]] std::string TraceId() const;  // In hexadecimal.
 };
 
-// Of a W3C `traceparent` header. Nothing if it is invalid: the request then counts as having none.
+// Parses a W3C `traceparent` header. Returns nullopt if it is invalid, which counts as absent.
 std::optional<Context> ParseTraceparent(std::string_view header);
 
 }  // namespace cairn::kv::trace

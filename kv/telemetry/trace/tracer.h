@@ -36,8 +36,8 @@ class Tracer {
 
   absl::Status OnTraceEntries(std::string_view message);  // From a peer.
 
-  // This member's spans of all requests from now on, sampled or not, until there are too many or `wait`
-  // returns false. That should pause for a moment. REQUIRES: one at a time.
+  // Collects this member's spans of all requests, sampled or not, until kMaxCapturedSpans is reached or
+  // `wait` returns false. `wait` should sleep briefly. REQUIRES: no concurrent call.
   std::vector<Span> Capture(absl::FunctionRef<bool()> wait);
 
   [[nodiscard]] SlowLog& slow_log() { return slow_log_; }
@@ -53,7 +53,7 @@ class Tracer {
   SpanCounts counts_;
   std::unique_ptr<SpanPipeline> pipeline_;  // Null without a collector.
 
-  std::atomic<bool> capturing_{false};  // Changes under `mu_`, except to begin.
+  std::atomic<bool> capturing_{false};  // Cleared only under `mu_`.
   absl::Mutex mu_;
   std::vector<Span> captured_ ABSL_GUARDED_BY(mu_);
 };

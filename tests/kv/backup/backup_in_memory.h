@@ -31,7 +31,7 @@ inline absl::StatusOr<std::unique_ptr<BackupReader>> Read(std::string bytes,
   return BackupReader::Open(std::make_unique<BytesInput>(std::move(bytes)), digest);
 }
 
-// As a client receives it.
+// Returns the complete backup, as a client receives it.
 inline std::string Make(std::unique_ptr<StoreImage> image) {
   const auto source =
       BackupSource::Open(std::move(image), {.program = "1.2.3", .cluster_id = 0xc1, .member_id = 0xa1});

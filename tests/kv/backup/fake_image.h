@@ -12,7 +12,7 @@
 
 namespace cairn::kv::test {
 
-// Files as a test wants them, of a store at revision 7.
+// An image of a store at revision 7, with file contents chosen by the test.
 class FakeImage final : public StoreImage {
  public:
   using Content = std::vector<std::pair<std::string, std::string>>;

@@ -10,7 +10,7 @@
 
 namespace cairn::node {
 
-// Why a member needs a repair.
+// The corruption that a repair has to remove.
 struct Damage {
   std::string cause;
   bool in_store = true;  // Otherwise only log entries are known to be lost.
@@ -22,7 +22,7 @@ inline constexpr char kDamageAdvice[] =
 
 inline constexpr char kDamagePayload[] = "cairn/damage";
 
-// Marks an error of Node::Start() as one that a repair can remove, if it is a DataLoss.
+// Marks a DataLoss error of Node::Start() as repairable. Other errors are returned unchanged.
 inline absl::Status MarkDamage(absl::Status status, bool in_store) {
   if (absl::IsDataLoss(status)) status.SetPayload(kDamagePayload, absl::Cord(in_store ? "store" : "log"));
   return status;
@@ -34,7 +34,7 @@ inline std::optional<Damage> DamageOf(const absl::Status& status) {
   return Damage{.cause = std::string(MessageOf(status)), .in_store = *part == "store"};
 }
 
-// The scrub's findings in the log begin with its directory.
+// A finding in the Raft log starts with the log directory's path.
 inline Damage DamageOfFinding(const std::string& finding, const std::string& log_directory) {
   return {.cause = finding, .in_store = !finding.starts_with(log_directory + ": ")};
 }

@@ -10,8 +10,8 @@
 
 namespace cairn::node {
 
-// For a quarantined member, which keeps voting until the others can do without it: finds out, on a thread of
-// its own, when they can and the back-off has passed. The arguments outlive it.
+// Polls, on its own thread, until the other members form a healthy majority and the back-off has passed. A
+// quarantined member keeps voting until then. The arguments must outlive this object.
 class MajorityWatch {
  public:
   MajorityWatch(const kv::KvDatabase& database, const Identity& identity, const RepairHistory& history,

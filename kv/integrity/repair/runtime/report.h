@@ -8,7 +8,7 @@
 
 namespace cairn::node {
 
-// What the log, the metrics and `cairnctl doctor` say about repairs.
+// Reports repairs in the log, the metrics and `cairnctl doctor`.
 
 void AddRepairMetrics(const RepairHistory& history, bool in_progress, kv::api::MetricFamilies& out);
 void DescribeRepairs(const RepairHistory& history, bool enabled, cairn::v1::MemberDetails& details);
