@@ -12,7 +12,7 @@
 namespace cairn::bench {
 namespace {
 
-// Times as people give them.
+// Duration flags, in fractional seconds.
 struct Seconds {
   double duration = 10;
   double warm_up = 1;
@@ -96,7 +96,6 @@ void AddKubernetesFlags(CLI::App& app, LoadOptions& options) {
       ->check(CLI::Range(0.01, 86'400.0));
 }
 
-// What means something to some operations only.
 void AddOwnFlags(std::string_view operation, CLI::App& app, LoadOptions& options) {
   const auto is_one_of = [operation](std::initializer_list<std::string_view> names) {
     return std::ranges::find(names, operation) != names.end();

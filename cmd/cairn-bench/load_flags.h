@@ -8,15 +8,15 @@
 
 namespace cairn::bench {
 
-// What a command line asks for.
+// The parsed command line of a load.
 struct LoadCommand {
   LoadOptions options;
   bool json = false;
   std::string html;              // Empty: no page.
-  std::optional<int> exit_code;  // Help was printed, or what is wrong.
+  std::optional<int> exit_code;  // Set if help or a usage error was printed.
 };
 
-// argv[0] is the operation's name. Each operation has the flags that mean something to it.
+// argv[0] is the operation's name. Only flags that apply to that operation are accepted.
 LoadCommand ParseLoad(const Kind& kind, int argc, char** argv);
 
 }  // namespace cairn::bench

@@ -1,4 +1,4 @@
-// cairn-bench: see README.md in this folder. Finds the verb and hands it the rest.
+// cairn-bench: dispatches to a subcommand. See docs/benchmarking.md.
 
 #include <absl/synchronization/mutex.h>
 #include <cairn_version.h>
@@ -19,7 +19,7 @@ struct Verb {
   int (*run)(int argc, char** argv);
 };
 
-// Beside the operations, which kinds.h has.
+// Subcommands other than the operations in kinds.h.
 constexpr std::array kVerbs = {
     Verb{"echo", "run the echo baseline: the upper bound on throughput", RunEcho},
     Verb{"compare", "measure cairn, etcd and the echo baseline side by side", RunCompare},
@@ -32,8 +32,7 @@ void PrintHelp(std::FILE* out) {
 }
 
 int Main(int argc, char** argv) {
-  // gRPC takes many locks, and Abseil would look for deadlocks among them: two of a call's twelve
-  // microseconds.
+  // Abseil's deadlock detection on gRPC's locks costs 2 of a call's 12 microseconds.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   const std::string_view name = argc > 1 ? argv[1] : "";
   for (const Kind& kind : Kinds()) {

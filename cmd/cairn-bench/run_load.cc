@@ -1,4 +1,4 @@
-// cairn-bench put, get, ...: one load on a cluster that runs.
+// cairn-bench put, get, ...: runs one load against an existing cluster.
 
 #include <fmt/format.h>
 

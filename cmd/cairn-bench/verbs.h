@@ -9,7 +9,7 @@ inline constexpr int kOk = 0;
 inline constexpr int kFailed = 1;  // Requests failed, or nothing could be measured.
 inline constexpr int kUsage = 2;
 
-// The verbs of the command line. argv[0] is the verb.
+// Entry points of the subcommands. argv[0] is the subcommand's name.
 int RunLoad(const Kind& kind, int argc, char** argv);
 int RunEcho(int argc, char** argv);
 int RunCompare(int argc, char** argv);

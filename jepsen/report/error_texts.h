@@ -11,13 +11,13 @@
 namespace cairn::jepsen::report {
 
 struct ErrorText {
-  std::string text;  // The first that was seen.
+  std::string text;  // The first occurrence.
   std::int64_t times = 0;
   Nanoseconds first = 0;
 };
 
-// Counts errors by their text. Those that differ in numbers alone (ports, revisions, seconds) are one, and
-// there are at most kMost different ones: what comes after them is counted as "other errors".
+// Counts errors by message, ignoring numbers (ports, revisions, seconds). Messages beyond kMaxDistinct are
+// counted as "other errors".
 class ErrorTexts {
  public:
   static constexpr std::size_t kMost = 100;
@@ -28,8 +28,8 @@ class ErrorTexts {
   std::vector<ErrorText> Sorted() const;
 
  private:
-  std::map<std::string, ErrorText, std::less<>> by_shape_;  // The text without its digits.
-  std::string shape_;                                       // Reused: this is called for each error.
+  std::map<std::string, ErrorText, std::less<>> by_shape_;  // Each run of digits becomes '0'.
+  std::string shape_;                                       // Buffer reused by Add().
 };
 
 }  // namespace cairn::jepsen::report

@@ -7,7 +7,7 @@
 namespace cairn::jepsen::report {
 namespace {
 
-// Three digits say enough, and zeros after the point nothing.
+// Three significant digits, without trailing zeros.
 std::string ThreeDigits(double value) {
   std::string text = fmt::format("{:.{}f}", value, value < 9.995 ? 2 : value < 99.95 ? 1 : 0);
   if (text.find('.') == std::string::npos) return text;

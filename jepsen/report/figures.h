@@ -9,14 +9,13 @@
 
 namespace cairn::jepsen::report {
 
-// Figures as people read them. The page's script has the same for what it shows (dom.js).
+// Human-readable numbers and times. dom.js has the equivalents for the HTML report.
 
-std::string Count(std::int64_t count);  // 1,204,331
-std::string Duration(
-    std::optional<Nanoseconds> duration);  // 4.21 ms, 42.1 ms, 421 ms, 12 min 7 s; none is "never"
-std::string Moment(Nanoseconds time);      // 31.0079 s: since the run began, to a tenth of a millisecond
+std::string Count(std::int64_t count);                      // 1,204,331
+std::string Duration(std::optional<Nanoseconds> duration);  // 4.21 ms, 12 min 7 s, "never"
+std::string Moment(Nanoseconds time);                       // 31.0079 s, since the start of the run
 
-// `text`, cut between letters of UTF-8 to at most `most` bytes that end in "..." if it is longer.
+// Truncates `text` at a UTF-8 character boundary to `limit` bytes, including a trailing "...".
 std::string Shortened(std::string text, std::size_t most);
 
 }  // namespace cairn::jepsen::report

@@ -10,7 +10,7 @@
 namespace cairn::jepsen::report {
 namespace {
 
-// Whether the line is an operation. The texts of `glance` are used again, line after line.
+// Returns false for a malformed line. Reuses the string buffers of `summary`.
 bool ReadGlance(std::string_view line, Glance& glance) {
   glance.f.clear();
   glance.error.clear();

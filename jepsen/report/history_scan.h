@@ -12,7 +12,7 @@
 
 namespace cairn::jepsen::report {
 
-// What the report wants to know of an operation.
+// The fields of an operation that the report needs.
 struct Glance {
   std::string f;
   Nanoseconds start = 0;
@@ -22,13 +22,12 @@ struct Glance {
 };
 
 struct Scan {
-  Header header;                // Empty where the first line is no header.
-  std::int64_t unreadable = 0;  // Lines that are no operation: the last one of a run that was killed, say.
+  Header header;                // Empty if the history has no header.
+  std::int64_t unreadable = 0;  // Malformed lines, such as the truncated last one of a killed run.
 };
 
-// Calls `see` with each operation of the folder's history, in the order of the lines, and keeps none of them:
-// a history may be larger than memory. Reads nothing but what a Glance has, which takes a fraction of the
-// time of ParseOperation().
+// Streams the run's history to `visit` in file order; it may be larger than memory. Parses only the fields of
+// OperationSummary, which is much faster than ParseOperation().
 absl::StatusOr<Scan> ScanHistory(const std::filesystem::path& folder,
                                  absl::FunctionRef<void(const Glance&)> see);
 

@@ -36,8 +36,7 @@ std::string Escaped(std::string_view text) {
   return escaped;
 }
 
-// JSON for a <script>: without '<' nothing can end that element. It stands in strings only, where \u003c is
-// the same.
+// Escapes '<' so that the JSON cannot close its <script>. It occurs only in strings, where \u003c is equal.
 std::string Embedded(const nlohmann::ordered_json& data) {
   std::string embedded;
   for (const char letter : data.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace)) {
@@ -50,14 +49,14 @@ std::string Embedded(const nlohmann::ordered_json& data) {
   return embedded;
 }
 
-// How a Content-Security-Policy names the one script, or the one style, that may be in a page.
+// The Content-Security-Policy hash source that allows this inline script or style.
 std::string HashSource(std::string_view text) {
   std::array<unsigned char, SHA256_DIGEST_LENGTH> hash{};
   SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), hash.data());
   return "'sha256-" + absl::Base64Escape({reinterpret_cast<const char*>(hash.data()), hash.size()}) + "'";
 }
 
-// Puts each value in the place of its {{name}}. What a value contains is not looked at again.
+// Replaces each {{name}} with its value. Inserted values are not rescanned.
 std::string Filled(std::string_view form,
                    std::initializer_list<std::pair<std::string_view, std::string>> values) {
   std::string filled;

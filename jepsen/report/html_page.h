@@ -6,16 +6,16 @@
 
 namespace cairn::jepsen::report {
 
-// What a page is made of (embed_page.cmake). The .html has {{title}}, {{summary}}, {{data}}, {{style}},
-// {{script}} and the hashes of the last two, {{style_hash}} and {{script_hash}}, where they belong.
+// A page's embedded sources (embed_page.cmake). The HTML has the placeholders {{title}}, {{summary}},
+// {{data}}, {{style}}, {{script}}, {{style_hash}} and {{script_hash}}.
 struct PageFiles {
   std::string_view html;
   std::string_view css;
   std::string_view js;
 };
 
-// A page in one file, which loads nothing. `data` is what its script shows, `text` what a browser without
-// scripts does. Both may contain anything; none of it becomes markup.
+// Renders a self-contained page. Its script displays `data`; `text` is the fallback without JavaScript. Both
+// are escaped, so they may be untrusted.
 std::string HtmlPage(const PageFiles& files, std::string_view title, std::string_view text,
                      const nlohmann::ordered_json& data);
 

@@ -7,8 +7,8 @@
 
 namespace cairn::jepsen::report {
 
-// Fields of an object that may be absent or of another kind than they should be: both are "not there". What
-// is for people is not worth losing the page.
+// Lenient JSON accessors: a field of the wrong type counts as absent, so that a bad informational field does
+// not prevent the report.
 
 inline std::string TextOf(const nlohmann::json& json, const char* name) {
   const auto field = json.find(name);

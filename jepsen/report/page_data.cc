@@ -17,7 +17,7 @@ namespace {
 
 using OrderedJson = nlohmann::ordered_json;
 
-constexpr std::size_t kMostFaults = 5000;  // On the page; the table by fault counts all of them.
+constexpr std::size_t kMostFaults = 5000;  // Limits the chart; the table counts all faults.
 
 std::string_view Name(Judgement judgement) {
   constexpr std::array<std::string_view, 3> kNames = {"pass", "fail", "void"};
@@ -33,7 +33,7 @@ OrderedJson Micros(std::optional<Nanoseconds> time) {
   return time.has_value() ? OrderedJson((*time + 500) / 1000) : OrderedJson(nullptr);
 }
 
-// Labels are short where all operations are about one key.
+// Labels omit the key if all operations share it.
 Naming NamingFor(const std::vector<Operation>& operations) {
   const auto key = [](const Operation& operation) { return operation.fields.value("key", nlohmann::json()); };
   const bool same = std::all_of(operations.begin(), operations.end(),
@@ -90,7 +90,7 @@ OrderedJson Level(const Slices<Tally>& slices) {
           {"max", max}};
 }
 
-// Fine ones to zoom in to, and as many as a screen has room for.
+// Two resolutions: a fine one for zooming, and one that fits a screen.
 OrderedJson Levels(const Slices<Tally>& slices) {
   if (slices.values().empty()) return OrderedJson::array();
   return {Level(slices), Level(slices.Coarser(4))};
@@ -148,7 +148,7 @@ OrderedJson ErrorsData(const std::vector<ErrorText>& errors) {
   return data;
 }
 
-// Pairs of a name and a value, for people.
+// Name-value pairs that describe the run.
 OrderedJson Facts(const RunReport& report) {
   const Ruling& ruling = report.ruling;
   const Header& header = report.scan.header;

@@ -6,8 +6,8 @@
 
 namespace cairn::jepsen::report {
 
-// What the page's script shows; the comments of time_chart.js and timeline.js describe their parts. Times are
-// whole microseconds.
+// The data of the HTML report; time_chart.js and timeline.js document their parts. Times are whole
+// microseconds.
 nlohmann::ordered_json PageData(const RunReport& report);
 
 }  // namespace cairn::jepsen::report

@@ -49,7 +49,7 @@ std::optional<Nanoseconds> Recovery::LongestGap(Nanoseconds from, Nanoseconds to
     any = true;
     if (before > to) break;
   }
-  // After the last of all the run was over, which is no gap.
+  // The time after the run's last acknowledgement is not a gap.
   return any ? std::optional(longest) : std::nullopt;
 }
 

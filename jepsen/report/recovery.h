@@ -10,17 +10,17 @@
 
 namespace cairn::jepsen::report {
 
-// How long a cluster acknowledged no write; none where it never did again.
+// How long writes were unavailable after a fault; nullopt if they never resumed.
 struct Standstill {
-  // From the fault's start to the first acknowledgement of a write that began after it: what was already
-  // under way proves nothing.
+  // From the fault's start to the first acknowledgement of a write that began after it. Writes already in
+  // flight do not prove availability.
   std::optional<Nanoseconds> next_write;
-  // The longest time without any acknowledgement from the fault's start until a second after its end: healing
-  // can hurt, too.
+  // The longest time without an acknowledgement, from the fault's start until a second after its end, because
+  // healing can also cause an outage.
   std::optional<Nanoseconds> longest_gap;
 };
 
-// Finds the standstill that each fault caused, from acknowledged writes in any order.
+// Computes each fault's outage from acknowledged writes, given in any order.
 class Recovery {
  public:
   // The faults are sorted by start and outlive this.
@@ -36,7 +36,7 @@ class Recovery {
   // seen: they are shorter than a slice, which is a millisecond wide in the first 17 minutes of a run.
   struct Burst {
     Nanoseconds first = 0;
-    Nanoseconds last = -1;  // Before `first`: there was none.
+    Nanoseconds last = -1;  // Less than `first` if the slice is empty.
     void Merge(const Burst& other);
   };
 

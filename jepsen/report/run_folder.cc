@@ -16,7 +16,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-constexpr std::size_t kMostOfWitness = 300;  // More than that, nobody looks at.
+constexpr std::size_t kMostOfWitness = 300;  // Longer timelines are unreadable.
 
 constexpr std::size_t kLongestReason = 500;
 
@@ -114,7 +114,7 @@ absl::StatusOr<std::vector<Fault>> ReadFaults(const std::filesystem::path& folde
 
 std::vector<LogFile> ListLogs(const std::filesystem::path& folder) {
   std::vector<LogFile> logs;
-  std::error_code error;  // A folder without logs has none to show.
+  std::error_code error;  // The logs directory is optional.
   for (const auto& entry : std::filesystem::directory_iterator(folder / "logs", error)) {
     const std::uint64_t bytes = entry.is_regular_file(error) ? entry.file_size(error) : 0;
     if (!error) logs.push_back({.name = entry.path().filename().string(), .bytes = bytes});

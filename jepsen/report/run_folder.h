@@ -13,8 +13,7 @@
 
 namespace cairn::jepsen::report {
 
-// The small files of a run's folder; jepsen/README.md says what is in them. The history is read apart, as it
-// may be huge.
+// Reads the small files of a run directory (jepsen/README.md). history_scan.h streams the history.
 
 enum class Judgement : std::uint8_t { kPass, kFail, kVoid };
 
@@ -25,11 +24,11 @@ struct Check {
   std::optional<Witness> witness;
 };
 
-// verdict.json
+// The contents of verdict.json.
 struct Ruling {
   Judgement judgement = Judgement::kVoid;
   std::vector<Check> checks;
-  std::string command, version, started, sizes, outcomes;  // Empty where the file does not say.
+  std::string command, version, started, sizes, outcomes;  // Empty if absent.
   std::vector<std::string> nemeses;
 };
 
@@ -38,7 +37,7 @@ struct Fault {
   std::string name;
   std::optional<std::int64_t> node;
   Nanoseconds start = 0;
-  std::optional<Nanoseconds> end;  // None: it was still there when the run ended.
+  std::optional<Nanoseconds> end;  // Unset if still active at the end of the run.
   std::string detail;
 };
 
@@ -47,13 +46,13 @@ struct LogFile {
   std::uint64_t bytes = 0;
 };
 
-// A run that was cut short has no verdict: void, with a check that says so.
+// An interrupted run has no verdict.json; it is reported as void, with a check that gives the reason.
 absl::StatusOr<Ruling> ReadRuling(const std::filesystem::path& folder);
 
-// By start. None where there is no such file.
+// Sorted by start; empty if the file is missing.
 absl::StatusOr<std::vector<Fault>> ReadFaults(const std::filesystem::path& folder);
 
-// By name.
+// Sorted by name.
 std::vector<LogFile> ListLogs(const std::filesystem::path& folder);
 
 }  // namespace cairn::jepsen::report

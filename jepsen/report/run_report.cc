@@ -13,27 +13,27 @@
 namespace cairn::jepsen::report {
 namespace {
 
-constexpr std::size_t kMostKinds = 64;  // Of operations; a damaged history could name any number.
+constexpr std::size_t kMostKinds = 64;  // Bounds `by_f` for a damaged history.
 
 template <std::size_t kSize>
 bool IsOneOf(std::string_view f, const std::array<std::string_view, kSize>& names) {
   return std::find(names.begin(), names.end(), f) != names.end();
 }
 
-// Some operations are not requests but what came of an earlier one. They have no latency that means anything.
+// Events that result from an earlier request have no meaningful latency.
 bool IsRequest(std::string_view f) {
   constexpr std::array<std::string_view, 3> kEvents = {"auth-event", "watched", "waited"};
   return !IsOneOf(f, kEvents);
 }
 
-// An answer to a read does not show that the cluster can commit.
+// A successful read does not show that the cluster can commit.
 bool IsWrite(std::string_view f) {
   constexpr std::array<std::string_view, 10> kReads = {
       "auth-get", "auth-login", "get", "list", "read", "look", "renew", "watch", "observe", "prepare"};
   return IsRequest(f) && !IsOneOf(f, kReads);
 }
 
-// The value at `place` of the sorted ones; "never" is longer than any.
+// The value at `index` in sorted order; "never" sorts last.
 std::optional<Nanoseconds> AtPlace(const std::vector<Standstill>& all, std::size_t place,
                                    std::optional<Nanoseconds> Standstill::* member) {
   std::vector<std::optional<Nanoseconds>> values;
@@ -109,7 +109,7 @@ std::string Headline(const RunReport& report) {
   if (ruling.judgement == Judgement::kPass) {
     return fmt::format("All {} held", Plural(static_cast<std::int64_t>(ruling.checks.size()), "check"));
   }
-  // The first that did not pass the same way as the whole.
+  // Use the first check whose verdict is the overall one.
   for (const Check& check : ruling.checks) {
     if (check.judgement != ruling.judgement) continue;
     return check.witness.has_value() ? check.witness->reason : check.name + ": " + check.reason;

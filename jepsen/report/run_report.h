@@ -16,29 +16,31 @@
 
 namespace cairn::jepsen::report {
 
-// All that is told of a run. Its size depends on how long the run was and how many faults it had, not on how
-// many operations.
+// The aggregated data of a run. Its size depends on the duration and the number of faults, not on the number
+// of operations.
 struct RunReport {
   static constexpr Nanoseconds kFirstSlice = 1'000'000'000 / 64;  // Doubles to a whole second.
   static constexpr std::size_t kMostSlices = 2048;
 
   Ruling ruling;
   Scan scan;
-  std::vector<Fault> faults;            // By start.
-  std::vector<Standstill> standstills;  // By fault.
+  std::vector<Fault> faults;            // Sorted by start.
+  std::vector<Standstill> standstills;  // Parallel to `faults`.
   std::map<std::string, Tally> by_f;
   Tally all;
   std::int64_t events = 0;  // Operations that are not requests, and not in `all`.
   Slices<Tally> slices{kFirstSlice,
-                       kMostSlices};  // By the operations' ends; those that never ended are in `all` alone.
+                       // Bucketed by end time; operations that never ended count only in `all`. The width
+                       // doubles as the run grows.
+                       kMostSlices};
   std::vector<ErrorText> errors;
   std::vector<LogFile> logs;
-  Nanoseconds length = 0;  // Until the last thing that happened.
+  Nanoseconds length = 0;  // Time of the last operation or fault.
 };
 
 absl::StatusOr<RunReport> ReadRun(const std::filesystem::path& folder);
 
-// How faults of one name went: what was usual, and the worst. None is "never".
+// The median and worst outage for one kind of fault.
 struct Standstills {
   std::string fault;
   std::size_t times = 0;
@@ -46,7 +48,7 @@ struct Standstills {
 };
 std::vector<Standstills> ByFault(const RunReport& report);
 
-// The run in a sentence: what is wrong with it, or that nothing is.
+// One sentence that states the run's result.
 std::string Headline(const RunReport& report);
 
 // "register, 3 nodes, 10 min 0 s, 1,204,331 operations, 214 faults"

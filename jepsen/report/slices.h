@@ -9,13 +9,13 @@
 
 namespace cairn::jepsen::report {
 
-// A value for each slice of a run's time, and never more than `most` of them however long the run is: when
-// they would be more, neighbours merge and all slices are twice as wide. So the order in which times arrive
-// does not matter. Value needs Merge(const Value&), and starts out empty.
+// A time series of at most `limit` equal slices. When a time falls beyond them, adjacent slices merge and the
+// width doubles, so insertion order does not matter. Value must be empty by default and have Merge(const
+// Value&).
 template <typename Value>
 class Slices {
  public:
-  // REQUIRES: width > 0, most > 1.
+  // REQUIRES: width > 0, limit > 1.
   Slices(Nanoseconds width, std::size_t most) : width_(width), most_(most) {
     CAIRN_ASSERT(width > 0 && most > 1, "width={} most={}", width, most);
   }

@@ -72,7 +72,7 @@ void AddOperations(TextPage& page, const RunReport& report) {
   if (report.by_f.size() != 1) AddTally(page, "all", report.all);
 }
 
-// One line of blocks, as high as much succeeded, and below it where faults began.
+// Adds a sparkline of successes, and below it the number of faults that began in each column.
 void AddOverTime(TextPage& page, const RunReport& report) {
   constexpr std::array<std::string_view, 9> kBlocks = {" ", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"};
   constexpr std::size_t kMost = TextPage::kColumns - 2;
@@ -83,7 +83,7 @@ void AddOverTime(TextPage& page, const RunReport& report) {
   for (const Tally& slice : slices.values()) most = std::max(most, slice.Count(Outcome::kOk));
   std::string blocks;
   for (const Tally& slice : slices.values()) {
-    const std::int64_t count = slice.Count(Outcome::kOk);  // Whatever is more than nothing can be seen.
+    const std::int64_t count = slice.Count(Outcome::kOk);  // Rounded up below, to stay visible.
     blocks += kBlocks[static_cast<std::size_t>((count * 8 + most - 1) / most)];
   }
   std::vector<int> begun(slices.values().size());

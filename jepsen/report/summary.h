@@ -6,8 +6,7 @@
 
 namespace cairn::jepsen::report {
 
-// summary.txt: the run for a terminal of 100 columns. Control characters in keys and errors are shown as '?',
-// so that they command no terminal.
+// Formats summary.txt for 100 columns. Control characters in keys and errors are escaped.
 std::string Summary(const RunReport& report);
 
 }  // namespace cairn::jepsen::report

@@ -9,7 +9,7 @@
 
 namespace cairn::jepsen::report {
 
-// How some operations went.
+// Outcome counts and latencies of a set of operations.
 class Tally {
  public:
   void Add(Outcome outcome, Nanoseconds latency) {
@@ -24,7 +24,7 @@ class Tally {
 
   std::int64_t Count(Outcome outcome) const { return counts_[static_cast<std::size_t>(outcome)]; }
   std::int64_t total() const { return counts_[0] + counts_[1] + counts_[2]; }
-  // Of those that succeeded: a refusal is quick, and a client that gave up says how patient it is.
+  // Successes only: rejections are fast, and a timeout measures only the client's deadline.
   const Histogram& latencies() const { return latencies_; }
 
  private:

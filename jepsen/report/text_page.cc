@@ -22,7 +22,7 @@ void TextPage::AddLines(std::string_view text, std::size_t indent, std::string_v
   std::string rest = Printable(text);
   rest.resize(rest.find_last_not_of(' ') + 1);
   while (Columns(rest) > columns) {
-    // The last space that fits, but none of the spaces that the line begins with.
+    // Break at the last space that fits, ignoring indentation.
     std::size_t space = std::string::npos;
     for (std::size_t i = rest.find_first_not_of(' '); i < rest.size(); ++i) {
       if (rest[i] != ' ') continue;
@@ -40,7 +40,7 @@ void TextPage::AddLines(std::string_view text, std::size_t indent, std::string_v
 
 std::size_t Columns(std::string_view text) {
   return static_cast<std::size_t>(std::count_if(text.begin(), text.end(), [](char byte) {
-    return (static_cast<unsigned char>(byte) & 0xC0) != 0x80;  // All but the later bytes of a letter.
+    return (static_cast<unsigned char>(byte) & 0xC0) != 0x80;  // Skips continuation bytes.
   }));
 }
 

@@ -35,7 +35,7 @@ absl::StatusOr<std::vector<Part>> ParseParts(const Json& json) {
   return parts;
 }
 
-// Keeps `most` of them, the nearest in time to what is blamed; without blame, the first.
+// Keeps the `limit` operations nearest in time to the blamed ones; without any, the earliest.
 void KeepNearest(std::vector<Part>& parts, std::size_t most) {
   Nanoseconds from = std::numeric_limits<Nanoseconds>::max();
   Nanoseconds to = 0;

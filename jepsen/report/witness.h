@@ -11,16 +11,15 @@
 
 namespace cairn::jepsen::report {
 
-// The smallest part of a history that is still wrong.
+// A minimal counterexample: the smallest part of a history that still fails the check.
 struct Witness {
   std::string reason;
-  std::vector<Operation> operations;  // By start.
-  std::vector<std::size_t> blame;     // Places in `operations`, rising: those that contradict one another.
-  std::size_t left_out = 0;           // Operations that are not here because there were too many to look at.
+  std::vector<Operation> operations;  // Sorted by start.
+  std::vector<std::size_t> blame;     // Ascending indexes of the conflicting operations.
+  std::size_t left_out = 0;           // Operations dropped to fit the limit.
 };
 
-// From verdict.json. Of more than `most` operations, those stay that are blamed or were under way nearest to
-// them.
+// Parses a witness from verdict.json. Keeps at most `limit` operations: the blamed and those nearest in time.
 absl::StatusOr<Witness> ParseWitness(const nlohmann::json& json, std::size_t most);
 
 }  // namespace cairn::jepsen::report

@@ -11,7 +11,7 @@ namespace {
 
 using Json = nlohmann::json;
 
-// Longer values are cut: a page of a thousand letters explains nothing.
+// Longer values are truncated.
 constexpr std::size_t kLongest = 60;
 
 std::string Value(const Json& value) {
@@ -21,7 +21,7 @@ std::string Value(const Json& value) {
                    kLongest);
 }
 
-// Steps of a transaction, as they were asked and answered: "append x 3, read y [1,2]".
+// Formats a transaction's steps and results: "append x 3, read y [1,2]".
 std::string Steps(const Json& steps) {
   std::string text;
   for (const Json& step : steps) {
@@ -44,7 +44,6 @@ std::string Revision(const Operation& operation) {
   return operation.revision.has_value() ? fmt::format(" (revision {})", Count(*operation.revision)) : "";
 }
 
-// How it ended, as the rest of a sentence.
 std::string Ending(const Operation& operation) {
   const std::string error = operation.error.empty() ? "" : ": " + Shortened(operation.error, kLongest);
   if (operation.outcome == Outcome::kOk) {
@@ -54,7 +53,7 @@ std::string Ending(const Operation& operation) {
   return (operation.end.has_value() ? "outcome unknown" : "no response") + error;
 }
 
-// None where it may take effect after any time.
+// The latest time at which the operation can take effect; nullopt if unbounded.
 std::optional<Nanoseconds> Over(const Operation& operation) {
   return operation.outcome == Outcome::kUnknown ? std::nullopt : operation.end;
 }

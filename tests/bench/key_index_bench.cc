@@ -1,5 +1,5 @@
-// Which layout the key index in memory has (docs/key-index.md): inserts in random order, look-ups that hit
-// and miss, and short scans, for each candidate at 100 thousand, 3 million and 10 million keys.
+// Compares layouts for the in-memory key index (docs/key-index.md): random inserts, hits, misses and short
+// scans at 100 thousand, 3 million and 10 million keys.
 //
 //   key_index_bench --benchmark_filter=/3000000/
 

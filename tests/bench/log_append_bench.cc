@@ -1,5 +1,4 @@
-// What a durable write costs: SegmentedLog::Write() of a group of entries on the disk under the working
-// directory, and without the disk the encoding of the same group.
+// Measures SegmentedLog::Write() of a batch on the working directory's disk, and its encoding alone.
 #include <benchmark/benchmark.h>
 
 #include <cstdint>

@@ -1,9 +1,9 @@
-// How long a store takes to open, and how long one of before there were digests, whose live records all have
-// to be read once (docs/adr/0013-state-digest.md).
+// Measures the time to open a store with a stored digest, and without one, which requires a scan of all live
+// records (docs/adr/0013-state-digest.md).
 //
 //   open_store DIRECTORY KEYS VALUE_BYTES
 //
-// DIRECTORY is to be empty; the store stays there.
+// DIRECTORY must be empty; the store is left there.
 
 #include <absl/strings/numbers.h>
 #include <fmt/format.h>

@@ -1,4 +1,4 @@
-// What a change costs the feed and its watchers: many watchers on one prefix, many single keys, many ranges.
+// Measures watch fan-out with many watchers on one prefix, on single keys and on ranges.
 #include <benchmark/benchmark.h>
 #include <fmt/format.h>
 

@@ -1,8 +1,7 @@
-// A backup that somebody brings to be restored. What is read of it was covered by a checksum; no size that it
-// claims is believed.
+// Fuzzes the backup reader: returned data must be checksummed, and declared sizes must not be trusted.
 //
-// Input: a file's description and what follows it. It is read as it is, and again behind a head that is
-// whole, so that mutations get past the first checksum.
+// Input: a file's description and body. It is read raw, and again after a valid header, so that mutations get
+// past the first checksum.
 
 #include <algorithm>
 #include <cstdint>

@@ -1,5 +1,4 @@
-// The first bytes that a client sends: which protocol, and an HTTP/1.1 request. However they are
-// cut into pieces, the result is that for the whole.
+// Fuzzes protocol detection and the HTTP/1.1 parser. Results must not depend on how the input is split.
 #include "kv/api/net/first_bytes.h"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// libFuzzer's side of a target. CAIRN_FUZZ_TARGET names it.
+// The libFuzzer entry point for the target that CAIRN_FUZZ_TARGET names.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>

@@ -1,5 +1,4 @@
-// Histories that others recorded: a line of ours, and values in EDN. What was understood is written down, and
-// read again means the same.
+// Fuzzes the JSON and EDN history parsers. Accepted input must round-trip.
 #include <sys/mman.h>
 #include <unistd.h>
 

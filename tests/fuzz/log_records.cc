@@ -1,8 +1,7 @@
-// Recovery over arbitrary segment files. What is opened has to be whole, has to take a write, and has to be
-// the same after a reopen with that write added.
+// Fuzzes log recovery. A log that opens must be consistent, accept a write, and reopen with that write added.
 //
-// Input: a byte of flags; the segment header, 120 bytes of its beginning and 8 of its end; the frames. With
-// flag 1 the checksums of all headers are put right first, so that what is behind them is reached.
+// Input: a flags byte; the first 120 and last 8 bytes of the segment header; the frames. Flag 1 fixes all
+// header checksums first, to reach the code behind them.
 #include <algorithm>
 #include <cstdint>
 

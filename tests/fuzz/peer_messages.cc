@@ -1,7 +1,7 @@
-// Frames of the peers' stream from arbitrary bytes. What is read can be written, and reads the same again.
+// Fuzzes the peer frame decoder. Accepted frames must round-trip.
 //
-// Input: a byte of flags; with flag 1, two bytes with the length of a protobuf header, which is put into a
-// frame with the right checksum together with the rest as payload bytes; without it, the frame as received.
+// Input: a flags byte, then a raw frame. With flag 1 instead: a two-byte length, a protobuf header and the
+// payload, which are framed with a valid checksum.
 #include <cstdint>
 
 #include "raft/base/assert.h"

@@ -1,5 +1,5 @@
-// Parts of a snapshot's stream from arbitrary bytes, in the form of peer_messages.cc. A chunk that is read
-// holds what its checksum says, and every part can be written and read again.
+// Fuzzes the snapshot stream decoder, with input as in peer_messages.cc. Accepted chunks must match their
+// checksums, and all parts must round-trip.
 #include <cstdint>
 
 #include "raft/base/assert.h"

@@ -1,8 +1,7 @@
-// The decoders that are written by hand behind the envelope of a peer's message or a file: replicated
-// commands, records, rows of the store, and the manifest of a snapshot. What is read can be written and reads
-// the same again; what stands for a protobuf message reads as protobuf reads it.
+// Fuzzes the hand-written decoders of commands, records, store rows and snapshot manifests. Accepted input
+// must round-trip, and decoders of protobuf messages must agree with protobuf.
 //
-// Input: a byte that chooses the decoder, and what it is given.
+// Input: a byte that selects the decoder, then its input.
 #include <fmt/format.h>
 
 #include <cstdint>

@@ -6,9 +6,9 @@
 
 namespace cairn::fuzz {
 
-// A parser of outside bytes under attack. `run` takes any bytes, aborts if a promise is broken, and says
-// whether the parser accepted them; `seeds` are inputs to begin with, most of them accepted. libFuzzer drives
-// it through fuzzer_entry.cc, every other build through fuzz_smoke_test.cc.
+// A fuzz target for a parser of untrusted input. `run` returns whether the input was accepted, and aborts if
+// an invariant fails. `seeds` returns the initial corpus, mostly valid. Driven by fuzzer_entry.cc under
+// libFuzzer, and by fuzz_smoke_test.cc in other builds.
 struct Target {
   const char* name;
   bool (*run)(std::string_view bytes);

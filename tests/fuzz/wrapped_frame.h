@@ -7,10 +7,10 @@
 
 namespace cairn::fuzz {
 
-// The frame that an input stands for (see peer_messages.cc). Any bytes may come.
+// Builds a frame from arbitrary fuzzer input (see peer_messages.cc).
 std::string FrameFromInput(raft::FrameMagic magic, std::string_view input);
 
-// The input with flag 1 that stands for `frame`, as far as its header fits into two bytes of length.
+// The inverse, with flag 1. The header's length must fit in two bytes.
 std::string InputFromFrame(std::string_view frame);
 
 }  // namespace cairn::fuzz

@@ -17,9 +17,8 @@ namespace cairn::sim {
 
 class Cluster;
 
-// Does one thing after the other, through any member: reads, writes, transactions, and leases that it keeps
-// alive, gives back or forgets. Some writes stand in a session and are sent until they are answered. The
-// Referee judges every answer.
+// A sequential client that sends reads, writes, transactions and lease requests to random members. Writes in
+// a session are retried until they get a response. The Oracle checks every response.
 class Client {
  public:
   Client(std::uint64_t number, Cluster& cluster) : number_(number), cluster_(cluster) {}
@@ -34,16 +33,16 @@ class Client {
     std::int64_t ttl;
     SimClock::Micros renew_at;
   };
-  // Of the cluster, so that a write can be sent again.
+  // A server-side session, which makes retries idempotent.
   struct Session {
     std::int64_t id;
     std::uint64_t sequence = 0;
-    Payload unanswered = {};  // The last write, if nobody has said what became of it.
+    Payload unanswered = {};  // The last write, while its outcome is unknown.
   };
-  // Sees what the state machine has answered.
+  // Receives the state machine's result.
   using Then = std::function<void(const kv::KvResult& result)>;
 
-  // Ends the present request, whatever becomes of it, and begins the next after a while.
+  // Ends the current request, whatever its outcome, and schedules the next.
   void Rest();
   void Begin();
   void Choose();
@@ -59,7 +58,7 @@ class Client {
   void Revoke();
   void OpenSession();
   void Administer();
-  // A write, now and then in the session.
+  // Sends a write, sometimes in the session.
   void Write(kv::CommandKind kind, const google::protobuf::MessageLite& request, std::string value = {});
   void SendInSession();
   void Propose(kv::CommandKind kind, const google::protobuf::MessageLite& request, std::string value = {},
@@ -72,9 +71,9 @@ class Client {
   const std::uint64_t number_;
   Cluster& cluster_;
   bool runs_ = false;
-  bool asks_ = false;       // A request is under way.
-  std::uint64_t turn_ = 0;  // Which one.
-  std::uint64_t at_ = 0;    // The member that was asked.
+  bool asks_ = false;
+  std::uint64_t turn_ = 0;  // Identifies the current request.
+  std::uint64_t at_ = 0;    // The member that received it.
   std::uint64_t values_ = 0;
   std::uint64_t leases_ = 0;
   std::optional<Held> lease_;

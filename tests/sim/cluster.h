@@ -29,7 +29,7 @@ class Watcher;
 
 struct ClusterOptions {
   std::uint64_t members = 3;
-  std::uint64_t spares = 0;  // More machines, with higher ids, that are up and no members at first.
+  std::uint64_t spares = 0;  // Extra machines with higher IDs, running but not yet members.
   std::uint64_t seed = 1;
   MemberOptions member;
 };
@@ -37,8 +37,8 @@ struct ClusterOptions {
 [[nodiscard]] Payload AlarmCommand(etcdserverpb::AlarmRequest::AlarmAction action,
                                    etcdserverpb::AlarmType type = etcdserverpb::NOSPACE);
 
-// Members, the network between them and their clients, driven from one seed. The Referee checks everything
-// that they do. Ids of members count from 1, and none comes back.
+// A simulated cluster with its network and clients, driven by one seed and checked by the Oracle. Member IDs
+// count from 1 and are never reused.
 class Cluster {
  public:
   explicit Cluster(const ClusterOptions& options);
@@ -46,7 +46,7 @@ class Cluster {
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
-  // Snapshots, batches and timeouts so small that a minute meets all of them.
+  // Small snapshot intervals, batches and timeouts, so that one simulated minute exercises all of them.
   static MemberOptions SmallOptions();
 
   [[nodiscard]] SimMember& member(std::uint64_t id) { return *members_.at(id - 1); }
@@ -63,29 +63,29 @@ class Cluster {
 
   // --- Members ---
 
-  // Nothing if it is up, or given up.
+  // Does nothing if the member is up or retired.
   void Start(std::uint64_t id);
   void StartAll();
-  // The error of a member that does not start. One that lacks a working disk is tried again by itself.
+  // Returns the startup error. A start that fails on a disk error is retried automatically.
   absl::Status TryStart(std::uint64_t id);
-  // The process dies, and its streams with it: the others notice. With the power, they hear nothing.
+  // Kills the process. Peers see its streams break, except after a power loss.
   void Crash(std::uint64_t id, Loss loss);
   // A machine for a new member, not started. Returns its id.
   std::uint64_t AddMachine();
-  // The machine is not started again: it was removed, or its disk is no good.
+  // Retires a machine permanently, after its removal or the loss of its disk.
   void GiveUp(std::uint64_t id);
   [[nodiscard]] bool GivenUp(std::uint64_t id) const { return given_up_.contains(id); }
-  // Once its process ends, nobody starts it again.
+  // Disables the automatic restart of a member.
   void HoldDown(std::uint64_t id) { held_down_.insert(id); }
-  // One that a client may turn to: any, up or down, but those that are gone for good.
+  // A random machine for a client: up or down, but not retired.
   std::uint64_t AnyMachine();
   void Isolate(std::uint64_t id);
-  // What is on its way between the two is lost, and both notice.
+  // Drops the messages in flight between two members, and notifies both.
   void BreakStreams(std::uint64_t a, std::uint64_t b);
 
   // The leader of the highest term among those that are up.
   [[nodiscard]] std::optional<std::uint64_t> Leader() const;
-  // By the leader's configuration; empty without one.
+  // The leader's configuration; empty without a leader.
   [[nodiscard]] std::vector<std::uint64_t> Members() const;
 
   // --- Time ---
@@ -96,7 +96,7 @@ class Cluster {
 
   // --- Clients ---
 
-  // One request through one member, answered into the result.
+  // The outcome of one request, filled in on completion.
   struct Answer {
     int calls = 0;
     absl::Status status = absl::UnknownError("not answered");
@@ -106,10 +106,10 @@ class Cluster {
   std::shared_ptr<Answer> Read(std::uint64_t id, const etcdserverpb::RangeRequest& range);
   // As root. `value`: see Referee::Write.
   std::shared_ptr<Answer> Propose(std::uint64_t id, Payload command, std::string value = {});
-  // Asks the leader, if there is one.
+  // Proposes a membership change to the leader, if there is one.
   std::shared_ptr<Answer> Change(std::vector<raft::MembershipStep> steps);
 
-  // Each does one thing after the other, through any member, until StopClients(). Watchers never stop.
+  // Clients run until StopClients(); watchers never stop.
   void AddClients(int clients, int watchers = 0);
   // Clients act as users from now on, and those that are root enable auth and change permissions.
   void UseAuth() { uses_auth_ = true; }
@@ -117,10 +117,10 @@ class Cluster {
   void StartClients();
   void StopClients();
 
-  // Everything is repaired, and clients rest.
+  // Ends all faults and stops the clients.
   void Heal();
-  // Then, within seconds, there must be a leader, every member must serve and have
-  // the same state, and every watcher must have heard everything.
+  // Heals, then asserts that within seconds there is a leader, all members serve the same state, and every
+  // watcher has received all events.
   void HealAndCheck();
 
  private:
@@ -147,11 +147,11 @@ class Cluster {
   std::unique_ptr<Repairer> repairer_ = std::make_unique<Repairer>(*this);
   std::set<std::uint64_t> given_up_;
   std::set<std::uint64_t> held_down_;
-  std::vector<std::uint64_t> machines_;  // Without most of those that are gone for good.
+  std::vector<std::uint64_t> machines_;  // Excludes most retired machines.
   std::vector<std::unique_ptr<Client>> clients_;
   bool uses_auth_ = false;
   std::vector<std::unique_ptr<Watcher>> watchers_;
-  std::uint64_t values_ = 0;  // Of Put().
+  std::uint64_t values_ = 0;  // Makes the values of Put() unique.
 };
 
 }  // namespace cairn::sim

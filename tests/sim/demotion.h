@@ -9,16 +9,15 @@ namespace cairn::sim {
 
 class Cluster;
 
-// An operator without patience: takes the votes of some members, the leader's too, without waiting for one
-// change before asking for the next. So there are clusters of two voters and of one, beside learners that
-// have everything; only there does it show who is counted. Afterwards all get their votes back.
+// Demotes voters, possibly the leader, without waiting between changes, and later promotes them again. One or
+// two voters with up-to-date learners expose bugs that count learners in a quorum.
 class Demotion {
  public:
   explicit Demotion(Cluster& cluster) : cluster_(cluster) {}
 
-  // Asks `leader`, which is up. REQUIRES: !busy().
+  // REQUIRES: `leader` is up, and !busy().
   void Begin(std::uint64_t leader, const std::vector<std::uint64_t>& members);
-  // Tries again, whatever happens, until all of them vote.
+  // Retries until all demoted members are voters again.
   void End();
   [[nodiscard]] bool busy() const { return !members_.empty(); }
 
@@ -28,7 +27,7 @@ class Demotion {
 
   Cluster& cluster_;
   std::vector<std::uint64_t> members_;
-  std::uint64_t round_ = 0;  // How many are over: steps of those do nothing.
+  std::uint64_t round_ = 0;  // Finished rounds; their pending steps are ignored.
 };
 
 }  // namespace cairn::sim

@@ -35,7 +35,7 @@ class EdgeWorkload {
 
   Cluster& cluster_;
   std::uint64_t values_ = 0;
-  std::int64_t last_id_ = std::int64_t{1} << 40;  // Of leases and sessions; above those of any Client.
+  std::int64_t last_id_ = std::int64_t{1} << 40;  // For leases and sessions; above any Client's IDs.
 };
 
 }  // namespace cairn::sim

@@ -1,6 +1,5 @@
-// The heap of cairn-sim, which has one thread and asks for the same sizes over and over, a million times a
-// second. What is freed waits in a list of its size for the next of that size; nothing goes back to the
-// system before the end.
+// cairn-sim's allocator: single-threaded free lists by size class, because the same sizes are allocated a
+// million times a second. Memory is never returned to the system.
 
 #include <array>
 #include <bit>

@@ -9,19 +9,19 @@
 
 namespace cairn::sim {
 
-// What one process believes, against what it was told. A belief without a ground is seen when it is formed,
-// though it happens to be true, as it nearly always does. A violation is a CAIRN_ASSERT.
+// Asserts that a member's commit index and peer progress are justified by messages that it received. This
+// catches an unjustified value even when it happens to be correct, as it nearly always is.
 class KnowledgeInvariants {
  public:
   KnowledgeInvariants() = default;
   explicit KnowledgeInvariants(const raft::Core& started);
 
-  // Before the core sees it.
+  // Call before the core receives the message.
   void Heard(raft::NodeId from, const raft::Message& message);
   void OnOutput(const raft::Core& core, const raft::Output& output);
 
  private:
-  // The most that one peer has said in the latest term in which it answered.
+  // The highest values that a peer has acknowledged in its latest term.
   struct Answers {
     raft::Term term{};
     raft::Index match{};
@@ -33,7 +33,7 @@ class KnowledgeInvariants {
   void CheckHandOver(const raft::CoreState& state, const raft::Output& output) const;
 
   std::map<raft::NodeId, Answers> answers_;
-  raft::Index vouched_;   // A leader has said that this log is committed up to here.
+  raft::Index vouched_;   // The highest index of this log that a leader has reported committed.
   bool followed_ = true;  // At the last output.
 };
 

@@ -10,7 +10,7 @@
 
 namespace cairn::sim {
 
-// What a member may be doing when a fault meets it. Its disk and its messages are a few milliseconds behind.
+// A member's action that can trigger a fault. Its disk writes and messages lag by a few milliseconds.
 enum class Moment : std::uint8_t {
   kAny,
   kVotes,
@@ -26,18 +26,18 @@ enum class Moment : std::uint8_t {
 };
 constexpr std::size_t kMoments = 11;
 
-// Waits for members to do something, so that a fault can be aimed.
+// Runs callbacks when members reach a trigger point, so that faults hit narrow windows.
 class Lookout {
  public:
   using Then = std::function<void(raft::NodeId member)>;
 
   explicit Lookout(SimClock& clock) : clock_(clock) {}
 
-  // `then` runs `delay` after the next member does it; never if nobody does before Forget().
+  // Runs `then` once, `delay` after any member next reaches the point.
   void WaitFor(Moment moment, SimClock::Micros delay, Then then) {
     waiting_.push_back({.moment = moment, .delay = delay, .then = std::move(then)});
   }
-  // Nothing that stands behind a moment happens after Forget().
+  // Schedules an event that CancelAll() cancels.
   void After(SimClock::Micros delay, SimClock::Event event) {
     clock_.After(delay, [this, storm = storm_, event = std::move(event)]() mutable {
       if (storm == storm_) event();

@@ -1,4 +1,4 @@
-// cairn-sim: whole clusters in one thread, from one seed (tests/sim/README.md).
+// cairn-sim: simulates whole clusters in one thread, from one seed (docs/simulator.md).
 
 #include <absl/synchronization/mutex.h>
 #include <fmt/format.h>

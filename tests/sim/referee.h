@@ -25,37 +25,34 @@
 
 namespace cairn::sim {
 
-// Knows everything that a simulated cluster has committed, and asserts that members and clients see nothing
-// else.
+// Tracks everything that the cluster commits, and checks members and responses against it.
 //
-// An answer carries its place in the order of all changes: its entry, or the revision that was read. So a
-// history is linearizable if and only if each answer is the right one for its place, and no operation stands
-// before something that anybody had seen when it began. That is checked with each answer, at once.
+// Each response carries its position in the commit order: an entry index or a read revision. A history is
+// therefore linearizable if and only if each response is correct for its position, and no operation is
+// ordered before a change that was visible when it began. Both are checked as each response arrives.
 class Referee {
  public:
   Referee(SimClock& clock, std::chrono::milliseconds election_timeout)
       : clock_(clock), lease_grace_ms_(static_cast<std::uint64_t>(election_timeout.count())) {}
 
-  // --- What members do ---
+  // --- Member events ---
 
   void OnOutput(raft::NodeId id, const raft::Core& changed, const raft::Output& output);
   void Started(raft::NodeId id, const raft::Core& core);
   void Stopped(raft::NodeId id, const raft::Core& core);
-  // Hears of disks and messages.
   [[nodiscard]] StorageInvariants& storage() { return storage_; }
   [[nodiscard]] KnowledgeInvariants& knowledge(raft::NodeId id) { return knowledge_[id]; }
 
-  // A member is about to apply the entry; its answers come from Answering() on.
+  // Call before a member applies the entry.
   void Applying(const raft::Entry& entry);
-  // Eight bytes for the state of a member after that entry: the same of all members.
+  // Asserts that all members have the same state digest after entry `index`.
   void HasDigest(raft::NodeId id, std::uint64_t index, std::uint64_t digest);
-  // The whole state that a member shows, against what it should be.
+  // Compares a member's whole state with the reference store.
   void CheckState(raft::NodeId id, kv::Reader& reader) const;
 
-  // --- What clients see ---
+  // --- Client events ---
 
-  // A request that goes through the log, from its beginning to its end. `value` marks those that write: each
-  // writes another one.
+  // A proposal in flight. `value` is unique for each request that writes one.
   struct Write {
     std::uint64_t payload = 0;  // Its checksum.
     std::uint64_t known = 0;    // Entries that were applied somewhere when it began.
@@ -64,18 +61,18 @@ class Referee {
   };
   struct Read {
     etcdserverpb::RangeRequest request;
-    std::int64_t known = 0;  // The newest revision that anybody had seen.
-    raft::Index committed;   // Anywhere, when it began.
+    std::int64_t known = 0;  // The newest revision visible anywhere when it began.
+    raft::Index committed;   // The highest commit index when it began.
   };
   [[nodiscard]] Write BeginWrite(const Payload& command, std::string value) const;
   [[nodiscard]] Read BeginRead(etcdserverpb::RangeRequest request) const;
-  // `index`: of the entry that carried it.
+  // `index` is the write's log index.
   void Written(const Write& write, raft::Index index, const raft::ApplyResult& result);
   void NotWritten(const Write& write, const absl::Status& status);
-  // `applied`: by whoever answers.
+  // `applied` is the applied index of the serving member.
   void HasRead(const Read& read, raft::Index applied, const absl::StatusOr<kv::ReadAnswer>& answer) const;
 
-  // The holder of a lease was told that it has it for `ttl` seconds, having asked at `start`.
+  // Records that a lease was granted or renewed for `ttl` seconds, by a request sent at `start`.
   void Promised(std::int64_t lease, std::int64_t ttl, SimClock::Micros start);
 
   [[nodiscard]] const ReferenceStore& store() const { return store_; }
@@ -86,17 +83,17 @@ class Referee {
     std::uint64_t writes = 0;
     std::uint64_t reads = 0;
     std::uint64_t failures = 0;
-    std::uint64_t states = 0;  // Compared as a whole.
+    std::uint64_t states = 0;  // Full state comparisons.
   };
   [[nodiscard]] const Counts& counts() const { return counts_; }
 
  private:
   struct Applied {
-    std::uint64_t entry;    // A checksum of everything in it.
-    std::uint64_t payload;  // That of its payload.
+    std::uint64_t entry;    // Checksum of the entry.
+    std::uint64_t payload;  // Checksum of its payload.
     Outcome outcome;
-    ReferenceStore::Readable readable;         // After it.
-    std::optional<std::uint64_t> digest = {};  // Of the state after it, from whoever told it first.
+    ReferenceStore::Readable readable;         // After the entry.
+    std::optional<std::uint64_t> digest = {};  // The first digest reported after the entry.
   };
   void NoteValues(std::int64_t revision, std::uint64_t index);
   void CheckLease(std::int64_t lease) const;
@@ -110,8 +107,8 @@ class Referee {
   std::map<raft::NodeId, KnowledgeInvariants> knowledge_;
   std::map<raft::NodeId, raft::MemberInvariants> members_;
   std::vector<const raft::Core*> running_;
-  std::map<std::string, std::uint64_t, std::less<>> written_;  // By value: the entry.
-  std::map<std::string, std::string, std::less<>> denied_;     // Values that will never be there, and why.
+  std::map<std::string, std::uint64_t, std::less<>> written_;  // Log index, by value.
+  std::map<std::string, std::string, std::less<>> denied_;     // Rejection reason, by value.
   std::map<std::int64_t, SimClock::Micros> promised_until_;    // By lease.
   std::map<std::int64_t, SimClock::Micros> expired_at_;
   mutable Counts counts_;

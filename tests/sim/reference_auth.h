@@ -25,7 +25,7 @@ class ReferenceAuth {
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
   [[nodiscard]] bool Has(const std::string& user) const { return users_.contains(user); }
 
-  // What the administrator does next: set up the users, enable auth, and then make random changes.
+  // The administrator's next change: user setup, enabling auth, then random changes.
   [[nodiscard]] kv::v1::AuthChange NextChange(Rng& rng) const;
   void RaiseVersion() { has_version_ = true; }
   absl::Status Apply(const kv::v1::AuthChange& change);

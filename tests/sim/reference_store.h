@@ -16,16 +16,15 @@
 
 namespace cairn::sim {
 
-// What an entry answers to whoever proposed it.
+// The result of applying an entry.
 struct Outcome {
   absl::Status status;
   std::int64_t revision = 0;
   std::string body = {};  // The response without its header.
 };
 
-// What the replicated store means, written as plainly as possible and apart from the code that is tested: it
-// keeps every version ever made. It knows what the simulated clients ask for, and asserts that it is nothing
-// else.
+// A simple, independent model of the store that keeps every version. It supports only the requests that
+// simulated clients send, and asserts on others.
 class ReferenceStore {
  public:
   struct Version {
@@ -38,7 +37,7 @@ class ReferenceStore {
   using Versions = std::vector<Version>;  // Ascending by revision.
   struct Change {
     const std::string* key;
-    std::size_t version;  // Its place in the key's versions.
+    std::size_t version;  // Index into the key's versions.
   };
   struct Lease {
     std::int64_t ttl = 0;
@@ -61,7 +60,7 @@ class ReferenceStore {
     [[nodiscard]] absl::Status Check(std::int64_t wanted) const;
   };
 
-  // The next committed entry.
+  // Applies the next committed entry.
   Outcome Apply(const raft::Entry& entry);
 
   [[nodiscard]] std::int64_t revision() const { return static_cast<std::int64_t>(changes_.size()) - 1; }
@@ -71,14 +70,14 @@ class ReferenceStore {
   [[nodiscard]] std::uint64_t FirstDeadlineOf(std::int64_t lease) const { return first_deadlines_.at(lease); }
   [[nodiscard]] const ReferenceAuth& auth() const { return auth_; }
   [[nodiscard]] const std::map<std::int64_t, Lease>& leases() const { return leases_; }
-  // Those that the last entry has ended by their time.
+  // The leases that the last entry expired.
   [[nodiscard]] const std::vector<std::int64_t>& expired() const { return expired_; }
 
-  // As of `revision`, unless the request names one. Knows key, range end and count_only.
+  // Reads at `revision`, unless the request names one. Supports key, range_end and count_only.
   [[nodiscard]] etcdserverpb::RangeResponse Range(const etcdserverpb::RangeRequest& request,
                                                   std::int64_t revision) const;
 
-  // Of one revision, in the order of execution.
+  // The changes of one revision, in execution order.
   [[nodiscard]] const std::vector<Change>& ChangesAt(std::int64_t revision) const {
     return changes_.at(static_cast<std::size_t>(revision));
   }
@@ -98,7 +97,7 @@ class ReferenceStore {
   Outcome Compact(std::int64_t revision);
   Outcome Alarm(const etcdserverpb::AlarmRequest& request);
 
-  // Parts of the present request: they make the next revision when the first of them changes something.
+  // Steps of the current request. Its first change creates the next revision.
   void Put(const etcdserverpb::PutRequest& put, etcdserverpb::PutResponse& response);
   std::int64_t Delete(std::string_view key, std::string_view range_end);
   void DeleteAttached(std::int64_t lease);
@@ -111,15 +110,15 @@ class ReferenceStore {
 
   std::map<std::string, Versions, std::less<>> keys_;
   std::vector<std::vector<Change>> changes_{{}, {}};  // By revision; 0 and 1 are empty.
-  bool open_ = false;                                 // The last of them belongs to the present request.
+  bool open_ = false;                                 // The current request has created a revision.
   std::int64_t compacted_ = -1;
   std::map<std::int64_t, Lease> leases_;
-  std::map<std::int64_t, std::uint64_t> first_deadlines_;  // Of every lease ever granted.
+  std::map<std::int64_t, std::uint64_t> first_deadlines_;  // For every lease ever granted.
   std::vector<std::int64_t> expired_;
   std::map<std::int64_t, Session> sessions_;
   std::set<etcdserverpb::AlarmType> alarms_;
   ReferenceAuth auth_;
-  kv::Principal principal_;  // Of the present entry.
+  kv::Principal principal_;  // The current entry's user.
 };
 
 }  // namespace cairn::sim

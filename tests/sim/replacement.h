@@ -11,18 +11,17 @@ namespace cairn::sim {
 
 class Cluster;
 
-// What a person does when a machine has lost its disk, or is needed elsewhere: adds a member on a new one,
-// waits until it votes, and removes the old one; or lets it vote in the old one's place, in one joint change.
-// Tries again whatever happens meanwhile.
+// Replaces a member as an operator would: adds a learner on a new machine, then promotes it and removes the
+// old member, in two changes or one joint change. Retries until done.
 class Replacement {
  public:
   explicit Replacement(Cluster& cluster) : cluster_(cluster) {}
 
-  // The machine is gone at once. REQUIRES: !busy(), or this is what it expected.
+  // Retires the old machine immediately. REQUIRES: !busy(), or Reserve() was called.
   void Replace(std::uint64_t old);
   // The machine works until its member is removed. REQUIRES: !busy().
   void Move(std::uint64_t old);
-  // There will be something to replace soon: until then it is busy. REQUIRES: !busy().
+  // Becomes busy ahead of a later Replace(). REQUIRES: !busy().
   void Expect() { expected_ = true; }
   [[nodiscard]] bool busy() const { return old_.has_value() || expected_; }
   [[nodiscard]] std::uint64_t done() const { return done_; }
@@ -38,7 +37,7 @@ class Replacement {
   bool expected_ = false;
   std::optional<std::uint64_t> old_;
   std::uint64_t fresh_ = 0;
-  bool at_once_ = false;  // In a joint change.
+  bool at_once_ = false;
   std::uint64_t done_ = 0;
 };
 

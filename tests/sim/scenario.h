@@ -10,28 +10,27 @@
 
 namespace cairn::sim {
 
-// One run: everything in it follows from these.
+// The parameters that fully determine a run.
 struct Scenario {
   std::uint64_t seed = 1;
   std::uint64_t members = 3;
   SimClock::Micros duration = 0;
-  std::set<std::uint64_t> without = {};  // Numbers of faults that are left out.
-  std::string trace = {};                // A file for everything that happens; empty: none.
+  std::set<std::uint64_t> without = {};  // Indexes of faults to skip.
+  std::string trace = {};                // Path of the trace file; empty: none.
 };
 
 struct Played {
-  std::uint64_t hash = 0;  // The same whenever the scenario is played.
+  std::uint64_t hash = 0;  // Trace hash; equal for every run of the scenario.
   SimClock::Micros duration = 0;
-  std::uint64_t requests = 0;  // Answered ones.
+  std::uint64_t requests = 0;  // Requests that got a response.
   std::uint64_t faults = 0;
 };
 
-// All faults of the scenario, those left out among them; the number of one is its place.
+// All faults of the scenario, including skipped ones.
 [[nodiscard]] std::vector<Fault> FaultsOf(const Scenario& scenario);
 
-// Storms and calms in turn: clients go on while things break, then everything is repaired and has to work
-// within seconds. A rule that is broken ends the process in an assertion; what happened before is printed
-// then.
+// Alternates periods of faults under load with healing, after which the cluster must recover within seconds.
+// A violated invariant prints the recent trace and aborts.
 Played Play(const Scenario& scenario);
 
 }  // namespace cairn::sim

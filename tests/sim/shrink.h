@@ -6,9 +6,9 @@
 
 namespace cairn::sim {
 
-// Finds few of `parts` things without which a failure does not happen: leaves out more and more, as long as
-// `fails(without)` says that it still does. Not the fewest, but none of them alone can go, unless `fails`
-// gave up (then it says no).
+// Minimizes a failure: omits more and more of `parts` items while `fails(without)` holds. The result is
+// minimal only in that no single item can be dropped, and not even that if `fails` gave up and returned
+// false.
 std::set<std::uint64_t> Shrink(std::uint64_t parts,
                                const std::function<bool(const std::set<std::uint64_t>& without)>& fails);
 

@@ -10,8 +10,7 @@
 
 namespace cairn::sim {
 
-// Virtual time and everything that is going to happen in it. Events of one moment happen in the order in
-// which they were planned, so a run is a function of its seed.
+// Virtual time and its event queue. Simultaneous events run in scheduling order, so runs are deterministic.
 class SimClock {
  public:
   using Micros = std::uint64_t;
@@ -37,7 +36,7 @@ class SimClock {
       const Planned next = planned_.back();
       planned_.pop_back();
       now_ = next.time;
-      // Out of its slot first: it may plan others, and the slots move.
+      // Move the event out first: it may schedule others and reallocate the slots.
       Event event = std::exchange(events_[next.slot], nullptr);
       free_.push_back(next.slot);
       event();
@@ -61,7 +60,7 @@ class SimClock {
 
   Micros now_ = 0;
   std::uint64_t count_ = 0;
-  std::vector<Planned> planned_;  // A heap, the next in front.
+  std::vector<Planned> planned_;  // Min-heap by time.
   std::vector<Event> events_;     // By slot.
   std::vector<std::size_t> free_;
 };

@@ -14,46 +14,44 @@
 
 namespace cairn::sim {
 
-// What dies: a process, or the machine under it.
+// The scope of a crash: the process or the whole machine.
 enum class Loss : std::uint8_t { kProcess, kPower };
 
-// One machine of the simulated cluster: what survives a crash (the log's disk, the store's, the number of
-// starts) and the process on it, while it is up.
+// One simulated machine: its persistent state (log, store, start count) and, while up, its process.
 class SimMember {
  public:
   // `genesis`: the members that the cluster began with. `world` outlives this.
   SimMember(raft::NodeId id, const MemberOptions& options, kv::Members genesis, const World& world);
   ~SimMember();
 
-  // An error: what is on the disk cannot be used. REQUIRES: !up().
+  // Fails if the stored data is unusable. REQUIRES: !up().
   absl::Status Start();
-  // The process dies; with the power, what was not synced is lost in a way drawn by chance, and a write may
-  // be torn. REQUIRES: up().
+  // Kills the process. A power loss also drops or tears unsynced writes at random. REQUIRES: up().
   void Crash(Loss loss);
   // REQUIRES, for these four: !up().
   void LosePower();
   void LoseStore();  // Its content is gone, and Start() reports that until StoreWasRepaired().
   void StoreWasRepaired() { store_lost_ = false; }
   [[nodiscard]] kv::repair::Target RepairTarget();
-  // At its next start it finds its store in the format before today's. REQUIRES: it has been up.
+  // Makes the next start find a store in the previous format. REQUIRES: the member has run before.
   void UpgradeAtNextStart() { upgrades_ = true; }
 
-  // SIGSTOP: nothing happens in the process for so long; then it goes on as if nothing had been.
+  // Suspends the process, like SIGSTOP followed by SIGCONT.
   void Pause(SimClock::Micros duration) { conditions_.paused_until = world_.clock.now() + duration; }
-  // From now on a write of the log may take so long.
+  // Sets the maximum latency of log writes.
   void SetDiskDelay(SimClock::Micros max) { conditions_.disk_max = max; }
-  // The log's disk answers nothing for so long (R27); everything else goes on.
+  // Blocks log writes; the rest of the process keeps running.
   void StallDisk(SimClock::Micros duration) {
     conditions_.disk_stalled_until = world_.clock.now() + duration;
   }
-  // What is not yet with the applier is not applied for so long.
+  // Delays entries that the applier has not yet received.
   void StallApplier(SimClock::Micros duration) {
     conditions_.applier_stalled_until = world_.clock.now() + duration;
   }
-  // From now on its clock is so much too fast.
+  // Makes the clock run fast by `ppm`.
   void SetDrift(std::int64_t ppm);
   void LeapClock(SimClock::Micros forward) { conditions_.gained += static_cast<std::int64_t>(forward); }
-  // Everything above ends, but for what a clock has gained.
+  // Ends all the faults above. The clock keeps its offset.
   void Repair();
 
   [[nodiscard]] raft::NodeId id() const { return id_; }
@@ -76,7 +74,7 @@ class SimMember {
   std::uint64_t starts_ = 0;
   bool upgrades_ = false;
   bool store_lost_ = false;
-  bool complete_ = false;                // A log was begun: that it is gone would be a loss.
+  bool complete_ = false;                // A log was created, so a missing one means data loss.
   std::shared_ptr<SimProcess> process_;  // Shared only with events of the clock, which hold it weakly.
 };
 

@@ -13,9 +13,8 @@
 
 namespace cairn::sim {
 
-// A network that loses, delays, doubles and cuts. Delays are drawn anew for each message, so messages
-// overtake one another, which real streams do not do: the core must not mind. Proposals that are forwarded
-// are never doubled: the transport promises to send them at most once.
+// A network that drops, delays, duplicates and partitions. Unlike real streams it also reorders, which the
+// core must tolerate. Forwarded proposals are never duplicated: the transport delivers them at most once.
 class SimNet {
  public:
   struct Weather {
@@ -32,7 +31,7 @@ class SimNet {
   void SetWeather(const Weather& weather) { weather_ = weather; }
   // From now on a candidate may receive duplicates of the votes of its previous election.
   void ReplayOldVotes() { replays_votes_ = true; }
-  // One direction. Who cuts twice has to mend twice.
+  // Cuts one direction. Cuts nest: each needs its own Reconnect().
   void Cut(raft::NodeId from, raft::NodeId to) { cuts_.emplace(from, to); }
   void Mend(raft::NodeId from, raft::NodeId to) {
     if (const auto cut = cuts_.find({from, to}); cut != cuts_.end()) cuts_.erase(cut);
@@ -41,15 +40,15 @@ class SimNet {
     Cut(a, b);
     Cut(b, a);
   }
-  // What goes from one to the other takes so much longer.
+  // Adds latency in one direction.
   void SlowDown(raft::NodeId from, raft::NodeId to, SimClock::Micros more) { slow_[{from, to}] = more; }
-  // What is on its way between the two never arrives.
+  // Drops the messages in flight between two members.
   void BreakStreams(raft::NodeId a, raft::NodeId b);
   void Heal() {
     cuts_.clear();
     slow_.clear();
   }
-  // Whom `self` connects to, by its own membership. Of two, it is enough if one names the other.
+  // Sets the peers in `self`'s configuration. Two members are connected if either lists the other.
   void SetPeers(raft::NodeId self, std::set<raft::NodeId> peers) { peers_[self] = std::move(peers); }
   [[nodiscard]] bool Connected(raft::NodeId from, raft::NodeId to) const {
     return !cuts_.contains({from, to}) && (Names(from, to) || Names(to, from));
@@ -79,7 +78,7 @@ class SimNet {
   std::map<Link, raft::Message> last_votes_;
   std::multiset<Link> cuts_;
   std::map<Link, SimClock::Micros> slow_;
-  std::map<Link, std::uint64_t> streams_;  // How often it was broken.
+  std::map<Link, std::uint64_t> streams_;  // Stream generation; a break increments it.
   std::map<raft::NodeId, std::set<raft::NodeId>> peers_;
 };
 

@@ -28,7 +28,7 @@
 
 namespace cairn::sim {
 
-// How fast a member's disk and applier are, and when it takes snapshot points.
+// A member's configuration and simulated latencies.
 struct MemberOptions {
   raft::ReplicaOptions replica;
   kv::DatabaseOptions database;
@@ -39,7 +39,7 @@ struct MemberOptions {
   SimClock::Micros apply_max = 300;
 };
 
-// What all members share.
+// The environment shared by all members.
 struct World {
   SimClock& clock;
   Rng& rng;
@@ -47,28 +47,28 @@ struct World {
   Referee& referee;
   Lookout& lookout;
   Trace& trace;
-  // The leader wants to send a snapshot; answered by OnSnapshotSent().
+  // Starts a snapshot transfer; OnSnapshotSent() reports the result.
   std::function<void(raft::NodeId from, raft::NodeId to, raft::Term term)> send_snapshot;
   // The process has ended by itself: its disk has failed, or it was removed from the cluster.
   std::function<void(raft::NodeId id, absl::Status why)> on_exit;
 };
 
-// What slows a machine down, or its clock up. Outlives its processes.
+// A machine's injected delays and clock skew. Outlives its processes.
 struct Conditions {
-  SimClock::Micros disk_max = 0;  // A write of the log may take so long.
+  SimClock::Micros disk_max = 0;  // Maximum log write latency.
   SimClock::Micros disk_stalled_until = 0;
   SimClock::Micros applier_stalled_until = 0;
   SimClock::Micros paused_until = 0;
   std::int64_t drift_ppm = 0;  // Since `drift_since`.
   SimClock::Micros drift_since = 0;
-  std::int64_t gained = 0;  // By drift before that, and by leaps.
+  std::int64_t gained = 0;  // Offset from earlier drift and from jumps.
 
-  // By this machine's clock. Does not fall.
+  // This machine's monotonic clock.
   [[nodiscard]] SimClock::Micros LocalTime(SimClock::Micros now) const;
 };
 
-// Everything that `cairnd` puts together but its ports, from a start to the next crash: log, store, watches,
-// replica, and what a leader does by the clock. What has threads there happens here as events of the clock.
+// A simulated `cairnd` without network ports, from start to crash: log, store, watches, replica and the
+// leader's periodic work. Clock events replace its threads.
 class SimProcess final : public raft::Group,
                          private raft::LogPort,
                          private raft::ApplyPort,
@@ -77,7 +77,7 @@ class SimProcess final : public raft::Group,
  public:
   using ReplicaEvent = absl::AnyInvocable<void(raft::Replica&)>;
 
-  // `start`: which one of this member it is. All but the log and the database outlive the process.
+  // `start` counts the member's starts. The reference arguments outlive the process.
   SimProcess(raft::NodeId id, std::uint64_t start, const MemberOptions& options, const World& world,
              const Conditions& conditions, std::unique_ptr<raft::SegmentedLog> log,
              std::unique_ptr<kv::KvDatabase> database);
@@ -91,25 +91,25 @@ class SimProcess final : public raft::Group,
   [[nodiscard]] kv::repair::Service& repair_service() { return repair_service_; }
   [[nodiscard]] kv::Fitness& fitness() { return fitness_; }  // Affects only the repair service.
   [[nodiscard]] raft::Index answering() const { return answering_; }
-  // What a read shows.
+  // The index visible to reads.
   [[nodiscard]] raft::Index applied() const { return applied_; }
   [[nodiscard]] std::uint64_t snapshots_installed() const { return snapshots_installed_; }
 
   std::weak_ptr<kv::WatchStream> OpenWatch(absl::AnyInvocable<void()> wake);
   void CloseWatch(const std::weak_ptr<kv::WatchStream>& stream);
 
-  // Finishes what clients have asked for, hands the lead over, and exits.
+  // Finishes pending requests, transfers leadership and exits.
   void Stop();
 
-  // Taken up by the replica's next turn.
+  // Queues an event for the replica's next iteration.
   void Post(ReplicaEvent event);
   void Receive(raft::NodeId from, raft::PeerMessage message);
   void Receive(raft::NodeId from, raft::Term term, std::unique_ptr<raft::SnapshotSink> sink);
-  // Writes what waits to be written, as far as the disk takes it: the power goes in the middle of it.
+  // Attempts the pending log writes, so that a power loss can interrupt them.
   void WriteRest();
   [[nodiscard]] bool writes_wait() const { return !log_tasks_.empty(); }
 
-  // Group, as the parts above Raft see it.
+  // raft::Group.
   void Propose(Payload command, raft::ProposeDone done) override;
   void ReadBarrier(raft::ReadDone done) override;
   [[nodiscard]] raft::GroupStatus status() const override { return replica_->Describe(); }

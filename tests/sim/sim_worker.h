@@ -8,7 +8,7 @@
 
 namespace cairn::sim {
 
-// The store's background thread: what it is given happens a little later, one task after the other.
+// Simulates the store's background thread: tasks run sequentially after a random delay.
 class SimWorker final : public kv::Worker {
  public:
   SimWorker(SimClock& clock, Rng& rng) : clock_(clock), rng_(rng) {}

@@ -15,8 +15,7 @@
 
 namespace cairn::sim {
 
-// Carries real images of the store from one member to another, piece by piece: either may die on the way, or
-// the network be cut, and the next attempt goes on where this one ended.
+// Transfers real store snapshots in chunks. After a crash or a partition, the next attempt resumes.
 class SnapshotCarrier {
  public:
   // The process that is up on a member; null if there is none.
@@ -45,7 +44,7 @@ class SnapshotCarrier {
   Rng& rng_;
   SimNet& net_;
   const ProcessOf process_of_;
-  std::map<raft::NodeId, std::weak_ptr<Transfer>> coming_;  // The latest, by its target.
+  std::map<raft::NodeId, std::weak_ptr<Transfer>> coming_;  // The latest transfer, by receiver.
 };
 
 }  // namespace cairn::sim

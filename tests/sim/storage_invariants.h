@@ -14,38 +14,37 @@
 
 namespace cairn::sim {
 
-// What members say of their disks, against what their logs have answered. A promise that is made too early is
-// seen when it is made, though no disk fails then; and one that a restart has forgotten when the member
-// starts, though nobody asks it.
-//
-// A violation is a CAIRN_ASSERT, as in raft/core/invariants.h, which knows the state of members in memory.
+// Asserts that votes and acknowledgements are backed by completed log writes. It catches a premature message
+// without needing a crash, and lost state as soon as a member restarts. raft/core/invariants.h checks the
+// in-memory state.
 class StorageInvariants {
  public:
-  // --- What a log has answered ---
+  // --- Completed log writes ---
 
   void Written(raft::NodeId id, std::span<const raft::LogWrite> writes);
   void Reset(raft::NodeId id, const raft::EntryId& base);
 
-  // --- What members do ---
+  // --- Member events ---
 
-  // It has what it had when it stopped.
+  // Asserts that the durable state survived the restart.
   void Started(raft::NodeId id, const raft::Core& core);
   void Stopped(raft::NodeId id, const raft::Core& core);
-  // Votes and acknowledgements are of what is on the disk; a vote goes to a log that has all of the voter's.
+  // Asserts that votes and acknowledgements are durable, and that a vote goes only to a candidate whose log
+  // is up to date (Raft §5.4.1).
   void Sent(raft::NodeId from, raft::NodeId to, const raft::Message& message);
-  // Who leads has the stored votes of a majority; what it has committed is on the disks of one. What was
-  // acknowledged to a leader is not replaced while it leads.
+  // Asserts that a leader's votes and committed entries are durable on a majority, and that entries
+  // acknowledged to a leader are not replaced in its term.
   void OnOutput(raft::NodeId id, const raft::Core& core, const raft::Output& output);
 
-  // The member's disk lies: what is lost there is no fault of ours.
+  // Exempts a member whose disk drops syncs or misdirects writes.
   void Distrust(raft::NodeId id) { distrusted_.insert(id); }
 
  private:
   struct Disk {
     raft::HardState hard_state;
-    std::map<raft::Term, raft::NodeId> votes;  // Every one that was ever stored or given.
-    raft::EntryId base;                        // The state has everything up to here.
-    std::vector<raft::Term> terms;             // Of the entries behind the base.
+    std::map<raft::Term, raft::NodeId> votes;  // Every vote ever stored or sent.
+    raft::EntryId base;                        // The snapshot covers entries up to here.
+    std::vector<raft::Term> terms;             // Terms of the entries after the base.
     raft::EntryId acknowledged;                // Up to that index, to the leader of that term.
 
     [[nodiscard]] raft::Index last() const { return raft::Index{base.index.value() + terms.size()}; }
@@ -61,9 +60,9 @@ class StorageInvariants {
 
   std::map<raft::NodeId, Disk> disks_;
   std::set<raft::NodeId> distrusted_;
-  std::map<std::pair<raft::Term, raft::NodeId>, raft::EntryId> candidates_;  // The last entries they named.
-  raft::Term elected_;     // The newest term whose leader was looked at.
-  raft::Index committed_;  // Looked at up to here.
+  std::map<std::pair<raft::Term, raft::NodeId>, raft::EntryId> candidates_;  // Their last log entries.
+  raft::Term elected_;     // The newest term whose election was checked.
+  raft::Index committed_;  // Commits are checked up to here.
 };
 
 }  // namespace cairn::sim

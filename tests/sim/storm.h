@@ -17,21 +17,21 @@ namespace cairn::sim {
 
 class Cluster;
 
-// One thing that goes wrong, for a while. What the numbers mean depends on the kind; a member is named by a
-// number that fits any cluster. One with a moment waits for it, and meets the member that does that.
+// A temporary fault. `a` and `b` depend on the kind, and select members independently of the cluster's size.
+// A fault with a trigger point waits for it, and hits the member that reaches it.
 struct Fault {
   enum class Kind : std::uint8_t {
-    kWeather,    // Messages are lost, doubled, late and out of order.
-    kCutOneWay,  // One member does not hear another.
-    kIsolate,    // One member hears and reaches nobody.
+    kWeather,  // Messages are dropped, duplicated, delayed and reordered.
+    kCutOneWay,
+    kIsolate,  // One member is partitioned from all others.
     kIsolateLeader,
-    kBridge,  // One member reaches everybody, and the others only it.
+    kBridge,  // Members can reach only one common member.
     kSlowLink,
-    kBreakStreams,  // What is on its way between two is lost.
+    kBreakStreams,  // Messages in flight between two members are lost.
     kKill,
     kPowerLoss,
     kBlackout,  // Power is lost everywhere, within milliseconds.
-    kSleeper,   // A leader is frozen past an election, and wakes to late answers and new requests.
+    kSleeper,   // A leader is paused past an election, then gets stale responses and new requests.
     kPause,
     kSlowDisk,
     kStallDisk,
@@ -39,17 +39,17 @@ struct Fault {
     kFailingDisk,  // A write or a sync fails.
     kFullDisk,
     kDrift,
-    kLeap,  // A clock jumps ahead.
+    kLeap,
     kTransfer,
-    kReplace,  // A disk is wiped, and another member takes the place.
-    kMove,     // So it does while the old one is well.
-    kRot,      // A log or a store is damaged, and the member repairs itself.
-    kRestart,  // Planned: requests are finished, the lead is handed over.
-    kRush,     // Many requests at once through one member.
-    kRolling,  // A planned restart of every member, one after the other: in a hurry, before the last is back.
-    kLying,    // A disk forgets what it said was synced, or writes to the wrong place; then it is replaced.
-    kDemote,   // One or two voters are learners for a while.
-    kFalseAlarm,      // A leader is told that messages were lost which are only late.
+    kReplace,         // A disk is wiped, and its member is replaced.
+    kMove,            // A healthy member is replaced.
+    kRot,             // A log or a store is damaged, and the member repairs itself.
+    kRestart,         // Graceful, with a leadership transfer.
+    kRush,            // Many requests at once through one member.
+    kRolling,         // Each member restarts gracefully, without waiting for the previous one.
+    kLying,           // A disk drops syncs or misdirects a write; its member is then replaced.
+    kDemote,          // One or two voters are learners for a while.
+    kFalseAlarm,      // A leader gets loss reports for messages that are only delayed.
     kStranded,        // A member loses its leader while it installs a snapshot, slowly.
     kStraySnapshots,  // A follower receives snapshots that it has not asked for.
     kCrashLoop,       // On a copy of a member's log: see crash_loop.h.
@@ -67,31 +67,31 @@ struct Fault {
 [[nodiscard]] std::string_view NameOf(Fault::Kind kind);
 [[nodiscard]] std::string InWords(const Fault& fault);
 
-// Faults drawn from a seed of their own, so that one can be left out and the others stay what they are.
+// Generates faults from a separate seed, so that skipping one does not change the others.
 [[nodiscard]] std::vector<Fault> PlanFaults(std::uint64_t seed, SimClock::Micros begin, SimClock::Micros end);
 
-// Lets faults happen to a cluster.
+// Injects scheduled faults into a cluster.
 class Storm {
  public:
   explicit Storm(Cluster& cluster) : cluster_(cluster), replacement_(cluster), demotion_(cluster) {}
 
-  // `number`: which one it is, for the trace.
+  // `number` identifies the fault in the trace.
   void Plan(std::uint64_t number, const Fault& fault);
-  // A machine that was lost may still be being replaced when all else is repaired.
+  // A member replacement may outlast the other faults.
   [[nodiscard]] bool changing_members() const;
 
  private:
   using Undo = SimClock::Event;
 
   void Strike(std::uint64_t number, const Fault& fault);
-  // What ends the fault; empty if it ends by itself.
+  // Returns the action that ends the fault; empty if it ends by itself.
   Undo Begin(const Fault& fault);
   Undo BeginOnNetwork(const Fault& fault);
   Undo BeginOnProcess(const Fault& fault);
   Undo BeginOnDisk(const Fault& fault);
   [[nodiscard]] std::vector<std::uint64_t> There() const;
   [[nodiscard]] std::uint64_t MemberAt(std::uint64_t number) const;
-  // A number like `number` that names the member.
+  // Adjusts `number` so that MemberAt() maps it to `id`.
   [[nodiscard]] std::uint64_t NumberOf(std::uint64_t id, std::uint64_t number) const;
   Undo Isolate(std::uint64_t id);
   void CheckResigned(std::uint64_t id, raft::Term term, SimClock::Micros since);
@@ -99,7 +99,7 @@ class Storm {
   Undo Kill(std::uint64_t id, Loss loss);
   Undo BlackOut();
   Undo Sleep(std::uint64_t id, const Fault& fault);
-  // So many requests through the member, within that time.
+  // Sends `requests` requests through the member within `duration`.
   void Rush(std::uint64_t id, std::uint64_t requests, SimClock::Micros duration);
   void RestartInTurn(SimClock::Micros duration);
   Undo Lie(std::uint64_t id, bool forgets);

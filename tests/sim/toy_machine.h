@@ -41,14 +41,13 @@ class PutResult final : public raft::ApplyResult {
   std::uint64_t version;
 };
 
-// What survives a crash: the state of the last flush.
+// The state of the last flush, which survives a crash.
 struct ToyDisk {
   ToyState state;
 };
 
-// The smallest state machine with everything that matters to the replica: it applies in memory, flushes in
-// the background, forgets at a crash what was not flushed, and can be sent as a snapshot. Thread-safe as
-// StateMachine asks.
+// A minimal state machine for replica tests: it applies in memory, flushes in the background, loses unflushed
+// state in a crash and supports snapshots. Thread-safe as StateMachine requires.
 class ToyMachine final : public raft::StateMachine {
  public:
   // Called for each entry applied.
@@ -57,7 +56,7 @@ class ToyMachine final : public raft::StateMachine {
   // Runs the rest of a flush some time later, or never if the process dies before.
   using Later = std::function<void(std::function<void()>)>;
 
-  // `disk` outlives the machine. An error from Apply() at `fail_at`, if set.
+  // `disk` outlives the machine.
   ToyMachine(ToyDisk& disk, Observer observer, Later later)
       : disk_(disk), observer_(std::move(observer)), later_(std::move(later)), state_(disk.state) {}
 

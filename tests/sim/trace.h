@@ -10,11 +10,11 @@
 
 namespace cairn::sim {
 
-// What happens in a simulated cluster. The numbers are part of the hash: new ones go to the end.
+// Trace event types and their arguments. The values are hashed: append new ones at the end.
 enum class Happening : std::uint8_t {
   kStart,        // a member
   kStop,         // a member
-  kFailure,      // a member that cannot go on
+  kFailure,      // a member with a fatal error
   kMessage,      // from, to, kind
   kLead,         // a member, term
   kApply,        // a member, index, entry
@@ -23,21 +23,20 @@ enum class Happening : std::uint8_t {
   kAnswer,       // a client, revision, status code
   kWatchEvents,  // a watcher, revision, events
   kFault,        // its number, kind, begin or end
-  kMembership,   // what the operator asks for, member
+  kMembership,   // requested change, member
   kHealed,       // round
 };
 
-// Everything that happened, as one number that is the same whenever a seed is run again, and the last of it
-// in words for whoever looks at a failure.
+// Hashes all events, to check determinism, and keeps the latest for failure reports.
 class Trace {
  public:
   void Note(SimClock::Micros time, Happening what, std::uint64_t a, std::uint64_t b = 0, std::uint64_t c = 0);
 
   [[nodiscard]] std::uint64_t hash() const { return hash_; }
   [[nodiscard]] std::uint64_t count() const { return count_; }
-  // The last happenings but messages between members, a line each.
+  // Formats the latest events, except peer messages, one per line.
   [[nodiscard]] std::string Last(std::size_t lines) const;
-  // Everything from now on, a line each. `file` outlives this.
+  // Logs all later events to `file`, which outlives this.
   void WriteTo(std::FILE* file) { file_ = file; }
 
  private:

@@ -12,8 +12,8 @@ namespace cairn::sim {
 
 class Cluster;
 
-// Watches some keys through one member after the other, each time from where it stands, and asserts that it
-// hears every change once, in order, whole and with the right previous value.
+// Watches a key range, resuming on one member after another. Asserts that it receives every change once, in
+// order, in whole revisions and with the right previous value.
 class Watcher {
  public:
   Watcher(std::uint64_t number, Cluster& cluster);
@@ -21,7 +21,7 @@ class Watcher {
   void MemberStopped(std::uint64_t id);
 
   [[nodiscard]] std::uint64_t number() const { return number_; }
-  // The revision from which on it knows nothing.
+  // The first revision not yet received.
   [[nodiscard]] std::int64_t next() const { return next_; }
   [[nodiscard]] bool HasEverything() const;
   [[nodiscard]] std::uint64_t events() const { return events_; }
@@ -35,7 +35,7 @@ class Watcher {
   void Hear(const etcdserverpb::WatchResponse& response);
   void CheckEvents(const etcdserverpb::WatchResponse& response);
   void CheckEvent(const mvccpb::Event& event, const std::string& key, std::size_t version) const;
-  // Asserts that there is nothing to hear below `revision`.
+  // Asserts that no event below `revision` was missed.
   void CheckNothingBelow(std::int64_t revision) const;
 
   const std::uint64_t number_;

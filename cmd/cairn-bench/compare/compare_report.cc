@@ -51,10 +51,9 @@ std::string Shown(double value, Figure figure) {
   return fmt::format("{:.0f} MB", value);
 }
 
-// A ratio, or a figure that is judged by itself.
 std::string Rounded(double value) { return fmt::format("{:.{}f}", value, value < 100 ? 2 : 0); }
 
-// Of the round that has the median rate: its figures belong together, as medians of each would not.
+// Returns the round with the median rate. Per-metric medians would mix values of different rounds.
 const Measurement& Typical(const std::vector<Measurement>& measurements) {
   std::vector<const Measurement*> sorted;
   for (const Measurement& measurement : measurements) sorted.push_back(&measurement);

@@ -7,10 +7,10 @@
 
 namespace cairn::bench {
 
-// For a terminal: what each contender did, the goals, and what is to be doubted.
+// Formats each target's results, the goals and the warnings for a terminal.
 std::string CompareText(const Comparison& comparison);
 
-// For the page, and for programs.
+// The same results as JSON, for the HTML report and --json.
 nlohmann::ordered_json CompareData(const Comparison& comparison);
 
 }  // namespace cairn::bench

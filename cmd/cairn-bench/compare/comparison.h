@@ -12,16 +12,16 @@
 
 namespace cairn::bench {
 
-// All that was measured.
+// The results of `cairn-bench compare`.
 struct Comparison {
   using Key = std::pair<Contender, Load>;
 
   std::map<Key, std::vector<Measurement>> measurements;  // One for each round, or turn.
-  bool in_memory = false;                                // The data were on no disk.
+  bool in_memory = false;                                // The data directory was on tmpfs.
   bool secure = false;                                   // cairn and etcd used mutual TLS.
-  double others_cpu = 0;  // The highest share of the machine that others had during a measurement.
-  absl::Status end;       // Why there are fewer rounds than wanted; OK: there are not.
-  std::vector<absl::Status> failed_trials;  // What was not measured, and why.
+  double others_cpu = 0;  // Peak CPU share of unrelated processes during a measurement.
+  absl::Status end;       // The error that ended the rounds early, or OK.
+  std::vector<absl::Status> failed_trials;
   std::string etcd_version;
 };
 

@@ -25,7 +25,7 @@ constexpr std::chrono::seconds kPatience{30};
 constexpr std::array kOrder = {Contender::kEcho, Contender::kCairnAlone, Contender::kEtcdAlone,
                                Contender::kCairn, Contender::kEtcd};
 
-// Until a process listens at one of the endpoints. `ended`: what became of the one that should.
+// Waits until a process listens at one of the endpoints. `ended` reports whether the server has exited.
 absl::Status WaitUntilListening(const std::vector<kv::client::Endpoint>& endpoints,
                                 absl::FunctionRef<std::optional<jepsen::ProcessEnd>()> ended) {
   const auto deadline = Clock::now() + kPatience;
@@ -63,7 +63,7 @@ class Cluster final : public Servers {
     if (!end.orderly()) return absl::InternalError(fmt::format("the server {}", end.words()));
     const auto began = Clock::now();
     CAIRN_RETURN_IF_ERROR(cluster_->Start(leader_));
-    // A connection that is refused would wait before it tries again.
+    // A refused connection would add gRPC's reconnect backoff to the result.
     CAIRN_RETURN_IF_ERROR(WaitUntilListening({endpoints_[0]}, [&node] { return node.EndedByItself(); }));
     kv::client::CallOptions options;
     options.timeout = kPatience;
@@ -79,14 +79,14 @@ class Cluster final : public Servers {
   std::vector<kv::client::Endpoint> endpoints_;
 };
 
-// A process of its own, as all others are: in ours it would share our locks and our memory.
+// Runs in its own process like the other targets, so that it shares no locks or heap with the load.
 class Echo final : public Servers {
  public:
   static absl::StatusOr<std::unique_ptr<Servers>> Start(const std::string& directory) {
     CAIRN_ASSIGN_OR_RETURN(const std::vector<std::uint16_t> ports, jepsen::FreePorts(1));
     auto echo = std::make_unique<Echo>(ports[0], directory);
     CAIRN_RETURN_IF_ERROR(echo->process_.Start());
-    // Before, its process cannot be found by its port.
+    // FindListeners() cannot find the process until it listens.
     CAIRN_RETURN_IF_ERROR(
         WaitUntilListening(echo->endpoints_, [&echo] { return echo->process_.EndedByItself(); }));
     return echo;

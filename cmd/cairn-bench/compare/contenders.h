@@ -17,30 +17,30 @@ namespace cairn::bench {
 
 enum class Contender { kEcho, kCairnAlone, kEtcdAlone, kCairn, kEtcd };
 
-// In the order in which they are measured.
+// The systems under test, in measurement order.
 std::span<const Contender> Contenders();
 std::string_view NameOf(Contender contender);
 
 // The first line of `server --version`; of etcd only the number. Leaves a file in `directory`.
 absl::StatusOr<std::string> VersionOf(const std::string& server, const std::string& directory);
 
-// The processes of one contender, with empty data. They end with this.
+// Owns the server processes of one target, which start without data.
 class Servers {
  public:
   virtual ~Servers() = default;
-  // The leader first: where connections are dealt out unevenly, each contender's leader has as many.
+  // The leader comes first, so that it gets the same number of connections in every target.
   virtual const std::vector<kv::client::Endpoint>& endpoints() const = 0;
-  // Stops the leader in an orderly way, and starts it again with its data. From then until it answers a
-  // linearizable read. REQUIRES: they keep data.
+  // Restarts the leader gracefully. Returns the time from its start to the first linearizable read. REQUIRES:
+  // the target stores data.
   virtual absl::StatusOr<Clock::duration> Restart() = 0;
 };
 
-// All of them answer. `directory` is there, and empty. Main thread only: they die with it.
+// Returns once all servers are serving. REQUIRES: `directory` exists and is empty. Main thread only: the
+// processes die with the thread that started them.
 absl::StatusOr<std::unique_ptr<Servers>> StartServers(Contender contender, const CompareOptions& options,
                                                       const std::string& directory);
 
-// The same for who wants to do more to them: so many nodes of `server`, with default settings but for names,
-// addresses and the place of the data.
+// Like StartServers(), but exposes the cluster. Only names, addresses and data paths differ from defaults.
 absl::StatusOr<std::unique_ptr<jepsen::Cluster>> StartCluster(const std::string& server, std::size_t nodes,
                                                               const CompareOptions& options,
                                                               const std::string& directory);

@@ -16,12 +16,12 @@ namespace {
 constexpr double kMostOthers = 0.1;
 constexpr double kMostSpread = 0.2;
 
-// Of the rates in the rounds, where they are furthest apart.
+// Describes the load whose rate varies most between rounds; empty if within the limit.
 std::string Disagreement(const Comparison& comparison) {
   double worst = kMostSpread;
   std::string text;
   for (const auto& [key, measurements] : comparison.measurements) {
-    // Their turns are short enough to differ by what the store does in the background.
+    // These turns are so short that background maintenance alone makes them vary.
     if (key.second == Load::kPutInSession || key.second == Load::kPutWithoutSession) continue;
     std::vector<double> rates;
     for (const Measurement& measurement : measurements) rates.push_back(measurement.PerSecond());
@@ -35,7 +35,7 @@ std::string Disagreement(const Comparison& comparison) {
   return text;
 }
 
-// Of the round that has most of them; in the others, they differ by their figures.
+// Uses only the round with the most warnings; the others repeat them with different numbers.
 std::vector<std::string> MostWarnings(const std::vector<Measurement>& rounds) {
   std::vector<std::string> most;
   for (const Measurement& measurement : rounds) {
@@ -69,7 +69,7 @@ std::vector<std::string> DoubtsAbout(const Comparison& comparison) {
         comparison.others_cpu * 100));
   }
   if (std::string text = Disagreement(comparison); !text.empty()) doubts.push_back(std::move(text));
-  std::map<std::string, std::vector<std::string>> warned;  // Whom each warning is about.
+  std::map<std::string, std::vector<std::string>> warned;  // Affected loads, by warning.
   for (const auto& [key, measurements] : comparison.measurements) {
     std::int64_t errors = 0;
     for (const Measurement& measurement : measurements) errors += measurement.total.errors;

@@ -7,8 +7,8 @@
 
 namespace cairn::bench {
 
-// Why the figures may not be true: others were busy on the machine, rounds disagree, or a load was not what
-// it should have been. A sentence each; none if all went well.
+// Returns one sentence per reason to distrust the results: a noisy machine, variance between rounds, or a
+// load that did not run as configured.
 std::vector<std::string> DoubtsAbout(const Comparison& comparison);
 
 }  // namespace cairn::bench

@@ -16,7 +16,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::string_view kPrefix = "cairn-bench-";  // The process follows.
+constexpr std::string_view kPrefix = "cairn-bench-";  // Followed by the PID.
 
 bool IsLeftOver(const std::string& name) {
   pid_t process = 0;

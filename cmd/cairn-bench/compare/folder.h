@@ -6,11 +6,11 @@
 
 namespace cairn::bench {
 
-// Its content goes with it.
+// A directory that is removed recursively on destruction.
 class Folder {
  public:
   static absl::StatusOr<Folder> Make(const std::string& path);
-  // One for this process, in `directory`. Those of processes that were killed are removed.
+  // Creates this process's subdirectory of `directory`, and removes those left by dead processes.
   static absl::StatusOr<Folder> MakeOwn(const std::string& directory);
 
   ~Folder();
@@ -22,7 +22,7 @@ class Folder {
  private:
   explicit Folder(std::string path);
 
-  std::string path_;  // Empty: another one has it.
+  std::string path_;  // Empty after a move.
 };
 
 }  // namespace cairn::bench

@@ -179,7 +179,7 @@ std::vector<double> Values(const Comparison& comparison, const Comparison::Key& 
   return values;
 }
 
-// The CPU of servers that we may not look into is not known.
+// CPU usage is 0 for servers that this process may not inspect.
 bool Known(const std::vector<double>& values) {
   return !values.empty() && std::ranges::all_of(values, [](double value) { return value > 0; });
 }

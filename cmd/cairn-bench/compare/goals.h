@@ -12,33 +12,33 @@ namespace cairn::bench {
 
 enum class Figure { kRate, kP50, kP99, kP999, kServerCpu, kMemory };
 
-// What cairn wants to reach beside another.
+// A performance goal for cairn, usually relative to a baseline.
 struct Goal {
   std::string_view name;
-  std::string_view json_name = {};  // Where scripts know it by another name.
+  std::string_view json_name = {};  // Overrides `name` in JSON, for compatibility.
   Figure figure = Figure::kRate;
   Comparison::Key ours;
-  std::optional<Comparison::Key> theirs;  // None: the figure itself is judged.
+  std::optional<Comparison::Key> theirs;  // Unset: the goal is absolute.
   double least = 0;
-  double aim = 0;  // Below `least`: less is better.
+  double aim = 0;  // If below `threshold`, lower values are better.
 };
 
 std::span<const Goal> Goals();
 
-// What became of a goal.
+// The measured result for a goal.
 struct Standing {
-  const Goal* goal = nullptr;  // Not null; lives for ever.
-  double ours = 0;             // Medians of the rounds: requests a second, milliseconds, microseconds of
-  double theirs = 0;           // CPU per request, or megabytes. 0: there is no other.
+  const Goal* goal = nullptr;  // Not null; static storage.
+  double ours = 0;             // Median of the rounds, in requests/s, ms, CPU µs per request or MB.
+  double theirs = 0;           // The same for the baseline; 0 without one.
   Rounds ratio;
   bool reached = false;
 };
 
-// False: in some round the contender could not do as many requests as the load wanted. Then its latency says
-// how long the queue was, and means nothing beside that of another.
+// False if the target fell behind the request rate in any round. Its latency then reflects the queue length
+// and is not comparable.
 bool ReachedRate(const std::vector<Measurement>& rounds);
 
-// Of each goal both sides of which were measured, and can be compared.
+// Evaluates every goal whose two sides were measured and are comparable.
 std::vector<Standing> Judge(const Comparison& comparison);
 
 double ValueOf(const Measurement& measurement, Figure figure);

@@ -9,7 +9,7 @@
 namespace cairn::bench {
 namespace {
 
-constexpr std::array kEchoLoads = {Load::kPut, Load::kGet};  // It keeps nothing.
+constexpr std::array kEchoLoads = {Load::kPut, Load::kGet};  // It needs no prefill.
 constexpr std::array kFreshLoads = {Load::kTxn, Load::kPutLikeTxn};
 constexpr std::array kAloneLoads = {Load::kPut};
 constexpr std::array kClusterLoads = {Load::kPut,       Load::kPutAlone,  Load::kPutPaced,
@@ -35,7 +35,7 @@ constexpr std::array kRecipes = {
     Recipe{.load = kTxn, .name = "Transactions of one put, 100 clients", .operation = "txn", .clients = 100},
     Recipe{.load = kPutLikeTxn, .name = "Puts, 100 clients", .clients = 100},
     Recipe{.load = kPut, .name = "Puts, 256 clients"},
-    // To the leader: else it would matter who has won the election.
+    // Sent to the leader, so that the result does not depend on the election's outcome.
     Recipe{.load = kPutAlone, .name = "Puts, one client", .clients = 1, .target = Target::kLeader},
     Recipe{.load = kPutPaced, .name = "Puts at half of cairn’s highest rate"},
     Recipe{.load = kGet, .name = "Linearizable gets, 256 clients", .operation = "get"},
@@ -116,22 +116,21 @@ LoadOptions Pipelined(LoadOptions puts) {
 
 LoadOptions OptionsOf(Load load, const CompareOptions& options) {
   const Recipe& recipe = RecipeOf(load);
-  const LoadOptions wanted{
-      .operation = std::string(recipe.operation),
-      .target = recipe.target,
-      .clients = recipe.clients,
-      .channels = 8,  // Of three nodes, the leader has three, and the others three and two.
-      .rate = recipe.rate,
-      .duration = options.duration,
-      .warm_up = options.warm_up,
-      .key_size = 32,
-      .value_size = 256,
-      .key_space = options.*recipe.key_space,
-      .keys = recipe.keys,
-      .serializable = load == kGetSerializable,
-      .range_size = 1000,
-      .session = load == kPutInSession,
-      .watchers = recipe.watchers};
+  const LoadOptions wanted{.operation = std::string(recipe.operation),
+                           .target = recipe.target,
+                           .clients = recipe.clients,
+                           .channels = 8,  // Three to the leader; three and two to the followers.
+                           .rate = recipe.rate,
+                           .duration = options.duration,
+                           .warm_up = options.warm_up,
+                           .key_size = 32,
+                           .value_size = 256,
+                           .key_space = options.*recipe.key_space,
+                           .keys = recipe.keys,
+                           .serializable = load == kGetSerializable,
+                           .range_size = 1000,
+                           .session = load == kPutInSession,
+                           .watchers = recipe.watchers};
   if (load == kKubernetes) return WithKubernetesDefaults(wanted);
   return load == kPipeline ? Pipelined(wanted) : wanted;
 }

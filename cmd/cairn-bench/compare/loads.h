@@ -12,7 +12,7 @@ namespace cairn::bench {
 
 enum class Load {
   kTxn,
-  kPutLikeTxn,  // From as many clients.
+  kPutLikeTxn,  // With as many clients as kTxn.
   kPut,
   kPutAlone,
   kPutPaced,  // At half of the rate that cairn reached with kPut.
@@ -23,15 +23,15 @@ enum class Load {
   kWatchOften,
   kPipeline,  // cairn only.
 
-  // Those of the trials.
+  // Loads of the trials.
   kKubernetes,
   kPutInSession,
   kPutWithoutSession,
   kFillMany,   // CompareOptions::many_keys, one node.
-  kFirstRead,  // After a restart with them, from the start of the process.
+  kFirstRead,  // After kFillMany and a restart; timed from process start.
   kLeaderKilled,
   kLeaderFrozen,
-  kPutCalm,  // At a quarter of the highest rate, as is the next.
+  kPutCalm,  // This and the next run at a quarter of the peak rate.
   kPutBesideChores,
   kPutSmall,
   kPutSmallZipf,
@@ -41,15 +41,14 @@ enum class Load {
 
 std::string_view NameOf(Load load);
 
-// What the contender is measured with, in this order or backwards: first on servers without data, then with
-// all keys written.
+// The loads of a target: those that run on an empty store, and those that run after all keys are written.
 std::span<const Load> FreshLoadsOf(Contender contender);
 std::span<const Load> LoadsOf(Contender contender);
 
-// The same puts, as sessions send them.
+// Converts a put load to pipelined sessions.
 LoadOptions Pipelined(LoadOptions puts);
 
-// Without endpoints, and without a rate that follows from another measurement.
+// The caller sets the endpoints, and any rate that derives from another measurement.
 LoadOptions OptionsOf(Load load, const CompareOptions& options);
 
 }  // namespace cairn::bench

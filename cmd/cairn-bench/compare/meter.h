@@ -11,15 +11,14 @@
 
 namespace cairn::bench {
 
-// Puts loads on the running servers of one contender, and keeps the results in a comparison. One thread at a
-// time.
+// Runs loads against one target and records the results in a Comparison. Not thread-safe.
 class Meter {
  public:
-  // `stage` is for people: "round 1 of 3". `comparison` outlives this.
+  // `stage` labels the progress line: "round 1 of 3". `comparison` outlives this.
   Meter(std::string stage, Contender contender, std::vector<kv::client::Endpoint> endpoints,
         Comparison& comparison);
 
-  // Keeps nothing. A load of which no request succeeds is an error.
+  // Runs a load without recording it. Fails if no request succeeds.
   absl::StatusOr<Measurement> Try(std::string_view what, LoadOptions options);
   absl::Status Measure(Load load, LoadOptions options);
   // Writes each key of options.key_space once, or fails.
@@ -37,7 +36,7 @@ class Meter {
 // A rate for a paced load; never 0.
 double ShareOfRate(const Measurement& measurement, double share);
 
-// Of things that were timed one after the other, without a load.
+// Builds a Measurement from durations that were timed sequentially, without a load.
 Measurement MeasurementOf(std::span<const Clock::duration> times);
 
 }  // namespace cairn::bench

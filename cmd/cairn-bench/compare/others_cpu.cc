@@ -16,7 +16,7 @@
 namespace cairn::bench {
 namespace {
 
-// Most kernels count the time of an interrupt for the process that it interrupts, too; some take it out.
+// Most kernels also charge interrupt time to the interrupted process.
 bool ProcessesHaveInterrupts() {
   utsname kernel{};
   uname(&kernel);
@@ -27,8 +27,8 @@ bool ProcessesHaveInterrupts() {
   return true;
 }
 
-// Of all processes, and what other machines on the same hardware took from ours. Interrupts are in it where
-// they are in the time of processes: most are our own packets, and are subtracted with them.
+// CPU time of all processes plus steal time. Includes interrupts if process times do: most come from the
+// benchmark's packets, and are subtracted with its processes.
 double MachineSeconds() {
   static const bool with_interrupts = ProcessesHaveInterrupts();
   std::ifstream file("/proc/stat");

@@ -8,14 +8,13 @@
 
 namespace cairn::bench {
 
-// How much of the machine is used by processes that are no part of a measurement. Begins with the
-// construction.
+// Measures the CPU used since construction by processes unrelated to the benchmark.
 class OthersCpu {
  public:
-  // `part_of_it`: all processes that are, ours included.
+  // `excluded` lists the benchmark's processes, including this one.
   explicit OthersCpu(std::vector<pid_t> part_of_it);
 
-  // Of all cores, from 0 to 1, since the beginning.
+  // The fraction of all cores, from 0 to 1.
   double Share() const;
 
  private:

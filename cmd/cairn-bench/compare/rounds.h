@@ -4,22 +4,21 @@
 
 namespace cairn::bench {
 
-// One figure, measured once in each round.
+// Statistics of one metric across rounds.
 struct Rounds {
   double median = 0;
   double lowest = 0;
   double highest = 0;
 
-  // How far the rounds are apart, as a part of the median: 0 if they agree.
+  // The range as a fraction of the median.
   double Spread() const { return median > 0 ? (highest - lowest) / median : 0; }
 };
 
-// REQUIRES: there are values.
+// REQUIRES: `values` is not empty.
 Rounds Summarize(std::vector<double> values);
 
-// What each round says about two things that were measured in it: the median of the ratios, not the ratio of
-// the medians. When a machine is slow for a minute, both are slow in that round, and their ratio is not.
-// REQUIRES: there are as many of each, and some; none of `theirs` is 0.
+// Summarizes per-round ratios. Unlike a ratio of medians, this cancels a temporary slowdown of the machine.
+// REQUIRES: equal, nonzero sizes; no 0 in `theirs`.
 Rounds Ratio(const std::vector<double>& ours, const std::vector<double>& theirs);
 
 }  // namespace cairn::bench

@@ -1,4 +1,4 @@
-// cairn-bench compare: cairn beside etcd and a server that only answers.
+// cairn-bench compare: measures cairn, etcd and the echo baseline.
 
 #include <fmt/format.h>
 #include <unistd.h>
@@ -27,7 +27,7 @@ namespace {
 
 void OnSignal(int /*signal*/) { jepsen::interrupted = true; }
 
-// Both servers take options from there, and what the caller's shell has is meant for others.
+// Both servers read ETCD_* variables, and must not inherit the caller's.
 void DropServerVariables() {
   std::vector<std::string> names;
   for (char** variable = environ; *variable != nullptr; ++variable) {
@@ -38,7 +38,7 @@ void DropServerVariables() {
     unsetenv(name.c_str());  // NOLINT(concurrency-mt-unsafe): no threads yet.
 }
 
-// The one that was built or installed with this program.
+// The cairnd next to this executable.
 std::string OwnServer() {
   std::error_code error;
   return (std::filesystem::read_symlink("/proc/self/exe", error).parent_path() / "cairnd").string();
@@ -135,7 +135,7 @@ int RunCompare(int argc, char** argv) {
   app.add_flag("--secure", options.secure,
                "cairn and etcd use mutual TLS and authentication; loads run as a non-root user");
   app.add_option("--data", options.data, "a folder on the disk that the servers are to use")
-      ->take_last()  // A script's choice comes first, its user's after it.
+      ->take_last()  // Lets a user override a wrapper script's value.
       ->capture_default_str();
   app.add_option("--cairn", options.cairn, "the path of cairnd")->capture_default_str();
   app.add_option("--etcd", options.etcd, "the path of etcd")->capture_default_str();
@@ -152,7 +152,7 @@ int RunCompare(int argc, char** argv) {
   DropServerVariables();
   signal(SIGINT, OnSignal);
   signal(SIGTERM, OnSignal);
-  if (signal(SIGHUP, OnSignal) == SIG_IGN) signal(SIGHUP, SIG_IGN);  // As nohup wants it.
+  if (signal(SIGHUP, OnSignal) == SIG_IGN) signal(SIGHUP, SIG_IGN);  // Respects nohup.
   const absl::Status status = CompareAndTell(options, html, json);
   if (status.ok()) return kOk;
   fmt::print(stderr, "Error: {}\n", MessageOf(status));

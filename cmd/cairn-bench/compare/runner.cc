@@ -21,13 +21,13 @@
 namespace cairn::bench {
 namespace {
 
-// There, syncs cost nothing.
+// Syncs are free on tmpfs.
 bool IsInMemory(const std::string& path) {
   struct statfs system{};
   return statfs(path.c_str(), &system) == 0 && system.f_type == TMPFS_MAGIC;
 }
 
-// Backwards in every second round: who comes later may always have it better, or worse.
+// Reverses the order in even rounds, to cancel any bias from running first or last.
 template <typename Item>
 std::vector<Item> InTurn(std::span<const Item> items, int round) {
   std::vector<Item> order(items.begin(), items.end());
@@ -35,10 +35,10 @@ std::vector<Item> InTurn(std::span<const Item> items, int round) {
   return order;
 }
 
-// Each contender once, with all of its loads.
+// Measures each target once with all its loads.
 class Round {
  public:
-  // From 1. `directory`: for the servers' data.
+  // `number` counts from 1. `directory` holds the servers' data.
   Round(int number, const CompareOptions& options, std::string directory, Comparison& comparison)
       : number_(number), options_(options), directory_(std::move(directory)), comparison_(comparison) {}
 
@@ -51,7 +51,7 @@ class Round {
 
  private:
   absl::Status MeasureContender(Contender contender) {
-    sync();  // What the last one has left to the disk is not for this one to wait for.
+    sync();  // The previous target's dirty pages must not slow this one.
     CAIRN_ASSIGN_OR_RETURN(const Folder data, Folder::Make(directory_));
     CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers,
                            StartServers(contender, options_, data.path()));
@@ -62,7 +62,7 @@ class Round {
     if (loads.empty()) return absl::OkStatus();
     CAIRN_RETURN_IF_ERROR(meter.Fill(OptionsOf(Load::kPut, options_)).status());
     CAIRN_RETURN_IF_ERROR(MeasureLoads(loads, meter));
-    // Last in every round: it writes as much as all the others, whose stores are to be like etcd's.
+    // Runs last: it writes as much as all other loads together, and they need a store as large as etcd's.
     if (contender != Contender::kCairn) return absl::OkStatus();
     LoadOptions pipelined = OptionsOf(Load::kPipeline, options_);
     pipelined.duration *= options_.longer_pipeline;
@@ -74,8 +74,7 @@ class Round {
       LoadOptions wanted = OptionsOf(load, options_);
       if (load == Load::kPut) wanted.duration *= options_.longer_puts;
       if (load == Load::kPutPaced) {
-        // Forwards that is cairn's rate in this round, and backwards that of the round before; for all the
-        // same.
+        // All targets use cairn's rate: from this round, or in reversed order from the previous one.
         wanted.rate = ShareOfRate(comparison_.measurements.at({Contender::kCairn, Load::kPut}).back(), 0.5);
       }
       CAIRN_RETURN_IF_ERROR(meter.Measure(load, std::move(wanted)));
@@ -101,7 +100,7 @@ constexpr std::array kTrials = {Trial{"the rounds of the Kubernetes mix", TryKub
                                 Trial{"puts during maintenance", TryChores},
                                 Trial{"puts into a grown store", TryGrowth}};
 
-// One that fails does not keep the others from being run.
+// A failed trial does not stop the others.
 void RunTrials(const TrialGround& ground) {
   for (const Trial& trial : kTrials) {
     if (jepsen::interrupted) return;
@@ -126,7 +125,7 @@ absl::StatusOr<Comparison> Compare(const CompareOptions& options) {
     comparison.end = Round(round, options, folder.path() + "/servers", comparison).Run();
     if (comparison.end.ok()) continue;
     if (round == 1) return comparison.end;
-    // What is there of this round has nothing to be compared with.
+    // Drop the incomplete round: ratios need both sides.
     const auto whole = static_cast<std::size_t>(round - 1);
     for (auto& [key, measurements] : comparison.measurements) measurements.resize(whole);
     return comparison;

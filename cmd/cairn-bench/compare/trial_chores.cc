@@ -13,11 +13,11 @@ namespace {
 namespace pb = kv::client::pb;
 
 constexpr std::size_t kVoters = 3;
-constexpr std::size_t kLearner = kVoters;  // Its place among the nodes.
+constexpr std::size_t kLearner = kVoters;  // Index in the cluster.
 constexpr std::chrono::seconds kChorePatience{30};
 constexpr std::chrono::milliseconds kLearnerLag{200};
 
-// Three members, and the place of a fourth.
+// Starts three members, and leaves a free slot for a fourth.
 absl::StatusOr<std::unique_ptr<jepsen::Cluster>> StartWithVacancy(const TrialGround& ground) {
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<jepsen::Cluster> cluster,
                          StartCluster(ground.options.cairn, kVoters + 1, ground.options, ground.directory));
@@ -26,7 +26,7 @@ absl::StatusOr<std::unique_ptr<jepsen::Cluster>> StartWithVacancy(const TrialGro
   return cluster;
 }
 
-// Until the learner has applied what the leader had a moment before.
+// Waits until the learner lags the leader by at most kLearnerLag.
 absl::Status WaitForLearner(jepsen::Cluster& cluster, std::size_t leader) {
   kv::client::Maintenance& maintenance = cluster.client().maintenance();
   for (const auto end = Clock::now() + kChorePatience; Clock::now() < end;) {
@@ -39,7 +39,7 @@ absl::Status WaitForLearner(jepsen::Cluster& cluster, std::size_t leader) {
   return absl::DeadlineExceededError("the learner did not catch up");
 }
 
-// Returns when the backup is read and the learner has caught up; the compaction goes on by itself.
+// Returns when the backup is read and the learner has caught up; the compaction may still be running.
 absl::Status DoChores(jepsen::Cluster& cluster, std::size_t leader) {
   kv::client::Client& client = cluster.client();
   CAIRN_ASSIGN_OR_RETURN(const pb::StatusResponse status, client.maintenance().Status(leader));
@@ -66,7 +66,7 @@ absl::Status TryChores(const TrialGround& ground) {
   const auto first = cluster->endpoints().begin();
   Meter meter("maintenance", Contender::kCairn, {first, first + kVoters}, ground.comparison);
   CAIRN_RETURN_IF_ERROR(meter.Fill(Pipelined(OptionsOf(Load::kFillMany, options))).status());
-  // This makes the history that is compacted, too.
+  // This also creates the history to compact.
   CAIRN_ASSIGN_OR_RETURN(const Measurement highest,
                          meter.Try("peak throughput", OptionsOf(Load::kPut, options)));
 
@@ -74,7 +74,7 @@ absl::Status TryChores(const TrialGround& ground) {
   paced.rate = ShareOfRate(highest, 0.25);
   paced.duration *= 4;
   LoadOptions calm = paced;
-  calm.warm_up = 2 * options.duration;  // What the filling has left to do would make the chores look cheap.
+  calm.warm_up = 2 * options.duration;  // Drains the prefill's backlog, which would slow the baseline.
   CAIRN_RETURN_IF_ERROR(meter.Measure(Load::kPutCalm, calm));
 
   CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster->FindLeader(kChorePatience));

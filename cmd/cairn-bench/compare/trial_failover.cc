@@ -10,7 +10,7 @@ namespace cairn::bench {
 namespace {
 
 constexpr std::chrono::seconds kFailoverPatience{30};
-constexpr std::chrono::milliseconds kSettle{200};  // For who is back to have a stream to everybody.
+constexpr std::chrono::milliseconds kSettle{200};  // Lets a restarted member reconnect to all peers.
 
 absl::Status Strike(jepsen::Cluster& cluster, Load load, jepsen::Blow blow, const TrialGround& ground) {
   ProgressLine progress{std::string(NameOf(load))};

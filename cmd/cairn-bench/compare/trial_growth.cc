@@ -10,11 +10,11 @@
 namespace cairn::bench {
 namespace {
 
-constexpr std::uintmax_t kBytesPerKey = 1500;  // On three nodes, with room for RocksDB's compactions.
+constexpr std::uintmax_t kBytesPerKey = 1500;  // For three members, including compaction overhead.
 
 absl::Status CheckRoom(const TrialGround& ground) {
   const std::uintmax_t needed = static_cast<std::uintmax_t>(ground.options.most_keys) * kBytesPerKey;
-  std::error_code unknown;  // Then all counts as free.
+  std::error_code unknown;  // On error the free space is reported as unlimited.
   if (std::filesystem::space(ground.directory, unknown).available >= needed) return absl::OkStatus();
   return absl::ResourceExhaustedError(fmt::format(
       "it needs {} MiB of disk: name another with --data, or fewer keys with --most-keys", needed >> 20));
@@ -35,9 +35,8 @@ absl::Status TryGrowth(const TrialGround& ground) {
                          StartServers(Contender::kCairn, ground.options, ground.directory));
   Meter meter("growth", Contender::kCairn, servers->endpoints(), ground.comparison);
   CompareOptions options = ground.options;
-  options.duration *= 4;  // Long enough for the index to be written behind, which is part of the price.
-  // Else the first load after the filling pays for what that has left to do, and for reading the index from
-  // the disk.
+  options.duration *= 4;  // Long enough to include index flushes.
+  // Excludes the prefill's compaction backlog and cold index reads from the first load.
   options.warm_up = options.duration;
   CAIRN_RETURN_IF_ERROR(FillAndPut(meter, Load::kPutSmall, Load::kPutSmallZipf, options));
   return FillAndPut(meter, Load::kPutGrown, Load::kPutGrownZipf, options);

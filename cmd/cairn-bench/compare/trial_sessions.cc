@@ -10,12 +10,12 @@
 namespace cairn::bench {
 namespace {
 
-constexpr std::chrono::milliseconds kShortestTurn{400};  // A load without an answer is an error.
+constexpr std::chrono::milliseconds kShortestTurn{400};  // A load without any response is an error.
 
 }  // namespace
 
-// What is looked for is a few percent, and a shared machine changes its speed by more than that within a
-// minute. So the two loads take many short turns, and each is compared with its neighbour.
+// The difference is a few percent, less than a shared machine's speed varies within a minute. So the two
+// loads alternate in short turns, and adjacent turns are compared.
 absl::Status TrySessions(const TrialGround& ground) {
   CompareOptions options = ground.options;
   if (options.session_turns == 0) return absl::OkStatus();
@@ -27,7 +27,7 @@ absl::Status TrySessions(const TrialGround& ground) {
   CAIRN_RETURN_IF_ERROR(meter.Fill(Pipelined(OptionsOf(Load::kPut, options))).status());
   std::array loads = {Load::kPutInSession, Load::kPutWithoutSession};
   for (int turn = 0; turn < options.session_turns; ++turn) {
-    // Both or neither: they are paired by their places.
+    // Record both or neither: they are paired by index.
     CAIRN_ASSIGN_OR_RETURN(Measurement first, meter.Try(NameOf(loads[0]), OptionsOf(loads[0], options)));
     CAIRN_RETURN_IF_ERROR(meter.Measure(loads[1], OptionsOf(loads[1], options)));
     meter.Keep(loads[0], std::move(first));

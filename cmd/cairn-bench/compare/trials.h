@@ -1,5 +1,5 @@
-// What takes minutes, and is measured once, after the rounds. Each trial starts servers of its own, adds to
-// the comparison, and does nothing where the options leave it out. Main thread only.
+// Trials are long benchmarks that run once, after the rounds. Each starts its own servers and adds to the
+// comparison, unless the options disable it. Main thread only.
 #pragma once
 
 #include <absl/status/status.h>
@@ -12,22 +12,22 @@ namespace cairn::bench {
 
 struct TrialGround {
   const CompareOptions& options;
-  std::string directory;  // Empty; for the servers' data.
+  std::string directory;  // An empty directory for the servers' data.
   Comparison& comparison;
 };
 
-// Puts in sessions and without, in turns.
+// Alternates puts with and without sessions.
 absl::Status TrySessions(const TrialGround& ground);
-// The Kubernetes mix on three nodes of cairn and of etcd, with mutual TLS.
+// Runs the Kubernetes mix on three members of cairn and of etcd, with mutual TLS.
 absl::Status TryKubernetes(const TrialGround& ground);
 
-// One node of cairn and of etcd with many keys: their memory, and a restart.
+// Measures memory and restart time of one member of cairn and of etcd, holding `many_keys`.
 absl::Status TryRestart(const TrialGround& ground);
-// Puts into a store with the most keys, beside puts into a small one.
+// Compares puts into a store of `most_keys` with puts into a small one.
 absl::Status TryGrowth(const TrialGround& ground);
-// The leader is killed, and frozen, again and again.
+// Measures failover time by repeatedly killing and freezing the leader.
 absl::Status TryFailover(const TrialGround& ground);
-// Puts while history is compacted, a backup is taken and a learner catches up, beside puts without all that.
+// Compares puts with and without a concurrent compaction, backup and learner catch-up.
 absl::Status TryChores(const TrialGround& ground);
 
 }  // namespace cairn::bench

@@ -16,15 +16,15 @@ namespace {
 
 namespace pb = kv::client::pb;
 
-// Requests that each thread is ready to take at a time, of each kind.
+// Calls posted in advance, per thread and method.
 constexpr int kReady = 64;
 
 using Answer = grpc::ServerAsyncResponseWriter<grpc::ByteBuffer>;
-// What waits for a request of one kind.
+// The service's RequestPut or RequestRange.
 using Await = void (EchoServer::Service::*)(grpc::ServerContext*, grpc::ByteBuffer*, Answer*,
                                             grpc::CompletionQueue*, grpc::ServerCompletionQueue*, void*);
 
-// Takes one request after the other.
+// A reusable slot that serves one call at a time.
 class Exchange {
  public:
   Exchange(EchoServer::Service& service, Await await, grpc::ServerCompletionQueue& queue,
@@ -39,7 +39,7 @@ class Exchange {
     (service_.*await_)(&*context_, &request_, &*responder_, &queue_, &queue_, this);
   }
 
-  // Takes the event that was waited for. False: there will be no other, since the server shuts down.
+  // Handles a completion. Returns false on shutdown; no more completions follow.
   bool Proceed(bool ok) {
     if (answered_) {
       AwaitRequest();
@@ -67,7 +67,7 @@ grpc::ByteBuffer BytesOf(const google::protobuf::MessageLite& message) {
   return grpc::ByteBuffer(&bytes, 1);
 }
 
-// Numbers as large as those of a cluster that has been used: they are shorter when small.
+// Uses realistically large numbers, because small varints are shorter.
 pb::ResponseHeader Header() {
   pb::ResponseHeader header;
   header.set_cluster_id(0xc0ffee1234567890);
@@ -103,9 +103,9 @@ absl::StatusOr<std::unique_ptr<EchoServer>> EchoServer::Start(const EchoOptions&
   grpc::ServerBuilder builder;
   builder.AddListeningPort(fmt::format("127.0.0.1:{}", options.port), grpc::InsecureServerCredentials(),
                            &echo->port_);
-  // Else two servers could have the same port, and the kernel would deal out clients to both.
+  // Otherwise two servers could share the port, and the kernel would split clients between them.
   builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
-  // As cairnd: the filter for compressed messages would look at each.
+  // As in cairnd: the decompression filter would inspect every message.
   builder.AddChannelArgument(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
   builder.RegisterService(&echo->service_);
   for (int i = 0; i < options.threads; ++i) echo->queues_.push_back(builder.AddCompletionQueue());
@@ -136,12 +136,12 @@ EchoServer::~EchoServer() {
 void EchoServer::Serve(grpc::ServerCompletionQueue& queue) {
   const grpc::ByteBuffer put = BytesOf(PutAnswer());
   const grpc::ByteBuffer get = BytesOf(GetAnswer(value_size_));
-  std::deque<Exchange> exchanges;  // They stay where they are.
+  std::deque<Exchange> exchanges;  // A deque keeps their addresses stable.
   for (int i = 0; i < kReady; ++i) {
     exchanges.emplace_back(service_, &Service::RequestPut, queue, put).AwaitRequest();
     exchanges.emplace_back(service_, &Service::RequestRange, queue, get).AwaitRequest();
   }
-  // Until each has been told of the shutdown: gRPC wants no request awaited on a queue that is shut down.
+  // Run until every slot has seen the shutdown: gRPC forbids posting a call to a queue that is shut down.
   std::size_t open = exchanges.size();
   void* tag = nullptr;
   bool ok = false;

@@ -15,22 +15,21 @@
 namespace cairn::bench {
 
 struct EchoOptions {
-  int port = 0;  // 0: one that is free.
+  int port = 0;                                                                          // 0: any free port.
   int threads = std::max(1, static_cast<int>(std::thread::hardware_concurrency() / 2));  // As cairnd.
-  std::size_t value_size = 256;  // Of what a get is answered with.
+  std::size_t value_size = 256;  // Bytes of the value that a get returns.
 };
 
-// The ceiling of any server with unary calls: it takes puts and gets of etcd's API, and answers each at once
-// with a message of the size that a store's would have. It keeps nothing.
+// The echo baseline: an upper bound for any server with unary calls. It responds to etcd's puts and gets
+// immediately with messages of realistic size, and stores nothing.
 //
-// Built like the fastest servers that gRPC allows here: an asynchronous queue for each of a few threads, the
-// request answered on the thread that took it, and messages left as bytes.
+// For speed, each thread has its own completion queue, responds inline and does not parse messages.
 class EchoServer {
  public:
   using Service = kv::client::pb::KV::WithRawMethod_Put<
       kv::client::pb::KV::WithRawMethod_Range<kv::client::pb::KV::Service>>;
 
-  // On loopback.
+  // Listens on loopback.
   static absl::StatusOr<std::unique_ptr<EchoServer>> Start(const EchoOptions& options);
   ~EchoServer();
 

@@ -34,7 +34,7 @@ int RunEcho(int argc, char** argv) {
     return app.exit(error) == 0 ? kOk : kUsage;
   }
 
-  // Blocked before there are threads, which inherit that: the signal is for sigwait().
+  // Block the signals before threads start and inherit the mask, so that only sigwait() receives them.
   sigset_t signals{};
   sigemptyset(&signals);
   sigaddset(&signals, SIGINT);

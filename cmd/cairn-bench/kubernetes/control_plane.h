@@ -17,8 +17,8 @@
 
 namespace cairn::bench {
 
-// What the clients of the Kubernetes mix share, and what API servers do in the background: a watch of all
-// objects at each endpoint, lease grants for events, and compaction. Each has a thread. Thread-safe.
+// Shared state of the Kubernetes mix, and an API server's background work: a watch of all objects at each
+// endpoint, lease grants for events, and compaction. Each has a thread. Thread-safe.
 class ControlPlane {
  public:
   // Returns when all objects exist.
@@ -27,7 +27,7 @@ class ControlPlane {
 
   ObjectTable& objects() { return objects_; }
   std::int64_t lease() const { return lease_; }
-  std::uint64_t NextOperation() { return operations_++; }  // Numbers those of all clients.
+  std::uint64_t NextOperation() { return operations_++; }  // One sequence for all clients.
   void CountChange() { ++changes_; }                       // A write of an object was acknowledged.
 
   // After the last request: waits until each watch has an event for every change, and returns how long that
@@ -59,7 +59,7 @@ class ControlPlane {
   absl::Notification stop_;
 
   absl::Mutex mu_;
-  std::vector<WatchProgress> progress_ ABSL_GUARDED_BY(mu_);  // As watchers_.
+  std::vector<WatchProgress> progress_ ABSL_GUARDED_BY(mu_);  // Parallel to watchers_.
   std::int64_t next_compaction_ ABSL_GUARDED_BY(mu_) = 0;
   absl::Status failure_ ABSL_GUARDED_BY(mu_);
 };

@@ -120,14 +120,14 @@ void Audience::OnRead(Stream& stream) {
   if (!phase_.measuring()) return;
   for (const auto& event : response.events()) {
     const std::optional<Clock::time_point> start = StampOf(event.kv().value());
-    if (!start || *start < phase_.began() || *start > now) continue;  // Of the warm-up, or of somebody else.
+    if (!start || *start < phase_.began() || *start > now) continue;  // Warm-up, or another writer.
     tally_.Answered(*start - phase_.began(), now - *start, /*found=*/true);
     if (now >= phase_.end()) tally_.Late();
     ++heard_;
   }
 }
 
-// Now and then, since the thread does not know which event is the last.
+// Samples periodically, because the thread cannot tell which event is the last.
 void Audience::NoteBusy(Clock::time_point now) {
   if (now < noted_busy_ + kNoteBusyEvery) return;
   noted_busy_ = now;

@@ -21,12 +21,12 @@
 
 namespace cairn::bench {
 
-// Watchers of all keys that a load of puts writes, and how long each event takes to each of them. As with
-// etcd's clients, the watchers of a connection share one stream. A put carries its start in its value, so
-// the delay has the commit in it. Has a thread of its own; its methods are for one other.
+// Watches all keys of a put load and measures event latency at each watcher. As in etcd's client, watchers on
+// one connection share a stream. Each value carries its put's start time, so latency includes the commit.
+// Runs its own thread; call its methods from one other thread.
 class Audience {
  public:
-  // Notes in `value` when its put was due. REQUIRES: it has kStampBytes.
+  // Writes the put's scheduled time into `value`. REQUIRES: value.size() >= kStampBytes.
   static void Stamp(std::string& value, Clock::time_point due);
 
   // Returns when all of options.watchers are created. `phase` outlives the result.
@@ -35,10 +35,10 @@ class Audience {
       const Phase& phase, LoadLogin* login = nullptr);
   ~Audience();
 
-  // The delays, once every watcher has heard so many measured puts. An error if a watch has ended, or no
-  // event has come for options.timeout: delays without the longest ones would flatter the server.
+  // Returns the latencies once every watcher has received `puts` measured events. Fails if a watch ends or no
+  // event arrives for options.timeout, because partial results would omit the slowest events.
   absl::StatusOr<Tally> Hear(std::int64_t puts);
-  // As BusyShare has it, of its thread, from the first measured event until shortly before the last.
+  // Utilization of the watch thread, from the first measured event until shortly before the last.
   double busy() const { return busy_value_.load(); }
 
  private:
@@ -57,7 +57,7 @@ class Audience {
   grpc::CompletionQueue queue_;
   std::vector<std::unique_ptr<Stream>> streams_;
   std::thread thread_;
-  BusyShare busy_;  // The thread's, as is the next.
+  BusyShare busy_;  // This and the next: watch thread only.
   Clock::time_point noted_busy_;
   std::atomic<double> busy_value_ = 0;
 

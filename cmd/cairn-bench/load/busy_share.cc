@@ -7,12 +7,12 @@
 namespace cairn::bench {
 namespace {
 
-// All of its life.
+// Cumulative since the thread started.
 std::chrono::nanoseconds BusyTimeOfThisThread() {
   timespec computed{};
   clock_gettime(CLOCK_THREAD_CPUTIME_ID, &computed);
   std::int64_t ran = 0;
-  std::int64_t waited = 0;  // For a core; stays 0 where the kernel does not count it.
+  std::int64_t waited = 0;  // Run queue time; stays 0 if the kernel does not track it.
   std::ifstream("/proc/thread-self/schedstat") >> ran >> waited;
   return std::chrono::seconds(computed.tv_sec) + std::chrono::nanoseconds(computed.tv_nsec + waited);
 }

@@ -6,8 +6,8 @@
 
 namespace cairn::bench {
 
-// How much of its time a thread had something to do: it computed, or waited for a core on which it could.
-// That thread alone calls Begin() and End().
+// Measures the fraction of time that a thread is running or runnable. Only that thread calls Begin() and
+// End().
 class BusyShare {
  public:
   void Begin();
@@ -19,7 +19,7 @@ class BusyShare {
 
  private:
   Clock::time_point began_;
-  std::chrono::nanoseconds busy_{0};  // When it began.
+  std::chrono::nanoseconds busy_{0};  // Busy time at Begin().
   double value_ = 0;
 };
 

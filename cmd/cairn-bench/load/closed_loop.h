@@ -10,9 +10,9 @@
 
 namespace cairn::bench {
 
-// Each client starts its next request when its last one was answered, so the load adapts to the server. After
-// an error it waits first, longer with each one that follows: a node that is gone refuses in microseconds,
-// and asking it as fast as that would measure nothing and take the processor from the nodes that are there.
+// Closed-loop load: each client sends its next request when the previous one completes. After errors it backs
+// off exponentially: a dead member fails calls in microseconds, and retrying at that rate would take CPU from
+// the live ones.
 class ClosedLoop final : public LoadLoop {
  public:
   explicit ClosedLoop(const Share& share);
@@ -26,12 +26,12 @@ class ClosedLoop final : public LoadLoop {
     std::optional<grpc::Alarm> alarm = {};
   };
 
-  // Each says whether the client will be seen on the queue again.
+  // Each returns whether another completion is pending for the client.
   bool StartNext(Client& client);
   bool BeginPause(Pause& pause);
   bool OnEvent(const Event& event, bool ok);
 
-  std::vector<Pause> pauses_;  // Of each client.
+  std::vector<Pause> pauses_;  // One per client.
 };
 
 }  // namespace cairn::bench

@@ -11,17 +11,17 @@ namespace {
 
 constexpr std::chrono::seconds kConnectPatience{5};
 
-// As cheap as gRPC allows. Its own retries keep a copy of each request, whether or not they happen, and cost
-// a seventh of a call's instructions; a request of ours that fails is to be counted, not repeated.
+// Minimizes client overhead. gRPC's retry support copies every request and costs a seventh of a call's
+// instructions; failed requests must be counted here, not retried.
 std::shared_ptr<grpc::Channel> MakeLeanChannel(const kv::client::Endpoint& endpoint) {
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
-  arguments.SetInt(GRPC_ARG_MINIMAL_STACK, 1);           // No filter but those that are asked for.
+  arguments.SetInt(GRPC_ARG_MINIMAL_STACK, 1);           // Only explicitly enabled filters.
   arguments.SetInt("grpc.enable_deadline_checking", 1);  // Later versions always check, and lack the macro.
   arguments.SetInt(GRPC_ARG_ENABLE_CHANNELZ, 0);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-  // As kv/client/endpoint.cc: gRPC's own pace would have a node away for seconds that is back at once.
+  // As in kv/client/endpoint.cc: gRPC's default backoff would ignore a restarted member for seconds.
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 50);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 500);
   arguments.SetMaxReceiveMessageSize(-1);

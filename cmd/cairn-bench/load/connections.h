@@ -10,7 +10,7 @@
 
 namespace cairn::bench {
 
-// A connection each, dealt out to the endpoints in turn; all are up.
+// Opens `count` separate connections, round-robin over the endpoints, and waits until all are up.
 absl::StatusOr<std::vector<std::shared_ptr<grpc::Channel>>> Connect(
     const std::vector<kv::client::Endpoint>& endpoints, int count);
 

@@ -9,11 +9,10 @@
 namespace cairn::bench {
 namespace {
 
-// From 0 to below 1.
+// Uniform in [0, 1).
 double Part(Rng& rng) { return std::ldexp(static_cast<double>(rng.Next() >> 11), -53); }
 
-// Its multiples visit every key once before they repeat. Near the golden section, neighbours end up far
-// apart.
+// Returns a stride coprime to `count`, so its multiples visit every key. The golden ratio spreads them.
 std::int64_t StrideFor(std::int64_t count) {
   auto stride = std::max<std::int64_t>(1, static_cast<std::int64_t>(static_cast<double>(count) * 0.618));
   while (std::gcd(stride, count) != 1) ++stride;
@@ -46,7 +45,7 @@ std::int64_t Zipf::Next(Rng& rng) const {
   while (true) {
     const double area = least_ + Part(rng) * (most_ - least_);
     const double k = std::clamp(std::round(PlaceOf(area)), 1.0, count_);
-    // The bar of k is as large as the last part of the curve's area up to k + 1/2.
+    // Accept only the last Density(k) of the area up to k + 1/2.
     if (area >= Area(k + 0.5) - Height(k)) return static_cast<std::int64_t>(k);
   }
 }

@@ -8,11 +8,10 @@
 
 namespace cairn::bench {
 
-// Draws from 1 to `count`, k in proportion to 1 / k^exponent, in constant time and without a table.
+// Samples k from 1 to `count` in proportion to 1 / k^exponent, in constant time and without a table.
 //
-// By rejection-inversion (W. Hörmann, G. Derflinger, 1996): the curve 1 / x^exponent can be integrated and
-// the integral inverted, so a point below it is drawn at once. The bar of k differs from the curve around it
-// by little; that little is what is drawn again.
+// Uses rejection-inversion (W. Hörmann, G. Derflinger, 1996): samples the density 1 / x^exponent by inverting
+// its integral, and rejects the small part that exceeds the discrete probability of k.
 class Zipf {
  public:
   // REQUIRES: count > 0, exponent > 0.
@@ -22,20 +21,20 @@ class Zipf {
 
  private:
   double Height(double x) const;
-  double Area(double x) const;  // Below the curve from 1 to x; negative left of 1.
+  double Area(double x) const;  // Integral of the density from 1 to x; negative for x < 1.
   double PlaceOf(double area) const;
 
   const double count_;
   const double exponent_;
-  const double least_;  // Areas are drawn from here: the bar of 1 is as wide as its height.
+  const double least_;  // Lower bound of sampled areas, chosen so that k = 1 is never rejected.
   const double most_;
 };
 
-// Which of the keys 0 to key_space - 1 is next.
+// Chooses key numbers from 0 to key_space - 1.
 class KeyChoice {
  public:
-  // `sequence` counts the sequential keys. All threads of a load have the same, so that no key is left out
-  // because the thread that had it was slow. It outlives this.
+  // `sequence` counts sequential keys and outlives this. All threads share it, so that a slow thread leaves
+  // no gaps.
   KeyChoice(const LoadOptions& options, std::atomic<std::int64_t>& sequence);
 
   std::int64_t Next(Rng& rng);

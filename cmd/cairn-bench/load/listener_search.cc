@@ -19,7 +19,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-// None: it is not on loopback, and a process that has the same port here would be another.
+// Returns nullopt unless on loopback: a local process with the same port would be unrelated.
 std::optional<int> LocalPort(std::string_view target) {
   const std::size_t colon = target.rfind(':');
   if (colon == std::string_view::npos) return std::nullopt;
@@ -30,7 +30,7 @@ std::optional<int> LocalPort(std::string_view target) {
   return port;
 }
 
-// As descriptors point to them: "socket:[INODE]".
+// Returns the listening sockets as /proc/PID/fd names them: "socket:[INODE]".
 std::set<std::string> SocketsAt(const std::set<std::string>& ports) {
   constexpr std::string_view kListening = "0A";  // proc(5).
   std::set<std::string> sockets;
@@ -52,7 +52,7 @@ bool HasOneOf(const fs::path& process, const std::set<std::string>& sockets) {
   std::error_code error;
   for (fs::directory_iterator entry(process / "fd", error), end; !error && entry != end;
        entry.increment(error)) {
-    std::error_code gone;  // Closed since.
+    std::error_code gone;  // The descriptor may have been closed.
     if (sockets.contains(fs::read_symlink(entry->path(), gone).string())) return true;
   }
   return false;
@@ -61,7 +61,7 @@ bool HasOneOf(const fs::path& process, const std::set<std::string>& sockets) {
 }  // namespace
 
 std::vector<pid_t> FindListeners(const std::vector<kv::client::Endpoint>& endpoints) {
-  std::set<std::string> ports;  // As the kernel's tables have them.
+  std::set<std::string> ports;  // In hexadecimal, as in /proc/net/tcp.
   for (const kv::client::Endpoint& endpoint : endpoints) {
     if (const std::optional<int> port = LocalPort(endpoint.target))
       ports.insert(fmt::format("{:04X}", *port));

@@ -8,8 +8,8 @@
 
 namespace cairn::bench {
 
-// The processes of this machine that listen at the endpoints, each once. Endpoints elsewhere are left out, as
-// are processes that we may not look into.
+// Returns the distinct local processes that listen at the endpoints. Skips remote endpoints, and processes
+// that this one may not inspect.
 std::vector<pid_t> FindListeners(const std::vector<kv::client::Endpoint>& endpoints);
 
 }  // namespace cairn::bench

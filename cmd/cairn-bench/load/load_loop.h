@@ -20,20 +20,19 @@ namespace cairn::bench {
 
 class ControlPlane;
 
-// The share of a load that one thread carries.
+// One thread's part of a load.
 struct Share {
   const LoadOptions& options;  // Outlives the loop; so do the next two.
   Phase& phase;
-  std::atomic<std::int64_t>& sequence;  // Of sequential keys; the same for all threads.
+  std::atomic<std::int64_t>& sequence;  // Next sequential key; shared by all threads.
   std::vector<std::shared_ptr<grpc::Channel>> channels;
   int clients = 1;
-  int thread = 0;                         // Of options.threads.
+  int thread = 0;                         // Index below options.threads.
   LoadLogin* login = nullptr;             // Null: the load has no user.
-  ControlPlane* control_plane = nullptr;  // Null but for the Kubernetes mix.
+  ControlPlane* control_plane = nullptr;  // Kubernetes mix only.
 };
 
-// Some clients and the queue that their answers come to. Run() is a thread's; when the next request of a
-// client is due is the matter of who derives from it.
+// A group of clients and their completion queue, run by one thread. Subclasses schedule the requests.
 class LoadLoop {
  public:
   explicit LoadLoop(const Share& share);
@@ -42,24 +41,24 @@ class LoadLoop {
   LoadLoop(const LoadLoop&) = delete;
   LoadLoop& operator=(const LoadLoop&) = delete;
 
-  // Until the phase stops and nothing is under way any more.
+  // Runs until the phase stops and no request is in flight.
   virtual void Run() = 0;
 
-  // After Run().
+  // Valid after Run().
   const Tally& tally() const { return tally_; }
-  // Of the busiest thread.
+  // Utilization of the loop's busiest thread.
   virtual double busy() const { return busy_.value(); }
 
  protected:
   struct Client {
     std::unique_ptr<Operation> operation;
-    Clock::time_point from;  // What the latency of its request counts from.
+    Clock::time_point from;  // Latency is measured from here.
     bool measured = false;
   };
 
-  // REQUIRES: no request of the client is under way, and this one was admitted.
+  // REQUIRES: the client is idle, and the request was admitted.
   void Start(Client& client, Clock::time_point from, Phase::Admission admission);
-  // Whether the event ends the client's request. Then the tally has it.
+  // Returns whether the event completes the client's request, and if so records the result.
   bool Ends(const Event& event, bool ok);
 
   Phase& phase() { return phase_; }

@@ -17,29 +17,29 @@ namespace cairn::bench {
 // With watchers, each value begins with the scheduled time of its put.
 inline constexpr std::size_t kStampBytes = sizeof(std::chrono::steady_clock::rep);
 
-// Which node a channel goes to.
+// The members that receive requests.
 enum class Target {
-  kAll,       // Channels are dealt out to the endpoints in turn.
-  kLeader,    // All to the leader.
-  kFollower,  // Dealt out to the others.
+  kAll,  // Round-robin over all endpoints.
+  kLeader,
+  kFollower,  // Round-robin over the followers.
 };
 
 enum class KeyOrder {
-  kUniform,     // Each as often as any other.
+  kUniform,
   kZipf,        // The k-th most popular one in proportion to 1 / k^exponent.
-  kSequential,  // One after the other, and again from the first.
+  kSequential,  // In order, wrapping around.
 };
 
-// One load. What is 0 or unset and says so is chosen by Complete().
+// The parameters of one load. ResolveOptions() fills in the automatic values.
 struct LoadOptions {
   std::string operation = "put";  // Its name in Kinds().
   std::vector<kv::client::Endpoint> endpoints = {};
   Target target = Target::kAll;
-  // Requests under way: always so many, or with a rate at most.
+  // Requests in flight; with a rate, their maximum.
   int clients = 64;
   int channels = 0;  // Connections; 0: clients / 16, at least one per endpoint, at most 16.
   int threads = 0;   // 0: one per two cores.
-  // Requests to start in a second; unset: each client when its last one is over.
+  // Requests per second (open loop); unset: closed loop.
   std::optional<double> rate = {};
   std::int64_t total = 0;  // Requests to measure; 0: by duration.
   std::chrono::milliseconds duration{10'000};
@@ -50,15 +50,15 @@ struct LoadOptions {
   std::int64_t key_space = 100'000;  // Keys are chosen from this many.
   KeyOrder keys = KeyOrder::kUniform;
   double zipf_exponent = 0.99;
-  bool serializable = false;           // get, range, mixed: nodes answer from what they have.
-  std::int64_t range_size = 100;       // range: keys of each.
-  double read_ratio = 0.9;             // mixed: the part that reads.
+  bool serializable = false;           // get, range, mixed: read local state.
+  std::int64_t range_size = 100;       // range: keys per request.
+  double read_ratio = 0.9;             // mixed: fraction of reads.
   bool compare = false;                // txn: with a comparison.
-  bool session = false;                // put: each client in a session of the cluster.
-  std::int64_t pipeline = 0;           // put: so many in each message of a stream; 0: a call for each.
-  int watchers = 0;                    // put: so many watch all keys, and their events are what is measured.
+  bool session = false;                // put: each client opens a session.
+  std::int64_t pipeline = 0;           // put: puts per stream message; 0: unary calls.
+  int watchers = 0;                    // put: watchers of all keys; measures their event latency.
   std::chrono::seconds lease_ttl{60};  // grant, keep-alive, kubernetes.
-  std::vector<pid_t> servers = {};     // Whose CPU is measured; empty: those that listen at the endpoints.
+  std::vector<pid_t> servers = {};     // Processes to measure; empty: the endpoints' listeners.
   std::uint64_t seed = 1;
   std::string user = {};  // Empty: no login.
   std::string password = {};
@@ -68,7 +68,7 @@ struct LoadOptions {
 // Sets the defaults in which the Kubernetes mix differs from other loads.
 LoadOptions WithKubernetesDefaults(LoadOptions options);
 
-// With what was left open. InvalidArgument names the option that cannot be as it is.
+// Fills in automatic values. InvalidArgument names an inconsistent option.
 absl::StatusOr<LoadOptions> Complete(LoadOptions options);
 
 }  // namespace cairn::bench

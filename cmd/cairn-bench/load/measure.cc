@@ -30,7 +30,7 @@ using Usages = std::map<pid_t, ProcessUsage>;
 constexpr std::chrono::seconds kProgressStep{1};
 constexpr std::chrono::hours kLongestCount{1};
 
-// Clients and channels are dealt out to the threads; each loop has at least one channel.
+// Distributes clients and channels over the threads; each loop has at least one channel.
 std::vector<std::unique_ptr<LoadLoop>> MakeLoops(const LoadOptions& options, const Channels& channels,
                                                  Phase& phase, std::atomic<std::int64_t>& sequence,
                                                  LoadLogin* login, ControlPlane* control_plane) {
@@ -82,7 +82,7 @@ void AddUsages(const Usages& before, const Usages& after, Measurement& measureme
   }
 }
 
-// Until the phase stops: by itself after the total, or here when the time is up.
+// Waits until the total is reached, or stops the phase when the duration ends.
 void WaitForEnd(const LoadOptions& options, Phase& phase, ProgressLine& progress) {
   const Clock::time_point end =
       phase.began() + (options.total > 0 ? std::chrono::milliseconds(kLongestCount) : options.duration);
@@ -121,7 +121,7 @@ double Measurement::PerSecond() const {
 
 bool Measurement::ReachedRate() const {
   constexpr double kNearly = 0.98;
-  // At the end, each client may have a request under way.
+  // At the end, each client may have a request in flight.
   const double requests = PerSecond() * seconds / std::max(options.watchers, 1);
   return !options.rate || requests + options.clients >= kNearly * *options.rate * seconds;
 }
@@ -167,7 +167,7 @@ absl::StatusOr<Measurement> Measure(const LoadOptions& wanted, ProgressLine& pro
   const Usages before = UsagesOf(processes);
   phase.BeginMeasuring(options.total);
   WaitForEnd(options, phase, progress);
-  // The requests still under way are waited for and count: they were started while measuring.
+  // Requests still in flight count, because they started during the measurement.
   for (std::thread& thread : threads) thread.join();
   if (jepsen::interrupted) return absl::CancelledError("interrupted");
 

@@ -15,27 +15,27 @@
 
 namespace cairn::bench {
 
-// One server process, over the time that was measured.
+// Resource usage of one server process during a measurement.
 struct ServerUsage {
   pid_t process = 0;
   std::string name;
   double cpu_seconds = 0;
-  std::int64_t peak_bytes = 0;  // Since it began: the kernel keeps no other.
+  std::int64_t peak_bytes = 0;  // Since process start, as the kernel tracks it.
   std::int64_t own_bytes = 0;   // At the end; as in ProcessUsage.
 };
 
 struct Measurement {
   LoadOptions options;
   Tally tally;
-  Stretch total;              // Of the tally.
-  double seconds = 0;         // The duration; with a number of requests, until the last answer.
-  double cpu_seconds = 0;     // This program's, of all its threads.
-  double busiest_thread = 0;  // From 0 to 1: of our threads, the one that had most to do.
+  Stretch total;              // Sum of all intervals.
+  double seconds = 0;         // The duration; with --total, until the last response.
+  double cpu_seconds = 0;     // CPU time of cairn-bench itself.
+  double busiest_thread = 0;  // Highest utilization of a load thread, from 0 to 1.
   std::int64_t peak_bytes = 0;
-  std::vector<ServerUsage> servers;  // Those that could be looked into.
+  std::vector<ServerUsage> servers;  // Only processes that could be inspected.
   double watch_lag_seconds = 0;  // kubernetes: from the last response to the last event; part of `seconds`.
 
-  // Of those that succeeded in that time: those that were still under way took longer, some much longer.
+  // Throughput. Excludes requests that were still in flight when the duration ended.
   double PerSecond() const;
   // Whether the server kept up with the rate; true without one.
   bool ReachedRate() const;
@@ -47,7 +47,7 @@ struct Measurement {
 // Returns an OpenLoop if the options set a rate, otherwise a ClosedLoop.
 std::unique_ptr<LoadLoop> MakeLoop(const Share& share);
 
-// Puts the load on the endpoints and waits for its end. The options are completed first.
+// Resolves the options, runs the load and waits for it to finish.
 absl::StatusOr<Measurement> Measure(const LoadOptions& wanted, ProgressLine& progress);
 
 }  // namespace cairn::bench

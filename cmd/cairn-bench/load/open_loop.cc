@@ -17,7 +17,7 @@ OpenLoop::OpenLoop(const Share& share)
     : LoadLoop(share),
       interval_(1e9 * share.options.threads / *share.options.rate),
       patience_(share.options.timeout),
-      // Threads take turns.
+      // Staggers the threads.
       start_(Clock::now() + std::chrono::nanoseconds(static_cast<std::int64_t>(interval_ * share.thread /
                                                                                share.options.threads))) {
   for (Client& client : clients()) idle_.push_back(&client);
@@ -48,11 +48,10 @@ void OpenLoop::WaitForAll() {
 }
 
 void OpenLoop::KeepPace() {
-  prctl(PR_SET_TIMERSLACK, 1000);  // Nanoseconds. Else the kernel wakes us up to 50 us late.
+  prctl(PR_SET_TIMERSLACK, 1000);  // Nanoseconds. The default delays wakeups by up to 50 us.
   for (std::int64_t request = 0;; ++request) {
     const Clock::time_point due = DueAt(request);
-    // It may stop before. What was due until then and still waits is sent all the same: left out, the longest
-    // latencies would be missing.
+    // Requests due before the stop are still sent; dropping them would hide the longest latencies.
     phase().WaitForStop(due);
     Client& client = TakeIdle();
     const Phase::Admission admission = phase().Admit(due);

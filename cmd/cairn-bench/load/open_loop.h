@@ -9,25 +9,23 @@
 
 namespace cairn::bench {
 
-// Requests begin at fixed moments, whatever the server does, as those of many users would. Latency counts
-// from the moment at which a request should have begun: when the server stalls, all that were due meanwhile
-// have waited, though only as many as there are clients were under way.
+// Open-loop load: requests start on a fixed schedule, regardless of responses. Latency counts from the
+// scheduled time, which avoids coordinated omission when the server stalls.
 //
-// So requests queue here while all clients wait. The queue is bounded: a request that has not begun within
-// its timeout is a failure.
+// Requests queue while all clients are busy. One that has not started within its timeout fails.
 class OpenLoop final : public LoadLoop {
  public:
   explicit OpenLoop(const Share& share);
 
-  // The caller's thread takes the answers, a second one starts requests: gRPC's queue wakes up by the
-  // millisecond, which would be most of the latency of a fast server.
+  // The calling thread handles responses and a second one starts requests: gRPC's timers have millisecond
+  // resolution, which would dominate a fast server's latency.
   void Run() override;
 
   double busy() const override;
 
  private:
   void KeepPace();
-  // Waits until a client has nothing to do; that takes no longer than a request's timeout.
+  // Waits for an idle client; bounded by the request timeout.
   Client& TakeIdle() ABSL_LOCKS_EXCLUDED(mu_);
   void GiveBack(Client& client) ABSL_LOCKS_EXCLUDED(mu_);
   void WaitForAll() ABSL_LOCKS_EXCLUDED(mu_);
@@ -38,8 +36,8 @@ class OpenLoop final : public LoadLoop {
   const Clock::duration patience_;
   const Clock::time_point start_;
   absl::Mutex mu_;
-  std::deque<Client*> idle_ ABSL_GUARDED_BY(mu_);  // In turn, so that all connections are used.
-  Tally unsent_;                                   // The second thread's, as is the next.
+  std::deque<Client*> idle_ ABSL_GUARDED_BY(mu_);  // FIFO, so that all connections are used.
+  Tally unsent_;                                   // This and the next: pacing thread only.
   BusyShare pace_busy_;
 };
 

@@ -7,7 +7,7 @@ namespace cairn::bench {
 void Phase::BeginMeasuring(std::int64_t total) {
   left_ = total;
   bounded_ = total > 0;
-  began_ = Clock::now().time_since_epoch().count();  // Last: who sees it sees the others.
+  began_ = Clock::now().time_since_epoch().count();  // Stored last: it publishes the fields above.
 }
 
 void Phase::Stop(Clock::time_point end) {

@@ -9,30 +9,30 @@
 
 namespace cairn::bench {
 
-// How far a run is: warming up, measuring, stopping. Shared by its threads.
+// The state of a run: warming up, measuring or stopping. Thread-safe.
 class Phase {
  public:
-  // Requests count from now on; after `total` of them the phase stops by itself. 0: it does not.
+  // Starts measuring. The phase stops after `total` requests; 0: no limit.
   void BeginMeasuring(std::int64_t total);
-  // The time was up at `end`. What was due before counts, however late it is sent.
+  // Ends the measurement at `end`. Requests due before then count, however late they are sent.
   void Stop(Clock::time_point end = Clock::now());
 
   bool stopping() const { return stopped_.HasBeenNotified(); }
-  // True as soon as it stops; false when it has not until then.
+  // Returns false if the phase has not stopped by `until`.
   bool WaitForStop(Clock::time_point until) const;
 
   enum class Admission { kRefused, kWarmingUp, kMeasured };
-  // What a request is that is due at `time`. Each call may be one of the total.
+  // Classifies a request that is due at `time`. A measured one counts towards the total.
   Admission Admit(Clock::time_point time);
 
-  bool measuring() const { return began_.load() != 0; }  // Or was.
+  bool measuring() const { return began_.load() != 0; }  // Stays true after Stop().
   // REQUIRES: measuring has begun.
   Clock::time_point began() const { return Clock::time_point(Clock::duration(began_.load())); }
 
-  // When the time was up; the end of all times if it was not: then the total ends it.
+  // The end of the measurement; time_point::max() while running, or if the total ended it.
   Clock::time_point end() const { return Clock::time_point(Clock::duration(end_.load())); }
 
-  // For who wants to know how it goes; written by all threads.
+  // Progress counters, updated by all threads.
   std::atomic<std::int64_t> answered = 0;
   std::atomic<std::int64_t> failed = 0;
 
@@ -41,7 +41,7 @@ class Phase {
   std::atomic<Clock::rep> end_ = Clock::duration::max().count();
   std::atomic<bool> bounded_ = false;
   std::atomic<std::int64_t> left_ = 0;
-  std::atomic<bool> stopping_ = false;  // Chooses the one who notifies.
+  std::atomic<bool> stopping_ = false;  // Ensures a single Notify().
   absl::Notification stopped_;
 };
 

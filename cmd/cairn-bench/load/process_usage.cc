@@ -21,7 +21,7 @@ std::int64_t BytesIn(const std::string& line, std::string_view field) {
 }  // namespace
 
 std::optional<ProcessUsage> UsageOf(pid_t process) {
-  // Exact, where /proc counts in hundredths of a second.
+  // The CPU clock is exact; /proc has a resolution of 10 ms.
   clockid_t clock{};
   timespec time{};
   if (clock_getcpuclockid(process, &clock) != 0 || clock_gettime(clock, &time) != 0) return std::nullopt;

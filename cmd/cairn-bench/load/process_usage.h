@@ -9,19 +9,18 @@
 
 namespace cairn::bench {
 
-// What a process of this machine has used so far.
+// Cumulative resource usage of a local process.
 struct ProcessUsage {
-  std::chrono::nanoseconds cpu{0};  // Of all its threads, those that have ended included.
-  std::int64_t peak_bytes = 0;      // The most memory that was resident at a time.
-  // Resident now. Without pages of files, which the kernel can drop: etcd maps its whole database, cairn
-  // reads.
+  std::chrono::nanoseconds cpu{0};  // Includes threads that have exited.
+  std::int64_t peak_bytes = 0;      // Peak resident set size.
+  // Resident memory without reclaimable file pages: etcd maps its whole database, and cairn does not.
   std::int64_t own_bytes = 0;
 };
 
 // None if there is no such process.
 std::optional<ProcessUsage> UsageOf(pid_t process);
 
-// As `ps` has it; empty if there is no such process.
+// The command name, as in `ps`; empty if there is no such process.
 std::string NameOf(pid_t process);
 
 }  // namespace cairn::bench

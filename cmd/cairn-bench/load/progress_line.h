@@ -7,17 +7,16 @@
 
 namespace cairn::bench {
 
-// Says how a load is going, on one line of the terminal that is written anew. Where stderr is no terminal it
-// is silent: a log has no use for it.
+// Shows a load's progress on one terminal line. Prints nothing unless stderr is a terminal.
 class ProgressLine {
  public:
   explicit ProgressLine(std::string title);
-  ~ProgressLine();  // The line is gone.
+  ~ProgressLine();  // Clears the line.
 
   ProgressLine(const ProgressLine&) = delete;
   ProgressLine& operator=(const ProgressLine&) = delete;
 
-  // `at`: since measuring began. The rate is that since the last call.
+  // `at` is the time since measuring began. Shows the rate since the previous call.
   void Show(Clock::duration at, std::int64_t answered, std::int64_t failed);
 
  private:

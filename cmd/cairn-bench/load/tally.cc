@@ -34,7 +34,7 @@ void Tally::Unsent(Clock::duration at, Clock::duration latency) {
 }
 
 void Tally::Merge(const Tally& other) {
-  // The last first: if the other's slices are wider, ours are as wide from then on.
+  // Iterate backwards: the latest slice widens this series to match the other.
   const auto& slices = other.series_.values();
   for (std::size_t i = slices.size(); i > 0; --i) {
     series_.At(static_cast<std::int64_t>(i - 1) * other.series_.width()).Merge(slices[i - 1]);

@@ -11,41 +11,39 @@
 
 namespace cairn::bench {
 
-// What was answered in a stretch of time.
+// Latencies and errors in one time interval.
 struct Stretch {
-  Histogram latencies;  // Of what succeeded.
+  Histogram latencies;  // Successful requests only.
   std::int64_t errors = 0;
 
   void Merge(const Stretch& other);
 };
 
-// What clients saw of the requests that count: those that were started while measuring. Not thread-safe; each
-// thread has its own, and they are merged.
+// Results of the measured requests. Not thread-safe: each thread has its own, merged at the end.
 class Tally {
  public:
   using Series = jepsen::report::Slices<Stretch>;
 
-  // `at`: when the request began, or should have, since measuring did. It is counted there: a stall is to be
-  // seen where it struck.
+  // `at` is the request's scheduled start, relative to the start of measuring. Results are bucketed by it, so
+  // that a stall appears where it began.
   void Answered(Clock::duration at, Clock::duration latency, bool found);
   void Failed(Clock::duration at, Clock::duration latency, const std::string& text);
-  // It was due, but all clients waited until it was too late to send it. An error, too.
+  // Records an error for a request that timed out waiting for an idle client.
   void Unsent(Clock::duration at, Clock::duration latency);
-  // One of those that succeeded did so after the time was up.
+  // Marks one recorded success as completed after the end of the measurement.
   void Late() { ++late_; }
   void Merge(const Tally& other);
-  // Only what failed stays.
   void ForgetAnswers();
 
-  // By the second; in longer slices where a run takes more than ten minutes.
+  // One slice per second; wider slices if the run exceeds ten minutes.
   const Series& series() const { return series_; }
   Stretch Total() const;
-  // A few different ones, and how often each.
+  // Counts of the first few distinct error messages.
   const std::map<std::string, std::int64_t>& error_texts() const { return error_texts_; }
   std::int64_t not_found() const { return not_found_; }
   std::int64_t unsent() const { return unsent_; }
   std::int64_t late() const { return late_; }
-  // With a total, measuring ends here, not with a pause after an error.
+  // Ends a run with a total, so that a final backoff is not measured.
   Clock::duration last_answer() const { return last_answer_; }
 
  private:

@@ -8,7 +8,7 @@
 
 namespace cairn::bench {
 
-// The endpoints that --target means. An error if there is no leader, or no follower.
+// Returns the endpoints that --target selects. Fails if none matches.
 absl::StatusOr<std::vector<kv::client::Endpoint>> ResolveTarget(const LoadOptions& options);
 
 }  // namespace cairn::bench

@@ -37,7 +37,7 @@ std::string_view Workload::NextValue() {
 }
 
 KeyRange Workload::NextRange(std::int64_t size) {
-  // The last keys begin no whole range: the last whole one stands for them.
+  // Clamp the start so that the range is always full.
   const std::int64_t first = std::min(choice_.Next(rng_), key_space_ - size);
   std::string first_key(KeyOf(first));
   return {.first = std::move(first_key), .end = std::string(KeyOf(first + size))};

@@ -12,12 +12,11 @@ namespace cairn::bench {
 
 struct KeyRange {
   std::string first;
-  std::string end;  // Not in it.
+  std::string end;  // Exclusive.
 };
 
-// Chooses keys, and has the bytes of the values. Each thread has its own. Values come from a block of random
-// bytes, so that neither compression nor a shared buffer flatters the server, at the cost of a copy that each
-// request pays anyway.
+// Generates keys and values for one thread. Values are slices of a random block, so that the server gains
+// nothing from compression or a shared buffer.
 class Workload {
  public:
   // `sequence`: see KeyChoice.
@@ -27,7 +26,7 @@ class Workload {
   std::string_view NextKey();
   std::string_view NextValue();
 
-  // So many keys that follow each other. REQUIRES: there are as many.
+  // Returns a range of `size` consecutive keys. REQUIRES: size <= key_space.
   KeyRange NextRange(std::int64_t size);
 
  private:
@@ -37,9 +36,9 @@ class Workload {
   const std::size_t value_size_;
   Rng rng_;
   KeyChoice choice_;
-  const std::size_t digits_;  // Of the largest number. Those before them are 0 in all keys.
-  std::string key_;           // The last digits are written anew for each key.
-  std::string bytes_;         // Values are cut out of it.
+  const std::size_t digits_;  // Digits of the largest key number; the rest is zero padding.
+  std::string key_;           // Reused; only the last digits change.
+  std::string bytes_;         // Values are substrings of it.
 };
 
 }  // namespace cairn::bench

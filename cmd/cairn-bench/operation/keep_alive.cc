@@ -16,7 +16,7 @@ class KeepAlive final : public Streaming<pb::Lease, pb::LeaseKeepAliveRequest, p
   bool found() const override { return response().ttl() > 0; }
 
  private:
-  // The lease may have ended while there was no stream, so each has its own.
+  // Each stream grants a new lease, because the previous one may have expired.
   void OnOpen() override {
     context_.emplace();
     AttachToken(login(), *context_);

@@ -17,20 +17,20 @@ namespace cairn::bench {
 
 class ControlPlane;
 
-// What an operation is made for. All of it outlives the operation.
+// The environment of one client's operation. The referenced objects outlive the operation.
 struct Place {
   const LoadOptions& options;
   const std::shared_ptr<grpc::Channel>& channel;
   grpc::CompletionQueue& queue;
-  Workload& workload;      // For Start() alone: several clients share it.
-  std::size_t client = 0;  // Of those of its thread.
+  Workload& workload;      // Shared between clients: use it only in Start().
+  std::size_t client = 0;  // Index within its thread.
   int thread = 0;
   LoadLogin* login = nullptr;             // Null: the load has no user.
-  ControlPlane* control_plane = nullptr;  // Null but for the Kubernetes mix.
+  ControlPlane* control_plane = nullptr;  // Kubernetes mix only.
 };
 
 std::unique_ptr<Operation> MakePut(const Place& place);
-std::unique_ptr<Operation> MakePutPipeline(const Place& place);  // Of --pipeline.
+std::unique_ptr<Operation> MakePutPipeline(const Place& place);
 std::unique_ptr<Operation> MakeGet(const Place& place);
 std::unique_ptr<Operation> MakeRange(const Place& place);
 std::unique_ptr<Operation> MakeTxn(const Place& place);
@@ -40,7 +40,7 @@ std::unique_ptr<Operation> MakeGrant(const Place& place);
 std::unique_ptr<Operation> MakeKeepAlive(const Place& place);
 std::unique_ptr<Operation> MakeKubernetes(const Place& place);
 
-// One verb of the command line.
+// An operation's subcommand and factory.
 struct Kind {
   std::string_view name;
   std::string_view summary;
@@ -49,7 +49,7 @@ struct Kind {
 
 std::span<const Kind> Kinds();
 
-// REQUIRES: there is one of that name.
+// REQUIRES: the operation exists.
 const Kind& KindOf(std::string_view name);
 
 }  // namespace cairn::bench

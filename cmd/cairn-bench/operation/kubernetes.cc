@@ -9,8 +9,8 @@ namespace {
 
 namespace pb = kv::client::pb;
 
-// The requests of kube-apiserver's storage layer; README.md explains the mix. An operation is several calls
-// if it is a list or meets a conflict, and they share one deadline.
+// The requests of kube-apiserver's storage layer; docs/benchmarking.md explains the mix. A list or a
+// conflicting write takes several calls, which share one deadline.
 class Kubernetes final : public Operation {
  public:
   explicit Kubernetes(const Place& place)
@@ -63,7 +63,7 @@ class Kubernetes final : public Operation {
   enum class Action { kUpdate, kGet, kCreateOrDelete, kEvent, kList };
   static constexpr std::int64_t kPageSize = 500;
 
-  // A fixed permutation of each thousand: lists are so costly that chance would show in the rate.
+  // A fixed permutation of each thousand: lists are so costly that a random mix would make the rate noisy.
   static Action ActionOf(std::uint64_t number) {
     const std::uint64_t slot = number * 617 % 1000;
     if (slot < 500) return Action::kUpdate;
@@ -97,7 +97,7 @@ class Kubernetes final : public Operation {
     SendTxn();
   }
 
-  // False: it met a conflict, and was sent again.
+  // Returns false if the write conflicted and was retried.
   bool FinishWrite() {
     if (!status_.ok()) return true;
     if (txn_response_.succeeded()) {
@@ -174,9 +174,9 @@ class Kubernetes final : public Operation {
   const std::chrono::milliseconds timeout_;
   grpc::CompletionQueue& queue_;
   const std::unique_ptr<pb::KV::Stub> stub_;
-  const std::size_t own_object_;  // The one that this client creates and deletes.
+  const std::size_t own_object_;  // The object that this client creates and deletes.
 
-  absl::Mutex mu_;  // Of all that follows: a response may arrive while another thread is still in Start().
+  absl::Mutex mu_;  // Guards the rest: a response may arrive while another thread is in Start().
   Rng rng_;
   Event done_;
   Action action_ = Action::kGet;

@@ -6,7 +6,7 @@
 namespace cairn::bench {
 namespace {
 
-// Either a get or a put. Chance decides, not turns: clients in step would send all reads at once.
+// A get or a put, chosen at random: with a fixed pattern, clients in lockstep would all read at once.
 class Mixed final : public Operation {
  public:
   explicit Mixed(const Place& place)
@@ -32,7 +32,7 @@ class Mixed final : public Operation {
   Rng rng_;
   const std::unique_ptr<Operation> get_;
   const std::unique_ptr<Operation> put_;
-  Operation* current_;  // One of them: that of the last request.
+  Operation* current_;  // get_ or put_, whichever ran last.
 };
 
 }  // namespace

@@ -12,39 +12,37 @@ namespace cairn::bench {
 
 using Clock = std::chrono::steady_clock;
 
-// A tag of the completion queue: whose event it is, and which of this client's.
+// A completion queue tag: identifies a client and a step of its request.
 struct Event {
   std::size_t client = 0;
-  int step = 0;  // Operations count from 0; what is negative is the loop's.
+  int step = 0;  // Negative steps are reserved for the load loop.
 };
 
-// What a client asks for, again and again, with one request at a time: a file each (kinds.h has the table).
+// A request type that one client sends repeatedly, one at a time. kinds.h lists the implementations.
 //
-// Start() and OnEvent() may be called by two threads, and an event may come before the Start() that it
-// belongs to has returned. The next Start() comes after the event that ended the request, with a lock in
-// between.
+// Start() and OnEvent() may run on different threads, and an event may arrive before its Start() returns. A
+// lock orders the next Start() after the event that completed the request.
 class Operation {
  public:
   virtual ~Operation() = default;
 
-  // Before each Start(): the moment from which its latency counts.
+  // Called before each Start() with the time from which latency is measured.
   virtual void CountFrom(Clock::time_point /*from*/) {}
 
-  // Sends the next request. REQUIRES: the last one is over.
+  // Sends the next request. REQUIRES: the previous one has completed.
   virtual void Start() = 0;
 
-  // Takes an event of this client. When the request is over, and nothing of it is under way: the moment at
-  // which what was asked for was there, or the request failed.
+  // Handles an event of this client. After the request's last event, returns the time at which its result
+  // arrived or it failed.
   virtual std::optional<Clock::time_point> OnEvent(int step, bool ok) = 0;
 
-  // How the last request ended.
+  // The status of the last request.
   virtual const grpc::Status& status() const = 0;
 
-  // How many operations a request stands for; each has its latency.
+  // Operations per request; each is recorded with the request's latency.
   virtual std::int64_t count() const { return 1; }
 
-  // Whether the last answer had in it what was asked for. A read of keys that nobody wrote is cheap, and
-  // measures nothing.
+  // Whether the last response contained the requested data. Reads of missing keys are misleadingly cheap.
   virtual bool found() const { return true; }
 };
 

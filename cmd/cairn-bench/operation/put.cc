@@ -18,7 +18,7 @@ class Put final : public Unary<pb::KV, pb::PutRequest, pb::PutResponse, &pb::KV:
   void CountFrom(Clock::time_point from) override { from_ = from; }
 
  private:
-  // Before the load begins, which keeps it alive.
+  // Runs before the load starts; the puts then keep the session alive.
   void OpenSession(const Place& place) {
     grpc::ClientContext context;
     AttachToken(place.login, context);
@@ -26,7 +26,7 @@ class Put final : public Unary<pb::KV, pb::PutRequest, pb::PutResponse, &pb::KV:
     kv::client::v1::OpenSessionRequest request;
     kv::client::v1::OpenSessionResponse opened;
     const auto stub = kv::client::v1::Session::NewStub(place.channel);
-    // Without one every put fails, and says why.
+    // If this fails, every put fails and reports the reason.
     stub->Open(&context, request, &opened);
     session_ = opened.id();
   }

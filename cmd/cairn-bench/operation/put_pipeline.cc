@@ -9,7 +9,7 @@ using kv::client::v1::PipelineRequest;
 using kv::client::v1::PipelineResponse;
 using SessionService = kv::client::v1::Session;
 
-// So many puts in a message, which count one by one; each has the latency of the whole.
+// Sends a batch of puts per message. Each put counts as an operation with the batch's latency.
 class PutPipeline final : public Streaming<SessionService, PipelineRequest, PipelineResponse,
                                            &SessionService::Stub::AsyncPipeline> {
  public:
@@ -33,7 +33,7 @@ class PutPipeline final : public Streaming<SessionService, PipelineRequest, Pipe
     }
   }
 
-  // After an error nobody knows how far the last session has come, so each stream has its own.
+  // Each stream opens a new session, because the old one's sequence number is unknown after an error.
   void OnOpen() override {
     context_.emplace();
     AttachToken(login(), *context_);
@@ -78,7 +78,7 @@ class PutPipeline final : public Streaming<SessionService, PipelineRequest, Pipe
   std::unique_ptr<grpc::ClientAsyncResponseReader<OpenSessionResponse>> call_;
   PipelineRequest request_;
   std::uint64_t next_ = 1;     // Number of the next command.
-  std::int64_t answered_ = 0;  // Of the present message.
+  std::int64_t answered_ = 0;  // Responses received for the current batch.
 };
 
 }  // namespace

@@ -6,8 +6,7 @@ namespace {
 
 namespace pb = kv::client::pb;
 
-// Asks from key to key, without a limit: with one, a server would still count all keys up to the range's end,
-// and that is another measure.
+// Reads an exact key range. With a limit instead, the server would also count all keys to the range end.
 class Range final : public Unary<pb::KV, pb::RangeRequest, pb::RangeResponse, &pb::KV::Stub::AsyncRange> {
  public:
   explicit Range(const Place& place) : Unary(place), size_(place.options.range_size) {

@@ -14,9 +14,8 @@
 
 namespace cairn::bench {
 
-// An operation on a stream that stays open from one request to the next. Between requests nothing is under
-// way on it. After an error, and when an answer takes longer than the timeout, the stream is closed, and the
-// next request opens another; its latency has that in it, as it has for whoever depends on such a stream.
+// An operation on a stream that stays open, and idle, between requests. An error or a timeout closes the
+// stream. The next request reopens it, which counts in its latency as it would for a real client.
 template <typename Service, typename Request, typename Response, auto kCall>
 class Streaming : public Operation {
  public:
@@ -75,35 +74,33 @@ class Streaming : public Operation {
  protected:
   enum Step { kOpened, kClosed, kExpired, kWritten, kRead, kCalled, kSteps };
 
-  // Chooses what the next request is about; the stream may not be open yet.
+  // Builds the next request; the stream may not be open yet.
   virtual void Prepare() {}
-  // The stream is new. Asks at once, unless something has to come first.
+  // Called when a new stream is open. Override it for setup that precedes the request.
   virtual void OnOpen() { Ask(); }
-  // Sends the request.
   virtual void Ask() = 0;
-  // What Write(), Read() or a call of the operation's own has led to.
+  // Handles the completion of Write(), Read() or a unary call of the subclass.
   virtual void OnStep(int step) = 0;
 
-  // One of each at a time.
+  // At most one write and one read may be pending.
   void Write(const Request& request) { stream_->Write(request, TagOf(kWritten)); }
   void Read() { stream_->Read(&response_, TagOf(kRead)); }
-  // What was asked for is there, though more events of the request may come.
+  // Records the response time; more events of the request may follow.
   void Answered() { answered_ = Clock::now(); }
-  // A call beside the stream has failed. What is under way on the stream would wait for ever.
+  // Fails the request, and cancels the stream so that its pending operations complete.
   void Fail(const grpc::Status& status) {
     failure_ = status;
     broken_ = true;
     context_->TryCancel();
   }
 
-  // For an event that will come: each is counted.
+  // Returns a completion tag and counts it as pending.
   void* TagOf(Step step) {
     ++pending_;
     events_[step] = {.client = client_, .step = step};
     return &events_[step];
   }
 
-  // Of what is sent now.
   std::chrono::system_clock::time_point Deadline() const {
     return std::chrono::system_clock::now() + timeout_;
   }
@@ -117,17 +114,17 @@ class Streaming : public Operation {
   const std::size_t client_;
   const std::chrono::milliseconds timeout_;
   const std::unique_ptr<typename Service::Stub> stub_;
-  // Of all that follows, and of what derived classes have. A request is several events: the first may come
-  // while another thread is still in Start() and asks for the next.
+  // Guards the fields below and those of subclasses: a request's first event may arrive while another thread
+  // is still in Start().
   absl::Mutex mu_;
   Event events_[kSteps];
-  int pending_ = 0;  // Events that will come.
+  int pending_ = 0;  // Outstanding completions.
   bool broken_ = false;
-  grpc::Status failure_;  // Why we closed it; OK: we did not.
+  grpc::Status failure_;  // Set by Fail().
   grpc::Status status_;
   Clock::time_point answered_;
-  std::optional<grpc::Alarm> expiry_;  // Of the last request.
-  bool expires_ = false;               // Its event will come.
+  std::optional<grpc::Alarm> expiry_;  // Timeout of the current request.
+  bool expires_ = false;               // The alarm's completion is pending.
   Response response_;
   std::optional<grpc::ClientContext> context_;                                // Outlives the stream.
   std::unique_ptr<grpc::ClientAsyncReaderWriter<Request, Response>> stream_;  // Null: none is open.

@@ -6,7 +6,7 @@ namespace {
 
 namespace pb = kv::client::pb;
 
-// One put; with --compare it depends on a comparison, which always holds, so that both forms write as much.
+// A transaction with one put. The comparison of --compare always holds, so both forms write the same.
 class Txn final : public Unary<pb::KV, pb::TxnRequest, pb::TxnResponse, &pb::KV::Stub::AsyncTxn> {
  public:
   explicit Txn(const Place& place) : Unary(place), put_(*request().add_success()->mutable_request_put()) {
@@ -28,8 +28,8 @@ class Txn final : public Unary<pb::KV, pb::TxnRequest, pb::TxnResponse, &pb::KV:
     if (compare_ != nullptr) compare_->set_key(key.data(), key.size());
   }
 
-  pb::PutRequest& put_;             // In the request.
-  pb::Compare* compare_ = nullptr;  // There, too; null: there is none.
+  pb::PutRequest& put_;             // Points into the request.
+  pb::Compare* compare_ = nullptr;  // Likewise; null without --compare.
 };
 
 }  // namespace

@@ -11,8 +11,8 @@
 
 namespace cairn::bench {
 
-// An operation that is one unary call. `kCall` is the stub's function, as in &pb::KV::Stub::AsyncPut. The
-// request is used again, with the memory that it has; gRPC wants a new context for each call.
+// An operation that is one unary call. `kCall` is the stub's method, such as &pb::KV::Stub::AsyncPut. The
+// request message is reused; gRPC requires a new context per call.
 template <typename Service, typename Request, typename Response, auto kCall>
 class Unary : public Operation {
  public:
@@ -37,10 +37,9 @@ class Unary : public Operation {
   const grpc::Status& status() const final { return status_; }
 
  protected:
-  // The fields that differ from those of the last request.
+  // Sets the fields that change between requests.
   virtual void Fill(Request& request) = 0;
 
-  // Adds the metadata of the call.
   virtual void Stamp(grpc::ClientContext& /*context*/) {}
 
   Workload& workload() { return workload_; }
@@ -57,7 +56,7 @@ class Unary : public Operation {
   Request request_;
   Response response_;
   grpc::Status status_;
-  std::optional<grpc::ClientContext> context_;  // Outlives the call: that lives in its memory.
+  std::optional<grpc::ClientContext> context_;  // Outlives call_, which lives in its arena.
   std::unique_ptr<grpc::ClientAsyncResponseReader<Response>> call_;
 };
 

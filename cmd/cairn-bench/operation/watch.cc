@@ -47,7 +47,7 @@ class Watch final
           {grpc::StatusCode::CANCELLED, reason.empty() ? "the server has cancelled the watch" : reason});
     }
     if (response().created()) return Ask();
-    if (response().events().empty()) return Read();  // Progress.
+    if (response().events().empty()) return Read();  // A progress notification.
     Answered();
   }
 

@@ -7,10 +7,10 @@
 
 namespace cairn::bench {
 
-// For programs. Times are in microseconds, as the names say.
+// The --json report of one load. Field names give the units.
 nlohmann::ordered_json JsonReport(const Measurement& measurement);
 
-// With its newline. What is not UTF-8 in a server's text is replaced.
+// Serializes to one line with a trailing newline, replacing invalid UTF-8.
 std::string JsonLine(const nlohmann::ordered_json& json);
 
 }  // namespace cairn::bench

@@ -17,7 +17,7 @@ double MicrosAt(const Histogram& latencies, double part) {
   return Micros(static_cast<double>(latencies.Percentile(part)));
 }
 
-// Points of the curve, twenty for each further nine, up to the last request but one.
+// The latency CDF, with twenty points per nine (90 %, 99 %, ...), up to the second slowest request.
 Json Curve(const Histogram& latencies) {
   constexpr double kPerNine = 20;
   constexpr double kMostNines = 5;
@@ -31,7 +31,7 @@ Json Curve(const Histogram& latencies) {
   return curve;
 }
 
-// As jepsen/report/time_chart.js wants them.
+// A time series in the format of jepsen/report/time_chart.js.
 Json Level(const Tally::Series& series) {
   Json ok = Json::array();
   Json fail = Json::array();

@@ -8,13 +8,13 @@
 
 namespace cairn::bench {
 
-// A measurement and whose it is: "cairn", "etcd".
+// A measurement labelled with its target: "cairn", "etcd".
 struct NamedRun {
   std::string name;
   const Measurement* measurement = nullptr;  // Not null; outlives this.
 };
 
-// What page.js shows of one load and all who bore it.
+// The data that page.js shows for one load across targets.
 nlohmann::ordered_json LoadData(const std::string& name, const std::vector<NamedRun>& runs);
 
 // The page's data for one measurement alone.

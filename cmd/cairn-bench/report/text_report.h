@@ -6,10 +6,10 @@
 
 namespace cairn::bench {
 
-// A sentence that says which load this was.
+// Describes a load in one line.
 std::string Describe(const LoadOptions& options);
 
-// For a terminal.
+// Formats a measurement for a terminal.
 std::string TextReport(const Measurement& measurement);
 
 }  // namespace cairn::bench

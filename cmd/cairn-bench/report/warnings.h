@@ -7,7 +7,7 @@
 
 namespace cairn::bench {
 
-// What makes the figures mean something else than they seem to, a sentence each, with what to do about it.
+// Returns one warning, with a remedy, for each condition that makes the results misleading.
 std::vector<std::string> WarningsOf(const Measurement& measurement);
 
 }  // namespace cairn::bench

@@ -8,7 +8,7 @@
 
 namespace cairn::bench {
 
-// Writes a page in one file, which loads nothing. `text` is for browsers without scripts.
+// Writes a self-contained HTML report. `text` is the fallback without JavaScript.
 absl::Status WritePage(const std::string& path, const nlohmann::ordered_json& data, std::string_view text);
 
 }  // namespace cairn::bench

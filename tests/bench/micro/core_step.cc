@@ -1,5 +1,4 @@
-// What three cores do for 32 puts that arrive together: proposed, replicated, acknowledged, committed
-// everywhere.
+// Three Raft cores propose, replicate and commit a batch of 32 puts.
 #include <array>
 #include <cstdint>
 #include <memory>

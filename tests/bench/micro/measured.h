@@ -3,14 +3,13 @@
 #include <absl/functional/function_ref.h>
 #include <benchmark/benchmark.h>
 
-// What tests/bench/micro.py counts the instructions of. A benchmark makes what it needs, then does its
-// operation once per run through Measured(), which callgrind knows by its name.
+// Instruction counting for tests/bench/micro.py. After setup, a benchmark runs each iteration through
+// Measured(), which callgrind selects by name.
 namespace cairn::bench {
 
 void Measured(absl::FunctionRef<void()> operation);
 
-// For Apply(): as many runs as CAIRN_RUNS says, so that counted instructions can be divided; else as many as
-// take a while.
+// For Apply(): fixes the iteration count at CAIRN_RUNS, if set, so that counts can be divided by it.
 void Runs(benchmark::internal::Benchmark* bench);
 
 }  // namespace cairn::bench

@@ -1,4 +1,4 @@
-// A frame between peers that carries 32 puts: made, and read as gRPC hands it over.
+// Encodes and decodes a peer frame of 32 puts.
 #include <string>
 #include <utility>
 

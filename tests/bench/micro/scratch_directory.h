@@ -8,12 +8,12 @@
 
 namespace cairn::bench {
 
-// An empty directory below the working directory (/tmp may not be a disk), gone with the object.
+// A temporary directory below the working directory, because /tmp may be in memory.
 class ScratchDirectory {
  public:
   ScratchDirectory() { CAIRN_ASSERT(::mkdtemp(path_.data()) != nullptr, "no directory {}", path_); }
   ~ScratchDirectory() {
-    std::error_code error;  // What cannot be removed stays.
+    std::error_code error;  // Best effort.
     std::filesystem::remove_all(path_, error);
   }
   ScratchDirectory(const ScratchDirectory&) = delete;

@@ -1,4 +1,4 @@
-// The state machine on RocksDB, 10,000 keys of 256 bytes in it: what 32 puts cost to apply, and what is read.
+// Applies and reads on a RocksDB state machine with 10,000 values of 256 bytes.
 #include <fmt/format.h>
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// One change, and 100 watchers of its prefix on ten streams: fed, and taken by all.
+// Delivers one change to 100 prefix watchers on ten streams.
 #include <cstddef>
 #include <memory>
 #include <span>

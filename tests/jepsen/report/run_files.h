@@ -10,7 +10,7 @@
 
 namespace cairn::jepsen::report {
 
-// The folder of a run that never was; it goes with this.
+// A temporary run directory for synthetic files.
 class RunFiles {
  public:
   void Write(std::string_view name, std::string_view text) const {

@@ -13,7 +13,7 @@
 
 namespace cairn::bench::testing {
 
-// A load on one node in this process, whose answers can be held up or refused. All requests count.
+// Runs a load, without warm-up, against an in-process fake member that can delay or reject requests.
 class OneNode : public ::testing::Test {
  protected:
   OneNode() {
@@ -33,7 +33,7 @@ class OneNode : public ::testing::Test {
                       .thread = 0});
   }
 
-  // Begins, and runs until `calls` requests have reached the node.
+  // Runs until `calls` requests have reached the member.
   void RunUntil(int calls) {
     Begin();
     std::thread thread([this] { loop_->Run(); });
