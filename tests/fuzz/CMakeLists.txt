@@ -7,13 +7,13 @@ set(fuzz_first_bytes_sources first_bytes.cc ${CMAKE_SOURCE_DIR}/kv/api/net/first
 find_package(Boost 1.81 CONFIG REQUIRED)
 set(fuzz_wire_sources wrapped_frame.cc ${CMAKE_SOURCE_DIR}/tests/raft/transport/random_frame.cc)
 # The codecs without the streams.
-foreach(source codec framing snapshot_codec wire_convert)
+foreach(source codec framing snapshot/snapshot_codec wire_convert)
   list(APPEND fuzz_wire_sources ${CMAKE_SOURCE_DIR}/raft/transport/${source}.cc)
 endforeach()
 # The decoders without RocksDB.
 set(fuzz_stored_sources stored_bytes.cc)
-foreach(source lease_rows members_codec schema store_home)
-  list(APPEND fuzz_stored_sources ${CMAKE_SOURCE_DIR}/kv/store/${source}.cc)
+foreach(source schema/lease_rows.cc schema/members_codec.cc schema/schema.cc directory/store_home.cc)
+  list(APPEND fuzz_stored_sources ${CMAKE_SOURCE_DIR}/kv/store/${source})
 endforeach()
 set(fuzz_stored_deps cairn_kv_model cairn_core cairn_proto_etcd cairn_proto_command)
 # The reader without what makes and restores stores.
@@ -22,9 +22,9 @@ foreach(source backup_format backup_reader sha256)
   list(APPEND fuzz_backup_sources ${CMAKE_SOURCE_DIR}/kv/backup/${source}.cc)
 endforeach()
 set(fuzz_backup_deps cairn_kv_model cairn_core cairn_proto_backup OpenSSL::Crypto)
-set(fuzz_etcd_sources etcd_files.cc)
+set(fuzz_etcd_sources etcd_files.cc ${CMAKE_SOURCE_DIR}/kv/store/directory/store_home.cc)
 foreach(source backup/backup_format backup/sha256 migrate/bolt_reader migrate/bolt_writer migrate/etcd_auth
-               migrate/etcd_schema migrate/etcd_snapshot migrate/etcd_wal store/crc32c store/store_home)
+               migrate/etcd_schema migrate/etcd_snapshot migrate/etcd_wal)
   list(APPEND fuzz_etcd_sources ${CMAKE_SOURCE_DIR}/kv/${source}.cc)
 endforeach()
 set(fuzz_wire_deps cairn_base cairn_proto_raft gRPC::grpc++)
