@@ -68,7 +68,7 @@ std::string Filled(std::string_view form,
     const std::string_view name = form.substr(open + 2, close - open - 2);
     const auto* const value =
         std::find_if(values.begin(), values.end(), [&](const auto& each) { return each.first == name; });
-    CAIRN_ASSERT(value != values.end(), "the page wants {}", name);
+    CAIRN_ASSERT(value != values.end(), "no value for placeholder {}", name);
     filled += value->second;
     at = close + 2;
   }

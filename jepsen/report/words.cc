@@ -49,7 +49,7 @@ std::string Ending(const Operation& operation) {
   if (operation.outcome == Outcome::kOk) {
     return fmt::format("completed at {}{}", Moment(operation.end.value_or(0)), Revision(operation));
   }
-  if (operation.outcome == Outcome::kFail) return "refused" + error;
+  if (operation.outcome == Outcome::kFail) return "rejected" + error;
   return (operation.end.has_value() ? "outcome unknown" : "no response") + error;
 }
 

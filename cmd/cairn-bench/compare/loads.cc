@@ -72,7 +72,7 @@ constexpr std::array kRecipes = {
 
 const Recipe& RecipeOf(Load load) {
   const auto* const recipe = std::ranges::find(kRecipes, load, &Recipe::load);
-  CAIRN_ASSERT(recipe != kRecipes.end(), "load {} has no recipe", static_cast<int>(load));
+  CAIRN_ASSERT(recipe != kRecipes.end(), "load {} has no spec", static_cast<int>(load));
   return *recipe;
 }
 

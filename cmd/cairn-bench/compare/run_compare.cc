@@ -139,7 +139,7 @@ int RunCompare(int argc, char** argv) {
       ->capture_default_str();
   app.add_option("--cairn", options.cairn, "the path of cairnd")->capture_default_str();
   app.add_option("--etcd", options.etcd, "the path of etcd")->capture_default_str();
-  app.add_flag("--json", json, "print what the page has as one line of JSON");
+  app.add_flag("--json", json, "print the report's data as one line of JSON");
   app.add_option("--html", html, "the page to write; an empty name: none")
       ->take_last()
       ->capture_default_str();

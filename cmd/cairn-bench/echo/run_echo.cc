@@ -19,7 +19,7 @@ int RunEcho(int argc, char** argv) {
       "on "
       "this machine. Measure it with 'cairn-bench put'.",
       "cairn-bench echo");
-  app.add_option("--port", options.port, "on loopback; 0: one that is free")
+  app.add_option("--port", options.port, "on loopback; 0: any free port")
       ->check(CLI::Range(0, 65535))
       ->capture_default_str();
   app.add_option("--threads", options.threads, "one for two cores is best")
@@ -45,7 +45,7 @@ int RunEcho(int argc, char** argv) {
     fmt::print(stderr, "Error: {}\n", MessageOf(server.status()));
     return kFailed;
   }
-  fmt::print(stderr, "answering at 127.0.0.1:{}\n", (*server)->port());
+  fmt::print(stderr, "listening at 127.0.0.1:{}\n", (*server)->port());
   int signal = 0;
   sigwait(&signals, &signal);
   return kOk;
