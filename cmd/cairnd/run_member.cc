@@ -103,8 +103,9 @@ absl::Status MemberRunner::Serve(Node& node) {
     TrimHeap(resources_.memory_bytes);
     if (stop_.TakeHangup()) OnHangup(settings_.log);
     if (absl::Status step = node.Step(clock_->Now()); !step.ok()) {
-      LogError(TellsOfRemoval(step) ? "this member was removed from the cluster" : "this member cannot go on",
-               {{"reason", std::string(MessageOf(step))}});
+      LogError(
+          TellsOfRemoval(step) ? "this member was removed from the cluster" : "this member cannot continue",
+          {{"reason", std::string(MessageOf(step))}});
       return step;
     }
     if (!ready && node.IsReady()) {
@@ -116,7 +117,7 @@ absl::Status MemberRunner::Serve(Node& node) {
 }
 
 void MemberRunner::OnFatal(const absl::Status& status) {
-  LogError("this member cannot go on", {{"reason", std::string(MessageOf(status))}});
+  LogError("this member cannot continue", {{"reason", std::string(MessageOf(status))}});
   const absl::MutexLock lock(&mu_);
   fatal_.Update(status);
   stop_.Raise();
@@ -135,7 +136,7 @@ int MemberRunner::Shutdown(Node& node, const absl::Status& reason) {
   const absl::Status closed =
       node.Stop(reason.ok() || removed ? kStopPatience : std::chrono::milliseconds(0));
   if (!closed.ok()) {
-    LogError("the store could not be flushed; the log still has what it lacks",
+    LogError("the store could not be flushed; the missing writes remain in the log",
              {{"reason", std::string(MessageOf(closed))}});
   }
   LogInfo("stopped");

@@ -53,7 +53,7 @@ std::shared_ptr<const raft::NodeClock> ClockOfThisNode() {
   // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread changes the environment.
   const char* const path = std::getenv("CAIRN_TEST_CLOCK");
   if (path == nullptr) return machine;
-  LogWarning("CAIRN_TEST_CLOCK is set: a test decides what time it is here; never do this in production",
+  LogWarning("CAIRN_TEST_CLOCK is set: a test controls the clock; never use this in production",
              {{"file", path}});
   return std::make_shared<TestClock>(path, std::move(machine));
 }

@@ -28,7 +28,8 @@ absl::Status CheckContent(const ImageManifest& image) {
   std::uint64_t content = 0;
   for (const StoreImage::FileInfo& file : image.files) {
     if (file.size > kContentMax || (content += file.size) > kContentMax) {
-      return absl::InvalidArgumentError(fmt::format("{} is said to have {} bytes", file.name, file.size));
+      return absl::InvalidArgumentError(
+          fmt::format("{} has an invalid size of {} bytes", file.name, file.size));
     }
   }
   return absl::OkStatus();
@@ -66,13 +67,13 @@ absl::StatusOr<std::size_t> BackupHeadBytes(std::string_view prelude) {
   CAIRN_ASSERT(prelude.size() == kBackupPreludeBytes, "size={}", prelude.size());
   if (!prelude.starts_with(kMagic)) {
     if (prelude.starts_with(kBoltPage)) {
-      return absl::InvalidArgumentError("this is no backup of cairn; it looks like one of etcd");
+      return absl::InvalidArgumentError("this is not a cairn backup; it looks like one of etcd");
     }
     for (const std::string_view magic : {"\x1f\x8b", "PK\x03\x04", "\x28\xb5\x2f\xfd", "\3757zXZ", "BZh"}) {
       if (prelude.starts_with(magic))
         return absl::InvalidArgumentError("the file is compressed; unpack it first");
     }
-    return absl::InvalidArgumentError("this is no backup of cairn");
+    return absl::InvalidArgumentError("this is not a cairn backup");
   }
   // Check the version first: a newer format may use a different checksum.
   const std::uint64_t version = FromLittleEndian(prelude.substr(8, 4));
@@ -99,7 +100,7 @@ absl::StatusOr<BackupInfo> DecodeBackupHead(std::string_view head) {
   const std::string_view bytes = covered.substr(kBackupPreludeBytes);
   v1::BackupDescription description;
   if (!description.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-    return absl::InvalidArgumentError("what it says of itself cannot be read");
+    return absl::InvalidArgumentError("the description in the header is malformed");
   }
   BackupInfo info{.program = description.program(),
                   .cluster_id = description.cluster_id(),

@@ -122,7 +122,7 @@ absl::Status BackupReader::CheckEnd() {
   if (size() == end_) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(Take(Sha256::kBytes, bytes));
   if (bytes == digest_.Finish()) return absl::OkStatus();
-  return Corruption(input_->name(), end_, "the SHA-256 here is not that of what stands before it");
+  return Corruption(input_->name(), end_, "the SHA-256 does not match the contents");
 }
 
 }  // namespace cairn::kv

@@ -41,7 +41,7 @@ absl::StatusOr<std::string> BackupSource::Next() {
     CAIRN_ASSIGN_OR_RETURN(piece, ReadBlock(*block));
   } else {
     piece.assign(static_cast<std::size_t>(bytes_ - given_), '\0');
-    CAIRN_ASSERT(piece.size() < kBackupPageBytes, "{} of {} bytes were given", given_, bytes_);
+    CAIRN_ASSERT(piece.size() < kBackupPageBytes, "{} of {} bytes were emitted", given_, bytes_);
   }
   given_ += piece.size();
   digest_.Add(piece);

@@ -13,7 +13,7 @@ Sha256::Sha256() : context_(EVP_MD_CTX_new()) {
 
 void Sha256::Add(std::string_view bytes) {
   const int added = EVP_DigestUpdate(context_.get(), bytes.data(), bytes.size());
-  CAIRN_ASSERT(added == 1, "OpenSSL refused {} bytes", bytes.size());
+  CAIRN_ASSERT(added == 1, "OpenSSL rejected {} bytes", bytes.size());
 }
 
 std::string Sha256::Finish() {

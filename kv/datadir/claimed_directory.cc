@@ -46,7 +46,7 @@ absl::Status SystemError(int error, const std::string& path, std::string_view do
 // Adds advice for the operator to an error from creating a directory.
 absl::Status Advise(const absl::Status& error, const std::string& path) {
   std::string_view advice;
-  if (absl::IsPermissionDenied(error)) advice = "; it must be possible for the user that runs cairnd";
+  if (absl::IsPermissionDenied(error)) advice = "; the user that runs cairnd needs permission to create it";
   if (absl::IsResourceExhausted(error)) advice = "; free some space and start again";
   return {error.code(), fmt::format("cannot make {}: {}{}", path, MessageOf(error), advice)};
 }

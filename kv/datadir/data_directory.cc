@@ -29,8 +29,9 @@ absl::Status CheckEmpty(const std::string& path, const std::vector<std::string>&
   }
   for (const std::string& part : parts) {
     if (!ClaimedDirectory::HasContent(part)) continue;
-    return Refuse("{} has data in it, but {} has no identity file; give a directory that is empty or whole",
-                  part, path);
+    return Refuse(
+        "{} has data in it, but {} has no identity file; give a directory that is empty or complete", part,
+        path);
   }
   return absl::OkStatus();
 }
@@ -47,14 +48,14 @@ absl::Status CheckSameMember(const std::string& path, const Identity& recorded, 
 
 absl::Status RefuseUnknownLog(const std::string& path) {
   return Refuse(
-      "{} has no identity file, so it cannot be told whose log it is; bring back the whole directory", path);
+      "{} has no identity file, so the owner of this log is unknown; bring back the whole directory", path);
 }
 
 absl::Status CheckWhole(const std::vector<std::string>& parts) {
   for (const std::string& part : parts) {
     if (ClaimedDirectory::HasContent(part)) continue;
     return Refuse(
-        "{} is missing or empty: this member has forgotten what it voted for and what it acknowledged; "
+        "{} is missing or empty: this member has lost its vote and its acknowledged entries; "
         "bring it back, or put a new member in its place ('cairnctl member replace')",
         part);
   }

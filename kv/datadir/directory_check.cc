@@ -62,7 +62,7 @@ absl::StatusOr<DirectoryCheck> CheckDirectory(const std::string& directory,
   if (absl::IsDataLoss(owner)) check.damage.emplace_back(MessageOf(owner));
   const absl::StatusOr<Finding> finding = ReadFinding(directory);
   if (finding.ok() && !finding->text.empty()) {
-    check.notes.push_back("the member had taken itself out of service: " + finding->text);
+    check.notes.push_back("the member had quarantined itself: " + finding->text);
   }
   CAIRN_RETURN_IF_ERROR(CheckLog(log, check));
   const absl::StatusOr<kv::StoreCheck> store = kv::CheckStore(directory + "/store");

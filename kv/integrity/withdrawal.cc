@@ -18,7 +18,7 @@ bool Withdrawal::IsFit(std::chrono::steady_clock::time_point now) {
   if (Sabotaged("unfit-member-leads-on")) return false;
   if (now >= next_hand_over_ && group_.status().is_leader() && !options_.is_alone()) {
     next_hand_over_ = now + options_.patience;
-    LogInfo("handing leadership over, because of the damaged data");
+    LogInfo("transferring leadership because the data is corrupt");
     group_.TransferLeadership(std::nullopt, [](const absl::Status& /*result*/) {});
   }
   return false;
@@ -29,14 +29,14 @@ void Withdrawal::Remember() {
   const Finding finding{.fault = fitness_.fault(), .text = fitness_.finding()};
   const std::string_view consequence =
       options_.is_alone() && finding.fault == kv::Fault::kDamage
-          ? "the data of this member is damaged, and no other one has it: "
-            "from now on it serves reads of what is "
-            "whole and changes nothing; save what can be read, then restore "
+          ? "the data of this member is damaged, and no other member has a copy: "
+            "from now on it serves reads of intact data "
+            "and rejects writes; save what can be read, then restore "
             "a backup ('cairnctl snapshot restore')"
       : options_.can_self_repair()
           ? "the data of this member is corrupt: it rejects requests until it has repaired itself"
           : "the data of this member is corrupt: it rejects requests from now "
-            "on, and the others go on; put a new "
+            "on, while the other members keep serving; put a new "
             "member in its place ('cairnctl member replace')";
   LogError(consequence, {{"finding", finding.text}});
   if (Sabotaged("forget-damage-after-a-restart")) return;

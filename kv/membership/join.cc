@@ -49,10 +49,10 @@ absl::StatusOr<Bootstrap> Ask(const std::string& peer_url, const Settings& setti
   const grpc::Status status = stub->Join(&context, request, &reply);
   if (!status.ok()) {
     return absl::Status(static_cast<absl::StatusCode>(status.error_code()),
-                        fmt::format("{} says: {}", peer_url, status.error_message()));
+                        fmt::format("{} responded: {}", peer_url, status.error_message()));
   }
   absl::StatusOr<kv::Members> genesis = kv::schema::DecodeMembers(reply.genesis());
-  if (!genesis.ok()) return Annotate(genesis.status(), fmt::format("the answer of {}", peer_url));
+  if (!genesis.ok()) return Annotate(genesis.status(), fmt::format("the response of {}", peer_url));
   return Bootstrap{.cluster = raft::ClusterId{reply.cluster()},
                    .self = raft::NodeId{reply.member()},
                    .members = *std::move(genesis)};

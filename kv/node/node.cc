@@ -378,7 +378,7 @@ absl::Status Member::Step(steady_clock::time_point now) {
   // The remaining steps propose entries based on local state, so a corrupt member skips them.
   if (!withdrawal_->IsFit(now)) return absl::OkStatus();
   absl::Status published = publisher_->Step(now);
-  if (!published.ok()) return Annotate(published, "the cluster refuses this member");
+  if (!published.ok()) return Annotate(published, "the cluster rejects this member");
   auth_.RevokeEmptyKeyPermissions(database(), *as_root_);
   lease_expiry_->Step(now);
   member_changes_->GiveVotes();
@@ -410,9 +410,9 @@ void Member::HandOver(steady_clock::time_point deadline) {
   const raft::GroupStatus status = replica_->status();
   if (!status.is_leader() || status.config.voters.size() < 2) return;
   if (member_changes_->HandOver(absl::Now() + absl::FromChrono(deadline - steady_clock::now()))) {
-    LogInfo("handed leadership over");
+    LogInfo("transferred leadership");
   } else {
-    LogWarning("could not hand leadership over; the others will elect a leader");
+    LogWarning("could not transfer leadership; the others will elect a leader");
   }
 }
 

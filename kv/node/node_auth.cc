@@ -85,7 +85,7 @@ void NodeAuth::Step(const kv::KvDatabase& database) {
   LogInfo(enabled ? "authentication is enabled" : "authentication is disabled");
   if (enabled && !peers_are_verified_) {
     LogWarning(
-        "the peer port requires no certificate, so whoever reaches it can bypass authentication: set "
+        "the peer port requires no certificate, so any host that reaches it can bypass authentication: set "
         "--peer-trusted-ca-file and https:// peer URLs");
   }
 }

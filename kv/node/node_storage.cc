@@ -46,7 +46,7 @@ absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentia
                                                              .low_bytes = settings_.disk_low_bytes,
                                                              .reserve_bytes = settings_.disk_reserve_bytes});
   absl::StatusOr<std::unique_ptr<SeenPeers>> seen_peers = SeenPeers::Open(directory_->path());
-  if (!seen_peers.ok()) return Annotate(seen_peers.status(), "cannot read who the other members are");
+  if (!seen_peers.ok()) return Annotate(seen_peers.status(), "cannot read the recorded peer incarnations");
   seen_peers_ = *std::move(seen_peers);
   const absl::StatusOr<Finding> finding = ReadFinding(directory_->path());
   if (!finding.ok()) return MarkDamage(finding.status(), /*in_store=*/true);
@@ -92,7 +92,7 @@ absl::StatusOr<raft::RestoredState> NodeStorage::OpenLog(std::uint64_t segment_b
       {.segment_bytes = segment_bytes, .must_exist = !directory_->is_new(), .keep_metadata = true});
   if (absl::IsNotFound(opened.status())) {
     return absl::FailedPreconditionError(
-        fmt::format("{} holds no log ({}): this member has forgotten what it voted for and what it "
+        fmt::format("{} holds no log ({}): this member has lost its vote and the entries that it "
                     "acknowledged; bring it back, or put a new member in its place ('cairnctl member "
                     "replace')",
                     directory_->log_path(), MessageOf(opened.status())));
@@ -107,7 +107,7 @@ absl::StatusOr<raft::RestoredState> NodeStorage::OpenLog(std::uint64_t segment_b
   const std::size_t in_log = opened->contents.entries.size();
   absl::StatusOr<raft::RestoredState> restored = raft::Reconcile(std::move(opened->contents), state, *log_);
   if (!restored.ok())
-    return MarkDamage(Annotate(restored.status(), "log and store do not fit together"), /*in_store=*/false);
+    return MarkDamage(Annotate(restored.status(), "log and store are inconsistent"), /*in_store=*/false);
   const auto to_apply = std::ranges::count_if(
       restored->entries, [&](const raft::Entry& entry) { return entry.id.index > restored->applied; });
   LogInfo("recovered", {{"applied", fmt::to_string(state.last.index)},
@@ -138,7 +138,7 @@ absl::Status NodeStorage::Defragment() {
                            [compacted](absl::Status done) { compacted->set_value(std::move(done)); });
   absl::Status status = compacted->get_future().get();
   if (status.ok()) status = database_->Defragment();
-  if (!status.ok()) LogWarning("defragmenting has failed", {{"reason", std::string(MessageOf(status))}});
+  if (!status.ok()) LogWarning("defragmentation failed", {{"reason", std::string(MessageOf(status))}});
   return status;
 }
 

@@ -132,7 +132,7 @@ TEST(Backup, WhatIsNoneIsCalledByItsName) {
   std::string bolt(4096, '\0');
   bolt[8] = 4;
   EXPECT_NE(message(bolt).find("it looks like one of etcd"), std::string::npos) << message(bolt);
-  EXPECT_EQ(message(std::string(100, 'x')), "backup.db: this is no backup of cairn");
+  EXPECT_EQ(message(std::string(100, 'x')), "backup.db: this is not a cairn backup");
   std::string newer = Small();
   newer[8] = 2;
   EXPECT_NE(message(newer).find("has format 2, and this program knows formats up to 1"), std::string::npos);
