@@ -20,11 +20,11 @@ namespace {
 
 using Commands = std::vector<std::unique_ptr<Command>>;
 
-// The command line, taken apart: what to do, and everything else in order.
+// The command line, split into the command's name and the remaining arguments.
 struct Invocation {
   std::string path;  // Words that name a command or a group of them.
   std::vector<std::string> rest;
-  std::optional<std::string> unknown;  // The first word that continued no command.
+  std::optional<std::string> unknown;  // The first word that is not part of a command's name.
   bool help = false;
   bool version = false;
 };
@@ -52,8 +52,7 @@ bool IsGroup(const Commands& commands, std::string_view path) {
   return false;
 }
 
-// Flags may stand before, between and after the words of a command, so words are looked for until one is
-// complete.
+// Flags may appear before, between and after the words of a command's name.
 Invocation Take(const Commands& commands, const FlagSet& global, const std::vector<std::string>& arguments) {
   Invocation invocation;
   bool complete = false;
@@ -67,7 +66,7 @@ Invocation Take(const Commands& commands, const FlagSet& global, const std::vect
       invocation.version = true;
     } else if (!flags_over && argument.size() > 1 && argument[0] == '-') {
       invocation.rest.push_back(argument);
-      // Before the command only global flags can stand; behind it, its own parser knows better.
+      // Only global flags can precede the command. Later ones are left to the command's FlagSet.
       if (!complete && TakesValue(global, argument) && i + 1 < arguments.size()) {
         invocation.rest.push_back(arguments[++i]);
       }

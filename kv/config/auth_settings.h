@@ -7,6 +7,7 @@
 
 namespace cairn::node {
 
+// Fills in `settings.auth` from the authentication flags.
 absl::Status TakeAuth(const FlagValues& flags, Settings& settings);
 
 }  // namespace cairn::node

@@ -23,7 +23,7 @@ std::optional<std::uint64_t> ParseByteSize(std::string_view text) {
     bytes *= std::pow(binary ? 1024 : 1000, power + 1);
   }
   if (!(bytes >= 0 && bytes < 0x1p64)) return std::nullopt;
-  return static_cast<std::uint64_t>(std::ceil(bytes));  // Up, because 0 means no limit.
+  return static_cast<std::uint64_t>(std::ceil(bytes));  // Rounds up, because 0 means no limit.
 }
 
 }  // namespace cairn::node

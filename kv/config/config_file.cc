@@ -57,7 +57,7 @@ absl::StatusOr<std::string> FlagText(const FlagSpec& flag, const YamlNode& node)
     return text;
   }
   text = node.text;
-  while (text.ends_with('\n')) text.pop_back();  // Of a block scalar.
+  while (text.ends_with('\n')) text.pop_back();  // Block scalars end in newlines.
   if (bool on = false; flag.is_switch() && YAML::convert<bool>::decode(YAML::Node(text), on))
     return std::string(on ? "true" : "false");
   // Templates write large integers as 8.589934592e+09, and Go writes durations in nanoseconds.
@@ -70,8 +70,8 @@ absl::StatusOr<std::string> FlagText(const FlagSpec& flag, const YamlNode& node)
 
 class ConfigReader {
  public:
-  // In the order of the file, as etcd does: unlike in the YAML specification, a merge also overrides the keys
-  // above it.
+  // Applies keys in file order, as etcd does. Contrary to the YAML specification, a merge therefore overrides
+  // the keys above it.
   absl::Status TakeMapping(const YamlNode& mapping, const std::string& section) {
     if (mapping.kind == YamlNode::Kind::kNull) return absl::OkStatus();
     if (mapping.kind != YamlNode::Kind::kMapping)
@@ -102,7 +102,7 @@ class ConfigReader {
   }
 
   ConfigFile Finish() && {
-    // etcd knows these settings only in their section, so that one wins.
+    // etcd reads these settings only within their section, so that value takes precedence.
     for (const auto& [name, setting] : in_sections_) {
       const auto outside = file_.settings.find(name);
       if (outside != file_.settings.end() && outside->second.value != setting.value)
@@ -142,7 +142,7 @@ class ConfigReader {
     }
     if (value.empty()) return absl::OkStatus();
     CAIRN_ASSIGN_OR_RETURN(std::string text, FlagText(*flag, value));
-    // A path or a host name would end there.
+    // A NUL would truncate a path or a host name.
     if (text.find('\0') != std::string::npos) return ErrorInLine(line, "the value has a NUL character");
     settings[name] = {.value = std::move(text), .line = line};
     return absl::OkStatus();

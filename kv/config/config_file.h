@@ -15,11 +15,11 @@ struct ConfigFile {
     std::string value;  // As on a command line.
     int line = 0;
   };
-  std::map<std::string, Setting> settings;  // By a name in FlagTable().
+  std::map<std::string, Setting> settings;  // Keyed by flag name.
   std::vector<std::string> warnings;
 };
 
-// The file is used whole or not at all. InvalidArgument with the cause, and the line if there is one.
+// Any error rejects the whole file, as InvalidArgument with the cause and, if known, the line.
 absl::StatusOr<ConfigFile> ParseConfigFile(std::string_view text);
 absl::StatusOr<ConfigFile> ReadConfigFile(const std::string& path);
 

@@ -25,7 +25,7 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"listen-metrics-urls", kText, "URLS", "none",
      "where to serve /metrics, /health, /livez and /readyz as well, and nothing else"},
 
-    // HTTP on the client URLs, which is what browsers speak.
+    // HTTP on the client URLs.
     {"host-whitelist", kText, "NAME,...", "*", "accepted values of the HTTP Host header"},
     {"cors", kText, "ORIGIN,...", "*", "origins allowed to read HTTP responses (CORS)"},
     {"enable-grpc-gateway", kSwitch, "true|false", "true", "serve the JSON gateway below /v3"},
@@ -73,7 +73,7 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"cipher-suites", kText, "NAME,...", "ECDHE with AES or ChaCha20",
      "TLS 1.2 cipher suites accepted, by IANA name"},
     {"self-signed-cert-validity", kText, "YEARS", "1", "lifetime of a self-signed certificate"},
-    // The cluster, when the data directory is made.
+    // Bootstrap and recovery.
     {"initial-advertise-peer-urls", kText, "URLS", "the listen URLs",
      "how the other members reach this one; as in --initial-cluster"},
     {"initial-cluster", kText, "NAME=URL,...", "this member alone",
@@ -157,7 +157,7 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"help", kSwitch, "", "", "print this and exit"},
     {"version", kSwitch, "", "", "print version and commit, and exit"},
 
-    // Refused at a first start: without them, each member would found its own cluster.
+    // Rejected at a first start: if they were ignored, each member would bootstrap its own cluster.
     {"discovery", kRefused, "", "", kNoDiscovery},
     {"discovery-srv", kRefused, "", "", kNoDiscovery},
     {"discovery-token", kRefused, "", "", kNoDiscovery},

@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::string_view kEnvironmentPrefix = "ETCD_";
 
-// A release ignored these, so a malformed value must not stop an upgraded member.
+// An earlier release ignored these, so a malformed value must not stop an upgraded member.
 constexpr auto kLenientFlags =
     std::to_array<std::string_view>({"auth-token-ttl", "bcrypt-cost", "distributed-tracing-sampling-rate",
                                      "warning-apply-duration", "warning-unary-request-duration"});
@@ -52,7 +52,7 @@ std::string EnvironmentName(std::string_view flag) {
 }
 
 std::string_view NearestFlag(std::string_view name) {
-  // Retired names are short enough to be near to anything: --v.
+  // Retired names such as --v are short enough to match any typo.
   const auto distance = [&](const FlagSpec& flag) {
     return flag.kind == FlagKind::kRetired ? std::numeric_limits<std::size_t>::max()
                                            : EditDistance(flag.name, name);
@@ -146,13 +146,13 @@ class FlagParser {
 
   absl::Status TakeEnvironment(Environment environment) {
     for (const auto& [variable, value] : environment) {
-      // As etcd: an empty variable is none.
+      // As in etcd, an empty variable counts as unset.
       if (!variable.starts_with(kEnvironmentPrefix) || value.empty()) continue;
       const auto table = FlagTable();
       const auto flag = std::find_if(table.begin(), table.end(), [&](const FlagSpec& each) {
         return EnvironmentName(each.name) == variable;
       });
-      // Not refused: such variables belong to etcdctl, to test scripts, to later versions.
+      // Not an error: the variable may belong to etcdctl, a test script or a later version.
       if (flag == table.end()) {
         result_.warnings_.push_back(fmt::format("the environment variable {} belongs to no flag", variable));
       } else if (result_.Has(flag->name)) {
@@ -165,7 +165,7 @@ class FlagParser {
     return absl::OkStatus();
   }
 
-  // To be called after each source of flags, so that the command line still wins over the environment.
+  // Call it after each source of flags, so that the command line still overrides the environment.
   absl::Status ReplaceOlderNames() {
     for (const FlagSpec& flag : FlagTable()) {
       if (flag.kind != FlagKind::kOlderName) continue;
@@ -219,7 +219,7 @@ class FlagParser {
   }
 
   FlagValues Finish() && {
-    // An empty token is a token: member IDs are derived from it.
+    // An empty cluster token is significant, because member IDs are derived from it.
     std::erase_if(result_.values_, [](const auto& flag) {
       return flag.second.empty() && flag.first != "initial-cluster-token";
     });
@@ -257,7 +257,7 @@ class FlagParser {
       case FlagKind::kRefused:
       case FlagKind::kText:
       case FlagKind::kSwitch:
-      case FlagKind::kOlderName:  // Checked as what it stands for, in ReplaceOlderNames().
+      case FlagKind::kOlderName:  // ResolveAliases() validates it as the target flag.
         break;
     }
     result_.values_.insert_or_assign(std::string(flag.name), std::move(value));

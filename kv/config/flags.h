@@ -17,26 +17,26 @@ namespace cairn::node {
 
 std::string EnvironmentName(std::string_view flag);
 
-// The name in the table that takes the fewest edits to become `name`; of those that a person may want.
+// Returns the flag with the smallest edit distance to `name`, excluding retired ones.
 std::string_view NearestFlag(std::string_view name);
 
-// What --help prints.
+// The output of --help.
 std::string HelpText();
 
-// What was given, and where.
+// cairnd's flag values, merged from the command line, the environment or the configuration file.
 class FlagValues {
  public:
   [[nodiscard]] bool Has(std::string_view flag) const { return values_.contains(flag); }
-  // The value if it was given, else `fallback`.
+  // The getters return `fallback` for an unset flag.
   [[nodiscard]] std::string Text(std::string_view flag, std::string_view fallback) const;
   [[nodiscard]] bool Switch(std::string_view flag, bool fallback = false) const;
-  // The numbers and durations (in milliseconds) were checked when they were parsed.
+  // These cannot fail, because ParseFlags() has validated the values.
   [[nodiscard]] std::int64_t Number(std::string_view flag, std::int64_t fallback) const;
   [[nodiscard]] std::int64_t Milliseconds(std::string_view flag, std::int64_t fallback) const;
 
-  // Sentences for the log: what was ignored, and why.
+  // Log messages about ignored settings.
   [[nodiscard]] const std::vector<std::string>& notices() const { return notices_; }
-  // The same for what is probably a mistake.
+  // Log messages about probable mistakes.
   [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:
@@ -48,10 +48,8 @@ class FlagValues {
 
 using Environment = std::span<const std::pair<std::string, std::string>>;
 
-// Parses a command line (without the program's name) and the environment; the command line wins. Takes
-// --flag value, --flag=value, and one dash instead of two, as etcd does; an empty value counts as absent.
-// A --config-file is read, and replaces both.
-// InvalidArgument with a sentence that says what to do.
+// Parses a command line (without the program name) and the environment; the command line takes precedence. An
+// empty value counts as unset. A --config-file replaces both. Errors are InvalidArgument, with advice.
 absl::StatusOr<FlagValues> ParseFlags(std::span<const std::string> arguments, Environment environment);
 
 }  // namespace cairn::node

@@ -41,7 +41,7 @@ absl::Status TakeRotation(const std::string& json, Settings& settings) {
     const std::string key = absl::AsciiStrToLower(items[i]->text);
     const YamlNode& value = *items[i + 1];
     const bool known = key == "maxsize" || key == "maxbackups";
-    // Not for an unknown key: {maxsize:1} is one without a value.
+    // Null is skipped only for known keys: the typo {maxsize:1} parses as an unknown key without a value.
     if (value.text == "0" || value.text == "false" || (known && value.kind == YamlNode::Kind::kNull))
       continue;
     std::uint32_t number = 0;
@@ -84,7 +84,7 @@ absl::Status TakeLog(const FlagValues& flags, Settings& settings) {
   }
   log.level = level->level;
 
-  // etcd's loggers are zap and capnslog; the choice between two forms of a line is what is left of it here.
+  // etcd's loggers are zap and capnslog. Here the flag only selects the default log format.
   const std::string logger = flags.Text("logger", "zap");
   if (logger != "zap" && logger != "capnslog" && logger != "text" && logger != "json") {
     return absl::InvalidArgumentError(

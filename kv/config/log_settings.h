@@ -7,7 +7,7 @@
 
 namespace cairn::node {
 
-// Fills in `settings.log`.
+// Fills in `settings.log` from the logging flags.
 absl::Status TakeLog(const FlagValues& flags, Settings& settings);
 
 }  // namespace cairn::node

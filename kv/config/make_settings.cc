@@ -39,7 +39,7 @@ absl::StatusOr<std::vector<Url>> UrlsOf(const FlagValues& flags, std::string_vie
   return urls;
 }
 
-// What others are told to use: what was given, or else the addresses listened on.
+// Returns the URLs in `flag`, or else the listen URLs.
 absl::StatusOr<std::vector<std::string>> AdvertisedUrls(const FlagValues& flags, std::string_view flag,
                                                         std::vector<Url> urls,
                                                         std::vector<std::string>& warnings) {
@@ -66,7 +66,6 @@ absl::Status TakeAddresses(const FlagValues& flags, Settings& settings) {
   return absl::OkStatus();
 }
 
-// Whose client is a browser, or a probe.
 absl::Status TakeHttp(const FlagValues& flags, Settings& settings) {
   // Empty means the default, as in etcd.
   if (!flags.Text("listen-metrics-urls", "").empty()) {
@@ -93,7 +92,7 @@ bool AreSameEndpoints(const std::vector<std::string>& a, const std::vector<std::
   });
 }
 
-// The stored membership counts. The URLs still name this host in a self-signed certificate.
+// On a restart the stored membership applies. The URLs are still needed for a self-signed certificate.
 void TakeClusterOfRestart(const FlagValues& flags, Settings& settings) {
   settings.advertise_peer_urls =
       TextsOf(UrlsOf(flags, kAdvertisePeer, "").value_or(settings.listen_peer_urls));
@@ -120,7 +119,7 @@ absl::Status TakeCluster(const FlagValues& flags, Settings& settings) {
   }
   settings.joins = state == "existing";
 
-  // etcd adapts its default to the other flags, also where a template spells it out.
+  // etcd adapts its default to the other flags, even if that default is given explicitly.
   constexpr std::string_view kEtcdDefault = "default=http://localhost:2380";
   if (flags.Text("initial-cluster", kEtcdDefault) == kEtcdDefault) {
     settings.initial_cluster = {{.name = settings.name, .urls = settings.advertise_peer_urls}};
@@ -143,7 +142,7 @@ absl::Status TakeCluster(const FlagValues& flags, Settings& settings) {
     return Wrong("--initial-cluster gives {} for '{}', and --initial-advertise-peer-urls {}; make them equal",
                  fmt::join(own->urls, ","), settings.name, fmt::join(settings.advertise_peer_urls, ","));
   }
-  settings.advertise_peer_urls = own->urls;  // The spelling from which the others derive this member's ID.
+  settings.advertise_peer_urls = own->urls;  // Peers derive this member's ID from this spelling.
   return absl::OkStatus();
 }
 
@@ -153,7 +152,7 @@ absl::Status TakeTiming(const FlagValues& flags, Settings& settings) {
     return Wrong("--heartbeat-interval is {} ms; it must be between 1 and {}", heartbeat,
                  kLongestElectionMs / 5);
   }
-  // A heartbeat too slow for our default was chosen for etcd's.
+  // If the heartbeat is too slow for cairn's default timeout, fall back to at least etcd's default.
   const std::int64_t usual = settings.election_timeout.count();
   const std::int64_t election = flags.Number(
       "election-timeout", 5 * heartbeat <= usual ? usual : std::max<std::int64_t>(1000, 5 * heartbeat));
@@ -199,7 +198,7 @@ absl::Status TakeLimits(const FlagValues& flags, Settings& settings) {
     settings.max_learners = static_cast<std::size_t>(learners);
   }
 
-  // etcd takes 0 for its default of 2 GiB and anything below for none; here the default is none.
+  // In etcd, 0 means 2 GiB and a negative value no quota. Here both mean no quota.
   settings.quota_bytes = std::max<std::int64_t>(flags.Number("quota-backend-bytes", 0), 0);
 
   const std::int64_t interval =
@@ -274,7 +273,7 @@ absl::Status TakeRetention(const FlagValues& flags, Settings& settings) {
     return Wrong("--auto-compaction-mode is '{}'; it is either periodic or revision", mode);
   }
   if (!flags.Has("auto-compaction-retention")) {
-    // An hour is no number of revisions; etcd keeps everything then, too.
+    // The default of one hour does not apply in revision mode, where etcd also keeps all history.
     if (!periodic) settings.retention = kv::KeepAll();
     return absl::OkStatus();
   }

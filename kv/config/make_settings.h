@@ -7,8 +7,8 @@
 
 namespace cairn::node {
 
-// Fills in the defaults and checks that all of it fits together. InvalidArgument with a sentence that names
-// the flag. If `has_data` says so of the data directory, the flags for a first start are ignored.
+// Applies defaults and validates the flags together. Errors are InvalidArgument and name the flag. Bootstrap
+// flags are ignored if `has_data` returns true for the data directory.
 absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
                                       const std::function<bool(const std::string&)>& has_data = nullptr);
 

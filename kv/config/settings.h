@@ -38,11 +38,11 @@ struct BackupSettings {
   std::size_t retention = 24;
 };
 
-// What one node is told to be.
+// The validated configuration of one member. MakeSettings() builds it.
 struct Settings {
   std::string name;
   std::string data_directory;
-  std::string log_directory;   // The Raft log's.
+  std::string log_directory;   // Holds the Raft log.
   std::string etcd_directory;  // Where etcd would keep its data with the same flags.
 
   std::vector<Url> listen_client_urls;
@@ -52,18 +52,18 @@ struct Settings {
 
   std::vector<Url> listen_metrics_urls;
   std::vector<Url> listen_client_http_urls;  // If there are any, the client URLs serve only gRPC.
-  std::vector<std::string> http_hosts;       // As kv::ApiOptions, both.
+  std::vector<std::string> http_hosts;       // For this and the next, see kv::ApiOptions.
   std::vector<std::string> http_origins;
   bool gateway = true;
 
-  std::optional<tls::Policy> client_tls;  // Also of the metrics URLs.
+  std::optional<tls::Policy> client_tls;  // Also applies to the metrics URLs.
   std::optional<tls::Policy> peer_tls;
   int self_signed_days = 365;
   kv::auth::Options auth;
 
-  std::vector<ClusterEntry> initial_cluster;  // Sorted by name; has `name`. Empty for a member with data.
+  std::vector<ClusterEntry> initial_cluster;  // Sorted by name; includes this member. Empty on a restart.
   std::string cluster_token;
-  bool joins = false;  // --initial-cluster-state existing: the cluster runs, and knows who this member is.
+  bool joins = false;  // --initial-cluster-state existing: this member was added to a running cluster.
   bool force_new_cluster = false;
   bool self_repair = true;
 
@@ -76,12 +76,12 @@ struct Settings {
   std::int64_t max_txn_ops = 128;
   std::size_t max_learners = std::numeric_limits<std::size_t>::max();
   std::int64_t quota_bytes = 0;                 // 0: none.
-  std::optional<std::uint64_t> disk_low_bytes;  // As DiskWatchOptions, both.
+  std::optional<std::uint64_t> disk_low_bytes;  // For this and the next, see DiskWatchOptions.
   std::optional<std::uint64_t> disk_reserve_bytes;
   kv::Retention retention = kv::KeepFor{std::chrono::hours(1)};
   std::chrono::milliseconds watch_progress_interval = std::chrono::minutes(10);
 
-  std::optional<std::uint64_t> memory_limit;  // In bytes. Nothing: the cgroup's. 0: none.
+  std::optional<std::uint64_t> memory_limit;  // In bytes. Unset: the cgroup's limit. 0: unlimited.
   std::optional<BackupSettings> backup;
 
   kv::trace::Options trace;

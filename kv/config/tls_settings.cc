@@ -83,7 +83,7 @@ absl::Status CheckCombination(const FlagValues& flags, const PortFlags& names, b
     if (given(flag) && !given(needed))
       return absl::InvalidArgumentError(fmt::format("--{} needs --{}", flag, needed));
   }
-  // As in etcd, the system's CAs stand in for a missing CA file. With automatic TLS they would reject every
+  // As in etcd, the system's CAs apply if there is no CA file. With automatic TLS they would reject every
   // member.
   const bool verifies = given(names.ca) || (given(names.require) && given(names.certificate));
   for (const std::string_view flag : {names.require, names.crl, names.allowed_cn, names.allowed_host}) {
@@ -123,7 +123,7 @@ absl::StatusOr<std::optional<tls::Policy>> PolicyOf(const FlagValues& flags, con
   policy.crl_file = flags.Text(names.crl, "");
   CAIRN_ASSIGN_OR_RETURN(policy.allowed_common_names, NameList(flags, names.allowed_cn));
   CAIRN_ASSIGN_OR_RETURN(policy.allowed_hosts, NameList(flags, names.allowed_host));
-  // As in etcd, a certificate that is given wins.
+  // As in etcd, an explicit certificate overrides automatic TLS.
   policy.self_signed = flags.Switch(names.automatic) && policy.certificate_file.empty();
   if (policy.self_signed) {
     policy.certificate_file = fmt::format("{}/fixtures/{}.crt", data_directory, names.port);
@@ -137,7 +137,7 @@ absl::StatusOr<std::optional<tls::Policy>> PolicyOf(const FlagValues& flags, con
 
 bool HasHttps(const std::vector<Url>& urls) { return std::ranges::any_of(urls, &Url::tls); }
 
-// With TLS on the metrics or HTTP URLs alone, anyone could still use gRPC.
+// TLS on the metrics or HTTP URLs alone would leave gRPC unauthenticated.
 absl::Status CheckGrpcIsProtected(const FlagValues& flags, const Settings& settings) {
   for (const std::string_view flag : {kClientFlags.require, kClientFlags.allowed_host}) {
     if (!IsGiven(flags, kClientFlags, flag) || HasHttps(settings.listen_client_urls)) continue;
@@ -158,7 +158,7 @@ absl::Status TakeTls(const FlagValues& flags, Settings& settings) {
                                                      settings.data_directory));
   CAIRN_RETURN_IF_ERROR(CheckGrpcIsProtected(flags, settings));
   if (!settings.client_tls && !settings.peer_tls) {
-    // Not refused: released versions start with these.
+    // Only a warning, because earlier releases start with these flags.
     for (const std::string_view flag : {"cipher-suites", "tls-min-version", "tls-max-version"}) {
       if (flags.Has(flag))
         settings.warnings.push_back(fmt::format("--{} has no effect without an https:// listener", flag));

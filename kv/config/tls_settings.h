@@ -7,7 +7,7 @@
 
 namespace cairn::node {
 
-// Fills in both TLS policies. A protective flag that could not be enforced is InvalidArgument.
+// Fills in both TLS policies. Returns InvalidArgument for a security flag that cannot be enforced.
 // REQUIRES: `settings` has its data directory and all URLs.
 absl::Status TakeTls(const FlagValues& flags, Settings& settings);
 

@@ -5,7 +5,7 @@
 
 namespace cairn::node {
 
-// The flags for traces, slow requests and profiles.
+// Applies the flags for traces, slow requests and profiles.
 void TakeTracing(const FlagValues& flags, Settings& settings);
 
 }  // namespace cairn::node

@@ -89,7 +89,7 @@ constexpr char kNoColon[] = "expected 'key: value', with a space after the colon
 class YamlBuilder final : public YAML::EventHandler {
  public:
   [[nodiscard]] std::shared_ptr<const YamlNode> root() const { return root_; }
-  [[nodiscard]] int last_line() const { return last_line_; }  // Of the last node read.
+  [[nodiscard]] int last_line() const { return last_line_; }  // The line of the last node read.
 
   void OnDocumentStart(const YAML::Mark& mark) override {
     // The parser reports an empty document for a token that it cannot use, and does not advance.
@@ -121,7 +121,7 @@ class YamlBuilder final : public YAML::EventHandler {
 
   void OnScalar(const YAML::Mark& mark, const std::string& tag, YAML::anchor_t anchor,
                 const std::string& value) override {
-    // After a key without a value, the parser takes such a word for that value.
+    // After a key without a value, the parser would read a word without a colon as that value.
     if (AtBlockValue() && mark.column <= open_.back().last_item.column) Reject(mark, kNoColon);
     if (value.empty() && tag.size() > 1 && tag.front() == '!')
       Reject(mark, "'!' makes the value a tag; quote it or remove the '!'");
@@ -147,7 +147,7 @@ class YamlBuilder final : public YAML::EventHandler {
  private:
   struct Complete {
     std::shared_ptr<const YamlNode> node;
-    std::size_t bytes = 0;  // With its aliases expanded, and one more for each node.
+    std::size_t bytes = 0;  // The size with aliases expanded, plus one per node.
   };
   struct Open {
     std::shared_ptr<YamlNode> node;

@@ -33,7 +33,7 @@ std::vector<std::string> LookUp(const std::string& host, int flags) {
   return results;
 }
 
-// The name of an address in the reverse zone, the same for each way to write it; empty if it is none.
+// Returns the canonical reverse-zone name of an address, or an empty string if it is invalid.
 std::string ReverseName(const std::string& address) {
   const std::string unscoped = address.substr(0, address.find('%'));
   std::array<unsigned char, sizeof(in6_addr)> bytes{};

@@ -27,7 +27,7 @@ using PairsByName = std::vector<std::pair<std::string, KeyPair>>;
 absl::Status WriteWithMode(const std::string& path, const std::string& content, mode_t mode) {
   std::string temporary = path + ".XXXXXX";
   const UniqueFd fd(::mkstemp(temporary.data()));
-  if (fd.valid()) errno = ENOSPC;  // A short write sets none.
+  if (fd.valid()) errno = ENOSPC;  // A short write does not set errno.
   const bool written = fd.valid() && ::fchmod(fd.get(), mode) == 0 &&
                        ::write(fd.get(), content.data(), content.size()) == std::ssize(content) &&
                        ::fsync(fd.get()) == 0 && ::rename(temporary.c_str(), path.c_str()) == 0;
@@ -121,7 +121,7 @@ class PairFiles {
 }  // namespace
 
 absl::Status WriteKeyPair(const std::string& stem, const KeyPair& pair) {
-  std::error_code error;  // Writing reports it.
+  std::error_code error;  // Ignored: the write below fails too.
   std::filesystem::create_directories(std::filesystem::path(stem).parent_path(), error);
   CAIRN_RETURN_IF_ERROR(WriteWithMode(stem + ".key", pair.key, 0600));
   return WriteWithMode(stem + ".crt", pair.certificate, 0644);
@@ -203,7 +203,7 @@ WrittenPaths RenewCertificates(const std::string& directory, const std::vector<s
     if (!texts.contains(name)) return absl::InvalidArgumentError(files.Stem(name) + ".crt does not exist");
   }
 
-  std::map<std::string, std::string> renewed;  // By the old text, so that copies stay copies.
+  std::map<std::string, std::string> renewed;  // Keyed by the old PEM text, so that copies stay identical.
   if (std::ranges::count(names, "ca") > 0) {
     const absl::StatusOr<std::string> text = RenewAuthority(authority, std::max(days, kAuthorityDays));
     if (!text.ok()) return Annotate(text.status(), files.Stem("ca") + ".crt");

@@ -17,7 +17,7 @@ inline constexpr std::string_view kMemberCommonName = "cairn-member";
 
 using WrittenPaths = absl::StatusOr<std::vector<std::string>>;
 
-// Writes STEM.key (mode 0600) and then STEM.crt, each atomically. Replaces what is there.
+// Writes STEM.key (mode 0600) and then STEM.crt, each atomically. Replaces existing files.
 absl::Status WriteKeyPair(const std::string& stem, const KeyPair& pair);
 
 // Writes those pairs that `directory` lacks: `ca`, one named after each host, and `root` and `client`, which

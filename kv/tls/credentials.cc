@@ -150,9 +150,9 @@ absl::Status Credentials::VerifyServer(std::string_view chain_pem, const std::st
   CAIRN_ASSIGN_OR_RETURN(const Certificates chain, ParseCertificates(chain_pem));
   const Verdict verdict = trust().VerifyServer(AsPresented(chain), host, check);
   std::optional<Rejection> rejection = verdict.rejection;
-  // etcd does not check those it dials, so a serial number that merely coincides must not count.
+  // etcd does not check servers for revocation, so the same serial number from another issuer must not match.
   if (!rejection) rejection = CheckRevocation({}, verdict.path);
-  // Where members dial with a second certificate, the allowed names are that one's.
+  // If members dial with a separate certificate, the allowed names apply only to that certificate.
   if (!rejection && policy_.outbound_certificate_file.empty()) rejection = CheckAllowedNames(*chain.front());
   return rejection ? rejection->ToStatus(*chain.front()) : absl::OkStatus();
 }

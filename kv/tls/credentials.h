@@ -37,7 +37,7 @@ class Credentials {
 
   [[nodiscard]] const Policy& policy() const { return policy_; }
   [[nodiscard]] const KeyPair& outbound() const { return outbound_; }  // Empty if there is no certificate.
-  // When the first certificate in each file expires, by path.
+  // The earliest certificate expiry in each file, by path.
   [[nodiscard]] const std::map<std::string, std::time_t>& expiries() const { return expiries_; }
   // How many PEM blocks were skipped, by path; only files that have some.
   [[nodiscard]] const std::map<std::string, int>& damaged_blocks() const { return damaged_blocks_; }
@@ -59,7 +59,7 @@ class Credentials {
 
   const Policy policy_;
   Owned<SSL_CTX> context_;
-  std::optional<TrustStore> trust_;  // Of the CA file.
+  std::optional<TrustStore> trust_;  // Loaded from the CA file, if any.
   Revocations revocations_;
   KeyPair outbound_;
   std::map<std::string, std::time_t> expiries_;

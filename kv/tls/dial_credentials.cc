@@ -20,7 +20,7 @@ class ServerCheckAdapter final : public experimental::ExternalCertificateVerifie
     const absl::Status status = check_({host.begin(), host.end()}, {chain.begin(), chain.end()});
     *result = status.ok() ? grpc::Status::OK
                           : grpc::Status(grpc::StatusCode::UNAUTHENTICATED, std::string(status.message()));
-    return true;  // Decided here, without the callback.
+    return true;  // Completed synchronously.
   }
   void Cancel(experimental::TlsCustomVerificationCheckRequest* /*request*/) override {}
 

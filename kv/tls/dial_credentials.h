@@ -11,10 +11,10 @@
 
 namespace cairn::tls {
 
-// Decides on a server from the host that was dialled and the certificates that it sent. On gRPC's threads.
+// Verifies a server's certificate chain for the dialled host. Runs on gRPC's threads.
 using ServerCheck = std::function<absl::Status(const std::string& host, const std::string& chain_pem)>;
 
-// gRPC runs the handshake, and `check` replaces all of its verification. `own` may be empty.
+// Returns gRPC channel credentials in which `check` replaces all of gRPC's verification. `own` may be empty.
 // `protocol_carrier` comes from MakeProtocolCarrier().
 std::shared_ptr<grpc::ChannelCredentials> MakeDialCredentials(const KeyPair& own,
                                                               const std::string& protocol_carrier,

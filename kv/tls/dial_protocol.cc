@@ -53,7 +53,7 @@ int OnSecurityQuery(const SSL* session, const SSL_CTX* context, int operation, i
   if (operation == SSL_SECOP_VERSION && session != nullptr && SSL_is_server(session) == 0 &&
       SSL_in_before(session) == 1) {
     auto* const starting = const_cast<SSL*>(session);
-    SSL_set_security_callback(starting, g_default_security_callback);  // Once is enough.
+    SSL_set_security_callback(starting, g_default_security_callback);  // Runs once per session.
     if (!ApplyCarriedProtocol(starting)) {
       SSL_set_security_callback(starting,
                                 [](const SSL*, const SSL_CTX*, int, int, int, void*, void*) { return 0; });

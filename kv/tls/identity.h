@@ -9,7 +9,7 @@
 
 namespace cairn::tls {
 
-// What one side presents: its certificate, then any intermediates, and the matching key.
+// A TLS identity: a certificate, any intermediates, and the matching private key.
 struct Identity {
   Certificates chain;
   Owned<EVP_PKEY> key;

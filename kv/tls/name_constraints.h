@@ -11,12 +11,12 @@ namespace cairn::tls {
 // constraints that cover subdomains too.
 class NameConstraints {
  public:
-  // Nothing if the certificate has none.
+  // Returns nullopt if the certificate has no name constraints.
   static std::optional<NameConstraints> Of(const X509& authority);
 
   // Whether some constraints are of a kind that Go does not know, such as directory names.
   [[nodiscard]] bool has_unknown_kinds() const { return has_unknown_kinds_; }
-  // Whether all are on host names and IP addresses.
+  // Whether only host names and IP addresses are constrained.
   [[nodiscard]] bool hosts_only() const;
   [[nodiscard]] bool Permit(const AlternativeNames& names) const;
 

@@ -28,7 +28,7 @@ std::string Utf8Of(const ASN1_STRING* value) {
 }
 
 std::string CommonNameIn(const X509_NAME* name) {
-  std::string common;  // Of several, Go takes the last.
+  std::string common;  // Go uses the last CN if there are several.
   for (int i = -1; (i = X509_NAME_get_index_by_NID(name, NID_commonName, i)) >= 0;)
     common = Utf8Of(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(name, i)));
   return common;

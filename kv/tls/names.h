@@ -13,7 +13,7 @@ std::string CommonNameOf(const X509& certificate);  // Empty if there is none.
 // For messages: the CN, or else the whole name, shortened, escaped and in quotes.
 std::string Quoted(const X509_NAME* name);
 
-// The kinds of subject alternative names that Go knows.
+// A certificate's subject alternative names, of the kinds that Go supports.
 struct AlternativeNames {
   std::vector<std::string> dns;
   std::vector<std::string> addresses;  // In binary form.

@@ -9,6 +9,7 @@
 
 namespace cairn::tls {
 
+// The deleter of Owned<T>, a unique_ptr to an OpenSSL object.
 struct OpenSslFree {
   void operator()(BIO* p) const { BIO_free(p); }
   void operator()(EXTENDED_KEY_USAGE* p) const { EXTENDED_KEY_USAGE_free(p); }
@@ -18,7 +19,7 @@ struct OpenSslFree {
   void operator()(GENERAL_NAMES* p) const { GENERAL_NAMES_free(p); }
   void operator()(SSL* p) const { SSL_free(p); }
   void operator()(SSL_CTX* p) const { SSL_CTX_free(p); }
-  void operator()(STACK_OF(X509) * p) const { sk_X509_free(p); }  // Not its certificates.
+  void operator()(STACK_OF(X509) * p) const { sk_X509_free(p); }  // Does not free the certificates.
   void operator()(X509* p) const { X509_free(p); }
   void operator()(X509_CRL* p) const { X509_CRL_free(p); }
   void operator()(X509_EXTENSION* p) const { X509_EXTENSION_free(p); }

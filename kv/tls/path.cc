@@ -42,7 +42,7 @@ std::string DateText(const ASN1_TIME* time) {
   return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromTimeT(::timegm(&fields)), absl::UTCTimeZone());
 }
 
-// That of the system's OpenSSL configuration, which also applies to our own certificates.
+// The level in the system's OpenSSL configuration, which also applies to the member's own certificates.
 int SecurityLevel() {
   static const int level = [] {
     const Owned<SSL_CTX> context(SSL_CTX_new(TLS_method()));
@@ -117,10 +117,10 @@ class OpenSslValidation {
 
   [[nodiscard]] bool GoAccepts(const X509_STORE_CTX& context) const {
     const int error = X509_STORE_CTX_get_error(&context);
-    // A trusted version 1 certificate cannot say that it is a CA, and need not be self-signed.
+    // A trusted version 1 certificate has no CA flag, and need not be self-signed.
     if (error == X509_V_ERR_INVALID_CA)
       return DepthOf(context) == path_.size() - 1 && X509_get_version(path_.back()) != X509_VERSION_3;
-    // The two read other kinds of constraints differently; CheckAsIssuer() applies Go's reading.
+    // OpenSSL and Go differ on constraints other than hosts; CheckAsIssuer() applies Go's rules.
     return std::ranges::count(kNameConstraintErrors, error) > 0 &&
            std::ranges::any_of(path_, [](const X509* each) {
              const std::optional<NameConstraints> constraints = NameConstraints::Of(*each);
@@ -191,7 +191,7 @@ std::optional<Rejection> CheckExtensions(X509& certificate) {
 
 std::optional<Rejection> CheckAsIssuer(const Path& path, std::size_t depth) {
   X509* const issuer = path[depth];
-  // OpenSSL lets the key usage of a trusted certificate stand in for its basic constraints.
+  // For a trusted certificate, OpenSSL accepts key usage in place of basic constraints.
   if (X509_get_version(issuer) == X509_VERSION_3 && (X509_get_extension_flags(issuer) & EXFLAG_CA) == 0)
     return RejectionOf(X509_V_ERR_INVALID_CA);
   // OpenSSL exempts intermediates that have their issuer's name from both of these.
@@ -206,7 +206,7 @@ std::optional<Rejection> CheckAsIssuer(const Path& path, std::size_t depth) {
   return std::nullopt;
 }
 
-// What Go rejects and OpenSSL, which is given no purpose, accepts.
+// Applies the checks that Go makes and that OpenSSL omits when no purpose is set.
 std::optional<Rejection> CheckGoRules(const Path& path, std::size_t depth, Purpose purpose) {
   X509& certificate = *path[depth];
   if (std::optional<Rejection> rejection = CheckExtensions(certificate)) return rejection;

@@ -11,12 +11,12 @@
 
 namespace cairn::tls {
 
-// A certificate, then the issuer of each in turn, up to a trusted one. Does not own them.
+// A certification path: a leaf, then each issuer in turn, up to a trusted one. Does not own them.
 using Path = std::vector<X509*>;
 
 enum class Purpose : std::uint8_t { kClient, kServer };
 
-// An open connection outlives the expiry of its certificate, as in etcd, but not a loss of trust.
+// As in etcd, an open connection survives the expiry of its certificate. It does not survive a loss of trust.
 enum class Check : std::uint8_t { kHandshake, kOpenConnection };
 
 struct Rejection {
@@ -31,7 +31,7 @@ struct Rejection {
 // Where Go's crypto/x509 decides differently, its rule applies. REQUIRES: `path` is not empty.
 std::optional<Rejection> ValidatePath(const Path& path, Purpose purpose, Check check);
 
-// Why the certificate is not valid now, with the date; nothing if it is.
+// Rejects a certificate that is expired or not yet valid, naming the date.
 std::optional<Rejection> CheckDates(const X509& certificate);
 // Whether its extended key usage, if it has one, allows the purpose.
 bool AllowsPurpose(const X509& certificate, Purpose purpose);

@@ -149,7 +149,7 @@ absl::StatusOr<Certificates> ParseCertificates(std::string_view pem) {
     Owned<X509> certificate = ParseDerCertificate(block.der);
     if (certificate != nullptr) {
       certificates.push_back(std::move(certificate));
-    } else if (block.label != "TRUSTED CERTIFICATE") {  // That has trust settings, which we would ignore.
+    } else if (block.label != "TRUSTED CERTIFICATE") {  // Skipped: its trust settings are unsupported.
       return absl::InvalidArgumentError(
           fmt::format("certificate {} is truncated or damaged", certificates.size() + 1));
     }

@@ -12,13 +12,13 @@ namespace cairn::tls {
 
 using Certificates = std::vector<Owned<X509>>;
 
-// Both in PEM form. Intermediates may follow the certificate.
+// A certificate and its private key in PEM form. Intermediates may follow the certificate.
 struct KeyPair {
   std::string certificate;
   std::string key;
 };
 
-// A file or pipe of at most 16 MiB. Errors name the file.
+// Reads a file or pipe of at most 16 MiB. Errors name the file.
 absl::StatusOr<std::string> ReadTlsFile(const std::string& path);
 
 struct PemBlock {

@@ -19,8 +19,8 @@ struct Policy {
   std::string crl_file;
   std::vector<std::string> allowed_common_names;
   std::vector<std::string> allowed_hosts;
-  bool self_signed = false;           // The member makes its certificate, and does not verify those it dials.
-  bool check_client_address = false;  // A client certificate that names hosts must name the client's.
+  bool self_signed = false;           // The member generates its certificate and does not verify servers.
+  bool check_client_address = false;  // Hosts in a client certificate must match the source address.
   Version min_version = Version::k12;
   Version max_version = Version::k13;
   std::vector<std::string> cipher_suites;  // IANA names. As in etcd they restrict TLS 1.2 only.

@@ -94,7 +94,7 @@ int NoteCertificateRequest(SSL* /*session*/, void* result) {
   return 1;
 }
 
-// With memory buffers, because OpenSSL's own writes to a socket can raise SIGPIPE.
+// Uses memory buffers, because OpenSSL's own writes to a socket can raise SIGPIPE.
 Owned<SSL> NewProbeSession(const Identity* identity, ProbeResult& result) {
   const Owned<SSL_CTX> context(SSL_CTX_new(TLS_client_method()));
   if (context == nullptr || (identity != nullptr && !identity->InstallIn(*context))) return nullptr;
@@ -110,7 +110,7 @@ Owned<SSL> NewProbeSession(const Identity* identity, ProbeResult& result) {
   return session;
 }
 
-// Goes as far as the received bytes allow. True if it needs more.
+// Processes the received bytes. Returns true if more are needed.
 bool AdvanceProbe(SSL* session, ProbeResult& result) {
   ERR_clear_error();
   int status = SSL_do_handshake(session);

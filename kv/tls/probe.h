@@ -8,15 +8,15 @@
 
 namespace cairn::tls {
 
-// What a server did on a connection that was made only to see why another one failed. gRPC does not report
-// TLS alerts. A probe verifies nothing, and sends no more than the HTTP/2 preface.
+// The result of a diagnostic connection, made to explain a failed one because gRPC does not report TLS
+// alerts. A probe verifies nothing and sends only the HTTP/2 preface.
 struct ProbeResult {
   bool speaks_tls = false;
   bool requested_certificate = false;
-  bool handshake_completed = false;  // In TLS 1.3 the server decides on our certificate after this.
-  bool responded = false;            // To the preface.
-  bool closed = false;               // By the server, before the deadline.
-  std::optional<int> alert;          // Received, as an SSL_AD_ code.
+  bool handshake_completed = false;  // In TLS 1.3 the server verifies the client certificate after this.
+  bool responded = false;            // The server responded to the preface.
+  bool closed = false;               // The server closed the connection before the deadline.
+  std::optional<int> alert;          // The SSL_AD_ code of a received alert.
 };
 
 // `target` is host:port or unix:path. Both block until `deadline` at most, apart from resolving a name.

@@ -28,13 +28,13 @@ absl::StatusOr<Protocol> ProtocolOf(const Policy& policy) {
   std::vector<std::string_view> names;
   for (const std::string& suite : policy.cipher_suites) {
     if (IsWeakCipherSuite(suite)) continue;
-    // Go has shorter names for these too.
+    // Go also accepts these names without the suffix.
     const std::string iana = suite.ends_with("_POLY1305") ? suite + "_SHA256" : suite;
     const std::string_view name = OPENSSL_cipher_name(iana.c_str());
     const auto uses = [&suite](const char* part) { return absl::StrContains(suite, part); };
     if (name == "(NONE)" || uses("_NULL_") || uses("_anon_") || uses("_RC4_") || uses("DES_"))
       return absl::InvalidArgumentError(fmt::format("the cipher suite '{}' is unknown or insecure", suite));
-    if (!name.starts_with("TLS_")) names.push_back(name);  // Those are of TLS 1.3, and always allowed.
+    if (!name.starts_with("TLS_")) names.push_back(name);  // TLS 1.3 suites are always allowed.
   }
   if (!names.empty()) {
     protocol.ciphers = fmt::format("{}", fmt::join(names, ":"));

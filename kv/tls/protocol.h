@@ -14,7 +14,7 @@ namespace cairn::tls {
 struct Protocol {
   int min_version = TLS1_2_VERSION;
   int max_version = TLS1_3_VERSION;
-  std::string ciphers =  // Of TLS 1.2; never empty.
+  std::string ciphers =  // For TLS 1.2; never empty.
       "ECDHE+AESGCM:ECDHE+CHACHA20:ECDHE-ECDSA-AES128-SHA:ECDHE-RSA-AES128-SHA:ECDHE-ECDSA-AES256-SHA:"
       "ECDHE-RSA-AES256-SHA";
 };

@@ -11,15 +11,15 @@
 
 namespace cairn::tls {
 
-// The entries of a revocation file. As in etcd, the operator vouches for the file: signatures are not
-// checked, and a list past its date still revokes.
+// The entries of a CRL file. As in etcd, the file is trusted: signatures are not checked, and an expired list
+// still applies.
 class Revocations {
  public:
   static absl::StatusOr<Revocations> Parse(std::string_view pem_or_der);
 
-  // In any list. This is etcd's test, for each certificate that a client sends.
+  // Whether any list has the serial number. etcd applies this test to each certificate that a client sends.
   [[nodiscard]] bool HasSerialOf(const X509& certificate) const;
-  // In a list of the certificate's own issuer. Different CAs often use the same serial numbers.
+  // Whether the issuer's own list has the serial number. Different CAs often use the same numbers.
   [[nodiscard]] bool RevokedByIssuer(const X509& certificate) const;
 
  private:

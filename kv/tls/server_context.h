@@ -7,7 +7,7 @@
 
 namespace cairn::tls {
 
-// What a connection shares with the callbacks of its handshake, as the session's application data.
+// Per-connection state for the handshake callbacks, stored as the SSL object's application data.
 struct HandshakeState {
   bool serves_http = true;
   absl::Status rejection = absl::OkStatus();  // Why the client's certificate was rejected.

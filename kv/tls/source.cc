@@ -7,8 +7,7 @@
 namespace cairn::tls {
 namespace {
 
-// At a start a damaged block is skipped, as in etcd. One that appears later is more likely an unfinished
-// write.
+// At startup a damaged block is skipped, as in etcd. New damage is rejected as a probable partial write.
 absl::StatusOr<std::shared_ptr<const Credentials>> ParseSuccessor(const Credentials& before,
                                                                   const FileContents& files) {
   CAIRN_ASSIGN_OR_RETURN(std::shared_ptr<const Credentials> next, Credentials::Parse(before.policy(), files));

@@ -20,21 +20,21 @@ struct Failure {
   std::uint64_t suppressed = 0;  // Failures since the last one reported.
 };
 
-// The credentials in force for one kind of port, reloaded from their files, and that port's failures.
-// Thread-safe, except that one thread at a time calls Reload().
+// Holds the current credentials of the client or peer port, reloads them, and counts handshake failures.
+// Thread-safe, except that calls to Reload() must not overlap.
 class Source {
  public:
   static constexpr int kReportsPerWindow = 10;
   static constexpr std::chrono::seconds kReportWindow{10};
-  using Report = std::function<void(const Failure&)>;  // From any thread.
+  using Report = std::function<void(const Failure&)>;  // Called on any thread.
 
   static absl::StatusOr<std::shared_ptr<Source>> Open(std::string port, const Policy& policy, Report report);
 
   [[nodiscard]] const std::string& port() const { return port_; }  // "client" or "peer".
   [[nodiscard]] std::shared_ptr<const Credentials> current() const;
 
-  // Takes changed files once two calls in a row have read the same, so that a writer can finish. True if
-  // current() changed. Unusable files leave it in force, and are an error once.
+  // Loads changed files once two consecutive calls have read the same contents, so that a writer can finish.
+  // Returns true if current() changed. Invalid files are reported once and leave current() unchanged.
   absl::StatusOr<bool> Reload();
   [[nodiscard]] bool reload_failing() const { return reload_failing_; }
 

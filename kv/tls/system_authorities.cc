@@ -37,7 +37,7 @@ bool CollectCertificates(const std::string& path, std::set<std::string>& found) 
 Certificates LoadSystemAuthorities() {
   using Paths = std::vector<std::string>;
   std::set<std::string> found;
-  // gRPC's variable stands in for Go's, because users of a gRPC client may rely on it.
+  // gRPC's variable is the fallback, because users of a gRPC client may rely on it.
   const std::string file =
       VariableOr("SSL_CERT_FILE", VariableOr("GRPC_DEFAULT_SSL_ROOTS_FILE_PATH", "").c_str());
   const Paths distributed = absl::StrSplit(kBundles, ':');

@@ -4,8 +4,8 @@
 
 namespace cairn::tls {
 
-// The CAs that Go trusts on Linux: those of the distribution's bundle, or of SSL_CERT_FILE, and of every file
-// in the distribution's directory, or in those of SSL_CERT_DIR. Skips what it cannot read.
+// Loads the CAs that Go trusts on Linux: the system bundle (or SSL_CERT_FILE) and every file in the system
+// directory (or SSL_CERT_DIR). Skips unreadable files.
 Certificates LoadSystemAuthorities();
 
 }  // namespace cairn::tls

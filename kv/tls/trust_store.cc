@@ -86,7 +86,7 @@ class TrustStore::Search {
         untrusted_ = "too many certificates could be its issuer";
         return false;
       }
-      // Validation checks every signature, so here one is checked only to choose.
+      // ValidatePath() checks every signature; this check only selects among candidates.
       if (candidates.size() > 1 && !IsSignedBy(child, issuer)) {
         NoteUntrusted(*child, kOtherKey);
         continue;
@@ -101,7 +101,7 @@ class TrustStore::Search {
   bool IsValid() {
     std::optional<Rejection> rejection = ValidatePath(path_, purpose_, check_);
     if (!rejection) return true;
-    // The faults of a CA that did not sign the certificate explain nothing.
+    // Errors about a CA that did not sign the certificate would be misleading.
     for (std::size_t i = path_.size() - 1; i > 0; --i) {
       if (IsSignedBy(path_[i - 1], path_[i])) continue;
       NoteUntrusted(*path_[i - 1], kOtherKey);
@@ -123,7 +123,7 @@ class TrustStore::Search {
   const Check check_;
   Path path_;
   int tried_ = 0;
-  std::optional<Rejection> invalid_;  // Of the first path whose signatures lead to a trusted certificate.
+  std::optional<Rejection> invalid_;  // Why the first path to a trusted certificate failed validation.
   std::string untrusted_;
 };
 
@@ -153,7 +153,7 @@ bool TrustStore::Contains(const X509& certificate) const {
 
 Verdict TrustStore::Verify(const Presented& presented, Purpose purpose, Check check) const {
   Verdict verdict = Search(*this, presented, purpose, check).Run();
-  ERR_clear_error();  // Left over, an error would fail another connection of this thread.
+  ERR_clear_error();  // A leftover error would fail another connection on this thread.
   if (verdict.rejection && Sabotaged("tls-trust-any-chain"))
     return {.rejection = std::nullopt, .path = presented};
   return verdict;

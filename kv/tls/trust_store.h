@@ -11,13 +11,13 @@
 
 namespace cairn::tls {
 
-// What the other side sent: its own certificate first, the rest in any order. Does not own them.
+// The certificates that the remote side sent: the leaf first, the rest in any order. Does not own them.
 using Presented = std::vector<X509*>;
 Presented AsPresented(const Certificates& certificates);
 
 struct Verdict {
-  std::optional<Rejection> rejection;  // Nothing: it is trusted.
-  Path path;                           // The valid one, if it is trusted.
+  std::optional<Rejection> rejection;  // Unset if the certificate is trusted.
+  Path path;                           // The valid path, if there is one.
 };
 
 // The trusted certificates, and the one verifier behind listeners, dialling members and clients. It finds

@@ -48,7 +48,7 @@ std::string NotStarted(const std::string& program, const std::vector<std::string
 ChildEnd EndOf(int status) {
   if (WIFSIGNALED(status)) {
     const int signal = WTERMSIG(status);
-    const char* known = sigdescr_np(signal);  // Null for those without a name.
+    const char* known = sigdescr_np(signal);  // Null for unnamed signals.
     return {.code = 128 + signal,
             .text = fmt::format(
                 "signal: {}{}",

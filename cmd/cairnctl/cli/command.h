@@ -10,7 +10,7 @@
 
 namespace cairn::ctl {
 
-// What --help says.
+// A command's help text.
 struct Usage {
   std::string_view path;       // "get", "endpoint status".
   std::string_view arguments;  // "<key> [range_end]".
@@ -19,13 +19,13 @@ struct Usage {
   std::string_view examples;   // Lines a reader can paste.
 };
 
-// One command. Made for one run: its members are what its flags set.
+// A cairnctl subcommand. An instance runs once, and its flags are bound to its fields.
 class Command {
  public:
   virtual ~Command() = default;
   virtual const Usage& usage() const = 0;
   virtual void AddFlags(FlagSet& flags) = 0;
-  // Does it. Errors go through Session::Fail().
+  // Returns the exit code. Reports errors through CommandContext::Fail().
   virtual int Run(Session& session, const FlagSet::Parsed& parsed) = 0;
 };
 
@@ -95,10 +95,10 @@ std::unique_ptr<Command> NewClusterLogsCommand();
 std::unique_ptr<Command> NewVersionCommand();
 std::unique_ptr<Command> NewCompletionCommand();
 
-// What `cairnctl version` and `cairnctl --version` print.
+// The output of `cairnctl version` and `cairnctl --version`.
 std::string VersionText();
 
-// All of them, in the order of the help page.
+// Returns all commands, in the order of the help page.
 std::vector<std::unique_ptr<Command>> AllCommands();
 
 }  // namespace cairn::ctl

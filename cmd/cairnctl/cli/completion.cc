@@ -19,9 +19,8 @@ constexpr Usage kCompletionUsage = {
         "cairnctl completion bash > /etc/bash_completion.d/cairnctl    for every new one",
 };
 
-// What does not change. Words before the cursor are gone through once: the longest run of them that is a
-// command decides which flags are offered. COMP_WORDS is not used for --flag=value, which bash splits at the
-// equals sign.
+// The fixed part of the script. The longest command name before the cursor selects the flags to offer.
+// --flag=value is a special case, because bash splits COMP_WORDS at the equals sign.
 constexpr std::string_view kScript = R"(
 __cairnctl() {
   local cur="${COMP_WORDS[COMP_CWORD]}" prev="" path="" word i
@@ -51,7 +50,7 @@ __cairnctl() {
 complete -o default -F __cairnctl cairnctl
 )";
 
-// Words that the script looks up.
+// The lookup tables of the script.
 class Tables {
  public:
   void AddFlags(const std::string& path, const FlagSet& set) {
@@ -65,7 +64,7 @@ class Tables {
       if (!std::holds_alternative<bool*>(flag.target)) valued_.insert(short_name);
       if (!flag.values.empty()) values_[short_name] = Join(flag.values, " ");
     }
-    flags_[path];  // So that every command is known, even without flags of its own.
+    flags_[path];  // Registers commands without flags too.
   }
 
   void AddPath(const std::string& path) {
@@ -93,7 +92,7 @@ class Tables {
   static std::string Words(const std::set<std::string>& words) {
     return Join({words.begin(), words.end()}, " ");
   }
-  // Keys begin with a dot: bash takes no empty subscript, and the path of the top is empty.
+  // Keys begin with a dot, because the root path is empty and bash rejects an empty subscript.
   static std::string Line(std::string_view table, std::string_view key, std::string_view words) {
     return fmt::format("__cairnctl_{}[\".{}\"]=\"{}\"\n", table, key, words);
   }

@@ -7,7 +7,7 @@
 
 namespace cairn::ctl {
 
-// As etcdctl does, grants the user root the role root if it lacks it.
+// Enables authentication. Like etcdctl, first grants the user root the role root if necessary.
 inline absl::Status EnableAuthWithRootRole(kv::client::Auth& auth, const kv::client::CallOptions& options) {
   absl::Status status = auth.Enable(options).status();
   if (!MessageOf(status).ends_with("root user does not have root role")) return status;

@@ -10,8 +10,8 @@
 
 namespace cairn::ctl {
 
-// A client for the endpoints that an `endpoint` command is about: those given, or with `whole_cluster` those
-// that the members of the cluster report. REQUIRES: Session::Prepare() returned OK.
+// Returns a client for --endpoints or, with `whole_cluster`, for the client URLs of all members.
+// REQUIRES: CommandContext::Prepare() returned OK.
 absl::StatusOr<std::unique_ptr<kv::client::Client>> EndpointClient(Session& session, bool whole_cluster);
 
 struct RespondingEndpoint {
@@ -20,15 +20,15 @@ struct RespondingEndpoint {
 };
 struct EndpointSearch {
   std::optional<RespondingEndpoint> found = {};
-  std::optional<RespondingEndpoint> other = {};  // The first that responded but was not wanted.
-  absl::Status failure = {};                     // Of the last that did not respond.
+  std::optional<RespondingEndpoint> other = {};  // The first endpoint that responded but did not match.
+  absl::Status failure = {};                     // The error of the last endpoint that failed.
 };
 
-// Looks for an endpoint whose status is `wanted`. Those that do not respond at once are waited for last.
-// REQUIRES: Session::Prepare() returned OK.
+// Finds an endpoint whose status satisfies `wanted`. Slow endpoints are retried last.
+// REQUIRES: CommandContext::Prepare() returned OK.
 EndpointSearch FindEndpoint(Session& session, bool (*wanted)(const pb::StatusResponse& status));
 
-// Runs `ask` for every endpoint, all at once: dead ones must not make the others wait.
+// Runs `call` for all endpoints concurrently, so that an unreachable one does not delay the others.
 void AskAll(kv::client::Client& client, const std::function<void(std::size_t endpoint)>& ask);
 
 }  // namespace cairn::ctl

@@ -11,13 +11,10 @@
 
 namespace cairn::ctl {
 
-// Declares the flags of a command and parses its arguments, with the conventions of etcdctl: flags and
-// arguments mix, `--flag value` and `--flag=value`, switches as `--flag` or `--flag=false`, `--` ends the
-// flags.
+// Declares a command's flags and parses its arguments as etcdctl does: flags and arguments mix, and `--` ends
+// the flags. Help, completion and the request lines of `txn` use the same declarations.
 //
-// Why not CLI11: it takes an argument like [1,2] apart into two, and values that look like JSON are everyday
-// values here (seen with 2.1.2). Help, completion and the requests inside `txn` come from the same
-// declarations.
+// CLI11 (2.1.2) is unsuitable: it splits an argument such as [1,2], and JSON values are common here.
 class FlagSet {
  public:
   using Target = std::variant<bool*, std::int64_t*, std::string*, std::chrono::milliseconds*>;
@@ -27,26 +24,26 @@ class FlagSet {
     char short_name = 0;  // 0: none.
     Target target;
     std::string help;
-    std::string default_text;         // Of the value before parsing.
-    std::vector<std::string> values;  // For completion: what makes sense; empty: anything.
+    std::string default_text;         // The target's value before parsing.
+    std::vector<std::string> values;  // Values that completion offers; may be empty.
     bool set = false;
   };
 
-  // The target keeps its value as the default; it must outlive the set. Names are unique.
+  // The target's current value is the default. REQUIRES: it outlives the set, and `name` is new.
   FlagSet& Add(std::string name, Target target, std::string help, std::vector<std::string> values = {},
                char short_name = 0);
 
-  // The arguments that are not flags. An error's message is what is printed after "Error: ".
+  // The positional arguments.
   struct Parsed {
     std::vector<std::string> arguments;
-    std::size_t before_dashes = 0;  // How many of them came before `--`; all, if there was none.
+    std::size_t before_dashes = 0;  // The number of arguments before `--`, or all of them.
     bool dashes = false;            // There was a `--`.
   };
   absl::StatusOr<Parsed> Parse(const std::vector<std::string>& arguments);
 
   bool IsSet(std::string_view name) const;
   const std::vector<Flag>& flags() const { return flags_; }
-  // Takes its value like a flag on the command line would.
+  // Assigns `value` as if it came from the command line.
   absl::Status Set(std::string_view name, std::string_view value);
 
  private:

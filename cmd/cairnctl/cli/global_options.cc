@@ -47,7 +47,7 @@ absl::Status SetFromEnvironment(FlagSet& flags, const Environment& environment) 
     }
     for (const char* prefix : {"CAIRNCTL_", "ETCDCTL_"}) {
       const std::optional<std::string> value = environment(prefix + variable);
-      // As etcdctl: an empty variable is none.
+      // As in etcdctl, an empty variable counts as unset.
       if (!value.has_value() || value->empty()) continue;
       if (absl::Status status = flags.Set(name, *value); !status.ok()) return status;
       break;

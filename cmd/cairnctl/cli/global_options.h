@@ -13,7 +13,7 @@
 
 namespace cairn::ctl {
 
-// What every command takes.
+// The flags that every command accepts.
 struct GlobalOptions {
   std::string endpoints = "127.0.0.1:2379";
   std::chrono::milliseconds dial_timeout{2000};
@@ -37,12 +37,11 @@ struct GlobalOptions {
 
 using Environment = std::function<std::optional<std::string>(const std::string& name)>;
 
-// Sets each flag from CAIRNCTL_<NAME>, else ETCDCTL_<NAME>, with dashes as underscores; an empty variable
-// counts as absent. To be called before the command line is parsed, which then wins. REQUIRES: `flags` holds
-// the global flags only.
+// Sets each flag from CAIRNCTL_<NAME>, else ETCDCTL_<NAME>, with dashes as underscores. Call it before
+// parsing the command line, which takes precedence. REQUIRES: `flags` holds only the global flags.
 absl::Status SetFromEnvironment(FlagSet& flags, const Environment& environment);
 
-// Refuses what cannot be honoured, rather than doing without: endpoints from DNS.
+// Rejects options that are unsupported and unsafe to ignore: DNS discovery.
 absl::Status Check(const GlobalOptions& options);
 
 }  // namespace cairn::ctl

@@ -13,7 +13,7 @@ void DeduplicateGrpcLog() {
   raft::RedirectGrpcLog([](std::string_view message) {
     // A hash needs no destructor, and gRPC's threads may log during exit.
     static std::atomic<std::size_t> last = 0;
-    // What gRPC logs about a failed TLS connection; the command's error names the cause.
+    // Drops messages about failed TLS connections, because the command's error names the cause.
     for (const char* start : {"Corruption detected", "Decryption error", "Handshake failed with fatal",
                               "SSL_write failed", "error:0A", "TlsChannelSecurityConnector::cancel"}) {
       if (message.starts_with(start)) return;

@@ -2,8 +2,7 @@
 
 namespace cairn::ctl {
 
-// gRPC reports the cause of a failed TLS handshake only in its log, and again for every attempt. After this
-// call its messages go to standard error without immediate repetitions.
+// Sends gRPC's log to standard error without immediate repetitions, which every connection attempt causes.
 void DeduplicateGrpcLog();
 
 }  // namespace cairn::ctl

@@ -9,13 +9,13 @@
 
 namespace cairn::ctl {
 
-// What `cairnctl --help` prints: all commands.
+// The output of `cairnctl --help`.
 std::string ProgramHelp(const std::vector<std::unique_ptr<Command>>& commands);
 
-// Of the commands that begin with `group`, such as "endpoint".
+// The help for a command group, such as "endpoint".
 std::string GroupHelp(std::string_view group, const std::vector<std::unique_ptr<Command>>& commands);
 
-// Of one command, with its examples and flags.
+// The help for one command, with its examples and flags.
 std::string CommandHelp(Command& command);
 
 }  // namespace cairn::ctl

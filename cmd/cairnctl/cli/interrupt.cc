@@ -29,7 +29,7 @@ Interrupt::Interrupt() {
 
 Interrupt::~Interrupt() {
   ending_ = true;
-  // Sent to that thread alone, which wakes it for good.
+  // Wakes only that thread, which then exits.
   pthread_kill(thread_.native_handle(), SIGTERM);
   thread_.join();
 }

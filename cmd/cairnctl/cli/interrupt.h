@@ -6,11 +6,11 @@
 
 namespace cairn::ctl {
 
-// Turns SIGINT and SIGTERM into a request to stop, for commands that have something to give back before they
-// end. Any later one is ignored: what is under way has deadlines.
+// Turns SIGINT and SIGTERM into a stop request, for commands that must clean up before they exit. Further
+// signals are ignored, because calls in flight have deadlines.
 //
-// Has one thread, which waits for the signals; the destructor joins it. REQUIRES: it is made before any other
-// thread, for those inherit that the signals are not theirs; so before Session::Prepare(). One at a time.
+// Owns a thread that waits for the signals. REQUIRES: only one exists at a time, and it is created before
+// CommandContext::Prepare() or any other thread starts, so that all threads inherit the signal mask.
 class Interrupt {
  public:
   Interrupt();
@@ -21,7 +21,7 @@ class Interrupt {
 
   std::stop_token token() const { return source_.get_token(); }
 
-  // Waits for a signal or until `other` is asked to stop.
+  // Blocks until a signal arrives or `other` is stopped.
   void WaitOr(const std::stop_token& other) const;
 
  private:
@@ -29,7 +29,7 @@ class Interrupt {
 
   std::stop_source source_;
   std::atomic<bool> ending_ = false;
-  std::thread thread_;  // The last member: it uses all others.
+  std::thread thread_;  // Declared last, because it uses the other fields.
 };
 
 }  // namespace cairn::ctl

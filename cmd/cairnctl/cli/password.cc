@@ -16,7 +16,7 @@
 namespace cairn::ctl {
 namespace {
 
-// Restores the terminal when it is destroyed, and when a signal ends the program first.
+// Disables terminal echo. Restores it on destruction or on a fatal signal.
 class EchoOff {
  public:
   explicit EchoOff(int terminal) {

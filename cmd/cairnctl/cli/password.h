@@ -7,7 +7,7 @@
 
 namespace cairn::ctl {
 
-// kTerminal is for commands whose standard input carries data.
+// Where passwords are read from. kTerminal is for commands whose standard input carries data.
 enum class PasswordSource { kStdin, kTerminal };
 
 // Reads one line. On a terminal it prompts on standard error and turns the echo off. Main thread only.
@@ -19,7 +19,7 @@ struct Credentials {
   std::string password = {};
 };
 
-// From --user and --password: without a password, `user` is name:password, or else the password is read.
+// Combines --user and --password. Without a password, splits `user` at its first colon, or else prompts.
 absl::StatusOr<Credentials> ResolveCredentials(Credentials flags, PasswordSource source,
                                                std::string_view prompt = "Password: ");
 

@@ -80,7 +80,7 @@ void Session::Err(std::string_view text) {
 ExitCode Session::Fail(const absl::Status& failure) {
   const absl::Status status =
       client_ != nullptr ? kv::client::WithTlsCause(client_->endpoints(), failure) : failure;
-  // Indented, so that a line break in a name does not begin what looks like another message.
+  // Continuation lines are indented, so that a line break in a name cannot fake another message.
   std::string text = fmt::format("Error: {}\n", absl::StrReplaceAll(status.message(), {{"\n", "\n    "}}));
   const std::string endpoint = kv::client::EndpointOf(status);
   std::string advice = kv::client::AdviceOf(status);

@@ -15,19 +15,19 @@
 
 namespace cairn::ctl {
 
-// One run of the program: its options, its output, its client. Out() and Err() are safe to use from many
-// threads and write what they are given in one piece.
+// The options, output streams and client of one command. Out() and Err() are thread-safe, and concurrent
+// calls do not interleave.
 class Session {
  public:
   explicit Session(GlobalOptions options) : options_(std::move(options)) {}
 
   const GlobalOptions& options() const { return options_; }
 
-  // Standard input carries data, so no password is read from it. To be called before Prepare().
+  // Prevents reading a password from standard input, which carries data. Call it before Prepare().
   void ReserveStdin() { password_source_ = PasswordSource::kTerminal; }
-  // Checks options, format and endpoints; before anything is sent.
+  // Validates the options and creates the printer and the client. Sends nothing.
   absl::Status Prepare(bool value_only = false);
-  // For commands that show nothing of the above.
+  // Like Prepare(), for commands that need no printer.
   absl::Status PrepareClient();
 
   // REQUIRES: Prepare() returned OK.
@@ -35,24 +35,23 @@ class Session {
   kv::client::Client& client() { return *client_; }
   const kv::client::TlsCredentials& tls() const { return tls_; }  // For other endpoints of the same cluster.
   kv::client::CallOptions call_options() const;
-  kv::client::ChannelOptions channel_options() const;  // With the login, so for this cluster only.
-  // For the second cluster of a command, with the login from its --dest-* flags.
+  kv::client::ChannelOptions channel_options() const;  // Includes the login; use only for this cluster.
+  // The options for a command's second cluster, with the login from its --dest-* flags.
   absl::StatusOr<kv::client::ChannelOptions> DestinationOptions(const Credentials& flags) const;
-  // Ends the names of that cluster's endpoints, so that Fail() knows whose flags to advise.
+  // Appended to that cluster's endpoint names, so that Fail() suggests the --dest-* flags.
   static constexpr std::string_view kDestinationSuffix = " (the destination)";
 
-  // kSuccess once the system has taken all of it; else says on standard error why not.
+  // Writes to standard output and flushes. Reports a failure on standard error.
   [[nodiscard]] ExitCode Out(std::string_view text) ABSL_LOCKS_EXCLUDED(mu_);
-  // Control characters are escaped, but for line breaks and tabs.
+  // Writes to standard error. Escapes control characters other than line breaks and tabs.
   void Err(std::string_view text) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Prints "Error: …", and below it what else the status knows: the endpoint and what to try. Returns the
-  // exit code.
+  // Prints "Error: …", followed by the endpoint and advice if known. Returns the exit code.
   ExitCode Fail(const absl::Status& failure);
 
  private:
   const GlobalOptions options_;
-  absl::Mutex mu_;  // Keeps the pieces of output apart.
+  absl::Mutex mu_;  // Serializes output.
   std::unique_ptr<Printer> printer_;
   kv::client::TlsCredentials tls_;
   PasswordSource password_source_ = PasswordSource::kStdin;
@@ -60,7 +59,7 @@ class Session {
   std::unique_ptr<kv::client::Client> client_;
 };
 
-// What a person may do about a refusal that the server put in etcd's words; may be empty.
+// Returns advice for one of etcd's error messages, or an empty string.
 std::string AdviceForRefusal(std::string_view message);
 
 }  // namespace cairn::ctl

@@ -10,8 +10,8 @@
 
 namespace cairn::ctl {
 
-// Reads lines as editors save them: drops byte order marks and the CR of CRLF, and rejects UTF-16 and a CR
-// within a line. Errors name the line but never quote it, because it may be a password.
+// Reads text lines: drops byte order marks and the CR of CRLF, and rejects UTF-16 and a CR within a line.
+// Errors name the line but never quote it, because it may be a password.
 class LineReader {
  public:
   enum class Mode { kText, kRaw };  // kRaw: every byte but LF is data.
@@ -19,13 +19,13 @@ class LineReader {
   // `file` must outlive it.
   explicit LineReader(std::FILE* file, Mode mode = Mode::kText) : file_(file), mode_(mode) {}
 
-  // Without its line break. Nothing at the end of input or after an error: see status().
+  // Returns a line without its line break, or nullopt at the end or after an error; see status().
   std::optional<std::string> Next();
-  // The same, but a last line without a line break counts as truncated and is dropped.
+  // Like Next(), but drops an unterminated last line as truncated.
   std::optional<std::string> NextComplete();
 
   const absl::Status& status() const { return status_; }
-  std::uint64_t number() const { return number_; }  // Of the last line, from 1.
+  std::uint64_t number() const { return number_; }  // The last line's number, counted from 1.
 
  private:
   std::nullopt_t Fail(std::string_view cause);

@@ -16,7 +16,7 @@ struct TlsFlags {
   absl::StatusOr<kv::client::TlsCredentials> Load() const;
 };
 
-// Refuses `--cacert ""` and the like, as etcdctl does: an unset shell variable must not turn TLS off.
+// Rejects `--cacert ""` and the like, as etcdctl does: an unset shell variable must not turn TLS off.
 absl::Status CheckTlsPaths(const FlagSet& flags);
 
 }  // namespace cairn::ctl

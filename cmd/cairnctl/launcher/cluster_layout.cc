@@ -50,7 +50,7 @@ absl::StatusOr<std::optional<ClusterLayout>> ClusterLayout::Load(const std::file
 }
 
 absl::Status ClusterLayout::Save() const {
-  // The copy stays with the data when `directory` goes on to another cluster.
+  // The copy stays with the data when `directory` is reused for another cluster.
   for (const std::filesystem::path& target : {data / kLayoutCopy, directory}) {
     CAIRN_RETURN_IF_ERROR(EnsureDirectory(target));
     CAIRN_RETURN_IF_ERROR(WriteSmallFile(target / "data-dir", data.string()));

@@ -16,21 +16,21 @@ inline constexpr int kRegionRoundTripMs = 60;
 
 // The ports and paths of a cluster on loopback, stored as one file per field. Nodes count from 1.
 struct ClusterLayout {
-  std::filesystem::path directory = {};  // Of these files, the logs and the certificates.
+  std::filesystem::path directory = {};  // Holds these files, the logs and the certificates.
   std::filesystem::path data = {};
   std::int64_t nodes = 3;
   std::int64_t port = 2379;
   bool secure = false;
-  bool regions = false;  // A delaying proxy has each peer port, and the node listens one port higher.
+  bool regions = false;  // A delaying proxy listens on each peer port, and the member one port higher.
 
-  // Empty if no cluster was started in `directory`. Those of early versions lack the port.
+  // Returns nullopt if no cluster was started in `directory`. Early versions did not store the port.
   static absl::StatusOr<std::optional<ClusterLayout>> Load(const std::filesystem::path& directory,
                                                            std::int64_t default_port);
   absl::Status Save() const;
   absl::Status Validate() const;
   // Rejects a change that the member list in the existing data would contradict.
   absl::Status CheckChangeFrom(const ClusterLayout& previous) const;
-  // The same, from the layout that last used `data`.
+  // Like CheckChangeFrom(), against the layout that last used `data`.
   absl::Status CheckAgainstData() const;
 
   int client_port(int node) const { return static_cast<int>(port) + (node == 1 ? 0 : node * 10000); }

@@ -16,7 +16,7 @@ namespace cairn::ctl {
 struct Daemon {
   std::filesystem::path pid_file;
   std::filesystem::path log;
-  // Its first arguments. They tell it from an unrelated process that has reused the pid.
+  // The first arguments, which distinguish it from an unrelated process that has reused the pid.
   std::vector<std::string> identity;
 
   std::optional<pid_t> RunningPid() const;

@@ -30,7 +30,7 @@ absl::StatusOr<std::filesystem::path> DefaultClusterDirectory() {
   return BadArguments("HOME is not set; give --dir");
 }
 
-// Parts of the names of settings that only tune a node.
+// Name fragments of the environment variables that only tune a member.
 constexpr std::array kInheritedSettings = {"_LOG_LEVEL",           "_LOG_FORMAT",   "_ENABLE_PPROF",
                                            "_DISTRIBUTED_TRACING", "_WARNING_",     "_HEARTBEAT_INTERVAL",
                                            "_ELECTION_TIMEOUT",    "_MEMORY_LIMIT", "_QUOTA_BACKEND_BYTES",

@@ -16,7 +16,7 @@
 
 namespace cairn::ctl {
 
-// What the `cluster` commands share: the state directory, its lock, and their output.
+// Base class of the `cluster` commands: manages the state directory, its lock, and output.
 class LauncherCommand : public Command {
  public:
   explicit LauncherCommand(const Usage& usage) : usage_(usage) {}
@@ -37,7 +37,7 @@ class LauncherCommand : public Command {
 
   // A failed write sets the exit code, but does not leave a cluster half started.
   void Print(const std::string& line);
-  // As Print(), but to standard error if the output format is one for programs.
+  // Like Print(), but to standard error if the output format is machine-readable.
   void Say(const std::string& line);
   void ShowEndpointStatus(const LocalCluster& cluster);
   // The command line that applies `verb` to this cluster.

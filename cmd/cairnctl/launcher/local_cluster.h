@@ -23,7 +23,8 @@ class LocalCluster {
 
   const ClusterLayout& layout() const { return layout_; }
   std::vector<int> RunningNodes() const;
-  // For these nodes alone: the user's endpoints and credentials may belong to another cluster.
+  // Options for reaching `nodes`. Ignores the user's endpoints and credentials, which may be another
+  // cluster's.
   GlobalOptions ClientOptions(const std::vector<int>& nodes) const;
   // True once a user has enabled authentication on a cluster without certificates.
   bool NeedsPassword() const;
@@ -32,7 +33,7 @@ class LocalCluster {
   absl::Status Up() const;
   absl::Status Down() const;
   absl::Status Kill(int node) const;
-  // Does not wait for a leader, because the other nodes may be down.
+  // Does not wait for a leader, because the other members may be down.
   absl::Status Restart(int node) const;
 
  private:
@@ -40,7 +41,7 @@ class LocalCluster {
   absl::Status EnsureProxy() const;
   absl::Status StartNode(int node) const;
   absl::Status WaitUntilServing() const;
-  // Repeats `attempt` until it succeeds, a node exits or the time is up.
+  // Repeats `attempt` until it succeeds, a member exits or the timeout passes.
   absl::Status Retry(const std::string& goal, const std::function<absl::Status()>& attempt) const;
 
   ClusterLayout layout_;

@@ -7,7 +7,7 @@
 
 namespace cairn::ctl {
 
-// Up to 64 KiB, without the final line end. Empty if the file cannot be read.
+// Reads up to 64 KiB of a state or /proc file, without the final line end. Empty on any error.
 std::string ReadSmallFile(const std::filesystem::path& path);
 
 // Replaces the file atomically, and appends a line end.

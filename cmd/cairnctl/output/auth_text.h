@@ -7,12 +7,12 @@
 
 namespace cairn::ctl {
 
-// For the simple format.
+// Format responses of the Auth service for `-w simple`.
 std::string RangeText(const std::string& key, const std::string& end);
 std::string RoleText(const std::string& name, const pb::AuthRoleGetResponse& role);
 std::string NameLines(const google::protobuf::RepeatedPtrField<std::string>& names);
 
-// What a response of the Auth service holds besides its header; empty if nothing.
+// Format an Auth response, without its header, for `-w fields` and `-w table`. Empty if it has no body.
 std::string AuthFields(const google::protobuf::Message& response);
 std::optional<Rows> AuthRows(const google::protobuf::Message& response);
 

@@ -38,7 +38,7 @@ std::string DoctorText(const v1::DiagnoseResponse& cluster) {
   return text;
 }
 
-// Not merged: programs expect one finding for each member.
+// Findings are not merged, because programs expect one for each member.
 std::string DoctorJson(const v1::DiagnoseResponse& cluster) {
   using Json = nlohmann::ordered_json;
   Json json = {{"healthy", kv::diagnosis::IsHealthy(cluster)},

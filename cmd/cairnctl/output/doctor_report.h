@@ -6,6 +6,7 @@
 
 namespace cairn::ctl {
 
+// Format the report of `cairnctl doctor`.
 std::string DoctorText(const v1::DiagnoseResponse& cluster);
 std::string DoctorJson(const v1::DiagnoseResponse& cluster);
 

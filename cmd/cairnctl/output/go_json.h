@@ -10,9 +10,9 @@ namespace cairn::ctl {
 // A JSON string as Go's encoder writes it: <, > and & escaped, bytes that are not UTF-8 replaced.
 std::string JsonString(std::string_view text);
 
-// A protobuf message as etcdctl prints it, which is not protobuf's own JSON mapping: fields in the order of
-// the definition under their names in it, left out when zero; numbers and enums as numbers, bytes in base64;
-// members of a oneof wrapped as {"Response":{"ResponsePut":{…}}}.
+// Encodes a message as etcdctl does, which is not protobuf's JSON mapping: fields keep their declared names
+// and order and are omitted when zero; integers and enums are numbers; bytes are base64; a oneof is wrapped
+// as {"Response":{"ResponsePut":{…}}}.
 std::string GoJson(const google::protobuf::Message& message);
 
 }  // namespace cairn::ctl

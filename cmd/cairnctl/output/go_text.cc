@@ -11,8 +11,8 @@
 namespace cairn::ctl {
 namespace {
 
-// Which of the code points beyond ASCII Go prints as they are. Go's tables are large; controls, format
-// characters, separators, surrogates and private use are the ones that matter.
+// Approximates Go's strconv.IsPrint without its large tables: excludes controls, format characters,
+// separators and private use.
 bool IsPrintable(char32_t point) {
   if (point < 0x20 || (point >= 0x7f && point <= 0xa0) || point == 0xad) return false;
   if (point == 0x1680 || point == 0x180e || (point >= 0x2000 && point <= 0x200f)) return false;
@@ -59,13 +59,13 @@ void AppendEscaped(std::string& out, char32_t point) {
   }
 }
 
-// What a terminal acts on, and what reorders or breaks a line.
+// Terminal control codes, line separators and bidirectional controls.
 bool IsControl(char32_t point) {
   return point < 0x20 || (point >= 0x7f && point < 0xa0) || (point >= 0x2028 && point <= 0x202e) ||
          (point >= 0x2066 && point <= 0x2069);
 }
 
-// `keep` is asked about the first byte of what would be escaped, and whether that begins valid UTF-8.
+// `keep` can exempt a character, given its first byte and whether it is valid UTF-8.
 std::string EscapeControls(std::string_view bytes, bool (*keep)(unsigned char byte, bool valid)) {
   std::string out;
   while (!bytes.empty()) {
@@ -84,7 +84,7 @@ std::string EscapeControls(std::string_view bytes, bool (*keep)(unsigned char by
   return out;
 }
 
-// `digits` digits of a number in `base` at the beginning of `text`.
+// Parses exactly `digits` digits at the start of `text`.
 std::optional<std::uint32_t> Digits(std::string_view text, std::size_t digits, std::uint32_t base) {
   if (text.size() < digits) return std::nullopt;
   std::uint32_t value = 0;
@@ -99,7 +99,7 @@ std::optional<std::uint32_t> Digits(std::string_view text, std::size_t digits, s
   return value;
 }
 
-// Reads what follows a backslash; returns how many characters it took, 0 if it is no escape.
+// Decodes the text after a backslash. Returns the length consumed, or 0 for an invalid escape.
 std::size_t ReadEscape(std::string_view text, std::string& out) {
   if (text.empty()) return 0;
   constexpr std::string_view kNames = "abfnrtv\\\"";
@@ -200,7 +200,7 @@ std::optional<Unquoted> Unquote(std::string_view text) {
 
 absl::StatusOr<std::int64_t> ParseInt(std::string_view text, int base) {
   std::string_view digits = text;
-  // Unlike Go, from_chars() takes no plus.
+  // Unlike Go, from_chars() rejects a plus sign.
   if (digits.starts_with('+') && !digits.starts_with("+-")) digits.remove_prefix(1);
   std::int64_t value = 0;
   const char* end = digits.data() + digits.size();

@@ -9,28 +9,27 @@
 #include <utility>
 #include <vector>
 
-// etcdctl is a Go program; to be equal to it byte for byte some of its text has to be made as Go makes it.
+// Go's text formatting and parsing, needed to match etcdctl's output byte for byte.
 namespace cairn::ctl {
 
-// Like Go's %q: double quotes, escapes for what cannot be printed, UTF-8 left as it is.
+// Like Go's %q: adds double quotes, escapes unprintable characters, and keeps other UTF-8.
 std::string Quoted(std::string_view bytes);
 
 // For a terminal: control characters and bytes that are not UTF-8 are escaped as by Quoted(), without quotes.
 std::string Printable(std::string_view bytes);
-// The same, but line breaks and tabs stay.
+// Like Printable(), but keeps line breaks and tabs.
 std::string PrintableLines(std::string_view bytes);
-// For output that scripts read too. As Printable(), but NUL and the letters of Latin-1 stay: a terminal does
-// not act on them.
+// Like Printable(), for output that scripts also read: keeps NUL and Latin-1 letters, which are harmless.
 std::string PrintableName(std::string_view bytes);
 
-// Reads a double-quoted Go string at the beginning of `text`: its bytes, and how many characters it took.
+// A double-quoted Go string read from the start of a text: its value and the length consumed.
 struct Unquoted {
   std::string bytes;
   std::size_t length = 0;
 };
 std::optional<Unquoted> Unquote(std::string_view text);
 
-// A whole number as Go's strconv.ParseInt and ParseUint read it, and their words for what is none.
+// Like Go's strconv.ParseInt and ParseUint, including their error messages.
 absl::StatusOr<std::int64_t> ParseInt(std::string_view text, int base);
 absl::StatusOr<std::uint64_t> ParseUint(std::string_view text, int base);
 

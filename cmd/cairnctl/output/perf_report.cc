@@ -37,7 +37,7 @@ PerfVerdict JudgePerf(const PerfLoad& load, const PerfResult& result) {
       verdict.text += fmt::format("FAIL: ERROR({}) -> {}\n", message, count);
     }
   }
-  // `fine` and its line, or the other one; not each of them begins with FAIL.
+  // As in etcdctl, not every failure line begins with FAIL.
   const auto judge = [&](bool fine, const std::string& pass, const std::string& fail) {
     verdict.passed = verdict.passed && fine;
     verdict.text += (fine ? pass : fail) + "\n";

@@ -9,18 +9,18 @@
 
 namespace cairn::ctl {
 
-// What `check perf` asks of a cluster.
+// A workload of `check perf`.
 struct PerfLoad {
   int writes_per_second = 0;
-  int clients = 0;  // That write at the same time.
+  int clients = 0;  // Concurrent writers.
 };
 
 // etcdctl's loads: s, m, l, xl, or small, medium, large, xLarge.
 std::optional<PerfLoad> FindPerfLoad(std::string_view name);
 
-// What came of it.
+// The measurements of one run.
 struct PerfResult {
-  std::vector<double> seconds = {};                 // How long each write took that succeeded.
+  std::vector<double> seconds = {};                 // The latency of each successful write.
   std::map<std::string, std::int64_t> errors = {};  // By message.
   double total_seconds = 0;
 };

@@ -14,7 +14,7 @@ namespace cairn::ctl {
 
 namespace pb = ::etcdserverpb;
 
-// Empty and zero for a server that does not report them.
+// A member's version information; empty and zero if the server does not report it.
 struct CairnVersions {
   std::string server = {};
   std::string commit = {};
@@ -42,10 +42,10 @@ struct EndpointHash {
 
 struct LeaseTime {
   pb::LeaseTimeToLiveResponse left;
-  bool keys_asked = false;  // An empty list of keys is told as well.
+  bool keys_asked = false;  // Print the key list even if it is empty.
 };
 
-// Of a file.
+// A summary of a backup file.
 struct SnapshotStatus {
   std::uint32_t hash = 0;
   std::int64_t revision = 0;
@@ -53,14 +53,14 @@ struct SnapshotStatus {
   std::uint64_t bytes = 0;
 };
 
-// Turns answers into text, complete with the last line break. Pure: it neither writes nor fails. Byte for
-// byte what etcdctl prints, where it prints all of the answer in that format.
+// Formats responses in one output format, including the final line break. Does no I/O and cannot fail.
+// Matches etcdctl byte for byte wherever etcdctl prints the whole response in that format.
 class Printer {
  public:
   virtual ~Printer() = default;
 
   virtual std::string Get(const pb::RangeResponse& response) const = 0;
-  // Of an answer that comes in pieces; only the last of them has a header.
+  // Formats one chunk of a streamed range. Only the last chunk has a header.
   virtual std::string GetPiece(const pb::RangeResponse& piece) const { return Get(piece); }
   virtual std::string Put(const pb::PutResponse& response) const = 0;
   virtual std::string Del(const pb::DeleteRangeResponse& response) const = 0;
@@ -71,12 +71,12 @@ class Printer {
   virtual std::string LeaseTimeToLive(const LeaseTime& time) const = 0;
   virtual std::string LeaseList(const pb::LeaseLeasesResponse& response) const = 0;
   virtual std::string LeaseKeepAlive(const pb::LeaseKeepAliveResponse& response) const = 0;
-  // There is no such lease (any more), so keeping it alive ends.
+  // Reports that a keepalive ended because the lease does not exist.
   virtual std::string LeaseGone(std::int64_t lease) const = 0;
   virtual std::string MoveLeader(std::uint64_t leader, std::uint64_t target,
                                  const pb::MoveLeaderResponse& response) const = 0;
   virtual std::string MemberList(const pb::MemberListResponse& response) const = 0;
-  // `sentence` is for people and says what became of a member, `answer` is what the cluster said of it.
+  // Formats a membership change; `sentence` is its text in the simple format.
   virtual std::string MemberChange(std::string_view sentence,
                                    const google::protobuf::Message& answer) const = 0;
   // Any response of the Auth service; `simple` is its text in the simple format.
@@ -89,20 +89,20 @@ class Printer {
   virtual std::string Snapshot(const SnapshotStatus& snapshot) const = 0;
 
  protected:
-  // One of the answers in that of a transaction.
+  // Formats one response within a transaction.
   std::string Answer(const pb::ResponseOp& op) const;
 };
 
 struct PrinterOptions {
   std::string format = "simple";
-  bool hex = false;         // Keys and values as \x61\x62; only "simple" does that.
-  bool value_only = false;  // No keys; only "simple" can.
+  bool hex = false;         // Simple format only: prints keys and values as \x61\x62.
+  bool value_only = false;  // Simple format only: omits keys.
 };
 
 // Null for an unknown format.
 std::unique_ptr<Printer> MakePrinter(const PrinterOptions& options);
 
-// One per file.
+// Defined in printer_FORMAT.cc.
 std::unique_ptr<Printer> MakeSimplePrinter(bool hex, bool value_only);
 std::unique_ptr<Printer> MakeFieldsPrinter();
 std::unique_ptr<Printer> MakeJsonPrinter();

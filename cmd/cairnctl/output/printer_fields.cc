@@ -104,7 +104,7 @@ class FieldsPrinter final : public Printer {
   }
 
   std::string Alarms(const pb::AlarmResponse& response) const override {
-    // Of several answers at once there is no header.
+    // A merged response has no header.
     std::string out = response.has_header() ? Header(response.header()) : "";
     for (const pb::AlarmMember& alarm : response.alarms()) {
       out += fmt::format("\"MemberID\" : {}\n\"AlarmType\" : {}\n\n", alarm.memberid(),

@@ -9,8 +9,7 @@ namespace {
 
 std::string Line(const google::protobuf::Message& message) { return GoJson(message) + "\n"; }
 
-// etcdctl's own types for answers about leases: the fields of the header come first, not wrapped, and those
-// of the answer after them, even when zero.
+// Matches etcdctl's lease responses: the header's fields are inlined, and the others follow even when zero.
 std::string WithHeader(const pb::ResponseHeader& header, std::string_view fields) {
   std::string out = GoJson(header);
   out.pop_back();

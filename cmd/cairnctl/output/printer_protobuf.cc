@@ -4,7 +4,7 @@
 namespace cairn::ctl {
 namespace {
 
-// The encoded message and nothing else, for programs.
+// Prints the serialized message, without framing.
 class ProtobufPrinter final : public Printer {
  public:
   std::string Get(const pb::RangeResponse& response) const override { return response.SerializeAsString(); }
@@ -27,7 +27,7 @@ class ProtobufPrinter final : public Printer {
     return response.SerializeAsString();
   }
 
-  // etcdctl encodes no more than the header of these, and cannot encode an answer to a revocation.
+  // etcdctl encodes only the header of lease responses, and fails on LeaseRevoke.
   std::string LeaseGrant(const pb::LeaseGrantResponse& response) const override {
     return response.SerializeAsString();
   }
@@ -49,14 +49,14 @@ class ProtobufPrinter final : public Printer {
   }
 
   std::string Watch(const pb::WatchResponse& response) const override {
-    // What belongs to the stream and not to the watch changes when the watch moves.
+    // These fields belong to the stream, and change when the watch fails over.
     pb::WatchResponse shown = response;
     shown.clear_watch_id();
     shown.clear_fragment();
     return shown.SerializeAsString();
   }
 
-  // Messages of our own: proto/cairn/ctl.proto.
+  // These use cairn's own messages, from proto/cairn/ctl.proto.
   std::string Status(const std::vector<EndpointStatus>& endpoints) const override {
     v1::EndpointStatuses all;
     for (const EndpointStatus& endpoint : endpoints) {

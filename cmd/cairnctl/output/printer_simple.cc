@@ -8,7 +8,7 @@
 namespace cairn::ctl {
 namespace {
 
-// For people: keys and values on lines of their own.
+// The default format: keys and values on separate lines.
 class SimplePrinter final : public Printer {
  public:
   SimplePrinter(bool hex, bool value_only) : hex_(hex), value_only_(value_only) {}
@@ -62,7 +62,7 @@ class SimplePrinter final : public Printer {
     }
     std::string out = fmt::format("lease {:016x} granted with TTL({}s), remaining({}s)", left.id(),
                                   left.grantedttl(), left.ttl());
-    // As they are, even with --hex.
+    // --hex does not apply to these keys.
     if (time.keys_asked) out += fmt::format(", attached keys([{}])", fmt::join(left.keys(), " "));
     return out + '\n';
   }
@@ -96,7 +96,7 @@ class SimplePrinter final : public Printer {
   std::string MemberChange(std::string_view sentence, const google::protobuf::Message&) const override {
     return fmt::format("{}\n", Printable(sentence));
   }
-  // As Go's protobuf prints a message on one line: each field with a space behind it, none that is zero.
+  // Matches Go's compact protobuf text: a space follows each field, and zero fields are omitted.
   std::string Alarms(const pb::AlarmResponse& response) const override {
     std::string out;
     for (const pb::AlarmMember& alarm : response.alarms()) {

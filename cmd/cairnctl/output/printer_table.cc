@@ -8,7 +8,7 @@
 namespace cairn::ctl {
 namespace {
 
-// Tables for people. etcdctl has them of members, endpoints and files only.
+// Prints every response as a table. etcdctl does so only for members, endpoints and snapshots.
 class TablePrinter final : public Printer {
  public:
   std::string Get(const pb::RangeResponse& response) const override {
@@ -94,7 +94,7 @@ class TablePrinter final : public Printer {
   static std::string LeaseAndTtl(std::int64_t id, std::int64_t ttl) {
     return Draw({"lease", "TTL"}, {Lease(id), std::to_string(ttl)});
   }
-  // A single row.
+  // Draws a table with one row.
   static std::string Draw(std::vector<std::string> header, std::vector<std::string> row) {
     return DrawTable({.header = std::move(header), .rows = {std::move(row)}});
   }

@@ -15,7 +15,7 @@ std::string JoinAll(const google::protobuf::RepeatedPtrField<std::string>& parts
   return Join({parts.begin(), parts.end()}, separator);
 }
 
-// Bytes in a cell: as they are where they are words, else as Go quotes them.
+// Quotes the bytes as Go does, but only if they need escaping.
 std::string Cell(const std::string& bytes) {
   std::string quoted = Quoted(bytes);
   return quoted.size() == bytes.size() + 2 ? bytes : quoted;

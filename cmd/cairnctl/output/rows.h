@@ -7,7 +7,7 @@
 
 namespace cairn::ctl {
 
-// Answers as rows of cells, which `simple` joins with commas and `table` draws.
+// A response as rows of cells, which `simple` joins with commas and `table` draws.
 struct Rows {
   std::vector<std::string> header;
   std::vector<std::vector<std::string>> rows;
@@ -23,7 +23,7 @@ Rows HealthRows(const std::vector<EndpointHealth>& endpoints);
 Rows HashRows(const std::vector<EndpointHash>& endpoints);
 Rows SnapshotRows(const SnapshotStatus& snapshot);
 
-// The members that an answer to a change of them names; REQUIRES: it has the fields `header` and `members`.
+// Extracts the member list from a membership response. REQUIRES: it has the fields `header` and `members`.
 pb::MemberListResponse MembersOf(const google::protobuf::Message& answer);
 
 std::string Join(const std::vector<std::string>& parts, std::string_view separator);

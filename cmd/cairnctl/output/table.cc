@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::size_t kCellWidth = 30;
 
-// Columns on the screen, counting code points: wide characters are not told apart.
+// Approximates the display width by counting code points, so wide characters count as one.
 std::size_t Width(std::string_view text) {
   std::size_t width = 0;
   while (!text.empty()) {
@@ -43,8 +43,8 @@ std::vector<std::string> BreakLines(std::string_view text, std::size_t width) {
   }
   if (words.empty()) return {""};
   for (const std::string& word : words) width = std::max(width, Width(word));
-  // cost[i]: of the best way to set the words from i on; the empty room of a line counts squared, that of the
-  // last line not at all. From the end to the front, each knows the best rest.
+  // Minimum-raggedness wrapping: cost[i] is the least sum of squared slack for the words from i on. The last
+  // line is free.
   const std::size_t count = words.size();
   std::vector<std::size_t> cost(count + 1, std::numeric_limits<std::size_t>::max());
   std::vector<std::size_t> next(count + 1, count);

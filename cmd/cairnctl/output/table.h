@@ -8,11 +8,11 @@
 
 namespace cairn::ctl {
 
-// Draws rows with lines of +, - and |: headings in capitals and centred, cells to the right. Text of more
-// than 30 columns is broken at spaces, with the lines as even as possible.
+// Draws an ASCII table with centred upper-case headings and right-aligned cells. Cells wider than 30 columns
+// wrap at spaces, as evenly as possible.
 std::string DrawTable(const Rows& rows);
 
-// The lines a cell is broken into; exposed for its test.
+// Wraps one cell. Exposed for testing.
 std::vector<std::string> BreakLines(std::string_view text, std::size_t width);
 
 }  // namespace cairn::ctl

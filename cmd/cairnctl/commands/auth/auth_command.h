@@ -9,7 +9,7 @@
 
 namespace cairn::ctl {
 
-// What the `auth`, `user` and `role` commands share: argument checks, one call, one printed response.
+// Base class of the `auth`, `user` and `role` commands: checks arguments, calls, and prints the response.
 class AuthCommand : public Command {
  public:
   using Arguments = std::vector<std::string>;
@@ -37,7 +37,7 @@ class AuthCommand : public Command {
  protected:
   // Runs before the login's password is read.
   virtual absl::Status ReadInput(const Arguments& /*arguments*/) { return absl::OkStatus(); }
-  // Returns what to print. Only this may use the three functions below.
+  // Returns the output. The three helpers below are valid only during this call.
   virtual absl::StatusOr<std::string> Execute(const Arguments& arguments) = 0;
 
   kv::client::Auth& auth() const { return session_->client().auth(); }

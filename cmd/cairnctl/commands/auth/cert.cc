@@ -36,7 +36,7 @@ class CertCommand : public Command {
   using Words = std::vector<std::string>;
 
   virtual tls::WrittenPaths Write(const Words& arguments, const std::string& directory, int days) = 0;
-  // For standard error, so that standard output is only the list of files.
+  // A note for standard error; standard output lists only the files.
   [[nodiscard]] virtual std::string Note(const Words& arguments, const Words& written) const = 0;
   [[nodiscard]] virtual const char* WhyNothingIsWritten() const { return "has all certificates already"; }
 

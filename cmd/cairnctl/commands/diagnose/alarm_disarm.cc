@@ -30,7 +30,7 @@ class AlarmDisarmCommand final : public Command {
     kv::client::Maintenance& maintenance = session.client().maintenance();
     const absl::StatusOr<pb::AlarmResponse> on = maintenance.Alarms(session.call_options());
     if (!on.ok()) return session.Fail(on.status());
-    // Of several answers; as with etcdctl it has no header.
+    // Merges several responses and, as in etcdctl, has no header.
     pb::AlarmResponse disarmed;
     for (const pb::AlarmMember& alarm : on->alarms()) {
       const absl::StatusOr<pb::AlarmResponse> response = maintenance.Disarm(alarm, session.call_options());

@@ -35,11 +35,11 @@ constexpr Usage kCheckUsage = {
         "cairnctl check --data-dir /var/lib/cairn",
 };
 
-// Members may be a moment apart, and one that has just started does not know what was before.
+// Retries are needed because members lag, and a restarted member has no earlier digests.
 constexpr int kRounds = 10;
 constexpr std::chrono::milliseconds kBetweenRounds{200};
 
-// Asks until all who answer know the same entry.
+// Polls until all reachable members report a digest for the same log index.
 class MemberComparison {
  public:
   MemberComparison(kv::client::Client& client, const kv::client::CallOptions& options)
@@ -67,7 +67,7 @@ class MemberComparison {
     }
   }
 
-  // Whether all who answered know the state after `index_`.
+  // Returns whether every member that responded has a digest for `index_`.
   bool AskForOne() {
     const std::vector<v1::DigestResponse> answers = Ask(index_);
     bool all = true;
@@ -84,7 +84,7 @@ class MemberComparison {
   }
 
   void AskForHistory() {
-    if (revision_ == std::numeric_limits<std::int64_t>::max()) return;  // Nobody answers.
+    if (revision_ == std::numeric_limits<std::int64_t>::max()) return;  // No member responded.
     std::vector<absl::StatusOr<pb::HashKVResponse>> answers(states_.size());
     AskAll(client_,
            [&](std::size_t i) { answers[i] = client_.maintenance().HashKv(i, revision_, options_); });
@@ -97,7 +97,7 @@ class MemberComparison {
       states_[i].learner =
           failure.find(MessageOf(kv::errors::NotSupportedForLearner())) != std::string_view::npos;
       if (!states_[i].learner && states_[i].failure.empty()) states_[i].failure = failure;
-      // Who has not heard of the last compaction yet has another hash of the same history.
+      // A member that has not applied the last compaction hashes the same history differently.
       if (answers[i].ok() && answers[i]->compact_revision() == compacted)
         states_[i].hash = answers[i]->hash();
     }

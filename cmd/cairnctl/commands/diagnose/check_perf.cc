@@ -37,10 +37,10 @@ constexpr std::size_t kKeyBytes = 256;
 constexpr std::size_t kValueBytes = 1024;
 // Clients beyond this many share connections.
 constexpr std::size_t kMaxConnections = 64;
-// Clearing up takes longer than a single write.
+// Cleanup takes longer than a single write.
 constexpr std::chrono::milliseconds kAfterwards{30'000};
 
-// Some clients that write at a common pace. Exists for the time of Run().
+// Concurrent clients that write at a shared rate during Run().
 class Writers {
  public:
   Writers(const PerfLoad& load, std::string prefix, const kv::client::CallOptions& call)
@@ -159,7 +159,7 @@ class CheckPerfCommand final : public Command {
                            client.kv().Delete(All<pb::DeleteRangeRequest>(), options));
     const std::int64_t revision = deleted.header().revision();
     if (compact_) {
-      // Only progress; whether the verdict can be written is what counts. So below.
+      // Failures to print progress are ignored; only printing the verdict affects the exit code.
       static_cast<void>(session.Out(fmt::format("Compacting with revision {}\n", revision)));
       pb::CompactionRequest request;
       request.set_revision(revision);

@@ -31,7 +31,7 @@ class ReportSource {
   ClusterView Ask(const v1::DiagnoseRequest& request) {
     const auto stub = v1::Diagnosis::NewStub(client_.endpoints().channel(endpoint_));
     v1::DiagnoseResponse response;
-    // The caller has no stub of this service, but connects, logs in and retries.
+    // Caller has no stub for this service, but still handles connecting, login and retries.
     const absl::Status status =
         client_.caller().Converse<v1::Members::Stub>(kv::client::CallKind::kRead, Remaining(), endpoint_,
                                                      [&](v1::Members::Stub&, grpc::ClientContext& context) {
@@ -88,7 +88,7 @@ ClusterView ExplainMissingReports(const std::vector<ClusterView>& views,
                                   const kv::diagnosis::ClientView& seen) {
   v1::DiagnoseResponse response;
   kv::diagnosis::Evaluate(response, seen);
-  // A rejection says more than another endpoint's silence.
+  // A rejection is more informative than another endpoint's timeout.
   for (const ClusterView& view : views) {
     if (view.ok()) return absl::DataLossError("the response has no report of the member that sent it");
     if (!absl::IsUnavailable(view.status()) && !absl::IsDeadlineExceeded(view.status())) return view.status();
@@ -107,7 +107,7 @@ PresentedCertificate ProbeEndpoint(const kv::client::Endpoints& endpoints, std::
       std::chrono::steady_clock::now() + kv::diagnosis::kCertificateProbeTimeout);
 }
 
-// A member that is cut off does not know a new token, but tells anybody its version.
+// A partitioned member cannot validate a new token, but serves Version without one.
 std::optional<v1::VersionResponse> AnonymousVersion(const std::shared_ptr<grpc::Channel>& channel) {
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + kVersionTimeout);
@@ -116,7 +116,7 @@ std::optional<v1::VersionResponse> AnonymousVersion(const std::shared_ptr<grpc::
   return response;
 }
 
-// The peer port serves reports too, but no client.
+// The peer port serves reports too, but no client requests.
 bool IsPeerPort(const std::shared_ptr<grpc::Channel>& channel) {
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + kVersionTimeout);

@@ -8,9 +8,8 @@
 
 namespace cairn::ctl {
 
-// Asks the session's endpoints for reports, then the client URLs of members that are still missing, and
-// evaluates them. Takes at most 9 s. An error if nothing could be learned. REQUIRES: the session has a
-// client.
+// Fetches diagnosis reports from --endpoints, then from the members still missing, and evaluates them. Takes
+// at most 9 s. Fails if it learns nothing. REQUIRES: `context` has a client.
 absl::StatusOr<v1::DiagnoseResponse> CollectReports(Session& session,
                                                     const kv::diagnosis::ConnectionFlags& flags);
 

@@ -28,7 +28,7 @@ constexpr Usage kDoctorUsage = {
         "cairnctl doctor -w json",
 };
 
-// The flags that say which cluster is meant and who asks, by name. Never the password.
+// The flags that identify the cluster and the user, by name. Excludes the password.
 std::map<std::string, std::string> ConnectionSettings(const FlagSet& flags) {
   std::map<std::string, std::string> settings;
   for (const FlagSet::Flag& flag : flags.flags()) {
@@ -66,7 +66,7 @@ class DoctorCommand final : public Command {
   }
 
  private:
-  // Without them an advised command would fail, or act on another cluster.
+  // Suggested commands need these flags, or they would fail or act on another cluster.
   [[nodiscard]] kv::diagnosis::ConnectionFlags CommandLineFlags(const GlobalOptions& options) const {
     kv::diagnosis::ConnectionFlags given;
     std::vector<std::string> others;
@@ -85,7 +85,7 @@ class DoctorCommand final : public Command {
   }
 
   const FlagSet* flags_ = nullptr;
-  std::map<std::string, std::string> from_environment_;  // AddFlags() precedes the command line.
+  std::map<std::string, std::string> from_environment_;  // Captured before the command line is parsed.
 };
 
 }  // namespace

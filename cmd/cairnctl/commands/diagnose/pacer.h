@@ -8,8 +8,8 @@
 
 namespace cairn::ctl {
 
-// Deals out moments at a steady rate. Those that nobody took in time are not made up for: a server that
-// stalled is not met with a burst afterwards. Time comes in. Thread-safe.
+// A rate limiter. Missed slots are dropped, so that no burst follows a server stall. The caller supplies the
+// time. Thread-safe.
 class Pacer {
  public:
   using Time = std::chrono::steady_clock::time_point;
@@ -18,7 +18,7 @@ class Pacer {
   Pacer(int per_second, Time start, Time end)
       : interval_(std::chrono::nanoseconds(std::chrono::seconds(1)) / per_second), end_(end), next_(start) {}
 
-  // When to go on, at `now` or later; nothing if that is past the end.
+  // Reserves the next slot, at `now` or later. Returns nullopt after the end.
   std::optional<Time> Next(Time now) ABSL_LOCKS_EXCLUDED(mu_) {
     const absl::MutexLock lock(&mu_);
     const Time slot = next_ > now ? next_ : now;

@@ -26,7 +26,7 @@ Opinions Count(const std::vector<MemberState>& members, std::optional<Value> Mem
   return opinions;
 }
 
-// What there is to say of one member's value; empty: nothing.
+// Returns an empty string if there is no mismatch.
 template <typename Value>
 std::string Judge(const Opinions& opinions, const std::optional<Value>& said, std::string_view what) {
   if (!said || !opinions.differ || opinions.of_majority == *said) return "";

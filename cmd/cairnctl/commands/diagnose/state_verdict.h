@@ -7,23 +7,23 @@
 
 namespace cairn::ctl {
 
-// What one member said of its state, all of the same entry and revision. Nothing: it did not say.
+// One member's digest and history hash, taken at the same index and revision on all members.
 struct MemberState {
   std::string endpoint;
-  std::string failure = {};  // Why it did not answer.
-  std::string finding = {};  // What it has found to be wrong with its data itself.
+  std::string failure = {};  // The RPC error, if any.
+  std::string finding = {};  // Corruption that the member detected itself.
   std::optional<std::uint64_t> digest = {};
   std::optional<std::uint32_t> hash = {};
-  bool learner = false;  // It tells no hash, as in etcd: its digest has to do.
+  bool learner = false;  // As in etcd, a learner serves no hash, so only its digest is compared.
 };
 
 struct StateVerdict {
   std::string text;      // A line for each member.
-  bool equal = false;    // All answered, have the same, and have found nothing.
-  bool damaged = false;  // Some differ, or have found something.
+  bool equal = false;    // All members responded, agree, and report no corruption.
+  bool damaged = false;  // Members differ, or one reports corruption.
 };
 
-// Whoever differs from the majority of all of them is wrong; without one they are told to differ.
+// Blames members that differ from the majority of all members. Without a majority, reports the divergence.
 StateVerdict JudgeStates(const std::vector<MemberState>& members);
 
 }  // namespace cairn::ctl

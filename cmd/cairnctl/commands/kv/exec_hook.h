@@ -9,9 +9,9 @@
 
 namespace cairn::ctl {
 
-// Runs `command` for one event of a watch and waits for it. It sees ETCD_WATCH_REVISION,
-// ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ETCD_WATCH_VALUE, the last three quoted as Go quotes. An error if
-// it cannot be started or fails. REQUIRES: command is not empty.
+// Runs `command` for one watch event and waits for it. Sets ETCD_WATCH_REVISION and, Go-quoted,
+// ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ETCD_WATCH_VALUE. Returns an error if the command cannot start or
+// fails. REQUIRES: `command` is not empty.
 absl::Status RunHook(const std::vector<std::string>& command, std::int64_t revision,
                      const mvccpb::Event& event);
 

@@ -28,7 +28,7 @@ constexpr Usage kGetUsage = {
         "cairnctl get --stream --prefix app/   more than fits in one response",
 };
 
-// Before the first piece of a sorted result the node looks at all of its keys.
+// The member scans the whole range before it sends the first chunk of a sorted result.
 constexpr std::chrono::milliseconds kStreamPatience{30'000};
 
 class GetCommand final : public Command {
@@ -66,7 +66,7 @@ class GetCommand final : public Command {
           printed = session.Out(session.printer().GetPiece(piece));
           return printed == kSuccess ? absl::OkStatus() : absl::CancelledError();
         });
-    if (printed != kSuccess) return printed;  // Which was told.
+    if (printed != kSuccess) return printed;  // Out() has reported the error.
     return status.ok() ? kSuccess : session.Fail(status);
   }
 

@@ -62,7 +62,7 @@ class MakeMirrorCommand final : public Command {
           return session.Out(fmt::format("{}\n", total)) == kSuccess ? absl::OkStatus()
                                                                      : absl::AbortedError("");
         });
-    // It has been told that output failed.
+    // Out() has already reported an output error.
     return absl::IsAborted(end) && end.message().empty() ? static_cast<int>(kError) : session.Fail(end);
   }
 

@@ -12,7 +12,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr std::int64_t kPage = 1000;
-// Well below what a server takes in one request, 1.5 MiB. A single key may be larger.
+// Well below the server's request limit of 1.5 MiB. A single key may exceed it.
 constexpr std::size_t kMaxBatchBytes = 512 * 1024;
 
 }  // namespace
@@ -32,7 +32,7 @@ absl::StatusOr<std::int64_t> Mirror::CopyPresent(OnReport on_report) {
   request.set_limit(kPage);
   while (true) {
     CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse page, source_.kv().Get(request, options_.call));
-    // All pages at the revision of the first, so that the changes that follow belong to what was copied.
+    // All pages are read at one revision, so that the watch continues from a consistent copy.
     if (request.revision() == 0) request.set_revision(page.header().revision());
     for (const mvccpb::KeyValue& kv : page.kvs()) {
       CAIRN_RETURN_IF_ERROR(MakeRoom(kv.key().size() + kv.value().size()));
@@ -67,10 +67,10 @@ absl::Status Mirror::CopyChanges(std::int64_t from, OnReport on_report) {
 absl::Status Mirror::CopyEvents(const pb::WatchResponse& response) {
   std::int64_t revision = 0;
   for (const mvccpb::Event& event : response.events()) {
-    // What was one revision there is to be one here.
+    // One source revision becomes one destination revision.
     if (event.kv().mod_revision() != revision) CAIRN_RETURN_IF_ERROR(Flush());
     revision = event.kv().mod_revision();
-    // Only by their number: what the source took in one request, the destination takes as well.
+    // No size limit applies, because the revision fitted into one request at the source.
     CAIRN_RETURN_IF_ERROR(MakeRoom(0));
     if (event.type() == mvccpb::Event::DELETE) {
       AddDelete(event.kv().key());
@@ -114,7 +114,7 @@ absl::Status Mirror::MakeRoom(std::size_t bytes) {
 
 absl::Status Mirror::Flush() {
   if (batch_.success().empty()) return absl::OkStatus();
-  // A write that is not repeated: one that was late could undo what was copied after it.
+  // Not retried: a delayed attempt could overwrite later changes.
   const absl::Status status = destination_.kv().Txn(batch_, options_.call).status();
   batch_.Clear();
   batch_bytes_ = 0;

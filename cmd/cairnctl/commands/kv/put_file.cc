@@ -25,11 +25,10 @@ struct CloseInput {
 };
 using InputFile = std::unique_ptr<std::FILE, CloseInput>;
 
-// What came back so far.
 struct Progress {
   std::deque<std::uint64_t> in_flight;  // Line numbers; bounded by the pipeline's window.
   std::uint64_t written = 0;
-  absl::Status refused;  // The first line that was; those behind it may have been written.
+  absl::Status refused;  // The first rejected line; later lines may have been written.
 };
 
 absl::Status InputError(std::string_view what) {
@@ -107,7 +106,7 @@ int PutFile(Session& session, const std::string& path, const PutFlags& flags, Li
     return progress.refused;
   };
   absl::Status status = ForEachPut(file->get(), mode, send);
-  // What was sent before an error takes effect: its end is awaited.
+  // Puts sent before an error still take effect, so wait for them.
   const absl::Status end = (*pipeline)->Flush();
   if (!end.ok()) status = end;
   if (status.ok()) status = progress.refused;

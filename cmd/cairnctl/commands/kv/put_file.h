@@ -8,8 +8,8 @@
 
 namespace cairn::ctl {
 
-// Puts what the file says, in its order: on each line a key, a tab and the value. "-" is standard input. The
-// exit code. Text is validated to its end before the first write.
+// Implements `put --from-file`: puts each line's tab-separated key and value, in order. "-" is standard
+// input. Text is fully validated before the first write. Returns the exit code.
 int PutFile(Session& session, const std::string& path, const PutFlags& flags, LineReader::Mode mode);
 
 }  // namespace cairn::ctl

@@ -9,7 +9,7 @@ bool IsInQuotes(std::string_view cell) {
   return cell.size() >= 2 && cell.front() == '"' && cell.back() == '"';
 }
 
-// As spreadsheets export a cell that contains quotes. No JSON string looks like this.
+// Detects how spreadsheets export a cell that contains quotes. No JSON string looks like this.
 bool HasDoubledQuotes(std::string_view cell) {
   return IsInQuotes(cell) && cell.substr(1, cell.size() - 2).find("\"\"") != std::string_view::npos;
 }

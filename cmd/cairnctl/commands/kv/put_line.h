@@ -14,7 +14,8 @@ struct PutLine {
   std::string_view value;
 };
 
-// One line of `put --from-file`; nothing for a blank one. An error's message continues "line N ".
+// Parses one line of `put --from-file`; nullopt if it is blank. Error messages are worded to follow "line N
+// ".
 absl::StatusOr<std::optional<PutLine>> ParsePutLine(std::string_view line, LineReader::Mode mode);
 
 }  // namespace cairn::ctl

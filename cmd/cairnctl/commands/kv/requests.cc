@@ -38,7 +38,7 @@ absl::Status CheckConsistency(const std::string& text) {
   return BadFeature(fmt::format("unknown consistency flag {}", Quoted(text)));
 }
 
-// Bounds of 0 or less are no bounds.
+// A bound of 0 or less is unset.
 absl::Status CheckBounds(std::string_view what, std::int64_t min, std::int64_t max) {
   if (max <= 0 || min <= max) return absl::OkStatus();
   return BadFeature(

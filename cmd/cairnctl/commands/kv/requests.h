@@ -8,8 +8,7 @@
 #include "cmd/cairnctl/cli/flags.h"
 #include "cmd/cairnctl/output/printer.h"
 
-// Flags and arguments of get, put, del and member list, as requests. The commands use them, and so do the
-// lines of `txn`.
+// Builds requests from the flags and arguments of get, put, del and member list. `txn` uses them too.
 namespace cairn::ctl {
 
 struct GetFlags {
@@ -64,7 +63,7 @@ struct MemberListFlags {
   absl::StatusOr<pb::MemberListRequest> Request() const;
 };
 
-// Key and end of the keys with a prefix, or of all from a key on; the empty key means all keys.
+// The key and range end for --prefix or --from-key. An empty argument selects all keys.
 struct KeySpan {
   std::string key;
   std::string end;

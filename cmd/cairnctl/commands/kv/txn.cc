@@ -45,7 +45,7 @@ class TxnCommand final : public Command {
     const absl::StatusOr<pb::TxnRequest> request =
         ReadTxn([&] { return input.NextComplete(); },
                 [&](std::string_view title) {
-                  // Only a prompt; whether the answer could be written is what counts.
+                  // A failure to print the prompt does not affect the exit code.
                   if (interactive_) static_cast<void>(session.Out(std::string(title) + "\n"));
                 });
     if (!input.status().ok()) return session.Fail(input.status());

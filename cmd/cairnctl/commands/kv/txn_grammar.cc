@@ -34,7 +34,7 @@ bool TakeSpaces(std::string_view& text) {
   return text.size() < before;
 }
 
-// What stands between the parenthesis and the end of the line: "key") operator "value".
+// A comparison after its opening parenthesis: "key") operator "value".
 struct Parts {
   std::string key;
   std::string op;
@@ -72,7 +72,6 @@ std::optional<std::int64_t> Number(std::string_view text, int base) {
   return value;
 }
 
-// Sets target and operand; false if the operand is not a number where one is needed.
 enum class Setting { kDone, kUnknownTarget, kBadNumber };
 Setting SetTarget(std::string_view target, const std::string& value, pb::Compare& compare) {
   if (target == "val" || target == "value") {
@@ -100,7 +99,7 @@ Setting SetTarget(std::string_view target, const std::string& value, pb::Compare
   return number.has_value() ? Setting::kDone : Setting::kBadNumber;
 }
 
-// The flags and arguments of a request line, without the command's name.
+// Parses the flags of a request line and returns its positional arguments.
 template <typename Flags>
 absl::StatusOr<std::vector<std::string>> ParseFlags(Flags& flags, const std::vector<std::string>& words,
                                                     std::string_view line) {
@@ -111,11 +110,11 @@ absl::StatusOr<std::vector<std::string>> ParseFlags(Flags& flags, const std::vec
   return std::move(parsed->arguments);
 }
 
-// One of the three parts.
+// Reads up to the next empty line.
 absl::Status ReadPart(const LineSource& lines, const std::function<absl::Status(std::string_view)>& on_line) {
   while (true) {
     const std::optional<std::string> line = lines();
-    // Half a transaction is not run.
+    // A truncated transaction must not run.
     if (!line.has_value()) return BadInput("EOF");
     const std::string_view text = Trimmed(*line);
     if (text.empty()) return absl::OkStatus();
@@ -194,7 +193,7 @@ absl::StatusOr<pb::RequestOp> ParseRequest(std::string_view line) {
     PutFlags flags;
     const auto arguments = ParseFlags(flags, *words, line);
     if (!arguments.ok()) return arguments.status();
-    // Standard input is taken by the transaction itself.
+    // Standard input holds the transaction, so it cannot supply a value.
     if (flags.WantsInput(*arguments))
       return BadInput(fmt::format("invalid txn request: {} (no value)", line));
     absl::StatusOr<pb::PutRequest> request = flags.Request(*arguments);

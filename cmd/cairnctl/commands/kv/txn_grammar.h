@@ -24,10 +24,10 @@ absl::StatusOr<std::vector<std::string>> SplitArguments(std::string_view line);
 absl::StatusOr<pb::Compare> ParseComparison(std::string_view line);
 absl::StatusOr<pb::RequestOp> ParseRequest(std::string_view line);
 
-// Lines without their line break; nothing at the end of input.
+// Returns the next line without its line break, or nullopt at the end.
 using LineSource = std::function<std::optional<std::string>()>;
 
-// Reads all three parts; `on_part` is told each part's title before it is read. Errors carry the exit code.
+// Reads all three parts, calling `on_part` with the title before each. Errors carry the exit code.
 absl::StatusOr<pb::TxnRequest> ReadTxn(const LineSource& lines,
                                        const std::function<void(std::string_view title)>& on_part);
 

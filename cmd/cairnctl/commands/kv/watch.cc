@@ -41,10 +41,10 @@ std::optional<std::string> Getenv(const std::string& name) {
   return value == nullptr ? std::nullopt : std::optional<std::string>(value);
 }
 
-// Long enough not to matter: a watch waits for ever.
+// The value is arbitrary: a watch keeps waiting after a timeout.
 constexpr std::chrono::hours kAWhile{1};
 
-// One watch from its first event to its end.
+// Prints the events of one watch and runs its command for each.
 class WatchFollower {
  public:
   WatchFollower(Session& session, WatchPlan plan)
@@ -52,8 +52,8 @@ class WatchFollower {
         command_(std::move(plan.command)),
         watcher_(session.client().Watch(std::move(plan.options))) {}
 
-  // Prints what comes until the watch ends. Returns why: Aborted if a command or the output failed, which was
-  // told.
+  // Returns why the watch ended. Aborted means that the command or the output failed, which is already
+  // reported.
   absl::Status Follow() {
     while (true) {
       absl::StatusOr<pb::WatchResponse> response = watcher_->Next(kAWhile);
@@ -82,7 +82,7 @@ class WatchFollower {
   absl::Status Ended(const absl::Status& status) {
     if (cancelled_by_server()) {
       session_.Err(fmt::format("watch was canceled ({})\n", MessageOf(status)));
-      // It ends with an error either way.
+      // The exit code is an error even if this write succeeds.
       static_cast<void>(session_.Out(session_.printer().Watch(*watcher_->cancellation())));
     } else if (!absl::IsCancelled(status)) {
       session_.Fail(status);
@@ -95,7 +95,7 @@ class WatchFollower {
   std::unique_ptr<kv::client::Watcher> watcher_;
 };
 
-// Lines from standard input; each watch has a thread of its own, joined at the end of input.
+// Reads watch commands from standard input. Each watch has its own thread, joined at the end of input.
 class Interactive {
  public:
   Interactive(Session& session, WatchEnvironment environment)
@@ -130,8 +130,8 @@ class Interactive {
   struct Running {
     Running(Session& session, WatchPlan plan)
         : follower(session, std::move(plan)), thread([this] {
-            // As with a single watch, a command or output that fails ends the program; other threads are
-            // inside their own calls, so nothing is torn down.
+            // A failed command or write ends the program, as with a single watch. Destructors are skipped
+            // because other threads are still in their calls.
             if (absl::IsAborted(follower.Follow())) std::_Exit(kError);
           }) {}
     WatchFollower follower;
@@ -159,7 +159,7 @@ class Interactive {
 
   Session& session_;
   const WatchEnvironment environment_;
-  std::list<Running> running_;  // Never moves: threads point into it.
+  std::list<Running> running_;  // A list, because threads point to the elements.
 };
 
 class WatchCommand final : public Command {
@@ -198,7 +198,7 @@ class WatchCommand final : public Command {
   static std::string AdviceFor(const absl::Status& end, bool cancelled_by_server) {
     const std::int64_t oldest = kv::client::CompactRevisionOf(end);
     if (oldest > 0) return fmt::format("--rev {}, the oldest revision that can be watched", oldest);
-    // Ended() has advised on any other error.
+    // ReportEnd() has printed advice for any other error.
     return cancelled_by_server ? AdviceForRefusal(MessageOf(end)) : "";
   }
 

@@ -22,7 +22,7 @@ struct WatchFlags {
   void AddTo(FlagSet& flags);
 };
 
-// What to watch, and what to run for each event (empty: nothing).
+// A watch and the optional command to run for each event.
 struct WatchPlan {
   kv::client::WatchOptions options;
   std::vector<std::string> command;

@@ -49,7 +49,7 @@ class ElectCommand final : public Command {
     const auto lease = OpenSession(session, /*ttl=*/0);
     if (!lease.ok()) return session.Fail(lease.status());
     const int code = Lead(session, interrupt, name, proposal, **lease);
-    // As with `lock`.
+    // Best effort: the lease expires anyway.
     (*lease)->Close(session.call_options()).IgnoreError();
     return code;
   }
@@ -83,7 +83,7 @@ class ElectCommand final : public Command {
         },
         {.cancel = interrupt.token(), .timeout = {}, .call = session.call_options()});
     if (interrupt.token().stop_requested()) return kSuccess;
-    // It has been told that output failed.
+    // Out() has already reported an output error.
     if (absl::IsAborted(end)) return kError;
     return session.Fail(Reworded(end, "elect: observer lost"));
   }

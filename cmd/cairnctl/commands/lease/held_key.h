@@ -9,19 +9,18 @@
 #include "cmd/cairnctl/cli/session.h"
 #include "kv/client/session.h"
 
-// What `lock` and `elect` have in common: they hold a key for as long as a session lives.
+// Helpers for `lock` and `elect`, which hold a key for the lifetime of a lease.
 namespace cairn::ctl {
 
-// With a lease of `ttl` seconds; 60 if that is not positive, as etcdctl has it.
+// Grants a lease of `ttl` seconds and keeps it alive. As in etcdctl, a non-positive `ttl` means 60.
 absl::StatusOr<std::unique_ptr<kv::client::Session>> OpenSession(Session& session, std::int64_t ttl);
 
-// The key as the cluster has it now; maybe none.
 absl::StatusOr<pb::RangeResponse> ReadKey(Session& session, const std::string& key);
 
-// Another message, and all else that `status` knows. REQUIRES: !status.ok().
+// Replaces the message, and keeps the code and payloads. REQUIRES: !status.ok().
 absl::Status Reworded(const absl::Status& status, std::string_view message);
 
-// What a wait ended with, as etcdctl says it. REQUIRES: !status.ok().
+// Words a cancellation as etcdctl does. REQUIRES: !status.ok().
 absl::Status InGoWords(const absl::Status& status);
 
 }  // namespace cairn::ctl

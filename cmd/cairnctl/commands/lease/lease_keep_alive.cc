@@ -25,18 +25,18 @@ constexpr Usage kLeaseKeepAliveUsage = {
         "cairnctl lease keep-alive 32695410dcc0ca06 --once   renews it once",
 };
 
-// Prints each renewal until there is no more to print.
+// Keeps a lease alive and prints each renewal.
 class LeaseFollower {
  public:
   LeaseFollower(Session& session, std::int64_t lease) : session_(session), lease_(lease) {}
 
   int Follow() {
-    // What the lease has left is not known; until the first answer it is taken for this.
+    // The remaining TTL is unknown until the first response, so assume the command timeout.
     const std::unique_ptr<kv::client::KeepAlive> keep_alive = session_.client().KeepLeaseAlive(
         {.lease = lease_, .life = session_.options().command_timeout, .first = {}},
         {.answered =
              [this](const pb::LeaseKeepAliveResponse& response) {
-               // It has been told why.
+               // Out() reports its own error.
                if (session_.Out(session_.printer().LeaseKeepAlive(response)) != kSuccess) {
                  End(absl::AbortedError(""));
                }
@@ -50,7 +50,7 @@ class LeaseFollower {
   }
 
  private:
-  // The first one counts.
+  // Only the first call has an effect.
   void End(absl::Status status) ABSL_LOCKS_EXCLUDED(mu_) {
     const absl::MutexLock lock(&mu_);
     if (std::exchange(ended_, true)) return;

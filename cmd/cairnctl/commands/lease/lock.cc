@@ -41,7 +41,7 @@ class LockCommand final : public Command {
     }
     const std::vector<std::string> command(parsed.arguments.begin() + 1, parsed.arguments.end());
     const Interrupt interrupt;
-    // A command prints for itself.
+    // With a command, only the child prints.
     const absl::Status ready = command.empty() ? session.Prepare() : session.PrepareClient();
     if (!ready.ok()) return session.Fail(ready);
     const auto lease = OpenSession(session, ttl_);
@@ -57,7 +57,7 @@ class LockCommand final : public Command {
     } else {
       code = RunUnder(session, lock, **lease, command);
     }
-    // The lock has been given back; this spares the cluster a lease that nobody uses. It also ends by itself.
+    // Best effort: the lock is released, and the lease expires anyway.
     (*lease)->Close(session.call_options()).IgnoreError();
     return code;
   }
@@ -84,7 +84,7 @@ class LockCommand final : public Command {
                       const std::vector<std::string>& command) {
     absl::StatusOr<ChildEnd> end;
     {
-      // Whether the command should be killed only its owner knows.
+      // Only warns, because killing the command may be unsafe.
       const std::stop_callback warn(lease.lost(), [&] {
         session.Err(fmt::format("warning: {} is not held any more: {}\n", Printable(lock.key()),
                                 MessageOf(lease.status())));

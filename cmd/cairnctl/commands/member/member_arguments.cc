@@ -11,7 +11,7 @@
 namespace cairn::ctl {
 
 absl::StatusOr<std::string> MemberArgument(const std::vector<std::string>& arguments) {
-  // An empty name would be that of a member that has not started.
+  // An empty name would match an unstarted member.
   if (arguments.size() != 1 || arguments[0].empty()) return BadArguments("member ID is not provided");
   return arguments[0];
 }

@@ -9,14 +9,14 @@
 
 namespace cairn::ctl {
 
-// A command that asks the cluster for one thing about the member that its only argument names.
+// A command that makes one Cluster RPC for the member named by its only argument.
 template <typename Response>
 class MemberIdCommand final : public Command {
  public:
   using Ask = absl::StatusOr<Response> (kv::client::Cluster::*)(std::uint64_t member,
                                                                 const kv::client::CallOptions& options);
 
-  // `usage` outlives it. `outcome` is what is said then: "promoted in".
+  // `usage` must outlive the command. `outcome` is part of the success message, such as "promoted in".
   MemberIdCommand(const Usage& usage, Ask ask, std::string_view outcome)
       : usage_(usage), ask_(ask), outcome_(outcome) {}
 

@@ -34,17 +34,16 @@ constexpr Usage kMemberReplaceUsage = {
         "cairnctl member replace 8e9e05c52164694d http://10.0.0.3:2380 --timeout 2h   its disk was lost",
 };
 
-// Between two looks at the cluster; what is waited for takes seconds at least.
+// Each awaited step takes seconds at least.
 constexpr milliseconds kPause{500};
-// Between two lines that say how far the new member is.
 constexpr milliseconds kProgressPause{2000};
-// For questions that are asked besides, of members that may be dead.
+// For auxiliary calls to members that may be down.
 constexpr milliseconds kShortTime{1000};
 
-// One run of the routine: Replacement says what is next, this does it and tells about it.
+// Executes the steps that ReplacePlanner chooses, and prints progress.
 class Replacer {
  public:
-  // `name`: of the new member; empty for that of the old one.
+  // `name` is the new member's; if it is empty, the old member's name is reused.
   Replacer(Session& session, const std::string& old_member, std::string url, std::string name)
       : session_(session),
         routine_(old_member, url),
@@ -52,13 +51,13 @@ class Replacer {
         url_(std::move(url)),
         name_(std::move(name)) {}
 
-  // Until the end, which is returned as it is to be printed, or for `timeout`.
+  // Runs until the replacement is complete or `timeout` passes. Returns the output.
   absl::StatusOr<std::string> Run(milliseconds timeout) {
     const steady_clock::time_point deadline = steady_clock::now() + timeout;
     while (true) {
       const absl::StatusOr<Next> next = Advance();
       if (!next.ok()) {
-        // Who never reached the cluster has named the wrong endpoints.
+        // If the cluster has never responded, the endpoints are probably wrong.
         if (!looked_ || !Replacement::PassesWithTime(next.status())) return next.status();
         Tell(why_not_yet_, fmt::format("not yet: {}", MessageOf(next.status())));
       } else if (*next == Next::kNever) {
@@ -73,7 +72,7 @@ class Replacer {
   }
 
  private:
-  enum class Next { kNow, kLater, kNever };  // When to look again.
+  enum class Next { kNow, kLater, kNever };  // When to poll again.
 
   absl::StatusOr<Next> Advance() {
     kv::client::Cluster& cluster = session_.client().cluster();
@@ -92,7 +91,7 @@ class Replacer {
                                   .status());
         return Next::kNow;
       case ReplaceStep::kAddLearner:
-        CAIRN_RETURN_IF_ERROR(NameFor(plan).status());  // Before anything has changed.
+        CAIRN_RETURN_IF_ERROR(NameFor(plan).status());  // Validate before adding the learner.
         Tell(step_, fmt::format("adding a learner at {} for {}", url_, NameAndId(plan.old_member)));
         CAIRN_RETURN_IF_ERROR(
             cluster.MemberAdd({url_}, kv::client::MemberKind::kLearner, session_.call_options()).status());
@@ -168,7 +167,7 @@ class Replacer {
                                 AppliedBy(session_.client())));
   }
 
-  // The most that any of its endpoints has applied; 0 if none answers.
+  // The highest applied index among the client's endpoints; 0 if none responds.
   std::uint64_t AppliedBy(kv::client::Client& client) const {
     absl::Mutex mu;
     std::uint64_t most = 0;
@@ -190,7 +189,7 @@ class Replacer {
     return answers;
   }
 
-  // Null if it has not said where it takes clients.
+  // Returns null if the member has published no client URL.
   std::unique_ptr<kv::client::Client> ClientOf(const pb::Member& member) const {
     pb::MemberListResponse alone;
     *alone.add_members() = member;
@@ -207,8 +206,7 @@ class Replacer {
     return options;
   }
 
-  // Says it unless that is what was said of the same matter last. On standard error: the other one has the
-  // answer of the cluster.
+  // Prints to standard error, because standard output is reserved for the final response.
   void Tell(std::string& last, std::string text) {
     if (text == last) return;
     last = std::move(text);
@@ -220,12 +218,12 @@ class Replacer {
   const std::string old_member_;
   const std::string url_;
   const std::string name_;
-  bool looked_ = false;  // The cluster has answered once.
-  std::string step_;     // What was said last of these three.
+  bool looked_ = false;  // The cluster has responded at least once.
+  std::string step_;     // These three hold the last message of each kind.
   std::string why_not_yet_;
   std::string progress_;
   steady_clock::time_point last_progress_;
-  std::string end_;  // What is printed; complete when there is nothing left to do.
+  std::string end_;  // Set by the final step.
 };
 
 class MemberReplaceCommand final : public Command {

@@ -26,7 +26,7 @@ class MemberUpdateCommand final : public Command {
     if (!argument.ok()) return session.Fail(argument.status());
     const absl::StatusOr<std::vector<std::string>> urls = PeerUrls(peer_urls_);
     if (!urls.ok()) return session.Fail(urls.status());
-    // An etcd 3.4 does not check them, and ends.
+    // etcd 3.4 crashes on an invalid URL.
     if (absl::Status status = CheckPeerUrls(*urls); !status.ok()) return session.Fail(status);
     if (absl::Status status = session.Prepare(); !status.ok()) {
       return session.Fail(status);

@@ -40,7 +40,7 @@ class MoveLeaderCommand final : public Command {
       if (!response.ok()) return session.Fail(response.status());
       return session.Out(session.printer().MoveLeader(leader.found->status.leader(), *target, *response));
     }
-    // A dead node may have been the leader a moment ago: its failure is the better explanation.
+    // An unreachable member may have been the leader, so its error is the better explanation.
     if (!leader.failure.ok()) return session.Fail(leader.failure);
     return session.Fail(
         BadArguments(fmt::format("no leader endpoint given at [{}]", client.endpoints().Names())));

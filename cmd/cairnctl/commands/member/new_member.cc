@@ -14,7 +14,7 @@
 namespace cairn::ctl {
 namespace {
 
-// "n1=http://10.0.0.1:2380,n2=…", with the names that `name_of` has for the others.
+// Returns "n1=http://10.0.0.1:2380,n2=…". `name_of` names the other members.
 std::string InitialCluster(const NewMember& member, const MemberViews& members,
                            const std::function<std::string(const pb::Member&)>& name_of) {
   std::string list;
@@ -36,7 +36,7 @@ std::string ClientUrlAt(std::string_view peer_url, std::string_view old_client_u
                      old_client_url.substr(old_client_url.rfind(':') + 1));
 }
 
-// etcdctl's double quotes where they are safe. systemd's EnvironmentFile reads those and single quotes too.
+// Uses etcdctl's double quotes where they are safe. systemd's EnvironmentFile reads single quotes too.
 std::string ShellValue(const std::string& text) {
   if (text.find_first_of("$`!") != std::string::npos || Printable(text) != text) return kv::ShellWord(text);
   return '"' + absl::StrReplaceAll(text, {{"\\", "\\\\"}, {"\"", "\\\""}}) + '"';
@@ -55,8 +55,8 @@ std::string SettingsOf(const NewMember& member, const MemberViews& members) {
 
 std::string StartCommandOf(const NewMember& member, const MemberViews& members,
                            std::string_view old_client_url) {
-  // What takes the place of another often has its name, and who never started has none; but in the list a
-  // name stands for one member.
+  // Names in --initial-cluster must be unique, but a replacement often reuses one and an unstarted member has
+  // none. Such members are listed by ID.
   const auto name_of = [&](const pb::Member& other) {
     const auto same = [&](const pb::Member& each) { return each.name() == other.name(); };
     const bool unique = std::count_if(members.begin(), members.end(), same) == 1;

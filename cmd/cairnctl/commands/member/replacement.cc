@@ -34,7 +34,7 @@ bool IsBehind(const absl::Status& status) {
 
 std::string Replacement::ParkedUrl(const pb::Member& old_member) {
   const bool secure = !old_member.peerurls().empty() && old_member.peerurls(0).starts_with("https://");
-  // RFC 2606: nobody can ever have a name below "invalid".
+  // RFC 2606 reserves the domain "invalid".
   return fmt::format("{}://{:x}.invalid:2380", secure ? "https" : "http", old_member.id());
 }
 
@@ -63,7 +63,7 @@ absl::StatusOr<ReplacePlan> Replacement::Next(const pb::MemberListResponse& memb
                      .new_member = *new_member};
 }
 
-// The new member often has the name of the old one, so where a name fits both, it means the other.
+// The new member often reuses the name, so a name that matches both means the old member.
 absl::StatusOr<const pb::Member*> Replacement::FindOld(const pb::MemberListResponse& members,
                                                        const pb::Member* new_member) const {
   const absl::StatusOr<std::uint64_t> id = ParseUint(old_member_, 16);
@@ -81,8 +81,8 @@ absl::StatusOr<const pb::Member*> Replacement::FindOld(const pb::MemberListRespo
   return named;
 }
 
-// The one that is to go has the URL of the one that is to come. Either its disk is lost and the new one takes
-// its address; or all is done, and the new one has the old one's name.
+// The member to replace has the new peer URL. Either it lost its disk and the address is being reused, or the
+// replacement is complete and this is the new member under the old name.
 absl::StatusOr<ReplacePlan> Replacement::SameMember(const pb::Member& member, Answers answers) const {
   const bool by_name = member.name() == old_member_;
   if (answers(member)) {
@@ -91,7 +91,7 @@ absl::StatusOr<ReplacePlan> Replacement::SameMember(const pb::Member& member, An
                    NameAndId(member), url_);
   }
   if (!by_name) return ReplacePlan{.step = ReplaceStep::kFreeUrl, .old_member = member};
-  // After the routine has ended, its arguments would mean the new member.
+  // A name is ambiguous here: after a completed replacement it would match the new member.
   return Refused(
       "{} is at {} and does not respond. If it has its data, start it. If it lost them, name it by its id, "
       "so "
@@ -114,15 +114,15 @@ absl::StatusOr<ReplacePlan> Replacement::WithoutOld(const pb::Member* new_member
 
 bool Replacement::PassesWithTime(const absl::Status& status) {
   switch (status.code()) {
-    case absl::StatusCode::kUnavailable:       // No leader, a majority that is not connected, a lost answer.
-    case absl::StatusCode::kDeadlineExceeded:  // The same.
+    case absl::StatusCode::kUnavailable:  // No leader, no quorum, or a lost response.
+    case absl::StatusCode::kDeadlineExceeded:
     case absl::StatusCode::kCancelled:
-    case absl::StatusCode::kNotFound:  // One of the two has gone since we looked.
+    case absl::StatusCode::kNotFound:  // One of the two members was removed since the last poll.
       return true;
     default: {
       const std::string_view message = MessageOf(status);
       constexpr std::string_view kPassing[] = {"too many requests",
-                                               // The answer to an earlier attempt was lost.
+                                               // The response to an earlier attempt was lost.
                                                "Peer URLs already exists"};
       return std::any_of(std::begin(kPassing), std::end(kPassing), [message](std::string_view part) {
         return message.find(part) != std::string_view::npos;

@@ -10,11 +10,11 @@
 namespace cairn::ctl {
 
 enum class ReplaceStep {
-  kFreeUrl,     // The new member is to have the URL of the old one, which has to give it up first.
+  kFreeUrl,     // The old member must first release the peer URL that the new one will use.
   kAddLearner,  // There is no new member yet.
-  kAwaitStart,  // It has not started yet.
-  kSwap,        // It may have caught up: ask for the swap, which is refused as long as it has not.
-  kDone,        // The new one votes, and there is no old one.
+  kAwaitStart,  // The learner has not started yet.
+  kSwap,        // Request the swap, which is rejected until the learner has caught up.
+  kDone,        // The new member votes, and the old one is removed.
 };
 
 struct ReplacePlan {
@@ -23,27 +23,27 @@ struct ReplacePlan {
   pb::Member new_member = {};  // For kAwaitStart, kSwap and kDone.
 };
 
-// The routine of `member replace`: one member takes the place of another, over a learner, so that the cluster
-// never has fewer voters that work than before.
+// Chooses the next step of `member replace`. The new member joins as a learner, so the number of healthy
+// voters never drops.
 //
-// What is next is told from the membership alone. Whoever is stopped at any point therefore goes on by asking
-// again, and no step is remembered anywhere else. Pure: it asks nobody but `answers`.
+// The step follows from the membership alone, so an interrupted command resumes when it is run again. Does no
+// I/O except through `is_healthy`.
 class Replacement {
  public:
-  // `old_member`: an id in hexadecimal or a name. `url`: the peer URL of the new one.
+  // `old_member` is a hexadecimal ID or a name. `url` is the new member's peer URL.
   Replacement(std::string old_member, std::string url)
       : old_member_(std::move(old_member)), url_(std::move(url)) {}
 
-  // Whether a member answers a linearizable read.
+  // Whether a member serves a linearizable read.
   using Answers = absl::FunctionRef<bool(const pb::Member& member)>;
 
-  // `members` as a majority knows them. An error says what cannot work, and what to do instead.
+  // `members` must come from a linearizable read. Errors include advice.
   absl::StatusOr<ReplacePlan> Next(const pb::MemberListResponse& members, Answers answers) const;
 
-  // Whether a step that failed so may go well later, or has been done by somebody: look again after a while.
+  // Whether a failed step may succeed later or has already taken effect.
   static bool PassesWithTime(const absl::Status& status);
 
-  // Where nobody is found: what the old member gets for a peer URL when it gives up its own.
+  // An unresolvable peer URL, given to the old member to free its real one.
   static std::string ParkedUrl(const pb::Member& old_member);
 
  private:
@@ -57,7 +57,7 @@ class Replacement {
   const std::string url_;
 };
 
-// Whether a swap was refused because the new member has not caught up.
+// Whether a swap was rejected because the new member has not caught up.
 bool IsBehind(const absl::Status& status);
 
 // "n3 (8e9e05c52164694d)".

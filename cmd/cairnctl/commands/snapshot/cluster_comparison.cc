@@ -25,7 +25,7 @@ constexpr std::size_t kExamplesMax = 20;
 
 // One of the two clusters.
 struct ComparedCluster {
-  // The key need not exist.
+  // Reads an arbitrary key to get a response header.
   [[nodiscard]] absl::StatusOr<api::ResponseHeader> Header() const {
     api::RangeRequest request;
     request.set_key(std::string(1, '\0'));
@@ -44,7 +44,7 @@ struct ComparedCluster {
   const kv::client::CallOptions& call;
 };
 
-// All keys at one revision, a page at a time.
+// Iterates over all keys at one revision, a page at a time.
 class KeyScan {
  public:
   KeyScan(const ComparedCluster& cluster, std::int64_t revision) : cluster_(cluster) {
@@ -120,7 +120,7 @@ absl::StatusOr<Roles> RolesOf(const ComparedCluster& cluster) {
   Roles roles;
   for (const std::string& name : list.roles()) {
     auto& [readable, writable] = roles[name];
-    if (name == "root") continue;  // It may do everything, which etcd's versions report differently.
+    if (name == "root") continue;  // Always has full access, which etcd versions report differently.
     CAIRN_ASSIGN_OR_RETURN(const auto role, cluster.Named(auth.RoleGet(name, cluster.call)));
     for (authpb::Permission permission : role.perm()) {
       if (permission.key().empty() && !permission.range_end().empty()) {
@@ -142,7 +142,7 @@ absl::StatusOr<bool> HasAuthEnabled(const ComparedCluster& cluster) {
   const auto response = auth.Status(cluster.call);
   if (response.ok()) return response->enabled();
   if (!absl::IsUnimplemented(response.status())) return Annotate(response.status(), cluster.name);
-  // etcd 3.4 shows it only in how a login fails.
+  // etcd 3.4 has no AuthStatus, so infer the state from how a login fails.
   const absl::Status login = auth.Authenticate("", "", cluster.call).status();
   if (absl::IsFailedPrecondition(login) || absl::IsUnimplemented(login)) return false;
   if (login.ok() || absl::IsInvalidArgument(login)) return true;
@@ -235,7 +235,7 @@ class ClusterComparer {
     return absl::OkStatus();
   }
 
-  // 0: the lease is missing. Nothing: it may have expired after the compared revision.
+  // Returns 0 for a missing lease, or nullopt if it may have expired after the compared revision.
   absl::StatusOr<std::optional<std::int64_t>> GrantedTtl(const ComparedCluster& cluster,
                                                          std::int64_t id) const {
     CAIRN_ASSIGN_OR_RETURN(const auto lease, cluster.Named(cluster.client.lease().TimeToLive(
@@ -280,7 +280,7 @@ class ClusterComparer {
   const ComparedCluster source_;
   const ComparedCluster destination_;
   const kv::Progress& progress_;
-  std::set<std::int64_t> leases_;  // Of the keys that are equal.
+  std::set<std::int64_t> leases_;  // The leases of the matching keys.
   ClusterComparison result_;
 };
 

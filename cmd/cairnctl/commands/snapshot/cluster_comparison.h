@@ -11,8 +11,9 @@
 
 namespace cairn::ctl {
 
+// The result of `migrate verify`.
 struct ClusterComparison {
-  std::int64_t revision = 0;  // At which keys were compared.
+  std::int64_t revision = 0;  // The revision at which keys were compared.
   std::int64_t keys = 0;
   std::int64_t leases = 0;
   std::int64_t users = 0;

@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::size_t kWriteBytes = 1 << 20;
 constexpr std::uint64_t kPageBytes = 512;
-// All at once at the end, a disk would be busy for so long that a member beside it had to wait for its log.
+// One large sync at the end would stall the log writes of a member on the same disk.
 constexpr std::uint64_t kSyncBytes = 16 << 20;
 
 std::string DirectoryOf(const std::string& path) {
@@ -26,7 +26,7 @@ std::string DirectoryOf(const std::string& path) {
 
 absl::StatusOr<std::unique_ptr<SnapshotFile>> SnapshotFile::Create(const std::string& path) {
   std::unique_ptr<SnapshotFile> file(new SnapshotFile(path));
-  files::RemoveTree(file->part_);  // Of a run that was killed.
+  files::RemoveTree(file->part_);  // Left by a killed run.
   CAIRN_RETURN_IF_ERROR(files::Append(file->part_, {}));
   std::error_code error;
   std::filesystem::permissions(

@@ -89,7 +89,7 @@ class SnapshotRestoreCommand final : public Command {
     return node::RestoreDirectory(settings, *backup, bump_);
   }
 
-  // etcdutl knows the two apart and takes them only together.
+  // As in etcdutl, --bump-revision and --mark-compacted are valid only together.
   absl::Status CheckBump() const {
     if (bump_ < 0) return BadArguments("--bump-revision must not be negative");
     if (flags_->IsSet("mark-compacted") && mark_compacted_ != (bump_ > 0)) {
@@ -99,7 +99,7 @@ class SnapshotRestoreCommand final : public Command {
     return absl::OkStatus();
   }
 
-  // By cairnd's own rules and with its defaults.
+  // Applies cairnd's validation and defaults.
   absl::StatusOr<node::Settings> MakeSettings() const {
     std::vector<std::string> arguments;
     const auto add = [&arguments](const char* flag, const std::string& value) {

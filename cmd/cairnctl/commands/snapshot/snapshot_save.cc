@@ -25,7 +25,7 @@ constexpr Usage kSnapshotSaveUsage = {
         "cairnctl --endpoints 10.0.0.2:2379 snapshot save backup.db   of this node",
 };
 
-// A node first makes its own files durable, which a slow disk may take a while for.
+// The member first syncs its own files, which can be slow.
 constexpr std::chrono::milliseconds kPatience{30'000};
 
 class SnapshotSaveCommand final : public Command {

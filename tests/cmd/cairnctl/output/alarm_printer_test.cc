@@ -3,8 +3,8 @@
 #include "cmd/cairnctl/output/printer.h"
 #include "tests/cmd/cairnctl/output/printing.h"
 
-// Golden strings: what etcdctl 3.4.23 printed for the same answers; with -w fields it ends with a panic,
-// since answers about alarms have no header.
+// Golden strings: what etcdctl 3.4.23 printed for the same responses; with -w fields it ends with a panic,
+// since responses about alarms have no header.
 namespace cairn::ctl {
 namespace {
 

@@ -3,7 +3,7 @@
 #include "cmd/cairnctl/output/printer.h"
 #include "tests/cmd/cairnctl/output/printing.h"
 
-// Golden strings: what etcdctl 3.4.23 printed for the same answers.
+// Golden strings: what etcdctl 3.4.23 printed for the same responses.
 namespace cairn::ctl {
 namespace {
 

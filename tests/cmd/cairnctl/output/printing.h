@@ -14,7 +14,7 @@ inline constexpr std::int64_t kLease = 0x0568a226ef1e0c10;
 
 inline std::unique_ptr<Printer> Of(const std::string& format) { return MakePrinter({.format = format}); }
 
-// Not with +: GCC 12 reports overlapping copies inside its own std::string (GCC bug 105651).
+// Concatenates without operator+, for which GCC 12 wrongly reports overlapping copies (GCC bug 105651).
 inline std::string Cat(std::initializer_list<std::string_view> parts) {
   std::string all;
   for (const std::string_view part : parts) all += part;

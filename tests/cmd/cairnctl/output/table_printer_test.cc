@@ -3,7 +3,7 @@
 #include "cmd/cairnctl/output/printer.h"
 #include "tests/cmd/cairnctl/output/printing.h"
 
-// Of these answers etcdctl has no tables, so what is golden here is ours.
+// etcdctl prints no tables for these responses, so the golden strings come from cairnctl.
 namespace cairn::ctl {
 namespace {
 
