@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "raft/base/assert.h"
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"
+#include "raft/core/reads.h"
 
 namespace cairn::raft {
 namespace {
@@ -54,6 +56,38 @@ bool Contradicts(const LogView& log, const std::vector<Entry>& entries) {
 }
 
 }  // namespace
+
+void BecomeFollower(CoreState& state, Term term, std::optional<NodeId> leader) {
+  CAIRN_ASSERT(term >= state.term, "term={} own={}", term, state.term);
+  CAIRN_ASSERT(leader != state.self(), "term={}", term);
+  FailReads(state);
+  if (term > state.term) {
+    state.term = term;
+    state.vote.reset();
+  }
+  // A leader's own timer stood still; the others keep what they have waited so far.
+  if (state.leader() != nullptr || leader) state.timer.Redraw(state.rng);
+  state.role = Follower{.leader = leader};
+}
+
+bool HearFromLeader(CoreState& state, NodeId from) {
+  if (state.leader() != nullptr) return false;
+  Follower* follower = state.follower();
+  if (follower == nullptr || !follower->leader) {
+    BecomeFollower(state, state.term, from);
+    return true;
+  }
+  if (follower->leader != from) return false;
+  state.timer.Restart();
+  follower->leader_stream_broken = false;
+  follower->hint_countdown.reset();
+  return true;
+}
+
+void ForgetLeader(CoreState& state) {
+  if (state.follower() == nullptr || !state.follower()->leader) return;
+  BecomeFollower(state, state.term, std::nullopt);
+}
 
 void HandleAppendRequest(CoreState& state, NodeId from, AppendRequest request) {
   // While a snapshot is being installed the log is about to be replaced; the leader probes again later.

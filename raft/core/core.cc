@@ -5,10 +5,12 @@
 
 #include "raft/base/assert.h"
 #include "raft/base/sabotage.h"
+#include "raft/base/status.h"
 #include "raft/core/append_handler.h"
 #include "raft/core/core_state.h"
 #include "raft/core/election.h"
 #include "raft/core/install.h"
+#include "raft/core/leader.h"
 #include "raft/core/membership.h"
 #include "raft/core/reads.h"
 #include "raft/core/replication.h"
@@ -138,7 +140,10 @@ ProposeResult Core::Propose(std::span<Proposal> proposals, ClusterTime now) {
 void Core::ReadIndex(ReadToken token) { AskForReadIndex(*state_, token); }
 
 absl::Status Core::ChangeMembership(ProposalId id, const MembershipChange& change, ClusterTime now) {
-  return ProposeMembership(*state_, id, change, now);
+  CAIRN_RETURN_IF_ERROR(ProposeMembership(*state_, id, change, now));
+  // A smaller quorum may already hold what waited for the larger one (R71).
+  AdvanceCommit(*state_);
+  return absl::OkStatus();
 }
 
 absl::Status Core::TransferLeadership(NodeId to) { return StartTransfer(*state_, to); }

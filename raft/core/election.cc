@@ -5,6 +5,8 @@
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"
+#include "raft/core/append_handler.h"
+#include "raft/core/leader.h"
 #include "raft/core/quorum.h"
 #include "raft/core/reads.h"
 #include "raft/core/replication.h"
@@ -147,33 +149,6 @@ void HandlePreVoteReply(CoreState& state, NodeId from, Term term, bool granted) 
 
 }  // namespace
 
-void BecomeFollower(CoreState& state, Term term, std::optional<NodeId> leader) {
-  CAIRN_ASSERT(term >= state.term, "term={} own={}", term, state.term);
-  CAIRN_ASSERT(leader != state.self(), "term={}", term);
-  FailReads(state);
-  if (term > state.term) {
-    state.term = term;
-    state.vote.reset();
-  }
-  // A leader's own timer stood still; the others keep what they have waited so far.
-  if (state.leader() != nullptr || leader) state.timer.Redraw(state.rng);
-  state.role = Follower{.leader = leader};
-}
-
-bool HearFromLeader(CoreState& state, NodeId from) {
-  if (state.leader() != nullptr) return false;
-  Follower* follower = state.follower();
-  if (follower == nullptr || !follower->leader) {
-    BecomeFollower(state, state.term, from);
-    return true;
-  }
-  if (follower->leader != from) return false;
-  state.timer.Restart();
-  follower->leader_stream_broken = false;
-  follower->hint_countdown.reset();
-  return true;
-}
-
 void Campaign(CoreState& state, CampaignReason reason) {
   CAIRN_ASSERT(state.leader() == nullptr, "term={}", state.term);
   if (!MayCampaign(state)) return;
@@ -257,9 +232,9 @@ void HandleBrokenStream(CoreState& state, NodeId peer) {
   follower->hint_countdown = static_cast<int>(state.rng.Between(1, spread));
 }
 
-void ForgetLeader(CoreState& state) {
-  if (state.follower() == nullptr || !state.follower()->leader) return;
-  BecomeFollower(state, state.term, std::nullopt);
+void HandleTimeoutNow(CoreState& state) {
+  if (state.leader() != nullptr || std::holds_alternative<Candidate>(state.role)) return;
+  Campaign(state, CampaignReason::kTransfer);
 }
 
 }  // namespace cairn::raft

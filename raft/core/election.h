@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 
 #include "raft/base/types.h"
 #include "raft/core/core_state.h"
@@ -15,14 +14,6 @@ enum class CampaignReason : std::uint8_t {
   kBrokenStream,  // The stream to it broke and was refused: ask early, but only ask (design: the hint).
   kTransfer,      // The leader said so: no pre-vote, and nobody refuses for having a leader.
 };
-
-// Follows `leader` (if known) in `term`. Whatever the role before had promised to answer is answered.
-// REQUIRES: term >= state.term.
-void BecomeFollower(CoreState& state, Term term, std::optional<NodeId> leader);
-
-// A message that only the leader of the current term sends came from `from`. False if that cannot be, and the
-// message is to be ignored.
-[[nodiscard]] bool HearFromLeader(CoreState& state, NodeId from);
 
 // Asks for votes or pre-votes. Does nothing on a node that must not campaign.
 void Campaign(CoreState& state, CampaignReason reason);
@@ -39,6 +30,7 @@ void TickElection(CoreState& state);
 // The stream to `peer` broke and its one immediate reconnect was refused.
 void HandleBrokenStream(CoreState& state, NodeId peer);
 
-void ForgetLeader(CoreState& state);
+// The leader told us to campaign.
+void HandleTimeoutNow(CoreState& state);
 
 }  // namespace cairn::raft

@@ -5,10 +5,9 @@
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
-#include "raft/core/election.h"
+#include "raft/core/append_handler.h"
 #include "raft/core/reads.h"
 #include "raft/core/replication.h"
-#include "raft/core/transfer.h"
 
 namespace cairn::raft {
 namespace {
@@ -54,8 +53,6 @@ absl::Status ProposeMembership(CoreState& state, ProposalId id, const Membership
   CAIRN_RETURN_IF_ERROR(MayChange(state));
   CAIRN_ASSIGN_OR_RETURN(MemberConfig next, ApplyChange(state.config(), change));
   AppendConfig(state, id, {.config = std::move(next), .context = change.context}, now);
-  // A smaller quorum may already hold what waited for the larger one (R71).
-  AdvanceCommit(state);
   return absl::OkStatus();
 }
 

@@ -4,8 +4,8 @@
 #include <span>
 
 #include "raft/base/types.h"
-#include "raft/core/core.h"
 #include "raft/core/core_state.h"
+#include "raft/core/input.h"
 #include "raft/core/message.h"
 
 // The leader's side of the log (Raft §5.3, thesis 10.2): proposals in, appends out, commit.
@@ -19,10 +19,6 @@ void AppendAsLeader(CoreState& state, EntryKind kind, ProposalId id, Payload pay
 // Makes the set of peers that of the configuration in force. REQUIRES: leader.
 void SyncPeersWithConfig(CoreState& state);
 
-// Commits what a majority has stored, and does what follows from it. REQUIRES: leader; may not lead
-// afterwards.
-void AdvanceCommit(CoreState& state);
-
 // Whether entries of earlier leaders are known to be committed or gone (Raft §5.4.2, §8).
 [[nodiscard]] bool HasCommittedInOwnTerm(const CoreState& state);
 
@@ -34,11 +30,5 @@ enum class HeartbeatScope : std::uint8_t {
   kVoters,     // A round of reads: an answer only confirms.
 };
 void SendHeartbeats(CoreState& state, HeartbeatScope scope);
-
-void HandleAppendReply(CoreState& state, NodeId from, const AppendReply& reply);
-void HandleHeartbeatReply(CoreState& state, NodeId from, const HeartbeatReply& reply);
-
-// One tick of a leader: heartbeats, the quorum check, the end of a transfer that does not come off.
-void TickLeader(CoreState& state);
 
 }  // namespace cairn::raft

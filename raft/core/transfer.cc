@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "raft/base/sabotage.h"
-#include "raft/core/election.h"
 #include "raft/core/message.h"
 
 namespace cairn::raft {
@@ -29,11 +28,6 @@ void ContinueTransfer(CoreState& state, NodeId peer) {
   const bool has_all = leader->peers.at(peer).match() == state.log.last().index;
   if (!has_all && !Sabotaged("hand-over-to-one-that-lags")) return;
   state.outbox.SendNow(peer, state.term, TimeoutNow{});
-}
-
-void HandleTimeoutNow(CoreState& state) {
-  if (state.leader() != nullptr || std::holds_alternative<Candidate>(state.role)) return;
-  Campaign(state, CampaignReason::kTransfer);
 }
 
 }  // namespace cairn::raft

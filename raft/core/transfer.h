@@ -15,7 +15,4 @@ absl::Status StartTransfer(CoreState& state, NodeId to);
 // again with each later answer, for the first time may have been lost.
 void ContinueTransfer(CoreState& state, NodeId peer);
 
-// The leader told us to campaign.
-void HandleTimeoutNow(CoreState& state);
-
 }  // namespace cairn::raft

@@ -1,0 +1,119 @@
+#include "raft/core/leader.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "raft/base/probe.h"
+#include "raft/base/sabotage.h"
+#include "raft/core/append_handler.h"
+#include "raft/core/membership.h"
+#include "raft/core/quorum.h"
+#include "raft/core/reads.h"
+#include "raft/core/replication.h"
+#include "raft/core/transfer.h"
+
+namespace cairn::raft {
+namespace {
+
+Index QuorumMatch(const CoreState& state) {
+  const Leader& leader = *state.leader();
+  const bool counts_itself =
+      Sabotaged("removed-leader-counts-itself") && !state.config().IsVoter(state.self());
+  const MemberConfig& config = counts_itself ? state.configs.At(state.log.commit()) : state.config();
+  const Index own =
+      Sabotaged("leader-counts-itself-before-fsync") ? state.log.last().index : state.writes.durable();
+  return Index{QuorumReached(config, [&](NodeId id) {
+    // We count ourselves like anybody else: by what is on the disk (thesis 10.2.1). A leader outside the
+    // configuration is not asked at all.
+    return (id == state.self() ? own : leader.peers.at(id).match()).value();
+  })};
+}
+
+// Where our log and the peer's can agree at best, given the last entry that the peer offers (R30).
+Index AgreementPoint(const LogView& log, const EntryId& hint) {
+  // Below our base we know no terms; only a snapshot helps, and its search begins here.
+  if (hint.index < log.base().index) return hint.index;
+  return log.LastAtOrBelow(hint.index, hint.term).index;
+}
+
+void CheckQuorum(CoreState& state) {
+  Leader& leader = *state.leader();
+  const bool heard_majority = QuorumAgrees(
+      state.config(), [&](NodeId id) { return id == state.self() || leader.peers.at(id).recently_active; });
+  if (state.options.check_quorum && !heard_majority && !Sabotaged("lead-without-a-quorum")) {
+    CAIRN_PROBE("check_quorum_stepped_down");
+    return BecomeFollower(state, state.term, std::nullopt);
+  }
+  for (auto& [id, peer] : leader.peers) {
+    // A snapshot whose receiver fell silent has failed, even if nobody says so (R62).
+    if (!peer.recently_active) peer.OnSnapshotFailed();
+    peer.active_before = std::exchange(peer.recently_active, false);
+  }
+}
+
+}  // namespace
+
+void AdvanceCommit(CoreState& state) {
+  while (Leader* leader = state.leader()) {
+    const Index quorum_match = QuorumMatch(state);
+    if (quorum_match <= state.log.commit()) return;
+    // Raft §5.4.2, Figure 8: entries of earlier terms are never committed by counting replicas. A leader of a
+    // later term may still overwrite them; they commit when the first entry of our own term does.
+    if (state.log.TermAt(quorum_match) != state.term && !Sabotaged("commit-old-term-by-counting")) return;
+    for (Index index = Next(state.log.commit()); index <= quorum_match; index = Next(index)) {
+      leader->uncommitted_bytes -= state.log.At(index).payload.size();
+    }
+    state.log.Commit(quorum_match);
+    leader->flush_due = true;
+    SettleMembership(state);
+  }
+}
+
+void HandleAppendReply(CoreState& state, NodeId from, const AppendReply& reply) {
+  Leader* leader = state.leader();
+  if (leader == nullptr) return;
+  const auto peer = leader->peers.find(from);
+  // Nobody has what we never sent, nor confirms a round that we did not begin.
+  if (peer == leader->peers.end() || reply.match > state.log.last().index) return;
+  peer->second.recently_active = true;
+  leader->flush_due = true;
+  if (!reply.accepted) {
+    peer->second.OnRejected(reply.rejected, AgreementPoint(state.log, reply.hint));
+    return;
+  }
+  if (!peer->second.OnAccepted(reply.match, state.log.base().index)) return;
+  AdvanceCommit(state);
+  ContinueTransfer(state, from);
+}
+
+void HandleHeartbeatReply(CoreState& state, NodeId from, const HeartbeatReply& reply) {
+  Leader* leader = state.leader();
+  if (leader == nullptr) return;
+  const auto peer = leader->peers.find(from);
+  if (peer == leader->peers.end() || reply.round > leader->reads.round()) return;
+  peer->second.recently_active = true;
+  peer->second.OnHeartbeatReply(state.log.last().index);
+  const ReadRound round = Sabotaged("confirm-reads-with-an-old-answer") ? leader->reads.round() : reply.round;
+  peer->second.confirmed_round = std::max(peer->second.confirmed_round, round);
+  leader->flush_due = true;
+  ConfirmReads(state);
+  ContinueTransfer(state, from);
+}
+
+void TickLeader(CoreState& state) {
+  Leader& leader = *state.leader();
+  if (leader.transfer && ++leader.transfer->ticks >= state.options.election_ticks) {
+    CAIRN_PROBE("transfer_timed_out");
+    leader.transfer.reset();
+  }
+  if (++leader.quorum_ticks >= state.options.election_ticks) {
+    leader.quorum_ticks = 0;
+    CheckQuorum(state);
+    if (state.leader() == nullptr) return;
+  }
+  if (++leader.heartbeat_ticks < state.options.heartbeat_ticks) return;
+  leader.heartbeat_ticks = 0;
+  SendHeartbeats(state, HeartbeatScope::kEverybody);
+}
+
+}  // namespace cairn::raft
