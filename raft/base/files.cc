@@ -13,6 +13,7 @@
 #include <system_error>
 
 #include "raft/base/status.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::files {
 namespace {
@@ -25,21 +26,10 @@ absl::Status Failed(std::string_view doing, const std::string& path) {
   return absl::InternalError(text);
 }
 
-// Closes what it opened. An error of close() after a successful sync says nothing more.
-class Descriptor {
- public:
-  Descriptor(const std::string& path, int flags) : fd_(::open(path.c_str(), flags | O_CLOEXEC, 0644)) {}
-  ~Descriptor() {
-    if (fd_ >= 0) ::close(fd_);
-  }
-  Descriptor(const Descriptor&) = delete;
-  Descriptor& operator=(const Descriptor&) = delete;
-  [[nodiscard]] bool ok() const { return fd_ >= 0; }
-  [[nodiscard]] int get() const { return fd_; }
-
- private:
-  int fd_;
-};
+// The result of close() is ignored: durability comes from Sync().
+UniqueFd OpenFile(const std::string& path, int flags) {
+  return UniqueFd(::open(path.c_str(), flags | O_CLOEXEC, 0644));
+}
 
 std::atomic<Observer*> observer_of_all = nullptr;
 
@@ -69,8 +59,8 @@ bool ReadAt(int descriptor, std::uint64_t offset, std::size_t length, std::strin
 
 absl::Status ReadAt(const std::string& path, std::uint64_t offset, std::size_t length, std::string& out) {
   out.clear();
-  const Descriptor file(path, O_RDONLY);
-  if (!file.ok()) return Failed("cannot open", path);
+  const UniqueFd file = OpenFile(path, O_RDONLY);
+  if (!file.valid()) return Failed("cannot open", path);
   return ReadAt(file.get(), offset, length, out) ? absl::OkStatus() : Failed("cannot read", path);
 }
 
@@ -83,8 +73,8 @@ absl::StatusOr<std::string> ReadAll(const std::string& path) {
 
 absl::Status Append(const std::string& path, std::string_view bytes) {
   CAIRN_RETURN_IF_ERROR(Observe("append", path));
-  const Descriptor file(path, O_WRONLY | O_CREAT | O_APPEND);
-  if (!file.ok()) return Failed("cannot open", path);
+  const UniqueFd file = OpenFile(path, O_WRONLY | O_CREAT | O_APPEND);
+  if (!file.valid()) return Failed("cannot open", path);
   while (!bytes.empty()) {
     const ssize_t put = ::write(file.get(), bytes.data(), bytes.size());
     if (put < 0 && errno == EINTR) continue;
@@ -102,8 +92,8 @@ absl::Status Truncate(const std::string& path, std::uint64_t size) {
 
 absl::Status Sync(const std::string& path) {
   CAIRN_RETURN_IF_ERROR(Observe("sync", path));
-  const Descriptor file(path, O_RDONLY);
-  if (!file.ok()) return Failed("cannot open", path);
+  const UniqueFd file = OpenFile(path, O_RDONLY);
+  if (!file.valid()) return Failed("cannot open", path);
   if (::fsync(file.get()) != 0) return Failed("cannot sync", path);
   return absl::OkStatus();
 }

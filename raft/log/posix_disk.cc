@@ -37,10 +37,7 @@ auto Retrying(Call call) {
 
 class PosixFile final : public File {
  public:
-  PosixFile(std::string path, int fd) : path_(std::move(path)), fd_(fd) {}
-  ~PosixFile() override { ::close(fd_); }
-  PosixFile(const PosixFile&) = delete;
-  PosixFile& operator=(const PosixFile&) = delete;
+  PosixFile(std::string path, UniqueFd fd) : path_(std::move(path)), fd_(std::move(fd)) {}
 
   absl::Status WriteAt(std::uint64_t offset, std::span<const std::string_view> pieces) override;
   absl::Status ReadAt(std::uint64_t offset, std::size_t length, std::string& out) const override;
@@ -54,7 +51,7 @@ class PosixFile final : public File {
   absl::Status WriteFully(std::uint64_t offset, std::span<iovec> vectors);
 
   std::string path_;
-  int fd_;
+  UniqueFd fd_;
 };
 
 absl::Status PosixFile::WriteAt(std::uint64_t offset, std::span<const std::string_view> pieces) {
@@ -79,7 +76,8 @@ absl::Status PosixFile::WriteAt(std::uint64_t offset, std::span<const std::strin
 absl::Status PosixFile::WriteFully(std::uint64_t offset, std::span<iovec> vectors) {
   while (!vectors.empty()) {
     const ssize_t written = Retrying([&] {
-      return ::pwritev(fd_, vectors.data(), static_cast<int>(vectors.size()), static_cast<off_t>(offset));
+      return ::pwritev(fd_.get(), vectors.data(), static_cast<int>(vectors.size()),
+                       static_cast<off_t>(offset));
     });
     if (written < 0) return SystemError(errno, "pwritev", path_);
     auto rest = static_cast<std::size_t>(written);
@@ -103,7 +101,7 @@ absl::Status PosixFile::ReadAt(std::uint64_t offset, std::size_t length, std::st
   std::size_t done = 0;
   while (done < out.size()) {
     const ssize_t got = Retrying([&] {
-      return ::pread(fd_, out.data() + done, out.size() - done, static_cast<off_t>(offset + done));
+      return ::pread(fd_.get(), out.data() + done, out.size() - done, static_cast<off_t>(offset + done));
     });
     if (got < 0) return SystemError(errno, "pread", path_);
     if (got == 0) break;  // Somebody cut the file meanwhile; what is missing is the caller's to judge.
@@ -114,12 +112,12 @@ absl::Status PosixFile::ReadAt(std::uint64_t offset, std::size_t length, std::st
 }
 
 absl::Status PosixFile::Sync() {
-  if (Retrying([&] { return ::fdatasync(fd_); }) < 0) return SystemError(errno, "fdatasync", path_);
+  if (Retrying([&] { return ::fdatasync(fd_.get()); }) < 0) return SystemError(errno, "fdatasync", path_);
   return absl::OkStatus();
 }
 
 absl::Status PosixFile::Allocate(std::uint64_t size) {
-  const int error = ::posix_fallocate(fd_, 0, static_cast<off_t>(size));
+  const int error = ::posix_fallocate(fd_.get(), 0, static_cast<off_t>(size));
   if (error == 0) return absl::OkStatus();
   if (error != EOPNOTSUPP && error != EINVAL) return SystemError(error, "posix_fallocate", path_);
   CAIRN_ASSIGN_OR_RETURN(const std::uint64_t now, Size());
@@ -127,7 +125,7 @@ absl::Status PosixFile::Allocate(std::uint64_t size) {
 }
 
 absl::Status PosixFile::Truncate(std::uint64_t size) {
-  if (Retrying([&] { return ::ftruncate(fd_, static_cast<off_t>(size)); }) < 0) {
+  if (Retrying([&] { return ::ftruncate(fd_.get(), static_cast<off_t>(size)); }) < 0) {
     return SystemError(errno, "ftruncate", path_);
   }
   return absl::OkStatus();
@@ -135,7 +133,7 @@ absl::Status PosixFile::Truncate(std::uint64_t size) {
 
 absl::StatusOr<std::uint64_t> PosixFile::Size() const {
   struct stat found = {};
-  if (::fstat(fd_, &found) < 0) return SystemError(errno, "fstat", path_);
+  if (::fstat(fd_.get(), &found) < 0) return SystemError(errno, "fstat", path_);
   return static_cast<std::uint64_t>(found.st_size);
 }
 
@@ -147,12 +145,9 @@ std::string WithoutSlash(std::string directory) {
 absl::Status SyncParentOf(const std::string& directory) {
   const std::filesystem::path path(directory);
   const std::string parent = path.has_parent_path() ? path.parent_path().string() : ".";
-  const int fd = ::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return SystemError(errno, "open", parent);
-  const int result = ::fsync(fd);
-  const int error = errno;
-  ::close(fd);
-  return result < 0 ? SystemError(error, "fsync", parent) : absl::OkStatus();
+  const UniqueFd fd(::open(parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!fd.valid()) return SystemError(errno, "open", parent);
+  return ::fsync(fd.get()) < 0 ? SystemError(errno, "fsync", parent) : absl::OkStatus();
 }
 
 }  // namespace
@@ -178,12 +173,10 @@ absl::Status MakeDirectories(const std::string& directory) {
 absl::StatusOr<std::unique_ptr<PosixDisk>> PosixDisk::Open(std::string directory) {
   directory = WithoutSlash(std::move(directory));
   CAIRN_RETURN_IF_ERROR(MakeDirectories(directory));
-  const int fd = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd < 0) return SystemError(errno, "open", directory);
-  return std::unique_ptr<PosixDisk>(new PosixDisk(std::move(directory), fd));
+  UniqueFd fd(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  if (!fd.valid()) return SystemError(errno, "open", directory);
+  return std::unique_ptr<PosixDisk>(new PosixDisk(std::move(directory), std::move(fd)));
 }
-
-PosixDisk::~PosixDisk() { ::close(fd_); }
 
 std::string PosixDisk::PathOf(std::string_view name) const { return fmt::format("{}/{}", directory_, name); }
 
@@ -192,25 +185,26 @@ absl::StatusOr<std::unique_ptr<File>> PosixDisk::Open(std::string_view name, Ope
   const int flags = (options.read_only ? O_RDONLY : O_RDWR) | (options.create ? O_CREAT : 0) |
                     (options.exclusive ? O_EXCL : 0) | O_CLOEXEC;
   const std::string name_copy(name);
-  const int fd = Retrying([&] { return ::openat(fd_, name_copy.c_str(), flags, 0600); });
-  if (fd < 0) return SystemError(errno, "open", PathOf(name));
-  return std::make_unique<PosixFile>(PathOf(name), fd);
+  UniqueFd fd(Retrying([&] { return ::openat(fd_.get(), name_copy.c_str(), flags, 0600); }));
+  if (!fd.valid()) return SystemError(errno, "open", PathOf(name));
+  return std::make_unique<PosixFile>(PathOf(name), std::move(fd));
 }
 
 absl::Status PosixDisk::Rename(std::string_view from, std::string_view to) {
-  if (::renameat(fd_, std::string(from).c_str(), fd_, std::string(to).c_str()) < 0) {
+  if (::renameat(fd_.get(), std::string(from).c_str(), fd_.get(), std::string(to).c_str()) < 0) {
     return SystemError(errno, fmt::format("rename to {} of", to), PathOf(from));
   }
   return absl::OkStatus();
 }
 
 absl::Status PosixDisk::Remove(std::string_view name) {
-  if (::unlinkat(fd_, std::string(name).c_str(), 0) < 0) return SystemError(errno, "unlink", PathOf(name));
+  if (::unlinkat(fd_.get(), std::string(name).c_str(), 0) < 0)
+    return SystemError(errno, "unlink", PathOf(name));
   return absl::OkStatus();
 }
 
 absl::Status PosixDisk::SyncDirectory() {
-  if (Retrying([&] { return ::fsync(fd_); }) < 0) return SystemError(errno, "fsync", directory_);
+  if (Retrying([&] { return ::fsync(fd_.get()); }) < 0) return SystemError(errno, "fsync", directory_);
   return absl::OkStatus();
 }
 
@@ -229,7 +223,7 @@ absl::StatusOr<std::vector<std::string>> PosixDisk::List() const {
 
 absl::StatusOr<std::uint64_t> PosixDisk::FreeBytes() const {
   struct statvfs found = {};
-  if (::fstatvfs(fd_, &found) < 0) return SystemError(errno, "fstatvfs", directory_);
+  if (::fstatvfs(fd_.get(), &found) < 0) return SystemError(errno, "fstatvfs", directory_);
   return static_cast<std::uint64_t>(found.f_bavail) * found.f_frsize;
 }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "raft/base/unique_fd.h"
 #include "raft/log/disk.h"
 
 namespace cairn::raft {
@@ -24,10 +25,6 @@ class PosixDisk final : public Disk {
  public:
   // Makes the directory first, as MakeDirectories() does.
   static absl::StatusOr<std::unique_ptr<PosixDisk>> Open(std::string directory);
-  ~PosixDisk() override;
-
-  PosixDisk(const PosixDisk&) = delete;
-  PosixDisk& operator=(const PosixDisk&) = delete;
 
   absl::StatusOr<std::unique_ptr<File>> Open(std::string_view name, OpenOptions options) override;
   absl::Status Rename(std::string_view from, std::string_view to) override;
@@ -37,12 +34,13 @@ class PosixDisk final : public Disk {
   [[nodiscard]] absl::StatusOr<std::uint64_t> FreeBytes() const override;
 
  private:
-  PosixDisk(std::string directory, int fd) : directory_(std::move(directory)), fd_(fd) {}
+  PosixDisk(std::string directory, UniqueFd fd) : directory_(std::move(directory)), fd_(std::move(fd)) {}
 
   [[nodiscard]] std::string PathOf(std::string_view name) const;
 
   std::string directory_;
-  int fd_;  // Of the directory: names are resolved against it, so that renaming the directory does no harm.
+  UniqueFd
+      fd_;  // Of the directory: names are resolved against it, so that renaming the directory does no harm.
 };
 
 }  // namespace cairn::raft

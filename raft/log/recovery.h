@@ -8,7 +8,7 @@
 
 #include "raft/log/disk.h"
 #include "raft/log/format.h"
-#include "raft/log/segmented_log.h"
+#include "raft/log/log_contents.h"
 
 namespace cairn::raft {
 

@@ -14,6 +14,7 @@
 #include "raft/core/entry.h"
 #include "raft/log/disk.h"
 #include "raft/log/format.h"
+#include "raft/log/log_contents.h"
 
 namespace cairn::raft {
 
@@ -37,14 +38,6 @@ struct LogOptions {
   std::optional<Salt> salt{};
   // Maintains the file of metadata.h, without which a damaged log cannot be repaired.
   bool keep_metadata = false;
-};
-
-// What recovery found. The payloads keep the buffers alive that their segments were read into.
-struct LogContents {
-  HardState hard_state;
-  EntryId base;  // What stands before `entries`; {0, 0} for a new log.
-  std::vector<Entry> entries;
-  std::optional<std::string> cut_tail;  // A sentence for the log if a torn tail was cut: file, offset, bytes.
 };
 
 // The durable log: segments of framed, checksummed batches (format: raft/log/README.md). Group commit is the
