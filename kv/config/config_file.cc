@@ -106,7 +106,7 @@ class ConfigReader {
     for (const auto& [name, setting] : in_sections_) {
       const auto outside = file_.settings.find(name);
       if (outside != file_.settings.end() && outside->second.value != setting.value)
-        Warn(outside->second.line, fmt::format("{} yields to line {}", name, setting.line));
+        Warn(outside->second.line, fmt::format("{} is overridden by line {}", name, setting.line));
       file_.settings[name] = setting;
     }
     return std::move(file_);

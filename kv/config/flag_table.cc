@@ -113,7 +113,7 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"max-learners", kNumber, "N", "any number",
      "maximum number of learners, apart from those promoted automatically"},
     {"quota-backend-bytes", kNumber, "BYTES", "0",
-     "size of the store at which NOSPACE is raised and growth refused; 0: none"},
+     "size of the store at which NOSPACE is raised and puts are rejected; 0: none"},
     {"disk-low-bytes", kNumber, "BYTES", "a tenth of the disk, 256 MiB at most",
      "free space below which a member's disk is low; 0: never"},
     {"disk-reserve-bytes", kNumber, "BYTES", "an eighth of it, 64 MiB at most",

@@ -88,7 +88,7 @@ std::string HelpText() {
         text += flag.fallback.empty() ? "\n" : fmt::format(" ({})\n", flag.fallback);
     }
   }
-  return text + "\nFlags of etcd that are accepted and mean nothing here:\n" + ignored + "\n";
+  return text + "\nFlags of etcd that are accepted and ignored:\n" + ignored + "\n";
 }
 
 std::string FlagValues::Text(std::string_view flag, std::string_view fallback) const {
@@ -154,10 +154,10 @@ class FlagParser {
       });
       // Not an error: the variable may belong to etcdctl, a test script or a later version.
       if (flag == table.end()) {
-        result_.warnings_.push_back(fmt::format("the environment variable {} belongs to no flag", variable));
+        result_.warnings_.push_back(fmt::format("the environment variable {} matches no flag", variable));
       } else if (result_.Has(flag->name)) {
         result_.notices_.push_back(
-            fmt::format("the environment variable {} yields to --{}", variable, flag->name));
+            fmt::format("the environment variable {} is overridden by --{}", variable, flag->name));
       } else {
         CAIRN_RETURN_IF_ERROR(Take(*flag, value, variable));
       }
@@ -172,9 +172,9 @@ class FlagParser {
       auto given = result_.values_.extract(std::string(flag.name));
       if (given.empty()) continue;
       const FlagSpec* const meant = FindFlag(flag.help);
-      CAIRN_ASSERT(meant != nullptr, "--{} stands for no flag", flag.name);
+      CAIRN_ASSERT(meant != nullptr, "--{} is an alias of an unknown flag", flag.name);
       if (result_.Has(meant->name)) {
-        result_.notices_.push_back(fmt::format("--{} yields to --{}", flag.name, meant->name));
+        result_.notices_.push_back(fmt::format("--{} is overridden by --{}", flag.name, meant->name));
         continue;
       }
       CAIRN_RETURN_IF_ERROR(Take(*meant, std::move(given.mapped()), fmt::format("--{}", flag.name)));
@@ -251,7 +251,7 @@ class FlagParser {
       case FlagKind::kRetired:
         if (!result_.Has(flag.name)) {
           result_.notices_.push_back(
-              fmt::format("{} is accepted for etcd's sake and has no effect", given_as));
+              fmt::format("{} is accepted for etcd compatibility and has no effect", given_as));
         }
         break;
       case FlagKind::kRefused:

@@ -103,7 +103,7 @@ void TakeClusterOfRestart(const FlagValues& flags, Settings& settings) {
 absl::Status TakeCluster(const FlagValues& flags, Settings& settings) {
   for (const FlagSpec& flag : FlagTable()) {
     if (flag.kind == FlagKind::kRefused && flags.Has(flag.name))
-      return Wrong("--{} is refused: {}", flag.name, flag.help);
+      return Wrong("--{} is rejected: {}", flag.name, flag.help);
   }
   if (flags.Switch("force-new-cluster")) {
     settings.warnings.push_back(

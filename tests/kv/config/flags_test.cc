@@ -119,14 +119,14 @@ TEST(Flags, EnvironmentGivesWhatTheCommandLineDoesNot) {
 
   EXPECT_EQ(flags->Text("name", ""), "line");
   EXPECT_EQ(flags->Text("data-dir", ""), "/d");
-  EXPECT_THAT(flags->notices(), ElementsAre("the environment variable ETCD_NAME yields to --name"));
+  EXPECT_THAT(flags->notices(), ElementsAre("the environment variable ETCD_NAME is overridden by --name"));
 }
 
 TEST(Flags, VariablesOfOthersAreLeftAlone) {
   const auto flags = Parse({}, {{"HOME", "/"}, {"ETCDCTL_API", "3"}, {"ETCD_UNKNOWN", "1"}});
 
   ASSERT_TRUE(flags.ok());
-  EXPECT_THAT(flags->warnings(), ElementsAre("the environment variable ETCD_UNKNOWN belongs to no flag"));
+  EXPECT_THAT(flags->warnings(), ElementsAre("the environment variable ETCD_UNKNOWN matches no flag"));
 }
 
 TEST(Flags, AnEmptyVariableCountsAsAbsent) {
@@ -154,9 +154,10 @@ TEST(Flags, ThoseThatMeanNothingHereAreNamedOnce) {
   const auto flags = Parse({"--enable-v2", "--unsafe-no-fsync", "--max-wals", "7", "--enable-v2"});
 
   ASSERT_TRUE(flags.ok());
-  EXPECT_THAT(flags->notices(), ElementsAre("--enable-v2 is accepted for etcd's sake and has no effect",
-                                            "--unsafe-no-fsync is accepted for etcd's sake and has no effect",
-                                            "--max-wals is accepted for etcd's sake and has no effect"));
+  EXPECT_THAT(flags->notices(),
+              ElementsAre("--enable-v2 is accepted for etcd compatibility and has no effect",
+                          "--unsafe-no-fsync is accepted for etcd compatibility and has no effect",
+                          "--max-wals is accepted for etcd compatibility and has no effect"));
 }
 
 TEST(Flags, AnOlderNameMeansWhatTheNewOneMeans) {
@@ -189,7 +190,7 @@ TEST(Flags, AnOlderNameYieldsToTheNewOneOfTheSameSourceAndTheEnvironmentToBoth) 
         {"--log-outputs=new", "--log-output=old"}}) {
     const auto flags = Parse(order);
     EXPECT_EQ(flags->Text("log-outputs", ""), "new");
-    EXPECT_THAT(flags->notices(), ElementsAre("--log-output yields to --log-outputs"));
+    EXPECT_THAT(flags->notices(), ElementsAre("--log-output is overridden by --log-outputs"));
   }
   EXPECT_EQ(Parse({"--log-output=line"}, {{"ETCD_LOG_OUTPUTS", "variable"}})->Text("log-outputs", ""),
             "line");
@@ -268,8 +269,8 @@ TEST(FlagTable, TakesWhatEtcdIgnoresWithAndWithoutAValue) {
       const auto flags = Parse({form, "--name", "n1"});
       ASSERT_TRUE(flags.ok()) << flags.status();
       EXPECT_EQ(flags->Text("name", ""), "n1");
-      EXPECT_THAT(flags->notices(),
-                  ElementsAre(fmt::format("--{} is accepted for etcd's sake and has no effect", name)));
+      EXPECT_THAT(flags->notices(), ElementsAre(fmt::format(
+                                        "--{} is accepted for etcd compatibility and has no effect", name)));
     }
   }
 }

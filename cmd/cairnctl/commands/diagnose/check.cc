@@ -25,9 +25,9 @@ constexpr Usage kCheckUsage = {
         "Asks all members for the digest of their state after the same entry, and for the hash of the "
         "history up "
         "to the\n"
-        "same revision. With --data-dir it works offline: all that a member which does not run has on disk "
+        "same revision. With --data-dir it works offline: every file of a stopped member "
         "is\n"
-        "read and compared with its checksums, and what is damaged is named by file and offset.\n"
+        "read and compared with its checksums, and damage is reported by file and offset.\n"
         "Exit code 0: no problem found; 6: members differ, or something is damaged; 1: it could not be "
         "checked.",
     .examples =

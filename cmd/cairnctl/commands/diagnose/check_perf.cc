@@ -103,7 +103,7 @@ class CheckPerfCommand final : public Command {
   const Usage& usage() const override { return kCheckPerfUsage; }
   void AddFlags(FlagSet& flags) override {
     flags.Add("load", &load_, "the load: s(small), m(medium), l(large), xl(xLarge)", {"s", "m", "l", "xl"})
-        .Add("prefix", &prefix_, "what the keys begin with; there must be none before")
+        .Add("prefix", &prefix_, "prefix of the test keys; it must be unused")
         .Add("duration", &duration_, "how long to write")
         .Add("auto-compact", &compact_, "compact the history afterwards")
         .Add("auto-defrag", &defragment_, "defragment the nodes afterwards");

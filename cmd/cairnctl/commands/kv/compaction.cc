@@ -11,7 +11,7 @@ constexpr Usage kCompactionUsage = {
     .arguments = "<revision>",
     .summary = "Compacts the history of keys",
     .details =
-        "Afterwards reads and watches from before the revision are refused; the present state is untouched.",
+        "Afterwards reads and watches from before the revision are rejected; the present state is untouched.",
     .examples =
         "cairnctl compaction 1234\n"
         "cairnctl compaction --physical 1234   waits until the responding node has removed the old "

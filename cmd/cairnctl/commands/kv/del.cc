@@ -8,12 +8,12 @@ constexpr Usage kDelUsage = {
     .path = "del",
     .arguments = "<key> [range_end]",
     .summary = "Removes the specified key or range of keys [key, range_end)",
-    .details = "Prints how many keys there were.",
+    .details = "Prints the number of deleted keys.",
     .examples =
         "cairnctl del greeting\n"
         "cairnctl del --prefix app/            all keys that begin with app/\n"
         "cairnctl del a m                      keys from a up to, and not including, m\n"
-        "cairnctl del greeting --prev-kv       shows what was there before",
+        "cairnctl del greeting --prev-kv       prints the previous value",
 };
 
 class DelCommand final : public Command {

@@ -30,7 +30,7 @@ class MakeMirrorCommand final : public Command {
     flags.Add("prefix", &prefix_, "the prefix of the keys to mirror")
         .Add("dest-prefix", &destination_prefix_, "the prefix that they have at the destination")
         .Add("no-dest-prefix", &no_destination_prefix_, "strip the prefix at the destination")
-        .Add("rev", &revision_, "mirror changes from this revision on; 0: all there is, and what changes")
+        .Add("rev", &revision_, "mirror changes from this revision on; 0: current keys, then changes")
         .Add("max-txn-ops", &max_operations_,
              "how many operations a transaction at the destination may have");
     destination_.AddFlags(flags);

@@ -89,7 +89,7 @@ absl::Status Mirror::Report(OnReport on_report) {
 }
 
 std::string Mirror::DestinationOf(const std::string& key) const {
-  CAIRN_ASSERT(key.starts_with(options_.prefix), "a key that was not asked for");
+  CAIRN_ASSERT(key.starts_with(options_.prefix), "key is outside the mirrored prefix");
   return options_.destination_prefix + key.substr(options_.prefix.size());
 }
 

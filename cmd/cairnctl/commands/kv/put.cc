@@ -28,7 +28,7 @@ constexpr Usage kPutUsage = {
         "cairnctl put greeting hello\n"
         "cairnctl put greeting -- -v           a value that begins with a dash\n"
         "cairnctl put settings < settings.json\n"
-        "cairnctl put greeting hi --prev-kv    shows what was there before\n"
+        "cairnctl put greeting hi --prev-kv    prints the previous value\n"
         "cairnctl put --from-file keys.tsv     many at once, in the order of the lines",
 };
 
@@ -48,7 +48,7 @@ class PutCommand final : public Command {
   const Usage& usage() const override { return kPutUsage; }
   void AddFlags(FlagSet& flags) override {
     flags_.AddTo(flags);
-    flags.Add("from-file", &file_, "put what is in this file; - is standard input")
+    flags.Add("from-file", &file_, "put the keys and values in this file; - is standard input")
         .Add("raw", &raw_, "with --from-file: keep every byte but LF, and write each line as it is read");
   }
 

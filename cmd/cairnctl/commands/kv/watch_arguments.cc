@@ -12,7 +12,7 @@ void WatchFlags::AddTo(FlagSet& flags) {
   flags.Add("prefix", &prefix, "watch all keys with this prefix")
       .Add("prev-kv", &prev_kv, "show keys as they were before, too")
       .Add("progress-notify", &progress_notify, "request periodic progress notifications")
-      .Add("rev", &revision, "revision to start from; 0: what comes from now on");
+      .Add("rev", &revision, "revision to start from; 0: the next change");
 }
 
 absl::StatusOr<WatchEnvironment> ReadWatchEnvironment(

@@ -15,10 +15,10 @@ constexpr Usage kElectUsage = {
         "With a proposal it campaigns, waits until it leads, prints its key and leads until it is "
         "interrupted. "
         "With -l\n"
-        "it prints who leads, and every change.",
+        "it prints the leader, and every change.",
     .examples =
-        "cairnctl elect primary node1   stands\n"
-        "cairnctl elect primary -l      looks on",
+        "cairnctl elect primary node1   campaigns\n"
+        "cairnctl elect primary -l      observes",
 };
 
 class ElectCommand final : public Command {

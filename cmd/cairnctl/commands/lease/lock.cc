@@ -21,7 +21,7 @@ constexpr Usage kLockUsage = {
         "With a\n"
         "command it holds it while that runs, and ends with its exit code; the command sees ETCD_LOCK_KEY "
         "and\n"
-        "ETCD_LOCK_REV. Should the lock be lost meanwhile, a warning is written, and the command goes on.",
+        "ETCD_LOCK_REV. If the lock is lost, a warning is printed and the command keeps running.",
     .examples =
         "cairnctl lock deploy\n"
         "cairnctl lock deploy ./deploy.sh production\n"

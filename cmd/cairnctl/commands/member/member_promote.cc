@@ -7,9 +7,9 @@ constexpr Usage kMemberPromoteUsage = {
     .path = "member promote",
     .arguments = "<memberID or name>",
     .summary = "Promotes a non-voting member in the cluster",
-    .details = "A learner that has caught up with the leader votes from now on. Refused while it is behind.",
+    .details = "A learner that has caught up with the leader votes from now on. Rejected while it is behind.",
     .examples =
-        "cairnctl member list                       shows the ids, and who is a learner\n"
+        "cairnctl member list                       shows IDs and learners\n"
         "cairnctl member promote 40b1a58b25ee520b",
 };
 

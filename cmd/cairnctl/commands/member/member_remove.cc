@@ -9,7 +9,7 @@ constexpr Usage kMemberRemoveUsage = {
     .summary = "Removes a member from the cluster",
     .details =
         "It stops serving, and its ID is never reused: to return, it is added anew with an empty data\n"
-        "directory. Refused where those that remain would have no majority of running members.",
+        "directory. Rejected if the remaining members would have no quorum.",
     .examples =
         "cairnctl member list                      shows the ids\n"
         "cairnctl member remove 8e9e05c52164694d",

@@ -65,7 +65,7 @@ class Replacer {
       }
       if (steady_clock::now() >= deadline) {
         return absl::DeadlineExceededError(fmt::format(
-            "not done within {}: the same command goes on where this one stopped", DurationText(timeout)));
+            "not done within {}: the same command resumes the replacement", DurationText(timeout)));
       }
       if (!next.ok() || *next == Next::kLater) std::this_thread::sleep_for(kPause);
     }
@@ -230,7 +230,7 @@ class MemberReplaceCommand final : public Command {
  public:
   const Usage& usage() const override { return kMemberReplaceUsage; }
   void AddFlags(FlagSet& flags) override {
-    flags.Add("name", &name_, "of the new member; else it gets that of the old one")
+    flags.Add("name", &name_, "name of the new member; empty: the old member's")
         .Add("timeout", &timeout_, "how long to wait for the new member to start and to get the data");
   }
 

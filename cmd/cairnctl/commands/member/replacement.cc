@@ -72,7 +72,7 @@ absl::StatusOr<const pb::Member*> Replacement::FindOld(const pb::MemberListRespo
     if (id.ok() && member.id() == *id) return &member;
     if (member.name() != old_member_ || &member == new_member) continue;
     if (named != nullptr) {
-      return Refused("{} and {} have the same name: name the one that is to go by its id", NameAndId(*named),
+      return Refused("{} and {} have the same name: name the member to replace by its id", NameAndId(*named),
                      NameAndId(member));
     }
     named = &member;

@@ -65,8 +65,8 @@ absl::Status SnapshotFile::Finish() {
         written_ + waiting_.size()));
   }
   if (digest_.Finish() != waiting_) {
-    return absl::DataLossError(fmt::format(
-        "the {} bytes that have come are not what their SHA-256 says: take it once more", written_));
+    return absl::DataLossError(
+        fmt::format("the {} bytes received do not match their SHA-256: take it once more", written_));
   }
   CAIRN_RETURN_IF_ERROR(files::Append(part_, waiting_));
   CAIRN_RETURN_IF_ERROR(files::Sync(part_));

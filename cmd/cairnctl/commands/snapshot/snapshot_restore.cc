@@ -46,9 +46,9 @@ class SnapshotRestoreCommand final : public Command {
         .Add("initial-advertise-peer-urls", &peer_urls_,
              "as cairnd's: this member's URLs in --initial-cluster")
         .Add("skip-hash-check", &skip_hash_check_, "take a file that lacks the SHA-256 at its end")
-        .Add("bump-revision", &bump_, "by how much to raise the revision; 0: time goes back for watchers")
-        .Add("mark-compacted", &mark_compacted_,
-             "what is before the raised revision is compacted; always so");
+        .Add("bump-revision", &bump_,
+             "by how much to raise the revision; 0: watchers may see it go backwards")
+        .Add("mark-compacted", &mark_compacted_, "compact history before the raised revision; always on");
     flags_ = &flags;
   }
 
@@ -63,7 +63,7 @@ class SnapshotRestoreCommand final : public Command {
                             member->identity.cluster.value()));
     if (initial_cluster_.find(',') != std::string::npos && !flags_->IsSet("initial-cluster-token")) {
       session.Err(
-          "whoever restores this backup once more with the same flags gets the same cluster: if a member of "
+          "restoring this backup again with the same flags creates the same cluster: if a member of "
           "an earlier restore may still run, give an --initial-cluster-token that was never used\n");
     }
     return kSuccess;

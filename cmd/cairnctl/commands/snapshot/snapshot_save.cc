@@ -17,7 +17,7 @@ constexpr Usage kSnapshotSaveUsage = {
     .arguments = "<filename>",
     .summary = "Stores a backup of a node's state in a file",
     .details =
-        "The node goes on serving meanwhile. The file holds everything as of one revision; it appears under\n"
+        "The member keeps serving meanwhile. The file holds everything as of one revision; it appears under\n"
         "its name when all of it is on the disk and was compared with its checksum. With several endpoints\n"
         "the first voter that knows a leader is used, or else the first member that responds.",
     .examples =

@@ -10,7 +10,7 @@ namespace {
 constexpr Usage kSnapshotStatusUsage = {
     .path = "snapshot status",
     .arguments = "<filename>",
-    .summary = "Says what a backup holds, and whether it is whole",
+    .summary = "Verifies a backup and prints a summary",
     .details =
         "Simple output has hash, revision, total keys, total size. All of the file is read and compared "
         "with\n"

@@ -80,7 +80,7 @@ TEST(Replacement, GoesThroughItsStepsWhoeverAsks) {
 
     members.Remove(0xc3);
     members[0xd4].set_islearner(false);
-    plan = members.Next(old_member, kNewUrl, /*answers=*/true);
+    plan = members.Next(old_member, kNewUrl, /*healthy=*/true);
     ASSERT_TRUE(plan.ok()) << plan.status();
     EXPECT_EQ(plan->step, ReplaceStep::kDone);
     EXPECT_EQ(plan->new_member.id(), 0xd4U);
@@ -113,14 +113,14 @@ TEST(Replacement, TheNewMemberMayHaveTheUrlOfOneThatIsGone) {
 
 TEST(Replacement, AMemberThatAnswersKeepsItsUrl) {
   const FakeMembers members;
-  EXPECT_HAS(members.Refusal("c3", kOldUrl, /*answers=*/true), "stop it first");
+  EXPECT_HAS(members.Refusal("c3", kOldUrl, /*healthy=*/true), "stop it first");
 }
 
 TEST(Replacement, ANameDoesNotTellTheMemberThatIsGoneFromTheOneThatCame) {
   const FakeMembers members;
   const std::string refusal = members.Refusal("c", kOldUrl);
   EXPECT_HAS(refusal, "cairnctl member replace c3 http://old:2380");
-  const auto plan = members.Next("c", kOldUrl, /*answers=*/true);
+  const auto plan = members.Next("c", kOldUrl, /*healthy=*/true);
   ASSERT_TRUE(plan.ok()) << plan.status();
   EXPECT_EQ(plan->step, ReplaceStep::kDone);
 }
@@ -137,7 +137,7 @@ TEST(Replacement, RefusesWhatCannotWork) {
   EXPECT_HAS(members.Refusal("x", kNewUrl), "`cairnctl member promote d4`");
 
   members.Add(0xe5, "c", "http://e:2380");
-  EXPECT_HAS(members.Refusal("c", kNewUrl), "name the one that is to go by its id");
+  EXPECT_HAS(members.Refusal("c", kNewUrl), "name the member to replace by its id");
   EXPECT_TRUE(members.Next("c3", kNewUrl).ok());
 }
 

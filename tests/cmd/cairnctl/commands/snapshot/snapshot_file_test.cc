@@ -56,7 +56,7 @@ TEST_F(SnapshotFileTest, WhatWasThereStaysWhenItIsNot) {
   ASSERT_TRUE(Save(Whole(1024)).ok());
   std::string wrong = Whole(2 << 20);
   wrong[1 << 20] = 'y';
-  EXPECT_NE(MessageOf(Save(wrong)).find("not what their SHA-256 says"), std::string::npos);
+  EXPECT_NE(MessageOf(Save(wrong)).find("do not match their SHA-256"), std::string::npos);
   const std::string whole = Whole(2 << 20);
   for (const std::size_t size : {std::size_t{0}, std::size_t{31}, std::size_t{32 + 511}, whole.size() - 1}) {
     EXPECT_NE(MessageOf(Save(whole.substr(0, size))).find("not whole blocks"), std::string::npos) << size;
