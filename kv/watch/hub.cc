@@ -38,16 +38,14 @@ void Call(const Wakes& wakes) {
 // Moves everybody who waits in `group` for something up to `revision`; their cursors go to `from`, or stay
 // where they are if that is later.
 void ReleaseWaiting(RangeGroup& group, Revision from, Revision revision, Wakes& wakes) {
-  Watcher* watcher = group.waiting.front();
-  while (watcher != nullptr) {
-    Watcher* const next = group.waiting.Next(*watcher);
+  for (auto next = group.waiting.begin(); next != group.waiting.end();) {
+    const auto watcher = next++;  // MakeReady() unlinks it.
     if (watcher->next <= revision || Sabotaged("show-old-events-to-a-future-watch")) {
       Revision at = Sabotaged("show-old-events-to-a-future-watch") ? from : std::max(watcher->next, from);
       if (at == from && Sabotaged("watch-goes-back-after-a-snapshot")) at = Previous(at);
       watcher->stream.MakeReady(*watcher, at);
       WakeIfParked(watcher->stream, wakes);
     }
-    watcher = next;
   }
 }
 

@@ -12,7 +12,7 @@
 
 #include "kv/store/reader.h"
 #include "kv/watch/event_ring.h"
-#include "kv/watch/hub.h"
+#include "kv/watch/hub_options.h"
 #include "kv/watch/range_index.h"
 #include "kv/watch/response.h"
 #include "kv/watch/watcher.h"

@@ -245,13 +245,13 @@ Stream::Turn Stream::NextTurn() {
     return turn;
   }
   if (!draft_) {
-    Watcher* const watcher = ready_.front();
-    if (watcher == nullptr || paused_ticks_ > 0) {
+    if (ready_.empty() || paused_ticks_ > 0) {
       parked_ = true;
       return turn;
     }
-    ready_.Remove(*watcher);
-    if (std::exchange(watcher->notify, false) && watcher->waiting_hook.linked) {
+    Watcher* const watcher = &ready_.front();
+    ready_.pop_front();
+    if (std::exchange(watcher->notify, false) && watcher->waiting_hook.is_linked()) {
       turn.kind = Turn::Kind::kNotify;
       turn.watch_id = watcher->id;
       turn.revision = hub_.ring.last();
@@ -358,7 +358,7 @@ std::optional<EncodedMessage> Stream::FinishResponse() {
     // misses them. A chunk promises what was looked at, which may be ahead of the feed; only the one that
     // catches up may promise what the feed has brought since.
     if (draft.behind()) revision = std::max(revision, Previous(next.main));
-    if (draft.behind() && watcher.waiting_hook.linked) revision = std::max(revision, hub_.ring.last());
+    if (draft.behind() && watcher.waiting_hook.is_linked()) revision = std::max(revision, hub_.ring.last());
   }
   const WatchHeader header = draft.header() ? *draft.header() : hub_.Header(revision);
   const Draft::Spilled& spilled = draft.spilled();
@@ -411,7 +411,7 @@ void Stream::Place(Watcher& watcher, RevisionId next) {
   if (at > group.floor) {
     const auto hit = FirstHit(group.hits, at);
     if (hit == group.hits.end()) {
-      group.waiting.PushBack(watcher);
+      group.waiting.push_back(watcher);
       return;
     }
     // There is nothing of the range in between; and a cursor on a hit is what compaction is compared with.
@@ -422,14 +422,15 @@ void Stream::Place(Watcher& watcher, RevisionId next) {
 
 void Stream::MakeReady(Watcher& watcher, Revision revision) {
   hub_.mu.AssertHeld();
-  watcher.group->waiting.Remove(watcher);
+  watcher.group->waiting.erase(watcher.group->waiting.iterator_to(watcher));
   Enqueue(watcher, revision);
 }
 
 void Stream::Enqueue(Watcher& watcher, Revision next) {
   if (watcher.next != next) watcher.passed = 0;
   watcher.next = next;
-  if (!watcher.ready_hook.linked) ready_.PushBack(watcher);  // Else it is in for a progress notification.
+  if (!watcher.ready_hook.is_linked())
+    ready_.push_back(watcher);  // Else it is in for a progress notification.
   progress_.Owe(next);
 }
 
@@ -437,9 +438,9 @@ void Stream::Enqueue(Watcher& watcher, Revision next) {
 void Stream::Detach(Watcher& watcher) {
   if (watcher.group == nullptr) return;
   RangeGroup& group = *std::exchange(watcher.group, nullptr);
-  if (!watcher.waiting_hook.linked) progress_.Settle(watcher.next);
-  if (watcher.ready_hook.linked) ready_.Remove(watcher);
-  if (watcher.waiting_hook.linked) group.waiting.Remove(watcher);
+  if (!watcher.waiting_hook.is_linked()) progress_.Settle(watcher.next);
+  if (watcher.ready_hook.is_linked()) ready_.erase(ready_.iterator_to(watcher));
+  if (watcher.waiting_hook.is_linked()) group.waiting.erase(group.waiting.iterator_to(watcher));
   if (--group.members == 0) hub_.index.Erase(group);
 }
 
@@ -453,7 +454,7 @@ void Stream::StartProgress(Revision readable) {
     if (watcher->group == nullptr) continue;
     ++watching;
     if (watcher->future_start && *watcher->future_start > target) return;
-    if (watcher->waiting_hook.linked) continue;
+    if (watcher->waiting_hook.is_linked()) continue;
     if (hub_.IsBehind(*watcher)) return;
     if (watcher->next <= target) ++owed;
   }
@@ -483,10 +484,10 @@ void Stream::Tick(std::chrono::steady_clock::time_point now) {
   if (first || watchers_.notified() == 0) return;
   for (const auto& [id, watcher] : watchers_.all()) {
     const bool sent = std::exchange(watcher->sent_since_tick, false);
-    if (!watcher->progress_notify || sent || !watcher->waiting_hook.linked) continue;
+    if (!watcher->progress_notify || sent || !watcher->waiting_hook.is_linked()) continue;
     if (watcher->next > Next(hub_.ring.last())) continue;  // It starts in the future.
     watcher->notify = true;
-    if (!watcher->ready_hook.linked) ready_.PushBack(*watcher);
+    if (!watcher->ready_hook.is_linked()) ready_.push_back(*watcher);
   }
 }
 
@@ -503,8 +504,8 @@ std::size_t Stream::watchers() const {
 std::size_t Stream::CountBehind() const {
   hub_.mu.AssertHeld();
   std::size_t count = 0;
-  for (const Watcher* watcher = ready_.front(); watcher != nullptr; watcher = ready_.Next(*watcher)) {
-    if (!watcher->waiting_hook.linked && hub_.IsBehind(*watcher)) ++count;
+  for (const Watcher& watcher : ready_) {
+    if (!watcher.waiting_hook.is_linked() && hub_.IsBehind(watcher)) ++count;
   }
   return count;
 }

@@ -16,7 +16,6 @@
 #include "kv/watch/catch_up.h"
 #include "kv/watch/draft.h"
 #include "kv/watch/hub_state.h"
-#include "kv/watch/intrusive_list.h"
 #include "kv/watch/progress_request.h"
 #include "kv/watch/response.h"
 #include "kv/watch/wake_gate.h"
@@ -92,7 +91,7 @@ class Stream final : public WatchStream {
   // Changes under hub_.mu and only in Handle() and Take(), which therefore may read it without.
   WatcherTable watchers_;
 
-  IntrusiveList<Watcher, &Watcher::ready_hook> ready_ ABSL_GUARDED_BY(hub_.mu);
+  WatcherList<&Watcher::ready_hook> ready_ ABSL_GUARDED_BY(hub_.mu);
   // Take() returned nothing, or was never called, and nobody has called `wake` for that yet.
   bool parked_ ABSL_GUARDED_BY(hub_.mu) = true;
   ProgressRequest progress_ ABSL_GUARDED_BY(hub_.mu);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <algorithm>
+#include <boost/intrusive/list.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -10,7 +11,6 @@
 #include "kv/model/range.h"
 #include "kv/model/revision.h"
 #include "kv/watch/byte_budget.h"
-#include "kv/watch/intrusive_list.h"
 
 namespace cairn::kv {
 
@@ -45,9 +45,14 @@ struct Watcher {
   std::int64_t passed = 0;       // Sub revisions of `next` below this one do not match.
   bool notify = false;           // A progress notification is due.
   bool sent_since_tick = false;  // Then the next notification is not needed.
-  ListHook<Watcher> waiting_hook;
-  ListHook<Watcher> ready_hook;
+  boost::intrusive::list_member_hook<> waiting_hook;
+  boost::intrusive::list_member_hook<> ready_hook;
 };
+
+// Intrusive, so that moving a watcher between lists allocates nothing. Does not own its elements.
+template <boost::intrusive::list_member_hook<> Watcher::* kHook>
+using WatcherList = boost::intrusive::list<
+    Watcher, boost::intrusive::member_hook<Watcher, boost::intrusive::list_member_hook<>, kHook>>;
 
 // One revision that changed a range: where its changes stand among the revision's events.
 struct Hit {
@@ -70,7 +75,7 @@ struct RangeGroup {
   const KeyRange range;
   Revision floor;         // Every revision above it that changed the range is in `hits`.
   std::vector<Hit> hits;  // Ascending, bounded. A watcher whose cursor is not above `floor` has to search.
-  IntrusiveList<Watcher, &Watcher::waiting_hook> waiting;
+  WatcherList<&Watcher::waiting_hook> waiting;
   std::size_t members = 0;
 };
 
