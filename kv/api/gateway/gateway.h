@@ -15,11 +15,11 @@
 #include <unordered_map>
 #include <vector>
 
+#include "kv/api/async/mailbox.h"
+#include "kv/api/backend/backend.h"
 #include "kv/api/gateway/gateway_call.h"
 #include "kv/api/gateway/gateway_channel.h"
 #include "kv/api/http/http_server.h"
-#include "kv/api/rpc/backend.h"
-#include "kv/api/rpc/mailbox.h"
 
 namespace cairn::kv::api {
 
@@ -29,10 +29,10 @@ namespace cairn::kv::api {
 // ends and is counted like any other, and no service knows of it; the price is that it is encoded twice. One
 // thread polls the completion queue of these calls and converts; nothing waits on it, and the HTTP server's
 // thread, which answers probes, converts nothing.
-class Gateway {
+class Gateway final : public GatewayCall::Host {
  public:
   Gateway(Backend& backend, GatewayChannel::Connect connect);
-  ~Gateway();  // Stops.
+  ~Gateway() override;  // Stops.
 
   // Of the HTTP server, on its thread. REQUIRES: IsGatewayPath(request.path).
   void Handle(const HttpRequest& request, HttpBody body, const HttpServer::Exchange& exchange);
@@ -43,22 +43,6 @@ class Gateway {
   // Gives the calls a moment to end by themselves, cancels the others, and joins; nobody answers what comes
   // then. REQUIRES: the gRPC side is drained, and the HTTP server is not stopped. May be called again.
   void Stop();
-
-  // --- For its calls, on its thread ---
-
-  [[nodiscard]] Backend& backend() { return backend_; }
-  [[nodiscard]] grpc::CompletionQueue& queue() { return *queue_; }
-  [[nodiscard]] GatewayChannel& channel() { return channel_; }
-  // The call is destroyed.
-  void Over(GatewayCall::Id id);
-  // Calls the call's ReadAnswer() when no other answer is being read: so one answer at a time is neither the
-  // server's, which counts its bytes, nor converted and counted again.
-  void AwaitTurn(GatewayCall::Id id);
-  void NextTurn();  // Whoever had its turn has read.
-  // True: it was waiting, and does not any more.
-  [[nodiscard]] bool LeaveTurns(GatewayCall::Id id);
-  // What calls `method` of the call, on the gateway's thread, if it is there still. Any thread may run it.
-  absl::AnyInvocable<void()> Wake(GatewayCall::Id id, void (GatewayCall::*method)());
 
  private:
   class Inbox final : private Mail {
@@ -76,6 +60,15 @@ class Gateway {
     bool in_mailbox_ ABSL_GUARDED_BY(mu_) = false;
     bool closed_ ABSL_GUARDED_BY(mu_) = false;
   };
+
+  [[nodiscard]] Backend& backend() override { return backend_; }
+  [[nodiscard]] grpc::CompletionQueue& queue() override { return *queue_; }
+  [[nodiscard]] GatewayChannel& channel() override { return channel_; }
+  void Over(GatewayCall::Id id) override;
+  void AwaitTurn(GatewayCall::Id id) override;
+  void NextTurn() override;
+  [[nodiscard]] bool LeaveTurns(GatewayCall::Id id) override;
+  absl::AnyInvocable<void()> Wake(GatewayCall::Id id, void (GatewayCall::*method)()) override;
 
   void Run();
   void CheckEnd();

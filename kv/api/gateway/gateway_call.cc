@@ -1,7 +1,6 @@
 #include "kv/api/gateway/gateway_call.h"
 
-#include "kv/api/gateway/gateway.h"
-#include "kv/api/rpc/errors.h"
+#include "kv/api/protocol/errors.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
 
@@ -23,7 +22,7 @@ bool IsOfServer(const grpc::Status& status) { return status.error_message().star
 
 }  // namespace
 
-GatewayCall::GatewayCall(Gateway& gateway, Id id, Request request)
+GatewayCall::GatewayCall(Host& gateway, Id id, Request request)
     : gateway_(gateway),
       backend_(gateway.backend()),
       id_(id),

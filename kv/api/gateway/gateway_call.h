@@ -12,16 +12,15 @@
 #include <utility>
 #include <vector>
 
+#include "kv/api/async/member_tag.h"
+#include "kv/api/backend/backend.h"
+#include "kv/api/gateway/gateway_channel.h"
 #include "kv/api/gateway/gateway_json.h"
 #include "kv/api/gateway/gateway_json_stream.h"
 #include "kv/api/http/http_server.h"
-#include "kv/api/rpc/backend.h"
-#include "kv/api/rpc/member_tag.h"
-#include "kv/api/rpc/methods.h"
+#include "kv/api/protocol/methods.h"
 
 namespace cairn::kv::api {
-
-class Gateway;
 
 // One request to the gateway: an RPC that the gateway makes as a client, and the HTTP answer that comes of
 // it. Lives on the gateway's thread; the queue has tags of it until it says that it is over.
@@ -38,7 +37,27 @@ class GatewayCall {
   };
   using Id = std::uint64_t;
 
-  GatewayCall(Gateway& gateway, Id id, Request request);
+  // The owner of the calls. Used on the gateway's thread.
+  class Host {
+   public:
+    virtual ~Host() = default;
+
+    [[nodiscard]] virtual Backend& backend() = 0;
+    [[nodiscard]] virtual grpc::CompletionQueue& queue() = 0;
+    [[nodiscard]] virtual GatewayChannel& channel() = 0;
+    // The call is destroyed.
+    virtual void Over(Id id) = 0;
+    // Calls the call's ReadAnswer() when no other answer is being read: so one answer at a time is neither
+    // the server's, which counts its bytes, nor converted and counted again.
+    virtual void AwaitTurn(Id id) = 0;
+    virtual void NextTurn() = 0;  // Whoever had its turn has read.
+    // True: it was waiting, and does not any more.
+    [[nodiscard]] virtual bool LeaveTurns(Id id) = 0;
+    // What calls `method` of the call, on the gateway's thread, if it is there still. Any thread may run it.
+    virtual absl::AnyInvocable<void()> Wake(Id id, void (GatewayCall::*method)()) = 0;
+  };
+
+  GatewayCall(Host& gateway, Id id, Request request);
   ~GatewayCall();
   GatewayCall(const GatewayCall&) = delete;
   GatewayCall& operator=(const GatewayCall&) = delete;
@@ -75,7 +94,7 @@ class GatewayCall {
   [[nodiscard]] std::shared_ptr<const void> Hold(const std::string& json);
   void Done();  // With one tag.
 
-  Gateway& gateway_;
+  Host& gateway_;
   Backend& backend_;
   const Id id_;
   const std::string handoff_token_;

@@ -15,19 +15,23 @@
 #include <string>
 
 #include "kv/api/http/http_connection_table.h"
+#include "kv/api/http/http_exchange.h"
+#include "kv/api/http/http_options.h"
 #include "kv/api/http/http_parser.h"
-#include "kv/api/http/http_server.h"
+#include "raft/base/unique_fd.h"
 
 namespace cairn::kv::api {
 
 // One client connection: reads a request, calls the handler, writes the response, and repeats. Used on the
 // server's thread only. Internal to kv/api/http.
-class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
+class HttpConnection final : public HttpExchange::Sink,
+                             public HttpConnectionTable::Connection,
+                             public std::enable_shared_from_this<HttpConnection> {
  public:
   // Common to the connections of one server; outlives them.
   struct Shared {
-    const HttpServer::Options options;
-    const HttpServer::Handler handler;
+    const HttpOptions options;
+    const HttpHandler handler;
     const std::shared_ptr<HttpInbox> inbox;
     HttpConnectionTable table{options.max_connections, options.max_buffered_bytes};
     // Shared with every HttpBody::reservation, which any thread may release.
@@ -41,17 +45,18 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
 
   // Joins the table, which keeps the connection alive until Close().
   void Start(UniqueFd socket, std::string first_bytes);
-  void Close();
+  void Close() override;
 
-  // As in HttpServer::Exchange.
-  void TakeOver(absl::AnyInvocable<void()> on_gone);
-  void Respond(HttpResponse response);
-  void Begin(const HttpResponse& head);
-  void Write(std::string piece, std::shared_ptr<const void> keep, absl::AnyInvocable<void()> on_written);
-  void End(std::string last_piece);
+  // As in HttpExchange.
+  void TakeOver(absl::AnyInvocable<void()> on_gone) override;
+  void Respond(HttpResponse response) override;
+  void Begin(const HttpResponse& head) override;
+  void Write(std::string piece, std::shared_ptr<const void> keep,
+             absl::AnyInvocable<void()> on_written) override;
+  void End(std::string last_piece) override;
 
-  [[nodiscard]] std::uint64_t request_number() const { return request_number_; }
-  [[nodiscard]] bool is_finishing_response() const { return state_ == State::kFinishing; }
+  [[nodiscard]] std::uint64_t request_number() const override { return request_number_; }
+  [[nodiscard]] bool is_finishing_response() const override { return state_ == State::kFinishing; }
 
  private:
   using ErrorCode = boost::system::error_code;

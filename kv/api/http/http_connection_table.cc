@@ -3,11 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "kv/api/http/http_connection.h"
-
 namespace cairn::kv::api {
 
-HttpConnectionTable::Position HttpConnectionTable::Insert(std::shared_ptr<HttpConnection> connection) {
+HttpConnectionTable::Position HttpConnectionTable::Insert(std::shared_ptr<Connection> connection) {
   std::list<Entry>& idle = Of(Group::kIdle);
   const std::list<Entry>& candidates = idle.empty() ? Of(Group::kBusy) : idle;
   if (IsFull() && !candidates.empty()) candidates.front().connection->Close();

@@ -8,19 +8,24 @@
 
 namespace cairn::kv::api {
 
-class HttpConnection;
-
 // Owns the open connections and closes some when their number or their buffers exceed a limit. Used on the
 // server's thread only. Internal to kv/api/http.
 class HttpConnectionTable {
  public:
+  class Connection {
+   public:
+    virtual ~Connection() = default;
+    virtual void Close() = 0;  // Must call Remove().
+    [[nodiscard]] virtual bool is_finishing_response() const = 0;
+  };
+
   enum class Group : std::uint8_t {
     kIdle,  // No request in flight: evicted first.
     kBusy,
     kTakenOver,  // Bounded by the handler: neither counted nor evicted.
   };
   struct Entry {
-    std::shared_ptr<HttpConnection> connection;  // Shared with its pending Asio operations.
+    std::shared_ptr<Connection> connection;  // Shared with its pending Asio operations.
     Group group = Group::kIdle;
     std::size_t buffered_bytes = 0;
   };
@@ -30,7 +35,7 @@ class HttpConnectionTable {
       : max_connections_(max_connections), max_buffered_bytes_(max_buffered_bytes) {}
 
   // Both may close other connections, never the given one.
-  Position Insert(std::shared_ptr<HttpConnection> connection);
+  Position Insert(std::shared_ptr<Connection> connection);
   void Update(Position position, Group group, std::size_t buffered_bytes);
 
   void Remove(Position position);

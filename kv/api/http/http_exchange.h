@@ -1,0 +1,71 @@
+#pragma once
+
+#include <absl/functional/any_invocable.h>
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "kv/api/http/http_request.h"
+#include "kv/api/http/http_response.h"
+
+namespace cairn::kv::api {
+
+class HttpInbox;
+
+// The body of a request, for handlers that asked for it. Its bytes count in the server's budget until it is
+// destroyed.
+struct HttpBody {
+  bool too_large = false;  // Not read; the connection ends with the answer.
+  std::string bytes;
+  std::shared_ptr<void> reservation = nullptr;
+};
+
+// The answer to one request: Respond() once, or Begin(), any number of Write()s and End(). A handle, from
+// any thread; may outlive connection and server, and then does nothing.
+class HttpExchange {
+ public:
+  // Receives the calls of an exchange, on the server's thread.
+  class Sink {
+   public:
+    virtual ~Sink() = default;
+    virtual void TakeOver(absl::AnyInvocable<void()> on_gone) = 0;
+    virtual void Respond(HttpResponse response) = 0;
+    virtual void Begin(const HttpResponse& head) = 0;
+    virtual void Write(std::string piece, std::shared_ptr<const void> keep,
+                       absl::AnyInvocable<void()> on_written) = 0;
+    virtual void End(std::string last_piece) = 0;
+    [[nodiscard]] virtual std::uint64_t request_number() const = 0;
+  };
+
+  HttpExchange(std::shared_ptr<HttpInbox> inbox, std::weak_ptr<Sink> connection, std::uint64_t request_number)
+      : inbox_(std::move(inbox)), connection_(std::move(connection)), request_number_(request_number) {}
+
+  // In the handler only, before the answer: there is no deadline for it any more. `on_gone` is called on
+  // the server's thread if the client goes before it is complete.
+  void TakeOver(absl::AnyInvocable<void()> on_gone) const;
+
+  void Respond(HttpResponse response) const;
+  // The head of an answer in pieces; `head.body` is not sent.
+  void Begin(HttpResponse head) const;
+  // One piece, which is a chunk of its own. `on_written` is called on the server's thread when the kernel
+  // has taken all of it; the next piece must wait for that.
+  void Write(std::string piece, std::shared_ptr<const void> keep,
+             absl::AnyInvocable<void()> on_written) const;
+  void End(std::string last_piece) const;
+
+ private:
+  // Runs `action` on the server's thread, unless the connection has closed or begun another request.
+  void Dispatch(absl::AnyInvocable<void(Sink&)> action) const;
+
+  std::shared_ptr<HttpInbox> inbox_;
+  std::weak_ptr<Sink> connection_;  // Locked on the server's thread only.
+  std::uint64_t request_number_;
+};
+
+// On the server's thread; must not block. If it keeps `exchange`, the connection waits for it.
+using HttpHandler = std::function<void(const HttpRequest& request, HttpBody body, HttpExchange exchange)>;
+
+}  // namespace cairn::kv::api
