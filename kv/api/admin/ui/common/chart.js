@@ -20,7 +20,7 @@ const xTick = ({right, top, bottom}, x, label) => [verticalLine("grid", {top, bo
 
 // Joins [x, y] points. A null leaves a gap; with round caps, an isolated point is a dot.
 function lineSeries(style, points) {
-  const segment = ([x, y], joined) => `${joined ? "L" : "M"}${x.toFixed(1)} ${y.toFixed(1)}${joined ? "" : "h0"}`;
+  const segment = ([x, y], joined) => `${joined ? "L" : "M"}${x.toFixed(1)} ${y.toFixed(1)}${joined ? "" : "h0.1"}`;
   return make("path", {class: style, d: points.map((point, i) => (point ? segment(point, points[i - 1]) : "")).join("")});
 }
 
