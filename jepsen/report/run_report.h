@@ -29,10 +29,8 @@ struct RunReport {
   std::map<std::string, Tally> by_f;
   Tally all;
   std::int64_t events = 0;  // Operations that are not requests, and not in `all`.
-  Slices<Tally> slices{kFirstSlice,
-                       // Bucketed by end time; operations that never ended count only in `all`. The width
-                       // doubles as the run grows.
-                       kMostSlices};
+  // Bucketed by end time; operations that never ended count only in `all`.
+  Slices<Tally> slices{kFirstSlice, kMostSlices};
   std::vector<ErrorText> errors;
   std::vector<LogFile> logs;
   Nanoseconds length = 0;  // Time of the last operation or fault.
