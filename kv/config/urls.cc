@@ -6,13 +6,13 @@
 #include <netdb.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <optional>
 #include <set>
 #include <utility>
 
 #include "raft/base/status.h"
+#include "raft/base/url.h"
 
 namespace cairn::node {
 namespace {
@@ -42,38 +42,25 @@ absl::StatusOr<Url> ParseUrl(std::string_view text) {
   const auto wrong = [&](std::string_view why) {
     return absl::InvalidArgumentError(fmt::format("'{}' is not usable as a URL: {}", text, why));
   };
-  const std::size_t separator = text.find("://");
-  if (separator == std::string_view::npos) return wrong("it should look like http://host:port");
-  const std::string scheme = absl::AsciiStrToLower(std::string(text.substr(0, separator)));
-  std::string_view rest = text.substr(separator + 3);
-  const std::string normalized = fmt::format("{}://{}", scheme, rest);
+  const std::optional<UrlParts> parts = SplitUrl(text);
+  if (!parts) return wrong("it should look like http://host:port");
+  const std::string scheme = absl::AsciiStrToLower(std::string(parts->scheme));
+  const std::string normalized = fmt::format("{}://{}", scheme, parts->rest);
   const bool tls = scheme.ends_with('s');
-  if (rest.find("://") != std::string_view::npos) return wrong("separate URLs with commas");
+  if (parts->rest.find("://") != std::string_view::npos) return wrong("separate URLs with commas");
   if (scheme == "unix" || scheme == "unixs") {
-    if (rest.empty()) return wrong("the path of the socket is missing");
-    return Url{.host = "localhost", .text = normalized, .tls = tls, .path = std::string(rest)};
+    if (parts->rest.empty()) return wrong("the path of the socket is missing");
+    return Url{.host = "localhost", .text = normalized, .tls = tls, .path = std::string(parts->rest)};
   }
   if (scheme != "http" && scheme != "https") return wrong("the scheme must be http, https, unix or unixs");
-  if (rest.ends_with('/')) rest.remove_suffix(1);
-  if (rest.find('/') != std::string_view::npos) return wrong("it must not have a path");
-
-  const std::size_t colon = rest.rfind(':');
-  if (colon == std::string_view::npos || rest.ends_with(']')) return wrong("the port is missing");
-  std::string_view host = rest.substr(0, colon);
-  const std::string_view port_text = rest.substr(colon + 1);
-  if (host.starts_with('[') && host.ends_with(']')) {
-    host = host.substr(1, host.size() - 2);
-  } else if (host.find(':') != std::string_view::npos) {
+  if (parts->has_path) return wrong("it must not have a path");
+  if (!parts->port_text || parts->port_text->ends_with(']')) return wrong("the port is missing");
+  if (!parts->bracketed && parts->host.find(':') != std::string_view::npos)
     return wrong("an IPv6 address stands in brackets");
-  }
-  if (std::ranges::any_of(host, [](unsigned char c) { return c == ' ' || absl::ascii_iscntrl(c); }))
+  if (std::ranges::any_of(parts->host, [](unsigned char c) { return c == ' ' || absl::ascii_iscntrl(c); }))
     return wrong("the host has a space or a control character");
-  Url url{.host = std::string(host), .text = normalized, .tls = tls};
-  const char* const end = port_text.data() + port_text.size();
-  const auto [stopped, error] = std::from_chars(port_text.data(), end, url.port);
-  if (error != std::errc() || stopped != end || port_text.empty())
-    return wrong("the port is not a number up to 65535");
-  return url;
+  if (!parts->port) return wrong("the port is not a number up to 65535");
+  return Url{.host = std::string(parts->host), .port = *parts->port, .text = normalized, .tls = tls};
 }
 
 absl::StatusOr<std::vector<Url>> ParseUrls(std::string_view text) {
