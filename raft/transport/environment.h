@@ -5,7 +5,7 @@
 
 #include "raft/replica/ports.h"
 #include "raft/transport/greeting.h"
-#include "raft/transport/transport.h"
+#include "raft/transport/options.h"
 
 namespace cairn::raft {
 

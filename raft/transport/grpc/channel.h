@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "raft/transport/transport.h"
+#include "raft/transport/options.h"
 
 namespace cairn::raft {
 
