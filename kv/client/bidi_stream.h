@@ -14,8 +14,7 @@
 
 namespace cairn::kv::client {
 
-// What an entry of a queue says has happened. The queue belongs to one stream at a time and to the alarm that
-// wakes whoever waits at it.
+// Completion queue tags. A queue serves one stream at a time, and an alarm that wakes the polling thread.
 enum class StreamTag : std::intptr_t { kStarted = 1, kWritten, kRead, kFinished, kWoken };
 
 inline void* ToPointer(StreamTag tag) { return reinterpret_cast<void*>(static_cast<std::intptr_t>(tag)); }
@@ -23,13 +22,13 @@ inline StreamTag ToTag(void* pointer) {
   return static_cast<StreamTag>(reinterpret_cast<std::intptr_t>(pointer));
 }
 
-// gRPC's queue counts in system time.
+// gRPC's deadlines use the system clock.
 inline std::chrono::system_clock::time_point ToSystem(SteadyTime time) {
   return std::chrono::system_clock::now() + std::chrono::duration_cast<std::chrono::system_clock::duration>(
                                                 time - std::chrono::steady_clock::now());
 }
 
-// Before the queue may be destroyed. REQUIRES: no stream uses it any more.
+// Drains the queue so that it can be destroyed. REQUIRES: no stream uses it.
 inline void CloseQueue(grpc::Alarm& wake, grpc::CompletionQueue& queue) {
   wake.Cancel();
   queue.Shutdown();
@@ -39,9 +38,8 @@ inline void CloseQueue(grpc::Alarm& wake, grpc::CompletionQueue& queue) {
   }
 }
 
-// One bidirectional stream on a completion queue: starts its operations and counts them, for it may be
-// destroyed only when none is in the queue. Once one has failed, the stream is broken and its status is on
-// its way. Not thread-safe; its owner reads the queue.
+// A bidirectional stream on a completion queue. It may be destroyed only with no operation in flight. A
+// failed operation breaks the stream and requests its status. Not thread-safe; the owner polls the queue.
 template <typename Request, typename Response>
 class BidiStream {
  public:
@@ -62,23 +60,23 @@ class BidiStream {
     rpc_->StartCall(ToPointer(StreamTag::kStarted));
     ++pending_;
   }
-  // REQUIRES: it has started and is not broken; no other write is under way.
+  // REQUIRES: the stream has started and is not broken, and no write is in flight.
   void Write(const Request& request) {
     CAIRN_ASSERT(!writing_, "gRPC takes one write at a time");
     rpc_->Write(request, ToPointer(StreamTag::kWritten));
     writing_ = true;
     ++pending_;
   }
-  // What comes is in incoming() when kRead comes out of the queue. REQUIRES: it has started, no read is under
-  // way, and none has failed.
+  // incoming() holds the message once kRead completes. REQUIRES: the stream has started, and no read is in
+  // flight or has failed.
   void Read() {
     rpc_->Read(&incoming_, ToPointer(StreamTag::kRead));
     ++pending_;
   }
-  // Gives it up: what is in the queue comes out as failed, soon.
+  // Makes the operations in flight fail soon.
   void Cancel() { context_.TryCancel(); }
 
-  // To be told of everything that comes out of the queue but kWoken.
+  // Call for every completion except kWoken.
   void OnTag(StreamTag tag, bool ok) {
     --pending_;
     if (tag == StreamTag::kWritten) writing_ = false;
@@ -89,7 +87,7 @@ class BidiStream {
     }
   }
 
-  // Cancels it and waits until it has ended. Alarms that come out of the queue meanwhile are dropped.
+  // Cancels the stream and waits for its end. Drops alarms that fire meanwhile.
   void Close(grpc::CompletionQueue& queue) {
     Cancel();
     while (!ended()) {
@@ -105,7 +103,7 @@ class BidiStream {
   Response& incoming() { return incoming_; }
   bool writing() const { return writing_; }
   bool broken() const { return finishing_; }
-  // Nothing of it is in the queue and status() is its last word.
+  // Whether no operation is in flight and status() is final.
   bool ended() const { return finished_ && pending_ == 0; }
   const grpc::Status& status() const { return status_; }
 
@@ -121,10 +119,10 @@ class BidiStream {
   std::unique_ptr<Rpc> rpc_;
   Response incoming_;
   grpc::Status status_;
-  int pending_ = 0;         // Operations in the queue.
+  int pending_ = 0;         // Operations in flight.
   bool writing_ = false;    // A write is among them.
-  bool finishing_ = false;  // The status was asked for.
-  bool finished_ = false;   // And is there.
+  bool finishing_ = false;  // The status was requested.
+  bool finished_ = false;   // The status has arrived.
 };
 
 }  // namespace cairn::kv::client

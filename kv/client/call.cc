@@ -14,7 +14,7 @@ std::string Seconds(milliseconds time) {
   return fmt::format("{:g} s", static_cast<double>(time.count()) / 1000);
 }
 
-// What a person may try, by what the server or the connection said.
+// Returns a hint for the user, based on the error.
 std::string Advice(CallKind kind, const Attempt& attempt, Outcome outcome) {
   if ((kind == CallKind::kWrite || kind == CallKind::kInSession) && outcome == Outcome::kUnknown) {
     return "the request may or may not have been applied: read the current state before you retry";
@@ -123,8 +123,8 @@ class AttemptLoop {
     return std::max(milliseconds(0), budget - Used());
   }
 
-  // What may be asked again moves on after a while if there is somewhere to move to. A write stays: once
-  // sent, it is final.
+  // A retryable request fails over after the attempt timeout. A kWrite cannot be resent, so it gets all the
+  // remaining time.
   milliseconds TimeFor(std::size_t endpoints) const {
     const milliseconds left = std::max(milliseconds(1), options_.timeout - Used());
     return kind_ != CallKind::kWrite && endpoints > 1 ? std::min(left, attempt_timeout_.value()) : left;
@@ -159,12 +159,12 @@ class AttemptLoop {
   Attempt last_;
   std::optional<std::pair<std::size_t, Attempt>>
       refusal_;  // The last error that a member sent, and its endpoint.
-  std::optional<std::pair<std::size_t, Attempt>> cause_;  // The last error but for timeouts to connect.
+  std::optional<std::pair<std::size_t, Attempt>> cause_;  // The last error other than a connect timeout.
   bool any_sent_ = false;
-  Outcome outcome_ = Outcome::kNotApplied;  // Of all attempts together.
+  Outcome outcome_ = Outcome::kNotApplied;  // Combined over all attempts.
 };
 
-// The real world.
+// CallPorts with real endpoints and the real clock.
 class LivePorts final : public CallPorts {
  public:
   LivePorts(Endpoints& endpoints, std::optional<std::size_t> only) : endpoints_(endpoints), only_(only) {}
@@ -174,7 +174,7 @@ class LivePorts final : public CallPorts {
   }
   std::string Name(std::size_t endpoint) override { return endpoints_.name(endpoint); }
   void Report(std::size_t endpoint, bool healthy) override {
-    // What was asked of one endpoint on purpose says nothing about where to go otherwise.
+    // A call to a fixed endpoint must not change the preferred one.
     if (only_.has_value()) return;
     healthy ? endpoints_.Succeeded(endpoint) : endpoints_.Failed(endpoint);
   }
@@ -219,11 +219,11 @@ absl::Status Caller::Run(CallKind kind, const CallOptions& options, std::optiona
 absl::StatusOr<std::int64_t> Caller::OpenSession(const CallOptions& options,
                                                  std::optional<std::size_t> only) {
   v1::OpenSessionRequest request;
-  // A client that rests longer opens another one. As long as a call may go on, all the same: a session that
-  // ends under its attempts leaves the outcome open.
+  // A client that idles longer opens a new session. The TTL also covers the call's timeout, since an expiry
+  // between attempts leaves the outcome unknown.
   constexpr milliseconds kRest{30'000};
   request.set_ttl(std::chrono::ceil<std::chrono::seconds>(std::max(kRest, options.timeout)).count());
-  // As if it changed nothing: a failure is told as that of the write, which was not sent yet.
+  // kRead reports a failure as not applied, which is true of the write that has not been sent yet.
   const absl::StatusOr<v1::OpenSessionResponse> opened =
       Call(CallKind::kRead, options, only, request, &v1::Session::Stub::Open);
   if (!opened.ok()) return opened.status();
@@ -250,7 +250,7 @@ absl::Status Caller::RunInSession(CallKind without, const CallOptions& options,
     if (!IsSessionLost(status)) return status;
     session_.Forget(*numbers);
     left.timeout = LeftUntil(end);
-    // In another session it would be another request.
+    // A new session could not deduplicate the retry.
     if (OutcomeOf(status) == Outcome::kUnknown || left.timeout <= milliseconds(1)) return status;
   }
 }

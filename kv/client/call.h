@@ -20,9 +20,9 @@
 namespace cairn::kv::client {
 
 struct CallOptions {
-  // For the whole call, with all its attempts.
+  // Covers the whole call, including retries.
   std::chrono::milliseconds timeout{5000};
-  // While no endpoint could be reached at all, the call is given up after this time.
+  // The call fails after this time if no endpoint could be reached.
   std::chrono::milliseconds dial_timeout{2000};
   // A request that may be repeated goes to the next endpoint after this time without a response. The time
   // doubles whenever as many attempts have timed out as there are endpoints.
@@ -31,11 +31,11 @@ struct CallOptions {
   Backoff::Options backoff = {};
 };
 
-// What the loop over attempts needs of the world; a test scripts it.
+// The retry loop's dependencies, which tests replace.
 class CallPorts {
  public:
   virtual ~CallPorts() = default;
-  // The endpoints to ask, most promising first; not empty.
+  // The endpoints in order of preference; not empty.
   virtual std::vector<std::size_t> Order() = 0;
   virtual std::string Name(std::size_t endpoint) = 0;
   virtual void Report(std::size_t endpoint, bool healthy) = 0;
@@ -45,12 +45,11 @@ class CallPorts {
 
 using AttemptFunction = absl::FunctionRef<Attempt(std::size_t endpoint, std::chrono::milliseconds time)>;
 
-// Asks one endpoint after the other until an attempt settles the call by Judge(), or its time is over. OK, or
-// a status made by ToStatus() that names the last endpoint asked. If any attempt may have taken effect, no
-// further one is made for a write that is not in a session.
+// Tries the endpoints until Judge() ends the call or it times out. Errors come from ToStatus() and name an
+// endpoint. A write outside a session is not retried once an attempt may have taken effect.
 absl::Status RunCall(CallKind kind, const CallOptions& options, CallPorts& ports, AttemptFunction attempt);
 
-// Unary calls to a cluster. Thread-safe; the calling thread waits.
+// Makes blocking unary calls to a cluster, with retries and failover. Thread-safe.
 class Caller {
  public:
   explicit Caller(Endpoints& endpoints);  // `endpoints` must outlive it.
@@ -58,7 +57,7 @@ class Caller {
   Caller(const Caller&) = delete;
   Caller& operator=(const Caller&) = delete;
 
-  // `only`: ask this endpoint and no other.
+  // If set, `only` restricts the call to that endpoint.
   template <typename Stub, typename Request, typename Response>
   absl::StatusOr<Response> Call(CallKind kind, const CallOptions& options, std::optional<std::size_t> only,
                                 const Request& request,
@@ -73,8 +72,7 @@ class Caller {
     return response;
   }
 
-  // The same for what is more than one request and one answer: `talk` has the whole conversation with one
-  // endpoint, and may have to have it again with another.
+  // Like Call(), for streaming RPCs. `talk` runs one whole attempt, and may be repeated on another endpoint.
   template <typename Stub>
   absl::Status Converse(CallKind kind, const CallOptions& options, std::optional<std::size_t> only,
                         absl::FunctionRef<grpc::Status(Stub& stub, grpc::ClientContext& context)> talk) {
@@ -83,7 +81,7 @@ class Caller {
     });
   }
 
-  // A session of its own for somebody who numbers his requests himself. Unimplemented where there are none.
+  // Opens a session for a caller that numbers its own requests. Unimplemented if the server has no sessions.
   absl::StatusOr<std::int64_t> OpenSession(const CallOptions& options, std::optional<std::size_t> only = {});
 
   Endpoints& endpoints() const { return endpoints_; }
@@ -100,7 +98,7 @@ class Caller {
                            Invoke invoke);
   // Not OK if the member does not respond to a linearizable read within `timeout`. Any response will do.
   grpc::Status Probe(std::size_t endpoint, CallToken& token, std::chrono::milliseconds timeout);
-  // As a call of the kind `without` where the cluster has no sessions.
+  // Falls back to the kind `without` if the cluster has no sessions.
   absl::Status RunInSession(CallKind without, const CallOptions& options, std::optional<std::size_t> only,
                             Invoke invoke);
 

@@ -15,14 +15,13 @@
 
 namespace cairn::kv::client {
 
-// A cluster seen from outside: endpoints, and what can be asked of them.
+// A client of one cluster: its endpoints and services.
 //
-// Connects when first used. Every call has a deadline and fails over between the endpoints (call.h); errors
-// name the endpoint and what to try (failure.h). All members are safe to use from many threads. The client
-// must outlive the watchers and keep-alives made from it.
+// Connects on first use. Every call has a deadline and fails over between endpoints (call.h). Errors carry
+// the endpoint and a hint (failure.h). Thread-safe. It must outlive its watchers and keepalives.
 class Client {
  public:
-  // REQUIRES: endpoints is not empty. `first`: the endpoint to ask first, for spreading many clients.
+  // `first` is the endpoint to try first, for spreading load. REQUIRES: endpoints is not empty.
   explicit Client(std::vector<Endpoint> endpoints, const ChannelOptions& options = {}, std::size_t first = 0)
       : endpoints_(std::move(endpoints), options, first),
         caller_(endpoints_),

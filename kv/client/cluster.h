@@ -6,15 +6,15 @@ namespace cairn::kv::client {
 
 enum class MemberKind { kVoter, kLearner };
 
-// Who the members are, and who is to be one. Thread-safe.
+// Lists and changes the cluster's members. Thread-safe.
 //
-// A change is asked for once (call.h): where its outcome is unknown, MemberList() knows.
+// Adding, removing and promoting are not retried after an unknown outcome; check MemberList() then.
 class Cluster {
  public:
   explicit Cluster(Caller& caller) : caller_(caller) {}  // `caller` must outlive it.
 
   absl::StatusOr<pb::MemberListResponse> MemberList(const CallOptions& options = {});
-  // One that is to be started now; a learner gets the data and has no vote.
+  // Adds a member, which must then be started. A learner replicates but does not vote.
   absl::StatusOr<pb::MemberAddResponse> MemberAdd(const std::vector<std::string>& peer_urls, MemberKind kind,
                                                   const CallOptions& options = {});
   absl::StatusOr<pb::MemberRemoveResponse> MemberRemove(std::uint64_t member,
@@ -22,10 +22,10 @@ class Cluster {
   absl::StatusOr<pb::MemberUpdateResponse> MemberUpdate(std::uint64_t member,
                                                         const std::vector<std::string>& peer_urls,
                                                         const CallOptions& options = {});
-  // A learner that has caught up votes from now on.
+  // Makes a learner that has caught up a voter.
   absl::StatusOr<pb::MemberPromoteResponse> MemberPromote(std::uint64_t learner,
                                                           const CallOptions& options = {});
-  // The same, and in the same moment `old_member` is no member any more. Only cairn can.
+  // Atomically promotes `learner` and removes `old_member`. Not supported by etcd.
   absl::StatusOr<v1::ReplaceResponse> MemberReplace(std::uint64_t old_member, std::uint64_t learner,
                                                     const CallOptions& options = {});
 
@@ -33,7 +33,7 @@ class Cluster {
   Caller& caller_;
 };
 
-// Where the members take clients, in the order of the list; learners too. An error if one is unusable.
+// The client URLs of all members, including learners, in list order. Fails if one is invalid.
 absl::StatusOr<std::vector<Endpoint>> ClientEndpoints(const pb::MemberListResponse& members,
                                                       const TlsCredentials& tls = nullptr);
 

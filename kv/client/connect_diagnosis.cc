@@ -48,7 +48,7 @@ bool ReachedAServer(std::string_view error) {
   return !std::ranges::any_of(kUnreached, [error](std::string_view part) { return Mentions(error, part); });
 }
 
-// Go sends the same alert for most faults, so what the certificate itself shows comes first.
+// Go sends the same alert for most faults, so the certificate itself is checked first.
 std::string WhyClientIsRejected(const X509& own, const tls::ProbeResult& probe) {
   if (std::optional<tls::Rejection> dates = tls::CheckDates(own)) return std::move(dates->reason);
   if (!tls::AllowsPurpose(own, tls::Purpose::kClient)) return "its extended key usage lacks clientAuth";
@@ -86,7 +86,7 @@ std::string ProbeForCause(const Endpoint& endpoint) {
 }  // namespace
 
 std::string ConnectDiagnosis::CauseOf(const Endpoint& endpoint, std::string_view error) {
-  // Our own verifier's words.
+  // The error comes from this client's verifier.
   if (const std::size_t start = error.find(kOfServerCertificate); start != std::string_view::npos)
     return std::string(error.substr(start));
   if (!ReachedAServer(error)) return LastPartOf(error);

@@ -32,11 +32,11 @@ class ConnectDiagnosis {
   std::map<std::string, Finding> findings_ ABSL_GUARDED_BY(mu_);  // By the endpoint's name.
 };
 
-// What to try about a failure to connect, given a message that contains the cause.
+// Returns a hint for a connection failure whose `message` contains the cause.
 std::string ConnectAdvice(std::string_view message);
 
-// For a stream that failed, which has only gRPC's words: if TLS keeps its endpoint from connecting, `failure`
-// with that cause and advice; otherwise `failure`. Blocks like CauseOf().
+// Adds the cause and a hint to a stream's `failure` if TLS keeps its endpoint from connecting. Otherwise
+// returns it unchanged. Blocks like CauseOf().
 absl::Status WithTlsCause(const Endpoints& endpoints, const absl::Status& failure);
 
 }  // namespace cairn::kv::client

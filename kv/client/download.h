@@ -12,8 +12,8 @@
 
 namespace cairn::kv::client {
 
-// One answer that comes in parts, received by the calling thread. Every step may take `silence` and no
-// longer, the whole as long as it needs. One part is held at a time: a slow taker slows the server down.
+// Receives a streamed response on the calling thread. `silence` is the timeout of each step; the total time
+// is unlimited. It holds one part at a time, so a slow consumer puts backpressure on the server.
 template <typename Part>
 class Download {
  public:
@@ -37,7 +37,7 @@ class Download {
   Download(const Download&) = delete;
   Download& operator=(const Download&) = delete;
 
-  // What `take` said if it refused; else OK, and status() tells how the stream ended. Once.
+  // Call once. Returns the error of `take`, if any. Otherwise status() holds the stream's result.
   absl::Status Run(Prepare prepare, Take take) {
     const std::unique_ptr<grpc::ClientAsyncReader<Part>> stream = prepare(&queue_);
     stream->StartCall(this);
@@ -63,14 +63,14 @@ class Download {
   [[nodiscard]] bool fell_silent() const { return fell_silent_; }
 
  private:
-  // For the one operation that is under way. False: it failed, and the stream is over.
+  // Waits for the operation in flight. Returns false if it failed, which ends the stream.
   bool Await() {
     void* tag = nullptr;
     bool ok = false;
     const auto deadline = std::min(deadline_, std::chrono::system_clock::now() + silence_);
     if (queue_.AsyncNext(&tag, &ok, deadline) == grpc::CompletionQueue::GOT_EVENT) return ok;
     fell_silent_ = true;
-    context_.TryCancel();  // Which ends it.
+    context_.TryCancel();  // Completes the operation.
     queue_.Next(&tag, &ok);
     return false;
   }

@@ -18,7 +18,7 @@ absl::Status Election::Campaign(const std::string& value, const WaitOptions& opt
   if (joined.before.has_value() && joined.before->value() != value) status = Replace(value, wait.call());
   if (status.ok() && !joined.at_front) status = place_.WaitForFront(wait).status();
   if (!status.ok()) {
-    // Nobody may win who does not know of it.
+    // A candidate that has stopped waiting must not be elected.
     place_.Leave(options.call).IgnoreError();
     return status;
   }
@@ -40,7 +40,7 @@ absl::Status Election::Replace(const std::string& value, const CallOptions& opti
   put.set_key(place_.key());
   put.set_value(value);
   put.set_lease(place_.session().lease());
-  // A write that is not repeated: one that was late could undo what was said after it.
+  // Not RepeatableTxn(): a delayed duplicate could overwrite a later value.
   CAIRN_ASSIGN_OR_RETURN(const pb::TxnResponse response, place_.session().client().kv().Txn(txn, options));
   return response.succeeded() ? absl::OkStatus() : NotLeading();
 }

@@ -47,7 +47,7 @@ absl::StatusOr<pb::RangeResponse> ElectionView::FirstToStand(std::int64_t from, 
   const auto on_event = [&](const pb::ResponseHeader& header, const mvccpb::Event& event) {
     if (event.type() == mvccpb::Event::DELETE) return WatchNext::kGoOn;
     first = Told(header, event.kv());
-    // The answer may hold later events, which are to be told as well.
+    // The response may hold later events, which must be reported too.
     first.mutable_header()->set_revision(event.kv().mod_revision());
     return WatchNext::kDone;
   };

@@ -90,10 +90,10 @@ std::shared_ptr<grpc::Channel> MakeChannel(const Endpoint& endpoint, const Chann
   grpc::ChannelArguments arguments;
   arguments.SetMaxReceiveMessageSize(-1);
   arguments.SetMaxSendMessageSize(-1);
-  // A node that was killed is back within a second; gRPC's own pace (1 s, growing to 2 min) would hide that.
+  // A killed member restarts within a second. gRPC's default backoff (1 s to 2 min) would delay reconnecting.
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 50);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 500);
-  // This one is really the time allowed for connecting.
+  // Despite its name, this is the connect timeout.
   arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, static_cast<int>(options.dial_timeout.count()));
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, static_cast<int>(options.keepalive_time.count()));
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, static_cast<int>(options.keepalive_timeout.count()));

@@ -14,10 +14,10 @@
 
 namespace cairn::kv::client {
 
-// A place where a node may answer.
+// A member's client address.
 struct Endpoint {
-  std::string name;              // As the user wrote it; this is what is printed.
-  std::string target;            // What gRPC dials: host:port or unix:path.
+  std::string name;              // As the user wrote it; used in messages.
+  std::string target;            // The gRPC target: host:port or unix:path.
   TlsCredentials tls = nullptr;  // Null: plaintext.
 };
 
@@ -34,11 +34,11 @@ absl::StatusOr<std::vector<Endpoint>> ParseEndpoints(std::string_view list,
 struct ChannelOptions {
   // How long one attempt to connect may take.
   std::chrono::milliseconds dial_timeout{2000};
-  // A silent peer is asked for a sign of life after this time, and given up when none comes within the
-  // timeout. Servers of etcd's kind refuse pings that come faster than every 5 s.
+  // An idle connection is pinged after this time, and closed if the ping times out. etcd-compatible servers
+  // reject pings less than 5 s apart.
   std::chrono::milliseconds keepalive_time{6000};
   std::chrono::milliseconds keepalive_timeout{4000};
-  // A connection of its own, instead of one shared by all channels to the same address in this process.
+  // Use a dedicated connection instead of sharing one with other channels to the same address.
   bool own_connection = false;
   // A Client logs in as this user on first use, and again when its token is rejected. Empty: no login.
   std::string user = {};

@@ -8,11 +8,10 @@
 namespace cairn::kv::client {
 namespace {
 
-// Waits until the channel is connected, or until it is known that it will not be now.
+// Waits until the channel connects or fails.
 //
-// gRPC makes progress with a connection only while somebody waits on it, and once an attempt has failed it
-// shows that failure until a later one succeeds. So a channel that shows it is given a moment each time: a
-// new attempt may be under way, and nobody else drives it.
+// gRPC advances a connection only while a thread waits on it, and reports a failure until a later attempt
+// succeeds. So a failed channel gets a short wait too, to drive any new attempt.
 bool AwaitReady(grpc::Channel& channel, std::chrono::system_clock::time_point deadline) {
   constexpr std::chrono::milliseconds kMoment{20};
   while (true) {
@@ -66,7 +65,7 @@ std::chrono::milliseconds Endpoints::PrepareStream(std::size_t endpoint, grpc::C
   const grpc_connectivity_state state = channel(endpoint)->GetState(/*try_to_connect=*/true);
   if (state == GRPC_CHANNEL_READY) return timeout;
   if (state != GRPC_CHANNEL_TRANSIENT_FAILURE) return ConnectShare(timeout);
-  // The stream would fail at once, and then nobody would drive the next attempt to connect.
+  // Otherwise the stream would fail at once, and no thread would drive the next connection attempt.
   context.set_wait_for_ready(true);
   return std::min(timeout, retry_timeout);
 }

@@ -14,11 +14,11 @@
 
 namespace cairn::kv::client {
 
-// The endpoints of one cluster, a channel to each, and the memory of which ones work. Thread-safe; channels
-// live as long as this object or whoever took a reference.
+// A cluster's endpoints, with a channel and recent health for each. Thread-safe. Channels are shared and may
+// outlive this object.
 class Endpoints {
  public:
-  // REQUIRES: endpoints is not empty. `first` is the one to ask first.
+  // `first` is the endpoint to try first. REQUIRES: endpoints is not empty.
   Endpoints(std::vector<Endpoint> endpoints, const ChannelOptions& options, std::size_t first = 0);
 
   std::size_t size() const { return endpoints_.size(); }

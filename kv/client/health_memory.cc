@@ -8,7 +8,7 @@ namespace cairn::kv::client {
 namespace {
 
 constexpr std::chrono::milliseconds kAvoidFirst{100};
-constexpr int kDoublings = 5;  // At most 3.2 s: a node that was restarted should not wait longer for work.
+constexpr int kDoublings = 5;  // At most 3.2 s, so a restarted member is soon used again.
 
 }  // namespace
 

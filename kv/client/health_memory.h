@@ -8,11 +8,11 @@ namespace cairn::kv::client {
 
 using SteadyTime = std::chrono::steady_clock::time_point;
 
-// Remembers which endpoints answered lately, to ask them first. Pure: time comes in.
+// Orders endpoints by recent health. Reads no clock; not thread-safe.
 //
-// The endpoint that answered last keeps its place (connections stay warm); one that failed is avoided for a
-// while, which doubles with each failure in a row, but it is never dropped: when all have failed, the one
-// whose time is up first is asked first. Not thread-safe.
+// The endpoint that responded last is preferred, which keeps its connection warm. A failed endpoint is
+// avoided with exponential backoff, but never dropped. If all have failed, the earliest backoff to end comes
+// first.
 class HealthMemory {
  public:
   explicit HealthMemory(std::size_t endpoints, std::size_t first = 0);
@@ -26,10 +26,10 @@ class HealthMemory {
  private:
   struct Record {
     int failures = 0;      // In a row.
-    SteadyTime bad_until;  // Avoided before; only meaningful if failures > 0.
+    SteadyTime bad_until;  // End of the backoff; valid if failures > 0.
   };
   std::vector<Record> records_;
-  std::size_t preferred_;  // Answered last; Invariant: preferred_ < records_.size().
+  std::size_t preferred_;  // The last to respond. Invariant: preferred_ < records_.size().
 };
 
 }  // namespace cairn::kv::client

@@ -22,8 +22,8 @@ SteadyTime Now() { return std::chrono::steady_clock::now(); }
 struct KeepAlive::Stream {
   BidiStream<pb::LeaseKeepAliveRequest, pb::LeaseKeepAliveResponse> rpc;
   bool started = false;
-  bool given_up = false;  // It was cancelled and only has to end.
-  SteadyTime start_by;    // Given up if not started by then.
+  bool given_up = false;  // Cancelled; waiting for its status.
+  SteadyTime start_by;    // Deadline for the stream to start.
 };
 
 KeepAlive::KeepAlive(Endpoints& endpoints, KeepAliveOptions options, KeepAliveCallbacks callbacks)
@@ -43,7 +43,7 @@ KeepAlive::~KeepAlive() {
 
 void KeepAlive::Stop() {
   stopped_ = true;
-  // Whoever comes second waits here until the thread has been joined.
+  // Concurrent callers block here until the thread is joined.
   std::call_once(stop_once_, [this] {
     CAIRN_ASSERT(std::this_thread::get_id() != thread_.get_id(), "a callback cannot wait for itself");
     wake_.Set(&queue_, std::chrono::system_clock::now(), ToPointer(StreamTag::kWoken));
@@ -66,7 +66,7 @@ absl::Status KeepAlive::Renew() {
     const grpc::CompletionQueue::NextStatus got = queue_.AsyncNext(&pointer, &ok, ToSystem(NextDue()));
     CAIRN_ASSERT(got != grpc::CompletionQueue::SHUTDOWN, "the queue is shut down only by the destructor");
     if (got == grpc::CompletionQueue::TIMEOUT) {
-      // Only when the queue is empty: an answer that waited there because this thread was late still counts.
+      // Checked only with an empty queue, so that a response still counts if this thread was late.
       if (schedule_.IsOver(Now())) return Lost();
       continue;
     }
@@ -109,7 +109,7 @@ SteadyTime KeepAlive::NextDue() const {
       time = std::min(time, stream_->start_by);
     } else {
       time = std::min(time, schedule_.answer_due());
-      // An answer may come out of the queue before the write of its request does.
+      // A response may complete before the write of its request.
       if (!stream_->rpc.writing()) time = std::min(time, schedule_.next_request());
     }
   }
@@ -119,7 +119,7 @@ SteadyTime KeepAlive::NextDue() const {
 absl::Status KeepAlive::Open(SteadyTime now) {
   stream_ = std::make_unique<Stream>();
   grpc::ClientContext& context = stream_->rpc.context();
-  // A node that lost its leader ends the stream instead of waiting for one, and we go on at one that has it.
+  // A member without a leader then ends the stream, which triggers failover.
   RequireLeader(context);
   // A slow login must not delay the report that the lease is lost.
   const auto life = std::chrono::duration_cast<std::chrono::milliseconds>(schedule_.deadline() - now);
@@ -150,7 +150,7 @@ void KeepAlive::Ask(SteadyTime now) {
 absl::Status KeepAlive::OnAnswer() {
   pb::LeaseKeepAliveResponse response;
   response.Swap(&stream_->rpc.incoming());
-  stream_->rpc.Read();  // Of a broken one, too: its status comes behind what was said before.
+  stream_->rpc.Read();  // Even if broken: the status follows all earlier messages.
   if (!schedule_.asked() || response.id() != options_.lease) {
     GiveUp("the node sent an unexpected response");
     return absl::OkStatus();
@@ -171,7 +171,7 @@ absl::Status KeepAlive::OnAnswer() {
 
 absl::Status KeepAlive::OnStreamEnd() {
   const grpc::Status status = stream_->rpc.status();
-  // What was given up ends as cancelled; why is known already.
+  // If GiveUp() cancelled the stream, it has already recorded the reason.
   if (!stream_->given_up) Remember(status.ok() ? "the server ended the stream" : status.error_message());
   stream_.reset();
   schedule_.OnStreamEnd();

@@ -23,33 +23,32 @@ namespace cairn::kv::client {
 
 struct KeepAliveOptions {
   std::int64_t lease = 0;
-  // How long the lease lives from now on if it is not renewed, as far as is known: what was granted, if that
-  // was just now. The first answer corrects it.
+  // The lease's estimated remaining lifetime, such as the TTL just granted. The first response corrects it.
   std::chrono::milliseconds life{5000};
-  std::optional<std::size_t> first = {};  // The endpoint to ask first.
-  // A node that does not answer within this time, or a third of the TTL if that is less, is left for another.
+  std::optional<std::size_t> first = {};  // The endpoint to try first.
+  // Fail over after this time without a response, or after a third of the TTL if that is less.
   std::chrono::milliseconds answer_timeout{3000};
 };
 
-// What the owner is told, on the thread of the KeepAlive, one at a time and without any lock. Either may be
-// empty. Neither may call Stop() or destroy the KeepAlive; while one runs, nothing is renewed.
+// These run one at a time on the KeepAlive's thread, with no lock held, and block renewals meanwhile. Either
+// may be empty. Neither may call Stop() or destroy the KeepAlive.
 struct KeepAliveCallbacks {
   // The lease was renewed.
   std::function<void(const pb::LeaseKeepAliveResponse& response)> answered;
-  // The last call, and it always comes:
+  // Called exactly once, last:
   //   OK: Stop() was called.
-  //   NotFound: the cluster says that there is no such lease.
-  //   Unavailable: the time of the lease ran out, counted from the last request that was answered. The
-  //     cluster may have taken it back, or may do so any moment. The message has the last trouble.
+  //   NotFound: the lease does not exist.
+  //   Unavailable: the TTL has passed since the last successful request was sent, so the lease may have
+  //   expired. The message includes the last error.
   //   anything else: the login failed, or the user may not renew the lease.
   std::function<void(const absl::Status& status)> ended;
 };
 
-// Keeps one lease alive: asks for its renewal every third of its TTL, and at another node when one fails,
-// until it is stopped, the lease is gone, or its time ran out without an answer.
+// Renews a lease every third of its TTL, with failover, until it is stopped, the lease is gone, or the TTL
+// passes without a response.
 //
-// It has one thread, from the constructor until `ended` was called; Stop() and the destructor join it. The
-// endpoints must outlive it. Thread-safe.
+// Its thread runs from construction until `ended` returns; Stop() and the destructor join it. The endpoints
+// must outlive it. Thread-safe.
 class KeepAlive {
  public:
   KeepAlive(Endpoints& endpoints, KeepAliveOptions options, KeepAliveCallbacks callbacks);
@@ -58,23 +57,23 @@ class KeepAlive {
   KeepAlive(const KeepAlive&) = delete;
   KeepAlive& operator=(const KeepAlive&) = delete;
 
-  // No callback runs afterwards; the lease is left to itself. Again, or after the end, it does nothing.
+  // Stops renewing and leaves the lease to expire. No callback runs afterwards. Idempotent.
   void Stop();
 
  private:
   struct Stream;
 
   void Run();
-  // Works until there is an end to tell.
+  // The renewal loop. Returns the status for `ended`.
   absl::Status Renew();
-  // Opens a stream, asks, or gives the stream up, whichever it is time for.
+  // Opens a stream, sends a request or cancels the stream, whichever is due.
   absl::Status DoWhatIsDue(SteadyTime now);
   SteadyTime NextDue() const;
   absl::Status Open(SteadyTime now);
   void Ask(SteadyTime now);
-  // An error ends it all.
+  // An error ends the renewal loop.
   absl::Status OnAnswer();
-  // The stream's last word is in: go on elsewhere, unless access is denied.
+  // Handles the stream's status: fails over, unless access is denied.
   absl::Status OnStreamEnd();
   void FailOver();
   void GiveUp(std::string trouble);
@@ -96,9 +95,9 @@ class KeepAlive {
   CallToken token_{endpoints_.login()};
   std::unique_ptr<Stream> stream_;  // At rotation_.endpoint(). Null between streams.
   std::string last_trouble_;
-  std::size_t troubled_endpoint_;  // Where that was.
+  std::size_t troubled_endpoint_;  // The endpoint of last_trouble_.
 
-  std::thread thread_;  // The last member: it begins when all others are there.
+  std::thread thread_;  // Last: it uses the other fields.
 };
 
 }  // namespace cairn::kv::client

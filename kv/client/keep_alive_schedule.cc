@@ -10,7 +10,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr milliseconds kLeastPause{500};
-// A server takes TTLs of centuries, which a time in nanoseconds does not hold.
+// Servers accept TTLs of centuries, which would overflow a time in nanoseconds.
 constexpr std::chrono::seconds kLongest = std::chrono::hours(24 * 365);
 
 }  // namespace

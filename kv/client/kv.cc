@@ -8,7 +8,7 @@
 namespace cairn::kv::client {
 namespace {
 
-// How an attempt to stream a range ended, for Judge(): what has begun must not begin anew elsewhere.
+// The attempt's status for Judge(). A stream that has delivered data must not be retried.
 grpc::Status EndOf(const Download<pb::RangeStreamResponse>& download, bool begun) {
   grpc::Status status = download.status();
   if (download.fell_silent()) status = {grpc::StatusCode::DEADLINE_EXCEEDED, "the stream timed out"};
@@ -30,8 +30,8 @@ absl::StatusOr<pb::RangeResponse> Kv::GetAt(std::size_t endpoint, const pb::Rang
 absl::Status Kv::Stream(const pb::RangeRequest& request, const CallOptions& options, TakePiece take) {
   absl::Status taken;
   const auto talk = [&](pb::KV::Stub& stub, grpc::ClientContext& context) {
-    const auto attempt_end = context.deadline();  // Until the first piece, another member can be asked.
-    context.set_deadline(gpr_inf_future(GPR_CLOCK_REALTIME));  // Each step has one instead.
+    const auto attempt_end = context.deadline();               // Failover is possible until the first chunk.
+    context.set_deadline(gpr_inf_future(GPR_CLOCK_REALTIME));  // Download times each step instead.
     if (NeedsLeader(request)) RequireLeader(context);
     Download<pb::RangeStreamResponse> download(context, options.timeout, attempt_end);
     const auto prepare = [&](grpc::CompletionQueue* queue) {

@@ -7,8 +7,7 @@ absl::StatusOr<pb::LeaseGrantResponse> Lease::Grant(std::chrono::seconds ttl, st
   pb::LeaseGrantRequest request;
   request.set_ttl(ttl.count());
   request.set_id(id);
-  // Of one that is made twice without an id the first is never used, and ends. With an id it would be refused
-  // because of itself.
+  // Without an ID, a duplicate grant leaves an unused lease to expire. With an ID, it would be rejected.
   const CallKind kind = id == 0 ? CallKind::kInSessionOrRepeatable : CallKind::kInSession;
   return caller_.Call(kind, options, std::nullopt, request, &pb::Lease::Stub::LeaseGrant);
 }
@@ -37,7 +36,7 @@ absl::StatusOr<pb::LeaseKeepAliveResponse> Lease::KeepAliveOnce(std::int64_t id,
   request.set_id(id);
   pb::LeaseKeepAliveResponse response;
   const auto renew = [&](pb::Lease::Stub& stub, grpc::ClientContext& context) -> grpc::Status {
-    // A node that knows no leader says so at once instead of waiting for one, and another is asked.
+    // A member without a leader then fails at once, which triggers failover.
     RequireLeader(context);
     const auto stream = stub.LeaseKeepAlive(&context);
     stream->Write(request);

@@ -14,7 +14,7 @@ absl::Status Lock::Acquire(const WaitOptions& options) {
   }
   const absl::StatusOr<std::int64_t> front = place_.WaitForFront(wait);
   if (!front.ok()) {
-    // Others would wait for it until the lease ends. That it may fail, too, changes nothing about the answer.
+    // Best effort: an abandoned key would block other waiters until the lease ends.
     place_.Leave(options.call).IgnoreError();
     return front.status();
   }

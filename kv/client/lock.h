@@ -8,30 +8,29 @@
 
 namespace cairn::kv::client {
 
-// A lock at the cluster that at most one session holds, given in the order in which it was asked for. It
-// queues with etcdctl and with the server's Lock service.
+// A distributed lock, granted to one session at a time in request order. Compatible with etcdctl and the
+// server's Lock service.
 //
-// Holding it is what the cluster says, not what this process believes: while this process was asleep its
-// lease may have ended and somebody else may have the lock. So what the lock protects is written with
-// StillHeld() in the transaction, or carries token() to a place that refuses lower ones (docs/locks.md).
+// The lease can expire while this process is paused, and another session can then acquire the lock. So add
+// StillHeld() to protected transactions, or send token() to a resource that rejects lower tokens
+// (docs/locks.md).
 //
-// Not thread-safe; another thread ends a wait by WaitOptions::cancel. It belongs to the session, which must
-// outlive it: two locks of one session and one name are the same. The destructor does not release it.
+// Not thread-safe, but another thread can end a wait with WaitOptions::cancel. The session must outlive it.
+// Objects with the same session and name are the same lock. The destructor does not release it.
 class Lock {
  public:
   Lock(Session& session, std::string_view name) : place_(session, name) {}
 
-  // Waits for it. OK: it is held. Else it is not, and its place in the queue was given up as far as the
-  // cluster could be reached:
-  //   Cancelled, DeadlineExceeded: as the options wanted.
-  //   Aborted: somebody deleted the key, or the lease ended.
+  // Blocks until the lock is held. On an error it leaves the queue, if the cluster is reachable:
+  //   Cancelled, DeadlineExceeded: according to `options`.
+  //   Aborted: the key was deleted, or the lease ended.
   //   anything else: Session::status(), or the error of a call.
   absl::Status Acquire(const WaitOptions& options = {});
 
-  // Gives it up. OK also if it was not held any more. After an error it is given up when the lease ends.
+  // OK even if the lock is no longer held. After an error, it is released when the lease ends.
   absl::Status Release(const CallOptions& options = {});
 
-  // The key that stands for it; it tells the lease.
+  // The lock's key, which ends in the lease ID.
   const std::string& key() const { return place_.key(); }
   // The fencing token: the revision that created the key. It is higher than that of every earlier holder.
   // REQUIRES: Acquire() returned OK.
@@ -39,7 +38,7 @@ class Lock {
   // A revision of the store at which it was held: at token() or later, and before any later holder's.
   // REQUIRES: as above.
   std::int64_t acquired_at() const { return acquired_at_; }
-  // True in a transaction as long as it is held. REQUIRES: as above.
+  // A comparison that holds while the lock is held. REQUIRES: as above.
   pb::Compare StillHeld() const { return place_.StillThere(); }
 
  private:

@@ -41,7 +41,7 @@ absl::StatusOr<pb::DefragmentResponse> Maintenance::Defragment(std::size_t endpo
 }
 
 absl::Status Maintenance::Snapshot(std::size_t endpoint, const CallOptions& options, TakeSnapshotPart take) {
-  // A node that cannot be reached is told as ever, and not waited for longer than ever.
+  // A unary call first, so that an unreachable member gives the usual error within the usual timeout.
   if (absl::Status status = Status(endpoint, options).status(); !status.ok()) return status;
   Endpoints& endpoints = caller_.endpoints();
   CallToken token(endpoints.login());
@@ -81,7 +81,7 @@ absl::Status Maintenance::Health(std::size_t endpoint, const CallOptions& option
   request.set_key("health");
   const absl::Status status =
       caller_.Call(CallKind::kRead, options, endpoint, request, &pb::KV::Stub::Range).status();
-  // Who may not read has reached a majority all the same.
+  // A denied read has still reached a quorum.
   return absl::IsPermissionDenied(status) ? absl::OkStatus() : status;
 }
 

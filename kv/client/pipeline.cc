@@ -13,15 +13,14 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-// A message is written when the one before it has left; it takes everything that has come meanwhile, up to so
-// many bytes and commands, which every server takes.
+// Each message batches the commands queued during the previous write. Every server accepts these sizes.
 constexpr std::size_t kMessageBytes = std::size_t{256} << 10;
 constexpr std::size_t kMessageCommands = 4096;
-// So many commands are worth a look at the stream before there is a reason to wait.
+// Send() polls the stream once this many commands are unwritten, even if the window is not full.
 constexpr std::size_t kBatch = 128;
 constexpr milliseconds kLongPause{1000};
 
-// Whether the commands without an answer may be sent again to where the session is known.
+// Whether to resend the pending commands in the same session.
 bool IsWorthSendingAgain(const grpc::Status& status) {
   const std::string message = status.error_message();
   switch (status.error_code()) {
@@ -33,7 +32,7 @@ bool IsWorthSendingAgain(const grpc::Status& status) {
     case grpc::StatusCode::DEADLINE_EXCEEDED:
     case grpc::StatusCode::RESOURCE_EXHAUSTED:
       return true;
-    case grpc::StatusCode::FAILED_PRECONDITION:  // One before it was lost; or a learner.
+    case grpc::StatusCode::FAILED_PRECONDITION:  // An earlier command was lost, or the member is a learner.
       return message.starts_with("cairn: ") || message.ends_with("not supported for learner");
     default:
       return false;
@@ -86,7 +85,7 @@ absl::Status Pipeline::Flush() {
 absl::Status Pipeline::Step(SteadyTime deadline) {
   if (ended_) return *ended_;
   const SteadyTime now = steady_clock::now();
-  // Nothing is sent or received between two steps, so a caller's pause is not the member's silence.
+  // No I/O happens between steps, so the caller's pauses do not count towards the timeouts.
   last_answer_ += now - paused_at_;
   respond_by_ += now - paused_at_;
   if (now > last_answer_ + options_.patience) {
@@ -125,13 +124,13 @@ void Pipeline::RestartTimeouts() {
 absl::Status Pipeline::OpenStream() {
   stream_ = std::make_unique<Rpc>();
   started_ = false;
-  written_ = 0;  // All that has no answer is sent again: the session knows what has taken effect.
+  written_ = 0;  // Resend all pending commands; the session deduplicates them.
   const grpc::Status login = token_.Attach(rotation_.endpoint(), options_.silence, stream_->context());
   if (!login.ok()) {
     stream_.reset();
     return IsFinalLoginFailure(login) ? End(login) : FailOver(login);
   }
-  // Without a leader the node would take commands and answer none.
+  // Without a leader, the member would accept commands and never respond.
   RequireLeader(stream_->context());
   respond_by_ = steady_clock::now() + endpoints_.PrepareStream(rotation_.endpoint(), stream_->context(),
                                                                options_.silence, rotation_.patience());
@@ -166,7 +165,7 @@ void Pipeline::OnTag(StreamTag tag, bool ok) {
 absl::Status Pipeline::OnResponse() {
   v1::PipelineResponse response;
   response.Swap(&stream_->incoming());
-  stream_->Read();  // Of a broken one, too: its status comes behind what the server has said before.
+  stream_->Read();  // Even if broken: the status follows all earlier messages.
   RestartTimeouts();
   rotation_.Succeeded();
   token_.Accepted();
@@ -187,11 +186,11 @@ absl::Status Pipeline::OnResponse() {
 absl::Status Pipeline::OnStreamEnd() {
   const grpc::Status status = stream_->status();
   stream_.reset();
-  // These two reject the first unanswered command, and no later one is applied without it.
+  // These two errors reject the first pending command, and no later one is applied without it.
   const bool session_lost = IsSessionLost(ToStatus(status, endpoints_.name(rotation_.endpoint())));
   if (!session_lost && !IsStaleToken(status.error_message()))
     in_doubt_below_ = std::max(in_doubt_below_, first_ + written_);
-  // It has expired, or was opened without a user before authentication was enabled.
+  // The session has expired, or was opened without a user before authentication was enabled.
   if (session_lost && first_ >= in_doubt_below_) return ReplaceSession();
   if (token_.MaybeRefresh(status.error_message())) return absl::OkStatus();
   const bool retry = IsWorthSendingAgain(status) || token_.IsNewTokenRejected(status.error_message());

@@ -4,6 +4,7 @@
 #include "cairn/session.grpc.pb.h"
 #include "etcd/rpc.grpc.pb.h"
 
+// The generated API types, under short namespace names.
 namespace cairn::kv::client {
 
 namespace pb = ::etcdserverpb;

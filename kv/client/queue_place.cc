@@ -29,7 +29,7 @@ pb::RangeRequest FirstOf(const std::string& queue, pb::RangeRequest::SortOrder o
   return range;
 }
 
-// What comes from the network is checked.
+// Validates the response's shape, since it comes from the network.
 absl::StatusOr<const pb::RangeResponse*> RangeAt(const pb::TxnResponse& response, int index) {
   if (index >= response.responses_size() || !response.responses(index).has_response_range()) {
     return absl::DataLossError("the transaction response lacks the requested range");
@@ -56,7 +56,7 @@ absl::StatusOr<QueuePlace::Joined> QueuePlace::Join(const std::string& value, co
   put.set_value(value);
   put.set_lease(session_.lease());
   txn.add_failure()->mutable_request_range()->set_key(key_);
-  // Who finds nobody there is done after this one call.
+  // Reading the front here saves a call when the queue is uncontended.
   *txn.add_success()->mutable_request_range() = FirstOf(queue_, pb::RangeRequest::ASCEND);
   *txn.add_failure()->mutable_request_range() = FirstOf(queue_, pb::RangeRequest::ASCEND);
 
@@ -78,7 +78,7 @@ absl::StatusOr<QueuePlace::Joined> QueuePlace::Join(const std::string& value, co
 absl::StatusOr<std::int64_t> QueuePlace::WaitForFront(const Wait& wait) {
   CAIRN_ASSERT(taken(), "nobody waits without a place");
   pb::TxnRequest look;
-  // The youngest of those before us: only the last to leave is of interest, and one departure wakes one.
+  // Watch only the immediate predecessor, so that each deletion wakes one waiter.
   pb::RangeRequest& before = *look.add_success()->mutable_request_range();
   before = FirstOf(queue_, pb::RangeRequest::DESCEND);
   before.set_max_create_revision(created_ - 1);
@@ -91,7 +91,7 @@ absl::StatusOr<std::int64_t> QueuePlace::WaitForFront(const Wait& wait) {
     CAIRN_ASSIGN_OR_RETURN(const pb::TxnResponse view, session_.client().kv().Txn(look, wait.call()));
     CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse* const others, RangeAt(view, 0));
     CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse* const own, RangeAt(view, 1));
-    // Both at one revision: who only sees that nobody is in front may have lost its own key as well.
+    // Read both at one revision: a waiter without predecessors may have lost its own key too.
     if (own->kvs().empty() || own->kvs(0).create_revision() != created_) {
       return absl::AbortedError(fmt::format("session is expired: its key {} is gone", key_));
     }
@@ -112,7 +112,7 @@ absl::Status QueuePlace::WaitForDeletion(const std::string& key, std::int64_t fr
 
 absl::Status QueuePlace::Leave(const CallOptions& options) {
   if (!taken()) return absl::OkStatus();
-  // Not a plain deletion: a key that the session has put again since is another place.
+  // Conditional, because the session may since have recreated the key as a new entry.
   pb::TxnRequest txn;
   *txn.add_compare() = StillThere();
   txn.add_success()->mutable_request_delete_range()->set_key(key_);

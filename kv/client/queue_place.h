@@ -12,15 +12,13 @@
 
 namespace cairn::kv::client {
 
-// A session's place in a queue that the cluster keeps, which is what a lock and an election have in common.
+// A session's entry in a wait queue, on which Lock and Election are built.
 //
-// Whoever queues under a name puts a key <name>/<lease in hexadecimal> with its lease. Older keys are in
-// front of younger ones, by the revision that created them, and whose key is the oldest is the front. A place
-// is given up by deleting the key, or by letting the lease end. The layout is etcd's, so one queue may hold
-// places taken by etcdctl, by the server's Lock and Election services and by this class.
+// Each waiter puts the key <name>/<lease in hexadecimal> with its lease. The key with the lowest create
+// revision is the front. A waiter leaves when its key is deleted or its lease ends. The layout is etcd's, so
+// etcdctl and the server's Lock and Election services can share the queue.
 //
-// The place belongs to the session: two objects with the same session and name stand for the same one.
-// Not thread-safe. The session must outlive it.
+// Objects with the same session and name are the same entry. Not thread-safe. The session must outlive it.
 class QueuePlace {
  public:
   QueuePlace(Session& session, std::string_view name);
@@ -29,26 +27,26 @@ class QueuePlace {
   QueuePlace& operator=(const QueuePlace&) = delete;
 
   struct Joined {
-    std::int64_t revision = 0;               // Of the store, when the following was so.
-    bool at_front = false;                   // Nobody was before us.
+    std::int64_t revision = 0;               // The store revision of this result.
+    bool at_front = false;                   // There was no earlier waiter.
     std::optional<mvccpb::KeyValue> before;  // The key, if the session had it already.
   };
-  // Takes the place, or finds that the session has it. After an error whose OutcomeOf() is kUnknown it may
-  // have been taken: joining again finds it, and else it goes away with the lease.
+  // Creates the entry, or finds the session's existing one. After an unknown outcome the entry may exist:
+  // another Join() finds it, or it expires with the lease.
   absl::StatusOr<Joined> Join(const std::string& value, const CallOptions& options);
 
-  // Waits until all who were before us have left; the store's revision at which that was so. Aborted: the key
-  // is gone, as somebody deleted it or the lease has ended. REQUIRES: taken().
+  // Waits until all earlier waiters have left, and returns the revision at which that was seen. Aborted: the
+  // key was deleted or the lease ended. REQUIRES: taken().
   absl::StatusOr<std::int64_t> WaitForFront(const Wait& wait);
 
-  // Gives it up. OK also if it was lost before, or never taken.
+  // Deletes the entry. OK if it does not exist.
   absl::Status Leave(const CallOptions& options);
 
   bool taken() const { return created_ != 0; }
   const std::string& key() const { return key_; }
-  // The revision that created the key; 0 if no place was taken. Who comes later has a higher one.
+  // The key's create revision, or 0 if not joined. Later waiters have higher ones.
   std::int64_t created() const { return created_; }
-  // True in a transaction as long as the place is ours. REQUIRES: taken().
+  // A comparison that holds while the entry exists. REQUIRES: taken().
   pb::Compare StillThere() const;
 
   Session& session() const { return session_; }
@@ -57,14 +55,14 @@ class QueuePlace {
   absl::Status WaitForDeletion(const std::string& key, std::int64_t from, const Wait& wait);
 
   Session& session_;
-  const std::string queue_;  // The name and the separator: what all keys begin with.
+  const std::string queue_;  // The key prefix: name and separator.
   const std::string key_;
   std::int64_t created_ = 0;
 };
 
 // The prefix of the keys of a queue.
 std::string QueuePrefix(std::string_view name);
-// Asks for the key at the front.
+// A request for the key at the front.
 pb::RangeRequest FrontOfQueue(std::string_view name);
 
 }  // namespace cairn::kv::client

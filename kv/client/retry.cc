@@ -8,32 +8,31 @@
 namespace cairn::kv::client {
 namespace {
 
-// Refused at the door: these are said before anything is proposed.
 bool IsRefusalBeforeProposal(const grpc::Status& status) {
   const std::string message = status.error_message();  // By value: a view would dangle.
   return message == "etcdserver: no leader" || message == "etcdserver: too many requests" ||
          message == "etcdserver: the data of this member is damaged, ask another one";
 }
 
-// A learner answers next to nothing, and may still be among the endpoints.
+// A learner rejects most RPCs, but may be among the endpoints.
 bool IsRefusalOfLearner(const grpc::Status& status) {
   return status.error_message() == "etcdserver: rpc not supported for learner";
 }
 
-// gRPC itself found no connection after we saw one: it was lost in between, and nothing was sent.
+// The connection was lost between Connect() and the call, so nothing was sent.
 bool IsConnectFailure(const grpc::Status& status) {
   return status.error_code() == grpc::StatusCode::UNAVAILABLE &&
          status.error_message().starts_with("failed to connect to all addresses");
 }
 
-// What becomes of the session, not of the request: an earlier attempt may have taken effect.
+// An error about the session, not the request: an earlier attempt may have taken effect.
 bool IsRefusalOfSession(const grpc::Status& status) { return status.error_message().starts_with("cairn: "); }
 
 bool IsSessionFull(const grpc::Status& status) {
   return IsRefusalOfSession(status) && status.error_code() == grpc::StatusCode::RESOURCE_EXHAUSTED;
 }
 
-// It happened; there is only no answer to be had, now or later.
+// The request was applied, but its result is permanently unavailable.
 bool TookEffect(const grpc::Status& status) {
   return status.error_message().starts_with("etcdserver: the request took effect");
 }
@@ -70,7 +69,7 @@ Verdict Judge(CallKind kind, const Attempt& attempt) {
   if (IsRefusalOfLearner(attempt.status)) return Verdict::kTryOthers;
   if (CertainlyNotProposed(attempt)) return Verdict::kTryElsewhere;
   if (attempt.new_token_rejected) {
-    // A member that is cut off never learns of the token; a series of auth changes ends.
+    // A partitioned member never learns of the token, whereas a burst of auth changes is transient.
     const bool unknown = attempt.status.error_message().ends_with("invalid auth token");
     return unknown ? Verdict::kTryOthers : Verdict::kTryElsewhere;
   }
@@ -84,8 +83,7 @@ Verdict Judge(CallKind kind, const Attempt& attempt) {
   if (kind == CallKind::kInSession && TookEffect(attempt.status)) return Verdict::kGiveUp;
   switch (attempt.status.error_code()) {
     case grpc::StatusCode::UNAVAILABLE:
-    case grpc::StatusCode::DEADLINE_EXCEEDED:  // Of this attempt; the caller knows whether the call has time
-                                               // left.
+    case grpc::StatusCode::DEADLINE_EXCEEDED:  // The caller checks the overall deadline.
       return Verdict::kTryElsewhere;
     default:
       return Verdict::kGiveUp;

@@ -10,39 +10,39 @@
 
 namespace cairn::kv::client {
 
-// What a call does to the cluster decides what its failure allows.
+// A call's effect, which determines whether it may be retried.
 enum class CallKind {
-  kRead,        // Changes nothing: may be asked again, anywhere.
-  kRepeatable,  // Changes something, but twice does no more harm than once: may be asked again, too.
-  kWrite,       // Must not happen twice.
-  kInSession,   // The same, but the cluster knows it when it comes again: may be asked again, too.
-  kInSessionOrRepeatable,  // For a Caller: the one where the cluster has sessions, else the other.
+  kRead,                   // No effect; safe to retry.
+  kRepeatable,             // Idempotent; safe to retry.
+  kWrite,                  // Must not happen twice.
+  kInSession,              // A write that the cluster deduplicates; safe to retry.
+  kInSessionOrRepeatable,  // For Caller: kInSession if the cluster has sessions, else kRepeatable.
 };
 
-// What came of one attempt at one endpoint.
+// The result of one attempt at one endpoint.
 struct Attempt {
   grpc::Status status;
-  bool sent = true;           // False: no connection could be had, so the server cannot have seen it.
+  bool sent = true;           // False if connecting failed, so the server never saw the request.
   bool login_failed = false;  // The status is that of the login or probe; the request itself was not sent.
   bool new_token_rejected = false;  // See CallToken::IsNewTokenRejected().
 };
 
 enum class Verdict {
   kDone,          // It succeeded.
-  kTryElsewhere,  // It failed here, and asking again (here later, or elsewhere) does no harm.
-  kTryOthers,     // The same, but this one will go on refusing.
-  kGiveUp,        // The answer is final, or asking again could do it twice.
+  kTryElsewhere,  // Safe to retry, on another endpoint or later on this one.
+  kTryOthers,     // Safe to retry, but this endpoint will keep rejecting it.
+  kGiveUp,        // The error is final, or a retry could apply the request twice.
 };
 
-// The whole policy, without time. A write is tried again only if it was never sent, or if the server's answer
-// says that it was refused before it was proposed.
+// The retry policy, apart from timing. A kWrite is retried only if it was never sent, or was rejected before
+// it was proposed.
 Verdict Judge(CallKind kind, const Attempt& attempt);
 
 // Whether a failed attempt may have taken effect.
 Outcome OutcomeOf(const Attempt& attempt);
 
-// Whether a request in a session was refused because of what the request is. Then no earlier attempt took
-// effect either: it would have been answered with that.
+// Whether a request in a session was rejected for its content. Then no earlier attempt took effect either, or
+// the session would have returned that attempt's result.
 bool IsRefusedForGood(const Attempt& attempt);
 // Whether a call failed because the cluster does not know the session any more.
 bool IsSessionLost(const absl::Status& status);
@@ -57,11 +57,11 @@ bool IsAuthRefusal(std::string_view error);
 // Whether a login failed for a reason that no retry changes, such as a wrong password.
 bool IsFinalLoginFailure(const grpc::Status& status);
 
-// Whether the failure is the node's (or the way to it) rather than the request's, so that others are better.
+// Whether the member or its connection caused the failure, rather than the request.
 bool IsEndpointFailure(const Attempt& attempt);
 
-// Pauses between rounds over all endpoints: they grow from `first` to `last` and vary by a quarter, so that
-// many clients of a cluster that comes back do not come back in step.
+// Exponential backoff between rounds over all endpoints, from `first` to `last`. Jitter of ±25% keeps clients
+// from retrying in step after an outage.
 class Backoff {
  public:
   struct Options {

@@ -8,23 +8,21 @@
 
 namespace cairn::kv::client {
 
-// Where a stream that any node can serve is opened next, and when: after a failure the others at once, one
-// after the other; only when all have failed is there something to wait for. Pure: time comes in. Not
-// thread-safe.
+// Picks the endpoint and time for a stream's next attempt. It fails over round-robin at once, and backs off
+// only after all endpoints have failed. Reads no clock; not thread-safe.
 class Rotation {
  public:
   // REQUIRES: first < endpoints.
   Rotation(std::size_t endpoints, std::size_t first, SteadyTime now, std::uint64_t seed);
 
-  // Of the stream that is open, or else of the next one.
+  // The endpoint of the open stream, or else of the next one.
   std::size_t endpoint() const { return endpoint_; }
   // Only meaningful while no stream is open.
   SteadyTime open_at() const { return open_at_; }
-  // How long a node that could not be reached lately may take to accept a connection, before another is
-  // tried.
+  // The connect timeout for an endpoint that was recently unreachable.
   std::chrono::milliseconds patience() const { return patience_; }
 
-  // The node serves the stream: what failed before is forgotten.
+  // Resets the backoff once the stream works.
   void Succeeded();
   // The stream broke, or could not be opened.
   void Failed(SteadyTime now);

@@ -20,8 +20,7 @@ absl::StatusOr<std::unique_ptr<Session>> Session::Open(Client& client, const Ses
       std::chrono::duration_cast<milliseconds>(now - asked) > ttl / 3) {
     if (client.lease().KeepAliveOnce(granted->id(), options.call).ok()) asked = now;
   }
-  // The lease lives since some moment after it was asked for, and nobody may rely on it longer than the
-  // cluster does.
+  // Count the TTL from the request, so that the client never relies on the lease longer than the cluster.
   const auto took = std::chrono::duration_cast<milliseconds>(std::chrono::steady_clock::now() - asked);
   const milliseconds life = ttl - took;
   return absl::WrapUnique(new Session(client, granted->id(), std::max(milliseconds(1), life)));
@@ -39,7 +38,7 @@ void Session::OnEnd(const absl::Status& end) {
     const absl::MutexLock lock(&mu_);
     status_ = end.ok() ? absl::CancelledError("the session was closed") : end;
   }
-  // After the status, for whoever is stopped by it asks why; and without the lock, for callbacks run in here.
+  // After setting the status, which woken waiters read, and outside the lock, since this runs callbacks.
   lost_.request_stop();
 }
 

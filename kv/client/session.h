@@ -14,21 +14,20 @@
 namespace cairn::kv::client {
 
 struct SessionOptions {
-  // How long the cluster keeps the lease of somebody it hears nothing of. At least one second.
+  // The lease's TTL; at least one second.
   std::chrono::seconds ttl{60};
-  CallOptions call = {};  // Of the grant.
+  CallOptions call = {};  // For the lease grant.
 };
 
-// A lease that is kept alive as long as this object lives: keys that are put with it say that somebody is
-// there. Locks and elections are made of such keys.
+// A lease that is renewed while this object lives, so its keys show that the process is alive. Locks and
+// elections are built on such keys.
 //
-// It has the thread of its KeepAlive, from Open() until Close() or the destructor, which join it. The client
-// must outlive it, and it must outlive the locks and elections made from it. Thread-safe.
+// Its KeepAlive thread runs from Open() until Close() or the destructor joins it. The client must outlive it,
+// and it must outlive its locks and elections. Thread-safe.
 class Session {
  public:
   static absl::StatusOr<std::unique_ptr<Session>> Open(Client& client, const SessionOptions& options = {});
-  // Without Close() the lease is left to itself and ends when its time is over: a destructor asks nothing of
-  // a cluster that may not answer.
+  // Leaves the lease to expire, since a destructor must not wait for an unreachable cluster. See Close().
   ~Session() = default;
 
   Session(const Session&) = delete;
@@ -37,20 +36,19 @@ class Session {
   std::int64_t lease() const { return lease_; }
   Client& client() const { return client_; }
 
-  // A stop is requested once the lease is not kept alive any more, for whatever reason. Callbacks registered
-  // with it run on the thread of the keep-alive or in Close(); they must not close the session.
+  // Signalled when renewal ends for any reason. Its callbacks run on the keepalive thread or in Close(), and
+  // must not close the session.
   //
-  // What it cannot promise: this process may be asleep while the lease ends and learn of it afterwards. What
-  // must not happen then has to be fenced (docs/locks.md).
+  // A paused process may learn of an expiry late, so protected writes need fencing (docs/locks.md).
   std::stop_token lost() const { return lost_.get_token(); }
-  // OK while it is kept alive. Then why it is not:
+  // OK while the lease is being renewed. Otherwise:
   //   Cancelled: Close() was called.
-  //   NotFound: the cluster says that there is no such lease.
-  //   Unavailable: no node renewed it within its time.
+  //   NotFound: the lease does not exist.
+  //   Unavailable: no member renewed it within its TTL.
   absl::Status status() const ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Ends the lease, and with it all its keys. OK if it had ended before. After an error it ends when its time
-  // is over. Again, it does nothing.
+  // Revokes the lease, which deletes its keys. OK if it is already gone. After an error it is left to expire.
+  // Further calls do nothing.
   absl::Status Close(const CallOptions& options = {});
 
  private:
@@ -64,7 +62,7 @@ class Session {
   mutable absl::Mutex mu_;
   absl::Status status_ ABSL_GUARDED_BY(mu_);     // OK until the keep-alive has ended.
   bool closed_ ABSL_GUARDED_BY(mu_) = false;     // Close() was called.
-  const std::unique_ptr<KeepAlive> keep_alive_;  // The last member: its thread uses all others.
+  const std::unique_ptr<KeepAlive> keep_alive_;  // Last: its thread uses the other fields.
 };
 
 }  // namespace cairn::kv::client

@@ -12,12 +12,11 @@
 
 namespace cairn::kv::client {
 
-// A part of a backup; an error ends it.
+// Receives one part of a backup. An error ends the stream.
 using TakeSnapshotPart = absl::FunctionRef<absl::Status(const pb::SnapshotResponse& part)>;
 
-// Receives a backup from one node until it ends, `take` refuses, or nothing has come for `silence`: how long
-// it takes altogether depends on how much there is, so there is no other deadline. `endpoint`: its name, for
-// errors (failure.h).
+// Receives a backup from one member until it ends, `take` fails, or the stream is idle for `silence`. There
+// is no overall deadline, since the size is unknown. `endpoint` names the member in errors (failure.h).
 absl::Status ReceiveSnapshot(const std::shared_ptr<grpc::Channel>& channel, const std::string& endpoint,
                              std::chrono::milliseconds silence, TakeSnapshotPart take);
 // The same with the caller's metadata, such as an auth token.

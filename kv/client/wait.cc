@@ -35,7 +35,7 @@ absl::Status Wait::WhyToStop() const {
 
 milliseconds Wait::Left() const {
   if (!deadline_.has_value()) return kAWhile;
-  // Rounded up, so that there is nothing left only when the time is over.
+  // Rounded up, so that zero means that the deadline has passed.
   const auto left = std::chrono::ceil<milliseconds>(*deadline_ - std::chrono::steady_clock::now());
   return std::clamp(left, milliseconds(0), kAWhile);
 }
@@ -49,16 +49,16 @@ CallOptions Wait::call() const {
 absl::Status WatchUntilDone(Client& client, WatchOptions options, const Wait& wait, OnWatchEvent on_event) {
   options.first_open_timeout = wait.call().timeout;
   const std::unique_ptr<Watcher> watcher = client.Watch(std::move(options));
-  // Declared behind the watcher, so that neither runs when it is gone.
+  // Declared after the watcher, so that they are destroyed before it.
   const std::stop_callback on_cancel(wait.cancelled(), [&] { watcher->Stop(); });
   const std::stop_callback on_lost(wait.lost(), [&] { watcher->Stop(); });
   while (true) {
     if (absl::Status why = wait.WhyToStop(); !why.ok()) return why;
     const absl::StatusOr<pb::WatchResponse> response = watcher->Next(wait.Left());
-    if (absl::IsDeadlineExceeded(response.status())) continue;  // Whose time is over is told above.
+    if (absl::IsDeadlineExceeded(response.status())) continue;  // WhyToStop() checks the deadline.
     if (CompactRevisionOf(response.status()) > 0) return absl::OkStatus();
     if (!response.ok()) {
-      // A watch that was stopped, or had no time to begin, does not know why.
+      // The wait has the better reason if it stopped the watch or left it no time to open.
       absl::Status why = wait.WhyToStop();
       return why.ok() ? response.status() : why;
     }

@@ -11,31 +11,31 @@
 
 namespace cairn::kv::client {
 
-// For calls that wait until somebody else does something.
+// Options for calls that block until another client acts.
 struct WaitOptions {
-  // Another thread may end the wait by it.
+  // Lets another thread end the wait.
   std::stop_token cancel = {};
-  // Unset: as long as it takes.
+  // Unset: no limit.
   std::optional<std::chrono::milliseconds> timeout = {};
-  // Of each single question that is asked meanwhile.
+  // For each RPC during the wait.
   CallOptions call = {};
 };
 
-// A wait that has begun: until when, and who may end it. Thread-safe.
+// The deadline and cancellation state of a running wait. Thread-safe.
 class Wait {
  public:
-  // With a session, it ends when that is lost. The session must outlive it.
+  // The wait also ends if `session` is lost. The session must outlive it.
   explicit Wait(WaitOptions options, const Session* session = nullptr);
 
-  // OK: there is no reason to stop. Else Cancelled, DeadlineExceeded, or what Session::status() says.
+  // OK to keep waiting; otherwise Cancelled, DeadlineExceeded or Session::status().
   absl::Status WhyToStop() const;
-  // What is left of the time, or a long while.
+  // The remaining time, at most an hour.
   std::chrono::milliseconds Left() const;
-  // For a call that does not go on longer than the wait.
+  // Call options whose timeout is capped at the remaining time.
   CallOptions call() const;
 
   std::stop_token cancelled() const { return options_.cancel; }
-  // Of no source if there is no session.
+  // Never signalled if there is no session.
   std::stop_token lost() const { return session_ == nullptr ? std::stop_token() : session_->lost(); }
 
  private:
@@ -45,13 +45,12 @@ class Wait {
 };
 
 enum class WatchNext { kGoOn, kDone };
-// What to do about an event; an error ends it all.
+// Handles one event. An error ends the watch.
 using OnWatchEvent = absl::FunctionRef<absl::StatusOr<WatchNext>(const pb::ResponseHeader& header,
                                                                  const mvccpb::Event& event)>;
 
-// Hands `on_event` the events of a watch until it is done. Also done, without it having said so, if history
-// from the start revision on is gone: one has to look at the present again. Otherwise the error of the watch
-// or of `on_event`, or WhyToStop().
+// Passes events to `on_event` until it returns kDone. Also returns OK if the history was compacted; the
+// caller must then reread the current state. Errors come from the watch, `on_event` or WhyToStop().
 absl::Status WatchUntilDone(Client& client, WatchOptions options, const Wait& wait, OnWatchEvent on_event);
 
 }  // namespace cairn::kv::client

@@ -10,10 +10,10 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// Whether another node may do better. Everything else is said about the watch itself.
+// Whether another member may succeed. Other errors concern the watch itself.
 bool IsWorthResuming(const grpc::Status& status) {
   switch (status.error_code()) {
-    case grpc::StatusCode::OK:  // A stream has no good end but ours.
+    case grpc::StatusCode::OK:  // Only the client ends a watch stream normally.
     case grpc::StatusCode::UNAVAILABLE:
     case grpc::StatusCode::INTERNAL:
     case grpc::StatusCode::UNKNOWN:
@@ -27,8 +27,7 @@ bool IsWorthResuming(const grpc::Status& status) {
   }
 }
 
-// Refusals travel as Go prints them: "rpc error: code = PermissionDenied desc = etcdserver: permission
-// denied".
+// A cancel reason has Go's format: "rpc error: code = PermissionDenied desc = etcdserver: permission denied".
 absl::Status RefusalOf(const std::string& reason, const std::string& endpoint) {
   absl::StatusCode code = absl::StatusCode::kFailedPrecondition;
   if (reason.find("PermissionDenied") != std::string::npos) code = absl::StatusCode::kPermissionDenied;
@@ -47,11 +46,11 @@ absl::Status RefusalOf(const std::string& reason, const std::string& endpoint) {
 // One stream at one endpoint.
 struct Watcher::Stream {
   BidiStream<pb::WatchRequest, pb::WatchResponse> rpc;
-  bool confirmed = false;  // The server said created.
+  bool confirmed = false;  // The server sent `created`.
   bool timed_out = false;  // Cancelled, since it was not confirmed in time.
   bool reopen = false;     // Cancelled, to be opened again with a new token.
   std::string rejection;   // With `reopen`: why a new token was rejected too. The next member is tried.
-  SteadyTime confirm_by;   // Given up if not confirmed by then.
+  SteadyTime confirm_by;   // Deadline for the confirmation.
 };
 
 Watcher::Watcher(Endpoints& endpoints, WatchOptions options)
@@ -69,7 +68,7 @@ Watcher::~Watcher() {
 
 void Watcher::Stop() {
   stopped_ = true;
-  RequestProgress();  // Only to wake Next(); a stopped watcher asks for nothing.
+  RequestProgress();  // Only wakes Next(); no request is sent.
 }
 
 void Watcher::RequestProgress() {
@@ -149,7 +148,7 @@ absl::Status Watcher::OnStreamEnd() {
                          .message = status.error_message(),
                          .endpoint = endpoints_.name(rotation_.endpoint())}));
   }
-  // One that we cancelled has its reason already.
+  // CheckOpenTimeout() has already recorded the reason for a timeout.
   if (!stream_->timed_out)
     last_trouble_ = status.ok() ? "the server ended the stream" : status.error_message();
   RetryLater();
@@ -162,7 +161,7 @@ SteadyTime Watcher::NextOwnDeadline() const {
   if (stream_ != nullptr && !stream_->confirmed) time = stream_->confirm_by;
   if (streams_confirmed_ == 0)
     time = std::min(time, created_at_ + options_.first_open_timeout + milliseconds(1));
-  // Far enough, and no overflow when it is turned into system time.
+  // Capped, so that the conversion to system time cannot overflow.
   return std::min(time, std::chrono::steady_clock::now() + std::chrono::hours(1));
 }
 
@@ -174,7 +173,7 @@ milliseconds Watcher::OpenTimeout() const {
 
 absl::Status Watcher::Open() {
   stream_ = std::make_unique<Stream>();
-  // A node that lost its leader ends the stream instead of keeping quiet, and we go on at one that has it.
+  // A member without a leader then ends the stream, which triggers failover.
   grpc::ClientContext& context = stream_->rpc.context();
   RequireLeader(context);
   if (const grpc::Status login = token_.Attach(rotation_.endpoint(), OpenTimeout(), context); !login.ok()) {
@@ -242,7 +241,7 @@ void Watcher::RetryLater() {
 std::optional<absl::StatusOr<pb::WatchResponse>> Watcher::OnResponse() {
   pb::WatchResponse response;
   response.Swap(&stream_->rpc.incoming());
-  stream_->rpc.Read();  // Of a broken one, too: its status comes behind what was said before.
+  stream_->rpc.Read();  // Even if broken: the status follows all earlier messages.
 
   if (stream_->reopen) return std::nullopt;
   if (response.canceled()) return OnCancelled(response);

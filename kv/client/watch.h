@@ -22,25 +22,25 @@ namespace cairn::kv::client {
 
 struct WatchOptions {
   std::string key = {};
-  std::string range_end = {};  // As in the API: empty is the key alone, one zero byte all from the key on.
-  std::int64_t start_revision = 0;        // Inclusive; 0: what comes after now.
-  bool prev_kv = false;                   // Events carry the key as it was before.
-  bool progress_notify = false;           // The server says from time to time how far it is.
-  std::optional<std::size_t> first = {};  // The endpoint to ask first.
-  // A node that does not confirm the watch within this time is left for another.
+  std::string range_end = {};             // Empty: only the key. One zero byte: all keys from it on.
+  std::int64_t start_revision = 0;        // Inclusive; 0 watches future changes only.
+  bool prev_kv = false;                   // Events include the previous key-value pair.
+  bool progress_notify = false;           // The server sends periodic progress notifications.
+  std::optional<std::size_t> first = {};  // The endpoint to try first.
+  // Fail over if a member does not confirm the watch within this time.
   std::chrono::milliseconds open_timeout{3000};
-  // While no node has ever confirmed the watch, Next() fails after this time. Afterwards it never gives up.
+  // Next() fails if no member has confirmed the watch by this time. Once confirmed, it retries forever.
   std::chrono::milliseconds first_open_timeout{5000};
 };
 
-// One watch that outlives the nodes it runs on.
+// A watch that survives member failures.
 //
-// When its stream breaks it goes on at another endpoint, from the revision after the last one it delivered:
-// no event is lost, none is delivered twice, and a revision is never delivered in part. It ends only when the
-// server says that this watch cannot be (compacted history, an empty range, no permission).
+// A broken stream resumes on another endpoint after the last delivered revision. No event is lost or
+// repeated, and revisions are delivered whole. It ends if the server rejects the watch (compacted history, an
+// empty range, no permission).
 //
-// It has no thread: Next() does the work, and reconnects only while somebody is in it. Not thread-safe but
-// for Stop() and RequestProgress(). The endpoints must outlive it.
+// It has no thread: all I/O, including reconnection, happens in Next(). Only Stop() and RequestProgress() are
+// thread-safe. The endpoints must outlive it.
 class Watcher {
  public:
   Watcher(Endpoints& endpoints, WatchOptions options);
@@ -49,54 +49,52 @@ class Watcher {
   Watcher(const Watcher&) = delete;
   Watcher& operator=(const Watcher&) = delete;
 
-  // Waits up to `time` for what comes next:
-  //   OK: a response with events of whole revisions, or without events: progress, everything up to
-  //     header.revision was delivered.
-  //   DeadlineExceeded: nothing came in time; call again.
+  // Waits up to `time` for the next response:
+  //   OK: the events of whole revisions. Without events, all up to header.revision has been delivered.
+  //   DeadlineExceeded: nothing arrived; call again.
+  // All other errors are final:
   //   Cancelled: Stop() was called.
-  //   OutOfRange with CompactRevisionOf() > 0: history before that revision is gone; cancellation() has the
-  //     server's words.
-  //   Unavailable: no endpoint could be reached for the first time.
-  //   DataLoss: the server broke the order of events.
-  //   anything else: the server refused the watch. After these the watcher stays ended.
+  //   OutOfRange with CompactRevisionOf() > 0: earlier history is compacted; see cancellation().
+  //   Unavailable: the watch was never opened.
+  //   DataLoss: the server sent events out of order.
+  //   anything else: the server rejected the watch.
   // A login is not interrupted: it can delay the return by up to `open_timeout`.
   absl::StatusOr<pb::WatchResponse> Next(std::chrono::milliseconds time);
 
-  // Ends the watch; a Next() under way returns. From any thread.
+  // Ends the watch and interrupts Next(). Any thread.
   void Stop();
 
-  // Asks the server how far it is; the answer comes out of Next(). From any thread. Lost if the stream
-  // breaks.
+  // Requests a progress notification, which Next() returns. Lost if the stream breaks. Any thread.
   void RequestProgress();
 
   // The response by which the server ended the watch, if it did.
   const std::optional<pb::WatchResponse>& cancellation() const { return cancellation_; }
   // The next revision this watch waits for.
   std::int64_t next_revision() const { return cursor_.resume_revision(); }
-  // Streams opened so far, minus one: how often the watch moved or came back.
+  // How often the watch has resumed on a new stream.
   std::int64_t resumptions() const { return streams_confirmed_ > 0 ? streams_confirmed_ - 1 : 0; }
   // Streams that broke, or could not be opened.
   std::int64_t failures() const { return failures_; }
-  // Events a server sent again although the watch was resumed after them; they were dropped.
+  // Duplicate events that were dropped.
   std::int64_t repeated_events() const { return cursor_.repeated_events(); }
 
  private:
   struct Stream;
 
-  // Opens a stream if it is time to, gives up one that is not confirmed, passes on wishes from other threads.
-  // An error ends the watch.
+  // Opens a stream when due, cancels an unconfirmed one, and handles Stop() and RequestProgress(). An error
+  // ends the watch.
   absl::Status DoWhatIsDue();
   absl::Status Open();
-  // Breaks the stream and waits for its last words.
+  // Cancels the stream and waits for its status.
   void CloseStream();
   void OnTag(StreamTag tag, bool ok);
   void Create();
-  // The stream's last word is in: go on elsewhere, or end with its error.
+  // Fails over, or ends the watch with the stream's error.
   absl::Status OnStreamEnd();
   void RetryLater();
   // How long one member may take for the login, and to confirm the watch.
   std::chrono::milliseconds OpenTimeout() const;
-  // What `incoming` says; unset if there is nothing to tell the caller yet.
+  // Handles a received message. Returns the result for Next(), if there is one yet.
   std::optional<absl::StatusOr<pb::WatchResponse>> OnResponse();
   std::optional<absl::StatusOr<pb::WatchResponse>> OnCancelled(const pb::WatchResponse& response);
   absl::Status End(absl::Status status);
@@ -112,12 +110,12 @@ class Watcher {
   grpc::CompletionQueue queue_;
   grpc::Alarm wake_;
   absl::Mutex wake_mu_;
-  bool wake_set_ ABSL_GUARDED_BY(wake_mu_) = false;  // The alarm is on its way through the queue.
+  bool wake_set_ ABSL_GUARDED_BY(wake_mu_) = false;  // The alarm is pending.
   std::atomic<bool> stopped_ = false;
   std::atomic<bool> progress_wanted_ = false;
 
   std::unique_ptr<Stream> stream_;  // At rotation_.endpoint(). Null between streams.
-  const SteadyTime created_at_;     // When this watcher was made.
+  const SteadyTime created_at_;
   std::int64_t streams_confirmed_ = 0;
   std::int64_t failures_ = 0;
   std::string last_trouble_;

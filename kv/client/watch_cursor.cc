@@ -44,7 +44,7 @@ absl::Status WatchCursor::DropDelivered(pb::WatchResponse& response) {
     previous = revision;
     if (revision <= delivered_) ++repeated;
   }
-  // They are in order, so what is old is in front.
+  // Events are ordered, so the duplicates come first.
   response.mutable_events()->DeleteSubrange(0, repeated);
   repeated_ += repeated;
   return absl::OkStatus();

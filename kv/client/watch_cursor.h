@@ -9,25 +9,24 @@
 
 namespace cairn::kv::client {
 
-// Where a watch stands: puts the pieces of a fragmented response together, drops what was delivered before,
-// checks the order of events, and knows from which revision a new stream has to start. No I/O.
+// A watch's position. Joins fragments, drops duplicates, checks event order and tracks the revision at which
+// to resume. No I/O.
 //
-// Two numbers, because they answer different questions. What was delivered decides what is dropped as a
-// repetition; progress does not count there, for servers of etcd before 3.4.25 may report progress ahead of
-// events that are still under way. Progress does decide where the next stream starts.
+// Progress notifications advance the resume revision, but not the delivered revision that identifies
+// duplicates: etcd before 3.4.25 may report progress ahead of events still in flight.
 class WatchCursor {
  public:
   // 0: from now on.
   explicit WatchCursor(std::int64_t start_revision)
       : resume_(start_revision), delivered_(start_revision > 0 ? start_revision - 1 : 0) {}
 
-  // A stream begins: pieces of an unfinished response of the last one are forgotten.
+  // Discards the previous stream's incomplete fragments.
   void OnStreamStart() { fragments_.reset(); }
 
   // The server confirmed the watch, at `store_revision`.
   void OnCreated(std::int64_t store_revision);
 
-  // A response with events or progress. Nothing: it is not complete yet, or held nothing new. DataLoss: its
+  // Handles events or progress. Returns nullopt for an incomplete or duplicate response, and DataLoss if
   // events are out of order.
   absl::StatusOr<std::optional<pb::WatchResponse>> OnResponse(pb::WatchResponse response);
 
@@ -38,11 +37,10 @@ class WatchCursor {
  private:
   absl::Status DropDelivered(pb::WatchResponse& response);
 
-  std::int64_t resume_;  // Invariant: 0, or > delivered_.
-  std::int64_t
-      delivered_;  // All events up to this revision were handed out; the caller did not want those before.
+  std::int64_t resume_;     // Invariant: 0, or > delivered_.
+  std::int64_t delivered_;  // Events up to this revision were delivered or precede the start.
   std::int64_t repeated_ = 0;
-  std::optional<pb::WatchResponse> fragments_;  // Pieces so far, if the last one said that more follow.
+  std::optional<pb::WatchResponse> fragments_;  // The incomplete response so far.
 };
 
 }  // namespace cairn::kv::client

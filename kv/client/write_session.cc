@@ -29,7 +29,7 @@ std::uint64_t SessionNumbers::answered() const {
 void SessionNumbers::Stamp(std::uint64_t number, grpc::ClientContext& context) const {
   context.AddMetadata("cairn-session", std::to_string(session_));
   context.AddMetadata("cairn-sequence", std::to_string(number));
-  // Left out, it means all below.
+  // The default is number - 1.
   const std::uint64_t up_to = answered();
   if (up_to != number - 1) context.AddMetadata("cairn-answered", std::to_string(up_to));
 }

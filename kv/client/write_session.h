@@ -13,18 +13,18 @@
 
 namespace cairn::kv::client {
 
-// The numbers of one session of the cluster (proto/cairn/session.proto): each write takes one, keeps it for
-// all its attempts, and gives it back when it will not be sent again. Thread-safe.
+// The sequence numbers of one server session (proto/cairn/session.proto). A write takes a number, uses it for
+// all attempts, and returns it after the last. Thread-safe.
 class SessionNumbers {
  public:
   explicit SessionNumbers(std::int64_t session) : session_(session) {}
 
   std::uint64_t Take() ABSL_LOCKS_EXCLUDED(mu_);
   void GiveBack(std::uint64_t number) ABSL_LOCKS_EXCLUDED(mu_);
-  // Up to here nothing will be sent again.
+  // No request up to this number will be resent.
   [[nodiscard]] std::uint64_t answered() const ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Says in the call's metadata that it is the request `number`, which is taken.
+  // Adds the session ID and `number` to the call's metadata. REQUIRES: `number` is taken.
   void Stamp(std::uint64_t number, grpc::ClientContext& context) const;
 
  private:
@@ -34,27 +34,26 @@ class SessionNumbers {
   std::set<std::uint64_t> taken_ ABSL_GUARDED_BY(mu_);
 };
 
-// The session in which a client makes its writes, so that one whose answer was lost can be sent again. Opened
-// when first needed, and again when the cluster has forgotten it: a client that rests keeps nothing alive.
-// Thread-safe.
+// The server session that makes a client's writes safe to retry. Opened on first use and again after it
+// expires; an idle client sends no keepalives. Thread-safe.
 class WriteSession {
  public:
-  // What opening came to: the session's id; Unimplemented where nobody knows sessions.
+  // Opens a session and returns its ID, or Unimplemented if the server has no sessions.
   using Open = absl::FunctionRef<absl::StatusOr<std::int64_t>()>;
 
-  // The present session's numbers. If there is no session one thread opens it and the others wait for that,
-  // not longer than `patience`. Null: this cluster has no sessions, or none to spare. An error is that of a
-  // cluster that does not answer.
+  // Returns the current session. If there is none, one thread opens it while the others wait up to
+  // `patience`. Null: the cluster does not support sessions or has none free. Fails if the cluster is
+  // unavailable or the login fails.
   absl::StatusOr<std::shared_ptr<SessionNumbers>> Get(std::chrono::milliseconds patience, Open open)
       ABSL_LOCKS_EXCLUDED(mu_);
-  // The cluster does not know it any more.
+  // Drops a session that the cluster no longer has.
   void Forget(const std::shared_ptr<SessionNumbers>& numbers) ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
   absl::Mutex mu_;
   std::shared_ptr<SessionNumbers> numbers_ ABSL_GUARDED_BY(mu_);  // Null: there is none.
   bool opening_ ABSL_GUARDED_BY(mu_) = false;
-  bool offered_ ABSL_GUARDED_BY(mu_) = true;  // As far as we know.
+  bool offered_ ABSL_GUARDED_BY(mu_) = true;  // False once the server returns Unimplemented.
 };
 
 }  // namespace cairn::kv::client

@@ -17,7 +17,7 @@
 namespace cairn::node {
 namespace {
 
-// Each as the bytes of a sockaddr.
+// Returns each address as the bytes of a sockaddr.
 std::set<std::string> AddressesOf(const std::string& host) {
   addrinfo* found = nullptr;
   const addrinfo any{};

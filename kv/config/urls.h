@@ -9,15 +9,15 @@
 
 namespace cairn::node {
 
-// http://host:port, https://host:port, unix://path or unixs://path.
+// A listen or advertise URL: http://host:port, https://host:port, unix://path or unixs://path.
 struct Url {
   std::string host;  // Without the brackets of an IPv6 address; may be empty when listening.
   std::uint16_t port = 0;
-  std::string text;  // As it was given.
+  std::string text;  // As given, but with a lower-case scheme.
   bool tls = false;
-  std::string path{};  // Of a unix socket, whose host is "localhost".
+  std::string path{};  // Set for a unix socket, whose host is "localhost".
 
-  // Whether it means every interface, and so is nothing to advertise.
+  // Whether the host means all interfaces, and so cannot be advertised.
   [[nodiscard]] bool IsWildcard() const { return host.empty() || host == "0.0.0.0" || host == "::"; }
 
   friend bool operator==(const Url&, const Url&) = default;
@@ -25,13 +25,13 @@ struct Url {
 
 absl::StatusOr<Url> ParseUrl(std::string_view text);
 
-// Without the white space around entries, and without empty ones.
+// Trims white space around entries and drops empty ones.
 std::vector<std::string> SplitAtCommas(std::string_view text);
 
 // Comma-separated, at least one. Empty entries and repetitions are dropped.
 absl::StatusOr<std::vector<Url>> ParseUrls(std::string_view text);
 
-// Whether both lead to the same listener. May look host names up, and block for that.
+// Whether both URLs reach the same listener. May block on DNS lookups.
 bool IsSameEndpoint(const Url& a, const Url& b);
 
 std::vector<std::string> TextsOf(const std::vector<Url>& urls);
@@ -44,8 +44,8 @@ struct ClusterEntry {
   friend bool operator==(const ClusterEntry&, const ClusterEntry&) = default;
 };
 
-// NAME=URL,...: a name that comes again has several URLs. Sorted by name. Each URL belongs to one member. The
-// name of a member that has never started is empty, as 'member add' prints it.
+// Parses NAME=URL,... and sorts by name. A repeated name has several URLs; a URL belongs to one member. A
+// member that has never started has an empty name, as 'member add' prints it.
 absl::StatusOr<std::vector<ClusterEntry>> ParseInitialCluster(std::string_view text);
 
 }  // namespace cairn::node

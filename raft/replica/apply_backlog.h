@@ -11,20 +11,20 @@
 
 namespace cairn::raft {
 
-// What is committed and handed to the applier, and not applied yet. Not thread-safe; owned by Replica.
+// Tracks committed entries that the applier has not yet applied. Not thread-safe; owned by Replica.
 class ApplyBacklog {
  public:
   struct Limits {
     std::size_t entries = 0;
-    std::size_t bytes = 0;         // Of payload.
+    std::size_t bytes = 0;         // Payload bytes.
     std::uint64_t wait_ticks = 1;  // See ApplyWindow.
   };
 
   ApplyBacklog(Index applied, const Limits& limits)
       : limits_(limits), committed_(applied), applied_(applied), window_(limits.wait_ticks) {}
 
-  // The entries after committed() up to `last`, whose time is `time`, go to the applier at `tick`.
-  // REQUIRES: last > committed().
+  // Records that the entries (committed(), last] went to the applier at `tick`. `time` is the cluster time of
+  // `last`. REQUIRES: last > committed().
   void HandedOver(Index last, ClusterTime time, std::size_t bytes, std::uint64_t tick) {
     CAIRN_ASSERT(last > committed_, "last={} committed={}", last, committed_);
     committed_ = last;
@@ -36,7 +36,7 @@ class ApplyBacklog {
     unapplied_bytes_ += bytes;
   }
 
-  // The applier stands at `index`, at `tick`. REQUIRES: index <= committed().
+  // Records that the applier reached `index` at `tick`. REQUIRES: index <= committed().
   void Applied(Index index, std::uint64_t tick) {
     CAIRN_ASSERT(index <= committed_, "applied={} committed={}", index, committed_);
     applied_ = std::max(applied_, index);
@@ -48,7 +48,7 @@ class ApplyBacklog {
     }
   }
 
-  // A snapshot at `index` is in the place of all there was.
+  // Empties the backlog after a snapshot at `index` is installed.
   void Reset(Index index) {
     committed_ = index;
     applied_ = index;
@@ -56,11 +56,11 @@ class ApplyBacklog {
     unapplied_bytes_ = 0;
   }
 
-  // Nothing more should be committed: it would only wait here, in memory.
+  // Whether a limit is exceeded. Further commits would only accumulate in memory.
   [[nodiscard]] bool full() const {
     return committed_.value() - applied_.value() > limits_.entries || unapplied_bytes_ > limits_.bytes;
   }
-  // How many entries more a log that ends at `last` may take, so that they are applied soon.
+  // How many more entries the apply window admits to a log that ends at `last`.
   [[nodiscard]] std::size_t RoomBehind(Index last) const {
     const std::size_t waiting = last > applied_ ? last.value() - applied_.value() : 0;
     return window_.size() - std::min(window_.size(), waiting);
@@ -68,24 +68,24 @@ class ApplyBacklog {
   [[nodiscard]] bool empty() const { return applied_ == committed_; }
   [[nodiscard]] Index committed() const { return committed_; }
   [[nodiscard]] Index applied() const { return applied_; }
-  // Of the last hand-over that was applied as a whole.
+  // Cluster time of the last fully applied batch.
   [[nodiscard]] ClusterTime applied_time() const { return applied_time_; }
 
  private:
   struct HandOver {
     Index last;
     ClusterTime time;
-    std::size_t bytes = 0;    // Of payload.
-    std::uint64_t tick = 0;   // When.
-    std::size_t entries = 0;  // That were to be applied then, with these.
+    std::size_t bytes = 0;    // Payload bytes.
+    std::uint64_t tick = 0;   // When the batch was submitted.
+    std::size_t entries = 0;  // Backlog at that tick, including this batch.
   };
 
   const Limits limits_;
-  Index committed_;  // Handed to the applier. Invariant: applied_ <= committed_.
+  Index committed_;  // Last index given to the applier. Invariant: applied_ <= committed_.
   Index applied_;
   ClusterTime applied_time_;
   std::deque<HandOver> unapplied_;
-  std::size_t unapplied_bytes_ = 0;  // Their sum.
+  std::size_t unapplied_bytes_ = 0;  // Sum over unapplied_.
   ApplyWindow window_;
 };
 

@@ -6,20 +6,19 @@
 
 namespace cairn::raft {
 
-// How many entries a leader may have in its log that it has not applied, so that none waits for the applier
-// much longer than `wait_ticks`. What does not fit waits among the requests instead: as long, but without a
-// place in the log and without a time. Behind a long backlog time would nearly stand still (ClusterClock),
-// and what a request was given up for would be done all the same.
+// Limits the unapplied entries in a leader's log, so that none waits for the applier much longer than
+// `wait_ticks`. Excess proposals stay queued, without a log index or timestamp. A long backlog would nearly
+// stop cluster time (ClusterClock), and would execute requests that have already timed out.
 //
-// The applier's pace is taken from what it has just done. Not thread-safe; owned by Replica.
+// The size adapts to the applier's recent throughput. Not thread-safe; owned by Replica.
 class ApplyWindow {
  public:
   explicit ApplyWindow(std::uint64_t wait_ticks) : wait_ticks_(wait_ticks) {}
 
-  // Never 0: otherwise nothing would show that the applier is fast again.
+  // Never 0, or no entry could show that the applier has recovered.
   [[nodiscard]] std::size_t size() const { return size_; }
 
-  // The last of `entries` that were there to be applied when it came had to wait for so long.
+  // Records that a backlog of `entries` took `ticks` to apply.
   void Waited(std::size_t entries, std::uint64_t ticks) {
     if (ticks > wait_ticks_) {
       size_ = std::max<std::size_t>(entries * wait_ticks_ / ticks, 1);

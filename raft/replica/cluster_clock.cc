@@ -20,7 +20,7 @@ ClusterTime ClusterClock::Propose(MonotonicTime now) {
   const ClusterTime limit{applied_.value() + election_timeout_ms_};
   const ClusterTime wanted{anchor_time_.value() + elapsed};
   if (wanted > limit) CAIRN_PROBE("replica_cluster_time_capped");
-  // The new anchor is what makes the cut permanent. An anchor above the limit stays: time never falls.
+  // Moving the anchor discards the capped time. An anchor above the limit stays: time never decreases.
   anchor_time_ = std::max(anchor_time_,
                           Sabotaged("end-leases-that-nobody-could-renew") ? wanted : std::min(wanted, limit));
   anchor_now_ = std::max(anchor_now_, now);

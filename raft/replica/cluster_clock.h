@@ -6,22 +6,21 @@
 
 namespace cairn::raft {
 
-// Milliseconds of the node's own monotonic clock, handed in by whoever has one. The zero is arbitrary.
+// Milliseconds on this member's monotonic clock, supplied by the caller. The epoch is arbitrary.
 using MonotonicTime = Strong<struct MonotonicTimeTag>;
 
-// The cluster time that a leader proposes (design 4.1): it goes on from where the cluster's time stood when
-// it was elected, at the pace of its own monotonic clock, never falls, and is never more than one election
-// timeout above what this node has applied. So a paused process, disks that commit nothing, or a request that
-// is applied for a minute, with all others behind it, do not expire what nobody could renew: the time that
-// was cut off is not made up for.
+// Computes the cluster time for a leader's new entries. It continues from the cluster time at the election,
+// advances with the leader's monotonic clock, never decreases, and is capped at one election timeout past the
+// last applied entry. Time lost to the cap is not made up. So a paused process, stalled disks or a slow apply
+// do not expire leases that clients had no chance to renew.
 class ClusterClock {
  public:
   explicit ClusterClock(std::uint64_t election_timeout_ms) : election_timeout_ms_(election_timeout_ms) {}
 
-  // This node was elected; `time` is the greatest it has seen (CoreStatus::time).
+  // Call on election. `time` is the greatest that this member has seen (CoreStatus::time).
   void StartLeading(ClusterTime time, MonotonicTime now);
 
-  // An entry with this time is applied here.
+  // Records the time of a locally applied entry.
   void Applied(ClusterTime time);
 
   // The time for an entry proposed now.
@@ -29,8 +28,7 @@ class ClusterClock {
 
  private:
   const std::uint64_t election_timeout_ms_;
-  ClusterTime
-      anchor_time_;  // The cluster's time at anchor_now_. Invariant: proposed times never fall below it.
+  ClusterTime anchor_time_;  // Cluster time at anchor_now_; a lower bound of proposed times.
   MonotonicTime anchor_now_;
   ClusterTime applied_;
 };

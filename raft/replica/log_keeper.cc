@@ -9,7 +9,7 @@
 namespace cairn::raft {
 namespace {
 
-// What an entry costs in memory and on disk beside its payload, roughly.
+// Approximate bytes per entry in memory and on disk, excluding the payload.
 constexpr std::uint64_t kEntryOverhead = 96;
 
 }  // namespace
@@ -21,7 +21,7 @@ LogKeeper::LogKeeper(const ReplicaOptions& options, const RestoredState& restore
       applied_(restored.applied),
       flushed_(restored.applied) {
   for (const Entry& entry : restored.entries) {
-    if (entry.id.index > restored.applied) break;  // Will be committed anew.
+    if (entry.id.index > restored.applied) break;  // The core will report it as committed again.
     Committed(entry);
   }
 }
@@ -44,7 +44,7 @@ bool LogKeeper::ShouldFlush(std::uint64_t tick, std::uint64_t unflushed_bytes) c
 void LogKeeper::Flushed(Index index, std::uint64_t tick) {
   flushing_ = false;
   last_flush_tick_ = tick;
-  // A flush that was under way while a snapshot replaced the state vouches for less than the snapshot does.
+  // A flush that started before a snapshot was installed reports a lower index than the snapshot.
   flushed_ = std::max(flushed_, std::min(index, last()));
 }
 
@@ -117,7 +117,7 @@ Index LogKeeper::MarginBelow(Index index) const {
   Index low{span > options_.margin_entries ? index.value() - options_.margin_entries : first_kept_.value()};
   const std::uint64_t through = TotalThrough(index);
   if (through - TotalThrough(low) <= options_.margin_bytes) return low;
-  // Sums rise with the index: the first one that leaves no more than the margin above it.
+  // The totals ascend: find the first that leaves at most margin_bytes after it.
   const auto begin = total_through_.begin();
   const auto found = std::lower_bound(begin, begin + static_cast<std::ptrdiff_t>(span),
                                       through - std::min(through, options_.margin_bytes));

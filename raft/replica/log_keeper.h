@@ -13,15 +13,14 @@
 
 namespace cairn::raft {
 
-// Decides when the state is flushed (a snapshot point, design 4.2) and how much of the log stays behind it: a
-// margin for slow followers, and what the receivers of snapshots will need next. Counts, and does nothing.
-// Not thread-safe; owned by Replica.
+// Decides when to flush the state (a snapshot point) and how much log to retain before it: a margin for slow
+// followers, and the entries that snapshot receivers need next. No I/O. Not thread-safe; owned by Replica.
 class LogKeeper {
  public:
   // The state is on stable storage up to `restored.applied`.
   LogKeeper(const ReplicaOptions& options, const RestoredState& restored);
 
-  // The next entry is committed.
+  // Call for each committed entry, in order.
   void Committed(const Entry& entry);
   void Applied(Index index) { applied_ = index; }
 
@@ -33,10 +32,10 @@ class LogKeeper {
   void FlushStarted() { flushing_ = true; }
   void Flushed(Index index, std::uint64_t tick);
 
-  // A snapshot came: the log begins after `index`, which is flushed.
+  // Call after installing a snapshot: the log begins after `index`, which is flushed.
   void Reset(Index index, std::uint64_t tick);
 
-  // What follows `from` stays until Unpin(), for the receiver of a snapshot at `from`.
+  // Retains the entries after `from` until Unpin(), for the receiver of a snapshot at `from`.
   void Pin(NodeId peer, Index from);
   void Unpin(NodeId peer) { pins_.erase(peer); }
   void UnpinAll() { pins_.clear(); }
@@ -44,12 +43,12 @@ class LogKeeper {
   // Pins that keep more than ReplicaOptions::max_pinned_bytes.
   [[nodiscard]] std::vector<NodeId> OverdrawnPins() const;
 
-  // `peers`: the leader's view of its followers, now; empty on others. Whether one that answers is far behind
-  // and can still catch up (ReplicaOptions::max_lag_bytes). What those that answer lack stays until the next
-  // call, up to a bound.
+  // Returns whether an active follower is far behind (ReplicaOptions::max_lag_bytes) but can still catch up.
+  // Retains the entries that active followers lack until the next call, up to a bound. `peers` is empty
+  // unless this member leads.
   [[nodiscard]] bool WatchFollowers(const std::vector<PeerStatus>& peers);
 
-  // Up to where the log may go now, if that is further than before. The caller lets it go.
+  // Returns the index through which the caller must now release the log, if it has advanced.
   std::optional<Index> Release();
 
  private:
@@ -66,14 +65,14 @@ class LogKeeper {
   // total_through_[i] is the size of all entries up to first_kept_ + 1 + i, counted from an arbitrary zero:
   // differences are sizes of ranges.
   std::deque<std::uint64_t> total_through_;
-  std::uint64_t total_before_ = 0;  // The same for first_kept_.
+  std::uint64_t total_before_ = 0;  // The running total at first_kept_.
   Index first_kept_;                // The index before the first entry kept.
   Index applied_;
   Index flushed_;
   bool flushing_ = false;
   std::uint64_t last_flush_tick_ = 0;
   std::map<NodeId, Index> pins_;
-  std::optional<Index> lagging_at_;  // The least match of the followers for which the log is kept.
+  std::optional<Index> lagging_at_;  // Lowest match index of the followers for which entries are retained.
 };
 
 }  // namespace cairn::raft

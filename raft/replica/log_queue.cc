@@ -10,7 +10,7 @@
 namespace cairn::raft {
 namespace {
 
-// Roughly what an entry costs in memory beside its payload.
+// Approximate memory per entry, excluding the payload.
 constexpr std::size_t kQueuedEntryOverhead = 96;
 
 std::size_t SizeOf(const std::vector<Entry>& entries) {

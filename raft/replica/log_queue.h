@@ -13,46 +13,46 @@
 
 namespace cairn::raft {
 
-// What the log was asked for and has not answered, and the messages that wait for it.
+// Tracks log writes in flight, and the messages that must wait until they are durable.
 //
-// The core numbers its writes; resets after an installed snapshot come between them. The log port sees one
-// sequence of both, with numbers of its own. Not thread-safe; owned by Replica.
+// The core numbers its writes, but resets after a snapshot are interleaved with them. The log port therefore
+// gets a separately numbered sequence of both. Not thread-safe; owned by Replica.
 class LogQueue {
  public:
   explicit LogQueue(LogPort& port) : port_(port) {}
 
-  // `tick` is that of now.
+  // `tick` is the current tick, here and below.
   void Write(WriteNumber core_write, std::optional<HardState> hard_state, std::vector<Entry> entries,
              std::uint64_t tick);
   void Reset(SnapshotMeta installed, std::uint64_t tick);
 
-  // `envelopes` vouch for the core's writes up to `core_write`. They come out of Persisted(), or at once if
-  // that is durable already.
+  // Holds `envelopes` until `core_write` is durable; Persisted() then returns them. Returns them at once if
+  // it already is.
   [[nodiscard]] std::vector<Envelope> HoldUntil(WriteNumber core_write, std::vector<Envelope> envelopes);
 
-  // Everything up to the port's `number` is durable. `tick` is that of now.
+  // The tasks that completed when the port's writes up to `number` became durable.
   struct Done {
-    std::optional<WriteNumber> core_write;  // The last of the core's writes among it.
-    std::optional<SnapshotMeta> installed;  // A reset among it.
+    std::optional<WriteNumber> core_write;  // The last core write among them.
+    std::optional<SnapshotMeta> installed;  // Set if they include a reset.
     std::vector<Envelope> released;
   };
   [[nodiscard]] Done Persisted(WriteNumber number, std::uint64_t tick);
 
-  // What was handed to the port and is not durable: about what it holds in memory.
+  // Approximate memory held by writes in flight.
   [[nodiscard]] std::size_t unpersisted_bytes() const { return unpersisted_bytes_; }
-  // The tick since which the disk has the oldest unanswered task, or owes the first answer after the last
-  // one; nothing if all are answered. A long queue that moves is no disk that hangs.
+  // The tick of the oldest pending task or of the last completion, whichever is later; nullopt if idle. So a
+  // long queue that makes progress does not count as a stalled disk.
   [[nodiscard]] std::optional<std::uint64_t> waits_since() const {
     return tasks_.empty() ? std::nullopt : std::optional(std::max(tasks_.front().since, answered_));
   }
 
  private:
-  // Legal combinations: exactly one of the first two is set.
+  // Exactly one of the first two fields is set.
   struct Task {
     std::optional<WriteNumber> core_write;
     std::optional<SnapshotMeta> installed;
     std::size_t bytes = 0;
-    std::uint64_t since = 0;  // The tick.
+    std::uint64_t since = 0;  // Tick of submission.
   };
   struct Held {
     WriteNumber until;
@@ -60,10 +60,10 @@ class LogQueue {
   };
 
   LogPort& port_;
-  std::deque<Task> tasks_;             // Not answered yet; the last one has the number last_task_.
-  WriteNumber last_task_;              // The port's.
-  WriteNumber persisted_;              // The core's.
-  std::uint64_t answered_ = 0;         // The tick of the last answer.
+  std::deque<Task> tasks_;             // In flight; the last has the number last_task_.
+  WriteNumber last_task_;              // In the port's numbering.
+  WriteNumber persisted_;              // In the core's numbering.
+  std::uint64_t answered_ = 0;         // Tick of the last completion.
   std::size_t unpersisted_bytes_ = 0;  // Sum over tasks_.
   std::deque<Held> held_;              // In rising order of `until`.
 };

@@ -11,8 +11,8 @@
 
 namespace cairn::raft {
 
-// Durations in buckets that double: bucket i counts those of at most 2^i * 64 microseconds, the last one
-// all others. One writer or many; readers see each number by itself, not one moment.
+// An exponential histogram: bucket i counts durations of at most 2^i * 64 microseconds, the last bucket the
+// rest. Thread-safe, but readers get no consistent snapshot across buckets.
 class DurationHistogram {
  public:
   static constexpr std::size_t kBuckets = 20;
@@ -38,33 +38,33 @@ class DurationHistogram {
   std::atomic<std::uint64_t> sum_micros_{0};
 };
 
-// What a node counts about its replica. Written by the replica's, the log writer's and the applier's thread,
-// read by anybody; relaxed, for people and dashboards, never for decisions.
+// A replica's metrics. Written by the replica, log writer and applier threads; read by any thread. The
+// atomics are relaxed: use them for monitoring, never for decisions.
 struct ReplicaMetrics {
   using Counter = std::atomic<std::uint64_t>;
 
   Counter proposals_committed{0};  // A gauge: the highest committed index.
   Counter proposals_applied{0};    // A gauge: the highest applied index.
-  Counter proposals_pending{0};    // A gauge: of this node's clients.
-  Counter proposals_failed{0};     // Of this node's clients: answered with an error of raft's.
+  Counter proposals_pending{0};    // A gauge: local proposals in flight.
+  Counter proposals_failed{0};     // Local proposals that failed with a Raft error.
   Counter leader_changes{0};
   Counter is_leader{0};   // A gauge: 0 or 1.
   Counter has_leader{0};  // A gauge: 0 or 1.
   Counter is_learner{0};  // A gauge: 0 or 1.
   Counter heartbeat_send_failures{0};
-  Counter read_indexes{0};         // Rounds of confirmation asked for by this node.
-  Counter slow_read_indexes{0};    // Of those: not answered within an election timeout.
-  Counter failed_read_indexes{0};  // Of those: answered "not confirmed", and asked again.
+  Counter read_indexes{0};         // ReadIndex rounds started by this member.
+  Counter slow_read_indexes{0};    // Rounds still pending after an election timeout.
+  Counter failed_read_indexes{0};  // Rounds that were not confirmed and were retried.
   Counter reads_failed{0};
   Counter proposals_forwarded{0};
   Counter forwards_refused{0};
-  // The inbox was full, applier or disk too far behind, or it was nothing that a peer may send.
+  // Causes: a full inbox, a lagging applier or disk, or a message type that peers may not send.
   Counter peer_messages_dropped{0};
-  Counter commits_contradicting{0};  // Entries that claim to be our clients' and were not sent so.
+  Counter commits_contradicting{0};  // Entries naming a local proposal that was not sent in their term.
   Counter throttled{0};              // A gauge: 1 while writes are slowed (Throttle).
   Counter snapshot_points{0};
   Counter snapshots_sent{0};
-  Counter snapshots_failed{0};  // To a peer; includes those aborted at ReplicaOptions::max_pinned_bytes.
+  Counter snapshots_failed{0};  // Outgoing; includes aborts at ReplicaOptions::max_pinned_bytes.
   Counter snapshots_installed{0};
   Counter log_bytes_on_disk{0};  // A gauge.
   Counter log_bytes_written{0};

@@ -15,31 +15,31 @@ struct ReplicaOptions {
   CoreOptions core;
   ClusterId cluster;
 
-  // Drawn at random by the owner at each start of a process, never 0: names this life of the node in
-  // proposal ids, so that an entry of an earlier life is never taken for the answer to one of this life.
+  // Identifies this process in proposal IDs, so that an entry from before a restart never matches a new
+  // proposal. The owner picks it at random on each start; never 0.
   std::uint64_t origin = 0;
 
-  std::chrono::milliseconds tick{10};  // How long one tick of `core` is.
+  std::chrono::milliseconds tick{10};  // Duration of one tick of `core`.
 
-  // A request that is not answered within this plus two election timeouts is answered kTimeout.
+  // A request fails with kTimeout after this time plus two election timeouts.
   std::chrono::milliseconds request_budget{5000};
 
   LaneOf lane_of = AllOrdinary;
 
   std::size_t max_payload_bytes = 8 << 20;
-  std::size_t max_pending_proposals = 65536;  // Of this node's clients; beyond: kOverloaded.
-  std::size_t max_pending_bytes = 64 << 20;   // Payload bytes of those.
-  std::size_t max_pending_reads = 65536;      // Of this node's clients; beyond: kOverloaded.
-  // Given to a leader, this node or another, and not committed. The rest waits here, where it can be passed.
+  std::size_t max_pending_proposals = 65536;  // Local proposals; more fail with kOverloaded.
+  std::size_t max_pending_bytes = 64 << 20;   // Their payload bytes.
+  std::size_t max_pending_reads = 65536;      // Local reads; more fail with kOverloaded.
+  // Limits local proposals sent to the leader (possibly this member) and not yet committed. The rest stay
+  // queued, where urgent proposals can overtake them.
   std::size_t max_sent_bytes = 8 << 20;
 
-  // What is committed here and not applied, and what is given to the log and not durable. Beyond either, a
-  // leader refuses proposals (kOverloaded), its own clients' and others', and a follower lets entries be
-  // lost.
+  // Limits on committed but unapplied entries, and on log writes in flight. Above any of them, a leader
+  // rejects local and forwarded proposals (kOverloaded), and a follower drops appends.
   std::size_t max_unapplied_entries = 65536;
-  std::size_t max_unapplied_bytes = 32 << 20;  // A follower's reads wait for it, unseen by its leader.
+  std::size_t max_unapplied_bytes = 32 << 20;  // Delays a follower's reads; the leader cannot see it.
   std::size_t max_unpersisted_bytes = 128 << 20;
-  // Peers' messages that wait for the replica's thread; beyond, they are dropped. One batch always fits.
+  // Limits the peer messages in the inbox; the excess is dropped. One batch always fits.
   std::size_t max_inbox_peer_bytes = 256 << 20;
 
   // A snapshot point (flush of the state, release of the log) comes when `snapshot_count` entries have been
@@ -50,18 +50,17 @@ struct ReplicaOptions {
   std::chrono::milliseconds snapshot_interval{5000};
   std::uint64_t max_log_bytes = 256 << 20;
 
-  // Entries kept behind a snapshot point, so that a slow follower needs no snapshot: this many, but no more
-  // bytes than that.
+  // Log retained before a snapshot point, so that a slow follower needs no snapshot. Both limits apply.
   std::uint64_t margin_entries = 5000;
   std::uint64_t margin_bytes = 64 << 20;
 
-  // What may be kept for the receiver of a snapshot. A transfer that would need more is aborted, and the next
-  // one to that peer waits, longer each time.
+  // Limits the log retained for a snapshot receiver. A transfer that needs more is aborted and retried with
+  // exponential backoff.
   std::uint64_t max_pinned_bytes = 512 << 20;
 
-  // While a follower that answers lacks more of the log than this, a leader takes ordinary commands no faster
-  // than that. So it does while the upkeep of its state lags, and for the receiver of a snapshot that has
-  // used half of `max_pinned_bytes`. Up to the same half the log is kept for every follower that answers.
+  // A leader throttles ordinary commands to `throttled_bytes_per_second` while an active follower lags by
+  // more than `max_lag_bytes`, the state machine has a compaction backlog, or a snapshot receiver pins over
+  // half of `max_pinned_bytes`. Up to that half, the log is retained for every active follower.
   std::uint64_t max_lag_bytes = 32 << 20;
   std::uint64_t throttled_bytes_per_second = 16 << 20;
 };

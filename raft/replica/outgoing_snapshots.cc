@@ -15,8 +15,8 @@ constexpr std::uint64_t kMaxBackOffTimeouts = 64;  // In election timeouts.
 
 void OutgoingSnapshots::Wanted(NodeId to, Term term, Index flushed, std::uint64_t tick) {
   Transfer& transfer = transfers_[to];
-  // The core lost patience with a silent receiver, or there is one left of an earlier lead. The transport
-  // says when the transfer has ended, and the core asks again then.
+  // The core timed out on the receiver, or a transfer from an earlier term remains. The core repeats its
+  // request after the transport reports the end.
   if (transfer.sending) return;
   if (tick < transfer.next) {
     CAIRN_PROBE("replica_snapshot_backed_off");
@@ -29,7 +29,7 @@ void OutgoingSnapshots::Wanted(NodeId to, Term term, Index flushed, std::uint64_
 void OutgoingSnapshots::Start(NodeId to, Transfer& transfer, Term term, Index flushed) {
   transfer.wanted = false;
   transfer.sending = true;
-  // The image is opened later, so it is at this index or above: what follows it is what the receiver needs.
+  // The snapshot is opened later, at this index or above, so the pin covers all that the receiver needs.
   log_.Pin(to, flushed);
   peers_.SendSnapshot(to, term);
 }
@@ -43,7 +43,7 @@ void OutgoingSnapshots::Ended(NodeId to, Outcome outcome, std::uint64_t tick) {
     return;
   }
   transfer.sending = false;
-  // Until the receiver has caught up (Tick), a transfer that was received may still prove to be too old.
+  // Back off after success too: until the receiver catches up, the snapshot may prove too old.
   transfer.back_off =
       std::clamp(transfer.back_off * 2, election_ticks_, election_ticks_ * kMaxBackOffTimeouts);
   transfer.next = tick + transfer.back_off;
@@ -74,8 +74,8 @@ void OutgoingSnapshots::Tick(const std::vector<PeerStatus>& peers, Term term, In
     const bool member = peer != peers.end();
     const bool replicates = member && peer->state == PeerStatus::State::kReplicate && !transfer.sending;
     const bool pinned = pin != log_.pins().end();
-    // Not only the snapshot's index: during a long transfer the state was flushed again, and the log would go
-    // up to there.
+    // Reaching the snapshot's index is not enough: the state may have been flushed again during the transfer,
+    // and unpinning releases the log up to there.
     const bool caught_up = replicates && (!pinned || peer->match >= flushed);
     if (replicates && pinned) log_.Pin(to, std::max(pin->second, peer->match));
     if (!member || caught_up) log_.Unpin(to);

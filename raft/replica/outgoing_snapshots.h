@@ -12,45 +12,43 @@
 
 namespace cairn::raft {
 
-// The snapshots that this leader sends: keeps the log behind each until its receiver has caught up, gives up
-// one for which too much would have to be kept, and lets time pass before the next try at the same peer,
-// longer each time, so that a transfer that cannot succeed is not repeated for ever at full speed. Not
-// thread-safe; owned by Replica.
+// Tracks the snapshots that this leader sends. Pins the log after each until its receiver has caught up,
+// aborts a transfer that pins too much, and backs off exponentially per peer so that a failing transfer is
+// not repeated at full speed. Not thread-safe; owned by Replica.
 class OutgoingSnapshots {
  public:
   OutgoingSnapshots(PeerPort& peers, LogKeeper& log, ReplicaMetrics& metrics, std::uint64_t election_ticks)
       : peers_(peers), log_(log), metrics_(metrics), election_ticks_(election_ticks) {}
 
-  // The core wants one sent to `to`; the state on stable storage stands at `flushed`.
+  // The core requests a snapshot for `to`. `flushed` is the index of the durable state.
   void Wanted(NodeId to, Term term, Index flushed, std::uint64_t tick);
 
-  // The transfer ended. A receiver that has it all still needs what follows in the log.
+  // How a transfer ended. After kReceived, the receiver still needs the entries that follow the snapshot.
   enum class Outcome : std::uint8_t { kReceived, kFailed };
   void Ended(NodeId to, Outcome outcome, std::uint64_t tick);
 
   // `peers`: the leader's view of its followers, now.
   void Tick(const std::vector<PeerStatus>& peers, Term term, Index flushed, std::uint64_t tick);
 
-  // Nothing to send any more: this node does not lead. What is under way is cancelled and remembered until
-  // its answer: a later lead does not begin another transfer to the same peer before, or would take that
-  // answer for the new one's.
+  // Call after losing leadership. Transfers in flight are cancelled but tracked until they complete. No new
+  // transfer to the same peer starts earlier, since it could be matched with the old completion.
   void Stop();
 
   [[nodiscard]] bool idle() const { return transfers_.empty(); }
 
  private:
-  // Legal combinations: under way (`sending`, perhaps `cancelled`), received and catching up (none), waiting
+  // States: in flight (`sending`, perhaps `cancelled`), received and catching up (no flag), or backing off
   // (`wanted` at `next`).
   struct Transfer {
     bool sending = false;
-    bool cancelled = false;  // For good: what it is answered concerns nobody.
+    bool cancelled = false;  // Final; the result is ignored.
     bool wanted = false;
     std::uint64_t next = 0;      // The tick before which no new transfer starts.
     std::uint64_t back_off = 0;  // Ticks; 0 before the first failure.
   };
 
   void Start(NodeId to, Transfer& transfer, Term term, Index flushed);
-  // Once.
+  // Idempotent.
   void Cancel(NodeId to, Transfer& transfer);
 
   PeerPort& peers_;

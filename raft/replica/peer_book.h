@@ -10,31 +10,29 @@
 
 namespace cairn::raft {
 
-// Keeps the transport connected to whom the core may have to talk to.
+// Maintains the set of peers to which the transport connects.
 //
-// A configuration is in force from when it is in the log, so a member is connected then; one that leaves is
-// disconnected only when its removal is committed (until then it may have to vote, and the change may be
-// undone by a truncation). An address stays known while its member stays, even if a later entry forgets it.
-// Not thread-safe; owned by Replica.
+// A configuration takes effect when it is appended (Raft §6), so a new member is connected then. A member is
+// disconnected only when its removal commits: until then its vote may be needed, and the entry may be
+// truncated. A member keeps its address even if a later entry omits it. Not thread-safe; owned by Replica.
 class PeerBook {
  public:
   PeerBook(NodeId self, PeersOf peers_of, PeerPort& port)
       : self_(self), peers_of_(std::move(peers_of)), port_(port) {}
 
-  // At start: what is committed, and what the rest of the log puts into force.
+  // Loads the applied configuration and the later ones in the log, at startup.
   void Restored(const RestoredState& restored);
 
-  // The membership is in the log at `at`, in place of what was there and behind it, not committed: adds.
+  // Adds the members of an uncommitted entry, which overwrites the log from `at` on.
   void Appended(Index at, const Membership& membership);
 
-  // The membership at `at` is committed: adds and drops; but whom a later one in the log needs, stays.
+  // Adds and drops peers for a committed entry. Peers in a later, uncommitted configuration stay.
   void Committed(Index at, const Membership& membership);
 
-  // A snapshot with this membership replaced the log: adds and drops.
+  // Adds and drops peers after a snapshot has replaced the log.
   void Installed(const Membership& membership);
 
-  // What PeersOf() tells of the members of `config` without an entry of theirs, their incarnations above all,
-  // has changed.
+  // Calls PeersOf() again: member data, such as an incarnation, changed without a membership entry.
   void Refresh(const MemberConfig& config);
 
  private:

@@ -21,17 +21,16 @@
 #include "raft/log/segmented_log.h"
 #include "raft/replica/group.h"
 
-// The edges of the replica. In production each is a thread or a set of streams that answers through
-// ReplicaEvents; in simulation the simulator is on the other side. No call here blocks.
+// The replica's I/O interfaces. In production each port is a thread or a set of streams that reports
+// completions through ReplicaEvents; the simulator has its own implementations. Port calls never block.
 namespace cairn::raft {
 
-// A committed entry on its way to the state machine; `done` is set if somebody on this node waits for its
-// result.
+// A committed entry for the state machine. `done` is set if a local request awaits the result.
 struct ApplyItem {
   Entry entry;
   ProposeDone done;
 
-  // Answers and forgets: an item that still has its `done` has not been answered. REQUIRES: done is set.
+  // Calls and clears `done`, so an item with `done` set is still pending. REQUIRES: done is set.
   void Answer(absl::StatusOr<std::unique_ptr<ApplyResult>> result) {
     if (result.ok() && *result != nullptr) (*result)->log_index = entry.id.index;
     ProposeDone answered = std::exchange(done, nullptr);
@@ -39,19 +38,18 @@ struct ApplyItem {
   }
 };
 
-// What is replicated. All calls but OpenSnapshot() come from the applier's thread, in order.
+// The replicated state machine. Unless noted otherwise, calls come from the applier thread, in order.
 class StateMachine {
  public:
   virtual ~StateMachine() = default;
 
-  // Where the state stands after opening it: (index, term), membership, cluster time; {0,0} and the bootstrap
-  // membership in a new cluster.
+  // The last entry, membership and cluster time of the state when it was opened. In a new cluster, {0,0} and
+  // the bootstrap membership.
   [[nodiscard]] virtual SnapshotMeta recovered() const = 0;
 
-  // Applies entries in index order and answers each `done` through ApplyItem::Answer(). Entries at or below
-  // recovered() never come.
-  // kMembership entries come too (decode with DecodeMembership) so that the state remembers who is a member.
-  // An error is fatal for this node: it stops rather than diverge.
+  // Applies entries in index order and completes each `done` through ApplyItem::Respond(). All entries follow
+  // recovered(). They include kMembership entries (see DecodeMembership), so that the state records the
+  // membership. An error is fatal: the member stops rather than diverge.
   virtual absl::Status Apply(std::span<ApplyItem> items) = 0;
 
   // Starts making everything applied so far durable, in the background. flushed() moves when done.
@@ -60,19 +58,19 @@ class StateMachine {
   [[nodiscard]] virtual EntryId flushed() const = 0;
   // Bytes a flush would write now; thread-safe and cheap.
   [[nodiscard]] virtual std::uint64_t unflushed_bytes() const = 0;
-  // What it does in the background has fallen behind, and a leader should slow down; thread-safe and cheap.
+  // Whether a compaction backlog requires the leader to throttle writes. Thread-safe and cheap.
   [[nodiscard]] virtual bool upkeep_lags() const { return false; }
 
   // Opens a consistent image of the flushed state for sending. Any thread but the replica's: may take
   // milliseconds.
   virtual absl::StatusOr<std::unique_ptr<class SnapshotSource>> OpenSnapshot() = 0;
 
-  // A place to put an incoming snapshot's bytes. Any one thread. Resumes what an earlier broken transfer of
-  // the same snapshot left, across restarts of this process.
+  // Opens a sink for an incoming snapshot. Any one thread. Resumes an interrupted transfer of the same
+  // snapshot, even after a restart.
   virtual absl::StatusOr<std::unique_ptr<class SnapshotSink>> ReceiveSnapshot(const SnapshotMeta& meta,
                                                                               std::string_view manifest) = 0;
 
-  // Replaces the state by a finished sink's. Durable when OK is returned.
+  // Replaces the state with the contents of a finished sink. Durable when OK is returned.
   virtual absl::Status Install(std::unique_ptr<class SnapshotSink> sink) = 0;
 };
 
@@ -96,7 +94,7 @@ class SnapshotSink {
  public:
   virtual ~SnapshotSink() = default;
   [[nodiscard]] virtual const SnapshotMeta& meta() const = 0;
-  // Where to go on: (file, offset). Everything before is already on disk.
+  // A position in the snapshot's files. Everything before next() is on disk.
   struct Position {
     std::size_t file = 0;
     std::uint64_t offset = 0;
@@ -105,33 +103,33 @@ class SnapshotSink {
   [[nodiscard]] virtual Position next() const = 0;
   // `bytes` were checked against their checksum by the caller. REQUIRES: at == next().
   virtual absl::Status Write(Position at, std::string_view bytes) = 0;
-  // All files are there and synced; checks that the content opens and is what meta() says.
+  // Ensures that all files are complete and synced, and that the state opens and matches meta().
   virtual absl::Status Finish() = 0;
 };
 
-// Storage of the log. Each call is answered, in order, by ReplicaEvents::OnLogPersisted().
+// Log storage. Writes complete in order, with ReplicaEvents::OnLogPersisted().
 class LogPort {
  public:
   virtual ~LogPort() = default;
   virtual void Write(LogWrite write) = 0;
-  // A write, too: answered with OnLogPersisted(number).
+  // Restarts the log after `base`. Completes with OnLogPersisted(number).
   virtual void Reset(EntryId base, WriteNumber number) = 0;
   virtual void ReleaseUpTo(Index index) = 0;
 };
 
-// The applier. Answered by OnApplied() after each batch.
+// The applier. Reports OnApplied() after each batch.
 class ApplyPort {
  public:
   virtual ~ApplyPort() = default;
   virtual void Apply(std::vector<ApplyItem> items) = 0;
-  virtual void Install(std::unique_ptr<SnapshotSink> sink) = 0;  // Answered by OnInstalled().
-  // Lets go of a snapshot that nobody wants: that closes files and removes a tree of them.
+  virtual void Install(std::unique_ptr<SnapshotSink> sink) = 0;  // Completes with OnInstalled().
+  // Destroys an unneeded snapshot, which closes and deletes its files.
   virtual void Discard(std::unique_ptr<SnapshotSink> sink) = 0;
-  virtual void StartFlush() = 0;  // Answered by OnFlushed().
+  virtual void StartFlush() = 0;  // Completes with OnFlushed().
 };
 
-// What goes between replicas beside the core's messages: proposals on their way to the leader (design 3.1,
-// forwarding). Sent at most once; a receiver that does not lead in `term` refuses all of them.
+// Proposals that a follower forwards to the leader. The message is sent at most once. A receiver that is not
+// the leader of `term` rejects them all.
 struct ForwardedProposals {
   Term term;
   std::vector<std::pair<ProposalId, Payload>> proposals;
@@ -143,35 +141,33 @@ struct ForwardRefused {
 };
 using PeerMessage = std::variant<Message, ForwardedProposals, ForwardRefused>;
 
-// The streams to the other members. Best effort: what cannot be sent is dropped and reported.
+// The streams to the other members. Best effort: messages that cannot be sent are dropped and reported.
 class PeerPort {
  public:
   virtual ~PeerPort() = default;
   virtual void Send(NodeId to, PeerMessage message) = 0;
-  // End of one round of Send(): whatever was queued for a peer may leave as one frame.
+  // Ends a batch of Send() calls. Each peer's queued messages may be sent as one frame.
   virtual void Flush() = 0;
-  virtual void SendSnapshot(NodeId to, Term term) = 0;  // Answered by OnSnapshotSent().
-  // Gives up a transfer that waits or is on its way; nothing if there is none. The transfer is answered by
-  // OnSnapshotSent() as ever, once: as not sent, or as sent if the receiver has it all by then.
+  virtual void SendSnapshot(NodeId to, Term term) = 0;  // Completes with OnSnapshotSent().
+  // Cancels the queued or running transfer, if any. It still completes once with OnSnapshotSent(): as failed,
+  // or as sent if the receiver already has all of it.
   virtual void CancelSnapshot(NodeId to) = 0;
-  // Peers by membership: add, drop, change addresses. Peers not named are disconnected.
+  // A member to connect to. SetPeers() replaces the whole set and disconnects the peers that it omits.
   struct Peer {
     NodeId id;
     std::vector<std::string> urls;
-    std::optional<Incarnation> incarnation;  // Unknown until the member has introduced itself once.
+    std::optional<Incarnation> incarnation;  // Unknown until the member has first announced it.
   };
   virtual void SetPeers(std::vector<Peer> peers) = 0;
 };
 
-// The addresses of the members of `membership.config`, without this node. `membership.context` is that of the
-// entry that made the configuration; it is empty at start and after a snapshot, where the function asks the
-// state machine's owner instead. Called in a turn of the replica, at start by the caller of
-// ReplicaRuntime::Start(); must not block.
+// Returns the addresses of the other members of `membership.config`. `membership.context` comes from the
+// membership entry. It is empty at startup and after a snapshot, where the function must consult the applied
+// state instead. Called in a replica turn, or from ReplicaRuntime::Start(); must not block.
 using PeersOf = std::function<std::vector<PeerPort::Peer>(const Membership& membership)>;
 
-// What the edges tell the replica. In production the runtime's inbox implements it: thread-safe, never
-// blocks, bounded (messages of peers beyond the bound are dropped as a network would; completions are never
-// dropped).
+// The events that the ports report to the replica. ReplicaRuntime's implementation is thread-safe,
+// non-blocking and bounded: it drops excess peer messages, but never completions.
 class ReplicaEvents {
  public:
   virtual ~ReplicaEvents() = default;
@@ -183,9 +179,9 @@ class ReplicaEvents {
   virtual void OnPeerUnreachable(NodeId peer) = 0;
   virtual void OnStreamBroken(NodeId peer) = 0;
   virtual void OnSnapshotSent(NodeId to, std::optional<Index> index) = 0;
-  // All bytes of a snapshot from the leader of `term` are here, checked and finished.
+  // A snapshot from the leader of `term` is complete and verified.
   virtual void OnSnapshotReceived(NodeId from, Term term, std::unique_ptr<SnapshotSink> sink) = 0;
-  // A part of the node failed for good (fsync error, apply error): the node stops.
+  // Reports an unrecoverable error, such as a failed fsync or apply. The member stops.
   virtual void OnFatal(absl::Status status) = 0;
 };
 

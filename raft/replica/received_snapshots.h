@@ -9,13 +9,12 @@
 
 namespace cairn::raft {
 
-// Snapshots that were received and stepped into the core, until it asks for one of them to be installed or
-// has refused them. Not thread-safe; owned by Replica.
+// Holds received snapshots until the core accepts or rejects them. Not thread-safe; owned by Replica.
 class ReceivedSnapshots {
  public:
   void Add(std::unique_ptr<SnapshotSink> sink) { sinks_.push_back(std::move(sink)); }
 
-  // The one that the core asks for; null if there is none.
+  // Removes and returns the snapshot with `meta`; null if there is none.
   [[nodiscard]] std::unique_ptr<SnapshotSink> Take(const SnapshotMeta& meta) {
     const auto found =
         std::ranges::find_if(sinks_, [&](const auto& received) { return received->meta() == meta; });
@@ -25,7 +24,7 @@ class ReceivedSnapshots {
     return sink;
   }
 
-  // The core has spoken: what is left it refused.
+  // Call after processing the core's output: the remaining snapshots were rejected.
   [[nodiscard]] std::vector<std::unique_ptr<SnapshotSink>> TakeRefused() { return std::exchange(sinks_, {}); }
 
  private:

@@ -16,15 +16,14 @@ EntryId LastOf(const LogContents& contents) {
   return contents.entries.empty() ? contents.base : contents.entries.back().id;
 }
 
-// The log's entry at the index of `state`, which the log reaches.
+// REQUIRES: `index` is the log's base or one of its entries.
 EntryId At(const LogContents& contents, Index index) {
   if (index == contents.base.index) return contents.base;
   return contents.entries[index.value() - contents.base.index.value() - 1].id;
 }
 
-// The term on disk may be older than that of an entry already applied: both were being written when the power
-// went. No vote of the newer term can have left this node (it would have been durable first), so it may be
-// taken up without one.
+// After a power loss, the term on disk may be older than that of an applied entry. Adopting the newer term
+// without a vote is safe, because a vote in it would have been durable before it was sent.
 HardState AtLeast(HardState hard_state, Term term) {
   if (hard_state.term >= term) return hard_state;
   CAIRN_PROBE("reconcile_term_behind_state");
@@ -44,9 +43,9 @@ absl::StatusOr<RestoredState> Reconcile(LogContents contents, const SnapshotMeta
   const EntryId last = LastOf(contents);
   const bool reaches = last.index >= state.last.index;
   if (reaches && At(contents, state.last.index) == state.last) {
-    // The usual case. Entries that the state has already stay, for followers that are behind. The
-    // configuration at the state's index is the right one to begin with: entries up to there are committed,
-    // so nothing falls back behind it, and a change among them ends in the same one.
+    // The usual case. Applied entries are kept for lagging followers. The state's configuration can serve as
+    // the base: entries up to its index are committed and never truncated, and any membership changes among
+    // them end in that configuration.
     SnapshotMeta base{.last = contents.base, .config = state.config, .time = state.time};
     if (!contents.entries.empty()) base.time = std::min(base.time, contents.entries.front().time);
     const Term newest = std::max(last.term, state.last.term);
@@ -55,9 +54,9 @@ absl::StatusOr<RestoredState> Reconcile(LogContents contents, const SnapshotMeta
                          .entries = std::move(contents.entries),
                          .applied = state.last.index};
   }
-  // The state is ahead: what the log lacks, or has otherwise, was committed by the others. What it has
-  // otherwise may be of a later term: a leader of that term that replicated to nobody, whose entry lost to an
-  // older one that a still later leader committed (Raft 5.4.2, Figure 8).
+  // The state is ahead: the other members committed entries that this log lacks or conflicts with. A
+  // conflicting entry may even have a later term, if it never reached a majority and a still later leader
+  // committed the older entry (Raft §5.4.2, Figure 8).
   CAIRN_PROBE("reconcile_state_ahead_of_log");
   CAIRN_RETURN_IF_ERROR(Annotate(log.Reset(state.last), "restarting the log after the state"));
   if (Sabotaged("forget-vote-when-the-log-restarts")) contents.hard_state.vote.reset();

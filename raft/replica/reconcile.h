@@ -7,14 +7,14 @@
 
 namespace cairn::raft {
 
-// What a core restarts from, given what the log and the state machine each kept.
+// Computes the core's restart state from the recovered log and state machine.
 //
-// Committed entries may be applied before they are durable in this node's own log (design 3.1, asynchronous
-// storage), so after a crash the state can be ahead of the log, or stand at an entry in whose place the log
-// still has another one. Then the log restarts after the state's last entry; term and vote stay.
+// A committed entry may be applied before it is durable in the local log. So after a crash the state can be
+// ahead of the log, or conflict with the log's entry at its index. The log is then reset to follow the
+// state's last entry; the hard state is kept.
 //
-// DataLoss: the log begins after the state, which no crash explains; nothing was changed. An error of `log`
-// is passed on. To be called before the replica is built.
+// Returns DataLoss, changing nothing, if the log begins after the state, which no crash can cause. Passes on
+// errors of `log`. Call before constructing the replica.
 absl::StatusOr<RestoredState> Reconcile(LogContents contents, const SnapshotMeta& state, SegmentedLog& log);
 
 }  // namespace cairn::raft

@@ -14,8 +14,8 @@
 namespace cairn::raft {
 namespace {
 
-// In units of the longest election timeout: how long requests are held while there is no leader. An election
-// that goes well needs one; a split vote needs two.
+// How long requests wait for a leader, in maximum election timeouts. An election takes one, or two after a
+// split vote.
 constexpr std::uint64_t kHoldTimeouts = 2;
 
 std::uint64_t TicksOf(std::chrono::milliseconds duration, std::chrono::milliseconds tick) {
@@ -74,7 +74,7 @@ void Replica::Propose(Payload command, ProposeDone done) {
                                                         command.size(), options_.max_payload_bytes)));
   }
   const Lane lane = options_.lane_of(command.bytes());
-  // A follower's own backlog is nobody's reason: the leader takes what it can.
+  // A follower's backlog is no reason to reject: the leader decides on admission.
   if (lane == Lane::kOrdinary && leader_ == self_ && TooFarBehind()) {
     return clients_.proposals.Refuse(std::move(done), MakeRaftError(RaftError::kOverloaded, kTooFarBehind));
   }
@@ -123,8 +123,8 @@ void Replica::Tick() {
   core_.Tick();
   succession_.WatchDisk(log_.waits_since(), tick_);
   clients_.Tick(tick_, election_ticks_, leader_, metrics_);
-  // Sent with its last ticks it would time out and be committed all the same: work for nobody, and an unknown
-  // outcome in place of a refusal. Under lasting overload all that leave the queue are that old.
+  // A proposal sent just before its deadline would time out and still commit: wasted work, and an unknown
+  // outcome instead of a rejection. Under sustained overload, every dequeued proposal would be that old.
   if (leader_) clients_.proposals.RefuseDueBy(tick_ + budget_ticks_ / 3);
   if (LeaderlessForLong()) clients_.GiveUpWithoutLeader();
   KeepLogShort();
@@ -181,8 +181,7 @@ void Replica::OnApplied(Index index) {
 
 void Replica::OnInstalled(SnapshotMeta meta) {
   if (!failure_.ok()) return;
-  // The state is safe; now the log may forget what the state no longer continues (design 4.2: the store's
-  // pointer first, the log second, the acknowledgement after both).
+  // Crash safety requires this order: make the new state durable, reset the log, then acknowledge.
   log_.Reset(std::move(meta), tick_);
 }
 
@@ -223,13 +222,13 @@ void Replica::HandlePeerMessage(NodeId from, PeerMessage message) {
 }
 
 bool Replica::MayStep(const Message& message) const {
-  // A snapshot comes through OnSnapshotReceived(), with its bytes; a peer that only says so is not believed.
+  // Snapshots arrive with their data through OnSnapshotReceived(). A bare message has nothing to install.
   if (std::holds_alternative<InstallSnapshot>(message.body)) return false;
   const auto* append = std::get_if<AppendRequest>(&message.body);
   if (append == nullptr) return true;
-  // A follower whose applier or disk cannot follow lets entries be lost, as a network would: the leader's
-  // window for it closes, and memory stays bounded. Heartbeats and votes pass. While the disk hangs empty
-  // appends are lost, too: the answers to them would wait for it, more with each heartbeat.
+  // A follower with a lagging applier or disk drops entries, which fills the leader's in-flight window and
+  // bounds memory. Heartbeats and votes pass. With a stalled disk, empty appends are dropped too: their
+  // responses would wait for the disk and accumulate with each heartbeat.
   const bool lost = succession_.disk_stalled() || (!append->entries.empty() && TooFarBehind());
   if (lost) CAIRN_PROBE("replica_append_dropped_for_backlog");
   return !lost;
@@ -239,7 +238,7 @@ void Replica::OnPeerUnreachable(NodeId peer) {
   if (!failure_.ok()) return;
   if (core_.is_leader()) metrics_.heartbeat_send_failures.fetch_add(1, std::memory_order_relaxed);
   core_.PeerUnreachable(peer);
-  // What we forwarded may have been lost with the connection. If it was not, we see it committed soon.
+  // Forwarded proposals may have been lost with the connection. Those that arrived will commit soon.
   clients_.proposals.ConnectionLost(peer, tick_ + 4 * election_ticks_);
 }
 
@@ -279,7 +278,7 @@ void Replica::Run(MonotonicTime now) {
     ChangeMembershipNow(now);
     StartReadRound();
     while (core_.HasOutput()) Perform(core_.TakeOutput());
-    // Its destructor closes a store and removes files: nothing for this thread.
+    // A sink's destructor closes a store and deletes files, which must not block this thread.
     for (auto& sink : received_.TakeRefused()) ports_.apply.Discard(std::move(sink));
     NoteLeader(now);
     if (std::exchange(sent_, false)) ports_.peers.Flush();
@@ -333,7 +332,7 @@ void Replica::StartReadRound() {
   }
 }
 
-// ---- Obeying the core ----
+// ---- Core output ----
 
 void Replica::Perform(Output output) {
   if (ports_.observe_output) ports_.observe_output(core_, output);
@@ -358,7 +357,7 @@ void Replica::Perform(Output output) {
 void Replica::Install(const SnapshotMeta& meta) {
   std::unique_ptr<SnapshotSink> sink = received_.Take(meta);
   CAIRN_ASSERT(sink != nullptr, "asked to install index={}, which was not received", meta.last.index);
-  // The entries up to it will never be seen one by one.
+  // This member will never see the entries that the snapshot covers.
   clients_.proposals.Skipped(meta.last);
   ports_.apply.Install(std::move(sink));
 }
@@ -368,7 +367,7 @@ void Replica::StartWrite(WriteNumber write, std::optional<HardState> hard_state,
   for (const Entry& entry : entries) {
     bytes += entry.payload.size();
     if (entry.kind != EntryKind::kMembership) continue;
-    // In force from now on, committed or not: whoever is new must be reachable to count.
+    // A configuration takes effect when appended (Raft §6), so new members must be connected now.
     if (auto membership = DecodeMembership(entry.payload.bytes()); membership.ok())
       peers_.Appended(entry.id.index, *membership);
   }
@@ -388,8 +387,8 @@ void Replica::Send(std::vector<Envelope> envelopes) {
   }
 }
 
-// The answer to an append that only brought the commit index. It matters if the one before was lost, so it
-// is sent; but with the next frame, or at the next tick.
+// Detects the response to an append that only carried the commit index. It must be sent in case the previous
+// one was lost, but can wait for the next frame or tick.
 bool Replica::RepeatsAcknowledgement(const Message& message) {
   const auto* reply = std::get_if<AppendReply>(&message.body);
   if (reply == nullptr || !reply->accepted) return false;
@@ -440,7 +439,7 @@ void Replica::Abandon() {
   clients_.DeliverAnswers(metrics_);
 }
 
-// ---- What others see ----
+// ---- Status and metrics ----
 
 GroupStatus Replica::Describe() const {
   CoreStatus status = core_.status();

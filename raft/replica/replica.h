@@ -28,25 +28,25 @@
 
 namespace cairn::raft {
 
-// The one place where the consensus core meets the world. It has no thread, clock, file or socket: it is told
-// what happened, and acts on its ports when Run() is called. In production ReplicaRuntime gives it a thread
-// and an inbox, in simulation the simulator calls it; it is the same code.
+// Connects the consensus core to the log, the applier, peers and clients. It has no thread, clock or I/O: it
+// collects events and calls its ports in Run(). ReplicaRuntime drives it in production, and the simulator
+// drives the same code in tests.
 //
-// One Run() handles everything that arrived since the last: all proposals are one batch for the core or for
-// the leader, all reads share one round of confirmation, and each port is handed its share once. Nothing
-// waits for a timer on the way of a request.
+// One Run(), a "turn", handles everything that arrived since the last. Proposals form one batch, reads share
+// one ReadIndex round, and each port gets one batch. The request path waits for no timer.
 //
-// Not thread-safe. Ports must not call back from inside a call; their answers are events of a later turn.
+// Not thread-safe. Ports must not call back synchronously; their completions belong to a later turn.
 class Replica final : public ReplicaEvents {
  public:
-  // All must outlive the replica. `machine` is only asked for flushed(), unflushed_bytes() and upkeep_lags().
+  // All must outlive the replica. It calls only flushed(), unflushed_bytes() and has_compaction_backlog() on
+  // `machine`.
   struct Ports {
     LogPort& log;
     ApplyPort& apply;
     PeerPort& peers;
     const StateMachine& machine;
-    // Sees what the core put out before it is obeyed. For simulations, which compare it with what all others
-    // have put out (raft/core/invariants.h); empty in production.
+    // Receives each core output before it is processed, so that simulations can check invariants across
+    // members (raft/core/invariants.h). Empty in production.
     std::function<void(const Core&, const Output&)> observe_output = {};
   };
   using TransferDone = Transfers::Done;
@@ -55,16 +55,16 @@ class Replica final : public ReplicaEvents {
           ReplicaMetrics& metrics);
   ~Replica() override;
 
-  // What clients ask for. Answers come from a later Run(), or from the applier.
+  // Client requests. A later Run() or the applier calls `done`.
   void Propose(Payload command, ProposeDone done);
   void ReadBarrier(ReadDone done);
   void TransferLeadership(std::optional<NodeId> to, TransferDone done);
   void ChangeMembership(MembershipChange change, ProposeDone done);
 
-  // What PeersOf() answers has changed without a change of membership: a member has introduced itself.
+  // The result of PeersOf() changed without a membership change, as when an incarnation becomes known.
   void PeersChanged();
 
-  // Time passes: one tick of the core's.
+  // Advances time by one core tick.
   void Tick();
 
   // ReplicaEvents, from the owner's thread.
@@ -79,18 +79,18 @@ class Replica final : public ReplicaEvents {
   void OnSnapshotReceived(NodeId from, Term term, std::unique_ptr<SnapshotSink> sink) override;
   void OnFatal(absl::Status status) override;
 
-  // Acts on all of the above. `now` never falls.
+  // Runs one turn. REQUIRES: `now` never decreases.
   void Run(MonotonicTime now);
 
-  // Clients' new requests are refused from now on; a leader hands over to its best follower. drained() says
-  // when nobody waits for this node any more.
+  // Starts a graceful stop: new requests are rejected, and a leader transfers leadership. drained() becomes
+  // true when no work is in flight.
   void BeginStop();
   [[nodiscard]] bool drained() const;
 
-  // Answers everybody who still waits with kStopped. Nothing may follow but the destructor.
+  // Fails all pending requests with kStopped. Only the destructor may follow.
   void Abandon();
 
-  // Why the node cannot go on; OK while it can.
+  // The fatal error, or OK.
   [[nodiscard]] const absl::Status& failure() const { return failure_; }
 
   [[nodiscard]] GroupStatus Describe() const;
@@ -104,7 +104,7 @@ class Replica final : public ReplicaEvents {
   void StartReadRound();
   void UpdateMetrics();
 
-  // Obeys one output of the core in the order that raft/core/output.h numbers.
+  // Processes one core output, in the order that raft/core/output.h specifies.
   void Perform(Output output);
   void Install(const SnapshotMeta& meta);
   void StartWrite(WriteNumber write, std::optional<HardState> hard_state, std::vector<Entry> entries);
@@ -122,7 +122,7 @@ class Replica final : public ReplicaEvents {
   [[nodiscard]] bool Refusing() const { return stopping_ || !failure_.ok(); }
   [[nodiscard]] absl::Status RefusalReason() const;
   [[nodiscard]] bool LeaderlessForLong() const;
-  // Applier or disk cannot follow: whatever is taken now would only wait in memory.
+  // Whether the applier or disk lags so far that new entries would only accumulate in memory.
   [[nodiscard]] bool TooFarBehind() const {
     return backlog_.full() || log_.unpersisted_bytes() > options_.max_unpersisted_bytes ||
            log_keeper_.FlushLags();
@@ -134,7 +134,7 @@ class Replica final : public ReplicaEvents {
   ReplicaMetrics& metrics_;
   const std::uint64_t election_ticks_;
   const std::uint64_t budget_ticks_;
-  const std::uint64_t hold_ticks_;  // How long requests are held for want of a leader.
+  const std::uint64_t hold_ticks_;  // How long requests wait while there is no leader.
 
   Core core_;
   LogQueue log_;
@@ -154,13 +154,13 @@ class Replica final : public ReplicaEvents {
   std::uint64_t tick_ = 0;
   std::optional<NodeId> leader_;        // As of the last turn.
   Term term_;                           // As of the last turn.
-  std::uint64_t leaderless_since_ = 0;  // The tick. Meaningful while leader_ is empty.
+  std::uint64_t leaderless_since_ = 0;  // A tick; valid while leader_ is empty.
 
   std::vector<Envelope> released_;  // Their writes are durable; sent by the next turn.
 
-  bool sent_ = false;       // Something was sent since the last PeerPort::Flush().
-  bool sent_idly_ = false;  // Since the last tick: something that can wait for the next.
-  EntryId acknowledged_;    // The last that was sent: up to that index, to the leader of that term.
+  bool sent_ = false;       // This turn must end with PeerPort::Flush().
+  bool sent_idly_ = false;  // A message was sent whose flush can wait for the next tick.
+  EntryId acknowledged_;    // Term and match index of the last acknowledgement sent.
   bool stopping_ = false;
   absl::Status failure_;
 };

@@ -8,11 +8,11 @@
 namespace cairn::raft {
 namespace {
 
-// In election timeouts: how long the disk may give no answer while it owes one. A write that is this late is
-// no slow one: at the defaults it is 2.4 seconds.
+// Election timeouts without a completed write until the disk counts as stalled. That is 2.4 s by default,
+// well beyond a merely slow write.
 constexpr std::uint64_t kDiskPatienceTimeouts = 8;
 
-// In election timeouts: how long a transfer may take, and then its election.
+// Election timeouts allowed for a transfer and the election that follows.
 constexpr std::uint64_t kHandOverTimeouts = 2;
 
 }  // namespace

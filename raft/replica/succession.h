@@ -10,46 +10,42 @@
 
 namespace cairn::raft {
 
-// Gives the lead away when this node should not have it: because it stops, or because its disk hangs. Not
-// thread-safe; owned by Replica.
+// Transfers leadership on request, at shutdown, or when the disk stalls. Not thread-safe; owned by Replica.
 //
-// A leader whose fdatasync does not return goes on beating, and the others commit without it; but it stores
-// nothing, can vote for nobody, and one more failure stops the cluster (R27). So after a while it hands over
-// to the best follower, and if nobody has taken the lead by the end of a transfer's time, it resigns. Until
-// the disk answers it does not campaign.
+// A leader whose fdatasync hangs keeps sending heartbeats and commits through its followers. But it can
+// persist neither entries nor a vote, so one more failure can stop the cluster. After a timeout it therefore
+// transfers leadership, and steps down if that fails. It does not campaign until the disk recovers.
 class Succession {
  public:
   // `core` must outlive it.
   Succession(Core& core, std::uint64_t election_ticks) : core_(core), election_ticks_(election_ticks) {}
 
-  // The voter that was heard from lately and has most of the log; never one that lost what it had
-  // acknowledged.
+  // The recently active voter with the highest match index, excluding any that lost acknowledged entries.
   [[nodiscard]] std::optional<NodeId> BestFollower() const;
 
-  // Somebody asks for `to`, or for the best follower, to lead. Who that is, if it could be begun; this node
-  // itself, where there is nothing to do. FailedPrecondition: does not lead, or nobody is there; else as
+  // Starts a transfer to `to`, or to BestFollower() if empty, and returns the target. A transfer to this
+  // member is a no-op. FailedPrecondition: not the leader, or no eligible follower. Other errors are those of
   // Core::TransferLeadership().
   [[nodiscard]] absl::StatusOr<NodeId> HandOverTo(std::optional<NodeId> to);
 
-  // This node stops: a leader hands over, if there is anybody.
+  // Starts a transfer for shutdown, if this member leads and a follower is eligible.
   void BeginStop(std::uint64_t tick);
-  // Whether a stopping leader should wait for another one.
+  // Whether a stopping leader should keep waiting for its transfer.
   [[nodiscard]] bool handing_over(std::uint64_t tick) const;
 
-  // Once a tick. `waits_since`: the tick since which the oldest task of the log's waits.
+  // Call once per tick with LogQueue::waits_since().
   void WatchDisk(std::optional<std::uint64_t> waits_since, std::uint64_t tick);
-  // The disk has not answered for long.
   [[nodiscard]] bool disk_stalled() const { return disk_ != Disk::kAnswers; }
 
  private:
-  // kHandingOver: `resign_at_` is set, and nothing else has been done. kGivenUp: the core knows.
+  // kTransferring: `resign_at_` is set. kStalled: the stall has been reported to the core.
   enum class Disk : std::uint8_t { kAnswers, kHandingOver, kGivenUp };
 
   Core& core_;
   const std::uint64_t election_ticks_;
-  std::uint64_t stop_waits_until_ = 0;  // The tick until which a stopping leader waits for another.
+  std::uint64_t stop_waits_until_ = 0;  // Deadline of the shutdown transfer, in ticks.
   Disk disk_ = Disk::kAnswers;
-  std::uint64_t resign_at_ = 0;  // The tick.
+  std::uint64_t resign_at_ = 0;  // The tick at which to step down.
 };
 
 }  // namespace cairn::raft

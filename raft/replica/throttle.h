@@ -9,9 +9,9 @@
 
 namespace cairn::raft {
 
-// Holds a leader's log to so many bytes a tick while something that no commit waits for is far behind: a
-// follower, or the upkeep of the state. Nothing else would let it catch up (ADR 19). It is a rate and no
-// wait: a follower that hangs costs no more than one that is slow. Not thread-safe; owned by Replica.
+// A token bucket that limits a leader's log growth while a follower or the store's compaction lags. Commits
+// wait for neither, so they could not otherwise catch up (ADR 19). It limits the rate instead of blocking, so
+// a hung follower costs no more than a slow one. Not thread-safe; owned by Replica.
 class Throttle {
  public:
   explicit Throttle(std::size_t bytes_per_tick)
@@ -22,19 +22,19 @@ class Throttle {
     credit_ = std::min(credit_.value_or(0) + bytes_per_tick_, kSavedTicks * bytes_per_tick_);
   }
 
-  // What the log may take now, of so many entries.
+  // Combines the limit of `entries` with the current byte credit.
   [[nodiscard]] LogRoom Room(std::size_t entries) const {
     if (!credit_) return {.entries = entries};
     return {.entries = entries, .bytes = static_cast<std::size_t>(std::max<std::int64_t>(*credit_, 0))};
   }
 
-  // The log has taken so much payload. What exceeds the credit is owed.
+  // Deducts appended payload bytes. The credit may become negative.
   void Took(std::size_t bytes) {
     if (credit_) *credit_ -= static_cast<std::int64_t>(bytes);
   }
 
  private:
-  static constexpr std::int64_t kSavedTicks = 10;  // What a pause may be made up for with.
+  static constexpr std::int64_t kSavedTicks = 10;  // Bucket capacity, in ticks of credit.
 
   const std::int64_t bytes_per_tick_;
   std::optional<std::int64_t> credit_;  // Bytes. Empty: no limit.

@@ -12,15 +12,15 @@
 
 namespace cairn::raft {
 
-// When recent log entries reached each stage on this member, for traces and the slow request log. It costs
-// one record per batch and stage, so nobody has to know in advance which entries matter. Thread-safe.
+// Records when recent log entries reached each stage on this member, for traces and the slow request log. One
+// record per batch and stage is cheap enough to cover all entries. Thread-safe.
 class Timeline {
  public:
   using Time = std::chrono::steady_clock::time_point;
   enum Stage : std::uint8_t { kAppended, kSyncing, kSynced, kCommitted, kApplying, kApplied, kStages };
   static constexpr std::size_t kMaxBatches = 8192;  // Per stage.
 
-  // Replaces what was recorded of the stage from `first` on, as a new leader's entries do in the log.
+  // Overwrites the stage's records from `first` on, as a new leader's entries do in the log.
   void Record(Stage stage, Index first, Index last, Time time);
 
   // Nothing if the entry has not reached the stage, came in a snapshot, or is too old.

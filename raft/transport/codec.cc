@@ -17,7 +17,7 @@
 namespace cairn::raft {
 namespace {
 
-// Differences of counters travel as signed numbers modulo 2^64, so that any two values can be told.
+// Deltas are signed and modulo 2^64, so any pair of values can be encoded.
 std::int64_t Step(std::uint64_t from, std::uint64_t to) { return static_cast<std::int64_t>(to - from); }
 std::uint64_t After(std::uint64_t from, std::int64_t step) { return from + static_cast<std::uint64_t>(step); }
 
@@ -25,7 +25,7 @@ absl::Status Malformed(std::string_view what) {
   return absl::DataLossError(fmt::format("a frame with a valid checksum makes no sense: {}", what));
 }
 
-// Proposal ids as columns, written one after the other.
+// Encodes proposal IDs as columns.
 class ProposalColumns {
  public:
   explicit ProposalColumns(wire::Proposals& out) : out_(out) {}
@@ -37,7 +37,7 @@ class ProposalColumns {
   }
 
  private:
-  // Searched from the back: neighbours nearly always come from one process, and there are a handful at most.
+  // Searches backwards: adjacent proposals usually share an origin, and there are few origins.
   std::uint32_t PlaceOf(std::uint64_t origin) {
     for (int place = out_.origins_size(); place-- > 0;) {
       if (out_.origins(place) == origin) return static_cast<std::uint32_t>(place);
@@ -179,8 +179,7 @@ class FrameWriter {
 
   void WriteBody(const TimeoutNow& /*in*/, wire::PeerMessage& out) { out.mutable_timeout_now(); }
 
-  // Made by whoever received a snapshot, for the core beside it. No peer says it: there would be no state to
-  // install behind the word.
+  // InstallSnapshot is created locally by a snapshot's receiver and never sent, since it carries no state.
   static void WriteBody(const InstallSnapshot& in, wire::PeerMessage& /*out*/) {
     CAIRN_ASSERT(false, "a snapshot at index={} on its way as a message", in.meta.last.index);
   }

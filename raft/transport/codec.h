@@ -11,20 +11,20 @@
 
 namespace cairn::raft {
 
-// Frames of the Exchange stream as bytes and back (proto/cairn/raft_wire.proto, README.md). Pure functions.
+// Pure functions that encode and decode the frames of a peer stream (docs/formats/peer-protocol.md).
 
 // The message to hand to gRPC; large payloads are referenced, not copied. REQUIRES: the entries of each
 // AppendRequest follow `previous` without a gap.
 grpc::ByteBuffer EncodeFrame(const Frame& frame);
 
-// What EncodeFrame() made; every checksum has been compared. Payloads point into the received bytes and keep
-// them alive. DataLoss: damaged, or not a frame. Whether the messages make sense is for the core to judge.
+// Decodes a frame and verifies all checksums. Payloads reference the received bytes and keep them alive.
+// DataLoss: damaged or malformed. The core validates the messages' meaning.
 absl::StatusOr<Frame> DecodeFrame(const grpc::ByteBuffer& buffer);
 
-// The same over bytes in one piece, kept alive by `owner`. Any bytes may come.
+// Decodes contiguous bytes that `owner` keeps alive. Safe on arbitrary input.
 absl::StatusOr<Frame> DecodeFrame(std::shared_ptr<const void> owner, std::string_view bytes);
 
-// About as many bytes as the message adds to a frame. An upper bound for any sensible content.
+// Approximate encoded size; an upper bound for realistic messages.
 std::size_t EstimateBytes(const PeerMessage& message);
 
 }  // namespace cairn::raft

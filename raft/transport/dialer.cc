@@ -20,7 +20,7 @@ void Dialer::SetTargets(std::vector<std::string> targets) {
   channel_.reset();
   pause_ = std::chrono::milliseconds(0);
   if (exchange_ != nullptr) {
-    if (!exchange_->agreed()) exchange_->Cancel();  // Its end dials the new ones.
+    if (!exchange_->agreed()) exchange_->Cancel();  // OnClosed() dials the new targets.
     return;
   }
   AskAgain();

@@ -13,9 +13,9 @@
 
 namespace cairn::raft {
 
-// Keeps calling one peer, at each of its addresses in turn. One with a higher id: at once when there is no
-// stream, then after pauses that grow. One with a lower id is expected to call us, and is only called after
-// it has not done so for TransportOptions::late_dial_pause: it may not know of us. In the loop's turn only.
+// Dials one peer, rotating through its addresses. A peer with a higher ID is dialled at once, then with
+// exponential backoff. A peer with a lower ID should dial this member, but may not know it yet, so it is
+// dialled after TransportOptions::late_dial_pause. Use only in a loop turn.
 class Dialer {
  public:
   Dialer(const Environment& environment, CompletionLoop& loop, ExchangeHost& host, NodeId peer)
@@ -24,13 +24,13 @@ class Dialer {
   Dialer(const Dialer&) = delete;
   Dialer& operator=(const Dialer&) = delete;
 
-  // As DialTargets() makes them. Another list is dialled at once; a stream that is up stays.
+  // Takes the result of DialTargets(). A changed list restarts dialling, but keeps an established stream.
   void SetTargets(std::vector<std::string> targets);
 
-  // The exchange that this dialer began is over.
+  // Call when a stream that this dialer opened has ended.
   void OnOver(const Exchange& exchange);
 
-  // The membership changed: whoever refused us may think otherwise now.
+  // Call after a membership change: a peer that rejected this member may now accept it.
   void AskAgain();
   // Breaks the stream if it was dialled with TLS.
   void RedialTls();
@@ -45,13 +45,13 @@ class Dialer {
   CompletionLoop& loop_;
   ExchangeHost& host_;
   const NodeId peer_;
-  bool dialled_tls_ = false;  // Of the last attempt.
+  bool dialled_tls_ = false;  // The last attempt used TLS.
   std::vector<std::string> targets_;
-  std::size_t target_ = 0;                      // Index of the one to dial.
+  std::size_t target_ = 0;                      // Index into targets_.
   std::shared_ptr<grpc::Channel> channel_;      // To targets_[target_]; null before it is dialled.
-  std::shared_ptr<Exchange> exchange_;          // The attempt under way, or the stream.
-  std::optional<CompletionLoop::Timer> timer_;  // Set while waiting to dial. Invariant: not both.
-  std::chrono::milliseconds pause_{0};          // Before the next attempt if the last one failed.
+  std::shared_ptr<Exchange> exchange_;          // The attempt in flight, or the established stream.
+  std::optional<CompletionLoop::Timer> timer_;  // Set while waiting to dial; exchange_ is then null.
+  std::chrono::milliseconds pause_{0};          // Current backoff.
 };
 
 }  // namespace cairn::raft

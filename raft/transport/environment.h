@@ -9,8 +9,7 @@
 
 namespace cairn::raft {
 
-// What all parts of one transport share. Filled in before the first thread starts and constant from then on;
-// outlives all parts.
+// The state shared by a transport's components. Constant once the threads start; outlives all components.
 struct Environment {
   TransportOptions options;
   TransportHooks hooks;
@@ -23,7 +22,7 @@ struct Environment {
   }
 };
 
-// What another process sent as text, made fit for a log: printable, one line, not long.
+// Sanitises a peer's text for logging: printable ASCII on one line, truncated.
 std::string Printable(std::string_view text);
 
 }  // namespace cairn::raft

@@ -13,7 +13,7 @@ namespace {
 
 constexpr char kExchangeMethod[] = "/cairn.raft.wire.Peer/Exchange";
 
-// Nobody sends more before it has introduced itself; strangers get no memory from us.
+// Limits the first message, so that an unidentified caller cannot make the decoder allocate much.
 constexpr std::size_t kMaxGreetingBytes = 4096;
 
 }  // namespace
@@ -39,7 +39,7 @@ void Exchange::StartTimer() {
   timer_ = loop_.After(environment_.options.hello_timeout, [self = weak_from_this()] {
     if (const auto exchange = self.lock()) {
       exchange->timer_.reset();
-      // One that we refused may stay on; why we did is the better reason.
+      // A rejected peer may keep the stream open; keep the rejection as the reason.
       if (exchange->reason_.empty()) exchange->reason_ = "it did not introduce itself in time";
       exchange->Cancel();
     }
@@ -79,7 +79,7 @@ void Exchange::OnRead(const grpc::ByteBuffer& message) {
     state_ = State::kRefused;
     refused_ = true;
     reason_ = Printable(frame->refused);
-    if (dialled()) return Cancel();  // The call is the other side's to finish, and it may not.
+    if (dialled()) return Cancel();  // Only the peer can finish the call, and it might never do so.
     host_.OnTurnedAway(reason_);
     return stream_->Finish(grpc::Status::OK);
   }
@@ -87,7 +87,7 @@ void Exchange::OnRead(const grpc::ByteBuffer& message) {
     Greet(*frame);
   } else {
     if (state_ == State::kConfirming) Agree();
-    // Without messages it was only the confirmation.
+    // A frame without messages is only the confirmation.
     if (agreed() && !frame->messages.empty()) link_->Receive(*std::move(frame), message.Length());
   }
   if (state_ != State::kRefused) DeferSmallWindowUpdates([this] { stream_->Read(); });
@@ -99,8 +99,8 @@ void Exchange::Greet(const Frame& frame) {
     return Refuse(absl::FailedPreconditionError(fmt::format(
         "member {:x} answers where member {:x} should: check the peer URLs", hello.member, *peer_)));
   }
-  // One stream for each pair. The higher id dials only where there is none, so nobody can take the place of a
-  // stream by pretending to be it.
+  // Each pair has one stream. The higher ID dials only if there is none, so a caller that claims that ID
+  // cannot displace an established stream.
   if (!dialled() && hello.member > environment_.self.self && host_.IsConnected(hello.member)) {
     return Refuse(absl::FailedPreconditionError(fmt::format(
         "member {:x} dialled member {:x}, but {}", hello.member, environment_.self.self, kAlreadyConnected)));
@@ -124,8 +124,8 @@ void Exchange::Greet(const Frame& frame) {
 }
 
 void Exchange::Agree() {
-  // On the accepting side the membership may have changed since the hello was let in, and whoever changed it
-  // could only end streams that were up. From here on this one is.
+  // The accepting side checks again: the membership may have changed since the hello, and a change closes
+  // only established streams.
   absl::StatusOr<std::shared_ptr<PeerLink>> link = host_.Admit(*hello_);
   if (!link.ok()) return Refuse(link.status());
   link_ = *std::move(link);
@@ -139,7 +139,7 @@ void Exchange::Agree() {
 void Exchange::BreakOff(const absl::Status& why) {
   state_ = State::kRefused;
   reason_ = MessageOf(why);
-  if (dialled()) return Cancel();  // Other frames are on their way out; the break alone has to say it.
+  if (dialled()) return Cancel();  // Other frames may be in flight, so no reason is sent.
   stream_->Finish(grpc::Status(grpc::StatusCode::DATA_LOSS, reason_));
 }
 
@@ -154,14 +154,14 @@ void Exchange::Refuse(const absl::Status& why) {
     return stream_->Finish(grpc::Status(code, reason_));
   }
   Write({.hello = {}, .refused = reason_, .messages = {}, .ping = {}, .pong = {}}, ByteStream::Last::kYes);
-  stream_->Read();  // Sees the other side's end.
+  stream_->Read();  // Detects the end of the stream.
 }
 
 void Exchange::Write(const Frame& frame, ByteStream::Last last) {
   if (stream_->ClaimWrite()) {
     stream_->Write(EncodeFrame(frame), last);
   } else {
-    // The answer to our hello can be here before gRPC says that the hello has left.
+    // The response to the hello can arrive before gRPC completes its write.
     waiting_ = Waiting{.frame = frame, .last = last};
   }
 }
@@ -177,7 +177,7 @@ void Exchange::OnWritten() {
 
 void Exchange::OnEnded(const grpc::Status& status) {
   if (timer_) loop_.Cancel(*std::exchange(timer_, std::nullopt));
-  // A proxy between the two may say the same code; only CheckHello()'s own sentence ends a member.
+  // A proxy may return the same code. Only CheckHello()'s own message may shut a member down.
   const bool removed =
       status.error_code() == grpc::StatusCode::PERMISSION_DENIED &&
       status.error_message().starts_with(fmt::format(

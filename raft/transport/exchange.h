@@ -14,50 +14,49 @@
 
 namespace cairn::raft {
 
-// Ends the refusal of a second stream, which is normal when two members dial each other at once.
+// Suffix of the error for a duplicate stream, which is normal when two members dial each other at once.
 inline constexpr std::string_view kAlreadyConnected =
     "there is a stream between them, and the lower id dials";
 
 class Exchange;
 
-// What an Exchange asks of whoever keeps the peers. In the loop's turn.
+// The callbacks from an Exchange to its owner. They run in a loop turn.
 class ExchangeHost {
  public:
   virtual ~ExchangeHost() = default;
 
-  // A call has come in, so the next one can be waited for.
+  // An incoming call has arrived, so the host can accept the next.
   virtual void OnAccepted(const std::shared_ptr<Exchange>& exchange) = 0;
 
-  // The link of whoever sent `hello`, or why we do not talk to it. May be asked again: the membership
-  // changes.
+  // Returns the link for the sender of `hello`, or the reason to reject it. May be called repeatedly, since
+  // the membership can change.
   virtual absl::StatusOr<std::shared_ptr<PeerLink>> Admit(const Hello& hello) = 0;
 
-  // Whether there is an agreed stream with the member.
+  // Whether a stream with the member is established.
   [[nodiscard]] virtual bool IsConnected(NodeId id) const = 0;
 
-  // A call that came in is of somebody who was admitted; it is not agreed yet.
+  // An incoming call's hello was admitted; the handshake is not yet complete.
   virtual void OnIntroduced(const std::shared_ptr<Exchange>& exchange) = 0;
 
-  // Both sides have agreed; the exchange is attached to its link. `replaced` is what it took the place of, or
-  // null.
+  // The handshake is complete and the exchange is attached to its link. `replaced` is the link's previous
+  // stream, or null.
   virtual void OnAgreed(const std::shared_ptr<Exchange>& exchange,
                         const std::shared_ptr<ByteStream>& replaced) = 0;
 
-  // A call that came in is turned away, by us or by its other side. Before that side hears of it.
+  // Either side rejected an incoming call. Called before the call is finished.
   virtual void OnTurnedAway(const std::string& reason) = 0;
 
-  // Over, in whatever state. `broken`: it was its link's stream until now.
+  // The stream has ended, in any state. `broken`: it was attached to its link.
   virtual void OnOver(const std::shared_ptr<Exchange>& exchange, bool broken) = 0;
 };
 
-// One stream of frames from its first byte to its end:
+// One peer stream (the Peer.Exchange RPC), from its handshake to its end:
 //
 //   dialling:   hello ->            <- hello   check, then an empty frame ->   frames
 //   accepting:  <- hello   check, hello ->          <- any frame               frames
 //
-// The dialling side's second frame tells the accepting one that it was accepted as well. Who refuses says
-// why: the accepting side with the status that ends the call, the dialling side with a frame. In the loop's
-// turn, but for Cancel().
+// The dialling side's second frame confirms the handshake. A rejection carries its reason: in the call's
+// status from the accepting side, in a frame from the dialling side. Loop turn only, except for Cancel().
 class Exchange final : public StreamEvents, public std::enable_shared_from_this<Exchange> {
  public:
   // Calls `peer` over `channel`.
@@ -69,33 +68,33 @@ class Exchange final : public StreamEvents, public std::enable_shared_from_this<
   static std::shared_ptr<Exchange> Accept(const Environment& environment, CompletionLoop& loop,
                                           ExchangeHost& host, const AcceptedStream::Request& request);
 
-  // Any thread. REQUIRES of an accepting one: OnAccepted() was called.
+  // Any thread. REQUIRES on the accepting side: OnAccepted() was called.
   void Cancel() { stream_->Cancel(); }
 
-  // The peer's, once it is known that it is one.
+  // Null until the peer is admitted.
   [[nodiscard]] const std::shared_ptr<PeerLink>& link() const { return link_; }
   [[nodiscard]] std::optional<Incarnation> incarnation() const {
     return hello_ ? std::optional(hello_->incarnation) : std::nullopt;
   }
 
-  // Why it ended: a refusal by either side, or what gRPC said. For logs.
+  // Why the stream ended, for logs: either side's rejection, or gRPC's error.
   [[nodiscard]] const std::string& reason() const { return reason_; }
   [[nodiscard]] bool refused() const { return refused_; }
-  // By the other side, because this node was removed from the cluster.
+  // Whether the peer rejected this member as removed from the cluster.
   [[nodiscard]] bool refused_as_removed() const { return refused_as_removed_; }
-  // Both sides had said yes, and when.
+  // Whether and when the handshake completed.
   [[nodiscard]] bool agreed() const { return agreed_at_.has_value(); }
   [[nodiscard]] std::optional<CompletionLoop::Clock::time_point> agreed_at() const { return agreed_at_; }
   [[nodiscard]] bool dialled() const { return peer_.has_value(); }
-  // Whom we called. REQUIRES: dialled().
+  // The dialled member. REQUIRES: dialled().
   [[nodiscard]] NodeId peer() const { return *peer_; }
 
  private:
   enum class State : std::uint8_t {
-    kConnecting,  // No word from the other side.
-    kConfirming,  // Accepting side: our hello has left, the other side's opinion of it is not known.
+    kConnecting,  // Waiting for the peer's hello.
+    kConfirming,  // Accepting side: hello sent, waiting for confirmation.
     kAgreed,
-    kRefused,  // By either side, or broken off: what still comes is not looked at.
+    kRefused,  // Rejected by either side, or aborted. Further frames are ignored.
   };
 
   Exchange(const Environment& environment, CompletionLoop& loop, ExchangeHost& host,
@@ -111,7 +110,7 @@ class Exchange final : public StreamEvents, public std::enable_shared_from_this<
   void Greet(const Frame& frame);
   void Agree();
   void Refuse(const absl::Status& why);
-  // After agreement: what came is damaged.
+  // Ends an established stream after a damaged frame.
   void BreakOff(const absl::Status& why);
   void Write(const Frame& frame, ByteStream::Last last = ByteStream::Last::kNo);
   void StartTimer();
@@ -119,11 +118,11 @@ class Exchange final : public StreamEvents, public std::enable_shared_from_this<
   const Environment& environment_;
   CompletionLoop& loop_;
   ExchangeHost& host_;
-  const std::optional<NodeId> peer_;  // Whom we call; empty on the accepting side.
+  const std::optional<NodeId> peer_;  // The dialled member; empty on the accepting side.
   std::shared_ptr<ByteStream> stream_;
   std::shared_ptr<PeerLink> link_;
-  std::optional<Hello> hello_;                  // The peer's, as link_.
-  std::optional<CompletionLoop::Timer> timer_;  // Cancels the stream unless both sides agree in time.
+  std::optional<Hello> hello_;                  // The peer's hello.
+  std::optional<CompletionLoop::Timer> timer_;  // Handshake timeout.
   struct Waiting {
     Frame frame;
     ByteStream::Last last;

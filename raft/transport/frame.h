@@ -10,14 +10,14 @@
 
 namespace cairn::raft {
 
-// What a member says of itself before anything else.
+// The handshake message, which identifies its sender.
 struct Hello {
   static constexpr std::uint32_t kProtocol = 1;
 
   std::uint32_t protocol = kProtocol;
   ClusterId cluster;
   NodeId member;
-  NodeId receiver;  // Whom the sender believes it is talking to.
+  NodeId receiver;  // The member that the sender expects to reach.
   Incarnation incarnation;
 
   friend bool operator==(const Hello&, const Hello&) = default;
@@ -26,10 +26,10 @@ struct Hello {
 // One gRPC message of the Exchange stream. Everything in it is optional.
 struct Frame {
   std::optional<Hello> hello;
-  std::string refused;  // Not empty: why the sender will not talk to the receiver, its last word.
+  std::string refused;  // If set, why the sender rejects the stream. No frame follows.
   std::vector<PeerMessage> messages;
 
-  // Microseconds on the clock of whoever sent the ping.
+  // Microseconds on the sender's clock.
   std::optional<std::uint64_t> ping;
   struct Pong {
     std::uint64_t ping = 0;  // As received.

@@ -14,7 +14,7 @@
 namespace cairn::raft {
 namespace {
 
-// Referenced rather than copied from here on; see FrameReader.
+// Frames of at least this size are referenced rather than copied.
 constexpr std::size_t kReferencedFrameBytes = 16 << 10;
 
 static_assert(std::endian::native == std::endian::little, "numbers are copied as they are");
@@ -31,15 +31,15 @@ T GetFixed(const char* in) {
   return value;
 }
 
-// Of the header and of the prefix before the checksum itself.
+// Covers the header, and the prefix up to the checksum field.
 std::uint64_t HeaderChecksum(std::string_view prefix, std::string_view header) {
   return Checksum(header, Checksum(prefix.substr(0, kFramePrefixBytes - sizeof(std::uint64_t))));
 }
 
 std::string_view View(const void* data, std::size_t size) { return {static_cast<const char*>(data), size}; }
 
-// A payload that gRPC refers to, and that some thread of gRPC's lets go. The flag says what gRPC's own
-// synchronisation does already, for tools that see only our code.
+// A payload that a slice references and a gRPC thread frees. The flag makes gRPC's synchronisation visible to
+// ThreadSanitizer.
 struct HeldPayload {
   Payload payload;
   std::atomic<bool> given;
@@ -48,7 +48,7 @@ struct HeldPayload {
 grpc::Slice ReferTo(const Payload& payload) {
   auto* held = new HeldPayload{.payload = payload, .given = false};
   held->given.store(true, std::memory_order_release);
-  // gRPC wants a pointer to bytes it could change; it never does.
+  // gRPC takes a mutable pointer but never writes through it.
   return {const_cast<char*>(payload.bytes().data()), payload.size(),
           [](void* user_data) {
             auto* given = static_cast<HeldPayload*>(user_data);
@@ -59,9 +59,9 @@ grpc::Slice ReferTo(const Payload& payload) {
           held};
 }
 
-// A row of neighbouring payloads that are copied, beginning at `from`.
+// Consecutive payloads that are small enough to copy.
 struct SmallRun {
-  std::size_t end;  // The first that is not part of it.
+  std::size_t end;  // Exclusive.
   std::size_t bytes = 0;
 };
 
@@ -82,7 +82,7 @@ void CopyRun(const std::vector<const Payload*>& payloads, std::size_t from, std:
   }
 }
 
-// gRPC hands out its slices as constant, also to whoever made them.
+// grpc::Slice offers only const access, even to a newly allocated slice.
 std::uint8_t* Writable(const grpc::Slice& slice) { return const_cast<std::uint8_t*>(slice.begin()); }
 
 }  // namespace
@@ -126,8 +126,7 @@ FrameReader::FrameReader(std::shared_ptr<const void> owner, std::string_view byt
 
 FrameReader::FrameReader(const grpc::ByteBuffer& buffer) {
   auto slices = std::make_shared<std::vector<grpc::Slice>>();
-  // Fails only for a compressed message that does not inflate; then there is nothing to read, and
-  // ReadHeader() says so.
+  // Fails only if decompression does. The reader is then empty, and ReadHeader() reports the error.
   if (!buffer.Dump(slices.get()).ok()) return;
   std::size_t total = 0;
   for (const grpc::Slice& slice : *slices) total += slice.size();

@@ -14,11 +14,11 @@
 
 #include "raft/base/payload.h"
 
-// What every message between members has in common: a prefix, a protobuf header, and payload bytes after it
-// (README.md draws it). Stateless functions; any thread.
+// The framing of peer and snapshot streams: a prefix, a protobuf header, then payload bytes
+// (docs/formats/peer-protocol.md). No shared state.
 namespace cairn::raft {
 
-// The first four bytes; tells one kind of stream from another and from noise.
+// The first four bytes, which identify the stream type.
 enum class FrameMagic : std::uint32_t {
   kExchange = 0x31465243,  // "CRF1"
   kSnapshot = 0x31535243,  // "CRS1"
@@ -26,24 +26,24 @@ enum class FrameMagic : std::uint32_t {
 
 inline constexpr std::size_t kFramePrefixBytes = 24;
 
-// A header that claims more is refused before it is parsed.
+// Larger headers are rejected before parsing.
 inline constexpr std::size_t kMaxHeaderBytes = 128 << 20;
 
-// Smaller payloads are copied behind the header, which costs less than a slice of their own (measured:
-// tests/bench/transport_codec_bench.cc); larger ones are sent from where they are.
+// Smaller payloads are copied, which is cheaper than a separate slice (tests/bench/transport_codec_bench.cc).
+// Larger ones are referenced.
 inline constexpr std::size_t kReferencedPayloadBytes = 1024;
 
-// The message to hand to gRPC. Payloads that it references live until gRPC has let go of it.
+// Builds a gRPC message, which keeps the payloads that it references alive.
 grpc::ByteBuffer JoinFrame(FrameMagic magic, const google::protobuf::MessageLite& header,
                            const std::vector<const Payload*>& payloads);
 
-// A received message, read once from front to back. Holds on to the bytes it came in.
+// Reads a received message sequentially, and keeps its bytes alive.
 class FrameReader {
  public:
-  // Bytes in one piece, kept alive by `owner`.
+  // Reads contiguous bytes that `owner` keeps alive.
   FrameReader(std::shared_ptr<const void> owner, std::string_view bytes);
-  // As received. A small message is copied into one block of its own size, so that an entry kept for long
-  // does not keep a read buffer of gRPC; a large one is referenced.
+  // Copies a small message, so that a long-lived entry does not pin a gRPC read buffer. References a large
+  // one.
   explicit FrameReader(const grpc::ByteBuffer& buffer);
   FrameReader(const FrameReader&) = delete;
   FrameReader& operator=(const FrameReader&) = delete;
@@ -52,8 +52,8 @@ class FrameReader {
   // not a frame, or damaged. REQUIRES: the first call.
   absl::StatusOr<std::string_view> ReadHeader(FrameMagic magic);
 
-  // The next `length` bytes, compared with `checksum`: referenced if they are in one piece, else copied.
-  // DataLoss: they are not there, or damaged.
+  // Verifies and returns the next `length` bytes: referenced if contiguous, else copied. DataLoss: truncated
+  // or damaged.
   absl::StatusOr<Payload> ReadPayload(std::uint64_t length, std::uint64_t checksum);
 
   // DataLoss if anything was not read.
@@ -70,10 +70,10 @@ class FrameReader {
 
   std::shared_ptr<const void> owner_;     // Keeps all of pieces_ alive.
   std::vector<std::string_view> pieces_;  // None is empty.
-  std::size_t piece_ = 0;                 // Where reading stands: in this piece,
-  std::size_t offset_ = 0;                // at this byte of it, which exists unless everything was read.
+  std::size_t piece_ = 0;                 // Index of the current piece.
+  std::size_t offset_ = 0;                // Offset of the next byte; inside that piece unless all is read.
   std::size_t remaining_ = 0;
-  std::string header_;  // If it had to be put together.
+  std::string header_;  // A copy of the header, if it spans pieces.
 };
 
 }  // namespace cairn::raft

@@ -9,25 +9,25 @@
 
 namespace cairn::raft {
 
-// Who this node is.
+// This member's identity in the peer handshake.
 struct Identity {
   ClusterId cluster;
   NodeId self;
   Incarnation incarnation;
 };
 
-// What is known about whoever says that it is `hello.member`. Nothing at all is no reason to refuse it: this
-// node may have been away while it joined, and may hear of that from nobody else.
+// The local record of the member that a hello names. An unknown member is not rejected: it may have joined
+// while this one was down, and may be the only source of that change.
 struct KnownMember {
-  bool removed = false;                    // From the cluster, for good.
-  std::optional<Incarnation> incarnation;  // Empty: it has not introduced itself yet.
+  bool removed = false;                    // Permanently removed from the cluster.
+  std::optional<Incarnation> incarnation;  // Empty before its first handshake.
 };
 
 Hello Introduce(const Identity& self, NodeId receiver);
 
-// Whether to talk to the sender of `hello`; if not, a sentence that both sides can log. PermissionDenied: it
-// was removed. FailedPrecondition: another protocol or cluster, addressed to somebody else, our own identity,
-// or a known member with another incarnation, that is, without the votes and entries it has promised to keep.
+// Validates `hello`; both sides can log the error. PermissionDenied: the sender was removed.
+// FailedPrecondition: a wrong protocol, cluster or receiver, this member's own ID, or a changed incarnation,
+// which means that the sender has lost its votes and acknowledged entries.
 absl::Status CheckHello(const Identity& self, const Hello& hello, const KnownMember& known);
 
 }  // namespace cairn::raft

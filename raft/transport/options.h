@@ -32,34 +32,33 @@ struct TransportOptions {
   bool external_listeners = false;
   TlsCredentialsFor tls_credentials;
 
-  // Answers the unary calls that come to the peer port; empty: they are refused as unimplemented. On the
-  // thread of the peers' streams; must not block. What it refers to outlives the transport.
+  // Handles unary calls on the peer port; if empty, they fail as unimplemented. Runs on the peer streams'
+  // thread and must not block. Its captures must outlive the transport.
   std::function<void(UnaryRequest request)> answer_unary;
 
-  std::size_t max_queue_bytes = 32 << 20;  // Waiting for one peer; a message that does not fit is dropped.
-  // A frame takes no further message beyond this. Until all of it has arrived the peer hears nothing, so it
-  // has to pass a slow link or two busy pollers well within an election timeout.
+  std::size_t max_queue_bytes = 32 << 20;  // Per peer; a message that does not fit is dropped.
+  // Batching limit. The peer sees no message until the whole frame arrives, so a frame must cross a slow link
+  // or two busy pollers well within an election timeout.
   std::size_t max_frame_bytes = 1 << 20;
-  std::size_t max_message_bytes = 64 << 20;  // One message; larger ones are dropped with a notice.
+  std::size_t max_message_bytes = 64 << 20;  // Larger messages are dropped and logged.
 
-  std::chrono::milliseconds reconnect_min{
-      50};  // Pause before the second attempt; the first one is immediate.
+  std::chrono::milliseconds reconnect_min{50};  // Initial backoff; the first attempt is immediate.
   std::chrono::milliseconds reconnect_max{500};
-  std::chrono::milliseconds refused_pause{1000};    // Before asking again a peer that refused us.
-  std::chrono::milliseconds late_dial_pause{1000};  // For a peer with a lower id to dial us.
-  std::chrono::milliseconds hello_timeout{2000};    // For a peer to introduce itself, connecting included.
+  std::chrono::milliseconds refused_pause{1000};    // Before redialling after a rejection.
+  std::chrono::milliseconds late_dial_pause{1000};  // Before dialling a peer with a lower ID.
+  std::chrono::milliseconds hello_timeout{2000};    // Covers connecting and the handshake.
 
   std::size_t snapshot_chunk_bytes = 256 << 10;
-  std::uint64_t snapshot_bytes_per_second = 0;  // Of all outgoing snapshots together; 0: as fast as it goes.
-  int snapshot_attempts = 5;  // With the receiver at the same place, then the transfer is given up.
+  std::uint64_t snapshot_bytes_per_second = 0;  // Shared by all outgoing snapshots; 0 is unlimited.
+  int snapshot_attempts = 5;                    // Attempts without progress before a transfer fails.
   std::chrono::milliseconds snapshot_retry_pause{200};
-  // A stream ends when the other side gives no sign for so long; its final check may take longer.
+  // Idle timeouts of a snapshot stream: during the transfer, and during the receiver's final verification.
   std::chrono::milliseconds snapshot_silence{15'000};
   std::chrono::milliseconds snapshot_finish_timeout{300'000};
-  std::size_t max_outgoing_snapshots = 2;  // At a time; more wait for their turn.
+  std::size_t max_outgoing_snapshots = 2;  // Concurrent transfers; others are queued.
 };
 
-// What the transport needs from its node. Set before Start() and never changed.
+// Callbacks from the transport to its owner. Set before Start() and never changed.
 struct TransportHooks {
   // StateMachine::OpenSnapshot() and ReceiveSnapshot(). Called on the snapshot thread; may block.
   std::function<absl::StatusOr<std::unique_ptr<SnapshotSource>>()> open_snapshot;
@@ -67,29 +66,25 @@ struct TransportHooks {
                                                               std::string_view manifest)>
       receive_snapshot;
 
-  // Whose word an incarnation is: the member's own, the first that it gave here, or that of SetPeers(), which
-  // counts more.
+  // The source of an incarnation: the member's first hello, or SetPeers(), which takes precedence.
   enum class IncarnationFrom : std::uint8_t { kMember, kMembership };
 
-  // A member introduces itself for the first time in this process's life, and is not refused for it: records
-  // its incarnation durably, to be given to SetPeers() after a restart, which may have forgotten where it had
-  // it from. The member is let in when OK is returned, else refused with the error's words, and may ask
-  // again; this first incarnation is held against it until SetPeers() names another. May be empty. Called on
-  // either of the transport's threads or on that of Start()'s queue; may
-  // block for the write of a small file.
+  // Durably records a member's incarnation at its first valid hello in this process. The owner passes it to
+  // SetPeers() after a restart, which may lose unflushed membership state. On an error the member is rejected
+  // with that message and may retry. Either way the incarnation is binding until SetPeers() names another.
+  // May be empty. Runs on a transport thread or that of Start()'s queue; may block to write a small file.
   std::function<absl::Status(NodeId member, Incarnation incarnation, IncarnationFrom from)>
       record_incarnation;
 
-  // Whether a member was removed from the cluster, as far as this node knows; may be empty. Any thread;
-  // must not block.
+  // Whether a member is known to have been removed. May be empty. Any thread; must not block.
   std::function<bool(NodeId member)> was_removed = nullptr;
 
-  // A member of the cluster refuses this node because it was removed. Once for each time it says so. May be
-  // empty. On the thread of the peers' streams; must not block.
+  // Called each time a peer rejects this member as removed. May be empty. Runs on the peer streams' thread;
+  // must not block.
   std::function<void(std::string_view reason)> told_of_removal = nullptr;
 
-  // Something a person should read: a refusal, a peer lost or found. Each is told once, not at every attempt.
-  // May be empty. Any thread; must not block.
+  // Logs an event for the operator, such as a rejection or a lost connection. Repeats are suppressed. May be
+  // empty. Any thread; must not block.
   enum class Severity : std::uint8_t { kInfo, kWarning };
   std::function<void(Severity severity, std::string_view sentence)> notice;
 };

@@ -112,7 +112,7 @@ std::shared_ptr<ByteStream> PeerLink::Attach(std::shared_ptr<ByteStream> stream)
     if (std::exchange(in_flight_, false)) Add(frames_failed_);
     old = std::exchange(stream_, std::move(stream));
   }
-  // What had left over the old stream may never arrive.
+  // Messages sent on the old stream may be lost.
   if (old != nullptr) Report({.unreachable = true, .refusals = {}});
   return old;
 }
@@ -125,7 +125,7 @@ bool PeerLink::Detach(const ByteStream& stream) {
     if (stream_.get() != &stream) return false;
     old = std::exchange(stream_, nullptr);
     if (std::exchange(in_flight_, false)) Add(frames_failed_);
-    // What had left may be lost as well: the core has to find out where the peer stands.
+    // Sent messages may be lost too, so the core must probe the peer's log.
     lost.unreachable = !Sabotaged("transport-hides-a-break");
     unreachable_told_ = true;
     for (PeerMessage& message : queue_.TakeAll()) Drop(std::move(message), lost);

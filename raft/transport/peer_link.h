@@ -17,34 +17,34 @@
 
 namespace cairn::raft {
 
-// This node's side of one pair: what waits for the peer, and the stream that carries it while there is one.
-// Frames are as large as it comes: while one is being written, messages gather for the next.
+// One peer's send queue and current stream. Messages that arrive during a write are batched into the next
+// frame.
 //
-// Thread-safe. Encoding and gRPC happen outside of the lock, on the thread that found the stream free: the
-// caller of Flush(), or the loop's when a write is done.
+// Thread-safe. Encoding and gRPC calls run outside the lock, on the thread that finds the stream idle: the
+// caller of Flush(), or the thread that completes a write.
 class PeerLink {
  public:
   PeerLink(NodeId id, const Environment& environment);
 
   [[nodiscard]] NodeId id() const { return id_; }
 
-  // Queues a message, or drops it and tells the replica.
+  // Queues a message, or drops it and notifies the replica.
   void Send(PeerMessage message) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Writes what waits as one frame, unless a write is in flight.
+  // Writes queued messages as one frame, unless a write is in flight.
   void Flush() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // From now on `stream` carries the messages. Returns the one that did until now, for the caller to cancel.
+  // Makes `stream` current. Returns the previous stream, for the caller to cancel.
   std::shared_ptr<ByteStream> Attach(std::shared_ptr<ByteStream> stream) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // `stream` is over. False if another one had taken its place; otherwise what waited is dropped and the
-  // replica told.
+  // Call when `stream` ends. Returns false if it was already replaced; otherwise drops the queue and notifies
+  // the replica.
   bool Detach(const ByteStream& stream) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // A frame that arrived over a stream of this peer.
+  // Delivers a frame from this peer to the replica.
   void Receive(Frame frame, std::size_t bytes);
 
-  // The write in flight on the attached stream has left; goes on with what gathered.
+  // Call when a write on the current stream completes. Starts the next.
   void Written() ABSL_LOCKS_EXCLUDED(mu_);
 
   void CountRefusal() { refused_.fetch_add(1, std::memory_order_relaxed); }
@@ -53,10 +53,10 @@ class PeerLink {
   [[nodiscard]] PeerStats stats() const ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
-  // Dropped messages as the replica has to hear of them.
+  // The events to report to the replica for dropped messages.
   struct Lost {
     bool unreachable = false;
-    std::vector<PeerMessage> refusals;  // From the peer, as it were.
+    std::vector<PeerMessage> refusals;  // Delivered as if the peer had sent them.
   };
   void Drop(PeerMessage message, Lost& lost) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Report(Lost lost) const;
@@ -67,9 +67,9 @@ class PeerLink {
 
   mutable absl::Mutex mu_;
   SendQueue queue_ ABSL_GUARDED_BY(mu_);
-  std::shared_ptr<ByteStream> stream_ ABSL_GUARDED_BY(mu_);  // Null while there is none.
-  bool in_flight_ ABSL_GUARDED_BY(mu_) = false;              // A frame of ours is being written to stream_.
-  bool unreachable_told_ ABSL_GUARDED_BY(mu_) = false;       // Since the last time it was reachable.
+  std::shared_ptr<ByteStream> stream_ ABSL_GUARDED_BY(mu_);  // Null while disconnected.
+  bool in_flight_ ABSL_GUARDED_BY(mu_) = false;              // A frame is being written to stream_.
+  bool unreachable_told_ ABSL_GUARDED_BY(mu_) = false;       // Reset when the peer is reachable again.
 
   std::atomic<std::uint64_t> bytes_sent_{0};
   std::atomic<std::uint64_t> bytes_received_{0};

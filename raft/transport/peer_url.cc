@@ -20,8 +20,7 @@ bool IsLiteral(int family, const std::string& host) {
   return inet_pton(family, host.c_str(), address) == 1;
 }
 
-// Letters, digits, dots, dashes and underscores: what a host name may have, and nothing that gRPC would read
-// as part of a target's syntax.
+// Accepts host name characters only, none of which is special in a gRPC target.
 bool IsName(std::string_view host) {
   return !host.empty() && std::ranges::all_of(host, [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||

@@ -15,7 +15,7 @@ class ChannelCredentials;
 
 namespace cairn::raft {
 
-// Where a member listens for its peers.
+// The address at which a member listens for peers.
 struct PeerUrl {
   enum class HostKind : std::uint8_t { kIpv4, kIpv6, kName, kUnix };
 
@@ -23,7 +23,7 @@ struct PeerUrl {
   std::uint16_t port = 0;
   HostKind kind = HostKind::kName;
   bool tls = false;
-  std::string path{};  // Of a unix socket, whose host is "localhost".
+  std::string path{};  // Set for a unix socket, whose host is "localhost".
 
   [[nodiscard]] std::string host_and_port() const;  // IPv6 in brackets; unix:PATH for a socket.
 
@@ -33,12 +33,11 @@ struct PeerUrl {
 // The credentials for a new connection to an https:// URL. Any thread.
 using TlsCredentialsFor = std::function<std::shared_ptr<grpc::ChannelCredentials>(const PeerUrl& url)>;
 
-// Reads http(s)://host:port and unix(s)://path. InvalidArgument with a sentence for everything else.
+// Parses http(s)://host:port and unix(s)://path. InvalidArgument otherwise.
 absl::StatusOr<PeerUrl> ParsePeerUrl(std::string_view text);
 
-// What to dial to reach any of them, as names for gRPC to try in turn: literal addresses of one family share
-// one name, and gRPC tries them one after the other by itself. An https:// URL stays a URL, since the
-// certificate has to match its host, and comes first.
+// Returns the gRPC targets to try, in order. Literal addresses of one family share a target, within which
+// gRPC fails over. TLS URLs come first and stay URLs, since the certificate must match the host.
 std::vector<std::string> DialTargets(const std::vector<PeerUrl>& urls);
 inline bool IsTlsTarget(std::string_view target) {
   return target.starts_with("https://") || target.starts_with("unixs://");

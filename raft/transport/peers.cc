@@ -12,19 +12,18 @@
 namespace cairn::raft {
 namespace {
 
-// Calls that have come in, agreed or not; more are turned away until some are over.
+// Limits open incoming calls, established or not.
 constexpr std::size_t kMaxAccepted = 256;
 
-// Of those, calls that have not introduced themselves. gRPC gathers a whole message before we see how long it
-// is, so each of them can make us hold one of the longest. For one more, the oldest has to go: a member's
-// first message comes with its call, and it gets in however many come that say nothing.
+// Limits incoming calls that await a hello. gRPC buffers a whole message before exposing its length, so each
+// can hold a maximum-size message. A new call evicts the oldest. A real member sends its hello at once, so
+// idle callers cannot lock it out.
 constexpr std::size_t kMaxStrangers = 16;
 
-// Nodes of the cluster that the membership does not name. A cluster that is changed while a member is away
-// gives it a few; those that are not connected make room for others.
+// Limits guests. A member that missed membership changes sees only a few. Disconnected guests are evicted.
 constexpr std::size_t kMaxGuests = 16;
 
-// Different sentences about strangers that are remembered so as not to repeat them.
+// Limits the rejection reasons kept for log deduplication.
 constexpr std::size_t kMaxRemembered = 64;
 
 // A member that is back within this time has merely restarted, and causes no warning.
@@ -151,7 +150,7 @@ absl::StatusOr<std::shared_ptr<PeerLink>> Peers::Admit(const Hello& hello) {
   {
     absl::MutexLock lock(&mu_);
     CAIRN_ASSIGN_OR_RETURN(Member* const member, Recognise(hello, removed));
-    // Held against it even if it cannot be recorded: it may already be the one that we have counted.
+    // The incarnation is binding even if recording fails: its votes or acknowledgements may already count.
     if (!member->introduced || member->introduced->incarnation != hello.incarnation) {
       member->introduced = {.incarnation = hello.incarnation};
     }
@@ -219,7 +218,7 @@ void Peers::OnAgreed(const std::shared_ptr<Exchange>& exchange, const std::share
     CAIRN_PROBE("peer_stream_replaced");
     replaced->Cancel();
   }
-  // One with a link of before, if the peer was removed and added meanwhile. Nobody would end it any more.
+  // If the peer was removed and added again, a stream on its old link may remain. Only this closes it.
   std::shared_ptr<Exchange>& current = agreed_[id];
   if (current != nullptr && current != exchange) current->Cancel();
   current = exchange;
@@ -250,7 +249,7 @@ void Peers::TellWhy(const Exchange& exchange, bool broken) {
     environment_.hooks.told_of_removal(exchange.reason());
   }
   if (exchange.refused()) {
-    if (!exchange.dialled()) return;  // Said when it was turned away.
+    if (!exchange.dialled()) return;  // Already logged by OnRejected().
     return TellOnce(exchange.peer(), SeverityOfRefusal(exchange.reason()), exchange.reason());
   }
   if (broken) {
@@ -269,7 +268,7 @@ void Peers::TellWhy(const Exchange& exchange, bool broken) {
 
 void Peers::AskWhetherItLives(const std::shared_ptr<PeerLink>& link) {
   const std::vector<std::string> targets = Targets(link->id());
-  // A peer that still answers anywhere is not dead.
+  // The peer is down only if all its addresses refuse the connection.
   auto refused_to_come = std::make_shared<std::size_t>(targets.size());
   for (const std::string& target : targets) {
     auto question = std::make_shared<std::shared_ptr<Reachability>>();
@@ -289,7 +288,7 @@ void Peers::AskWhetherItLives(const std::shared_ptr<PeerLink>& link) {
 
 bool Peers::MayTalk(const Exchange& exchange) const {
   const NodeId id = exchange.link()->id();
-  if (WasRemoved(id)) return false;  // It is told so when it comes again.
+  if (WasRemoved(id)) return false;  // Its next handshake reports the removal.
   absl::MutexLock lock(&mu_);
   const Member* const member = Known(id);
   if (member == nullptr || member->link != exchange.link()) return false;
@@ -322,7 +321,7 @@ void Peers::RedialTls() {
 
 void Peers::Close() {
   closed_ = true;
-  dialers_.clear();  // Cancels what they have under way.
+  dialers_.clear();  // Cancels their streams.
   for (const auto& exchange : accepted_) exchange->Cancel();
   for (const auto& question : questions_) question->Cancel();
 }

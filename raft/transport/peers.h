@@ -21,12 +21,11 @@
 
 namespace cairn::raft {
 
-// The other members: who they are, a link to each, and the streams under way. Decides who is let in, who is
-// dialled, and what a broken stream means. The methods of ExchangeHost and those that say so run in the
-// loop's turn.
+// Owns the links, dialers and streams to the other members. Admits incoming streams and handles broken ones.
+// The ExchangeHost methods run in a loop turn.
 //
-// Beside the members that SetPeers() names there are guests: nodes of the cluster that came by themselves.
-// This node may be behind, and then it hears only from them how the membership has changed.
+// It also admits guests: members of the same cluster that SetPeers() does not list. A lagging member may be
+// able to learn of a membership change only from them.
 class Peers final : public ExchangeHost {
  public:
   Peers(const Environment& environment, CompletionLoop& loop) : environment_(environment), loop_(loop) {}
@@ -35,36 +34,35 @@ class Peers final : public ExchangeHost {
   void SetPeers(const std::vector<PeerPort::Peer>& peers) ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] std::shared_ptr<PeerLink> Find(NodeId id) const ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] std::vector<std::shared_ptr<PeerLink>> Links() const ABSL_LOCKS_EXCLUDED(mu_);
-  [[nodiscard]] std::vector<PeerStats> Stats() const ABSL_LOCKS_EXCLUDED(mu_);  // Of the members.
+  [[nodiscard]] std::vector<PeerStats> Stats() const ABSL_LOCKS_EXCLUDED(mu_);  // Excludes guests.
   [[nodiscard]] std::vector<std::string> Targets(NodeId id) const ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] std::uint64_t strangers() const { return strangers_.load(std::memory_order_relaxed); }
 
-  // Any thread: snapshot streams ask, too. Has the incarnation of a member recorded the first time, which may
-  // wait for the disk.
+  // Any thread; snapshot streams use it too. May block on the disk to record a new incarnation.
   absl::StatusOr<std::shared_ptr<PeerLink>> Admit(const Hello& hello) override ABSL_LOCKS_EXCLUDED(mu_);
 
   [[nodiscard]] bool IsConnected(NodeId id) const override ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Tells a person of somebody who was turned away, unless the same was said lately. Any thread.
+  // Counts and logs a rejected incoming stream, suppressing repeated reasons. Any thread.
   void TellOfStranger(const std::string& reason) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // In the loop's turn. Waits for calls of Exchange, with `request` for each.
+  // Loop turn only. Accepts Exchange calls, using `request` for each.
   void Listen(AcceptedStream::Request request);
 
-  // In the loop's turn. Cancels everything; nothing new begins.
+  // Loop turn only. Cancels all streams and stops accepting and dialling.
   void Close();
   void RedialTls();
 
  private:
   struct Introduced {
     Incarnation incarnation;
-    bool recorded = false;  // TransportHooks::record_incarnation said OK.
+    bool recorded = false;  // TransportHooks::record_incarnation succeeded.
   };
   struct Member {
     std::shared_ptr<PeerLink> link;
     std::vector<std::string> targets;
-    std::optional<Incarnation> incarnation;  // From the membership,
-    std::optional<Introduced> introduced;    // or, until it has one, the first that was seen.
+    std::optional<Incarnation> incarnation;  // From the membership.
+    std::optional<Introduced> introduced;    // The first seen; used until the membership has one.
     [[nodiscard]] std::optional<Incarnation> known() const {
       if (incarnation || !introduced) return incarnation;
       return introduced->incarnation;
@@ -79,7 +77,7 @@ class Peers final : public ExchangeHost {
   void OnOver(const std::shared_ptr<Exchange>& exchange, bool broken) override;
 
   void AcceptNext();
-  // Who sent it, or why we do not talk to it. `removed` is what WasRemoved() says of it.
+  // Returns the sender of `hello`, or the reason to reject it. `removed` is the result of WasRemoved().
   absl::StatusOr<Member*> Recognise(const Hello& hello, bool removed) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   // Null if there are too many guests.
   Member* Welcome(NodeId id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -91,7 +89,7 @@ class Peers final : public ExchangeHost {
   // Brings streams and dialers in line with the members.
   void Reconcile() ABSL_LOCKS_EXCLUDED(mu_);
   void AskWhetherItLives(const std::shared_ptr<PeerLink>& link);
-  // Of a member, once until it is connected again.
+  // Logs a message about a member, unless it repeats the last one since the member was connected.
   void TellOnce(NodeId id, Environment::Severity severity, const std::string& sentence);
   void TellWhy(const Exchange& exchange, bool broken);
   [[nodiscard]] bool MayTalk(const Exchange& exchange) const ABSL_LOCKS_EXCLUDED(mu_);
@@ -110,11 +108,11 @@ class Peers final : public ExchangeHost {
   AcceptedStream::Request request_;
   bool closed_ = false;
   std::map<NodeId, std::unique_ptr<Dialer>> dialers_;
-  std::set<std::shared_ptr<Exchange>> accepted_;        // Calls that came in and are not over.
-  std::deque<std::shared_ptr<Exchange>> strangers_in_;  // Those that are not introduced, oldest first.
-  std::map<NodeId, std::shared_ptr<Exchange>> agreed_;  // The stream of each peer that has one.
+  std::set<std::shared_ptr<Exchange>> accepted_;        // Open incoming calls.
+  std::deque<std::shared_ptr<Exchange>> strangers_in_;  // Awaiting a hello, oldest first.
+  std::map<NodeId, std::shared_ptr<Exchange>> agreed_;  // Each connected peer's stream.
   std::set<std::shared_ptr<Reachability>> questions_;
-  std::map<NodeId, std::string> told_;  // The last thing said about a member that is not connected.
+  std::map<NodeId, std::string> told_;  // Last message logged for each disconnected member.
   std::map<NodeId, CompletionLoop::Clock::time_point> unreachable_since_;
 };
 

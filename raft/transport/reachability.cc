@@ -9,10 +9,10 @@
 namespace cairn::raft {
 namespace {
 
-// Nobody serves this; that a server says so is the answer.
+// Deliberately unimplemented: the error proves that a server is listening.
 constexpr char kProbeMethod[] = "/cairn.raft.wire.Peer/AreYouThere";
 
-// A refusal comes at once; who has not answered by then is busy or silent, and heartbeats will tell.
+// A refused connection fails at once. Slower failures are left to Raft's heartbeats.
 constexpr std::chrono::milliseconds kPatience{500};
 
 Reachability::Answer Judge(const grpc::Status& status) {
@@ -21,7 +21,7 @@ Reachability::Answer Judge(const grpc::Status& status) {
     return Reachability::Answer::kUnknown;
   }
   if (status.error_code() != grpc::StatusCode::UNAVAILABLE) return Reachability::Answer::kAlive;
-  // A name that nobody could look up says nothing about the peer.
+  // A DNS failure does not show that the peer is down.
   const bool no_address = status.error_message().find("DNS") != std::string::npos;
   return no_address ? Reachability::Answer::kUnknown : Reachability::Answer::kRefused;
 }

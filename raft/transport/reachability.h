@@ -14,15 +14,14 @@
 
 namespace cairn::raft {
 
-// Finds out whether anybody listens where a peer should, over a connection of its own: asked when a stream
-// broke, since a peer that was killed refuses within a millisecond while one behind a broken network is
-// silent.
+// Probes a peer's address over a new connection after a stream breaks. A killed peer's host refuses the
+// connection within a millisecond, whereas a partitioned one does not respond.
 class Reachability final : public CompletionTag {
  public:
   enum class Answer : std::uint8_t {
-    kAlive,    // Something that speaks gRPC answered.
-    kRefused,  // Connecting was refused or reset, and not for lack of time or of an address.
-    kUnknown,  // Silence, or asked in vain.
+    kAlive,    // A gRPC server responded.
+    kRefused,  // The connection was refused or reset.
+    kUnknown,  // Timeout, cancellation or DNS failure.
   };
 
   // Calls `done` once, in the loop's turn. The owner keeps the result alive until then and may Cancel() it.
@@ -30,7 +29,7 @@ class Reachability final : public CompletionTag {
                                            const std::string& target, absl::AnyInvocable<void(Answer)> done);
   ~Reachability();
 
-  // `done` comes soon, with kUnknown.
+  // Completes the probe soon, with kUnknown.
   void Cancel() { context_.TryCancel(); }
 
  private:
@@ -43,7 +42,7 @@ class Reachability final : public CompletionTag {
   grpc::ByteBuffer response_;
   grpc::Status status_;
   absl::AnyInvocable<void(Answer)> done_;
-  std::shared_ptr<Reachability> keep_;  // While the call is in flight.
+  std::shared_ptr<Reachability> keep_;  // Self-reference while the call is in flight.
 };
 
 }  // namespace cairn::raft

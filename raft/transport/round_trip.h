@@ -12,18 +12,18 @@
 
 namespace cairn::raft {
 
-// Measures round trips on one stream by marks that ride on frames which leave anyway. Thread-safe.
+// Measures a stream's round-trip time with pings piggybacked on regular frames. Thread-safe.
 class RoundTripMeter {
  public:
   using Clock = std::chrono::steady_clock;
 
-  // Adds to an outgoing frame what is due: a ping now and then, the answer to the peer's.
+  // Adds a periodic ping and any pending pong to an outgoing frame.
   void Mark(Frame& frame, Clock::time_point now);
 
-  // Takes in what an incoming frame brought.
+  // Processes the ping and pong of an incoming frame.
   void See(const Frame& frame, Clock::time_point now);
 
-  // Another stream: what is outstanding on the old one will not be answered.
+  // Discards outstanding pings when the stream is replaced.
   void Restart();
 
   [[nodiscard]] RoundTripHistogram histogram() const;
@@ -33,8 +33,8 @@ class RoundTripMeter {
 
   mutable absl::Mutex mu_;
   std::optional<Clock::time_point> last_ping_ ABSL_GUARDED_BY(mu_);
-  std::optional<std::uint64_t> outstanding_ ABSL_GUARDED_BY(mu_);  // Our ping without an answer.
-  std::optional<std::uint64_t> owed_ ABSL_GUARDED_BY(mu_);         // The peer's ping that we have to return.
+  std::optional<std::uint64_t> outstanding_ ABSL_GUARDED_BY(mu_);  // The local ping that awaits its pong.
+  std::optional<std::uint64_t> owed_ ABSL_GUARDED_BY(mu_);         // The peer's ping, to be echoed.
   Clock::time_point owed_since_ ABSL_GUARDED_BY(mu_);
   RoundTripHistogram histogram_ ABSL_GUARDED_BY(mu_);
 };

@@ -10,7 +10,7 @@
 namespace cairn::raft {
 namespace {
 
-// For messages without payloads, beyond the bound.
+// Extra capacity for messages without payloads.
 constexpr std::size_t kReserveBytes = 1 << 20;
 
 template <typename Body>
@@ -36,8 +36,7 @@ std::optional<SendQueue::Kind> SendQueue::KindOf(const PeerMessage& message) {
 }
 
 bool SendQueue::Supersedes(Kind kind, const PeerMessage& newer, const PeerMessage& older) {
-  // A later round confirms the earlier ones, a greater match includes the smaller one; but only within a
-  // term.
+  // Within one term, a later round or a higher match index implies the earlier ones.
   if (!Sabotaged("transport-drops-acknowledgement-of-another-term") &&
       std::get<Message>(newer).term != std::get<Message>(older).term)
     return false;
@@ -65,7 +64,7 @@ SendQueue::Pushed SendQueue::Push(PeerMessage& message) {
   }
   const std::size_t bytes = EstimateBytes(message);
   const std::size_t bound = CarriesPayloads(message) ? max_bytes_ : max_bytes_ + kReserveBytes;
-  // A single message may be larger than the bound; alone it still goes.
+  // An empty queue accepts a message of any size.
   if (!Sabotaged("transport-queues-without-bound") && bytes_ + bytes > bound && !items_.empty())
     return Pushed::kFull;
   if (kind) newest_[*kind] = popped_ + items_.size();

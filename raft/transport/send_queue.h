@@ -11,18 +11,17 @@
 
 namespace cairn::raft {
 
-// What waits for one peer: bounded, in order, and without what a newer message makes pointless. A heartbeat,
-// a heartbeat reply or an acknowledgement takes the place of the one that still waits, so that a slow peer
-// finds the newest and not a backlog. Not thread-safe.
+// A bounded FIFO queue of messages for one peer. A heartbeat, heartbeat reply or acknowledgement replaces a
+// queued one that it supersedes, so a slow peer gets the newest instead of a backlog. Not thread-safe.
 class SendQueue {
  public:
-  // Bytes as EstimateBytes() counts them. Messages without payloads may exceed the bound by a little: there
-  // is always room for elections and heartbeats beside bulk.
+  // Sizes come from EstimateBytes(). Messages without payloads have a reserve above `max_bytes`, so that bulk
+  // data cannot block elections and heartbeats.
   explicit SendQueue(std::size_t max_bytes) : max_bytes_(max_bytes) {}
 
   enum class Pushed : std::uint8_t { kAdded, kReplaced, kFull };
 
-  // kFull leaves `message` as it was; otherwise it is taken.
+  // Moves from `message` unless the result is kFull.
   Pushed Push(PeerMessage& message);
 
   // The oldest messages, as many as fit into `max_bytes`, at least one.
@@ -32,7 +31,7 @@ class SendQueue {
 
   [[nodiscard]] bool empty() const { return items_.empty(); }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
-  // Enough room again to call an overflow over.
+  // Whether the queue has drained enough to end an overflow.
   [[nodiscard]] bool relaxed() const { return bytes_ <= max_bytes_ / 2; }
 
  private:
@@ -40,7 +39,7 @@ class SendQueue {
     PeerMessage message;
     std::size_t bytes;
   };
-  // Kinds of which the newest wins.
+  // The message kinds that can be superseded.
   enum Kind : std::uint8_t { kHeartbeat, kHeartbeatReply, kAcknowledgement, kKinds };
 
   static std::optional<Kind> KindOf(const PeerMessage& message);
@@ -52,7 +51,7 @@ class SendQueue {
   std::deque<Item> items_;
   std::size_t bytes_ = 0;  // Sum over items_.
   std::uint64_t popped_ = 0;
-  // Of each kind the newest that was added, counted from the first message ever; waiting if >= popped_.
+  // Absolute position of the newest message of each kind; still queued if >= popped_.
   std::array<std::optional<std::uint64_t>, kKinds> newest_;
 };
 

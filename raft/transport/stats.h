@@ -9,7 +9,7 @@
 
 namespace cairn::raft {
 
-// Round trips in buckets that double: bucket i counts those of at most 100 µs · 2^i, the last one everything.
+// Round-trip times: bucket i counts those of at most 100 µs · 2^i, the last bucket the rest.
 struct RoundTripHistogram {
   static constexpr std::size_t kBuckets = 17;
   static constexpr std::chrono::microseconds kFirstBound{100};
@@ -18,30 +18,30 @@ struct RoundTripHistogram {
   std::uint64_t sum_microseconds = 0;
 };
 
-// What passed between this node and one peer since the peer was named in SetPeers().
+// Traffic counters for one peer, since SetPeers() added it.
 struct PeerStats {
   NodeId id;
-  bool connected = false;  // A stream is up: both sides have introduced themselves.
+  bool connected = false;  // A stream has completed its handshake.
   std::uint64_t bytes_sent = 0;
   std::uint64_t bytes_received = 0;
   std::uint64_t frames_sent = 0;
   std::uint64_t frames_received = 0;
   std::uint64_t messages_sent = 0;
   std::uint64_t messages_received = 0;
-  std::uint64_t messages_dropped = 0;   // Never left: no stream, or the queue was full.
-  std::uint64_t messages_replaced = 0;  // Overtaken in the queue by a newer one of the same kind.
-  std::uint64_t frames_failed = 0;      // Sending began and the stream broke; what arrived is unknown.
+  std::uint64_t messages_dropped = 0;   // Not sent: no stream, or a full queue.
+  std::uint64_t messages_replaced = 0;  // Superseded in the queue.
+  std::uint64_t frames_failed = 0;      // The stream broke during the write; delivery is unknown.
   std::uint64_t streams_opened = 0;
   std::uint64_t streams_broken = 0;
   std::uint64_t streams_refused = 0;  // By us or by the peer.
-  std::uint64_t queue_bytes = 0;      // Waiting now.
+  std::uint64_t queue_bytes = 0;      // A gauge.
   RoundTripHistogram round_trip;
 };
 
 struct SnapshotStats {
   std::uint64_t sent = 0;
-  std::uint64_t send_failures = 0;  // Given up.
-  std::uint64_t send_resumes = 0;   // Broken and begun again where they stood.
+  std::uint64_t send_failures = 0;  // Abandoned transfers.
+  std::uint64_t send_resumes = 0;   // Transfers resumed after an interruption.
   std::uint64_t received = 0;
   std::uint64_t receive_failures = 0;  // Ended before the last byte, for whatever reason.
   std::uint64_t bytes_sent = 0;
@@ -51,7 +51,7 @@ struct SnapshotStats {
 struct TransportStats {
   std::vector<PeerStats> peers;  // In order of id.
   SnapshotStats snapshots;
-  std::uint64_t strangers_refused = 0;  // Streams that never became those of a peer.
+  std::uint64_t strangers_refused = 0;  // Incoming streams rejected in the handshake.
 };
 
 }  // namespace cairn::raft

@@ -26,7 +26,7 @@ namespace {
 
 struct Listener {
   PeerUrl url;
-  int port = 0;  // As bound; 0 if it could not be.
+  int port = 0;  // The bound port; 0 if binding failed.
 };
 
 absl::StatusOr<std::vector<Listener>> ParseListeners(const std::vector<std::string>& texts) {
@@ -77,7 +77,7 @@ struct Transport::State {
   grpc::AsyncGenericService other_service;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> external;
   grpc::ServerCompletionQueue* arrivals = nullptr;  // The peer loop's own queue.
-  std::unique_ptr<grpc::Server> server;             // Destroyed first: its calls refer to what is above.
+  std::unique_ptr<grpc::Server> server;             // Destroyed first: its calls use the fields above.
 };
 
 absl::Status Transport::State::Listen(grpc::CompletionQueue* busy) {
@@ -159,9 +159,9 @@ void Transport::Stop() {
     state_->sender.Close();
     state_->receiver.Close();
   });
-  // Ends the calls that came in and the waiting for more; a deadline that has passed means at once.
+  // An expired deadline cancels incoming calls and pending accepts at once.
   state_->server->Shutdown(std::chrono::system_clock::now());
-  state_->snapshot_loop.Stop();  // First: the other one tells it of arrivals, and does its I/O.
+  state_->snapshot_loop.Stop();  // First, since the peer loop accepts its calls and does its I/O.
   state_->peer_loop.Stop();
 }
 

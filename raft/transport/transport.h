@@ -16,26 +16,21 @@ class CompletionQueue;
 
 namespace cairn::raft {
 
-// The streams to the other members over gRPC: one bidirectional stream for each pair, and one more stream, on
-// a connection of its own, for each snapshot under way. The lower id dials; where that does not lead to a
-// stream the other one tries as well, since the lower one may not know of it. Whoever is of the cluster is
-// let in, named by SetPeers() or not, unless it was removed.
+// The gRPC transport between members: one bidirectional stream per pair, and a separate connection per
+// snapshot in flight. The lower ID dials. It may not know the higher ID yet, so that dials too after a delay.
+// Any member of the cluster that was not removed is admitted, even if SetPeers() does not list it.
 //
-// Best effort, as PeerPort says. Messages that go over one stream arrive in the order in which they were
-// sent, except that a heartbeat or an acknowledgement takes the place of an older one that still waits. What
-// cannot be sent is dropped, and:
-// - OnPeerUnreachable() is called once for each time a stream breaks or the queue begins to overflow;
-// - ForwardedProposals that certainly did not leave come back at once as ForwardRefused from that peer, with
-//   `overloaded` set;
-// - OnStreamBroken() is called if a stream broke and a connection attempt made right then was refused or
-// reset.
+// Delivery is best effort. Messages on one stream arrive in order, except that a heartbeat or acknowledgement
+// replaces an older queued one. Messages that cannot be sent are dropped, and:
+// - OnPeerUnreachable() is called each time a stream breaks or the queue starts to overflow;
+// - ForwardedProposals that were certainly not sent return as that peer's ForwardRejected, with `overloaded`;
+// - OnStreamBroken() is called if a stream broke and an immediate new connection was refused or reset.
 //
-// Threads: one for the peers' connections and, if nobody else does, their streams ("cairn-peers"), one for
-// snapshots and all their blocking work ("cairn-snapshot"); both are joined by Stop(). Send(), Flush(),
-// SendSnapshot(), CancelSnapshot(), SetPeers() and stats() may be called from any thread, but order is only
-// promised between calls from one. ReplicaEvents is called from both threads, from that of Start()'s queue
-// and, for what is refused on the spot, from within Send() or Flush(). It must not wait for
-// another event.
+// The thread "cairn-peers" handles connections, and streams unless Start() gets a shared queue.
+// "cairn-snapshot" handles snapshots and their blocking I/O. Stop() joins both. The PeerPort methods and
+// stats() are thread-safe; order is guaranteed only per calling thread. ReplicaEvents is called from both
+// threads, from the shared queue's thread, and from within Send() or Flush() for immediate rejections. It
+// must not wait for another event.
 class Transport final : public PeerPort {
  public:
   Transport(TransportOptions options, TransportHooks hooks);
@@ -43,12 +38,11 @@ class Transport final : public PeerPort {
   Transport(const Transport&) = delete;
   Transport& operator=(const Transport&) = delete;
 
-  // Listens and begins to connect. `events` outlives Stop(). InvalidArgument: a URL that we cannot use.
-  // Unavailable: the address is in use or not ours. After an error nothing runs. REQUIRES: called once.
+  // Starts listening and dialling. `events` must outlive Stop(). InvalidArgument: a bad URL. Unavailable: the
+  // address is in use or not local. After an error nothing runs. REQUIRES: called once.
   //
-  // `busy`: a queue that a thread of the process serves anyway, at least until Stop() has returned, with a
-  // raft::CompletionTag for each operation. The peers' streams live there then: a thread of their own would
-  // be woken for everybody's I/O (raft/transport/grpc/completion_loop.h).
+  // If set, `shared_queue` carries the peer streams, which saves wake-ups (grpc/completion_loop.h). Another
+  // thread must poll it until Stop() returns, and treat each tag as a CompletionTag.
   absl::Status Start(ReplicaEvents& events, grpc::CompletionQueue* busy = nullptr);
 
   // Breaks all streams, stops listening and joins the threads; no event comes afterwards. Drains nothing.
@@ -64,15 +58,14 @@ class Transport final : public PeerPort {
   void Send(NodeId to, PeerMessage message) override;
   void Flush() override;
 
-  // A second call for the same peer replaces the first, which is then not answered.
+  // A second call for the same peer replaces the first, which then gets no OnSnapshotSent().
   void SendSnapshot(NodeId to, Term term) override;
   void CancelSnapshot(NodeId to) override;
 
-  // May be called before Start(). The node itself may be in the list; it is skipped. URLs that cannot be used
-  // are skipped with a notice.
+  // May be called before Start(). Skips this member itself; logs and skips invalid URLs.
   void SetPeers(std::vector<Peer> peers) override;
 
-  // As bound, ports filled in. REQUIRES: Start() returned OK.
+  // The bound URLs, with actual ports. REQUIRES: Start() returned OK.
   [[nodiscard]] std::vector<std::string> listen_urls() const;
 
   [[nodiscard]] TransportStats stats() const;

@@ -7,7 +7,7 @@
 namespace cairn::raft {
 namespace {
 
-// More at a time are refused.
+// Limits concurrent calls.
 constexpr std::size_t kMaxCalls = 64;
 
 }  // namespace
@@ -67,7 +67,7 @@ class UnaryCalls::Call final : public StreamEvents, public std::enable_shared_fr
 
   UnaryCalls& calls_;
   std::shared_ptr<AcceptedStream> stream_;
-  std::optional<CompletionLoop::Timer> timer_;  // Until its message has come.
+  std::optional<CompletionLoop::Timer> timer_;  // Timeout for the request message.
   bool opened_ = false;
 };
 

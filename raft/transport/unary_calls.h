@@ -7,15 +7,15 @@
 
 namespace cairn::raft {
 
-// The calls that TransportOptions::answer_unary answers. In the loop's turn, but for the answers.
+// Accepts unary calls for TransportOptions::handle_unary. Loop turn only, but any thread may respond.
 class UnaryCalls {
  public:
   UnaryCalls(const Environment& environment, CompletionLoop& loop) : environment_(environment), loop_(loop) {}
 
-  // Waits for calls, with `request` for each.
+  // Accepts calls, using `request` for each.
   void Listen(AcceptedStream::Request request);
 
-  // Nothing new begins; calls under way get their answers.
+  // Stops accepting. Calls in flight still get their responses.
   void Close() { closed_ = true; }
 
  private:
@@ -26,7 +26,7 @@ class UnaryCalls {
   const Environment& environment_;
   CompletionLoop& loop_;
   AcceptedStream::Request request_;
-  std::size_t calls_ = 0;  // That have come in and are not over.
+  std::size_t calls_ = 0;  // Calls in flight.
   bool closed_ = false;
 };
 

@@ -9,13 +9,12 @@
 
 namespace cairn::raft {
 
-// A unary call to the peer port that is not the transport's own.
+// A unary call on the peer port, which the transport passes to its owner.
 struct UnaryRequest {
   std::string method;  // "/package.Service/Method"
   grpc::ByteBuffer message;
   std::chrono::system_clock::time_point deadline;
-  // To be called once, by any thread, whether or not the caller still waits. The message counts if the status
-  // is OK.
+  // Call once, from any thread, even if the caller has gone. `message` is sent only if `status` is OK.
   absl::AnyInvocable<void(const grpc::Status& status, const grpc::ByteBuffer& message)> answer;
 };
 

@@ -4,7 +4,7 @@
 #include "raft/core/message.h"
 #include "raft/transport/frame.h"
 
-// The values that both kinds of streams carry, as protobuf and back.
+// Protobuf conversions shared by the peer and snapshot codecs.
 namespace cairn::raft {
 
 void ToWire(const Hello& hello, wire::Hello& out);

@@ -32,7 +32,7 @@ absl::StatusOr<Session*> Registration::EnsureKey() {
   if (session->lease() == written_lease_) {
     CAIRN_ASSIGN_OR_RETURN(const ReadSet found, ReadSet::Read(client_, {GetOp(key_)}, options_.call));
     seen_revision_ = found.revision();
-    // Whoever wrote it: two processes with one ID must not overwrite each other forever.
+    // Accept any writer's key: two processes with one ID must not overwrite each other forever.
     if (found.Has(key_)) return session;
   }
   CAIRN_ASSIGN_OR_RETURN(

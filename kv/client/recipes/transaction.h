@@ -62,7 +62,7 @@ absl::Status RetryConflicts(const CallOptions& call, absl::FunctionRef<absl::Sta
 // Whether a call that is safe to repeat may succeed later: after an outage, a timeout or overload.
 bool IsTransient(const absl::Status& status);
 
-// If a read of `count` items was refused as too large and can be smaller, halves `count` and returns true.
+// If a read of `count` items was rejected as too large and can be smaller, halves `count` and returns true.
 bool HalveIfTooLarge(const absl::Status& status, std::int64_t& count);
 
 }  // namespace cairn::kv::client::recipes

@@ -9,14 +9,14 @@
 namespace cairn::raft {
 namespace {
 
-// Of what a turn proposes to the own log, which is one write and answered as one: a slow disk has to show in
-// time that it does not hang.
+// Limits the local proposals of one turn. They form one write, which a slow disk must complete before it
+// counts as stalled.
 constexpr std::size_t kProposedBytes = 4 << 20;
 
-// Of one message of forwarded proposals.
+// Limits one ForwardedProposals message.
 constexpr std::size_t kMaxForwardBytes = 1 << 20;
 
-// After a refused forward: until the next try at the same leader.
+// Backoff before retrying a leader that rejected a forward.
 constexpr std::uint64_t kRefusedPauseTicks = 4;
 
 Lane LaneOfAll(const ForwardedProposals& batch, LaneOf lane_of) {
@@ -41,13 +41,13 @@ void Admission::Refused(const ForwardRefused& refused, bool by_our_leader, std::
   for (const ProposalId& id : refused.proposals) {
     if (parts_.own.Refused(id, refused.term, reason)) queued_again = true;
   }
-  // The leader hands over, does not lead, has too much to do, or the connection is down. Except for the
-  // load, NewLeader() will end the wait. Who is no leader to us cannot make us wait.
+  // The leader is transferring, deposed, overloaded or disconnected. Except under overload, NewLeader() ends
+  // the pause. Rejections from other members cause no pause.
   if (queued_again && by_our_leader) paused_until_ = tick + kRefusedPauseTicks;
 }
 
 bool Admission::Admit(const Turn& turn) {
-  // Some is kept back: a flood of urgent ones must not stop all others.
+  // Reserve a share, so that urgent proposals cannot starve ordinary ones.
   const std::size_t kept_back = turn.too_far_behind ? turn.room.entries : turn.room.entries / 4;
   LogRoom urgent{.entries = turn.room.entries - kept_back};
   AdmitLane(Lane::kUrgent, turn, urgent);
@@ -56,7 +56,7 @@ bool Admission::Admit(const Turn& turn) {
   return std::exchange(sent_, false);
 }
 
-// Where room is scarce, whoever comes first takes it all; so the other is first when there is some again.
+// The source that goes first may use the whole budget, so local and forwarded proposals alternate.
 void Admission::AdmitLane(Lane lane, const Turn& turn, LogRoom& room) {
   bool& own_first = queue(lane).own_first;
   const std::size_t before = room.entries;
@@ -69,14 +69,14 @@ void Admission::AdmitLane(Lane lane, const Turn& turn, LogRoom& room) {
 void Admission::AdmitForwarded(Lane lane, const Turn& turn, LogRoom& room) {
   Forwards& waiting = queue(lane).forwards;
   if (waiting.empty()) return;
-  // Followers give up on what waits here for long, and send more.
+  // Followers time out on queued proposals and send more, so this queue needs its own bound.
   const bool piled_up = room.empty() && waiting.bytes() > parts_.options.max_unapplied_bytes;
   const bool full = piled_up || (lane == Lane::kOrdinary && turn.too_far_behind);
-  // An ordinary one may have come with a third of its time (Replica::Tick()), and needs some of that to be
-  // committed.
+  // An ordinary proposal may arrive with a third of its timeout left (Replica::Tick()), and needs part of
+  // that to commit.
   const std::uint64_t patience = lane == Lane::kOrdinary ? budget_ticks_ / 6 : turn.tick;
   const std::uint64_t refused_before = full ? turn.tick + 1 : turn.tick - std::min(turn.tick, patience);
-  // Not even looked at: time that is asked for while it may not pass is lost for good (ClusterClock).
+  // Return before reading the clock: ClusterClock::Propose() permanently discards time above its cap.
   if (parts_.core.is_leader() && room.empty() && waiting.waits_since() >= refused_before) return;
   const ClusterTime time = parts_.core.is_leader() ? parts_.clock.Propose(turn.now) : ClusterTime{};
   for (auto& [to, refused] : waiting.ProposeTo(parts_.core, time, refused_before, room)) {
@@ -90,7 +90,7 @@ void Admission::AdmitOwn(Lane lane, const Turn& turn, LogRoom& room) {
   const std::size_t most = lane == Lane::kUrgent ? urgent : Sendable();
   if (most == 0 || !turn.leader || turn.tick < paused_until_) return;
   if (turn.leader == parts_.options.core.self) {
-    // Urgent ones that are left have had their share, and get more only if nobody else wants it.
+    // The remaining urgent proposals have had their share. They get more only if no ordinary one is sendable.
     const std::size_t passed = most > urgent ? urgent : 0;
     ProposeToOwnLog(passed, most - passed, turn, room);
   } else {
@@ -118,7 +118,7 @@ void Admission::ProposeToOwnLog(std::size_t passed, std::size_t most, const Turn
       break;
     case ProposeRefusal::kTransferring:
     case ProposeRefusal::kNotLeader:
-      // They stay queued: the next leader takes them, or we do when the transfer has failed.
+      // The proposals stay queued for the next leader, or for this one if the transfer fails.
       paused_until_ = turn.tick + 1;
       break;
   }

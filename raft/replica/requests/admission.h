@@ -16,11 +16,11 @@
 
 namespace cairn::raft {
 
-// What a client is told when its leader's applier or disk cannot follow.
+// The error text for a leader whose applier or disk lags.
 inline constexpr const char* kTooFarBehind = "too much waits to be written or applied";
 
-// Which of the waiting proposals go on in a turn, into the own log or to the leader: urgent ones before
-// ordinary ones (ADR 16), own clients' and other members' by turns. Not thread-safe; owned by Replica.
+// Decides which queued proposals a turn appends or forwards. Urgent proposals precede ordinary ones (ADR 16);
+// local and forwarded proposals alternate. Not thread-safe; owned by Replica.
 class Admission {
  public:
   // All must outlive this.
@@ -33,35 +33,35 @@ class Admission {
     ReplicaMetrics& metrics;
   };
 
-  // How things stand when a turn begins.
+  // The replica's state at the start of a turn.
   struct Turn {
     MonotonicTime now;
     std::uint64_t tick = 0;
     std::optional<NodeId> leader;
     Term term;
-    LogRoom room;                 // Its bytes bind ordinary proposals only.
-    bool too_far_behind = false;  // Applier or disk cannot follow.
+    LogRoom room;                 // The byte limit applies to ordinary proposals only.
+    bool too_far_behind = false;  // The applier or disk lags.
   };
 
-  // `budget_ticks`: how long a request may take in all.
+  // `budget_ticks` is the request timeout.
   Admission(const Parts& parts, std::uint64_t budget_ticks) : parts_(parts), budget_ticks_(budget_ticks) {}
 
   void Forwarded(NodeId from, ForwardedProposals batch, std::uint64_t tick);
-  // What we had forwarded is in no log, and is queued again.
+  // Requeues proposals that this member forwarded and the receiver rejected. They are in no log.
   void Refused(const ForwardRefused& refused, bool by_our_leader, std::uint64_t tick);
-  // Whatever kept the last one from taking proposals is over.
+  // Ends any backoff caused by the previous leader.
   void NewLeader() { paused_until_ = 0; }
 
-  // Whether something was sent to a peer; the caller flushes.
+  // Returns whether a message was sent, in which case the caller must flush the peer port.
   [[nodiscard]] bool Admit(const Turn& turn);
 
  private:
   struct Queue {
     Forwards forwards;
-    bool own_first = true;  // Whose proposals are first to take room.
+    bool own_first = true;  // Local proposals get the budget before forwarded ones.
   };
 
-  // These take what they put into the own log off `room`.
+  // These deduct the entries that they append from `budget`.
   void AdmitLane(Lane lane, const Turn& turn, LogRoom& room);
   void AdmitForwarded(Lane lane, const Turn& turn, LogRoom& room);
   void AdmitOwn(Lane lane, const Turn& turn, LogRoom& room);
@@ -75,8 +75,8 @@ class Admission {
   const std::uint64_t budget_ticks_;
   Queue urgent_;
   Queue ordinary_;
-  std::uint64_t paused_until_ = 0;  // The leader takes no proposals now: the tick of the next try.
-  bool sent_ = false;               // In this turn.
+  std::uint64_t paused_until_ = 0;  // Tick of the next attempt after the leader rejected proposals.
+  bool sent_ = false;               // A message was sent in this turn.
 };
 
 }  // namespace cairn::raft

@@ -7,7 +7,7 @@
 namespace cairn::raft {
 namespace {
 
-// Reads that wait are looked through for late ones once in so many ticks.
+// Interval between scans for expired reads.
 constexpr std::uint64_t kReadExpiryTicks = 8;
 
 }  // namespace

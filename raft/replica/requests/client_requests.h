@@ -16,8 +16,7 @@
 
 namespace cairn::raft {
 
-// All that this node's clients wait for. The parts have rules of their own; here is what is done to all of
-// them. Not thread-safe; owned by Replica.
+// All pending local requests, and the operations common to them. Not thread-safe; owned by Replica.
 struct ClientRequests {
   struct Change {
     MembershipChange change;
@@ -29,15 +28,14 @@ struct ClientRequests {
                   {.count = options.max_pending_proposals, .bytes = options.max_pending_bytes}),
         reads(options.max_pending_reads) {}
 
-  // Answers whose time is up; asks again for reads that were not confirmed within an election timeout.
-  // `leader`: whom this node knows as one.
+  // Fails expired requests, retries unconfirmed reads and counts slow ReadIndex rounds.
   void Tick(std::uint64_t tick, std::uint64_t election_ticks, std::optional<NodeId> leader,
             ReplicaMetrics& metrics);
-  // There has been no leader for too long.
+  // Call when there has been no leader for too long.
   void GiveUpWithoutLeader();
-  // Everybody is told `reason`, a kStopped.
+  // Fails every request with `reason`, a kStopped error.
   void FailAll(const absl::Status& reason);
-  // Calls back whoever was answered since the last call; they may ask anew meanwhile.
+  // Runs the callbacks of completed requests. They may submit new requests.
   void DeliverAnswers(ReplicaMetrics& metrics);
 
   [[nodiscard]] bool empty() const {

@@ -35,7 +35,7 @@ std::vector<Forwards::Refusal> Forwards::ProposeTo(Core& core, ClusterTime now, 
     const NodeId from = arrived.from;
     if (arrived.taken < arrived.batch.proposals.size()) arrived_.push_back(std::move(arrived));
 
-    // Each was sent once and names the term: whoever leads in another cannot know what the sender hopes for.
+    // A batch may be appended only in the term that it names: the sender infers the outcome from that term.
     ProposeResult result{.accepted = 0, .refusal = ProposeRefusal::kNotLeader};
     if (leads) {
       result.refusal = ProposeRefusal::kOverloaded;

@@ -11,7 +11,7 @@
 
 namespace cairn::raft {
 
-// Proposals of other members' clients, on their way into our log. Not thread-safe; owned by Admission.
+// Queues the proposals that other members forwarded to this one. Not thread-safe; owned by Admission.
 class Forwards {
  public:
   struct Refusal {
@@ -21,14 +21,14 @@ class Forwards {
 
   void Add(NodeId from, ForwardedProposals batch, std::uint64_t tick);
   [[nodiscard]] bool empty() const { return arrived_.empty(); }
-  // What those that wait here take in memory, roughly.
+  // Approximate memory use of the queue.
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
-  // The tick at which the oldest came. REQUIRES: !empty().
+  // Arrival tick of the oldest batch. REQUIRES: !empty().
   [[nodiscard]] std::uint64_t waits_since() const { return arrived_.front().tick; }
 
-  // Gives what has arrived to the core, if it leads in the term that a batch names, and takes it off
-  // `room`: what is beyond waits here. What came before the tick `refused_before` is refused for the load.
-  // The rest is in no log, and whoever sent it must be told so.
+  // Proposes the batches of the term in which `core` leads, and deducts them from `budget`; the excess stays
+  // queued. Batches older than the tick `rejected_before` are rejected as overload. Rejected proposals are in
+  // no log, and the caller must send the returned rejections.
   [[nodiscard]] std::vector<Refusal> ProposeTo(Core& core, ClusterTime now, std::uint64_t refused_before,
                                                LogRoom& room);
 
@@ -37,12 +37,12 @@ class Forwards {
     NodeId from;
     ForwardedProposals batch;
     std::uint64_t tick = 0;
-    std::size_t taken = 0;  // Of its proposals, from the front.
+    std::size_t taken = 0;  // Proposals consumed from the front of the batch.
   };
 
-  // How many of the proposals that were not taken yet fit into `room`, which shrinks by them.
+  // Returns how many remaining proposals fit into `budget`, and deducts them.
   static std::size_t Fit(const Arrived& arrived, LogRoom& room);
-  // The next `count` proposals that were not taken yet.
+  // Consumes the next `count` proposals.
   std::vector<Proposal> Take(std::size_t count, Arrived& arrived);
 
   std::vector<Arrived> arrived_;

@@ -12,11 +12,11 @@
 namespace cairn::raft {
 namespace {
 
-// A leader that refuses for load, or a connection that is down or full, is tried this often. Meanwhile the
-// queue fills up here, so that the load is felt where it comes from.
+// Attempts at an overloaded leader, or over a broken or full connection. The local queue fills meanwhile,
+// which puts backpressure on the source of the load.
 constexpr std::uint8_t kMaxOverloads = 20;
 
-// Slots, also those that are answered and only stand behind an older one that is not.
+// Window size as a multiple of Limits::count. The window includes free slots after an older pending one.
 constexpr std::size_t kWindowPerPending = 4;
 
 }  // namespace
@@ -112,7 +112,7 @@ ForwardedProposals PendingProposals::Forward(std::size_t max_bytes, Term term, N
 bool PendingProposals::Refused(ProposalId id, Term term, RefusedFor reason) {
   if (id.origin != origin_ || !Holds(id.sequence)) return false;
   Slot& slot = At(id.sequence);
-  // Only what was forwarded can be refused from afar; a peer that says otherwise is not believed.
+  // A peer can reject only a proposal that is currently forwarded in that term.
   if (slot.state != Slot::State::kSent || !slot.forwarded_to || slot.term != term) return false;
   const bool again =
       reason != RefusedFor::kLoad || slot.lane == Lane::kUrgent || ++slot.overloads < kMaxOverloads;
@@ -160,9 +160,9 @@ ProposeDone PendingProposals::Committed(const EntryId& entry, ProposalId id) {
   }
   if (id.origin != origin_ || !Holds(id.sequence)) return nullptr;
   Slot& slot = At(id.sequence);
-  if (slot.state == Slot::State::kFree) return nullptr;  // Timed out before.
+  if (slot.state == Slot::State::kFree) return nullptr;  // Already timed out.
   if (slot.state == Slot::State::kQueued || slot.term != entry.term) {
-    // A peer refused it and had it all the same, or made the entry up. It must not be sent (again).
+    // A peer appended the proposal despite rejecting it, or forged the entry. It must not be sent again.
     CAIRN_PROBE("replica_commit_contradicts_proposal");
     ++contradictions_;
     if (slot.state == Slot::State::kQueued) std::erase(queue_, id.sequence);
@@ -180,7 +180,7 @@ void PendingProposals::SettleTermsBefore(Term term) {
     Slot& slot = At(sequence);
     if (slot.state != Slot::State::kSent || slot.term >= term) continue;
     if (slot.forwarded_to) {
-      // As if it were refused: in a hand-over the refusal is on its way, over another connection.
+      // Treat it as rejected: in a leadership transfer, the commit can overtake the old leader's rejection.
       CAIRN_PROBE("replica_lost_forward_retried");
       QueueAgain(sequence);
     } else {
@@ -225,7 +225,7 @@ void PendingProposals::Expire(std::uint64_t tick, RaftError why_queued) {
   }
   std::erase_if(lost_connections_, [&](const LostConnection& lost) { return lost.deadline <= tick; });
 
-  // Deadlines never fall from slot to slot, so the walk ends at the first that is in the future.
+  // Deadlines never decrease, so the scan stops at the first one in the future.
   bool expired = false;
   for (Slot& slot : slots_) {
     if (slot.state == Slot::State::kFree) continue;
@@ -282,11 +282,11 @@ void PendingProposals::FailSentIf(Predicate matches, RaftError error, std::strin
 }
 
 void PendingProposals::GiveUpStuckFront() {
-  // One forward that was lost must not be the reason to refuse everybody else until its time is up.
+  // One lost forward must not block the window until it times out.
   while (slots_.size() >= kWindowPerPending * limits_.count) {
     CAIRN_PROBE("replica_stuck_proposal_given_up");
     if (slots_.front().state == Slot::State::kQueued) {
-      // The oldest of all is the first of its lane.
+      // The oldest proposal is the first of its priority.
       const std::size_t place = slots_.front().lane == Lane::kUrgent ? 0 : urgent_queued();
       RefuseQueued(place, place + 1, RaftError::kOverloaded, "no leader takes it, and many wait behind it");
     } else {

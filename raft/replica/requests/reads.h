@@ -12,13 +12,13 @@
 
 namespace cairn::raft {
 
-// The read barriers of this node's clients, from their arrival to their answer (thesis 6.4).
+// Tracks local read barriers from arrival to response (ReadIndex, Raft thesis §6.4).
 //
-// All reads that wait at one moment share one token, the round. Confirmed at an index, a round waits until
-// that index is applied here. A read has no effect, so one that was not confirmed simply waits for the next
-// round. A slow round is not given up: the core answers each, and the next would be as slow.
+// All waiting reads share one round, identified by a token. A round that is confirmed at an index completes
+// when that index is applied locally. Reads have no effect, so unconfirmed ones join a later round. A slow
+// round is not abandoned: the core resolves every round, and a new one would be as slow.
 //
-// Like PendingProposals, it calls nobody: answers gather until TakeAnswers(). Not thread-safe.
+// Responses accumulate until TakeResponses(); no callback runs in here. Not thread-safe.
 class PendingReads {
  public:
   struct Answer {
@@ -28,28 +28,28 @@ class PendingReads {
 
   explicit PendingReads(std::size_t limit) : limit_(limit) {}
 
-  // Queues, or answers kOverloaded. `deadline` is in ticks.
+  // Queues the read, or fails it with kOverloaded. `deadline` is in ticks.
   void Add(ReadDone done, std::uint64_t deadline);
   void Refuse(ReadDone done, absl::Status status);
 
-  // Starts a round for everybody who waits: the token to ask with; nothing if nobody waits.
+  // Starts a round for all waiting reads and returns its token; nullopt if none waits.
   [[nodiscard]] std::optional<ReadToken> StartRound(std::uint64_t tick);
 
-  // The core's answer. Unknown tokens are those of rounds that nobody waits for.
+  // Handles the core's result. Ignores the tokens of rounds that have no reads left.
   void Ready(const ReadReady& ready, Index applied);
 
   void Applied(Index applied);
 
-  // Whoever was not confirmed asks again.
+  // Queues the unconfirmed reads for the next round.
   void Retry();
 
-  // How many of the rounds that began at `tick` the core has not answered.
+  // Counts the rounds started at `tick` that the core has not resolved.
   [[nodiscard]] std::size_t UnansweredOf(std::uint64_t tick) const;
 
-  // Answers kTimeout to everybody whose deadline is reached.
+  // Fails expired reads with kTimeout.
   void Expire(std::uint64_t tick);
 
-  // There has been no leader for too long: answers kNoLeader to whoever is not confirmed.
+  // Fails all reads that are not confirmed with kNoLeader.
   void GiveUpWithoutLeader();
 
   void FailAll(RaftError error, std::string_view detail);
@@ -66,7 +66,7 @@ class PendingReads {
     std::uint64_t deadline;
   };
   struct Round {
-    std::uint64_t asked;  // The tick.
+    std::uint64_t asked;  // In ticks.
     std::vector<Read> reads;
   };
 
@@ -74,10 +74,10 @@ class PendingReads {
   void ExpireIn(std::vector<Read>& reads, std::uint64_t tick);
 
   const std::size_t limit_;
-  std::size_t count_ = 0;                  // Reads in all four places.
+  std::size_t count_ = 0;                  // Total reads in the four containers below.
   std::vector<Read> waiting_;              // For the next round.
-  std::vector<Read> unconfirmed_;          // For Retry(), so that a refusal is not asked for again at once.
-  std::map<ReadToken, Round> rounds_;      // Asked for. None is empty.
+  std::vector<Read> unconfirmed_;          // Held until Retry(), to avoid a busy loop.
+  std::map<ReadToken, Round> rounds_;      // In flight. None is empty.
   std::multimap<Index, Round> confirmed_;  // Waiting for this index to be applied. None is empty.
   ReadToken last_token_;
   std::vector<Answer> answers_;

@@ -13,7 +13,7 @@
 
 namespace cairn::raft {
 
-// Who asked for leadership to be handed over, and waits to hear that it was. Not thread-safe.
+// Tracks leadership transfer requests until the target leads or they time out. Not thread-safe.
 class Transfers {
  public:
   using Done = absl::AnyInvocable<void(absl::Status)>;
@@ -28,7 +28,7 @@ class Transfers {
     AnswerIf([&](const Waiting& waiting) { return waiting.to == leader; }, absl::OkStatus());
   }
   void Expire(std::uint64_t tick) {
-    if (waiting_.empty()) return;  // Nearly always; the error alone would cost more than the rest of a tick.
+    if (waiting_.empty()) return;  // Building the error would cost more than the rest of a tick.
     AnswerIf([&](const Waiting& waiting) { return waiting.deadline <= tick; },
              MakeRaftError(RaftError::kTimeout, "the leader transfer took too long"));
   }

@@ -12,7 +12,7 @@
 namespace cairn::raft {
 namespace {
 
-// A batch is closed at this size, so that readers see progress and a batch of the store stays small.
+// Batch limits, so that readers see progress and the store's write batches stay small.
 constexpr std::size_t kMaxBatchItems = 4096;
 constexpr std::size_t kMaxBatchBytes = 4 << 20;
 
@@ -75,7 +75,7 @@ void ApplyWorker::Loop() {
       failure_ = Annotate(Do(tasks), "applying");
       if (!failure_.ok()) events_->OnFatal(failure_);
     }
-    // Empty unless we have failed. The thread stays, so that nobody who still comes waits for ever.
+    // A no-op unless applying failed. The thread then keeps running, so that later requests do not hang.
     Abandon(tasks);
     tasks.clear();
   }
@@ -98,7 +98,7 @@ absl::Status ApplyWorker::Do(std::vector<Task>& tasks) {
   const auto apply_batch = [&]() -> absl::Status {
     if (batch.empty()) return absl::OkStatus();
     absl::Status status = ApplyBatch(batch);
-    AnswerStopped(batch);  // All are answered already unless applying has failed.
+    AnswerStopped(batch);  // A no-op unless applying failed.
     batch.clear();
     bytes = 0;
     return status;

@@ -14,19 +14,17 @@
 
 namespace cairn::raft {
 
-// The thread that applies. Like the log writer it takes whatever waits: hand-overs that gathered while it was
-// busy become one call of the state machine. The queue is bounded by the replica, which refuses proposals and
-// lets appends be lost while too much is committed and not applied.
+// The applier thread. It merges the batches that arrived while it was busy into one StateMachine::Apply().
+// The replica bounds the queue: it rejects proposals and drops appends while the apply backlog is full.
 class ApplyWorker final : public ApplyPort {
  public:
   // `machine` must outlive Stop().
   ApplyWorker(StateMachine& machine, ReplicaMetrics& metrics) : machine_(machine), metrics_(metrics) {}
-  ~ApplyWorker() override;  // Stop().
+  ~ApplyWorker() override;  // Calls Stop().
 
-  // `events` must outlive Stop(). Once.
+  // Call once. `events` must outlive Stop().
   void Start(ReplicaEvents& events);
-  // Applies what waits, then joins the thread. The first error of its life, which OnFatal() was told, too. A
-  // second call does no more than answer.
+  // Drains the queue and joins the thread. Returns the first error, which OnFatal() also got. Idempotent.
   absl::Status Stop();
 
   void Apply(std::vector<ApplyItem> items) override;
@@ -46,14 +44,14 @@ class ApplyWorker final : public ApplyPort {
   bool Take(std::vector<Task>& tasks);
   absl::Status Do(std::vector<Task>& tasks);
   absl::Status ApplyBatch(std::vector<ApplyItem>& items);
-  // From now on nobody gets a result: answers kStopped to whoever waits or comes.
+  // Fails the pending items in `tasks` with kStopped.
   void Abandon(std::vector<Task>& tasks);
 
   StateMachine& machine_;
   ReplicaMetrics& metrics_;
   ReplicaEvents* events_ = nullptr;
   std::thread thread_;
-  absl::Status failure_;  // The thread's, until it is joined.
+  absl::Status failure_;  // Owned by the thread until it is joined.
 
   absl::Mutex mutex_;
   absl::CondVar arrived_;

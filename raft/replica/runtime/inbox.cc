@@ -5,7 +5,7 @@
 namespace cairn::raft {
 namespace {
 
-// Roughly what a message costs in memory beside its payloads.
+// Approximate memory per message, excluding payloads.
 constexpr std::size_t kMessageOverhead = 128;
 
 std::size_t SizeOf(const PeerMessage& message) {
@@ -73,7 +73,7 @@ Inbox::Batch Inbox::Take(std::chrono::steady_clock::time_point deadline) {
     asleep_ = false;
     if (timed_out) break;
   }
-  // No further stand-in begins now, so ticks wait for one turn at most.
+  // No new inline turn can start now, so a tick is delayed by at most one turn.
   arrived_.wait(lock, [this] { return !stood_in_; });
   return TakeAll();
 }
@@ -85,7 +85,7 @@ std::optional<Inbox::Batch> Inbox::MaybeBeginTurn() {
   return TakeAll();
 }
 
-// What came meanwhile is the consumer's: a stand-in has work of its own.
+// Input that arrived during the turn is left to the consumer, since the calling thread has its own work.
 void Inbox::EndTurn() {
   std::unique_lock lock(mutex_);
   stood_in_ = false;
@@ -109,7 +109,7 @@ void Inbox::Announce(std::unique_lock<std::mutex> lock) {
   if (turns_ == nullptr || !StandIn::Owe(*turns_)) Wake(std::move(lock));
 }
 
-// Without the lock: the kernel may run the consumer at once, and it would only go to sleep on that.
+// Notifies after unlocking, or the consumer might run at once and block on the mutex.
 void Inbox::Wake(std::unique_lock<std::mutex> lock) {
   asleep_ = false;  // One wake-up is enough.
   lock.unlock();

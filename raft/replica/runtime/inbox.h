@@ -17,7 +17,7 @@
 
 namespace cairn::raft {
 
-// What happened around a replica, one kind of struct per kind of event.
+// The events that the inbox carries to the replica.
 namespace event {
 struct LogPersisted {
   WriteNumber number;
@@ -79,13 +79,12 @@ using Event =
                  event::Fatal, event::TransferLeadership, event::ChangeMembership, event::PeersChanged,
                  event::ReadCommitted, event::BeginStop>;
 
-// The replica thread's bounded inbox: many producers, one consumer that takes everything at once. A producer
-// wakes the consumer only if it sleeps, so under load nobody pays for a wake-up; and not even then if it is a
-// StandIn.
+// The replica thread's bounded queue: many producers, and one consumer that takes everything at once. A
+// producer wakes the consumer only if it sleeps, so there are no wake-ups under load. A producer with an
+// InlineExecutor runs the turn itself instead.
 //
-// What cannot be bounded by dropping (completions, answers owed) is bounded by its makers; peers' messages
-// beyond the bound are dropped, clients' payloads beyond it are let go and the request is refused by the
-// replica.
+// Completions and callbacks cannot be dropped, so their producers bound them. Excess peer messages are
+// dropped. Excess requests lose their payload, and the consumer rejects them.
 class Inbox {
  public:
   struct Limits {
@@ -98,7 +97,7 @@ class Inbox {
     std::vector<Requests::Proposal> proposals;
     std::vector<ReadDone> reads;
     std::vector<Event> events;                   // In order of arrival.
-    std::vector<ProposeDone> proposals_refused;  // Beyond the bound: to be answered kOverloaded.
+    std::vector<ProposeDone> proposals_refused;  // Over the limit; to be failed with kOverloaded.
     std::vector<ReadDone> reads_refused;
 
     [[nodiscard]] bool empty() const {
@@ -107,24 +106,24 @@ class Inbox {
     }
   };
 
-  // `turns`: what a stand-in owes for adding something; null: nobody stands in. It outlives this.
+  // `runner` runs inline turns and must outlive the inbox. Null disables inline execution.
   explicit Inbox(const Limits& limits, Turns* turns = nullptr) : limits_(limits), turns_(turns) {}
 
-  // Any thread. False: closed; nothing was taken over, and the arguments are as they were.
+  // Any thread. These return false, leaving the arguments intact, if the inbox is closed.
   bool AddRequests(Requests& requests);
   bool Add(Event&& event);
-  // False: closed, or no room; as above.
+  // Also returns false if the inbox is full.
   bool AddPeerMessages(NodeId from, std::vector<PeerMessage>& messages);
 
-  // The consumer: everything that is there, waiting until `deadline` at most for something to come.
+  // Consumer only. Returns the whole contents, waiting until `deadline` if there are none.
   Batch Take(std::chrono::steady_clock::time_point deadline);
 
-  // A stand-in: everything that is there, if the consumer sleeps and no other stand-in is at work. Then
-  // Take() does not return before EndTurn(), so what belongs to the consumer is the caller's until then.
+  // Starts an inline turn and returns the contents, if the consumer sleeps and no other inline turn runs.
+  // Take() then blocks until EndTurn(), so the caller has exclusive access to the consumer's state.
   std::optional<Batch> MaybeBeginTurn();
   void EndTurn();
 
-  // Nothing is accepted any more.
+  // Rejects all further additions.
   void Close();
 
  private:
@@ -134,14 +133,13 @@ class Inbox {
 
   const Limits limits_;
   Turns* const turns_;
-  // Not absl::Mutex: the time-outs of its condition variable go by the wall clock, and a replica whose ticks
-  // stop because somebody set the clock back would lose its leader (R103).
+  // Not absl::Mutex: its timed waits use the wall clock, so setting the clock back would stop the ticks.
   std::mutex mutex_;  // Guards all that follows.
   std::condition_variable arrived_;
   Batch batch_;
   std::size_t proposal_bytes_ = 0;
   std::size_t peer_bytes_ = 0;
-  bool asleep_ = false;  // The consumer is in Take(), before its deadline, and nobody has woken it.
+  bool asleep_ = false;  // The consumer waits in Take() and has not been woken.
   bool stood_in_ = false;
   bool closed_ = false;
 };

@@ -11,16 +11,15 @@
 namespace cairn::raft {
 namespace {
 
-// A group is closed at this size: beyond it a write takes long and company saves nothing.
+// Group size limit. Larger writes add latency and save nothing.
 constexpr std::size_t kMaxGroupBytes = 8 << 20;
 
-// Preparing is done in small steps (SegmentedLog::PrepareSpares). A pause is long enough for one when it has
-// lasted this long: a client that writes one after the other must not meet a step between any two of its
-// writes.
+// Idle time before each step of SegmentedLog::PrepareSpares(). Long enough that a sequential client does not
+// hit a step between every two writes.
 constexpr std::chrono::milliseconds kIdlePause{20};
-// Then, so many steps fill a spare segment; a node that has nothing to do sleeps after that.
+// Enough steps to fill a spare segment. An idle writer sleeps after that.
 constexpr int kIdlePreparations = 80;
-// Under load without pauses there is a step each time that so much was written.
+// Under continuous load, one step runs per this many bytes written.
 constexpr std::size_t kPrepareEveryBytes = 1 << 20;
 
 std::size_t SizeOf(const LogWrite& write) {
@@ -71,7 +70,7 @@ void LogWorker::Add(Task task) {
   std::unique_lock lock(mutex_);
   waiting_.push_back(std::move(task));
   const bool asleep = std::exchange(asleep_, false);
-  lock.unlock();  // Or the thread would wake only to wait for it.
+  lock.unlock();  // Otherwise the woken thread would block on the mutex.
   if (asleep) arrived_.notify_one();
 }
 
@@ -81,13 +80,13 @@ void LogWorker::Loop() {
   while (true) {
     const Wake wake = Take(tasks);
     if (wake == Wake::kStop) {
-      log_->Mark().IgnoreError();  // All that was asked for is durable without it.
+      log_->Mark().IgnoreError();  // All writes are durable even without the sync marker.
       return;
     }
     const absl::Status status = wake == Wake::kTasks ? Do(tasks) : Prepare();
     tasks.clear();
     if (!status.ok()) {
-      // What reached the disk is not known. Nothing more is written and nothing more is vouched for (R50).
+      // The disk's contents are unknown after an error, so nothing more may be written or acknowledged.
       failure_ = Annotate(status, "writing the log");
       events_->OnFatal(failure_);
       return;

@@ -15,21 +15,21 @@
 
 namespace cairn::raft {
 
-// The thread that writes the log. Group commit without a clock: it takes whatever waits, makes it one write
-// and one fdatasync, and what arrives meanwhile is the next group; it never waits for company.
+// The log writer thread. It does group commit without a timer: all queued writes become one write and one
+// fdatasync, and those that arrive meanwhile form the next group.
 //
-// The queue has no bound of its own. The replica counts what is not durable and takes no entries beyond
-// ReplicaOptions::max_unpersisted_bytes; the others cannot bound it: they commit without this disk, and a
-// leader whose window is full still sends one append for each heartbeat.
+// The replica bounds the queue with ReplicaOptions::max_unpersisted_bytes. Raft's flow control cannot: a
+// majority may commit without this disk, and a leader with a full window still sends one append per
+// heartbeat.
 class LogWorker final : public LogPort {
  public:
   LogWorker(std::unique_ptr<SegmentedLog> log, ReplicaMetrics& metrics);
-  ~LogWorker() override;  // Stop().
+  ~LogWorker() override;  // Calls Stop().
 
-  // `events` must outlive Stop(). Once.
+  // Call once. `events` must outlive Stop().
   void Start(ReplicaEvents& events);
-  // Writes what waits, then joins the thread. OK if all that was asked for is written; else why not: whoever
-  // stops us has perhaps stopped listening to OnFatal() before. A second call says the same.
+  // Drains the queue and joins the thread. Returns any write error, since the caller may no longer receive
+  // OnFatal(). Idempotent.
   absl::Status Stop();
 
   void Write(LogWrite write) override;
@@ -48,20 +48,20 @@ class LogWorker final : public LogPort {
 
   void Add(Task task);
   void Loop();
-  // What there was to do when the thread woke up.
+  // Why the thread woke up.
   enum class Wake { kTasks, kIdle, kStop };
   Wake Take(std::vector<Task>& tasks);
   absl::Status Do(std::vector<Task>& tasks);
   absl::Status WriteGroup(std::span<const LogWrite> group, std::size_t bytes);
   absl::Status Prepare();
 
-  std::unique_ptr<SegmentedLog> log_;  // The thread's.
+  std::unique_ptr<SegmentedLog> log_;  // Writer thread only.
   ReplicaMetrics& metrics_;
   ReplicaEvents* events_ = nullptr;
   std::thread thread_;
-  std::size_t written_since_prepared_ = 0;  // Bytes. The thread's.
-  int idle_preparations_left_ = 0;          // The thread's.
-  absl::Status failure_;                    // The thread's until it is joined.
+  std::size_t written_since_prepared_ = 0;  // Bytes. Writer thread only.
+  int idle_preparations_left_ = 0;          // Writer thread only.
+  absl::Status failure_;                    // Writer thread only, until it is joined.
 
   // Not absl::Mutex: see inbox.h.
   std::mutex mutex_;  // Guards all that follows.

@@ -4,16 +4,15 @@
 
 namespace cairn::raft {
 
-// The monotonic clock of one node: what it ticks by, and what it keeps cluster time with. In production it is
-// the machine's; a test of real processes lets one node's jump and drift (cmd/cairnd/test_clock.h).
-// Thread-safe.
+// The monotonic clock behind a member's ticks and cluster time. Production uses the machine's clock; process
+// tests inject jumps and drift (cmd/cairnd/test_clock.h). Thread-safe.
 class NodeClock {
  public:
   using Time = std::chrono::steady_clock::time_point;
 
   virtual ~NodeClock() = default;
   virtual Time Now() const = 0;
-  // What the machine's clock will show when this one shows `time`, at the pace it has now.
+  // Converts `time` to the machine's clock, assuming the current rate.
   virtual Time OnMachine(Time time) const = 0;
 };
 

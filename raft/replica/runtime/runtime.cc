@@ -67,7 +67,7 @@ struct ReplicaRuntime::State final : Turns {
   void Loop();  // The replica's thread.
   void MaybeTakeTurn() override;
 
-  // Whoever has the turn: that thread, or a stand-in while it sleeps.
+  // Called only within a turn, on the replica thread or inline.
   void Deliver(Inbox::Batch batch);
   void Deliver(event::LogPersisted& e) { replica->OnLogPersisted(e.number); }
   void Deliver(event::Applied& e) { replica->OnApplied(e.index); }
@@ -87,21 +87,21 @@ struct ReplicaRuntime::State final : Turns {
   void Deliver(event::ReadCommitted& e) { e.done(replica->core().CommittedEntries(e.from, e.max_bytes)); }
   void Deliver(event::BeginStop& e);
   void Tick();
-  // kIfNews: a new term or leader; the rest is as of the last tick.
+  // kOnLeaderChange publishes only if the term or leader changed. Other fields may lag by a tick.
   enum class Publishing : std::uint8_t { kIfNews, kAlways };
   void Publish(Publishing when);
   void TellFailure();
   [[nodiscard]] bool Finished(NodeClock::Time now) const;
-  // Answers what a closed inbox still holds.
+  // Fails the requests left in a closed inbox.
   void Refuse(Inbox::Batch batch);
-  // Any thread. The proposals among `messages` are in no log: their sender may offer them to the next leader,
-  // and need not wonder what became of them.
+  // Any thread. Rejects the proposals in `messages`, so that their sender knows they are in no log and can
+  // retry them.
   void RefuseForwards(NodeId from, const std::vector<PeerMessage>& messages);
 
   const ReplicaOptions options;
   const std::shared_ptr<const NodeClock> clock;
   StateMachine& machine;
-  FatalCallback on_fatal;  // The replica's thread; empty once called.
+  FatalCallback on_fatal;  // Replica thread only; empty once called.
   ReplicaMetrics metrics;
   Inbox inbox;
   LogWorker log_worker;
@@ -109,15 +109,15 @@ struct ReplicaRuntime::State final : Turns {
 
   mutable absl::Mutex mutex;
   GroupStatus published ABSL_GUARDED_BY(mutex);
-  // Parts of `published`, for who needs no more.
+  // Lock-free copies of fields of `published`.
   std::atomic<Term> published_term;
   std::atomic<bool> published_has_leader{false};
 
-  // Handed to the replica by Start(), which runs before its thread.
+  // Start() passes these to the replica before it starts the thread.
   RestoredState restored;
   PeersOf peers_of;
 
-  // Whoever has the turn, from Start() until the replica's thread is joined.
+  // Accessed only within a turn, from Start() until the replica thread is joined.
   std::unique_ptr<Replica> replica;
   ReplicaEvents* events = nullptr;
   std::optional<NodeClock::Time> stop_by;
@@ -126,7 +126,7 @@ struct ReplicaRuntime::State final : Turns {
 
   std::thread thread;
   std::atomic<bool> stopped{false};
-  std::atomic<PeerPort*> peers{nullptr};  // Null before Start(). For RefuseForwards() only.
+  std::atomic<PeerPort*> peers{nullptr};  // Null before Start(). For RejectForwards() only.
 };
 
 // ---- The replica's thread ----
@@ -149,7 +149,7 @@ void ReplicaRuntime::State::Loop() {
   Publish(Publishing::kAlways);
 }
 
-// Ticks, telling of a failure and the end are left to the replica's thread, a tick later at most.
+// Ticks, failure reports and shutdown are left to the replica thread, which runs within one tick.
 void ReplicaRuntime::State::MaybeTakeTurn() {
   std::optional<Inbox::Batch> batch = inbox.MaybeBeginTurn();
   if (!batch) return;
@@ -178,7 +178,7 @@ void ReplicaRuntime::State::Deliver(event::BeginStop& e) {
 
 void ReplicaRuntime::State::Tick() {
   replica->Tick();
-  // A flush runs in the background of the store; nobody calls when it is done.
+  // The store flushes in the background without a completion callback, so poll it.
   const EntryId flushed = machine.flushed();
   if (flushed.index > reported_flush.index) {
     reported_flush = flushed;
@@ -236,7 +236,7 @@ void ReplicaRuntime::State::RefuseForwards(NodeId from, const std::vector<PeerMe
   to->Flush();
 }
 
-// ---- What others call ----
+// ---- Public interface ----
 
 ReplicaRuntime::ReplicaRuntime(const ReplicaOptions& options, RestoredState restored,
                                std::unique_ptr<SegmentedLog> log, StateMachine& machine, PeersOf peers_of,
@@ -275,10 +275,10 @@ void ReplicaRuntime::Stop(StopOptions options) {
   state.inbox.Add(
       event::BeginStop{.hand_over = options.hand_over, .deadline = state.clock->Now() + patience});
   state.thread.join();
-  // What is committed is applied, what the core asked for is written: both were promised.
+  // Drain both workers: committed entries must be applied, and submitted writes persisted.
   const absl::Status applied = state.apply_worker.Stop();
   const absl::Status written = state.log_worker.Stop();
-  // The inbox is closed: what failed only now is told to nobody else.
+  // The inbox is closed, so a failure during the drain must be reported here.
   const absl::Status& failure = written.ok() ? applied : written;
   if (!failure.ok() && state.on_fatal) std::exchange(state.on_fatal, nullptr)(failure);
 }
@@ -341,7 +341,7 @@ void ReplicaRuntime::ReadCommitted(Index from, std::size_t max_bytes,
   if (!state_->inbox.Add(std::move(request))) std::get<event::ReadCommitted>(request).done({});
 }
 
-// ---- What the edges report ----
+// ---- Port events ----
 
 void ReplicaRuntime::OnLogPersisted(WriteNumber number) {
   StandIn stand_in;

@@ -19,29 +19,28 @@
 
 namespace cairn::raft {
 
-// A replica with threads: one for the replica itself (core, hand-over, ticks), one that writes the log, one
-// that applies. Everything above Raft uses it as a Group, everything beside it (transport) as ReplicaEvents.
+// Runs a Replica with three threads: replica (core and ticks), log writer and applier. The layers above Raft
+// use it as a Group, and the transport as ReplicaEvents.
 //
 //   ReplicaRuntime runtime(options, restored, std::move(log), machine, peers_of, on_fatal);
-//   Transport transport(..., runtime);     // May call ReplicaEvents at once: events wait for Start().
+//   transport.Start(runtime);  // Events are queued until the next line.
 //   runtime.Start(transport);
 //   ...
-//   runtime.Stop({.hand_over = true});     // Then the transport may stop, then the state machine may go.
+//   runtime.Stop({});  // Then stop the transport, then destroy the state machine.
 //
-// Thread-safe. A callback given to Propose() or ReadBarrier() is called exactly once, at the latest before
-// Stop() returns, from the applier's thread, the replica's or that of a StandIn; what comes after Stop() is
-// refused at once, from the caller's.
+// Thread-safe. Each Propose() or ReadBarrier() callback runs exactly once, before Stop() returns, on the
+// applier thread, the replica thread or a thread with an InlineExecutor. Requests after Stop() are rejected
+// on the caller's thread.
 class ReplicaRuntime final : public Group, public ReplicaEvents {
  public:
-  // Called at most once, from one of the runtime's threads, when the node cannot go on (fsync failed, apply
-  // failed). Requests are refused from then on. It must not call Stop() itself. The last writes of the log
-  // are done by Stop(); if they fail, the call comes from there.
+  // Called at most once, on a runtime thread, after a fatal error (failed fsync or apply). Later requests are
+  // rejected. It must not call Stop(). If the final writes in Stop() fail, Stop() calls it.
   using FatalCallback = absl::AnyInvocable<void(const absl::Status&)>;
 
   struct StopOptions {
-    // Hand leadership to the most up-to-date follower first, and let requests in flight finish.
+    // Transfer leadership to the most up-to-date follower first, and drain the requests in flight.
     bool hand_over = true;
-    // For all of that; what is not finished by then is answered kStopped.
+    // Limits the transfer and drain. Remaining requests fail with kStopped.
     std::chrono::milliseconds patience{2000};
   };
 
@@ -49,23 +48,22 @@ class ReplicaRuntime final : public Group, public ReplicaEvents {
   ReplicaRuntime(const ReplicaOptions& options, RestoredState restored, std::unique_ptr<SegmentedLog> log,
                  StateMachine& machine, PeersOf peers_of, FatalCallback on_fatal,
                  std::shared_ptr<const NodeClock> clock = std::make_shared<MachineClock>());
-  ~ReplicaRuntime() override;  // Stop({.hand_over = false}).
+  ~ReplicaRuntime() override;  // Stops without a leadership transfer.
 
-  // Starts the threads. `peers` must outlive the last event. The first thing it hears is SetPeers(). Once.
+  // Starts the threads; call once. `peers` first receives SetPeers(), and must outlive the last event.
   void Start(PeerPort& peers);
 
-  // Blocks until all threads are joined. Events that come later are dropped, forwarded proposals refused. A
-  // second call does nothing.
+  // Joins all threads. Later events are dropped, and forwarded proposals rejected. Idempotent.
   void Stop(StopOptions options);
 
   [[nodiscard]] const ReplicaMetrics& metrics() const;
 
-  // PeersOf() would answer something else now, though the membership is the same: asks it anew.
+  // Call when the result of PeersOf() changes without a membership change.
   void PeersChanged();
   // As Core::CommittedEntries(); empty after Stop(). `done` is called once and must not block.
   void ReadCommitted(Index from, std::size_t max_bytes, absl::AnyInvocable<void(std::vector<Entry>)> done);
 
-  // The term of status(), for whoever needs no more: costs no lock.
+  // The term of status(). Lock-free.
   [[nodiscard]] Term term() const;
 
   // Group.
@@ -77,7 +75,7 @@ class ReplicaRuntime final : public Group, public ReplicaEvents {
   void TransferLeadership(std::optional<NodeId> to, absl::AnyInvocable<void(absl::Status)> done) override;
   void ChangeMembership(MembershipChange change, ProposeDone done) override;
 
-  // ReplicaEvents. The first two are for the runtime's own threads, which stand in for the replica there.
+  // ReplicaEvents. The first two are for the runtime's workers, and may run a turn inline.
   void OnLogPersisted(WriteNumber number) override;
   void OnApplied(Index index) override;
   void OnInstalled(SnapshotMeta meta) override;

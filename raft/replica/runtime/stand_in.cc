@@ -7,7 +7,7 @@
 namespace cairn::raft {
 namespace {
 
-// Not an argument: between a poller and the replica lie gRPC's completions and the whole transport.
+// Thread-local, because an argument would have to pass through gRPC's completions and the transport.
 thread_local StandIn* t_stand_in = nullptr;
 
 }  // namespace

@@ -2,33 +2,33 @@
 
 namespace cairn::raft {
 
-// Work that has a thread of its own, and that another thread may do while that one sleeps.
+// Work that has its own thread, but that another thread may run while that one sleeps.
 class Turns {
  public:
-  // Does what waits, unless somebody is at it already. Does not block.
+  // Runs the pending work, unless another thread already does. Does not block.
   virtual void MaybeTakeTurn() = 0;
 
  protected:
   ~Turns() = default;
 };
 
-// While this exists, what its thread hands to a replica wakes nobody: the thread owes the replica a turn
-// instead, and takes it when that suits it. A wake-up costs more than most turns do (ADR 15). A turn that is
-// put off for too long is taken by the replica's own thread at its next tick.
+// Runs replica turns on the current thread, because a wake-up costs more than most turns (ADR 15). While it
+// exists, this thread's additions to an inbox schedule a turn for TakeTurn() instead of waking the replica
+// thread. If that is delayed, the replica thread does the work at its next tick.
 //
-// On the stack of its thread, one at a time. Whatever is owed a turn must outlive it.
+// At most one per thread, on the stack. A scheduled TurnRunner must outlive it.
 class StandIn {
  public:
   StandIn();
-  ~StandIn();  // TakeTurn().
+  ~StandIn();  // Calls TakeTurn().
   StandIn(const StandIn&) = delete;
   StandIn& operator=(const StandIn&) = delete;
 
-  // Whether the calling thread will see to `turns`; if not, the caller has to wake its thread.
+  // Schedules `runner` on this thread's executor. On false, the caller must wake the runner's own thread.
   [[nodiscard]] static bool Owe(Turns& turns);
 
   [[nodiscard]] bool owes() const { return owed_ != nullptr; }
-  // REQUIRES: the thread holds no lock: the replica calls its ports, and the callbacks of any request.
+  // Runs the scheduled turn, if any. REQUIRES: no lock is held, since a turn calls ports and callbacks.
   void TakeTurn();
 
  private:

@@ -4,9 +4,9 @@
 
 namespace cairn::raft {
 
-// When the next tick is due. After a stall (a paused process, a long turn) one tick stands for all that were
-// missed: time in which we could hear nobody is no reason to think that nobody spoke (R102). Knows no clock;
-// not thread-safe.
+// Schedules the replica's ticks. After a stall (a paused process or a long turn), one tick replaces all
+// missed ones: a member that could not receive messages must not time out its peers. Reads no clock; not
+// thread-safe.
 class TickPlan {
  public:
   using Time = std::chrono::steady_clock::time_point;
@@ -15,7 +15,7 @@ class TickPlan {
 
   [[nodiscard]] Time next() const { return next_; }
 
-  // Whether one tick is due at `now`; the next is then planned for later than `now`.
+  // Returns whether a tick is due, and if so schedules the next one after `now`.
   [[nodiscard]] bool TakeDue(Time now) {
     if (now < next_) return false;
     next_ += tick_;

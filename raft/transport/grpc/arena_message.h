@@ -5,7 +5,7 @@
 
 namespace cairn {
 
-// A message that lives on the arena, and so do its fields.
+// Allocates a message, including its fields, on `arena`.
 template <typename Message>
 [[nodiscard]] Message* NewArenaMessage(google::protobuf::Arena* arena) {
 #if GOOGLE_PROTOBUF_VERSION >= 5026000

@@ -18,8 +18,8 @@ void* ByteStream::Operation::Arm() {
 void ByteStream::Operation::Complete(bool ok) {
   const bool was_in_flight = in_flight.exchange(false, std::memory_order_acquire);
   CAIRN_ASSERT(was_in_flight, "an operation came back twice");
-  const std::shared_ptr<ByteStream> alive = std::move(keep);  // Lets the loop go, after its turn.
-  // An arrival may be told to another loop's thread, which must not wait for what this loop is doing.
+  const std::shared_ptr<ByteStream> alive = std::move(keep);  // Releases the loop only after the turn.
+  // An arrival may complete on another loop's thread, which must not block on this loop.
   std::unique_lock<std::mutex> turn;
   if (handle != &ByteStream::HandleArrival) turn = alive->loop_.TakeTurn();
   ((*alive).*handle)(ok);
@@ -63,7 +63,7 @@ void ByteStream::Write(const grpc::ByteBuffer& message, Last last) {
 
 void ByteStream::Cancel() {
   TryCancel();
-  // The operations in flight come back and bring the end about; if there are none, somebody has to begin.
+  // With no operation in flight, no completion would start the shutdown.
   loop_.Post([self = shared_from_this()] { self->BeginEnd(); });
 }
 
@@ -147,11 +147,11 @@ void ByteStream::Advance() {
   bool drain = false;
   {
     absl::MutexLock lock(&mu_);
-    // A server may not send its status while a message is on its way; a read in flight comes back by itself.
+    // A server must not send its status during a write. A read in flight completes by itself.
     finish = ending_ && !writing_ && !finishing_;
     if (finish) finishing_ = true;
-    // gRPC gives the end that dials its status only behind the messages that came before: one of a peer that
-    // died with messages under way would never come, and the stream would seem to be up for ever.
+    // gRPC delivers the status to a client only after all earlier messages are read. Without draining, the
+    // stream to a dead peer could appear open forever.
     drain = ending_ && !ends_without_finish() && !opening_ && !reading_ && !read_all_ && !finished_;
     if (drain) reading_ = true;
     report = finished_ && !opening_ && !reading_ && !writing_ && !reported_;

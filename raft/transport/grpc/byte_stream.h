@@ -20,16 +20,16 @@
 
 namespace cairn::raft {
 
-// Who listens to a stream. All calls come in the loop's turn, none with another lock held.
+// A stream's callbacks. They run in a loop turn, with no other lock held.
 class StreamEvents {
  public:
   virtual ~StreamEvents() = default;
 
-  // The call is under way. Nothing may be read or written before.
+  // The call has started. No read or write is allowed earlier.
   virtual void OnOpened() = 0;
   virtual void OnRead(const grpc::ByteBuffer& message) = 0;
   virtual void OnWritten() = 0;
-  // The last call, once and always. `status` is what the server said, or what went wrong.
+  // The last callback, called exactly once, with the server's status or a transport error.
   virtual void OnEnded(const grpc::Status& status) = 0;
 };
 
@@ -41,16 +41,14 @@ class ByteStream : public std::enable_shared_from_this<ByteStream> {
   ByteStream(const ByteStream&) = delete;
   ByteStream& operator=(const ByteStream&) = delete;
 
-  // Asks for the next message. In the loop's turn. REQUIRES: none is asked for. Without effect once the
-  // stream ends.
+  // Starts a read; a no-op once the stream is ending. Loop turn only. REQUIRES: no read is in flight.
   void Read();
 
-  // Whether the caller may write one message now: false while a write is in flight and once the stream ends.
-  // The caller that is told true has to Write(). Any thread.
+  // Reserves the next write; after true, the caller must Write(). False while a write is in flight or the
+  // stream is ending. Any thread.
   [[nodiscard]] bool ClaimWrite() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Any thread. REQUIRES: a successful ClaimWrite(). `last`: nothing will follow, the other end sees the
-  // stream's end after it.
+  // Any thread. Last::kYes half-closes a dialled stream. REQUIRES: a successful ClaimWrite().
   enum class Last : bool { kNo, kYes };
   void Write(const grpc::ByteBuffer& message, Last last = Last::kNo);
 
@@ -67,21 +65,20 @@ class ByteStream : public std::enable_shared_from_this<ByteStream> {
     using Handler = void (ByteStream::*)(bool ok);
     Operation(ByteStream& owner, Handler handler) : stream(owner), handle(handler) {}
     void Complete(bool ok) override;
-    // As a tag for gRPC; keeps the stream alive until it comes back.
+    // Returns the gRPC tag, and keeps the stream alive until the operation completes.
     void* Arm();
     ByteStream& stream;
     const Handler handle;
     std::shared_ptr<ByteStream> keep;
-    // gRPC gives the operation to the queue's thread after it took it from this one; said here once more,
-    // because nothing that reads only our code can know.
+    // Makes gRPC's synchronisation between the starting and completing threads visible to ThreadSanitizer.
     std::atomic<bool> in_flight{false};
   };
 
   // The tag of the operation that opens the call; in flight from the beginning.
   void* ArmOpen() { return open_.Arm(); }
-  // The same for one that comes back at any loop's queue.
+  // Like ArmOpen(), for an operation that may complete on another loop's queue.
   void* ArmArrival() { return arrival_.Arm(); }
-  // From here on operations are in flight until the end. Once.
+  // Registers the stream's I/O with the loop until destruction. Call once.
   void BeginIo();
 
  private:
@@ -90,7 +87,7 @@ class ByteStream : public std::enable_shared_from_this<ByteStream> {
   // `status`: to send (accepted) or to fill in (dialled).
   virtual void StartFinish(grpc::Status* status, void* tag) = 0;
   virtual void TryCancel() = 0;
-  // Whether the end that accepts has nothing to tell gRPC if the call never came about.
+  // True on the accepting side, where a call that never opened needs no Finish.
   [[nodiscard]] virtual bool ends_without_finish() const = 0;
 
   void HandleOpen(bool ok);
@@ -98,8 +95,7 @@ class ByteStream : public std::enable_shared_from_this<ByteStream> {
   void HandleRead(bool ok);
   void HandleWrite(bool ok);
   void HandleFinish(bool ok);
-  // Begins the end if it is time, reads away what still waits, and reports the end when nothing is in flight
-  // any more.
+  // Advances shutdown: starts Finish, drains unread messages, and calls OnEnded() once nothing is in flight.
   void Advance() ABSL_LOCKS_EXCLUDED(mu_);
   void BeginEnd() ABSL_LOCKS_EXCLUDED(mu_);
 
@@ -127,10 +123,10 @@ class ByteStream : public std::enable_shared_from_this<ByteStream> {
   bool reported_ ABSL_GUARDED_BY(mu_) = false;
 };
 
-// The end that dials. Waits for the connection; OnOpened() comes when the call's headers have left.
+// The client side of a stream. OnOpened() is called once the call's headers are sent.
 class DialledStream final : public ByteStream {
  public:
-  // Whether to wait until the other side can be reached, or to fail at the first refusal.
+  // Whether to wait for a connection (gRPC's wait-for-ready) or fail fast.
   enum class Wait : bool { kNo, kYes };
 
   static std::shared_ptr<DialledStream> Start(CompletionLoop& loop,
@@ -150,22 +146,22 @@ class DialledStream final : public ByteStream {
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> call_;
 };
 
-// The end that accepts: waits for one call of one method, then is that call. OnOpened() comes when there is
-// one, OnEnded() without it if the server shuts down first.
+// The server side of a stream. Waits for one call and then reports OnOpened(), or only OnEnded() if the
+// server shuts down first.
 class AcceptedStream final : public ByteStream {
  public:
   using Stream = grpc::ServerAsyncReaderWriter<grpc::ByteBuffer, grpc::ByteBuffer>;
 
-  // Asks gRPC for a call that lives on `queue`. Its arrival may be told to another loop's queue.
+  // Requests a call whose operations use `queue`. Its arrival may complete on another loop's queue.
   using Request = std::function<void(grpc::GenericServerContext* context, Stream* stream,
                                      grpc::CompletionQueue* queue, void* tag)>;
 
   static std::shared_ptr<AcceptedStream> Wait(CompletionLoop& loop, std::shared_ptr<StreamEvents> events,
                                               const Request& request);
 
-  // Where the call comes from, as gRPC writes addresses.
+  // The caller's address, in gRPC's format.
   [[nodiscard]] std::string peer() const { return context_.peer(); }
-  // As "/package.Service/Method"; of a call that came through a generic service.
+  // "/package.Service/Method". Set only for calls of a generic service.
   [[nodiscard]] const std::string& method() const { return context_.method(); }
   [[nodiscard]] std::chrono::system_clock::time_point deadline() const { return context_.deadline(); }
 

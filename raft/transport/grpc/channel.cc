@@ -11,24 +11,22 @@
 namespace cairn::raft {
 namespace {
 
-// A stream whose other end fell silent is torn down after the sum of these. The core does not wait for it: it
-// goes by its own heartbeats. This is so that the stream is made anew soon after a partition heals, instead
-// of when TCP next dares to retransmit.
+// An unresponsive connection closes after the sum of these, so that it is reopened soon after a partition
+// heals instead of at TCP's next retransmission. The core detects failures by its own heartbeats.
 constexpr int kKeepaliveTimeMs = 2000;
 constexpr int kKeepaliveTimeoutMs = 3000;
 
 // Half-open connections to the peer port go away after this.
 constexpr int kHandshakeTimeoutMs = 5000;
 
-// What a receiver lets a sender have under way on one stream. gRPC's 64 KiB would make every larger frame
-// wait for window updates.
+// Flow-control window per stream. With gRPC's 64 KiB, larger frames would wait for window updates.
 constexpr int kWindowBytes = 4 << 20;
 constexpr int kHttp2FrameBytes = 1 << 20;
 
-// A name is looked up again this soon; gRPC's 30 s would outlast a whole failure.
+// Minimum interval between DNS lookups. gRPC's 30 s would prolong an outage.
 constexpr int kLookupIntervalMs = 500;
 
-// Calls at a time on one connection. A member has one stream and a few calls on it.
+// A member needs one peer stream and a few unary calls.
 constexpr int kMaxStreamsOfAConnection = 64;
 
 constexpr std::size_t kHeaderSlackBytes = 64 << 10;
@@ -51,8 +49,8 @@ void SetCommon(const TransportOptions& options, const Set& set) {
   set(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);  // Any number.
   set(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, kWindowBytes);
   set(GRPC_ARG_HTTP2_MAX_FRAME_SIZE, kHttp2FrameBytes);
-  // Nobody compresses here (see also below). A compressed message is held against the limit before it is
-  // blown up, so a small one could become any size.
+  // Members never compress. gRPC checks the size limit before decompression, so a small message could expand
+  // to any size.
   set(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
   // Without it the connection's window stays at 64 KiB, whatever the stream's is.
   set(GRPC_ARG_HTTP2_BDP_PROBE, 1);
@@ -70,7 +68,7 @@ std::shared_ptr<grpc::Channel> DialPeer(const std::string& target, const Transpo
   arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, static_cast<int>(options.hello_timeout.count()));
   arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, kLookupIntervalMs);
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-  // A retry inside of gRPC would say things twice; and members do not talk through a web proxy.
+  // gRPC's retries would duplicate messages. Peer traffic never uses an HTTP proxy.
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   arguments.SetInt(GRPC_ARG_SERVICE_CONFIG_DISABLE_RESOLUTION, 1);
@@ -91,12 +89,12 @@ std::shared_ptr<grpc::ChannelCredentials> CredentialsOf(const PeerUrl& url, cons
 void ConfigurePeerServer(const TransportOptions& options, grpc::ServerBuilder& builder) {
   SetCommon(options, [&](const char* name, int value) { builder.AddChannelArgument(name, value); });
   for (const auto algorithm : {GRPC_COMPRESS_GZIP, GRPC_COMPRESS_DEFLATE}) {
-    builder.SetCompressionAlgorithmSupportStatus(algorithm, false);  // Such a call is refused at its headers.
+    builder.SetCompressionAlgorithmSupportStatus(algorithm, false);  // Rejected at the call's headers.
   }
   builder.SetDefaultCompressionAlgorithm(GRPC_COMPRESS_NONE);
   builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kMaxStreamsOfAConnection);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, kKeepaliveTimeMs / 2);
-  builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0);  // Our own keepalive is no attack.
+  builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0);  // Never disconnect for keepalives.
   builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, kHandshakeTimeoutMs);
   // A port in use is an error, not a port shared with another process.
   builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);

@@ -10,7 +10,7 @@
 namespace cairn::raft {
 namespace {
 
-// How long a new call may wait to be noticed while others do the I/O: that of a node that joins, say.
+// With a shared queue, the longest delay before a new call is noticed.
 constexpr std::chrono::milliseconds kLookForArrivals{5};
 
 }  // namespace
@@ -21,7 +21,7 @@ CompletionLoop::~CompletionLoop() { Stop(); }
 
 void CompletionLoop::Start(std::unique_ptr<grpc::CompletionQueue> queue, Arrivals arrivals,
                            grpc::CompletionQueue* busy) {
-  // Nothing else would see a timer that is set beside the thread.
+  // Only the periodic check for arrivals notices a timer that another thread has set.
   CAIRN_ASSERT(busy == nullptr || arrivals == Arrivals::kYes,
                "a loop without a queue of its own must look up");
   queue_ = std::move(queue);
@@ -53,7 +53,7 @@ void CompletionLoop::Post(Task task) {
   const std::lock_guard lock(mutex_);
   if (queue_ != nullptr && !running_) return;
   tasks_.push_back(std::move(task));
-  ++holds_;  // Until it has run: it may begin operations.
+  ++holds_;  // Held until the task has run, since it may start operations.
   if (running_) WakeUp();
 }
 
@@ -169,7 +169,7 @@ grpc::CompletionQueue::NextStatus CompletionLoop::CompleteNext(gpr_timespec dead
 }
 
 void CompletionLoop::Run() {
-  bool looking = false;  // For what came during a rest.
+  bool looking = false;  // Handling events that arrived while parked.
   while (true) {
     if (!looking && Rest()) {
       looking = true;

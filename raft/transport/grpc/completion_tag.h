@@ -2,9 +2,8 @@
 
 namespace cairn::raft {
 
-// What an operation of gRPC is tagged with, at every queue that serves more than one part of the process:
-// static_cast<CompletionTag*>() of the object. Complete() is called once for each operation, by the thread
-// that serves the queue.
+// The tag type of every completion queue that several components share. Pass gRPC the result of
+// static_cast<CompletionTag*>(). The polling thread calls Complete() once per operation.
 class CompletionTag {
  public:
   virtual void Complete(bool ok) = 0;

@@ -5,7 +5,7 @@
 namespace cairn::raft {
 namespace {
 
-constexpr int kLooks = 2;  // In each limit.
+constexpr int kLooks = 2;
 
 }  // namespace
 

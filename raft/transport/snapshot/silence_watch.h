@@ -7,10 +7,9 @@
 
 namespace cairn::raft {
 
-// Tells when the other side of a stream has given no sign for a whole limit. The loop's thread may have been
-// busy for longer than that, with what has arrived still waiting for it; so one look that finds nothing is
-// not believed. There are two in each limit, and between two looks the loop has handled what was there.
-// Loop's thread only, as the destructor.
+// A stream's idle timeout. A busy loop may have unprocessed input when a timer fires, so one idle check is
+// not enough. The timeout takes two in a row, between which the loop handles its input. Use and destroy only
+// on the loop's thread.
 class SilenceWatch {
  public:
   explicit SilenceWatch(CompletionLoop& loop) : loop_(loop) {}
@@ -18,11 +17,10 @@ class SilenceWatch {
   SilenceWatch(const SilenceWatch&) = delete;
   SilenceWatch& operator=(const SilenceWatch&) = delete;
 
-  // Begins, or begins anew. `on_silence` runs at most once, after one limit to one and a half without
-  // Heard().
+  // Starts or restarts the timer. `on_idle` runs at most once, after 1 to 1.5 times `limit` without Touch().
   void Start(std::chrono::milliseconds limit, CompletionLoop::Task on_silence);
 
-  // The other side gave a sign, or it was not its turn.
+  // Records peer activity, or a local delay that must not count as idle time.
   void Heard() { heard_ = true; }
 
   void Stop();
@@ -35,7 +33,7 @@ class SilenceWatch {
   std::chrono::milliseconds between_looks_{0};
   CompletionLoop::Task on_silence_;
   std::optional<CompletionLoop::Timer> timer_;  // Set while watching.
-  bool heard_ = false;                          // Since the last look.
+  bool heard_ = false;                          // Since the last check.
   int quiet_looks_ = 0;                         // In a row.
 };
 

@@ -17,10 +17,10 @@
 
 namespace cairn::raft {
 
-// What goes over a snapshot's stream, in the order of proto/cairn/snapshot.proto.
+// The messages of a snapshot stream (proto/cairn/snapshot.proto).
 struct SnapshotBegin {
   Hello hello;
-  Term term;  // The sender leads in it.
+  Term term;  // The term in which the sender leads.
   SnapshotMeta meta;
   std::string manifest;
 };
@@ -39,8 +39,8 @@ using SnapshotPart =
 
 grpc::ByteBuffer EncodeSnapshotPart(const SnapshotPart& part);
 
-// What EncodeSnapshotPart() made; every checksum has been compared. A chunk's bytes point into the received
-// ones. DataLoss: damaged, or not such a part. Pure; any bytes may come.
+// Decodes a part and verifies all checksums. A chunk references the received bytes. DataLoss: damaged or
+// malformed. Safe on arbitrary input.
 absl::StatusOr<SnapshotPart> DecodeSnapshotPart(const grpc::ByteBuffer& buffer);
 absl::StatusOr<SnapshotPart> DecodeSnapshotPart(std::shared_ptr<const void> owner, std::string_view bytes);
 

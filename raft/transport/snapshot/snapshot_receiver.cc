@@ -11,14 +11,13 @@
 namespace cairn::raft {
 namespace {
 
-// Streams that have come in, introduced or not; more are turned away. One of the introduced has a sink, the
-// others are being ended.
+// Limits incoming streams. One admitted stream has the sink; the other admitted ones are closing.
 constexpr std::size_t kMaxStreams = 32;
 
-// Of those, streams that are not introduced: for one more the oldest has to go (peers.cc says why).
+// Limits streams that await a hello. A new one evicts the oldest, as in peers.cc.
 constexpr std::size_t kMaxStrangeSenders = 16;
 
-// For the first message, which a stranger may have sent; a manifest is a list of file names.
+// Limits the first message, whose sender is not yet identified. A manifest is only a list of files.
 constexpr std::size_t kMaxBeginBytes = 1 << 20;
 
 }  // namespace
@@ -32,7 +31,7 @@ class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable
 
   [[nodiscard]] Term term() const { return term_; }
 
-  // Somebody else writes from now on.
+  // Releases the sink for a newer stream.
   void Abandon() {
     sink_.reset();
     stream_->Cancel();
@@ -62,7 +61,7 @@ class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable
     absl::StatusOr<SnapshotPart> part = DecodeSnapshotPart(message);
     const absl::Status handled = part.ok() ? Handle(*part) : part.status();
     if (!handled.ok()) Refuse(handled);
-    watch_.Heard();  // Only now: how long this took is not the sender's silence.
+    watch_.Heard();  // After handling, so that local work does not count as idle time.
   }
 
   absl::Status Handle(SnapshotPart& part) {
@@ -103,8 +102,7 @@ class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable
     return absl::OkStatus();
   }
 
-  // The sender is gone without a word, and its sink is in the way of the next one. Or it does not take the
-  // answer.
+  // The sender has vanished, and its sink would block the next transfer; or it does not read the response.
   void CutOff() {
     CAIRN_PROBE("snapshot_sender_silent");
     if (!received_) {
@@ -116,7 +114,7 @@ class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable
   }
 
   absl::Status Take(const SnapshotChunk& chunk) {
-    // The end of an empty file may be where the sink stands already.
+    // The sink may already have skipped an empty file.
     const bool passed_empty_file = chunk.bytes.empty() && chunk.at != sink_->next();
     if (!passed_empty_file) {
       if (!Sabotaged("snapshot-takes-chunk-out-of-place") && chunk.at != sink_->next()) {
@@ -149,7 +147,7 @@ class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable
     stream_->Finish(grpc::Status(code, std::string(MessageOf(why))));
   }
 
-  // One answer at a time, each to a message of the sender's: nothing else is being written.
+  // Each response follows a message from the sender, so no other write is in flight.
   void Write(const SnapshotPart& part) {
     if (stream_->ClaimWrite()) stream_->Write(EncodeSnapshotPart(part));
   }
@@ -169,12 +167,12 @@ class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable
   SnapshotReceiver& receiver_;
   std::shared_ptr<ByteStream> stream_;
   std::optional<CompletionLoop::Timer> timer_;  // Cancels a stream that does not begin in time.
-  SilenceWatch watch_{receiver_.loop_};         // From the beginning on, one that stops in the middle.
+  SilenceWatch watch_{receiver_.loop_};         // Cancels a stream that stalls later.
   bool begun_ = false;
   bool received_ = false;
   NodeId from_;
   Term term_;
-  std::unique_ptr<SnapshotSink> sink_;  // From the beginning until the end was checked.
+  std::unique_ptr<SnapshotSink> sink_;  // Set from Begin() until Finish().
 };
 
 void SnapshotReceiver::Listen(AcceptedStream::Request request) {

@@ -13,18 +13,18 @@
 
 namespace cairn::raft {
 
-// Takes in snapshots, one at a time: a state has one place to put one. A stream of the same or a later term
-// takes the place of the one before, whose sender will have lost its connection or its lead. All on the
-// snapshot loop's thread, writes and the final check included.
+// Receives snapshots one at a time, since the state machine has one staging area. A stream of the same or a
+// later term replaces the current one, whose sender has lost its connection or leadership. Runs on the
+// snapshot loop's thread, including writes and the final verification.
 class SnapshotReceiver {
  public:
   SnapshotReceiver(const Environment& environment, CompletionLoop& loop, Peers& peers)
       : environment_(environment), loop_(loop), peers_(peers) {}
 
-  // Waits for calls of Snapshots.Send, with `request` for each.
+  // Accepts Snapshots.Send calls, using `request` for each.
   void Listen(AcceptedStream::Request request);
 
-  // Cancels everything; nothing new begins.
+  // Cancels all streams and stops accepting.
   void Close();
 
   struct Counters {
@@ -41,9 +41,9 @@ class SnapshotReceiver {
   void OnAccepted(const std::shared_ptr<Incoming>& incoming);
   void OnIntroduced(const std::shared_ptr<Incoming>& incoming);
   void OnOver(const std::shared_ptr<Incoming>& incoming);
-  // Makes `incoming` the one that may write, unless one of a later term does.
+  // Makes `incoming` the current stream, unless that has a later term.
   bool TakePlace(const std::shared_ptr<Incoming>& incoming);
-  // Not again when the same one goes on over another stream.
+  // Logs once per snapshot, not again on resumption.
   void TellOfBegin(NodeId from, Index index);
 
   const Environment& environment_;
@@ -53,8 +53,8 @@ class SnapshotReceiver {
   AcceptedStream::Request request_;
   bool closed_ = false;
   std::set<std::shared_ptr<Incoming>> streams_;
-  std::deque<std::shared_ptr<Incoming>> strangers_in_;  // Those that are not introduced, oldest first.
-  std::shared_ptr<Incoming> current_;                   // The one that has a sink; null if none.
+  std::deque<std::shared_ptr<Incoming>> strangers_in_;  // Awaiting a hello, oldest first.
+  std::shared_ptr<Incoming> current_;                   // The stream with the sink, or null.
   std::pair<NodeId, Index> told_of_;
 };
 

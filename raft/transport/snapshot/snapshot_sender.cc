@@ -15,7 +15,7 @@ namespace {
 
 constexpr char kSendMethod[] = "/cairn.raft.wire.Snapshots/Send";
 
-// Chunks to each period of silence, at least, however low the rate.
+// The minimum, however low the rate limit.
 constexpr std::uint64_t kChunksPerSilence = 4;
 
 bool IsFurther(const SnapshotSink::Position& one, const SnapshotSink::Position& other) {
@@ -24,7 +24,7 @@ bool IsFurther(const SnapshotSink::Position& one, const SnapshotSink::Position& 
 
 }  // namespace
 
-// One snapshot on its way to one peer, over as many streams as it takes.
+// One snapshot transfer to one peer, across all its attempts.
 class SnapshotSender::Transfer final : public std::enable_shared_from_this<Transfer> {
  public:
   Transfer(SnapshotSender& sender, NodeId to, Term term) : sender_(sender), to_(to), term_(term) {}
@@ -39,10 +39,10 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
     Attempt();
   }
 
-  // Without an answer.
+  // Ends the transfer without reporting a result.
   void Abandon() { End(); }
 
-  // With one, unless it is on its way already.
+  // Fails the transfer, unless it has ended or the receiver has confirmed it.
   void CallOff() {
     if (over_ || stage_ == Stage::kReceived) return;
     GiveUp("called off");
@@ -74,7 +74,7 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
     WatchFor(sender_.environment_.options.snapshot_silence);
   }
 
-  // Of this attempt, from now on: it ends if the receiver gives no sign for so long.
+  // Restarts the current attempt's idle timeout.
   void WatchFor(std::chrono::milliseconds limit) {
     watch_.Start(limit, [this] {
       CAIRN_PROBE("snapshot_receiver_silent");
@@ -101,11 +101,10 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
       at_ = std::get<SnapshotResume>(*part).from;
       if (Sabotaged("snapshot-begins-anew-after-break")) at_ = {};
       if (IsInside(at_)) {
-        // What counts is what the receiver kept. That chunks left, or had a place to go, says nothing: it may
-        // fail at the same one each time.
+        // Only the receiver's position counts as progress: it may fail on the same sent chunk every time.
         if (IsFurther(at_, furthest_)) {
           furthest_ = at_;
-          attempts_left_ = sender_.environment_.options.snapshot_attempts - 1;  // This one counts.
+          attempts_left_ = sender_.environment_.options.snapshot_attempts - 1;  // Minus this attempt.
         }
         if (at_ != SnapshotSink::Position{})
           sender_.counters_.resumes.fetch_add(1, std::memory_order_relaxed);
@@ -132,8 +131,7 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
     SendNext();
   }
 
-  // Goes on if the stream can take something: called when the receiver's position is known, after each write,
-  // and when the throttle lets go.
+  // Sends the next chunk or the end. Called once the receiver's position is known, and after each write.
   void SendNext() {
     if (over_ || delayed_ || stage_ != Stage::kSending) return;
     SkipFinishedFiles();
@@ -151,14 +149,14 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
     sender_.loop_.After(wait, [self = shared_from_this(), length, attempt = attempts_made_] {
       if (self->over_ || self->attempts_made_ != attempt) return;
       self->delayed_ = false;
-      self->watch_.Heard();  // It was our turn.
+      self->watch_.Heard();  // Throttling is not the receiver's idle time.
       if (self->stage_ == Stage::kSending) self->SendChunk(length);
     });
   }
 
   void SkipFinishedFiles() {
     const auto& files = source_->files();
-    // An empty file travels as an empty chunk, so that the receiver hears of it.
+    // An empty file is sent as an empty chunk, so that the receiver creates it.
     while (at_.file < files.size() && at_.offset == files[at_.file].size && (at_.offset > 0 || empty_sent_)) {
       at_ = {.file = at_.file + 1, .offset = 0};
       empty_sent_ = false;
@@ -170,7 +168,7 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
     std::string bytes;
     const absl::Status read = source_->Read(at_.file, at_.offset, length, bytes);
     if (!read.ok() || bytes.size() != length) {
-      // The claim has to be used; what it says ends the stream.
+      // A claimed write must be used. This message is invalid from a sender, and ends the stream.
       stream_->Write(EncodeSnapshotPart(SnapshotReceived{}), ByteStream::Last::kYes);
       return GiveUp(read.ok() ? "a file is shorter than it was" : MessageOf(read));
     }
@@ -203,7 +201,7 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
                         [self = shared_from_this()] { self->Attempt(); });
   }
 
-  // Nothing more leaves, and the checkpoint goes: it may be large.
+  // Stops sending and releases the checkpoint, which may be large.
   void End() {
     over_ = true;
     watch_.Stop();
@@ -211,7 +209,7 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
     source_.reset();
   }
 
-  // Of the whole transfer, however many attempts it takes.
+  // Logs the start or end of the whole transfer.
   void Tell(std::string_view what) {
     sender_.environment_.Tell(
         Environment::Severity::kInfo,
@@ -231,19 +229,19 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
   SnapshotSender& sender_;
   const NodeId to_;
   const Term term_;
-  std::unique_ptr<SnapshotSource> source_;  // Null before Start() and once over.
+  std::unique_ptr<SnapshotSource> source_;  // Null before Start() and after End().
   std::shared_ptr<ByteStream> stream_;
-  SilenceWatch watch_{sender_.loop_};  // Of stream_, while there is one.
-  Stage stage_ = Stage::kAsking;       // Of stream_.
-  SnapshotSink::Position at_;          // What to send next.
+  SilenceWatch watch_{sender_.loop_};  // Runs while stream_ is open.
+  Stage stage_ = Stage::kAsking;       // Progress of the current attempt.
+  SnapshotSink::Position at_;          // The next position to send.
   bool empty_sent_ = false;            // The empty file at at_ has been sent.
   bool delayed_ = false;               // The throttle holds the next chunk.
-  bool silent_ = false;                // watch_ ended stream_.
-  bool over_ = false;                  // Nothing is to be said any more.
+  bool silent_ = false;                // idle_timer_ cancelled stream_.
+  bool over_ = false;                  // The transfer has ended; later events are ignored.
   bool told_of_begin_ = false;
   int attempts_made_ = 0;
-  SnapshotSink::Position furthest_;                                     // Where the receiver stood at best.
-  int attempts_left_ = sender_.environment_.options.snapshot_attempts;  // Unless it stands further.
+  SnapshotSink::Position furthest_;                                     // The receiver's highest position.
+  int attempts_left_ = sender_.environment_.options.snapshot_attempts;  // Reset on progress.
   std::string last_error_;
 };
 
@@ -272,7 +270,7 @@ void SnapshotSender::CallOff(NodeId to) {
     return environment_.events->OnSnapshotSent(to, std::nullopt);
   }
   if (const auto found = running_.find(to); found != running_.end()) {
-    const std::shared_ptr<Transfer> transfer = found->second;  // Its answer takes it out of running_.
+    const std::shared_ptr<Transfer> transfer = found->second;  // OnDone() erases it from running_.
     transfer->CallOff();
   }
 }
@@ -291,7 +289,7 @@ void SnapshotSender::OnDone(Transfer& transfer, std::optional<Index> index) {
   const auto running = running_.find(transfer.to());
   if (closed_ || running == running_.end() || running->second.get() != &transfer) return;
   environment_.events->OnSnapshotSent(transfer.to(), index);
-  // The caller is the transfer itself, and perhaps StartNext().
+  // Deferred, because the transfer itself and perhaps StartNext() are on the stack.
   loop_.Post([this, done = std::move(running->second)] { StartNext(); });
   running_.erase(running);
 }

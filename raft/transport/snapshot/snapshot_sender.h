@@ -14,23 +14,22 @@
 
 namespace cairn::raft {
 
-// Sends snapshots, each on a connection of its own, a few at a time; the others wait for their turn. A
-// transfer that breaks, or whose receiver falls silent, begins again where the receiver stands, and is given
-// up when it stands still. All on the snapshot loop's thread, file reads included, but for Begin(), Cancel()
-// and the counters.
+// Sends a limited number of snapshots at a time, each on its own connection, and queues the rest. A broken or
+// idle transfer resumes at the receiver's position, and fails after repeated attempts without progress.
+// Except for Begin(), Cancel() and the counters, all runs on the snapshot loop's thread, including file
+// reads.
 class SnapshotSender {
  public:
   SnapshotSender(const Environment& environment, CompletionLoop& loop, const Peers& peers)
       : environment_(environment), loop_(loop), peers_(peers) {}
 
-  // Any thread. Answered once by OnSnapshotSent(), unless another Begin() for the same peer comes before.
+  // Any thread. Completes once with OnSnapshotSent(), unless a later Begin() for the peer replaces it.
   void Begin(NodeId to, Term term);
 
-  // Any thread. Gives up what Begin() asked for before, which is answered as not sent unless the receiver has
-  // already said that it has it all. Nothing if there is nothing.
+  // Any thread. Cancels the peer's transfer, if any. It fails unless the receiver has already confirmed it.
   void Cancel(NodeId to);
 
-  // Cancels everything; no answers come.
+  // Cancels all transfers without reporting results.
   void Close();
 
   struct Counters {
@@ -52,9 +51,9 @@ class SnapshotSender {
   void CallOff(NodeId to);
   void StartNext();
   void OnDone(Transfer& transfer, std::optional<Index> index);
-  // When the next `bytes` may leave.
+  // Returns the delay before the next `bytes` may be sent.
   std::chrono::milliseconds Throttle(std::size_t bytes);
-  // So that no chunk has to wait for the throttle until the receiver thinks that we are gone.
+  // Keeps chunks small enough that throttling does not trigger the receiver's idle timeout.
   [[nodiscard]] std::size_t MaxChunkBytes() const;
 
   const Environment& environment_;
@@ -65,7 +64,7 @@ class SnapshotSender {
   bool closed_ = false;
   std::deque<Waiting> waiting_;
   std::map<NodeId, std::shared_ptr<Transfer>> running_;
-  CompletionLoop::Clock::time_point free_from_;  // The allowance is used up until then.
+  CompletionLoop::Clock::time_point free_from_;  // Earliest send time under the rate limit.
 };
 
 }  // namespace cairn::raft

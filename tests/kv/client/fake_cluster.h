@@ -13,11 +13,11 @@
 
 namespace cairn::kv::client::testing {
 
-// A request to keep a lease alive, as it was answered.
+// A keepalive request that was served.
 struct Renewal {
   std::size_t node = 0;
   std::int64_t lease = 0;
-  bool wanted_leader = false;  // It came with the metadata that a node without a leader refuses.
+  bool wanted_leader = false;  // It had the require-leader metadata.
 };
 
 // A cluster in this process: servers on loopback that share one history of keys and a set of leases, each
@@ -38,7 +38,7 @@ class FakeCluster {
   // At the same port.
   void Restart(std::size_t node);
 
-  // Requests of `node` are not answered until Thaw(); the connection stays.
+  // Requests to `node` hang until Thaw(); the connection stays open.
   void Freeze(std::size_t node);
   void Thaw(std::size_t node);
   // Calls of `node` fail with this; an OK status ends that.
@@ -47,26 +47,26 @@ class FakeCluster {
   // Calls of `node` that require a leader fail.
   void LoseLeader(std::size_t node);
 
-  // One more revision, as if somebody had written. All nodes see it.
+  // Writes a new revision, visible on all members.
   std::int64_t Put(const std::string& key, const std::string& value);
   // One revision with several keys.
   std::int64_t PutMany(const std::vector<std::string>& keys, const std::string& value);
   // One more revision if the key was there.
   std::int64_t Delete(const std::string& key);
-  // As if somebody else had asked for it; without a header.
+  // Runs a transaction directly. The response has no header.
   pb::TxnResponse Txn(const pb::TxnRequest& request);
-  // The next so many transactions are done, but their clients are told that the connection broke.
+  // The next `count` transactions are applied, but return a connection error.
   void LoseTransactionAnswers(int count);
   // Streamed ranges break after so many pieces, of one key each; 0: they do not.
   void BreakRangesAfter(int pieces);
-  // Watches from below are refused.
+  // Rejects watches that start below `revision`.
   void Compact(std::int64_t revision);
   // Sends progress at the present revision to all watches.
   void SendProgress();
   // The next streams send at most one event per response, as pieces of a fragmented one; the stream breaks
   // after `pieces` of them if that is not 0.
   void FragmentNext(int pieces_until_break);
-  // As if somebody had granted it, or it was revoked; its keys go away with it.
+  // These grant and revoke a lease directly. Revoking deletes its keys.
   void AddLease(std::int64_t lease, std::int64_t ttl);
   void RemoveLease(std::int64_t lease);
 

@@ -11,13 +11,13 @@
 
 namespace cairn::kv::client::testing {
 
-// The keys of a FakeCluster and their history: puts, deletions, ranges by key or creation, transactions that
-// compare creations. Just enough for the client's tests; what else is asked is ignored. Not thread-safe.
+// The keys and history of a FakeCluster. Supports puts, deletes, ranges sorted by key or create revision, and
+// comparisons of create revisions; ignores everything else. Not thread-safe.
 class FakeStore {
  public:
   std::int64_t revision() const { return static_cast<std::int64_t>(history_.size()) + 1; }
 
-  // Of one revision. REQUIRES: 2 <= revision <= revision().
+  // REQUIRES: 2 <= revision <= revision().
   const std::vector<mvccpb::Event>& EventsOf(std::int64_t revision) const {
     return history_[static_cast<std::size_t>(revision - 2)];
   }
@@ -119,7 +119,7 @@ class FakeStore {
     return true;
   }
 
-  // Only whether it was created at a revision; 0: it is not there.
+  // Compares only the create revision, which is 0 for a missing key.
   bool Holds(const pb::Compare& compare) const {
     const auto found = keys_.find(compare.key());
     const std::int64_t created = found == keys_.end() ? 0 : found->second.create_revision();

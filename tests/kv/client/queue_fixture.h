@@ -13,7 +13,7 @@
 
 namespace cairn::kv::client::testing {
 
-// One node, and sessions of a client of it.
+// A one-member cluster and a client, for lock and election tests.
 struct QueueFixture : ::testing::Test {
   std::unique_ptr<Session> Open(std::chrono::seconds ttl = std::chrono::seconds(60)) {
     auto session = Session::Open(client, {.ttl = ttl});
@@ -25,7 +25,7 @@ struct QueueFixture : ::testing::Test {
     return fmt::format("{}/{:x}", name, session.lease());
   }
 
-  // Whether a transaction with the comparison does what it is for.
+  // Whether the comparison succeeds.
   bool Holds(const pb::Compare& compare) {
     pb::TxnRequest txn;
     *txn.add_compare() = compare;

@@ -10,8 +10,7 @@
 
 #include "raft/replica/replica.h"
 
-// One replica in a vacuum: ports that only write down what they were asked for, and a test that plays the
-// disk, the applier and the other members by hand.
+// A single replica whose ports record their calls. The test acts as the disk, the applier and the peers.
 namespace cairn::raft {
 
 inline constexpr NodeId kSelf{1};
@@ -93,13 +92,13 @@ struct TestMachine final : StateMachine {
   }
   absl::Status Install(std::unique_ptr<SnapshotSink>) override { return absl::OkStatus(); }
 
-  absl::Status applying;  // What Apply() says.
+  absl::Status applying;  // The result of Apply().
   EntryId flushed_id;
   std::uint64_t unflushed = 0;
   bool lags = false;
 };
 
-// A received snapshot; `dropped` is set when it dies.
+// A received snapshot that sets `dropped` on destruction.
 class TestSink final : public SnapshotSink {
  public:
   explicit TestSink(SnapshotMeta meta, bool* dropped = nullptr) : meta_(std::move(meta)), dropped_(dropped) {}
@@ -116,7 +115,7 @@ class TestSink final : public SnapshotSink {
   bool* dropped_;
 };
 
-// What became of one request.
+// The result of one request.
 struct Outcome {
   int calls = 0;
   absl::Status status = absl::UnknownError("not answered");
@@ -132,9 +131,9 @@ class OneReplica {
   explicit OneReplica(ReplicaOptions options = SmallOptions(),
                       const RestoredState& restored = Fresh({kSelf, kPeer, kOther}));
 
-  // The node under test and two more.
+  // By default, one of three voters.
 
-  // Requests, answered into the returned outcome.
+  // These submit a request, whose callback fills the returned outcome.
   std::shared_ptr<Outcome> Propose(std::string command);
   std::shared_ptr<Outcome> Read();
   std::shared_ptr<Outcome> Transfer(std::optional<NodeId> to);
@@ -146,7 +145,7 @@ class OneReplica {
   void DeliverInTerm(NodeId from, Term term, decltype(Message::body) body) {
     Deliver(from, Message{.term = term, .body = std::move(body)});
   }
-  // The disk and the applier do what they were asked, each once, followed by a turn.
+  // These complete the pending log writes or applies, then run a turn.
   void Persist();
   void Apply();
   // Persist and Apply until nothing changes.
@@ -161,7 +160,7 @@ class OneReplica {
 
   [[nodiscard]] Term term() const { return replica.core().term(); }
   [[nodiscard]] Index last() const { return replica.core().status().last.index; }
-  // What was sent to `to` and is of this kind, in order; of Message bodies or of PeerMessage itself.
+  // The messages sent to `to` that hold a Body, in order.
   template <typename Body>
   std::vector<Body> Sent(NodeId to) const;
 

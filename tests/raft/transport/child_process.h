@@ -7,8 +7,8 @@
 
 namespace cairn::raft::testing {
 
-// A program from the directory of this test, with a pipe to its input and one from its output. Killed, and
-// waited for, at the latest when this goes; it sees the end of its input if we die before.
+// Runs a program from the test's directory with piped stdin and stdout. The destructor kills and reaps it. If
+// the test dies first, the program reads EOF.
 class ChildProcess {
  public:
   explicit ChildProcess(const std::string& program, const std::vector<std::string>& arguments);
@@ -16,14 +16,14 @@ class ChildProcess {
   ChildProcess(const ChildProcess&) = delete;
   ChildProcess& operator=(const ChildProcess&) = delete;
 
-  // The next line it printed; empty at the end, which more() tells from an empty line.
+  // Returns the next output line. At EOF it is empty and more() is false.
   std::string ReadLine();
   [[nodiscard]] bool more() const { return !ended_; }
 
   // Waits for it to end by itself. Its exit code, or -1 if it was killed.
   int Wait();
 
-  // SIGKILL; returns without waiting for the death.
+  // Sends SIGKILL without waiting.
   void SendKill() const;
   // SIGKILL, and waits.
   void Kill();

@@ -13,7 +13,7 @@
 
 namespace cairn::raft::testing {
 
-// A snapshot's content: named files, and what Raft knows of it.
+// A snapshot's metadata and named files.
 struct SnapshotContent {
   SnapshotMeta meta;
   std::vector<std::pair<std::string, std::string>> files;
@@ -30,11 +30,11 @@ SnapshotContent RandomContent(const std::vector<std::size_t>& sizes);
 std::function<absl::StatusOr<std::unique_ptr<SnapshotSource>>()> Opens(SnapshotContent content,
                                                                        std::optional<int> fail_at = {});
 
-// Where a receiving member keeps what it has got so far, as a disk would: it outlives sinks and transports.
+// An in-memory staging area for received snapshots. Like a disk, it outlives sinks and transports.
 // Thread-safe.
 class SnapshotShelf {
  public:
-  // Whether sinks stand still at an empty file until it is written, or pass it by.
+  // Whether sinks skip an empty file or wait for its chunk.
   enum class EmptyFiles : bool { kPassed, kWaitedFor };
   explicit SnapshotShelf(EmptyFiles empty_files = EmptyFiles::kPassed) : empty_files_(empty_files) {}
 
@@ -49,10 +49,9 @@ class SnapshotShelf {
   // Writes do not return while held.
   void Hold();
   void LetGo();
-  // How long the final check takes, at most: LetGo() ends it.
+  // Delays the final verification by `duration`, or until Release().
   void FinishTakes(absl::Duration duration);
 
-  // So far.
   struct Progress {
     int writes = 0;
     int begun = 0;      // Calls of Receives().

@@ -27,11 +27,10 @@ std::string Flatten(const grpc::ByteBuffer& buffer);
 // The same bytes as slices of at most `piece` bytes.
 grpc::ByteBuffer Cut(std::string_view bytes, std::size_t piece);
 
-// A frame with these bytes as header and payloads and the right checksum over the header: what is behind the
-// checksum can be reached with any bytes.
+// Frames arbitrary bytes with a valid checksum, so that they reach the decoder.
 std::string WrapHeader(FrameMagic magic, std::string_view header, std::string_view payload_bytes);
 
-// Field by field, with every field of every kind; for messages that failed to be equal.
+// Prints every field, for failure messages.
 std::string Describe(const Frame& frame);
 
 }  // namespace cairn::raft::testing

@@ -11,8 +11,7 @@
 
 namespace cairn::raft::testing {
 
-// A gRPC client without manners: sends any bytes to any method of the peer port. Each call blocks, for 10 s
-// at most.
+// A gRPC client that sends arbitrary bytes to any method of the peer port. Calls block for up to 10 s.
 class RawCall {
  public:
   RawCall(std::uint16_t port, const std::string& method,
@@ -25,7 +24,7 @@ class RawCall {
   bool Write(const std::string& bytes);
   // Empty at the end of the stream.
   std::optional<grpc::ByteBuffer> Read();
-  // Whether the stream has ended by now; does not block. No Read() afterwards: one is under way.
+  // Whether the stream has ended; does not block. Leaves a read in flight, so Read() must not follow.
   bool HasEnded();
   // The stream's status, once it has ended by itself; cancels it otherwise.
   grpc::Status Finish();
@@ -36,13 +35,12 @@ class RawCall {
   grpc::CompletionQueue queue_;
   grpc::ClientContext context_;
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> call_;
-  grpc::ByteBuffer asked_for_;  // By HasEnded().
+  grpc::ByteBuffer asked_for_;  // The read buffer of HasEnded().
   bool asked_ = false;
   bool ended_ = false;
 };
 
-// A gRPC server without manners: takes calls of any method when it is told to, one after the other, and is
-// silent otherwise. What waits, waits 10 s at most.
+// A scripted gRPC server that accepts calls of any method on demand. Calls block for up to 10 s.
 class RawServer {
  public:
   RawServer();
@@ -52,7 +50,7 @@ class RawServer {
 
   [[nodiscard]] std::string url() const;
 
-  // Takes the next call; the ones before stay as they are. Read() and Write() are about the last one.
+  // Accepts the next call, which Read() and Write() then use. Earlier calls stay open.
   bool Accept();
   bool Write(const grpc::ByteBuffer& message);
   // Empty at the end of the stream.

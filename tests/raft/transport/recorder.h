@@ -19,12 +19,11 @@
 
 namespace cairn::raft::testing {
 
-// How long tests wait for what should come: generous, since nothing waits that long when all is well. With a
-// bug switched on (tests/sabotage) it may never come.
+// The timeout for expected events. Shorter under sabotage, where they may never occur.
 inline const absl::Duration kPatience = absl::Seconds(
     std::getenv("CAIRN_SABOTAGE") == nullptr ? 20 : 3);  // NOLINT(concurrency-mt-unsafe): one thread yet.
 
-// What a transport told its replica and its person, for tests to wait for. Thread-safe.
+// Records a transport's events and log messages, for tests to wait on. Thread-safe.
 class Recorder final : public ReplicaEvents {
  public:
   struct Received {
@@ -97,11 +96,11 @@ class Recorder final : public ReplicaEvents {
   bool disk_full_ = false;
 };
 
-// A completion queue with a thread that serves it, as a node has them for its clients.
+// A completion queue with a polling thread, like a member's client poller.
 class ServedQueue {
  public:
   ServedQueue();
-  ~ServedQueue();  // REQUIRES: nobody begins anything there any more.
+  ~ServedQueue();  // REQUIRES: no further operation starts on the queue.
   grpc::CompletionQueue& queue() { return queue_; }
 
  private:
@@ -109,14 +108,13 @@ class ServedQueue {
   std::thread thread_;
 };
 
-// A member with a transport on a free port of the loopback interface, or on the one it had before. With an
-// even id its streams live at a queue that others serve, as those of a node; with an odd one at the
-// transport's own.
+// A transport on a free loopback port, which it keeps across restarts. Even IDs use a shared completion
+// queue, as in production; odd IDs use the transport's own.
 class TestMember {
  public:
   explicit TestMember(std::uint64_t id, std::uint64_t cluster = 100, std::uint64_t incarnation = 0);
 
-  // Begins, or begins again after Stop(), with what was changed in `options`.
+  // Starts or restarts with the current `options`.
   absl::Status Start();
   void Stop() { transport.reset(); }
 
@@ -130,7 +128,7 @@ class TestMember {
   Recorder recorder;
   TransportHooks hooks = recorder.hooks();
   std::optional<ServedQueue> served;
-  std::unique_ptr<Transport> transport;  // Goes before the queue.
+  std::unique_ptr<Transport> transport;  // Destroyed before the queue.
 
  private:
   std::string url_;
@@ -142,7 +140,7 @@ void Connect(const std::vector<TestMember*>& members);
 // Waits until the stream between the two is up on both sides.
 bool WaitUntilConnected(TestMember& a, TestMember& b);
 
-// A message whose index is `number`, to tell one from another; an entry of `bytes` bytes makes it as large.
+// A message identified by the index `number`, with an entry of `bytes` bytes.
 PeerMessage Numbered(std::uint64_t number, std::size_t bytes = 0);
 std::uint64_t NumberOf(const PeerMessage& message);
 
