@@ -29,7 +29,7 @@ void KeepAliveSchedule::OnSent(SteadyTime now) {
 }
 
 void KeepAliveSchedule::OnAnswer(std::chrono::seconds ttl) {
-  CAIRN_ASSERT(asked(), "an answer to nothing");
+  CAIRN_ASSERT(asked(), "a response without a request");
   CAIRN_ASSERT(ttl.count() > 0, "ttl={}", ttl.count());
   ttl = std::min(ttl, kLongest);
   SetInterval(ttl);

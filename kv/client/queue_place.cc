@@ -76,7 +76,7 @@ absl::StatusOr<QueuePlace::Joined> QueuePlace::Join(const std::string& value, co
 }
 
 absl::StatusOr<std::int64_t> QueuePlace::WaitForFront(const Wait& wait) {
-  CAIRN_ASSERT(taken(), "nobody waits without a place");
+  CAIRN_ASSERT(taken(), "the queue was not joined");
   pb::TxnRequest look;
   // Watch only the immediate predecessor, so that each deletion wakes one waiter.
   pb::RangeRequest& before = *look.add_success()->mutable_request_range();
@@ -121,7 +121,7 @@ absl::Status QueuePlace::Leave(const CallOptions& options) {
 }
 
 pb::Compare QueuePlace::StillThere() const {
-  CAIRN_ASSERT(taken(), "no place was taken");
+  CAIRN_ASSERT(taken(), "the queue was not joined");
   return CreatedAt(key_, created_);
 }
 

@@ -53,7 +53,7 @@ Replica::Replica(const ReplicaOptions& options, const RestoredState& restored, c
                   .metrics = metrics},
                  budget_ticks_),
       log_end_(restored.entries.empty() ? restored.base.last.index : restored.entries.back().id.index) {
-  CAIRN_ASSERT(options.origin != 0, "an origin of 0 names nobody");
+  CAIRN_ASSERT(options.origin != 0, "the origin must not be 0");
   clock_.Applied(restored.base.time);
   peers_.Restored(restored);
 }

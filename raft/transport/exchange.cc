@@ -40,7 +40,7 @@ void Exchange::StartTimer() {
     if (const auto exchange = self.lock()) {
       exchange->timer_.reset();
       // A rejected peer may keep the stream open; keep the rejection as the reason.
-      if (exchange->reason_.empty()) exchange->reason_ = "it did not introduce itself in time";
+      if (exchange->reason_.empty()) exchange->reason_ = "the handshake timed out";
       exchange->Cancel();
     }
   });

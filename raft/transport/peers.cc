@@ -179,7 +179,7 @@ void Peers::TellOfStranger(const std::string& reason) {
     if (told_of_strangers_.size() >= kMaxRemembered) told_of_strangers_.clear();
     if (!told_of_strangers_.insert(reason).second) return;
   }
-  environment_.Tell(SeverityOfRefusal(reason), "refused a stream: " + reason);
+  environment_.Tell(SeverityOfRefusal(reason), "rejected a stream: " + reason);
 }
 
 void Peers::TellOnce(NodeId id, Environment::Severity severity, const std::string& sentence) {
@@ -261,7 +261,7 @@ void Peers::TellWhy(const Exchange& exchange, bool broken) {
     const auto now = CompletionLoop::Clock::now();
     if (now - unreachable_since_.try_emplace(exchange.peer(), now).first->second < kRestartTime) return;
     TellOnce(exchange.peer(), Environment::Severity::kWarning,
-             fmt::format("member {:x} does not answer at {}; still trying", exchange.peer(),
+             fmt::format("member {:x} does not respond at {}; still trying", exchange.peer(),
                          fmt::join(Targets(exchange.peer()), " or ")));
   }
 }

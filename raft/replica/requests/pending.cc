@@ -146,7 +146,7 @@ void PendingProposals::RefuseDueBy(std::uint64_t tick) {
 
 void PendingProposals::RefuseQueued(std::size_t from, std::size_t to, RaftError error,
                                     std::string_view detail) {
-  CAIRN_ASSERT(to <= queue_.size(), "refused up to={} queued={}", to, queue_.size());
+  CAIRN_ASSERT(to <= queue_.size(), "rejected up to={} queued={}", to, queue_.size());
   for (std::size_t i = from; i < to; ++i) Fail(At(queue_[i]), error, detail);
   queue_.erase(queue_.begin() + static_cast<std::ptrdiff_t>(from),
                queue_.begin() + static_cast<std::ptrdiff_t>(to));

@@ -99,7 +99,7 @@ void PendingReads::FailAll(RaftError error, std::string_view detail) {
 std::vector<PendingReads::Answer> PendingReads::TakeAnswers() { return std::exchange(answers_, {}); }
 
 void PendingReads::Answered(std::vector<Read>& reads, const absl::Status& status) {
-  CAIRN_ASSERT(count_ >= reads.size(), "count={} answered={}", count_, reads.size());
+  CAIRN_ASSERT(count_ >= reads.size(), "count={} completed={}", count_, reads.size());
   count_ -= reads.size();
   for (Read& read : reads) answers_.push_back({std::move(read.done), status});
   reads.clear();

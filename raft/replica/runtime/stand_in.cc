@@ -13,7 +13,7 @@ thread_local StandIn* t_stand_in = nullptr;
 }  // namespace
 
 StandIn::StandIn() {
-  CAIRN_ASSERT(t_stand_in == nullptr, "a thread stands in once");
+  CAIRN_ASSERT(t_stand_in == nullptr, "this thread already has an inline executor");
   t_stand_in = this;
 }
 

@@ -17,7 +17,7 @@ void* ByteStream::Operation::Arm() {
 
 void ByteStream::Operation::Complete(bool ok) {
   const bool was_in_flight = in_flight.exchange(false, std::memory_order_acquire);
-  CAIRN_ASSERT(was_in_flight, "an operation came back twice");
+  CAIRN_ASSERT(was_in_flight, "an operation completed twice");
   const std::shared_ptr<ByteStream> alive = std::move(keep);  // Releases the loop only after the turn.
   // An arrival may complete on another loop's thread, which must not block on this loop.
   std::unique_lock<std::mutex> turn;

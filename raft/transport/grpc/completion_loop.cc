@@ -23,7 +23,7 @@ void CompletionLoop::Start(std::unique_ptr<grpc::CompletionQueue> queue, Arrival
                            grpc::CompletionQueue* busy) {
   // Only the periodic check for arrivals notices a timer that another thread has set.
   CAIRN_ASSERT(busy == nullptr || arrivals == Arrivals::kYes,
-               "a loop without a queue of its own must look up");
+               "a loop with a shared queue must poll for arrivals");
   queue_ = std::move(queue);
   busy_ = busy;
   arrivals_ = arrivals;

@@ -108,7 +108,7 @@ class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable
     if (!received_) {
       receiver_.environment_.Tell(
           Environment::Severity::kWarning,
-          fmt::format("a snapshot from member {:x} was cut off: the sender fell silent", from_));
+          fmt::format("a snapshot from member {:x} was aborted: the sender went idle", from_));
     }
     Cancel();
   }

@@ -32,7 +32,7 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
   [[nodiscard]] NodeId to() const { return to_; }
 
   void Start() {
-    if (!sender_.environment_.hooks.open_snapshot) return GiveUp("this node has no snapshots");
+    if (!sender_.environment_.hooks.open_snapshot) return GiveUp("this member has no snapshots");
     absl::StatusOr<std::unique_ptr<SnapshotSource>> source = sender_.environment_.hooks.open_snapshot();
     if (!source.ok()) return GiveUp(MessageOf(source.status()));
     source_ = *std::move(source);
@@ -45,7 +45,7 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
   // Fails the transfer, unless it has ended or the receiver has confirmed it.
   void CallOff() {
     if (over_ || stage_ == Stage::kReceived) return;
-    GiveUp("called off");
+    GiveUp("cancelled");
   }
 
  private:
@@ -193,7 +193,7 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
       sender_.counters_.sent.fetch_add(1, std::memory_order_relaxed);
       return sender_.OnDone(*this, source_->meta().last.index);
     }
-    last_error_ = silent_ ? "the receiver fell silent" : Printable(status.error_message());
+    last_error_ = silent_ ? "the receiver went idle" : Printable(status.error_message());
     if (status.error_code() == grpc::StatusCode::FAILED_PRECONDITION) return GiveUp(last_error_);
     if (attempts_left_ <= 0) return GiveUp(last_error_);
     CAIRN_PROBE("snapshot_attempt_repeated");

@@ -277,7 +277,7 @@ TEST(Snapshot, ASilentReceiverIsGivenUp) {
   sender.transport->SetPeers({{.id = NodeId{2}, .urls = {silent.url()}, .incarnation = {}}});
   sender.transport->SendSnapshot(NodeId{2}, Term{5});
   EXPECT_TRUE(sender.recorder.WaitFor([](const Seen& seen) { return seen.sent.size() == 1; }));
-  EXPECT_EQ(sender.recorder.With([](const Seen& seen) { return seen.NoticesWith("fell silent"); }), 1);
+  EXPECT_EQ(sender.recorder.With([](const Seen& seen) { return seen.NoticesWith("went idle"); }), 1);
 }
 
 TEST(Snapshot, AReceiverThatNeverFinishesIsGivenUp) {
@@ -287,7 +287,7 @@ TEST(Snapshot, AReceiverThatNeverFinishesIsGivenUp) {
   pair.shelf.FinishTakes(absl::InfiniteDuration());
   Connect({&pair.sender, &pair.receiver});
   EXPECT_EQ(pair.Send(), std::nullopt);
-  EXPECT_EQ(pair.sender.recorder.With([](const Seen& seen) { return seen.NoticesWith("fell silent"); }), 1);
+  EXPECT_EQ(pair.sender.recorder.With([](const Seen& seen) { return seen.NoticesWith("went idle"); }), 1);
   pair.shelf.LetGo();
 }
 
@@ -528,8 +528,7 @@ TEST_F(RawSnapshot, ASilentSenderIsCutOff) {
   ASSERT_TRUE(call.Write(EncodeSnapshotPart(Begin())));
   ASSERT_TRUE(call.Read());
   ASSERT_TRUE(call.Write(EncodeSnapshotPart(Chunk(0, kChunk))));
-  EXPECT_TRUE(
-      receiver.recorder.WaitFor([](const Seen& seen) { return seen.NoticesWith("fell silent") == 1; }));
+  EXPECT_TRUE(receiver.recorder.WaitFor([](const Seen& seen) { return seen.NoticesWith("went idle") == 1; }));
   EXPECT_FALSE(call.Read());
   EXPECT_TRUE(shelf.WaitFor([](const Progress& now) { return !now.open; }));  // The next one may have it.
   EXPECT_EQ(shelf.writes(), 1);
