@@ -76,7 +76,7 @@ TEST_P(TraceTest, Tells) {
   if (rewrite) std::ofstream(GetParam()) << FormatTrace(blocks);
 }
 
-// The numbers of the checklist that a text names: R01 to R112, as whole words.
+// The scenario numbers that a text names: R01 to R112, as whole words.
 std::set<int> NumbersIn(const std::string& text) {
   static const std::regex number("\\bR([0-9]{2,3})\\b");
   std::set<int> numbers;
@@ -86,7 +86,7 @@ std::set<int> NumbersIn(const std::string& text) {
   return numbers;
 }
 
-// Those without a trace have a reason in tests/traces/README.md, or a test elsewhere that names them.
+// Those without a trace have a reason in tests/traces/SCENARIOS.md, or a test elsewhere that names them.
 std::set<int> NamedInSources() {
   std::set<int> named;
   for (const auto& file : std::filesystem::recursive_directory_iterator(CAIRN_SOURCE_DIR "/tests")) {
@@ -100,18 +100,19 @@ TEST(TraceCoverage, KnowsR10FromR100) {
 }
 
 TEST(TraceCoverage, EveryScenarioIsToldByATraceOrNamedByATestOrExcused) {
-  std::set<int> told;
-  for (const std::string& file : TraceFiles()) told.merge(NumbersIn(ReadFile(file)));
-  // The table of scenarios that wait, or differ on purpose; all of it stands below this line.
-  const std::string readme = ReadFile(CAIRN_SOURCE_DIR "/tests/traces/README.md");
-  const std::size_t excuses = readme.find("## Scenarios that no test tells yet");
+  std::set<int> cited;
+  for (const std::string& file : TraceFiles()) cited.merge(NumbersIn(ReadFile(file)));
+  // The last section lists the uncited scenarios.
+  const std::string scenarios = ReadFile(CAIRN_SOURCE_DIR "/tests/traces/SCENARIOS.md");
+  const std::size_t excuses = scenarios.find("## Scenarios that no test cites");
   ASSERT_NE(excuses, std::string::npos);
-  const std::set<int> excused = NumbersIn(readme.substr(excuses));
+  const std::set<int> excused = NumbersIn(scenarios.substr(excuses));
   const std::set<int> named = NamedInSources();
   for (int number = 1; number <= 112; ++number) {
-    const bool known = told.contains(number) || named.contains(number);
+    const bool known = cited.contains(number) || named.contains(number);
     EXPECT_NE(known, excused.contains(number))
-        << fmt::format("R{:02}", number) << (known ? " is told and excused" : " is neither told nor excused");
+        << fmt::format("R{:02}", number)
+        << (known ? " is cited and excused" : " is neither cited nor excused");
   }
 }
 

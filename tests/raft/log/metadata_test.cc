@@ -5,6 +5,7 @@
 
 #include "raft/log/rebuild.h"
 #include "raft/log/recovery.h"
+#include "raft/log/segmented_log.h"
 #include "tests/sim/sim_disk.h"
 
 namespace cairn::raft {
