@@ -7,7 +7,7 @@
 
 namespace cairn::kv {
 
-// Bytes that several owners may keep together. Thread-safe.
+// A memory budget shared by several owners. Thread-safe.
 class ByteBudget {
  public:
   explicit ByteBudget(std::size_t limit) : limit_(limit) {}
@@ -28,8 +28,8 @@ class ByteBudget {
   std::atomic<std::size_t> used_{0};  // Invariant: <= limit_.
 };
 
-// What one owner has taken from a budget; given back when it goes. Shares the budget with the other owners:
-// the last one may be a message on its way to a client, which outlives the hub.
+// One owner's share of a budget, released on destruction. It keeps the budget alive, because a message in
+// flight may outlive the hub.
 class ByteCharge {
  public:
   explicit ByteCharge(std::shared_ptr<ByteBudget> budget) : budget_(std::move(budget)) {}
@@ -40,7 +40,7 @@ class ByteCharge {
       : budget_(std::move(other.budget_)), bytes_(std::exchange(other.bytes_, 0)) {}
   ByteCharge& operator=(ByteCharge&&) = delete;
 
-  // Takes what is missing to `bytes`. False, and nothing changed, if that is not left.
+  // Raises the share to `bytes`. Returns false, changing nothing, if the budget does not allow it.
   bool MaybeRaiseTo(std::size_t bytes) {
     if (bytes <= bytes_) return true;
     if (!budget_->MaybeTake(bytes - bytes_)) return false;

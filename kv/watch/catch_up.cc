@@ -13,15 +13,15 @@
 namespace cairn::kv {
 namespace {
 
-// Charged in such steps, so that not every event counts in memory that all streams share.
+// The granularity of charges, which avoids updating the shared budget for every event.
 constexpr std::size_t kChargeStep = 1 << 20;
 
 bool Matches(const Watcher& watcher, const Event& event) {
   return (event.deletion ? watcher.deletions : watcher.puts) && watcher.group->range.Contains(event.key);
 }
 
-// The parts from the history, and how far they reach. What does not match is passed over in the store but
-// counts there: it would search for a rare key until it finds one, however long that takes.
+// Reads the parts from the store. Events outside `range` count towards the limits too; otherwise a scan for a
+// rare key would be unbounded.
 absl::StatusOr<Search> FromHistory(const Search& search, const KeyRange& range, Reader& reader,
                                    const SearchLimits& limits) {
   Search read{.from = search.from};
@@ -33,17 +33,17 @@ absl::StatusOr<Search> FromHistory(const Search& search, const KeyRange& range, 
                                                                 {.revisions = limits.revisions,
                                                                  .bytes = limits.bytes,
                                                                  .revision_bytes = limits.piece_bytes}));
-  // `next` may be any revision above the current one when there is no more; what matters to us is only what
-  // certainly was there when we asked.
+  // At the end of the history, `next` may be any future revision. Only the revisions that were readable
+  // before the call are certainly covered.
   read.end = std::min(chunk.next, std::max(RevisionId{.main = Next(readable)}, search.from));
   for (std::shared_ptr<const RevisionEvents>& events : chunk.revisions) {
     const bool whole = events->revision < chunk.next.main;
     read.end = std::max(read.end, whole ? RevisionId{.main = Next(events->revision)} : chunk.next);
-    // Kept by nobody: the next watcher on this way reads for itself.
+    // Not cached: each lagging watcher reads the history itself.
     read.parts.push_back({.slot = std::make_shared<RevisionSlot>(std::move(events), nullptr)});
   }
   if (!read.parts.empty() && Sabotaged("drop-a-watch-event-at-catch-up")) read.parts.pop_back();
-  CAIRN_ASSERT(read.end > search.from, "reading the history led nowhere: from={}.{} end={}.{}",
+  CAIRN_ASSERT(read.end > search.from, "reading the history made no progress: from={}.{} end={}.{}",
                search.from.main, search.from.sub, read.end.main, read.end.sub);
   return read;
 }
@@ -54,9 +54,9 @@ bool EndsBefore(const Draft& draft, Revision revision, const SearchLimits& limit
          draft.bytes() >= limits.bytes;
 }
 
-// The search has stopped inside `revision`, at next().
+// Handles a scan that stopped inside `revision`, at next().
 Step StopInside(Draft& draft, Revision revision) {
-  if (draft.newest() != revision) return Step::kComplete;  // Nothing of it was chosen so far.
+  if (draft.newest() != revision) return Step::kComplete;  // No event of it is selected yet.
   if (draft.watcher().fragment || !draft.has_earlier_revisions()) return Step::kUnfinished;
   draft.DropNewestRevision();
   return Step::kComplete;
@@ -73,7 +73,7 @@ bool MaybeKeepInMemory(Draft& draft, const SearchLimits& limits) {
   return draft.spilled().events == 0 && held <= limits.memory_bytes && MaybeCharge(draft);
 }
 
-// For a response of one revision. Without disk space it may use all of the hub's memory.
+// Spills a response of one revision. Without disk space it may use the hub's whole response budget.
 absl::Status KeepInFile(Draft& draft, const SearchLimits& limits) {
   if (draft.bytes() > limits.response_bytes) {
     const Revision revision = *draft.newest();
@@ -118,7 +118,7 @@ absl::StatusOr<Step> Choose(Draft& draft, const Search& search, Reader& reader, 
       added += bytes;
       if (watcher.fragment || MaybeKeepInMemory(draft, limits)) continue;
       if (draft.has_earlier_revisions()) {
-        draft.DropNewestRevision();  // What comes before is sent first.
+        draft.DropNewestRevision();  // Send the earlier revisions first.
         return Step::kComplete;
       }
       CAIRN_RETURN_IF_ERROR(KeepInFile(draft, limits));

@@ -14,7 +14,7 @@
 
 namespace cairn::kv {
 
-// What a watcher's next response is looked for in. Made under the hub's lock, searched without it.
+// The revisions to scan for a watcher's next response. Built under the hub's lock, scanned without it.
 struct Search {
   // Part of a revision that may match.
   struct Part {
@@ -25,29 +25,28 @@ struct Search {
 
   RevisionId from = {};
   std::vector<Part> parts = {};  // From the ring, oldest first; empty: read the history.
-  RevisionId end = {};           // With parts: everything below is in them, or does not match.
+  RevisionId end = {};           // With parts: they contain all matching events below this.
 };
 
 struct SearchLimits {
   std::size_t revisions = 0;       // In one response.
-  std::size_t bytes = 0;           // Then it ends after the revision that exceeds it.
-  std::size_t piece_bytes = 0;     // Of one piece, and about what is brought in one turn.
-  std::size_t response_bytes = 0;  // Of a response that must be whole.
-  std::size_t memory_bytes = 0;    // What such a response holds before it moves to `files`.
+  std::size_t bytes = 0;           // A response ends after the revision that exceeds this.
+  std::size_t piece_bytes = 0;     // Per fragment; also roughly the amount read per step.
+  std::size_t response_bytes = 0;  // The limit of an unfragmented response.
+  std::size_t memory_bytes = 0;    // Above this, such a response spills to `files`.
   SpillFiles& files;
 };
 
 enum class Step : std::uint8_t {
-  kComplete,    // The response, or its last piece, can be sent, or there is none; the watcher goes on at
-                // next().
-  kPiece,       // A piece is full, and more of its revision follows.
-  kUnfinished,  // To be extended again: it must not end inside a revision.
+  kComplete,    // The response or its last fragment is ready, or nothing matched. Resume at next().
+  kPiece,       // A fragment is full, and more of its revision follows.
+  kUnfinished,  // Call again: a response must not end inside a revision.
 };
 
-// Looks for what comes next in a response: one turn, bounded in what it reads. Reads the store when the
-// search has no parts or the watcher wants previous records. Compacted() when the history at the draft's
-// place is gone; ResourceExhausted, with a sentence for the client, when the response cannot be whole. If
-// that is for lack of space, it is the draft's spill_failure().
+// Adds the next matching events to a response, in one bounded step. Reads the store if the scan has no parts
+// or the watcher wants previous records. Returns Compacted() if the needed history is gone, and
+// ResourceExhausted, with a message for the client, if the response is too large. If space ran out, the error
+// is the builder's spill_failure().
 absl::StatusOr<Step> Extend(Draft& draft, const Search& search, Reader& reader, const SearchLimits& limits);
 
 }  // namespace cairn::kv

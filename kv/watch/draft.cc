@@ -7,14 +7,14 @@
 namespace cairn::kv {
 namespace {
 
-// An event that was read from the history, the allocation of its record, and its place in the response.
+// Memory per event: the Event, its record's allocation, and its SelectedEvent.
 constexpr std::size_t kHeldOverhead = 256;
 
 }  // namespace
 
 void Draft::Add(const SlotRef& slot, ChosenEvent event, std::size_t bytes) {
   const RevisionId id = event.event->id;
-  CAIRN_ASSERT(id >= next_, "chosen twice: {}.{} below {}.{}", id.main, id.sub, next_.main, next_.sub);
+  CAIRN_ASSERT(id >= next_, "selected twice: {}.{} below {}.{}", id.main, id.sub, next_.main, next_.sub);
   if (newest_ != id.main) {
     newest_before_ = std::exchange(newest_, id.main);
     earlier_ = {.slots = chosen_.slots.size(), .events = chosen_.events.size(), .bytes = bytes_};
@@ -27,7 +27,7 @@ void Draft::Add(const SlotRef& slot, ChosenEvent event, std::size_t bytes) {
 }
 
 void Draft::GoOnAt(RevisionId next) {
-  CAIRN_ASSERT(next >= next_, "the search goes back: {}.{} below {}.{}", next.main, next.sub, next_.main,
+  CAIRN_ASSERT(next >= next_, "the scan moves backwards: {}.{} below {}.{}", next.main, next.sub, next_.main,
                next_.sub);
   next_ = next;
 }

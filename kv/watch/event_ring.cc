@@ -24,7 +24,7 @@ RevisionSlot::RevisionSlot(std::shared_ptr<const RevisionEvents> events,
     : events_(std::move(events)), previous_budget_(std::move(previous_budget)), bytes_(SizeOf(*events_)) {}
 
 RevisionSlot::~RevisionSlot() {
-  absl::MutexLock lock(&mu_);  // Nobody else is here any more; the analysis cannot know.
+  absl::MutexLock lock(&mu_);  // Only for the thread-safety analysis.
   if (previous_budget_ != nullptr) previous_budget_->GiveBack(taken_);
 }
 
@@ -37,7 +37,7 @@ std::size_t RevisionSlot::IndexOf(std::int64_t sub) const {
 absl::StatusOr<std::optional<Payload>> RevisionSlot::PreviousRecord(Reader& reader, std::size_t event) const {
   const std::optional<RevisionId> previous = events()[event].previous;
   if (!previous) return std::optional<Payload>();
-  // Also if a record is kept here: what a client gets must not depend on who asked before.
+  // Checked before the cache, so that the result does not depend on other watchers.
   if (Previous(revision()) < reader.compacted_revision()) return std::optional<Payload>();
   {
     absl::MutexLock lock(&mu_);

@@ -17,9 +17,8 @@
 
 namespace cairn::kv {
 
-// The changes of one revision on their way to watchers, with the records they replaced, which are read from
-// the store when the first watcher asks and kept for the others while the budget lasts. Thread-safe; shared
-// by the ring and whoever is building a response from it.
+// The events of one revision, with a cache of their previous records (prev_kv), filled on demand within a
+// budget. Thread-safe; shared by the ring and the responses being built.
 class RevisionSlot {
  public:
   // Without a budget no previous record is kept.
@@ -30,16 +29,16 @@ class RevisionSlot {
 
   [[nodiscard]] Revision revision() const { return events_->revision; }
   [[nodiscard]] const std::vector<Event>& events() const { return events_->events; }
-  // Where in events() the first one stands that is not below the sub revision `sub`.
+  // The index of the first event whose sub revision is at least `sub`.
   [[nodiscard]] std::size_t IndexOf(std::int64_t sub) const;
   // As in RevisionEvents.
   [[nodiscard]] bool complete() const { return events_->complete; }
   [[nodiscard]] const std::optional<KeyRange>& within() const { return events_->within; }
-  // What the slot costs in memory, previous records left out.
+  // Memory use, excluding previous records.
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
-  // The record that events()[event] replaced; nothing if it created the key or if compaction removed it.
-  // Reads the store without a lock held: two threads that ask for the first time at once both read.
+  // The record that events()[event] replaced; nullopt for a new key or after compaction. Reads the store
+  // without a lock, so concurrent cache misses each read it.
   absl::StatusOr<std::optional<Payload>> PreviousRecord(Reader& reader, std::size_t event) const;
 
  private:
@@ -48,7 +47,7 @@ class RevisionSlot {
   const std::size_t bytes_;
 
   mutable absl::Mutex mu_;
-  // Empty until the first record is kept, then one place per event: not asked for, or its answer.
+  // Empty until a record is cached, then one element per event. The outer optional is empty on a miss.
   mutable std::vector<std::optional<std::optional<Payload>>> previous_ ABSL_GUARDED_BY(mu_);
   mutable std::size_t taken_ ABSL_GUARDED_BY(mu_) = 0;  // From the budget.
 };
@@ -59,16 +58,16 @@ using SlotRef = std::shared_ptr<const RevisionSlot>;
 // whole ring is not kept at all: its watchers read it from the history. Not thread-safe.
 class EventRing {
  public:
-  // Revisions after `last` are to come.
+  // The first Push() is for Next(last).
   EventRing(std::size_t limit_bytes, Revision last) : limit_bytes_(limit_bytes), last_(last) {}
 
   // REQUIRES: slot->revision() == Next(last()).
   void Push(SlotRef slot);
 
-  // Forgets the oldest above `bytes`, but no more than `most` of them.
+  // Evicts up to `most` of the oldest revisions while the ring exceeds `bytes`.
   void Trim(std::size_t bytes, std::size_t most);
 
-  // Forgets everything; revisions after `last` are to come. REQUIRES: last >= last().
+  // Empties the ring, which continues at Next(last). REQUIRES: last >= last().
   void Restart(Revision last);
 
   // The newest revision pushed, kept or not.

@@ -17,8 +17,8 @@
 namespace cairn::kv {
 namespace {
 
-// Hits remembered per range. A watcher further back looks through the ring, which costs time and no memory;
-// so with many ranges each gets less.
+// Hits kept per range; fewer if there are many ranges. A watcher further behind scans the ring, which costs
+// time instead of memory.
 constexpr std::size_t kMaxHits = 1024;
 constexpr std::size_t kMinHits = 16;
 std::size_t HitsPerRange(std::size_t all, std::size_t ranges) {
@@ -35,8 +35,7 @@ void Call(const Wakes& wakes) {
   for (const std::shared_ptr<WakeGate>& wake : wakes) wake->Call();
 }
 
-// Moves everybody who waits in `group` for something up to `revision`; their cursors go to `from`, or stay
-// where they are if that is later.
+// Makes ready the waiting watchers whose cursor is at most `revision`, and advances them to at least `from`.
 void ReleaseWaiting(RangeGroup& group, Revision from, Revision revision, Wakes& wakes) {
   for (auto next = group.waiting.begin(); next != group.waiting.end();) {
     const auto watcher = next++;  // MakeReady() unlinks it.
@@ -49,7 +48,7 @@ void ReleaseWaiting(RangeGroup& group, Revision from, Revision revision, Wakes& 
   }
 }
 
-// Keeps recent revisions in a ring, tells ranges of them, and lets streams fetch what they are ready for.
+// Keeps recent revisions in a ring and records which ranges they touch. Streams pull their events from it.
 class RingHub final : public Hub {
  public:
   RingHub(Reader& reader, MemberIdentity identity, const WatchOptions& options)
@@ -84,8 +83,8 @@ class RingHub final : public Hub {
         state_.ring.Push(slot);
         NoteHits(*slot, wakes);
       }
-      // What is left is for watchers whose member has failed, and who come here instead. Little by little: it
-      // takes time to free so much.
+      // Keep some revisions for watchers that fail over from another member. Trim gradually, since freeing is
+      // slow.
       if (state_.streams.empty()) state_.ring.Trim(state_.options.lonely_ring_bytes, 4 * slots.size());
       WakeAwaiting(wakes);
     }
@@ -93,8 +92,8 @@ class RingHub final : public Hub {
   }
 
   void OnCompacted(Revision /*compacted*/) override {
-    // Nothing to do: who keeps up is not concerned, and who does not finds out when it reads on. Until then
-    // its changes may still be in the ring, and then nothing is lost.
+    // A lagging watcher detects the compaction when it reads the history. Its events may still be in the
+    // ring, and then it is not affected.
   }
 
   void OnStateReplaced(Revision current, Revision /*compacted*/) override {
@@ -104,7 +103,7 @@ class RingHub final : public Hub {
       const Revision missed = Next(state_.ring.last());
       CAIRN_ASSERT(Next(current) >= missed, "the state went back: from={} to={}", state_.ring.last(),
                    current);
-      if (missed > current) return;  // It brought nothing that was not fed.
+      if (missed > current) return;  // The snapshot has no new revision.
       Forget(missed, current, std::nullopt, wakes);
       WakeAwaiting(wakes);
     }
@@ -142,8 +141,8 @@ class RingHub final : public Hub {
   }
 
  private:
-  // What changed at revisions in [first, last] is in the history only: nobody keeps up whose range may have
-  // been changed. `within` contains all that was; nothing: it may be anything.
+  // Handles revisions [first, last] whose events were not fed: affected watchers must read the history.
+  // `within` bounds the changed keys, if known.
   void Forget(Revision first, Revision last, const std::optional<KeyRange>& within, Wakes& wakes)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(state_.mu) {
     state_.ring.Restart(last);
@@ -167,13 +166,13 @@ class RingHub final : public Hub {
           return;
         }
         if (group.waiting.size() == group.members) {
-          group.hits.clear();  // Nobody follows them any more.
+          group.hits.clear();  // No watcher needs the old hits.
           group.floor = Previous(revision);
         } else if (group.hits.size() >= max_hits) {
           CAIRN_PROBE("watch_hits_dropped");
           const auto kept = group.hits.end() - static_cast<std::ptrdiff_t>(max_hits / 2);
           group.floor = std::prev(kept)->revision;
-          group.hits = std::vector<Hit>(kept, group.hits.end());  // Into a place of its size.
+          group.hits = std::vector<Hit>(kept, group.hits.end());  // Frees the excess capacity.
         }
         group.hits.push_back({.revision = revision, .first = at, .last = at});
         ReleaseWaiting(group, revision, revision, wakes);

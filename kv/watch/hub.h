@@ -13,10 +13,10 @@
 
 namespace cairn::kv {
 
-// All watchers of a node. Thread-safe. Fed by the applier; streams are driven by their transports. The reader
-// must outlive it, and it must outlive its streams.
+// Distributes revisions to all watchers of a member. Thread-safe. The applier feeds it, and transports drive
+// its streams. The reader must outlive it, and it must outlive its streams.
 //
-// Revisions must come without a gap from Reader::current_revision() at Create() on.
+// Revisions must be fed without a gap, starting after Reader::current_revision() at Create().
 class Hub : public RevisionFeed {
  public:
   static std::unique_ptr<Hub> Create(Reader& reader, MemberIdentity identity, WatchOptions options);
@@ -32,10 +32,10 @@ class Hub : public RevisionFeed {
     std::size_t streams = 0;
     std::size_t watchers = 0;
     std::size_t slow_watchers = 0;  // Have to search the ring or read the history.
-    std::size_t ring_bytes = 0;     // Replaced records included.
+    std::size_t ring_bytes = 0;     // Includes cached previous records.
     std::size_t large_response_bytes = 0;
     std::size_t watch_bytes = 0;
-    std::size_t hits = 0;           // Remembered for all ranges.
+    std::size_t hits = 0;           // Summed over all ranges.
     std::uint64_t events_sent = 0;  // Since the start, to all watchers together.
   };
   [[nodiscard]] virtual Counts counts() const = 0;

@@ -22,8 +22,8 @@ namespace cairn::kv {
 
 class Stream;
 
-// What the feed and the streams share, under one lock that is never held across a read of the store, the
-// building of a response, or a call of `wake`.
+// The state shared by the hub and its streams. Its lock is never held while reading the store, building a
+// response, or calling `wake`.
 struct HubState {
   HubState(Reader& with_reader, MemberIdentity with_identity, const WatchOptions& with_options)
       : reader(with_reader),
@@ -36,7 +36,7 @@ struct HubState {
         index(options.seed),
         jitter(options.seed) {}
 
-  // For a response that is made now. Not to be called under the lock.
+  // Builds a response header. Must not be called under the lock.
   [[nodiscard]] WatchHeader Header(Revision revision) const {
     return {.cluster_id = identity.cluster_id,
             .member_id = identity.member_id,
@@ -44,8 +44,7 @@ struct HubState {
             .revision = revision};
   }
 
-  // Whether who goes on at `next` has to search, because the hits it would follow are gone or their events
-  // are.
+  // Whether a watcher at `next` must scan, because its hits or their events were evicted.
   [[nodiscard]] bool IsBehind(const RangeGroup& group, Revision next) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu) {
     return next <= group.floor || next < ring.first();
@@ -54,7 +53,7 @@ struct HubState {
     return IsBehind(*watcher.group, watcher.next);
   }
 
-  // Up to a tenth more than asked for, so that streams that began together do not stay together.
+  // Adds up to 10 % jitter, to spread out streams that started together.
   [[nodiscard]] std::chrono::milliseconds NextProgressInterval() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu) {
     const std::chrono::milliseconds interval = options.progress_interval;
     return interval +
@@ -77,7 +76,8 @@ struct HubState {
   RangeIndex index ABSL_GUARDED_BY(mu);
   absl::flat_hash_set<Stream*> streams ABSL_GUARDED_BY(mu);
   Rng jitter ABSL_GUARDED_BY(mu);
-  std::vector<Stream*> awaiting_revision ABSL_GUARDED_BY(mu);  // Their progress is of a revision not yet fed.
+  // Streams with a progress request for a revision not yet fed.
+  std::vector<Stream*> awaiting_revision ABSL_GUARDED_BY(mu);
 };
 
 }  // namespace cairn::kv

@@ -10,36 +10,37 @@
 
 namespace cairn::kv {
 
-// The progress requests of one stream. One is waited for at a time, whatever a client asks: its target must
-// not run away. Those that come meanwhile are answered together, after it. Not thread-safe.
+// The progress requests of one stream. Only one is pending at a time, so that its target revision stays
+// fixed. Requests that arrive meanwhile share the next response. Not thread-safe.
 class ProgressRequest {
  public:
-  // Everything up to `target` has to be fed and sent first; `owed` watchers have something of it to send.
+  // The response waits until all events up to `target` are fed and sent. `blockers` watchers have such
+  // events.
   // REQUIRES: !is_pending().
   void Start(Revision target, std::size_t owed) {
     CAIRN_ASSERT(!target_, "one at a time: {} after {}", target, *target_);
     target_ = target;
     owed_ = owed;
   }
-  // One more request, while `readable` was readable. REQUIRES: is_pending().
+  // Defers a request that arrived at store revision `readable`. REQUIRES: is_pending().
   void Postpone(Revision readable) { postponed_ = std::max(postponed_.value_or(readable), readable); }
 
-  // A watcher that does not wait goes on at `next`, or does not any more.
+  // Called when a watcher with cursor `next` becomes ready, and when it leaves that cursor.
   void Owe(Revision next) {
     if (Covers(next)) ++owed_;
   }
   void Settle(Revision next) {
     if (!Covers(next)) return;
-    CAIRN_ASSERT(owed_ > 0, "nothing is owed up to {}", *target_);
+    CAIRN_ASSERT(owed_ > 0, "no blocker up to {}", *target_);
     --owed_;
   }
 
-  // Ends the one that is_ready() and returns what it is answered; what was postponed is to be started then.
+  // Returns the revision to report. The caller then starts any postponed request. REQUIRES: is_ready().
   Revision Finish() {
     owed_ = 0;
     return *std::exchange(target_, std::nullopt);
   }
-  // What was readable when the last of the postponed requests came; nothing if none did.
+  // The store revision at the last postponed request, if any.
   std::optional<Revision> TakePostponed() { return std::exchange(postponed_, std::nullopt); }
 
   [[nodiscard]] bool is_pending() const { return target_.has_value(); }

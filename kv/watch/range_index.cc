@@ -7,7 +7,7 @@
 namespace cairn::kv {
 
 RangeGroup& RangeIndex::FindOrCreate(const KeyRange& range, Revision floor) {
-  CAIRN_ASSERT(!range.IsEmpty(), "an empty range matches nothing and is refused before");
+  CAIRN_ASSERT(!range.IsEmpty(), "the caller must reject empty ranges");
   const bool single = range.IsSingle();
   if (single) {
     if (const auto found = singles_.find(range.begin); found != singles_.end()) return *found->second;

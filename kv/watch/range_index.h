@@ -13,23 +13,23 @@
 
 namespace cairn::kv {
 
-// The distinct ranges that somebody watches, and which of them a key touches: a hash table for single keys, a
-// tree for the others. Owns the groups. Not thread-safe.
+// Maps a key to the watched ranges that contain it: a hash table for single keys, and a tree for the others.
+// Owns the groups. Not thread-safe.
 class RangeIndex {
  public:
-  // The seed keeps the tree shallow whatever ranges a client chooses, if it does not know it.
+  // A secret seed keeps the tree shallow for any choice of ranges.
   explicit RangeIndex(std::uint64_t seed) : ranges_(seed) {}
 
-  // The group of `range`; a new one, with this floor, if nobody watches the range yet.
+  // `floor` applies only to a new group.
   RangeGroup& FindOrCreate(const KeyRange& range, Revision floor);
 
-  // REQUIRES: group.members == 0.
+  // REQUIRES: group.watcher_count == 0.
   void Erase(RangeGroup& group);
 
   // Calls found(RangeGroup&) for every group whose range contains `key`.
   template <typename Found>
   void ForEachContaining(std::string_view key, const Found& found) {
-    // Debian's absl::string_view is a type of its own: the table is asked with the standard one, its key.
+    // The table is keyed by std::string_view; Debian's absl::string_view is a distinct type.
     if (const auto single = singles_.find(key); single != singles_.end()) found(*single->second);
     if (!ranges_.empty()) ranges_.ForEachContaining(key, found);
   }

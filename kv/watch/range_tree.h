@@ -16,12 +16,12 @@
 
 namespace cairn::kv {
 
-// Ranges of keys, and which of them contain a key: a treap ordered by begin and end, each node knowing the
-// greatest end below it. A look-up costs O(log n) plus O(log n) per range found at worst; nested ranges are
-// found for much less. Owns nothing but its nodes; T is what is found. Not thread-safe.
+// An interval tree from key ranges to T*: a treap ordered by (begin, end), augmented with each subtree's
+// greatest end. A lookup costs O(log n), plus at most O(log n) per result. Owns neither ranges nor values.
+// Not thread-safe.
 //
-// The depth is as good as the seed is secret: who knows it can choose ranges that make the tree a path.
-// Nothing here recurses, so that would cost time and not the stack.
+// A client that knows the seed can degenerate the tree into a list. Nothing recurses, so that costs time but
+// cannot overflow the stack.
 template <typename T>
 class RangeTree {
  public:
@@ -40,10 +40,10 @@ class RangeTree {
   RangeTree(const RangeTree&) = delete;
   RangeTree& operator=(const RangeTree&) = delete;
 
-  // REQUIRES: no equal range is in the tree; `range` outlives its stay.
+  // REQUIRES: no equal range is in the tree; `range` lives until it is erased.
   void Insert(const KeyRange& range, T* value) {
     auto node = std::make_unique<Node>(range, value, rng_.Next());
-    // Down to where its priority belongs; it is below everything on the way.
+    // Descend to the position of its priority, updating its ancestors.
     Link* link = &root_;
     while (*link != nullptr && (*link)->priority >= node->priority) {
       Node& above = **link;
@@ -85,7 +85,7 @@ class RangeTree {
   // Calls found(T&) for every range that contains `key`, in order of begin.
   template <typename Found>
   void ForEachContaining(std::string_view key, const Found& found) const {
-    absl::InlinedVector<const Node*, 64> entered;  // Left of which everything was visited or is being.
+    absl::InlinedVector<const Node*, 64> entered;  // The stack of an in-order traversal.
     const Node* node = root_.get();
     while (true) {
       if (node != nullptr && EndsAbove(*node->furthest, key)) {
@@ -96,14 +96,14 @@ class RangeTree {
       if (entered.empty()) return;
       node = entered.back();
       entered.pop_back();
-      if (key < node->range->begin) return;  // So does everything that comes after it in order.
+      if (key < node->range->begin) return;  // All later ranges also begin after `key`.
       if (EndsAbove(*node->range, key)) found(*node->value);
       node = node->right.get();
     }
   }
 
   [[nodiscard]] bool empty() const { return root_ == nullptr; }
-  // Of the node that is furthest down; the root's is 1. Walks the whole tree.
+  // The tree's height; 1 for a single node. Walks the whole tree.
   [[nodiscard]] std::size_t depth() const {
     std::size_t depth = 0;
     std::vector<std::pair<const Node*, std::size_t>> left = {{root_.get(), 1}};
@@ -152,12 +152,12 @@ class RangeTree {
     }
   }
 
-  // REQUIRES: those below come later in `path`.
+  // REQUIRES: ancestors precede descendants in `path`.
   static void UpdateUpwards(const std::vector<Node*>& path) {
     for (auto node = path.rbegin(); node != path.rend(); ++node) Update(**node);
   }
 
-  // Hangs the nodes of `tree` below `node`, whose range is not among theirs.
+  // Splits `tree` into the two subtrees of `node`, whose range it must not contain.
   static void Split(Link tree, Node& node) {
     std::vector<Node*> path;
     Link* less = &node.left;  // Where the next smaller node belongs.

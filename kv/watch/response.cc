@@ -138,7 +138,7 @@ void Attach(ByteCharge charge, EncodedMessage& message) {
     std::shared_ptr<const void> owner;
     ByteCharge charge;
   };
-  // The largest, for the transport copies small pieces and lets go of them at once.
+  // Use the largest piece: the transport copies small ones and releases them at once.
   Bytes& largest = *std::max_element(message.begin(), message.end(), [](const Bytes& a, const Bytes& b) {
     return a.view.size() < b.view.size();
   });

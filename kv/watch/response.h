@@ -14,7 +14,7 @@
 
 namespace cairn::kv {
 
-// The header of a response, filled when the response is made.
+// The header of a WatchResponse.
 struct WatchHeader {
   std::uint64_t cluster_id = 0;
   std::uint64_t member_id = 0;
@@ -33,35 +33,33 @@ struct WatchNotice {
 
 EncodedMessage EncodeNotice(const WatchHeader& header, const WatchNotice& notice);
 
-// One event as one watcher gets it.
+// An event selected for one watcher.
 struct ChosenEvent {
-  const Event* event = nullptr;                 // Inside one of ChosenEvents::slots.
-  std::optional<Payload> previous_record = {};  // If the watcher asked and it is there.
+  const Event* event = nullptr;                 // Points into one of SelectedEvents::slots.
+  std::optional<Payload> previous_record = {};  // For prev_kv, if available.
 };
 
-// What one response tells, and what keeps it alive.
+// The events of one response, and the slots that keep them alive.
 struct ChosenEvents {
   std::vector<SlotRef> slots = {};
   std::vector<ChosenEvent> events = {};
 };
 
-// Where a message stands in a response.
 enum class Piece : std::uint8_t {
-  kLast,        // The whole response, or the last of its pieces.
-  kMoreFollow,  // Only to those who asked for fragments.
+  kLast,        // A whole response, or its last fragment.
+  kMoreFollow,  // Only if the watch allows fragments.
 };
 
-// What an event takes in a message.
 std::size_t EncodedSize(const ChosenEvent& event);
 
-// At most what everything else in a message takes: a header with four ten-byte integers, an id and a flag.
+// An upper bound on a message without its events: four ten-byte integers, an ID and a flag.
 inline constexpr std::size_t kResponseOverhead = 64;
 
 // Encodes a WatchResponse that carries `events`. Small records are copied, large ones referenced.
 EncodedMessage EncodeEvents(const WatchHeader& header, std::int64_t watch_id, Piece piece,
                             std::span<const ChosenEvent> events);
 
-// The same events alone, to follow such a message.
+// Encodes only the events, to be appended to such a message.
 EncodedMessage EncodeMoreEvents(std::span<const ChosenEvent> events);
 
 // Keeps `charge` as long as the message is kept: until it was written to the client.

@@ -17,7 +17,7 @@
 namespace cairn::kv {
 namespace {
 
-constexpr std::int64_t kNoWatch = -1;  // The id in answers that are about no watch, or about none that lives.
+constexpr std::int64_t kNoWatch = -1;  // The ID in responses that concern no existing watch.
 
 // Texts that clients match on, byte for byte.
 constexpr std::string_view kDuplicateId = "mvcc: duplicate watch ID provided on the WatchStream";
@@ -25,24 +25,23 @@ constexpr std::string_view kEmptyRange = "mvcc: watcher range is empty";
 constexpr std::string_view kTooLarge = "etcdserver: request is too large";
 constexpr std::string_view kCompacted = "etcdserver: mvcc: required revision has been compacted";
 
-// A live watcher gets one response per revision until so many wait; then they are merged, which costs the
-// slow connection a fraction.
+// An up-to-date watcher gets one response per revision. From this backlog on they are merged, which is much
+// cheaper for a slow connection.
 constexpr std::size_t kMergeFrom = 16;
-// Revisions of the ring that are copied out under the lock for one search.
+// Ring slots copied under the lock for one scan.
 constexpr std::size_t kSearchSlots = 512;
-// Searches of the ring in one Take() that finds nothing. A read of the history is so much dearer that there
-// is one at most: requests of other clients wait on the same thread.
+// The limit on fruitless ring scans per Take(), since other clients share the thread. A history read is far
+// more expensive and uses the whole budget.
 constexpr int kTakeBudget = 512;
 
-// A watcher, its places in maps, and a range group and node of the range tree if it is the first of its
-// range.
+// Memory per watch: the Watcher, its map entries, and possibly a range group and a tree node.
 constexpr std::size_t kWatchOverhead = 512;
 
 constexpr int kFirstPauseTicks = 5;
 constexpr int kMaxPauseTicks = 80;
 
 KeyRange RangeOf(const etcdserverpb::WatchCreateRequest& request) {
-  // The empty key is not a key; as a place to begin it means the smallest one.
+  // The empty key stands for the smallest valid key.
   const std::string_view key = request.key().empty() ? std::string_view("\0", 1) : request.key();
   return KeyRange::FromRequest(key, request.range_end());
 }
@@ -92,7 +91,7 @@ void Stream::Handle(const etcdserverpb::WatchRequest& request) {
       RequestProgress();
       break;
     case etcdserverpb::WatchRequest::REQUEST_UNION_NOT_SET:
-      return;  // Empty, or of a kind newer than we are.
+      return;  // An empty request, or an unknown kind.
   }
   bool wake = false;
   {
@@ -104,8 +103,8 @@ void Stream::Handle(const etcdserverpb::WatchRequest& request) {
 }
 
 void Stream::Create(const etcdserverpb::WatchCreateRequest& request) {
-  // The feed runs behind the reader. Counting from what a client could have read, the new watch does not
-  // deliver what was acknowledged before it was asked for.
+  // The feed lags the reader. Starting from the reader's revision excludes writes that were acknowledged
+  // before the watch was created.
   const Revision readable = hub_.reader.current_revision();
   const Revision start{request.start_revision()};
   const KeyRange range = RangeOf(request);
@@ -169,12 +168,12 @@ void Stream::Register(std::unique_ptr<Watcher> owned, const KeyRange& range, Rev
 
 void Stream::Cancel(std::int64_t watch_id) {
   Watcher* const watcher = watchers_.Find(watch_id);
-  if (watcher == nullptr) return;  // As etcd: silence.
+  if (watcher == nullptr) return;  // No response, as in etcd.
   Revision now = hub_.reader.current_revision();
   {
     absl::MutexLock lock(&hub_.mu);
-    now = std::max(now, hub_.ring.last());  // The feed runs behind the reader, but not if this waited here.
-    // The rest of a response in pieces is not sent any more: who cancels does not wait for it.
+    now = std::max(now, hub_.ring.last());  // The feed may have advanced while waiting for the lock.
+    // Drop the remaining fragments, so that they do not delay the cancellation.
     if (draft_ && &draft_->watcher() == watcher) draft_.reset();
     Detach(*watcher);
     watchers_.Erase(*watcher);
@@ -225,13 +224,13 @@ std::optional<EncodedMessage> Stream::Take() {
         return EncodeNotice(hub_.Header(turn.revision), {.watch_id = turn.watch_id});
       case Turn::Kind::kSearch:
         if (std::optional<EncodedMessage> message = Deliver(turn.search)) return message;
-        // What is not finished has used its turn as well.
+        // An unfinished response also uses the whole budget.
         budget -= turn.search.parts.empty() || draft_ ? kTakeBudget : 1;
         break;
     }
   }
   CAIRN_PROBE("watch_take_budget_spent");
-  gate_->Call();  // Not parked: there is more to search, and the transport should serve others in between.
+  gate_->Call();  // More remains to scan; yield to the transport's other calls.
   return std::nullopt;
 }
 
@@ -265,8 +264,8 @@ Stream::Turn Stream::NextTurn() {
   return turn;
 }
 
-// A watcher that keeps up is told by the hits of its range where to look; one that does not looks through the
-// ring; and what has left the ring is read from the history (no parts).
+// An up-to-date watcher follows its range's hits, and a lagging one scans the ring. If its cursor has left
+// the ring, the scan gets no parts and reads the history.
 void Stream::FillParts(Search& search) const {
   const RangeGroup& group = *draft_->watcher().group;
   const Revision from = search.from.main;
@@ -321,8 +320,8 @@ std::optional<EncodedMessage> Stream::Deliver(const Search& search) {
   return std::nullopt;
 }
 
-// Discards the draft, so that the others can finish, and begins it again later. False if nobody else holds
-// any space: then waiting does not help.
+// Discards the response so that others can finish, and retries later. Returns false if no other response
+// holds space, since waiting would not help.
 bool Stream::MaybeWaitForSpace() {
   const bool alone = hub_.response_budget->used() == draft_->charge().bytes() &&
                      hub_.files.bytes() == draft_->spilled().bytes;
@@ -330,7 +329,7 @@ bool Stream::MaybeWaitForSpace() {
   Watcher& watcher = draft_->watcher();
   draft_.reset();
   absl::MutexLock lock(&hub_.mu);
-  progress_.Settle(watcher.next);  // Place() owes it again.
+  progress_.Settle(watcher.next);  // Reschedule() adds it again.
   Place(watcher, {.main = watcher.next, .sub = watcher.passed});
   paused_ticks_ = last_pause_ticks_ = std::clamp(2 * last_pause_ticks_, kFirstPauseTicks, kMaxPauseTicks);
   return true;
@@ -349,14 +348,14 @@ std::optional<EncodedMessage> Stream::FinishResponse() {
   Revision revision = draft.newest().value_or(Revision{0});
   {
     absl::MutexLock lock(&hub_.mu);
-    progress_.Settle(watcher.next);  // Place() owes it again.
+    progress_.Settle(watcher.next);  // Reschedule() adds it again if needed.
     Place(watcher, next);
     if (!draft.newest()) return std::nullopt;
     watcher.sent_since_tick = true;
     last_pause_ticks_ = 0;
-    // etcd reports the store's revision while more chunks are to come, and a client that resumes from there
-    // misses them. A chunk promises what was looked at, which may be ahead of the feed; only the one that
-    // catches up may promise what the feed has brought since.
+    // etcd reports the store's revision during catch-up, so a client that resumes from it misses events. Here
+    // the header has the last scanned revision, which may be ahead of the feed. Only the response that
+    // completes the catch-up may report the feed's revision.
     if (draft.behind()) revision = std::max(revision, Previous(next.main));
     if (draft.behind() && watcher.waiting_hook.is_linked()) revision = std::max(revision, hub_.ring.last());
   }
@@ -375,8 +374,7 @@ std::optional<EncodedMessage> Stream::FinishResponse() {
   return message;
 }
 
-// The history from the cursor on is gone, or cannot be read: the watch cannot be complete any more, so it
-// ends, and says from where on a new one could be.
+// Cancels a watch that cannot continue. After a compaction, the notice has the revision to resume from.
 EncodedMessage Stream::CancelFailed(Watcher& watcher, const absl::Status& status) {
   if (draft_ && &draft_->watcher() == &watcher) draft_.reset();
   const std::int64_t id = watcher.id;
@@ -399,10 +397,10 @@ EncodedMessage Stream::CancelFailed(Watcher& watcher, const absl::Status& status
 
 // --- Under the hub's lock ---
 
-// Where a watcher goes that is in no list. Everything below `next` is settled.
+// Moves a watcher's cursor to `next`, and makes it waiting or ready. REQUIRES: it is in no list.
 void Stream::Place(Watcher& watcher, RevisionId next) {
   const RevisionId before{.main = watcher.next, .sub = watcher.passed};
-  CAIRN_ASSERT(next >= before, "a cursor never falls: from={}.{} to={}.{}", before.main, before.sub,
+  CAIRN_ASSERT(next >= before, "the cursor moves backwards: from={}.{} to={}.{}", before.main, before.sub,
                next.main, next.sub);
   RangeGroup& group = *watcher.group;
   watcher.next = next.main;
@@ -414,7 +412,7 @@ void Stream::Place(Watcher& watcher, RevisionId next) {
       group.waiting.push_back(watcher);
       return;
     }
-    // There is nothing of the range in between; and a cursor on a hit is what compaction is compared with.
+    // Skip to the hit, so that compacting the unrelated revisions before it does not cancel the watch.
     at = hit->revision;
   }
   Enqueue(watcher, at);
@@ -430,7 +428,7 @@ void Stream::Enqueue(Watcher& watcher, Revision next) {
   if (watcher.next != next) watcher.passed = 0;
   watcher.next = next;
   if (!watcher.ready_hook.is_linked())
-    ready_.push_back(watcher);  // Else it is in for a progress notification.
+    ready_.push_back(watcher);  // It may already be queued for a progress notification.
   progress_.Owe(next);
 }
 
@@ -444,8 +442,8 @@ void Stream::Detach(Watcher& watcher) {
   if (--group.members == 0) hub_.index.Erase(group);
 }
 
-// As etcd: a request is answered if no watch is catching up, else never. What is ready to be sent is not
-// catching up: the answer waits for it.
+// As in etcd, the request is dropped if a watch is catching up. A watcher that merely has events ready only
+// delays the response.
 void Stream::StartProgress(Revision readable) {
   const Revision target = std::max(readable, hub_.ring.last());
   std::size_t watching = 0;

@@ -25,11 +25,11 @@
 
 namespace cairn::kv {
 
-// The watches of one RPC and their order on the wire: the rest of a fragmented response first, then answers
-// to requests, then progress, then the ready watchers in turn, one response each.
+// The watches of one RPC. Sends, in order of priority: the rest of a fragmented response, create and cancel
+// notices, progress, and then one response per ready watcher, round-robin.
 //
-// Methods whose comment says "hub" are called by the hub under its lock, from any thread; the rest belongs to
-// the caller of Handle() and Take().
+// The hub calls the methods labelled "Hub" under its lock, from any thread. The others belong to the caller
+// of Handle() and Take().
 class Stream final : public WatchStream {
  public:
   Stream(HubState& hub, absl::AnyInvocable<void()> wake);
@@ -60,7 +60,7 @@ class Stream final : public WatchStream {
   void Answer(Revision revision, const WatchNotice& notice);
   void Register(std::unique_ptr<Watcher> watcher, const KeyRange& range, Revision readable, Revision start);
 
-  // One turn of Take(): what the stream has to do next, decided under the lock; it is done without.
+  // One step of Take(), chosen under the lock and performed without it.
   struct Turn;
   Turn NextTurn();
   std::optional<EncodedMessage> Deliver(const Search& search);
@@ -84,19 +84,19 @@ class Stream final : public WatchStream {
   const std::shared_ptr<WakeGate> gate_;
   Authorizer authorizer_;
 
-  std::deque<EncodedMessage> answers_;  // To requests, in their order.
-  // The response that is being built. Its watcher is in no list, and goes on when it is complete.
+  std::deque<EncodedMessage> answers_;  // In request order.
+  // The response being built. Its watcher is in no list until it is complete.
   std::optional<Draft> draft_;
 
-  // Changes under hub_.mu and only in Handle() and Take(), which therefore may read it without.
+  // Modified only by Handle() and Take(), under hub_.mu, so they may read it without the lock.
   WatcherTable watchers_;
 
   WatcherList<&Watcher::ready_hook> ready_ ABSL_GUARDED_BY(hub_.mu);
-  // Take() returned nothing, or was never called, and nobody has called `wake` for that yet.
+  // The transport waits for `wake`: Take() returned nothing, or was never called.
   bool parked_ ABSL_GUARDED_BY(hub_.mu) = true;
   ProgressRequest progress_ ABSL_GUARDED_BY(hub_.mu);
   std::optional<std::chrono::steady_clock::time_point> tick_due_ ABSL_GUARDED_BY(hub_.mu);
-  // After a response has found no space, no other is begun for so many ticks. The pause doubles each time.
+  // Exponential backoff after a response ran out of space; no new response starts meanwhile.
   int paused_ticks_ ABSL_GUARDED_BY(hub_.mu) = 0;
   int last_pause_ticks_ ABSL_GUARDED_BY(hub_.mu) = 0;
 };

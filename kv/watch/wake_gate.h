@@ -8,9 +8,8 @@
 
 namespace cairn::kv {
 
-// Between the threads that have something for a stream and the stream's end: after Close() has returned the
-// callback is not running and never runs again. Calls do not overlap; the callback is called without a lock
-// held. Thread-safe; shared by the stream and whoever is about to wake it.
+// Guards a stream's wake callback: once Close() returns, it is not running and never runs again. Calls are
+// serialized and hold no lock. Thread-safe; shared by the stream and the threads that wake it.
 class WakeGate {
  public:
   explicit WakeGate(absl::AnyInvocable<void()> wake) : wake_(std::move(wake)) {}
@@ -18,7 +17,7 @@ class WakeGate {
   void Call() {
     absl::MutexLock lock(&mu_);
     ++asked_;
-    if (calling_) return;  // The thread inside sees asked_ and calls again.
+    if (calling_) return;  // The calling thread repeats the callback.
     calling_ = true;
     while (asked_ > 0 && !closed_) {
       --asked_;
@@ -29,7 +28,7 @@ class WakeGate {
     calling_ = false;
   }
 
-  // Waits for a call under way. Must not be called by the callback.
+  // Waits for a call in flight. Must not be called by the callback.
   void Close() {
     absl::MutexLock lock(&mu_);
     closed_ = true;

@@ -17,15 +17,14 @@ namespace cairn::kv {
 class Stream;
 struct RangeGroup;
 
-// One watch: a cursor into the history of its range. Everything but the constants is guarded by the hub's
-// lock. In one of four states:
+// One watch: a cursor into the history of its range. The hub's lock guards the mutable fields. States:
 //
-//   waiting   in group->waiting: everything up to the hub's revision that matches was sent.
-//   ready     in its stream's queue: a change at or after `next` may be there to send.
-//   being sent  in neither: its stream is building a response from `next` on, or sending it in pieces.
-//   cancelled   group is null: cancelled by compaction; only the id is left, until the client cancels it too.
+//   waiting    in group->waiting: all matching events up to the hub's revision were sent
+//   ready      in its stream's queue: there may be events at or after `next`
+//   sending    in neither list: its stream is building a response or sending fragments
+//   cancelled  by the server; `group` is null, and the ID stays reserved until the client cancels too
 //
-// A waiting watcher may be in its stream's queue as well: then it has a progress notification to send.
+// A waiting watcher is also in its stream's queue while a progress notification is due.
 struct Watcher {
   Watcher(Stream& in_stream, std::int64_t with_id, ByteCharge with_charge)
       : stream(in_stream), id(with_id), charge(std::move(with_charge)) {}
@@ -41,10 +40,10 @@ struct Watcher {
   std::optional<Revision> future_start;  // Asked to start at a revision that did not exist yet.
 
   RangeGroup* group = nullptr;
-  Revision next;  // Everything below was sent, or does not match, or is before the start. Never falls.
+  Revision next;                 // The cursor: no earlier revision remains to be sent. Never decreases.
   std::int64_t passed = 0;       // Sub revisions of `next` below this one do not match.
   bool notify = false;           // A progress notification is due.
-  bool sent_since_tick = false;  // Then the next notification is not needed.
+  bool sent_since_tick = false;  // Suppresses the next progress notification.
   boost::intrusive::list_member_hook<> waiting_hook;
   boost::intrusive::list_member_hook<> ready_hook;
 };
@@ -54,11 +53,11 @@ template <boost::intrusive::list_member_hook<> Watcher::* kHook>
 using WatcherList = boost::intrusive::list<
     Watcher, boost::intrusive::member_hook<Watcher, boost::intrusive::list_member_hook<>, kHook>>;
 
-// One revision that changed a range: where its changes stand among the revision's events.
+// A revision that changed a range, and the span of its events that may match.
 struct Hit {
   Revision revision;
   std::uint32_t first = 0;
-  std::uint32_t last = 0;  // Inclusive. Events between that are outside of the range are passed over.
+  std::uint32_t last = 0;  // Inclusive. The span may include events outside the range.
 };
 
 // The first hit at or above `revision`.
@@ -67,8 +66,8 @@ inline std::vector<Hit>::const_iterator FirstHit(const std::vector<Hit>& hits, R
                           [](const Hit& hit, Revision at) { return hit.revision < at; });
 }
 
-// All watchers of one range. The feed pays once per range, not per watcher: it notes the hit here and moves
-// whoever waits. Guarded by the hub's lock, but for `range`, which does not change.
+// All watchers of one range, so that an event is matched once per range and not per watcher. Guarded by the
+// hub's lock, except for the immutable `range`.
 struct RangeGroup {
   explicit RangeGroup(KeyRange with_range) : range(std::move(with_range)) {}
 

@@ -16,22 +16,22 @@ class WatcherTable {
  public:
   // Null if there is none.
   [[nodiscard]] Watcher* Find(std::int64_t id) const;
-  // The lowest id counted up from zero that is not taken; a number is not given twice.
+  // The next unused ID, counting from zero. Never returns an ID twice.
   [[nodiscard]] std::int64_t ChooseId();
   // REQUIRES: its id is not taken.
   Watcher& Insert(std::unique_ptr<Watcher> watcher);
   // REQUIRES: it is in no list and no group.
   void Erase(Watcher& watcher);
-  // A watcher that was cancelled by us: its id stays taken, and the client may cancel it once more, until
-  // there are too many of them. REQUIRES: it is in no list and no group.
+  // Keeps the ID of a watcher that the server cancelled, so that the client can still cancel it. The oldest
+  // such watchers are evicted. REQUIRES: it is in no list and no group.
   void Retire(Watcher& watcher);
 
-  // Retired ones too.
+  // Includes retired watchers.
   [[nodiscard]] const absl::flat_hash_map<std::int64_t, std::unique_ptr<Watcher>>& all() const {
     return watchers_;
   }
   [[nodiscard]] std::size_t size() const { return watchers_.size(); }
-  [[nodiscard]] std::size_t notified() const { return notified_; }  // Those with progress_notify.
+  [[nodiscard]] std::size_t notified() const { return notified_; }
 
  private:
   absl::flat_hash_map<std::int64_t, std::unique_ptr<Watcher>> watchers_;

@@ -6,15 +6,14 @@
 
 namespace cairn {
 
-// Prints the condition, the place and the numbers, then aborts. Never returns.
+// Prints the condition, source location and detail, then aborts.
 [[noreturn]] void AssertionFailed(const char* condition, const char* file, int line,
                                   const std::string& detail);
 
 }  // namespace cairn
 
-// On in every build. For what must hold if our own code is right; what arrives from outside is checked and
-// refused instead. The message carries the numbers: CAIRN_ASSERT(from > commit_, "from={} commit={}", from,
-// commit_).
+// Checks an internal invariant, in every build. External input must be validated instead. Put the values in
+// the message: CAIRN_ASSERT(from > commit_, "from={} commit={}", from, commit_).
 #define CAIRN_ASSERT(condition, ...)                                                           \
   do {                                                                                         \
     if (!(condition)) [[unlikely]] {                                                           \

@@ -6,7 +6,7 @@
 
 namespace cairn {
 
-// Unsigned integers of up to eight bytes.
+// Fixed-width encodings of unsigned integers of up to eight bytes.
 
 inline std::string LittleEndian(std::uint64_t value, int bytes) {
   std::string out;

@@ -5,7 +5,7 @@
 
 namespace cairn {
 
-// The system's sentence for an errno; unlike strerror(), for any thread.
+// A thread-safe strerror().
 inline std::string ErrnoText(int error) { return std::generic_category().message(error); }
 
 }  // namespace cairn

@@ -123,13 +123,13 @@ absl::Status MakeDirectory(const std::string& path) {
 
 void RemoveTree(const std::string& path) {
   if (!Observe("remove", path).ok()) return;
-  std::error_code ignored;  // Best effort: what stays is removed at the next opening.
+  std::error_code ignored;  // Leftovers are removed at the next open.
   std::filesystem::remove_all(path, ignored);
 }
 
 absl::StatusOr<std::uint64_t> Size(const std::string& path) {
   struct stat info{};
-  if (::stat(path.c_str(), &info) != 0) return Failed("cannot look at", path);
+  if (::stat(path.c_str(), &info) != 0) return Failed("cannot stat", path);
   return static_cast<std::uint64_t>(info.st_size);
 }
 

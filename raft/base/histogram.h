@@ -5,9 +5,8 @@
 
 namespace cairn {
 
-// Counts latencies in buckets whose width grows with the value: 64 buckets per power of two, so a reported
-// value is wrong by less than 1.6 %. Range 1 ns to about 4 minutes; what is longer counts as that. Not
-// thread-safe; each thread has its own, and they are merged.
+// A latency histogram with 64 buckets per power of two, for an error below 1.6 %. Values are clamped to about
+// 4 minutes. Not thread-safe; use one per thread and merge them.
 class Histogram {
  public:
   Histogram();
@@ -20,8 +19,7 @@ class Histogram {
   std::int64_t min() const { return min_; }  // Exact; 0 if empty.
   double mean() const { return count_ == 0 ? 0 : sum_ / static_cast<double>(count_); }
 
-  // The smallest latency that `part` (0 to 1) of all do not exceed, rounded up to the end of its bucket but
-  // never beyond max(). 0 if empty.
+  // The `part` quantile (0 to 1), rounded up to the end of its bucket but at most max(). 0 if empty.
   std::int64_t Percentile(double part) const;
 
  private:

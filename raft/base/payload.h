@@ -8,11 +8,10 @@
 
 namespace cairn {
 
-// Immutable bytes with their checksum, shared by reference: the same bytes go to the log, to every peer and
-// to the state machine without being copied. Copying a Payload copies a pointer and counts a reference.
+// Immutable, reference-counted bytes with a checksum. The log, the transport and the state machine share them
+// without copying.
 //
-// The checksum is made once, by the proposer, and travels with the bytes; whoever reads them back from a disk
-// or a wire compares (FromParts() does not).
+// The proposer computes the checksum once. Code that reads a payload from disk or network must verify it.
 class Payload {
  public:
   Payload() = default;
@@ -20,8 +19,7 @@ class Payload {
   // Takes the bytes over and checksums them.
   static Payload FromString(std::string bytes);
 
-  // Bytes owned by somebody else, kept alive by `owner` (a received network buffer, a file block), with the
-  // checksum that came with them. The caller has compared it or calls Verify().
+  // Wraps bytes that `owner`, such as a network buffer, keeps alive. Does not verify `checksum`.
   static Payload FromParts(std::shared_ptr<const void> owner, std::string_view bytes,
                            std::uint64_t checksum) {
     return Payload(std::move(owner), bytes, checksum);
@@ -31,10 +29,10 @@ class Payload {
   [[nodiscard]] std::size_t size() const { return bytes_.size(); }
   [[nodiscard]] bool empty() const { return bytes_.empty(); }
   [[nodiscard]] std::uint64_t checksum() const { return checksum_; }
-  // What keeps bytes() alive; null for an empty payload or for bytes with static lifetime.
+  // Keeps bytes() alive. Null if they are empty or have static lifetime.
   [[nodiscard]] const std::shared_ptr<const void>& owner() const { return owner_; }
 
-  // Whether the bytes still have the checksum that came with them.
+  // Whether the bytes match the checksum.
   [[nodiscard]] bool Verify() const;
 
   friend bool operator==(const Payload& a, const Payload& b) {
@@ -49,7 +47,7 @@ class Payload {
   std::string_view bytes_;
   std::uint64_t checksum_ = kEmptyChecksum;
 
-  static constexpr std::uint64_t kEmptyChecksum = 0x2d06800538d394c2;  // XXH3-64 of nothing; a test holds it.
+  static constexpr std::uint64_t kEmptyChecksum = 0x2d06800538d394c2;  // XXH3-64 of "", checked by a test.
 };
 
 }  // namespace cairn

@@ -6,8 +6,8 @@
 
 namespace cairn {
 
-// A rare branch that some test or simulation must reach. Registered when first passed; compared with the list
-// of all CAIRN_PROBE names in the source by whoever wants to know which were never reached.
+// A coverage counter for a rare branch that tests or simulations must reach. It registers on its first hit,
+// so a CAIRN_PROBE name that is missing from All() was never reached.
 class Probe {
  public:
   explicit Probe(const char* name);

@@ -19,14 +19,14 @@ class Rng {
     return z ^ (z >> 31);
   }
 
-  // Evenly from [0, bound). The bias of the multiplication is below 2^-32 for the small bounds used here.
+  // Uniform in [0, bound). The bias is below 2^-32 for small bounds.
   std::uint64_t Below(std::uint64_t bound) {
     CAIRN_ASSERT(bound > 0, "an empty range has no member");
     __extension__ using Wide = unsigned __int128;
     return static_cast<std::uint64_t>((Wide{Next()} * bound) >> 64);
   }
 
-  // Evenly from [low, high].
+  // Uniform in [low, high].
   std::uint64_t Between(std::uint64_t low, std::uint64_t high) { return low + Below(high - low + 1); }
 
   // True about `numerator` times in `denominator`.

@@ -9,10 +9,9 @@
 
 namespace cairn {
 
-// Bugs that a build may contain on purpose, to show that some check notices each of them (tests/sabotage).
-// Only the preset `sabotage` has them, and nothing of that build is installed; there the environment's
-// CAIRN_SABOTAGE names the one that is switched on. In every other build this is `false` at compile time and
-// costs nothing.
+// Switches for deliberate bugs, which show that the tests detect them (tests/sabotage). In the `sabotage`
+// preset, which is never installed, the environment variable CAIRN_SABOTAGE enables one. In every other build
+// Sabotaged() is false at compile time.
 #ifdef CAIRN_SABOTAGE
 inline bool Sabotaged(std::string_view bug) {
   static const std::string chosen = [] {
@@ -20,7 +19,7 @@ inline bool Sabotaged(std::string_view bug) {
     return std::string(name == nullptr ? "" : name);
   }();
   if (bug != chosen) return false;
-  // Once: whoever runs the checks can tell a bug that nobody noticed from one that nobody came by.
+  // Printed once, to distinguish an undetected bug from one that was never reached.
   static const int told = std::fprintf(stderr, "sabotaged: %s\n", chosen.c_str());
   return told != 0;
 }

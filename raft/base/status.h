@@ -9,14 +9,14 @@
 
 namespace cairn {
 
-// Stored bytes are wrong: data loss at a place a person can look at. Leads to repair, never to a guess.
+// A DataLoss status for corrupt stored bytes, with their location. Callers repair the data and never guess
+// it.
 absl::Status Corruption(std::string_view file, std::uint64_t offset, std::string_view what);
 
 // Whether `status` was made by Corruption().
 bool IsCorruption(const absl::Status& status);
 
-// The message; Debian's absl::string_view is a type of its own, which neither fmt nor the standard library
-// takes.
+// The message as a std::string_view. Debian's absl::string_view is a distinct type that fmt does not accept.
 inline std::string_view MessageOf(const absl::Status& status) {
   return {status.message().data(), status.message().size()};
 }
@@ -26,12 +26,12 @@ absl::Status Annotate(const absl::Status& status, std::string_view context);
 
 }  // namespace cairn
 
-// Parentheses around a declaration would end it being one.
+// A declaration cannot be parenthesized.
 // NOLINTBEGIN(bugprone-macro-parentheses)
 #define CAIRN_CONCAT_INNER_(a, b) a##b
 #define CAIRN_CONCAT_(a, b) CAIRN_CONCAT_INNER_(a, b)
 
-// Leaves the function with the status of `expression` unless it is OK.
+// Returns the status of `expression` unless it is OK.
 #define CAIRN_RETURN_IF_ERROR(expression)                                   \
   do {                                                                      \
     if (::absl::Status cairn_status_ = (expression); !cairn_status_.ok()) { \
@@ -44,7 +44,7 @@ absl::Status Annotate(const absl::Status& status, std::string_view context);
   if (!result.ok()) return std::move(result).status();           \
   declaration = *std::move(result)
 
-// CAIRN_ASSIGN_OR_RETURN(File file, directory.Open(name)): declares `file`, or leaves with the error.
+// CAIRN_ASSIGN_OR_RETURN(File file, directory.Open(name)) declares `file`, or returns the error.
 #define CAIRN_ASSIGN_OR_RETURN(declaration, expression) \
   CAIRN_ASSIGN_OR_RETURN_(CAIRN_CONCAT_(cairn_result_, __LINE__), declaration, expression)
 // NOLINTEND(bugprone-macro-parentheses)

@@ -9,8 +9,8 @@
 
 namespace cairn {
 
-// A 64-bit id or counter that cannot be mistaken for another one. Explicit in, value() out, ordered; no
-// arithmetic but the named functions below, because "term + 1" and "index + 1" are different sentences.
+// A strongly typed ID or counter, so that a term cannot be passed as an index. It is ordered, converts only
+// explicitly, and has no arithmetic except Next() and Previous().
 template <typename Tag, typename Rep = std::uint64_t>
 class Strong {
  public:

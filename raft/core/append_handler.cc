@@ -11,8 +11,8 @@
 namespace cairn::raft {
 namespace {
 
-// Whether the log has the entry that the request follows. What is committed agrees with every later leader
-// (leader completeness), also where the log no longer knows its term.
+// The consistency check of Raft §5.3. Committed entries match every later leader's (Leader Completeness),
+// even if compaction has dropped their term.
 bool HasPrevious(const LogView& log, const EntryId& previous) {
   return previous.index <= log.commit() || log.Matches(previous) ||
          (previous.index <= log.last().index && Sabotaged("append-after-another-terms-entry"));
@@ -26,8 +26,7 @@ void Refuse(CoreState& state, NodeId from, const EntryId& previous) {
                                    .hint = state.log.LastAtOrBelow(previous.index, previous.term)});
 }
 
-// Takes the entries that the log lacks. Those that agree stay, also when they reach beyond the request: an
-// old, short append must not cut what a later one brought (R31, R35). Only a conflict cuts.
+// Truncates only at a conflict: a delayed, shorter append must not remove entries that a later one added.
 void TakeEntries(CoreState& state, std::vector<Entry>& entries) {
   for (Entry& entry : entries) {
     if (entry.id.index <= state.log.commit()) continue;
@@ -40,14 +39,14 @@ void TakeEntries(CoreState& state, std::vector<Entry>& entries) {
   }
 }
 
-// Whether an entry contradicts what is committed here, or falls in term or time below the entry that it would
-// follow. No correct leader sends that.
+// Whether an entry conflicts with a committed one, or has a lower term or time than its predecessor. A
+// correct leader never sends such an entry.
 bool Contradicts(const LogView& log, const std::vector<Entry>& entries) {
   for (const Entry& entry : entries) {
     if (entry.id.index <= log.base().index) continue;
     if (log.Matches(entry.id)) continue;
     if (entry.id.index <= log.commit()) return true;
-    // The first that is new; it will follow what stands before it now.
+    // This is the first new entry.
     const Index before = Previous(entry.id.index);
     const ClusterTime time = before == log.base().index ? log.base_time() : log.At(before).time;
     return entry.id.term < log.TermAt(before) || entry.time < time;
@@ -65,7 +64,7 @@ void BecomeFollower(CoreState& state, Term term, std::optional<NodeId> leader) {
     state.term = term;
     state.vote.reset();
   }
-  // A leader's own timer stood still; the others keep what they have waited so far.
+  // A leader's timer was not running. Other roles keep their elapsed time unless the new leader is known.
   if (state.leader() != nullptr || leader) state.timer.Redraw(state.rng);
   state.role = Follower{.leader = leader};
 }
@@ -100,7 +99,7 @@ void HandleAppendRequest(CoreState& state, NodeId from, AppendRequest request) {
   }
   const Index vouched = Advance(request.previous.index, request.entries.size());
   TakeEntries(state, request.entries);
-  // What stands beyond the last entry that this request vouches for may be a stale tail (R32).
+  // Entries beyond this request are unverified and may be stale, so they must not be committed.
   const Index commit =
       std::min(request.commit, Sabotaged("commit-a-stale-tail") ? state.log.last().index : vouched);
   if (commit > state.log.commit()) state.log.Commit(commit);

@@ -6,16 +6,14 @@
 #include "raft/core/core_state.h"
 #include "raft/core/message.h"
 
-// The follower's side of the log (Raft §5.3). Both REQUIRE that the sender leads the current term and that
-// the message is well formed.
+// The follower role: stepping down (Raft §5.1), and handling appends and heartbeats (Raft §5.3).
 namespace cairn::raft {
 
-// Follows `leader` (if known) in `term`. Whatever the role before had promised to answer is answered.
-// REQUIRES: term >= state.term.
+// Becomes a follower in `term`, and fails all pending reads. REQUIRES: term >= state.term.
 void BecomeFollower(CoreState& state, Term term, std::optional<NodeId> leader);
 
-// A message that only the leader of the current term sends came from `from`. False if that cannot be, and the
-// message is to be ignored.
+// Records `from` as the leader of the current term, and restarts the election timer. Returns false if the
+// term has another leader; the caller must then ignore the message.
 [[nodiscard]] bool HearFromLeader(CoreState& state, NodeId from);
 
 void ForgetLeader(CoreState& state);
@@ -24,10 +22,10 @@ void ForgetLeader(CoreState& state);
 void HandleAppendRequest(CoreState& state, NodeId from, AppendRequest request);
 void HandleHeartbeatRequest(CoreState& state, NodeId from, const HeartbeatRequest& request);
 
-// Tells the leader that everything up to `match` agrees with its log and is (then) durable here.
+// Acknowledges the entries up to `match` once they are durable.
 void AcknowledgeUpTo(CoreState& state, NodeId leader, Index match);
 
-// Tells `to` that its term is over.
+// Sends the current term to the leader of an older one, which makes it step down.
 void AnswerOldTerm(CoreState& state, NodeId to);
 
 }  // namespace cairn::raft

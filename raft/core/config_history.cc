@@ -21,7 +21,7 @@ bool ConfigHistory::Truncate(Index from) {
 void ConfigHistory::CompactTo(Index index) {
   CAIRN_ASSERT(index >= configs_.front().index, "index={} base={}", index, configs_.front().index);
   while (configs_.size() > 1 && configs_[1].index <= index) configs_.erase(configs_.begin());
-  // The base keeps its own index: last_changed() must go on telling where the configuration came from.
+  // The base keeps its original index, which last_changed() reports.
 }
 
 void ConfigHistory::Restart(Index base, MemberConfig config) {

@@ -7,8 +7,8 @@
 
 namespace cairn::raft {
 
-// The configurations in the log and the one before it. In force is the last one, committed or not (thesis
-// 4.1); when its entry is cut, the one before is in force again (R82).
+// The configurations in the log, and the one that precedes them. The latest is in effect, committed or not
+// (thesis 4.1). Truncating its entry restores the previous one.
 class ConfigHistory {
  public:
   ConfigHistory(Index base, MemberConfig config) : configs_{{base, std::move(config)}} {}
@@ -16,16 +16,16 @@ class ConfigHistory {
   // The entry at `index` carries `config`. REQUIRES: index > last_changed().
   void Add(Index index, MemberConfig config);
 
-  // Entries from `from` on are cut. Returns whether that changed what is in force. REQUIRES: from > the base.
+  // Drops the changes at and after `from`. Returns whether there were any. REQUIRES: from > the base.
   bool Truncate(Index from);
 
-  // Entries up to `index` are dropped from memory; the configuration in force there becomes the base.
+  // Makes the configuration in effect at `index` the base.
   void CompactTo(Index index);
 
   void Restart(Index base, MemberConfig config);
 
   [[nodiscard]] const MemberConfig& in_force() const { return configs_.back().config; }
-  [[nodiscard]] Index last_changed() const { return configs_.back().index; }  // Where in_force() stands.
+  [[nodiscard]] Index last_changed() const { return configs_.back().index; }  // The index of current().
   [[nodiscard]] const MemberConfig& At(Index index) const;                    // REQUIRES: index >= the base.
 
  private:
@@ -33,7 +33,7 @@ class ConfigHistory {
     Index index;
     MemberConfig config;
   };
-  // Invariant: not empty, indexes ascend. The first is the base: what was in force before the log's entries.
+  // Invariant: not empty, indexes ascend. The first is the base, in effect before the log's first entry.
   std::vector<Change> configs_;
 };
 

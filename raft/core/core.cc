@@ -20,7 +20,7 @@
 namespace cairn::raft {
 namespace {
 
-// What a message is, apart from its term.
+// The message types that only a leader sends.
 template <typename Body>
 constexpr bool kOnlyFromLeader =
     std::is_same_v<Body, AppendRequest> || std::is_same_v<Body, HeartbeatRequest> ||
@@ -45,9 +45,8 @@ void Handle(CoreState& state, NodeId from, ReadIndexRequest&& request) {
 }
 void Handle(CoreState& state, NodeId, ReadIndexReply&& reply) { HandleReadIndexReply(state, reply); }
 
-// A message of an earlier term changes nothing here; but whoever waits for an answer gets one, so that it
-// learns our term (Raft §5.1). Without it a leader could never reach a node whose term has run ahead of all
-// others that hear it not (R22, R24).
+// A message of an older term changes no state, but requests are rejected so that the sender learns the
+// current term (Raft §5.1). Otherwise a member whose term ran ahead during a partition could never rejoin.
 template <typename Body>
 void AnswerLowerTerm(CoreState& state, NodeId from, const Body& body) {
   if constexpr (kOnlyFromLeader<Body>) {
@@ -65,7 +64,7 @@ void StepInTerm(CoreState& state, NodeId from, Term term, Body&& body) {
     return AnswerLowerTerm(state, from, body);
   }
   if (term > state.term) {
-    // Raft §5.1: any role that hears of a later term follows in it, without a vote (R05).
+    // Raft §5.1: a higher term turns any role into a follower.
     BecomeFollower(state, term, kFromLeader ? std::optional(from) : std::nullopt);
   } else if constexpr (kFromLeader) {
     if (!HearFromLeader(state, from)) return;
@@ -73,7 +72,7 @@ void StepInTerm(CoreState& state, NodeId from, Term term, Body&& body) {
   Handle(state, from, std::forward<Body>(body));
 }
 
-// Asking for votes has rules of its own about whose term counts.
+// Vote messages have their own term rules: a pre-vote's higher term must not be adopted.
 void StepInTerm(CoreState& state, NodeId from, Term term, VoteRequest&& request) {
   HandleVoteRequest(state, from, term, request);
 }
@@ -88,7 +87,7 @@ bool HasUnwritten(const CoreState& state) {
          state.log.first_unwritten() <= state.log.last().index;
 }
 
-// While a snapshot is being installed the state machine is not ours to feed.
+// No entries are applied while a snapshot is being installed.
 bool HasCommittedToHandOut(const CoreState& state) {
   return !state.installing && state.handed_out < state.log.commit();
 }
@@ -141,7 +140,7 @@ void Core::ReadIndex(ReadToken token) { AskForReadIndex(*state_, token); }
 
 absl::Status Core::ChangeMembership(ProposalId id, const MembershipChange& change, ClusterTime now) {
   CAIRN_RETURN_IF_ERROR(ProposeMembership(*state_, id, change, now));
-  // A smaller quorum may already hold what waited for the larger one (R71).
+  // A smaller quorum may already have the uncommitted entries.
   AdvanceCommit(*state_);
   return absl::OkStatus();
 }
@@ -183,7 +182,7 @@ void Core::ForgetLeader() { raft::ForgetLeader(*state_); }
 
 void Core::StorageStalled() {
   state_->storage_stalled = true;
-  // A pre-candidate gives up as well: what it would win is an election that needs the disk.
+  // A pre-candidate steps down too, since the election that follows needs the disk.
   if (state_->follower() == nullptr) BecomeFollower(*state_, state_->term, std::nullopt);
 }
 

@@ -27,8 +27,8 @@ struct PeerStatus {
   enum class State : std::uint8_t { kProbe, kReplicate, kSnapshot } state;
   Index match;
   Index next;
-  bool recently_active;       // Heard from within the last one or two election timeouts.
-  bool refuses_acknowledged;  // It lost entries that it had acknowledged: its disk cannot be trusted (R49).
+  bool recently_active;       // Responded within the last one or two election timeouts.
+  bool refuses_acknowledged;  // See Progress::lost_acknowledged().
 };
 
 struct CoreStatus {
@@ -47,8 +47,8 @@ struct CoreStatus {
 
 struct CoreState;
 
-// One member's consensus. Inputs only change its state; everything it wants done leaves through TakeOutput(),
-// which also batches: however many inputs came between two calls, each peer gets as few messages as possible.
+// One member's Raft state machine. Inputs only change its state. All effects leave through TakeOutput(),
+// which batches the inputs since its last call into as few messages per peer as possible.
 //
 // Not thread-safe; owned by the replica. The same options, state and inputs give the same outputs.
 class Core {
@@ -58,26 +58,26 @@ class Core {
   Core(const Core&) = delete;
   Core& operator=(const Core&) = delete;
 
-  // A message from a peer. Messages that no correct peer sends are ignored, never asserted.
+  // Handles a peer's message. Invalid messages are ignored and never fail an assertion.
   void Step(NodeId from, Message message);
 
   void Tick();
 
-  // Leader only. `now` is the proposed cluster time; the core raises it to that of the last entry where
-  // needed.
+  // Leader only. `now` is the proposed cluster time; the core raises it if time would go backwards.
   ProposeResult Propose(std::span<Proposal> proposals, ClusterTime now);
 
-  // Any role: answered in Output::reads exactly once per token, possibly as not confirmed.
+  // Any role. Each token appears exactly once in Output::reads, confirmed or not.
   void ReadIndex(ReadToken token);
 
-  // Leader only. FailedPrecondition: not leader, a change is under way, or no entry of this term is committed
-  // yet (thesis 4.1's bug); InvalidArgument as ApplyChange().
+  // Leader only. FailedPrecondition: not leader, another change is in flight, or no entry of this term is
+  // committed yet. InvalidArgument: see ApplyChange().
   absl::Status ChangeMembership(ProposalId id, const MembershipChange& change, ClusterTime now);
 
-  // Leader only; see thesis 3.10. InvalidArgument: unknown node, learner. To itself: OK, nothing to do.
+  // Leader only (thesis 3.10). InvalidArgument: `to` is unknown or a learner. A transfer to itself is a
+  // no-op.
   absl::Status TransferLeadership(NodeId to);
 
-  // Every write with a number up to this one is durable. Repeats and late answers do no harm.
+  // Reports that all writes up to `write` are durable. Repeated and late calls are harmless.
   void LogPersisted(WriteNumber write);
 
   // The state machine has applied everything up to this index.
@@ -92,20 +92,20 @@ class Core {
   // Messages to this peer are being lost: go back to probing it.
   void PeerUnreachable(NodeId peer);
 
-  // The stream to this peer broke and the one immediate reconnect was refused or reset. If it is the leader,
-  // may start one hinted pre-vote in this term after a small random delay (design 3.1, broken-stream hint).
+  // Reports that the stream to `peer` broke and an immediate reconnect failed. If `peer` is the leader, this
+  // may start an early pre-vote (election.h).
   void StreamBroken(NodeId peer);
 
-  // Drops entries up to `index` from memory. REQUIRES: index <= applied. Entries that a snapshot in flight
-  // needs are the caller's to spare.
+  // Drops entries up to `index` from memory. The caller must keep the entries that follow a snapshot in
+  // flight. REQUIRES: index <= applied.
   void CompactLog(Index index);
 
-  // Graceful shutdown, or a voter that knows that its leader is dead (R25): forgets the leader; a leader
-  // ignores it.
+  // Makes a follower forget a leader that is known to be dead or shutting down, so that it grants votes at
+  // once.
   void ForgetLeader();
 
-  // The log's disk has not answered for long (R27). A leader gives the lead up in its own term, and this
-  // member does not campaign until StorageAnswers(): it could not give a vote, not even to itself.
+  // Reports that a log write hangs. A leader steps down within its term. The member does not campaign until
+  // StorageResumed(), because it could not persist its own vote.
   void StorageStalled();
   void StorageAnswers();
 

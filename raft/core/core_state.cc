@@ -41,8 +41,8 @@ CoreState::CoreState(const CoreOptions& core_options, RestoredState restored)
     const Entry& entry = log.At(index);
     if (entry.kind == EntryKind::kMembership) configs.Add(index, ConfigOf(entry));
   }
-  // The store may be ahead of the log after a crash: entries are applied before they are durable here. Then
-  // the hard state that came with them is lost as well, and so nothing was ever promised in that term.
+  // The store may be ahead of the log after a crash, because entries are applied before they are locally
+  // durable. Their term was then never persisted, so no vote was sent in it.
   if (log.last().term > term) {
     term = log.last().term;
     vote.reset();

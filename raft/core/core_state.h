@@ -17,36 +17,35 @@
 
 namespace cairn::raft {
 
-// Everything a core knows. The rules of Raft are functions over it, one file per subject: election.h,
-// append_handler.h, replication.h, reads.h, membership.h, transfer.h, install.h. What has invariants of its
-// own is a class of its own; what is left here is held together by invariants.h.
+// The whole state of a Core. The rules of Raft are functions over it, one file per subject (see the README).
+// Parts with their own invariants are classes; invariants.h checks the invariants that span them.
 struct CoreState {
   CoreState(const CoreOptions& core_options, RestoredState restored);
 
   const CoreOptions options;
   Rng rng;
 
-  Term term;                     // Never falls.
-  std::optional<NodeId> vote;    // In `term`; changes only from empty.
-  HardState written_hard_state;  // What the disk was last asked to write.
+  Term term;                     // The paper's currentTerm. Never decreases.
+  std::optional<NodeId> vote;    // The paper's votedFor. Set at most once per term.
+  HardState written_hard_state;  // As last passed to the disk in an Output.
 
   LogView log;
   ConfigHistory configs;  // Follows the log entry by entry.
   WriteTracker writes;
-  Index handed_out;  // Committed entries up to here left in an Output. Invariant: applied <= handed_out.
+  Index handed_out;  // The last index in an Output::committed. Invariant: applied <= applying.
   Index applied;     // Invariant: <= log.commit().
-  ClusterTime time;  // The greatest seen in an entry, a heartbeat or a proposal. Never falls.
+  ClusterTime time;  // The maximum over entries, heartbeats and proposals. Never decreases.
 
   Role role;
-  ElectionTimer timer;  // Silence of the leader; unused while leading.
-  // The last term in which a broken stream made this node ask for a pre-vote: once per term is enough to be
-  // fast, and a flapping network must not turn the hint into a storm of elections.
+  ElectionTimer timer;  // Unused on a leader.
+  // The term of the last early pre-vote (election.h). One per term suffices for a fast failover, and keeps a
+  // flapping network from causing repeated elections.
   std::optional<Term> hinted_in;
 
-  bool storage_stalled = false;  // Nobody leads or campaigns whose disk hangs (R27).
+  bool storage_stalled = false;  // A log write hangs; the member neither leads nor campaigns.
 
-  ForwardedReads forwarded_reads;          // Of a follower that knows its leader; else empty.
-  std::optional<SnapshotMeta> installing;  // Handed to the replica, not installed yet: no entries meanwhile.
+  ForwardedReads forwarded_reads;          // Empty except on a follower that knows its leader.
+  std::optional<SnapshotMeta> installing;  // The snapshot being installed. Appends are ignored meanwhile.
   Outbox outbox;
 
   [[nodiscard]] NodeId self() const { return options.self; }
@@ -57,8 +56,7 @@ struct CoreState {
   [[nodiscard]] const Follower* follower() const { return std::get_if<Follower>(&role); }
   [[nodiscard]] std::optional<NodeId> known_leader() const;
 
-  // Appends and keeps the configurations in step. REQUIRES: as LogView::Append(); a kMembership payload
-  // decodes.
+  // Both also update `configs`. REQUIRES: as in LogView; a kMembership payload decodes.
   void AppendEntry(Entry entry);
   void TruncateLog(Index from);
 };

@@ -11,26 +11,29 @@
 #include "raft/core/reads.h"
 #include "raft/core/replication.h"
 
+// election.h describes the additions to the Raft paper. Sabotaged() is always false in production, and
+// CAIRN_PROBE only counts test coverage.
 namespace cairn::raft {
 namespace {
 
-// A learner, a node outside its configuration, one whose log is about to be replaced, and one whose disk
-// hangs must not lead (R13, R16, R27). But until the entry that demotes or removes a voter is known to be
-// committed, that voter still campaigns (thesis 4.2.2, Figure 4.6): it may be the only one whose log the
-// others can vote for. Its own vote does not count then, and once the entry is committed it steps down.
+// Only voters campaign, and not while their disk hangs or a snapshot is replacing their log.
+//
+// A removed or demoted voter still campaigns until it knows that the change is committed (thesis 4.2.2): it
+// may be the only member whose log is up to date. Its own vote does not count, and it steps down once the
+// change commits.
 bool MayCampaign(const CoreState& state) {
   if (state.storage_stalled) return false;
   if (state.installing && !Sabotaged("campaign-while-installing")) return false;
   if (state.config().IsVoter(state.self())) return true;
-  // By the configuration before the last one, which is committed, or there would be no last one. That at the
-  // commit index may be older: a restart forgets what was committed.
+  // The previous configuration is always committed, because changes happen one at a time. The one at the
+  // commit index may be older, because the commit index is not persisted.
   const Index changed = state.configs.last_changed();
   return changed > state.log.commit() && state.configs.At(Previous(changed)).IsVoter(state.self()) &&
          !Sabotaged("voter-on-its-way-out-is-silent");
 }
 
-// The only voter need not wait for a leader, nor for others that time out at the same moment. Unless its
-// leader is on its way out: that one still has to tell who is left that it may go.
+// A sole voter campaigns without waiting for a timeout. It does wait while it still follows a leader that is
+// being removed, so that this leader can commit the removal.
 bool IsAlone(const CoreState& state) {
   const Follower* follower = state.follower();
   const MemberConfig& config = state.config();
@@ -38,7 +41,6 @@ bool IsAlone(const CoreState& state) {
          config.voters.front() == state.self() && state.configs.last_changed() <= state.log.commit();
 }
 
-// Everybody whose vote counts but ourselves.
 template <typename Send>
 void ForEachOtherVoter(const CoreState& state, Send send) {
   for (const NodeId id : state.config().All()) {
@@ -46,15 +48,15 @@ void ForEachOtherVoter(const CoreState& state, Send send) {
   }
 }
 
-// With check-quorum a node that heard from a living leader within T does not help to replace it, whatever the
-// term of the request (thesis 4.2.3): a removed or returning node cannot disturb a working cluster.
+// Whether to reject a candidate of a higher term because the leader made contact within the minimum election
+// timeout (Raft §6, last paragraph). This keeps removed and rejoining members from disrupting the cluster.
 bool TrustsLeader(const CoreState& state, const VoteRequest& request) {
   if (!state.options.check_quorum || request.leadership_transfer) return false;
   if (state.leader() != nullptr) return true;
   const Follower* follower = state.follower();
   if (follower == nullptr || !follower->leader || !state.timer.within_minimum()) return false;
-  // We saw what the sender saw: the leader's process refuses connections. Its last heartbeat proves nothing.
-  // The election that follows such a pre-vote needs the same of us.
+  // This member also lost its stream to the leader, so a recent heartbeat proves nothing. It supports an
+  // early pre-vote, and the election that follows it.
   if (follower->leader_stream_broken && (request.broken_stream || !request.pre_vote)) {
     CAIRN_PROBE("broken_stream_voter_agrees");
     return false;
@@ -62,7 +64,8 @@ bool TrustsLeader(const CoreState& state, const VoteRequest& request) {
   return true;
 }
 
-// Two pre-candidates with equal logs would both win and then split the vote: the higher id gives way (R20).
+// Whether to abandon this member's pre-vote after granting one to `other`. Both could win and then split the
+// real vote, so the one with the older log yields, or the higher ID if the logs are equal.
 bool GivesWayTo(const CoreState& state, NodeId other, const EntryId& other_last) {
   if (!std::holds_alternative<PreCandidate>(state.role)) return false;
   return other_last != state.log.last() || other < state.self();
@@ -76,7 +79,7 @@ void BecomeLeader(CoreState& state) {
   }
   state.role = std::move(leader);
   SyncPeersWithConfig(state);
-  // Entries of earlier terms commit only below one of our own (Raft §5.4.2), so there has to be one.
+  // Append a no-op: entries of earlier terms commit only through one of the current term (Raft §5.4.2, §8).
   if (!Sabotaged("lead-without-an-entry-of-the-own-term"))
     AppendAsLeader(state, EntryKind::kEmpty, {}, {}, state.time);
   AdvanceCommit(state);
@@ -88,8 +91,8 @@ void StartElection(CoreState& state, CampaignReason reason) {
   state.timer.Redraw(state.rng);
   state.role = Candidate{.votes = {}, .self_vote = state.writes.next()};
   if (Sabotaged("count-own-vote-before-fsync")) CountStoredSelfVote(state, state.writes.next());
-  // Requests wait for the disk like our own vote: if this node lost power and asked again in the same term,
-  // with a shorter log, answers to the first request would elect the second.
+  // Requests wait until the new term is durable. Otherwise this member could crash and campaign again in the
+  // same term with a shorter log, and win with votes that were granted for the longer one.
   const VoteRequest request{.pre_vote = false,
                             .last_log = state.log.last(),
                             .leadership_transfer = reason == CampaignReason::kTransfer};
@@ -106,7 +109,7 @@ void StartPreVote(CoreState& state, CampaignReason reason) {
   const VoteRequest request{.pre_vote = true,
                             .last_log = state.log.last(),
                             .broken_stream = reason == CampaignReason::kBrokenStream};
-  // Asks about the next term without entering it: a node that cannot win must not raise anybody's term.
+  // The request carries the next term, but neither sender nor receiver enters it.
   ForEachOtherVoter(state, [&](NodeId id) { state.outbox.SendNow(id, Next(state.term), request); });
 }
 
@@ -141,7 +144,7 @@ void RefuseVote(CoreState& state, NodeId to, bool pre_vote) {
 void HandlePreVoteReply(CoreState& state, NodeId from, Term term, bool granted) {
   if (!granted && term > state.term) return BecomeFollower(state, term, std::nullopt);
   auto* candidate = std::get_if<PreCandidate>(&state.role);
-  // Granted replies carry the term asked for, refusals the voter's own.
+  // Ignore stale replies. A grant carries the requested term, a rejection the voter's term.
   if (candidate == nullptr || term != (granted ? Next(state.term) : state.term)) return;
   candidate->votes.emplace(from, granted);
   SettlePreVote(state);
@@ -154,11 +157,11 @@ void Campaign(CoreState& state, CampaignReason reason) {
   if (!MayCampaign(state)) return;
   if (!state.options.pre_vote || reason == CampaignReason::kTransfer) return StartElection(state, reason);
   StartPreVote(state, reason);
-  SettlePreVote(state);  // A single voter needs nobody's answer (R02).
+  SettlePreVote(state);  // A sole voter has already won.
 }
 
 void HandleVoteRequest(CoreState& state, NodeId from, Term term, const VoteRequest& request) {
-  // A pre-vote for our own term or less comes from a node that is behind: it learns our term.
+  // The sender's term is stale (a pre-vote carries that term plus one). The rejection updates it.
   if (term < state.term || (request.pre_vote && term == state.term)) {
     return RefuseVote(state, from, request.pre_vote);
   }
@@ -166,11 +169,12 @@ void HandleVoteRequest(CoreState& state, NodeId from, Term term, const VoteReque
     if (TrustsLeader(state, request)) return RefuseVote(state, from, request.pre_vote);
     if (!request.pre_vote) BecomeFollower(state, term, std::nullopt);
   }
-  // The vote itself would wait for the disk, and the term would have been raised for nothing (R27).
+  // This member could not persist the real vote, so the candidate would raise the term in vain.
   if (request.pre_vote && state.storage_stalled) return RefuseVote(state, from, request.pre_vote);
+  // One vote per term (Raft §5.2), and no new one once the term has a leader. Pre-votes are not limited.
   const bool free = request.pre_vote || state.vote == from || (!state.vote && !state.known_leader()) ||
                     Sabotaged("vote-twice-in-a-term");
-  // Raft §5.4.1: whoever misses an entry that may be committed is refused by some member of each majority.
+  // The election restriction (Raft §5.4.1): a candidate that lacks a committed entry gets no majority.
   const bool complete =
       AtLeastAsUpToDate(request.last_log, state.log.last()) || Sabotaged("vote-for-a-shorter-log");
   if (!free || !complete) {
@@ -184,7 +188,7 @@ void HandleVoteRequest(CoreState& state, NodeId from, Term term, const VoteReque
   state.vote = from;
   state.timer.Restart();
   if (Sabotaged("vote-before-fsync")) return state.outbox.SendNow(from, state.term, granted);
-  // The vote is given when it is on the disk, and so is every entry that the comparison above has seen (R10).
+  // The reply waits until the vote, and the entries compared above, are durable.
   state.outbox.SendAfterSync(from, state.term, granted);
 }
 
@@ -215,7 +219,7 @@ void TickElection(CoreState& state) {
   RepeatForwardedReads(state);
   if (!state.timer.Tick() && !(IsAlone(state) && MayCampaign(state))) return;
   if (MayCampaign(state)) return Campaign(state, CampaignReason::kTimeout);
-  // Cannot replace the silent leader, but need not hope for it either: reads fail instead of hanging.
+  // A member that cannot campaign still forgets the leader, so that reads fail instead of hanging.
   BecomeFollower(state, state.term, std::nullopt);
   state.timer.Redraw(state.rng);
 }
@@ -224,10 +228,10 @@ void HandleBrokenStream(CoreState& state, NodeId peer) {
   Follower* follower = state.follower();
   if (follower == nullptr || follower->leader != peer) return;
   follower->leader_stream_broken = true;
-  // Without pre-vote the hint could unseat a healthy leader; so there it only loosens our own refusal.
+  // Without pre-vote, campaigning early could depose a healthy leader. Only HasLiveLeader() is affected then.
   if (!state.options.pre_vote || !MayCampaign(state)) return;
   if (state.hinted_in == state.term || follower->hint_countdown) return;
-  // A random delay: the others saw the same at the same moment, and one should ask first.
+  // All followers see the stream break at the same time; a random delay avoids a split vote.
   const auto spread = static_cast<std::uint64_t>(state.options.heartbeat_ticks);
   follower->hint_countdown = static_cast<int>(state.rng.Between(1, spread));
 }

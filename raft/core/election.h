@@ -6,31 +6,43 @@
 #include "raft/core/core_state.h"
 #include "raft/core/message.h"
 
-// How leaders come and go (Raft §5.2; pre-vote and check-quorum of thesis 9.6 and 6.2).
+// Leader election (Raft §5.2, §5.4.1): Follower -> PreCandidate -> Candidate -> Leader. There are four
+// additions to the paper; "thesis" is Ongaro's dissertation.
+//
+// - Pre-vote (thesis 9.6). A member first asks whether it would win the next term. This changes no term and
+//   no vote, so a member that cannot win does not depose a leader.
+// - Check-quorum (thesis 6.2). A leader without contact to a majority steps down (leader.cc). In return,
+//   members with a live leader reject candidates (Raft §6).
+// - Early pre-vote. If the stream to the leader breaks and an immediate reconnect fails, the leader's process
+//   is probably dead. Followers then start a pre-vote without waiting for the election timeout.
+// - Leadership transfer (thesis 3.10). The leader sends TimeoutNow, and the receiver starts an election.
+//
+// Disk writes are asynchronous. Where the paper persists state before responding, this code calls
+// Outbox::SendAfterSync().
 namespace cairn::raft {
 
 enum class CampaignReason : std::uint8_t {
-  kTimeout,       // The leader was silent for a timeout.
-  kBrokenStream,  // The stream to it broke and was refused: ask early, but only ask (design: the hint).
-  kTransfer,      // The leader said so: no pre-vote, and nobody refuses for having a leader.
+  kTimeout,       // The election timeout expired.
+  kBrokenStream,  // An early pre-vote.
+  kTransfer,      // TimeoutNow: skips the pre-vote, and voters disregard their live leader.
 };
 
-// Asks for votes or pre-votes. Does nothing on a node that must not campaign.
+// Starts a pre-vote or an election, unless this member is not eligible.
 void Campaign(CoreState& state, CampaignReason reason);
 
 void HandleVoteRequest(CoreState& state, NodeId from, Term term, const VoteRequest& request);
 void HandleVoteReply(CoreState& state, NodeId from, Term term, const VoteReply& reply);
 
-// Writes up to `write` are durable: perhaps our own vote with them.
+// Counts a candidate's own vote if it is among the writes up to `write`, which are now durable.
 void CountStoredSelfVote(CoreState& state, WriteNumber write);
 
-// One tick of a node that does not lead.
+// Advances the timers by one tick. REQUIRES: not leader.
 void TickElection(CoreState& state);
 
-// The stream to `peer` broke and its one immediate reconnect was refused.
+// Schedules an early pre-vote if `peer` is the leader. See Core::StreamBroken().
 void HandleBrokenStream(CoreState& state, NodeId peer);
 
-// The leader told us to campaign.
+// Starts the election of a leadership transfer.
 void HandleTimeoutNow(CoreState& state);
 
 }  // namespace cairn::raft

@@ -4,8 +4,8 @@
 
 namespace cairn::raft {
 
-// Counts ticks of silence. The timeout is drawn anew for each election, from [T, 2T), so that two members
-// rarely time out together (Raft §5.2).
+// The election timer, in ticks. Each election draws a new timeout from [T, 2T), where T is `election_ticks`,
+// so that two members rarely time out together (Raft §5.2).
 class ElectionTimer {
  public:
   ElectionTimer(int election_ticks, Rng& rng) : election_ticks_(election_ticks) { Redraw(rng); }
@@ -19,7 +19,7 @@ class ElectionTimer {
   // Returns whether the timeout has passed.
   bool Tick() { return ++elapsed_ >= timeout_; }
 
-  // Whether less than T passed since the last Restart(): nobody may have timed out yet.
+  // Whether fewer than T ticks have passed since the last restart.
   [[nodiscard]] bool within_minimum() const { return elapsed_ < election_ticks_; }
   [[nodiscard]] int elapsed() const { return elapsed_; }
   [[nodiscard]] int timeout() const { return timeout_; }

@@ -9,8 +9,7 @@
 
 namespace cairn::raft {
 
-// Where an entry stands and who put it there. Two logs that agree on an id agree on everything before it
-// (Raft §5.3).
+// Identifies a log entry. Two logs that contain the same ID are identical up to it (Raft §5.3).
 struct EntryId {
   Term term;
   Index index;
@@ -23,17 +22,17 @@ constexpr bool AtLeastAsUpToDate(const EntryId& a, const EntryId& b) {
   return a.term != b.term ? a.term > b.term : a.index >= b.index;
 }
 
-// Names a proposal from its birth to its answer. `origin` is drawn anew at each start of a process, so that
-// an entry of an earlier life can never be taken for one of this life.
+// Matches a committed entry to its proposer. `origin` is drawn at each process start, so that entries
+// proposed before a restart never match.
 struct ProposalId {
-  std::uint64_t origin = 0;  // 0: proposed by nobody who waits (the leader's empty entry).
+  std::uint64_t origin = 0;  // 0: no proposer waits, as for the leader's no-op entry.
   std::uint64_t sequence = 0;
 
   friend auto operator<=>(const ProposalId&, const ProposalId&) = default;
 };
 
 enum class EntryKind : std::uint8_t {
-  kEmpty = 0,       // The entry with which a leader opens its term.
+  kEmpty = 0,       // The no-op that a new leader appends.
   kCommand = 1,     // Opaque bytes for the state machine.
   kMembership = 2,  // EncodeMembership() of raft/core/member_config.h.
 };
@@ -48,8 +47,7 @@ struct Entry {
   friend bool operator==(const Entry&, const Entry&) = default;
 };
 
-// What a member must remember about elections. On stable storage before any message that follows from it
-// leaves.
+// The persistent election state. It must be durable before a message that depends on it is sent.
 struct HardState {
   Term term;
   std::optional<NodeId> vote;  // In `term`.

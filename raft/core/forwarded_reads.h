@@ -10,27 +10,26 @@
 
 namespace cairn::raft {
 
-// A follower's reads on their way to the leader: one batch is under way, what arrives meanwhile forms the
-// next one. A batch that gets no answer is asked for again under the same token: any answer to it was begun
-// after all its reads had arrived.
+// Batches a follower's ReadIndex requests. One batch is in flight, and later reads form the next. A retry
+// reuses the batch's token, which is safe because every attempt is sent after all its reads arrived.
 class ForwardedReads {
  public:
-  // `first_batch` is random: an answer to a question from before a restart must not fit one of now (R95).
+  // `first_batch` must be random, so that a reply from before a restart matches no new batch.
   ForwardedReads(ReadToken first_batch, std::size_t max_reads) : batch_(first_batch), max_reads_(max_reads) {}
 
-  // False if full: nothing happened.
+  // Returns false if the queue is full.
   bool Add(ReadToken token);
 
-  // Begins the next batch. Empty if one is under way or no read waits; else the token to ask with.
+  // Returns the new batch's token, or nullopt if a batch is in flight or no read waits.
   std::optional<ReadToken> StartBatch();
 
-  // Counts a tick; returns the token to ask with again once `patience` ticks passed without an answer.
+  // Returns the token to retry with once `timeout` ticks have passed without a reply.
   std::optional<ReadToken> Tick(int patience);
 
-  // The leader answered; the reads of that batch, or none if the answer is an old one.
+  // Removes and returns the reads of `batch`; none if the reply is stale.
   std::vector<ReadToken> Finish(ReadToken batch);
 
-  // The leader is gone: everything that waits.
+  // Removes and returns all reads.
   std::vector<ReadToken> TakeAll();
 
   [[nodiscard]] bool can_start() const { return under_way_.empty() && !waiting_.empty(); }
@@ -38,9 +37,9 @@ class ForwardedReads {
   [[nodiscard]] std::span<const ReadToken> under_way() const { return under_way_; }
 
  private:
-  ReadToken batch_;  // Of under_way_, or the last one finished.
+  ReadToken batch_;  // The token of the latest batch.
   std::size_t max_reads_;
-  int ticks_ = 0;  // Since the batch was asked for last.
+  int ticks_ = 0;  // Since the batch was last sent.
   std::vector<ReadToken> under_way_;
   std::vector<ReadToken> waiting_;
 };

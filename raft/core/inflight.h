@@ -7,25 +7,24 @@
 
 namespace cairn::raft {
 
-// The appends to one peer that are sent and not acknowledged: a window bounded in messages and in bytes
-// (R37). A ring; allocates only while it grows to the size it needs.
+// The unacknowledged appends to one peer: a flow-control window bounded in messages and bytes. A ring buffer
+// that allocates only to grow.
 class Inflight {
  public:
   Inflight(std::size_t max_appends, std::size_t max_bytes)
       : max_appends_(max_appends), max_bytes_(max_bytes) {}
 
-  // One more append is under way. REQUIRES: !full(), last > that of the append before.
+  // Records an append that ends at `last`. REQUIRES: !full(); `last` increases.
   void Add(Index last, std::size_t bytes);
 
-  // Everything up to `match` has arrived.
   void FreeUpTo(Index match);
 
-  // Makes room for one append although no acknowledgement came: it may have been lost.
+  // Frees one slot without an acknowledgement, which may have been lost.
   void FreeOldest();
 
   void Clear();
 
-  // Bytes count before the last append is added, so that one append larger than the bound can still leave.
+  // Checked before an append is added, so that one larger than the limit can still be sent.
   [[nodiscard]] bool full() const { return count_ >= max_appends_ || bytes_ >= max_bytes_; }
   [[nodiscard]] bool empty() const { return count_ == 0; }
   [[nodiscard]] std::size_t count() const { return count_; }

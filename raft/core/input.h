@@ -9,12 +9,12 @@
 // The arguments and results of the inputs of Core.
 namespace cairn::raft {
 
-// What a member knows when it starts.
+// The persistent state that a member starts from.
 struct RestoredState {
   HardState hard_state;
-  // What stands before `entries`: the state machine's snapshot point, or the cluster's beginning. A member
-  // that joins begins with the configuration that the cluster began with, as everybody did: the log's entries
-  // change it from there, and a snapshot made half-way must have it.
+  // The state before `entries`: the state machine's snapshot point, or the cluster's initial state. A joining
+  // member also starts from the cluster's initial configuration, so that a snapshot taken while it catches up
+  // has the right one.
   SnapshotMeta base;
   std::vector<Entry> entries;  // From base.last.index + 1 on, without a gap; all durable.
   Index applied;               // >= base.last.index; known committed, and already in the state machine.
@@ -28,7 +28,7 @@ struct Proposal {
 enum class ProposeRefusal : std::uint8_t { kNone, kNotLeader, kTransferring, kOverloaded };
 
 struct ProposeResult {
-  std::size_t accepted = 0;  // The first so many of the batch are in the log; the rest had no effect.
+  std::size_t accepted = 0;  // This prefix of the batch was appended; the rest had no effect.
   ProposeRefusal refusal = ProposeRefusal::kNone;
 };
 

@@ -11,9 +11,8 @@
 namespace cairn::raft {
 namespace {
 
-// A member learns from the log that it was removed, not from a snapshot that never heard of it (R61). One
-// whose addition is not committed yet takes what it gets: the entry that adds it follows, and may need its
-// vote to commit.
+// A member learns of its removal from the log, not from a snapshot that omits it. If its addition is not yet
+// committed it accepts such a snapshot: the entry that adds it follows, and may need it for a quorum.
 bool WouldExpelUs(const CoreState& state, const SnapshotMeta& meta) {
   return !meta.config.Contains(state.self()) && state.configs.At(state.log.commit()).Contains(state.self());
 }
@@ -25,12 +24,12 @@ void HandleInstallSnapshot(CoreState& state, NodeId from, const InstallSnapshot&
   const SnapshotMeta& meta = request.meta;
   state.time = std::max(state.time, meta.time);
   if (meta.last.index <= state.log.commit() || WouldExpelUs(state, meta)) {
-    // Nothing to gain; but the leader should know what we have (R58).
+    // Report the commit index, so that the leader can resume from there.
     CAIRN_PROBE("snapshot_ignored");
     return AcknowledgeUpTo(state, from, state.log.commit());
   }
   if (state.log.Matches(meta.last) && !Sabotaged("install-snapshot-over-newer-entries")) {
-    // The log has it all and more: only the commit index is news (R59).
+    // The log already has these entries; only the commit index advances.
     CAIRN_PROBE("snapshot_in_log");
     state.log.Commit(meta.last.index);
     return AcknowledgeUpTo(state, from, meta.last.index);
@@ -44,14 +43,14 @@ void FinishInstall(CoreState& state, Index index) {
   CAIRN_ASSERT(state.installing.has_value(), "no snapshot is being installed: index={}", index);
   SnapshotMeta meta = *std::exchange(state.installing, std::nullopt);
   CAIRN_ASSERT(meta.last.index == index, "index={} asked={}", index, meta.last.index);
-  // What the log held is gone as a whole: its tail conflicts with the snapshot, or ends before it (R60).
+  // Discard the whole log: it conflicts with the snapshot or ends before it.
   state.log.Restart(meta.last, meta.time);
   if (Sabotaged("keep-old-members-after-a-snapshot")) meta.config = state.config();
   state.configs.Restart(index, std::move(meta.config));
   state.writes.Restart(index);
   state.handed_out = index;
   state.applied = index;
-  // To whoever leads by now: what is in a snapshot is committed, so every later leader has it, too.
+  // The leader may have changed. A snapshot holds only committed entries, so it matches any later leader.
   if (const auto leader = state.known_leader()) AcknowledgeUpTo(state, *leader, index);
 }
 

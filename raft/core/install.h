@@ -6,7 +6,7 @@
 #include "raft/core/core_state.h"
 #include "raft/core/message.h"
 
-// Snapshots (Raft §7): a follower that lacks what the leader's log no longer has gets the state instead.
+// Snapshot installation (Raft §7), for a follower that needs entries that the leader has compacted.
 namespace cairn::raft {
 
 // REQUIRES: the sender leads the current term.

@@ -13,7 +13,7 @@
 namespace cairn::raft {
 namespace {
 
-// How far back a check that would cost the whole log looks.
+// Checks that are linear in the log cover only this many trailing entries.
 constexpr std::uint64_t kTail = 32;
 
 Index TailStart(const LogView& log) {
@@ -21,8 +21,7 @@ Index TailStart(const LogView& log) {
   return Index{std::max(log.base().index.value(), last > kTail ? last - kTail : 0)};
 }
 
-// Entries from `from` on, however many. These checks run after every input of a simulation: one look at the
-// log for all of them, not one for each.
+// All entries from `from` on, in one lookup: the checks run after every input of a simulation.
 std::span<const Entry> EntriesFrom(const LogView& log, Index from) {
   constexpr std::size_t kAll = std::numeric_limits<std::size_t>::max();
   return log.From(from, kAll, kAll);
@@ -30,17 +29,17 @@ std::span<const Entry> EntriesFrom(const LogView& log, Index from) {
 
 void CheckLog(const CoreState& state, std::span<const Entry> tail) {
   const LogView& log = state.log;
-  // A member's term is never behind what it has in its log: the entries came with it.
+  // A member adopts a term before it accepts entries of that term.
   CAIRN_ASSERT(log.last().term <= state.term, "last={} term={}", log.last().term, state.term);
   CAIRN_ASSERT(log.base().index <= state.applied, "base={} applied={}", log.base().index, state.applied);
   CAIRN_ASSERT(state.applied <= state.handed_out, "applied={} handed_out={}", state.applied,
                state.handed_out);
   CAIRN_ASSERT(state.handed_out <= log.commit(), "handed_out={} commit={}", state.handed_out, log.commit());
   CAIRN_ASSERT(log.commit() <= log.last().index, "commit={} last={}", log.commit(), log.last().index);
-  // Nothing can be durable that the disk was not asked to write.
+  // Only entries passed to the disk can be durable.
   CAIRN_ASSERT(state.writes.durable() < log.first_unwritten(), "durable={} first_unwritten={}",
                state.writes.durable(), log.first_unwritten());
-  // Cluster time contains every entry's time, or the next entry's could fall.
+  // Otherwise the next entry's time could decrease.
   CAIRN_ASSERT(state.time >= log.last_time(), "time={} last={}", state.time, log.last_time());
   const Entry* before = nullptr;
   for (const Entry& entry : tail) {
@@ -71,10 +70,10 @@ void CheckConfig(const CoreState& state, std::span<const Entry> tail) {
 void CheckLeader(const CoreState& state, const Leader& leader) {
   // Elected by a majority that includes its own stored vote.
   CAIRN_ASSERT(state.vote == state.self(), "term={}", state.term);
-  CAIRN_ASSERT(!state.installing, "a leader needs nobody's snapshot: term={}", state.term);
-  // It has appended in its term from the first moment on.
+  CAIRN_ASSERT(!state.installing, "a leader installs a snapshot: term={}", state.term);
+  // A leader appends a no-op as soon as it is elected.
   CAIRN_ASSERT(state.log.last().term == state.term, "last={} term={}", state.log.last().term, state.term);
-  // One without a vote leads only until that is committed (thesis 4.2.2).
+  // A removed or demoted leader leads only until that change commits (thesis 4.2.2).
   if (!state.config().IsVoter(state.self())) {
     CAIRN_ASSERT(state.configs.last_changed() > state.log.commit(),
                  "leads without a vote: changed={} commit={}", state.configs.last_changed(),
@@ -84,7 +83,7 @@ void CheckLeader(const CoreState& state, const Leader& leader) {
   for (const NodeId id : state.config().All()) {
     if (id == state.self()) continue;
     ++others;
-    CAIRN_ASSERT(leader.peers.contains(id), "nobody replicates to member {}", id);
+    CAIRN_ASSERT(leader.peers.contains(id), "no progress for member {}", id);
   }
   CAIRN_ASSERT(leader.peers.size() == others, "peers={} members={}", leader.peers.size(), others);
   for (const auto& [id, peer] : leader.peers) {
@@ -99,7 +98,7 @@ void CheckLeader(const CoreState& state, const Leader& leader) {
   }
   CAIRN_ASSERT(leader.uncommitted_bytes == uncommitted, "counted={} in the log={}", leader.uncommitted_bytes,
                uncommitted);
-  // Before it committed in its own term it knows neither what is committed nor who is a member (R34, R75).
+  // Reads and membership changes wait for the first commit of the term.
   if (!HasCommittedInOwnTerm(state)) {
     CAIRN_ASSERT(!leader.reads.round_under_way(), "commit={} term={}", state.log.commit(), state.term);
     const Term changed = state.log.TermAt(state.configs.last_changed()).value_or(Term{});
@@ -115,7 +114,7 @@ void CheckRole(const CoreState& state) {
   if (const Leader* leader = state.leader()) CheckLeader(state, *leader);
   if (const auto* candidate = std::get_if<Candidate>(&state.role)) {
     CAIRN_ASSERT(state.vote == state.self(), "term={}", state.term);
-    // Its own vote counts only when stored, and it is stored with the write that was named.
+    // The candidate's own vote is in the next write at the latest.
     CAIRN_ASSERT(candidate->self_vote <= state.writes.next(), "self_vote={} next={}", candidate->self_vote,
                  state.writes.next());
   }
@@ -132,10 +131,10 @@ void CheckRole(const CoreState& state) {
   CAIRN_ASSERT(state.timer.timeout() >= state.options.election_ticks, "timeout={}", state.timer.timeout());
   CAIRN_ASSERT(state.timer.timeout() < 2 * state.options.election_ticks, "timeout={}", state.timer.timeout());
   if (state.installing) {
-    // What it would bring must be news, or committed entries would be forgotten.
+    // An older snapshot would discard committed entries.
     CAIRN_ASSERT(state.installing->last.index > state.log.commit(), "snapshot={} commit={}",
                  state.installing->last.index, state.log.commit());
-    // A log that has its last entry may have acknowledged those behind it (R59).
+    // A log that contains the snapshot's last entry may have acknowledged later ones.
     CAIRN_ASSERT(!state.log.Matches(state.installing->last), "the log has snapshot={}",
                  state.installing->last.index);
     CAIRN_ASSERT(state.follower() != nullptr, "campaigns with a log that is being replaced: term={}",
@@ -157,8 +156,7 @@ std::uint64_t ContentOf(const Entry& entry) {
   return Checksum({reinterpret_cast<const char*>(parts), sizeof(parts)});
 }
 
-// Any majority before a change and any one after it have a member in common (thesis 4.1, 4.3), which holds
-// for one change after the other only.
+// Majorities before and after a change overlap (thesis 4.1, 4.3), provided that changes happen one at a time.
 void CheckMembershipChange(const CoreState& state, Index index) {
   const MemberConfig& before = state.configs.At(Previous(index));
   const MemberConfig& after = state.configs.At(index);
@@ -207,8 +205,8 @@ void MemberInvariants::Check(const Core& core) {
     CAIRN_ASSERT(before_->time <= now.time, "time falls: {} {}", before_->time, now.time);
     // A leader only appends (Raft §5.3).
     if (before_->last_as_leader && now.last_as_leader && before_->hard_state.term == state.term) {
-      CAIRN_ASSERT(before_->last_as_leader->index <= now.last_as_leader->index, "a leader cut its log to {}",
-                   now.last_as_leader->index);
+      CAIRN_ASSERT(before_->last_as_leader->index <= now.last_as_leader->index,
+                   "a leader truncated its log to {}", now.last_as_leader->index);
     }
   }
   before_ = now;
@@ -225,7 +223,7 @@ void MemberInvariants::CheckOutput(const Core& core, const Output& output) {
                  state.writes.last_begun());
   }
   for (const Envelope& envelope : output.send_now) {
-    // A promise about storage leaves at once only if everything is stored (R10, R45).
+    // Votes and acknowledgements are sent immediately only if no write is in flight.
     if (PromisesStorage(envelope.message)) {
       CAIRN_ASSERT(state.writes.idle(), "to={} term={}", envelope.to, envelope.message.term);
     }
@@ -259,10 +257,10 @@ void ClusterInvariants::CheckLogMatching(const Core& changed, const Output& outp
     const auto [at, is_new] = entries_.emplace(std::pair(entry.id.index, entry.id.term), known);
     if (entry.kind == EntryKind::kMembership) CheckMembershipChange(Inspect(changed), entry.id.index);
     if (is_new) continue;
-    // Same term and index: same content, and the same before it; by induction the same up to there.
+    // Equal IDs imply equal content and predecessors, and by induction equal prefixes.
     CAIRN_ASSERT(at->second.content == known.content, "two contents at {} of term {}", entry.id.index,
                  entry.id.term);
-    CAIRN_ASSERT(at->second.previous_term == known.previous_term, "two pasts before {} of term {}",
+    CAIRN_ASSERT(at->second.previous_term == known.previous_term, "two predecessors of {} of term {}",
                  entry.id.index, entry.id.term);
   }
 }
@@ -272,7 +270,7 @@ void ClusterInvariants::CheckStateMachineSafety(const Core& changed, const Outpu
   const CoreState& state = Inspect(changed);
   Index& checked = checked_commit_[state.self()];
   checked = std::max(checked, state.log.base().index);
-  CAIRN_ASSERT(checked <= committed(), "a snapshot of entries {} that nobody committed ({})", checked,
+  CAIRN_ASSERT(checked <= committed(), "a snapshot at {} is beyond the commit index ({})", checked,
                committed());
   bool grew = false;
   for (; checked < state.log.commit(); checked = Next(checked)) {
@@ -288,17 +286,17 @@ void ClusterInvariants::CheckStateMachineSafety(const Core& changed, const Outpu
       continue;
     }
     const Known& known = committed_[index.value() - 1];
-    CAIRN_ASSERT(known.id == entry.id, "node {} commits term {} at {}, another one committed term {}",
+    CAIRN_ASSERT(known.id == entry.id, "member {} commits term {} at {}, another one committed term {}",
                  state.self(), entry.id.term, index, known.id.term);
-    CAIRN_ASSERT(known.content == ContentOf(entry), "node {} at {}", state.self(), index);
+    CAIRN_ASSERT(known.content == ContentOf(entry), "member {} at {}", state.self(), index);
   }
-  // What is applied is what is committed, in order.
+  // Only committed entries are applied.
   for (const Entry& entry : output.committed) {
-    CAIRN_ASSERT(entry.id == CommittedId(entry.id.index), "node {} applies term {} at {}", state.self(),
+    CAIRN_ASSERT(entry.id == CommittedId(entry.id.index), "member {} applies term {} at {}", state.self(),
                  entry.id.term, entry.id.index);
   }
   if (!grew) return;
-  // Committed by a leader that is not the newest: then the newer ones must have it already.
+  // If a deposed leader committed the entries, newer leaders must already have them.
   for (const Core* member : members) {
     if (member->is_leader()) CheckLeaderCompleteness(*member);
   }

@@ -9,17 +9,15 @@
 #include "raft/base/types.h"
 #include "raft/core/core.h"
 
-// What must always hold, checked by tests and simulations after every input. A violation is a CAIRN_ASSERT:
-// it stops with numbers.
+// Invariant checkers that tests and simulations run after every input. A violation fails a CAIRN_ASSERT.
 namespace cairn::raft {
 
-// One member's state: by itself, and against the state at the check before. A member that restarts gets a new
-// checker.
+// Checks one member's state, alone and against the previous check. A restart needs a new checker.
 class MemberInvariants {
  public:
   void Check(const Core& core);
 
-  // What TakeOutput() has just returned. REQUIRES: called before any further input.
+  // Checks the result of TakeOutput(). REQUIRES: called before any further input.
   static void CheckOutput(const Core& core, const Output& output);
 
  private:
@@ -37,11 +35,11 @@ class MemberInvariants {
 // The properties of Raft's Figure 3, over all members and all time.
 class ClusterInvariants {
  public:
-  // `changed` has had an input and this is what it put out; `members` are all that run, `changed` among them.
+  // `output` is the latest output of `changed`. `members` are all running members, including `changed`.
   // REQUIRES: called for each output, in order.
   void Check(const Core& changed, const Output& output, std::span<const Core* const> members);
 
-  // The member restarted: what it says about its commit index begins anew.
+  // Reports a restart, after which the member's commit index may be lower.
   void Restarted(NodeId id);
 
   // The highest index that any member ever knew to be committed.

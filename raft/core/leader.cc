@@ -23,15 +23,14 @@ Index QuorumMatch(const CoreState& state) {
   const Index own =
       Sabotaged("leader-counts-itself-before-fsync") ? state.log.last().index : state.writes.durable();
   return Index{QuorumReached(config, [&](NodeId id) {
-    // We count ourselves like anybody else: by what is on the disk (thesis 10.2.1). A leader outside the
-    // configuration is not asked at all.
+    // The leader counts only its durable entries (thesis 10.2.1), and only while it is a voter.
     return (id == state.self() ? own : leader.peers.at(id).match()).value();
   })};
 }
 
-// Where our log and the peer's can agree at best, given the last entry that the peer offers (R30).
+// The highest index at which the peer's log can match, given the hint in its rejection.
 Index AgreementPoint(const LogView& log, const EntryId& hint) {
-  // Below our base we know no terms; only a snapshot helps, and its search begins here.
+  // Terms below the base are unknown. Probing there triggers a snapshot.
   if (hint.index < log.base().index) return hint.index;
   return log.LastAtOrBelow(hint.index, hint.term).index;
 }
@@ -45,7 +44,7 @@ void CheckQuorum(CoreState& state) {
     return BecomeFollower(state, state.term, std::nullopt);
   }
   for (auto& [id, peer] : leader.peers) {
-    // A snapshot whose receiver fell silent has failed, even if nobody says so (R62).
+    // A transfer to an inactive peer counts as failed, even if the transport reports nothing.
     if (!peer.recently_active) peer.OnSnapshotFailed();
     peer.active_before = std::exchange(peer.recently_active, false);
   }
@@ -73,7 +72,7 @@ void HandleAppendReply(CoreState& state, NodeId from, const AppendReply& reply) 
   Leader* leader = state.leader();
   if (leader == nullptr) return;
   const auto peer = leader->peers.find(from);
-  // Nobody has what we never sent, nor confirms a round that we did not begin.
+  // A correct peer cannot acknowledge entries that were never sent.
   if (peer == leader->peers.end() || reply.match > state.log.last().index) return;
   peer->second.recently_active = true;
   leader->flush_due = true;

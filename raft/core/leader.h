@@ -6,15 +6,14 @@
 // The leader's handling of replies and ticks: commitment (Raft §5.3, §5.4.2) and check-quorum (thesis 6.2).
 namespace cairn::raft {
 
-// Commits what a majority has stored, and does what follows from it. REQUIRES: leader; may not lead
-// afterwards.
+// Commits the entries that are durable on a quorum. May step down. REQUIRES: leader.
 void AdvanceCommit(CoreState& state);
 
 void HandleAppendReply(CoreState& state, NodeId from, const AppendReply& reply);
 
 void HandleHeartbeatReply(CoreState& state, NodeId from, const HeartbeatReply& reply);
 
-// One tick of a leader: heartbeats, the quorum check, the end of a transfer that does not come off.
+// Advances the timers of heartbeats, check-quorum and leadership transfer by one tick.
 void TickLeader(CoreState& state);
 
 }  // namespace cairn::raft

@@ -48,7 +48,7 @@ std::span<const Entry> LogView::From(Index from, std::size_t max_entries, std::s
 EntryId LogView::LastAtOrBelow(Index index, Term term) const {
   const Index top = std::min(index, last().index);
   if (top <= base_.index) return base_;
-  // Terms never fall along a log, so the last entry of a term at most `term` is found by bisection.
+  // Terms never decrease along a log, which allows a binary search.
   const auto begin = entries_.begin() + static_cast<std::ptrdiff_t>(dropped_);
   const auto end = entries_.begin() + static_cast<std::ptrdiff_t>(Place(top) + 1);
   const auto after = std::upper_bound(begin, end, term,
@@ -94,7 +94,7 @@ void LogView::CompactTo(Index index) {
   base_time_ = newest_dropped.time;
   for (std::size_t i = dropped_; i < end; ++i) entries_[i].payload = Payload();
   dropped_ = end;
-  // Moved only when most of it is gone, so that compaction costs a constant per entry.
+  // Erase only when most entries are dropped, for an amortized constant cost per entry.
   if (dropped_ * 2 > entries_.size()) {
     entries_.erase(entries_.begin(), entries_.begin() + static_cast<std::ptrdiff_t>(dropped_));
     dropped_ = 0;

@@ -10,15 +10,14 @@
 
 namespace cairn::raft {
 
-// `count` places after `index`.
 [[nodiscard]] constexpr Index Advance(Index index, std::uint64_t count) {
   return Index{index.value() + count};
 }
 
-// The log as this member sees it, in memory: what stands before it (the base), its entries, how far it is
-// committed, and which entries nobody has asked the disk to write yet. Knows nothing of roles or peers.
+// The in-memory log: its base (the ID before the first entry), its entries, the commit index, and the first
+// entry not yet passed to the disk. Independent of roles and peers.
 //
-// Spans and references are valid until the next call that is not const.
+// Spans and references are valid until the next non-const call.
 class LogView {
  public:
   // REQUIRES: entries follow base.
@@ -42,31 +41,31 @@ class LogView {
   // is one. REQUIRES: base().index < from.
   [[nodiscard]] std::span<const Entry> From(Index from, std::size_t max_entries, std::size_t max_bytes) const;
 
-  // The last entry at or below `index` whose term is at most `term`: where two logs can still agree, found
-  // without going back entry by entry (R30). The base if no entry is that old.
+  // The last entry at or below `index` whose term is at most `term`, or the base. Lets a rejected append skip
+  // whole terms (Raft §5.3).
   [[nodiscard]] EntryId LastAtOrBelow(Index index, Term term) const;
 
-  // REQUIRES: the entry follows last(); its time does not fall.
+  // REQUIRES: the entry follows last(); its time is at least last_time().
   void Append(Entry entry);
 
-  // Cuts entries from `from` on. REQUIRES: commit() < from <= last().index.
+  // Removes the entries at and after `from`. REQUIRES: commit() < from <= last().index.
   void Truncate(Index from);
 
   // REQUIRES: commit() <= to <= last().index.
   void Commit(Index to);
 
-  // Entries that the disk was not asked to write yet; from now on it was.
+  // Returns the entries not yet passed to the disk, and records them as passed.
   [[nodiscard]] std::span<const Entry> TakeUnwritten();
 
   // Drops entries up to `index`, which becomes the base. REQUIRES: base().index <= index <= commit().
   void CompactTo(Index index);
 
-  // Forgets everything: a snapshot up to `base` took its place.
+  // Discards all entries after a snapshot up to `base` was installed.
   void Restart(EntryId base, ClusterTime base_time);
 
  private:
   [[nodiscard]] std::size_t size() const { return entries_.size() - dropped_; }
-  // Place of `index` in entries_. REQUIRES: base().index < index.
+  // The position of `index` in entries_. REQUIRES: base().index < index.
   [[nodiscard]] std::size_t Place(Index index) const {
     return dropped_ + static_cast<std::size_t>(index.value() - base_.index.value() - 1);
   }
@@ -74,7 +73,8 @@ class LogView {
   EntryId base_;
   ClusterTime base_time_;
   std::vector<Entry>
-      entries_;              // The first `dropped_` are compacted and empty; kept to spare moving the rest.
+      // The first `dropped_` are compacted and have no payload. They stay to avoid moving the rest.
+      entries_;
   std::size_t dropped_ = 0;  // Invariant: at most half of entries_ after CompactTo().
   Index commit_;             // Invariant: base_.index <= commit_ <= last().index.
   Index first_unwritten_;    // Invariant: base_.index < first_unwritten_ <= last().index + 1.

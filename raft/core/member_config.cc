@@ -118,7 +118,7 @@ bool MemberConfig::IsLearner(NodeId id) const { return In(learners, id); }
 
 bool MemberConfig::Contains(NodeId id) const { return IsVoter(id) || IsLearner(id); }
 
-// A node that has not joined yet has four empty lists.
+// A member that has not joined yet has four empty lists.
 bool MemberConfig::IsValid() const {
   if (!IsStrictlySorted(voters) || !IsStrictlySorted(outgoing)) return false;
   if (!IsStrictlySorted(learners) || !IsStrictlySorted(learners_next)) return false;

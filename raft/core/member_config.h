@@ -10,11 +10,11 @@
 
 namespace cairn::raft {
 
-// Who counts for what. Each list is sorted and without repetition.
+// A cluster configuration. Each list is sorted and has no duplicates.
 //
-// Simple: `voters` decide. Joint (`outgoing` is not empty): decisions need a majority of `voters` and of
-// `outgoing`. A node is in at most one of `voters` and `learners`; `learners_next` are outgoing voters that
-// become learners when the joint configuration is left.
+// A quorum is a majority of `voters`, and in a joint configuration also one of `outgoing` (C_new and C_old in
+// Raft §6). No member is both voter and learner; `learners_next` are outgoing voters that become learners
+// when the joint configuration ends.
 struct MemberConfig {
   std::vector<NodeId> voters;
   std::vector<NodeId> outgoing;
@@ -26,7 +26,7 @@ struct MemberConfig {
   [[nodiscard]] bool IsIncomingVoter(NodeId id) const;  // In `voters`: will still vote after a joint one.
   [[nodiscard]] bool IsLearner(NodeId id) const;        // In `learners`.
   [[nodiscard]] bool Contains(NodeId id) const;
-  [[nodiscard]] bool IsValid() const;             // The lists are what is said above; all four may be empty.
+  [[nodiscard]] bool IsValid() const;             // Checks the rules above. All lists may be empty.
   [[nodiscard]] std::vector<NodeId> All() const;  // Voters of both halves and learners, sorted.
 
   friend bool operator==(const MemberConfig&, const MemberConfig&) = default;
@@ -46,7 +46,7 @@ struct MembershipChange {
   std::string context;  // Opaque to raft/core; travels with the entry (addresses, names).
 };
 
-// What a kMembership entry carries: the whole configuration after it, and the opaque context of the change.
+// The content of a kMembership entry: the resulting configuration, and the change's context.
 struct Membership {
   MemberConfig config;
   std::string context;
@@ -54,14 +54,12 @@ struct Membership {
   friend bool operator==(const Membership&, const Membership&) = default;
 };
 
-// The payload of a kMembership entry. Decode refuses what Encode cannot have made (InvalidArgument), and
-// never crashes.
+// The payload codec of kMembership entries. Decoding is safe for any bytes; InvalidArgument if malformed.
 std::string EncodeMembership(const Membership& membership);
 absl::StatusOr<Membership> DecodeMembership(std::string_view bytes);
 
-// The configuration after `change`: joint if it has more than one step that touches voters. InvalidArgument:
-// removing the last voter, an unknown node, adding what is there. FailedPrecondition: `config` is joint
-// already.
+// The configuration after `change`; joint if several steps affect voters. InvalidArgument: it removes the
+// last voter or an unknown member, or adds an existing one. FailedPrecondition: `config` is already joint.
 absl::StatusOr<MemberConfig> ApplyChange(const MemberConfig& config, const MembershipChange& change);
 
 // The configuration after leaving a joint one. REQUIRES: config.joint().

@@ -28,12 +28,11 @@ absl::Status MayChange(const CoreState& state) {
 
 void AppendConfig(CoreState& state, ProposalId id, const Membership& membership, ClusterTime now) {
   AppendAsLeader(state, EntryKind::kMembership, id, Payload::FromString(EncodeMembership(membership)), now);
-  // Who is missing for the read round under way may just have ceased to count; nobody else would notice.
+  // The new quorum may already have confirmed the read round in flight; no further reply would trigger this.
   ConfirmReads(state);
 }
 
-// Who succeeds a leader that leaves: the voter whose log reaches furthest. Of one that lost entries it had
-// acknowledged (R49) that is not known any more.
+// The successor of a removed leader. Skips peers that lost entries, since their match index is wrong.
 std::optional<NodeId> BestFollower(const CoreState& state) {
   std::optional<NodeId> best;
   Index best_match;
@@ -64,7 +63,7 @@ void SettleMembership(CoreState& state) {
   }
   if (state.config().IsVoter(state.self()) || Sabotaged("removed-leader-goes-on")) return;
   CAIRN_PROBE("leader_removed_itself");
-  // The followers hear of the commit first, so that the successor does not have to find it out.
+  // Send the commit index first, so that the successor knows that the removal is committed.
   SendAppends(state);
   if (const auto successor = BestFollower(state)) state.outbox.SendNow(*successor, state.term, TimeoutNow{});
   BecomeFollower(state, state.term, std::nullopt);

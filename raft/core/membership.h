@@ -7,15 +7,15 @@
 #include "raft/core/entry.h"
 #include "raft/core/member_config.h"
 
-// Changing who is a member (thesis 4). A configuration is in force from the moment its entry is in the log.
+// Membership changes (Raft §6, thesis 4). A configuration takes effect when its entry is appended.
 namespace cairn::raft {
 
-// As Core::ChangeMembership().
+// Appends the entry for Core::ChangeMembership(). The caller must then call AdvanceCommit().
 absl::Status ProposeMembership(CoreState& state, ProposalId id, const MembershipChange& change,
                                ClusterTime now);
 
-// After each commit: leaves a joint configuration that is committed (R76), and gives up the lead if a
-// committed configuration does not have us as a voter (R72). REQUIRES: leader; may not lead afterwards.
+// Called after each commit. Once the latest configuration is committed, leaves it if it is joint, or steps
+// down if this member is no longer a voter. REQUIRES: leader.
 void SettleMembership(CoreState& state);
 
 }  // namespace cairn::raft

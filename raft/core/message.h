@@ -8,11 +8,12 @@
 #include "raft/core/entry.h"
 #include "raft/core/member_config.h"
 
+// The messages between members.
 namespace cairn::raft {
 
-// A state machine's content at one index, as far as Raft cares.
+// The Raft metadata of a snapshot.
 struct SnapshotMeta {
-  EntryId last;         // The last entry it contains; {0, 0} for a cluster's beginning.
+  EntryId last;         // The last included entry; {0, 0} for a new cluster.
   MemberConfig config;  // In force at `last`.
   ClusterTime time;     // Of the entry at `last`.
 
@@ -20,7 +21,8 @@ struct SnapshotMeta {
 };
 
 using ReadToken =
-    Strong<struct ReadTokenTag>;  // Chosen by whoever asks for a read index; unique in a process's life.
+    // Identifies a ReadIndex request. Chosen by the caller; unique within a process.
+    Strong<struct ReadTokenTag>;
 using ReadRound = Strong<struct ReadRoundTag>;  // Counts a leader's confirmation rounds; 0 is none.
 
 // Pre-votes and votes (Raft §5.2, thesis 9.6). Message::term is the term asked for, which for a pre-vote is
@@ -28,9 +30,9 @@ using ReadRound = Strong<struct ReadRoundTag>;  // Counts a leader's confirmatio
 struct VoteRequest {
   bool pre_vote = false;
   EntryId last_log;
-  // The leader told the sender to campaign (thesis 3.10): nobody refuses for having a leader.
+  // The sender received TimeoutNow (thesis 3.10), so voters disregard their live leader.
   bool leadership_transfer = false;
-  // Pre-vote only: the sender's stream to its leader broke and was refused again.
+  // This is an early pre-vote (election.h).
   bool broken_stream = false;
 };
 struct VoteReply {
@@ -47,22 +49,22 @@ struct AppendRequest {
 };
 struct AppendReply {
   bool accepted = false;
-  // Accepted: everything up to here is on the sender's stable storage and agrees with the leader.
+  // If accepted: the sender's log is durable and matches the leader's up to here.
   Index match{};
-  // Refused: AppendRequest::previous.index of the refused request; 0 if only the term was refused.
+  // If rejected: the request's previous.index, or 0 if its term was stale.
   Index rejected{};
-  // Refused: the follower's last entry at or below `rejected` with a term not above that of the request's
-  // `previous`; the leader goes on from there (R30).
+  // If rejected: the follower's last entry at or below `rejected` whose term is at most the request's
+  // previous.term. The leader probes from there.
   EntryId hint{};
 };
 
 struct HeartbeatRequest {
-  Index commit;  // min(commit, match of the receiver): never makes it commit what it does not have (R42).
+  Index commit;  // Capped at the receiver's match index.
   ReadRound round;
   ClusterTime time;
 };
 struct HeartbeatReply {
-  ReadRound round;  // That of the request.
+  ReadRound round;  // Echoes the request.
 };
 
 // A follower's reads (thesis 6.4). The reply's index must be applied before the read is served.
@@ -71,15 +73,15 @@ struct ReadIndexRequest {
 };
 struct ReadIndexReply {
   ReadToken token;
-  bool confirmed = false;  // False: ask again; the receiver does not lead, or lost the lead while confirming.
+  bool confirmed = false;  // False: the sender is not the leader, or no longer; retry.
   Index index;
 };
 
 // The leader tells the receiver to campaign at once (thesis 3.10).
 struct TimeoutNow {};
 
-// Stepped by the *receiver's* replica once all bytes of the snapshot have arrived and been checked; the
-// content is not in the message. Answered with an AppendReply whose match is at least meta.last.index.
+// The receiver's replica passes this to Step() once the snapshot's data has arrived and been verified. The
+// response is an AppendReply whose match is at least meta.last.index.
 struct InstallSnapshot {
   SnapshotMeta meta;
 };

@@ -7,11 +7,11 @@
 
 namespace cairn::raft {
 
-// Time is counted in ticks; the owner decides how long one is (10 ms in production).
+// The settings of a Core. Time is counted in ticks, whose length the owner chooses (10 ms in production).
 struct CoreOptions {
   NodeId self;
-  // Of the generator that draws election timeouts and the ids of forwarded reads. To be drawn anew at each
-  // start: else an answer to a read of an earlier life may be taken for one of this life (R95).
+  // Seeds election timeouts and the tokens of forwarded reads. Must differ at each start, or a reply from
+  // before a restart could confirm a new read.
   std::uint64_t seed = 1;
   int heartbeat_ticks = 5;
   int election_ticks = 30;  // T: each timeout is drawn from [T, 2T).
@@ -21,10 +21,9 @@ struct CoreOptions {
   std::size_t max_append_entries = 4096;         // In one AppendRequest.
   std::size_t max_inflight_bytes = 8 << 20;      // Unacknowledged payload bytes to one peer.
   std::size_t max_inflight_appends = 256;        // Unacknowledged AppendRequests to one peer.
-  std::size_t max_uncommitted_bytes = 64 << 20;  // Beyond this a leader refuses proposals (R39).
-  std::size_t max_committed_bytes =
-      4 << 20;                            // Handed out in one Output::committed; one entry always fits (R40).
-  std::size_t max_pending_reads = 65536;  // Tokens waiting at a leader.
+  std::size_t max_uncommitted_bytes = 64 << 20;  // Beyond this a leader rejects proposals.
+  std::size_t max_committed_bytes = 4 << 20;     // Per Output::committed; one entry always fits.
+  std::size_t max_pending_reads = 65536;         // Tokens waiting at a leader.
 };
 
 }  // namespace cairn::raft

@@ -9,18 +9,18 @@
 
 namespace cairn::raft {
 
-// What has piled up for the next Output besides writes and committed entries, which are taken from the log.
+// Collects the effects for the next Output, except writes and committed entries, which come from the log.
 class Outbox {
  public:
   explicit Outbox(NodeId self) : self_(self) {}
 
-  // For what promises nothing about our storage.
+  // For messages that do not depend on durable state.
   template <typename Body>
   void SendNow(NodeId to, Term term, Body body) {
     now_.push_back({.from = self_, .to = to, .message = {.term = term, .body = std::move(body)}});
   }
 
-  // For what follows from our term, vote or entries: leaves once everything written so far is durable.
+  // For messages that depend on the term, vote or log. They are sent once all earlier changes are durable.
   template <typename Body>
   void SendAfterSync(NodeId to, Term term, Body body) {
     after_sync_.push_back({.from = self_, .to = to, .message = {.term = term, .body = std::move(body)}});

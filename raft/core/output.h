@@ -16,40 +16,37 @@ struct ReadReady {
 };
 
 struct SnapshotNeeded {
-  // Needs a snapshot; answer with SnapshotSent(). Not repeated before that answer, unless the peer was silent
-  // for an election timeout or there is a new leader: then a transfer still under way has failed.
+  // The caller sends this peer a snapshot, then calls SnapshotSent(). The request is repeated earlier only if
+  // the peer is inactive for an election timeout or the leader changes; the transfer then counts as failed.
   NodeId to;
 };
 
-// Everything a core wants done, in the order in which the replica obeys. Plain data: nothing has happened
-// yet.
+// The effects that a core requests, in the order in which the replica must perform them.
 struct Output {
-  // 1. Install this snapshot: the state machine first, the log reset second, then answer with
-  //    SnapshotInstalled(). The core takes no further entries until then.
+  // 1. Install this snapshot in the state machine, reset the log, then call SnapshotInstalled(). The core
+  //    accepts no entries until then.
   std::optional<SnapshotMeta> install;
 
-  // 2. Start writing term and vote, and the entries, which replace the log from entries.front().id.index on.
-  //    `write` is present if and only if there is something to write; answer with LogPersisted(*write), which
-  //    vouches for all writes up to it.
+  // 2. Start writing term, vote and entries, which replace the log from entries.front().id.index on. `write`
+  //    is set if and only if there is something to write. Then call LogPersisted(*write), which also covers
+  //    all earlier writes.
   std::optional<WriteNumber> write;
   std::optional<HardState> hard_state;
   std::vector<Entry> entries;
 
-  // 3. Send; need not wait for 2 (the leader replicates beside its own disk write, thesis 10.2.1).
+  // 3. Send without waiting for 2: the leader replicates in parallel with its own write (thesis 10.2.1).
   std::vector<Envelope> send_now;
 
-  // 4. Send once every write asked for so far, by this Output and those before, is durable: votes and
-  //    acknowledgements. `sync_point` is the last of those writes; present if and only if send_after_sync is
-  //    not empty. (What has nothing to wait for is in send_now.)
+  // 4. Send votes and acknowledgements once all writes up to `sync_point`, the latest one, are durable.
+  //    `sync_point` is set if and only if send_after_sync is not empty.
   std::vector<Envelope> send_after_sync;
   std::optional<WriteNumber> sync_point;
 
-  // 5. Apply in order; answer with Applied(index). At most CoreOptions::max_committed_bytes: while
-  // HasOutput()
-  //    says so there is more.
+  // 5. Apply in order, then call Applied(). Limited by CoreOptions::max_committed_bytes; HasOutput() stays
+  //    true while there are more.
   std::vector<Entry> committed;
 
-  // 6. Answers to ReadIndex(), each token once.
+  // 6. Deliver the results of ReadIndex(), one per token.
   std::vector<ReadReady> reads;
 
   // 7. Start sending snapshots.

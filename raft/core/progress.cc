@@ -29,7 +29,7 @@ void Progress::OnSent(std::uint64_t count, std::size_t bytes, Index commit) {
   poke_ = false;
   told_commit_ = std::max(told_commit_, commit);
   if (state_ == State::kProbe) {
-    // next_ stays: until the peer answers nobody knows whether these entries fit.
+    // next_ advances only when the peer accepts the probe.
     probe_under_way_ = true;
     return;
   }
@@ -40,8 +40,7 @@ void Progress::OnSent(std::uint64_t count, std::size_t bytes, Index commit) {
 
 bool Progress::OnAccepted(Index match, Index first_usable) {
   if (match <= match_ && state_ != State::kProbe) return false;
-  // In probe state an answer to an old append may say less than we know, but it does say that the peer is
-  // there and agrees.
+  // Even a stale acknowledgement ends probing: it shows that the peer is reachable and its log matches.
   const bool news = match > match_ || state_ == State::kProbe;
   if (match >= match_) refuses_acknowledged_ = false;
   match_ = Sabotaged("believe-a-late-acknowledgement") ? match : std::max(match_, match);
@@ -54,7 +53,7 @@ bool Progress::OnAccepted(Index match, Index first_usable) {
       inflight_.FreeUpTo(match_);
       break;
     case State::kSnapshot:
-      // Caught up by other means (R63), or the snapshot arrived: either way the log can go on from here.
+      // The snapshot arrived or the peer caught up otherwise, so appends can resume.
       if (match_ >= first_usable) BecomeReplicate();
       break;
   }
@@ -62,7 +61,7 @@ bool Progress::OnAccepted(Index match, Index first_usable) {
 }
 
 bool Progress::OnRejected(Index rejected, Index agree) {
-  if (rejected == Index{}) return false;  // Nobody refuses to begin at the beginning.
+  if (rejected == Index{}) return false;  // Index 0 always matches.
   switch (state_) {
     case State::kReplicate:
       if (rejected <= match_) return false;
@@ -70,8 +69,8 @@ bool Progress::OnRejected(Index rejected, Index agree) {
     case State::kProbe:
       if (cairn::Next(rejected) != next_) return false;
       if (rejected <= match_) {
-        // There is nothing lower to try: match_ may be committed. Probing again at once would go on for ever,
-        // as fast as the network allows.
+        // No lower index can be tried, since match_ may be committed. An immediate retry would be a busy
+        // loop.
         refuses_acknowledged_ = true;
         return false;
       }
@@ -84,8 +83,8 @@ bool Progress::OnRejected(Index rejected, Index agree) {
 }
 
 void Progress::OnHeartbeatReply(Index last) {
-  // Rounds of reads are answered, too, and as often as clients read: if each answer resumed, a peer whose
-  // disk hangs would be sent a window's worth over and over, and a probe repeated without need.
+  // Heartbeats for reads are as frequent as reads. If their replies resumed replication, a peer with a
+  // hanging disk would be flooded with appends and probes.
   if (state_ == State::kSnapshot || !std::exchange(may_resume_, false)) return;
   switch (state_) {
     case State::kProbe:
@@ -94,7 +93,7 @@ void Progress::OnHeartbeatReply(Index last) {
       break;
     case State::kReplicate:
       if (inflight_.full()) inflight_.FreeOldest();
-      // Entries that are under way may be lost; an empty append finds that out without sending them again.
+      // An empty append detects lost entries without resending them.
       if (match_ < last) poke_ = true;
       break;
     case State::kSnapshot:
@@ -103,13 +102,13 @@ void Progress::OnHeartbeatReply(Index last) {
 }
 
 void Progress::OnUnreachable() {
-  // What is in flight is probably lost; only probing finds out how much of it.
+  // The appends in flight are probably lost.
   if (state_ == State::kReplicate) BecomeProbe(cairn::Next(match_));
 }
 
 void Progress::OnSnapshotReceived(Index index) {
   if (state_ != State::kSnapshot) return;
-  // It has all bytes but may fail to install them: the next append will tell.
+  // The installation may still fail, so probe.
   BecomeProbe(cairn::Next(std::max(match_, index)));
   probe_under_way_ = true;
 }
@@ -117,7 +116,7 @@ void Progress::OnSnapshotReceived(Index index) {
 void Progress::OnSnapshotFailed() {
   if (state_ != State::kSnapshot) return;
   BecomeProbe(cairn::Next(match_));
-  // Not at once: wait until the peer shows that it is there.
+  // Wait for a heartbeat reply before retrying.
   probe_under_way_ = true;
 }
 

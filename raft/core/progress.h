@@ -10,11 +10,11 @@
 
 namespace cairn::raft {
 
-// What a leader knows about one peer's log, and what it may send it next.
+// The leader's replication state for one peer.
 //
-//   probe      where the logs part is not known: one append under way at a time
-//   replicate  the logs agree up to match: appends are pipelined within the window
-//   snapshot   the peer needs what the log no longer has: nothing is sent until a snapshot arrived or failed
+//   probe      the last matching index is unknown: one append is in flight at a time
+//   replicate  the logs agree up to match(): appends are pipelined within the window
+//   snapshot   the peer needs compacted entries: no appends until the snapshot arrives or fails
 class Progress {
  public:
   enum class State : std::uint8_t { kProbe, kReplicate, kSnapshot };
@@ -27,28 +27,28 @@ class Progress {
   [[nodiscard]] Index next() const { return next_; }
   [[nodiscard]] const Inflight& inflight() const { return inflight_; }
 
-  // Whether an append may leave now, if there is something to say.
+  // Whether flow control allows an append.
   [[nodiscard]] bool CanSend() const;
-  // Whether an append should leave although it may carry no entry: to probe, or to tell the commit index.
+  // Whether to send an append even without entries, as a probe or to update the commit index.
   [[nodiscard]] bool WantsEmpty(Index commit) const;
 
-  // An append left: `count` entries with `bytes` of payload, following next(), carrying `commit`.
+  // Records a sent append of `count` entries from next() on, with `bytes` of payload.
   void OnSent(std::uint64_t count, std::size_t bytes, Index commit);
 
-  // The peer's stable log agrees with ours up to `match`. `first_usable` is the lowest previous index that
-  // our log can still send from. Returns whether that was news; an old or repeated answer is not (R35).
+  // Records an acknowledgement up to `match`. `first_usable` is the base of the leader's log. Returns false
+  // for a stale or duplicate reply.
   bool OnAccepted(Index match, Index first_usable);
 
-  // The peer refused an append that followed `rejected`; the logs may agree at `agree` at best. Returns false
-  // for a late answer that says nothing new, and for a refusal of what the peer had acknowledged: then
-  // nothing changes but refuses_acknowledged(), and the next probe waits for a heartbeat.
+  // Records the rejection of an append that followed `rejected`; the logs match up to `match_hint` at most.
+  // Returns false for a stale reply. Also returns false if the peer had acknowledged `rejected`: then only
+  // lost_acknowledged() changes, and the next probe waits for a heartbeat.
   bool OnRejected(Index rejected, Index agree);
 
-  // A heartbeat of the clock left: its answer may resume what is stuck.
+  // Records a periodic heartbeat, whose reply may resume paused replication.
   void OnHeartbeatSent() { may_resume_ = true; }
 
-  // The peer is alive: a probe that was lost may be repeated, a full window lets one append through (R37,
-  // R38); once for each OnHeartbeatSent(). `last` is our last index.
+  // Allows another probe, or one append beyond a full window, once per OnHeartbeatSent(). `last` is the
+  // leader's last index.
   void OnHeartbeatReply(Index last);
 
   void OnUnreachable();
@@ -56,13 +56,13 @@ class Progress {
   void OnSnapshotReceived(Index index);
   void OnSnapshotFailed();
 
-  // The peer does not have what it said was on its disk: the disk lied, or was put back to an older state
-  // (R49). It cannot be brought up to date by this leader, which counts it as it once was.
+  // The peer lacks entries that it acknowledged: its disk lost synced writes or was rolled back. This leader
+  // cannot repair it, because a match index never decreases.
   [[nodiscard]] bool refuses_acknowledged() const { return refuses_acknowledged_; }
 
-  bool recently_active = true;  // Heard from since the last quorum check; a new peer gets the benefit.
-  bool active_before = false;   // recently_active as the last quorum check found it.
-  ReadRound confirmed_round;    // The latest confirmation round that the peer answered.
+  bool recently_active = true;  // Responded since the last quorum check, or is new.
+  bool active_before = false;   // The value of recently_active at the last quorum check.
+  ReadRound confirmed_round;    // The latest read round that the peer confirmed.
 
  private:
   void BecomeProbe(Index next);
@@ -73,9 +73,9 @@ class Progress {
   Index match_;                   // Highest index known to agree and to be durable there.
   Index next_;                    // The first entry to send. Invariant: match_ < next_.
   Index told_commit_;             // The highest commit index that an append since the last probe carried.
-  bool probe_under_way_ = false;  // Probe only: wait for an answer or a heartbeat's.
+  bool probe_under_way_ = false;  // Probe state: paused until an append or heartbeat reply.
   bool poke_ = true;              // Send an append even if it is empty.
-  bool may_resume_ = false;       // A heartbeat of the clock was not answered yet.
+  bool may_resume_ = false;       // A periodic heartbeat awaits its reply.
   bool refuses_acknowledged_ = false;
   Inflight inflight_;  // Replicate only; empty otherwise.
 };

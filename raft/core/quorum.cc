@@ -14,10 +14,10 @@ namespace {
 
 std::uint64_t MajorityReached(const std::vector<NodeId>& voters,
                               absl::FunctionRef<std::uint64_t(NodeId)> reached) {
-  CAIRN_ASSERT(!voters.empty(), "a quorum of nobody");
+  CAIRN_ASSERT(!voters.empty(), "no voters");
   absl::InlinedVector<std::uint64_t, 9> values(voters.size());
   std::transform(voters.begin(), voters.end(), values.begin(), reached);
-  // The (n/2+1)-th greatest: so many, a majority, have come at least that far.
+  // A majority has reached the (n/2+1)-th greatest value.
   const std::size_t others = Sabotaged("half-is-a-majority") ? (values.size() - 1) / 2 : values.size() / 2;
   const auto middle = values.begin() + static_cast<std::ptrdiff_t>(others);
   std::nth_element(values.begin(), middle, values.end(), std::greater<>());

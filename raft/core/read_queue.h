@@ -9,33 +9,33 @@
 
 namespace cairn::raft {
 
-// Somebody waits for a read index: this node, or a follower that forwarded its reads as one.
+// A ReadIndex request: a local one, or a follower's batch.
 struct PendingRead {
-  std::optional<NodeId> from;  // Empty: asked for on this node.
+  std::optional<NodeId> from;  // Empty for a local request.
   ReadToken token;
 };
 
-// A leader's reads (thesis 6.4). One confirmation round is under way at a time; reads that arrive meanwhile
-// share the next one, so that their number costs nothing on the wire (R91).
+// The leader's pending reads (thesis 6.4). A round of heartbeats confirms that it still leads. One round is
+// in flight at a time; reads that arrive meanwhile share the next.
 class ReadQueue {
  public:
   explicit ReadQueue(std::size_t max_reads) : max_reads_(max_reads) {}
 
-  // False if full: nothing happened.
+  // Returns false if the queue is full.
   bool Add(PendingRead read);
 
-  // Begins a round for everything that waits, with the commit index of now. False if there is nothing to do:
-  // no read waits, or a round is under way. REQUIRES: an entry of the leader's own term is committed (R89).
+  // Starts a round for all waiting reads, with `commit` as their read index. Returns false if none waits or a
+  // round is in flight. REQUIRES: an entry of the current term is committed.
   bool StartRound(Index commit);
 
   struct Confirmed {
     Index index;
     std::vector<PendingRead> reads;
   };
-  // A majority answered round `round` or a later one. Empty if that is not the round under way.
+  // Records that a quorum confirmed `round`, and returns its reads; none if the round is stale.
   Confirmed Confirm(ReadRound round);
 
-  // The lead is lost: all reads there are, none of them confirmed.
+  // Removes and returns all reads, unconfirmed.
   std::vector<PendingRead> TakeAll();
 
   [[nodiscard]] ReadRound round() const { return round_; }  // The latest begun; goes into every heartbeat.

@@ -10,7 +10,7 @@
 namespace cairn::raft {
 namespace {
 
-// `index` is empty if nobody confirmed the read.
+// `index` is empty for an unconfirmed read.
 void Answer(CoreState& state, const PendingRead& read, std::optional<Index> index) {
   const bool confirmed = index.has_value();
   const Index at = index.value_or(Index{});
@@ -71,12 +71,12 @@ void FailReads(CoreState& state) {
 
 void StartReadRound(CoreState& state) {
   if (Leader* leader = state.leader()) {
-    // Until an entry of our own term is committed we do not know what earlier leaders have committed (R89).
+    // The commit index may be stale until an entry of the current term commits (Raft §8).
     const bool knows_commit = HasCommittedInOwnTerm(state) || Sabotaged("read-before-own-terms-commit");
     const Index index = Sabotaged("read-at-the-applied-index") ? state.applied : state.log.commit();
     if (!knows_commit || !leader->reads.StartRound(index)) return;
     SendHeartbeats(state, HeartbeatScope::kVoters);
-    return ConfirmReads(state);  // A single voter confirms itself (R92).
+    return ConfirmReads(state);  // A sole voter is its own quorum.
   }
   if (!state.known_leader()) return;
   if (const auto batch = state.forwarded_reads.StartBatch()) {

@@ -4,23 +4,23 @@
 #include "raft/core/core_state.h"
 #include "raft/core/message.h"
 
-// Linearizable reads without a log entry (thesis 6.4). Every token is answered once, confirmed or not.
+// ReadIndex: linearizable reads without a log entry (Raft §8, thesis 6.4). Every token gets one result.
 namespace cairn::raft {
 
 void AskForReadIndex(CoreState& state, ReadToken token);
 void HandleReadIndexRequest(CoreState& state, NodeId from, const ReadIndexRequest& request);
 void HandleReadIndexReply(CoreState& state, const ReadIndexReply& reply);
 
-// Answers all reads that the present role took as not confirmed: it ends, or its leader is gone.
+// Completes all pending reads as unconfirmed. Called when the role or the leader changes.
 void FailReads(CoreState& state);
 
-// Leader: begins the next round if reads wait for one and may have one. Follower: asks the leader.
+// If reads are waiting, a leader starts the next round and a follower forwards the next batch.
 void StartReadRound(CoreState& state);
 
-// Leader: answers the round under way once a majority has confirmed it.
+// Leader: completes the round in flight if a quorum has confirmed it.
 void ConfirmReads(CoreState& state);
 
-// Follower, once a tick: asks again for a batch whose answer seems lost.
+// Follower, on each tick: resends a batch whose reply is overdue.
 void RepeatForwardedReads(CoreState& state);
 
 }  // namespace cairn::raft

@@ -47,13 +47,13 @@ ProposeResult ProposeEntries(CoreState& state, std::span<Proposal> proposals, Cl
     return result;
   }
   if (leader->transfer) {
-    // What is accepted now would only delay the hand-over (thesis 3.10).
+    // New entries would delay the leadership transfer (thesis 3.10).
     result.refusal = ProposeRefusal::kTransferring;
     return result;
   }
   for (Proposal& proposal : proposals) {
     const std::size_t bytes = proposal.payload.size();
-    // A single one always fits; empty ones cost nothing (R39).
+    // The limit never rejects the first uncommitted proposal, or an empty one.
     if (bytes > 0 && leader->uncommitted_bytes > 0 &&
         leader->uncommitted_bytes + bytes > state.options.max_uncommitted_bytes) {
       result.refusal = ProposeRefusal::kOverloaded;
@@ -101,14 +101,13 @@ void SendHeartbeats(CoreState& state, HeartbeatScope scope) {
   for (auto& [id, peer] : leader.peers) {
     if (scope == HeartbeatScope::kVoters && !state.config().IsVoter(id)) continue;
     if (scope == HeartbeatScope::kEverybody) peer.OnHeartbeatSent();
-    state.outbox.SendNow(
-        id, state.term,
-        HeartbeatRequest{// What it has not acknowledged it may not have, or have otherwise (R42).
-                         .commit = Sabotaged("heartbeat-commits-what-a-peer-lacks")
-                                       ? state.log.commit()
-                                       : std::min(state.log.commit(), peer.match()),
-                         .round = leader.reads.round(),
-                         .time = state.time});
+    state.outbox.SendNow(id, state.term,
+                         HeartbeatRequest{// Beyond its match index, the peer's log may differ.
+                                          .commit = Sabotaged("heartbeat-commits-what-a-peer-lacks")
+                                                        ? state.log.commit()
+                                                        : std::min(state.log.commit(), peer.match()),
+                                          .round = leader.reads.round(),
+                                          .time = state.time});
   }
 }
 

@@ -8,26 +8,26 @@
 #include "raft/core/input.h"
 #include "raft/core/message.h"
 
-// The leader's side of the log (Raft §5.3, thesis 10.2): proposals in, appends out, commit.
+// The sending side of log replication (Raft §5.3, thesis 10.2). leader.h handles the replies.
 namespace cairn::raft {
 
 ProposeResult ProposeEntries(CoreState& state, std::span<Proposal> proposals, ClusterTime now);
 
-// One entry at the end of the log, with a time that does not fall. REQUIRES: leader.
+// Appends one entry, keeping cluster time monotonic. REQUIRES: leader.
 void AppendAsLeader(CoreState& state, EntryKind kind, ProposalId id, Payload payload, ClusterTime now);
 
-// Makes the set of peers that of the configuration in force. REQUIRES: leader.
+// Adds and removes Progress entries to match the current configuration. REQUIRES: leader.
 void SyncPeersWithConfig(CoreState& state);
 
-// Whether entries of earlier leaders are known to be committed or gone (Raft §5.4.2, §8).
+// If true, the commit index covers all that earlier leaders committed (Raft §5.4.2, §8).
 [[nodiscard]] bool HasCommittedInOwnTerm(const CoreState& state);
 
-// Sends each peer what it lacks and may get now. REQUIRES: leader.
+// Sends each peer its missing entries, as far as flow control allows. REQUIRES: leader.
 void SendAppends(CoreState& state);
 
 enum class HeartbeatScope : std::uint8_t {
-  kEverybody,  // The clock's: an answer may resume what is stuck.
-  kVoters,     // A round of reads: an answer only confirms.
+  kEverybody,  // Periodic; a reply may resume paused replication.
+  kVoters,     // For a read round; a reply only confirms leadership.
 };
 void SendHeartbeats(CoreState& state, HeartbeatScope scope);
 

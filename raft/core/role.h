@@ -12,17 +12,15 @@
 
 namespace cairn::raft {
 
-// What a member is at the moment (Raft §5.1, and the pre-candidate of thesis 9.6). What only one role knows
-// lives in that role and dies with it.
+// The roles (Raft §5.1, plus the pre-candidate of election.h), each with the state that only it needs.
 
 struct Follower {
-  std::optional<NodeId> leader;  // Who leads the current term, as far as known.
+  std::optional<NodeId> leader;  // The leader of the current term, if known.
 
-  // The stream to `leader` broke and its one immediate reconnect was refused: the leader's process is
-  // probably gone. Then having heard from it a moment ago is no reason to refuse others who saw the same.
+  // The stream to `leader` broke and an immediate reconnect failed, so its process is probably dead.
   bool leader_stream_broken = false;
   std::optional<int> hint_countdown =
-      std::nullopt;  // Ticks until the hinted pre-vote. Only if leader_stream_broken.
+      std::nullopt;  // Ticks until the early pre-vote. Set only if leader_stream_broken.
 };
 
 struct PreCandidate {
@@ -30,22 +28,22 @@ struct PreCandidate {
 };
 
 struct Candidate {
-  std::map<NodeId, bool> votes;  // In the current term; our own only once it is on stable storage (R11).
-  WriteNumber self_vote{};       // The write that stores it.
+  std::map<NodeId, bool> votes;  // Includes the candidate's own vote only once that is durable.
+  WriteNumber self_vote{};       // The write that persists its own vote.
 };
 
 struct Transfer {
   NodeId to;
-  int ticks = 0;  // Since it was asked for; given up after an election timeout (R99).
+  int ticks = 0;  // Since the request. The transfer is aborted after an election timeout.
 };
 
 struct Leader {
   explicit Leader(std::size_t max_pending_reads) : reads(max_pending_reads) {}
 
-  std::map<NodeId, Progress> peers;  // Everybody in the configuration in force but ourselves.
+  std::map<NodeId, Progress> peers;  // All other members of the current configuration.
   ReadQueue reads;
   std::optional<Transfer> transfer = std::nullopt;
-  std::size_t uncommitted_bytes = 0;  // Of payload in the log beyond the commit index.
+  std::size_t uncommitted_bytes = 0;  // Payload bytes beyond the commit index.
   int heartbeat_ticks = 0;            // Since the last heartbeat.
   int quorum_ticks = 0;               // Since the last quorum check.
   bool flush_due = true;              // Something may have to be sent to peers at the next TakeOutput().

@@ -11,13 +11,12 @@ absl::Status StartTransfer(CoreState& state, NodeId to) {
   Leader* leader = state.leader();
   if (leader == nullptr) return absl::FailedPreconditionError("this member does not lead");
   if (to == state.self()) return absl::OkStatus();
-  // One that only votes in the outgoing half would have to step down as soon as that half is gone (R78).
+  // An outgoing voter would have to step down when the joint configuration ends.
   if (!state.config().IsIncomingVoter(to)) {
     return absl::InvalidArgumentError(fmt::format("member {} is not a voter that stays; it cannot lead", to));
   }
   if (leader->transfer && leader->transfer->to == to) return absl::OkStatus();
   leader->transfer = Transfer{.to = to};
-  // An up-to-date target is told at once; another one first gets what it lacks (R97).
   ContinueTransfer(state, to);
   return absl::OkStatus();
 }

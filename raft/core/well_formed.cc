@@ -8,8 +8,7 @@
 namespace cairn::raft {
 namespace {
 
-// No cluster gets there by counting; whoever was taken further could not campaign any more, for want of a
-// next term.
+// Elections never reach this term. Adopting a higher one could overflow the next election's term.
 constexpr Term kLastTerm{std::uint64_t{1} << 63};
 
 bool IsWellFormed(Term term, const AppendRequest& request) {

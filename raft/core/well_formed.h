@@ -5,8 +5,7 @@
 
 namespace cairn::raft {
 
-// The gate: whether a correct peer can have sent this at all. What passes is trusted; what does not is
-// ignored. Looks at the message alone.
+// Stateless validation of a peer's message. The core ignores messages that fail, and trusts the others.
 [[nodiscard]] bool IsWellFormed(NodeId self, NodeId from, const Message& message);
 
 }  // namespace cairn::raft

@@ -6,29 +6,28 @@
 
 namespace cairn::raft {
 
-// Knows how much of the log is on stable storage here, from the numbers of the writes alone (thesis 10.2.1).
+// Tracks the durable prefix of the log by numbering the asynchronous writes (thesis 10.2.1).
 //
-// Term and index would not do: the pair (5, term 2) may be written, truncated, and written again by the same
-// leader's second attempt, and the late answer about the first write must not vouch for the second (R44). So
-// a truncation voids what earlier writes say about the indexes it cuts.
+// Term and index do not suffice: the same entry can be written, truncated and written again, and the first
+// write's late completion must not count for the second. So a truncation also shortens the writes in flight.
 class WriteTracker {
  public:
   explicit WriteTracker(Index durable) : durable_(durable) {}
 
-  // The number of the write now begun, after which the log will reach `last`.
+  // Returns the number of a new write, which extends the log to `last`.
   WriteNumber Begin(Index last);
 
-  // Entries from `from` on are cut: no write begun so far says anything about them any more.
+  // Records a truncation: no earlier write covers the entries at and after `from` any more.
   void Void(Index from);
 
-  // Every write up to `write` is durable. Repeats and late answers do no harm. REQUIRES: write <=
-  // last_begun().
+  // Records that all writes up to `write` are durable. Repeated and late calls are harmless.
+  // REQUIRES: write <= last_begun().
   void Persisted(WriteNumber write);
 
-  // A snapshot replaced the log; it is durable up to `base`, and nothing is left of the writes before.
+  // Records that a durable snapshot up to `base` replaced the log, superseding all earlier writes.
   void Restart(Index base);
 
-  [[nodiscard]] Index durable() const { return durable_; }  // The log as it is now is durable up to here.
+  [[nodiscard]] Index durable() const { return durable_; }  // The end of the durable prefix.
   [[nodiscard]] WriteNumber last_begun() const { return last_begun_; }
   [[nodiscard]] WriteNumber next() const { return Next(last_begun_); }
   [[nodiscard]] bool idle() const { return persisted_ == last_begun_; }

@@ -13,9 +13,8 @@
 
 namespace cairn::raft {
 
-// One open file. Not thread-safe. After an error of WriteAt() or Sync() the file is unusable: what reached
-// the disk is not known, and nobody guesses (a later fdatasync may report success for pages the kernel
-// already dropped).
+// An open file. Not thread-safe. Unusable after an error of WriteAt() or Sync(): the content on disk is
+// unknown, and a later fdatasync may report success for pages that the kernel dropped.
 class File {
  public:
   virtual ~File() = default;
@@ -29,8 +28,8 @@ class File {
   // fdatasync: the file's bytes, and as much metadata as reading them back needs.
   virtual absl::Status Sync() = 0;
 
-  // Makes the file at least `size` long and reserves the room, where the file system can. What is new reads
-  // as zeroes but is not written. Not durable before Sync().
+  // Extends the file to at least `size`, reserving the space if the file system can. The new part reads as
+  // zeroes but is not written. Not durable before Sync().
   virtual absl::Status Allocate(std::uint64_t size) = 0;
 
   virtual absl::Status Truncate(std::uint64_t size) = 0;
@@ -38,7 +37,7 @@ class File {
   [[nodiscard]] virtual const std::string& name() const = 0;
 };
 
-// Over the bytes from `begin` up to `end`. Not durable before Sync().
+// Zeroes [begin, end). Not durable before Sync().
 absl::Status WriteZeroes(File& file, std::uint64_t begin, std::uint64_t end);
 
 struct OpenOptions {
@@ -47,8 +46,8 @@ struct OpenOptions {
   bool read_only = false;
 };
 
-// The file operations of the log, so that a simulated disk can stand in for a real one. Names are relative to
-// the disk's directory and contain no slash.
+// The log's file operations, implemented by a real and a simulated disk. Names are relative to the disk's
+// directory and contain no slash.
 class Disk {
  public:
   virtual ~Disk() = default;

@@ -90,7 +90,7 @@ std::string EncodeSegmentHeader(const SegmentHeader& header) {
 
 absl::StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
   if (bytes.size() < kSegmentHeaderBytes) {
-    return Wrong(fmt::format("the segment header is cut to {} bytes", bytes.size()));
+    return Wrong(fmt::format("the segment header is truncated to {} bytes", bytes.size()));
   }
   bytes = bytes.substr(0, kSegmentHeaderBytes);
   if (Get<std::uint64_t>(bytes, 0) != kSegmentMagic) return Wrong("the segment header has no magic number");
@@ -110,11 +110,11 @@ absl::StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
       .hard_state = GetHardState(bytes, /*term_at=*/56, /*voted_at=*/13),
       .bytes = Get<std::uint64_t>(bytes, 80),
   };
-  // Or we would count round to 0.
+  // Larger counters could overflow.
   for (const std::uint64_t count :
        {header.generation.value(), header.first_batch.value(), header.before.index.value() + 1}) {
     if (count == 0 || count > kLargestCount)
-      return Wrong(fmt::format("the segment header counts up to {}", count));
+      return Wrong(fmt::format("the segment header has an out-of-range counter {}", count));
   }
   return header;
 }
@@ -136,7 +136,7 @@ bool HasFrameMagic(std::string_view bytes) { return Get<std::uint32_t>(bytes, 0)
 
 absl::StatusOr<FrameHeader> DecodeFrameHeader(std::string_view bytes) {
   if (bytes.size() < kFrameHeaderBytes) {
-    return Wrong(fmt::format("the frame header is cut to {} bytes", bytes.size()));
+    return Wrong(fmt::format("the frame header is truncated to {} bytes", bytes.size()));
   }
   bytes = bytes.substr(0, kFrameHeaderBytes);
   if (!HasFrameMagic(bytes)) return Wrong("the frame header has no magic number");
@@ -154,7 +154,7 @@ absl::StatusOr<FrameHeader> DecodeFrameHeader(std::string_view bytes) {
     case FrameHeader::Kind::kBatch:
       return header;
     case FrameHeader::Kind::kMark:
-      if (header.body_bytes != 0) return Wrong("a mark with a body");
+      if (header.body_bytes != 0) return Wrong("a sync marker with a body");
       return header;
   }
   return Wrong(fmt::format("a frame of unknown kind {}", static_cast<int>(header.kind)));
@@ -202,7 +202,7 @@ absl::StatusOr<RecordHeader> DecodeRecordHeader(std::string_view bytes) {
   RecordHeader header{.type = static_cast<RecordType>(Get<std::uint8_t>(bytes, 0))};
   header.header_bytes = header.type == RecordType::kEntry ? kEntryHeaderBytes : kControlRecordBytes;
   if (bytes.size() < header.header_bytes) {
-    return Wrong(fmt::format("a record header is cut to {} bytes", bytes.size()));
+    return Wrong(fmt::format("a record header is truncated to {} bytes", bytes.size()));
   }
   const std::string_view own = bytes.substr(0, header.header_bytes);
   if (!SealHolds(own)) return Wrong("a record header does not match its checksum");

@@ -8,12 +8,12 @@
 
 namespace cairn::raft {
 
-// What recovery found. The payloads keep the buffers alive that their segments were read into.
+// The state that recovery read from the log. The payloads keep their segments' read buffers alive.
 struct LogContents {
   HardState hard_state;
-  EntryId base;  // What stands before `entries`; {0, 0} for a new log.
+  EntryId base;  // The ID before `entries`; {0, 0} for a new log.
   std::vector<Entry> entries;
-  std::optional<std::string> cut_tail;  // A sentence for the log if a torn tail was cut: file, offset, bytes.
+  std::optional<std::string> cut_tail;  // A log message, if a torn tail was truncated.
 };
 
 }  // namespace cairn::raft

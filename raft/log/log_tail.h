@@ -7,8 +7,7 @@
 
 namespace cairn::raft {
 
-// What the log knows of its entries without keeping them: where it begins and ends and the term of every
-// index in between. As large as there are terms, not entries.
+// Maps each index of the log to its term, in memory proportional to the number of terms.
 class LogTail {
  public:
   LogTail(EntryId base, std::span<const Entry> entries);
@@ -18,17 +17,17 @@ class LogTail {
   // REQUIRES: base().index <= index <= last().index.
   [[nodiscard]] EntryId At(Index index) const;
 
-  // REQUIRES: the successor of last(), of no lower term (Raft §5.3: terms never fall along a log).
+  // REQUIRES: `id` directly follows last(), and its term is not lower.
   void Append(const EntryId& id);
-  // Forgets what is behind `index`. REQUIRES: base().index <= index <= last().index.
+  // REQUIRES: base().index <= index <= last().index.
   void TruncateAfter(Index index);
-  // Forgets what is before `index`, which becomes the base. REQUIRES: base().index <= index <= last().index.
+  // Makes `index` the base. REQUIRES: base().index <= index <= last().index.
   void ReleaseUpTo(Index index);
 
  private:
   EntryId base_;
   EntryId last_;  // Invariant: base_.index <= last_.index.
-  // The first entry of each term behind base_. Invariant: indexes and terms rise.
+  // The first entry of each term after base_. Invariant: indexes and terms increase.
   std::deque<EntryId> starts_;
 };
 

@@ -13,7 +13,7 @@ namespace cairn::raft {
 inline constexpr char kLogMetadataFile[] = "metadata";
 
 // A copy, outside the segments, of the term, the vote and the end of the synced log. It reveals a lost tail,
-// and keeps the vote when the segments are damaged. Format: raft/log/README.md.
+// and keeps the vote when the segments are damaged. Format: docs/formats/raft-log.md.
 struct LogMetadata {
   HardState hard_state;
   Generation generation;   // This segment exists.

@@ -27,7 +27,7 @@ absl::Status SystemError(int error, std::string_view call, std::string_view path
   return absl::ErrnoToStatus(error, absl::string_view(what.data(), what.size()));
 }
 
-// Calls `call` until a signal does not interrupt it.
+// Retries `call` on EINTR.
 template <typename Call>
 auto Retrying(Call call) {
   auto result = call();
@@ -71,8 +71,7 @@ absl::Status PosixFile::WriteAt(std::uint64_t offset, std::span<const std::strin
   return absl::OkStatus();
 }
 
-// The kernel may take less than it was given (a signal, a nearly full disk); the rest is offered again, and
-// then the error shows.
+// Continues after a short write (a signal, a nearly full disk) until it completes or fails.
 absl::Status PosixFile::WriteFully(std::uint64_t offset, std::span<iovec> vectors) {
   while (!vectors.empty()) {
     const ssize_t written = Retrying([&] {
@@ -104,7 +103,7 @@ absl::Status PosixFile::ReadAt(std::uint64_t offset, std::size_t length, std::st
       return ::pread(fd_.get(), out.data() + done, out.size() - done, static_cast<off_t>(offset + done));
     });
     if (got < 0) return SystemError(errno, "pread", path_);
-    if (got == 0) break;  // Somebody cut the file meanwhile; what is missing is the caller's to judge.
+    if (got == 0) break;  // Truncated concurrently; the caller sees a short read.
     done += static_cast<std::size_t>(got);
   }
   out.resize(done);
@@ -156,7 +155,7 @@ absl::Status MakeDirectories(const std::string& directory) {
   for (std::size_t end = 0; end < directory.size();) {
     end = std::min(directory.find('/', end + 1), directory.size());
     const std::string prefix = directory.substr(0, end);
-    std::error_code ignored;  // Then mkdir says what is wrong.
+    std::error_code ignored;  // mkdir reports the error.
     if (std::filesystem::is_directory(prefix, ignored)) continue;
     if (::mkdir(prefix.c_str(), 0700) < 0) {
       // Another process may have been faster, or it is a file.
@@ -165,7 +164,7 @@ absl::Status MakeDirectories(const std::string& directory) {
     }
     CAIRN_RETURN_IF_ERROR(SyncParentOf(prefix));
   }
-  // Where we may not even look into the parent, somebody else made it.
+  // An unreadable parent means that another user created the directory.
   const absl::Status synced = SyncParentOf(WithoutSlash(directory));
   return absl::IsPermissionDenied(synced) ? absl::OkStatus() : synced;
 }

@@ -12,15 +12,14 @@
 
 namespace cairn::raft {
 
-// Makes `directory` and those above it, as far as they are missing, each one durably: a directory that a
-// power loss takes away takes everything in it. `directory` is synced into its parent though it was there:
-// whoever made it may have been killed before that. Error: with the path and the system's words.
+// A durable `mkdir -p`: losing a directory in a power failure would lose its files. Syncs the parent even if
+// `directory` exists, since its creator may have been killed before doing so.
 absl::Status MakeDirectories(const std::string& directory);
 
-// A directory of a real file system. Errors carry the path and the system's words, with the code that belongs
-// to the errno (a full disk is ResourceExhausted).
+// A Disk in a real directory. Errors include the path and errno text, and have the errno's status code
+// (ResourceExhausted for a full disk).
 //
-// Thread-safe between different files; one file has one user, as File says.
+// Different files may be used concurrently.
 class PosixDisk final : public Disk {
  public:
   // Makes the directory first, as MakeDirectories() does.
@@ -39,8 +38,7 @@ class PosixDisk final : public Disk {
   [[nodiscard]] std::string PathOf(std::string_view name) const;
 
   std::string directory_;
-  UniqueFd
-      fd_;  // Of the directory: names are resolved against it, so that renaming the directory does no harm.
+  UniqueFd fd_;  // Names are resolved against this descriptor, so renaming the directory is harmless.
 };
 
 }  // namespace cairn::raft

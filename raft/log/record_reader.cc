@@ -22,7 +22,7 @@ std::variant<std::vector<Record>, BatchDamage> ReadBatch(const std::shared_ptr<c
                                                          std::uint64_t offset, const FrameHeader& header) {
   const std::uint64_t frame_end = offset + FrameBytes(header.body_bytes);
   if (header.body_bytes > segment->size() || frame_end > segment->size()) {
-    return BatchDamage{offset, fmt::format("batch {} goes on behind the end of the file", header.batch)};
+    return BatchDamage{offset, fmt::format("batch {} extends past the end of the file", header.batch)};
   }
   const std::string_view file = *segment;
   const std::uint64_t body_end = offset + kFrameHeaderBytes + header.body_bytes;
@@ -36,7 +36,7 @@ std::variant<std::vector<Record>, BatchDamage> ReadBatch(const std::shared_ptr<c
     if (!record.ok()) return BatchDamage{at, std::string(MessageOf(record.status()))};
     const std::uint64_t padded = RoundUp(record->payload_bytes, kRecordAlignment);
     if (record->header_bytes + padded > rest.size()) {
-      return BatchDamage{at, "a record goes on behind the end of its batch"};
+      return BatchDamage{at, "a record extends past the end of its batch"};
     }
     if (record->type == RecordType::kEntry) {
       const std::string_view payload = rest.substr(record->header_bytes, record->payload_bytes);
@@ -59,7 +59,7 @@ std::variant<std::vector<Record>, BatchDamage> ReadBatch(const std::shared_ptr<c
     chain = ChainChecksum(chain, record->checksum);
     at += record->header_bytes + padded;
   }
-  // Records may each be whole and yet not be those of this frame: left over from a batch that was cut here.
+  // Intact records may be left over from an earlier torn batch at this offset.
   if ((chain != header.chain || records.size() != header.records) &&
       !Sabotaged("log-completes-batch-with-another")) {
     return BatchDamage{offset,

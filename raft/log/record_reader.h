@@ -14,19 +14,18 @@
 namespace cairn::raft {
 
 struct Truncation {
-  EntryId keep;  // The log ends here now.
+  EntryId keep;  // The new last entry.
 };
 using Record = std::variant<Entry, HardState, Truncation>;
 
-// Why a batch cannot be believed, and where in the file.
+// The file offset and cause of a batch's failed validation.
 struct BatchDamage {
   std::uint64_t offset = 0;
   std::string what;
 };
 
-// The records of one batch, all of them checked (headers, payloads, padding, their number and order), or what
-// is wrong with it. Payloads refer to `segment`, which holds the file from its first byte and is kept alive
-// by them. `offset` is that of the frame, `header` what stands there.
+// Decodes the batch whose frame is at `offset`, and verifies headers, payloads, padding, record count and
+// order. `segment` holds the file from its first byte; the payloads point into it and keep it alive.
 std::variant<std::vector<Record>, BatchDamage> ReadBatch(const std::shared_ptr<const std::string>& segment,
                                                          std::uint64_t offset, const FrameHeader& header);
 

@@ -11,30 +11,28 @@
 
 namespace cairn::raft {
 
-// Puts the records of one batch into the form of the disk. Headers and small payloads are laid out in one
-// buffer, which is kept for the next batch; larger payloads are referred to where they are. Not thread-safe.
+// Encodes one batch. Headers and small payloads are copied into a reused buffer; larger payloads are
+// referenced. Not thread-safe.
 class RecordWriter {
  public:
   RecordWriter() { Begin(); }
 
-  // Forgets the batch before.
+  // Starts a new batch.
   void Begin();
   void Add(const HardState& hard_state);
   void AddTruncation(const EntryId& keep);
-  // The payload must stay until the pieces were written.
+  // The payload must stay alive until the result of Finish() is written.
   void Add(const Entry& entry);
 
   [[nodiscard]] bool empty() const { return records_ == 0; }
-  // What the batch takes in the file.
   [[nodiscard]] std::uint64_t frame_bytes() const { return FrameBytes(body_bytes_); }
 
-  // Completes the frame; with `end_bytes` zeroes behind it (see the README: "the end of a segment"). The
-  // pieces are good until the next Begin().
+  // Returns the frame, followed by `end_bytes` zeroes that terminate the log. Valid until the next Begin().
   std::span<const std::string_view> Finish(Generation generation, Salt salt, BatchNumber batch,
                                            std::uint64_t end_bytes);
 
  private:
-  // Copying less than this is cheaper than one more piece for the kernel to walk.
+  // Up to this size, a copy is cheaper than another iovec.
   static constexpr std::size_t kCopiedPayloadBytes = 1024;
 
   struct Reference {

@@ -64,10 +64,10 @@ struct Frames {
     FrameHeader header;
   };
   std::vector<Place> chain;
-  bool marked = false;                      // A mark stands behind the chain.
-  std::uint64_t end = kSegmentHeaderBytes;  // Behind the chain.
-  std::optional<std::string> end_damage;    // Neither a frame, nor a mark, nor the zeroes that mean the end.
-  BatchNumber highest;                      // Of all valid headers of this segment, in the chain or not.
+  bool marked = false;
+  std::uint64_t end = kSegmentHeaderBytes;  // The offset after the chain.
+  std::optional<std::string> end_damage;    // Set if `end` holds no frame, sync marker or zeroes.
+  BatchNumber highest;                      // Over all valid headers, in the chain or not.
   std::uint64_t highest_at = 0;
 };
 
@@ -77,13 +77,13 @@ void Notice(Frames& frames, std::uint64_t offset, const FrameHeader& header) {
   frames.highest_at = offset;
 }
 
-// Neither left from the file's earlier life, nor a payload that looks like a header.
+// False for a stale frame in a recycled file, and for a payload that resembles a header.
 bool Belongs(const FrameHeader& header, const SegmentHeader& segment) {
   return (header.generation == segment.generation || Sabotaged("log-reads-earlier-life-of-file")) &&
          (header.salt == segment.salt || Sabotaged("log-takes-payload-for-frame"));
 }
 
-// Where the chain breaks, a valid header of a later batch proves that there was more. Any place may hold it.
+// Scans the rest of the file. A valid header of a later batch proves that the chain's end is not a torn tail.
 void SearchBehind(std::string_view file, const SegmentHeader& segment, Frames& frames) {
   if (Sabotaged("log-cuts-rot-like-torn-tail")) return;
   for (std::uint64_t at = frames.end; at + kFrameHeaderBytes <= file.size(); at += kFrameAlignment) {
@@ -116,14 +116,14 @@ Frames FollowFrames(std::string_view file, const SegmentHeader& segment) {
     Notice(frames, frames.end, *header);
     if (header->kind == FrameHeader::Kind::kMark) {
       frames.marked = true;
-      // Nothing was written behind a mark, unless the disk has lost the write that replaced it. Without a
-      // salt, what is found there is as likely a client's value.
+      // Frames follow a sync marker only if the disk lost the write that replaced it. Without a salt, a match
+      // could as well be a client's value.
       if (segment.salt != kNoSalt && !Sabotaged("log-believes-stale-mark"))
         SearchBehind(file, segment, frames);
       return frames;
     }
     if (header->body_bytes > file.size() || frames.end + FrameBytes(header->body_bytes) > file.size()) {
-      frames.end_damage = fmt::format("batch {} goes on behind the end of the file", header->batch);
+      frames.end_damage = fmt::format("batch {} extends past the end of the file", header->batch);
       return frames;
     }
     frames.chain.push_back({.offset = frames.end, .header = *header});
@@ -133,7 +133,7 @@ Frames FollowFrames(std::string_view file, const SegmentHeader& segment) {
   return frames;
 }
 
-// Calls `take(offset, records)` for each batch of a segment whose frames are known to go on to `sealed_end`.
+// Calls `take(offset, records)` for each batch of a segment that is known to be synced up to `sealed_end`.
 template <typename Take>
 absl::Status ForEachSealedBatch(const File& source, const std::string& name, const SegmentHeader& segment,
                                 std::uint64_t sealed_end, Take&& take) {
@@ -156,7 +156,7 @@ absl::Status ForEachSealedBatch(const File& source, const std::string& name, con
   return absl::OkStatus();
 }
 
-// Reads segments in order and builds up what they say.
+// Replays segments in order into a RecoveredLog.
 class Replay {
  public:
   // The file up to `sealed_end`, all of which was durable when the next segment was begun.
@@ -180,8 +180,7 @@ class Replay {
   Recovery recovery_;
 };
 
-// Each segment says what it follows. What does not fit was not written by us in this order: a segment is
-// missing, or was put there by somebody.
+// Checks that the header continues the previous segment. A mismatch means a missing or foreign segment.
 absl::Status Replay::Begin(const Found& segment) {
   LogContents& contents = recovery_.contents;
   const SegmentHeader& header = segment.header;
@@ -225,7 +224,7 @@ absl::Status Replay::ReadLast(Disk& disk, const Found& segment) {
   }
   const Frames frames = FollowFrames(*file, segment.header);
   KeepLastBatch(*file, frames);
-  // The entries keep the buffer; let it not be mostly what was preallocated.
+  // The entries keep this buffer alive, so drop the preallocated part.
   file->resize(frames.end);
   file->shrink_to_fit();
 
@@ -234,8 +233,8 @@ absl::Status Replay::ReadLast(Disk& disk, const Found& segment) {
   for (const auto& [offset, header] : frames.chain) {
     auto batch = ReadBatch(file, offset, header);
     if (const auto* damage = std::get_if<BatchDamage>(&batch)) {
-      // Batch n + 1 is written after the sync of batch n has returned, and so is a mark: whoever sees the
-      // header of either, whole or not, knows that batch n was whole once.
+      // Batch n + 1 and the sync marker are written only after batch n is synced. A valid header of either
+      // proves that this is corruption, not a torn write.
       if (frames.highest > header.batch) return Corruption(segment.name, damage->offset, damage->what);
       Cut(segment, offset, FrameBytes(header.body_bytes), damage->what);
       return absl::OkStatus();
@@ -252,7 +251,7 @@ absl::Status Replay::ReadLast(Disk& disk, const Found& segment) {
   return absl::OkStatus();
 }
 
-// What follows the batch belongs to it: in a recycled file old content would stand there.
+// Includes the terminating zeroes, without which a recycled file would show old content there.
 void Replay::KeepLastBatch(std::string_view file, const Frames& frames) {
   if (frames.chain.empty() || frames.marked) return;
   const std::uint64_t offset = frames.chain.back().offset;
@@ -266,12 +265,11 @@ void Replay::Cut(const Found& segment, std::uint64_t offset, std::uint64_t bytes
   recovery_.end = offset;
   recovery_.clear_tail = true;
   if (recovery_.last_batch.offset >= offset) recovery_.last_batch = {};
-  recovery_.contents.cut_tail =
-      fmt::format("{}: cut a batch of {} bytes at offset {} that was not written to its end: {}",
-                  segment.name, bytes, offset, what);
+  recovery_.contents.cut_tail = fmt::format("{}: truncated a torn batch of {} bytes at offset {}: {}",
+                                            segment.name, bytes, offset, what);
 }
 
-// Checksums were right, so what does not fit together here was written like that.
+// The checksums matched, so an inconsistency here is not a torn write.
 absl::Status Replay::Apply(const Found& segment, std::uint64_t offset, std::vector<Record> records) {
   for (Record& record : records) {
     absl::Status status;
@@ -303,19 +301,18 @@ absl::Status Replay::Apply(const Truncation& truncation) {
   const Index keep = truncation.keep.index;
   if (keep > last().index) {
     return absl::InvalidArgumentError(
-        fmt::format("cut behind entry {}, but the last is {}", keep, last().index));
+        fmt::format("truncation after entry {}, but the last is {}", keep, last().index));
   }
   if (keep >= contents.base.index) {
     contents.entries.resize(keep.value() - contents.base.index.value());
   } else {
-    // The segment with the entries before this one's base was released after the truncation had made them the
-    // only ones left of it.
+    // The truncation reaches into a segment that has since been released.
     contents.entries.clear();
     contents.base = truncation.keep;
   }
   if (last() != truncation.keep) {
-    return absl::InvalidArgumentError(fmt::format("cut behind entry {} of term {}, which is of term {}", keep,
-                                                  truncation.keep.term, last().term));
+    return absl::InvalidArgumentError(fmt::format("truncation after entry {} of term {}, which is of term {}",
+                                                  keep, truncation.keep.term, last().term));
   }
   for (SegmentInfo& earlier : recovery_.segments) earlier.last = std::min(earlier.last, keep);
   return absl::OkStatus();
@@ -334,8 +331,8 @@ absl::StatusOr<Frames> ReadFrames(const File& source, const SegmentHeader& segme
   return FollowFrames(file, segment);
 }
 
-// A read may be overtaken by the writer, and see a batch half written and the next one whole. So one read
-// finds out what was synced, and only a later one judges it.
+// A read that races with the writer may see a partial batch followed by a complete one. So a first read finds
+// the synced prefix, and a second verifies it.
 absl::Status CheckBesideWriter(Disk& disk, const std::string& name, Generation generation) {
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<File> file, disk.Open(name, {.read_only = true}));
   CAIRN_ASSIGN_OR_RETURN(const SegmentHeader header, ReadHeader(*file, name, generation));
@@ -403,7 +400,7 @@ absl::StatusOr<std::vector<std::string>> SealedSegments(const Disk& disk) {
 
 absl::Status CheckSealedSegment(Disk& disk, const std::string& name) {
   const std::optional<Generation> generation = GenerationOf(name);
-  CAIRN_ASSERT(generation.has_value(), "{} is no segment", name);
+  CAIRN_ASSERT(generation.has_value(), "{} is not a segment", name);
   const auto check = [&]() -> absl::Status {
     CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<File> file, disk.Open(name, {.read_only = true}));
     const std::string follower = SegmentName(Next(*generation));
@@ -411,13 +408,13 @@ absl::Status CheckSealedSegment(Disk& disk, const std::string& name) {
     CAIRN_ASSIGN_OR_RETURN(const SegmentHeader header, ReadHeader(*file, name, *generation));
     CAIRN_ASSIGN_OR_RETURN(const SegmentHeader after, ReadHeader(*next, follower, Next(*generation)));
     if (Sabotaged("log-scrub-reads-headers-only")) return absl::OkStatus();
-    if (after.starts_anew) return absl::OkStatus();  // The log was reset: this one counts for nothing.
+    if (after.starts_anew) return absl::OkStatus();  // A reset made this segment obsolete.
     return ForEachSealedBatch(*file, name, header, after.previous_end,
                               [](std::uint64_t, const std::vector<Record>&) { return absl::OkStatus(); });
   };
   absl::Status status = check();
   if (status.ok()) return status;
-  // A segment that is released gets another name before anything is written to it.
+  // The file may have been recycled during the check. It is renamed before it is overwritten.
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> sealed, SealedSegments(disk));
   return std::ranges::find(sealed, name) == sealed.end() ? absl::OkStatus() : status;
 }
@@ -430,10 +427,10 @@ absl::StatusOr<std::string> OpenSegment(const Disk& disk) {
 
 absl::Status CheckOpenSegment(Disk& disk, const std::string& name) {
   const std::optional<Generation> generation = GenerationOf(name);
-  CAIRN_ASSERT(generation.has_value(), "{} is no segment", name);
+  CAIRN_ASSERT(generation.has_value(), "{} is not a segment", name);
   absl::Status status = CheckBesideWriter(disk, name, *generation);
   if (status.ok()) return status;
-  // Else it may have been released meanwhile; if it was not, it is checked as a sealed one next time.
+  // A segment that is no longer open may have been recycled. If not, it is checked as sealed next time.
   CAIRN_ASSIGN_OR_RETURN(const std::string open, OpenSegment(disk));
   return open == name ? status : absl::OkStatus();
 }

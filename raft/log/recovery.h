@@ -12,27 +12,27 @@
 
 namespace cairn::raft {
 
-// A segment in force.
+// Describes one segment file.
 struct SegmentInfo {
   Generation generation;
-  std::uint64_t bytes = 0;  // Of the file.
-  // No entry behind this one is in this segment and still in force. Truncations in later segments lower it.
+  std::uint64_t bytes = 0;  // The file's size.
+  // An upper bound on the segment's live entries. Truncations in later segments lower it.
   Index last;
 };
 
-// What was found, and what has to be done before the log is written again.
+// The result of recovery: the log's contents, and the information needed to resume writing.
 struct Recovery {
   LogContents contents;
   std::vector<SegmentInfo> segments;  // Oldest first; empty: there is no log yet.
   // Older than the last reset; may be recycled.
   std::vector<SegmentInfo> void_segments;
-  // Of the last segment: where the next batch goes, its number, and the salt that it has to carry.
+  // The offset, number and salt of the next batch in the last segment.
   std::uint64_t end = 0;
   BatchNumber next_batch;
   Salt salt;
-  bool clear_tail = false;  // What stands behind `end` is not zero there.
-  // Of the last segment, as it was read and believed: its last batch and what says that it is the last one.
-  // Empty if there is no batch, or if a mark says that it was synced.
+  bool clear_tail = false;  // A torn tail follows `end` and must be zeroed.
+  // The last accepted batch with its terminating zeroes, for Segment::Continue() to rewrite. Empty if the
+  // last segment has no batch or ends in a sync marker.
   struct LastBatch {
     std::uint64_t offset = 0;
     std::string bytes;
@@ -44,17 +44,17 @@ struct Recovery {
 // batch cannot explain.
 absl::StatusOr<Recovery> Recover(Disk& disk);
 
-// The segments that another one follows: nothing in them changes any more. Oldest first.
+// All segments but the last, oldest first. They are immutable.
 absl::StatusOr<std::vector<std::string>> SealedSegments(const Disk& disk);
 
-// Reads one of them from end to end and compares all checksums, beside a log that may be in use: OK if it is
-// no segment any more. Corruption() with file and offset.
+// Verifies all checksums of a sealed segment while the log may be in use. Returns Corruption() on damage, and
+// OK if the segment was released meanwhile.
 absl::Status CheckSealedSegment(Disk& disk, const std::string& name);
 
 // The segment that is being written. NotFound: there is no log.
 absl::StatusOr<std::string> OpenSegment(const Disk& disk);
 
-// As CheckSealedSegment(), of that one: all batches that are known to have been synced.
+// Like CheckSealedSegment(), for the batches of the open segment that are known to be synced.
 absl::Status CheckOpenSegment(Disk& disk, const std::string& name);
 
 }  // namespace cairn::raft

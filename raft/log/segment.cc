@@ -12,8 +12,8 @@
 namespace cairn::raft {
 namespace {
 
-// Zeroes behind a frame say that it is the last. Where they reach a new page they fill it: the kernel reads a
-// page that is not in its cache from the disk before it lets a part of it be written.
+// Zeroes after a frame terminate the log. If they reach a new page they fill it, because a partial write of
+// an uncached page makes the kernel read it first.
 std::uint64_t ZeroesBehind(std::uint64_t begin, std::uint64_t end) {
   constexpr std::uint64_t kPageBytes = 4096;
   const std::uint64_t page_end = RoundUp(end + kFrameHeaderBytes, kPageBytes);
@@ -27,20 +27,18 @@ absl::StatusOr<std::unique_ptr<Segment>> Segment::Begin(Disk& disk, const std::s
   {
     CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<File> file, disk.Open(spare, {}));
     CAIRN_ASSIGN_OR_RETURN(header.bytes, file->Size());
-    // A recycled file holds old frames right behind the header; zeroes there say that no batch was written
-    // yet.
+    // The zeroes hide the old frames of a recycled file.
     const std::string encoded = EncodeSegmentHeader(header) + std::string(kFrameHeaderBytes, '\0');
     const std::string_view piece = encoded;
     CAIRN_RETURN_IF_ERROR(file->WriteAt(0, {&piece, 1}));
-    // The header vouches for the size, and the sync that was to make it durable may have failed in another
-    // process.
+    // The header records the size, so the size must be durable. An earlier process's sync may have failed.
     CAIRN_RETURN_IF_ERROR(WriteZeroes(*file, header.bytes - 1, header.bytes));
-    // Before the rename: a segment with a name has a header. One without, or with an old one, is damage.
+    // Sync before the rename, so that a bad header in a segment always means corruption.
     if (!Sabotaged("log-names-segment-before-header-is-synced")) CAIRN_RETURN_IF_ERROR(file->Sync());
   }
   const std::string name = SegmentName(header.generation);
   CAIRN_RETURN_IF_ERROR(disk.Rename(spare, name));
-  // Before the first batch: a batch that was acknowledged in a file without a name is lost with the power.
+  // The name must be durable before a batch in this file is acknowledged.
   if (!Sabotaged("log-writes-segment-before-name-is-synced")) CAIRN_RETURN_IF_ERROR(disk.SyncDirectory());
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<File> file, disk.Open(name, {}));  // Its errors carry the new name.
   return std::unique_ptr<Segment>(
@@ -52,9 +50,9 @@ absl::StatusOr<std::unique_ptr<Segment>> Segment::Continue(Disk& disk, const Rec
   CAIRN_ASSIGN_OR_RETURN(const std::uint64_t bytes, file->Size());
   if (recovered.clear_tail && !Sabotaged("log-leaves-cut-tail"))
     CAIRN_RETURN_IF_ERROR(WriteZeroes(*file, recovered.end, bytes));
-  // After a failed fdatasync Linux takes the pages for clean: whoever reads sees the batch, the disk has it
-  // not, and the next fdatasync has nothing to do and says OK. Our predecessor may have died of just that. No
-  // batch before the last one can be meant, since each was synced before the next was written.
+  // The previous process may have died of a failed fdatasync. Linux then treats the pages as clean: reads
+  // return the batch, but no later sync writes it. Only the last batch can be affected, since each is synced
+  // before the next is written.
   const auto& [offset, bytes_again] = recovered.last_batch;
   if (!bytes_again.empty() && !Sabotaged("log-trusts-cache-after-failed-sync")) {
     const std::string_view piece = bytes_again;
@@ -67,7 +65,7 @@ absl::StatusOr<std::unique_ptr<Segment>> Segment::Continue(Disk& disk, const Rec
 
 absl::Status Segment::Append(RecordWriter& batch, BatchNumber number) {
   const std::uint64_t frame_bytes = batch.frame_bytes();
-  CAIRN_ASSERT(frame_bytes <= room(), "frame={} room={}", frame_bytes, room());
+  CAIRN_ASSERT(frame_bytes <= room(), "frame={} free={}", frame_bytes, room());
   const std::uint64_t end_bytes =
       Sabotaged("log-leaves-old-bytes-behind-batch")
           ? 0

@@ -14,19 +14,18 @@
 
 namespace cairn::raft {
 
-// The segment that is written to. After an error it is unusable: what reached the disk is not known. Not
-// thread-safe; the disk must outlive it.
+// The open segment. Unusable after an error, since its content on disk is unknown. Not thread-safe; the disk
+// must outlive it.
 class Segment {
  public:
-  // Makes the file `spare` the segment of `header`, in which it fills in `bytes`. When OK is returned, name
-  // and header are durable, so that a batch may rely on both.
+  // Turns the file `spare` into a segment, filling in `header.bytes`. On success, name and header are
+  // durable.
   static absl::StatusOr<std::unique_ptr<Segment>> Begin(Disk& disk, const std::string& spare,
                                                         SegmentHeader header);
 
-  // Goes on with a recovered segment at `end`, and makes what was found before it durable: whoever was killed
-  // between a write and its sync left it to us. A sync alone is not enough for the last batch: if it failed
-  // once, the system may show the batch and never write it. With `clear_tail` the rest is zeroed first, so
-  // that nothing of a batch that was cut can come back.
+  // Continue() reopens a recovered segment at `end` and syncs it, since the previous process may have died
+  // before its sync. It first rewrites the last batch, which after a failed sync may exist only in the page
+  // cache. `clear_tail` zeroes the rest of the file, so that a torn batch cannot reappear.
   struct Recovered {
     Generation generation;
     Salt salt;
@@ -36,11 +35,11 @@ class Segment {
   };
   static absl::StatusOr<std::unique_ptr<Segment>> Continue(Disk& disk, const Recovered& recovered);
 
-  // One write and one sync. REQUIRES: batch.frame_bytes() <= room().
+  // One write and one sync. REQUIRES: batch.frame_bytes() <= free_bytes().
   absl::Status Append(RecordWriter& batch, BatchNumber number);
 
-  // Says behind the last batch that it was synced. Not synced itself: it costs nothing, and survives a
-  // process that is killed. `next` is the number of the batch to come, which overwrites it.
+  // Records that the last batch was synced. The marker itself is not synced: it is cheap, and survives a
+  // killed process. Batch `next` overwrites it.
   absl::Status WriteMark(BatchNumber next);
 
   [[nodiscard]] Salt salt() const { return salt_; }
@@ -56,7 +55,8 @@ class Segment {
   std::unique_ptr<File> file_;
   Generation generation_;
   Salt salt_;
-  std::uint64_t end_;  // Of the last frame. Invariant: a multiple of kFrameAlignment, at most bytes_.
+  // The offset of the next frame. Invariant: a multiple of kFrameAlignment, at most bytes_.
+  std::uint64_t end_;
   std::uint64_t bytes_;
   bool marked_ = false;
 };

@@ -31,18 +31,17 @@ struct SegmentedLog::State {
 
   Disk& disk;
   SparePool pool;
-  const Salt salt;  // Of new segments; `current` may be older and have another.
+  const Salt salt;  // For new segments; `current` may have an older one.
   std::unique_ptr<Segment> current;
   std::deque<SegmentInfo> segments;  // Oldest first. Invariant: the last one describes `current`.
-  HardState hard_state;              // As written, as `tail` is.
+  HardState hard_state;              // The latest written.
   LogTail tail;
   BatchNumber next_batch{1};
   RecordWriter batch;
   std::optional<LogMetadataWriter> metadata_writer;
-  absl::Status failed;  // Once not OK, it stays.
+  absl::Status failed;  // The first error; permanent.
 
-  // Takes the news of an operation. What failed half-way left the disk in a state that only recovery can
-  // judge.
+  // A failed operation leaves the disk in an unknown state, which only recovery can resolve.
   absl::Status Remember(absl::Status status) {
     if (!Sabotaged("log-goes-on-after-error")) failed = status;
     return status;
@@ -69,8 +68,8 @@ absl::StatusOr<SegmentedLog::Opened> SegmentedLog::Open(Disk& disk, const LogOpt
   CAIRN_ASSERT(options.salt != kNoSalt, "a salt of {}", kNoSalt);
   CAIRN_ASSIGN_OR_RETURN(Recovery found, Recover(disk));
   if (found.segments.empty() && options.must_exist) return absl::NotFoundError("there is no segment");
-  // What was found may be in the system's cache alone, if our predecessor was killed and not the machine.
-  // From here on we build on it, so it is made durable first: the names here, the last segment below.
+  // After a process crash, the recovered data may exist only in the page cache. Make it durable before
+  // building on it: the directory here, the last segment below.
   if (!Sabotaged("log-shows-unsynced-names")) CAIRN_RETURN_IF_ERROR(disk.SyncDirectory());
   CAIRN_ASSIGN_OR_RETURN(
       SparePool pool,
@@ -178,7 +177,7 @@ void SegmentedLog::State::Encode(const LogWrite& write, Index& lowest_kept) {
   }
 }
 
-// `before` and `hard_state_before` are those without the batch that asks for the segment.
+// `before` and `hard_state_before` exclude the batch that needs the new segment.
 absl::Status SegmentedLog::State::BeginSegment(bool starts_anew, EntryId before,
                                                const HardState& hard_state_before,
                                                std::uint64_t frame_bytes) {
@@ -197,8 +196,8 @@ absl::Status SegmentedLog::State::BeginSegment(bool starts_anew, EntryId before,
   return absl::OkStatus();
 }
 
-// Oldest first and each one durably: recovery takes a missing segment in the middle for a loss. The current
-// segment stays, whatever is in it.
+// Releases oldest first and syncs after each, because recovery treats a gap as corruption. The open segment
+// always stays.
 absl::Status SegmentedLog::State::ReleaseUpTo(Index index) {
   CAIRN_ASSERT(index <= tail.last().index, "index={} last={}", index, tail.last().index);
   while (segments.size() > 1 && segments.front().last <= index) {
@@ -211,8 +210,8 @@ absl::Status SegmentedLog::State::ReleaseUpTo(Index index) {
   return absl::OkStatus();
 }
 
-// The new segment says that what is before it is void, so it alone is the commit point; the old ones go in
-// any order afterwards, and recovery finishes what a crash interrupts.
+// The new segment's header is the commit point. The old segments can then go in any order, and recovery
+// removes those that a crash leaves.
 absl::Status SegmentedLog::State::Reset(EntryId base) {
   CAIRN_RETURN_IF_ERROR(BeginSegment(/*starts_anew=*/true, base, hard_state, /*frame_bytes=*/0));
   tail = LogTail(base, {});

@@ -55,8 +55,8 @@ absl::StatusOr<std::string> SparePool::Take(std::uint64_t bytes) {
 }
 
 absl::Status SparePool::Recycle(const std::string& name, std::uint64_t bytes) {
-  // A segment comes back a while after its successor was taken. With no spare to cover that while, each
-  // second one would be zero-filled anew and another removed, which holds up the log's syncs.
+  // A segment is released some time after its successor was taken. Without an extra spare for that interval,
+  // every second file would be deleted and zero-filled again, which delays the log's syncs.
   const std::size_t most = target_ == 0 ? 0 : target_ + 1;
   const std::size_t spares = ready_.size() + (unfinished_ == nullptr ? 0 : 1);
   if (bytes != segment_bytes_ || spares >= most) return disk_->Remove(name);
@@ -69,11 +69,11 @@ absl::Status SparePool::Recycle(const std::string& name, std::uint64_t bytes) {
 absl::Status SparePool::PrepareSlice() {
   if (unfinished_ == nullptr) {
     if (ready_.size() >= target_) return absl::OkStatus();
-    // Twice the size: a spare is a reserve against a full disk, not what fills it.
+    // Require twice the size, so that the spare does not itself fill the disk.
     CAIRN_ASSIGN_OR_RETURN(const std::uint64_t free, disk_->FreeBytes());
     if (free < 2 * segment_bytes_) return absl::OkStatus();
     absl::StatusOr<std::unique_ptr<Unfinished>> spare = Create();
-    // No inode, or no room for the name.
+    // Out of inodes or directory space.
     if (absl::IsResourceExhausted(spare.status())) {
       CAIRN_PROBE("log_spare_given_up_on_full_disk");
       return absl::OkStatus();
@@ -93,7 +93,7 @@ absl::Status SparePool::PrepareSlice() {
 absl::Status SparePool::PrepareOne() {
   if (ready_.empty() && unfinished_ == nullptr) {
     CAIRN_ASSIGN_OR_RETURN(unfinished_, Create());
-    // First the room as a whole, so that a full disk shows before anything is written.
+    // Allocate first, to detect a full disk before writing.
     CAIRN_RETURN_IF_ERROR(unfinished_->file->Allocate(segment_bytes_));
   }
   while (ready_.empty()) CAIRN_RETURN_IF_ERROR(Zero(kZeroesUnderWay));

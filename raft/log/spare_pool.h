@@ -12,35 +12,35 @@
 
 namespace cairn::raft {
 
-// Files that wait to become segments: zero-filled ahead a slice at a time, or used before and recycled. Their
-// content means nothing, so nothing here needs to be durable; only a recycled file may not be written before
-// the directory knows its new name, see Recycle(). Not thread-safe; the disk must outlive it.
+// Files for future segments, either zero-filled in advance or recycled. Their content is ignored and need not
+// be durable, but a recycled file must not be written before its rename is synced. Not thread-safe; the disk
+// must outlive it.
 class SparePool {
  public:
   // Adopts the spares that have their full size and removes the others. REQUIRES: the directory was synced
   // since its last change, or a power loss could give a spare its old name back after it was overwritten.
   static absl::StatusOr<SparePool> Open(Disk& disk, std::uint64_t segment_bytes, int target);
 
-  // The name of a file with at least `bytes`. No longer in the pool. A write waits for this, so no zeroes are
-  // written here: if no spare is ready, the file is only allocated, and its syncs are dearer.
+  // Removes a file of at least `bytes` from the pool and returns its name. This is on the write path, so if
+  // no spare is ready, a file is allocated without zero-filling, which makes its syncs slower.
   absl::StatusOr<std::string> Take(std::uint64_t bytes);
 
-  // Makes the file `name` a spare, or removes it if there are more than the target already or its size is not
-  // that of the others. The caller syncs the directory before it calls Take() again.
+  // Turns `name` into a spare, or deletes it if the pool is above its target or the size is irregular. The
+  // caller must sync the directory before the next Take().
   absl::Status Recycle(const std::string& name, std::uint64_t bytes);
 
-  // Zero-fills one slice more if spares are missing. A disk without room for a spare is not an error: then
-  // there is none, and the next call looks again.
+  // Zero-fills one more slice if the pool is below its target. A full disk is not an error; the next call
+  // retries.
   absl::Status PrepareSlice();
 
-  // Sees to it that one spare is ready, whatever the target: for a new log, which nobody waits for yet.
+  // Prepares one whole spare regardless of the target. For a new log, where no write is waiting yet.
   absl::Status PrepareOne();
 
   [[nodiscard]] std::uint64_t bytes() const;
 
  private:
-  static constexpr std::uint64_t kSliceBytes = 1 << 20;  // What a write that comes meanwhile has to wait for.
-  // Of PrepareOne(). A whole segment would hold up whoever else syncs on this disk for a tenth of a second.
+  static constexpr std::uint64_t kSliceBytes = 1 << 20;  // Bounds the delay of a log write.
+  // For PrepareOne(). Syncing a whole segment at once would stall other users of the disk for about 100 ms.
   static constexpr std::uint64_t kZeroesUnderWay = 4 * kSliceBytes;
 
   struct Unfinished {
@@ -53,7 +53,7 @@ class SparePool {
       : disk_(&disk), segment_bytes_(segment_bytes), target_(static_cast<std::size_t>(target)) {}
   std::string NewName();
   absl::StatusOr<std::unique_ptr<Unfinished>> Create();
-  // Of `unfinished_`, with one sync; it is ready if those were its last bytes.
+  // Zero-fills and syncs the next `bytes` of `unfinished_`, and moves it to `ready_` when complete.
   absl::Status Zero(std::uint64_t bytes);
 
   Disk* disk_;

@@ -48,7 +48,7 @@ std::string RangeError(const std::string& failure) {
   return failure.empty() ? failure : "RANGE ERROR:" + failure;
 }
 
-// The first alarm that is on and not to be overlooked, or nothing.
+// Describes the first active alarm that is not excluded; empty if there is none.
 std::string AlarmIn(const Alarms& alarms, const std::vector<std::string>& excluded) {
   for (const Alarm& alarm : alarms.raised) {
     const std::string name(NameOf(alarm.type));
@@ -177,7 +177,7 @@ void HttpRoutes::Checks(const HttpRequest& request, std::vector<std::string> nam
                                : fmt::format("[-]{} failed: {}\n", name, failure);
       all_ok = all_ok && failure.empty();
     }
-    // A failure is always explained.
+    // A failure lists the checks even without `verbose`.
     if (!all_ok) return respond({.status = 503, .body = lines, .headers = {}});
     respond({.body = verbose ? lines + "ok\n" : "ok\n", .headers = {}});
   };

@@ -9,15 +9,13 @@
 
 namespace cairn::kv::api {
 
-// The paths served over HTTP/1.1: /ui, /version, /health, /livez, /readyz (and each of their checks by name)
-// and /metrics; everything else is 404, but for the paths of the Gateway, which do not come here. Runs on the
-// HTTP server's thread, independent of the gRPC pollers, so that probes are answered when those are busy.
+// Serves /ui, /version, /health, /livez, /readyz (and their individual checks) and /metrics; other paths get
+// 404. Runs on the HTTP server's thread, so that probes succeed while the gRPC pollers are busy.
 class HttpRoutes {
  public:
   explicit HttpRoutes(Backend& backend) : backend_(backend) {}
 
-  // How answers that had to wait for Raft come back to the server's thread. REQUIRES: called before the first
-  // Handle().
+  // `post` moves Raft's callbacks to the server's thread. REQUIRES: called before the first Handle().
   void SetPost(HttpServer::Post post) { post_ = std::move(post); }
 
   void Handle(const HttpRequest& request, HttpServer::Respond respond);
@@ -34,10 +32,10 @@ class HttpRoutes {
   void Checks(const HttpRequest& request, std::vector<std::string> names, HttpServer::Respond respond);
   [[nodiscard]] HttpResponse Version() const;
   [[nodiscard]] HttpResponse HealthResponse(const std::string& reason);
-  [[nodiscard]] std::string Finding() const;     // What is wrong with this member's data, or nothing.
-  [[nodiscard]] std::string ReadOneKey() const;  // What went wrong, or nothing.
+  [[nodiscard]] std::string Finding() const;     // Empty unless this member's data is corrupt.
+  [[nodiscard]] std::string ReadOneKey() const;  // Returns the error text; empty on success.
   [[nodiscard]] std::string RunCheck(const std::string& name) const;
-  // Calls `next` on the server's thread with what went wrong, or nothing.
+  // Calls `next` on the server's thread with the error text, which is empty on success.
   void AfterReadBarrier(absl::AnyInvocable<void(std::string)> next);
 
   Backend& backend_;

@@ -97,12 +97,12 @@ void AddRequestDurations(const Backend& backend, MetricFamilies& out) {
   }
 }
 
-// etcd counts what took effect, wherever it came from; we, what was answered here.
+// Counts the requests that this member served. etcd counts applied operations from all members.
 std::uint64_t Succeeded(const Backend& backend, std::string_view method) {
   return backend.metrics.Read(MethodNamed("etcdserverpb.KV", method)).handled[0];
 }
 
-// etcd draws the line at 100 ms; this is the next bound of our buckets.
+// etcd's threshold is 100 ms; this uses the next bucket boundary.
 std::uint64_t SlowApplies(const raft::ReplicaMetrics& replica) {
   constexpr std::uint64_t kSlowMicros = 100'000;
   std::uint64_t slow = 0;
@@ -237,8 +237,7 @@ void AddDisk(const Backend& backend, MetricFamilies& out) {
   out.Gauge("etcd_disk_wal_write_bytes_total", "Bytes written to the log.", static_cast<double>(written));
 }
 
-// What this member has answered, under the names that etcd gives it since 3.5 and those of 3.4 and before,
-// which older dashboards ask for.
+// Exports each count under its etcd 3.5 name, and under its 3.4 name for older dashboards.
 void AddOperations(const Backend& backend, MetricFamilies& out) {
   struct Operation {
     std::string_view method;

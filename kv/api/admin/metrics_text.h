@@ -6,8 +6,8 @@
 
 namespace cairn::kv::api {
 
-// Everything of this node in Prometheus' text format 0.0.4, under etcd's names where etcd has one, so that
-// its dashboards and alerts work, and under cairn_ where it has none. Every series exists from the start.
+// Renders this member's metrics in Prometheus text format 0.0.4. They use etcd's names where possible, so
+// that its dashboards and alerts work, and the prefix cairn_ otherwise.
 std::string MetricsText(const Backend& backend);
 
 }  // namespace cairn::kv::api

@@ -13,8 +13,8 @@
 
 namespace cairn::kv::api {
 
-// Ports for those who look after this member and are nobody's clients: /metrics, /health, /livez and /readyz,
-// and nothing else (etcd's --listen-metrics-urls). The paths are on the client port all the same.
+// The monitoring listeners of --listen-metrics-urls. They serve only /metrics, /health, /livez and /readyz,
+// which the client port serves too.
 class ProbePort {
  public:
   // Unavailable, with address and reason, if an address cannot be bound.
@@ -27,7 +27,7 @@ class ProbePort {
 
   HttpRoutes routes_;
   HttpServer http_;
-  std::unique_ptr<Acceptor> acceptor_;  // Ends first: it hands connections to the others.
+  std::unique_ptr<Acceptor> acceptor_;  // Destroyed first, since it passes connections to http_.
 };
 
 }  // namespace cairn::kv::api

@@ -25,7 +25,7 @@ double BootTimeSeconds() {
   return 0;
 }
 
-// Fields of /proc/self/stat behind the process's name, which may hold anything, closed by the last ')'.
+// Parses /proc/self/stat after the last ')', since the process name may contain any character.
 void ReadStat(ProcessStats& stats) {
   std::ifstream file("/proc/self/stat");
   std::string line;
@@ -58,7 +58,7 @@ std::uint64_t CountOpenDescriptors() {
   return count;
 }
 
-// A directory entry for each connection: with many clients too much for every scrape.
+// Cached: with many connections, listing the descriptors on every scrape is too slow.
 std::uint64_t OpenDescriptors() {
   constexpr std::chrono::seconds kOld{10};
   struct Counted {

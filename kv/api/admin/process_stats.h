@@ -4,7 +4,7 @@
 
 namespace cairn::kv::api {
 
-// What the kernel says of this process; a number it does not give is 0.
+// Resource usage of this process. Unavailable values are 0.
 struct ProcessStats {
   std::uint64_t resident_bytes = 0;
   std::uint64_t virtual_bytes = 0;

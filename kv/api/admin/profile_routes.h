@@ -9,8 +9,8 @@
 
 namespace cairn::kv::api {
 
-// The paths below /debug/pprof. Profiles are taken on threads of its own. To be destroyed after
-// Backend::draining is set, which ends them.
+// Serves /debug/pprof, taking profiles on its own threads. Destroy it after setting Backend::draining, which
+// ends running profiles.
 class ProfileRoutes {
  public:
   explicit ProfileRoutes(Backend& backend) : backend_(backend) {}
@@ -23,7 +23,7 @@ class ProfileRoutes {
   using Take = absl::StatusOr<std::string> (*)(Backend& backend, absl::FunctionRef<bool()> wait);
   struct Kind {
     Take take;
-    int default_seconds;  // 0: it takes none.
+    int default_seconds;  // 0: the profile has no duration.
     const char* content_type;
   };
 

@@ -14,7 +14,7 @@ struct StatusPageFiles {
 };
 extern const StatusPageFiles kStatusPage;  // Generated from ui/.
 
-// The file at `path`, if it is one of the page's. They hold no data: the page reads it through the gateway.
+// The status page's static file at `path`, if any. The page fetches its data through the gateway.
 std::optional<HttpResponse> StatusPageFile(std::string_view path);
 
 }  // namespace cairn::kv::api

@@ -8,7 +8,7 @@
 
 namespace cairn::kv::api {
 
-// Null sources are skipped.
+// Adds the metrics of certificate expiry, rejected connections and reloads. Skips null sources.
 void AddTlsMetrics(std::vector<std::shared_ptr<tls::Source>> sources, MetricFamilies& out);
 
 }  // namespace cairn::kv::api

@@ -35,7 +35,7 @@ bool IsLegalValue(const std::string& value) {
   return legal;
 }
 
-// Only what the server looks at: a name of the client's choice could be one that HTTP/2 needs for itself.
+// Forwards only the metadata that the server reads: an arbitrary name could be reserved by HTTP/2.
 std::vector<std::pair<std::string, std::string>> MetadataOf(const HttpRequest& request) {
   constexpr std::string_view kPrefix = "grpc-metadata-";
   constexpr std::array<std::string_view, 5> kNames = {"authorization", "token", "hasleader",
@@ -54,9 +54,9 @@ std::vector<std::pair<std::string, std::string>> MetadataOf(const HttpRequest& r
   return metadata;
 }
 
-// Our calls end at a poller of this process, which does their I/O at both ends: a thread that waits at an
-// ordinary queue would be woken for that of all clients (raft/transport/grpc/completion_loop.h). gRPC allows
-// this for a channel that was made from a socket; with others it aborts.
+// The server's pollers do the I/O for both ends of these calls. A polling queue would wake this thread for
+// every client's I/O (raft/transport/grpc/completion_loop.h). gRPC allows a non-polling queue only with a
+// channel made from a socket, and aborts otherwise.
 std::unique_ptr<grpc::CompletionQueue> MakeUnpolledQueue() {
   const grpc_completion_queue_attributes attributes{GRPC_CQ_CURRENT_VERSION, GRPC_CQ_NEXT,
                                                     GRPC_CQ_NON_POLLING, nullptr};
@@ -88,7 +88,7 @@ void Gateway::Handle(const HttpRequest& request, HttpBody body, const HttpServer
   }
   const absl::Status refusal = RefusalOf(body, request, backend_);
   if (!refusal.ok()) return RespondError(exchange, refusal);
-  // They share one gRPC connection. Each also holds a descriptor.
+  // All calls share one gRPC connection. Each also holds a descriptor.
   if (calls_in_all_.fetch_add(1) >= static_cast<std::size_t>(backend_.options.max_calls_per_connection)) {
     calls_in_all_.fetch_sub(1);
     return RespondError(exchange, errors::TooManyRequests());
@@ -102,7 +102,7 @@ void Gateway::Handle(const HttpRequest& request, HttpBody body, const HttpServer
     auto call = std::make_unique<GatewayCall>(*this, id, std::move(started));
     calls_.emplace(id, std::move(call)).first->second->Begin();
   });
-  // Afterwards: a client may have gone by now, and the call must be there to hear of it.
+  // After the push, so that the call exists when a disconnect cancels it.
   exchange.TakeOver(Wake(id, &GatewayCall::Cancel));
 }
 
@@ -172,7 +172,7 @@ void Gateway::CheckEnd() {
   if (std::chrono::steady_clock::now() < *cancel_at_) return;
   std::vector<GatewayCall*> calls;
   for (const auto& [id, call] : calls_) calls.push_back(call.get());
-  for (GatewayCall* const call : calls) call->Cancel();  // None ends within: each has a tag in the queue.
+  for (GatewayCall* const call : calls) call->Cancel();  // Pending tags keep each call alive.
 }
 
 void Gateway::Inbox::Push(absl::AnyInvocable<void()> job) {

@@ -23,25 +23,24 @@
 
 namespace cairn::kv::api {
 
-// etcd's JSON gateway: POST /v3/... with a message as JSON, and its answer as JSON.
+// etcd's JSON gateway: POST /v3/... with JSON requests and responses.
 //
-// As etcd's, it is a client of its own server. So a request that comes this way meets every limit, waits,
-// ends and is counted like any other, and no service knows of it; the price is that it is encoded twice. One
-// thread polls the completion queue of these calls and converts; nothing waits on it, and the HTTP server's
-// thread, which answers probes, converts nothing.
+// As in etcd, it is a gRPC client of its own server. Its requests thus get the same limits and metrics as all
+// others, at the cost of a second encoding. One dedicated thread polls the calls and converts JSON without
+// blocking, so that conversion never delays probes on the HTTP server's thread.
 class Gateway final : public GatewayCall::Host {
  public:
   Gateway(Backend& backend, GatewayChannel::Connect connect);
-  ~Gateway() override;  // Stops.
+  ~Gateway() override;  // Calls Stop().
 
-  // Of the HTTP server, on its thread. REQUIRES: IsGatewayPath(request.path).
+  // Called on the HTTP server's thread. REQUIRES: IsGatewayPath(request.path).
   void Handle(const HttpRequest& request, HttpBody body, const HttpServer::Exchange& exchange);
 
-  // Connects no more, so that the gRPC side may be shut down. REQUIRES: Backend::draining.
+  // Stops connecting, so that the gRPC server can shut down. REQUIRES: Backend::draining.
   void Close() { channel_.Close(); }
 
-  // Gives the calls a moment to end by themselves, cancels the others, and joins; nobody answers what comes
-  // then. REQUIRES: the gRPC side is drained, and the HTTP server is not stopped. May be called again.
+  // Waits briefly for the calls, cancels the rest, and joins the thread. Later requests get no response.
+  // Idempotent. REQUIRES: the gRPC server is drained, and the HTTP server still runs.
   void Stop();
 
  private:
@@ -77,15 +76,15 @@ class Gateway final : public GatewayCall::Host {
   GatewayChannel channel_;
   const std::unique_ptr<grpc::CompletionQueue> queue_;
   Inbox inbox_{*queue_};
-  std::atomic<std::size_t> calls_in_all_{0};  // Those that wait in the inbox included.
-  GatewayCall::Id next_id_ = 1;               // The HTTP server's thread's.
+  std::atomic<std::size_t> calls_in_all_{0};  // Includes calls still in the inbox.
+  GatewayCall::Id next_id_ = 1;               // Used on the HTTP server's thread only.
 
-  // The thread's own.
+  // Used on the gateway's thread only.
   std::unordered_map<GatewayCall::Id, std::unique_ptr<GatewayCall>> calls_;
   std::optional<GatewayCall::Id> has_turn_;
   std::deque<GatewayCall::Id> await_turn_;
-  std::optional<std::chrono::steady_clock::time_point> cancel_at_;  // Stopping.
-  bool over_ = false;                                               // The queue is shut down.
+  std::optional<std::chrono::steady_clock::time_point> cancel_at_;  // Set by Stop().
+  bool over_ = false;
 
   std::thread thread_;
 };

@@ -7,7 +7,7 @@
 namespace cairn::kv::api {
 namespace {
 
-// At least kLargeAnswer, so that the write of each piece has a timeout.
+// At least kLargeResponse, so that the write of each piece has a timeout.
 constexpr std::size_t kJsonPieceBytes = 128 << 10;
 
 HttpResponse JsonHead(int status) {
@@ -17,7 +17,7 @@ HttpResponse JsonHead(int status) {
           .headers = {{"Grpc-Metadata-Content-Type", "application/grpc"}}};
 }
 
-// What the server says of itself, and not gRPC of a connection.
+// Distinguishes the server's own errors from gRPC's transport errors.
 bool IsOfServer(const grpc::Status& status) { return status.error_message().starts_with("etcdserver: "); }
 
 }  // namespace
@@ -38,13 +38,13 @@ GatewayCall::~GatewayCall() { backend_.handoff.Close(handoff_token_); }
 void GatewayCall::Begin() {
   if (backend_.draining.load()) return Refuse(errors::Stopped());
   absl::StatusOr<std::optional<std::string_view>> json = values_.Next();
-  absl::StatusOr<grpc::ByteBuffer> message = grpc::ByteBuffer(nullptr, 0);  // Of an empty body.
+  absl::StatusOr<grpc::ByteBuffer> message = grpc::ByteBuffer(nullptr, 0);  // For an empty body.
   if (!json.ok()) {
     message = json.status();
   } else if (*json) {
     message = RequestFromJson(request_.method, **json);
   }
-  // Where many messages may come, etcd's gateway has no code for the first that is none.
+  // On a bidirectional stream, etcd's gateway reports a malformed first message as Unknown.
   if (!message.ok())
     return Refuse(takes_many() ? absl::UnknownError(message.status().message()) : message.status());
   if (!takes_many() || *json) first_ = *std::move(message);
@@ -103,12 +103,12 @@ void GatewayCall::SendNext() {
 }
 
 void GatewayCall::OnSent(bool ok) {
-  // The tag of WritesDone() is told apart by the body, which is dropped before.
+  // An empty body means that this is the completion of WritesDone().
   if (ok && takes_many() && !request_.body.bytes.empty() && !finish_called_) SendNext();
   Done();
 }
 
-// An answer begins to come. Only so much of it is taken from the server as fits a window, until it is read.
+// The response is ready. Flow control keeps all but one window of it in the server until it is read.
 void GatewayCall::OnHead(bool /*ok*/) {
   if (cancelled_) {
     Finish();
@@ -206,7 +206,7 @@ std::shared_ptr<const void> GatewayCall::Hold(const std::string& json) {
 void GatewayCall::Cancel() {
   if (std::exchange(cancelled_, true)) return;
   context_.TryCancel();
-  // What is under way ends now, and finishes the call; between two messages nothing is.
+  // An operation in flight now fails and finishes the call. Between messages there is none.
   if (reading_ || finish_called_) return;
   if (begun_ || gateway_.LeaveTurns(id_)) Finish();
 }
@@ -221,12 +221,12 @@ absl::Status GatewayCall::StatusForClient() {
   if (!broken_.ok()) return broken_;
   if (large_) return errors::Stopped();  // Cancelled in the middle of a message.
   if (status_.ok()) return absl::OkStatus();
-  // A client that leaves cancels its call, and says nothing about the connection, which others use.
+  // A client's cancellation does not mean that the shared connection failed.
   const bool of_connection = !cancelled_ && !IsOfServer(status_) &&
                              (status_.error_code() == grpc::StatusCode::UNAVAILABLE ||
                               status_.error_code() == grpc::StatusCode::CANCELLED);
   if (of_connection) gateway_.channel().Drop(channel_);
-  // The connection ends with the server; what it says then means nothing to a client of the gateway.
+  // Shutdown closes the internal connection; report that instead of the transport error.
   if (of_connection && backend_.draining.load()) return errors::Stopped();
   return {static_cast<absl::StatusCode>(status_.error_code()), status_.error_message()};
 }
@@ -236,7 +236,7 @@ void GatewayCall::OnFinished(bool /*ok*/) {
   Done();
 }
 
-// If the client has gone, nobody listens.
+// Has no effect if the client has disconnected.
 void GatewayCall::Answer(const absl::Status& status) {
   if (is_unary() && status.ok() && answer_) {
     HttpResponse response = JsonHead(200);

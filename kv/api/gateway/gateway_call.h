@@ -22,11 +22,11 @@
 
 namespace cairn::kv::api {
 
-// One request to the gateway: an RPC that the gateway makes as a client, and the HTTP answer that comes of
-// it. Lives on the gateway's thread; the queue has tags of it until it says that it is over.
+// One gateway request: a client RPC and its HTTP response. Lives on the gateway's thread until its last
+// completion tag has returned.
 //
-// It holds one message of the RPC at a time: the next is read when the client has taken the one before. A
-// large message is converted no faster than the client reads.
+// It holds one response message at a time, and reads the next once that is written. A large message is
+// converted no faster than the client reads.
 class GatewayCall {
  public:
   struct Request {
@@ -45,15 +45,15 @@ class GatewayCall {
     [[nodiscard]] virtual Backend& backend() = 0;
     [[nodiscard]] virtual grpc::CompletionQueue& queue() = 0;
     [[nodiscard]] virtual GatewayChannel& channel() = 0;
-    // The call is destroyed.
     virtual void Over(Id id) = 0;
-    // Calls the call's ReadAnswer() when no other answer is being read: so one answer at a time is neither
-    // the server's, which counts its bytes, nor converted and counted again.
+    // Calls ReadResponse() once no other unary response is being read. A response counts against no budget
+    // between leaving the server and being converted, so only one may be in that state.
     virtual void AwaitTurn(Id id) = 0;
-    virtual void NextTurn() = 0;  // Whoever had its turn has read.
-    // True: it was waiting, and does not any more.
+    virtual void NextTurn() = 0;  // Passes the slot to the next waiter.
+    // Returns whether the call was waiting.
     [[nodiscard]] virtual bool LeaveTurns(Id id) = 0;
-    // What calls `method` of the call, on the gateway's thread, if it is there still. Any thread may run it.
+    // Returns a callback, for any thread, that runs `method` on the gateway's thread if the call still
+    // exists.
     virtual absl::AnyInvocable<void()> Wake(Id id, void (GatewayCall::*method)()) = 0;
   };
 
@@ -62,11 +62,11 @@ class GatewayCall {
   GatewayCall(const GatewayCall&) = delete;
   GatewayCall& operator=(const GatewayCall&) = delete;
 
-  // These may end it, with Gateway::Over().
+  // These may destroy the call through Host::DestroyCall().
   void Begin();
-  void ReadAnswer();  // It is its turn.
-  void ReadOn();      // The client has taken what it was sent.
-  void Cancel();      // The client has gone, or the server ends.
+  void ReadAnswer();  // The call now holds the read slot.
+  void ReadOn();
+  void Cancel();  // The client disconnected, or the server is stopping.
 
  private:
   void OnStarted(bool ok);
@@ -78,7 +78,7 @@ class GatewayCall {
   [[nodiscard]] bool is_unary() const { return Methods()[request_.method].shape == Shape::kUnary; }
   [[nodiscard]] bool takes_many() const { return Methods()[request_.method].shape == Shape::kBidiStream; }
   void Refuse(const absl::Status& status);  // Before the RPC has begun.
-  // The next message of the body; nothing if there is no more, or nothing that can be understood.
+  // The next message of the body; nullopt at its end or on a parse error.
   std::optional<grpc::ByteBuffer> NextMessage();
   void SendNext();
   void Read();
@@ -90,32 +90,32 @@ class GatewayCall {
   void Write(std::string json);
   void BeginPieces();
   [[nodiscard]] absl::Status StatusForClient();
-  // Says that the bytes of `json` wait for a client.
+  // Charges `json` to the response budget while the result lives.
   [[nodiscard]] std::shared_ptr<const void> Hold(const std::string& json);
-  void Done();  // With one tag.
+  void Done();  // May destroy the call.
 
   Host& gateway_;
   Backend& backend_;
   const Id id_;
   const std::string handoff_token_;
   Request request_;
-  JsonValues values_;                      // Of request_.body.
-  std::optional<grpc::ByteBuffer> first_;  // Until it is sent.
+  JsonValues values_;                      // Points into request_.body.
+  std::optional<grpc::ByteBuffer> first_;  // The first message, until it is sent.
 
   std::shared_ptr<grpc::Channel> channel_;
   grpc::ClientContext context_;
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> stream_;
   grpc::ByteBuffer incoming_;
   grpc::Status status_;
-  std::optional<std::string> answer_;  // Of a unary RPC.
-  absl::Status broken_;                // An answer that is no message.
-  std::optional<JsonStream> large_;    // A message that is being sent in pieces.
+  std::optional<std::string> answer_;  // Unary RPCs only.
+  absl::Status broken_;
+  std::optional<JsonStream> large_;  // A message that is being sent in chunks.
   AnswerShare large_share_;
 
-  int tags_ = 0;  // In the queue, or about to be.
+  int tags_ = 0;  // Outstanding completion tags.
   bool reading_ = false;
   bool has_turn_ = false;
-  bool begun_ = false;  // The head of an answer in pieces was sent.
+  bool begun_ = false;  // The head of a chunked response was sent.
   bool finish_called_ = false;
   bool cancelled_ = false;
 

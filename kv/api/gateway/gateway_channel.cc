@@ -15,7 +15,7 @@ std::shared_ptr<grpc::Channel> GatewayChannel::Get() {
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0) return nullptr;
   grpc::ChannelArguments arguments;
   arguments.SetMaxReceiveMessageSize(-1);  // Large responses come through the ResponseHandoff.
-  arguments.SetMaxSendMessageSize(-1);     // The server refuses what is too large, with the right words.
+  arguments.SetMaxSendMessageSize(-1);     // The server enforces the limit, with etcd's error text.
   connect_(UniqueFd(ends[0]));
   channel_ = grpc::CreateCustomInsecureChannelFromFd("gateway", ends[1], arguments);
   return channel_;

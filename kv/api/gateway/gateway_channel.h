@@ -11,8 +11,7 @@
 
 namespace cairn::kv::api {
 
-// The gateway's connection to the gRPC side of its own server: a pair of sockets, made when it is needed.
-// Thread-safe.
+// The gateway's connection to its own gRPC server: a socket pair, created on demand. Thread-safe.
 class GatewayChannel {
  public:
   // Takes the server's end. Called under a lock, and not after Close().
@@ -22,7 +21,7 @@ class GatewayChannel {
 
   // Null: closed, or there are no descriptors left.
   std::shared_ptr<grpc::Channel> Get();
-  // `channel` has failed: the next Get() makes another. Calls that are on it go on.
+  // Discards a failed channel, so that the next Get() creates one. Its calls are not cancelled.
   void Drop(const std::shared_ptr<grpc::Channel>& channel);
   // No more connections are made.
   void Close();

@@ -29,7 +29,7 @@ namespace pb = google::protobuf;
 
 constexpr std::string_view kUrlPrefix = "type.googleapis.com";
 
-// The linker would leave out a file of messages that nobody mentions.
+// Keeps the linker from dropping unreferenced descriptors.
 void LinkDescriptors() {
   static_cast<void>(etcdserverpb::RangeRequest::descriptor());
   static_cast<void>(v3lockpb::LockRequest::descriptor());
@@ -39,7 +39,7 @@ void LinkDescriptors() {
 struct Types {
   const pb::Descriptor* request_type = nullptr;
   const pb::Descriptor* answer_type = nullptr;
-  std::string request;  // As URLs.
+  std::string request;  // Type URLs.
   std::string answer;
 };
 
@@ -80,10 +80,10 @@ absl::Status UnexpectedEnd() { return absl::InvalidArgumentError("unexpected EOF
 
 absl::Status NotAMessage() { return absl::InvalidArgumentError("expected a JSON object"); }
 
-// The parser's message names the place on lines of its own, which are the client's bytes.
+// The later lines of a parser error quote the client's input.
 std::string FirstLine(std::string_view text) { return std::string(text.substr(0, text.find('\n'))); }
 
-// Refuses members that nobody knows.
+// Rejects unknown fields.
 absl::StatusOr<std::string> Encode(const Types& types, std::string_view json) {
   pb::io::ArrayInputStream in(json.data(), static_cast<int>(json.size()));
   std::string bytes;
@@ -109,7 +109,7 @@ bool IsSpace(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
 constexpr int kMaxNestedObjects = 63;
 constexpr std::size_t kMaxNesting = 128;
 
-// Behind the object or array at the beginning.
+// The offset after the object or array that `text` starts with.
 absl::StatusOr<std::size_t> EndOfBrackets(std::string_view text) {
   int objects = 0;
   std::size_t depth = 0;
@@ -136,7 +136,7 @@ absl::StatusOr<std::size_t> EndOfBrackets(std::string_view text) {
   return UnexpectedEnd();
 }
 
-// What clients sent comes back in messages, so it may be anything.
+// Error messages quote client input, which may be invalid UTF-8.
 std::string Dump(const nlohmann::ordered_json& json) {
   return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
 }
@@ -144,11 +144,11 @@ std::string Dump(const nlohmann::ordered_json& json) {
 }  // namespace
 
 absl::StatusOr<grpc::ByteBuffer> RequestFromJson(MethodIndex method, std::string_view json) {
-  if (json == "null") return grpc::ByteBuffer(nullptr, 0);  // The empty message, to etcd's gateway too.
+  if (json == "null") return grpc::ByteBuffer(nullptr, 0);  // An empty message, as in etcd.
   if (!json.starts_with('{')) return NotAMessage();
   const Types& types = TypesOf(method);
   absl::StatusOr<std::string> bytes = Encode(types, json);
-  if (!bytes.ok()) {  // Perhaps only for an unknown member, or line breaks in base64.
+  if (!bytes.ok()) {  // Retry without unknown fields and line breaks in base64.
     const absl::StatusOr<std::string> pruned = WithoutUnknownMembers(json, *types.request_type);
     if (pruned.ok()) bytes = Encode(types, *pruned);
   }
@@ -158,7 +158,7 @@ absl::StatusOr<grpc::ByteBuffer> RequestFromJson(MethodIndex method, std::string
 }
 
 absl::Status AppendAnswerJson(MethodIndex method, grpc::ByteBuffer answer, std::string& out) {
-  // Bytes become a third longer, and most of a large answer is bytes.
+  // Base64 adds a third, and large responses consist mostly of bytes fields.
   out.reserve(out.size() + answer.Length() + answer.Length() / 2 + 256);
   grpc::ProtoBufferReader in(&answer);
   return Decode(TypesOf(method).answer, in, out);
@@ -178,7 +178,7 @@ absl::StatusOr<std::optional<std::string_view>> JsonValues::Next() {
   if (rest_.front() == '{' || rest_.front() == '[') {
     CAIRN_ASSIGN_OR_RETURN(end, EndOfBrackets(rest_));
   } else {
-    constexpr std::string_view kNull = "null";  // No message is any other plain value.
+    constexpr std::string_view kNull = "null";  // The only scalar that denotes a message.
     if (!rest_.starts_with(kNull)) return NotAMessage();
     end = kNull.size();
   }

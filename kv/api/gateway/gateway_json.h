@@ -13,14 +13,14 @@
 
 namespace cairn::kv::api {
 
-// Between the messages of an RPC and their JSON, as etcd's gateway has it: proto names in answers, 64-bit
-// numbers as strings, defaults left out; requests may also use lowerCamelCase and plain numbers, and members
-// that nobody knows are ignored. Thread-safe.
+// Converts between protobuf and JSON like etcd's gateway. Responses use proto field names, print 64-bit
+// numbers as strings and omit defaults. Requests may also use lowerCamelCase and plain numbers; unknown
+// fields are ignored. Thread-safe.
 
-// InvalidArgument if `json` is not such a message.
+// InvalidArgument if `json` is not a request of `method`.
 absl::StatusOr<grpc::ByteBuffer> RequestFromJson(MethodIndex method, std::string_view json);
 
-// Appends the JSON of an answer to `out`.
+// Appends the JSON of a response to `out`.
 absl::Status AppendAnswerJson(MethodIndex method, grpc::ByteBuffer answer, std::string& out);
 
 // The same for any encoded message.
@@ -28,13 +28,13 @@ absl::Status AppendMessageJson(const google::protobuf::Descriptor& type, std::st
                                std::string& out);
 const google::protobuf::Descriptor& AnswerTypeOf(MethodIndex method);
 
-// The JSON values of a request's body, one after the other.
+// Splits a request body into its top-level JSON values.
 class JsonValues {
  public:
   explicit JsonValues(std::string_view text) : rest_(text) {}
 
-  // Nothing at the end. InvalidArgument if what follows does not begin or not end as a value; its inside is
-  // not looked at.
+  // Returns nullopt at the end, and InvalidArgument if the next value cannot be delimited. Does not validate
+  // the value's content.
   absl::StatusOr<std::optional<std::string_view>> Next();
 
  private:
@@ -43,7 +43,7 @@ class JsonValues {
 
 int HttpStatusOf(absl::StatusCode code);
 
-// The body of a refusal: both what etcd 3.5 and what 3.6 has.
+// The body of an error response, with the fields of both etcd 3.5 and 3.6.
 std::string ErrorJson(const absl::Status& status);
 // The last line of a stream that ends with an error.
 std::string StreamErrorJson(const absl::Status& status);

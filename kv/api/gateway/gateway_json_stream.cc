@@ -138,7 +138,7 @@ std::optional<std::uint64_t> JsonStream::ReadVarint(std::string& encoded) {
   return wire::TakeVarint(varint);
 }
 
-// REQUIRES: the message has so many more.
+// REQUIRES: at least `bytes` remain.
 void JsonStream::Read(std::size_t bytes, std::string& out) {
   position_ += bytes;
   while (bytes > 0) {

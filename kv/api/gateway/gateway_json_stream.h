@@ -37,7 +37,7 @@ class JsonStream {
   struct FieldHead {
     int number = 0;
     std::string encoded;     // With the value, if that is a varint.
-    std::size_t length = 0;  // Of what follows.
+    std::size_t length = 0;  // Bytes that follow the head.
   };
 
   absl::Status Step(std::string& out);
@@ -56,7 +56,7 @@ class JsonStream {
   bool begun_ = false;
   std::vector<OpenMessage> open_;  // The outermost first.
   std::optional<FieldHead> head_;  // Read, and not converted yet.
-  std::size_t base64_left_ = 0;    // Of a large bytes field.
+  std::size_t base64_left_ = 0;    // Unconverted bytes of a large bytes field.
 };
 
 }  // namespace cairn::kv::api

@@ -7,11 +7,11 @@
 
 namespace cairn::kv::api {
 
-// Where etcd's JSON gateway has the RPCs: below /v3, /v3beta and /v3alpha, which mean the same.
+// Whether `path` is below one of the gateway's equivalent prefixes: /v3, /v3beta and /v3alpha.
 
 [[nodiscard]] bool IsGatewayPath(std::string_view path);
 
-// Nothing: there is no such path, or no RPC there.
+// The RPC served at `path`, if any.
 std::optional<MethodIndex> FindGatewayMethod(std::string_view path);
 
 }  // namespace cairn::kv::api

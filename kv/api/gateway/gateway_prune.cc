@@ -7,9 +7,9 @@ namespace cairn::kv::api {
 namespace {
 
 namespace pb = google::protobuf;
-using Json = nlohmann::json;  // Not the ordered one: that looks at all members to find or remove one.
+using Json = nlohmann::json;  // ordered_json needs linear time to find or erase a field.
 
-constexpr int kMaxDepth = 100;  // Of messages, as protobuf's parser has it.
+constexpr int kMaxDepth = 100;  // protobuf's limit on message nesting.
 
 const pb::FieldDescriptor* FindField(const pb::Descriptor& message, const std::string& name) {
   for (int i = 0; i < message.field_count(); ++i) {
@@ -19,8 +19,8 @@ const pb::FieldDescriptor* FindField(const pb::Descriptor& message, const std::s
   return nullptr;
 }
 
-// False if it is too deep, or has a structure where there is a plain value; what is left can be walked
-// without fear for the stack.
+// Returns false if `json` is too deep, or has a structure in place of a scalar. So the result's depth is
+// bounded.
 // NOLINTNEXTLINE(misc-no-recursion): kMaxDepth bounds it.
 bool Prune(Json& json, const pb::Descriptor& message, int depth) {
   if (json.is_null()) return true;

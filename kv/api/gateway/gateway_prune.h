@@ -8,9 +8,9 @@
 
 namespace cairn::kv::api {
 
-// `json` without the members that `message` does not have. etcd's gateway overlooks those, but refuses names
-// of enums that do not exist; protobuf's parser does both or neither, and an overlooked name would make
-// another request of it. InvalidArgument if `json` cannot be a `message`.
+// Returns `json` without the fields that `message` lacks. etcd's gateway ignores unknown fields but rejects
+// unknown enum names. protobuf's parser ignores both or neither, and ignoring an enum name would change the
+// request. InvalidArgument if `json` does not fit `message`.
 absl::StatusOr<std::string> WithoutUnknownMembers(std::string_view json,
                                                   const google::protobuf::Descriptor& message);
 

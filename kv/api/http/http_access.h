@@ -7,17 +7,15 @@
 
 namespace cairn::kv::api {
 
-// What browsers may do here, as etcd's --host-whitelist and --cors say. Both are lists of exact texts; "*"
-// among them is anything.
+// The browser access policy of --host-whitelist and --cors. Entries match exactly; "*" matches anything.
 struct HttpAccess {
   std::vector<std::string> hosts = {"*"};    // Names or addresses, without ports.
   std::vector<std::string> origins = {"*"};  // As in http://example.com:8080.
 
-  // Whether the request calls us by a name that we have. A page whose own name was made to mean this machine
-  // (DNS rebinding, CVE-2018-5702) calls us by that one.
+  // Checks the Host header, to prevent DNS rebinding (CVE-2018-5702).
   [[nodiscard]] bool AllowsHost(const HttpRequest& request) const;
 
-  // Whose pages may read the answer, for Access-Control-Allow-Origin. Empty: nobody's but ours.
+  // The value of Access-Control-Allow-Origin; empty if the origin is not allowed.
   [[nodiscard]] std::string AllowedOrigin(const HttpRequest& request) const;
 };
 

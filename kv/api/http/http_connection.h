@@ -81,7 +81,7 @@ class HttpConnection final : public HttpExchange::Sink,
   void ReserveBody();
   [[nodiscard]] bool MayReadMoreBody();
   void PollAfter(std::chrono::milliseconds pause);
-  // After either, the connection closes with the response. RefuseBody() leaves the response to the handler.
+  // After either, the connection closes with the response. RejectBody() leaves the response to the handler.
   void Refuse(int status);
   void RefuseBody();
   void CallHandler();

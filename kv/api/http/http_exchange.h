@@ -18,13 +18,13 @@ class HttpInbox;
 // The body of a request, for handlers that asked for it. Its bytes count in the server's budget until it is
 // destroyed.
 struct HttpBody {
-  bool too_large = false;  // Not read; the connection ends with the answer.
+  bool too_large = false;  // The body was not read; the connection closes after the response.
   std::string bytes;
   std::shared_ptr<void> reservation = nullptr;
 };
 
-// The answer to one request: Respond() once, or Begin(), any number of Write()s and End(). A handle, from
-// any thread; may outlive connection and server, and then does nothing.
+// A handle for responding to one request: call Respond() once, or Begin(), any number of Write()s and End().
+// Usable from any thread. May outlive the connection and the server, and then does nothing.
 class HttpExchange {
  public:
   // Receives the calls of an exchange, on the server's thread.
@@ -43,15 +43,15 @@ class HttpExchange {
   HttpExchange(std::shared_ptr<HttpInbox> inbox, std::weak_ptr<Sink> connection, std::uint64_t request_number)
       : inbox_(std::move(inbox)), connection_(std::move(connection)), request_number_(request_number) {}
 
-  // In the handler only, before the answer: there is no deadline for it any more. `on_gone` is called on
-  // the server's thread if the client goes before it is complete.
+  // Exempts a long-running request from the handler timeout and the connection limit. `on_disconnect` runs on
+  // the server's thread if the client disconnects early. REQUIRES: called in the handler, before responding.
   void TakeOver(absl::AnyInvocable<void()> on_gone) const;
 
   void Respond(HttpResponse response) const;
-  // The head of an answer in pieces; `head.body` is not sent.
+  // Starts a chunked response; `head.body` is ignored.
   void Begin(HttpResponse head) const;
-  // One piece, which is a chunk of its own. `on_written` is called on the server's thread when the kernel
-  // has taken all of it; the next piece must wait for that.
+  // Writes one chunk. `on_written` runs on the server's thread once the kernel has accepted all of it; the
+  // next Write() must wait for that.
   void Write(std::string piece, std::shared_ptr<const void> keep,
              absl::AnyInvocable<void()> on_written) const;
   void End(std::string last_piece) const;

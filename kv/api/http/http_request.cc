@@ -12,7 +12,7 @@ int HexDigit(char c) {
   return -1;
 }
 
-// A broken escape stands for itself.
+// A malformed escape is kept literally.
 std::string PercentDecode(std::string_view text) {
   std::string decoded;
   decoded.reserve(text.size());
@@ -42,7 +42,7 @@ std::string_view Next(std::string_view& rest, std::string_view separator) {
 }  // namespace
 
 void ParseHttpTarget(std::string_view target, HttpRequest& request) {
-  // An absolute target ("http://host/path") is what proxies get; clients of proxies send it too.
+  // Clients configured for a proxy send the absolute form, "http://host/path".
   if (const std::size_t scheme = target.find("://"); scheme != std::string_view::npos && target[0] != '/') {
     const std::size_t slash = target.find('/', scheme + 3);
     target = slash == std::string_view::npos ? std::string_view("/") : target.substr(slash);

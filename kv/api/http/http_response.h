@@ -10,25 +10,26 @@
 
 namespace cairn::kv::api {
 
+// A handler's response, before encoding.
 struct HttpResponse {
   int status = 200;
   std::string content_type = "text/plain; charset=utf-8";
   std::string body;
   std::vector<std::pair<std::string, std::string>> headers;
-  // Let go of when the answer has left, or nobody wants it any more.
+  // Released when the response has been written or discarded.
   std::shared_ptr<const void> keep = nullptr;
 };
 
 std::string_view HttpReason(int status);
 
-// How the end of a body is told.
+// How the end of a response body is signalled.
 enum class HttpFraming : std::uint8_t {
   kLength,   // By Content-Length.
-  kChunked,  // Pieces that say how long they are.
-  kClose,    // By the end of the connection: for clients that know no chunks.
+  kChunked,  // By chunked transfer encoding.
+  kClose,    // By closing the connection, for HTTP/1.0.
 };
 
-// What a request determines about its response.
+// The properties of a response that depend on its request.
 struct HttpResponseContext {
   bool http_1_1 = true;
   bool keep_alive = false;

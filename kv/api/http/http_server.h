@@ -14,22 +14,21 @@
 
 namespace cairn::kv::api {
 
-// An HTTP/1.1 server on one Asio thread. It does not listen: connections come from the acceptor. Everything
-// is bounded: connections, bytes and time per request; what exceeds a bound is refused or closed.
+// An HTTP/1.1 server on one Asio thread. It does not listen: connections come from the acceptor. Connections,
+// bytes and time per request are bounded; exceeding a limit rejects the request or closes the connection.
 //
-// Most requests are probes, asked for by hand or by Prometheus, and are answered at once. A handler may take
-// over an exchange that lasts: its connection has a place of its own, so that probes are never refused
-// because of it, and nobody else ends it.
+// Most requests are short probes. A handler may take over a long-running exchange, whose connection then
+// neither displaces probes nor is evicted.
 class HttpServer {
  public:
   using Exchange = HttpExchange;
   using Options = HttpOptions;
 
-  // Takes the answer to one request, once, from any thread. May outlive connection and server.
+  // Sends the response to one request. Call once, from any thread. May outlive connection and server.
   using Respond = absl::AnyInvocable<void(HttpResponse)>;
 
   HttpServer(HttpOptions options, HttpHandler handler);
-  ~HttpServer();  // Stops.
+  ~HttpServer();  // Calls Stop().
 
   // Takes a connected stream socket of any family, and what has been read from it. Thread-safe.
   void Add(UniqueFd socket, std::string first_bytes);
@@ -37,7 +36,7 @@ class HttpServer {
   // copies of it may outlive the server.
   using Post = std::function<void(absl::AnyInvocable<void()> job)>;
   [[nodiscard]] Post poster() const;
-  // Gives the answers that are being written a moment, closes all connections and joins. May be called again.
+  // Waits briefly for responses being written, closes all connections and joins the thread. Idempotent.
   void Stop();
 
  private:

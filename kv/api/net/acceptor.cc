@@ -31,7 +31,7 @@ absl::Status SystemError(const std::string& what, int error) {
   return absl::UnavailableError(what + ": " + ErrnoText(error));
 }
 
-// False if the kernel has no room (errno).
+// Returns false and sets errno on failure.
 [[nodiscard]] bool Watch(int epoll, int fd) {
   epoll_event event{};
   event.events = EPOLLIN;
@@ -58,7 +58,7 @@ void SetTcpOptions(int fd) {
   ::setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
 }
 
-// A listening socket, or the errno that kept us from one.
+// A listening socket, or an errno.
 struct ListenResult {
   UniqueFd socket;
   int error = 0;
@@ -72,7 +72,7 @@ ListenResult ListenOn(const addrinfo& address) {
   // Restarting must not wait for the old process's connections to leave TIME_WAIT.
   ::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
   if (address.ai_family == AF_INET6) {
-    const int off = 0;  // All interfaces of both families, where the address says so.
+    const int off = 0;  // Makes the wildcard address dual-stack.
     ::setsockopt(socket.get(), IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
   }
   if (::bind(socket.get(), address.ai_addr, address.ai_addrlen) != 0) return {.socket = {}, .error = errno};
@@ -130,8 +130,8 @@ absl::Status Acceptor::BindOne(const ListenAddress& address) {
     return absl::UnavailableError("cannot listen on " + name + ": " + ::gai_strerror(resolved));
   }
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> addresses(found, &::freeaddrinfo);
-  // The wildcard resolves to 0.0.0.0 and ::; the second accepts both families where the machine has IPv6.
-  // A host name is bound on its first address that can be.
+  // The wildcard resolves to 0.0.0.0 and ::; prefer the latter, which is dual-stack. A host name uses its
+  // first address that can be bound.
   int error = 0;
   for (const bool want_ipv6 : {address.host.empty(), !address.host.empty()}) {
     for (const addrinfo* one = addresses.get(); one != nullptr; one = one->ai_next) {
@@ -143,7 +143,7 @@ absl::Status Acceptor::BindOne(const ListenAddress& address) {
         return absl::OkStatus();
       }
       error = result.error;
-      // On another address, this server would share its clients with whatever has the port.
+      // Falling back to another address would split the clients between two processes.
       if (error == EADDRINUSE && !address.host.empty()) return SystemError("cannot listen on " + name, error);
     }
   }
@@ -193,7 +193,7 @@ void Acceptor::SetListening(bool on) {
     if (!on) {
       ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, listener.get(), nullptr);
     } else if (!Watch(epoll_.get(), listener.get()) && errno != EEXIST) {
-      listening_ = false;  // Tried again later; those that are watched already stay so.
+      listening_ = false;  // Retried later; registered listeners stay registered.
       resume_at_ = Clock::now() + kOutOfDescriptorsPause;
     }
   }
@@ -245,8 +245,7 @@ void Acceptor::AcceptAll(std::size_t listener) {
     if (errno == EINTR || errno == ECONNABORTED) continue;
     if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
       if (options_.on_exhausted) options_.on_exhausted(ErrnoText(errno));
-      // The connection stays in the backlog and would wake us for ever: look again a little later, when
-      // others may have been closed.
+      // The connection stays in the backlog, so epoll would spin. Pause until descriptors may be free again.
       SetListening(false);
       resume_at_ = Clock::now() + kOutOfDescriptorsPause;
     }
@@ -260,7 +259,7 @@ void Acceptor::Admit(const ListenAddress& listener, UniqueFd socket) {
     return relays_[next_relay_++ % relays_.size()]->Add(listener, std::move(socket));
   if (half_open_.size() >= options_.max_half_open) Take(half_open_.begin());
   const int fd = socket.get();
-  if (!Watch(epoll_.get(), fd)) return;  // Closes it; the others live.
+  if (!Watch(epoll_.get(), fd)) return;  // Closes only this connection.
   half_open_.push_back({.listener = &listener,
                         .socket = std::move(socket),
                         .bytes = {},
@@ -290,7 +289,7 @@ void Acceptor::ReadFirstBytes(int fd) {
   Deliver(*ready.listener, protocol, std::move(ready.socket), std::move(ready.bytes));
 }
 
-// A socket that nobody takes is closed on leaving.
+// Closes the socket if the listener does not serve its protocol.
 void Acceptor::Deliver(const ListenAddress& listener, Protocol protocol, UniqueFd socket,
                        std::string first_bytes) {
   const absl::MutexLock lock(&deliver_mu_);

@@ -23,19 +23,18 @@
 
 namespace cairn::kv::api {
 
-// The listening sockets of the client or peer port. One thread accepts, reads the first bytes of each
-// connection and hands it on to whoever speaks its protocol, together with what was read. Connections that
-// stay silent are closed after a deadline; when there are too many of those, the oldest is closed first, so
-// that a flood of silent connections cannot keep out a client that speaks. A connection to a TLS listener
-// goes through a TlsRelay, which does the same with the decrypted bytes.
+// The listening sockets of the client or peer port. One thread accepts connections, detects their protocol,
+// and passes each to its server with the bytes read so far. Until then a connection is "half-open": it has a
+// deadline, and at the limit the oldest is closed, so that a flood of idle connections cannot lock clients
+// out. TLS connections go through a TlsRelay, which does the same after decryption.
 class Acceptor {
  public:
   struct Options {
     std::vector<ListenAddress> listen;
     std::size_t max_half_open = 1024;
     std::chrono::milliseconds half_open_deadline = std::chrono::seconds(10);
-    // A connection whose descriptor would have this number or a greater one is closed at once: what is above
-    // belongs to the log, the store and the other members.
+    // A connection whose descriptor is at least this number is closed at once. The remaining descriptors are
+    // reserved for the log, the store and the peers.
     int max_descriptor = std::numeric_limits<int>::max();
     std::size_t tls_threads = 1;
     // Called on the acceptor's thread whenever descriptors or memory do not suffice for a connection.
@@ -47,14 +46,13 @@ class Acceptor {
   // Binds all addresses. Unavailable, with address and reason, if one cannot be bound.
   static absl::StatusOr<std::unique_ptr<Acceptor>> Bind(Options options);
 
-  ~Acceptor();  // Stops.
+  ~Acceptor();  // Calls Stop().
 
   // Starts accepting. Once.
   void Start(Receiver http2, Receiver http1);
   // Closes the sockets and joins the thread; no receiver is called afterwards. May be called again.
   void Stop();
-  // Closes the TLS connections after what was written to them, waiting until `deadline` at most.
-  // REQUIRES: Stop().
+  // Flushes and closes the TLS connections, waiting until `deadline` at most. REQUIRES: Stop().
   void CloseTlsConnections(std::chrono::steady_clock::time_point deadline);
 
   // kUnixSocketPort for a unix socket.
@@ -94,17 +92,17 @@ class Acceptor {
   Receiver http1_;
   std::thread thread_;
 
-  // The thread's own. In order of arrival, which is the order of deadlines.
+  // Used on the acceptor's thread only. In order of arrival, and thus of deadlines.
   std::list<HalfOpen> half_open_;
   std::unordered_map<int, std::list<HalfOpen>::iterator> by_fd_;
-  Clock::time_point resume_at_{};  // Out of descriptors: accept again then.
+  Clock::time_point resume_at_{};  // When to accept again after running out of descriptors.
   bool listening_ = false;
   std::atomic<std::size_t> half_open_count_{0};
 
   absl::Mutex deliver_mu_;  // Held while a receiver runs, so that Stop() waits for it.
   bool stopped_ ABSL_GUARDED_BY(deliver_mu_) = false;
   std::size_t next_relay_ = 0;
-  std::vector<std::unique_ptr<TlsRelay>> relays_;  // Last: their threads use what is above.
+  std::vector<std::unique_ptr<TlsRelay>> relays_;  // Last, since their threads use the other fields.
 };
 
 }  // namespace cairn::kv::api

@@ -5,9 +5,9 @@
 
 namespace cairn::kv::api {
 
-// Runs a network thread as SCHED_BATCH while many requests are in flight. Where all cores are busy, the
-// thread then no longer preempts whoever sends it a packet, and handles many packets per wake-up. With few
-// requests in flight, that wait would only add latency. Belongs to the thread that constructs it.
+// Runs a network thread as SCHED_BATCH while many requests are in flight. If all cores are busy, the thread
+// then no longer preempts the sender of a packet, and handles many packets per wake-up. With few requests in
+// flight, that wait would only add latency. Belongs to the thread that constructs it.
 class BatchScheduling {
  public:
   using Clock = std::chrono::steady_clock;

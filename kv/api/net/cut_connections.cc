@@ -28,16 +28,16 @@ std::optional<std::uint16_t> LocalPort(int fd) {
   return std::nullopt;
 }
 
-// Not a socket that listens: shutdown() would end that, and whoever has it did not ask for it.
+// Excludes listening sockets, which shutdown() would disable.
 bool IsConnected(int fd) {
   sockaddr_storage peer{};
   socklen_t length = sizeof(peer);
   return ::getpeername(fd, reinterpret_cast<sockaddr*>(&peer), &length) == 0;
 }
 
-// How many of the connections to `ports` are `counted(descriptor)`. The descriptor is gRPC's, which may close
-// it at this moment, and another may get its number: a file, which shutdown() does not touch, or a connection
-// to another member, which is made anew.
+// Counts the connections on `ports` for which `counted(descriptor)` is true. gRPC may close a descriptor
+// concurrently, and its number may be reused. That is harmless: shutdown() ignores files, and a peer
+// connection reconnects.
 template <typename Counted>
 std::size_t CountConnections(const std::vector<std::uint16_t>& ports, Counted&& counted) {
   std::size_t connections = 0;

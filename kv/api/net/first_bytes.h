@@ -6,10 +6,9 @@
 
 namespace cairn::kv::api {
 
-// What a client speaks, judged by what it sent first. Clients of both protocols speak before the server does,
-// so nobody waits for us.
+// A connection's protocol, detected from its first bytes. In both protocols the client sends first.
 enum class Protocol : std::uint8_t {
-  kNeedMore,  // Every protocol we know is still possible; never for kFirstBytesNeeded bytes or more.
+  kNeedMore,  // Undecided; only with fewer than kFirstBytesNeeded bytes.
   kHttp2,     // The whole connection preface (RFC 9113, 3.4) is there.
   kHttp1,     // A request method and the space after it, possibly after empty lines.
   kUnknown,   // Neither: TLS, another protocol, noise.

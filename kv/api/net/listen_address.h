@@ -14,6 +14,7 @@ namespace api {
 class TlsClients;
 }
 
+// One listener: its address, TLS credentials and protocols.
 struct ListenAddress {
   std::string host;                            // A name or a literal address; empty: all interfaces.
   std::uint16_t port = 0;                      // 0: any free one (see ApiServer::ports()).
@@ -21,7 +22,7 @@ struct ListenAddress {
   bool serves_grpc = true;
   bool serves_http = true;
   api::TlsClients* tls_clients = nullptr;  // Where its gRPC clients are registered, if anywhere.
-  std::string path{};                      // Of a unix socket, in place of host and port.
+  std::string path{};                      // A unix socket's path, in place of host and port.
 };
 
 }  // namespace cairn::kv

@@ -13,14 +13,14 @@
 
 namespace cairn::kv::api {
 
-// Who is behind each connection that the TLS relay has handed to gRPC. gRPC tells a call only its peer's
-// socket address, so the relay binds its end of the socket pair to a random name. Nothing that a client sends
-// takes part in the lookup. Thread-safe.
+// Maps each connection that the TLS relay passed to gRPC to its client's identity. gRPC exposes only a call's
+// peer address, so the relay binds its end of the socket pair to a random name. The lookup uses no client
+// input. Thread-safe.
 class TlsClients {
  public:
   struct Client {
     std::string address;
-    std::optional<std::string> common_name;  // Nothing: it has no verified certificate.
+    std::optional<std::string> common_name;  // Empty without a verified certificate.
   };
   // The client is known while a copy of this lives.
   using Registration = std::shared_ptr<const void>;
@@ -31,7 +31,7 @@ class TlsClients {
   // namespace it can take a registered name. Such a client is disconnected, and Find() never identifies it.
   // REQUIRES: `hand_over` reads the peer's address before it returns, if ever, and does not call this object.
   void HandOverAnonymous(UniqueFd socket, absl::FunctionRef<void(UniqueFd)> hand_over);
-  // By grpc::ServerContext::peer().
+  // `peer` is the result of grpc::ServerContext::peer().
   [[nodiscard]] std::optional<Client> Find(const std::string& peer) const;
 
  private:

@@ -16,7 +16,7 @@
 namespace cairn::kv::api {
 namespace {
 
-// For a client to take what is left after the server has closed.
+// Time for a client to read the remaining output after the server has closed.
 constexpr std::chrono::seconds kFlushTimeout{30};
 // For a client to close its side after we have closed ours.
 constexpr std::chrono::seconds kLingerTimeout{5};
@@ -39,7 +39,7 @@ TlsConnection::TlsConnection(Host& host, const ListenAddress& listener, UniqueFd
     return;
   }
   if (!listener.path.empty()) {
-    address_ = "127.0.0.1";  // What the certificate of a peer on this host has to match.
+    address_ = "127.0.0.1";  // A local peer's certificate must match this address.
     peer_ = "unix:" + listener.path;
     return;
   }
@@ -114,7 +114,7 @@ void TlsConnection::CheckAddress() {
   if (!names.has_hosts() || tls::NamesHost(*leaf, address_)) return Detect();
   if (!names.dns.empty()) {
     if (tls::MatchesHostsFile(names.dns, address_)) return Detect();
-    // Side by side, since a name server may be silent about one zone only.
+    // In parallel, since a name server may time out for one zone only.
     for (const Host::Lookup kind : {&tls::MatchesForwardLookup, &tls::MatchesReverseLookup}) {
       std::shared_future<bool> lookup = host_->Resolve(kind, names.dns, address_);
       if (lookup.valid()) lookups_.push_back(std::move(lookup));

@@ -42,7 +42,7 @@ class TlsConnection {
   TlsConnection(const TlsConnection&) = delete;
   TlsConnection& operator=(const TlsConnection&) = delete;
 
-  // With the events of level-triggered epoll.
+  // `events` come from level-triggered epoll.
   void OnClientReady(std::uint32_t events);
   void OnServerReady(std::uint32_t events);
   void Tick(Clock::time_point now);  // Timeouts and finished lookups.
@@ -82,7 +82,7 @@ class TlsConnection {
   TlsClients::Registration registration_;
   std::string address_;                                  // The client's IP address.
   std::string peer_;                                     // With its port.
-  std::shared_ptr<const tls::Credentials> credentials_;  // That the client was last checked against.
+  std::shared_ptr<const tls::Credentials> credentials_;  // Used in the client's last verification.
   tls::HandshakeState handshake_{.serves_http = listener_.serves_http};
   tls::Owned<SSL> session_;
   std::vector<std::shared_future<bool>> lookups_;  // One match suffices.

@@ -253,7 +253,7 @@ class ConnectionLoop final : private TlsConnection::Host {
   Adopted adopted_ ABSL_GUARDED_BY(mu_);
   std::optional<Clock::time_point> end_at_ ABSL_GUARDED_BY(mu_);
 
-  // The thread's own.
+  // Used on the loop's thread only.
   Entries entries_;
   std::set<std::uint64_t> queued_;  // Ids of unstarted connections that have input.
   std::uint64_t next_id_ = 1;

@@ -33,8 +33,7 @@ class TlsRelay {
 
   // Thread-safe. `listener` outlives the relay.
   virtual void Add(const ListenAddress& listener, UniqueFd socket) = 0;
-  // Begins to close every connection after what its server has written, until `deadline` at the latest.
-  // From one thread at a time.
+  // Starts flushing and closing all connections, until `deadline` at the latest. One thread at a time.
   virtual void Drain(std::chrono::steady_clock::time_point deadline) = 0;
 };
 

@@ -8,8 +8,8 @@
 
 namespace cairn::kv::api {
 
-// A non-blocking socket that listens at `path`. It replaces a socket file on which nobody listens, and
-// nothing else. Unavailable if the path is taken.
+// Returns a non-blocking socket that listens at `path`, replacing a stale socket file but no other file.
+// Unavailable if the path is in use.
 absl::StatusOr<UniqueFd> ListenOnUnixSocket(const std::string& path, int backlog);
 
 }  // namespace cairn::kv::api

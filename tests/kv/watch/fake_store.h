@@ -16,7 +16,7 @@
 
 namespace cairn::kv {
 
-// One change of a revision as a test writes it; no value deletes.
+// A put, or a delete if there is no value.
 struct Change {
   std::string key;
   std::optional<std::string> value;
@@ -34,12 +34,12 @@ class FakeStore final : public Reader {
   Revision Delete(std::string key) { return Commit({{std::move(key), std::nullopt}}); }
   void Compact(Revision revision);
 
-  // Revisions become readable but are not fed until ReleaseFeed(): the moment between the two.
+  // Revisions become readable but are not fed until ReleaseFeed().
   void HoldFeed() { held_ = true; }
   void ReleaseFeed();
   // From now on, revisions of more than `events` changes are fed without them, but with their keys' range.
   void LimitFed(std::size_t events) { fed_limit_ = events; }
-  // What is held is never fed: a snapshot came instead.
+  // Simulates a snapshot: the held revisions are never fed.
   void ReplaceState();
 
   Revision current_revision() const override;
@@ -63,8 +63,8 @@ class FakeStore final : public Reader {
   std::vector<std::shared_ptr<const RevisionEvents>> Everything() const;
 
   std::atomic<int> history_reads{0};
-  std::atomic<std::size_t> history_events{0};        // Brought by them.
-  std::atomic<std::size_t> largest_history_read{0};  // In bytes looked at.
+  std::atomic<std::size_t> history_events{0};        // Returned by those reads.
+  std::atomic<std::size_t> largest_history_read{0};  // In bytes scanned.
   std::atomic<int> record_reads{0};
   // The next reads of the history fail with this.
   absl::Status history_error;
@@ -82,7 +82,7 @@ class FakeStore final : public Reader {
   std::vector<std::shared_ptr<const RevisionEvents>> unfed_;
 
   mutable absl::Mutex mu_;
-  std::vector<std::shared_ptr<const RevisionEvents>> revisions_;  // That of revision 2 first.
+  std::vector<std::shared_ptr<const RevisionEvents>> revisions_;  // Starts at revision 2.
   std::map<std::string, Live> live_;
   std::map<RevisionId, Payload> records_;
   Revision compacted_ = kNeverCompacted;

@@ -33,7 +33,7 @@ struct WatchSpec {
   bool no_delete = false;
 };
 
-// A stream as a transport drives it.
+// Drives a stream as a transport would.
 class TestClient {
  public:
   explicit TestClient(Hub& hub) : stream_(hub.OpenStream([this] { ++wakes_; })) {}
@@ -48,7 +48,7 @@ class TestClient {
 
   // The next response; nothing if there is none now.
   std::optional<etcdserverpb::WatchResponse> Take();
-  // Describe() of everything there is.
+  // Takes and describes all available responses.
   std::vector<std::string> TakeAll();
 
   [[nodiscard]] int wakes() const { return wakes_; }

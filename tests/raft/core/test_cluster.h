@@ -17,7 +17,7 @@
 
 namespace cairn::raft {
 
-// A snapshot on its way; its content is `meta`, which is all that a core sees of it.
+// A snapshot in flight. A core sees only its `meta`.
 struct SnapshotTransit {
   NodeId from;
   NodeId to;
@@ -40,7 +40,7 @@ class TestCluster {
   [[nodiscard]] std::vector<NodeId> ids() const;
   [[nodiscard]] const ClusterInvariants& invariants() const { return invariants_; }
 
-  // Takes what the core of `id` wants done, until it wants nothing more, and checks everything.
+  // Performs all outputs of member `id`, and checks the invariants.
   void Collect(NodeId id);
 
   // Messages in flight, oldest first.
@@ -49,7 +49,7 @@ class TestCluster {
 
   // Hands a message that was taken out of the network to its receiver; lost if that is down or cut off.
   void Deliver(Envelope envelope);
-  // The transfer ends: as a whole, or (false) broken. The sender is told either way.
+  // Completes or fails the transfer, and reports the result to the sender.
   void FinishSnapshot(const SnapshotTransit& transit, bool arrived);
 
   // Links are one-way.
@@ -65,8 +65,8 @@ class TestCluster {
   void Crash(NodeId id, std::size_t kept_writes);
   void Restart(NodeId id, std::uint64_t seed);
 
-  // Everything that can happen without time passing happens, until nothing can: disks, state machines,
-  // snapshots, messages. Members for which `frozen_disk` says so keep their writes waiting.
+  // Runs disks, state machines, snapshots and messages until idle, without ticks. Members selected by
+  // `frozen_disk` complete no writes.
   void Settle(const std::function<bool(NodeId)>& frozen_disk = [](NodeId) { return false; });
 
   // The member that leads in the highest term, if any leads.
@@ -75,7 +75,7 @@ class TestCluster {
   // Why the members of the leader's configuration do not agree yet; empty if they do.
   [[nodiscard]] std::string Disagreement();
 
-  // One line for each member, for a person who has to find out why.
+  // One line per member, for failure messages.
   [[nodiscard]] std::string Describe();
 
  private:

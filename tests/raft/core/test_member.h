@@ -12,17 +12,17 @@
 
 namespace cairn::raft {
 
-// One member without its network: a core, the disk under its log, and a state machine that counts. Everything
-// the core asks for is done only when the test says so, and a crash loses what was not.
+// A core with a fake disk and state machine. Its effects complete only on the test's command, and a crash
+// loses the incomplete ones.
 class TestMember {
  public:
-  // Starts with an empty log; `config` is the configuration it is told at birth.
+  // Starts with an empty log and the initial configuration `config`.
   TestMember(CoreOptions options, MemberConfig config);
 
-  // The state machine: how far it has applied, and what it would give a snapshot.
+  // The state machine, reduced to its snapshot metadata.
   struct Store {
     SnapshotMeta applied;  // In memory.
-    SnapshotMeta flushed;  // What a crash leaves.
+    SnapshotMeta flushed;  // Survives a crash.
   };
 
   [[nodiscard]] bool up() const { return core_ != nullptr; }
@@ -32,7 +32,7 @@ class TestMember {
   [[nodiscard]] const Store& store() const { return store_; }
   MemberInvariants& invariants() { return *invariants_; }
 
-  // Does with an output what a replica does, as far as nothing waits; returns the messages that may leave.
+  // Starts the effects of `output`, and returns the messages that can be sent now.
   std::vector<Envelope> Perform(const Output& output);
 
   // The disk completes `count` writes more; returns the messages that waited for them.
@@ -45,22 +45,22 @@ class TestMember {
   [[nodiscard]] std::size_t unapplied() const { return to_apply_.size(); }
   void Flush() { store_.flushed = store_.applied; }
 
-  // A snapshot that the core asked to install is on its way into store and log: in this order, each durable.
+  // A snapshot is installed durably in the store first, then in the log.
   [[nodiscard]] bool installing() const { return install_.has_value(); }
-  void InstallStore();  // Store yes, log not yet: a crash now leaves the store ahead.
+  void InstallStore();  // A crash after this leaves the store ahead of the log.
   void FinishInstall();
 
   // Drops the log up to `index`, on disk and in memory. REQUIRES: index <= flushed.
   void Compact(Index index);
 
-  // Power is lost. Of the writes under way the first `kept` had reached the disk.
+  // Simulates a power loss that keeps the first `kept` writes in flight.
   void Crash(std::size_t kept);
-  // Starts again from what the disk has. REQUIRES: down. `seed` is this life's.
+  // Restarts from the disk with a new seed. REQUIRES: down.
   void Restart(std::uint64_t seed);
   // The same disk and store under other options. REQUIRES: down.
   void set_options(const CoreOptions& options) { options_ = options; }
 
-  // Puts this on the disk, as if written in an earlier life. REQUIRES: down; nothing flushed.
+  // Sets the disk's content. REQUIRES: down; nothing flushed.
   void Preload(HardState hard_state, std::vector<Entry> entries);
 
   // Whether the entry survives a crash of this member now.

@@ -29,8 +29,8 @@ struct TraceArguments {
   [[nodiscard]] std::vector<std::uint64_t> Numbers(std::string_view name) const;
 };
 
-// What the commands of a trace work on: a cluster, and the text of what happened in it. Disks and state
-// machines that are not `manual` do their work at once.
+// The cluster that a trace runs on, and its printed output. Disks and state machines complete their work at
+// once unless they are `manual`.
 class TraceCluster {
  public:
   TraceCluster();
@@ -45,7 +45,7 @@ class TraceCluster {
 
   void Append(std::string_view text) { output_ += text; }
 
-  // What was said since the last call.
+  // The text printed since the last call.
   std::string TakeOutput() { return std::exchange(output_, {}); }
 
   // After each input: collects, and lets automatic disks and state machines do their work.
@@ -62,7 +62,7 @@ class TraceCluster {
   static std::optional<std::pair<NodeId, NodeId>> LinkOf(std::string_view text);
 
   std::map<std::string, std::vector<Envelope>> pockets;  // Messages held back, by name.
-  CoreOptions options;                                   // What `cluster` was told; members differ in `self`.
+  CoreOptions options;                                   // From the `cluster` command.
   ClusterTime now{1};
   std::uint64_t proposals = 0;
   std::uint64_t lives = 0;  // Seeds each restart anew.

@@ -7,7 +7,7 @@
 #include "raft/core/member_config.h"
 #include "raft/core/message.h"
 
-// How traces say things. An entry is index@term: 7@3.
+// Formatting for trace output. An entry is index@term: 7@3.
 namespace cairn::raft {
 
 std::string Describe(const EntryId& id);

@@ -5,7 +5,7 @@
 
 namespace cairn::raft {
 
-// One block of a trace: comments and commands, a line of dashes, and what was seen.
+// One block of a trace: comments and commands, a line of dashes, and the expected output.
 struct TraceBlock {
   std::vector<std::string> lines;  // Comments and commands, as written.
   std::string expected;            // Lines, each with its line feed.

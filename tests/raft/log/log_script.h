@@ -13,8 +13,7 @@
 #include "raft/log/disk.h"
 #include "raft/log/segmented_log.h"
 
-// Calls of the log as values, and what a log has to hold after them: the tests run a script, pull the plug
-// somewhere, and compare.
+// Scripts of log operations, and a model of their result. Tests crash a script and compare with the model.
 namespace cairn::raft {
 
 // Its payload is filled with bytes that depend on index, term and `salt`, so that no entry is like another.
@@ -41,30 +40,28 @@ using LogStep = std::variant<WriteStep, ReleaseStep, ResetStep, IdleStep>;
 
 absl::Status Perform(SegmentedLog& log, const LogStep& step);
 
-// What a log has to hold: kept by hand, without segments, files or checksums.
+// The expected contents of a log.
 struct LogModel {
   HardState hard_state;
-  EntryId base;                // Of the last reset.
-  std::vector<Entry> entries;  // Everything behind base, released or not.
+  EntryId base;                // Set by the last reset.
+  std::vector<Entry> entries;  // All entries after base, released or not.
   Index released;
 
   void Apply(const LogStep& step);
   [[nodiscard]] EntryId last() const { return entries.empty() ? base : entries.back().id; }
 };
 
-// Empty if `contents` is what `model` demands: all entries that were not released, perhaps some that were,
-// and nothing else; otherwise the difference in words.
+// Describes how `contents` differs from `model`; empty if it does not. Released entries are optional.
 std::string Difference(const LogModel& model, const LogContents& contents);
 
-// One entry more, and another recovery: what was `opened` and the entry are there, or the difference in
-// words.
+// Appends an entry, recovers again, and describes any difference from the expected contents.
 std::string AppendAndReopen(Disk& disk, const LogOptions& options, SegmentedLog::Opened opened);
 
 // Appends, rewrites, hard states, releases and resets, over several segments of `kScriptSegmentBytes`, with
 // batches from one small record to larger than a segment.
 inline constexpr std::uint64_t kScriptSegmentBytes = 12288;
 std::vector<LogStep> EverydayScript();
-// What a node goes on with after it recovered `model`; reaches into a new segment.
+// A script to run after recovering `model`. It starts a new segment.
 std::vector<LogStep> Continuation(const LogModel& model);
 
 }  // namespace cairn::raft

@@ -2,41 +2,38 @@
 
 #include <string>
 
-// Each of these looks for a broken promise of the log over all cases of a kind, on a simulated disk, and
-// returns the first it finds in words, or nothing. Tests expect nothing; the sabotage test, which breaks the
-// log's rules one by one, expects each rule's breaking to be found.
+// Exhaustive fault searches on a simulated disk. Each describes the first violation of the log's guarantees,
+// or returns an empty string. The sabotage run checks that they detect deliberate bugs.
 namespace cairn::raft {
 
-// The plug is pulled at every operation of a run, the disk keeps this or that of what was not synced, and
-// what comes back has to be what was acknowledged, with the step in flight or without it. Then the log goes
-// on, loses power once more, and everything acknowledged in its second life has to be there too.
+// Crashes at every operation, keeping various parts of the unsynced data. Recovery must return all
+// acknowledged steps, and may return the one in flight. The same must hold after more writes and a second
+// crash.
 std::string CrashAtEveryOperation();
-// As above, and then at every operation of the recovery and of what follows it. What an opened log has shown
-// stays.
+// Also crashes at every operation during and after recovery. Contents that Open() returned must persist.
 std::string CrashInRecoveryAfterAKill();
 std::string CrashInRecoveryAfterAnyCrash();
-// Every operation fails once. The log says so for ever, and nothing acknowledged is lost. What is shown by
-// the recovery after that, or after another one that failed as well, stays.
+// Fails every operation once. The error must be permanent and lose nothing acknowledged. Recovered contents
+// must persist, even after a failed recovery.
 std::string FailAtEveryOperation();
-// A disk of every size. What was acknowledged before it was full is there.
+// Fills disks of every size. Acknowledged writes must survive.
 std::string FillTheDisk();
 
-// A log of two segments, the last one recycled, is damaged; recovery has to report file and offset if a later
-// frame, a later segment or the mark proves that what is damaged was whole once, and to cut it otherwise.
+// Damages a log of two segments, the last one recycled. Recovery must report file and offset if a later
+// frame, segment or sync marker proves that the data was synced, and truncate it otherwise.
 std::string FlipEveryBit(bool marked);
 std::string NoiseInEverySector(bool marked);
 
-// A batch torn after each of its bytes, in a new and in a recycled segment, and a life after that.
+// Tears a batch after each byte, in a new and in a recycled segment, then keeps writing.
 std::string TearAtEveryLength();
-// Batches whose pages reach the disk in any order, one after the other at the same place. They differ in the
-// first page only: one that was cut may not come back when the next one writes the pages that it lacked.
+// Tears successive batches at one offset, persisting any subset of pages. They differ only in the first page:
+// a truncated batch must not reappear when the next writes its missing pages.
 std::string PagesOfABatchThatWasCut();
-// They differ in all pages, each of which holds whole records: a batch is not completed by those of another.
+// The same with batches that differ in every page: one batch's records must not complete another.
 std::string PagesOfAnotherBatch();
-// A whole frame of the file's earlier life stands where the next batch belongs.
+// A recycled file has an intact old frame at the next batch's offset.
 std::string OldFramesInARecycledSegment();
-// The mark was lost with the power: damage to the last batch looks like a torn tail. Documented, not hoped
-// for.
+// A known limit: if a power loss drops the sync marker, damage to the last batch looks like a torn tail.
 std::string LoseTheMark();
 
 }  // namespace cairn::raft

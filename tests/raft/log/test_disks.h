@@ -9,7 +9,7 @@
 
 namespace cairn::raft {
 
-// A directory that goes with its owner.
+// A directory that is removed on destruction.
 class TemporaryDirectory {
  public:
   TemporaryDirectory();
@@ -24,7 +24,7 @@ class TemporaryDirectory {
 
 enum class DiskKind { kSim, kPosix };
 
-// A disk of either kind; what holds for both is tested on both.
+// A simulated or real disk, for tests that run on both.
 class TestDisk {
  public:
   explicit TestDisk(DiskKind kind);
