@@ -1,4 +1,4 @@
-// cairn-torture check FILE: judges a recorded history alone.
+// cairn-torture check FILE: checks a recorded history.
 
 #include <fmt/format.h>
 
@@ -44,7 +44,7 @@ std::string_view NameOf(jepsen::Answer answer) {
   return "undecided";
 }
 
-// The form of a check in verdict.json (jepsen/README.md).
+// Formats a check as in verdict.json (docs/formats/history.md).
 std::string ToJson(const jepsen::Verdict& verdict) {
   nlohmann::ordered_json json;
   json["name"] = verdict.check;
@@ -78,7 +78,7 @@ std::string ToText(const jepsen::Verdict& verdict) {
   return text;
 }
 
-// One broken promise is a failure, whatever could not be decided beside it.
+// A violation takes precedence over undecided checks.
 ExitCode ExitCodeOf(const std::vector<jepsen::Verdict>& verdicts) {
   ExitCode code = kPassed;
   for (const jepsen::Verdict& verdict : verdicts) {

@@ -1,4 +1,4 @@
-// cairn-torture convert FILE: writes a history of ours as Jepsen's EDN to standard output.
+// cairn-torture convert FILE: writes a history.jsonl to standard output as Jepsen's EDN.
 
 #include <fmt/format.h>
 
@@ -18,7 +18,7 @@
 namespace cairn::torture {
 namespace {
 
-// Who reads EDN wants the operations of one workload: checkers judge one kind of them.
+// Extracts one workload, since external checkers handle one model at a time.
 absl::StatusOr<jepsen::History> ReadWorkload(const std::string& path, const std::string& workload) {
   CAIRN_ASSIGN_OR_RETURN(jepsen::History history, jepsen::ReadHistory(path));
   std::vector<jepsen::History> parts = jepsen::SplitByWorkload(std::move(history));

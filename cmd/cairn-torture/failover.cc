@@ -1,4 +1,4 @@
-// cairn-torture failover: how long a cluster acknowledges nothing when its leader is gone.
+// cairn-torture failover: measures write unavailability after a leader failure.
 
 #include <fmt/format.h>
 
@@ -30,9 +30,9 @@ int Failover(int argc, char** argv) {
       ->check(CLI::IsMember({"KILL", "STOP"}))
       ->capture_default_str();
   app.add_flag("--cut-off", cut_off, "partition the leader instead of signalling it")->excludes("--signal");
-  app.add_option("--max-median-ms", max_median_ms, "a longer median is a failure (default: none is)")
+  app.add_option("--max-median-ms", max_median_ms, "fail if the median is longer (default: no limit)")
       ->check(CLI::PositiveNumber);
-  app.add_option("--max-ms", max_ms, "each that takes longer is a failure (default: none is)")
+  app.add_option("--max-ms", max_ms, "fail if any failover takes longer (default: no limit)")
       ->check(CLI::PositiveNumber);
   return ParseAndRun(app, argc, argv, options, [&] {
     if (signal == "STOP") failover.blow = jepsen::Blow::kFreeze;

@@ -1,4 +1,4 @@
-// cairn-torture kills: nodes die again and again, and nothing acknowledged may be lost.
+// cairn-torture kills: kills members repeatedly and checks that no acknowledged write is lost.
 
 #include <CLI/CLI.hpp>
 

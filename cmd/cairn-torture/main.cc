@@ -1,4 +1,4 @@
-// cairn-torture: see README.md in this folder. Finds the verb and hands it the rest.
+// cairn-torture: dispatches to the verb in the first argument (docs/torture.md).
 
 #include <cairn_version.h>
 #include <fmt/format.h>

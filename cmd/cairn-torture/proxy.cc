@@ -1,4 +1,4 @@
-// cairn-torture proxy: the harness's proxies with a fixed delay, for servers that somebody else starts.
+// cairn-torture proxy: TCP proxies with a fixed delay, for externally started servers.
 
 #include <fmt/format.h>
 

@@ -174,7 +174,7 @@ absl::Status ShowRegions(const std::string& list, const std::vector<pid_t>& proc
   const absl::StatusOr<std::string> outage = MeasureOutage(regions, lost, value);
   CAIRN_RETURN_IF_ERROR(regions[lost].Signal(SIGCONT));
   CAIRN_RETURN_IF_ERROR(outage.status());
-  fmt::print("{}", *outage);  // Only now: a closed output ends the program.
+  fmt::print("{}", *outage);  // Only after SIGCONT: a closed stdout ends the program.
   CAIRN_ASSIGN_OR_RETURN(const double back,
                          TimeWithRetries([&] { return regions[lost].ReadLinearizable(value); }));
   fmt::print("\nregion {} is back, and read the value {} after {:.0f} ms\n", lost + 1, value, back);

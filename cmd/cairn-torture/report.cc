@@ -1,4 +1,4 @@
-// cairn-torture report DIR: what a person reads about a run.
+// cairn-torture report DIR: writes the summary and the HTML report of a run.
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-// cairn-torture run: tortures a cluster, and says whether every answer was right.
+// cairn-torture run: injects faults into a cluster under load and checks the history.
 
 #include <fmt/format.h>
 

@@ -21,7 +21,7 @@
 namespace cairn::torture {
 namespace {
 
-// The one that was built or installed with this program.
+// The default server: the system's etcd, or the cairnd next to this program.
 std::string ServerOf(const std::string& target) {
   if (target == "etcd") return "/usr/bin/etcd";
   std::error_code error;

@@ -8,17 +8,17 @@
 
 namespace cairn::torture {
 
-// What the verbs have in common that start a cluster.
+// Flags and entry point shared by the verbs that start a cluster.
 
-// --target, --server, --server-flags, --nodes, --seed, --out, --keep. `options` outlives `app`, and its seed
-// is another one each time unless it is given.
+// Adds --target, --server, --nodes, --seed, --out and related flags. The default seed is random. `options`
+// must outlive `app`.
 void AddServerFlags(CLI::App& app, jepsen::RunOptions& options);
 
-// For a verb that brings the only fault itself: a client each for registers and watches, and no nemesis.
+// Defaults for a verb that injects its own fault: one register and one watch client per member.
 jepsen::RunOptions OptionsWithoutNemesis();
 
-// Parses the flags, lets `take` put into `options` what they could not, runs it, prints the verdict in one
-// line, and returns the exit code.
+// Parses the flags, calls `after_parse` to complete `options`, performs the run and prints its verdict.
+// Returns the exit code.
 int ParseAndRun(
     CLI::App& app, int argc, char** argv, jepsen::RunOptions& options,
     absl::FunctionRef<void()> take = [] {});

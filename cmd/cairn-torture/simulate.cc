@@ -1,4 +1,4 @@
-// cairn-torture simulate: histories of a correct store without a store, to measure the checker with.
+// cairn-torture simulate: generates histories of a correct store, to benchmark the checker.
 
 #include <fmt/format.h>
 

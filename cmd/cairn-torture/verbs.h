@@ -2,14 +2,14 @@
 
 namespace cairn::torture {
 
-// What the program ends with, whatever the verb.
+// Exit codes of all verbs.
 enum ExitCode : int {
   kPassed = 0,
-  kFailed = 1,     // A promise was broken.
-  kUndecided = 2,  // It could not be read, run or decided.
+  kFailed = 1,     // A check failed, or the run was void.
+  kUndecided = 2,  // An error, or the checker reached a limit.
 };
 
-// One per file. `argv` begins with the verb; each parses the rest and returns an ExitCode.
+// The verbs, one per file. `argv` starts with the verb. Each returns an ExitCode.
 int Check(int argc, char** argv);
 int Convert(int argc, char** argv);
 int Failover(int argc, char** argv);

@@ -9,7 +9,8 @@
 
 namespace cairn::jepsen {
 
-// Each user has one key. A user starts without permission for it, and with a password of generation 0.
+// An operation of the auth workload. Each user has one key, and starts without permission for it and with a
+// password of generation 0.
 struct AuthOperation {
   enum class Kind : std::uint8_t { kGrant, kRevoke, kPassword, kLogin, kGet, kPut, kEvent };
 
@@ -17,17 +18,17 @@ struct AuthOperation {
   Kind kind = Kind::kGet;
   std::string user = {};
   bool as_root = false;         // The administrator accesses the user's key.
-  bool denied = false;          // For lack of permission; a login, for a wrong password.
-  std::int64_t generation = 0;  // Of the password that is set or tried, or that the token was issued for.
-  std::string value = {};       // What a put writes; unique.
-  std::string saw = {};         // What a get or event returned, or a put replaced; empty: nothing.
+  bool denied = false;          // Missing permission or, for a login, a wrong password.
+  std::int64_t generation = 0;  // The password that is set or tried, or that the token was issued for.
+  std::string value = {};       // The unique value of a put.
+  std::string saw = {};         // The value read, delivered or replaced; empty if none.
 };
 
-// Whether each request was decided by a permission and password that could be in effect while it was in
+// Checks that each request was decided by a permission and password that could be in effect while it was in
 // flight. A change of unknown outcome may take effect at any later time.
 //
 // Rules: "access without permission", "event without permission", "old password accepted", "wrongly denied",
-// "rejected write applied". `excuse_watches`: see kWatchOutlivesPermission.
+// "rejected write applied". `tolerate_watches`: see kWatchOutlivesPermission.
 Judgement CheckAuth(std::span<const AuthOperation> history, bool excuse_watches);
 
 }  // namespace cairn::jepsen

@@ -9,14 +9,14 @@
 
 namespace cairn::jepsen {
 
-// What somebody read in all accounts of a bank at once.
+// An atomic read of all accounts of a bank.
 struct BalancesRead {
   Call call;
   std::vector<std::int64_t> balances;
 };
 
-// Whether transfers between accounts were whole: all that is there is the same in every read, and no account
-// is below zero. That is all that balances alone tell; `bank` histories of our own tell more (bank.h).
+// Checks that every read has the same total and no negative balance. For Jepsen's bank histories, which
+// record only balances; bank.h checks cairn's own more strictly.
 //
 // Rules: "total", "negative balance".
 Judgement CheckBalances(std::span<const BalancesRead> reads);

@@ -77,7 +77,7 @@ class BankChecker {
     }
   }
 
-  // The balance is what the transfer that is named in it left there.
+  // Checks that the balance is the result of the transfer that it names.
   void CheckOrigin(std::uint32_t i, const Balance& balance) {
     const std::optional<std::uint32_t> writer = WriterOf(balance.transfer);
     if (!writer) {
@@ -144,8 +144,8 @@ class BankChecker {
         [](std::uint32_t account) { return fmt::format("account {}", account); }));
   }
 
-  // When an operation changed the accounts; nothing if it is not known that it did. Somebody may have seen
-  // what one of unknown outcome did.
+  // The revision at which the operation changed the accounts, if known. For an unknown outcome it comes from
+  // a read that observed the change.
   std::optional<std::int64_t> RevisionOf(const BankOperation& operation) const {
     if (operation.kind == BankOperation::Kind::kRead) return std::nullopt;
     if (operation.call.ok() && operation.call.revision != 0) return operation.call.revision;
@@ -160,8 +160,8 @@ class BankChecker {
   std::optional<std::uint32_t> opening_;
   std::int64_t total_ = 0;
   std::size_t accounts_ = 0;
-  absl::flat_hash_map<std::int64_t, std::uint32_t> transfers_;  // By their numbers.
-  absl::flat_hash_map<Change, std::int64_t> revisions_;         // Of each change, as somebody saw it.
+  absl::flat_hash_map<std::int64_t, std::uint32_t> transfers_;  // Transfer number to history index.
+  absl::flat_hash_map<Change, std::int64_t> revisions_;         // Observed revision of each change.
   Judgement judgement_;
 };
 

@@ -6,7 +6,7 @@ namespace cairn::jepsen {
 
 std::string Seconds(std::int64_t nanoseconds) {
   if (nanoseconds == kNever) return "never";
-  // Milliseconds are what a person can follow; the operations themselves have the rest.
+  // Rounded for readability; the witness has the exact times.
   return fmt::format("{:.3f} s", static_cast<double>(nanoseconds) / 1e9);
 }
 

@@ -11,18 +11,17 @@ namespace cairn::jepsen {
 
 constexpr std::int64_t kNever = std::numeric_limits<std::int64_t>::max();
 
-// Who asked when, and what came of it: what the records of all workloads have in common. Times are
-// nanoseconds.
+// The invocation and completion of an operation, common to all workloads. Times are in nanoseconds.
 struct Call {
   std::int64_t process = 0;
   std::int64_t start = 0;
   std::int64_t end = kNever;
   Outcome outcome = Outcome::kOk;
-  std::int64_t revision = 0;  // Of the store, in the answer's header; 0 if there was none.
-  std::size_t operation = 0;  // Its place in the history.
+  std::int64_t revision = 0;  // From the response header; 0 if absent.
+  std::size_t operation = 0;  // Index in the history.
 
   bool ok() const { return outcome == Outcome::kOk; }
-  // It took effect, if ever, from `start` to here.
+  // The latest time at which the operation can have taken effect.
   std::int64_t latest() const { return ok() ? end : kNever; }
 };
 

@@ -28,7 +28,7 @@ class CounterChecker {
         unknown_.push_back(operation);
       }
     }
-    // Reads of a number come after its taking.
+    // Reads of a number sort after the operation that took it.
     std::stable_sort(known_.begin(), known_.end(),
                      [](const auto* a, const auto* b) { return Place(*a) < Place(*b); });
     std::sort(unknown_.begin(), unknown_.end(),
@@ -73,10 +73,10 @@ class CounterChecker {
     }
   }
 
-  // Who takes a number that is missing has to have begun before the end of everybody who got, or read, a
-  // higher one. The lower the number, the earlier that is; so numbers and takers are matched in their order.
+  // A missing number needs a take of unknown outcome, invoked before any operation that returned a higher
+  // number completed. Lower numbers have earlier deadlines, so both are matched in order.
   void FindSkipped() {
-    std::vector<std::int64_t> deadline(known_.size() + 1, kNever);  // Of what comes before each of known_.
+    std::vector<std::int64_t> deadline(known_.size() + 1, kNever);  // Earliest completion from known_[i] on.
     for (std::size_t i = known_.size(); i-- > 0;)
       deadline[i] = std::min(deadline[i + 1], known_[i]->call.end);
     std::size_t taker = 0;
@@ -100,8 +100,8 @@ class CounterChecker {
   }
 
   Judgement& judgement_;
-  std::vector<const CounterOperation*> known_;    // By their place in the order.
-  std::vector<const CounterOperation*> unknown_;  // Takings, by their start.
+  std::vector<const CounterOperation*> known_;    // Sorted by Position().
+  std::vector<const CounterOperation*> unknown_;  // Takes, sorted by invocation time.
 };
 
 }  // namespace

@@ -10,20 +10,19 @@
 
 namespace cairn::jepsen {
 
-// Takes the next number of a counter, or reads the last one that was taken.
+// An operation of the counter workload: takes the next number, or reads the last one taken.
 struct CounterOperation {
   Call call;
   std::string counter;
   bool is_read = false;
   std::int64_t value =
-      0;  // Of one that was answered. The first number is 1; a read of 0: none was taken yet.
+      0;  // The result of a completed operation. Numbers start at 1, so an unused counter reads 0.
 };
 
-// Whether the counters are linearizable, so that each number is given once and the next one is higher; exact,
-// in the time of sorting.
+// Checks that the counters are linearizable. Exact, O(n log n).
 //
-// Rules: "duplicate value", "order" (a lower number after a higher one), and "number skipped": more
-// numbers are missing than operations of unknown outcome can have taken.
+// Rules: "duplicate value", "order" (a lower number after a higher one), "number skipped" (more numbers are
+// missing than operations of unknown outcome explain).
 Judgement CheckCounters(std::span<const CounterOperation> history);
 
 }  // namespace cairn::jepsen

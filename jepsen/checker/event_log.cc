@@ -104,7 +104,7 @@ std::vector<EventLog::Told> EventLog::CollectTold() const {
       }
     }
   }
-  // The writer's word first: he has it from the log that the store is made from.
+  // The write response sorts first and is authoritative: it comes straight from applying the log.
   std::stable_sort(told.begin(), told.end(), [](const Told& a, const Told& b) {
     return std::tuple(a.key, a.revision, a.event != nullptr) <
            std::tuple(b.key, b.revision, b.event != nullptr);

@@ -12,69 +12,68 @@
 
 namespace cairn::jepsen {
 
-// A change that really happened.
+// A change that is known to have taken effect.
 struct LoggedEvent {
   std::uint32_t key = 0;
   bool deleted = false;
-  // Whether the event before it in the log is the one before it in the store. If not, somebody whose outcome
-  // is unknown may have changed the key between them, and nobody was told.
+  // False if an unobserved write of unknown outcome may lie between this event and the key's previous one.
   bool follows = true;
   std::int64_t revision = 0;
-  std::int64_t create_revision = 0;  // Of a deletion, 0; so is the version.
+  std::int64_t create_revision = 0;  // 0 for a deletion, like the version.
   std::int64_t version = 0;
   std::string_view value = {};
 };
 
-// What happened to the keys, from all who know of it: writers by their answers, watchers by their events. It
-// finds what no watcher can have been told rightly ("content"), and what none was told at all ("complete").
+// The changes of the watched keys, reconstructed from write responses and watch events. Construction reports
+// impossible events ("content") and changes that no watch delivered ("complete").
 class EventLog {
  public:
-  // `history` outlives it.
+  // `history` must outlive the log.
   EventLog(const WatchHistory& history, Judgement& judgement);
 
   // REQUIRES: the key is in the history.
   std::uint32_t NumberOf(std::string_view key) const { return numbers_.find(key)->second; }
   std::string_view NameOf(std::uint32_t key) const { return names_[key]; }
 
-  // Null if nothing happened to the key then.
+  // Null if the key did not change at `revision`.
   const LoggedEvent* Find(std::uint32_t key, std::int64_t revision) const;
-  // The event before it that happened to the same key; null if there is none.
+  // The previous event of the same key, or null.
   const LoggedEvent* Before(const LoggedEvent& event) const;
-  // What a watch has to be told of the revisions from `first` to `last`, ordered by revision and key.
+  // The events that `watch` must deliver for revisions [first, last], ordered by revision and key.
   std::vector<const LoggedEvent*> Expected(const Watch& watch, std::int64_t first, std::int64_t last) const;
 
  private:
-  // One word of one event: a writer's, or a watcher's.
+  // Evidence of one event, from a write response or a watch.
   struct Told {
     std::uint32_t key = 0;
     std::int64_t revision = 0;
-    const WatchEvent* event = nullptr;  // Null: a writer's.
+    const WatchEvent* event = nullptr;  // Null for a write response.
     bool deleted = false;
     std::string_view value = {};
     const Call* call = nullptr;
   };
-  // Somebody wanted to change a key.
+  // An invoked change of a key, whatever its outcome.
   struct Attempt {
     std::uint32_t key = 0;
     bool deletes = false;
     std::string_view value = {};
     const Call* call = nullptr;
-    bool seen = false;  // Somebody was told of it.
+    bool seen = false;  // A watch delivered it.
   };
 
   void NumberKeys();
   void CollectAttempts();
   std::vector<Told> CollectTold() const;
-  // Makes one entry of everybody's word of one event.
+  // Merges all reports of one event into a log entry.
   void Agree(std::span<const Told> told);
-  // Of an event that no writer was told to have caused: whether somebody can have.
+  // Whether a write of unknown outcome explains an event that matches no acknowledged write.
   bool HasCause(const Told& told);
   std::span<Attempt> AttemptsAt(std::uint32_t key);
   bool MayHideMore(std::uint32_t key);
 
-  // Numbers the versions of each key, by the rules of the store and not by what was told.
+  // Computes versions and create revisions by the store's rules, independently of the reported ones.
   void NumberVersions();
-  // `told` disagrees with the numbers of the event: is something missing before it?
+  // Handles a `reported` version that implies a missing event before `event`.
   void LookForGap(LoggedEvent& event, const LoggedEvent* before, const KeyState& told);
   const Watch* WhoWasTold(std::uint32_t key, std::int64_t after, std::int64_t until) const;
 
@@ -85,19 +84,18 @@ class EventLog {
   std::vector<std::string_view> names_;  // Sorted.
   absl::flat_hash_map<std::string_view, std::uint32_t> numbers_;
   std::vector<Attempt> attempts_;    // By key; deletions first, then by value.
-  std::vector<std::int64_t> lasts_;  // LastOf() each watch.
+  std::vector<std::int64_t> lasts_;  // LastRevisionOf() each watch.
   std::vector<LoggedEvent> events_;  // By key and revision.
   std::vector<const KeyState*>
-      told_numbers_;                   // Of each of events_, as the first watcher was told. Null: none was.
-  std::vector<std::size_t> first_of_;  // Of each key in events_; one more at the end.
+      told_numbers_;  // Parallel to events_: the state that the first watch reported, or null.
+  std::vector<std::size_t> first_of_;  // Each key's offset in events_, plus an end sentinel.
 };
 
-// Whether a watch asks for the key.
 bool IsInRange(const Watch& watch, std::string_view key);
-// The first revision of which it has to be told.
+// The first revision that the watch must deliver.
 std::int64_t FirstOf(const Watch& watch);
-// The last one of which it was told all if the server kept its word: that of an event, or of a report of
-// progress, where these are to be believed.
+// The revision up to which the watch must be complete: that of its last event or trusted progress
+// notification, and at least its required_revision.
 std::int64_t LastOf(const WatchHistory& history, const Watch& watch);
 
 }  // namespace cairn::jepsen

@@ -54,7 +54,7 @@ absl::StatusOr<std::vector<Verdict>> JudgeFile(const std::string& path, const Ch
                            : JudgeRecords(std::get<History>(std::move(history)));
   }
   CAIRN_ASSIGN_OR_RETURN(const std::string workload, WorkloadOf(path));
-  // Registers have a reader of their own, for histories of gigabytes.
+  // Register histories can reach gigabytes, so they have a compact reader.
   if (workload == "register") {
     CAIRN_ASSIGN_OR_RETURN(KeyHistory history, ReadKeyLines(path));
     return JudgeKeys(std::move(history), limits);

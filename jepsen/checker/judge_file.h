@@ -12,10 +12,9 @@
 
 namespace cairn::jepsen {
 
-// What all checkers that know its workload say about a history, in any of the forms that are known (form.h);
-// of a mixed one, those of each of its workloads. `limits` are for the one that searches. `model`: what a
-// history of Jepsen's is about, if its calls do not tell. InvalidArgument: it cannot be read, or nobody knows
-// the workload.
+// Reads a history in any supported format (form.h) and runs the checkers of its workloads. `limits` bound the
+// linearizability search. `model` overrides the model inferred for a Jepsen history. Returns InvalidArgument
+// for a malformed file or an unknown workload.
 absl::StatusOr<std::vector<Verdict>> JudgeFile(const std::string& path, const CheckLimits& limits,
                                                std::optional<JepsenModel> model = std::nullopt);
 

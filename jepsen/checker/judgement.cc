@@ -9,7 +9,7 @@ void Judgement::Add(Finding finding) {
 }
 
 void Judgement::Append(Judgement other) {
-  // Findings of `other` that it only counted stay counted.
+  // The counts include anomalies that `other` did not keep.
   for (const auto& [rule, count] : other.counts_) counts_[rule] += count;
   for (const auto& [words, count] : other.excused_) excused_[words] += count;
   for (Finding& finding : other.findings_) findings_.push_back(std::move(finding));

@@ -10,31 +10,30 @@
 
 namespace cairn::jepsen {
 
-// A rule that a history breaks, in words.
+// One violation of a rule.
 struct Finding {
-  std::string rule;  // Two or three words: "lost element".
-  std::string reason =
-      {};  // What was seen, and why that cannot be: sentences with the names, values and times.
-  std::vector<std::size_t> operations = {};  // The smallest part of the history that shows it.
+  std::string rule;         // For example "lost element".
+  std::string reason = {};  // A human-readable explanation, with the keys, values and times involved.
+  std::vector<std::size_t> operations = {};  // History indexes of the witness.
 };
 
-// What a checker says. A history is legal if nothing was found.
+// The anomalies that a checker found. A history without any is valid.
 class Judgement {
  public:
-  // Of each rule the first few; the others are only counted, for a thousand lost elements have one cause.
+  // Keeps the first few anomalies per rule and only counts the rest, which usually share a cause.
   void Add(Finding finding);
-  // What was not or could not be checked.
+  // Records a gap in the check's coverage.
   void Note(std::string note) { notes_.push_back(std::move(note)); }
-  // Something that is wrong, and known of this server (known_mistakes.h).
+  // Counts a violation that is a known bug of the server (known_mistakes.h).
   void Excuse(std::string_view words) { ++excused_[std::string(words)]; }
   void Append(Judgement other);
 
   bool legal() const { return findings_.empty(); }
   const std::vector<Finding>& findings() const { return findings_; }
   const std::vector<std::string>& notes() const { return notes_; }
-  // How often each excuse was needed.
+  // Occurrences per known bug.
   const std::map<std::string, std::int64_t, std::less<>>& excused() const { return excused_; }
-  // How often each rule was broken.
+  // Anomalies per rule.
   const std::map<std::string, std::int64_t, std::less<>>& counts() const { return counts_; }
 
  private:

@@ -48,7 +48,7 @@ Verdict Judge(std::string check, const History& history, absl::FunctionRef<Judge
       verdict.blame.push_back(verdict.operations.size());
       verdict.operations.push_back(history.operations[operation]);
     }
-  } catch (const std::exception& error) {  // Of the JSON library: a field is missing, or of another type.
+  } catch (const std::exception& error) {  // A JSON field is missing or has the wrong type.
     verdict.answer = Answer::kUndecided;
     verdict.reason = fmt::format("the history does not match its workload: {}", error.what());
   }
@@ -110,8 +110,7 @@ Verdict JudgeLocks(const History& history) {
 Verdict JudgeUnfencedLocks(const History& history) {
   Verdict verdict =
       Judge("locks", history, [&] { return CheckLocks(LockOperationsOf(history), /*fenced=*/false); });
-  // Any store with leases shows it sooner or later: no lock can tell a process that is asleep that it was
-  // lost.
+  // Expected of any lease-based lock: a paused process cannot learn that it lost the lock.
   if (verdict.reason.find("two holders") != std::string::npos) {
     verdict.reason += "; this is why fencing is needed (docs/locks.md)";
   }

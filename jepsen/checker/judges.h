@@ -5,8 +5,8 @@
 
 namespace cairn::jepsen {
 
-// The checkers of this folder that work on records of their own, as the table of workloads (registry.cc)
-// wants them. A history that lacks a field is not decided.
+// Adapters from the checkers of typed records to the Checker signature (registry.h). A history with a missing
+// field is undecided.
 Verdict JudgeListAppend(const History& history);
 Verdict JudgeAuth(const History& history);
 Verdict JudgeBank(const History& history);

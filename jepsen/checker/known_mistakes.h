@@ -8,16 +8,16 @@
 
 namespace cairn::jepsen {
 
-// What a server is known to get wrong. A history whose header names it (jepsen/README.md) is judged as any
-// other but for exactly that, which is counted, and the verdict tells of it.
+// A known bug of a server. If a history's header names it, the checkers count its occurrences and mention
+// them in the verdict instead of failing.
 struct KnownMistake {
   std::string_view name;
-  std::string_view target;  // Whose it is, as `cairn-torture run --target` calls it.
-  std::string_view words;   // For the verdict, with the place where it is on record.
+  std::string_view target;  // The affected server, as in `cairn-torture run --target`.
+  std::string_view words;   // Shown in the verdict.
 };
 
-// A watch that waits for the very revision to which history is compacted does not hear which keys were
-// deleted at it: the compaction takes the last trace of them away.
+// A watch that resumes exactly at the compact revision misses the deletions of that revision, because
+// compaction drops their tombstones.
 inline constexpr KnownMistake kCompactionHidesDeletions{
     .name = "compaction-hides-deletions",
     .target = "etcd",
@@ -25,20 +25,20 @@ inline constexpr KnownMistake kCompactionHidesDeletions{
         "a watch missed a delete at the compact revision (etcd's "
         "issues 18089 and 19179)"};
 
-// Progress that is asked for is reported as far as the store is, and not the stream.
+// A requested progress notification carries the store's revision instead of the stream's.
 inline constexpr KnownMistake kProgressAheadOfEvents{
     .name = "progress-ahead-of-events",
     .target = "etcd",
     .words = "an event came after progress beyond it was reported (etcd's issue 15220)"};
 
-// Before 3.5 a member answers with the list that it has, whatever is asked for.
+// Before 3.5, MemberList is always served from local state.
 inline constexpr KnownMistake kStaleMemberLists{
     .name = "stale-member-lists",
     .target = "etcd",
     .words = "stale member lists (not linearizable before etcd 3.5)"};
 
-// Renewals are in the leader's memory alone. One that was frozen wakes up, and ends what its successor has
-// renewed.
+// Renewals exist only in the leader's memory. A paused leader resumes and revokes leases that its successor
+// has renewed.
 inline constexpr KnownMistake kFaultsLoseRenewals{
     .name = "faults-lose-renewals",
     .target = "etcd",
@@ -50,7 +50,7 @@ inline constexpr KnownMistake kWatchOutlivesPermission{
     .target = "etcd",
     .words = "a watch delivered an event written after its permission was revoked"};
 
-// The names of the target's, for the header.
+// The names of the target's known bugs, for the history header.
 std::vector<std::string> KnownMistakesOf(std::string_view target);
 
 bool IsKnown(const KnownMistake& mistake, const Header& header);

@@ -35,7 +35,7 @@ std::string Name(const LeaseOperation& operation) {
   return fmt::format("{} ({})", what, Describe(operation.call));
 }
 
-// One lease, without the others.
+// Checks the operations on one lease.
 class LeaseChecker {
  public:
   LeaseChecker(std::span<const LeaseOperation* const> operations, const LeaseRules& rules,
@@ -63,7 +63,7 @@ class LeaseChecker {
       return;
     }
     if (!call.ok()) {
-      // It may still happen, so that nobody can say when the lease has to end.
+      // The renewal may still take effect, so the expiry has no upper bound.
       if (operation.kind == LeaseCall::kRenew && call.outcome == Outcome::kUnknown) may_be_renewed_ = true;
       return;
     }
@@ -74,7 +74,7 @@ class LeaseChecker {
     if (operation.kind == LeaseCall::kAttach) attached_.try_emplace(operation.key, call.end);
   }
 
-  // That a key is not there says something only if it was there before.
+  // A missing key proves an expiry only if the key was attached earlier.
   bool IsEvidence(const LeaseOperation& gone) const {
     if (gone.kind != LeaseCall::kLook || gone.key.empty()) return true;
     const auto attached = attached_.find(gone.key);
@@ -94,7 +94,7 @@ class LeaseChecker {
     for (auto at = extended_.rbegin(); at != extended_.rend(); ++at) {
       const LeaseOperation& extended = **at;
       if (extended.call.start > gone.call.end) continue;
-      // All leases have one time to live from beginning to end, so no earlier renewal lasts longer.
+      // A lease's TTL is constant, so no earlier renewal lasts longer.
       const std::int64_t until = extended.call.start + extended.ttl;
       const std::int64_t early = gone.clocks_at_end - extended.clocks_at_start;
       if (gone.call.end >= until - early) return;
@@ -104,8 +104,8 @@ class LeaseChecker {
     }
   }
 
-  // The lease has had the time of its grant, and the cluster is not known to have been whole since well
-  // before the renewal: what an old leader proposes takes a moment.
+  // Whether kFaultsLoseRenewals applies: the grant's TTL has passed, and the cluster was not known to be
+  // healthy well before the renewal. The margin covers an old leader's proposals in flight.
   bool MayBeLost(const LeaseOperation& renewal, const LeaseOperation& gone) const {
     const LeaseOperation& grant = *extended_.front();
     if (gone.call.end < grant.call.start + grant.ttl) return false;
@@ -141,11 +141,11 @@ class LeaseChecker {
 
   const LeaseRules& rules_;
   Judgement& judgement_;
-  std::vector<const LeaseOperation*> extended_;  // Grants and renewals that were answered, by their start.
-  std::vector<const LeaseOperation*> alive_;     // Whoever found it there,
-  std::vector<const LeaseOperation*> gone_;      // and whoever did not, or ended it.
-  std::map<std::string, std::int64_t, std::less<>> attached_;  // From when on each key was there.
-  std::int64_t first_revoke_ = kNever;                         // From then on it may end at any time.
+  std::vector<const LeaseOperation*> extended_;  // Successful grants and renewals, by invocation time.
+  std::vector<const LeaseOperation*> alive_;     // Operations that found the lease.
+  std::vector<const LeaseOperation*> gone_;      // Operations that missed or revoked it.
+  std::map<std::string, std::int64_t, std::less<>> attached_;  // Completion time of each key's attach.
+  std::int64_t first_revoke_ = kNever;                         // The lease may end at any time after this.
   bool may_be_renewed_ = false;
 };
 

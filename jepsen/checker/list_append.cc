@@ -16,7 +16,7 @@ namespace {
 constexpr std::uint32_t kNobody = static_cast<std::uint32_t>(-1);
 
 std::string Show(std::span<const std::int64_t> list) {
-  // Of a long list, the end is what readers differ in.
+  // Only the tail is shown, since reads differ there.
   constexpr std::size_t kShown = 12;
   if (list.size() <= kShown) return fmt::format("[{}]", fmt::join(list, " "));
   return fmt::format("[… {}]", fmt::join(list.last(kShown), " "));
@@ -63,8 +63,8 @@ class ListAppendChecker {
   struct Key {
     std::string name;
     std::vector<Append> appends = {};                              // In the order of the history.
-    absl::flat_hash_map<std::int64_t, std::uint32_t> writer = {};  // Of each element: its transaction.
-    const std::vector<std::int64_t>* longest = nullptr;  // Of all reads; says in which order elements came.
+    absl::flat_hash_map<std::int64_t, std::uint32_t> writer = {};  // Element to transaction.
+    const std::vector<std::int64_t>* longest = nullptr;  // The longest read; defines the version order.
     std::uint32_t longest_reader = kNobody;
   };
 
@@ -105,7 +105,7 @@ class ListAppendChecker {
     }
   }
 
-  // A transaction sees its own appends, at the end, and nothing that others do meanwhile.
+  // Internal consistency: a transaction sees its own appends at the tail, and no concurrent changes.
   void CheckInternal(std::uint32_t t) {
     const std::vector<ListOp>& ops = history_[t].ops;
     for (std::size_t i = 0; i < ops.size(); ++i) {
@@ -134,7 +134,7 @@ class ListAppendChecker {
     }
   }
 
-  // The longest list of a key against those who wrote it. All other reads are compared with it.
+  // Checks a key's longest read against the appends. All other reads are compared with that one.
   void CheckOrder(const Key& key) {
     if (key.longest == nullptr) return;
     absl::flat_hash_set<std::int64_t> elements;
@@ -191,13 +191,12 @@ class ListAppendChecker {
         ->element;
   }
 
-  // `later` appended to what `earlier` had appended, or read it; the revisions they were answered have to
-  // agree.
+  // Checks that the response revisions agree with the dependency of `later` on the append of `earlier`.
   void CheckRevisions(const Key& key, std::uint32_t earlier, std::uint32_t later, std::string_view what) {
     if (earlier == kNobody || earlier == later) return;
     const std::int64_t first = history_[earlier].call.revision;
     const std::int64_t second = history_[later].call.revision;
-    // Who only reads gets the revision of the last write.
+    // A read-only transaction returns the revision of the last write.
     if (first == 0 || second == 0 || first < second || (what == "read" && first == second)) return;
     Add("revision", {earlier, later},
         fmt::format("the {} of {} at revision {} comes after the append at revision {}: {}; {}", what,
@@ -220,8 +219,7 @@ class ListAppendChecker {
         [&](std::uint32_t key) { return keys_[key].name; }));
   }
 
-  // The version after an element is its place in the list. What took effect and was never seen came after all
-  // that was.
+  // An element's version is its position in the list. Unobserved appends follow all observed ones.
   void AddWrites(std::uint32_t k, Versions& versions) {
     const Key& key = keys_[k];
     absl::flat_hash_set<std::int64_t> in_list;
@@ -235,8 +233,7 @@ class ListAppendChecker {
       }
     }
     for (const Append& append : key.appends) {
-      // A transaction whose outcome is unknown has happened if anything of it was seen, and then all of it
-      // has.
+      // A transaction of unknown outcome has committed as a whole if any part of it was observed.
       const bool happened = history_[append.transaction].call.ok() || seen_[append.transaction];
       if (happened && !in_list.contains(append.element)) versions.Wrote(append.transaction, k, version + 1);
     }
@@ -245,7 +242,7 @@ class ListAppendChecker {
   void AddReads(std::uint32_t t, Versions& versions) {
     const std::vector<ListOp>& ops = history_[t].ops;
     for (std::size_t i = 0; i < ops.size(); ++i) {
-      // The first thing that it did with the key: what it reads afterwards follows from it.
+      // Only the first access to a key is an external read; CheckInternal() covers later ones.
       const bool first = std::none_of(ops.begin(), ops.begin() + static_cast<std::ptrdiff_t>(i),
                                       [&](const ListOp& op) { return op.key == ops[i].key; });
       if (ops[i].kind != ListOp::Kind::kRead || !first) continue;
@@ -254,9 +251,9 @@ class ListAppendChecker {
   }
 
   std::span<const ListTransaction> history_;
-  std::vector<bool> seen_;  // Of each transaction, whether somebody read one of its elements.
+  std::vector<bool> seen_;  // Per transaction: whether a read observed one of its elements.
   std::vector<Key> keys_;
-  absl::flat_hash_map<std::string, std::uint32_t> numbers_;  // Of keys.
+  absl::flat_hash_map<std::string, std::uint32_t> numbers_;  // Key name to index in keys_.
   Judgement judgement_;
 };
 

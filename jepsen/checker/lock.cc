@@ -14,7 +14,7 @@ namespace {
 
 using LockCall = LockOperation::Kind;
 
-// One lock, without the others.
+// Checks the operations on one lock.
 class LockChecker {
  public:
   LockChecker(std::span<const LockOperation* const> operations, Judgement& judgement)
@@ -52,7 +52,7 @@ class LockChecker {
     std::vector<const LockOperation*> by_time = acquired_;
     std::sort(by_time.begin(), by_time.end(),
               [](const auto* a, const auto* b) { return a->call.end < b->call.end; });
-    const LockOperation* last = nullptr;  // Of all before, the one that held it longest.
+    const LockOperation* last = nullptr;  // The earlier holder with the latest HeldUntil().
     for (const LockOperation* acquired : by_time) {
       if (last != nullptr && acquired->call.end < HeldUntil(*last)) {
         Add("two holders", *last, *acquired,
@@ -83,7 +83,7 @@ class LockChecker {
   }
 
  private:
-  // Of a holder who did not release it nothing is known but that it got it.
+  // Without a release, the lock is only known to be held when the acquire completes.
   std::int64_t HeldUntil(const LockOperation& acquired) const {
     const auto released = released_.find(acquired.token);
     if (released == released_.end()) return acquired.call.end;

@@ -9,30 +9,31 @@
 
 namespace cairn::jepsen {
 
+// An operation of the lock workloads.
 struct LockOperation {
   enum class Kind : std::uint8_t {
     kAcquire,
-    kWrite,    // Reads what the lock protects, and writes something new in its place.
-    kRelease,  // Or finds that it was lost.
+    kWrite,    // Read-modify-write of the protected value.
+    kRelease,  // Also recorded when the lock was lost.
   };
 
   Call call;
   Kind kind = Kind::kWrite;
   std::string lock;
-  std::int64_t token = 0;  // Of the holder.
+  std::int64_t token = 0;  // The holder's fencing token.
   std::int64_t saw =
-      0;  // Of a write: the revision of what it replaces, as it had read it. Its own is in `call`.
-  // Of a release: until when its holder had reason to believe that the lock was held.
+      0;  // For a write: the revision of the value that it read. Its own revision is in `call`.
+  // For a release: the time until which the client considered the lock held.
   std::int64_t held_until = 0;
 };
 
-// Whether a lock did what one takes it for. Rules:
-//   "duplicate token", "token order": tokens grow from holder to holder.
-//   "two holders": two believed at the same time that they held it.
-//   "lost update": somebody replaced what he had not seen.
-//   "fencing": a write was accepted after one with a higher token.
-// Who protects his writes by the token (docs/locks.md) can rely on the others even where two believe to hold
-// the lock: whoever was asleep at the wrong time believes too much. `fenced` leaves out that rule.
+// Checks mutual exclusion. Rules:
+// - "duplicate token", "token order": tokens must increase from holder to holder.
+// - "two holders": two clients considered the lock held at the same time.
+// - "lost update": a write replaced a value that it had not read.
+// - "fencing": a write was accepted after one with a higher token.
+// `fenced` skips "two holders": a paused client can always overlap its successor, and fencing makes that
+// harmless (docs/locks.md).
 Judgement CheckLocks(std::span<const LockOperation> history, bool fenced);
 
 }  // namespace cairn::jepsen

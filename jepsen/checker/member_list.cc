@@ -16,7 +16,7 @@ namespace {
 
 using MemberCall = MemberOperation::Kind;
 
-// What happens to a member, as versions of it.
+// A member's life cycle, as versions for the dependency graph.
 enum : std::int64_t { kNotYet = 0, kMember = 1, kRemoved = 2 };
 
 std::string Show(const MemberOperation& operation) {
@@ -37,12 +37,11 @@ std::string Show(const MemberOperation& operation) {
 
 struct Member {
   std::uint32_t add = 0;
-  std::uint64_t id = 0;         // 0: nobody was told.
-  std::int64_t known = kNever;  // From then on it had been added: its add, or who found it, was answered.
-  // Who removed it. As long as nobody was told that he did, the first of those who may have: it asks least of
-  // the order.
+  std::uint64_t id = 0;         // 0 until a response reveals it.
+  std::int64_t known = kNever;  // Earliest completion that proves the add.
+  // The acknowledged removal, or else the earliest one of unknown outcome, which constrains the order least.
   std::optional<std::uint32_t> removal = {};
-  std::int64_t removal_began = kNever;  // The first that may have removed it.
+  std::int64_t removal_began = kNever;  // Earliest invocation of a possible removal.
 };
 
 class MembersChecker {
@@ -146,8 +145,7 @@ class MembersChecker {
     }
   }
 
-  // What each list says of each member that came or went while it was asked for, or was there. All others are
-  // where the clock has them.
+  // Records each list as a read of the members whose lifetime overlaps it. Real-time order covers the rest.
   void TellLists() {
     std::vector<std::uint32_t> reads;
     for (std::uint32_t i = 0; i < history_.size(); ++i) {
@@ -157,7 +155,7 @@ class MembersChecker {
       if (operation.kind == MemberCall::kRemove && !operation.removed) FoundNobody(i);
     }
     std::ranges::sort(reads, {}, [&](std::uint32_t i) { return history_[i].call.end; });
-    std::vector<std::int64_t> starts(reads.size());  // The earliest from each read on.
+    std::vector<std::int64_t> starts(reads.size());  // Earliest invocation from reads[i] on.
     std::int64_t earliest = kNever;
     for (std::size_t at = reads.size(); at-- > 0;) {
       earliest = std::min(earliest, history_[reads[at]].call.start);
@@ -227,8 +225,8 @@ class MembersChecker {
   const std::span<const MemberOperation> history_;
   const bool stale_lists_are_known_;
   std::vector<Member> members_;
-  absl::flat_hash_map<std::int64_t, std::uint32_t> numbers_;  // The places in `members_`.
-  absl::flat_hash_map<std::uint64_t, std::uint32_t> ids_;     // The adds.
+  absl::flat_hash_map<std::int64_t, std::uint32_t> numbers_;  // Member number to index in members_.
+  absl::flat_hash_map<std::uint64_t, std::uint32_t> ids_;     // Member ID to history index of its add.
   Versions versions_;
   Judgement judgement_;
 };

@@ -9,33 +9,32 @@
 
 namespace cairn::jepsen {
 
-// A member as a list shows it.
+// An entry of a MemberList response.
 struct ListedMember {
-  std::int64_t number = 0;  // Whom the clients mean. No two adds have the same.
-  std::uint64_t id = 0;     // Whom the cluster means.
+  std::int64_t number = 0;  // Assigned by the workload; unique per add.
+  std::uint64_t id = 0;     // Assigned by the cluster.
   bool votes = false;
 };
 
-// Adds a learner that nobody starts, removes it, asks for its vote, or lists all of them.
+// An operation of the members workload, on learners that are never started.
 struct MemberOperation {
   enum class Kind : std::uint8_t { kAdd, kRemove, kPromote, kList };
 
   Call call;
   Kind kind = Kind::kList;
-  std::int64_t member = 0;  // Its number, but for a list.
-  std::uint64_t id = 0;     // That an add was answered.
-  bool removed = true;      // Of an answered removal; false: there was no such member.
+  std::int64_t member = 0;  // The member's number; unused for a list.
+  std::uint64_t id = 0;     // Returned by an add.
+  bool removed = true;      // False if a completed removal found no such member.
   std::vector<ListedMember> listed = {};
 };
 
-// Whether the list of members is linearizable: each is added once, removed once, and never comes back.
+// Checks that the member list is linearizable: each member is added once, removed once, and never returns.
 //
-// Rules: "unknown member", "refused member", "removed twice", "another id", "duplicate ID", "vote of one
-// that never ran", and the names of cycles (jepsen/checker/transactions/cycle.h) for lists that are stale or
-// contradict one another. Of a list that lacks a member and lasted from before its add to its removal, nobody
-// can tell which one it missed: that says nothing.
+// Rules: "unknown member", "refused member", "removed twice", "another id", "duplicate ID", "unstarted member
+// promoted", and the cycles of transactions/cycle.h for stale or conflicting lists. A member's absence from a
+// list that overlaps both its add and its removal is ambiguous, and ignored.
 //
-// `stale_lists_are_known`: of this server, and therefore excused (known_mistakes.h).
+// `stale_lists_are_known`: see kStaleMemberLists.
 Judgement CheckMembers(std::span<const MemberOperation> history, bool stale_lists_are_known = false);
 
 }  // namespace cairn::jepsen

@@ -11,10 +11,10 @@ namespace {
 
 using QueueCall = QueueOperation::Kind;
 
-// What happened to elements that are alike.
+// The operations on equal elements.
 struct QueueElement {
-  std::vector<const Call*> put;    // All that may have taken effect.
-  std::vector<const Call*> taken;  // Those that were answered.
+  std::vector<const Call*> put;    // Enqueues that may have taken effect.
+  std::vector<const Call*> taken;  // Completed dequeues.
 };
 
 class QueueChecker {
@@ -60,7 +60,7 @@ class QueueChecker {
   }
 
  private:
-  // The earlier one is taken, the earlier it has to have been put in; so both are matched in their order.
+  // Matches dequeues to enqueues in time order: an earlier dequeue needs an earlier enqueue.
   void CheckTaken(std::string_view name, QueueElement& element) {
     std::ranges::sort(element.put, {}, &Call::start);
     std::ranges::sort(element.taken, {}, &Call::end);
@@ -87,8 +87,8 @@ class QueueChecker {
   Judgement& judgement_;
   std::map<std::string_view, QueueElement> elements_;
   std::size_t unknown_takers_ = 0;
-  bool lost_drain_ = false;       // One of unknown outcome, which may have taken everything.
-  std::int64_t last_drain_ = -1;  // Its start.
+  bool lost_drain_ = false;       // A drain of unknown outcome may have taken everything.
+  std::int64_t last_drain_ = -1;  // Invocation time.
 };
 
 }  // namespace

@@ -10,22 +10,20 @@
 
 namespace cairn::jepsen {
 
-// Puts an element into a queue, or takes elements out.
+// An operation on an unordered queue.
 struct QueueOperation {
-  enum class Kind : std::uint8_t { kEnqueue, kDequeue, kDrain };  // A drain takes all there is.
+  enum class Kind : std::uint8_t { kEnqueue, kDequeue, kDrain };  // A drain dequeues everything.
 
   Call call;
   std::string queue;
   Kind kind = Kind::kEnqueue;
-  std::vector<std::string> elements = {};  // Of one that takes: when it was answered.
+  std::vector<std::string> elements = {};  // Set for a dequeue or drain only if it completed.
 };
 
-// Whether the queues are linearizable, if they may give their elements in any order; exact but for drains, in
-// the time of sorting.
+// Checks that the unordered queues are linearizable. Exact except for drains, O(n log n).
 //
-// Rules: "unknown element" (nobody put it in), "duplicate dequeue" (more often than it was put in), "order"
-// (it was given before somebody can have put it in), and "lost element": it was not there for a drain that
-// began after it had been put in, and nobody of unknown outcome can have taken it.
+// Rules: "unknown element" (never enqueued), "duplicate dequeue", "order" (dequeued before its enqueue was
+// invoked), "lost element" (missing from a later drain, and no dequeue of unknown outcome explains it).
 Judgement CheckQueues(std::span<const QueueOperation> history);
 
 }  // namespace cairn::jepsen

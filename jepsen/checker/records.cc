@@ -72,7 +72,7 @@ WatchedWrite WriteOf(const Call& call, const Json& fields) {
     WatchedWrite::Change& made = write.changes.emplace_back();
     made.key = change.at(0).get<std::string>();
     if (!change.at(1).is_null()) made.value = change.at(1).get<std::string>();
-    // A deletion's answer says how many keys there were.
+    // A delete returns the number of keys deleted.
     if (call.ok() && !made.value) made.had_effect = change.at(2).get<std::int64_t>() > 0;
   }
   return write;
@@ -151,7 +151,7 @@ std::vector<BankOperation> BankOperationsOf(const History& history) {
       operation.to = Integer(fields, "to");
       operation.amount = Integer(fields, "amount");
     }
-    // One that failed may have failed before it saw anything.
+    // A transfer may fail before its read.
     if (fields.contains("accounts")) {
       for (const Json& seen : fields["accounts"]) operation.seen.push_back(BalanceOf(seen));
     }
@@ -212,7 +212,7 @@ std::vector<LeaseOperation> LeaseOperationsOf(const History& history) {
   for (std::size_t i = 0; i < history.operations.size(); ++i) {
     const auto& [f, fields] = std::tie(history.operations[i].f, history.operations[i].fields);
     LeaseOperation operation{.call = CallOf(history, i), .kind = kinds.at(f)};
-    // Of a grant without an answer nobody knows the lease.
+    // An incomplete grant has no lease ID.
     if (operation.kind == Kind::kGrant && !operation.call.ok()) continue;
     operation.lease = Integer(fields, "lease");
     operation.key = fields.value("key", "");
@@ -299,7 +299,7 @@ WatchHistory WatchHistoryOf(const History& history) {
   WatchHistory result;
   result.compaction_hides_deletions = IsKnown(kCompactionHidesDeletions, history.header);
   result.progress_ahead_of_events = IsKnown(kProgressAheadOfEvents, history.header);
-  absl::flat_hash_map<std::int64_t, std::size_t> watches;  // By their numbers.
+  absl::flat_hash_map<std::int64_t, std::size_t> watches;  // Watch number to index.
   std::vector<std::pair<std::int64_t, WatchResponse>> responses;
   std::vector<std::pair<std::int64_t, std::int64_t>> waited;
   for (std::size_t i = 0; i < history.operations.size(); ++i) {
@@ -318,7 +318,7 @@ WatchHistory WatchHistoryOf(const History& history) {
       waited.emplace_back(Integer(fields, "watch"), Integer(fields, "for"));
     }
   }
-  // Lines of different threads may stand in another order than they were written in, those of one thread not.
+  // Lines of different threads may be reordered in the file; those of one thread are not.
   for (auto& [watch, response] : responses)
     result.watches.at(watches.at(watch)).responses.push_back(std::move(response));
   for (const auto& [watch, revision] : waited) result.watches.at(watches.at(watch)).has_to_reach = revision;

@@ -17,10 +17,10 @@
 
 namespace cairn::jepsen {
 
-// Histories as the checkers of each workload want them; jepsen/README.md has the fields. Call::operation is
-// the place in `history`. Reads that were not answered are left out, for they say nothing.
+// Conversions from a history (docs/formats/history.md) to each checker's typed records. Call::operation is
+// the index in `history`. Incomplete reads carry no information and are dropped.
 //
-// They throw nlohmann::json::exception, whose words name the field, if one is missing or is of another type.
+// All throw nlohmann::json::exception if a field is missing or has the wrong type.
 std::vector<ListTransaction> ListTransactionsOf(const History& history);
 std::vector<AuthOperation> AuthOperationsOf(const History& history);
 std::vector<BankOperation> BankOperationsOf(const History& history);

@@ -8,10 +8,10 @@
 
 namespace cairn::jepsen {
 
-// One file for each kind of promise has one of these.
+// Checks one guarantee of a history.
 using Checker = Verdict (*)(const History& history);
 
-// Those that judge a history of this workload; none where nobody knows the workload.
+// The checkers of a workload; empty if it is unknown.
 std::vector<Checker> CheckersOf(std::string_view workload);
 
 }  // namespace cairn::jepsen

@@ -15,10 +15,10 @@ constexpr std::int64_t kBefore = -1;  // A time before all others.
 
 struct SetElement {
   const SetOperation* add = nullptr;
-  // From this moment on everybody has to see it: its add, or a read that has it, had been answered.
+  // Earliest completion of its add or of a read that contains it. Reads invoked later must contain it.
   std::int64_t known = kNever;
   const SetOperation* known_by = nullptr;
-  // The last answer that has it; before: none.
+  // Latest completion of a read that contains it; kBefore if none.
   std::int64_t last_seen = kBefore;
 };
 
@@ -27,13 +27,13 @@ struct Read {
   std::vector<std::uint32_t> elements = {};  // Sorted, each once.
 };
 
-// One set, without the others.
+// Checks the operations on one set.
 class SetChecker {
  public:
   SetChecker(std::span<const SetOperation* const> operations, Judgement& judgement)
       : operations_(operations), judgement_(judgement) {}
 
-  // The number of added elements that no read could have shown.
+  // Returns the number of elements added after the last read.
   std::int64_t Check() {
     for (const SetOperation* operation : operations_) {
       if (!operation->is_read) Added(*operation);
@@ -43,7 +43,7 @@ class SetChecker {
     }
     const std::int64_t before = Broken();
     FindMissing();
-    // Which read came first is only clear if each has what the smaller ones have.
+    // Reads can be ordered by size only if none misses an element.
     if (Broken() == before) FindOrder();
     return CountNeverRead();
   }
@@ -110,8 +110,7 @@ class SetChecker {
     reads_.push_back(std::move(read));
   }
 
-  // A read has to have all that was known when it began. Counting them tells whether something is missing;
-  // only then is it worth to look for it.
+  // A read must contain every element known at its invocation. Comparing counts avoids a scan per read.
   void FindMissing() {
     std::vector<std::int64_t> known;
     for (const SetElement& element : elements_) known.push_back(element.known);
@@ -143,8 +142,8 @@ class SetChecker {
     }
   }
 
-  // Sets only grow, so the sizes of the reads are their order, and each element was added between the last
-  // read that misses it and the first that has it. What is left to ask is whether the clock agrees.
+  // Sets only grow, so reads are ordered by size, and each add lies between the last read without its element
+  // and the first with it. Checks that order against real time.
   void FindOrder() {
     std::sort(reads_.begin(), reads_.end(),
               [](const Read& a, const Read& b) { return a.elements.size() < b.elements.size(); });
@@ -166,7 +165,7 @@ class SetChecker {
       placed.push_back(Place(*read.operation, 2 * size + 1));
     }
     for (std::size_t number = 0; number < elements_.size(); ++number) {
-      // What nobody saw either came last or, if that is not known, never.
+      // An unobserved add comes last or, if its outcome is unknown, never.
       if (place[number] != kNever || elements_[number].add->call.ok()) {
         placed.push_back(Place(*elements_[number].add, place[number]));
       }
@@ -202,7 +201,7 @@ class SetChecker {
     });
   }
 
-  const std::span<const SetOperation* const> operations_;  // In the order of their addresses.
+  const std::span<const SetOperation* const> operations_;  // Sorted by address.
   Judgement& judgement_;
   absl::flat_hash_map<std::int64_t, std::uint32_t> numbers_;
   std::vector<SetElement> elements_;

@@ -10,21 +10,20 @@
 
 namespace cairn::jepsen {
 
-// Adds an element to a set, or reads a whole set. Nothing is ever taken out.
+// An operation on a grow-only set: adds an element, or reads the whole set.
 struct SetOperation {
   Call call;
   std::string set;
   bool is_read = false;
-  std::int64_t element = 0;                 // Of an add. Nobody else adds the same to the same set.
-  std::vector<std::int64_t> elements = {};  // Of a read that was answered, in any order.
+  std::int64_t element = 0;                 // For an add; unique per set.
+  std::vector<std::int64_t> elements = {};  // The result of a completed read, in any order.
 };
 
-// Whether the sets are linearizable; exact, in the time of sorting the reads.
+// Checks that the sets are linearizable. Exact, O(n log n) in the size of the reads.
 //
-// Rules: "lost element" (it was there, and then in no later read), "stale read" (a read misses what was there
-// before it began, and later ones have it), "unknown element", "refused element", "duplicate element", and
-// "order" for what only several reads together show. Elements that no read could have shown are counted in a
-// note: of them nothing is known.
+// Rules: "lost element" (missing from all later reads), "stale read" (missing from one read, present in later
+// ones), "unknown element", "refused element", "duplicate element", "order" (several reads conflict).
+// Elements added after the last read are unchecked, and counted in a note.
 Judgement CheckSets(std::span<const SetOperation> history);
 
 }  // namespace cairn::jepsen

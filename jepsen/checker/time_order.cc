@@ -8,7 +8,7 @@ std::vector<AgainstTime> FindAgainstTime(std::vector<Placed> placed) {
   std::stable_sort(placed.begin(), placed.end(),
                    [](const Placed& a, const Placed& b) { return a.place < b.place; });
   std::vector<AgainstTime> found;
-  const Placed* last_begun = nullptr;  // Of all at earlier places, the one that began last.
+  const Placed* last_begun = nullptr;  // The latest invocation among earlier positions.
   for (auto group = placed.begin(); group != placed.end();) {
     const auto end =
         std::find_if(group, placed.end(), [&](const Placed& other) { return other.place != group->place; });

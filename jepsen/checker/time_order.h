@@ -6,24 +6,22 @@
 
 namespace cairn::jepsen {
 
-// An operation, with its place in the order in which all of them took effect, as far as their answers tell
-// it.
+// An operation with its position in the order that the responses imply.
 struct Placed {
-  std::int64_t place = 0;     // Of two with the same, either may have been the first.
-  std::int64_t start = 0;     // It took effect at some time from here
-  std::int64_t latest = 0;    // to here.
-  std::size_t operation = 0;  // Whatever the caller knows it by.
+  std::int64_t place = 0;  // Equal positions are unordered.
+  std::int64_t start = 0;  // The operation took effect within [start, latest].
+  std::int64_t latest = 0;
+  std::size_t operation = 0;  // Caller-defined ID.
 };
 
-// Two operations that contradict the clock: `second` was over before `first` began.
+// `first` is ordered before `second`, but `second` completed before `first` was invoked.
 struct AgainstTime {
   std::size_t first = 0;
   std::size_t second = 0;
 };
 
-// Whether the operations can have taken effect in the order of their places. An order is possible exactly if
-// none of them was over before one that comes earlier in it began. For each that was, one pair, in the order
-// of places. Takes the time of sorting.
+// Checks the order of the positions against real time. Returns one violation, in position order, for each
+// operation that completed before an earlier-positioned one was invoked. O(n log n).
 std::vector<AgainstTime> FindAgainstTime(std::vector<Placed> placed);
 
 }  // namespace cairn::jepsen

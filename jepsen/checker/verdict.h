@@ -9,22 +9,23 @@
 
 namespace cairn::jepsen {
 
+// Whether a history satisfies a model, like :valid? in Jepsen.
 enum class Answer : std::uint8_t {
   kLegal,
   kIllegal,
   kUndecided,  // Time or memory ran out.
 };
 
-// What a checker says about a history.
+// The result of one checker on a history.
 struct Verdict {
-  std::string check = {};  // What was promised, in a word or two: "linearizable".
+  std::string check = {};  // The guarantee, such as "linearizable".
   Answer answer = Answer::kLegal;
-  std::string reason = {};  // Why not, for people. When legal: what was excused; mostly empty.
+  std::string reason = {};  // Human-readable summary. For a valid history, any tolerated bugs.
 
-  // The witness: the smallest part found of the history that breaks the promise by itself. Empty when legal.
-  std::string story = {};  // What contradicts what in it; may be empty.
+  // The witness: the smallest invalid subhistory found. Empty for a valid history.
+  std::string story = {};  // May be empty.
   std::vector<Operation> operations = {};
-  std::vector<std::size_t> blame = {};  // Places in `operations`: the few that contradict one another.
+  std::vector<std::size_t> blame = {};  // Indexes in `operations` of those that conflict.
 };
 
 }  // namespace cairn::jepsen

@@ -11,7 +11,7 @@
 namespace cairn::jepsen {
 namespace {
 
-// One watch, against what really happened.
+// Checks one watch against the event log.
 class WatchChecker {
  public:
   WatchChecker(const WatchHistory& history, const EventLog& log, const Watch& watch, Judgement& judgement)
@@ -81,7 +81,7 @@ class WatchChecker {
     }
   }
 
-  // `begin`: where the events of this response begin.
+  // `begin` is the index in delivered_ of this response's first event.
   void CheckOrder(const WatchEvent& event, const Delivered& now, std::size_t begin, const Call& call) {
     const std::int64_t last = delivered_.empty() ? 0 : delivered_.back().revision;
     if (now.revision < first_) {
@@ -107,7 +107,7 @@ class WatchChecker {
   }
 
   bool WasTold(const Delivered& now) const {
-    // The last ones are all that counts where nothing is wrong.
+    // Scans backwards, so a valid history only visits the current revision.
     for (auto at = delivered_.rbegin(); at != delivered_.rend(); ++at) {
       if (*at == now) return true;
       if (at->revision < now.revision) return false;
@@ -175,7 +175,7 @@ class WatchChecker {
         response.call);
   }
 
-  // Both sorted: what is in one and not in the other was left out.
+  // Reports the expected events that were not delivered.
   void FindMissing() {
     std::vector<Delivered> told = delivered_;
     std::sort(told.begin(), told.end());
@@ -230,9 +230,9 @@ class WatchChecker {
   const Watch& watch_;
   Judgement& judgement_;
   const std::int64_t first_;
-  std::vector<Delivered> delivered_;  // In the order in which they came.
-  Bookmark bookmark_;                 // The highest so far,
-  std::vector<Bookmark> bookmarks_;   // and all that were higher than those before.
+  std::vector<Delivered> delivered_;  // In arrival order.
+  Bookmark bookmark_;                 // The highest so far.
+  std::vector<Bookmark> bookmarks_;   // Strictly increasing.
 };
 
 }  // namespace

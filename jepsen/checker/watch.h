@@ -5,21 +5,19 @@
 
 namespace cairn::jepsen {
 
-// Whether watchers were told the truth, all of it, once and in order. In the time of sorting what was told.
+// Checks etcd's watch guarantees in O(n log n). The reference log is reconstructed from all write responses
+// and watch events (event_log.h), so any of them can expose an event that a watch missed. Rules:
 //
-// Nobody has the true history. It is put together from what writers were answered and all watchers were told
-// (event_log.h), so what one watcher missed is known from any other, or from the writer. Rules:
-//
-//   ordered         revisions never go back
-//   unique          no event comes twice
-//   atomic          all events of a revision come in one response
-//   complete        no event is left out
-//   resumable       a watch from a revision on begins with exactly that
-//   bookmarks       when progress to a revision is reported, all up to it was sent
-//   previous value  the key as it was before the change
-//   is-create       whether the key existed before
-//   filters         only what was asked for
-//   content         the event is what was written, at the revision that the writer was answered
+//   ordered         revisions never decrease
+//   unique          no event is delivered twice
+//   atomic          all events of a revision arrive in one response
+//   complete        no event is skipped
+//   resumable       a watch starts exactly at its start revision
+//   bookmarks       a progress notification follows all events up to its revision
+//   previous value  prev_kv is the key's state before the change
+//   is-create       the event shows whether the key existed before
+//   filters         only events that match the range and filters are delivered
+//   content         the event has the value and revision of the write
 Judgement CheckWatches(const WatchHistory& history);
 
 }  // namespace cairn::jepsen

@@ -9,7 +9,7 @@
 
 namespace cairn::jepsen {
 
-// A key as it is after one of its changes.
+// The state of a key after a change.
 struct KeyState {
   std::string value = {};
   std::int64_t mod_revision = 0;
@@ -22,32 +22,31 @@ struct KeyState {
 struct WatchEvent {
   std::string key;
   bool deleted = false;
-  KeyState state = {};  // Of a deletion only mod_revision, which is its own.
+  KeyState state = {};  // A deletion sets only mod_revision.
   std::optional<KeyState> previous = {};
 };
 
-// With events; or without, which means: all up to `call.revision` was sent.
+// A response without events is a progress notification for `call.revision`.
 struct WatchResponse {
-  Call call;  // From the response before to this one.
+  Call call;  // Spans from the previous response to this one.
   std::vector<WatchEvent> events = {};
-  // The server ends the watch. With a compact revision: because history before that is gone.
+  // The server canceled the watch; because of compaction if compact_revision is set.
   bool canceled = false;
   std::int64_t compact_revision = 0;
 };
 
-// One watch on one stream. Who goes on elsewhere after it broke begins a new one.
+// One watch on one stream. Resuming on another stream creates a new Watch.
 struct Watch {
-  Call call;  // The request, until it was confirmed; `call.revision` is that of the store then.
+  Call call;  // The create request; `call.revision` is the store's revision at creation.
   std::int64_t number = 0;
   std::string key = {};
-  std::string range_end = {};  // As in the API: empty, the key alone; one zero byte, all from the key on.
-  std::int64_t from = 0;       // 0: what comes after `call.revision`.
-  bool puts = true;            // Whether it wants to hear of them.
+  std::string range_end = {};  // As in etcd: empty for a single key, "\0" for no upper bound.
+  std::int64_t from = 0;       // Start revision; 0 means after `call.revision`.
+  bool puts = true;            // False if puts are filtered out.
   bool deletes = true;
   bool previous = false;
   std::vector<WatchResponse> responses = {};
-  // Up to this revision it had to be told everything: it was given much time for it in a cluster that was
-  // whole.
+  // The watch must reach this revision, because the client waited long for it in a healthy cluster.
   std::int64_t has_to_reach = 0;
 };
 
@@ -55,7 +54,7 @@ struct Watch {
 struct WatchedWrite {
   struct Change {
     std::string key;
-    std::optional<std::string> value;  // None: deletes it.
+    std::optional<std::string> value;  // Unset for a delete.
     bool had_effect = true;            // False: there was nothing to delete.
   };
 
@@ -68,12 +67,12 @@ struct Compaction {
   std::int64_t revision = 0;
 };
 
-// All that was done to some keys, which did not exist before, and what watchers were told of it.
+// The history of the watch workload. Its keys do not exist initially.
 struct WatchHistory {
   std::vector<WatchedWrite> writes;
   std::vector<Watch> watches;
   std::vector<Compaction> compactions;
-  // Mistakes that are known of the server (known_mistakes.h).
+  // Known bugs to tolerate (known_mistakes.h).
   bool compaction_hides_deletions = false;
   bool progress_ahead_of_events = false;
 };

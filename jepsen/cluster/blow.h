@@ -4,11 +4,11 @@
 
 namespace cairn::jepsen {
 
-// How a leader is put out of action.
+// The fault that a failover measurement injects at the leader.
 enum class Blow : std::uint8_t {
   kKill,    // SIGKILL: its connections are reset.
-  kFreeze,  // SIGSTOP: they stay, and are silent.
-  kCutOff,  // It runs on, and nothing passes between it and the others. Not in a bare cluster.
+  kFreeze,  // SIGSTOP: its connections stay open but silent.
+  kCutOff,  // A partition from all peers. Not available in a bare cluster.
 };
 
 }  // namespace cairn::jepsen

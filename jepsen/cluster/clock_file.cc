@@ -21,7 +21,7 @@ absl::Status ClockFile::SetPace(int per_mille) {
 absl::Status ClockFile::Write() const {
   const std::string next = path_ + ".next";
   std::ofstream(next) << fmt::format("{} {}\n", ahead_.count(), per_mille_);
-  // In one step: a reader never sees half of it.
+  // The rename is atomic, so the server never reads a partial file.
   std::error_code error;
   std::filesystem::rename(next, path_, error);
   if (error) return absl::UnavailableError(fmt::format("cannot write {}: {}", path_, error.message()));

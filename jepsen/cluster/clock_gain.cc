@@ -7,15 +7,15 @@
 namespace cairn::jepsen {
 namespace {
 
-// However far a clock jumps, cluster time does not run ahead of what is applied by more than this: an
-// election timeout (raft/replica/cluster_clock.h).
+// A jump of any size advances cluster time by at most an election timeout beyond the applied entries
+// (raft/replica/cluster_clock.h).
 constexpr std::chrono::milliseconds kMostAtOnce{1000};
 
 }  // namespace
 
 void ClockGain::Begin(int per_mille, Time now) {
   const absl::MutexLock lock(&mu_);
-  CAIRN_ASSERT(!on_, "two clocks at a time");
+  CAIRN_ASSERT(!on_, "clock faults overlap");
   on_ = true;
   per_mille_ = per_mille;
   since_ = now;
@@ -39,7 +39,7 @@ std::chrono::nanoseconds ClockGain::Most(Time now) const {
 
 std::chrono::nanoseconds ClockGain::SinceBegin(Time now) const {
   if (!on_) return std::chrono::nanoseconds(0);
-  // A clock that is late loses nothing that others have gained.
+  // A slow clock does not undo earlier gains.
   return kMostAtOnce + (now - since_) / 1000 * std::max(per_mille_ - 1000, 0);
 }
 

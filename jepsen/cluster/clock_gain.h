@@ -7,18 +7,18 @@
 
 namespace cairn::jepsen {
 
-// By how much the clocks of a cluster have gained on the true time, so that a lease may have ended before its
-// time: all that was done to them, added up, whoever led. Thread-safe.
+// Bounds how far clock faults have moved cluster time ahead of real time, and so how early a lease may
+// expire. Sums the faults of all members, whether or not they were leader. Thread-safe.
 class ClockGain {
  public:
   using Time = std::chrono::steady_clock::time_point;
 
-  // A clock begins to run at this pace (1000 is the true one), or jumps ahead. One at a time.
+  // Starts a clock fault: a jump, or a drift at `per_mille` of real time. REQUIRES: none is active.
   void Begin(int per_mille, Time now) ABSL_LOCKS_EXCLUDED(mu_);
-  // It runs true again, and the node knows.
+  // Ends the fault, once the member's clock runs at the normal rate again.
   void End(Time now) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // What they have gained for certain, or not at all: nothing of it is to come.
+  // LowerBound() counts only the faults that have ended; UpperBound() adds the active one.
   std::chrono::nanoseconds Least() const ABSL_LOCKS_EXCLUDED(mu_);
   std::chrono::nanoseconds Most(Time now) const ABSL_LOCKS_EXCLUDED(mu_);
 

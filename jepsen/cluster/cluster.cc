@@ -138,7 +138,7 @@ absl::StatusOr<pb::StatusResponse> Cluster::StatusOf(std::size_t node) {
 absl::StatusOr<std::size_t> Cluster::FindLeader(milliseconds patience) {
   const auto end = std::chrono::steady_clock::now() + patience;
   while (!interrupted && std::chrono::steady_clock::now() < end) {
-    std::map<std::uint64_t, std::size_t> votes;  // By the member that is said to lead.
+    std::map<std::uint64_t, std::size_t> votes;  // By reported leader ID.
     std::map<std::uint64_t, std::size_t> node_of_member;
     for (std::size_t i = 0; i < size(); ++i) {
       const absl::StatusOr<pb::StatusResponse> status = StatusOf(i);
@@ -187,7 +187,7 @@ absl::StatusOr<std::uint64_t> Cluster::MemberId(std::size_t node) {
 }
 
 absl::Status Cluster::RemoveMember(std::size_t node) {
-  // Each time it is looked up anew: a removal whose answer was lost has happened all the same.
+  // Each attempt looks up the ID, since an earlier one may have succeeded with its response lost.
   return Insist([&]() -> absl::Status {
     const absl::StatusOr<std::uint64_t> id = MemberId(node);
     if (absl::IsNotFound(id.status())) return absl::OkStatus();
@@ -235,7 +235,7 @@ absl::Status Cluster::AddMember(std::size_t node) {
 }
 
 absl::Status Cluster::Promote(std::uint64_t learner) {
-  // Refused until it has caught up.
+  // Promotion is rejected until the learner has caught up.
   return Insist([&]() -> absl::Status {
     absl::Status promoted = client_->cluster().MemberPromote(learner).status();
     if (promoted.ok()) return promoted;

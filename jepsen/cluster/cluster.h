@@ -19,38 +19,37 @@
 namespace cairn::jepsen {
 
 struct ClusterOptions {
-  std::string server;  // Its path: cairnd, or anything that takes etcd's flags.
+  std::string server;  // Path of cairnd, or of another server that takes etcd's flags.
   std::size_t nodes = 3;
-  std::string directory;                      // For what the nodes have; a folder for each is made in it.
-  std::string logs;                           // For what they say; a file for each.
-  std::vector<std::string> flags = {};        // More of them for every node.
-  std::vector<std::string> environment = {};  // NAME=value, for every node.
-  std::uint64_t small_disks_mib = 0;  // Each node has a disk of its own of this size; 0: that of the machine.
+  std::string directory;                      // Gets one data directory per member.
+  std::string logs;                           // Gets one log file per member.
+  std::vector<std::string> flags = {};        // Extra flags for every member.
+  std::vector<std::string> environment = {};  // NAME=value, for every member.
+  std::uint64_t small_disks_mib = 0;  // Size of each member's SmallDisk; 0 uses the host's file system.
   std::uint64_t seed = 0;
-  // Nothing of ours between the nodes, nor between them and their disks and clocks: for measuring. Links,
-  // syncs and clocks cannot be changed then.
+  // For measurements: no proxies, sync gates or test clocks, and so no network, sync or clock faults.
   bool bare = false;
-  // Every sync takes so much longer from the start, in a bare cluster, too.
+  // Added to every sync from the start, even in a bare cluster.
   std::chrono::milliseconds sync_delay{0};
-  // The network between them; null: proxies of ours on loopback. Outlives the cluster.
+  // Null selects proxies on loopback. Must outlive the cluster.
   Namespaces* namespaces = nullptr;
   bool secure = false;  // Mutual TLS on client and peer ports; certificates are written to `directory`/certs.
 };
 
-// A cluster on this machine, its network, and a client that knows all of its nodes. Processes and everything
-// that changes the nodes are for the main thread only; the client and the network are for all.
+// A local cluster, its network, and a client for all members. Only the main thread may start, stop or change
+// members; any thread may use the client and the network.
 class Cluster {
  public:
-  // Starts nothing yet.
+  // Does not start the servers.
   static absl::StatusOr<std::unique_ptr<Cluster>> Create(const ClusterOptions& options);
-  // One that runs already, and not by us: it can be used and asked, but not broken.
+  // Wraps an external cluster, whose processes and network cannot be controlled.
   static std::unique_ptr<Cluster> Join(std::vector<kv::client::Endpoint> endpoints,
                                        const kv::client::ChannelOptions& options = {});
 
   std::size_t size() const { return endpoints_.size(); }
-  std::size_t servers() const { return nodes_.size(); }      // Of ours: all or none.
-  Node& node(std::size_t node) { return *nodes_.at(node); }  // REQUIRES: it is ours.
-  Links& network() { return *links_; }                       // REQUIRES: as for a node.
+  std::size_t servers() const { return nodes_.size(); }      // 0 for an external cluster.
+  Node& node(std::size_t node) { return *nodes_.at(node); }  // REQUIRES: not external.
+  Links& network() { return *links_; }                       // REQUIRES: not external.
   const std::vector<kv::client::Endpoint>& endpoints() const { return endpoints_; }
   kv::client::Client& client() { return *client_; }
   ClockGain& clock_gain() { return clock_gain_; }
@@ -58,27 +57,27 @@ class Cluster {
   absl::Status StartAll();
   absl::Status Start(std::size_t node);
 
-  // Until `node` answers a linearizable read. A node that has ended by itself is an error.
+  // Waits until `node` serves a linearizable read. Fails if any server exits unexpectedly.
   absl::Status WaitServing(std::size_t node, std::chrono::milliseconds patience);
   absl::Status WaitAllServing(std::chrono::milliseconds patience);
-  // With a short timeout.
+  // The Status RPC, with a short timeout.
   absl::StatusOr<kv::client::pb::StatusResponse> StatusOf(std::size_t node);
-  // Which node leads; asks all, and waits until one says so and a majority agrees with it.
+  // Polls all members until a majority names the same reachable leader.
   absl::StatusOr<std::size_t> FindLeader(std::chrono::milliseconds patience);
 
-  // An error if a process ended that nobody ended and that was not allowed to.
+  // Fails if a server has exited and no fault allowed it.
   absl::Status CheckAlive();
 
-  // The id by which the others know it. NotFound: it is no member.
+  // Returns NotFound if `node` is not a member.
   absl::StatusOr<std::uint64_t> MemberId(std::size_t node);
-  // The node is no member any more. Its process must not run.
+  // Removes `node` from the membership, with retries. The caller stops its process.
   absl::Status RemoveMember(std::size_t node);
-  // It comes back with nothing, as a new member: a learner until it has caught up, then a voter. REQUIRES: it
-  // is no member, and does not run.
+  // Wipes `node`, adds it as a learner, and promotes it once it has caught up. REQUIRES: it is stopped and
+  // not a member.
   absl::Status AddMember(std::size_t node);
-  // The first half of that: returns its id when it has started, and it stays a learner.
+  // The two steps of AddMember(). AddLearner() starts the server and returns its member ID.
   absl::StatusOr<std::uint64_t> AddLearner(std::size_t node);
-  absl::Status Promote(std::uint64_t learner);  // The second half.
+  absl::Status Promote(std::uint64_t learner);
 
   // Retries for a minute, or until a server exits unexpectedly.
   absl::Status Insist(absl::FunctionRef<absl::Status()> change);
@@ -87,7 +86,7 @@ class Cluster {
   Cluster() = default;
 
   ClockGain clock_gain_;
-  std::unique_ptr<Network> proxies_;  // Null: there are none.
+  std::unique_ptr<Network> proxies_;  // Null with namespaces, or if external.
   Links* links_ = nullptr;
   std::vector<std::unique_ptr<Node>> nodes_;
   std::vector<kv::client::Endpoint> endpoints_;

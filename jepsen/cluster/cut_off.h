@@ -6,7 +6,7 @@
 
 namespace cairn::jepsen {
 
-// Nothing passes in that direction until the network is healed. Main thread only, as the next two.
+// Helpers that partition a cluster until its network is healed. Main thread only. Cut() is one-way.
 inline void Cut(Cluster& cluster, std::size_t from, std::size_t to) {
   cluster.network().SetLink(from, to, {.cut = true});
 }

@@ -36,7 +36,7 @@ class File {
     struct stat about{};
     return fstat(descriptor_.get(), &about) == 0 ? static_cast<std::uint64_t>(about.st_size) : 0;
   }
-  // Zeros beyond the end, and from a file that is not there.
+  // Reads zeros beyond the end, or if the file is missing.
   template <typename Bytes>
   Bytes Read(std::uint64_t offset) const {
     Bytes bytes{};
@@ -73,14 +73,14 @@ ino_t NumberOf(const std::string& path) {
   return stat(path.c_str(), &about) == 0 ? about.st_ino : 0;
 }
 
-// `old_path`: its copy; empty: it is new.
+// `old_path` is the baseline copy; empty for a new file.
 absl::StatusOr<std::size_t> LoseIn(const std::string& path, const std::string& old_path, Rng& rng) {
   const File now(path, O_RDWR);
   const File before(old_path, O_RDONLY);
   if (!now.good()) return absl::UnavailableError(fmt::format("cannot open {}", path));
   std::size_t lost = 0;
   for (std::uint64_t offset = 0; offset < now.size(); offset += kSector) {
-    // Most of a log is as it was, and is passed over in large steps.
+    // Most of a log is unchanged, so compare whole blocks first.
     if (offset % sizeof(Block) == 0 && before.Read<Block>(offset) == now.Read<Block>(offset)) {
       offset += sizeof(Block) - kSector;
       continue;
@@ -140,8 +140,7 @@ absl::StatusOr<std::unique_ptr<UnsyncedWrites>> UnsyncedWrites::Since(const std:
   fs::create_directories(writes->copy_, error);
   for (const std::string& file : files) {
     const ino_t number = NumberOf(file);
-    if (writes->copies_.contains(number))
-      continue;  // Another name of the same: tables have some while a copy is made.
+    if (writes->copies_.contains(number)) continue;  // A hard link, as in a checkpoint.
     const std::string to = fmt::format("{}/{}", writes->copy_, number);
     if (!error) fs::copy_file(file, to, error);
     if (error) return absl::UnavailableError(fmt::format("cannot copy {}: {}", file, error.message()));

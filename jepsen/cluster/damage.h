@@ -15,22 +15,21 @@
 
 namespace cairn::jepsen {
 
-// What a disk may have of files that were being written when the power went: of every sector that changed
-// since the last sync, the old or the new one, whatever became of its neighbours.
+// Simulates a power loss: each sector written since the last sync independently keeps its old or its new
+// content.
 //
-// Made while no sync of the process returns any more (sync_gate.h): all that it was promised is in the files
-// by then. Then it goes on writing for a while, is killed, and loses.
+// Create it while the process's syncs are blocked (sync_gate.h), so that the baseline includes all durable
+// data. Then let the process write, kill it, and call DropSectors().
 class UnsyncedWrites {
  public:
-  // Remembers what is in the directory now, by a copy of it. REQUIRES: the process stands still meanwhile.
+  // Copies `directory` to `copy` as the baseline. REQUIRES: the process is paused.
   static absl::StatusOr<std::unique_ptr<UnsyncedWrites>> Since(const std::string& directory,
                                                                const std::string& copy);
   ~UnsyncedWrites();
   UnsyncedWrites(const UnsyncedWrites&) = delete;
   UnsyncedWrites& operator=(const UnsyncedWrites&) = delete;
 
-  // Puts old sectors in the place of some new ones. REQUIRES: nobody writes there any more. Returns how many
-  // there were.
+  // Reverts random changed sectors and returns their number. REQUIRES: the process has exited.
   absl::StatusOr<std::size_t> Lose(Rng& rng) const;
 
  private:
@@ -39,7 +38,7 @@ class UnsyncedWrites {
 
   const std::string directory_;
   const std::string copy_;
-  std::map<ino_t, std::string> copies_;  // By the file, which keeps its number when it is renamed.
+  std::map<ino_t, std::string> copies_;  // By inode, which survives a rename.
 };
 
 enum class DamageKind : std::uint8_t { kBitFlips, kZeroedBlock, kTruncatedFile, kMissingFile };
@@ -50,8 +49,8 @@ struct Damage {
   std::function<bool()> undo = [] { return true; };
 };
 
-// Damages one file below `directory` with that extension, at a place that holds data. NotFound: there is
-// none.
+// Damages a nonzero region of a random file with that extension below `directory`. Returns NotFound if there
+// is none.
 absl::StatusOr<Damage> DamageFile(const std::string& directory, std::string_view extension, DamageKind kind,
                                   Rng& rng);
 

@@ -14,15 +14,15 @@ namespace {
 // proc(5): addresses are hexadecimal, in the byte order of the machine.
 std::string LoopbackAddress(std::uint16_t port) { return fmt::format("0100007F:{:04X}", port); }
 
-// "socket:[INODE]", as the descriptors of its process point to it.
+// Returns "socket:[INODE]", the link target in /proc/PID/fd.
 std::string SocketBetween(std::uint16_t port, std::uint16_t to_port) {
   const std::string from = LoopbackAddress(port);
   const std::string to = LoopbackAddress(to_port);
-  // gRPC dials IPv4 addresses from IPv6 sockets; such a mapped address ends with the one that it stands for.
+  // gRPC dials IPv4 addresses from IPv6 sockets; a mapped address ends with the IPv4 address.
   for (const char* const path : {"/proc/self/net/tcp", "/proc/self/net/tcp6"}) {
     std::ifstream table(path);
     for (std::string line; std::getline(table, line);) {
-      if (line.find(from) == std::string::npos) continue;  // Most: spares the reading.
+      if (line.find(from) == std::string::npos) continue;  // Avoids parsing most lines.
       std::istringstream fields(line);
       std::string slot, local, remote, state, queues, timer, retransmits, user, timeout, inode;
       fields >> slot >> local >> remote >> state >> queues >> timer >> retransmits >> user >> timeout >>
@@ -37,7 +37,7 @@ bool Has(pid_t process, const std::string& socket) {
   std::error_code error;
   for (std::filesystem::directory_iterator entry(fmt::format("/proc/{}/fd", process), error), end;
        !error && entry != end; entry.increment(error)) {
-    std::error_code gone;  // Closed since.
+    std::error_code gone;  // The descriptor may have been closed.
     if (std::filesystem::read_symlink(entry->path(), gone) == socket) return true;
   }
   return false;

@@ -7,13 +7,13 @@
 
 namespace cairn::jepsen {
 
-// Set by SIGINT and SIGTERM, or when the time is up: everything ends at its next step.
+// Process-wide cancellation flag, set by SIGINT, SIGTERM or a time limit. Long-running loops poll it.
 extern std::atomic<bool> interrupted;
 
 // Installs the handlers of those two signals.
 void InterruptOnSignals();
 
-// Sleeps, but not beyond an interruption; false if there was one.
+// Sleeps. Returns false early if interrupted.
 bool Pause(std::chrono::milliseconds time);
 
 // Polls every few milliseconds; false after the timeout or an interruption.

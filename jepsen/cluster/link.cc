@@ -5,8 +5,8 @@
 namespace cairn::jepsen {
 namespace {
 
-constexpr std::size_t kPacket = 1448;                      // What TCP puts into one on most networks.
-constexpr std::chrono::milliseconds kRetransmission{200};  // Linux's shortest wait for an acknowledgement.
+constexpr std::size_t kPacket = 1448;                      // Typical TCP segment payload.
+constexpr std::chrono::milliseconds kRetransmission{200};  // Linux's minimum retransmission timeout.
 
 }  // namespace
 

@@ -8,19 +8,19 @@
 
 namespace cairn::jepsen {
 
-// What happens to bytes on their way from one node to another. The way back is a link of its own.
+// The faults on one direction of the link between two members.
 struct LinkRules {
-  bool cut = false;  // Nothing arrives, and nobody is told.
+  bool cut = false;  // Traffic stops silently.
   std::chrono::milliseconds delay{0};
-  std::chrono::milliseconds jitter{0};  // Up to this much more.
-  std::uint64_t lost_per_thousand = 0;  // Packets. TCP sends them again: what its user sees is a pause.
-  std::int64_t bytes_per_second = 0;    // 0: as fast as it goes.
-  bool reset = false;                   // Connections are reset, and what is in flight is lost.
+  std::chrono::milliseconds jitter{0};  // Maximum random extra delay.
+  std::uint64_t lost_per_thousand = 0;  // Packet loss, modelled as TCP retransmission delay.
+  std::int64_t bytes_per_second = 0;    // 0 is unlimited.
+  bool reset = false;                   // Connections are reset, and data in flight is lost.
 
   friend bool operator==(const LinkRules&, const LinkRules&) = default;
 };
 
-// When bytes that are sent now arrive. Knows no clock.
+// Computes the arrival times of data under LinkRules. The caller supplies the clock.
 class Link {
  public:
   using Time = std::chrono::steady_clock::time_point;
@@ -32,7 +32,7 @@ class Link {
 
  private:
   LinkRules rules_;
-  Time free_at_;  // When the last byte so far has left, at the rate that is allowed.
+  Time free_at_;  // When the rate limit lets the last queued byte leave.
 };
 
 }  // namespace cairn::jepsen

@@ -17,11 +17,11 @@
 namespace cairn::jepsen {
 namespace {
 
-// Nobody has this address: a frame that is sent to it is lost, and its sender does not learn of it.
+// An unused MAC address: frames sent to it are dropped silently.
 constexpr char kNobody[] = "02:00:00:00:00:00";
 constexpr std::chrono::seconds kPatience{10};
 
-// The tool of iproute2, in this namespace or in ours.
+// Runs ip(8) in the namespace `network`, or else in the current one.
 absl::Status Ip(std::optional<int> network, const std::string& arguments) {
   ProcessOptions options{.command = {"/sbin/ip"}, .log = "/dev/null", .network = network};
   std::istringstream words(arguments);
@@ -34,7 +34,7 @@ absl::Status Ip(std::optional<int> network, const std::string& arguments) {
   return absl::OkStatus();
 }
 
-// Where this thread is; -1 if there are no namespaces.
+// Invalid if the system has no network namespaces.
 UniqueFd OpenOwn() { return UniqueFd(open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC)); }
 
 absl::Status MoveToNewOne() {

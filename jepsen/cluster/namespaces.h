@@ -13,23 +13,22 @@
 
 namespace cairn::jepsen {
 
-// The other network between the nodes (see network.h), for root: each node has a network namespace of its
-// own, with an address of its own, and one cable to a switch. Here packets are lost, and nobody holds
-// connections: what the kernels do about that, and for how long, is part of the test.
+// Links made of one network namespace per member, joined by a bridge. Needs root. Unlike the proxies of
+// network.h, a cut drops real packets, so the kernel's TCP timeouts are part of the test.
 //
-// We live in the switch's namespace from then on, with our clients, and cannot reach anything else; nor can
-// anybody reach the nodes. All of it is gone when the last process is that uses it.
+// The harness and its clients move into the bridge's namespace, which is isolated from the host's network.
+// The kernel removes the namespaces when their last process exits.
 class Namespaces final : public Links {
  public:
-  // PermissionDenied, with the reason: this machine does not let us. Then nothing has changed.
-  // REQUIRES: the main thread, and no other yet that opens connections; later ones follow us.
+  // Returns PermissionDenied, with nothing changed, if namespaces are unavailable. REQUIRES: called on the
+  // main thread before any thread that opens connections is started; later threads inherit the namespace.
   static absl::StatusOr<std::unique_ptr<Namespaces>> Create(std::size_t nodes);
 
   static std::string AddressOf(std::size_t node);
   // For setns().
   int descriptor(std::size_t node) const { return nodes_.at(node).get(); }
 
-  // REQUIRES: the rules say no more than whether it is cut.
+  // REQUIRES: `rules` sets nothing but `cut`.
   void SetLink(std::size_t from, std::size_t to, const LinkRules& rules) override;
   void Heal() override;
 
@@ -39,7 +38,7 @@ class Namespaces final : public Links {
   absl::Status Build(std::size_t nodes);
   absl::Status Connect(std::size_t node) const;
 
-  std::vector<UniqueFd> nodes_;  // The namespace of each.
+  std::vector<UniqueFd> nodes_;  // Each member's namespace.
 };
 
 }  // namespace cairn::jepsen

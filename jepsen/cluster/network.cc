@@ -107,11 +107,11 @@ void Network::Heal() {
 
 void Network::Wake() const {
   const std::uint64_t one = 1;
-  // Full means that it is awake.
+  // A full counter already wakes the thread.
   [[maybe_unused]] const ssize_t written = write(wake_.get(), &one, sizeof(one));
 }
 
-// ---- The thread ----
+// ---- Proxy thread ----
 
 void Network::Loop() {
   while (!stop_) {
@@ -172,7 +172,7 @@ void Network::Accept(std::size_t node, const Proxy& proxy) {
 void Network::Dial(Connection& connection) const {
   connection.target = MakeSocket();
   SendAtOnce(connection.target.get());
-  // What comes of it is seen by reading: until then there is nothing, and if it is refused, an error.
+  // Non-blocking: a failure shows up as a read error.
   const sockaddr_in address = Loopback(connection.behind);
   [[maybe_unused]] const int under_way =
       connect(connection.target.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address));
@@ -205,7 +205,7 @@ void Network::Move(Connection& connection, Link::Time now) {
   }
 }
 
-// Until a socket can be read, or written where something has arrived; or something arrives; or there is news.
+// Waits for readable sockets, writable sockets with data due, the next arrival time, or Wake().
 void Network::WaitForEvents() {
   events_.clear();
   events_.push_back({.fd = wake_.get(), .events = POLLIN, .revents = 0});

@@ -20,14 +20,13 @@
 
 namespace cairn::jepsen {
 
-// The network between the nodes: a proxy in front of each, which is the only address that the others know, so
-// that every link can be cut, slow, lossy or narrow. Works without root, and for any server.
+// Links made of one TCP proxy per member, which is its advertised peer address. A link can be cut, delayed,
+// lossy or rate-limited. Works without root and for any server.
 //
-// All members are told the same addresses (their ids are made of them), so a proxy serves many dialers; whose
-// process a connection comes from, and so which link it belongs to, is looked up in /proc. A connection to a
-// node that does not listen is reset.
+// Member IDs derive from peer URLs, so all peers must dial the same proxy. The dialing process, and hence the
+// link, is looked up in /proc. A connection to a member that is not listening is reset.
 //
-// Has one thread. Thread-safe, but for the constructor and Open().
+// Owns one thread. Thread-safe, except for the constructor and Open().
 class Network final : public Links {
  public:
   // `buffer_bytes` may be in flight in each direction of a connection; by default about as much as with TCP.
@@ -36,11 +35,11 @@ class Network final : public Links {
   Network(const Network&) = delete;
   Network& operator=(const Network&) = delete;
 
-  // Others reach `node` at `port`; it listens on `behind`. REQUIRES: before Start().
+  // Listens on `port` and forwards to `node` at `target_port`. REQUIRES: before Start().
   absl::Status Open(std::size_t node, std::uint16_t port, std::uint16_t behind);
   void Start();
 
-  // To be told at once when it starts: before, its connections belong to no link.
+  // Call as soon as the server starts: its earlier connections count as those of unknown_dialer().
   void SetProcess(std::size_t node, pid_t process) ABSL_LOCKS_EXCLUDED(mu_);
 
   // For SetLink(): stands for every process that SetProcess() has not named.
@@ -56,21 +55,21 @@ class Network final : public Links {
     std::uint16_t behind = 0;
   };
   struct Connection {
-    Link* there = nullptr;  // Of the dialer's bytes.
+    Link* there = nullptr;  // From dialer to target.
     Link* back = nullptr;
     UniqueFd dialer;
-    UniqueFd target = {};  // Not dialled while the link is cut: its first packet does not get through either.
+    UniqueFd target = {};  // Not dialed while the link is cut, as a SYN would be lost too.
     std::uint16_t behind = 0;
     std::optional<Pipe> out = {};
     std::optional<Pipe> in = {};
-    std::size_t out_event = 0;  // Where in events_ the sender of each was asked about; 0: nowhere.
+    std::size_t out_event = 0;  // Index in events_ of the pipe's source; 0 if not polled.
     std::size_t in_event = 0;
   };
 
   Link& LinkOf(std::size_t from, std::size_t to) { return links_[from * (nodes_ + 1) + to]; }
   void Wake() const;
 
-  // The thread's.
+  // Proxy thread only.
   void Loop();
   void TakeNews() ABSL_LOCKS_EXCLUDED(mu_);
   void Accept(std::size_t node, const Proxy& proxy);
@@ -85,12 +84,12 @@ class Network final : public Links {
   std::vector<Proxy> proxies_;
 
   absl::Mutex mu_;
-  std::vector<LinkRules> rules_ ABSL_GUARDED_BY(mu_);  // As links_.
+  std::vector<LinkRules> rules_ ABSL_GUARDED_BY(mu_);  // Parallel to links_.
   std::vector<pid_t> processes_ ABSL_GUARDED_BY(mu_);  // By node; 0: none.
 
-  // The thread's.
+  // Proxy thread only.
   Rng rng_;
-  std::vector<Link> links_;  // From each node to each; one more stands for dialers that are none.
+  std::vector<Link> links_;  // A from-to matrix that includes unknown_dialer().
   std::vector<pid_t> dialers_;
   std::vector<std::unique_ptr<Connection>> connections_;
   std::vector<pollfd> events_;

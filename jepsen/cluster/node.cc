@@ -33,7 +33,7 @@ absl::Status Node::Start() {
       .environment = environment_,
       .gate = place_.gated ? &gate_ : nullptr,
       .network = place_.network};
-  // Reading the clock takes longer then, so not where nothing may be in between.
+  // The test clock is slower to read, so measurements run without it.
   if (place_.gated) options.environment.push_back(clock_.variable());
   options.command.insert(options.command.end(), flags_.begin(), flags_.end());
   process_ = std::make_unique<Process>(std::move(options));

@@ -16,36 +16,34 @@
 
 namespace cairn::jepsen {
 
-// Where a node is, and where it keeps what it has.
+// The addresses and paths of one member.
 struct NodePlace {
   std::string name;
   std::uint16_t client_port = 0;
-  std::uint16_t peer_port = 0;  // It listens here ...
-  std::uint16_t proxy_port =
-      0;                  // ... and tells the others this one (network.h); the same, if there is no proxy.
-  std::string directory;  // Of its data; it makes `data` in it.
+  std::uint16_t peer_port = 0;   // The port that the server listens on.
+  std::uint16_t proxy_port = 0;  // The advertised peer port (network.h); peer_port without a proxy.
+  std::string directory;         // Parent of the data directory, `data`.
   std::string log;
   std::string address = "127.0.0.1";
-  std::optional<int> network = {};  // Its network namespace, where it is not ours.
-  bool gated = true;                // Whether its syncs pass the gate, and its clock can be changed.
+  std::optional<int> network = {};  // Descriptor of its network namespace, if it has one.
+  bool gated = true;                // Enables the sync gate and the test clock.
   bool secure = false;              // Whether its ports use TLS.
 
   std::string url(std::uint16_t port) const;
   std::string peer_url() const;
 };
 
-// One node of a cluster of ours: its process, while there is one, and what of its surroundings a fault can
-// change. Main thread only.
+// One member of a local cluster: its process, sync gate, clock and disk. Main thread only.
 class Node {
  public:
-  // `flags`: of all nodes, as the server takes them.
+  // `flags` are appended to the server's command line.
   Node(std::string server, NodePlace place, std::vector<std::string> flags,
        std::vector<std::string> environment);
 
   const NodePlace& place() const { return place_; }
   std::string data() const { return place_.directory + "/data"; }
 
-  // `initial_cluster` as the flag takes it. `joins`: a running cluster has this member on its list already.
+  // The values of --initial-cluster and --initial-cluster-state (`joins` means "existing").
   struct Membership {
     std::string initial_cluster;
     bool joins = false;
@@ -53,29 +51,28 @@ class Node {
   void Join(Membership membership) { membership_ = std::move(membership); }
 
   absl::Status Start();
-  void Kill();  // SIGKILL, and waits for the end.
-  // SIGTERM, and SIGKILL after `patience`.
+  void Kill();  // Sends SIGKILL and waits for the exit.
+  // Sends SIGTERM, then SIGKILL after `timeout`.
   ProcessEnd Stop(std::chrono::milliseconds patience);
-  void Signal(int signal);  // Nothing, if it does not run.
+  void Signal(int signal);  // No-op if not running.
 
-  // Nothing holds the process up any more, its disk works and has room.
+  // Resumes the process, unblocks its syncs and frees its disk space.
   void Restore();
 
   bool running() const { return process_ != nullptr && process_->running(); }
   pid_t pid() const { return process_ != nullptr ? process_->pid() : 0; }
 
-  // A fault may make a server end by itself, and rightly so. Otherwise it is a reason to fail.
-  // Calls come in pairs, and those of overlapping faults nest.
+  // Allows the server to exit during a fault; otherwise an exit fails the run. Calls come in pairs and nest.
   void set_may_end(bool may_end) { may_end_ += may_end ? 1 : -1; }
   bool may_end() const { return may_end_ > 0; }
-  // Whether it can do what it is asked to in time, an orderly end included.
+  // Whether no disk fault can delay the server or its graceful shutdown.
   bool disk_works() const { return gate_.is_open() && !may_end(); }
-  // If it did since last asked.
+  // The exit status, if the server has exited by itself since the last call.
   std::optional<ProcessEnd> EndedByItself();
 
   SyncGate& gate() { return gate_; }
   ClockFile& clock() { return clock_; }
-  SmallDisk* disk() { return disk_.get(); }  // Null: it shares that of the machine.
+  SmallDisk* disk() { return disk_.get(); }  // Null on the host's file system.
   void set_disk(std::unique_ptr<SmallDisk> disk) { disk_ = std::move(disk); }
 
  private:
@@ -86,7 +83,7 @@ class Node {
   ClockFile clock_;
   Membership membership_;
   int may_end_ = 0;
-  // In this order: the process goes first.
+  // The process is declared last, so that it is destroyed first.
   std::unique_ptr<SmallDisk> disk_;
   SyncGate gate_;
   std::unique_ptr<Process> process_;

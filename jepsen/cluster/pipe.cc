@@ -20,7 +20,7 @@ void Pipe::Read(Link& link, Time now, Rng& rng) {
     ended_ = true;
     reset_ = got < 0;
   }
-  // TCP keeps the order, so what was sent later never arrives earlier.
+  // TCP preserves order, despite jitter.
   chunk.arrival = link.ArrivalOf(chunk.bytes.size(), now, rng);
   if (!chunks_.empty()) chunk.arrival = std::max(chunk.arrival, chunks_.back().arrival);
   waiting_bytes_ += chunk.bytes.size();
@@ -40,7 +40,7 @@ void Pipe::Write(Time now) {
         send(to_, chunk.bytes.data() + chunk.written, chunk.bytes.size() - chunk.written, MSG_NOSIGNAL);
     if (sent < 0) {
       if (errno == EAGAIN || errno == EINTR) return;
-      done_ = true;  // The other direction tells the sender, if its link lets it.
+      done_ = true;  // The reverse pipe reports this to the sender, unless it is cut.
       return;
     }
     chunk.written += static_cast<std::size_t>(sent);

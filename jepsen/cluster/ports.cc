@@ -15,7 +15,7 @@ namespace cairn::jepsen {
 namespace {
 
 constexpr std::uint16_t kFirst = 12000;
-constexpr std::uint16_t kEnd = 32000;  // Linux gives away those from 32768 on.
+constexpr std::uint16_t kEnd = 32000;  // Linux's ephemeral ports start at 32768.
 
 }  // namespace
 
@@ -23,7 +23,7 @@ absl::Status CheckPort(std::uint16_t port) {
   const UniqueFd probe(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
   if (!probe.valid())
     return absl::UnavailableError("cannot create a socket: " + std::generic_category().message(errno));
-  // As servers do: connections of an earlier run that wait for their end are no obstacle.
+  // As the servers do, so that connections in TIME_WAIT do not count.
   const int on = 1;
   setsockopt(probe.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
   sockaddr_in address{};
@@ -34,7 +34,7 @@ absl::Status CheckPort(std::uint16_t port) {
       bind(probe.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)) == 0 ? 0 : errno;
   if (error == 0) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      fmt::format("port {} cannot be had: {}; stop who has it (ss -ltnp 'sport = :{}' names it)", port,
+      fmt::format("port {} is unavailable: {}; stop the process that uses it (ss -ltnp 'sport = :{}')", port,
                   std::generic_category().message(error), port));
 }
 

@@ -8,12 +8,11 @@
 
 namespace cairn::jepsen {
 
-// An error that says who has it, if a server could not listen on it.
+// Fails if a server could not listen on this loopback port.
 absl::Status CheckPort(std::uint16_t port);
 
-// Ports on which nobody listens. They are below those that the kernel gives to outgoing connections, so that
-// none is taken while a killed server is away. Other programs may look for ports in the same way: it begins
-// at a random one.
+// Finds unused ports below the ephemeral range, so that no outgoing connection takes one while its server is
+// down. The scan starts at a random port, to avoid collisions between concurrent runs.
 absl::StatusOr<std::vector<std::uint16_t>> FreePorts(std::size_t count);
 
 }  // namespace cairn::jepsen

@@ -108,7 +108,7 @@ absl::StatusOr<std::chrono::steady_clock::time_point> Prober::FirstAcknowledgeme
 
 absl::StatusOr<std::chrono::nanoseconds> TimeFailover(Cluster& cluster, std::size_t leader, Blow blow,
                                                       milliseconds patience) {
-  Prober prober(cluster, leader);  // Connected before the blow.
+  Prober prober(cluster, leader);  // Connects before the measurement starts.
   const auto struck = std::chrono::steady_clock::now();
   Deal(cluster, leader, blow);
   CAIRN_ASSIGN_OR_RETURN(const auto answered, prober.FirstAcknowledgement(patience));

@@ -13,26 +13,25 @@
 
 namespace cairn::jepsen {
 
-// Finds the moment from which writes are acknowledged again. Every few milliseconds it starts a write at each
-// node but one, without waiting for those before: an answer that is slow for reasons of its own does not hide
-// that others get one.
+// Detects when a cluster acknowledges writes again. Starts a write at each probed member every few
+// milliseconds without waiting for earlier ones, so that one slow response does not distort the result.
 //
-// The writes are deletions of a key that never exists: they go through the log like any write and wait for
-// the same majority, but make no revision, so no checker needs to know of them. Not thread-safe.
+// A probe deletes a key that never exists. It needs a quorum like any write but creates no revision, so the
+// checkers can ignore it. Not thread-safe.
 class Prober {
  public:
-  // Connects. `except`: the node that is about to be struck.
+  // Connects to all members but `except`, the target of the coming fault.
   Prober(Cluster& cluster, std::size_t except);
   struct Only {
     std::size_t node;
   };
   Prober(Cluster& cluster, Only only);
-  ~Prober();  // Cancels what is under way, and waits for it.
+  ~Prober();  // Cancels the probes in flight and waits for them.
 
   Prober(const Prober&) = delete;
   Prober& operator=(const Prober&) = delete;
 
-  // When the first of the writes started from now on was acknowledged.
+  // Probes until a write is acknowledged, and returns that time.
   absl::StatusOr<std::chrono::steady_clock::time_point> FirstAcknowledgement(
       std::chrono::milliseconds patience);
 
@@ -45,11 +44,11 @@ class Prober {
 
   grpc::CompletionQueue queue_;
   std::vector<std::unique_ptr<kv::client::pb::KV::Stub>> stubs_;
-  std::set<Probe*> running_;  // Owned; deleted when they come out of the queue.
+  std::set<Probe*> running_;  // Owned; deleted on completion.
 };
 
-// Strikes the leader, and brings it back once another has taken over. From the blow to the first
-// acknowledgement of a write that began after it. Main thread only.
+// Injects `fault` at the leader, and heals it after the failover. Returns the time from the injection to the
+// first acknowledgement of a write invoked after it. Main thread only.
 absl::StatusOr<std::chrono::nanoseconds> TimeFailover(Cluster& cluster, std::size_t leader, Blow blow,
                                                       std::chrono::milliseconds patience);
 

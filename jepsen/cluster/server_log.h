@@ -21,7 +21,7 @@ class ServerLog {
   std::streamoff offset_ = 0;
 };
 
-// What a line of cairnd's log means.
+// Classifiers for a line of cairnd's log.
 bool ReportsDamage(std::string_view line);
 bool AsksForReplacement(std::string_view line);
 

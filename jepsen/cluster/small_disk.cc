@@ -36,15 +36,14 @@ absl::StatusOr<std::unique_ptr<SmallDisk>> SmallDisk::Mount(const std::string& d
 }
 
 SmallDisk::~SmallDisk() {
-  // Lazily: whoever still holds it has been told to end.
+  // Detach lazily: a server may still be exiting.
   umount2(directory_.c_str(), MNT_DETACH);
 }
 
 absl::Status SmallDisk::Fill(std::uint64_t bytes) {
   const UniqueFd file(open(BallastOf(directory_).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
   int error = file.valid() ? ENOSPC : errno;
-  // In small steps: servers that write take some of the room in between, and one large step would fail each
-  // time.
+  // Allocate in small steps: the server writes concurrently, so one large allocation would keep failing.
   std::uint64_t taken = 0;
   while (file.valid() && error == ENOSPC) {
     struct statvfs room{};
@@ -56,9 +55,9 @@ absl::Status SmallDisk::Fill(std::uint64_t bytes) {
     }
     const std::uint64_t step = std::min(free - bytes, kStep);
     error = posix_fallocate(file.get(), static_cast<off_t>(taken), static_cast<off_t>(step));
-    if (error != 0) continue;  // If somebody was quicker, there is less to take.
+    if (error != 0) continue;  // On ENOSPC, measure the free space again.
     taken += step;
-    error = ENOSPC;  // There may be more.
+    error = ENOSPC;  // Continue the loop.
   }
   if (error == 0) return absl::OkStatus();
   return absl::UnavailableError("cannot fill the small disk: " + std::generic_category().message(error));

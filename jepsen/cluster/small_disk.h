@@ -9,18 +9,18 @@
 
 namespace cairn::jepsen {
 
-// A file system of its own in a directory, so that it can run full without harm to anybody else. Takes the
-// right to mount; it is in memory, which outlives a killed process as a disk does.
+// A size-limited tmpfs that can be filled without affecting the host. Like a disk, it keeps its content when
+// a process is killed.
 class SmallDisk {
  public:
-  // Makes the directory. PermissionDenied: it takes root.
+  // Creates `directory` and mounts on it. Returns PermissionDenied without root.
   static absl::StatusOr<std::unique_ptr<SmallDisk>> Mount(const std::string& directory,
                                                           std::uint64_t mebibytes);
-  ~SmallDisk();  // Everything on it is gone.
+  ~SmallDisk();  // Unmounts, discarding the content.
   SmallDisk(const SmallDisk&) = delete;
   SmallDisk& operator=(const SmallDisk&) = delete;
 
-  // Leaves no room but `bytes`, until Free().
+  // Reduces the free space to `bytes` until Free().
   absl::Status Fill(std::uint64_t bytes);
   void Free();
 

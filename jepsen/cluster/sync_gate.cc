@@ -34,15 +34,15 @@ namespace {
 using Clock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
-// How soon a gate that was opened lets those pass who wait.
+// The longest delay from opening the gate to releasing blocked calls.
 constexpr milliseconds kLook{10};
 
 constexpr std::uint32_t kAsk = SECCOMP_RET_USER_NOTIF;
 constexpr auto kCalls = std::to_array<std::uint32_t>(
     {__NR_fsync, __NR_fdatasync, __NR_sync_file_range, __NR_msync, __NR_syncfs, __NR_sync});
 
-// "If the number of the call is one of these, ask; else go on." Numbers of another architecture's calls do
-// not matter here: the servers are built for this one.
+// A BPF program that notifies for kCalls and allows the rest. It omits the architecture check, since the
+// servers are native binaries.
 constexpr auto MakeFilter() {
   std::array<sock_filter, kCalls.size() + 3> filter{};
   filter[0] = BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr));
@@ -79,7 +79,7 @@ bool SendDescriptor(int socket, int descriptor) {
   return sendmsg(socket, &message, 0) == 1;
 }
 
-// -1: the other side has ended without sending one.
+// Returns -1 if the peer closed the socket without sending one.
 int ReceiveDescriptor(int socket) {
   char byte = 0;
   iovec data{.iov_base = &byte, .iov_len = 1};
@@ -95,8 +95,7 @@ int ReceiveDescriptor(int socket) {
   return descriptor;
 }
 
-// A call that waits. It may be gone by now (its process was killed): then the kernel says so, and nobody
-// minds.
+// Resumes or fails a blocked call. The ioctl fails harmlessly if the process was killed.
 void Answer(int listener, std::uint64_t id, int error) {
   seccomp_notif_resp response{};
   response.id = id;
@@ -105,7 +104,7 @@ void Answer(int listener, std::uint64_t id, int error) {
   ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &response);
 }
 
-// Until the oldest call has waited for `delay_ms`, if that is positive, and no longer than kLook.
+// The time until the oldest call has waited a positive `delay_ms`, at most kGatePollInterval.
 timespec UntilNextLook(Clock::time_point oldest, int delay_ms) {
   std::chrono::nanoseconds left = kLook;
   if (delay_ms > 0) left = std::clamp(oldest + milliseconds(delay_ms) - Clock::now(), {}, left);
@@ -132,10 +131,10 @@ SyncGate::Handover SyncGate::Prepare() {
 }
 
 bool SyncGate::Install(const Handover& handover) {
-  // Without privileges a filter may only be installed by who renounces them for good.
+  // An unprivileged process needs no_new_privs to install a filter.
   if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) return false;
   const sock_fprog program{.len = kFilter.size(), .filter = const_cast<sock_filter*>(kFilter.data())};
-  // Once we have heard of a call, a signal (Go sends itself many) does not make it be asked anew.
+  // WAIT_KILLABLE_RECV keeps signals, which Go sends itself often, from restarting a blocked call.
   const auto listener = static_cast<int>(
       syscall(__NR_seccomp, SECCOMP_SET_MODE_FILTER,
               SECCOMP_FILTER_FLAG_NEW_LISTENER | SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV, &program));
@@ -172,7 +171,7 @@ void SyncGate::Loop(int listener) {
         trigger_.compare_exchange_strong(part, kHolding);
       }
     } else if ((events.revents & (POLLHUP | POLLERR)) != 0) {
-      break;  // The process has ended.
+      break;  // The process has exited.
     }
     const int delay = delay_ms_;
     if (delay == kClosed || holds()) continue;

@@ -24,9 +24,9 @@ bool IsEvent(std::string_view line) {
 }  // namespace
 
 absl::StatusOr<Form> FormOf(const std::string& path) {
-  // A log may begin with what others had to say.
+  // A log may start with lines from other loggers.
   constexpr std::size_t kSearched = 1000;
-  // Callers read the file again, and would judge only what is left in a pipe.
+  // Callers read the file again, and would check only the remainder of a pipe.
   if (std::error_code error; std::filesystem::is_other(path, error)) {
     return absl::InvalidArgumentError(
         fmt::format("{} is a pipe or device; save the history to a file", path));

@@ -7,14 +7,14 @@
 
 namespace cairn::jepsen {
 
-// How a history is written down.
+// The file formats of a history.
 enum class Form : std::uint8_t {
-  kLines,      // Ours: history.jsonl.
+  kLines,      // cairn's history.jsonl.
   kJepsenLog,  // "INFO  jepsen.util - 3<tab>:ok<tab>:write<tab>4"
   kJepsenEdn,  // {:process 3, :type :ok, :f :write, :value 4}
 };
 
-// Of the file, as its first characters tell.
+// Detects the format from the first lines of the file.
 absl::StatusOr<Form> FormOf(const std::string& path);
 
 }  // namespace cairn::jepsen

@@ -9,10 +9,10 @@
 
 namespace cairn::jepsen {
 
-// All of a history.jsonl, whatever its workload. What cannot be read is refused with its line and the reason.
+// Reads a whole history.jsonl of any workload. Errors name the line and the cause.
 absl::StatusOr<History> ReadHistory(const std::string& path);
 
-// From the first line that is not blank.
+// Parses the first nonblank line.
 absl::StatusOr<Header> ReadHeader(LineReader& reader);
 
 }  // namespace cairn::jepsen

@@ -30,7 +30,7 @@ absl::Status WriteAll(int file, std::string_view bytes) {
 
 absl::StatusOr<std::unique_ptr<HistoryWriter>> HistoryWriter::Create(const std::string& path,
                                                                      const Header& header) {
-  // Appending, so that each chunk lands whole behind the others, whoever writes it.
+  // O_APPEND keeps the chunks of concurrent threads from overlapping.
   const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0644);
   if (file < 0) return absl::UnavailableError(fmt::format("cannot write {}: {}", path, ErrnoText(errno)));
   std::unique_ptr<HistoryWriter> writer(new HistoryWriter(file, path));

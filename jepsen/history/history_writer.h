@@ -13,23 +13,22 @@
 
 namespace cairn::jepsen {
 
-// Writes history.jsonl while a run goes on.
+// Writes history.jsonl during a run.
 //
-// Any thread may call Write(). Lines are collected and written some thousand at a time, so those of different
-// threads may stand in another order than they were handed in; readers go by the times in them. An error (a
-// full disk) is kept: Write() goes on without effect, and Close() returns it.
+// Write() is thread-safe. Lines are written in chunks, so those of different threads may be reordered;
+// readers use the timestamps. The first I/O error is kept, and Close() returns it.
 class HistoryWriter {
  public:
-  // Makes the file, or empties it, and writes the header.
+  // Creates or truncates the file, and writes the header.
   static absl::StatusOr<std::unique_ptr<HistoryWriter>> Create(const std::string& path, const Header& header);
   HistoryWriter(const HistoryWriter&) = delete;
   HistoryWriter& operator=(const HistoryWriter&) = delete;
-  // Closes; who wants to know whether all of it was written calls Close() before.
+  // Closes the file and ignores errors. Call Close() first to see them.
   ~HistoryWriter();
 
   void Write(const Operation& operation);
 
-  // All that was handed in is in the file when this returns OK. REQUIRES: no Write() under way or later.
+  // Flushes and closes the file. REQUIRES: no concurrent or later Write().
   absl::Status Close();
 
  private:
@@ -37,7 +36,7 @@ class HistoryWriter {
 
   void WriteChunk(const std::string& chunk);
 
-  UniqueFd file_;  // -1: closed.
+  UniqueFd file_;
   const std::string path_;
   absl::Mutex mu_;
   std::string waiting_ ABSL_GUARDED_BY(mu_);  // Whole lines.

@@ -79,7 +79,7 @@ bool JsonFields::Unescape(std::string& unescaped) {
   }
   std::uint32_t code = 0;
   if (!TakeHex(code)) return false;
-  if (code >= 0xD800 && code < 0xDC00) {  // The first half of a pair.
+  if (code >= 0xD800 && code < 0xDC00) {  // A high surrogate.
     std::uint32_t low = 0;
     if (!TakeWord("\\u") || !TakeHex(low) || low < 0xDC00 || low > 0xDFFF) return false;
     code = 0x10000 + ((code - 0xD800) << 10) + (low - 0xDC00);
@@ -99,10 +99,10 @@ bool JsonFields::TakeHex(std::uint32_t& code) {
 bool JsonFields::TakeNumber() {
   const auto [rest, error] = std::from_chars(at_, end_, integer_);
   if (error == std::errc::invalid_argument) return false;
-  // Member IDs exceed int64, and are valid JSON all the same.
+  // Member IDs exceed int64 but are valid JSON.
   kind_ = error == std::errc() ? Kind::kInteger : Kind::kOther;
   at_ = rest;
-  // A fraction or a power of ten: a number, but no integer.
+  // A fraction or an exponent makes it kOther.
   while (at_ != end_ && (*at_ == '.' || *at_ == 'e' || *at_ == 'E' || *at_ == '+' || *at_ == '-' ||
                          (*at_ >= '0' && *at_ <= '9'))) {
     kind_ = Kind::kOther;
@@ -137,7 +137,7 @@ bool JsonFields::TakeValue() {
   }
 }
 
-// Finds the bracket that closes the one here. What is between is not looked at closely: nobody reads it.
+// Skips to the matching bracket without validating the content, which is unused.
 bool JsonFields::SkipNested() {
   std::size_t depth = 0;
   std::string_view text;

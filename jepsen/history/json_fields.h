@@ -6,8 +6,8 @@
 
 namespace cairn::jepsen {
 
-// Reads the fields of one JSON object in their order, without making anything of them: some hundred megabytes
-// a second, for histories of gigabytes. Whoever wants a tree takes nlohmann::json.
+// A streaming reader of one JSON object's fields, for histories of gigabytes. It builds no tree, and reads
+// several hundred megabytes per second.
 //
 //   JsonFields fields(line);
 //   while (fields.Next()) { if (fields.name() == "start") start = fields.integer(); }
@@ -16,17 +16,17 @@ class JsonFields {
  public:
   enum class Kind : std::uint8_t { kNull, kBool, kInteger, kString, kOther };
 
-  // `object` has to outlive this.
+  // `object` must outlive the reader.
   explicit JsonFields(std::string_view object) : at_(object.data()), end_(object.data() + object.size()) {}
 
-  // Goes to the next field. False at the end, and where the text is no JSON: then error() says what is wrong.
+  // Advances to the next field. Returns false at the end, or on malformed JSON (see error()).
   bool Next();
 
-  // Of the field that Next() went to; valid until the next call.
+  // The current field; valid until the next call of Next().
   std::string_view name() const { return name_; }
   Kind kind() const { return kind_; }
-  std::string_view text() const { return text_; }    // Of a string.
-  std::int64_t integer() const { return integer_; }  // Of an integer; of a bool 0 or 1.
+  std::string_view text() const { return text_; }    // For kString.
+  std::int64_t integer() const { return integer_; }  // For kInteger; 0 or 1 for kBool.
 
   std::string_view error() const { return error_; }
 

@@ -9,46 +9,46 @@
 
 namespace cairn::jepsen {
 
-// What can be done to one key.
+// The operations on a single key.
 enum class KeyCall : std::uint8_t {
   kGet,
   kPut,
-  kCas,  // Writes `value` if `from` is there.
+  kCas,  // Writes `value` if the key holds `from`.
   kDelete,
-  kAppend,  // Joins `value` to the end.
+  kAppend,  // Appends `value` to the key's string.
 };
 
-// One operation on one key, in the smallest form that a check needs: histories have millions of them. Reads
-// without an answer, and what certainly did not take effect, are not kept: they say nothing.
+// A compact operation on one key, for histories with millions of them. Incomplete reads and definite failures
+// carry no information and are not stored.
 struct KeyOperation {
   static constexpr Nanoseconds kNever = std::numeric_limits<Nanoseconds>::max();
   static constexpr std::int32_t kNotTold = -1;
 
   Nanoseconds start = 0;
-  Nanoseconds end = kNever;       // kNever as well where the outcome is unknown: it may still take effect.
-  std::int64_t revision = 0;      // Of the store, in the answer's header. 0: not told.
-  std::int64_t mod_revision = 0;  // Of what a get saw. 0: not told, or nothing was there.
+  Nanoseconds end = kNever;       // kNever if the outcome is unknown.
+  std::int64_t revision = 0;      // From the response header; 0 if not reported.
+  std::int64_t mod_revision = 0;  // Returned by a get; 0 if not reported or absent.
   std::uint32_t process = 0;
   TextId key = kNoText;
-  TextId value = kNoText;  // Written, or seen by a get; kNoText: nothing was there.
-  TextId from = kNoText;   // Of a cas.
+  TextId value = kNoText;  // Written or read; kNoText if the key is absent.
+  TextId from = kNoText;   // The expected value of a CAS.
   std::int32_t version =
-      kNotTold;  // Of what a get saw, 0: nothing was there; or of what a put or cas made of it.
+      kNotTold;  // The version that a get read (0 if absent), or that a put or CAS produced.
   KeyCall call = KeyCall::kGet;
-  bool known = false;    // Answered.
-  bool applied = false;  // Of a known cas: it swapped. Of a known delete: there was something to delete.
+  bool known = false;    // The operation completed with a result.
+  bool applied = false;  // A completed CAS swapped, or a completed delete found the key.
 
   bool operator==(const KeyOperation&) const = default;
 };
 
-// Operations on many keys, each of which begins with the same value.
+// Operations on independent keys that all start with the value `initial`.
 struct KeyHistory {
   std::vector<KeyOperation> operations;
   TextId initial = kNoText;
   Texts texts;
 };
 
-// As a record again, for people.
+// Converts back to a full record, for output.
 Operation ToOperation(const KeyOperation& operation, const Texts& texts);
 
 }  // namespace cairn::jepsen

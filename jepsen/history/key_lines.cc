@@ -15,10 +15,10 @@ namespace {
 
 using FieldKind = JsonFields::Kind;
 
-// The fields of a line, before it is clear what they mean together.
+// The fields of a line, before validation.
 struct Line {
   std::optional<std::int64_t> process;
-  bool nemesis = false;  // Lines whose process is a name are about faults.
+  bool nemesis = false;  // A string as process marks a nemesis line.
   std::optional<KeyCall> call;
   std::optional<Outcome> outcome;
   std::optional<Nanoseconds> start;
@@ -47,7 +47,7 @@ std::optional<Outcome> OutcomeNamed(std::string_view name) {
   return std::nullopt;
 }
 
-// A text, or a number in its place; kNoText for null.
+// Interns a string or an integer; null becomes kNoText.
 bool TakeText(const JsonFields& field, Texts& texts, std::optional<TextId>& id) {
   if (field.kind() == FieldKind::kString) {
     id = texts.IdOf(field.text());
@@ -64,13 +64,13 @@ bool TakeInteger(const JsonFields& field, std::optional<std::int64_t>& integer) 
   return field.kind() == FieldKind::kInteger || field.kind() == FieldKind::kNull;
 }
 
-// A count or revision; absent and null are left as they are.
+// Reads a non-negative integer; null leaves `integer` unchanged.
 bool TakeCount(const JsonFields& field, std::int64_t& integer) {
   if (field.kind() == FieldKind::kInteger) integer = field.integer();
   return (field.kind() == FieldKind::kInteger && integer >= 0) || field.kind() == FieldKind::kNull;
 }
 
-// False if the field has a value that it cannot have. Unknown fields are nobody's concern here.
+// Returns false for an invalid value. Ignores unknown fields.
 bool Take(const JsonFields& field, Texts& texts, Line& line) {
   const std::string_view name = field.name();
   if (name == "process") {
@@ -102,7 +102,7 @@ bool Take(const JsonFields& field, Texts& texts, Line& line) {
   return true;
 }
 
-// What is missing or contradicts itself; empty if nothing.
+// Describes a missing or inconsistent field; empty if the line is valid.
 std::string_view WrongWith(const Line& line) {
   if (!line.call.has_value()) return "\"f\" is none of get, put, cas and delete";
   if (!line.process.has_value()) return "\"process\" is missing";
@@ -178,7 +178,7 @@ absl::StatusOr<KeyHistory> ReadKeyLines(const std::string& path) {
 absl::StatusOr<KeyHistory> ToKeyHistory(const History& history) {
   KeyHistory result;
   for (const Operation& operation : history.operations) {
-    // By way of the line, so that there is one place that says what the fields mean.
+    // Goes through JSON, so that only the parser defines the fields.
     CAIRN_ASSIGN_OR_RETURN(const std::optional<KeyOperation> parsed,
                            ParseKeyOperation(ToJson(operation), result.texts));
     if (parsed.has_value()) result.operations.push_back(*parsed);

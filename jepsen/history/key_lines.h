@@ -11,13 +11,13 @@
 
 namespace cairn::jepsen {
 
-// A line of a `register` history. None where it says nothing that a check could use.
+// Parses a line of a `register` history. Returns nullopt for a line that cannot affect the check.
 absl::StatusOr<std::optional<KeyOperation>> ParseKeyOperation(std::string_view line, Texts& texts);
 
-// All of a history.jsonl of the workload `register`: a million lines in about a second.
+// Reads a `register` history.jsonl, at about a million lines per second.
 absl::StatusOr<KeyHistory> ReadKeyLines(const std::string& path);
 
-// The same of one that was read whole, or is part of a mixed one.
+// Converts a `register` history that is already in memory.
 absl::StatusOr<KeyHistory> ToKeyHistory(const History& history);
 
 }  // namespace cairn::jepsen

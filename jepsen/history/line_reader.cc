@@ -64,11 +64,11 @@ bool LineReader::NextVerbatim() {
     searched = have_ - at_;
     if (Refill()) continue;
     if (!status_.ok() || at_ == have_) return false;
-    line_ = {piece_.data() + at_, have_ - at_};  // The last line, without an end.
+    line_ = {piece_.data() + at_, have_ - at_};  // An unterminated last line.
     at_ = have_;
     break;
   }
-  // On any line, since files get concatenated.
+  // Strip byte order marks from any line, since files get concatenated.
   while (line_.starts_with("\xEF\xBB\xBF")) line_.remove_prefix(3);
   ++number_;
   return true;

@@ -11,18 +11,18 @@
 
 namespace cairn::jepsen {
 
-// A file line by line, without holding more of it than a piece. Lines end with LF, CRLF or CR; byte
-// order marks are dropped. A UTF-16 or compressed file is an error.
+// A buffered line reader. Lines end with LF, CRLF or CR; byte order marks are dropped. A UTF-16 or compressed
+// file is an error.
 class LineReader {
  public:
   static absl::StatusOr<LineReader> Open(const std::string& path);
 
-  // Goes to the next line. False at the end of the file, and when it cannot be read further (see status()).
+  // Advances to the next line. Returns false at the end of the file or on an error (see status()).
   bool NextVerbatim();
   // The same, but skips blank lines and strips the white space around a line.
   bool Next();
 
-  std::string_view line() const { return line_; }  // Without its end; valid until the next call.
+  std::string_view line() const { return line_; }  // No line ending; valid until the next call.
   std::size_t number() const { return number_; }   // From 1.
   const std::string& path() const { return path_; }
   const absl::Status& status() const { return status_; }
@@ -33,23 +33,23 @@ class LineReader {
  private:
   LineReader(int file, std::string path) : file_(file), path_(std::move(path)) {}
 
-  // Moves what is left of the piece to its front and reads on. False at the end of the file.
+  // Moves the unread bytes to the front of the buffer and reads more. Returns false at EOF or on an error.
   bool Refill();
-  // Appends the `count` bytes just read to what is filled, with LF for each CRLF and CR.
+  // Adds the `count` bytes just read to the filled part, converting CRLF and CR to LF.
   void Accept(std::size_t count);
 
   UniqueFd file_;
   std::string path_;
   std::string piece_;
-  std::size_t at_ = 0;    // In piece_: where the next line begins.
-  std::size_t have_ = 0;  // In piece_: how much of it is filled.
+  std::size_t at_ = 0;    // Offset of the next line in buffer_.
+  std::size_t have_ = 0;  // Valid bytes in buffer_.
   std::string_view line_;
   std::size_t number_ = 0;
   bool after_cr_ = false;
   absl::Status status_;
 };
 
-// All of a small file.
+// Reads a whole file, with line endings normalized.
 absl::StatusOr<std::string> ReadWhole(const std::string& path);
 
 }  // namespace cairn::jepsen

@@ -16,8 +16,7 @@ using Json = nlohmann::json;
 
 constexpr int kFormat = 1;
 
-// Bytes that are no UTF-8 become U+FFFD: a store that answers with damaged text must not end the run that
-// wants to write it down.
+// Invalid UTF-8 becomes U+FFFD, so that a corrupt response is recorded instead of aborting the run.
 std::string AsLine(const Json& json) { return json.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
 std::string_view Name(Outcome outcome) {
@@ -38,7 +37,7 @@ absl::StatusOr<Json> ParseObject(std::string_view line) {
   return json;
 }
 
-// Takes the field out, so that what is left belongs to the workload. None where it is absent or null.
+// Removes the field, so that only workload fields remain. Returns nullopt if it is absent or null.
 template <typename Integer>
 absl::StatusOr<std::optional<Integer>> TakeInteger(Json& json, const char* name) {
   const auto field = json.find(name);
@@ -63,7 +62,7 @@ absl::StatusOr<Integer> TakeNeeded(Json& json, const char* name) {
   return *value;
 }
 
-// Empty where it is absent.
+// Returns an empty string if the field is absent.
 absl::StatusOr<std::string> TakeString(Json& json, const char* name) {
   const auto field = json.find(name);
   if (field == json.end()) return std::string();
@@ -106,7 +105,7 @@ std::string ToJson(const Header& header) {
 }
 
 std::string ToJson(const Operation& operation) {
-  // By hand, so that each line begins with who, what and when: people read these files.
+  // Formatted by hand to put the common fields first, for readability.
   std::string line = fmt::format(R"({{"process":{},"f":{},"start":{},"end":{},"outcome":"{}")",
                                  operation.process, AsLine(operation.f), operation.start,
                                  operation.end.has_value() ? fmt::to_string(*operation.end) : "null",

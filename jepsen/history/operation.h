@@ -11,26 +11,26 @@
 
 namespace cairn::jepsen {
 
-// Of one monotonic clock, since the run began.
+// Monotonic time since the start of the run.
 using Nanoseconds = std::int64_t;
 
 enum class Outcome : std::uint8_t {
   kOk,
-  kFail,     // It certainly did not take effect.
-  kUnknown,  // It may take effect at any time from its start on, also after its end, or never.
+  kFail,     // Definitely did not take effect.
+  kUnknown,  // Jepsen's :info: may take effect at any time after `start`, even after `end`, or never.
 };
 
-// What one client did and saw; a line of history.jsonl (jepsen/README.md says what each field means).
+// One client operation, from invocation to completion: a line of history.jsonl (docs/formats/history.md).
 struct Operation {
   std::uint32_t process = 0;
   std::string f = {};
   Nanoseconds start = 0;
-  std::optional<Nanoseconds> end = {};  // None: it never ended.
+  std::optional<Nanoseconds> end = {};  // Unset if it never completed.
   Outcome outcome = Outcome::kUnknown;
   std::string error = {};  // Empty when ok.
   std::optional<std::uint32_t> node = {};
   std::optional<std::int64_t> revision = {};
-  // What the workload adds: {"key": "k1", "value": "7"}. They stand in the line beside the others.
+  // Workload-specific fields, such as {"key": "k1", "value": "7"}. Serialized at the top level of the line.
   nlohmann::json fields = nlohmann::json::object();
 };
 
@@ -39,21 +39,20 @@ struct Header {
   std::string workload = {};
   std::uint32_t nodes = 0;
   std::uint64_t seed = 0;
-  // Mistakes that the servers are known for, by name (checker/known_mistakes.h): they are counted and
-  // excused.
+  // Names of the server bugs that the checkers tolerate (checker/known_mistakes.h).
   std::vector<std::string> known_mistakes = {};
 };
 
 struct History {
   Header header;
-  std::vector<Operation> operations;  // In the order of the lines: by end, more or less.
+  std::vector<Operation> operations;  // In file order, which is roughly completion order.
 };
 
-// One line, without its end.
+// Serializes to one line, without a newline.
 std::string ToJson(const Header& header);
 std::string ToJson(const Operation& operation);
 
-// The opposite; what is refused says which field is wrong.
+// Parses one line. Errors name the invalid field.
 absl::StatusOr<Header> ParseHeader(std::string_view line);
 absl::StatusOr<Operation> ParseOperation(std::string_view line);
 

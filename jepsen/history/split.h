@@ -6,7 +6,7 @@
 
 namespace cairn::jepsen {
 
-// The histories that a mixed one is made of, one for each workload; of any other, itself.
+// Splits a mixed history into one history per workload. Any other history is returned unchanged.
 std::vector<History> SplitByWorkload(History history);
 
 }  // namespace cairn::jepsen

@@ -15,7 +15,7 @@ namespace {
 constexpr TextId kNumeral = TextId{1} << 31;
 constexpr std::size_t kBlockBytes = 1 << 20;
 
-// The id of a numeral as it is usually written: no sign, no leading zero.
+// The ID of a canonical decimal number: no sign and no leading zero.
 std::optional<TextId> NumeralId(std::string_view text) {
   if (text.empty() || text.size() > 10 || (text[0] == '0' && text.size() > 1)) return std::nullopt;
   std::uint64_t number = 0;
@@ -52,13 +52,13 @@ std::string Texts::TextOf(TextId id) const {
 }
 
 std::string_view Texts::ViewOf(TextId id, std::string& room) const {
-  CAIRN_ASSERT(id != kNoText, "no text has no characters");
+  CAIRN_ASSERT(id != kNoText, "kNoText has no string");
   if (id < kNumeral) return Stored(id);
   room = fmt::to_string(id - kNumeral);
   return room;
 }
 
-// Where it is in the table, or where it would go.
+// The slot that holds `text`, or the empty slot for it.
 std::size_t Texts::PlaceOf(std::string_view text) const {
   const std::size_t mask = places_.size() - 1;
   std::size_t place = XXH3_64bits(text.data(), text.size()) & mask;

@@ -9,25 +9,25 @@
 
 namespace cairn::jepsen {
 
-// A text as a number: equal if and only if the texts are.
+// An interned string. IDs are equal exactly if the strings are.
 using TextId = std::uint32_t;
 
-// The absence of a text, which is not the empty one.
+// No value; distinct from the empty string.
 constexpr TextId kNoText = 0;
 
-// No text has this number.
+// A value that differs from every interned string.
 constexpr TextId kOtherText = ~TextId{0};
 
-// Gives texts numbers, so that ten million operations fit into memory and are compared fast. Numerals below
-// 2^31 - 1, which most values of a history are, are their own numbers and take no room.
+// Interns strings, so that ten million operations fit in memory and compare quickly. Most values are decimal
+// numbers below 2^31 - 1, which are encoded in the ID and need no storage.
 class Texts {
  public:
   Texts();
 
   TextId IdOf(std::string_view text);
-  // REQUIRES: `id` is of this object, and not kNoText.
+  // REQUIRES: `id` comes from this pool and is not kNoText.
   std::string TextOf(TextId id) const;
-  // The same without a copy, but for numerals, which are written into `room`.
+  // Like TextOf(), without a copy. A number is formatted into `scratch`.
   std::string_view ViewOf(TextId id, std::string& room) const;
 
  private:
@@ -36,9 +36,9 @@ class Texts {
   const char* Store(std::string_view text);
   void Grow();
 
-  std::vector<const char*> texts_;  // By number; the length stands before the bytes.
+  std::vector<const char*> texts_;  // Length-prefixed strings, by ID.
   std::vector<TextId>
-      places_;  // An open hash table of numbers, at most half full; its size is a power of two.
+      places_;  // An open-addressing hash table of IDs, at most half full. Its size is a power of two.
   std::vector<std::unique_ptr<char[]>> blocks_;
   char* free_ = nullptr;  // The rest of the last block.
   std::size_t free_bytes_ = 0;

@@ -13,30 +13,30 @@
 
 namespace cairn::jepsen {
 
-// The texts that gets saw on one key. What cannot become one of them is not worth telling apart.
+// The strings that gets returned for one key. States that are a prefix of none need not be distinguished.
 class SeenTexts {
  public:
-  // `texts` has to outlive this.
+  // `texts` must outlive this object.
   SeenTexts(std::span<const KeyOperation> operations, const Texts& texts);
 
-  // One of them begins like this, or is this.
+  // Whether some observed string starts with `text`.
   bool Begins(std::string_view text) const;
 
-  // Nothing was ever replaced, so whatever the key holds begins like the longest one, or the other way round.
+  // True if the key has no puts. Every state is then a prefix or an extension of longest().
   bool only_grows() const { return only_grows_; }
   std::string_view longest() const { return longest_; }
 
  private:
-  std::deque<std::string> numerals_;    // Those that `texts` does not hold as characters.
+  std::deque<std::string> numerals_;    // Storage for numbers, which the pool does not store.
   std::vector<std::string_view> seen_;  // Sorted.
   std::string_view longest_;
   bool only_grows_ = true;
 };
 
-// One key that holds a text: puts replace it, appends join to its end, gets see all of it.
+// The model of a key that holds a string, with get, put and append.
 class AppendText {
  public:
-  // `texts` has to outlive this and all that come of it.
+  // `texts` must outlive this state and its successors.
   AppendText(const Texts& texts, TextId initial, std::span<const KeyOperation> operations)
       : texts_(&texts),
         seen_(std::make_shared<const SeenTexts>(operations, texts)),
@@ -48,8 +48,8 @@ class AppendText {
  private:
   const Texts* texts_;
   std::shared_ptr<const SeenTexts> seen_;  // Shared by all states of a search.
-  std::string text_;                       // Empty if useless.
-  bool useless_ = false;  // Whatever is joined to it, nobody saw it. All such texts are the same state.
+  std::string text_;                       // Empty if unobservable_.
+  bool useless_ = false;  // No get saw this string or an extension. All such states are equal.
 };
 
 }  // namespace cairn::jepsen

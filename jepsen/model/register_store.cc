@@ -15,7 +15,7 @@ std::uint64_t HashOf(std::uint32_t key, TextId held) {
 
 std::optional<RegisterStore> RegisterStore::After(const KeyOperation& operation) const {
   const RegisterAccesses& accesses = (*transactions_)[operation.value];
-  // Most that are tried cannot be: look before anything is copied.
+  // Most candidates fail, so check the leading reads before copying the state.
   for (const RegisterAccess& access : accesses) {
     if (access.writes) break;
     if (access.answered && held_[access.key] != access.value) return std::nullopt;

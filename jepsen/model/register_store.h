@@ -9,22 +9,21 @@
 
 namespace cairn::jepsen {
 
-// Reads one of a few registers, or writes it.
+// A read or write of one register within a transaction.
 struct RegisterAccess {
   bool writes = false;
   std::uint32_t key = 0;   // The number of the register.
-  TextId value = kNoText;  // Written, or seen; kNoText: nothing was there.
-  bool answered = true;    // Of a read: somebody was told the value.
+  TextId value = kNoText;  // Written or read; kNoText if empty.
+  bool answered = true;    // False if a read's result is unknown.
 };
 
-// What a transaction did, in this order.
+// The accesses of a transaction, in order.
 using RegisterAccesses = std::vector<RegisterAccess>;
 
-// Some registers that transactions read and write together, for ModelSearch: the `value` of an operation is
-// the place of its transaction.
+// The model of transactional registers, for ModelSearch. An operation's `value` indexes `transactions`.
 class RegisterStore {
  public:
-  // All of `transactions` is shared by the states of a search.
+  // All states of a search share `transactions`.
   RegisterStore(std::shared_ptr<const std::vector<RegisterAccesses>> transactions, std::size_t registers)
       : transactions_(std::move(transactions)), held_(registers, kNoText) {}
 
@@ -34,7 +33,7 @@ class RegisterStore {
  private:
   std::shared_ptr<const std::vector<RegisterAccesses>> transactions_;
   std::vector<TextId> held_;  // By register.
-  std::uint64_t hash_ = 0;    // Of the registers that were written, each by itself: a change is cheap.
+  std::uint64_t hash_ = 0;    // XOR of per-register hashes, updated incrementally.
 };
 
 }  // namespace cairn::jepsen

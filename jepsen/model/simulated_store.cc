@@ -19,7 +19,7 @@ struct Register {
   TextId value = kNoText;
   std::int32_t version = 0;
   std::int64_t mod_revision = 0;
-  absl::flat_hash_map<TextId, std::int64_t> last_held = {};  // At which revision. Only for a stale read.
+  absl::flat_hash_map<TextId, std::int64_t> last_held = {};  // Value to revision; for stale_read only.
 };
 
 class Simulation {
@@ -34,7 +34,7 @@ class Simulation {
   KeyHistory Run();
 
  private:
-  // An operation under way, by the time at which it takes effect.
+  // An operation in flight, ordered by its linearization point.
   struct Pending {
     Nanoseconds effect = 0;
     std::uint32_t key = 0;
@@ -75,7 +75,7 @@ KeyHistory Simulation::Run() {
     TakeEffect(next);
     history_.operations.push_back(next.operation);
     if (called++ >= clients_.operations) continue;
-    // Who does not know what came of it is not heard of again; another takes its place.
+    // As in Jepsen, a new process replaces one whose outcome is unknown.
     const std::uint32_t process = next.lost ? processes++ : next.operation.process;
     const Nanoseconds free = next.lost ? next.effect : next.operation.end;
     pending.push(Call(process, free + 1 + static_cast<Nanoseconds>(rng_.Below(100))));
@@ -108,13 +108,13 @@ void Simulation::TakeEffect(Pending& pending) {
   KeyOperation& operation = pending.operation;
   Register& held = registers_[pending.key];
   if (operation.call == KeyCall::kCas) {
-    // Half of them know what is there.
+    // Half of the swaps expect the current value.
     operation.from = clients_.values == 0 || rng_.Chance(1, 2) ? held.value : NewValue();
     if (operation.from == kNoText) operation.from = NewValue();
   }
   const bool refused = (operation.call == KeyCall::kCas && operation.from != held.value) ||
                        (operation.call == KeyCall::kDelete && held.value == kNoText);
-  // One in two of those that are lost is lost on the way there.
+  // Half of the unknown outcomes lose the request, and half the response.
   const bool happens = !pending.lost || rng_.Chance(1, 2);
   if (operation.call != KeyCall::kGet && !refused && happens) {
     Write(held, operation);

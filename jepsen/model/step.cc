@@ -18,7 +18,7 @@ Step StepOf(const KeyOperation& operation) {
     case KeyCall::kDelete:
       if (refused) return {.guard = Guard::kEquals, .expected = kNoText};
       if (operation.known) return {.guard = Guard::kDiffers, .writes = true, .expected = kNoText};
-      return {.writes = true};  // Deleting nothing changes nothing, and so does writing nothing.
+      return {.writes = true};  // A blind write of kNoText, whether or not the key exists.
     case KeyCall::kAppend:
       break;
   }

@@ -17,7 +17,7 @@ std::optional<VersionedRegister> VersionedRegister::After(const KeyOperation& op
 
 std::optional<VersionedRegister> VersionedRegister::Written(const KeyOperation& operation) const {
   if (operation.revision != 0 && operation.revision <= revision) return std::nullopt;
-  // Deleting nothing is no change. Whoever was told that there was something has been refused by now.
+  // Deleting an absent key is a no-op. The guard has already rejected a delete that reported a key.
   if (operation.call == KeyCall::kDelete && value == kNoText) return *this;
   VersionedRegister next = *this;
   if (operation.call == KeyCall::kDelete) {

@@ -7,22 +7,20 @@
 
 namespace cairn::jepsen {
 
-// One key of an etcd-like store: a value, how often it was written since it was made, and the revision of the
-// store that wrote it. All have to fit what clients were told.
-//
-// What was written by somebody who never learned the revision has none until a get tells it.
+// The model of an etcd key: value, version and mod revision, all of which must match the responses. After a
+// write of unknown outcome, the mod revision is unknown until a get reports it.
 struct VersionedRegister {
   static constexpr std::int64_t kUntold = 0;
 
   TextId value = kNoText;
   std::int32_t version = 0;
   std::int64_t mod_revision = kUntold;
-  // While mod_revision is not told: it is greater than `above`, and not greater than `most` unless that is 0.
+  // Bounds of an unknown mod_revision: (above, at_most]. at_most is 0 if unbounded.
   std::int64_t above = 0;
   std::int64_t most = 0;
-  std::int64_t revision = 0;  // The greatest that the store is known to have reached.
+  std::int64_t revision = 0;  // The highest known store revision.
 
-  // The register after the operation; none if it cannot take effect now, or cannot be answered as it was.
+  // The state after `operation`, or nullopt if its response is impossible in this state.
   std::optional<VersionedRegister> After(const KeyOperation& operation) const;
 
   std::uint64_t Hash() const;

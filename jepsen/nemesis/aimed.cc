@@ -1,5 +1,5 @@
 // A kill, power loss or pause at an event that is too short for a random fault to hit. Each event is
-// provoked, and observed through the Status RPC or the paths that a node syncs.
+// provoked, and observed through the Status RPC or the paths that a member syncs.
 #include <fmt/format.h>
 
 #include <csignal>
@@ -92,7 +92,7 @@ class Aimed final : public Nemesis {
       cluster.node(node_).Signal(SIGSTOP);
       return StrikeAt({node_}, "paused");
     }
-    // Back at once, while the election or transfer may still be in progress.
+    // Restart at once, while the election or transfer may still be in progress.
     cluster.node(node_).Kill();
     CAIRN_RETURN_IF_ERROR(cluster.Start(node_));
     return StrikeAt({node_}, "killed and restarted");

@@ -1,5 +1,5 @@
-// NOSPACE is raised and a node restarts. It must still know the alarm, or it would apply puts that the others
-// reject.
+// Raises NOSPACE and restarts a member. The alarm must persist, or the member would apply puts that the
+// others reject.
 #include <fmt/format.h>
 
 #include "jepsen/nemesis/faults.h"

@@ -1,5 +1,4 @@
-// One node's clock jumps ahead, or runs fast or slow. It never goes back: the monotonic clock of no machine
-// does.
+// One member's clock jumps ahead, or runs fast or slow. Like a real monotonic clock, it never goes back.
 #include <fmt/format.h>
 
 #include "jepsen/nemesis/faults.h"
@@ -11,7 +10,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr int kTrue = 1000;  // Per mille of the true pace.
+constexpr int kTrue = 1000;  // Per mille of real time.
 
 class ClockJump final : public Nemesis {
  public:

@@ -32,14 +32,15 @@ class DeposedLeader final : public Nemesis {
       return absl::InternalError(
           fmt::format("n{} still leads after {} s without a quorum", *old + 1, kStepDown.count()));
     }
-    // The next leader but one first probes at an index where the old leader has an entry of its own.
+    // After a second leader change, the first probe is at an index where the old leader has a conflicting
+    // entry.
     if (const auto next = cluster.FindLeader(kElection); next.ok()) {
       std::size_t third = 0;
       while (third == *old || third == *next) ++third;
       TransferLeadership(cluster, *next, third, kElection);
     }
     if (delivers) {
-      // Its delayed messages reach members that have no leader to prefer.
+      // Isolate all members, so that they have no leader when the delayed messages arrive.
       for (std::size_t node = 0; node < cluster.size(); ++node) CutOff(cluster, node);
       Pause(kElection);
     } else {

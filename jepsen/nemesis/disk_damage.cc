@@ -1,4 +1,4 @@
-// A log segment or table of a stopped node is damaged. The node must give no wrong response, and must repair
+// Damages a log segment or table of a stopped member. The member must give no wrong response, and must repair
 // itself or ask to be replaced.
 #include <fmt/format.h>
 
@@ -35,7 +35,7 @@ class DiskDamage final : public Nemesis {
     }
     std::error_code ignored;
     std::filesystem::remove(node.data() + "/repairs",
-                            ignored);  // Or the node would back off from frequent repairs.
+                            ignored);  // Resets the repair back-off.
     log_.emplace(node.place().log).NewLines();
     absl::StatusOr<Damage> damage = absl::NotFoundError("no table");
     if (rng.Chance(1, 2)) damage = DamageFile(node.data() + "/store", ".sst", kind_, rng);
@@ -69,7 +69,7 @@ class DiskDamage final : public Nemesis {
   }
 
  private:
-  // Until the node serves or asks for its replacement.
+  // Waits until the member serves or asks to be replaced.
   absl::Status AwaitRepair(Cluster& cluster) {
     const auto poll = [&]() -> absl::Status {
       for (const std::string& line : log_->NewLines()) {
@@ -77,12 +77,12 @@ class DiskDamage final : public Nemesis {
         replace_ = replace_ || AsksForReplacement(line);
       }
       if (replace_) return absl::OkStatus();
-      // Once: an overlapping disk fault may have ended it.
+      // Restart once: an overlapping disk fault may have made it exit.
       if (!cluster.node(node_).running() && !std::exchange(restarted_, true))
         CAIRN_RETURN_IF_ERROR(cluster.Start(node_));
       return cluster.client().maintenance().Health(node_, {.timeout = milliseconds(1000)});
     };
-    // The second round reads what the node logged just before it served.
+    // The second round reads the lines that the member logged just before it served.
     absl::Status status = cluster.Insist(poll);
     if (status.ok()) status = cluster.Insist(poll);
     if (interrupted) return absl::CancelledError("interrupted");
@@ -92,7 +92,7 @@ class DiskDamage final : public Nemesis {
   const DamageKind kind_;
   std::size_t node_ = 0;
   std::optional<ServerLog> log_;
-  std::optional<Damage> table_;  // None: the log was damaged, all of which a node reads at start.
+  std::optional<Damage> table_;  // Unset for log damage, which startup always reads.
   bool reported_ = false;
   bool replace_ = false;
   bool restarted_ = false;

@@ -1,4 +1,4 @@
-// What happens when a node asks for its data to be brought to the disk: it takes long, or for ever, or fails.
+// Slow, hanging and failing fsync.
 #include <fmt/format.h>
 
 #include "jepsen/nemesis/faults.h"
@@ -43,7 +43,7 @@ class StalledSync final : public Nemesis {
   std::size_t node_ = 0;
 };
 
-// After this a server cannot know what is on its disk. It has to end, and to find out when it starts.
+// After a failed sync the disk's content is unknown, so the server must exit and recover at startup.
 class FailingSync final : public Nemesis {
  public:
   absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {

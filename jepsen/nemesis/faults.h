@@ -5,7 +5,7 @@
 
 namespace cairn::jepsen {
 
-// What each file of this folder makes; registry.cc says what it is.
+// Factories of all nemeses. registry.cc has their names and descriptions.
 std::unique_ptr<Nemesis> MakeKill();
 std::unique_ptr<Nemesis> MakePause();
 std::unique_ptr<Nemesis> MakeRestart();

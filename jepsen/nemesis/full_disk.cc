@@ -1,5 +1,4 @@
-// No room on the disk of one node, or of all. A node may end for it; when there is room again all has to be
-// well.
+// Fills the disks of one or more members. A member may exit, but must recover once space is free.
 #include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/victims.h"
 #include "raft/base/status.h"

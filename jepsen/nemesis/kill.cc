@@ -1,4 +1,4 @@
-// SIGKILL: a process is gone from one instruction to the next.
+// Crashes members with SIGKILL.
 #include <csignal>
 
 #include "jepsen/nemesis/faults.h"
@@ -12,7 +12,7 @@ class Kill final : public Nemesis {
  public:
   absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
     killed_ = PickVictims(cluster, rng);
-    // The signals first, so that no node outlives the others by the time it takes to bury one.
+    // Signal all before waiting for any, so that they die at the same time.
     for (const std::size_t node : killed_) cluster.node(node).Signal(SIGKILL);
     for (const std::size_t node : killed_) cluster.node(node).Kill();
     return StrikeAt(killed_, "killed");

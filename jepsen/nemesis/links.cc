@@ -1,4 +1,4 @@
-// Links that work badly: slow, lossy, narrow, or reset.
+// Slow, lossy, rate-limited and reset links.
 #include <fmt/format.h>
 
 #include "jepsen/cluster/cut_off.h"
@@ -10,7 +10,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// All links, or those of one node.
+// Applies `rules` to all links, or to those of one member.
 Strike Worsen(Cluster& cluster, Rng& rng, const LinkRules& rules, std::string_view how) {
   const std::optional<std::size_t> only =
       rng.Chance(1, 2) ? std::optional(PickVictim(cluster, rng)) : std::nullopt;

@@ -1,5 +1,4 @@
-// A member leaves, and comes back as a new one with nothing: after its disk was lost, or as an operator does
-// it.
+// Membership changes: a member is removed, and rejoins with an empty data directory.
 #include <fmt/format.h>
 
 #include <functional>
@@ -16,7 +15,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kChangePatience{20'000};
 
-// Tries `change` after a random delay, so that it meets the faults that begin meanwhile.
+// Tries `change` after a random delay, so that it overlaps with later faults.
 std::jthread TryLater(Rng& rng, std::function<absl::Status()> change) {
   const std::chrono::milliseconds delay(rng.Chance(1, 2) ? 0 : rng.Below(5000));
   return std::jthread([delay, change = std::move(change)](const std::stop_token& stop) {
@@ -27,7 +26,7 @@ std::jthread TryLater(Rng& rng, std::function<absl::Status()> change) {
   });
 }
 
-// The disk is wiped under a running process, which is then gone: the member can only be replaced.
+// Kills a member, wipes its data and replaces it.
 class LostDisk final : public Nemesis {
  public:
   absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
@@ -54,7 +53,7 @@ class LostDisk final : public Nemesis {
   std::jthread promotion_;
 };
 
-// While the member runs, and serves. It ends by itself when it hears of it, or is ended.
+// Removes a running member. It exits when it learns of the removal, or End() stops it.
 class Churn final : public Nemesis {
  public:
   absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {

@@ -14,49 +14,49 @@
 
 namespace cairn::jepsen {
 
-// What a fault has done, for people.
+// The description of an injected fault, for faults.jsonl.
 struct Strike {
-  std::optional<std::size_t> node;  // None: several.
+  std::optional<std::size_t> node;  // Unset unless exactly one member is affected.
   std::string detail;
   std::string outcome = {};  // See Nemesis::outcome().
 };
 
-// One fault: made, begun once, ended once. Main thread only. An error means that the cluster is not as the
-// fault needs it, or did not come back from it.
+// Injects one fault: Begin() and End() are each called once, on the main thread. An error means that the
+// cluster did not meet the fault's precondition, reacted wrongly, or did not recover.
 class Nemesis {
  public:
   virtual ~Nemesis() = default;
   virtual absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) = 0;
-  // Takes it back. The cluster may need some time yet, and nobody waits for it here.
+  // Heals the fault. The cluster may still be recovering on return.
   virtual absl::Status End(Cluster& cluster) = 0;
   // After End(): how the cluster dealt with the fault, where there are several correct ways.
   virtual std::string outcome() const { return ""; }
 };
 
-// Faults of different layers can be on at the same time; of one layer, one.
+// At most one fault per layer is active; faults of different layers may overlap.
 enum class Layer : std::uint8_t {
   kProcess,
   kNetwork,
   kDisk,
   kClock,
-  // These begin in a healthy cluster, and it is healthy again before the next faults. Only one is on at a
-  // time.
+  // The following layers exclude each other. They start in a healthy cluster, which must be healthy again
+  // before the next round of faults.
   kMembers,
   kDamage,
-  kAlone,  // Checks the cluster's reaction, so no other fault is on.
+  kAlone,  // Checks the cluster's reaction, so it overlaps with nothing.
 };
 
-// What a fault needs beyond processes on this machine.
+// A requirement of a fault, beyond local processes.
 enum class Need : std::uint8_t {
   kNothing,
   kThreeNodes,
   kFiveNodes,
-  kCairn,      // What only cairnd has: a clock that can be set, checksums on all that it reads.
-  kSmallDisk,  // The right to mount.
-  kProxies,    // Links that can be bad, and not only cut.
+  kCairn,      // Features of cairnd, such as the test clock and checksums on all data.
+  kSmallDisk,  // Permission to mount.
+  kProxies,    // Links that can be degraded, not only cut.
 };
 
-// A line of the table in registry.cc.
+// An entry of the table in registry.cc.
 struct NemesisKind {
   std::string_view name;
   std::string_view summary;

@@ -1,4 +1,4 @@
-// Links that are cut: nothing arrives, and nobody is told. Each shape leaves something else of the cluster.
+// Network partitions of several shapes. A cut link stops traffic silently.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -20,7 +20,7 @@ std::vector<std::size_t> Shuffled(std::size_t count, Rng& rng) {
 
 Strike Several(std::string detail) { return {.node = std::nullopt, .detail = std::move(detail)}; }
 
-// A majority here, a minority there.
+// A majority and a minority.
 Strike Halves(Cluster& cluster, Rng& rng) {
   const std::vector<std::size_t> nodes = Shuffled(cluster.size(), rng);
   const auto middle = nodes.begin() + static_cast<std::ptrdiff_t>(nodes.size() / 2);
@@ -40,7 +40,7 @@ Strike LeaderAlone(Cluster& cluster, Rng& rng) {
           .detail = fmt::format("n{}, {}, alone", alone + 1, leader.ok() ? "the leader" : "no leader")};
 }
 
-// One node is heard but hears nothing, or the other way round.
+// One member can send but not receive, or the reverse.
 Strike OneWay(Cluster& cluster, Rng& rng) {
   const std::size_t node = PickVictim(cluster, rng);
   const bool deaf = rng.Chance(1, 2);
@@ -55,7 +55,7 @@ Strike OneWay(Cluster& cluster, Rng& rng) {
   return {.node = node, .detail = fmt::format("n{} {}", node + 1, deaf ? "cannot receive" : "cannot send")};
 }
 
-// Two halves that do not see each other, and one node that sees both.
+// Two separated halves, and one member that reaches both.
 Strike Bridge(Cluster& cluster, Rng& rng) {
   const std::vector<std::size_t> nodes = Shuffled(cluster.size(), rng);
   const std::size_t middle = nodes.size() / 2;  // The bridge.
@@ -65,7 +65,7 @@ Strike Bridge(Cluster& cluster, Rng& rng) {
   return Several(fmt::format("n{} bridges the two sides", nodes[middle] + 1));
 }
 
-// Everybody sees a majority, and everybody another one: of five nodes, the neighbours in a ring.
+// Each of five members reaches only its two neighbours in a ring, and so a different majority.
 Strike Ring(Cluster& cluster, Rng& rng) {
   const std::vector<std::size_t> nodes = Shuffled(cluster.size(), rng);
   const std::size_t size = nodes.size();

@@ -1,4 +1,4 @@
-// SIGSTOP: a process that stands still, and later goes on as if nothing had happened.
+// Pauses members with SIGSTOP, and resumes them with SIGCONT.
 #include <csignal>
 
 #include "jepsen/nemesis/faults.h"

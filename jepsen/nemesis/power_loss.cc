@@ -1,5 +1,4 @@
-// The power goes: the process is gone, and of what it had written since its last sync any part is lost, torn
-// records among it.
+// Power loss: the process dies, and any part of its unsynced writes is lost, which can tear records.
 #include "jepsen/nemesis/power_loss.h"
 
 #include <fmt/format.h>
@@ -14,7 +13,7 @@
 namespace cairn::jepsen {
 namespace {
 
-constexpr std::chrono::milliseconds kStandStill{20};  // What was under way in the system comes to its end.
+constexpr std::chrono::milliseconds kStandStill{20};  // Lets system calls in flight finish.
 
 class PowerLoss final : public Nemesis {
  public:
@@ -43,13 +42,13 @@ absl::StatusOr<Strike> CutPower(Cluster& cluster, const std::vector<std::size_t>
   std::vector<std::unique_ptr<UnsyncedWrites>> writes;
   for (const std::size_t node : nodes) {
     const Node& victim = cluster.node(node);
-    // Beside the disk, which may be small.
+    // The copy goes outside the member's disk, which may be small.
     CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<UnsyncedWrites> since,
                            UnsyncedWrites::Since(victim.data(), victim.place().directory + ".synced"));
     writes.push_back(std::move(since));
   }
   for (const std::size_t node : nodes) cluster.node(node).Signal(SIGCONT);
-  Pause(std::chrono::milliseconds(rng.Below(200)));  // It goes on writing, for nothing.
+  Pause(std::chrono::milliseconds(rng.Below(200)));  // Accumulates unsynced writes.
   std::size_t lost = 0;
   for (const std::size_t node : nodes) cluster.node(node).Kill();
   for (std::size_t i = 0; i < nodes.size(); ++i) {

@@ -7,7 +7,7 @@
 
 namespace cairn::jepsen {
 
-// Kills the nodes and drops random sectors that they had not synced.
+// Simulates a power loss: kills the members and reverts random sectors that they had not synced.
 absl::StatusOr<Strike> CutPower(Cluster& cluster, const std::vector<std::size_t>& nodes, Rng& rng);
 
 }  // namespace cairn::jepsen

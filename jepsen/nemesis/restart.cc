@@ -1,4 +1,4 @@
-// SIGTERM, as an operator stops a node. It has to end in order.
+// Restarts a member with SIGTERM. It must shut down gracefully.
 #include <fmt/format.h>
 
 #include "jepsen/nemesis/faults.h"

@@ -19,7 +19,7 @@ using std::chrono::milliseconds;
 constexpr milliseconds kInFlight{60};  // More than a heartbeat interval.
 constexpr int kSlowPace = 50;          // Per mille.
 
-// 0 if the node does not respond.
+// 0 if the member does not respond.
 std::int64_t AppliedRevision(Cluster& cluster, std::size_t node) {
   const auto status = cluster.StatusOf(node);
   return status.ok() ? status->header().revision() : 0;

@@ -1,5 +1,5 @@
-// While fsync hangs on at least half of the nodes, no entry or vote can become durable on a majority. A
-// commit or an election then shows a missing fsync, without a power loss at the right moment.
+// While fsync hangs on at least half of the members, no entry or vote can become durable on a majority. A
+// commit or an election then exposes a missing fsync, without needing a well-timed power loss.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -49,7 +49,7 @@ class StalledMajority final : public Nemesis {
     }
     Stall(cluster);
     CAIRN_RETURN_IF_ERROR(CheckNoCommit(cluster, spared));
-    // A node that has noticed its stall takes no part in elections, so the second check needs a new one.
+    // A member that has detected its stall abstains from elections, so the second check needs a new stall.
     CAIRN_RETURN_IF_ERROR(End(cluster));
     Pause(kAttempt);
     const auto next = cluster.FindLeader(kAttempt);

@@ -1,4 +1,4 @@
-// Leadership is handed over, as before maintenance.
+// Transfers leadership to a random member.
 #include "jepsen/nemesis/transfer.h"
 
 #include <fmt/format.h>

@@ -7,7 +7,8 @@
 
 namespace cairn::jepsen {
 
-// Whether leadership moved in time. It may be refused: `to` may not have caught up. Any thread.
+// Requests a leadership transfer, and returns whether it succeeded in time. It may be rejected if `to` lags.
+// Thread-safe.
 bool TransferLeadership(Cluster& cluster, std::size_t from, std::size_t to,
                         std::chrono::milliseconds timeout);
 

@@ -8,7 +8,7 @@ namespace cairn::jepsen {
 
 std::size_t PickVictim(Cluster& cluster, Rng& rng) {
   if (rng.Chance(1, 2)) {
-    // Where there is no leader just now, anybody will do.
+    // Without a leader, fall back to a random member.
     if (const auto leader = cluster.FindLeader(std::chrono::milliseconds(500)); leader.ok()) return *leader;
   }
   return rng.Below(cluster.size());

@@ -8,20 +8,20 @@
 
 namespace cairn::jepsen {
 
-// Whom a fault of single nodes strikes: mostly one, which is the leader more often than chance would have it;
-// sometimes several, or all. Only nodes that run.
+// Picks the running members that a fault targets: usually one, biased towards the leader; sometimes several
+// or all.
 std::vector<std::size_t> PickVictims(Cluster& cluster, Rng& rng);
 
-// One, likewise.
+// Picks one member, biased towards the leader.
 std::size_t PickVictim(Cluster& cluster, Rng& rng);
 
-// Any node but `node`. REQUIRES: there is one.
+// A random member other than `node`. REQUIRES: there is one.
 std::size_t PickOther(const Cluster& cluster, std::size_t node, Rng& rng);
 
 // "n1, n3".
 std::string NamesOf(const std::vector<std::size_t>& nodes);
 
-// `did`: "killed".
+// Describes a fault such as "n1, n3 killed".
 Strike StrikeAt(const std::vector<std::size_t>& nodes, std::string_view did);
 
 }  // namespace cairn::jepsen

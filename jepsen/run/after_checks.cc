@@ -21,7 +21,7 @@ namespace pb = kv::client::pb;
 constexpr milliseconds kCatchUp{30'000};
 constexpr milliseconds kStop{20'000};
 
-// cairn's assertions, the sanitizers, and Go.
+// From cairn's assertions, the sanitizers and the Go runtime.
 constexpr auto kAlarming = std::to_array<std::string_view>(
     {"invariant broken", "ERROR: AddressSanitizer", "WARNING: ThreadSanitizer",
      "runtime error:", "panic:", "\"level\":\"panic\"", "fatal error:", "terminate called"});
@@ -31,7 +31,7 @@ absl::StatusOr<std::uint32_t> HashAt(Cluster& cluster, std::size_t node, std::in
   while (true) {
     const absl::StatusOr<pb::HashKVResponse> hash = cluster.client().maintenance().HashKv(node, revision);
     if (hash.ok()) return hash->hash();
-    // A revision of the future: it has not arrived there yet.
+    // A lagging member rejects the revision as a future one.
     if (std::chrono::steady_clock::now() > end || !Pause(milliseconds(50))) {
       return Annotate(hash.status(), fmt::format("n{}", node + 1));
     }

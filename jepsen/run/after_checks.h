@@ -8,16 +8,15 @@
 
 namespace cairn::jepsen {
 
-// What has to be true of a cluster after a run, whatever the workload was. All faults have been taken back.
+// Workload-independent checks of the cluster, after all faults are healed.
 
-// Every member answers HashKV at the same revision with the same hash. Waits for those that are behind.
+// Checks that HashKV at the current revision is equal on all members. Waits for lagging ones.
 absl::Status CheckEqualHashes(Cluster& cluster);
 
-// All servers are stopped, and end in order.
+// Stops all servers, and checks that they exit gracefully.
 absl::Status StopAll(Cluster& cluster);
 
-// No server has written that an assertion failed, a sanitizer found something, or it panicked. The first such
-// line is the reason.
+// Returns the first log line that reports a failed assertion, a sanitizer error or a panic as an error.
 absl::Status ScanLogs(const std::string& directory);
 
 }  // namespace cairn::jepsen

@@ -13,9 +13,9 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr milliseconds kLongestRecovery{30'000};
-constexpr milliseconds kSettle{200};  // Between two strikes, the load alone.
+constexpr milliseconds kSettle{200};  // Fault-free time between trials.
 
-// The nemesis that does the same.
+// The name of the equivalent nemesis.
 const char* FaultOf(Blow blow) {
   if (blow == Blow::kCutOff) return "partition-leader";
   return blow == Blow::kKill ? "kill" : "pause";

@@ -10,13 +10,12 @@
 
 namespace cairn::jepsen {
 
-// Strikes the leader options.times times, under load, and each time waits until all is well again. The result
-// is, for each, the time from the blow to the first acknowledgement of a write that began after it, in
-// milliseconds. Main thread only.
+// Fails the leader options.times times under load, with a full recovery in between. Returns the milliseconds
+// from each fault to the first acknowledgement of a write invoked after it. Main thread only.
 absl::StatusOr<std::vector<double>> MeasureFailover(const Storm::Parts& parts,
                                                     const FailoverOptions& options);
 
-// "median 120 ms, p90 180 ms, max 210 ms (30 times)"; an error if the options allow less.
+// Returns "median 120 ms, p90 180 ms, max 210 ms (30 times)", or an error if a limit is exceeded.
 absl::StatusOr<std::string> JudgeFailover(std::vector<double> times, const FailoverOptions& options);
 
 }  // namespace cairn::jepsen

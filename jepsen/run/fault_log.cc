@@ -21,7 +21,7 @@ void FaultLog::Write(std::string_view fault, const Strike& strike, Nanoseconds s
   line["detail"] =
       strike.outcome.empty() ? strike.detail : fmt::format("{} ({})", strike.detail, strike.outcome);
   if (!strike.outcome.empty()) ++outcomes_[strike.outcome];
-  file_ << line.dump() << std::endl;  // At once: a run that is killed says what it had done.
+  file_ << line.dump() << std::endl;  // Flushed, in case the run is killed.
   ++count_;
 }
 

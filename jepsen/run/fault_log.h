@@ -13,12 +13,12 @@
 
 namespace cairn::jepsen {
 
-// Writes faults.jsonl (jepsen/README.md). Main thread only.
+// Writes faults.jsonl (docs/formats/history.md). Main thread only.
 class FaultLog {
  public:
   static absl::StatusOr<std::unique_ptr<FaultLog>> Create(const std::string& path);
 
-  // One that is over.
+  // Records a fault that has ended.
   void Write(std::string_view fault, const Strike& strike, Nanoseconds start, Nanoseconds end);
 
   std::size_t count() const { return count_; }

@@ -27,7 +27,7 @@ void Findings::Add(std::string name, Ruling ruling, std::string reason) {
 }
 
 void Findings::Add(std::string name, const absl::Status& status) {
-  // Whoever interrupts a run has no verdict of it.
+  // An interrupted run is inconclusive.
   const Ruling bad = absl::IsCancelled(status) ? Ruling::kVoid : Ruling::kFail;
   Add(std::move(name), status.ok() ? Ruling::kPass : bad, std::string(MessageOf(status)));
 }

@@ -10,23 +10,23 @@
 
 namespace cairn::jepsen {
 
-// How a run ended. Void: nothing wrong was seen, but too little was done to say anything.
+// The result of a run or of one check. kVoid is inconclusive: no violation, but too little evidence.
 enum class Ruling : std::uint8_t { kPass, kFail, kVoid };
 
-// What was looked at after a run, and what came of it: the content of verdict.json (jepsen/README.md).
+// The results of a run's checks: the content of verdict.json (docs/formats/history.md).
 class Findings {
  public:
   void Add(std::string name, Ruling ruling, std::string reason = "");
-  // OK passes, an error fails and is the reason; but what was cancelled is void.
+  // OK is a pass, Cancelled is void, and any other error is a failure.
   void Add(std::string name, const absl::Status& status);
   void Add(const Verdict& verdict);
 
-  // One failure is a failure, whatever could not be decided beside it.
+  // The overall result: kFail takes precedence over kVoid, and kVoid over kPass.
   Ruling ruling() const;
-  // Why it is not passed: the reasons of the checks that say so.
+  // The reasons of the checks that caused a failed or void result.
   std::string reasons() const;
 
-  // `about`: what ran, which is written beside the checks.
+  // `metadata` describes the run, and is written along with the checks.
   absl::Status Write(const std::string& path, nlohmann::ordered_json about) const;
 
  private:

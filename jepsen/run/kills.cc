@@ -13,7 +13,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr milliseconds kComeBack{30'000};
-constexpr std::int64_t kBetween = 200;  // Operations that succeed between two kills.
+constexpr std::int64_t kBetween = 200;  // Successful ones.
 
 absl::Status WaitForLoad(const Storm::Parts& parts) {
   const std::int64_t goal = parts.recorder.counts().ok + kBetween;
@@ -30,19 +30,19 @@ absl::Status WaitForLoad(const Storm::Parts& parts) {
 }
 
 absl::Status KillOne(Cluster& cluster, std::size_t victim, milliseconds away) {
-  // A single node has no majority to go on.
+  // With fewer than three members, no majority remains.
   std::optional<Prober> prober;
   if (cluster.size() > 2) prober.emplace(cluster, victim);  // Connected before the signal.
   cluster.node(victim).Kill();
   if (prober) CAIRN_RETURN_IF_ERROR(prober->FirstAcknowledgement(kComeBack).status());
   Pause(away);
   CAIRN_RETURN_IF_ERROR(cluster.Start(victim));
-  // Other nodes are not waited for: none other is down.
+  // Only the victim was down.
   return cluster.WaitServing(victim, kComeBack);
 }
 
 absl::Status KillAll(Cluster& cluster) {
-  // The signals first, so that no node outlives the others by the time it takes to bury one.
+  // Signal all before waiting for any, so that they die at the same time.
   for (std::size_t node = 0; node < cluster.size(); ++node) cluster.node(node).Signal(SIGKILL);
   for (std::size_t node = 0; node < cluster.size(); ++node) cluster.node(node).Kill();
   CAIRN_RETURN_IF_ERROR(cluster.StartAll());

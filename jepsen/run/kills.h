@@ -7,8 +7,8 @@
 
 namespace cairn::jepsen {
 
-// Kills nodes under load, as often as the options say: one after the other, where the rest has to acknowledge
-// a write before the node comes back; or all at once. Each time they have to serve again. Main thread only.
+// Kills members under load, options.times times, and waits for them to serve again. They are killed all at
+// once, or in turn; then the others must acknowledge a write before each restart. Main thread only.
 absl::Status KillAgainAndAgain(const Storm::Parts& parts, const KillOptions& options, Rng& rng);
 
 }  // namespace cairn::jepsen

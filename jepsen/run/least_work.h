@@ -16,9 +16,9 @@ struct WorkDone {
   std::int64_t ok = 0;
 };
 
-// Why so little was done that the run says nothing, in words; empty: enough was. All together have to reach
-// the highest rate that one of them needs, and each its share of what it would need alone. `wanted`: all
-// together have to do so many a second, and nothing else counts.
+// Returns why the throughput was too low for a verdict, or an empty string. The total must reach the highest
+// min_rate of the workloads, and each workload its own min_rate divided by their number. `wanted` replaces
+// both rules with a total rate per second.
 std::string TooLittleWork(const std::vector<WorkDone>& done, std::chrono::duration<double> time,
                           std::optional<double> wanted);
 

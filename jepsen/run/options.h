@@ -11,29 +11,29 @@
 
 namespace cairn::jepsen {
 
-// The leader is struck again and again, and the time taken until writes are acknowledged again.
+// Options of `cairn-torture failover`, which repeatedly fails the leader and times the write outage.
 struct FailoverOptions {
   int times = 30;
   Blow blow = Blow::kKill;
-  // Longer ones are a failure: half of them, any of them.
+  // Limits on the median and the maximum; exceeding one fails the run.
   std::optional<double> max_median_ms;
   std::optional<double> max_ms;
 };
 
-// Nodes are killed in turn as fast as they come back.
+// Options of `cairn-torture kills`, which kills members as fast as they restart.
 struct KillOptions {
   int times = 100;
   bool all_at_once = false;
 };
 
-// What a run is told to be.
+// The configuration of a run.
 struct RunOptions {
-  std::string target = "cairn";  // Or "etcd": what the server can do that is tested.
-  std::string server;            // Its path.
+  std::string target = "cairn";  // Or "etcd". Selects the available faults and the known bugs.
+  std::string server;            // Path of the server binary.
   std::size_t nodes = 3;
-  std::string server_flags;            // More of them, separated by spaces.
-  std::vector<std::string> endpoints;  // A cluster that runs already, instead of one of our own.
-  bool namespaces = false;             // A network namespace for each node, instead of proxies between them.
+  std::string server_flags;            // Extra flags, separated by spaces.
+  std::vector<std::string> endpoints;  // An external cluster to use instead of starting one.
+  bool namespaces = false;             // A network namespace per member, instead of proxies.
   bool secure = false;                 // Mutual TLS on client and peer ports, and auth enabled.
   // For `endpoints`.
   kv::client::TlsOptions tls;
@@ -41,20 +41,20 @@ struct RunOptions {
   std::string password;
 
   std::chrono::seconds time{60};
-  std::optional<FailoverOptions> failover;  // Instead of the time and the faults.
-  std::optional<KillOptions> kills;         // The same.
+  std::optional<FailoverOptions> failover;  // Replaces `time` and `nemeses`.
+  std::optional<KillOptions> kills;         // Likewise.
   std::uint64_t seed = 1;
-  std::vector<std::string> nemeses;    // As they were asked for.
-  std::vector<std::string> workloads;  // Names of the table; several are run at once.
-  std::size_t clients = 2;             // For each node and workload.
-  // Operations a second that succeeded; below it the run proves nothing. None: as the workloads have it.
+  std::vector<std::string> nemeses;    // As given to --nemesis.
+  std::vector<std::string> workloads;  // As given to --workload; they run concurrently.
+  std::size_t clients = 2;             // Per member and workload.
+  // Successful operations per second below which the run is void. Defaults to the workloads' own minimums.
   std::optional<double> min_rate;
-  std::optional<int> max_rate;  // Steps a second of each workload.
-  bool fixed_sizes = false;     // Instead of those that the seed draws (server_sizes.h).
+  std::optional<int> max_rate;  // Steps per second and workload.
+  bool fixed_sizes = false;     // Do not draw sizes from the seed (server_sizes.h).
 
-  std::string folder;   // Where everything goes; made if it is not there.
-  bool keep = false;    // The nodes' data too, when all went well.
-  std::string command;  // That repeats the run, for people.
+  std::string folder;   // Output directory; created if missing.
+  bool keep = false;    // Keep the data directories after a pass.
+  std::string command;  // The command line that repeats the run.
 };
 
 }  // namespace cairn::jepsen

@@ -47,7 +47,7 @@ void Progress::Print(const std::string& what, std::int64_t since_last,
                      std::chrono::duration<double> time) const {
   const Recorder::Counts counts = recorder_.counts();
   const std::int64_t seconds = recorder_.Now() / 1'000'000'000;
-  fmt::print(stderr, "{}{}:{:02} of {}:{:02}  {} done, {:.0f}/s; {} refused, {} unknown | {}{}",
+  fmt::print(stderr, "{}{}:{:02} of {}:{:02}  {} done, {:.0f}/s; {} failed, {} unknown | {}{}",
              on_terminal_ ? "\r" : "", seconds / 60, seconds % 60, total_.count() / 60, total_.count() % 60,
              counts.ok, static_cast<double>(since_last) / time.count(), counts.failed, counts.unknown, what,
              on_terminal_ ? "\033[K" : "\n");

@@ -11,17 +11,17 @@
 
 namespace cairn::jepsen {
 
-// Says on standard error what is happening: on a terminal a line that changes, else a line every ten seconds.
-// Has a thread.
+// Prints progress to standard error from its own thread: one updating line on a terminal, otherwise a line
+// every ten seconds.
 class Progress {
  public:
-  // `recorder` outlives it.
+  // `recorder` must outlive this object.
   Progress(const Recorder& recorder, std::chrono::seconds total);
   ~Progress();
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
 
-  // What is being done just now, in words.
+  // Sets the description of the current activity.
   void Say(std::string what) ABSL_LOCKS_EXCLUDED(mu_);
 
  private:

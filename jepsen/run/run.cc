@@ -37,10 +37,10 @@ using std::chrono::milliseconds;
 constexpr milliseconds kStartUp{60'000};
 constexpr milliseconds kHeal{60'000};
 constexpr milliseconds kHealAfterFailure{10'000};
-constexpr milliseconds kCalm{2'000};  // The load goes on for this long in a cluster that is whole,
-// and longer, up to this, until something succeeds: who had a lock may be gone, and his lease is not.
+constexpr milliseconds kCalm{2'000};  // Minimum load time after healing.
+// The longest wait for a successful operation after healing. A lock stays held until its lease expires.
 constexpr milliseconds kGoOn{30'000};
-// Segments of the log, a few tables, and room to run out of.
+// Enough for the log segments, a few tables and some free space.
 constexpr std::uint64_t kSmallDiskMib = 1024;
 
 absl::Status MakeFolder(const std::string& path) {
@@ -55,9 +55,9 @@ class Torture {
   explicit Torture(const RunOptions& options)
       : options_(options), channel_{.user = options.user, .password = options.password} {}
 
-  // Everything that may fail because of who asked: nothing is tested yet.
+  // Sets up the cluster. Errors here are usage or environment errors, not test failures.
   absl::Status Prepare();
-  // The run. What goes wrong from here on is a finding.
+  // Runs the load and the faults. From here on, errors are recorded as failed checks.
   void Play();
   void Judge();
   absl::StatusOr<RunResult> Conclude();
@@ -69,9 +69,9 @@ class Torture {
   std::string PathOf(std::string_view name) const { return fmt::format("{}/{}", options_.folder, name); }
   void StartWorkloads();
   absl::Status Strike(Progress& progress);
-  // In words; empty: enough.
+  // Empty if the throughput suffices.
   std::string WhatWasDoneTooLittle() const;
-  // All faults are taken back; the cluster has to serve everywhere, and go on.
+  // Heals all faults, then waits until every member serves and the workloads make progress.
   absl::Status Heal(milliseconds timeout);
 
   const RunOptions options_;
@@ -79,22 +79,22 @@ class Torture {
   const std::time_t started_ = std::time(nullptr);
   Selection nemeses_;
   std::vector<const WorkloadKind*> kinds_;
-  std::unique_ptr<Namespaces> namespaces_;  // Null: there are proxies.
+  std::unique_ptr<Namespaces> namespaces_;  // Null with proxies.
   std::unique_ptr<Cluster> cluster_;
   std::unique_ptr<HistoryWriter> writer_;
   std::unique_ptr<Recorder> recorder_;
   std::unique_ptr<FaultLog> faults_;
-  std::atomic<Nanoseconds> whole_since_ = -1;     // -1: it is not.
-  std::vector<std::unique_ptr<Recorder>> parts_;  // Of a mixed history, one for each workload.
+  std::atomic<Nanoseconds> whole_since_ = -1;     // -1 until healed.
+  std::vector<std::unique_ptr<Recorder>> parts_;  // One per workload of a mixed history.
   std::vector<std::unique_ptr<Workload>> workloads_;
-  std::string version_;   // Of the servers.
-  std::string failover_;  // What was measured.
+  std::string version_;   // The servers' version.
+  std::string failover_;  // Summary of the failover times.
   std::string sizes_;
   LogMonitor monitor_;
   Findings findings_;
 };
 
-// ---- Before ----
+// ---- Setup ----
 
 void Torture::MakeNamespaces() {
   absl::StatusOr<std::unique_ptr<Namespaces>> made = Namespaces::Create(options_.nodes);
@@ -227,7 +227,7 @@ void Torture::StartWorkloads() {
 }
 
 absl::Status Torture::Heal(milliseconds timeout) {
-  // The faults have been ended, but one that failed may have left something behind.
+  // A nemesis that failed may have left its fault in place.
   if (cluster_->servers() > 0) cluster_->network().Heal();
   for (std::size_t node = 0; node < cluster_->servers(); ++node) {
     cluster_->node(node).Restore();
@@ -292,7 +292,7 @@ void Torture::Play() {
   workloads_.clear();
 }
 
-// ---- After ----
+// ---- Results ----
 
 void Torture::Judge() {
   findings_.Add("servers end in order", StopAll(*cluster_));

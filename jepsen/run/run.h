@@ -11,13 +11,12 @@ namespace cairn::jepsen {
 
 struct RunResult {
   Ruling ruling = Ruling::kVoid;
-  std::string sentence;  // The verdict in a line.
+  std::string sentence;
 };
 
-// One run from its first server to its verdict: starts a cluster, puts load on it, breaks it until the time
-// is up, makes it whole, reads what has to be there, and judges. Leaves everything in options.folder
-// (jepsen/README.md). An error: it could not be run. Main thread only: servers die with the thread that
-// started them.
+// Performs a run: starts a cluster, injects faults under load, heals it, does the final reads and checks the
+// history. Writes the results to options.folder (docs/torture.md). An error means that the run could not be
+// performed. Main thread only: servers die with the thread that started them.
 absl::StatusOr<RunResult> Run(const RunOptions& options);
 
 }  // namespace cairn::jepsen

@@ -7,7 +7,7 @@
 namespace cairn::jepsen {
 namespace {
 
-// Why it cannot be had; empty: it can.
+// Empty if the nemesis is available.
 std::string Obstacle(const NemesisKind& kind, const RunOptions& options, const Abilities& abilities) {
   const bool ours = options.endpoints.empty();
   const std::size_t nodes = ours ? options.nodes : options.endpoints.size();

@@ -11,23 +11,23 @@
 
 namespace cairn::jepsen {
 
+// The nemeses that a run uses.
 struct Selection {
   std::vector<const NemesisKind*> kinds;
-  std::vector<std::string> notes;  // What was left out because it is not possible here, and why.
+  std::vector<std::string> notes;  // The nemeses that were skipped, with reasons.
 };
 
-// What this machine lets us do, and this run.
+// The features available to a run.
 struct Abilities {
-  bool mounts = true;       // Small disks.
-  bool has_proxies = true;  // Between the nodes.
+  bool mounts = true;  // Small disks can be mounted.
+  bool has_proxies = true;
 };
 
-// Which faults a run has: "none"; one by its name, which has to be possible here; or of "all", or of all
-// whose names begin in the same way ("partition"), those that are. InvalidArgument says what is not possible,
-// or not known.
+// Resolves --nemesis. "all" and prefixes such as "partition" select the available matches, and "none"
+// nothing. Returns InvalidArgument for an unknown name, or an exact name that is unavailable.
 absl::StatusOr<Selection> SelectNemeses(const RunOptions& options, const Abilities& abilities);
 
-// "mixed" is all of them.
+// Resolves --workload. "mixed" selects every available workload with `in_mixed`.
 absl::StatusOr<std::vector<const WorkloadKind*>> SelectWorkloads(const std::vector<std::string>& names,
                                                                  bool has_auth);
 

@@ -14,7 +14,7 @@ struct ServerSizes {
 
 ServerSizes DrawServerSizes(std::uint64_t seed);
 
-// As one would write them in a shell.
+// Formats the variables and flags in shell syntax.
 std::string Describe(const ServerSizes& sizes);
 
 }  // namespace cairn::jepsen

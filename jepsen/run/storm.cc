@@ -12,7 +12,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr milliseconds kWhole{60'000};  // Within this a cluster has to serve at all nodes that is left alone.
+constexpr milliseconds kWhole{60'000};  // For all members to serve once no fault is active.
 
 bool NeedsHealthyCluster(Layer layer) {
   return layer == Layer::kMembers || layer == Layer::kDamage || layer == Layer::kAlone;
@@ -42,7 +42,7 @@ absl::Status Storm::Rage(std::chrono::seconds time) {
                                                                         : rng_.Between(300, 4000));
       if (status = Watch(hold); !status.ok()) break;
     }
-    // Whatever happened: what comes next wants a cluster that is left alone.
+    // Heal even after an error, since the final checks need a fault-free cluster.
     const absl::Status ended = EndAll();
     CAIRN_RETURN_IF_ERROR(status);
     CAIRN_RETURN_IF_ERROR(ended);
@@ -50,7 +50,7 @@ absl::Status Storm::Rage(std::chrono::seconds time) {
   return absl::OkStatus();
 }
 
-// Mostly one, often two, sometimes three.
+// Draws one to three compatible faults.
 std::vector<const NemesisKind*> Storm::Draw() {
   std::vector<const NemesisKind*> drawn;
   while (!kinds_.empty() && (drawn.empty() || (drawn.size() < 3 && rng_.Chance(1, 2)))) {
@@ -89,7 +89,7 @@ absl::Status Storm::EndAll() {
     alone = alone || NeedsHealthyCluster(fault.kind->layer);
     faults_.pop_back();
   }
-  // What took a member's data away has to be made good before anything else is.
+  // A member that lost data must recover before the next fault.
   if (first.ok() && alone) first = parts_.cluster.WaitAllServing(kWhole);
   first.Update(parts_.monitor.Check());
   if (first.ok()) parts_.monitor.set_damage_expected(false);

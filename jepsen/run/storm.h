@@ -15,11 +15,11 @@
 
 namespace cairn::jepsen {
 
-// One fault after the other, sometimes several at once, with pauses in between; which, when and for how long
-// is drawn from the seed. Main thread only.
+// Injects rounds of up to three overlapping faults, with pauses in between. The seed determines their kinds
+// and durations. Main thread only.
 class Storm {
  public:
-  struct Parts {  // All outlive it.
+  struct Parts {  // All must outlive the schedule.
     Cluster& cluster;
     Recorder& recorder;
     FaultLog& log;
@@ -29,12 +29,12 @@ class Storm {
     bool overlap_member_changes = true;
   };
 
-  // `kinds`: which faults; none: there is only the load.
+  // With no `kinds`, only the load runs.
   Storm(const Parts& parts, std::vector<const NemesisKind*> kinds, std::uint64_t seed)
       : parts_(parts), kinds_(std::move(kinds)), rng_(seed) {}
 
-  // Until the time is up and the last fault has been taken back. An error means that the cluster did
-  // something that no fault excuses, or did not come back.
+  // Returns once `time` has passed and the last fault is healed. An error means that the cluster misbehaved
+  // or did not recover.
   absl::Status Rage(std::chrono::seconds time);
 
  private:
@@ -49,14 +49,14 @@ class Storm {
   std::vector<const NemesisKind*> Draw();
   absl::Status Begin(const NemesisKind& kind);
   absl::Status EndAll();
-  // As Pause(), and looks whether a server has ended.
+  // Sleeps while checking for server exits and violations in the logs.
   absl::Status Watch(std::chrono::milliseconds time);
   void Tell();
 
   const Parts parts_;
   const std::vector<const NemesisKind*> kinds_;
   Rng rng_;
-  std::vector<Fault> faults_;  // Those that are on.
+  std::vector<Fault> faults_;  // The active faults.
 };
 
 }  // namespace cairn::jepsen

@@ -150,7 +150,7 @@ class AuthWorkload final : public Workload {
   std::int64_t root_puts_ = 0;
   absl::Mutex mu_;
   AuthAccount current_ ABSL_GUARDED_BY(mu_);
-  // Last: they use the rest.
+  // Last: the threads use the other fields.
   ClientThreads threads_;
   std::jthread admin_;
 };

@@ -57,7 +57,7 @@ class Bank final : public Workload {
   std::atomic<std::int64_t> last_transfer_ = 0;
   absl::Mutex opening_;
   std::atomic<bool> open_ = false;
-  ClientThreads threads_;  // Last: they use the rest.
+  ClientThreads threads_;  // Last: the threads use the other fields.
 };
 
 absl::Status Bank::Step(LoadClient& client) {
@@ -68,8 +68,8 @@ absl::Status Bank::Step(LoadClient& client) {
   return client.rng().Below(100) < 40 ? Read(client) : UnlessAborted(Transfer(client));
 }
 
-// Nobody moves money before it is known that it is there. An attempt of unknown outcome is made again, under
-// the condition that there are no accounts, so one of them makes them all.
+// Creates all accounts before any transfer. The transaction requires that none exists, so it is safe to retry
+// after an unknown outcome.
 absl::Status Bank::Open(LoadClient& client) {
   std::vector<std::string> keys;
   Seen nothing;
@@ -142,7 +142,7 @@ absl::Status Bank::Read(LoadClient& client) {
   });
 }
 
-// All accounts, at each node.
+// Reads all accounts at each member.
 absl::Status Bank::ReadAtEnd() {
   for (std::size_t node = 0; node < stage_.endpoints.size(); ++node) {
     LoadClient client(stage_, node);

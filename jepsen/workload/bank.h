@@ -6,8 +6,8 @@
 
 namespace cairn::jepsen {
 
-// Some accounts with money, which moves between two of them at a time; and reads of all of them. An account
-// says which transfer changed it last.
+// The bank workload: transfers between two accounts, and reads of all accounts. Each account records the
+// transfer that changed it last.
 std::unique_ptr<Workload> StartBank(const Stage& stage);
 
 }  // namespace cairn::jepsen

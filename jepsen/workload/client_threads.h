@@ -10,12 +10,11 @@
 
 namespace cairn::jepsen {
 
-// The usual clients of a workload: stage.clients_per_node for each node, each with a thread, each doing one
-// step after the other until it is stopped. Not thread-safe.
+// Runs clients_per_node clients per member, each repeating a step on its own thread. Not thread-safe.
 class ClientThreads {
  public:
-  // One operation or a few. Called from many threads at once, each with its own client. After an error the
-  // client rests for a moment: a node that refuses at once would fill the history with refusals.
+  // Performs one or a few operations. Called concurrently, with one client per thread. After an error the
+  // client backs off, so that fast rejections do not flood the history.
   using Step = std::function<absl::Status(LoadClient& client)>;
 
   ClientThreads(const Stage& stage, Step step);
@@ -23,7 +22,7 @@ class ClientThreads {
   ClientThreads(const ClientThreads&) = delete;
   ClientThreads& operator=(const ClientThreads&) = delete;
 
-  // Waits for the steps under way.
+  // Waits for the steps in flight.
   void Stop();
 
  private:

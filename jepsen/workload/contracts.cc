@@ -26,7 +26,7 @@ constexpr char kAbsent[] = "absent";
 constexpr char kOutOfRange[] = "out of range";
 constexpr char kSessionExpired[] = "session expired";
 
-// What holds from the end of a sequence on, at any node.
+// A condition that must hold at every member once a sequence has completed.
 struct Expectation {
   std::vector<std::string> allowed;
   std::function<Observation(LoadClient& client)> observe;
@@ -136,7 +136,7 @@ absl::StatusOr<Expectation> OldRevision(LoadClient& client, const std::string& k
   return ValueIs(key, {"old", kOutOfRange}, old.header().revision());
 }
 
-// A count that the server may have cached follows a deletion.
+// A count that the server may have cached reflects a deletion.
 absl::StatusOr<Expectation> RangeCount(LoadClient& client, const std::string& key) {
   constexpr int kCounted = 50;
   pb::TxnRequest fill;
@@ -178,7 +178,7 @@ class Contracts final : public Workload {
 
   void Stop() override { threads_.Stop(); }
 
-  // Each at another node than the one that prepared it.
+  // Observes each case at a different member from the one that prepared it.
   absl::Status ReadAtEnd() override {
     for (std::size_t number = 0; number < cases_.size(); ++number) {
       LoadClient client(stage_, number + 1);
@@ -200,7 +200,7 @@ class Contracts final : public Workload {
 
   absl::Status Step(LoadClient& client) {
     std::this_thread::sleep_for(
-        std::chrono::milliseconds(20));  // A case has to last for seconds to meet a fault.
+        std::chrono::milliseconds(20));  // A case must last for seconds to overlap a fault.
     std::optional<Case>& slot = cases_[client.number()][client.rng().Below(kCasesPerClient)];
     if (slot && client.rng().Chance(15, 16)) return Observe(client, *slot);
     const Contract& contract = kContracts[client.rng().Below(kContracts.size())];
@@ -225,7 +225,7 @@ class Contracts final : public Workload {
   const Stage stage_;
   std::atomic<std::uint64_t> keys_ = 0;
   std::vector<std::array<std::optional<Case>, kCasesPerClient>> cases_;  // By client; used by its thread.
-  ClientThreads threads_;                                                // Last: they use the rest.
+  ClientThreads threads_;  // Last: the threads use the other fields.
 };
 
 }  // namespace

@@ -6,8 +6,8 @@
 
 namespace cairn::jepsen {
 
-// Short request sequences on private keys, each for one rule of the API. Their results are read again and
-// again, so across restarts and snapshots.
+// The contracts workload: short request sequences on private keys, each testing one rule of the API. The
+// results are reread repeatedly, across restarts and snapshots.
 std::unique_ptr<Workload> StartContracts(const Stage& stage);
 
 }  // namespace cairn::jepsen

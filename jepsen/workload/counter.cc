@@ -31,7 +31,7 @@ class Counter final : public Workload {
   static absl::Status Read(LoadClient& client, const std::string& counter);
 
   const Stage stage_;
-  ClientThreads threads_;  // Last: they use the rest.
+  ClientThreads threads_;  // Last: the threads use the other fields.
 };
 
 absl::Status Counter::Take(LoadClient& client, const std::string& counter) {

@@ -6,7 +6,7 @@
 
 namespace cairn::jepsen {
 
-// Numbers that nobody else gets: the version of a key that is put again and again. And reads of the last one.
+// The counter workload: each put takes the key's next version as a unique number; reads return the last one.
 std::unique_ptr<Workload> StartCounter(const Stage& stage);
 
 }  // namespace cairn::jepsen

@@ -21,15 +21,15 @@ using std::chrono::seconds;
 constexpr seconds kShortestTtl{2};
 constexpr std::size_t kLeasesPerClient = 20;
 constexpr std::uint64_t kMostRenewals = 8;
-// A pause after each step: leases live by the second, so more questions would tell little more.
+// The pause per step. TTLs are whole seconds, so faster polling adds little.
 constexpr std::chrono::milliseconds kLeasePause{5};
 
-// A lease that a client looks after. It lives as long as this is renewed, and some seconds.
+// A client's view of one lease.
 struct Held {
-  std::int64_t lease = 0;  // 0: there is none.
+  std::int64_t lease = 0;  // 0 if not granted yet.
   std::string key = {};
   bool attached = false;
-  bool gone = false;  // Somebody was told so.
+  bool gone = false;  // A response showed that it expired or was revoked.
   std::uint64_t renewals = 0;
   std::optional<Nanoseconds> late_renewal = {};  // Timed to race with the expiry.
 };
@@ -54,7 +54,7 @@ class Lease final : public Workload {
 
  private:
   absl::Status Step(LoadClient& client, Held& held);
-  // As the client's, and says what the clocks had gained.
+  // Like LoadClient::Invoke(), and records the clock gain.
   absl::Status Do(LoadClient& client, Effect effect, std::string f, nlohmann::json asked,
                   absl::FunctionRef<absl::Status(Operation& operation)> ask);
   absl::Status Grant(LoadClient& client, Held& held, seconds ttl);
@@ -62,12 +62,10 @@ class Lease final : public Workload {
   absl::Status Attach(LoadClient& client, Held& held);
   absl::Status Renew(LoadClient& client, Held& held);
   absl::Status Revoke(LoadClient& client, Held& held);
-  // At the key, or at the lease itself.
   absl::Status Look(LoadClient& client, Held& held);
   absl::Status LookAtLease(LoadClient& client, Held& held);
 
-  // What is recorded of `call`: whether there was such a lease. That there is none is an answer, and no
-  // error.
+  // Records whether the lease existed. NotFound counts as a result, not as an error.
   template <typename Response>
   static absl::Status Alive(const absl::StatusOr<Response>& response, Held& held, Operation& operation) {
     if (!response.ok() && !absl::IsNotFound(response.status())) return response.status();
@@ -79,8 +77,8 @@ class Lease final : public Workload {
 
   const Stage stage_;
   std::atomic<std::uint64_t> keys_ = 0;
-  std::vector<std::array<Held, kLeasesPerClient>> held_;  // Of each client, only touched by its thread.
-  ClientThreads threads_;                                 // Last: they use the rest.
+  std::vector<std::array<Held, kLeasesPerClient>> held_;  // By client; used by its thread.
+  ClientThreads threads_;                                 // Last: the threads use the other fields.
 };
 
 absl::Status Lease::Step(LoadClient& client, Held& held) {
@@ -88,7 +86,7 @@ absl::Status Lease::Step(LoadClient& client, Held& held) {
   if (!held.attached && !held.gone) return Attach(client, held);
   const std::uint64_t dice = client.rng().Below(100);
   if (held.gone) {
-    // What is gone must not come back: some more questions, and another lease takes its place.
+    // Check a few times that the lease stays gone, then replace it.
     if (dice < 30) return Renew(client, held);
     if (dice < 60) return Attach(client, held);
     if (dice < 80) return Look(client, held);
@@ -134,7 +132,7 @@ absl::Status Lease::Grant(LoadClient& client, Held& held, seconds ttl) {
 }
 
 absl::Status Lease::Attach(LoadClient& client, Held& held) {
-  // A second key, if the lease should be gone: whether it can still be given one.
+  // A second key tests whether a lease that is gone still accepts puts.
   const std::string key = held.gone ? held.key + "/late" : held.key;
   return Do(
       client, Effect::kWrite, "attach", {{"lease", held.lease}, {"key", key}}, [&](Operation& operation) {
@@ -208,7 +206,7 @@ absl::Status Lease::AwaitExpiry() {
   return absl::OkStatus();
 }
 
-// All that are left, at each node.
+// Reads all remaining keys at each member.
 absl::Status Lease::ReadAtEnd() {
   for (std::size_t node = 0; node < stage_.endpoints.size(); ++node) {
     LoadClient client(stage_, node);

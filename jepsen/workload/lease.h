@@ -6,8 +6,8 @@
 
 namespace cairn::jepsen {
 
-// Leases with a key each that are renewed for a while, and then left to end; all the time somebody looks
-// whether they are there.
+// The lease workload: leases with one key each are renewed for a while and then left to expire, while clients
+// poll their existence.
 std::unique_ptr<Workload> StartLease(const Stage& stage);
 
 }  // namespace cairn::jepsen

@@ -18,18 +18,18 @@ namespace {
 using nlohmann::json;
 
 constexpr std::uint64_t kListsAtATime = 5;
-// Lists are read again and again, so they are kept short.
+// Every read returns a whole list, so lists are kept short.
 constexpr std::uint64_t kTransactionsPerKey = 40;
 constexpr std::uint64_t kMostOps = 4;
 
 struct Op {
   std::string key;
-  std::int64_t element = 0;  // 0: reads.
+  std::int64_t element = 0;  // 0 for a read.
 };
 
 // "3,5,7" as [3, 5, 7].
 json ListOf(const std::string& value) {
-  // Of a value that is no list a checker is told, as of an element that nobody appended.
+  // A malformed value becomes -1, which the checker reports as an unknown element.
   json list = json::parse("[" + value + "]", nullptr, /*allow_exceptions=*/false);
   return list.is_array() ? list : json::array({-1});
 }
@@ -51,7 +51,7 @@ class ListAppend final : public Workload {
   const Stage stage_;
   std::atomic<std::uint64_t> transactions_ = 0;
   std::atomic<std::int64_t> last_element_ = 0;
-  ClientThreads threads_;  // Last: they use the rest.
+  ClientThreads threads_;  // Last: the threads use the other fields.
 };
 
 absl::Status ListAppend::Step(LoadClient& client) {
@@ -103,7 +103,7 @@ absl::Status ListAppend::Transact(LoadClient& client, const std::vector<Op>& ops
   });
 }
 
-// Every key, some at a time, at one node after the other.
+// Reads every key, in batches, round-robin over the members.
 absl::Status ListAppend::ReadAtEnd() {
   const std::uint64_t keys = (transactions_ / (kListsAtATime * kTransactionsPerKey) + 1) * kListsAtATime;
   std::vector<std::unique_ptr<LoadClient>> clients;

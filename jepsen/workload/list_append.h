@@ -6,9 +6,8 @@
 
 namespace cairn::jepsen {
 
-// Transactions that append to lists and read them, several keys at once. A list is the value of a key; who
-// appends has read it and writes it back under the condition that it has not changed, so a transaction that
-// loses a race fails.
+// The list-append workload: multi-key transactions that append to lists and read them. A list is one key's
+// value. An append is an optimistic read-modify-write, so a conflicting transaction fails.
 std::unique_ptr<Workload> StartListAppend(const Stage& stage);
 
 }  // namespace cairn::jepsen

@@ -15,20 +15,20 @@
 
 namespace cairn::jepsen {
 
-// Whether an operation that failed may have done something all the same.
+// Only a kWrite operation can have an unknown outcome after an error.
 enum class Effect { kRead, kWrite };
 
-// One client: asks one node and no other, does one thing at a time, and records it. For one thread at a time.
+// A client that is pinned to one member, runs one operation at a time and records each. Not thread-safe.
 class LoadClient {
  public:
-  // `number` tells the clients of a stage apart; it decides the node and the seed.
+  // `number` identifies the client within its workload, and determines its member and seed.
   LoadClient(const Stage& stage, std::size_t number);
 
-  // Does `ask` and records it as the operation `f`. `asked` is what it was asked for; what was answered `ask`
-  // adds to operation.fields, and the store's revision to operation.revision. Returns what `ask` did.
+  // Calls `invoke`, records it as the operation `f` with `arguments`, and returns its status. `invoke` adds
+  // the results to operation.fields and sets operation.revision.
   //
-  // Whether a write that failed may have happened is taken from its status (kv/client/failure.h). After one
-  // of unknown outcome this client goes on as another process.
+  // The status determines whether a failed write may have taken effect (kv/client/failure.h). After an
+  // unknown outcome the client continues as a new process.
   absl::Status Do(Effect effect, std::string f, nlohmann::json asked,
                   absl::FunctionRef<absl::Status(Operation& operation)> ask);
 
@@ -36,12 +36,12 @@ class LoadClient {
   // twice.
   absl::StatusOr<kv::client::pb::PutResponse> Put(const kv::client::pb::PutRequest& request);
 
-  // Its node is the only endpoint, which is number 0.
+  // Has the client's member as its only endpoint, number 0.
   kv::client::Client& client() { return client_; }
-  // For its calls: short enough that a frozen node does not hold it for long.
+  // Short timeouts, so that a paused member does not block the client for long.
   const kv::client::CallOptions& calls() const { return calls_; }
   Rng& rng() { return rng_; }
-  std::uint32_t node() const { return node_; }  // From 1 on.
+  std::uint32_t node() const { return node_; }  // 1-based.
   std::uint32_t process() const { return process_; }
   std::size_t number() const { return number_; }
   Recorder& recorder() { return recorder_; }

@@ -28,7 +28,7 @@ constexpr std::uint64_t kWritesMost = 5;
 
 enum class Fencing { kOn, kOff };
 
-// What a holder knows that has forgotten its session.
+// The state that a lock holder keeps after dropping its session.
 struct Holder {
   std::string lock;
   std::int64_t token = 0;
@@ -51,17 +51,17 @@ class LockWorkload final : public Workload {
  private:
   absl::Status Step(LoadClient& client);
   absl::Status Acquire(LoadClient& client, kv::client::Lock& lock, const std::string& name);
-  // `meanwhile`: between reading and writing.
+  // `meanwhile` runs between the read and the write.
   absl::Status Write(LoadClient& client, const Holder& holder, absl::FunctionRef<void()> meanwhile = [] {});
   void Release(LoadClient& client, const Holder& holder, Nanoseconds held_until);
-  // Until the time is over, or the run.
+  // Returns early when the workload stops.
   void Sleep(milliseconds time);
 
   const Stage stage_;
   const Fencing fencing_;
   std::stop_source stop_;
   std::atomic<std::int64_t> last_value_ = 0;
-  ClientThreads threads_;  // Last: they use the rest.
+  ClientThreads threads_;  // Last: the threads use the other fields.
 };
 
 absl::Status LockWorkload::Step(LoadClient& client) {
@@ -81,7 +81,7 @@ absl::Status LockWorkload::Step(LoadClient& client) {
   }
   if (falls_asleep) {
     (void)Write(client, holder, [&] {
-      // Nothing renews the lease, and nothing says that it ended: that is how it is to be asleep.
+      // Simulates a pause: no keepalives, and no notification of the expiry.
       on_lost.reset();
       lock.reset();
       session.reset();
@@ -126,7 +126,7 @@ absl::Status LockWorkload::Write(LoadClient& client, const Holder& holder,
 }
 
 void LockWorkload::Release(LoadClient& client, const Holder& holder, Nanoseconds held_until) {
-  // Nothing is asked here: it is the moment from which the holder does not count on the lock any more.
+  // Sends no request; records when the holder stops relying on the lock.
   (void)client.Do(Effect::kRead, "release",
                   {{"lock", holder.lock}, {"token", holder.token}, {"held_until", held_until}},
                   [](Operation&) { return absl::OkStatus(); });

@@ -6,13 +6,12 @@
 
 namespace cairn::jepsen {
 
-// Some locks, and below each a value that only its holder replaces. Now and then a holder falls asleep for
-// longer than its lease lives, and then does what it wanted to do, as a process does that was stopped between
-// looking at the clock and writing.
+// The lock workload: each lock protects a value that only its holder writes. Occasionally a holder pauses
+// beyond its lease's TTL and then writes anyway, like a process stopped just after checking its lease.
 //
-// Fenced: each write has the condition that the lock is still held (docs/locks.md).
+// Writes are fenced: each is conditional on still holding the lock (docs/locks.md).
 std::unique_ptr<Workload> StartLock(const Stage& stage);
-// Nobody asks again. The checker has to find what goes wrong: that is what this workload is for.
+// The same without fencing. It is expected to fail, which shows that the checker finds the anomalies.
 std::unique_ptr<Workload> StartLockUnfenced(const Stage& stage);
 
 }  // namespace cairn::jepsen

@@ -20,12 +20,12 @@ namespace {
 
 namespace pb = kv::client::pb;
 
-// Each change of members is an entry that waits for the one before.
+// Membership changes commit one at a time.
 constexpr std::chrono::milliseconds kMemberPause{10};
-// Listed at the same time: every one of them is somebody whom the leader tries to reach.
+// Kept small, since the leader keeps dialing every learner.
 constexpr std::size_t kMost = 5;
 
-// A member's number is its address: 127.64.0.0 and what follows.
+// A learner's number is encoded in its address, as an offset from 127.64.0.0.
 constexpr std::int64_t kNumbers = 1 << 22;
 constexpr int kFirstNet = 64;
 
@@ -33,7 +33,7 @@ std::string UrlOf(std::int64_t number) {
   return fmt::format("http://127.{}.{}.{}:1", kFirstNet + (number >> 16), number >> 8 & 255, number & 255);
 }
 
-// None: one of the cluster's own.
+// Returns nullopt for a real member.
 std::optional<std::int64_t> NumberOf(const pb::Member& member) {
   int net = 0;
   int high = 0;
@@ -55,7 +55,7 @@ class Members final : public Workload {
  public:
   explicit Members(const Stage& stage)
       : stage_(stage),
-        // Another run's, if they are still there, have other numbers.
+        // Avoids the numbers of learners left by another run.
         first_(stage.prefix.empty() ? 0
                                     : static_cast<std::int64_t>(absl::HashOf(stage.prefix) % (kNumbers / 2))),
         last_(first_),
@@ -69,7 +69,7 @@ class Members final : public Workload {
   absl::Status ReadAtEnd() override;
 
  private:
-  // `seen`: whom the client believes to be there. Others may have removed them.
+  // `seen` holds the learners of the client's last list, and may be stale.
   absl::Status Step(LoadClient& client, std::vector<Found>& seen);
   absl::Status Add(LoadClient& client);
   absl::Status List(LoadClient& client, std::vector<Found>& seen);
@@ -79,8 +79,8 @@ class Members final : public Workload {
   const Stage stage_;
   const std::int64_t first_;
   std::atomic<std::int64_t> last_;
-  std::vector<std::vector<Found>> seen_;  // By each client, only touched by its thread.
-  ClientThreads threads_;                 // Last: they use the rest.
+  std::vector<std::vector<Found>> seen_;  // By client; used by its thread.
+  ClientThreads threads_;                 // Last: the threads use the other fields.
 };
 
 absl::Status Members::Step(LoadClient& client, std::vector<Found>& seen) {
@@ -129,7 +129,7 @@ absl::Status Members::Promote(LoadClient& client, const Found& member) {
       client.Do(Effect::kWrite, "promote", {{"member", member.number}}, [&](Operation&) -> absl::Status {
         return client.client().cluster().MemberPromote(member.id, client.calls()).status();
       });
-  // It has to be refused. That is no reason to rest.
+  // The rejection is expected, so do not back off.
   return absl::IsFailedPrecondition(status) ? absl::OkStatus() : status;
 }
 
@@ -143,7 +143,7 @@ absl::Status Members::Remove(LoadClient& client, const Found& member) {
       });
 }
 
-// The list, at each node; and nobody is left behind.
+// Lists the members at each endpoint, then removes the remaining learners.
 absl::Status Members::ReadAtEnd() {
   std::vector<Found> left;
   for (std::size_t node = 0; node < stage_.endpoints.size(); ++node) {

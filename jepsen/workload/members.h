@@ -6,8 +6,8 @@
 
 namespace cairn::jepsen {
 
-// Learners that nobody ever starts are added, listed, refused a vote and removed, beside the members that
-// there are. Their addresses are on this machine's loopback, where nobody answers.
+// The members workload: adds, lists, tries to promote and removes learners that are never started. Their peer
+// URLs are unused loopback addresses.
 std::unique_ptr<Workload> StartMembers(const Stage& stage);
 
 }  // namespace cairn::jepsen

@@ -45,7 +45,7 @@ class Recording {
 
   const WatchEnd& end() const { return end_; }
 
-  // False: nothing more will come.
+  // Returns false if the watch has ended.
   bool On(const pb::WatchResponse& response) {
     if (response.created()) {
       OnCreated(response);
@@ -104,7 +104,7 @@ class Recording {
 
   LoadClient& client_;
   const WatchWish& wish_;
-  Nanoseconds since_;  // When the last response had come.
+  Nanoseconds since_;  // Time of the previous response.
   WatchEnd end_;
 };
 
@@ -132,7 +132,7 @@ WatchEnd RecordWatch(LoadClient& client, std::int64_t number, const WatchWish& w
       more = stream->Write(request);
     }
   }
-  // What is missing is asked for by the next watch.
+  // The next watch resumes from here.
   context.TryCancel();
   token.MaybeRefresh(stream->Finish().error_message());
   return recording.end();

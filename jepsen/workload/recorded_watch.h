@@ -14,25 +14,23 @@ namespace cairn::jepsen {
 struct WatchWish {
   std::string key = {};
   std::string range_end = {};
-  std::int64_t from = 0;  // 0: what comes after now.
+  std::int64_t from = 0;  // Start revision; 0 means after the current one.
   bool puts = true;
   bool deletes = true;
   bool prev_kv = true;
-  // Asks now and then how far the server is.
+  // Sends occasional progress requests.
   bool progress = false;
 };
 
 struct WatchEnd {
-  std::int64_t next =
-      0;  // The first revision that this watch was not told everything of. 0: it was never confirmed.
-  std::int64_t compact_revision =
-      0;                    // History before it is gone, which ended the watch; 0: it was something else.
-  std::int64_t number = 0;  // Of the watch in the history.
+  std::int64_t next = 0;              // The revision to resume from; 0 if the watch was never created.
+  std::int64_t compact_revision = 0;  // Nonzero if compaction canceled the watch.
+  std::int64_t number = 0;            // The watch's number in the history.
 };
 
-// One watch on one stream, with all that comes recorded as it comes: kv::client::Watcher would hide the
-// mistakes that are looked for. Returns when the stream has ended, after `time` at the latest, or once
-// `enough` says so of the next revision.
+// Runs one watch on its own stream and records the raw responses; kv::client::Watcher would mask the
+// violations under test. Returns when the stream ends, `time` has passed, or `enough` accepts the next
+// revision.
 WatchEnd RecordWatch(LoadClient& client, std::int64_t number, const WatchWish& wish,
                      std::chrono::milliseconds time, const std::stop_token& stop,
                      absl::FunctionRef<bool(std::int64_t next)> enough);

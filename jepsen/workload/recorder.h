@@ -10,14 +10,13 @@
 
 namespace cairn::jepsen {
 
-// Where the clients of a run write down what they did, and the clock they go by. Thread-safe.
+// Records the operations of a run's clients, and provides their clock and process IDs. Thread-safe.
 class Recorder {
  public:
-  // Times are counted from now on. `writer` outlives it.
+  // Time starts at construction. `writer` must outlive the recorder.
   explicit Recorder(HistoryWriter& writer) : writer_(writer) {}
 
-  // The same for a workload that is one of several in a history: its operations carry its name
-  // (jepsen/README.md). `whole` outlives it.
+  // A recorder that tags operations with `workload`, for a mixed history. `parent` must outlive it.
   Recorder(Recorder& whole, std::string workload)
       : writer_(whole.writer_), began_(whole.began_), whole_(&whole), workload_(std::move(workload)) {}
 
@@ -26,7 +25,7 @@ class Recorder {
         .count();
   }
 
-  // A number that no other client has had.
+  // Returns an unused process ID.
   std::uint32_t NewProcess() { return whole_ != nullptr ? whole_->NewProcess() : processes_++; }
 
   void Write(Operation operation);
@@ -41,7 +40,7 @@ class Recorder {
  private:
   HistoryWriter& writer_;
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
-  Recorder* const whole_ = nullptr;  // Writes, and counts as well, where it is there.
+  Recorder* const whole_ = nullptr;  // If set, operations are forwarded to it.
   const std::string workload_;
   std::atomic<std::uint32_t> processes_ = 0;
   std::atomic<std::int64_t> ok_ = 0;

@@ -39,7 +39,7 @@ class Register final : public Workload {
   const Stage stage_;
   std::atomic<std::uint64_t> operations_ = 0;
   std::atomic<std::uint64_t> last_value_ = 0;
-  ClientThreads threads_;  // Last: they use the rest.
+  ClientThreads threads_;  // Last: the threads use the other fields.
 };
 
 absl::Status Register::Step(LoadClient& client) {
@@ -80,8 +80,7 @@ absl::Status Register::Put(LoadClient& client, const std::string& key) {
                    });
 }
 
-// What to compare with is read before, without being part of the history: half of the swaps succeed where
-// several clients want the key.
+// The expected value comes from an unrecorded read, so that about half of the swaps succeed under contention.
 absl::Status Register::CompareAndSwap(LoadClient& client, const std::string& key) {
   pb::RangeRequest look;
   look.set_key(key);
@@ -121,7 +120,7 @@ absl::Status Register::Delete(LoadClient& client, const std::string& key) {
   });
 }
 
-// Every key, at one node after the other.
+// Reads every key, round-robin over the members.
 absl::Status Register::ReadAtEnd() {
   std::vector<std::unique_ptr<LoadClient>> clients;
   for (std::size_t node = 0; node < stage_.endpoints.size(); ++node) {

@@ -14,9 +14,9 @@
 namespace cairn::jepsen {
 namespace {
 
-// Operations a second: whoever wants a lock waits for who has it, and that one may sleep.
+// Operations per second. Lock clients wait for the holder, which may pause.
 constexpr double kLocksWait = 2;
-// One change of members at a time, each with an entry of its own.
+// Membership changes commit one at a time.
 constexpr double kChangesWait = 5;
 // The auth workload is paced, and a denial does not count as a success.
 constexpr double kOftenDenied = 5;
@@ -36,7 +36,7 @@ const std::vector<WorkloadKind>& WorkloadKinds() {
        StartContracts},
       {"lock", "locks whose holders pause, and then write only if they still hold them", StartLock,
        /*in_mixed=*/true, kLocksWait},
-      {"members", "members that never run are added, listed, refused a vote and removed", StartMembers,
+      {"members", "add, list, promote and remove learners that are never started", StartMembers,
        /*in_mixed=*/true, kChangesWait},
       {"auth", "restricted users read, write and watch while their access changes (with --secure)", StartAuth,
        /*in_mixed=*/true, kOftenDenied, /*needs_auth=*/true},

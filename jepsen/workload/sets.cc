@@ -36,7 +36,7 @@ class Sets final : public Workload {
 
   const Stage stage_;
   std::atomic<std::int64_t> last_element_ = 0;
-  ClientThreads threads_;  // Last: they use the rest.
+  ClientThreads threads_;  // Last: the threads use the other fields.
 };
 
 absl::Status Sets::Add(LoadClient& client, std::int64_t element) {
@@ -71,7 +71,7 @@ absl::Status Sets::Read(LoadClient& client, std::int64_t set) {
   });
 }
 
-// Every set, at one node after the other.
+// Reads every set, round-robin over the members.
 absl::Status Sets::ReadAtEnd() {
   std::vector<std::unique_ptr<LoadClient>> clients;
   for (std::size_t node = 0; node < stage_.endpoints.size(); ++node) {

@@ -6,8 +6,8 @@
 
 namespace cairn::jepsen {
 
-// Sets that only grow: each element is a key, and a read is a range. After some hundred elements another set
-// takes its place.
+// The sets workload: grow-only sets with one key per element, read as a range. A new set starts every few
+// hundred elements.
 std::unique_ptr<Workload> StartSets(const Stage& stage);
 
 }  // namespace cairn::jepsen

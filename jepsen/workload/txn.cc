@@ -27,7 +27,7 @@ pb::TxnRequest IfUnchanged(const Seen& seen) {
     compare.set_key(key);
     compare.set_target(pb::Compare::MOD);
     compare.set_result(pb::Compare::EQUAL);
-    compare.set_mod_revision(state.mod_revision());  // 0 of a key that does not exist.
+    compare.set_mod_revision(state.mod_revision());  // 0 for an absent key.
   }
   return request;
 }

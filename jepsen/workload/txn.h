@@ -14,25 +14,24 @@ namespace cairn::jepsen {
 
 namespace pb = kv::client::pb;
 
-// Transactions that decide by what they have read, in two calls: look, then write if nothing has changed.
+// Optimistic transactions in two requests: read the keys, then write if they are unchanged.
 
-// Keys as they were; those that did not exist have version 0.
+// The keys as read. An absent key has version 0.
 using Seen = std::map<std::string, mvccpb::KeyValue>;
 
-// All at one moment. An error says that nothing has happened: it was only a look.
+// Reads the keys atomically. An error is a definite failure, since nothing was written.
 absl::StatusOr<Seen> Look(LoadClient& client, const std::vector<std::string>& keys);
 
-// A transaction that has the condition that all are still as they were, and does nothing yet.
+// A transaction with no operations yet, conditional on the mod revisions in `seen`.
 pb::TxnRequest IfUnchanged(const Seen& seen);
 
-// Aborted, which means that nothing has happened, if the condition does not hold.
+// Returns Aborted, a definite failure, if the condition does not hold.
 absl::StatusOr<pb::TxnResponse> Commit(LoadClient& client, const pb::TxnRequest& request);
 
-// The number that is written there; -1, which no workload writes, of anything else: then the store has
-// damaged it, and the checkers will ask who wrote that.
+// Parses an integer. A corrupt value becomes -1, which no workload writes, so the checkers report it.
 std::int64_t NumberIn(const std::string& text);
 
-// OK for Aborted: to lose a race is no reason to rest.
+// Maps Aborted to OK, so that a conflict causes no back-off.
 absl::Status UnlessAborted(const absl::Status& status);
 
 }  // namespace cairn::jepsen

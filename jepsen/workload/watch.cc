@@ -50,13 +50,13 @@ class WatchWorkload final : public Workload {
   absl::Status ReadAtEnd() override;
 
  private:
-  // One change or some, at one revision.
+  // Changes one or more keys at one revision.
   absl::Status Write(LoadClient& client);
   absl::Status Compact(LoadClient& client, std::int64_t revision);
 
   void WatchAll(std::size_t node);
   void WatchSome(std::size_t node);
-  // A client's number is its seed, so each watch needs another one.
+  // A client's number seeds its generator, so each watch needs a new one.
   std::size_t NewClientAt(std::size_t node) const {
     return node + static_cast<std::size_t>(last_watch_) * stage_.endpoints.size();
   }
@@ -69,7 +69,7 @@ class WatchWorkload final : public Workload {
   const std::string prefix_ = stage_.prefix + "w/";
   std::atomic<std::int64_t> last_value_ = 0;
   std::atomic<std::int64_t> last_watch_ = 0;
-  std::atomic<std::int64_t> last_revision_ = 0;  // That a writer was answered.
+  std::atomic<std::int64_t> last_revision_ = 0;  // The highest acknowledged write.
   std::atomic<std::int64_t> compacted_ = 1;      // The oldest revision that can certainly be watched.
   std::stop_source stop_;
   std::vector<std::thread> watchers_;
@@ -109,7 +109,7 @@ absl::Status WatchWorkload::Write(LoadClient& client) {
         }
         return absl::OkStatus();
       }));
-  // Where a key was deleted, history is easily cut in the wrong place.
+  // Compaction exactly at a tombstone is a likely source of bugs.
   if (deleted_at > 0 && client.rng().Chance(1, 40)) return Compact(client, deleted_at);
   return absl::OkStatus();
 }
@@ -125,7 +125,7 @@ absl::Status WatchWorkload::Compact(LoadClient& client, std::int64_t revision) {
         return response.status();
       });
   if (status.ok()) compacted_ = std::max<std::int64_t>(compacted_, revision);
-  // Another one may have been faster with a later revision.
+  // Another client may have compacted further.
   return absl::IsOutOfRange(status) ? absl::OkStatus() : status;
 }
 
@@ -138,7 +138,7 @@ void WatchWorkload::WatchAll(std::size_t node) {
                                      [](std::int64_t) { return false; });
     next = std::max({next, end.next, end.compact_revision});
     if (end.next == 0) std::this_thread::sleep_for(milliseconds(20));
-    // Now and then it goes on at another node, which may be behind.
+    // Sometimes resume at another member, which may lag.
     if (client.rng().Chance(1, 2)) node += 1 + client.rng().Below(2);
   }
 }
@@ -178,7 +178,7 @@ WatchWish WatchWorkload::SomeWish(LoadClient& client) {
   return wish;
 }
 
-// A last write to every key, and then all of history at each node, which has to come up to that write.
+// Writes every key, then checks that a watch from the compact revision reaches the last write at each member.
 absl::Status WatchWorkload::ReadAtEnd() {
   LoadClient writer(stage_, 0);
   std::int64_t last = 0;
@@ -201,13 +201,13 @@ absl::Status WatchWorkload::ReadAtEnd() {
   for (std::size_t node = 0; node < stage_.endpoints.size(); ++node) {
     LoadClient client(stage_, node);
     WatchWish everything = Everything(compacted_);
-    everything.progress = false;  // The last event itself has to come, and no word that it has.
+    everything.progress = false;  // A progress notification must not replace the last event.
     const WatchEnd end = RecordWatch(client, ++last_watch_, everything, kPatienceAtEnd, {},
                                      [&](std::int64_t next) { return next > last; });
     if (end.next == 0)
       return absl::UnavailableError(fmt::format("node {} does not confirm a watch", client.node()));
     if (end.next > last || end.compact_revision > 0) continue;
-    // The cluster is whole, and there was a minute: what has not come was lost.
+    // Events that a healthy cluster did not deliver within the timeout count as lost.
     (void)client.Do(Effect::kRead, "waited", {{"watch", end.number}, {"for", last}},
                     [](Operation&) { return absl::OkStatus(); });
   }

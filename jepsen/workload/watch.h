@@ -6,9 +6,9 @@
 
 namespace cairn::jepsen {
 
-// Some keys that are written, deleted and compacted all the time, and watchers at every node: one of
-// everything, which goes on where its last stream ended, at the same node or another; and short ones, of any
-// keys and filters, from the past, the present, the future, and from where history was compacted.
+// The watch workload: continuous puts, deletes and compactions, with two watchers per member. One watches all
+// keys and resumes across streams and members. The other runs short watches with random ranges and filters,
+// from past, current, future and compact revisions.
 std::unique_ptr<Workload> StartWatch(const Stage& stage);
 
 }  // namespace cairn::jepsen

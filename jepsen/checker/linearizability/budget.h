@@ -6,26 +6,26 @@
 
 namespace cairn::jepsen {
 
-// What a search may take. It asks now and then, and gives up when the answer is no.
+// The time and memory limits of a search, which polls Exhausted().
 class Budget {
  public:
   using Clock = std::chrono::steady_clock;
 
   Budget(Clock::time_point deadline, std::size_t bytes) : deadline_(deadline), bytes_(bytes) {}
-  // The same, with less time.
+  // A copy that expires after `time` at the latest.
   Budget Within(Clock::duration time) const {
     const Clock::time_point sooner = Clock::now() + time;
     return {sooner < deadline_ ? sooner : deadline_, bytes_};
   }
 
-  // Cheap enough for every step: looks at the clock one time in a thousand. `used`: by the search.
+  // `used` is the search's memory in bytes. Cheap enough for every step: reads the clock once in 1024 calls.
   bool Exhausted(std::size_t used) {
     if (used > bytes_) out_of_ = "memory";
     if (++steps_ % 1024 == 0 && Clock::now() >= deadline_) out_of_ = "time";
     return out_of_ != nullptr;
   }
   bool OutOfTime() const { return Clock::now() >= deadline_; }
-  // "time" or "memory"; null while there is enough.
+  // "time" or "memory"; null until exhausted.
   const char* out_of() const { return out_of_; }
 
  private:

@@ -10,7 +10,7 @@ RegisterResult DecideRegister(const std::vector<RegisterCall>& calls, const std:
   for (std::size_t most = 512;; most *= 16) {
     const RegisterResult result = SearchRegister(calls, initial, most, budget);
     if (result.answer != Answer::kUndecided || !result.stuck.has_value()) return result;
-    // Either the right order was forgotten, or there is none. The latter often shows in a few calls.
+    // Either the valid order was pruned, or none exists. A short suffix often proves the latter.
     if (IsIllegalBefore(calls, *result.stuck, budget.Within(std::chrono::seconds(3)))) {
       return {.answer = Answer::kIllegal, .stuck = result.stuck};
     }

@@ -47,7 +47,7 @@ std::vector<TextId> HiddenWrites::ChainTo(TextId value, TextId held) const {
 }
 
 HiddenWrites::Result HiddenWrites::Serve(std::vector<Need> needs) {
-  // Those that take anything come last, so that they leave what others need.
+  // Needs for any value go last, so that they do not consume writes that specific needs require.
   std::stable_sort(needs.begin(), needs.end(), [](const Need& a, const Need& b) {
     return std::tuple(a.any != 0, a.place) < std::tuple(b.any != 0, b.place);
   });
@@ -59,7 +59,7 @@ HiddenWrites::Result HiddenWrites::Serve(std::vector<Need> needs) {
   return {};
 }
 
-// As the next write at the place of the need, when `before` is there.
+// Whether the write can take effect at the need's position while the key holds `before`.
 bool HiddenWrites::CanServe(std::size_t which, const Need& need, TextId before) const {
   const KeyOperation& write = operations_[writes_[which]];
   if (used_[which] || write.start > latest_[need.place]) return false;
@@ -75,7 +75,7 @@ HiddenWrites::Outcome HiddenWrites::ServeValue(const Need& need) {
     if (write.start > latest_[need.place]) break;
     any = true;
     if (!CanServe(which, need, need.before)) continue;
-    // A swap serves only where its value is, so it goes first; of the others the last to start.
+    // Prefer a CAS, which fits fewer needs; otherwise take the write invoked last.
     best = which;
     if (write.call == KeyCall::kCas) break;
   }

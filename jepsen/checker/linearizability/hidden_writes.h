@@ -10,51 +10,50 @@
 
 namespace cairn::jepsen {
 
-// Finds among the writes of unknown outcome those that must have taken effect, since somebody saw what they
-// did.
+// Assigns writes of unknown outcome to observed effects that no acknowledged write explains.
 //
-// Such a write may take effect at any time after its start. So whoever can serve a need can serve each later
-// one, and taking care of the needs in their order finds a solution if there is one; but for swaps, which
-// also need a value before them. Where these could matter, the answer is kUnclear.
+// Such a write may take effect at any time after its invocation, so if it can serve one need it can serve any
+// later one, and a greedy assignment in order is complete. The exception is CAS, which also depends on the
+// prior value; where that could matter, the outcome is kUnclear.
 class HiddenWrites {
  public:
-  // Writes that must have taken effect right before the known operation at `place`.
+  // Writes that must have taken effect just before the completed operation at `position`.
   struct Need {
     std::size_t place = 0;
-    TextId value = kNoText;   // What was written; kNoText: the key was deleted.
-    TextId before = kNoText;  // What was there until then. kOtherText: that is not known.
-    std::uint32_t any = 0;    // If not 0: so many writes of whatever value instead, but for `except`.
+    TextId value = kNoText;   // The written value; kNoText for a delete.
+    TextId before = kNoText;  // The prior value; kOtherText if unknown.
+    std::uint32_t any = 0;    // If nonzero: this many writes of any value but `except`, instead of `value`.
     TextId except = kNoText;
-    bool seen = false;  // Somebody saw just this. If not, something else may explain the same.
+    bool seen = false;  // Directly observed. Otherwise another explanation may exist.
   };
 
   enum class Outcome { kServed, kUnclear, kImpossible };
   struct Result {
     Outcome outcome = Outcome::kServed;
-    Need need = {};  // If impossible: the one that was seen, and that nobody can serve.
+    Need need = {};  // For kImpossible: the observed need that no write can serve.
   };
 
-  // `operations`: on one key, in the order in which the known ones took effect.
+  // `operations` are on one key, with the completed ones in linearization order.
   explicit HiddenWrites(std::span<const KeyOperation> operations);
 
-  // How a value can have come about behind `held`: the values that were written, each by a swap of the one
-  // before. More than the value itself only where nothing but such a swap can have written it.
+  // The chain of values from `held` (exclusive) to `value`, each written by a CAS on the previous one. It
+  // extends beyond `value` only where a CAS is the sole possible writer.
   std::vector<TextId> ChainTo(TextId value, TextId held) const;
 
-  // Several needs at one place are served in the order in which they are given.
+  // Needs at the same position are served in the given order.
   Result Serve(std::vector<Need> needs);
 
  private:
-  // The places in writes_ of those that write the value: from, to.
+  // The half-open range of writes_ that write `value`.
   std::pair<std::size_t, std::size_t> WritersOf(TextId value) const;
   Outcome ServeValue(const Need& need);
   bool ServeAny(const Need& need);
   bool CanServe(std::size_t which, const Need& need, TextId before) const;
 
   std::span<const KeyOperation> operations_;
-  std::vector<Nanoseconds> latest_;  // By place: by when what comes before it must have started.
-  std::vector<std::size_t> writes_;  // Of unknown outcome, by value and start.
-  std::vector<bool> used_;           // The same.
+  std::vector<Nanoseconds> latest_;  // By position: the latest invocation time of a write ordered before it.
+  std::vector<std::size_t> writes_;  // Writes of unknown outcome, by value and invocation time.
+  std::vector<bool> used_;           // Parallel to writes_.
 };
 
 }  // namespace cairn::jepsen

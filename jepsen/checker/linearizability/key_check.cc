@@ -22,7 +22,6 @@ namespace {
 
 using Operations = std::span<const KeyOperation>;
 
-// Of a part of a history that has no order by itself.
 std::string StoryOf(const std::vector<KeyOperation>& operations, const Texts& texts) {
   if (operations.empty()) return "";
   const std::size_t last = LastAnswered(operations);
@@ -61,7 +60,7 @@ KeyVerdict CheckValues(Operations operations, TextId initial, const Texts& texts
   return found;
 }
 
-// As it was known at the time `end`.
+// The history as of time `end`: later completions become unknown outcomes.
 std::vector<KeyOperation> KnownAt(Nanoseconds end, Operations operations) {
   std::vector<KeyOperation> part;
   for (KeyOperation operation : operations) {
@@ -75,14 +74,14 @@ std::vector<KeyOperation> KnownAt(Nanoseconds end, Operations operations) {
   return part;
 }
 
-// What began before the end that no order got past, without those who only looked and are not needed.
+// Cuts the history at the completion of `stuck`, then drops the gets that the violation does not need.
 template <typename Judge>
 std::vector<KeyOperation> SmallestFor(Operations operations, std::size_t stuck, Judge judge, Budget budget) {
   std::vector<KeyOperation> part = KnownAt(operations[stuck].end, operations);
-  // A search along revisions gets stuck by what was answered later, too.
+  // RevisionSearch can also get stuck because of later completions.
   Budget first = budget.Within(std::chrono::seconds(1));
   if (judge(part, first).first != Answer::kIllegal) part.assign(operations.begin(), operations.end());
-  // Whole runs of gets first, then shorter ones.
+  // Drops long runs of gets first, then shorter ones.
   for (std::size_t run = part.size(); run > 0; run /= 2) {
     for (std::size_t begin = 0; begin < part.size();) {
       if (budget.OutOfTime()) return part;
@@ -101,7 +100,7 @@ std::vector<KeyOperation> SmallestFor(Operations operations, std::size_t stuck, 
   return part;
 }
 
-// `judge` searches, and says with an illegal answer where it got stuck.
+// `run_search` returns the validity and, if invalid, the index at which it got stuck.
 template <typename Judge>
 KeyVerdict CheckBySearch(Operations operations, Judge judge, const Texts& texts, Budget& budget,
                          Budget::Clock::duration story) {
@@ -113,7 +112,7 @@ KeyVerdict CheckBySearch(Operations operations, Judge judge, const Texts& texts,
   return found;
 }
 
-// `begin` makes the first state of operations.
+// `begin` builds the initial model state for a subhistory.
 template <typename Begin>
 KeyVerdict CheckModel(Operations operations, Begin begin, const Texts& texts, Budget& budget,
                       Budget::Clock::duration story) {
@@ -145,8 +144,7 @@ KeyVerdict CheckVersions(Operations operations, TextId initial, const Texts& tex
                          ? CheckAlongRevisions(operations, initial, texts, budget, story)
                          : CheckModel(operations, begin, texts, budget, story);
   if (found.answer == Answer::kLegal) return found;
-  // Was it too much for the whole, the values alone may be wrong; and if they are, that takes fewer
-  // operations to show.
+  // Checking only the values may decide where the full search could not, and gives a smaller witness.
   Budget rest = budget.Within(std::chrono::seconds(5));
   KeyVerdict values = CheckValues(operations, initial, texts, rest, story);
   return values.answer == Answer::kIllegal ? values : found;

@@ -12,25 +12,24 @@
 
 namespace cairn::jepsen {
 
-// What was found out about some operations of a history, most often those on one key.
+// The verdict on a subhistory, usually that of one key.
 struct KeyVerdict {
   Answer answer = Answer::kLegal;
-  std::string story = {};                     // Of illegal ones: what contradicts what.
-  std::vector<KeyOperation> operations = {};  // Of illegal ones: the few that are wrong by themselves.
+  std::string story = {};                     // Set if invalid.
+  std::vector<KeyOperation> operations = {};  // The witness, if invalid.
 };
 
 KeyVerdict ToKeyVerdict(const RevisionRuling& ruling, std::span<const KeyOperation> operations);
 
-// Whether the answers say more than values.
+// Whether any response carries a revision or a version.
 bool TellsRevisions(std::span<const KeyOperation> operations);
 
-// Who was answered last. REQUIRES: there are operations, and one was answered.
+// The index of the operation that completed last. REQUIRES: at least one completed.
 std::size_t LastAnswered(const std::vector<KeyOperation>& operations);
 
-// Whether operations on one key, which began with `initial`, are linearizable: by the cheapest of the ways in
-// README.md that gives an answer. Of illegal ones, it looks for the few that show it for as long as `story`.
-// A key that begins with the empty text holds texts that grow. REQUIRES: sorted by revision, if they tell
-// any.
+// Checks one key for linearizability with the cheapest method that decides (docs/internals/checkers.md).
+// Spends up to `shrink_time` minimizing a witness. An empty string as `initial` selects the append model.
+// REQUIRES: sorted by revision, if HasRevisions().
 KeyVerdict CheckKey(std::span<const KeyOperation> operations, TextId initial, const Texts& texts,
                     Budget& budget, Budget::Clock::duration story);
 

@@ -35,13 +35,13 @@ Verdict VerdictOf(const KeyVerdict& found, std::string reason, const Texts& text
   return verdict;
 }
 
-// What all keys say together: the worst, and how many of them.
+// Combines the verdicts of all keys.
 class Tally {
  public:
   void Add(KeyVerdict found) {
     ++keys_;
     if (found.answer == Answer::kIllegal) {
-      // The smallest tells it best.
+      // Keep the smallest witness.
       if (illegal_++ == 0 || found.operations.size() < worst_.operations.size()) worst_ = std::move(found);
     } else if (found.answer == Answer::kUndecided) {
       ++undecided_;
@@ -86,14 +86,14 @@ Verdict CheckLinearizable(KeyHistory& history, const CheckLimits& limits) {
   SortByRevision(operations, /*by_key=*/true);
   Tally tally;
   std::vector<Operations> hard;
-  // One story is enough; what else is wrong is only counted.
+  // Only the first witness is shrunk; further violations are counted.
   const auto story_time = [&tally] { return std::chrono::seconds(tally.any_illegal() ? 0 : 2); };
   for (auto begin = operations.begin(); begin != operations.end();) {
     const auto end = std::find_if(begin, operations.end(),
                                   [&](const KeyOperation& operation) { return operation.key != begin->key; });
     const Operations key(begin, end);
     begin = end;
-    // No key may take the time of the others, one of which may show at once what is wrong.
+    // Hard keys are deferred, since another key may show a violation at once.
     Budget share = budget.Within(std::chrono::seconds(2));
     KeyVerdict found{.answer = Answer::kUndecided};
     if (key.size() < operations.size())
@@ -106,7 +106,7 @@ Verdict CheckLinearizable(KeyHistory& history, const CheckLimits& limits) {
   }
   const char* out_of = nullptr;
   for (const Operations key : hard) {
-    if (tally.any_illegal()) break;  // The answer cannot change any more.
+    if (tally.any_illegal()) break;  // The verdict is final.
     Budget rest = budget;
     tally.Add(CheckKey(key, history.initial, history.texts, rest, story_time()));
     if (rest.out_of() != nullptr) out_of = rest.out_of();

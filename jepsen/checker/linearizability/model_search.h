@@ -17,23 +17,22 @@
 
 namespace cairn::jepsen {
 
-// Whether one order of the operations explains all answers, for any model: a State has After(operation), the
-// state after it or none, and Hash().
+// Linearizability search for any model. State provides Hash() and After(operation), which returns the next
+// state or nullopt.
 //
-// Wing and Gong's search, depth first, with Lowe's memory of the configurations it has been in. A
-// configuration (the set of operations done, and the state) is remembered by 128 bits that are sums of random
-// numbers, as in Zobrist's tables; that two fall together is less likely than a broken machine.
+// This is Wing and Gong's depth-first search with Lowe's cache of configurations (linearized operations and
+// state). The cache stores 128-bit Zobrist hashes, whose collisions are negligible.
 //
-// Operations whose outcome is unknown never have to be done, and are tried last.
+// Operations of unknown outcome are optional, and tried last.
 template <typename State>
 class ModelSearch {
  public:
-  // `operations` have to outlive this.
+  // `operations` must outlive the search.
   explicit ModelSearch(std::span<const KeyOperation> operations);
 
   Answer Run(State initial, Budget& budget);
 
-  // After an illegal run: the operation, by its place, whose end no order got past.
+  // After kInvalid: the index of the operation whose completion no order got past.
   std::size_t stuck() const { return *stuck_; }
 
  private:
@@ -41,8 +40,7 @@ class ModelSearch {
 
   static constexpr std::uint32_t kEnd = ~std::uint32_t{0};
 
-  // The begin or the end of an operation, in a list ordered by time. Those of operations that are done are
-  // taken out.
+  // An invocation or completion in a time-ordered linked list. Linearized operations are lifted out.
   struct Event {
     std::uint32_t operation = 0;
     bool begin = false;
@@ -50,12 +48,12 @@ class ModelSearch {
     std::uint32_t after = 0;
   };
 
-  // Where to go on when what follows was in vain.
+  // A backtracking point.
   struct Step {
     State state;
     Memory done;
     std::uint32_t candidate = 0;
-    bool sure = false;  // Nothing else could have been better.
+    bool sure = false;  // No alternative needs to be tried.
   };
 
   void Link();
@@ -68,7 +66,7 @@ class ModelSearch {
   bool Advance(std::uint32_t& candidate);
   std::size_t bytes() const { return seen_.capacity() * (sizeof(Memory) + 1) + path_.size() * sizeof(Step); }
 
-  // Candidates are numbered: events first, then those of unknown outcome.
+  // Candidate numbers cover the events first, then the operations of unknown outcome.
   bool IsUnknown(std::uint32_t candidate) const { return candidate >= events_.size(); }
   std::uint32_t OperationOf(std::uint32_t candidate) const {
     return IsUnknown(candidate) ? unknown_[candidate - events_.size()] : events_[candidate].operation;
@@ -77,13 +75,13 @@ class ModelSearch {
   static Memory Joined(const Memory& a, const Memory& b) { return {a.first ^ b.first, a.second ^ b.second}; }
 
   std::span<const KeyOperation> operations_;
-  std::vector<Event> events_;          // The first is the head of the list, and no event.
-  std::vector<std::uint32_t> begins_;  // By operation: its place in events_.
+  std::vector<Event> events_;          // Element 0 is the list's sentinel.
+  std::vector<std::uint32_t> begins_;  // By operation: index in events_.
   std::vector<std::uint32_t> ends_;
   std::vector<std::uint32_t> unknown_;  // Operations, by start.
   std::vector<bool> done_;
-  std::vector<Memory> names_;  // By operation: random.
-  std::size_t missing_ = 0;    // Known operations that are not done.
+  std::vector<Memory> names_;  // By operation.
+  std::size_t missing_ = 0;    // Completed operations not yet linearized.
   std::vector<Step> path_;
   std::optional<State> state_;
   Memory memory_ = {0, 0};
@@ -117,7 +115,7 @@ template <typename State>
 void ModelSearch<State>::Link() {
   struct Moment {
     Nanoseconds time;
-    bool end;  // What happens at the same time overlaps, so begins come first.
+    bool end;  // Simultaneous events overlap, so invocations sort first.
     std::uint32_t operation;
     auto operator<=>(const Moment&) const = default;
   };
@@ -163,7 +161,7 @@ void ModelSearch<State>::PutBack(std::uint32_t operation) {
   }
 }
 
-// Does the operation, unless that is impossible or leads to where the search has been.
+// Linearizes the candidate, unless the model rejects it or the configuration was already visited.
 template <typename State>
 bool ModelSearch<State>::Try(std::uint32_t candidate) {
   const std::uint32_t operation = OperationOf(candidate);
@@ -176,8 +174,7 @@ bool ModelSearch<State>::Try(std::uint32_t candidate) {
   return true;
 }
 
-// Does a get that can be answered now, if there is one. Where it changes nothing, not even what is known of
-// the state, doing it at once cannot be wrong.
+// Linearizes a pending get that matches the state and leaves it unchanged. Doing so at once is always safe.
 template <typename State>
 bool ModelSearch<State>::Look() {
   std::optional<std::uint64_t> hash;
@@ -204,7 +201,7 @@ void ModelSearch<State>::Do(std::uint32_t candidate, State next, bool sure) {
   TakeOut(operation);
 }
 
-// Goes back to where there was a choice; what was chosen is the `candidate`. False if there is no such place.
+// Backtracks to the last choice and stores it in `candidate`. Returns false if there is none.
 template <typename State>
 bool ModelSearch<State>::Undo(std::uint32_t& candidate) {
   for (bool sure = true; sure; path_.pop_back()) {
@@ -219,7 +216,7 @@ bool ModelSearch<State>::Undo(std::uint32_t& candidate) {
   return true;
 }
 
-// Another one with the same effect waits as well, and would do as well.
+// Symmetry: whether an earlier unused operation has the same effect.
 template <typename State>
 bool ModelSearch<State>::SameAsEarlier(std::size_t unknown) const {
   const KeyOperation& operation = operations_[unknown_[unknown]];
@@ -233,8 +230,7 @@ bool ModelSearch<State>::SameAsEarlier(std::size_t unknown) const {
   return false;
 }
 
-// Goes to the next operation that can come first now: it began before any that is not done ended. False if
-// none is left.
+// Advances to the next operation invoked before every remaining completion. Returns false if there is none.
 template <typename State>
 bool ModelSearch<State>::Advance(std::uint32_t& candidate) {
   if (!IsUnknown(candidate)) {
@@ -244,7 +240,7 @@ bool ModelSearch<State>::Advance(std::uint32_t& candidate) {
   } else {
     ++candidate;
   }
-  // The first end in the list bounds those of unknown outcome as well.
+  // The first remaining completion also bounds the operations of unknown outcome.
   std::uint32_t end = events_[0].after;
   while (end != kEnd && events_[end].begin) end = events_[end].after;
   for (; candidate < events_.size() + unknown_.size(); ++candidate) {

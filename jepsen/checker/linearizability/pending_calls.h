@@ -13,7 +13,7 @@
 
 namespace cairn::jepsen {
 
-// A set of places among the pending calls.
+// A bitset of the slots of pending calls.
 template <std::size_t kWords>
 struct PlaceSet {
   std::array<std::uint64_t, kWords> words = {};
@@ -27,7 +27,7 @@ struct PlaceSet {
     for (std::size_t i = 0; i < kWords; ++i) count += std::popcount(words[i] & other.words[i]);
     return count;
   }
-  // Whether all that is here and not in `other` is in `allowed`.
+  // Whether this set minus `other` is a subset of `allowed`.
   bool ExceedsOnlyBy(const PlaceSet& allowed, const PlaceSet& other) const {
     std::uint64_t rest = 0;
     for (std::size_t i = 0; i < kWords; ++i) rest |= words[i] & ~other.words[i] & ~allowed.words[i];
@@ -46,8 +46,7 @@ struct PlaceSet {
   }
 };
 
-// The calls that have begun and not ended, at one moment of the search. Each has a place, which is free again
-// when it ends.
+// The calls in flight at one point of the search. Each occupies a slot until it completes.
 template <std::size_t kWords>
 class PendingCalls {
  public:
@@ -57,11 +56,11 @@ class PendingCalls {
     Step step = {};
     bool must = true;
     std::uint32_t call = 0;
-    std::uint32_t begun = 0;  // The number of the event.
-    std::uint32_t ends = 0;   // The same; the greatest number if it never does.
+    std::uint32_t begun = 0;  // Event index of the invocation.
+    std::uint32_t ends = 0;   // Event index of the completion; the maximum if none.
     std::uint32_t place = 0;
 
-    // Of two alike, either will do, so the one that ends sooner is taken.
+    // Equivalent calls are interchangeable, so the search uses the one that completes first.
     bool Like(const Pending& other) const { return step == other.step && must == other.must; }
   };
 
@@ -73,20 +72,18 @@ class PendingCalls {
   std::uint32_t Begin(Pending pending);
   void End(std::uint32_t place);
 
-  // Those that are alike stand together, by their end.
-  const std::vector<Pending>& observers() const { return observers_; }  // Write nothing.
+  // Equivalent calls are adjacent, in completion order. Observers only read; transitions write conditionally.
+  const std::vector<Pending>& observers() const { return observers_; }
   const std::vector<Pending>& blind_writes() const { return blind_writes_; }
-  const std::vector<Pending>& transitions() const {
-    return transitions_;
-  }  // Write if they find the right value.
+  const std::vector<Pending>& transitions() const { return transitions_; }
 
   const Set& observing() const { return observing_; }
-  // Those that have to find the right value before they end.
+  // Required calls that must find a matching value before they complete.
   const Set& needing() const { return needing_; }
   const Set& optional() const { return optional_; }
-  // Those that had begun before the event.
+  // The calls invoked before `event`.
   Set BegunBefore(std::uint32_t event) const;
-  // The blind ones of them.
+  // The blind writes invoked before `event`.
   Set BlindBefore(std::uint32_t event) const;
 
  private:

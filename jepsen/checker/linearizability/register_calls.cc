@@ -15,8 +15,7 @@ namespace {
 
 constexpr std::uint32_t kNothing = ~std::uint32_t{0};
 
-// README.md, "One register", explains states, covered writes and hidden ones; the words here are those of
-// that page.
+// docs/internals/checkers.md defines states, covered writes and hidden writes.
 template <std::size_t kWords>
 class RegisterSearch {
  public:
@@ -29,15 +28,15 @@ class RegisterSearch {
   RegisterResult Run(const std::vector<RegisterEvent>& events, const std::vector<TextId>& initial);
 
  private:
-  // One way in which the register may have come to where it is.
+  // One possible configuration of the search.
   struct State {
     TextId value = kNoText;
-    std::uint32_t covered = 0;  // The event at which the last blind write was placed.
+    std::uint32_t covered = 0;  // The event at which the last blind write was linearized.
     std::int32_t score = 0;
-    Set done = {};  // Of the pending calls.
+    Set done = {};  // Pending calls already linearized.
   };
 
-  // A value that the register has for a moment, and what is done by then.
+  // An intermediate register value, and the calls linearized by then.
   struct Moment {
     TextId value = kNoText;
     Set done = {};
@@ -67,8 +66,8 @@ class RegisterSearch {
   bool narrowed_ = false;
   PendingCalls<kWords> pending_;
   std::vector<State> states_;
-  absl::flat_hash_map<std::pair<TextId, Set>, std::uint32_t> next_;  // To `covered`: the latest is the best.
-  std::uint32_t ending_ = 0;                                         // The place of the call that ends.
+  absl::flat_hash_map<std::pair<TextId, Set>, std::uint32_t> next_;  // Maps to the latest `covered`.
+  std::uint32_t ending_ = 0;                                         // Slot of the completing call.
   std::vector<Moment> leaving_;
   std::vector<Moment> chain_;
 };
@@ -105,7 +104,7 @@ RegisterResult RegisterSearch<kWords>::Run(const std::vector<RegisterEvent>& eve
   return {};
 }
 
-// The call ends. It took effect by now, or not at all if it did not have to.
+// Adds the successors of `state` in which `ending` is linearized or, if optional, skipped.
 template <std::size_t kWords>
 void RegisterSearch<kWords>::Expand(const State& state, const Pending& ending, std::uint32_t now) {
   const bool done = state.done.Has(ending.place);
@@ -121,7 +120,7 @@ void RegisterSearch<kWords>::Expand(const State& state, const Pending& ending, s
   }
 }
 
-// Right before the last blind write, which covers it: nobody has to have seen its value.
+// Linearizes the write just before the last blind write, which overwrites it.
 template <std::size_t kWords>
 void RegisterSearch<kWords>::HideWrite(const State& state, const Pending& ending) {
   if (ending.begun >= state.covered) return;
@@ -131,18 +130,18 @@ void RegisterSearch<kWords>::HideWrite(const State& state, const Pending& ending
   for (const Moment& moment : chain_) Add(state.value, moment.done, state.covered);
 }
 
-// Now, at the last possible moment: its value stays.
+// Linearizes the write at its completion, so that its value remains.
 template <std::size_t kWords>
 void RegisterSearch<kWords>::ShowWrite(const State& state, const Pending& ending, std::uint32_t now) {
   Follow({.value = state.value, .done = state.done}, now, kNothing, leaving_);
   for (const Moment& moment : leaving_) Add(ending.step.value, moment.done, now);
 }
 
-// Finds the value that the call needs, in each of the three ways there are.
+// Tries the three ways in which the register can reach the value that `ending` needs.
 template <std::size_t kWords>
 void RegisterSearch<kWords>::Satisfy(const State& state, const Pending& ending, std::uint32_t now) {
   const std::uint32_t goal = ending.place;
-  // By transitions from what is there.
+  // By transitions from the current value.
   Follow({.value = state.value, .done = state.done}, now, goal, chain_);
   for (const Moment& moment : chain_) {
     if (moment.done.Has(goal)) Add(moment.value, moment.done, state.covered);
@@ -169,8 +168,8 @@ void RegisterSearch<kWords>::Satisfy(const State& state, const Pending& ending, 
   }
 }
 
-// Calls `use` with the moment after each blind write that had begun before `until` and may lead to what
-// `ending` needs.
+// Calls `use` with the moment after each blind write that was invoked before `until` and may satisfy
+// `ending`.
 template <std::size_t kWords>
 template <typename Use>
 void RegisterSearch<kWords>::ForEachWrite(const Set& done, std::uint32_t until, const Pending& ending,
@@ -188,8 +187,7 @@ void RegisterSearch<kWords>::ForEachWrite(const Set& done, std::uint32_t until, 
   }
 }
 
-// All moments that can follow without a blind write, by calls that had begun before `until`; not beyond the
-// `goal`.
+// Collects the moments reachable without a blind write, by calls invoked before `until`. Stops at `goal`.
 template <std::size_t kWords>
 void RegisterSearch<kWords>::Follow(Moment from, std::uint32_t until, std::uint32_t goal,
                                     std::vector<Moment>& moments) {
@@ -213,7 +211,7 @@ void RegisterSearch<kWords>::Follow(Moment from, std::uint32_t until, std::uint3
   }
 }
 
-// Whoever can see the value does: it costs nothing.
+// Linearizes every pending read that matches the value, which is always safe.
 template <std::size_t kWords>
 void RegisterSearch<kWords>::Observe(Moment& moment, std::uint32_t until) const {
   for (const Pending& observer : pending_.observers()) {
@@ -221,7 +219,7 @@ void RegisterSearch<kWords>::Observe(Moment& moment, std::uint32_t until) const 
   }
 }
 
-// Another got to the same value with fewer of the calls that need not take effect, and nobody saw less.
+// Whether another moment has the same value, with no more optional calls used and no fewer reads satisfied.
 template <std::size_t kWords>
 bool RegisterSearch<kWords>::IsWorse(const Moment& moment, const std::vector<Moment>& others) const {
   return std::any_of(others.begin(), others.end(), [&](const Moment& other) {
@@ -237,7 +235,7 @@ void RegisterSearch<kWords>::Add(TextId value, Set done, std::uint32_t covered) 
   latest = std::max(latest, covered);
 }
 
-// A call that ended is in no set any more, so states have become equal, or worse than others in everything.
+// Removing the completed call from all sets can make states equal or dominated.
 template <std::size_t kWords>
 void RegisterSearch<kWords>::KeepBest() {
   constexpr std::size_t kCompared = 64;
@@ -246,14 +244,14 @@ void RegisterSearch<kWords>::KeepBest() {
     states_.push_back(
         {.value = key.first, .covered = covered, .score = ScoreOf(key.second), .done = key.second});
   }
-  // Whoever is worse than another comes behind it.
+  // A dominated state sorts after the one that dominates it.
   std::sort(states_.begin(), states_.end(), [](const State& a, const State& b) {
     return std::tie(a.value, b.score, b.covered, a.done.words) <
            std::tie(b.value, a.score, a.covered, b.done.words);
   });
   std::size_t values = 0;
   std::size_t kept = 0;
-  std::size_t first = 0;  // With the same value.
+  std::size_t first = 0;  // First kept state with the same value.
   for (const State& state : states_) {
     if (kept == 0 || states_[first].value != state.value) {
       first = kept;
@@ -269,7 +267,7 @@ void RegisterSearch<kWords>::KeepBest() {
   if (kept > most_) Narrow(most_ / values + 1);
 }
 
-// Leaves out what has the least done: as many of each value as are allowed stay.
+// Keeps only the highest-scoring states of each value.
 template <std::size_t kWords>
 void RegisterSearch<kWords>::Narrow(std::size_t of_each_value) {
   narrowed_ = true;
@@ -282,7 +280,7 @@ void RegisterSearch<kWords>::Narrow(std::size_t of_each_value) {
   states_.resize(kept);
 }
 
-// How little is left to do.
+// Higher is better: required calls satisfied, minus optional calls used.
 template <std::size_t kWords>
 std::int32_t RegisterSearch<kWords>::ScoreOf(const Set& done) const {
   return done.CountIn(pending_.needing()) - done.CountIn(pending_.optional());
@@ -293,7 +291,7 @@ bool RegisterSearch<kWords>::IsWorse(const State& state, const State& than) cons
   if (than.covered < state.covered || !than.done.ExceedsOnlyBy(pending_.observing(), state.done))
     return false;
   if (state.done.ExceedsOnlyBy(pending_.optional(), than.done)) return true;
-  // A blind write that is covered need not be used, and still may be.
+  // A covered blind write is optional but still available.
   return state.done.ExceedsOnlyBy(pending_.optional().Plus(pending_.BlindBefore(than.covered)), than.done);
 }
 

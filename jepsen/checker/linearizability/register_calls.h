@@ -15,22 +15,21 @@ namespace cairn::jepsen {
 
 struct RegisterResult {
   Answer answer = Answer::kLegal;
-  // The call, by its place, at whose end no order was left. With kUndecided: none of those that were kept.
+  // The index of the call at whose completion no state was left. With kUndecided, states had been discarded.
   std::optional<std::size_t> stuck = {};
 };
 
-// Whether one order of the calls explains all answers, when the register begins with any of `initial`.
+// Checks the calls for linearizability on a register that starts with any value of `initial`.
 //
-// Wing and Gong's search, breadth first along the clock as Lowe has it ("Testing for linearizability", 2017:
-// just-in-time linearization): it keeps all states in which the register can be, and goes from the end of a
-// call to the end of the next. README.md says what keeps these few.
+// Uses just-in-time linearization (Lowe, "Testing for linearizability", 2017): it keeps all possible states
+// and advances from completion to completion. docs/internals/checkers.md lists the reductions.
 //
-// Of more than `most` states the less promising are forgotten. A legal history is legal all the same; that no
-// order was left then proves nothing.
+// Beyond `max_states`, the least promising states are discarded. Finding an order still proves validity, but
+// finding none is then kUndecided.
 RegisterResult SearchRegister(const std::vector<RegisterCall>& calls, const std::vector<TextId>& initial,
                               std::size_t most, Budget& budget);
 
-// The same with an answer: searches with few states first, and with more only where these do not settle it.
+// Repeats SearchRegister() with a growing state limit until it decides or exhausts the budget.
 RegisterResult DecideRegister(const std::vector<RegisterCall>& calls, const std::vector<TextId>& initial,
                               Budget& budget);
 

@@ -13,14 +13,14 @@ using Kind = RegisterEvent::Kind;
 constexpr Nanoseconds kNever = KeyOperation::kNever;
 constexpr Nanoseconds kNobody = -1;
 
-// Until when somebody may need a value.
+// The latest time at which a call may need each value.
 class Demand {
  public:
   explicit Demand(const std::vector<RegisterCall>& calls) {
     for (const RegisterCall& call : calls) {
       if (call.end != kNever || call.must) Need(call.step, call.end);
     }
-    // Swaps that may have happened are no need by themselves, but on the way to one.
+    // An optional CAS needs its expected value only as long as its result is needed.
     for (bool changed = true; changed;) {
       changed = false;
       for (const RegisterCall& call : calls) {
@@ -37,10 +37,10 @@ class Demand {
   }
 
  private:
-  // True if that is later than was known.
+  // Returns true if the demand was extended.
   bool Need(const Step& step, Nanoseconds end) {
     if (step.guard == Step::Guard::kNone) return false;
-    // Who needs another value than one can be served by any.
+    // Any write may satisfy a kDiffers guard.
     Nanoseconds& until = step.guard == Step::Guard::kDiffers
                              ? others_
                              : until_.try_emplace(step.expected, kNobody).first->second;
@@ -90,7 +90,7 @@ std::vector<RegisterEvent> EventsOf(const std::vector<RegisterCall>& calls) {
       begun[moment.call] = now;
     } else {
       events[now].begun = begun[moment.call];
-      // That of a call that nobody waits for stays the greatest: it is the last to be used.
+      // An expiring call keeps the maximum, so that it is used last.
       if (moment.kind == Kind::kEnd) events[begun[moment.call]].ends = now;
     }
   }

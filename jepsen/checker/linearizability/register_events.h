@@ -9,33 +9,33 @@
 
 namespace cairn::jepsen {
 
-// An operation on one register, for a search.
+// An operation on one register, as input to the search.
 struct RegisterCall {
   Nanoseconds start = 0;
-  Nanoseconds end = KeyOperation::kNever;  // It takes effect before, if at all.
+  Nanoseconds end = KeyOperation::kNever;  // The call takes effect before this, if at all.
   Step step = {};
-  bool must = true;             // It took effect. If not: it may have.
-  std::uint32_t operation = 0;  // Whatever the caller knows it by.
+  bool must = true;             // False if the call may not have taken effect.
+  std::uint32_t operation = 0;  // Caller-defined ID.
 };
 
-// The begin or the end of a call.
+// The invocation or completion of a call.
 struct RegisterEvent {
   enum class Kind : std::uint8_t {
     kBegin,
     kEnd,
-    kExpire,  // It never ended, but from here on nobody can tell whether it took effect.
+    kExpire,  // The call never completed, but no later operation can observe it.
   };
 
   Kind kind = Kind::kBegin;
   std::uint32_t call = 0;
-  std::uint32_t begun = 0;  // Of an end: the number of its begin.
-  std::uint32_t ends = 0;   // Of a begin: the number of its end, or the greatest number.
+  std::uint32_t begun = 0;  // For a completion: the index of its invocation.
+  std::uint32_t ends = 0;   // For an invocation: the index of its completion, or the maximum.
 };
 
-// In the order of time; what happens at the same time overlaps. Calls that make no difference are left out.
+// The events in time order. Simultaneous calls overlap. Unobservable calls are dropped.
 std::vector<RegisterEvent> EventsOf(const std::vector<RegisterCall>& calls);
 
-// How many calls are under way at the same time, at most.
+// The maximum number of calls in flight.
 std::size_t MostPending(const std::vector<RegisterEvent>& events);
 
 }  // namespace cairn::jepsen

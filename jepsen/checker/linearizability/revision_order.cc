@@ -12,7 +12,7 @@
 namespace cairn::jepsen {
 namespace {
 
-// Behind the write with the same revision stand those who saw it.
+// Reads sort after the write of the same revision.
 auto Place(const KeyOperation& operation) { return std::tuple(operation.revision, !Writes(operation)); }
 
 }  // namespace
@@ -36,8 +36,8 @@ RevisionRuling CheckRevisionsAgainstTime(std::span<const KeyOperation> operation
                                                Describe(operations[later], texts), why),
                           .operations = {earlier, later}};
   };
-  std::optional<std::size_t> last_to_start;  // Of those with an earlier place.
-  std::size_t group = 0;                     // The first with the same place.
+  std::optional<std::size_t> last_to_start;  // Among earlier positions.
+  std::size_t group = 0;                     // First operation with the same position.
   for (std::size_t i = 0; i < operations.size(); ++i) {
     const KeyOperation& operation = operations[i];
     if (!operation.known || operation.revision == 0) {

@@ -10,24 +10,22 @@
 
 namespace cairn::jepsen {
 
-// What the revisions in the answers say about a history.
+// The result of a check based on response revisions.
 struct RevisionRuling {
-  // kUndecided: they do not say enough.
+  // kUndecided if the revisions are insufficient.
   Answer answer = Answer::kLegal;
-  std::string story = {};                    // Of an illegal one.
-  std::vector<std::size_t> operations = {};  // Those that contradict one another, by their place.
+  std::string story = {};                    // Set if invalid.
+  std::vector<std::size_t> operations = {};  // Indexes of the conflicting operations.
 };
 
-// Whether it writes, or would if it took effect. REQUIRES: it is no append.
+// Whether the operation writes, or would if it took effect. REQUIRES: it is not an append.
 bool Writes(const KeyOperation& operation);
 
-// Brings operations into the order that their revisions claim: a write at its own revision, what only looked
-// behind it. Within a key first, if `by_key`.
+// Sorts by revision, with a write before the reads of its revision. `by_key` groups by key first.
 void SortByRevision(std::vector<KeyOperation>& operations, bool by_key);
 
-// The store has one revision for all keys, and it never falls: whether that order agrees with the clock, and
-// no revision was given to two writes. Operations of which nobody knows the revision are passed over.
-// REQUIRES: sorted by revision, not by key.
+// Checks that the store-wide revision order agrees with real time, and that no two writes share a revision.
+// Skips operations without a revision. REQUIRES: sorted by revision, not by key.
 RevisionRuling CheckRevisionsAgainstTime(std::span<const KeyOperation> operations, const Texts& texts);
 
 }  // namespace cairn::jepsen

@@ -10,13 +10,13 @@
 namespace cairn::jepsen {
 namespace {
 
-// The greatest revision that something before `operation` can have.
+// The highest revision that a write before `operation` can have.
 std::int64_t LastBefore(const KeyOperation& operation) {
   if (Writes(operation)) return operation.revision - 1;
   return operation.mod_revision != 0 ? operation.mod_revision : operation.revision;
 }
 
-// The key after a get whose answer leaves nothing open.
+// The key's state, if `operation` is a get that determines it fully.
 std::optional<VersionedRegister> AllToldBy(const KeyOperation& operation) {
   if (!operation.known || operation.call != KeyCall::kGet) return std::nullopt;
   if (operation.value == kNoText) return VersionedRegister{.revision = operation.revision};
@@ -45,8 +45,7 @@ RevisionSearch::Traces RevisionSearch::TracesIn(std::span<const KeyOperation> op
   return traces;
 }
 
-// Its own, or that of a write of unknown outcome whose value somebody saw and only it can have written. 0:
-// open.
+// The response revision or, for the sole writer of a value that was read, its mod revision. 0 if unknown.
 std::int64_t RevisionSearch::RevisionOf(const KeyOperation& operation, const Traces& traces) {
   if (operation.revision != 0 || operation.value == kNoText) return operation.revision;
   const Trace& trace = traces.at(operation.value);
@@ -101,8 +100,7 @@ void RevisionSearch::AddAlike(KeyOperation operation, const Traces& traces) {
   alike_.push_back({.operation = operation, .starts = {operation.start}, .name = {rng.Next(), rng.Next()}});
 }
 
-// Whether the search has not been there. That two configurations have the same 128 bits is less likely than a
-// broken machine.
+// Returns true if the configuration is new. Collisions of 128-bit fingerprints are negligible.
 bool RevisionSearch::Remember(const VersionedRegister& after, std::size_t next, const Memory& used) {
   const std::uint64_t hash = after.Hash() + next;
   return seen_.insert({used.first ^ hash, used.second + hash * 0x9e3779b97f4a7c15}).second;
@@ -111,7 +109,7 @@ bool RevisionSearch::Remember(const VersionedRegister& after, std::size_t next, 
 bool RevisionSearch::TakeAlike(Alike& alike, VersionedRegister& after) {
   if (alike.used == alike.starts.size() || alike.starts[alike.used] > ordered_[next_].latest) return false;
   if (alike.operation.call == KeyCall::kDelete && state_.value == kNoText) return false;  // Changes nothing.
-  if (state_.revision + 1 > ordered_[next_].room) return false;  // There is no revision for it.
+  if (state_.revision + 1 > ordered_[next_].room) return false;                           // No free revision.
   const std::optional<VersionedRegister> changed = state_.After(alike.operation);
   if (!changed.has_value()) return false;
   after = *changed;
@@ -145,7 +143,7 @@ bool RevisionSearch::Take(std::size_t candidate) {
   return true;
 }
 
-// Goes back by one choice, and says which it was.
+// Backtracks one choice and returns its candidate.
 std::size_t RevisionSearch::Undo() {
   const Choice last = path_.back();
   path_.pop_back();
@@ -160,8 +158,8 @@ std::size_t RevisionSearch::Undo() {
 }
 
 Answer RevisionSearch::Run(Budget& budget) {
-  // What is impossible between two answers that tell all of the key is so with all the rest, and found
-  // sooner.
+  // Searches the segments between fully determined states first: a violation in one is found faster, and
+  // invalidates the whole history.
   VersionedRegister told = initial_;
   std::size_t begin = 0;
   for (std::size_t i = 0; i < ordered_.size(); ++i) {

@@ -16,8 +16,7 @@
 namespace cairn::jepsen {
 namespace {
 
-// Walks along the order that the revisions claim, and compares each answer with what the ones before it lead
-// to.
+// Replays the operations in revision order and compares each response with the model state.
 class Walk {
  public:
   Walk(std::span<const KeyOperation> operations, const Texts& texts)
@@ -28,12 +27,12 @@ class Walk {
  private:
   enum class Next { kGoOn, kContradiction, kUnclear };
 
-  // A write before which others may be hidden: nobody saw them, but they count in the versions that follow.
+  // A put that may have overwritten hidden writes, which show only in later versions.
   struct Cover {
     std::size_t place = 0;
-    TextId value = kNoText;    // What was there before,
-    std::int32_t version = 0;  // and its version.
-    std::int64_t most = 0;     // There are revisions for so many.
+    TextId value = kNoText;    // The prior value.
+    std::int32_t version = 0;  // The prior version.
+    std::int64_t most = 0;     // Upper bound on the hidden writes.
   };
 
   Next Take(std::size_t place);
@@ -51,7 +50,7 @@ class Walk {
   std::optional<std::size_t> PlaceAfter(std::int64_t revision, std::size_t until, TextId value) const;
   RevisionRuling ServeNeeds();
 
-  // Somebody saw the last of the values; the others led to it (HiddenWrites::ChainTo).
+  // Requires writes of a chain whose last value was observed (HiddenWrites::ChainTo).
   void Need(std::size_t place, const std::vector<TextId>& chain, TextId before) {
     for (const TextId value : chain) {
       needs_.push_back({.place = place, .value = value, .before = before, .seen = true});
@@ -72,15 +71,15 @@ class Walk {
   const Texts& texts_;
   HiddenWrites hidden_;
 
-  // What the key holds, if nothing was hidden but what is in needs_.
+  // The key's state, assuming no hidden writes beyond needs_.
   TextId value_ = kNoText;
   std::int32_t version_ = 0;
   std::int64_t changed_ = 0;           // The revision of its last change, as far as known.
-  std::int64_t seen_ = 0;              // The greatest revision at which somebody still saw that change.
-  std::int64_t reached_ = 0;           // The revision of the operation before.
-  std::size_t first_ = 0;              // The first place after the last change.
-  std::optional<std::size_t> teller_;  // Who wrote, or saw, this state.
-  std::vector<Cover> covers_;          // Since somebody saw the version.
+  std::int64_t seen_ = 0;              // The highest revision at which that change was observed.
+  std::int64_t reached_ = 0;           // The revision of the previous operation.
+  std::size_t first_ = 0;              // The first position after the last change.
+  std::optional<std::size_t> teller_;  // The operation that wrote or observed this state.
+  std::vector<Cover> covers_;          // Since the version was last observed.
   std::vector<HiddenWrites::Need> needs_;
   RevisionRuling ruling_;
 };
@@ -101,7 +100,7 @@ Walk::Next Walk::Take(std::size_t place) {
   const KeyOperation& operation = operations_[place];
   if (operation.call == KeyCall::kGet) return Get(place);
   if (Writes(operation)) return Write(place);
-  // A refused swap or delete saw what was there, without its version.
+  // A failed CAS or an empty delete observes the value, but not its version.
   if (value_ == kOtherText) return Next::kUnclear;
   if (StepOf(operation).Allows(value_)) return Next::kGoOn;
   return operation.call == KeyCall::kCas ? SeeAnother(place) : SeeNothing(place);
@@ -124,7 +123,7 @@ Walk::Next Walk::Write(std::size_t place) {
   return Next::kGoOn;
 }
 
-// Somebody wrote what the swap found, or what there was to delete.
+// Requires hidden writes of the value that a successful CAS or delete found.
 bool Walk::ExplainFound(std::size_t place, std::int64_t between) {
   const KeyOperation& operation = operations_[place];
   if (between == 0) return false;
@@ -187,7 +186,7 @@ Walk::Next Walk::SeeSameWrite(std::size_t place) {
   return Next::kGoOn;
 }
 
-// Finds hidden writes, or a hidden delete, that make version_ what somebody saw.
+// Finds hidden writes, or a hidden delete, that explain the observed version.
 bool Walk::ExplainVersion(std::int32_t version) {
   if (version < version_) return ExplainDelete(version);
   std::int64_t more = version - version_;
@@ -201,8 +200,8 @@ bool Walk::ExplainVersion(std::int32_t version) {
   return more == 0;
 }
 
-// After a delete only what was written since counts. It was hidden before one of the covers; before the
-// earliest that leaves room for the version, so that the fewest others have to be hidden behind it.
+// A delete resets the version. Hides one before the earliest cover that fits the observed version, which
+// minimizes the hidden writes after it.
 bool Walk::ExplainDelete(std::int32_t version) {
   const Cover* best = nullptr;
   for (const Cover& cover : covers_) {
@@ -217,8 +216,8 @@ bool Walk::ExplainDelete(std::int32_t version) {
   return true;
 }
 
-// The first place before which a write at `revision` can be hidden. None if somebody between it and `until`
-// did not see the `value` that it leaves.
+// The first position before which a write at `revision` can be hidden. Returns nullopt if an operation
+// between there and `until` contradicts its `value`.
 std::optional<std::size_t> Walk::PlaceAfter(std::int64_t revision, std::size_t until, TextId value) const {
   std::size_t place = until;
   while (place > first_ && operations_[place - 1].known && operations_[place - 1].revision >= revision) {
@@ -228,7 +227,7 @@ std::optional<std::size_t> Walk::PlaceAfter(std::int64_t revision, std::size_t u
   return place;
 }
 
-// Nobody was told to have written what the get saw, so somebody did who was not told.
+// No acknowledged write explains the get, so a write of unknown outcome must.
 Walk::Next Walk::SeeHiddenWrite(std::size_t place, const KeyOperation& get) {
   const std::optional<std::size_t> before = PlaceAfter(get.mod_revision, place, get.value);
   if (!before.has_value()) return Next::kUnclear;
@@ -261,7 +260,7 @@ Walk::Next Walk::SeeHiddenWrite(std::size_t place, const KeyOperation& get) {
   return Next::kGoOn;
 }
 
-// Somebody deleted it who was not told.
+// The key is unexpectedly absent, so a delete of unknown outcome took effect.
 Walk::Next Walk::SeeNothing(std::size_t place) {
   const std::int64_t revision = operations_[place].revision;
   const std::optional<std::size_t> before = PlaceAfter(revision, place, kNoText);
@@ -276,7 +275,7 @@ Walk::Next Walk::SeeNothing(std::size_t place) {
   return Next::kGoOn;
 }
 
-// A swap was refused, and there was what it wanted. What was there instead shows later, if at all.
+// A CAS failed although the model holds its expected value. Later operations may reveal the actual one.
 Walk::Next Walk::SeeAnother(std::size_t place) {
   const KeyOperation& swap = operations_[place];
   std::size_t later = place + 1;
@@ -332,7 +331,7 @@ RevisionRuling Walk::ServeNeeds() {
   ruling.story = fmt::format("before {} there must have been {}, and nobody can have {} by then",
                              Describe(operation, texts_), value,
                              result.need.value == kNoText ? "deleted the key" : "written " + value);
-  // What should have been there: the last known change before.
+  // The witness includes the last acknowledged write.
   for (std::size_t place = result.need.place; place-- > 0;) {
     if (operations_[place].known && Writes(operations_[place])) {
       ruling.operations.push_back(place);

@@ -7,10 +7,9 @@
 
 namespace cairn::jepsen {
 
-// The revisions are a witness: they name an order, and one walk along it shows whether it explains all
-// answers. They are not believed; a value, version or revision that does not fit is either explained by
-// writes of unknown outcome or is a contradiction. REQUIRES: operations on one key, sorted by revision, on
-// which CheckRevisionsAgainstTime() found nothing.
+// Verifies in one pass that revision order is a linearization. Revisions are not trusted: a mismatched value,
+// version or revision is a violation unless writes of unknown outcome explain it. REQUIRES: the operations
+// are on one key, sorted by revision, and passed CheckRevisionsAgainstTime().
 RevisionRuling WalkByRevision(std::span<const KeyOperation> operations, const Texts& texts);
 
 }  // namespace cairn::jepsen

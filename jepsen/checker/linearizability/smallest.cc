@@ -11,8 +11,7 @@ namespace {
 
 constexpr std::size_t kAll = std::numeric_limits<std::size_t>::max();
 
-// Some of the calls, and what the register may hold before them. RegisterCall::operation is the place in the
-// whole.
+// A subhistory and its possible initial values. RegisterCall::operation indexes the full history.
 struct Part {
   std::vector<RegisterCall> calls;
   std::vector<TextId> initial;
@@ -23,7 +22,7 @@ bool IsIllegal(const Part& part, Budget& budget) {
   return SearchRegister(part.calls, part.initial, kAll, own).answer == Answer::kIllegal;
 }
 
-// All that began before the end of `stuck`. What ended later may not have happened yet.
+// The calls invoked by `end`. Writes that complete later become optional.
 Part UpTo(const std::vector<RegisterCall>& calls, const std::vector<TextId>& initial, Nanoseconds end) {
   Part part{.calls = {}, .initial = initial};
   for (std::uint32_t i = 0; i < calls.size(); ++i) {
@@ -40,7 +39,7 @@ Part UpTo(const std::vector<RegisterCall>& calls, const std::vector<TextId>& ini
   return part;
 }
 
-// Without what was over before `begin`. What was under way then may have happened before.
+// Drops the calls completed before `begin`. Writes in flight at that time become optional.
 Part From(const Part& whole, Nanoseconds begin) {
   Part part;
   part.initial.push_back(kOtherText);
@@ -58,8 +57,7 @@ Part From(const Part& whole, Nanoseconds begin) {
   return part;
 }
 
-// Goes back further and further, until what is left has no order. None if that is not found within `most`
-// calls.
+// Tries ever longer suffixes, of fewer than `most` calls.
 std::optional<Part> ShortestEnd(const Part& whole, std::size_t most, Budget& budget) {
   std::vector<Nanoseconds> starts;
   for (const RegisterCall& call : whole.calls) starts.push_back(call.start);

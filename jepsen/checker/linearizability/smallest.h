@@ -8,19 +8,16 @@
 
 namespace cairn::jepsen {
 
-// The smallest part found of the calls that has no order by itself, whatever was done before and besides: the
-// places of the calls in it, in the order of their starts.
+// Shrinks an invalid history to a witness. Returns the indexes of its calls, in invocation order.
 //
-// It is found by forgetting: first all that was over some time before the end that no order got past, then
-// single calls. What an earlier call did is then any value, and what a forgotten write did may have happened
-// or not, so whatever is impossible in the part is impossible in the whole. REQUIRES: SearchRegister() found
-// them illegal, and stuck at the end of the call `stuck`.
+// Drops a prefix, then single calls. After a dropped prefix the register may hold any value, and a dropped
+// write becomes optional, so an invalid witness implies an invalid history. REQUIRES: SearchRegister()
+// returned kInvalid at the call `stuck`.
 std::vector<std::size_t> SmallestIllegal(const std::vector<RegisterCall>& calls,
                                          const std::vector<TextId>& initial, std::size_t stuck,
                                          Budget budget);
 
-// Whether the calls shortly before the end of `stuck` have no order by themselves. Looks at a few dozen of
-// them.
+// Whether the last few dozen calls before the completion of `stuck` are invalid on their own.
 bool IsIllegalBefore(const std::vector<RegisterCall>& calls, std::size_t stuck, Budget budget);
 
 }  // namespace cairn::jepsen

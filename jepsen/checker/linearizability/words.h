@@ -6,7 +6,7 @@
 
 namespace cairn::jepsen {
 
-// How verdicts speak of operations and values.
+// Formatting of operations and values for verdicts.
 
 // "nothing", or the value in quotes if it is not a plain word.
 std::string NameOf(TextId value, const Texts& texts);

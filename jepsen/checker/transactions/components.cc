@@ -16,7 +16,7 @@ class Tarjan {
         low_(graph.vertices()),
         component_(graph.vertices(), kUnseen) {}
 
-  // For each vertex the number of its component.
+  // Returns the component of each vertex.
   std::vector<std::uint32_t> Run() {
     for (std::uint32_t root = 0; root < graph_.vertices(); ++root) {
       if (number_[root] == kUnseen) Visit(root);
@@ -27,7 +27,7 @@ class Tarjan {
  private:
   struct Frame {
     std::uint32_t vertex;
-    std::uint32_t next;  // The first of its links that was not followed yet.
+    std::uint32_t next;  // The next edge to follow.
   };
 
   void Visit(std::uint32_t root) {
@@ -72,9 +72,9 @@ class Tarjan {
   }
 
   const Adjacency& graph_;
-  std::vector<std::uint32_t> number_;     // In the order of entering.
-  std::vector<std::uint32_t> low_;        // The lowest number that is known to be reached from it.
-  std::vector<std::uint32_t> component_;  // Unseen while it is open.
+  std::vector<std::uint32_t> number_;     // Preorder index.
+  std::vector<std::uint32_t> low_;        // Lowlink.
+  std::vector<std::uint32_t> component_;  // kUnseen while the vertex is on open_.
   std::vector<std::uint32_t> open_;
   std::vector<Frame> path_;
   std::uint32_t entered_ = 0;

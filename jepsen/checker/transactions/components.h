@@ -8,26 +8,25 @@
 
 namespace cairn::jepsen {
 
-// The links of a graph by where they begin; only those of some kinds.
+// Adjacency lists of a dependency graph, restricted to some edge kinds.
 class Adjacency {
  public:
   Adjacency(std::size_t vertices, std::span<const Dependency> dependencies, LinkSet kinds);
 
   std::size_t vertices() const { return begin_.size() - 1; }
-  // Indexes of dependencies.
+  // The outgoing edges, as arguments for at().
   std::span<const std::uint32_t> From(std::uint32_t vertex) const {
     return std::span(links_).subspan(begin_[vertex], begin_[vertex + 1] - begin_[vertex]);
   }
   const Dependency& at(std::uint32_t link) const { return dependencies_[link]; }
 
  private:
-  std::span<const Dependency> dependencies_;  // Outlives it.
-  std::vector<std::uint32_t> begin_;          // Of each vertex in links_; one more at the end.
+  std::span<const Dependency> dependencies_;  // Not owned.
+  std::vector<std::uint32_t> begin_;          // Each vertex's offset in edges_, plus an end sentinel.
   std::vector<std::uint32_t> links_;
 };
 
-// Those links that lie on a cycle: both ends are in one strongly connected component (Tarjan's algorithm,
-// without recursion).
+// The edges within strongly connected components (Tarjan's algorithm, iterative).
 std::vector<Dependency> LinksOnCycles(const Adjacency& graph);
 
 }  // namespace cairn::jepsen

@@ -12,15 +12,14 @@ namespace {
 constexpr LinkSet kAll = {LinkKind::kWriteWrite, LinkKind::kWriteRead, LinkKind::kReadWrite,
                           LinkKind::kRealTime, LinkKind::kPass};
 
-// Looks for the shortest ways back in the part of a graph that consists of cycles.
+// Finds shortest cycles by 0-1 breadth-first search.
 class WayBack {
  public:
-  // `links` outlives it.
+  // `edges` must outlive the search.
   WayBack(std::size_t vertices, std::span<const Dependency> links, LinkSet kinds)
       : graph_(vertices, links, kinds), reached_(vertices) {}
 
-  // The cycle that begins with `first` and has the fewest links between transactions; empty if there is none,
-  // or if the effort is used up.
+  // The shortest cycle that starts with `first`; empty if there is none or the budget is exhausted.
   std::vector<Dependency> Close(const Dependency& first) {
     ++search_;
     std::deque<std::uint32_t> next{first.to};
@@ -36,7 +35,7 @@ class WayBack {
         const std::uint32_t length = reached_[vertex].length + (dependency.link == LinkKind::kPass ? 0 : 1);
         if (to.search == search_ && to.length <= length) continue;
         to = {search_, &dependency, length};
-        // Second halves cost nothing: what they lead to is as near as the helper.
+        // Edges out of helper vertices have weight 0.
         if (dependency.link == LinkKind::kPass) {
           next.push_front(dependency.to);
         } else {
@@ -49,7 +48,7 @@ class WayBack {
 
  private:
   struct Reached {
-    std::uint32_t search = 0;  // By which search; the rest is of no meaning in others.
+    std::uint32_t search = 0;  // The other fields are valid only if this equals search_.
     const Dependency* by = nullptr;
     std::uint32_t length = 0;
   };
@@ -68,10 +67,10 @@ class WayBack {
   Adjacency graph_;
   std::vector<Reached> reached_;
   std::uint32_t search_ = 0;
-  std::int64_t effort_ = 20'000'000;  // Links to look at, in all searches together: about a second.
+  std::int64_t effort_ = 20'000'000;  // For all searches together: about a second.
 };
 
-// Joins the halves of links over helpers, and begins with a transaction.
+// Contracts the helper vertices, and rotates the cycle to start at a transaction.
 std::vector<Dependency> WithoutHelpers(const DependencyGraph& graph, std::vector<Dependency> path) {
   const auto begin = std::find_if(path.begin(), path.end(),
                                   [&](const Dependency& link) { return !graph.IsHelper(link.from); });
@@ -91,7 +90,7 @@ std::ptrdiff_t Count(const std::vector<Dependency>& links, LinkKind kind) {
   return std::count_if(links.begin(), links.end(), [&](const Dependency& link) { return link.link == kind; });
 }
 
-// The shortest cycle that begins with a link of kind `first` and goes on with those of `rest`.
+// The shortest cycle of one edge of kind `first` followed by edges of the kinds `rest`.
 std::vector<Dependency> Shortest(const DependencyGraph& graph, std::span<const Dependency> links,
                                  LinkKind first, LinkSet rest) {
   constexpr int kEnough = 1000;  // Cycles to compare.
@@ -109,8 +108,7 @@ std::vector<Dependency> Shortest(const DependencyGraph& graph, std::span<const D
   return shortest;
 }
 
-// Some cycle, without a search: whoever lies on one has a link to another who does, so a walk along these
-// comes back.
+// Finds an arbitrary cycle. Every vertex in `edges` has a successor there, so any walk repeats a vertex.
 std::vector<Dependency> AnyCycle(const DependencyGraph& graph, std::span<const Dependency> links) {
   std::vector<const Dependency*> next(graph.vertices());
   for (const Dependency& link : links) next[link.from] = &link;
@@ -126,8 +124,7 @@ std::vector<Dependency> AnyCycle(const DependencyGraph& graph, std::span<const D
   return WithoutHelpers(graph, std::move(cycle));
 }
 
-// The worst first. A cycle has to have a link of the first kind, or a better one would have been found
-// before.
+// The searches, most severe first. An earlier search finds any cycle without an edge of kind `first`.
 struct Search {
   LinkKind first;
   LinkSet rest;
@@ -162,7 +159,7 @@ std::optional<Cycle> FindCycle(const DependencyGraph& graph) {
       LinksOnCycles(Adjacency(graph.vertices(), graph.dependencies(), kAll));
   if (on_cycles.empty()) return std::nullopt;
   for (const Search& search : kSearches) {
-    // Again with fewer kinds of links: much falls apart, and need not be searched.
+    // With fewer edge kinds, the components are smaller.
     std::vector<Dependency> links = on_cycles;
     std::erase_if(links, [&](const Dependency& link) {
       return link.link != search.first && !search.rest.Has(link.link);
@@ -171,7 +168,7 @@ std::optional<Cycle> FindCycle(const DependencyGraph& graph) {
     std::vector<Dependency> shortest = Shortest(graph, links, search.first, search.rest);
     if (!shortest.empty()) return Cycle{std::move(shortest)};
   }
-  // The effort was used up each time. There is a cycle all the same.
+  // Every search exhausted its budget, but a cycle exists.
   return Cycle{AnyCycle(graph, on_cycles)};
 }
 

@@ -8,21 +8,19 @@
 
 namespace cairn::jepsen {
 
-// A transaction that has to come before itself, and by way of whom.
+// A dependency cycle between transactions.
 struct Cycle {
-  // Between transactions, without helpers: each begins where the one before ends, and the first where the
-  // last one ends.
+  // Consecutive edges, with helper vertices removed.
   std::vector<Dependency> links;
 
-  // How the literature calls it (Adya; Elle): G0, G1c, G-single or G2, with "-realtime" where the clock is
-  // needed to see it, so that the history is serializable but not strictly.
+  // The anomaly's name in Adya and Elle: G0, G1c, G-single or G2. The suffix "-realtime" marks a cycle with a
+  // real-time edge, which violates only strict serializability.
   std::string_view Name() const;
 };
 
-// A short cycle of the worst kind there is: those without the clock before those with it, and the fewer
-// anti-dependencies the worse. Nothing exactly if there is none. Takes the time of reading the graph once if
-// there is none. Where many transactions depend on one another in circles, not all are tried, and what is
-// found may be less bad or longer than the worst.
+// Returns a short cycle of the most severe kind: preferably without real-time edges, then with the fewest
+// anti-dependencies. Returns nullopt, in linear time, exactly if the graph is acyclic. The search is bounded,
+// so in large components the result may not be the shortest or most severe.
 std::optional<Cycle> FindCycle(const DependencyGraph& graph);
 
 }  // namespace cairn::jepsen

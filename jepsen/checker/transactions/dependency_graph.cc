@@ -16,9 +16,9 @@ void DependencyGraph::AddAll(std::span<const std::uint32_t> from, std::span<cons
     }
     return;
   }
-  // With a single helper, a transaction on both sides would come before itself. So there are two chains of
-  // helpers: of the first, helper i leads to the targets up to i, of the second to those from i on. Whoever
-  // is target i itself takes the ends left and right of it.
+  // A single helper would give a transaction on both sides a false cycle. So there are two chains: helper i
+  // of the first reaches the targets up to i, and helper i of the second those from i on. Target i itself
+  // connects to i - 1 in the first and i + 1 in the second.
   std::vector<std::uint32_t> targets(to.begin(), to.end());
   std::sort(targets.begin(), targets.end());
   targets.erase(std::unique(targets.begin(), targets.end()), targets.end());
@@ -42,8 +42,8 @@ void DependencyGraph::AddAll(std::span<const std::uint32_t> from, std::span<cons
 }
 
 void DependencyGraph::AddRealTime(std::span<const std::uint32_t> which, std::span<const Span> spans) {
-  // A chain of helpers, one for each end in the order of time. Each transaction leads to that of its own end,
-  // and comes after the last one before its start.
+  // A chain of helpers, one per completion in time order. Each transaction precedes the helper of its own
+  // completion, and follows the last helper before its invocation.
   std::vector<std::uint32_t> by_end;
   for (std::uint32_t i = 0; i < which.size(); ++i) {
     if (spans[i].ended) by_end.push_back(i);

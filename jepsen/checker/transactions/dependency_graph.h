@@ -7,13 +7,13 @@
 
 namespace cairn::jepsen {
 
-// Why one transaction has to come before another.
+// The reason why transaction `from` must precede transaction `to`.
 enum class LinkKind : std::uint8_t {
-  kWriteWrite,  // The other one wrote the next version of a key.
-  kWriteRead,   // The other one read what it wrote.
-  kReadWrite,   // The other one wrote the next version of what it read: an anti-dependency.
-  kRealTime,    // It had ended when the other one began.
-  kPass,        // The second half of a link that leads over a helper.
+  kWriteWrite,  // `to` wrote the next version of a key.
+  kWriteRead,   // `to` read a version that `from` wrote.
+  kReadWrite,   // `to` overwrote a version that `from` read: an anti-dependency.
+  kRealTime,    // `from` completed before `to` was invoked.
+  kPass,        // An edge out of a helper vertex.
 };
 
 class LinkSet {
@@ -31,31 +31,30 @@ struct Dependency {
   std::uint32_t from = 0;
   std::uint32_t to = 0;
   LinkKind link = LinkKind::kPass;
-  std::uint32_t about = 0;  // What it is about, for whoever made it.
+  std::uint32_t about = 0;  // Caller-defined.
 };
 
-// Transactions, and which has to come before which. A history is serializable exactly if nothing has to come
-// before itself.
+// The dependency graph of transactions. A history is serializable exactly if its graph is acyclic.
 //
-// Where each of many has to come before each of many others, the links lead over helpers, vertices that stand
-// for no transaction: about m + n links instead of m times n. So the graph stays as large as the history.
+// Many-to-many dependencies pass through helper vertices, which takes O(m + n) edges instead of m * n and
+// keeps the graph linear in the size of the history.
 class DependencyGraph {
  public:
   explicit DependencyGraph(std::size_t transactions) : transactions_(transactions), vertices_(transactions) {}
 
-  // Nothing, if they are the same.
+  // Ignores self-edges.
   void Add(std::uint32_t from, std::uint32_t to, LinkKind link, std::uint32_t about = 0);
-  // From each to each other.
+  // Orders every transaction of `from` before every other transaction of `to`.
   void AddAll(std::span<const std::uint32_t> from, std::span<const std::uint32_t> to, LinkKind link,
               std::uint32_t about);
 
-  // When a transaction began and ended, in any unit. One that may still take effect has no end.
+  // A transaction's invocation and completion times. `ended` is false if it may still take effect.
   struct Span {
     std::int64_t start = 0;
     std::int64_t end = 0;
     bool ended = false;
   };
-  // REQUIRES: one for each transaction of `which`; called once.
+  // REQUIRES: `spans` is parallel to `which`; called only once.
   void AddRealTime(std::span<const std::uint32_t> which, std::span<const Span> spans);
 
   std::size_t transactions() const { return transactions_; }

@@ -23,13 +23,13 @@ namespace {
 
 using Json = nlohmann::json;
 
-// Registers that transactions tie together, and these transactions.
+// Registers connected by transactions, and those transactions.
 struct Group {
   std::uint32_t registers = 0;
-  std::vector<std::size_t> operations = {};  // Places in the history.
+  std::vector<std::size_t> operations = {};  // History indexes.
 };
 
-// Transactions with registers as numbers, which are counted from 0 in each group.
+// Partitions a history into groups, and numbers the registers of each from 0.
 class Groups {
  public:
   explicit Groups(const History& history) : accesses_(history.operations.size()) {
@@ -71,22 +71,22 @@ class Groups {
   }
   void Tie(std::uint32_t a, std::uint32_t b) { roots_[RootOf(a)] = RootOf(b); }
 
-  std::vector<RegisterAccesses> accesses_;  // By place in the history.
+  std::vector<RegisterAccesses> accesses_;  // By history index.
   absl::flat_hash_map<std::string, std::uint32_t> keys_;
-  std::vector<std::uint32_t> roots_;  // Of each register one of its group, and in the end the same for all.
+  std::vector<std::uint32_t> roots_;  // Union-find parents, by register.
   std::map<std::uint32_t, Group> groups_;
   Texts texts_;
 };
 
 struct Found {
   Answer answer = Answer::kLegal;
-  std::size_t stuck = 0;  // Of an illegal answer: the operation that no order got past.
+  std::size_t stuck = 0;  // If invalid: the operation that no order got past.
 };
 
 Found Search(const History& history, const Groups& groups, const Group& group, Budget& budget) {
   auto transactions = std::make_shared<std::vector<RegisterAccesses>>();
   std::vector<KeyOperation> operations;
-  std::vector<std::size_t> places;  // Of each in the history.
+  std::vector<std::size_t> places;  // History index of each operation.
   for (const std::size_t place : group.operations) {
     const Operation& operation = history.operations[place];
     const RegisterAccesses& accesses = groups.Of(place);
@@ -132,7 +132,7 @@ Verdict JudgeRegisterTransactions(const History& history) {
       verdict.blame = {0};
       break;
     }
-  } catch (const std::exception& error) {  // Of the JSON library: a field is missing, or of another type.
+  } catch (const std::exception& error) {  // A JSON field is missing or has the wrong type.
     verdict.answer = Answer::kUndecided;
     verdict.reason = fmt::format("the history does not match its workload: {}", error.what());
   }

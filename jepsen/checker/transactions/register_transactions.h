@@ -5,11 +5,10 @@
 
 namespace cairn::jepsen {
 
-// Whether transactions that read and write registers (the workload `rw-register`) are strictly serializable:
-// each took effect at a single moment between its start and its end. Registers begin with nothing.
+// Checks the `rw-register` workload for strict serializability. Registers start empty.
 //
-// Exact, and therefore a search: values do not say in which order they came. Registers that no transaction
-// ties together are searched one after the other.
+// Values do not reveal their version order, so an exact check needs a search. Groups of registers that share
+// no transaction are searched separately.
 Verdict JudgeRegisterTransactions(const History& history);
 
 }  // namespace cairn::jepsen

@@ -25,8 +25,8 @@ std::optional<Cycle> Versions::FindCycle(std::span<const Call> calls) {
 }
 
 void Versions::LinkKey(std::span<const Access> accesses, DependencyGraph& graph) const {
-  std::vector<std::uint32_t> writers;  // Of the last version whose writer is known.
-  std::vector<std::uint32_t> readers;  // Of that version, and of those after it.
+  std::vector<std::uint32_t> writers;  // Writers of the last version that has any.
+  std::vector<std::uint32_t> readers;  // Readers of that version and later ones.
   for (std::size_t at = 0; at < accesses.size();) {
     const auto about = static_cast<std::uint32_t>(&accesses[at] - accesses_.data());
     const std::int64_t version = accesses[at].version;
@@ -65,7 +65,7 @@ void Versions::LinkTime(std::span<const Call> calls, DependencyGraph& graph) con
 
 namespace {
 
-// What a cycle of this name is, for those who do not know the names.
+// A plain description of an anomaly name.
 std::string_view Meaning(std::string_view name) {
   if (name.starts_with("G0")) return "write cycle";
   if (name.starts_with("G1c")) return "circular information flow";

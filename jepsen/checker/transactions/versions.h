@@ -11,12 +11,10 @@
 
 namespace cairn::jepsen {
 
-// Which transaction wrote and which read which version of which key; from it follows who had to come before
-// whom.
+// Derives the dependency graph from the key versions that transactions wrote and read.
 //
-// The checkers of transactions find out the versions, each in its own way, and leave the rest to this.
-// Transactions and keys are numbers. Versions are numbers in their order; of two that wrote the same one, the
-// order is not known.
+// Each checker infers the versions in its own way. Versions are ordered numerically; writers of the same
+// version are unordered.
 class Versions {
  public:
   void Wrote(std::uint32_t transaction, std::uint32_t key, std::int64_t version) {
@@ -26,12 +24,11 @@ class Versions {
     accesses_.push_back({version, key, transaction, true});
   }
 
-  // A cycle, if the transactions have no order that agrees with the versions and with the clock. `calls` has
-  // all transactions; those that neither wrote nor read anything above count for nothing.
+  // Returns a cycle if no serial order agrees with the versions and real time. `calls` is indexed by
+  // transaction; those without a recorded access are ignored.
   std::optional<Cycle> FindCycle(std::span<const Call> calls);
 
-  // The key that a link of the cycle is about. REQUIRES: FindCycle() found it, and it is not
-  // LinkKind::kRealTime.
+  // The key that caused an edge. REQUIRES: FindCycle() returned the edge, and it is not kRealTime.
   std::uint32_t KeyOf(const Dependency& link) const { return accesses_[link.about].key; }
 
  private:
@@ -48,8 +45,7 @@ class Versions {
   std::vector<Access> accesses_;
 };
 
-// What a person is told about a cycle. `transaction` has a transaction in words ("append x 4, read y [1]"),
-// `key` the name of a key.
+// Describes a cycle. `transaction` formats a transaction ("append x 4, read y [1]"), and `key` a key.
 Finding Explain(const Cycle& cycle, const Versions& versions, std::span<const Call> calls,
                 absl::FunctionRef<std::string(std::uint32_t transaction)> transaction,
                 absl::FunctionRef<std::string(std::uint32_t key)> key);

@@ -54,7 +54,7 @@ bool EdnReader::SkipSpace(std::size_t depth) {
     while (at_ < text_.size() && kSpace.find(text_[at_]) != std::string_view::npos) ++at_;
     if (at_ < text_.size() && text_[at_] == ';') {
       while (at_ < text_.size() && text_[at_] != '\n') ++at_;
-    } else if (text_.substr(at_, 2) == "#_") {  // The next value does not count.
+    } else if (text_.substr(at_, 2) == "#_") {  // Discards the next value.
       at_ += 2;
       EdnValue ignored;
       if (!Read(ignored, depth + 1)) return false;
@@ -123,7 +123,7 @@ bool EdnReader::ReadString(std::string& text) {
     if (c == '\\') {
       if (at_ == text_.size()) break;
       const std::size_t which = kLetters.find(text_[at_]);
-      // Others, as \u00e9, are kept as they are written: texts are only compared.
+      // Other escapes, such as \u00e9, stay verbatim, since strings are only compared.
       if (which != std::string_view::npos) {
         c = kMeanings[which];
         ++at_;
@@ -136,7 +136,7 @@ bool EdnReader::ReadString(std::string& text) {
 
 void EdnReader::ReadWord(std::string& text) {
   const std::size_t begin = at_;
-  // A character may be one that would end a word: \(
+  // A character literal may be a delimiter: \(
   if (at_ < text_.size() && text_[at_] == '\\') at_ += 2;
   while (at_ < text_.size() && kEndsWord.find(text_[at_]) == std::string_view::npos) ++at_;
   at_ = at_ < text_.size() ? at_ : text_.size();
@@ -149,11 +149,11 @@ bool EdnReader::ReadAfterHash(EdnValue& value, std::size_t depth) {
     value.kind = EdnValue::Kind::kList;
     return ReadItems('}', value.items, depth + 1);
   }
-  if (at_ < text_.size() && text_[at_] == '"') return Read(value, depth + 1);  // A pattern.
+  if (at_ < text_.size() && text_[at_] == '"') return Read(value, depth + 1);  // A regex.
   std::string tag;
   if (at_ < text_.size()) ReadWord(tag);
   if (tag.empty()) return Fail("a # without a tag");
-  if (tag[0] == '#' || tag[0] == '\'') {  // ##Inf, and the name of a variable.
+  if (tag[0] == '#' || tag[0] == '\'') {  // ##Inf, or #'var.
     value.kind = EdnValue::Kind::kAtom;
     value.text = "#" + tag;
     return true;

@@ -8,7 +8,7 @@
 
 namespace cairn::jepsen {
 
-// A value in EDN, Clojure's notation, as far as histories use it.
+// A value in the subset of EDN, Clojure's data notation, that histories use.
 struct EdnValue {
   enum class Kind : std::uint8_t {
     kNil,
@@ -28,19 +28,18 @@ struct EdnValue {
   bool IsPair() const { return kind == Kind::kList && items.size() == 2; }
 };
 
-// Reads EDN value by value. Comments, commas and tags (#tag {...}) are passed over.
+// Reads EDN value by value. Skips comments, commas and tags (#tag {...}).
 class EdnReader {
  public:
-  // `text` has to outlive this.
+  // `text` must outlive the reader.
   explicit EdnReader(std::string_view text) : text_(text) {}
 
-  // Steps into a list, so that Next() reads what is in it. False if there is none here.
+  // Enters a list, so that Next() reads its items. Returns false if no list starts here.
   bool EnterList();
-  // False at the end: that of the text, or of the list that was entered; and where it cannot be read: see
-  // error().
+  // Returns false at the end of the text or of the entered list, or on malformed input (see error()).
   bool Next(EdnValue& value);
 
-  // Of the value that Next() read; where there is an error, of its place.
+  // The line of the last value read, or of the error.
   std::size_t line() const { return line_; }
   std::string_view error() const { return error_; }
 
@@ -51,7 +50,7 @@ class EdnReader {
     error_ = error;
     return false;
   }
-  // Passes over what means nothing. False if that cannot be read.
+  // Skips white space, comments and discarded values. Returns false on an error.
   bool SkipSpace(std::size_t depth);
   bool Read(EdnValue& value, std::size_t depth);
   bool ReadItems(char close, std::vector<EdnValue>& items, std::size_t depth);
@@ -62,15 +61,15 @@ class EdnReader {
 
   std::string_view text_;
   std::size_t at_ = 0;
-  std::size_t counted_ = 0;  // line_ is right for this place.
+  std::size_t counted_ = 0;  // The offset up to which line_ is counted.
   std::size_t line_ = 1;
-  char closes_ = 0;  // Of the list that was entered; 0: none.
+  char closes_ = 0;  // Closing bracket of the entered list; 0 if none.
   std::string_view error_;
 };
 
-// The same as text: strings in quotes, keywords with their colon.
+// Serializes a value.
 std::string ToEdn(const EdnValue& value);
-// A value that is no list or map as its bare text: without quotes and colon.
+// Like ToEdn(), but a scalar has no quotes or colon.
 std::string TextOf(const EdnValue& value);
 std::string EdnQuoted(std::string_view text);
 

@@ -39,14 +39,14 @@ std::string_view JepsenName(std::string_view f) {
 
 bool IsRegister(std::string_view f) { return f == "get" || f == "put" || f == "cas" || f == "delete"; }
 
-// A swap that found another value is a failure to Jepsen.
+// Jepsen records a CAS that did not swap as :fail.
 std::string_view TypeOf(const Operation& operation) {
   if (operation.outcome == Outcome::kUnknown) return "info";
   const bool refused = operation.f == "cas" && operation.fields.value("swapped", true) == false;
   return operation.outcome == Outcome::kFail || refused ? "fail" : "ok";
 }
 
-// As Elle has them: [[:append "x" 1] [:r "x" [1]]]. What is read is known at the end.
+// Elle's notation: [[:append "x" 1] [:r "x" [1]]]. Reads are nil until the completion.
 std::string TransactionOf(const Json& ops, bool answered) {
   std::string text;
   for (const Json& op : ops) {

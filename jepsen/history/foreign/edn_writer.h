@@ -8,12 +8,12 @@
 
 namespace cairn::jepsen {
 
-// A history as Jepsen writes it: a vector of maps, one for each call and one for each return, in the order of
-// time. Registers get Jepsen's names (read, write, cas); the operations of other workloads keep theirs, with
-// what they asked and were answered as a map in :value.
+// Writes a history in Jepsen's format: a vector with one map per invocation and completion, in time order.
+// Register operations get Jepsen's names (read, write, cas). Others keep theirs, with arguments and results
+// in :value.
 class EdnWriter {
  public:
-  // `history` has to outlive this.
+  // `history` must outlive the writer.
   explicit EdnWriter(const History& history);
 
   // The next line. False at the end.

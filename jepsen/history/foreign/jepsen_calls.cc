@@ -12,7 +12,7 @@ namespace cairn::jepsen {
 namespace {
 
 absl::StatusOr<std::uint32_t> ProcessOf(const std::string& text) {
-  if (text.empty()) return 0;  // Nobody is told apart.
+  if (text.empty()) return 0;  // The history does not name processes.
   std::uint32_t process = 0;
   const char* const end = text.data() + text.size();
   const auto [rest, error] = std::from_chars(text.data(), end, process);
@@ -28,7 +28,7 @@ absl::StatusOr<Outcome> OutcomeOf(const std::string& type) {
       fmt::format("the type is \"{}\", none of invoke, ok, fail and info", type));
 }
 
-// [key value] is both.
+// Splits [key value] into the event's key and value.
 void Untie(JepsenEvent& event) {
   if (!event.value.IsPair()) return;
   event.key = TextOf(event.value.items[0]);
@@ -68,7 +68,7 @@ absl::StatusOr<std::optional<JepsenCall>> JepsenCalls::Add(JepsenEvent event) {
     return absl::InvalidArgumentError(
         fmt::format("process {} has a response to \"{}\", but invoked \"{}\"", process, event.f, call.f));
   }
-  // Where nobody says when he asked, all may have been at the same time.
+  // Without invocations, all operations count as concurrent.
   call.end = shape_.only_answers() ? shape_.answers() : time_;
   call.outcome = outcome;
   call.error = event.error;

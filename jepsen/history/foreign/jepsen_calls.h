@@ -14,30 +14,30 @@
 
 namespace cairn::jepsen {
 
-// A call and its answer.
+// An invocation paired with its completion.
 struct JepsenCall {
   std::uint32_t process = 0;
   Nanoseconds start = 0;
-  std::optional<Nanoseconds> end = {};  // None: it never ended.
+  std::optional<Nanoseconds> end = {};  // Unset if it never completed.
   Outcome outcome = Outcome::kUnknown;
-  bool error = false;  // The answer is a reason.
+  bool error = false;  // The completion carries an error.
   std::string f = {};
-  std::string key = {};  // Empty: there is only one.
+  std::string key = {};  // Empty in a single-key history.
   EdnValue asked = {};
   EdnValue answered = {};
 };
 
-// Finds the call that each answer belongs to. The order of events counts; their times are for people.
+// Pairs invocations with completions. File order defines real-time order; timestamps are only for display.
 class JepsenCalls {
  public:
-  // `shape` is that of the whole history.
+  // `shape` must cover the whole history.
   explicit JepsenCalls(const JepsenShape& shape) : shape_(shape) {}
 
-  // The call that the event ends, if it does. Refused: an answer without a call, a second call of a busy
-  // process.
+  // Returns the call that `event` completes, if any. Rejects a completion without an invocation, and
+  // overlapping invocations of one process.
   absl::StatusOr<std::optional<JepsenCall>> Add(JepsenEvent event);
 
-  // Those that nobody answered.
+  // The calls that never completed.
   std::vector<JepsenCall> Open() &&;
 
  private:

@@ -7,15 +7,15 @@
 
 namespace cairn::jepsen {
 
-// One line of a log, or one map of an EDN file.
+// An invocation or completion: one line of a Jepsen log, or one map of an EDN file.
 struct JepsenEvent {
-  std::string process;  // A number; empty where the file does not tell.
+  std::string process;  // A number; empty if the file has none.
   std::string type;     // invoke, ok, fail, info.
   std::string f;        // read, write, cas, txn, ...
   EdnValue value = {};
-  std::string key = {};  // Empty: there is only one.
-  bool error = false;    // It comes with a reason.
-  Nanoseconds time = 0;  // 0: not told.
+  std::string key = {};  // Empty in a single-key history.
+  bool error = false;    // The event carries an error.
+  Nanoseconds time = 0;  // 0 if not reported.
 };
 
 }  // namespace cairn::jepsen

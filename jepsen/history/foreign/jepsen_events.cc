@@ -15,7 +15,7 @@ namespace {
 
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 
-// Takes the first word off, and the space around it. Columns have tabs between them, or spaces.
+// Removes and returns the first column. Tabs or spaces separate columns.
 std::string_view TakeWord(std::string_view& line) {
   constexpr std::string_view kSpace = " \t";
   line.remove_prefix(std::min(line.find_first_not_of(kSpace), line.size()));
@@ -25,8 +25,7 @@ std::string_view TakeWord(std::string_view& line) {
   return word;
 }
 
-// What follows the name of the logger, " - " in old logs and ": " in newer ones. Jepsen's history.txt has no
-// more than that.
+// Strips the logger prefix, which ends in " - " in old logs and ": " in newer ones. history.txt has none.
 std::string_view FromProcessOn(std::string_view line) {
   constexpr std::string_view kLogger = "jepsen.util";
   const std::size_t logger = line.find(kLogger);
@@ -105,12 +104,12 @@ absl::StatusOr<JepsenEvent> EventOf(const EdnValue& item) {
   std::from_chars(time.data(), time.data() + time.size(), event.time);
   const EdnValue* const error = item.Find("error");
   event.error = error != nullptr && error->kind != EdnValue::Kind::kNil;
-  // Of transactions alone it is sometimes left out.
+  // Transaction histories sometimes omit :f.
   if (event.f.empty() && event.value.kind == EdnValue::Kind::kList) event.f = "txn";
   return event;
 }
 
-// [3 :ok :write 4] at the top, and not a list of events.
+// Whether the top level is [3 :ok :write 4] rather than a list of events.
 bool BeginsWithTuple(std::string_view text) {
   EdnReader reader(text);
   EdnValue first;
@@ -135,7 +134,7 @@ absl::Status ReadEdn(const std::string& path, absl::FunctionRef<absl::Status(Jep
     has_content = true;
     absl::StatusOr<JepsenEvent> event = EventOf(item);
     if (!event.ok()) return error_here(MessageOf(event.status()));
-    // The nemesis, and whoever else has a name instead of a number, asks the store nothing.
+    // Named processes, such as the nemesis, are not clients.
     if (!event->process.empty() && !IsDigit(event->process[0])) {
       if (event->type != "ok" || event->process == "nemesis") continue;
       return error_here(fmt::format("process \"{}\" is not an integer", event->process));

@@ -10,12 +10,13 @@
 
 namespace cairn::jepsen {
 
-// Reads what clients did out of a file of Jepsen's, event by event; the nemesis is passed over. What `take`
-// refuses ends it, with the file and the line before the reason.
+// Calls `take` for each client event of a Jepsen file, skipping the nemesis. Stops at the first error from
+// `take`, and prefixes it with the file and line.
 //
-// kJepsenLog: lines as "INFO  jepsen.util - 3<tab>:ok<tab>:write<tab>4", with or without what stands before
-// the process; what others logged is passed over. kJepsenEdn: maps, {:process 3, :type :ok, :f :write,
-// :value 4}, or lists, [3 :ok :write 4]; one after the other, or all in a list.
+// kJepsenLog: lines like "INFO  jepsen.util - 3<tab>:ok<tab>:write<tab>4". The logger prefix is optional, and
+// lines of other loggers are skipped.
+// kJepsenEdn: maps, {:process 3, :type :ok, :f :write, :value 4}, or vectors, [3 :ok :write 4], at the top
+// level or in one list.
 absl::Status ReadJepsenEvents(const std::string& path, Form form,
                               absl::FunctionRef<absl::Status(JepsenEvent event)> take);
 

@@ -13,7 +13,7 @@
 namespace cairn::jepsen {
 namespace {
 
-// Hands each call to `take`, those without an answer last.
+// Passes each call to `take`, incomplete ones last.
 template <typename Take>
 absl::Status ForEachCall(const std::string& path, Form form, const JepsenShape& shape, Take take) {
   JepsenCalls calls(shape);
@@ -29,7 +29,7 @@ absl::Status ForEachCall(const std::string& path, Form form, const JepsenShape& 
 
 absl::StatusOr<JepsenHistory> ReadJepsen(const std::string& path, Form form,
                                          std::optional<JepsenModel> model) {
-  // Twice, because only the whole tells what its parts mean, and a large history should not be held as text.
+  // Two passes: inferring the model needs the whole history, which may be too large to keep as text.
   JepsenShape shape;
   CAIRN_RETURN_IF_ERROR(ReadJepsenEvents(path, form, [&shape](const JepsenEvent& event) {
     shape.See(event);

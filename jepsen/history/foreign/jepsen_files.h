@@ -13,11 +13,11 @@
 
 namespace cairn::jepsen {
 
-// Operations that are each about one key, or one of our other workloads.
+// An imported history: single-key operations, or the records of another workload.
 using JepsenHistory = std::variant<KeyHistory, History>;
 
-// Reads a log or EDN of Jepsen's (jepsen_events.h). `model` says what was tested, where the calls alone would
-// be taken for something else: registers in a log are those of etcd, and begin with nothing.
+// Reads a Jepsen log or EDN file (jepsen_events.h). `model` overrides the inferred model. Registers default
+// to kEtcdRegister in a log, and to kCasRegister in EDN.
 absl::StatusOr<JepsenHistory> ReadJepsen(const std::string& path, Form form,
                                          std::optional<JepsenModel> model);
 

@@ -29,7 +29,7 @@ TextId IdOf(const EdnValue& value, Texts& texts) {
   return texts.IdOf(TextOf(value));
 }
 
-// Of [version value] the value.
+// Extracts the value from [version value].
 const EdnValue& WithoutVersion(const EdnValue& value, JepsenModel model) {
   return model == JepsenModel::kVersionedRegister && value.IsPair() ? value.items[1] : value;
 }
@@ -42,7 +42,7 @@ std::int32_t VersionIn(const EdnValue& value, JepsenModel model) {
   return version;
 }
 
-// What the call was to do.
+// Converts the invocation, without the result.
 absl::StatusOr<KeyOperation> AskedBy(const JepsenCall& call, JepsenModel model, Texts& texts) {
   const EdnValue& asked = WithoutVersion(call.asked, model);
   const std::optional<KeyCall> kind = CallOfFunction(call.f);
@@ -95,7 +95,7 @@ absl::Status Add(const JepsenCall& call, JepsenModel model, KeyHistory& history)
   operation.applied = !reads;
   operation.version = VersionIn(call.answered, model);
   if (call.outcome == Outcome::kFail) {
-    // A swap that found another value answers with the pair; one that was refused with a reason.
+    // A CAS that found another value fails with its pair; a rejected one fails with an error.
     const bool found_another = model == JepsenModel::kEtcdRegister && operation.call == KeyCall::kCas &&
                                call.answered.IsPair() && !call.error;
     if (!found_another) return absl::OkStatus();

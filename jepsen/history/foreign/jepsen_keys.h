@@ -8,13 +8,13 @@
 
 namespace cairn::jepsen {
 
-// Whether calls of this model are each about one key.
+// Whether each call of the model accesses one key, so that it converts to a KeyOperation.
 bool IsOfKeys(JepsenModel model);
 
-// An empty history, with what each key begins with. REQUIRES: IsOfKeys(model).
+// An empty history with the model's initial value. REQUIRES: IsSingleKeyModel(model).
 KeyHistory KeyHistoryOf(JepsenModel model);
 
-// Adds what the call says of its key, if it says anything.
+// Converts and appends the call, unless it cannot affect the check.
 absl::Status Add(const JepsenCall& call, JepsenModel model, KeyHistory& history);
 
 }  // namespace cairn::jepsen

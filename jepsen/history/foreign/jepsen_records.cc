@@ -33,7 +33,7 @@ absl::StatusOr<Json> IntegersOf(const EdnValue& list) {
   return integers;
 }
 
-// What a queue was given, or gave; a drain gives a list, and an empty queue nothing.
+// The elements enqueued or dequeued. A drain returns a list, and a dequeue from an empty queue nil.
 Json ElementsOf(const JepsenCall& call) {
   Json elements = Json::array();
   const EdnValue& value = call.f == "enqueue" ? call.asked : call.answered;
@@ -45,7 +45,7 @@ Json ElementsOf(const JepsenCall& call) {
   return elements;
 }
 
-// Of {account balance, ...}; an account that is gone has nil.
+// Parses {account balance, ...}; a deleted account is nil.
 absl::StatusOr<Json> BalancesOf(const EdnValue& accounts) {
   if (accounts.kind != Kind::kMap)
     return absl::InvalidArgumentError("a read has to show accounts: {0 10, 1 5}");
@@ -125,7 +125,7 @@ absl::Status JepsenRecords::AddTransaction(const JepsenCall& call, Json& fields)
 
 History JepsenRecords::Finish() && {
   if (model_ == JepsenModel::kCasRegisterTxns) {
-    // Each in a transaction of its own, so that they stay independent.
+    // One initial write per register, so that the registers stay independent.
     for (const std::string& key : registers_) {
       history_.operations.push_back(
           {.f = "txn", .end = 0, .outcome = Outcome::kOk, .fields = {{"ops", {{"write", key, "0"}}}}});

@@ -11,12 +11,12 @@
 
 namespace cairn::jepsen {
 
-// Makes a history of one of our workloads (jepsen/README.md) out of calls on sets, or of transactions.
+// Converts Jepsen's set, queue, bank and transaction calls to a History (docs/formats/history.md).
 class JepsenRecords {
  public:
   explicit JepsenRecords(JepsenModel model);
 
-  // Refused: what such a call cannot say.
+  // Rejects a call that does not fit the model.
   absl::Status Add(const JepsenCall& call);
 
   History Finish() &&;
@@ -26,7 +26,7 @@ class JepsenRecords {
 
   const JepsenModel model_;
   History history_;
-  std::set<std::string> registers_;  // That begin with 0.
+  std::set<std::string> registers_;  // Initialized to 0 under kCasRegisterTxns.
 };
 
 }  // namespace cairn::jepsen

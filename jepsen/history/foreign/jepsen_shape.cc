@@ -46,7 +46,7 @@ void JepsenShape::See(const JepsenEvent& event) {
   } else {
     calls_ = true;
     tuples_ = tuples_ && event.value.IsPair();
-    // A key stands before what is asked: [k nil], and [k [from to]].
+    // In a tuple the key precedes the argument: [k nil], or [k [from to]].
     if (tuples_ && event.f != "write" && event.f != "add") {
       const EdnValue& asked = event.value.items[1];
       versions_ = versions_ || (event.f == "read" && asked.IsPair() && asked.items[0].kind == Kind::kNil);

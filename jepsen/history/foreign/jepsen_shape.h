@@ -12,34 +12,34 @@
 
 namespace cairn::jepsen {
 
-// What Jepsen's events mean depends on what was tested; the files do not say it.
+// The model under test. It defines the meaning of the events, but Jepsen's files do not record it.
 enum class JepsenModel : std::uint8_t {
-  kEtcdRegister,       // Begins with nothing. A cas that failed found another value; a read may find nothing.
-  kCasRegister,        // Begins with 0. What failed did not happen; a read of nil says nothing.
-  kVersionedRegister,  // Begins with nothing. Values are [version value]; nil says nothing.
-  kAppend,             // Keys begin with the empty text; get, put, append.
-  kMutex,              // acquire and release: whoever is answered had to wait for the other.
+  kEtcdRegister,       // Starts empty. A failed CAS found another value; a nil read found none.
+  kCasRegister,        // Starts at 0. Failed operations and nil reads are ignored.
+  kVersionedRegister,  // Starts empty. Values are [version value]; nil reads are ignored.
+  kAppend,             // Keys start as empty strings; get, put, append.
+  kMutex,              // acquire and release, which must alternate.
   kSet,                // add an element, read all.
   kQueue,              // enqueue, dequeue, drain; in any order.
   kBank,               // transfer, and read all accounts.
-  kListAppend,         // txn: [:append k v] and [:r k [v ...]]. Lists begin empty.
-  kRegisterTxns,       // txn: [:w k v] and [:r k v]. Registers begin with nothing.
+  kListAppend,         // txn: [:append k v] and [:r k [v ...]]. Lists start empty.
+  kRegisterTxns,       // txn: [:w k v] and [:r k v]. Registers start empty.
   kCasRegisterTxns,    // txn: [:write k v] and [:read k v]. Registers are as in kCasRegister.
 };
 
-// By the name that people know it by.
+// Parses the value of --model.
 std::optional<JepsenModel> JepsenModelNamed(std::string_view name);
 
-// What a whole history shows of how it is to be read.
+// Infers the model and the value layout from all events of a history.
 class JepsenShape {
  public:
   void See(const JepsenEvent& event);
 
-  // InvalidArgument: none is known for these calls.
+  // Returns InvalidArgument if no model fits.
   absl::StatusOr<JepsenModel> model() const;
-  // Values are [key value], as of jepsen.independent.
+  // Whether values are the [key value] tuples of jepsen.independent.
   bool has_tuples() const { return tuples_ && (asks_a_key_ || versions_); }
-  // It says what was answered, but never when it was asked.
+  // Whether the history lacks invocations.
   bool only_answers() const { return answers_ > 0 && !calls_; }
   std::int64_t answers() const { return answers_; }
   bool is_empty() const { return f_.empty(); }
@@ -47,11 +47,11 @@ class JepsenShape {
  private:
   void SeeTransaction(const EdnValue& ops);
 
-  std::set<std::string> f_;  // Of calls; of transactions, "txn " and what is in them.
+  std::set<std::string> f_;  // All :f names; "txn r" and the like for transaction steps.
   bool reads_lists_ = false;
-  bool tuples_ = true;       // All that was asked has the form of one,
-  bool asks_a_key_ = false;  // and some of it makes no sense otherwise.
-  bool versions_ = false;    // [key [nil nil]] is asked.
+  bool tuples_ = true;       // Every invocation's value is a pair.
+  bool asks_a_key_ = false;  // Some pair can only be a [key value] tuple.
+  bool versions_ = false;    // A read was invoked with [key [nil nil]].
   bool calls_ = false;
   std::int64_t answers_ = 0;
 };

@@ -25,7 +25,7 @@ inline std::vector<std::string> Rules(const Judgement& judgement) {
 
 MATCHER(IsLegal, "is legal") { return arg.legal(); }
 
-// Exactly this rule is broken, and the first reason has these words.
+// Matches if `rule` is the only rule violated and the first reason contains `words`.
 MATCHER_P2(Breaks, rule, words, "") {
   return Rules(arg) == std::vector<std::string>{rule} &&
          arg.findings().front().reason.find(words) != std::string::npos;

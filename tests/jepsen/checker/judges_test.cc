@@ -23,8 +23,8 @@ History Lines(std::initializer_list<std::string_view> lines) {
   return history;
 }
 
-// Of each workload the fields that jepsen/README.md names: a legal history, and one with a single thing
-// wrong.
+// Of each workload the fields that docs/formats/history.md names: a legal history, and one with a single
+// thing wrong.
 
 TEST(Judges, ReadContracts) {
   History history = Lines(

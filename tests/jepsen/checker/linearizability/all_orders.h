@@ -6,9 +6,8 @@
 
 namespace cairn::jepsen::testing {
 
-// The definition of linearizability, taken literally: tries every order of every choice of the operations
-// that may have happened. For a handful of operations on one key; shares nothing with what it is there to
-// judge.
+// Brute-force linearizability check: tries every order of every subset of the operations that may have taken
+// effect. For a handful of operations on one key. Shares no code with the checker under test.
 bool AnyOrderFits(const std::vector<KeyOperation>& operations, TextId initial, Texts& texts);
 
 }  // namespace cairn::jepsen::testing
