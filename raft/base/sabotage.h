@@ -15,7 +15,7 @@ namespace cairn {
 #ifdef CAIRN_SABOTAGE
 inline bool Sabotaged(std::string_view bug) {
   static const std::string chosen = [] {
-    const char* name = std::getenv("CAIRN_SABOTAGE");  // NOLINT(concurrency-mt-unsafe): nobody sets it.
+    const char* name = std::getenv("CAIRN_SABOTAGE");  // NOLINT(concurrency-mt-unsafe): no setenv().
     return std::string(name == nullptr ? "" : name);
   }();
   if (bug != chosen) return false;

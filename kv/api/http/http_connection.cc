@@ -130,7 +130,7 @@ void HttpConnection::ReadHead() {
 }
 
 void HttpConnection::StartRequest() {
-  const HttpOptions& options = shared_.options;
+  const HttpServerOptions& options = shared_.options;
   const HttpRequest& request = parser_->request();
   if (!options.access.AllowsHost(request)) return Refuse(421);
   response_.http_1_1 = request.knows_chunks;
@@ -330,7 +330,7 @@ void HttpConnection::SetTimeout(std::chrono::milliseconds timeout) {
 void HttpConnection::ClearTimeout() { timeout_.expires_at(std::chrono::steady_clock::time_point::max()); }
 
 void HttpConnection::SetWriteTimeout() {
-  const HttpOptions& options = shared_.options;
+  const HttpServerOptions& options = shared_.options;
   progress_bytes_ = 0;
   if (OutputBytes() - written_bytes_ >= options.large_bytes) return SetTimeout(options.large_write_deadline);
   if (state_ == State::kStreaming) return ClearTimeout();

@@ -30,7 +30,7 @@ class HttpConnection final : public HttpExchange::Sink,
  public:
   // Common to the connections of one server; outlives them.
   struct Shared {
-    const HttpOptions options;
+    const HttpServerOptions options;
     const HttpHandler handler;
     const std::shared_ptr<HttpInbox> inbox;
     HttpConnectionTable table{options.max_connections, options.max_buffered_bytes};

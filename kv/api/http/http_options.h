@@ -10,7 +10,7 @@
 namespace cairn::kv::api {
 
 // The limits and timeouts of an HttpServer.
-struct HttpOptions {
+struct HttpServerOptions {
   HttpAccess access = {};
   // Excludes connections taken over. At the limit, a new connection evicts the longest idle one.
   std::size_t max_connections = 4096;

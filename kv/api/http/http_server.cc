@@ -21,7 +21,7 @@ constexpr std::chrono::milliseconds kHttpStopTimeout{500};
 // The state of the server's thread. Other threads use inbox() only.
 class HttpServer::Loop {
  public:
-  Loop(HttpOptions options, HttpHandler handler)
+  Loop(HttpServerOptions options, HttpHandler handler)
       : shared_{.options = std::move(options),
                 .handler = std::move(handler),
                 .inbox = std::make_shared<HttpInbox>(io_)} {
@@ -58,7 +58,7 @@ class HttpServer::Loop {
   bool stopping_ = false;
 };
 
-HttpServer::HttpServer(HttpOptions options, HttpHandler handler)
+HttpServer::HttpServer(HttpServerOptions options, HttpHandler handler)
     : loop_(std::make_unique<Loop>(std::move(options), std::move(handler))),
       thread_([this] { loop_->Run(); }) {
   pthread_setname_np(thread_.native_handle(), "cairn-http");

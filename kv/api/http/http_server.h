@@ -22,12 +22,12 @@ namespace cairn::kv::api {
 class HttpServer {
  public:
   using Exchange = HttpExchange;
-  using Options = HttpOptions;
+  using Options = HttpServerOptions;
 
   // Sends the response to one request. Call once, from any thread. May outlive connection and server.
   using Respond = absl::AnyInvocable<void(HttpResponse)>;
 
-  HttpServer(HttpOptions options, HttpHandler handler);
+  HttpServer(HttpServerOptions options, HttpHandler handler);
   ~HttpServer();  // Calls Stop().
 
   // Takes a connected stream socket of any family, and what has been read from it. Thread-safe.
