@@ -27,8 +27,8 @@ struct BankOperation {
   std::int64_t from = 0;
   std::int64_t to = 0;
   std::int64_t amount = 0;
-  std::vector<Balance> seen =
-      {};  // A transfer has both accounts before the change; an open has the initial balances.
+  // A transfer has both accounts before the change; an open has the initial balances.
+  std::vector<Balance> seen = {};
 };
 
 // Checks strict serializability. Each account records its last transfer and revision, so the version order is

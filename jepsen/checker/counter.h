@@ -15,8 +15,8 @@ struct CounterOperation {
   Call call;
   std::string counter;
   bool is_read = false;
-  std::int64_t value =
-      0;  // The result of a completed operation. Numbers start at 1, so an unused counter reads 0.
+  // The result of a completed operation. Numbers start at 1, so an unused counter reads 0.
+  std::int64_t value = 0;
 };
 
 // Checks that the counters are linearizable. Exact, O(n log n).

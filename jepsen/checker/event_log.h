@@ -86,8 +86,8 @@ class EventLog {
   std::vector<Attempt> attempts_;    // By key; deletions first, then by value.
   std::vector<std::int64_t> lasts_;  // LastRevisionOf() each watch.
   std::vector<LoggedEvent> events_;  // By key and revision.
-  std::vector<const KeyState*>
-      told_numbers_;  // Parallel to events_: the state that the first watch reported, or null.
+  // Parallel to events_: the state that the first watch reported, or null.
+  std::vector<const KeyState*> told_numbers_;
   std::vector<std::size_t> first_of_;  // Each key's offset in events_, plus an end sentinel.
 };
 

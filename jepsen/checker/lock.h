@@ -21,8 +21,8 @@ struct LockOperation {
   Kind kind = Kind::kWrite;
   std::string lock;
   std::int64_t token = 0;  // The holder's fencing token.
-  std::int64_t saw =
-      0;  // For a write: the revision of the value that it read. Its own revision is in `call`.
+  // For a write: the revision of the value that it read. Its own revision is in `call`.
+  std::int64_t saw = 0;
   // For a release: the time until which the client considered the lock held.
   std::int64_t held_until = 0;
 };

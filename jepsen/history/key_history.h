@@ -32,8 +32,8 @@ struct KeyOperation {
   TextId key = kNoText;
   TextId value = kNoText;  // Written or read; kNoText if the key is absent.
   TextId from = kNoText;   // The expected value of a CAS.
-  std::int32_t version =
-      kNotTold;  // The version that a get read (0 if absent), or that a put or CAS produced.
+  // The version that a get read (0 if absent), or that a put or CAS produced.
+  std::int32_t version = kNotTold;
   KeyCall call = KeyCall::kGet;
   bool known = false;    // The operation completed with a result.
   bool applied = false;  // A completed CAS swapped, or a completed delete found the key.

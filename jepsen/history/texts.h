@@ -37,8 +37,8 @@ class Texts {
   void Grow();
 
   std::vector<const char*> texts_;  // Length-prefixed strings, by ID.
-  std::vector<TextId>
-      places_;  // An open-addressing hash table of IDs, at most half full. Its size is a power of two.
+  // An open-addressing hash table of IDs, at most half full. Its size is a power of two.
+  std::vector<TextId> places_;
   std::vector<std::unique_ptr<char[]>> blocks_;
   char* free_ = nullptr;  // The rest of the last block.
   std::size_t free_bytes_ = 0;
