@@ -102,7 +102,7 @@ TEST(Replica, ALeaderWhoseDiskIsFarBehindRefusesItsOwnAndForwardedProposals) {
   EXPECT_EQ(node.last(), Index{3});
 }
 
-// ---- R27: a disk that hangs ----
+// ---- A disk that hangs ----
 
 TEST(Replica, ALeaderWhoseDiskHangsHandsOverToTheBestFollower) {
   OneReplica node;

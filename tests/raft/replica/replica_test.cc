@@ -103,7 +103,7 @@ TEST(Replica, ReadsOfOneTurnShareOneRound) {
 
 // ---- Exactly once ----
 
-// R106: a time-out says that the proposal may still take effect; and then it does.
+// A time-out says that the proposal may still take effect; and then it does.
 TEST(Replica, AnAnswerThatComesAfterTheTimeOutIsNotGivenTwice) {
   OneReplica node;
   node.Lead();
@@ -138,7 +138,7 @@ TEST(Replica, ACallbackMayAskAgain) {
 
 // ---- What others see ----
 
-// R49: it said that it was on its disk.
+// It said that it was on its disk.
 TEST(Replica, TheLeaderNamesWhoLostWhatItHadAcknowledged) {
   OneReplica node;
   node.Lead();
@@ -278,7 +278,7 @@ TEST(Replica, ASuccessorIsFoundAtAnyMoment) {
   }
 }
 
-// R98: nothing is carried over from a follower; whoever asked is told to go to the leader, as etcd does.
+// Nothing is carried over from a follower; whoever asked is told to go to the leader, as etcd does.
 TEST(Replica, TransfersAreRefusedWhereTheyMakeNoSense) {
   OneReplica node;
   node.Follow(Term{1});

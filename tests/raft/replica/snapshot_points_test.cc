@@ -97,7 +97,7 @@ TEST(SnapshotPoints, ASlowFlushHoldsProposalsBackUntilItEnds) {
   EXPECT_EQ(taken->calls, 0);
 }
 
-// R52: the state is on stable storage before any of the log goes.
+// The state is on stable storage before any of the log goes.
 TEST(SnapshotPoints, OnlyWhatIsFlushedLeavesTheLogAndAMarginStays) {
   OneReplica node(SnapshotOptions());
   node.Lead();

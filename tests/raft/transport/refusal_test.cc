@@ -110,7 +110,7 @@ TEST(Refusal, OfACalledMemberThatStaysIsToldAsItIs) {
   ASSERT_TRUE(b.Write(EncodeFrame({.hello = hello, .refused = {}, .messages = {}, .ping = {}, .pong = {}})));
   EXPECT_TRUE(b.Accept());  // It has given up and dials anew.
   EXPECT_EQ(a.recorder.With([](const Seen& seen) { return seen.NoticesWith("cluster 29a"); }), 1);
-  EXPECT_EQ(a.recorder.With([](const Seen& seen) { return seen.NoticesWith("introduce"); }), 0);
+  EXPECT_EQ(a.recorder.With([](const Seen& seen) { return seen.NoticesWith("handshake timed out"); }), 0);
 }
 
 TEST(Refusal, IsToldOnceToTheCalled) {
@@ -129,7 +129,7 @@ TEST(Refusal, IsToldOnceToTheCalled) {
   EXPECT_EQ(b.recorder.With([](const Seen& seen) { return seen.NoticesWith("cluster 65"); }), 1);
 }
 
-// R84: one that was removed and comes back with its data is told by whoever knows, in a way that it cannot
+// One that was removed and comes back with its data is told by whoever knows, in a way that it cannot
 // take for anything else.
 class Removed : public ::testing::TestWithParam<std::uint64_t> {};
 TEST_P(Removed, AMemberIsToldSo) {

@@ -494,7 +494,7 @@ TEST_F(ReplicaRuntimeTest, AnApplyErrorStopsTheNodeAndTellsItsOwner) {
   EXPECT_EQ(member(1).Get("k").error, RaftError::kStopped);
 }
 
-// R50: a sync that failed once is not tried again, and nothing that waits for it is acknowledged.
+// A sync that failed once is not tried again, and nothing that waits for it is acknowledged.
 TEST_F(ReplicaRuntimeTest, ALogErrorStopsTheNode) {
   ToyDisk toy_disk;
   toy_disk.state.meta.config.voters = {NodeId{1}};

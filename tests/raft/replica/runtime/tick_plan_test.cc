@@ -16,7 +16,7 @@ TEST(TickPlan, ATickThatIsLateDoesNotPutOffTheNext) {
   EXPECT_EQ(plan.next(), kStart + milliseconds(20));
 }
 
-// R102: a process that was stopped for five seconds must not think that it heard nobody for 500 ticks.
+// A process that was stopped for five seconds must not think that it heard nobody for 500 ticks.
 TEST(TickPlan, AfterAStallOneTickStandsForAllThatWereMissed) {
   TickPlan plan(kStart, milliseconds(10));
   const TickPlan::Time awake = kStart + milliseconds(5003);
