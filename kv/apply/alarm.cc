@@ -12,10 +12,10 @@
 namespace cairn::kv {
 namespace {
 
-constexpr std::uint32_t kAlarms = 2;  // Of AlarmResponse.
+constexpr std::uint32_t kAlarms = 2;  // Field number in AlarmResponse.
 
-// One for each member is what there is to raise; the rest is room for those of members that have gone.
-// Clients may name any, and what they name is kept in memory.
+// Clients may raise alarms for arbitrary member IDs, and all are kept in memory. The limit leaves space for
+// the alarms of removed members.
 constexpr std::size_t kMaxAlarms = 1024;
 
 void Append(MessageWriter& out, const Alarm& alarm) {
@@ -47,10 +47,10 @@ absl::Status CheckAlarms(const Writer& writer, CommandKind kind) {
     case CommandKind::kPublishMember:
     case CommandKind::kUpdateMember:
     case CommandKind::kLeaseRenew:
-    case CommandKind::kLeaseExpire:  // Carries the time; what it ends is held back where it is applied.
+    case CommandKind::kLeaseExpire:  // Advances cluster time; its handler checks the alarm itself.
     case CommandKind::kSessionClose:
     case CommandKind::kSessionRenew:
-    case CommandKind::kInSession:  // What is in it comes here, too.
+    case CommandKind::kInSession:  // The inner command is checked separately.
     case CommandKind::kAlarm:
     case CommandKind::kAsUser:
     case CommandKind::kAuthChange:
@@ -64,8 +64,7 @@ absl::Status CheckAlarms(const Writer& writer, CommandKind kind) {
   return absl::OkStatus();
 }
 
-// Nobody proposes to list them: that is a linearizable read (kv/api/services/maintenance_service.cc). An
-// entry that asks for anything unknown changes nothing.
+// Listing alarms is a linearizable read and is never proposed. An unknown action changes nothing.
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyAlarm(ApplyContext& context, std::string_view body) {
   etcdserverpb::AlarmRequest request;
   if (!request.ParseFromArray(body.data(), static_cast<int>(body.size()))) {

@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::uint8_t kCommandVersion = 1;
 
-// The one list of what can be applied; null for a kind this program does not know.
+// Returns null for an unknown kind.
 ApplyRequest FindRequest(CommandKind kind) {
   switch (kind) {
     case CommandKind::kPut:
@@ -66,7 +66,7 @@ ApplyRequest FindRequest(CommandKind kind) {
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyAny(ApplyContext& context, const Command& command) {
   const ApplyRequest apply = FindRequest(command.kind);
   if (apply == nullptr || command.version != kCommandVersion) {
-    // To pass it over would make this member differ from those that know it.
+    // Skipping the entry would make this member diverge from members that know the command.
     return absl::FailedPreconditionError(
         fmt::format("entry {} carries a command of kind {} version {}, which this version of cairn does not "
                     "know: start a "
@@ -80,8 +80,8 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyAny(ApplyContext& context, const 
     CAIRN_ASSIGN_OR_RETURN(Refusal denial, Authorize(context, command));
     if (!denial.status.ok()) return RefusedResult(context, std::move(denial.status));
   }
-  // Here and not where requests come in: what was proposed before an alarm and is applied after it gets the
-  // same answer on every member.
+  // Alarms are checked at apply time, so that a command proposed before an alarm and applied after it has the
+  // same result on every member.
   if (absl::Status refused = CheckAlarms(context.writer, command.kind); !refused.ok()) {
     return RefusedResult(context, std::move(refused));
   }

@@ -17,7 +17,7 @@ struct AppliedLogin {
 // Called by the applier, before the login's response is sent. Must not block.
 using LoginListener = std::function<void(AppliedLogin)>;
 
-// What the auth commands of a batch ask of this member once the batch is visible.
+// The local side effects of a batch's auth commands, performed once the batch is visible.
 struct AuthEffects {
   std::vector<AppliedLogin> logins;
   bool access_restricted = false;

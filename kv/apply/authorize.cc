@@ -51,7 +51,7 @@ bool AllowsCommand(const auth::Rights& rights, const Command& command, std::vect
     case CommandKind::kSessionOpen:
     case CommandKind::kSessionClose:
     case CommandKind::kSessionRenew:
-    case CommandKind::kInSession:  // The command inside is authorised in its turn.
+    case CommandKind::kInSession:  // The inner command is authorised separately.
       return true;
     default:
       return false;

@@ -13,7 +13,7 @@
 namespace cairn::kv {
 namespace {
 
-// Goes into the first field with each of these numbers, one inside the other. Empty if one is not there.
+// Follows a path of nested field numbers, taking the first match at each level. Empty if one is missing.
 std::string_view BytesAt(std::string_view message, std::initializer_list<std::uint32_t> fields) {
   for (const std::uint32_t field : fields) {
     wire::Reader reader(message);

@@ -4,9 +4,9 @@
 
 namespace cairn::kv {
 
-// The key that applying `command` is likely to change: that of a put, also of one that a transaction begins
-// with if it succeeds, also in a session. A view into `command`, which may be any bytes; empty if there is
-// none. Only a guess: no answer may depend on it.
+// Returns the key that `command` is likely to change: the key of a put, or of a put that starts a
+// transaction's success branch. Looks inside envelopes. The result points into `command`, which may be any
+// bytes, and is empty if there is no such key. A prefetch hint: no response may depend on it.
 std::string_view KeyOfCommand(std::string_view command);
 
 }  // namespace cairn::kv

@@ -8,7 +8,7 @@
 namespace cairn::kv {
 namespace {
 
-constexpr std::size_t kAlarmBytes = 64;  // More than its three numbers take.
+constexpr std::size_t kAlarmBytes = 64;  // More than the three fields of an AlarmRequest need.
 
 }  // namespace
 
@@ -22,10 +22,10 @@ raft::Lane LaneOfCommand(std::string_view command) {
     case CommandKind::kLeaseRenew:
     case CommandKind::kLeaseExpire:
     case CommandKind::kSessionRenew:
-    case CommandKind::kLogin:  // A keep-alive stream begins with one.
+    case CommandKind::kLogin:  // A keepalive stream starts with a login.
     case CommandKind::kReportDisk:
       return raft::Lane::kUrgent;
-    case CommandKind::kAlarm:  // These are a client's own bytes, which it could pad.
+    case CommandKind::kAlarm:  // The body comes from the client, which could pad it.
       return decoded->body.size() <= kAlarmBytes ? raft::Lane::kUrgent : raft::Lane::kOrdinary;
     default:
       return raft::Lane::kOrdinary;

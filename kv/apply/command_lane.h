@@ -6,8 +6,8 @@
 
 namespace cairn::kv {
 
-// A raft::LaneOf. Urgent are renewals and expiry, since no flood of writes may cost a client its lock or keep
-// a dead one's from the others; and what stops a flood that fills the disk.
+// Returns a command's proposal priority. Renewals and expiry are urgent, so that write overload neither costs
+// a client its lock nor keeps a dead client's lock held. So are the commands that protect the disk.
 raft::Lane LaneOfCommand(std::string_view command);
 
 }  // namespace cairn::kv

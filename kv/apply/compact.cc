@@ -15,8 +15,8 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyCompact(ApplyContext& context, st
   const Revision revision{request.revision()};
   if (revision <= context.writer.compacted()) return RefusedResult(context, errors::Compacted());
   if (revision > context.writer.revision()) return RefusedResult(context, errors::FutureRevision());
-  // The mark is all there is to apply; what it made dead is removed in the background. Waiting for that, if
-  // the request is physical, is the answering member's affair (KvDatabase::WhenCompacted).
+  // Only the compact revision is replicated; history is removed in the background. For a physical compaction,
+  // the responding member waits with KvDatabase::WhenCompacted().
   context.writer.SetCompacted(revision);
   return FinishResult(context, MessageWriter(context.pin_bytes));
 }

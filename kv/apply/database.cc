@@ -72,7 +72,7 @@ class StoreDatabase final : public KvDatabase {
   absl::Status Close() override { return store_->Close(); }
 
  private:
-  std::unique_ptr<StoreHome> home_;  // Null if it is somebody else's.
+  std::unique_ptr<StoreHome> home_;  // Null if not owned.
   std::unique_ptr<Store> store_;
   KvStateMachine machine_;
 };

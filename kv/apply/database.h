@@ -33,42 +33,41 @@ class Worker;
 struct DatabaseOptions {
   StoreOptions store;
   std::size_t batch_bytes = 4 << 20;  // An Apply() span is written in batches of about this size.
-  // Changes of one revision that are kept in memory for the feed, which reads larger ones from the history.
-  // Not more than the watch hub keeps: it would throw them away.
+  // Limit on one revision's events kept in memory for the feed, which reads larger revisions from the
+  // history. Should not exceed the watch hub's capacity.
   std::size_t feed_bytes = 32 << 20;
-  // The response of one transaction or deletion; above it the client learns only that the request took
+  // Response limit for a transaction or deletion. Above it the client learns only that the request took
   // effect.
   std::size_t answer_bytes = kMaxAnswerBytes;
-  // A session stores another error for a response, or a sort, above this size. That is replicated state, so
-  // the value must never change. The first attempt still gets the response.
+  // A session caches a distinct error if a response or sort exceeds this size. The error is replicated state,
+  // so the value must never change. The first attempt still gets the response.
   std::size_t session_answer_bytes = std::size_t{256} << 20;
-  // What all responses hold, those of reads too. Its files are put beside the store.
-  // Null: nobody counts. Must outlive the database and every answer.
+  // Accounts for the memory of all responses, including reads; its spill files go next to the store. May be
+  // null. Must outlive the database and every response.
   AnswerMemory* answers = nullptr;
-  // Hears what the members say of their states. Null: nobody compares. Must outlive the database.
+  // Receives the members' digest reports. May be null. Must outlive the database.
   DigestCourt* court = nullptr;
   LoginListener on_login = nullptr;
 };
 
-// One member's replicated key-value state: the store, the state machine that changes it, and the reads.
+// One member's replicated key-value state: the store, its state machine and its reader.
 //
-// The parts it hands out live as long as it does. Destroying it without Close() is safe (the log replays what
-// was not flushed) and is what a crash does; nothing may be calling it then.
+// Returned references are valid for the database's lifetime. Destroying it without Close() is equivalent to a
+// crash: the log replays unflushed entries. No call may be in flight at destruction.
 class KvDatabase {
  public:
-  // Opens the store below `directory`, or makes one whose first members are `bootstrap` (its incarnations may
-  // be unknown). `bootstrap` is ignored if there is a store already. FailedPrecondition for a newer format.
+  // Opens the store in `directory`. If there is none, creates one with the members `bootstrap`, whose
+  // incarnations may be unknown. Returns FailedPrecondition for a newer format.
   static absl::StatusOr<std::unique_ptr<KvDatabase>> Open(const std::string& directory,
                                                           const DatabaseOptions& options,
                                                           const Members& bootstrap);
 
-  // Without a disk and without threads: deterministic, all background work is done at once by whoever caused
-  // it. The state is in `home` (tests/kv/store/memory/memory_home.h), which outlives the database; opening it
-  // again brings back what was flushed. For tests and simulation.
+  // A deterministic database for tests and simulation: no disk, and background work runs inline.
+  // `store_directory` must outlive it; reopening restores the flushed state.
   static absl::StatusOr<std::unique_ptr<KvDatabase>> OpenInMemory(StoreHome& home,
                                                                   const DatabaseOptions& options,
                                                                   const Members& bootstrap);
-  // The same, but the background work is done where and when `worker` does it.
+  // As above, but background work runs on `worker`.
   static absl::StatusOr<std::unique_ptr<KvDatabase>> OpenInMemory(StoreHome& home,
                                                                   std::unique_ptr<Worker> worker,
                                                                   const DatabaseOptions& options,
@@ -79,17 +78,17 @@ class KvDatabase {
   // Thread-safe.
   [[nodiscard]] virtual Reader& reader() = 0;
 
-  // Calls as raft/replica/ports.h says: one applier thread.
+  // For the single applier thread (raft/replica/ports.h).
   [[nodiscard]] virtual raft::StateMachine& state_machine() = 0;
 
-  // Who is told of every applied revision; null: nobody. REQUIRES: Apply() is not running. `feed` outlives
-  // the database or is replaced before it dies.
+  // Sets the receiver of applied revisions; may be null. `feed` must stay alive until it is replaced or the
+  // database is destroyed. REQUIRES: Apply() is not running.
   virtual void SetFeed(RevisionFeed* feed) = 0;
 
   // Thread-safe; never waits.
   [[nodiscard]] virtual std::shared_ptr<const Members> members() const = 0;
 
-  // The members that the cluster began with: with what a member's log begins that joins it. Thread-safe.
+  // The cluster's initial members, from which a joining member's log starts. Thread-safe.
   [[nodiscard]] virtual Members genesis() const = 0;
 
   // Thread-safe; never waits.
@@ -99,39 +98,35 @@ class KvDatabase {
   // The smallest key at or above `from` that is attached to a lease. Thread-safe.
   virtual absl::StatusOr<std::optional<std::string>> FirstLeasedKey(LeaseId id, std::string_view from) = 0;
 
-  // The digest of the state as of the last applied entry that is visible: equal on all members that have
-  // applied up to there (kv/store/digest.h). Thread-safe; cheap.
+  // The state digest after the last visible entry (kv/store/digest.h). Thread-safe; cheap.
   [[nodiscard]] virtual StateDigest digest() const = 0;
-  // The same after an earlier entry; nothing if that was long ago, before this member last started or got a
-  // snapshot, or has not been applied.
+  // The digest after entry `index`. Nullopt if the entry is not applied yet, is too old, or precedes the last
+  // restart or snapshot install.
   [[nodiscard]] virtual std::optional<std::uint64_t> DigestAt(raft::Index index) const = 0;
 
-  // Thread-safe; cheap. The book is that of the present state: a snapshot brings another one.
+  // The tables belong to the current generation; a snapshot install replaces them. Thread-safe; cheap.
   virtual LeaseState leases() = 0;
   [[nodiscard]] virtual const LeaseCounts& lease_counts() const = 0;
 
-  // Calls `done` when the history up to `revision` has been removed physically on this member: at once if
-  // that is so already, else from the background thread. An error if the background work fails, the database
-  // is destroyed first, or GiveUpWaiting() is called. For
-  // Compact(physical). `done` must not block. Thread-safe.
+  // Calls `done` once this member has physically removed the history up to `revision`: inline if it already
+  // has, else from the background thread. Passes an error if background work fails, the database is destroyed
+  // or CancelWaiters() is called. `done` must not block. Thread-safe.
   virtual void WhenCompacted(Revision revision, absl::AnyInvocable<void(absl::Status)> done) = 0;
 
-  // Gives back the room that deleted and compacted keys still take on the disk. Blocks the caller until that
-  // is done, which takes as long as rewriting the store, or GiveUpWaiting() is called; reads and writes go
-  // on. Thread-safe.
+  // Rewrites the store to reclaim the disk space of deleted and compacted keys. Blocks until it is done or
+  // CancelWaiters() is called; reads and writes continue. Thread-safe.
   virtual absl::Status Defragment() = 0;
 
-  // Calls everyone who waits with `error`, and at once whoever comes later to wait for what is not removed
-  // yet: the node is shutting down, or cannot go on. The removal itself goes on. REQUIRES: !error.ok().
-  // Thread-safe; idempotent, the first error counts.
+  // Fails current and future compaction waiters with `error`, on shutdown or a fatal error. The compaction
+  // itself continues. Thread-safe; idempotent, the first error wins. REQUIRES: !error.ok().
   virtual void GiveUpWaiting(absl::Status error) = 0;
 
-  // As OrderedKv::Tables() and CheckTable(), of the present store. Thread-safe.
+  // See OrderedKv::Tables() and CheckTable(). Thread-safe.
   [[nodiscard]] virtual std::vector<std::string> Tables() const = 0;
   virtual absl::Status CheckTable(const std::string& path) = 0;
 
-  // A consistent copy of the state now, for a backup. May take milliseconds; destroying it may, too. Must not
-  // outlive the database. Thread-safe.
+  // Returns a checkpoint for a backup. Creating and destroying it may take milliseconds. It must not outlive
+  // the database. Thread-safe.
   virtual absl::StatusOr<std::unique_ptr<StoreImage>> MakeImage() = 0;
 
   // Stops the background work and makes everything applied durable. Nothing may be applied afterwards.

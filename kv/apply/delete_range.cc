@@ -20,7 +20,7 @@ absl::Status ExecuteDeleteRange(ApplyContext& context, std::string_view key, std
                                 bool prev_kv, MessageWriter& out) {
   Writer& writer = context.writer;
   std::int64_t deleted = 0;
-  // The iterator is always past the key that is deleted, so it does not meet the deletions it causes.
+  // The iterator is already past the key being deleted, so it never sees its own deletions.
   KeyBudget unlimited = KeyBudget::Unlimited();
   RangeIterator it(writer.view(), KeyRange::FromRequest(key, range_end), writer.now(), unlimited);
   for (; it.Valid(); it.Next()) {

@@ -4,11 +4,10 @@
 #include "kv/apply/member_list.h"
 #include "kv/apply/request.h"
 
-// What members say of their own data.
+// Handlers for members' reports on the integrity of their data.
 namespace cairn::kv {
 
-// Changes nothing. What follows from it is each member's own affair, once the state that it is about is
-// visible.
+// Changes no replicated state. Each member evaluates the report locally once the batch is visible.
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyReportDigest(ApplyContext& context, std::string_view body) {
   v1::ReportDigest report;
   if (!report.ParseFromArray(body.data(), static_cast<int>(body.size()))) {

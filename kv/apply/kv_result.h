@@ -9,14 +9,14 @@
 
 namespace cairn::kv {
 
-// What applying one command answers: the same on every member, so header fields of the answering member are
-// not in it.
+// The result of applying one command. It is the same on every member, so it has no member-specific header
+// fields.
 class KvResult final : public raft::ApplyResult {
  public:
-  absl::Status status;  // etcd's code and text; OK: `body` is the answer.
+  absl::Status status;  // etcd's code and text. If OK, `body` is the response.
   Revision revision;    // For the response header.
   EncodedMessage body;  // The encoded response message without its header field.
-  AnswerShare share;    // What the body holds, where that is counted.
+  AnswerShare share;    // Accounts for the memory of `body`.
 };
 
 }  // namespace cairn::kv

@@ -18,8 +18,8 @@
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
-// Leases in the replicated state. Time is the cluster time of the entries, never a clock's: so all members
-// end a lease at the same place of the log.
+// Handlers that grant, renew, revoke and expire leases. They use the entry's cluster time, never a local
+// clock, so all members expire a lease at the same log index.
 namespace cairn::kv {
 namespace {
 
@@ -28,8 +28,8 @@ constexpr std::uint32_t kGrantedId = 2;
 constexpr std::uint32_t kGrantedTtl = 3;
 constexpr std::uint32_t kTtls = 1;
 
-// What one entry deletes when several leases have ended: beyond it, only the keys of the first. The others
-// wait for another entry, and those who wait behind this one do not wait long.
+// Budget for the keys that one expiry entry deletes; only its first lease may exceed it. The other leases are
+// left for the next entry, which bounds the delay for other requests.
 constexpr std::size_t kExpiredLeaseBytes = std::size_t{256} << 10;
 
 std::unique_ptr<KvResult> UndecodableLeaseRequest(const ApplyContext& context) {
@@ -37,7 +37,7 @@ std::unique_ptr<KvResult> UndecodableLeaseRequest(const ApplyContext& context) {
                        absl::InvalidArgumentError("the body of the lease request cannot be decoded"));
 }
 
-// All of an ended lease but the first in its entry: everything or nothing. False if it is too much.
+// Deletes all keys of an expired lease, or returns false and deletes none if they exceed `budget`.
 absl::StatusOr<bool> ExpireAnother(Writer& writer, LeaseId id, std::size_t& budget) {
   CAIRN_ASSIGN_OR_RETURN(const std::optional<std::vector<std::string>> keys,
                          ListAttached(writer, id, budget));
@@ -85,7 +85,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseRenew(ApplyContext& context,
   std::string ttls;
   for (const std::int64_t number : request->ids()) {
     const LeaseId id{number};
-    // Until an entry has ended it a lease lives, whatever the time: nobody was told anything else.
+    // A lease is renewable until an entry removes it, even past its deadline: no client has seen it expire.
     const std::optional<Lease> lease = context.writer.leases().Find(id);
     wire::AppendVarint(ttls, lease ? static_cast<std::uint64_t>(lease->ttl_seconds) : 0);
     if (!lease) continue;
@@ -102,10 +102,10 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseExpire(ApplyContext& context
   const auto request = ParseBody<v1::ExpireLeases>(body);
   if (!request) return UndecodableLeaseRequest(context);
   Writer& writer = context.writer;
-  // Proposed before the alarm: the lease ends when that is disarmed.
+  // Expiry is suspended until the CORRUPT alarm is disarmed.
   if (writer.alarms().Has(AlarmType::kCorrupt))
     return FinishResult(context, MessageWriter(context.pin_bytes));
-  // One that was renewed since this was proposed lives on.
+  // Skips leases that were renewed after this entry was proposed.
   std::vector<LeaseId> ended;
   absl::flat_hash_set<LeaseId> named;
   for (const std::int64_t number : request->ids()) {

@@ -19,7 +19,7 @@ absl::Status DeleteAttachedKey(Writer& writer, LeaseId id, std::string_view key)
 
 absl::StatusOr<std::size_t> DeleteAttached(Writer& writer, LeaseId id) {
   std::size_t bytes = 0;
-  // The cursor stands on what was there when it was made: it does not meet the deletions it causes.
+  // The cursor reads an implicit snapshot, so it does not see these deletions.
   const CursorBounds rows = schema::AttachedRows(id);
   const auto cursor = writer.view().kv().NewCursor(Family::kLease, rows);
   for (cursor->Seek(rows.lower); cursor->Valid(); cursor->Next()) {

@@ -10,21 +10,21 @@
 
 #include "kv/store/writer.h"
 
-// The keys attached to a lease, when the lease ends. REQUIRES, for all of them: Writer::WriteAttachmentsOf().
+// Deletes the keys of a revoked or expired lease. REQUIRES: Writer::WriteAttachmentsOf() was called.
 namespace cairn::kv {
 
-// Deletes them in their order, in the revision of the present request, which may be split into batches on the
-// way. The bytes of the keys.
+// Deletes the lease's keys in order, in the current revision, which may be split into batches. Returns their
+// size in bytes.
 absl::StatusOr<std::size_t> DeleteAttached(Writer& writer, LeaseId id);
 
-// Lists them; nothing if they have more than `max_bytes`.
+// Returns the lease's keys, or nullopt if they exceed `max_bytes`.
 absl::StatusOr<std::optional<std::vector<std::string>>> ListAttached(const Writer& writer, LeaseId id,
                                                                      std::size_t max_bytes);
 
-// Deletes one, which may not be split off.
+// Deletes one key without splitting the batch.
 absl::Status DeleteAttachedKey(Writer& writer, LeaseId id, std::string_view key);
 
-// What a key costs beside its bytes, in these sums.
+// Per-key overhead included in these sizes.
 inline constexpr std::size_t kAttachedOverhead = 64;
 
 }  // namespace cairn::kv

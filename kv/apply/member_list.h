@@ -8,8 +8,8 @@
 
 namespace cairn::kv {
 
-// Puts `member` into the ascending `list` of members that have said something of themselves, or takes it off.
-// Who is no member any more goes: it will never take back what it said.
+// Adds `member` to the sorted `list` or removes it. Also drops former members, which can no longer withdraw
+// their reports.
 inline void SetListed(std::vector<raft::NodeId>& list, const raft::MemberConfig& config, raft::NodeId member,
                       bool listed) {
   std::erase_if(list, [&](raft::NodeId id) { return id == member || !config.Contains(id); });

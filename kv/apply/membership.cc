@@ -13,7 +13,6 @@
 namespace cairn::kv {
 namespace {
 
-// Who was a member before and is none after, and everybody of whom that was said earlier.
 std::vector<raft::NodeId> RemovedAfter(const Members& before, const raft::MemberConfig& after) {
   std::vector<raft::NodeId> removed = before.removed;
   for (const raft::NodeId id : before.config.All()) {
@@ -31,7 +30,7 @@ absl::StatusOr<Members> MembersAfter(const Members& before, std::string_view pay
   if (absl::StatusOr<Members> decoded = schema::DecodeMembers(payload); decoded.ok()) {
     told = *std::move(decoded);
   } else {
-    CAIRN_PROBE("membership_context_unknown");  // All members see the same bytes and do the same.
+    CAIRN_PROBE("membership_context_unknown");  // All members ignore the same bytes.
   }
   Members after{.config = std::move(membership.config), .members = {}, .removed = {}};
   after.removed = RemovedAfter(before, after.config);

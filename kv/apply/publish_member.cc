@@ -22,14 +22,14 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyPublishMember(ApplyContext& conte
   if (member == members.members.end()) return RefusedResult(context, errors::MemberNotFound());
   const raft::Incarnation incarnation{request.incarnation()};
   if (member->incarnation && *member->incarnation != incarnation) {
-    // Another disk under the same id has forgotten the votes it gave.
+    // A new data directory with the same member ID has lost its votes.
     return RefusedResult(
         context, absl::FailedPreconditionError(fmt::format(
                      "member {:x} has lost its data: put a new member in its place", member->id.value())));
   }
   member->name = request.name();
   member->client_urls.assign(request.client_urls().begin(), request.client_urls().end());
-  // Where it is found by its peers is changed by MemberUpdate, before it moves: they must find it first.
+  // Peer URLs change only through MemberUpdate, because peers must learn them before the member moves.
   if (member->peer_urls.empty()) {
     member->peer_urls.assign(request.peer_urls().begin(), request.peer_urls().end());
   }

@@ -10,7 +10,7 @@
 namespace cairn::kv {
 namespace {
 
-constexpr std::uint32_t kPrevKv = 2;  // Of PutResponse.
+constexpr std::uint32_t kPrevKv = 2;  // Field number in PutResponse.
 
 // Numbers of PutRequest's fields.
 enum Field : std::uint32_t {
@@ -99,7 +99,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyPut(ApplyContext& context, std::s
   if (!put)
     return RefusedResult(context, absl::InvalidArgumentError("the body of the put cannot be decoded"));
   if (absl::Status status = CheckFields(*put); !status.ok()) return RefusedResult(context, std::move(status));
-  // Of two mistakes etcd names the unknown lease here and the missing key in a transaction; clients see it.
+  // If both lease and key are missing, etcd reports the lease for a put and the key for a transaction.
   if (absl::Status status = CheckLease(context.writer, *put); !status.ok()) {
     return RefusedResult(context, std::move(status));
   }

@@ -20,30 +20,29 @@
 #include "kv/store/writer.h"
 #include "proto/etcd/rpc_fwd.h"
 
-// Every kind of request, one source each. A function applies one request to the writer and answers it: what
-// the client did wrong is in the result's status, and the state is unchanged; an error of the function itself
-// means that this node cannot go on.
+// Command handlers. Each applies one command to the writer. A client error is returned in the result's status
+// and leaves the state unchanged; an error of the handler itself is fatal for the member.
 namespace cairn::kv {
 
-// What a request is applied with.
+// The inputs and response state for applying one entry.
 struct ApplyContext {
   Writer& writer;
-  raft::Index index;  // The entry's, as the next.
+  raft::Index index;
   ClusterTime time;
   LeaseCounts& leases;
   std::vector<DigestReport>& digests_heard;
   raft::Term term;
   AuthEffects& auth_effects;
   Principal principal = {};
-  bool answer = false;                   // Somebody waits for the body.
-  std::size_t answer_bytes = 0;          // The largest body.
+  bool answer = false;  // The response body must be built.
+  std::size_t answer_bytes = 0;
   std::size_t session_answer_bytes = 0;  // As in DatabaseOptions.
   std::size_t pin_bytes = 0;
-  std::size_t keep_bytes = SIZE_MAX;  // A larger body is measured, and then dropped.
-  AnswerShare share = {};             // What is collected for the answer.
-  // Set in a session. `exceeded` also tells of a body above its `bytes`.
+  std::size_t keep_bytes = SIZE_MAX;  // A larger body is measured but not kept.
+  AnswerShare share = {};             // Accounts for the response's memory.
+  // Set in a session. `exceeded` is also set if the body is larger than `bytes`.
   std::optional<ReplicatedSort> session_limit = std::nullopt;
-  bool answer_too_large = false;  // Nothing more is collected, the effects go on.
+  bool answer_too_large = false;  // Stops building the response; writes continue.
   bool body_dropped = false;
 
   [[nodiscard]] MessageWriter NewBody() const { return MessageWriter(pin_bytes, keep_bytes); }
@@ -53,7 +52,7 @@ struct ApplyContext {
   }
 };
 
-// A client's mistake, apart from errors of our own: OK if there is none.
+// A client error, as opposed to an internal one. OK if the request is accepted.
 struct Refusal {
   absl::Status status;
 };
@@ -96,21 +95,21 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLogin(ApplyContext& context, std:
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyRaiseClusterVersion(ApplyContext& context,
                                                                    std::string_view body);
 
-// Any of them, by the command's kind, if the alarms allow it. FailedPrecondition for one that this program
-// does not know.
+// Checks the cluster version, permissions and alarms, then calls the command's handler. Returns
+// FailedPrecondition for an unknown kind or version.
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyAny(ApplyContext& context, const Command& command);
 
-// Whether the alarms that are on forbid what a command of this kind does. A transaction under NOSPACE is
-// looked at where it is applied: it may have nothing to put.
+// Rejects commands that a raised alarm forbids. ApplyTxn() checks NOSPACE itself, because a transaction may
+// contain no puts.
 absl::Status CheckAlarms(const Writer& writer, CommandKind kind);
 // Whether the cluster version allows a command of this kind.
 absl::Status CheckClusterVersion(const Writer& writer, CommandKind kind);
-// Whether the context's principal may execute the command at this point of the log.
+// Checks the principal's permission for the command against the auth state at this log index.
 absl::StatusOr<Refusal> Authorize(ApplyContext& context, const Command& command);
-// Whether nothing may grow: NOSPACE is on, or the disks are low.
+// Whether NOSPACE is raised or no majority of voters has free disk space.
 bool NoSpaceIn(const Writer& writer);
 
-// --- Parts that a transaction shares with the requests of their own ---
+// --- Operations shared by transactions and standalone requests ---
 
 struct PutFields {
   std::string_view key;
@@ -121,31 +120,30 @@ struct PutFields {
   bool ignore_lease = false;
 };
 
-// PutRequest by hand: parsing it with protobuf would copy the value. What protobuf takes for an unknown field
-// is passed over, a known number with another wire type too. Nothing if it is not an encoded message; groups,
-// which no encoder of ours or of etcd's clients writes, are none.
+// Parses a PutRequest without copying the value. Like protobuf, skips unknown fields and fields with the
+// wrong wire type. Returns nullopt for malformed input and for groups, which no etcd client writes.
 std::optional<PutFields> DecodePut(std::string_view body);
 
 // Whether the put may be applied to the state at writer.before().
 absl::StatusOr<Refusal> MayPut(const Writer& writer, const PutFields& put);
-// Appends the PutResponse's fields but the header. REQUIRES: MayPut().
+// Applies the put and appends a PutResponse without header. REQUIRES: CheckPutAgainstState() passed.
 absl::Status ExecutePut(ApplyContext& context, const PutFields& put, MessageWriter& out);
 
-// Appends the DeleteRangeResponse's fields but the header.
+// Applies the deletion and appends a DeleteRangeResponse without header.
 absl::Status ExecuteDeleteRange(ApplyContext& context, std::string_view key, std::string_view range_end,
                                 bool prev_kv, MessageWriter& out);
 
-// Appends the record `info` stands for as field `field`, if the context collects an answer.
+// Appends the record of `info` as field `field`, if a response is being built.
 absl::Status AppendRecord(ApplyContext& context, std::uint32_t field, const VersionInfo& info,
                           MessageWriter& out);
 
 // --- Results ---
 
 std::unique_ptr<KvResult> RefusedResult(const ApplyContext& context, absl::Status status);
-// For a request that took effect, and whose body exceeds `bytes`. Sessions store this text.
+// The error for an applied request whose response exceeds `bytes`. Sessions store this text.
 absl::Status TookEffectButTooLarge(Revision revision, std::size_t bytes);
-// With `out` as its body if somebody waits for it. The request took effect: an answer that cannot be given is
-// replaced by an error that says why and leaves no doubt about the effect.
+// Builds the result of an applied request, with body `out` if a response is wanted. A response that is too
+// large or finds no space is replaced by an error stating that the request took effect.
 std::unique_ptr<KvResult> FinishResult(ApplyContext& context, MessageWriter&& out);
 
 }  // namespace cairn::kv

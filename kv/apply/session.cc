@@ -14,8 +14,8 @@
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
-// Sessions in the replicated state: a command that comes again is answered as the first time and not applied.
-// What is remembered, and how much, follows from the entries alone and is the same on every member.
+// Session handlers (Raft thesis §6.3): a retried command gets the cached response and is not applied again.
+// The cache depends only on the log, so it is the same on every member.
 namespace cairn::kv {
 namespace {
 
@@ -25,19 +25,19 @@ using schema::RememberedAnswer;
 constexpr std::uint32_t kOpenedId = 2;
 constexpr std::uint32_t kOpenedTtl = 3;
 
-// What a session may remember.
+// Limits of a session's response cache, in bytes.
 struct Room {
-  std::size_t answer;   // Of a larger one only that the request took effect.
-  std::size_t session;  // Before the client has to say what has arrived. The last answer may exceed it.
+  std::size_t answer;   // For a larger response, only the fact that the request took effect is cached.
+  std::size_t session;  // Unacknowledged responses. The last one may exceed the limit.
 };
 constexpr Room kUsualRoom = {.answer = std::size_t{32} << 10, .session = std::size_t{1} << 20};
 static_assert(kUsualRoom.answer < kLargeAnswer, "a response that is remembered never needs a file");
-// When all together remember this much, each has still so much.
+// Once all sessions together cache this much, kMinCacheBudget applies.
 constexpr std::size_t kAllBytes = std::size_t{256} << 20;
 constexpr Room kLeastRoom = {.answer = 1 << 10, .session = 1 << 10};
 constexpr std::size_t kMaxSessions = 100'000;
 
-// What one entry lets go when several sessions have ended: beyond it, only the first.
+// An expiry entry stops removing sessions once it has freed this many cached bytes.
 constexpr std::size_t kExpiredSessionBytes = std::size_t{1} << 20;
 
 std::unique_ptr<KvResult> UndecodableSessionRequest(const ApplyContext& context) {
@@ -45,8 +45,7 @@ std::unique_ptr<KvResult> UndecodableSessionRequest(const ApplyContext& context)
                        absl::InvalidArgumentError("the body of the session's request cannot be decoded"));
 }
 
-// Whoever asks for something is alive. Said once in a quarter of the time to live, so that hardly any request
-// pays for it.
+// Any request acts as a keepalive. The deadline is written at most once per quarter TTL, to save writes.
 void NoteSignOfLife(ApplyContext& context, SessionId id) {
   const Session& session = *context.writer.sessions().Find(id);
   const ClusterTime deadline = DeadlineAfter(context.time, session.ttl_seconds);
@@ -72,7 +71,7 @@ Room RoomIn(const SessionBook& sessions) {
   return sessions.answer_bytes() < kAllBytes ? kUsualRoom : kLeastRoom;
 }
 
-// Whether the session can remember one more answer once those up to `answered` are forgotten.
+// Whether the session can cache another response after evicting those up to `acknowledged`.
 bool HasRoom(const SessionBook& sessions, const Session& session, std::uint64_t answered) {
   const std::size_t most = RoomIn(sessions).session;
   if (session.bytes < most) return true;
@@ -115,8 +114,8 @@ absl::StatusOr<std::unique_ptr<KvResult>> AnswerAgain(std::string_view remembere
   return result;
 }
 
-// Applies the command and remembers its response. That is built on every member, and neither this member's
-// free space nor whether its client waits may show in what is remembered.
+// Applies the command and caches its response on every member. The cached value must not depend on this
+// member's free space or on whether a client is waiting here.
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyAndRemember(ApplyContext& context, const SessionCommand& in,
                                                            std::uint64_t answered) {
   context.session_limit =
@@ -151,7 +150,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyInSession(ApplyContext& context, 
     NoteSignOfLife(context, place.session);
     return AnswerAgain(found->second);
   }
-  // A command before it was lost on its way, and will come again.
+  // The preceding command was lost; the client will retry it.
   if (place.in_order && place.sequence - 1 > answered && !session->answers.contains(place.sequence - 1) &&
       !Sabotaged("apply-a-pipeline-out-of-order")) {
     return RefusedResult(context, errors::SequenceIsEarly());
@@ -207,7 +206,7 @@ void ExpireSessions(ApplyContext& context, const google::protobuf::RepeatedField
   for (const std::int64_t number : ids) {
     const SessionId id{number};
     const Session* session = context.writer.sessions().Find(id);
-    // One that was used since this was proposed lives on.
+    // Skips sessions that were used after this entry was proposed.
     if (session == nullptr || session->deadline > context.time) continue;
     if (let_go > kExpiredSessionBytes) return;
     let_go += session->bytes;

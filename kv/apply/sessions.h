@@ -8,8 +8,8 @@
 
 namespace cairn::kv {
 
-// Ends those whose deadline has passed; of many with many answers only some. Nothing of the entry may be
-// split into batches afterwards.
+// Removes the sessions in `ids` whose deadline has passed, up to a budget of cached bytes. The entry must not
+// be split into batches afterwards.
 void ExpireSessions(ApplyContext& context, const google::protobuf::RepeatedField<std::int64_t>& ids);
 
 }  // namespace cairn::kv

@@ -4,15 +4,15 @@
 
 #include "proto/etcd/rpc_fwd.h"
 
-// What a request may add to the store, as etcd reckons it: what its quota is compared with before the request
-// is proposed. 0: the request adds nothing, and is applied though there is no space.
+// etcd's estimate of the bytes that a request adds to the store, checked against the quota before proposing.
+// A request of cost 0 is applied even without free space.
 namespace cairn::kv {
 
 inline constexpr std::uint64_t kLeaseCost = 64;
 
 std::uint64_t CostOf(const etcdserverpb::PutRequest& put);
-// Of the dearer branch: which one is taken shows only when it is applied. Nested ones count (etcd passes over
-// them, so that their puts get past its quota).
+// The cost of the more expensive branch, since the branch is chosen at apply time. Unlike in etcd, nested
+// transactions count, so their puts cannot bypass the quota.
 std::uint64_t CostOf(const etcdserverpb::TxnRequest& txn);
 
 }  // namespace cairn::kv

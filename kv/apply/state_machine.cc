@@ -16,11 +16,11 @@
 namespace cairn::kv {
 namespace {
 
-// A batch ends when its answers sum up to this: a span of reading transactions changes next to nothing, and
-// its answers would all be in memory before the first of them could leave.
+// A batch is committed when its responses reach this size. Read-heavy transactions barely grow the batch, so
+// their responses would otherwise accumulate in memory.
 constexpr std::size_t kAnswersBytes = std::size_t{16} << 20;
 
-// Entries whose keys are looked for together. What is fetched for them has to fit into a core's own cache.
+// The number of entries whose keys are prefetched together. The data must fit in one core's cache.
 constexpr std::size_t kLookAhead = 64;
 
 }  // namespace
@@ -49,7 +49,7 @@ absl::Status KvStateMachine::Apply(std::span<raft::ApplyItem> items) {
                  writer_->state().applied.index);
     absl::StatusOr<std::unique_ptr<KvResult>> result = ApplyEntry(entry, item.done != nullptr);
     if (!result.ok()) {
-      // What came before is complete; it counts unless this entry had begun to change something.
+      // Commits the earlier entries, unless the failed one has already changed something.
       if (writer_->between_entries()) CAIRN_RETURN_IF_ERROR(Commit());
       return result.status();
     }
@@ -134,14 +134,14 @@ absl::Status KvStateMachine::Commit() {
     answer.item->Answer(std::move(answer.result));
   }
   TellCourt();
-  // Only after the answers: a full key index may make this wait for the background.
+  // Runs after the responses, because a full key index blocks until the write-behind catches up.
   if (visible.compacted) store_.StartCompaction();
   store_.FreezeIndex(Freeze::kIfFull);
   writer_->RefreshView();
   return absl::OkStatus();
 }
 
-// Now that the digests of this batch are known, too: a report may be of an entry just before it.
+// Runs after the commit, because a report may refer to an entry of the same batch.
 void KvStateMachine::TellCourt() {
   for (const DigestReport& report : std::exchange(digests_heard_, {})) {
     if (options_.court == nullptr) continue;

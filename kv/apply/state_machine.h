@@ -15,32 +15,32 @@
 
 namespace cairn::kv {
 
-// The replicated state machine: applies committed entries to the store, tells the feed what became visible
-// and answers those who wait, in this order. Equal entries give equal states and answers on every member,
-// however they are grouped into calls. Threads: raft/replica/ports.h.
+// The replicated state machine. It applies committed entries to the store, notifies the feed, then completes
+// waiting proposals. States and responses do not depend on how entries are grouped into calls. Threading:
+// raft/replica/ports.h.
 class KvStateMachine final : public raft::StateMachine {
  public:
   struct Options {
     std::size_t batch_bytes;
     std::size_t answer_bytes;
-    std::size_t session_answer_bytes = SIZE_MAX;  // DatabaseOptions::session_answer_bytes.
+    std::size_t session_answer_bytes = SIZE_MAX;  // See DatabaseOptions.
     std::size_t pin_bytes;
     std::size_t feed_bytes = 32 << 20;
-    AnswerMemory* answers = nullptr;  // DatabaseOptions::answers.
-    DigestCourt* court = nullptr;     // DatabaseOptions::court.
+    AnswerMemory* answers = nullptr;
+    DigestCourt* court = nullptr;
     LoginListener on_login = nullptr;
   };
 
   // `store` outlives this.
   KvStateMachine(Store& store, const Options& options);
 
-  // Null: nobody. REQUIRES: nothing is being applied.
+  // `feed` may be null. REQUIRES: Apply() is not running.
   void SetFeed(RevisionFeed* feed) { feed_ = feed; }
 
   [[nodiscard]] const LeaseCounts& lease_counts() const { return lease_counts_; }
 
   [[nodiscard]] raft::SnapshotMeta recovered() const override;
-  // After an error the items that were not answered still have their `done`.
+  // After an error, items without a response keep their `done` callback.
   absl::Status Apply(std::span<raft::ApplyItem> items) override;
   void StartFlush() override { store_.StartFlush(); }
   [[nodiscard]] raft::EntryId flushed() const override { return store_.flushed(); }
@@ -52,16 +52,15 @@ class KvStateMachine final : public raft::StateMachine {
   absl::Status Install(std::unique_ptr<raft::SnapshotSink> sink) override;
 
  private:
-  // Somebody's answer, given once the batch is visible.
+  // A response that is deferred until its batch is visible.
   struct Answer {
-    raft::ApplyItem* item;  // Of the present Apply().
+    raft::ApplyItem* item;  // Valid during the current Apply().
     std::unique_ptr<KvResult> result;
   };
 
   void LookAhead(std::span<const raft::ApplyItem> items);
   // The result of the entry, null if it has none.
   absl::StatusOr<std::unique_ptr<KvResult>> ApplyEntry(const raft::Entry& entry, bool answer);
-  // Keeps the answer until the batch is visible.
   void Hold(raft::ApplyItem& item, std::unique_ptr<KvResult> result);
   absl::StatusOr<std::unique_ptr<KvResult>> ApplyCommand(const raft::Entry& entry, bool answer);
   absl::Status Commit();
@@ -72,11 +71,11 @@ class KvStateMachine final : public raft::StateMachine {
   const Options options_;
   RevisionFeed* feed_ = nullptr;
   LeaseCounts lease_counts_;
-  AuthEffects auth_effects_;                 // Of the open batch.
-  std::unique_ptr<Writer> writer_;           // Of the present store generation.
-  std::vector<Answer> answers_;              // Of entries in the open batch.
-  std::vector<DigestReport> digests_heard_;  // The same.
-  std::size_t answers_bytes_ = 0;            // Invariant: the sum of their bodies.
+  AuthEffects auth_effects_;                 // For the open batch.
+  std::unique_ptr<Writer> writer_;           // Writes to the current generation.
+  std::vector<Answer> answers_;              // For the open batch.
+  std::vector<DigestReport> digests_heard_;  // For the open batch.
+  std::size_t answers_bytes_ = 0;            // Total body size of `pending_responses_`.
 };
 
 }  // namespace cairn::kv

@@ -11,8 +11,8 @@
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 
-// A transaction in three passes: which branches are taken, whether everything on that path may be done, and
-// then doing it. The first two look at the state before the transaction, so that a refusal leaves nothing.
+// A transaction is applied in three passes: choose the branches, check their operations, execute them. The
+// first two read the state before the transaction, so a rejection changes nothing.
 namespace cairn::kv {
 namespace {
 
@@ -29,7 +29,7 @@ constexpr std::uint32_t kResponsePut = 2;
 constexpr std::uint32_t kResponseDeleteRange = 3;
 constexpr std::uint32_t kResponseTxn = 4;
 
-// The branch a transaction takes, and those of the nested ones on it, in their order.
+// The branches chosen by a transaction and by its nested transactions, in order.
 struct Path {
   bool succeeded = false;
   std::vector<Path> nested;
@@ -66,7 +66,7 @@ absl::StatusOr<Refusal> MayExecute(const ApplyContext& context, const TxnRequest
   for (const RequestOp& op : Branch(request, path)) {
     Refusal refusal;
     if (op.has_request_range()) {
-      // Refused here or nowhere: the same on members where nobody waits for what it finds.
+      // Checked even if no client waits here, so that all members reject the same transactions.
       if (!context.answer && Sabotaged("skip-reads-that-nobody-waits-for")) continue;
       refusal.status =
           CheckReadable(Revision{op.request_range().revision()}, writer.revision(), writer.compacted());
@@ -83,8 +83,7 @@ absl::StatusOr<Refusal> MayExecute(const ApplyContext& context, const TxnRequest
 absl::Status ExecuteTxn(ApplyContext& context, const TxnRequest& request, const Path& path,
                         MessageWriter& out);
 
-// Changes nothing, so it is left out when nobody waits for what it finds, or when the answer cannot be given
-// anyway.
+// A range changes nothing, so it is skipped unless a response is being built.
 absl::Status ExecuteRange(ApplyContext& context, const etcdserverpb::RangeRequest& request,
                           MessageWriter& out) {
   if (!context.collects()) return absl::OkStatus();
@@ -120,7 +119,7 @@ absl::Status ExecuteOp(ApplyContext& context, const RequestOp& op, std::vector<P
     response.Message(kHeader, InnerHeader(context.writer.visible_revision()));
   } else {
     kind = kResponseTxn;
-    response.Message(kHeader, std::string_view());  // Present and all zero, as etcd's.
+    response.Message(kHeader, std::string_view());  // etcd sends an empty header here.
     CAIRN_RETURN_IF_ERROR(ExecuteTxn(context, op.request_txn(), *nested++, response));
   }
   if (!context.collects()) return absl::OkStatus();

@@ -31,7 +31,7 @@ absl::Status CheckOp(const RequestOp& op, std::int64_t budget) {
     case RequestOp::REQUEST_NOT_SET:
       break;
   }
-  return errors::KeyNotFound();  // etcd's words for an operation that is none.
+  return errors::KeyNotFound();  // etcd's error for an empty operation.
 }
 
 absl::Status CheckShape(const TxnRequest& request, std::int64_t budget) {
@@ -71,8 +71,8 @@ absl::Status CheckNested(const TxnRequest& nested, Touched& parent) {
 }
 
 absl::Status CheckBranch(const Ops& ops, Touched& touched) {
-  // The order is etcd's and shows: this level's deletions count against every put, those of a nested
-  // transaction only against what comes after it.
+  // The order matches etcd and is observable: this level's deletions conflict with every put, a nested
+  // transaction's only with puts checked after it.
   for (const RequestOp& op : ops) {
     if (op.has_request_delete_range()) {
       touched.deletes.Add(op.request_delete_range().key(), op.request_delete_range().range_end());
@@ -113,7 +113,7 @@ absl::Status CheckDeleteRange(const etcdserverpb::DeleteRangeRequest& request) {
 }
 
 absl::Status CheckCompact(const etcdserverpb::CompactionRequest& /*request*/) {
-  return absl::OkStatus();  // Only the state can tell whether a revision is too old or too new.
+  return absl::OkStatus();  // The revision is checked at apply time.
 }
 
 absl::Status CheckTxn(const TxnRequest& request, std::int64_t max_txn_ops) {

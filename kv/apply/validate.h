@@ -7,15 +7,14 @@
 
 #include "proto/etcd/rpc_fwd.h"
 
-// What a request must be like by itself, whatever the state: the API asks before it proposes, so that a bad
-// request costs nothing; apply asks again, because a log may come from a less careful program. The errors are
-// those of kv/model/errors.h. What depends on the state is checked where it is applied.
+// Request checks that need no state. The API runs them before proposing, to keep bad requests out of the log.
+// The applier repeats them, because another version may have written the log.
 namespace cairn::kv {
 
-// Apply does not count: the limit is a flag of the node that proposed.
+// Used at apply time: the limit is a flag of the proposing member and is not replicated.
 inline constexpr std::int64_t kAnyNumberOfOps = std::numeric_limits<std::int64_t>::max();
 
-// etcd's; a longer time to live is refused.
+// etcd's limit.
 inline constexpr std::int64_t kMaxLeaseTtlSeconds = 9'000'000'000;
 
 absl::Status CheckRange(const etcdserverpb::RangeRequest& request);
@@ -23,12 +22,11 @@ absl::Status CheckPut(const etcdserverpb::PutRequest& request);
 absl::Status CheckDeleteRange(const etcdserverpb::DeleteRangeRequest& request);
 absl::Status CheckCompact(const etcdserverpb::CompactionRequest& request);
 
-// Both branches, nested transactions included. `max_txn_ops` bounds the longest list of a transaction and,
-// for a nested one, what its parents have left of it.
+// Checks both branches and nested transactions. `max_txn_ops` bounds a transaction's longest list; a nested
+// transaction gets the remainder of its parent's budget.
 absl::Status CheckTxn(const etcdserverpb::TxnRequest& request, std::int64_t max_txn_ops);
 
-// Whether the transaction only reads and so need not be proposed: every operation of both branches is a
-// range.
+// Whether all operations of both branches are ranges, so that the transaction need not be proposed.
 bool IsReadOnly(const etcdserverpb::TxnRequest& request);
 
 }  // namespace cairn::kv

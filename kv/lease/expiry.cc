@@ -45,7 +45,7 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
     Propose(due);
   }
 
-  // Nothing is asked of the group or the state afterwards.
+  // Stops further use of `group_` and `state_`.
   void Close() {
     absl::MutexLock lock(&mu_);
     closed_ = true;
@@ -61,23 +61,23 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
             .sessions = state.sessions->DueBy(by, options_.leases_per_entry)};
   }
 
-  // Whether no entry has carried the time on for so long that one should. Step()'s thread.
+  // Whether an entry is needed to advance cluster time. Runs on Step()'s thread.
   [[nodiscard]] bool TimeStandsStill(ClusterTime time, steady_clock::time_point now) {
     if (time != seen_time_ || !seen_at_) {
       seen_time_ = time;
       seen_at_ = now;
     }
-    // Step() comes a few times in a timeout: half of one must not become a whole by waiting for the next.
+    // Cluster time should lag by at most half a timeout, including the wait for the next Step().
     return now - *seen_at_ >= options_.election_timeout / 4;
   }
 
-  // REQUIRES: on_its_way_ was set by the caller.
+  // REQUIRES: the caller has set `in_flight_`.
   void Propose(const Due& due) {
     v1::ExpireLeases body;
     body.mutable_ids()->Reserve(static_cast<int>(due.leases.size()));
     for (const LeaseId id : due.leases) body.add_ids(id.value());
     for (const SessionId id : due.sessions) body.add_sessions(id.value());
-    // The entry may end fewer: those with many keys are left for the next.
+    // The entry may leave leases with many keys for the next one.
     const bool more = !due.none();
     group_.Propose(
         EncodeCommand(CommandKind::kLeaseExpire, body.SerializeAsString()),
@@ -86,7 +86,7 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
         });
   }
 
-  // From the applier's thread or the replica's. An error passes: Step() looks again.
+  // Runs on the applier or replica thread. After an error, the next Step() retries.
   void Done(bool more) {
     {
       absl::MutexLock lock(&mu_);
@@ -106,8 +106,8 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
   raft::Group& group_;
   const std::function<LeaseState()> state_;
   const LeaseExpiryOptions options_;
-  ClusterTime seen_time_;                            // Step()'s thread, as the next.
-  std::optional<steady_clock::time_point> seen_at_;  // When it was first seen to be that.
+  ClusterTime seen_time_;                            // Used only by Step()'s thread.
+  std::optional<steady_clock::time_point> seen_at_;  // When Step() first saw `seen_time_`.
   absl::Mutex mu_;
   bool on_its_way_ ABSL_GUARDED_BY(mu_) = false;
   bool closed_ ABSL_GUARDED_BY(mu_) = false;

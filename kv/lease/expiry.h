@@ -11,19 +11,18 @@
 namespace cairn::kv {
 
 struct LeaseExpiryOptions {
-  // The cluster's. A lease is proposed to be ended this long after its deadline, so that a renewal which was
-  // on its way when the leader changed is not too late.
+  // Also the grace period: expiry is proposed this long after the deadline, so that a renewal in flight
+  // during a leader change still succeeds.
   std::chrono::milliseconds election_timeout{300};
-  // What one entry ends, and as many sessions; others' requests get their turn between two.
+  // The maximum number of leases, and of sessions, per entry. Other requests run between entries.
   std::size_t leases_per_entry = 256;
 };
 
-// The part of the leader that knows what time it is: proposes the end of leases and sessions whose deadline
-// has passed, and an entry now and then that only carries the time, without which cluster time stands still
-// (design 4.1). Does nothing on a follower, and nothing while there are neither.
+// Proposes the expiry of leases and sessions whose deadline has passed; ApplyLeaseExpire() removes them. In
+// an idle cluster it also proposes entries that only advance cluster time. Does nothing on a follower, or
+// without leases and sessions.
 //
-// What it proposes is checked when it is applied, so it may be late or wrong: a leader that has just been
-// deposed ends no lease that was renewed since.
+// Deadlines are checked again at apply time, so a stale proposal cannot expire a renewed lease.
 class LeaseExpiry {
  public:
   // `group` outlives it. `state` is called from any thread and must not block.
@@ -32,12 +31,12 @@ class LeaseExpiry {
   LeaseExpiry(const LeaseExpiry&) = delete;
   LeaseExpiry& operator=(const LeaseExpiry&) = delete;
 
-  // To be called a few times in each election timeout, from one thread. Proposes at most one entry; as long
-  // as more leases are due the next follows by itself when that is applied.
+  // Call several times per election timeout, from one thread. At most one entry is in flight; if more leases
+  // are due when it is applied, the next is proposed immediately.
   void Step(std::chrono::steady_clock::time_point now);
 
  private:
-  class Proposer;  // Outlives this while an entry is on its way.
+  class Proposer;  // Outlives this object while a proposal is in flight.
 
   std::shared_ptr<Proposer> proposer_;
 };

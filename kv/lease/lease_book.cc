@@ -53,9 +53,9 @@ std::vector<LeaseId> LeaseBook::DueBy(ClusterTime time, std::size_t max) const {
 }
 
 std::vector<LeaseId> LeaseBook::InOrder() const {
-  constexpr std::size_t kSlice = 4096;  // The applier waits for no more.
+  constexpr std::size_t kSlice = 4096;  // Bounds how long the lock blocks the applier.
   std::vector<LeaseId> ids;
-  absl::flat_hash_set<LeaseId> seen;  // One that is renewed meanwhile comes again.
+  absl::flat_hash_set<LeaseId> seen;  // A lease renewed between slices appears again.
   std::optional<std::pair<ClusterTime, LeaseId>> last;
   while (true) {
     absl::MutexLock lock(&mu_);

@@ -18,13 +18,13 @@ namespace cairn::kv {
 
 struct Lease {
   std::int64_t ttl_seconds = 0;  // As granted.
-  ClusterTime deadline;          // Nobody may end it before.
+  ClusterTime deadline;          // The lease cannot expire earlier.
 
   friend bool operator==(const Lease&, const Lease&) = default;
 };
 
-// The leases there are, by id and by deadline. In memory: a few dozen bytes for each lease, none for the keys
-// attached to it. One thread changes it, the applier; any thread may look.
+// All leases, indexed in memory by ID and by deadline. Attached keys are only on disk. The applier writes;
+// any thread may read.
 class LeaseBook {
  public:
   // REQUIRES: there is no lease `id`.
@@ -35,15 +35,15 @@ class LeaseBook {
 
   [[nodiscard]] std::optional<Lease> Find(LeaseId id) const;
   [[nodiscard]] std::size_t size() const;
-  // Those whose deadline is not after `time`, soonest first, not more than `max`.
+  // Returns up to `max` leases with a deadline at or before `time`, earliest first.
   [[nodiscard]] std::vector<LeaseId> DueBy(ClusterTime time, std::size_t max) const;
-  // All, soonest deadline first. Not of one moment: one that is renewed meanwhile may stand where it stood.
+  // Returns all leases, earliest deadline first. Not atomic: a concurrent renewal may not affect the order.
   [[nodiscard]] std::vector<LeaseId> InOrder() const;
 
  private:
   mutable absl::Mutex mu_;
   absl::flat_hash_map<LeaseId, Lease> leases_ ABSL_GUARDED_BY(mu_);
-  // Invariant: has each of `leases_` once.
+  // Invariant: one element per lease.
   absl::btree_set<std::pair<ClusterTime, LeaseId>> by_deadline_ ABSL_GUARDED_BY(mu_);
 };
 

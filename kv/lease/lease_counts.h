@@ -5,11 +5,11 @@
 
 namespace cairn::kv {
 
-// What has been applied here since the start of the process. The applier counts; any thread may look.
+// Counters of lease operations applied since the process started. The applier writes; any thread may read.
 struct LeaseCounts {
   std::atomic<std::uint64_t> granted{0};
   std::atomic<std::uint64_t> renewed{0};
-  std::atomic<std::uint64_t> revoked{0};  // Expired ones too, as etcd counts.
+  std::atomic<std::uint64_t> revoked{0};  // Includes expired leases, as in etcd.
   std::atomic<std::uint64_t> expired{0};
 };
 

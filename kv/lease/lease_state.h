@@ -7,12 +7,12 @@
 
 namespace cairn::kv {
 
-// What ends by itself, and the cluster time of the last applied entry, as far as one member has got.
+// A member's leases and sessions, and the cluster time of its last applied entry.
 struct LeaseState {
-  std::shared_ptr<const LeaseBook> book;  // Goes on changing, as the next.
+  std::shared_ptr<const LeaseBook> book;  // Both tables are live, not copies.
   std::shared_ptr<const SessionBook> sessions;
   ClusterTime time;
-  bool held = false;  // Nothing ends, whatever the time: the CORRUPT alarm is on.
+  bool held = false;  // True while the CORRUPT alarm is raised.
 };
 
 }  // namespace cairn::kv

@@ -11,7 +11,7 @@ Session& SessionBook::Get(SessionId id) {
 }
 
 void SessionBook::Add(SessionId id, Session session) {
-  CAIRN_ASSERT(session.answers.empty(), "session {} begins with {} answers", id, session.answers.size());
+  CAIRN_ASSERT(session.answers.empty(), "session {} starts with {} responses", id, session.answers.size());
   absl::MutexLock lock(&mu_);
   by_deadline_.emplace(session.deadline, id);
   const bool added = sessions_.try_emplace(id, std::make_unique<Session>(std::move(session))).second;
@@ -36,7 +36,7 @@ void SessionBook::Remove(SessionId id) {
 
 void SessionBook::Remember(SessionId id, std::uint64_t sequence, std::string answer) {
   Session& session = Get(id);
-  CAIRN_ASSERT(sequence > session.answered, "{} of session {} is answered up to {}", sequence, id,
+  CAIRN_ASSERT(sequence > session.answered, "{} of session {} is acknowledged up to {}", sequence, id,
                session.answered);
   const std::size_t bytes = RememberedBytes(answer.size());
   const auto [place, added] = session.answers.try_emplace(sequence);
@@ -48,8 +48,8 @@ void SessionBook::Remember(SessionId id, std::uint64_t sequence, std::string ans
 
 void SessionBook::Forget(SessionId id, std::uint64_t answered) {
   Session& session = Get(id);
-  CAIRN_ASSERT(answered >= session.answered, "session {} was answered up to {}, not {}", id, session.answered,
-               answered);
+  CAIRN_ASSERT(answered >= session.answered, "session {} was acknowledged up to {}, not {}", id,
+               session.answered, answered);
   session.answered = answered;
   auto kept = session.answers.begin();
   for (; kept != session.answers.end() && kept->first <= answered; ++kept) {

@@ -18,29 +18,28 @@
 
 namespace cairn::kv {
 
-// A client that may ask again for what it has asked already, and what it was answered.
+// The replicated state of a client session: its deadline and the responses cached for retries.
 struct Session {
   std::int64_t ttl_seconds = 0;  // As opened.
-  ClusterTime deadline;          // Nobody may end it before.
-  std::uint64_t owner = 0;       // The auth::User::id of who opened it; 0: anonymous.
-  std::uint64_t answered = 0;    // No request up to here will come again; if it does it is refused.
-  // By sequence number, as they are stored (kv/store/schema/session_rows.h). Invariant: all are above
-  // `answered`.
+  ClusterTime deadline;          // The session cannot expire earlier.
+  std::uint64_t owner = 0;       // The auth::User::id of its creator; 0 if anonymous.
+  std::uint64_t answered = 0;    // Sequence numbers up to this one are rejected.
+  // Encoded responses (kv/store/schema/session_rows.h) by sequence number, all above `acknowledged`.
   absl::btree_map<std::uint64_t, std::string> answers = {};
-  std::size_t bytes = 0;  // Invariant: the sum of RememberedBytes() of the answers.
+  std::size_t bytes = 0;  // Invariant: the sum of CachedResponseBytes() over `responses`.
   struct Row {
-    std::uint64_t last = 0;  // Sequence number. A row up to `answered` can be written anew.
+    std::uint64_t last = 0;  // Its highest sequence number. Once acknowledged, the row is reusable.
     std::size_t bytes = 0;
   };
-  std::vector<Row> rows = {};  // Of answers, in the store.
+  std::vector<Row> rows = {};  // The store rows that hold the responses.
   std::size_t row_bytes = 0;   // Invariant: the sum of the rows' `bytes`.
 };
 
-// What an answer counts for, its place in memory included.
+// The accounted size of a cached response, including container overhead.
 constexpr std::size_t RememberedBytes(std::size_t answer) { return answer + 64; }
 
-// The sessions there are. One thread changes it, the applier, and it alone may look at a session; any thread
-// may ask how many there are and which are due.
+// All sessions, indexed by ID and by deadline. size() and DueBy() are thread-safe; all other methods are for
+// the applier.
 class SessionBook {
  public:
   // REQUIRES: there is no session `id`.
@@ -48,31 +47,32 @@ class SessionBook {
   // REQUIRES: there is a session `id`.
   void SetDeadline(SessionId id, ClusterTime deadline);
   void Remove(SessionId id);
-  // REQUIRES: there is a session `id` without an answer to `sequence`, which is above what is answered.
+  // REQUIRES: session `id` exists, and `sequence` is neither cached nor acknowledged.
   void Remember(SessionId id, std::uint64_t sequence, std::string answer);
-  // Drops the answers up to `answered`. REQUIRES: there is a session `id`, of which no more is answered yet.
+  // Evicts the responses up to `acknowledged`. REQUIRES: session `id` exists; `acknowledged` does not
+  // decrease.
   void Forget(SessionId id, std::uint64_t answered);
-  // What its row `number` of the store holds now. REQUIRES: there is a session `id`.
+  // Records the contents of store row `number`. REQUIRES: session `id` exists.
   void SetRow(SessionId id, std::size_t number, Session::Row row);
-  // All that is remembered is in row 0. REQUIRES: there is a session `id`.
+  // Records that row 0 holds all cached responses. REQUIRES: session `id` exists.
   void SetOnlyRow(SessionId id, Session::Row row);
 
-  // For the applier; null if there is none. Until it is removed.
+  // Returns null if not found. The pointer is valid until the session is removed.
   [[nodiscard]] const Session* Find(SessionId id) const;
-  // Of all sessions together. For the applier.
+  // The total over all sessions.
   [[nodiscard]] std::size_t answer_bytes() const { return answer_bytes_; }
 
   [[nodiscard]] std::size_t size() const;
-  // Those whose deadline is not after `time`, soonest first, not more than `max`.
+  // Returns up to `max` sessions with a deadline at or before `time`, earliest first.
   [[nodiscard]] std::vector<SessionId> DueBy(ClusterTime time, std::size_t max) const;
 
  private:
   [[nodiscard]] Session& Get(SessionId id);
 
   std::size_t answer_bytes_ = 0;  // Invariant: the sum of the sessions' `bytes`.
-  absl::flat_hash_map<SessionId, std::unique_ptr<Session>> sessions_;  // The applier's.
+  absl::flat_hash_map<SessionId, std::unique_ptr<Session>> sessions_;  // Applier only.
   mutable absl::Mutex mu_;
-  // Invariant: has each of `sessions_` once.
+  // Invariant: one element per session.
   absl::btree_set<std::pair<ClusterTime, SessionId>> by_deadline_ ABSL_GUARDED_BY(mu_);
 };
 

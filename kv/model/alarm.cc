@@ -19,7 +19,7 @@ std::string_view NameOf(AlarmType type) {
 }
 
 std::string TextOf(const Alarm& alarm) {
-  // A field that is zero is not there in the text of a message.
+  // Protobuf's text format omits zero fields.
   const std::string member = alarm.member == 0 ? "" : fmt::format("memberID:{} ", alarm.member);
   return fmt::format("{}alarm:{} ", member, NameOf(alarm.type));
 }

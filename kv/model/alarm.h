@@ -11,41 +11,41 @@
 
 namespace cairn::kv {
 
-// The numbers of etcdserverpb.AlarmType. A member keeps one that it does not know, so that members of
-// different versions agree on what is on; such an alarm has no effect.
+// Values match etcdserverpb.AlarmType. An unknown type is stored but has no effect, so that members of
+// different versions agree on the raised alarms.
 enum class AlarmType : std::int32_t {
-  kNone = 0,     // Never on.
-  kNoSpace = 1,  // Nothing may grow.
-  kCorrupt = 2,  // Nothing may change.
+  kNone = 0,     // Never raised.
+  kNoSpace = 1,  // Rejects puts and lease grants.
+  kCorrupt = 2,  // Rejects changes to keys and leases.
 };
 
-// "NOSPACE", as etcd writes it.
+// etcd's name for the type, such as "NOSPACE".
 std::string_view NameOf(AlarmType type);
 
-// An alarm that somebody has raised for one member. It is effective on all of them.
+// An alarm is raised for one member but affects the whole cluster.
 struct Alarm {
-  std::uint64_t member = 0;  // As it was given: etcd's clients may name no member, and disarm that again.
+  std::uint64_t member = 0;  // Not validated: etcd clients may raise and disarm alarms for any ID.
   AlarmType type = AlarmType::kNone;
 
   friend auto operator<=>(const Alarm&, const Alarm&) = default;
 };
 
-// As etcd's Status names it among its errors, the blank at the end included.
+// The alarm's text in etcd's StatusResponse.errors, including the trailing space.
 std::string TextOf(const Alarm& alarm);
 
-// What is on as of one applied entry; the same on all members.
+// The replicated alarm state as of one applied entry.
 struct Alarms {
-  std::vector<Alarm> raised = {};              // Ascending, each once. They stay until somebody disarms them.
-  std::vector<raft::NodeId> low_on_disk = {};  // Ascending. Each takes itself off when it has room again.
-  // Ascending. Members that found their own data to be wrong and serve nobody; the others go on.
+  std::vector<Alarm> raised = {};              // Sorted and unique. Alarms stay until they are disarmed.
+  std::vector<raft::NodeId> low_on_disk = {};  // Sorted. A member removes itself once it has space.
+  // Sorted. Members that found their own data corrupt and stopped serving; the others continue.
   std::vector<raft::NodeId> unfit = {};
 
-  // `raised`, and CORRUPT for each member that is unfit: what there is to tell an operator.
+  // The alarms shown to operators: `raised`, plus CORRUPT for each quarantined member.
   [[nodiscard]] std::vector<Alarm> Shown() const;
 
   [[nodiscard]] bool Has(AlarmType type) const;
-  // Whether the voters that have room on their disks are no majority: then nothing may grow, or the cluster
-  // would stop when the others' disks are full. One member alone stops nobody (docs/adr/0011-space.md).
+  // Whether no majority of voters has free space. Puts are then rejected, because full disks would cost the
+  // cluster its quorum (docs/adr/0011-space.md).
   [[nodiscard]] bool DisksAreLow(const raft::MemberConfig& config) const;
 
   friend bool operator==(const Alarms&, const Alarms&) = default;

@@ -9,7 +9,7 @@
 
 namespace cairn::kv {
 
-// A piece of an encoded message: bytes and what keeps them alive (null: static lifetime).
+// A piece of an encoded message. `owner` keeps `view` alive, and is null for static data.
 struct Bytes {
   std::shared_ptr<const void> owner;
   std::string_view view;
@@ -22,8 +22,7 @@ struct Bytes {
   }
 };
 
-// An encoded protobuf message in pieces, so that a record is referenced and not copied on its way to the
-// wire.
+// An encoded protobuf message in pieces, so that records can be sent without copying.
 using EncodedMessage = std::vector<Bytes>;
 
 // The size of the pieces that are not in a file.

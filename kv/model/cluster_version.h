@@ -4,10 +4,10 @@
 
 namespace cairn::kv {
 
-// Says which command kinds and stored formats a cluster may use (docs/adr/0022-cluster-version.md).
+// Determines the command kinds and formats that a cluster may use (docs/adr/0022-cluster-version.md).
 using ClusterVersion = std::uint32_t;
 
-inline constexpr ClusterVersion kFirstClusterVersion = 1;  // Also of a member that announces none.
+inline constexpr ClusterVersion kFirstClusterVersion = 1;  // Assumed if a member announces none.
 inline constexpr ClusterVersion kClusterVersionWithAuth = 2;
 inline constexpr ClusterVersion kSupportedClusterVersion = 2;
 

@@ -2,8 +2,8 @@
 
 #include <absl/status/status.h>
 
-// Every refusal that an etcd client knows, with etcd's code and text byte for byte: clients match on the
-// text. Codes of absl::Status and gRPC have the same numbers.
+// The errors that etcd clients know, with etcd's exact codes and texts, because clients match on the text.
+// absl::Status and gRPC use the same code numbers.
 namespace cairn::kv::errors {
 
 absl::Status EmptyKey();
@@ -26,14 +26,13 @@ absl::Status BadLeaderTransferee();
 absl::Status LeaderChanged();
 absl::Status Stopped();
 absl::Status Timeout();
-absl::Status TimeoutLeaderFailure();   // A proposal older than the present leader's election.
+absl::Status TimeoutLeaderFailure();   // The proposal predates the current leader's election.
 absl::Status TimeoutConnectionLost();  // Leader or quorum was unreachable.
 absl::Status TimeoutWaitAppliedIndex();
 absl::Status TooManyRequests();  // UNKNOWN on the wire, as etcd sends it.
 absl::Status Unhealthy();
 absl::Status Corrupt();
-absl::Status
-Unfit();  // Not etcd's: this member only, whose data is wrong. Clients know that they may ask another one.
+absl::Status Unfit();  // Not in etcd: this member's data is corrupt. Clients retry elsewhere.
 absl::Status MemberNotFound();
 absl::Status MemberUrlsInvalid();
 absl::Status PeerUrlExists();
@@ -43,8 +42,8 @@ absl::Status LearnerNotReady();
 absl::Status TooManyLearners();
 absl::Status NotSupportedForLearner();
 
-// --- Not etcd's: what is asked for in a session (docs/sessions.md). Nothing has happened by this request; an
-// earlier one with the same number may have taken effect. ---
+// --- Session errors, not in etcd (docs/sessions.md). This attempt had no effect; an earlier attempt with the
+// same sequence number may have. ---
 
 absl::Status SessionNotFound();
 absl::Status SequenceIsOver();
@@ -52,14 +51,12 @@ absl::Status SequenceIsEarly();
 absl::Status SessionFull();
 absl::Status SessionExists();
 absl::Status TooManySessions();
-// Whether it is one of these.
 bool IsOfSession(const absl::Status& status);
 
-// --- Not for clients ---
+// --- Internal ---
 
-// A read would look at more keys than its caller allows (ReadLimits::max_keys), or wait for the disk where it
-// may not (ReadLimits::in_memory): to be done elsewhere, or not at all; or its caller has abandoned it.
-// Nothing else a read answers equals it.
+// A read exceeded ReadLimits::max_keys, needed the disk despite ReadLimits::in_memory, or was cancelled. The
+// caller may retry on a thread that can block. Distinct from every other read error.
 absl::Status TooMuchForNow();
 
 }  // namespace cairn::kv::errors

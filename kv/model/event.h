@@ -13,27 +13,25 @@
 
 namespace cairn::kv {
 
-// One change as the store keeps it and as watchers see it. `record` is a wire-encoded mvccpb.KeyValue, made
-// once at apply and shared by the store's batch, the event ring and every watcher; for a deletion it holds
-// key and mod_revision only.
+// One change of a key. `record` is an encoded mvccpb.KeyValue, built once at apply time and shared by the
+// write batch, the event ring and all watchers. For a deletion it has only key and mod_revision.
 struct Event {
   RevisionId id;
   bool deletion = false;
   Payload record;
-  std::string_view key;  // Inside `record`.
-  std::optional<RevisionId>
-      previous;  // The live version this change replaced; nothing if it created the key.
+  std::string_view key;                // Points into `record`.
+  std::optional<RevisionId> previous;  // The replaced version; nullopt if the key was created.
 };
 
-// All changes of one revision, in the order of execution. Immutable once published.
+// All changes of one revision, in execution order. Immutable once published.
 //
-// A revision too large to be handed on in memory is published without them: not complete, `events` empty. Who
-// wants them reads the history.
+// If the revision is too large to keep in memory, `complete` is false and `events` is empty; consumers must
+// read the history.
 struct RevisionEvents {
   Revision revision;
   std::vector<Event> events;
   bool complete = true;
-  // If not complete: every key changed is in here; nothing: they may be anywhere.
+  // If not complete: a range that covers all changed keys, or nullopt if unknown.
   std::optional<KeyRange> within = {};
 };
 

@@ -23,7 +23,7 @@ void KeyIntervals::Insert(std::string begin, End end) {
     const auto before = std::prev(it);
     if (!before->second || *before->second >= begin) it = before;
   }
-  // Takes in every interval that begins before the new one ends.
+  // Merges every interval that begins before the new one ends.
   while (it != by_begin_.end() && (!end || it->first <= *end)) {
     begin = std::min(begin, it->first);
     if (end && (!it->second || *it->second > *end)) end = it->second;

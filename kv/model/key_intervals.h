@@ -19,11 +19,11 @@ class KeyIntervals {
   bool operator==(const KeyIntervals&) const = default;
 
  private:
-  using End = std::optional<std::string>;  // Exclusive; nothing: no end.
+  using End = std::optional<std::string>;  // Exclusive; nullopt if unbounded.
 
   void Insert(std::string begin, End end);
 
-  std::map<std::string, End, std::less<>> by_begin_;  // Disjoint and not touching.
+  std::map<std::string, End, std::less<>> by_begin_;  // Disjoint and not adjacent.
 };
 
 }  // namespace cairn::kv

@@ -9,7 +9,7 @@
 
 namespace cairn::kv {
 
-// One version of one key, with key and value where they happen to be: nothing is owned.
+// A non-owning view of one version of a key.
 struct KeyValueView {
   std::string_view key;
   std::string_view value;
@@ -21,11 +21,11 @@ struct KeyValueView {
   friend bool operator==(const KeyValueView&, const KeyValueView&) = default;
 };
 
-// The wire encoding of mvccpb.KeyValue, byte for byte what protobuf makes of the same fields.
+// Appends an encoded mvccpb.KeyValue, identical to protobuf's output.
 void AppendKeyValue(std::string& out, const KeyValueView& kv);
 std::size_t KeyValueSize(const KeyValueView& kv);
 
-// Views into `bytes`; nothing if they are not an encoded KeyValue. Unknown fields are passed over.
+// Returns views into `bytes`, or nullopt if they are malformed. Skips unknown fields.
 std::optional<KeyValueView> DecodeKeyValue(std::string_view bytes);
 
 }  // namespace cairn::kv

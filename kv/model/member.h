@@ -11,17 +11,17 @@
 
 namespace cairn::kv {
 
-// What every member knows of one member: its place in the configuration and what it said of itself.
+// A member's replicated role and published attributes.
 struct MemberInfo {
   raft::NodeId id{};
   std::string name{};  // Empty until the member has published itself.
   std::vector<std::string> client_urls{};
   std::vector<std::string> peer_urls{};
-  std::optional<raft::Incarnation> incarnation{};  // Nothing until the member has published itself.
-  // Added to vote, and a learner of Raft's until it has caught up: a voter that has nothing yet would only
-  // make the quorum larger.
+  std::optional<raft::Incarnation> incarnation{};  // Unset until the member has published itself.
+  // Added as a voter, but a Raft learner until it has caught up, because an empty voter would only enlarge
+  // the quorum (Raft thesis §4.2.1).
   bool joining = false;
-  bool learner = false;  // To stay one until somebody promotes it.
+  bool learner = false;  // Stays a learner until it is promoted explicitly.
 
   friend bool operator==(const MemberInfo&, const MemberInfo&) = default;
 };
@@ -30,13 +30,13 @@ struct MemberInfo {
 struct Members {
   raft::MemberConfig config{};
   std::vector<MemberInfo> members{};
-  std::vector<raft::NodeId> removed{};  // Who was one before, sorted. An id does not come back.
+  std::vector<raft::NodeId> removed{};  // Former members, sorted. IDs are never reused.
 
   [[nodiscard]] const MemberInfo* Find(raft::NodeId id) const;
   [[nodiscard]] bool WasRemoved(raft::NodeId id) const;
-  // Nobody else has to agree, and nobody else can be relied on to have what it has.
+  // Whether `id` alone is a quorum, so that no other member is guaranteed to have its data.
   [[nodiscard]] bool IsOnlyVoter(raft::NodeId id) const;
-  // Whether a member other than `but` has it.
+  // Whether a member other than `except` uses `url`.
   [[nodiscard]] bool HasPeerUrl(std::string_view url, raft::NodeId but) const;
 
   friend bool operator==(const Members&, const Members&) = default;

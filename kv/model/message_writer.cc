@@ -8,7 +8,7 @@
 namespace cairn::kv {
 namespace {
 
-// A text of this size does not move to a larger place: what follows it begins another one.
+// A buffer of this size is sealed instead of being reallocated.
 constexpr std::size_t kLargeText = 256 << 10;
 
 std::string HeadOf(std::uint32_t field, std::size_t bytes) {
@@ -69,7 +69,7 @@ void MessageWriter::Expect(std::size_t bytes) {
   if (text_.size() < kLargeText) text_.reserve(text_.size() + std::min(bytes, 4 * kLargeText));
 }
 
-// The head of a field, too: of many equal ones it is always the head that the text has no more room for.
+// Field prefixes also pass through here: with equal-sized fields, it is the prefix that overflows the buffer.
 void MessageWriter::Append(std::string_view text) {
   if (text_.size() >= kLargeText && text.size() > text_.capacity() - text_.size()) CloseText();
   text_.append(text);

@@ -12,18 +12,16 @@
 
 namespace cairn::kv {
 
-// Assembles one encoded protobuf message from pieces: small ones are copied together, large ones referenced.
-// Nowhere is it in one piece if it is large, nor copied to make room for more. Fields appear in the order of
-// the calls; protobuf reads them in any order.
+// Builds an encoded protobuf message in pieces: small fields are copied into a buffer, large ones are
+// referenced. A large message is never contiguous or reallocated. Fields appear in call order.
 class MessageWriter {
  public:
-  // Pieces from `pin_bytes` on are referenced where their owner is given.
-  // A message larger than `keep_bytes` is only measured.
+  // Owned pieces of at least `pin_bytes` are referenced. A message larger than `keep_bytes` is only measured.
   explicit MessageWriter(std::size_t pin_bytes = 16 << 10, std::size_t keep_bytes = SIZE_MAX)
       : pin_bytes_(pin_bytes), keep_bytes_(keep_bytes) {}
 
   void Int(std::uint32_t field, std::int64_t value);            // Zero is left out.
-  void Message(std::uint32_t field, std::string_view encoded);  // Copied. Empty is written, as presence.
+  void Message(std::uint32_t field, std::string_view encoded);  // Copied; written even if empty.
   void Message(std::uint32_t field, Bytes encoded);             // Referenced if large.
   void Message(std::uint32_t field, MessageWriter&& inner);     // Dropped if `inner` is.
   void Message(std::uint32_t field, EncodedMessage inner);      // Large pieces are referenced.
@@ -33,7 +31,7 @@ class MessageWriter {
   // From now on the message is only measured.
   void Drop();
 
-  // About so many bytes are to come: makes room for them at once.
+  // Reserves space for about `bytes` more.
   void Expect(std::size_t bytes);
 
   [[nodiscard]] std::size_t bytes() const { return bytes_ + text_.size(); }
@@ -52,7 +50,7 @@ class MessageWriter {
   EncodedMessage pieces_;
   std::size_t bytes_ = 0;       // In `pieces_`, or dropped.
   std::size_t file_bytes_ = 0;  // The part of bytes_ that is in files.
-  std::string text_;            // What follows them.
+  std::string text_;            // The bytes after `pieces_`.
 };
 
 // The whole message in one string.

@@ -5,7 +5,7 @@
 
 namespace cairn::kv {
 
-// Keys from `begin` on, below `end`; an unbounded range has no end. Keys are ordered as unsigned bytes.
+// The keys in [begin, end), or all keys from `begin` if unbounded. Keys compare as unsigned bytes.
 struct KeyRange {
   std::string begin;
   std::string end;

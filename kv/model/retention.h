@@ -6,18 +6,17 @@
 
 namespace cairn::kv {
 
-// How much history is kept by itself.
+// Retention policies for automatic compaction.
 struct KeepAll {
   friend bool operator==(const KeepAll&, const KeepAll&) = default;
 };
 struct KeepFor {
-  std::chrono::milliseconds
-      period;  // Above 0. At least; up to an hour more, or twice as long if that is less.
+  std::chrono::milliseconds period;  // Positive. Up to min(period, 1 hour) more may be kept.
 
   friend bool operator==(const KeepFor&, const KeepFor&) = default;
 };
 struct KeepRevisions {
-  std::int64_t count;  // Above 0. At least; what five minutes bring more.
+  std::int64_t count;  // Positive. Up to five minutes of further revisions may be kept.
 
   friend bool operator==(const KeepRevisions&, const KeepRevisions&) = default;
 };

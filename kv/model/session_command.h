@@ -10,29 +10,27 @@
 
 namespace cairn::kv {
 
-// The place of a request in its client's session. Whoever sends a request again sends the same place, and
-// gets the answer to the first one.
+// A request's session ID and sequence number. A retry repeats them and gets the first attempt's response.
 struct SessionPlace {
   SessionId session;
-  std::uint64_t sequence = 0;  // From 1 on; each is used for one request.
-  std::uint64_t answered = 0;  // The client will not ask again for this one nor for any before it.
-  bool in_order = false;       // To be applied behind the one before it, or not at all.
+  std::uint64_t sequence = 0;  // Starts at 1; unique per request.
+  std::uint64_t answered = 0;  // The client will not retry sequence numbers up to this one.
+  bool in_order = false;       // Rejected unless the preceding sequence number was applied.
 
   friend bool operator==(const SessionPlace&, const SessionPlace&) = default;
 };
 
-// What EncodeInSession() adds to EncodeCommand(), at most: another header, a flag and three varints.
+// The maximum size of the envelope: a header, a flag and three varints.
 inline constexpr std::size_t kSessionOverhead = 2 + 1 + 3 * 10;
 
-// A command of kind kInSession: four varints, then the whole command that is to be applied once. Like
-// EncodeCommand() it copies the request once.
+// Encodes a kInSession envelope: four varints, then the inner command. Copies the request once.
 Payload EncodeInSession(const SessionPlace& place, CommandKind kind, std::string_view request);
 
 struct SessionCommand {
   SessionPlace place;
   Command command;
 };
-// Of the body of such a command. Nothing if it is none, or if there is another one inside.
+// Decodes the body of a kInSession envelope. Nullopt if it is malformed or contains another envelope.
 std::optional<SessionCommand> DecodeInSession(std::string_view body);
 
 }  // namespace cairn::kv

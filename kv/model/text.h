@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-// Output forms of text that a user chose, such as a name or a path. It may hold any bytes.
+// Escaping for user-supplied text, such as names and paths, which may contain any bytes.
 namespace cairn::kv {
 
 // For one line of a terminal or a log. Control characters, line separators and bidirectional overrides become

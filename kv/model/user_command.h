@@ -9,7 +9,7 @@
 
 namespace cairn::kv {
 
-// Who sent a request, as established by the member that received it.
+// The sender of a request, as authenticated by the member that received it.
 struct Principal {
   std::string user = {};  // Empty: anonymous.
   // The auth revision at which the password was checked; 0 for a client certificate.
@@ -23,7 +23,7 @@ struct UserCommand {
   Principal principal;
   Command command;
 };
-// Of the body of such a command. Nothing if it is malformed or holds another kAsUser.
+// Decodes the body of a kAsUser envelope. Nullopt if it is malformed or contains another kAsUser.
 std::optional<UserCommand> DecodeAsUser(std::string_view body);
 
 }  // namespace cairn::kv

@@ -5,12 +5,11 @@
 namespace cairn::kv::wire {
 namespace {
 
-// Tags and lengths are numbers of 32 bits; protobuf refuses one that is written in more bytes than that
-// takes.
+// Tags and lengths have 32 bits; protobuf rejects longer encodings.
 constexpr std::size_t kMaxVarint32Bytes = 5;
 
-// These two take a number off the front and say how long it was; 0: there is none. Not an optional: GCC 12
-// passes that through memory in a way that stalls the processor, for each field of each message.
+// These two return the number of bytes consumed, or 0 on error. GCC 12 would pass a std::optional through
+// memory, which stalls the CPU on every field.
 std::size_t TakeFixed(std::string_view& bytes, std::size_t size, std::uint64_t& value) {
   if (bytes.size() < size) return 0;
   value = 0;
@@ -47,7 +46,7 @@ bool Reader::Next() {
   std::uint64_t value = 0;
   std::size_t taken = TakeVariable(rest_, value);
   if (taken == 0 || taken > kMaxVarint32Bytes) return Fail();
-  // What a fifth byte has beyond 32 bits is dropped, as protobuf drops it.
+  // Drops bits beyond 32, as protobuf does.
   const auto tag = static_cast<std::uint32_t>(value);
   field_ = tag >> 3;
   type_ = static_cast<Type>(tag & 7);
@@ -64,7 +63,7 @@ bool Reader::Next() {
       taken = TakeFixed(rest_, 4, value);
       break;
     default:
-      return Fail();  // Groups, which no encoder of ours or of etcd's clients writes.
+      return Fail();  // Groups, which neither cairn nor etcd clients write.
   }
   if (taken == 0) return Fail();
   varint_ = value;

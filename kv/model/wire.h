@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-// The protobuf wire format, as far as this project encodes and decodes by hand: where a parsed message would
-// mean a copy of a value. Tests hold it equal to protobuf.
+// A subset of the protobuf wire format, for paths where a parsed message would copy values. Tests compare it
+// with protobuf.
 namespace cairn::kv::wire {
 
 enum class Type : std::uint8_t { kVarint = 0, kFixed64 = 1, kBytes = 2, kFixed32 = 5 };
@@ -39,7 +39,7 @@ inline void AppendInt(std::string& out, std::uint32_t field, std::int64_t value)
   AppendVarint(out, static_cast<std::uint64_t>(value));
 }
 
-// Empty is left out.
+// Omits an empty value.
 inline void AppendBytes(std::string& out, std::uint32_t field, std::string_view value) {
   if (value.empty()) return;
   AppendTag(out, field, Type::kBytes);
@@ -47,17 +47,17 @@ inline void AppendBytes(std::string& out, std::uint32_t field, std::string_view 
   out.append(value);
 }
 
-// Walks the fields of one encoded message. Bytes are views into it. After a false Next() check ok().
+// Iterates over the fields of an encoded message without copying. Check ok() after Next() returns false.
 class Reader {
  public:
   explicit Reader(std::string_view bytes) : rest_(bytes) {}
 
-  // To the next field; false at the end or at what no encoder wrote.
+  // Advances to the next field. Returns false at the end or on malformed input.
   bool Next();
   [[nodiscard]] bool ok() const { return ok_; }
   [[nodiscard]] std::uint32_t field() const { return field_; }
   [[nodiscard]] Type type() const { return type_; }
-  [[nodiscard]] std::uint64_t varint() const { return varint_; }  // Also of fixed fields.
+  [[nodiscard]] std::uint64_t varint() const { return varint_; }  // Also for fixed-width fields.
   [[nodiscard]] std::string_view bytes() const { return bytes_; }
 
  private:
@@ -73,7 +73,7 @@ class Reader {
   bool ok_ = true;
 };
 
-// Takes a varint off the front of `bytes`; nothing if there is none.
+// Consumes a varint from the front of `bytes`; nullopt if it is malformed.
 std::optional<std::uint64_t> TakeVarint(std::string_view& bytes);
 
 }  // namespace cairn::kv::wire

@@ -31,7 +31,6 @@ class Search {
   }
 
  private:
-  // Those that are attached in the store.
   absl::Status LookAtRows() {
     const CursorBounds rows = schema::AttachedRows(id_);
     const auto cursor = view_.kv().NewCursor(Family::kLease, rows, view_.snapshot());
@@ -41,9 +40,9 @@ class Search {
     return cursor->status();
   }
 
-  // The store may be ahead of the view, by the first batches of a request that is not through yet: what that
-  // has taken from the lease has no row any more. Of several changes of a key the first replaces the version
-  // that the view sees. Nearly always there is nothing; else this is as long as the request is large.
+  // The first batches of an unfinished request may have removed attachment rows that the view must still see.
+  // A key's first change after the view's revision identifies them. This scan is usually empty, and at most
+  // as long as that request.
   absl::Status LookAtLaterChanges() {
     const std::string from = schema::RevisionKey({.main = Next(view_.current()), .sub = 0});
     const auto cursor =
@@ -77,7 +76,7 @@ class Search {
   const ReadLimits& limits_;
   KeyBudget budget_;
   std::vector<std::string> keys_;
-  std::size_t bytes_ = 0;  // Of `keys_`.
+  std::size_t bytes_ = 0;  // Size of `keys_`.
 };
 
 }  // namespace

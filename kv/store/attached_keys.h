@@ -12,11 +12,11 @@
 
 namespace cairn::kv {
 
-// The keys that are attached to the lease as of the view's revision, in order. ResourceExhausted when they
-// exceed `limits.max_bytes`, errors::TooMuchForNow() when nobody waits for them any more.
+// Returns the keys attached to the lease at the view's revision, sorted. ResourceExhausted if they exceed
+// `limits.max_bytes`; errors::WouldBlock() if the read is cancelled.
 absl::StatusOr<std::vector<std::string>> AttachedKeys(const View& view, LeaseId id, const ReadLimits& limits);
 
-// The smallest key at or above `from` that is attached to the lease in what has been written to `kv`.
+// Returns the lease's smallest key at or above `from`. Does not see the writer's open batch.
 absl::StatusOr<std::optional<std::string>> FirstAttachedKey(OrderedKv& kv, LeaseId id, std::string_view from);
 
 }  // namespace cairn::kv

@@ -9,11 +9,11 @@
 
 namespace cairn::kv {
 
-// RocksDB takes one write at a time, so the applier waits for each that is made beside it: for one of this
-// size, some hundred microseconds.
+// The batch size of background work. RocksDB serializes writes, so each such batch blocks the applier for a
+// few hundred microseconds.
 inline constexpr std::size_t kBackgroundWriteBytes = 8 << 10;
 
-// For work in the background, at every point at which a crash may interrupt it.
+// Writes and clears `batch` if it is full. Call only at points where a crash is safe.
 inline absl::Status WriteIfLarge(OrderedKv& kv, WriteBatch& batch) {
   if (batch.bytes() < kBackgroundWriteBytes) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(kv.Write(batch));

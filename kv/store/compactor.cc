@@ -43,26 +43,26 @@ absl::StatusOr<bool> Compactor::Step() {
   if (!progress_) {
     const Revision target{compacted_.load()};
     if (target <= done()) return false;
-    // Begins at the old mark itself: a deletion there was kept for the watchers.
+    // Includes the previous compact revision, whose tombstones were kept for watchers.
     next_ = {.main = std::max(done(), Revision{0}), .sub = 0};
     progress_ = schema::Compaction{.done = done(), .target = target, .next = next_};
     target_.store(target.value());
   }
   CAIRN_ASSIGN_OR_RETURN(const Revision watermark,
                          schema::ReadMeta(kv_, schema::kWatermarkRow, schema::DecodeRevision, Revision{0}));
-  // The write-behind that the compaction asked for runs before it; a mark that moved on comes with its own.
+  // Each new compact revision schedules a write-behind and then another step, so the work resumes.
   if (watermark < progress_->target && !index_.Empty()) return false;
   CAIRN_ASSIGN_OR_RETURN(const bool finished, Walk());
   return !finished || Revision{compacted_.load()} > done();
 }
 
-// Looks at one step's worth of records; true at the end of the walk.
+// Scans the records of one step. Returns true at the end of the scan.
 absl::StatusOr<bool> Compactor::Walk() {
   const std::string from = schema::RevisionKey(next_);
   const auto cursor = kv_.NewCursor(
       Family::kRevisions, {.lower = from,
                            .upper = schema::RevisionKey({.main = Next(progress_->target), .sub = 0}),
-                           .cache = CacheUse::kPassBy});  // What it reads is old, and read once.
+                           .cache = CacheUse::kPassBy});  // Read only once.
   const std::unique_ptr<WriteBatch> batch = kv_.NewBatch();
   std::size_t looked = 0;
   std::size_t bytes = 0;
@@ -91,8 +91,8 @@ absl::Status Compactor::Look(RevisionId id, const schema::Change& change, WriteB
   if (!kv)
     return absl::DataLossError(
         fmt::format("store: the record {}.{} is not a key and value", id.main, id.sub));
-  CAIRN_ASSERT(id.main >= progress_->done || progress_->done < Revision{0}, "looked at {} below the mark {}",
-               id.main, progress_->done);
+  CAIRN_ASSERT(id.main >= progress_->done || progress_->done < Revision{0},
+               "scanned {} below the compact revision {}", id.main, progress_->done);
   const bool dead_itself =
       change.deletion && (id.main < progress_->target || Sabotaged("compact-a-deletion-at-the-mark"));
   window_.push_back({.id = id, .dead = dead_itself});
@@ -104,8 +104,8 @@ absl::Status Compactor::Look(RevisionId id, const schema::Change& change, WriteB
   return absl::OkStatus();
 }
 
-// Whether this compaction is the one that removes what `id` replaced. Within a revision a key can change more
-// than once; who watches from the mark is owed all of it, so what is replaced there stays until the next
+// Whether this compaction removes the version that `id` replaced. A key can change several times in one
+// revision, and a watcher at the compact revision must see each change, so those stay until the next
 // compaction.
 bool Compactor::IsDue(RevisionId id, RevisionId replaced) const {
   const bool was_due = id.main <= progress_->done && replaced.main < progress_->done;
@@ -132,8 +132,7 @@ void Compactor::MarkDead(RevisionId id) {
   }
 }
 
-// Oldest first: after a crash in between the window is walked again, and a dead record that is left is found
-// only through the one that replaced it.
+// Deletes the oldest records first: a rescan after a crash finds a dead record only through its successor.
 absl::Status Compactor::EndWindow(RevisionId next, bool finished) {
   const std::unique_ptr<WriteBatch> batch = kv_.NewBatch();
   std::ranges::sort(dead_before_);

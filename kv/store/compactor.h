@@ -15,16 +15,17 @@
 
 namespace cairn::kv {
 
-// Removes history below the compacted revision, step by step, from `revisions` and `index`.
+// Incrementally removes the history below the compact revision from `revisions`, `index` and `versions`.
 //
-// It walks `revisions` from the mark it has reached to the next one, both included. Every change names the
-// version it replaced: that one is dead, and so is a deletion older than the new mark. All changes *at* the
-// mark are still shown to a watcher, and go with the next compaction. The walk is cut into windows; the index
-// rows of a step go at once, the records of a window at its end, together with the progress, so that an
-// interrupted window is simply walked again. It also makes few flushes have deletions of records, which are
-// dear (ADR 20). Long runs of dead neighbours cost one range deletion.
+// It scans `revisions` from the previous compact revision to the new one, inclusive. The version that a
+// change replaced is dead, and so is a tombstone below the new compact revision. Changes *at* that revision
+// stay visible to watchers until the next compaction.
 //
-// One thread, the worker's, except for done() and overtaken().
+// The scan is divided into windows. Index rows are deleted at each step, records at the end of the window
+// together with the progress row, so an interrupted window is simply rescanned. This also confines record
+// deletions, which are expensive (ADR 20), to few flushes. A long run of dead records is one range deletion.
+//
+// Runs on the worker thread, except for done() and lagging().
 class Compactor {
  public:
   // `compacted` is the published compact revision. All arguments must outlive the compactor.
@@ -32,17 +33,16 @@ class Compactor {
             const std::atomic<std::int64_t>& compacted)
       : kv_(kv), index_(index), options_(options), compacted_(compacted) {}
 
-  // One step; false when there is nothing left to do. Does nothing while the index family has not caught up
-  // with the mark.
+  // Runs one step; returns false if no work is left. Does nothing until the watermark reaches the target.
   absl::StatusOr<bool> Step();
 
-  // History is removed up to here. Thread-safe.
+  // The revision up to which history has been removed. Thread-safe.
   [[nodiscard]] Revision done() const { return Revision{done_.load()}; }
 
-  // The mark has moved on before the walk came to it: history may be made faster than it goes. Thread-safe.
+  // Whether the compact revision advanced again before the scan reached its target. Thread-safe.
   [[nodiscard]] bool overtaken() const;
 
-  // Reads how far an earlier life came. Before any other call.
+  // Loads the persisted progress. Must be called first.
   absl::Status Load();
 
  private:
@@ -54,7 +54,7 @@ class Compactor {
   absl::StatusOr<bool> Walk();
   absl::Status Look(RevisionId id, const schema::Change& change, WriteBatch& batch);
   [[nodiscard]] bool IsDue(RevisionId id, RevisionId replaced) const;
-  // A version that was replaced has a row among the older ones; a deletion may be the newest of its key.
+  // A replaced version has a row in `versions`; a tombstone may also be in `index`.
   enum class Dead : std::uint8_t { kReplaced, kDeletion };
   absl::Status DropIndexRow(std::string_view key, RevisionId id, Dead dead, WriteBatch& batch) const;
   void MarkDead(RevisionId id);
@@ -65,11 +65,11 @@ class Compactor {
   const StoreOptions& options_;
   const std::atomic<std::int64_t>& compacted_;
   std::atomic<std::int64_t> done_{kNeverCompacted.value()};
-  std::atomic<std::int64_t> target_{kNeverCompacted.value()};  // Of the last walk that began.
-  std::optional<schema::Compaction> progress_;  // Nothing: idle. `next` moves with the windows.
-  RevisionId next_{};                           // Within the window.
+  std::atomic<std::int64_t> target_{kNeverCompacted.value()};  // Target of the latest scan.
+  std::optional<schema::Compaction> progress_;  // Nullopt when idle. `next` advances once per window.
+  RevisionId next_{};                           // Scan position within the window.
   std::vector<Seen> window_;                    // Records of the window so far, ascending.
-  std::vector<RevisionId> dead_before_;         // Older ones that they have replaced.
+  std::vector<RevisionId> dead_before_;         // Dead records that precede the window.
 };
 
 }  // namespace cairn::kv

@@ -29,11 +29,11 @@ bool Holds(Compare::CompareResult result, std::strong_ordering order) {
     case Compare::NOT_EQUAL:
       return order != 0;
     default:
-      return true;  // An operator from the future does not fail the comparison; clients rely on it.
+      return true;  // An unknown operator does not fail the comparison; clients rely on it.
   }
 }
 
-// Every target but the value; a key that is missing is all zeros.
+// Compares any target except the value. A missing key compares as zero.
 std::strong_ordering CompareNumber(const Compare& compare, const VersionInfo& info) {
   switch (compare.target()) {
     case Compare::VERSION:
@@ -59,7 +59,7 @@ absl::StatusOr<bool> HoldsFor(const View& view, const Compare& compare, const Ve
 }
 
 bool HoldsForMissing(const Compare& compare) {
-  // A value that is not there is neither equal nor unequal to anything.
+  // A value comparison with a missing key always fails.
   if (compare.target() == Compare::VALUE) return false;
   return Holds(compare.result(), CompareNumber(compare, {}));
 }

@@ -8,8 +8,8 @@
 
 namespace cairn::kv {
 
-// Whether every comparison of the request (not those of nested transactions) holds at `at`. None: true.
-// errors::TooMuchForNow() when the budget is spent.
+// Whether all comparisons of the transaction, excluding nested ones, hold at `at`. True if there are none.
+// Returns errors::WouldBlock() if the budget is exhausted.
 absl::StatusOr<bool> ComparesHold(const View& view, const etcdserverpb::TxnRequest& request, RevisionId at,
                                   KeyBudget& budget);
 

@@ -37,7 +37,7 @@ std::uint64_t SumOf(const SessionBook& sessions) {
 }
 
 std::uint64_t DigestOf(const schema::State& state, const DigestParts& parts) {
-  // The term and index are the log's, which has checks of its own; whoever compares names the index.
+  // Term and index are omitted: the log has its own checks, and digests are compared at a given index.
   const std::array<std::uint64_t, 9> numbers = {state.sum,
                                                 static_cast<std::uint64_t>(state.revision.value()),
                                                 static_cast<std::uint64_t>(state.live_keys),

@@ -20,14 +20,14 @@
 #include "kv/store/schema/schema.h"
 #include "raft/base/types.h"
 
-// The state digest: eight bytes that are equal on all members that have applied the same entries, and differ
-// where their states do (docs/adr/0013-state-digest.md). Raised with what goes into it: members of different
-// versions do not compare.
+// The state digest: a 64-bit checksum that is equal on all members with the same state
+// (docs/adr/0013-state-digest.md). Raise kDigestVersion when its inputs change; digests of different versions
+// are not compared.
 namespace cairn::kv {
 
 inline constexpr std::uint32_t kDigestVersion = 1;
 
-// The state after the entry `index`, in eight bytes.
+// The digest after entry `index`.
 struct StateDigest {
   raft::Index index;
   std::uint64_t value = 0;
@@ -35,18 +35,18 @@ struct StateDigest {
   friend bool operator==(const StateDigest&, const StateDigest&) = default;
 };
 
-// What one lease adds to schema::State::sum. A key adds the checksum of its newest record.
+// A lease's contribution to schema::State::sum. A key contributes the checksum of its newest record.
 std::uint64_t HashOf(LeaseId id, const Lease& lease);
 
-// The same of a session, and of each answer that it remembers.
+// The contributions of a session and of one cached response.
 std::uint64_t HashOf(SessionId id, const Session& session);
 std::uint64_t HashOfAnswer(SessionId id, std::uint64_t sequence, std::string_view answer);
-// Of all sessions with their answers. For the applier, or before there is one.
+// The sum over all sessions and their responses. Call on the applier thread or while opening.
 std::uint64_t SumOf(const SessionBook& sessions);
 
-// What the digest is made of beside the state row.
+// The digest's inputs other than the state row.
 struct DigestParts {
-  std::uint64_t members;  // Hashes of the rows that hold them.
+  std::uint64_t members;  // `members`, `alarms` and `auth` are hashes of the stored rows.
   std::uint64_t alarms;
   Revision compacted;
   ClusterVersion cluster_version;
@@ -55,29 +55,28 @@ struct DigestParts {
 
 std::uint64_t DigestOf(const schema::State& state, const DigestParts& parts);
 
-// schema::State::sum from what is there, at the view's revision, without leases and sessions: reads every
-// live record.
+// Recomputes the keys' part of schema::State::sum by reading every live record. REQUIRES: `recent` has all
+// versions above the watermark, and no request is partly written.
 absl::StatusOr<std::uint64_t> SumOfKeys(OrderedKv& kv, const KeyTable& recent);
 
-// The digests of the last entries. One thread appends, any thread looks.
+// A ring buffer with the digests of recent entries. One thread appends; any thread may read.
 class DigestRing {
  public:
-  // A digest costs eight bytes; at 50,000 entries a second this is a third of a second of them.
+  // Covers a third of a second at 50,000 entries per second.
   static constexpr std::size_t kSize = 16384;
 
-  // The digests after the entries up to `last`. REQUIRES: the first of them follows the last one here, if
-  // there is one.
+  // Appends the digests of the entries ending at `last`. REQUIRES: they directly follow the previous ones.
   void Append(raft::Index last, std::span<const std::uint64_t> digests);
 
   [[nodiscard]] StateDigest latest() const;
-  // Nothing: too long ago, or not yet.
+  // Nullopt if the entry is too old or not yet applied.
   [[nodiscard]] std::optional<std::uint64_t> At(raft::Index index) const;
 
  private:
   mutable absl::Mutex mu_;
   std::vector<std::uint64_t> ring_ ABSL_GUARDED_BY(mu_) = std::vector<std::uint64_t>(kSize);
-  std::uint64_t last_ ABSL_GUARDED_BY(mu_) = 0;   // The newest one's index.
-  std::uint64_t count_ ABSL_GUARDED_BY(mu_) = 0;  // How many there are, at most kSize.
+  std::uint64_t last_ ABSL_GUARDED_BY(mu_) = 0;   // Log index of the newest digest.
+  std::uint64_t count_ ABSL_GUARDED_BY(mu_) = 0;  // At most kSize.
 };
 
 }  // namespace cairn::kv

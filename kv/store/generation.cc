@@ -26,7 +26,7 @@ namespace {
 
 constexpr std::size_t kCleanUpBytes = 1 << 20;
 
-// Closes the store before its files go, however the task that holds it ends.
+// Closes the store and then removes its files, even if the owning task never runs.
 class RetiredStore {
  public:
   explicit RetiredStore(OpenedStore store) : store_(std::move(store)) {}
@@ -79,7 +79,7 @@ Generation::Generation(OpenedStore store, const StoreOptions& options)
 Generation::~Generation() {
   if (!retired()) return;
   auto store = std::make_unique<RetiredStore>(std::move(store_));
-  // A reader may be the last, on a thread that has other things to do than to remove gigabytes.
+  // The last owner may be a reader, whose thread must not block on removing large files.
   if (elsewhere_) elsewhere_([store = std::move(store)] { store->Close(); });
 }
 
@@ -102,7 +102,7 @@ absl::Status Generation::Load() {
   CAIRN_ASSIGN_OR_RETURN(schema::State state, schema::DecodeState(state_row->bytes()));
   if (Sabotaged("revision-falls-at-a-restart")) state.revision = Previous(state.revision);
   CAIRN_ASSIGN_OR_RETURN(Members members, schema::DecodeMembers(members_row->bytes()));
-  // Stores of before there were changes of membership have none; now their members are still the first ones.
+  // Stores that predate membership changes lack this row; their current members are the initial ones.
   CAIRN_ASSIGN_OR_RETURN(const auto genesis_row, kv().Get(Family::kMeta, schema::kGenesisRow));
   if (genesis_row == nullptr) {
     const std::unique_ptr<WriteBatch> batch = kv().NewBatch();
@@ -133,13 +133,11 @@ absl::Status Generation::Load() {
   return absl::OkStatus();
 }
 
-// A request that spans several batches writes the revision with its last one. If that is missing, its first
-// changes are there under a revision that does not exist yet, and the log will apply the request again: it
-// must not meet its own traces, neither in `revisions` nor in `index`, if that was written behind meanwhile,
-// nor miss a key that it had taken from its lease.
+// A request that spans several batches advances the revision only in the last one. After a crash in between,
+// its first changes lie above the stored revision. The log will replay the request, so this removes them from
+// `revisions` and the index and restores their lease attachments.
 //
-// Newest first: of a key that was changed several times the last word is that of the version which lives
-// again.
+// Changes are undone newest first, so that the last write for a key restores its original version.
 absl::Status Generation::RemoveUnfinished() {
   const std::string from = schema::RevisionKey({.main = Next(current()), .sub = 0});
   const std::string last =
@@ -202,7 +200,7 @@ absl::Status Generation::LoadSessions() {
 absl::Status Generation::LoadDigest() {
   schema::State state = this->state();
   if (state.sum == 0 && (state.live_keys > 0 || leases_.size() > 0 || sessions_.size() > 0)) {
-    // Written before there were digests, or by such a program afterwards: it leaves the field out.
+    // A version without digests wrote the state row last and omitted the sum.
     CAIRN_PROBE("store_digest_computed");
     // RebuildIndex() leaves no frozen table.
     CAIRN_ASSIGN_OR_RETURN(state.sum, SumOfKeys(kv(), *index_.tables()->unwritten.front()));
@@ -227,7 +225,7 @@ absl::Status Generation::RebuildIndex() {
     CAIRN_ASSIGN_OR_RETURN(const KeyValueView record, RecordIn(change, id));
     GrowTail(cursor->value().size());
     if (index_.active_bytes() >= options_.key_index_bytes) {
-      index_.Freeze(Previous(id.main));  // The revision this one belongs to may go on in the next table.
+      index_.Freeze(Previous(id.main));  // This record's revision may continue in the next table.
       ResetTail();
       CAIRN_RETURN_IF_ERROR(WriteOldestBehind(index_, kv()));
     }

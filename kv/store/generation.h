@@ -33,13 +33,12 @@ namespace cairn::kv {
 class KeyChangeLog;
 class RankCache;
 
-// One store from its opening to its replacement by a snapshot, with everything derived from it. Shared by
-// whoever still reads it: views, answers that reference its bytes, background tasks. The last one closes it,
-// or hands that over (CloseElsewhere).
+// One open store and the in-memory state derived from it, until a snapshot replaces it. Shared by views,
+// background tasks and responses that reference its bytes. The last owner closes it (see SetCloseExecutor()).
 class Generation {
  public:
-  // Reads where the store stands, removes what a crash left of an unfinished request, and rebuilds the key
-  // index. A store that was never written to gets `bootstrap` as its members, or is an error without one.
+  // Loads the state, rolls back a partly written request and rebuilds the key index. An empty store is
+  // initialized with the members `bootstrap`, or is an error if that is null.
   static absl::StatusOr<std::shared_ptr<Generation>> Open(OpenedStore store, const StoreOptions& options,
                                                           const Members* bootstrap);
   ~Generation();
@@ -53,27 +52,27 @@ class Generation {
   RecordCache& records() { return records_; }
   KeyChangeLog& key_changes() { return *key_changes_; }
   RankCache& ranks() { return *ranks_; }
-  // Of the states that are or were visible. The writer appends.
+  // Digests of published states. The writer appends.
   DigestRing& digests() { return digests_; }
-  // As of what has been applied, which may be ahead of what is visible.
+  // These reflect applied entries and may be ahead of the published state.
   LeaseBook& leases() { return leases_; }
   SessionBook& sessions() { return sessions_; }
   StoredAnswers& answers() { return answers_; }
   [[nodiscard]] const StoreOptions& options() const { return options_; }
 
-  // What is visible to readers. Thread-safe.
+  // The published state. Thread-safe.
   [[nodiscard]] Revision current() const { return Revision{current_.load(std::memory_order_acquire)}; }
   [[nodiscard]] Revision compacted() const { return Revision{compacted_.load(std::memory_order_acquire)}; }
   [[nodiscard]] schema::State state() const;
   [[nodiscard]] std::shared_ptr<const Members> members() const;
-  // The members that the cluster began with, before the log's first entry.
+  // The cluster's initial members, before the first log entry.
   [[nodiscard]] const Members& genesis() const { return genesis_; }
   [[nodiscard]] std::shared_ptr<const Alarms> alarms() const;
   [[nodiscard]] std::shared_ptr<const auth::State> auth() const;
   [[nodiscard]] ClusterVersion cluster_version() const { return cluster_version_; }
   [[nodiscard]] DigestParts digest_parts() const;
 
-  // The applier, after the batch that says so has been written.
+  // Called by the applier after it has written the corresponding batch.
   void Publish(const schema::State& state);
   void PublishCompacted(Revision compacted) {
     compacted_.store(compacted.value(), std::memory_order_release);
@@ -83,18 +82,18 @@ class Generation {
   void PublishAuth(std::shared_ptr<const auth::State> auth);
   void PublishClusterVersion(ClusterVersion version) { cluster_version_ = version; }
 
-  // Bytes of the records whose versions are in the growing table: what a restart would read. The applier.
+  // The size of the records indexed by the active key table, which a restart would rescan. Applier only.
   [[nodiscard]] std::uint64_t tail_bytes() const { return tail_bytes_; }
   void GrowTail(std::uint64_t bytes) { tail_bytes_ += bytes; }
   void ResetTail() { tail_bytes_ = 0; }
 
-  // `run` is called by whoever lets go last, if the store is retired by then: with what closes it and removes
-  // its files, to be run somewhere else or dropped, which does the same at once. Before the generation is
-  // shared with other threads.
+  // The destructor of a retired generation passes `run` a task that closes the store and removes its files.
+  // Destroying the task has the same effect as running it. Set before the generation is shared between
+  // threads.
   using Elsewhere = std::function<void(absl::AnyInvocable<void()> close)>;
   void CloseElsewhere(Elsewhere run) { elsewhere_ = std::move(run); }
 
-  // No longer the current store: its files go when it is closed, and background work on it ends.
+  // Marks the store as replaced: background work stops, and its files are removed when it is closed.
   void Retire() { retired_.store(true); }
   [[nodiscard]] bool retired() const { return retired_.load(); }
 
@@ -104,7 +103,7 @@ class Generation {
   absl::Status Initialise(const Members& bootstrap);
   absl::Status Load();
   absl::Status RemoveUnfinished();
-  // Adds to `batch` what undoes the change `id`, its record in `revisions` excepted.
+  // Adds the writes that undo change `id` to `batch`, except the deletion of its record.
   absl::Status TakeBackChange(RevisionId id, std::string_view value, WriteBatch& batch);
   absl::Status RebuildIndex();
   absl::Status LoadLeases();

@@ -21,7 +21,7 @@
 namespace cairn::kv {
 namespace {
 
-// A row's cost beside its record: many small changes take time as well.
+// Per-row overhead, so that many small changes also count towards the limit.
 constexpr std::size_t kRowBytes = 32;
 
 // Calls `take(id, change, kv)` for each change from `from` to the end of revision `to`, until it returns
@@ -55,7 +55,7 @@ Event MakeEvent(RevisionId id, const schema::Change& change) {
           .previous = change.previous};
 }
 
-// A cursor may meet what was removed (WriteBatch::DeleteRange).
+// Uses a point read, because cursors may return range-deleted rows (WriteBatch::DeleteRange).
 absl::StatusOr<bool> IsStored(const View& view, RevisionId id) {
   if (Sabotaged("hash-range-deleted-records")) return true;
   CAIRN_ASSIGN_OR_RETURN(const auto row,
@@ -76,7 +76,7 @@ absl::StatusOr<HistoryChunk> ReadHistoryOf(const View& view, RevisionId from, co
   if (from.main < view.compacted()) return errors::Compacted();
   HistoryChunk chunk{.next = {.main = Next(view.current())}};
   std::shared_ptr<RevisionEvents> open;  // The last of `chunk.revisions`, still growing.
-  std::optional<Revision> revision;      // The one looked at.
+  std::optional<Revision> revision;      // The revision being scanned.
   std::size_t revisions = 0;
   std::size_t bytes = 0;
   std::size_t revision_bytes = 0;
@@ -116,8 +116,8 @@ absl::StatusOr<Reader::Hash> HashHistory(const View& view, Revision revision) {
   CAIRN_ASSIGN_OR_RETURN(const schema::Compaction physical,
                          schema::ReadMeta(view.kv(), schema::kCompactionRow, schema::DecodeCompaction,
                                           schema::Compaction{}, view.snapshot()));
-  // What the mark has made dead may still be there: members remove it at their own pace, and the hash must
-  // not show it. Once this member has removed everything, what is there is what counts.
+  // Members remove dead records at their own pace, so the hash must exclude them. Once the removal is
+  // complete, every stored record counts.
   const bool all_removed = physical.done == compacted;
   std::uint32_t hash = 0;
   CAIRN_RETURN_IF_ERROR(ForEachChange(

@@ -7,11 +7,11 @@
 
 namespace cairn::kv {
 
-// Reader::ReadHistory() on one view.
+// Implements Reader::ReadHistory() on a view.
 absl::StatusOr<HistoryChunk> ReadHistoryOf(const View& view, RevisionId from, const KeyRange* range,
                                            const HistoryLimits& limits);
 
-// Reader::HashKv() on one view.
+// Implements Reader::HashKv() on a view.
 absl::StatusOr<Reader::Hash> HashHistory(const View& view, Revision revision);
 
 }  // namespace cairn::kv

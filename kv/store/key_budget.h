@@ -8,13 +8,13 @@
 
 namespace cairn::kv {
 
-// How many more keys one request may look at. A key counts each time a walk comes to it, in the answer or
-// not: deleted ones, those made later than the moment asked for and those a filter passes over cost as much.
-// Nothing is left from the moment on at which any thread sets `abandoned`. Else: one thread.
+// Limits the number of keys that one request may scan. Every visit counts, including tombstones, keys newer
+// than the read revision and filtered keys. Any thread may set `cancelled` to exhaust the budget; otherwise
+// not thread-safe.
 class KeyBudget {
  public:
   static constexpr std::uint64_t kUnlimited = std::numeric_limits<std::uint64_t>::max();
-  // Looking at a value costs as much as one key more for each of these.
+  // Reading this many value bytes costs as much as one key.
   static constexpr std::size_t kBytesOfAKey = 4 << 10;
 
   // `abandoned` may be null.
@@ -22,19 +22,19 @@ class KeyBudget {
       : left_(keys), abandoned_(abandoned) {}
   static KeyBudget Unlimited() { return KeyBudget(kUnlimited); }
 
-  // False if there is none left.
+  // Consumes one key. Returns false if the budget is exhausted.
   bool MaybeTakeOne() {
     if (left_ == 0 || IsAbandoned()) return false;
     if (left_ != kUnlimited) --left_;
     return true;
   }
 
-  // Takes so many, or what is left.
+  // Consumes up to `keys`.
   void Charge(std::uint64_t keys) {
     if (left_ != kUnlimited) left_ -= std::min(left_, keys);
   }
 
-  // From now on so many, whatever was left.
+  // Replaces the remaining budget.
   void Refill(std::uint64_t keys) { left_ = keys; }
 
   [[nodiscard]] bool IsAbandoned() const {

@@ -9,7 +9,7 @@
 namespace cairn::kv {
 namespace {
 
-// What stands before each row in its block.
+// The header of each row in a block.
 struct RecordHead {
   std::int64_t main;
   std::uint32_t sub;
@@ -17,8 +17,8 @@ struct RecordHead {
 };
 constexpr std::size_t kAlignment = 8;
 
-// Where a row is: the number of its block (40 bits, from 1 on; 0: nowhere), its offset there in units of
-// kAlignment (17 bits), and 7 bits of its id, which tell most others without looking.
+// A slot holds the block number (40 bits; 0 means empty), the offset in units of kAlignment (17 bits), and a
+// tag of the ID (7 bits) that rules out most other rows without reading them.
 constexpr int kTagBits = 7;
 constexpr int kOffsetBits = 17;
 constexpr std::size_t kMaxBlock = kAlignment << kOffsetBits;
@@ -33,8 +33,7 @@ constexpr std::size_t OffsetOf(std::uint64_t place) {
 }
 constexpr std::uint64_t TagOf(std::uint64_t place) { return place & ((1 << kTagBits) - 1); }
 
-// A row has one of so many neighbouring places. Rows written one after the other share them, and with them a
-// line of the processor's cache: they are often read together, too.
+// Set associativity. Consecutive rows, which are often read together, share a set and thus a cache line.
 constexpr std::size_t kWays = 4;
 
 struct Wanted {
@@ -62,7 +61,7 @@ RecordCache::RecordCache(std::size_t bytes)
 
 const char* RecordCache::Contents::RowAt(const std::atomic<std::uint64_t>& place, std::uint64_t tag) const {
   const std::uint64_t at = place.load(std::memory_order_acquire);
-  // A smaller number wraps around, so this is one comparison for blocks that are gone and for those to come.
+  // Unsigned wraparound lets one comparison exclude both older and newer blocks.
   if (TagOf(at) != tag || BlockOf(at) - first_block_ >= blocks_.size()) return nullptr;
   return blocks_[BlockOf(at) - first_block_].get() + OffsetOf(at);
 }
@@ -134,7 +133,7 @@ void RecordCache::Insert(RevisionId id, std::string_view row) {
     return BlockOf(place.load(std::memory_order_relaxed));
   };
   const std::uint64_t last_block = newest_->first_block_ + newest_->blocks_.size() - 1;
-  // Readers that see the place see the row.
+  // Release: a reader that sees the slot also sees the row.
   std::ranges::min_element(mine, {}, block)
       ->store(Place(last_block, used_, wanted.tag), std::memory_order_release);
   used_ += needed;

@@ -14,34 +14,32 @@
 
 namespace cairn::kv {
 
-// Rows of `revisions` by their ids: what was written or read last, the oldest goes first. RocksDB takes one
-// to two microseconds for each that it has in memory; Contents::Find() is a few cache misses and takes no
-// lock.
+// A FIFO cache of recently written or read rows of `revisions`. A lookup is lock-free and costs a few CPU
+// cache misses, against one to two microseconds in RocksDB's memory.
 //
-// A row never changes while its generation lasts, so nothing here can be out of date, and anything may be
-// missing. Thread-safe.
+// Rows are immutable within a generation, so entries are never stale. Thread-safe.
 class RecordCache {
  public:
-  // A row up to this size is kept.
+  // Larger rows are not cached.
   static constexpr std::size_t kMaxRow = 4 << 10;
 
-  // Takes about `bytes` of memory, none before the first row, and what Contents of before still hold.
+  // Uses about `bytes` of memory, allocated lazily, plus any blocks pinned by older Contents.
   explicit RecordCache(std::size_t bytes);
 
-  // The rows that are here now, and some that come later. They stay as long as this does.
+  // Pins the currently cached rows. It may also see rows inserted later.
   class Contents {
    public:
-    // Empty if it is not here: no row is empty.
+    // Returns empty on a miss; no row is empty.
     [[nodiscard]] std::string_view Find(RevisionId id) const;
-    // Who wants many rows calls the first for all of them, then the second, then Find(): so the processor
-    // waits for memory twice, not twice for each.
+    // For a batch, call PrefetchSlot() for all rows, then PrefetchRow(), then Find(), so that the CPU cache
+    // misses overlap.
     void PrefetchPlace(RevisionId id) const;
     void PrefetchRow(RevisionId id) const;
 
    private:
     friend class RecordCache;
 
-    // Null if the place has another tag, or its block is not among ours.
+    // Null if the slot has another tag or its block is not in `blocks_`.
     [[nodiscard]] const char* RowAt(const std::atomic<std::uint64_t>& place, std::uint64_t tag) const;
 
     std::shared_ptr<std::vector<std::atomic<std::uint64_t>>> places_;
@@ -62,7 +60,7 @@ class RecordCache {
 
   absl::Mutex inserting_ ABSL_ACQUIRED_BEFORE(mu_);
   std::shared_ptr<const Contents> newest_ ABSL_GUARDED_BY(inserting_);  // `contents_`, without a second lock.
-  std::size_t used_ ABSL_GUARDED_BY(inserting_) = 0;                    // Bytes of the newest block.
+  std::size_t used_ ABSL_GUARDED_BY(inserting_) = 0;                    // Bytes used in the newest block.
 
   mutable absl::Mutex mu_;
   std::shared_ptr<const Contents> contents_ ABSL_GUARDED_BY(mu_);  // Changed with inserting_ held.

@@ -32,7 +32,7 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Open(StoreHome& home, std::unique_
                          Generation::Open(std::move(opened), sized, &bootstrap));
   store->Adopt(std::move(generation));
   store->FreezeIndex(Freeze::kIfFull);
-  store->StartCompaction();  // Goes on where an earlier life was interrupted.
+  store->StartCompaction();  // Resumes an interrupted compaction.
   return store;
 }
 
@@ -41,9 +41,9 @@ Store::~Store() {
   GiveUpWaiting(absl::CancelledError("the store was closed"));
 }
 
-// What was just opened is what is on stable storage.
+// A newly opened generation is durable, so this also resets `flushed_`.
 void Store::Adopt(std::shared_ptr<Generation> generation) {
-  // Weakly: readers may hold on to the generation longer than there is a worker.
+  // A weak pointer, because readers may hold the generation after the worker is gone.
   generation->CloseElsewhere([worker = std::weak_ptr<Worker>(worker_)](absl::AnyInvocable<void()> close) {
     const std::shared_ptr<Worker> alive = worker.lock();
     if (alive != nullptr) alive->Post(Worker::Urgency::kWhenIdle, std::move(close));
@@ -72,11 +72,11 @@ void Store::FreezeIndex(Freeze when) {
   generation->ResetTail();
   worker_->Post(Worker::Urgency::kSoon, [this, generation] {
     if (generation->retired()) return;
-    // Not after a failure: the oldest table would be one that is written in part.
+    // Skipped after a failure, since the oldest table may be partly written.
     absl::Status status = background_status();
     if (status.ok()) status = WriteOldestBehind(generation->index(), generation->kv());
     Report(status);
-    // The applier may wait for room; it finds the error before it applies anything more.
+    // Wakes the applier if it is blocked; it sees the error before its next Apply().
     if (!status.ok()) generation->index().GiveUpWriting();
   });
 }
@@ -84,7 +84,7 @@ void Store::FreezeIndex(Freeze when) {
 void Store::StartCompaction() {
   const std::shared_ptr<Generation> generation = this->generation();
   if (generation->compacted() == kNeverCompacted) return;
-  // History is removed from the index family, so what is dead must have got there.
+  // The compactor deletes rows of the on-disk index, so dead versions must be written there first.
   FreezeIndex(Freeze::kAnyway);
   PostCompaction(generation);
 }
@@ -120,8 +120,7 @@ void Store::ForgetIncoming(raft::Index applied) {
 }
 
 absl::Status Store::Flush(Generation& generation) {
-  const raft::EntryId applied =
-      generation.state().applied;  // Published after it was written: the flush has it.
+  const raft::EntryId applied = generation.state().applied;  // Published, so the flush covers it.
   if (!Sabotaged("say-flushed-before-the-flush")) CAIRN_RETURN_IF_ERROR(generation.kv().FlushAll());
   absl::MutexLock lock(&mu_);
   if (generation_.get() == &generation && applied.index > flushed_.index) flushed_ = applied;
@@ -142,13 +141,13 @@ void Store::WhenCompacted(Revision revision, absl::AnyInvocable<void(absl::Statu
     return given_up_;
   }();
   if (!given_up.ok()) return std::move(done)(given_up);
-  // Read after the waiter is in the list: a step that ends in between tells it.
+  // Checks again, in case a step finished before the waiter was registered.
   TellWaiters(generation->compactor().done());
 }
 
 absl::Status Store::Defragment() {
   const std::shared_ptr<Generation> generation = this->generation();
-  // What was written and deleted since the last flush is gone with this one.
+  // Includes the memtables in the compaction.
   const absl::Status flushed = Flush(*generation);
   Report(flushed);
   CAIRN_RETURN_IF_ERROR(flushed);
@@ -156,7 +155,7 @@ absl::Status Store::Defragment() {
 }
 
 void Store::GiveUpWaiting(const absl::Status& error) {
-  CAIRN_ASSERT(!error.ok(), "gave up waiting without an error");
+  CAIRN_ASSERT(!error.ok(), "waiters cancelled without an error");
   stop_defragmenting_.store(true);
   std::vector<Waiter> told;
   {
@@ -185,7 +184,7 @@ void Store::Report(const absl::Status& status) {
     absl::MutexLock lock(&mu_);
     background_status_.Update(status);
   }
-  // Nothing is removed any more: not after a step that failed, and not without the write-behind before it.
+  // Compaction cannot proceed after a failed step or write-behind.
   GiveUpWaiting(status);
 }
 

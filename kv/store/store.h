@@ -25,8 +25,8 @@ namespace cairn::kv {
 
 enum class Freeze : std::uint8_t { kIfFull, kAnyway };
 
-// The current generation of the store and the background work on it. Thread-safe except where a call is said
-// to be the applier's. Outlives everything that reads.
+// Owns the current generation and schedules its background work. Thread-safe except for methods marked
+// "Applier only". Must outlive all readers.
 class Store {
  public:
   static absl::StatusOr<std::unique_ptr<Store>> Open(StoreHome& home, std::unique_ptr<Worker> worker,
@@ -38,14 +38,14 @@ class Store {
   [[nodiscard]] std::shared_ptr<Generation> generation() const;
   [[nodiscard]] Reader& reader() { return *reader_; }
 
-  // The applier, when every change in the key index is written: freezes it and has it written behind; waits
-  // if too much waits already. Also in the middle of a request, whose first changes then get into the index
-  // family above the published revision; the watermark stays below them.
+  // Freezes the active key table and schedules its write-behind; blocks if too many tables are frozen. If
+  // called during a request, versions above the published revision reach `index`, and the watermark stays
+  // below them. Applier only. REQUIRES: all changes in the table are written.
   void FreezeIndex(Freeze when);
-  // The applier: the compacted revision has moved.
+  // Call after the compact revision has advanced. Applier only.
   void StartCompaction();
 
-  // Makes what has been published durable, in the background.
+  // Makes the published state durable, in the background.
   void StartFlush();
   [[nodiscard]] raft::EntryId flushed() const;
 
@@ -56,15 +56,15 @@ class Store {
   // As KvDatabase::Defragment().
   absl::Status Defragment();
 
-  // Anything the background work failed at; fatal for the node.
+  // The first error of the background work. It is fatal for the member.
   [[nodiscard]] absl::Status background_status() const;
 
   absl::StatusOr<std::unique_ptr<raft::SnapshotSource>> OpenSnapshot();
-  // The same for whoever wants the files and not to be a member.
+  // Returns a checkpoint, for backups.
   absl::StatusOr<std::unique_ptr<StoreImage>> MakeImage() { return home_.MakeImage(generation()->store()); }
   absl::StatusOr<std::unique_ptr<raft::SnapshotSink>> ReceiveSnapshot(const raft::SnapshotMeta& meta,
                                                                       std::string_view manifest);
-  // The applier. Durable when OK is returned; on an error the old state stands.
+  // Replaces the state with the snapshot, durably. On error the old state stays in use. Applier only.
   absl::Status Install(std::unique_ptr<raft::SnapshotSink> sink);
 
   // Ends the background work and flushes.
@@ -80,7 +80,7 @@ class Store {
   void TellWaiters(Revision done);
   void Report(const absl::Status& status);
   absl::Status Flush(Generation& generation);
-  // What a broken transfer left is of no use once the state has passed it by itself.
+  // Removes the files of an interrupted transfer once the applied state has passed it.
   void ForgetIncoming(raft::Index applied);
 
   StoreHome& home_;
@@ -90,12 +90,12 @@ class Store {
   std::shared_ptr<Generation> generation_ ABSL_GUARDED_BY(mu_);
   raft::EntryId flushed_ ABSL_GUARDED_BY(mu_);
   absl::Status background_status_ ABSL_GUARDED_BY(mu_);
-  std::vector<Waiter> waiters_ ABSL_GUARDED_BY(mu_);  // Invariant: empty if given_up_ is an error.
-  absl::Status given_up_ ABSL_GUARDED_BY(mu_);  // What whoever comes to wait is told at once; OK: nothing.
+  std::vector<Waiter> waiters_ ABSL_GUARDED_BY(mu_);  // Invariant: empty unless `cancel_status_` is OK.
+  absl::Status given_up_ ABSL_GUARDED_BY(mu_);        // If not OK, new waiters fail with it.
   std::atomic<bool> stop_defragmenting_{false};
   std::weak_ptr<const void> receiving_ ABSL_GUARDED_BY(mu_);  // Held by the sink, if there is one.
-  bool forgetting_ ABSL_GUARDED_BY(mu_) = false;              // A new sink waits until this is over.
-  std::shared_ptr<Worker> worker_;                            // Last: its tasks use the others.
+  bool forgetting_ ABSL_GUARDED_BY(mu_) = false;              // Blocks new sinks.
+  std::shared_ptr<Worker> worker_;                            // Last: its tasks use the other fields.
 };
 
 }  // namespace cairn::kv

@@ -24,8 +24,7 @@ constexpr std::uint32_t kSucceeded = 2;
 constexpr std::uint32_t kResponses = 3;
 constexpr std::uint32_t kResponseRange = 1;
 
-// Cluster time has moved on since the entry that told it, by a millisecond at least: a lease that was granted
-// just now has no longer all of its time.
+// At least a millisecond has passed since `time`, so even a new lease has less than its full TTL.
 std::int64_t RemainingSeconds(const Lease& lease, ClusterTime time) {
   if (lease.deadline <= time) return 0;
   return static_cast<std::int64_t>((lease.deadline.value() - time.value() - 1) / 1000);
@@ -49,7 +48,7 @@ absl::StatusOr<ReadAnswer> StoreReader::Range(const etcdserverpb::RangeRequest& 
   AnswerShare uncounted;
   MessageWriter out(generation->options().pin_bytes);
   CAIRN_ASSIGN_OR_RETURN(const View view, View::Take(generation, limits.in_memory));
-  // A negative revision means now, in a Range of its own.
+  // Outside a transaction, a negative revision means the current one.
   CAIRN_RETURN_IF_ERROR(CheckReadable(Revision{std::max<std::int64_t>(request.revision(), 0)}, view.current(),
                                       view.compacted()));
   CAIRN_RETURN_IF_ERROR(AppendRange(view, request, schema::EndOf(view.current()),
@@ -105,7 +104,7 @@ absl::StatusOr<HistoryChunk> StoreReader::ReadHistory(RevisionId from, const Key
 
 absl::StatusOr<std::optional<Payload>> StoreReader::RecordBefore(Revision revision, RevisionId replaced) {
   const std::shared_ptr<Generation> generation = generation_();
-  // No view: a record never changes, it is there or it is not.
+  // Records are immutable, so no view is needed.
   CAIRN_ASSIGN_OR_RETURN(const auto pinned,
                          generation->kv().Get(Family::kRevisions, schema::RevisionKey(replaced)));
   if (pinned == nullptr) return std::nullopt;
@@ -148,7 +147,7 @@ Reader::Sizes StoreReader::sizes() const {
   const std::shared_ptr<Generation> generation = generation_();
   const std::uint64_t disk = generation->kv().bytes_on_disk();
   const std::uint64_t allocated = std::max<std::uint64_t>(disk + generation->kv().unflushed_bytes(), 1);
-  // What RocksDB has not compacted yet is not told apart from what is in use; this could be narrower.
+  // `in_use` is an upper bound: it includes garbage that RocksDB has not compacted yet.
   return {.allocated = allocated,
           .in_use = allocated,
           .keys = static_cast<std::uint64_t>(generation->state().live_keys),

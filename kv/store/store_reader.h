@@ -10,7 +10,7 @@
 
 namespace cairn::kv {
 
-// Reader on the generation that is current when a call begins.
+// Implements Reader on the generation that is current when a call begins.
 class StoreReader final : public Reader {
  public:
   StoreReader(std::function<std::shared_ptr<Generation>()> generation, std::size_t sort_bytes)
@@ -35,7 +35,7 @@ class StoreReader final : public Reader {
 
  private:
   std::function<std::shared_ptr<Generation>()> generation_;
-  const std::shared_ptr<SortMemory> sort_memory_;  // And cursors'.
+  const std::shared_ptr<SortMemory> sort_memory_;  // Shared with cursors.
 };
 
 }  // namespace cairn::kv

@@ -23,7 +23,7 @@ StoreOptions WithTinySizes(StoreOptions options, std::size_t table_kib) {
 }
 
 absl::StatusOr<StoreOptions> WithSizesFromEnvironment(const StoreOptions& options) {
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): nobody changes the environment.
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): the environment is never modified.
   const char* const text = std::getenv("CAIRN_TEST_TABLE_KIB");
   if (text == nullptr) return options;
   std::size_t kib = 0;

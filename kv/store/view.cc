@@ -13,7 +13,7 @@ Bytes FoundRecord::Share(std::shared_ptr<Generation> generation) && {
   const std::string_view view = change_.record;
   if (pinned_ == nullptr)
     return owner_ != nullptr ? Bytes{.owner = owner_, .view = view} : Bytes::Own(std::string(view));
-  // The pinned value goes before the generation, whose store it points into.
+  // `pinned` points into the generation's store and must be destroyed first.
   struct Owner {
     std::shared_ptr<Generation> generation;
     std::unique_ptr<PinnedValue> pinned;
@@ -26,12 +26,12 @@ absl::StatusOr<View> View::Take(const std::shared_ptr<Generation>& generation, b
     const Revision current = generation->current();
     View view(generation, current);
     view.snapshot_ = in_memory ? view.kv().NewSnapshotInMemory() : view.kv().NewSnapshot();
-    // After the snapshot: history is removed only once the mark that allows it is published, so whatever the
-    // snapshot misses is below this mark.
+    // Read after the snapshot. History is removed only after its compact revision is published, so anything
+    // missing from the snapshot is below this one.
     view.compacted_ = generation->compacted();
     view.records_ = generation->records().Look();
     if (view.compacted_ <= current) return view;
-    // The snapshot is younger than the pinned revision, and a compaction has passed it in between.
+    // A compaction passed the revision before the snapshot was taken; retry.
     CAIRN_PROBE("view_overtaken_by_compaction");
   }
 }
@@ -44,7 +44,7 @@ View View::OfWriter(std::shared_ptr<Generation> generation, const std::vector<Ev
 }
 
 absl::StatusOr<std::optional<VersionInfo>> View::Lookup(std::string_view key, RevisionId at) const {
-  // Newest table first: what a table has is newer than anything in the tables after it and in the family.
+  // Each table's versions are newer than those in the following tables and on disk.
   std::optional<VersionInfo> found;
   for (const auto& table : tables_->unwritten) {
     found = table->Newest(key, at);
@@ -78,7 +78,7 @@ void View::LookAhead(std::vector<std::string_view> keys) {
   for (const auto& frozen : std::span(tables_->unwritten).subspan(1)) frozen->Sift(keys);
   if (tables_->popular != nullptr) tables_->popular->Sift(keys);
   if (keys.size() > 1) ahead_ = ReadAhead(keys).value_or(RowsAhead{});
-  growing.PrefetchPlaces(fresh);  // Last: reading pushes much out of the processor's cache.
+  growing.PrefetchPlaces(fresh);  // Last, because the reads evict CPU cache lines.
 }
 
 absl::StatusOr<View::RowsAhead> View::ReadAhead(std::span<const std::string_view> keys) const {
@@ -88,8 +88,8 @@ absl::StatusOr<View::RowsAhead> View::ReadAhead(std::span<const std::string_view
   std::ranges::sort(ahead.rows);
   const auto repeated = std::ranges::unique(ahead.rows);
   ahead.rows.erase(repeated.begin(), repeated.end());
-  // Most of these keys are about to be in the growing table, so their blocks are not wanted again. No value
-  // is left out for its size: they have some dozen bytes.
+  // These keys are about to enter the active table, so their blocks need no caching. The values are too small
+  // to reach MultiGet()'s size limit.
   CAIRN_ASSIGN_OR_RETURN(const auto values,
                          kv().GetAll(Family::kIndex, ahead.rows, snapshot(), CacheUse::kPassBy));
   ahead.latest.resize(values.size());
@@ -134,7 +134,7 @@ absl::StatusOr<FoundRecord> View::RecordOf(const VersionInfo& info) const {
 absl::StatusOr<std::vector<std::optional<FoundRecord>>> View::RecordsOf(
     std::span<const VersionInfo> infos) const {
   std::vector<std::optional<FoundRecord>> found(infos.size());
-  if (pending_ != nullptr) return found;  // Some may not be in the store yet.
+  if (pending_ != nullptr) return found;  // Some records may still be in the open batch.
   for (const VersionInfo& info : infos) records_->PrefetchPlace(info.id);
   for (const VersionInfo& info : infos) records_->PrefetchRow(info.id);
   std::vector<std::size_t> missing;

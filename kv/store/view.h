@@ -17,23 +17,22 @@
 
 namespace cairn::kv {
 
-// A record as it was found: in the store's own memory, in that of the batch that is being made, or in the
-// cache. Must not outlive the view that found it.
+// A record pinned in the engine, the open batch or the record cache. Must not outlive its view.
 class FoundRecord {
  public:
   // REQUIRES: `pinned` holds a decodable change.
   FoundRecord(std::unique_ptr<PinnedValue> pinned, schema::Change change)
       : pinned_(std::move(pinned)), change_(change) {}
-  // What the view keeps.
+  // For a record that the view keeps alive.
   explicit FoundRecord(schema::Change change) : change_(change) {}
   FoundRecord(std::shared_ptr<const void> owner, schema::Change change)
       : owner_(std::move(owner)), change_(change) {}
 
-  // Until this object goes.
+  // Valid for this object's lifetime.
   [[nodiscard]] const schema::Change& change() const { return change_; }
   [[nodiscard]] std::string_view bytes() const { return change_.record; }
-  // The record's bytes with their owner, for an answer that outlives this object. `generation` is the one the
-  // record came from.
+  // Returns the record with shared ownership, for a response that outlives this object. `generation` must be
+  // the record's source.
   [[nodiscard]] Bytes Share(std::shared_ptr<Generation> generation) &&;
 
  private:
@@ -42,21 +41,20 @@ class FoundRecord {
   schema::Change change_;
 };
 
-// The state after one revision, and the history before it: nothing that happens afterwards shows, and nothing
-// visible here is removed. A view pins its revision, takes the tables of the key index, then a snapshot of
-// the store, then reads the compacted revision: in any other order a compaction or a write-behind between two
-// steps could take something away.
+// A consistent read view of one revision and its history. It takes, in order: the revision, the key tables,
+// an engine snapshot and the compact revision. In any other order, a concurrent compaction or write-behind
+// could remove data that it needs.
 //
-// Thread-safe for reading. Holds its generation. Short-lived: it keeps RocksDB from dropping old versions.
+// Thread-safe for reading. Keeps its generation alive. Should be short-lived, because it stops RocksDB from
+// dropping old versions.
 class View {
  public:
-  // `in_memory`: reads through it end with errors::TooMuchForNow() instead of waiting for the disk.
+  // With `in_memory`, reads fail with errors::WouldBlock() instead of waiting for the disk.
   static absl::StatusOr<View> Take(const std::shared_ptr<Generation>& generation, bool in_memory = false);
 
-  // What the applier reads through: the state now, including the changes of the batch that is being made
-  // (`pending`, ascending; outlives the view). Without a snapshot, since only the applier moves this state;
-  // the removal of history and the write-behind, which go on beside, take nothing away that is newer than the
-  // compacted revision. Its current() and compacted() mean nothing: the writer knows them.
+  // The applier's view: the latest state plus the open batch (`pending`, ascending; must outlive the view).
+  // It needs no snapshot, because only the applier changes the state and background work removes nothing
+  // newer than the compact revision. Its current() and compacted() are meaningless; use the writer's.
   static View OfWriter(std::shared_ptr<Generation> generation, const std::vector<Event>& pending);
 
   [[nodiscard]] Revision current() const { return current_; }
@@ -64,25 +62,24 @@ class View {
   [[nodiscard]] const std::shared_ptr<Generation>& generation() const { return generation_; }
   [[nodiscard]] const std::shared_ptr<const KeyIndex::Tables>& tables() const { return tables_; }
   [[nodiscard]] const KvSnapshot* snapshot() const { return snapshot_.get(); }
-  // For whoever keeps the view while nothing is read: the records in memory are let go, and looked at anew
-  // before it is read through again. REQUIRES: no record that was found through it is left.
+  // An idle view may unpin the record cache, and must pin it again before the next read. REQUIRES: no
+  // FoundRecord of this view exists.
   void LetGoOfRecords() { records_ = nullptr; }
   void LookAtRecords() { records_ = generation_->records().Look(); }
   [[nodiscard]] OrderedKv& kv() const { return generation_->kv(); }
 
-  // The newest version of `key` at or below `at`; nothing if the key was not alive then.
+  // Returns the newest version of `key` at or below `at`, or nullopt if the key did not exist then.
   [[nodiscard]] absl::StatusOr<std::optional<VersionInfo>> Lookup(std::string_view key, RevisionId at) const;
 
-  // Makes it cheaper to look up these keys next, some dozen, and to give them new versions. Changes no
-  // answer: an error is left for Lookup() to meet. The one call that is not thread-safe.
+  // Speeds up the next lookups and inserts of a few dozen keys. Errors are left for Lookup() to report. Not
+  // thread-safe.
   void LookAhead(std::vector<std::string_view> keys);
 
-  // The change `id`; nothing if it is not there (any more).
+  // Returns the record of change `id`, or nullopt if it is not stored.
   [[nodiscard]] absl::StatusOr<std::optional<FoundRecord>> Record(RevisionId id) const;
-  // The same where the index says that it is there: data loss if it is not.
+  // Returns the record of an index entry, or DataLoss if it is missing.
   [[nodiscard]] absl::StatusOr<FoundRecord> RecordOf(const VersionInfo& info) const;
-  // Of several, in their order; cheaper than one by one. Some may be left out where others are large: to be
-  // asked for alone.
+  // A batched RecordOf(). It may skip records after large ones; read those individually.
   [[nodiscard]] absl::StatusOr<std::vector<std::optional<FoundRecord>>> RecordsOf(
       std::span<const VersionInfo> infos) const;
 
@@ -94,19 +91,19 @@ class View {
                                                                           RevisionId at) const;
   [[nodiscard]] absl::StatusOr<std::optional<VersionInfo>> Latest(std::string_view key) const;
 
-  // Some rows of `index`, read after the tables were taken: whatever has changed them since is in those.
+  // Rows of `index` that were read after taking the tables, so any later change to them is in `tables_`.
   struct RowsAhead {
     std::vector<std::string> rows;                   // Ascending.
-    std::vector<std::optional<VersionInfo>> latest;  // One for each.
+    std::vector<std::optional<VersionInfo>> latest;  // Parallel to `rows`.
   };
   [[nodiscard]] absl::StatusOr<RowsAhead> ReadAhead(std::span<const std::string_view> keys) const;
 
-  // In the order in which they are taken; destroyed in the opposite one.
+  // Declared in acquisition order, so that they are released in reverse.
   std::shared_ptr<Generation> generation_;
   std::shared_ptr<const KeyIndex::Tables> tables_;
   std::unique_ptr<KvSnapshot> snapshot_;  // Null in the writer's view.
   std::shared_ptr<const RecordCache::Contents>
-      records_;  // The same: it lasts for long, and would keep old blocks.
+      records_;  // Null in the writer's view, which is long-lived and would pin old blocks.
   Revision current_;
   Revision compacted_ = kNeverCompacted;
   const std::vector<Event>* pending_ = nullptr;

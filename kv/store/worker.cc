@@ -28,7 +28,7 @@ class ThreadWorker final : public Worker {
       stopped_ = true;
     }
     if (thread_.joinable()) thread_.join();
-    // Dropped here and not by the thread: a task may own what must not die before the thread has ended.
+    // Tasks are destroyed after the join, because they may own objects that must outlive the thread.
     std::deque<Task> dropped;
     absl::MutexLock lock(&mu_);
     dropped.swap(soon_);
@@ -47,7 +47,7 @@ class ThreadWorker final : public Worker {
         absl::MutexLock lock(&mu_);
         mu_.Await(absl::Condition(this, &ThreadWorker::AnyOrStopped));
         if (soon_.empty() && !stopped_) {
-          // The pause leaves disk and processor to the requests.
+          // The pause yields disk and CPU to requests.
           mu_.AwaitWithTimeout(absl::Condition(this, &ThreadWorker::SoonOrStopped), absl::FromChrono(pause_));
         }
         if (stopped_) return;
@@ -64,14 +64,14 @@ class ThreadWorker final : public Worker {
   std::deque<Task> soon_ ABSL_GUARDED_BY(mu_);
   std::deque<Task> idle_ ABSL_GUARDED_BY(mu_);
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;
-  std::thread thread_;  // Last: it uses the others.
+  std::thread thread_;  // Last: it uses the other fields.
 };
 
 class InlineWorker final : public Worker {
  public:
   void Post(Urgency urgency, Task task) override {
     queue_.Post(urgency, std::move(task));
-    if (running_) return;  // The call that runs the present task goes on with this one.
+    if (running_) return;  // The outer Post() will run the task.
     running_ = true;
     queue_.RunAll();
     running_ = false;

@@ -12,8 +12,8 @@
 
 namespace cairn::kv {
 
-// Where the store's background work runs, one task at a time and in order: writing the key index behind,
-// flushing, removing history. Post() is thread-safe, also from a task.
+// Runs the store's background tasks (write-behind, flush, compaction) one at a time, in order. Post() is
+// thread-safe and may be called from a task.
 class Worker {
  public:
   using Task = absl::AnyInvocable<void()>;
@@ -27,13 +27,13 @@ class Worker {
   virtual void Stop() = 0;
 };
 
-// A thread of its own, which `pause`s before each idle task.
+// Runs tasks on a dedicated thread, which sleeps for `pause` before each idle task.
 std::unique_ptr<Worker> MakeThreadWorker(std::chrono::milliseconds pause);
 
 // No thread: Post() runs the task, and those that it posts, before it returns. For simulation.
 std::unique_ptr<Worker> MakeInlineWorker();
 
-// No thread, and nothing runs until it is told to: for tests that stop in the middle. One thread.
+// Runs tasks only on request, for tests that stop between tasks. Not thread-safe.
 class ManualWorker final : public Worker {
  public:
   void Post(Urgency urgency, Task task) override;

@@ -21,7 +21,7 @@ void Include(KeyRange& within, std::string_view key) {
   if (key < within.begin) within.begin = key;
   if (key >= within.end) {
     within.end = key;
-    within.end.push_back('\0');  // The next key there may be.
+    within.end.push_back('\0');  // The smallest key above `key`.
   }
 }
 
@@ -159,7 +159,7 @@ void Writer::EndSession(SessionId id) {
 void Writer::Remember(SessionId id, std::uint64_t sequence, const schema::RememberedAnswer& answer) {
   in_one_batch_ = true;
   const Session* session = sessions().Find(id);
-  CAIRN_ASSERT(session != nullptr, "no session {} to remember an answer", id);
+  CAIRN_ASSERT(session != nullptr, "no session {} to cache a response for", id);
   for (const auto& [earlier, forgotten] : session->answers) {
     if (earlier > answer.answered) break;
     sum_added_ -= HashOfAnswer(id, earlier, forgotten);
@@ -188,7 +188,7 @@ std::uint64_t Writer::Change(std::string_view key, std::string value, std::size_
   }
   VersionInfo version = info;
   version.id = {.main = revision, .sub = open_->changes++};
-  // One checksum for the watchers, who hand the record on, and for the state digest.
+  // One checksum serves both the watch payload and the state digest.
   const std::uint64_t checksum = Checksum(std::string_view(value).substr(head));
   if (!info.deletion) version.hash = checksum;
   batch_->Put(Family::kRevisions, schema::RevisionKey(version.id), value);
@@ -215,7 +215,7 @@ Payload Writer::Retain(std::string value, std::size_t head, std::uint64_t checks
   return Payload::FromParts(std::move(owner), record, checksum);
 }
 
-// For the feed, as long as the revision is one that can be handed on in memory.
+// Keeps the event for the feed, until the revision exceeds `feed_bytes`.
 void Writer::Collect(Event event) {
   RevisionEvents& collected = *open_->events;
   if (!collected.complete) return Include(*collected.within, event.key);
@@ -233,11 +233,10 @@ absl::Status Writer::SplitIfLarge() {
   CAIRN_ASSERT(!in_one_batch_, "the entry after {} cannot be split any more", state_.applied.index);
   if (!full()) return absl::OkStatus();
   CAIRN_PROBE("writer_splits_a_request");
-  // The state row says where the entry before this one left off: after a crash the changes written here stand
-  // above the stored revision and are removed (Generation::RemoveUnfinished).
+  // The state row still names the previous entry. After a crash these changes lie above the stored revision,
+  // and Generation::RollBackPartialRequest() removes them.
   CAIRN_RETURN_IF_ERROR(WriteBatchOut());
-  // The batch may have begun with complete entries. Whatever is in the store of them is published now, not
-  // when a long request has come to its end.
+  // Publishes the batch's complete entries without waiting for the end of this request.
   Publish();
   if (options_.between_batches) {
     options_.between_batches();
@@ -314,7 +313,7 @@ absl::Status Writer::WriteBatchOut() {
   generation_->GrowTail(batch_->bytes());
   CAIRN_RETURN_IF_ERROR(generation_->kv().Write(*batch_));
   batch_->Clear();
-  pending_.clear();  // Found in the store from now on.
+  pending_.clear();  // The store has these records now.
   attached_in_batch_.clear();
   return absl::OkStatus();
 }
@@ -327,7 +326,7 @@ absl::Status Writer::Commit() {
 }
 
 void Writer::Publish() {
-  // The compacted revision first: who sees the new one refuses old reads a moment too early at worst.
+  // The compact revision goes first: at worst, a reader rejects an old revision slightly early.
   if (std::exchange(compacted_moved_, false)) {
     generation_->PublishCompacted(compacted_);
     visible_.compacted = compacted_;

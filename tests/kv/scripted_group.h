@@ -9,7 +9,7 @@
 
 namespace cairn::kv::test {
 
-// Keeps what is proposed until the test answers it. One thread.
+// A fake raft::Group that queues proposals until the test completes them. Not thread-safe.
 class ScriptedGroup : public raft::Group {
  public:
   void Propose(Payload command, raft::ProposeDone done) override {
@@ -29,7 +29,7 @@ class ScriptedGroup : public raft::Group {
   }
   void ChangeMembership(raft::MembershipChange /*change*/, raft::ProposeDone /*done*/) override {}
 
-  // Answers the oldest proposal.
+  // Completes the oldest proposal.
   void Answer(absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
     raft::ProposeDone done = std::move(proposals.front().second);
     proposals.pop_front();
@@ -37,7 +37,7 @@ class ScriptedGroup : public raft::Group {
   }
 
   bool leads = true;
-  int transfers = 0;  // How often leadership was to be handed over.
+  int transfers = 0;  // The number of leadership transfers requested.
   std::deque<std::pair<Payload, raft::ProposeDone>> proposals;
 };
 

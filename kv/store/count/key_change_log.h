@@ -27,7 +27,7 @@ class KeyChangeLog {
   // `delta`: 1 for a creation, -1 for a deletion. REQUIRES: `revision` is not published yet.
   void Append(Revision revision, std::string_view key, int delta);
 
-  // The position after the changes up to `revision`; nothing if the log does not reach back that far.
+  // The position after the changes up to `revision`; nullopt if the log does not reach back that far.
   [[nodiscard]] std::optional<std::int64_t> PositionAfter(Revision revision) const;
   [[nodiscard]] std::int64_t first_position() const;
 
@@ -42,7 +42,7 @@ class KeyChangeLog {
   void AddBlock(Revision revision, std::size_t key_bytes);
 
   const std::size_t max_bytes_;
-  Block* tail_ = nullptr;  // The appender's.
+  Block* tail_ = nullptr;  // Used only by the appending thread.
   mutable absl::Mutex mu_;
   std::deque<std::shared_ptr<Block>> blocks_ ABSL_GUARDED_BY(mu_);  // Shared with replays in progress.
   std::size_t bytes_ ABSL_GUARDED_BY(mu_) = 0;

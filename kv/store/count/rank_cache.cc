@@ -44,7 +44,7 @@ void RankCache::Insert(const KeySetId& id, RankTable table, const Match* source)
     evicted.splice(evicted.end(), entries_, std::prev(entries_.end()));
   }
   if (source == nullptr) return;
-  // The source goes next, unless a listing still uses it: one busy range must not evict all others.
+  // The source is evicted next unless it is used again, so that one busy range cannot evict all others.
   const auto old = std::ranges::find(entries_, source->table, &Entry::table);
   if (old != entries_.end()) entries_.splice(entries_.end(), entries_, old);
 }

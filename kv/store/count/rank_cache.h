@@ -17,8 +17,8 @@ namespace cairn::kv {
 
 // Identifies a set of live keys. Equality of either field is sufficient.
 struct KeySetId {
-  std::optional<Revision> revision;      // Nothing: not published, so it may still change.
-  std::optional<std::int64_t> position;  // In the KeyChangeLog. Nothing: older than the log.
+  std::optional<Revision> revision;      // Nullopt if unpublished, since it may still change.
+  std::optional<std::int64_t> position;  // In the KeyChangeLog; nullopt if older than the log.
 };
 
 // The rank tables of recently counted ranges, with LRU eviction. Thread-safe.
@@ -39,7 +39,7 @@ class RankCache {
   // The table that saves the most work, among those with a whole span in `range` that need no change before
   // `first_position`.
   std::optional<Match> Find(const KeyRange& range, const KeySetId& id, std::int64_t first_position);
-  // `source`: what `table` was derived from, or null.
+  // `source` is the match from which `table` was derived, or null.
   void Insert(const KeySetId& id, RankTable table, const Match* source);
 
   [[nodiscard]] std::size_t max_table_bytes() const { return max_bytes_ / 4; }

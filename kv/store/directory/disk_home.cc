@@ -24,7 +24,7 @@ constexpr const char* kStorePrefix = "store-";
 constexpr const char* kOutgoingPrefix = "outgoing-";
 constexpr const char* kDamagedStore = "damaged";
 
-// Whether RocksDB has made a store there: it writes its own CURRENT last.
+// RocksDB writes its own CURRENT last when it creates a store.
 bool HoldsStore(const std::string& directory) { return files::Size(directory + "/CURRENT").ok(); }
 
 // Empty if CURRENT is garbled: as a path, zeroes would name the directory itself.
@@ -37,8 +37,8 @@ std::string StoreNamedBy(const absl::StatusOr<std::string>& current) {
 
 bool IsTable(std::string_view name) { return name.ends_with(".sst"); }
 
-// What a copy consists of, tables first and in the order of their numbers: the old ones, which a later copy
-// has too, come first, so that a broken transfer finds much of itself in the next one.
+// Lists a checkpoint's files, oldest tables first. Later checkpoints share those, so an interrupted transfer
+// can reuse them.
 absl::StatusOr<std::vector<StoreImage::FileInfo>> ListFiles(const std::string& directory) {
   std::vector<StoreImage::FileInfo> files;
   std::error_code error;
@@ -151,7 +151,7 @@ absl::StatusOr<OpenedStore> DiskHome::OpenCurrent() {
     if (found.starts_with(kStorePrefix) && HoldsStore(entry.path().string())) unnamed = found;
   }
   if (error) return absl::InternalError(fmt::format("cannot list {}: {}", directory_, error.message()));
-  // Before anything is removed or made: whatever has gone wrong here, the data may still be there.
+  // These checks precede any change, because the data may still be recoverable.
   if (current.ok() && !std::filesystem::is_directory(directory_ + "/" + name, error)) {
     return absl::DataLossError(
         fmt::format("{}/{} names the store \"{}\", which is not there: put it back, or remove the member and "
@@ -165,7 +165,7 @@ absl::StatusOr<OpenedStore> DiskHome::OpenCurrent() {
         directory_, kCurrent, unnamed));
   }
   if (name.empty()) {
-    // A store without CURRENT was being made when its process died: nothing in it was ever acknowledged.
+    // A crash may have interrupted the creation of a store; it holds no acknowledged data.
     name = NewName(kStorePrefix);
     CAIRN_RETURN_IF_ERROR(files::MakeDirectory(directory_ + "/" + name));
     CAIRN_RETURN_IF_ERROR(PointTo(name));
@@ -219,7 +219,7 @@ void DiskHome::ForgetIncoming(absl::FunctionRef<bool(std::string_view position)>
   const absl::StatusOr<std::string> stored = files::ReadAll(incoming + "/" + IncomingFiles::kManifest);
   const absl::StatusOr<ImageManifest> manifest =
       stored.ok() ? ImageManifest::Decode(*stored) : stored.status();
-  // Without a manifest no transfer can go on with it.
+  // A transfer cannot resume without its manifest.
   if (!manifest.ok() || obsolete(manifest->position)) files::RemoveTree(incoming);
 }
 

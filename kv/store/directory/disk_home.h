@@ -13,25 +13,17 @@
 
 namespace cairn::kv {
 
-// A directory with RocksDB stores in it:
+// A StoreDirectory of RocksDB stores. Its layout is in docs/formats/store.md.
 //
-//   CURRENT          the name of the current store; replaced by a rename
-//   store-N/         a store
-//   damaged/         the store that the last repair replaced
-//   outgoing-N/      a copy that is being sent
-//   outgoing-sort-*  a temporary file (ScratchFile)
-//   incoming/        files of a snapshot that is being received, *.part the unfinished one
-//   incoming/images  the manifest they belong to
-//
-// What CURRENT does not name is removed when the home is opened, except incoming/, which a later transfer may
-// go on with until ForgetIncoming(). Data loss, and nothing is removed, if CURRENT names nothing while there
-// is something it should name. Thread-safe.
+// Opening removes temporary files and the stores that CURRENT does not name. incoming/ stays until
+// DiscardIncoming(), so that a transfer can resume. If a store exists but CURRENT names none, opening fails
+// with DataLoss and removes nothing. Thread-safe.
 class DiskHome final : public StoreHome, public IncomingTarget {
  public:
   DiskHome(std::string directory, const StoreOptions& options)
       : directory_(std::move(directory)), options_(options) {}
 
-  // The directory of the current store; changes nothing. Data loss if there is none.
+  // Returns the path of the current store, or DataLoss if there is none. Read-only.
   static absl::StatusOr<std::string> CurrentIn(const std::string& directory);
 
   absl::StatusOr<OpenedStore> OpenCurrent() override;
@@ -40,8 +32,8 @@ class DiskHome final : public StoreHome, public IncomingTarget {
 
   void ForgetIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) override;
 
-  // In place of OpenCurrent(), for a store that may not open: the next store received replaces it, and it
-  // is kept as damaged/. Not thread-safe.
+  // Replaces OpenCurrent() when the store may be unreadable. The next received store becomes current, and the
+  // old one is kept as damaged/. Not thread-safe.
   absl::Status OpenForRepair();
 
   [[nodiscard]] const std::string& directory() const override { return directory_; }

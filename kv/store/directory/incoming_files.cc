@@ -16,7 +16,7 @@ namespace {
 
 constexpr const char* kPart = ".part";
 
-// The last mark below `bytes`. A file that ends exactly at a mark may not have been synced there yet.
+// Strictly below: a file that ends exactly at a sync point may not have been synced yet.
 std::uint64_t MarkBelow(std::uint64_t bytes) {
   return bytes == 0 ? 0 : (bytes - 1) / IncomingFiles::kSyncBytes * IncomingFiles::kSyncBytes;
 }
@@ -43,14 +43,14 @@ absl::StatusOr<std::unique_ptr<IncomingStore>> IncomingFiles::Begin(IncomingTarg
   CAIRN_RETURN_IF_ERROR(incoming->KeepCommonFiles());
   CAIRN_RETURN_IF_ERROR(incoming->FindPosition());
   if (absl::Status room = incoming->CheckRoom(reserve_bytes); !room.ok()) {
-    files::RemoveTree(incoming->directory_);  // What has arrived takes the space that is missing.
+    files::RemoveTree(incoming->directory_);  // Frees the scarce space.
     return room;
   }
   CAIRN_RETURN_IF_ERROR(incoming->CompleteFiles());
   return incoming;
 }
 
-// Removes what does not belong to the image that is coming.
+// Removes the files that are not part of the new image.
 absl::Status IncomingFiles::KeepCommonFiles() {
   const absl::StatusOr<std::string> stored = files::ReadAll(directory_ + "/" + kManifest);
   if (stored.ok() && *stored == manifest_.Encode()) {
@@ -63,7 +63,7 @@ absl::Status IncomingFiles::KeepCommonFiles() {
     for (std::size_t i = 0; i < std::min(old->files.size(), manifest_.files.size()); ++i) {
       const StoreImage::FileInfo& a = old->files[i];
       const StoreImage::FileInfo& b = manifest_.files[i];
-      // A table's number is used once in a store's life: the same name is the same content.
+      // A store never reuses a table number, so equal names mean equal contents.
       if (a.name != b.name || a.size != b.size || !a.name.ends_with(".sst")) break;
       CAIRN_PROBE("snapshot_table_reused");
       kept.insert(a.name);
@@ -96,7 +96,7 @@ absl::Status IncomingFiles::CheckRoom(std::uint64_t reserve_bytes) const {
   bool fits = true;
   for (std::size_t i = next_.file; i < manifest_.files.size() && fits; ++i) {
     const std::uint64_t size = manifest_.files[i].size - (i == next_.file ? next_.offset : 0);
-    fits = size <= free - missing;  // In this order: a manifest may promise more than a sum can hold.
+    fits = size <= free - missing;  // Subtracts, because the sum of the manifest's sizes could overflow.
     if (fits) missing += size;
   }
   if (fits && reserve_bytes <= free - missing) return absl::OkStatus();
@@ -110,13 +110,13 @@ absl::Status IncomingFiles::SyncPart(std::uint64_t durable) {
   const std::string part = PathOf(next_.file) + kPart;
   absl::Status synced = files::Sync(part);
   if (synced.ok()) return synced;
-  // Nobody knows what of it reached the disk, and a later sync would not tell.
+  // After a failed sync the file's tail is unknown, and a second sync would not report the loss.
   next_.offset = durable;
   CAIRN_RETURN_IF_ERROR(files::Truncate(part, durable));
   return synced;
 }
 
-// Gives finished files their names; an empty file is finished before its first byte.
+// Renames complete files, including empty ones, to their final names.
 absl::Status IncomingFiles::CompleteFiles() {
   while (next_.file < manifest_.files.size() && next_.offset == manifest_.files[next_.file].size) {
     const std::string part = PathOf(next_.file) + kPart;
@@ -137,11 +137,11 @@ absl::Status IncomingFiles::Write(Position at, std::string_view bytes) {
   }
   const std::string part = PathOf(next_.file) + kPart;
   while (!bytes.empty()) {
-    // Never past a mark without a sync: what is below the last mark in a file's size is durable.
+    // Never writes past a sync point without syncing.
     const std::uint64_t room = kSyncBytes - next_.offset % kSyncBytes;
     const std::string_view piece = bytes.substr(0, room);
     if (absl::Status appended = files::Append(part, piece); !appended.ok()) {
-      CAIRN_RETURN_IF_ERROR(files::Truncate(part, next_.offset));  // A part of the piece may be there.
+      CAIRN_RETURN_IF_ERROR(files::Truncate(part, next_.offset));  // Undoes a partial write.
       return appended;
     }
     next_.offset += piece.size();
@@ -163,7 +163,7 @@ absl::StatusOr<OpenedStore> IncomingFiles::Open() {
   CAIRN_RETURN_IF_ERROR(files::Rename(directory_, path));
   const absl::Status synced = files::Sync(home_.directory());
   absl::StatusOr<OpenedStore> store = synced.ok() ? home_.OpenStore(opened_) : synced;
-  // Under this name no later attempt goes on with it, and there is one at every attempt.
+  // No transfer can resume from the renamed directory, so each attempt would leak one.
   if (!store.ok()) files::RemoveTree(path);
   return store;
 }

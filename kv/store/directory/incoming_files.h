@@ -21,18 +21,17 @@ class IncomingTarget {
   virtual absl::Status PointTo(const std::string& name) = 0;
 };
 
-// A snapshot arriving as files in a directory. Complete files carry their names; the one that grows ends in
-// ".part" and is synced at every kSyncBytes before it grows further, so that after a crash the last whole
-// multiple of it below the size can be trusted.
+// Receives a snapshot's files into a directory. The incomplete file has the suffix ".part" and is synced at
+// every multiple of kSyncBytes, so after a crash it is intact up to the last multiple below its size.
 class IncomingFiles final : public IncomingStore {
  public:
   static constexpr std::uint64_t kSyncBytes = 4 << 20;
-  static constexpr const char* kIncoming = "incoming";  // The directory in that of the home.
-  static constexpr const char* kManifest = "images";    // The manifest's file in it.
+  static constexpr const char* kIncoming = "incoming";  // Subdirectory of the store directory.
+  static constexpr const char* kManifest = "images";    // The manifest's file name.
 
-  // Goes on after an earlier attempt: with the same image where that ended, with another one of the same
-  // origin after the tables that are at the beginning of both. FailedPrecondition, and nothing is kept, if
-  // what is to come does not fit beside `reserve_bytes`.
+  // Starts or resumes a transfer. The same image resumes where it stopped; another image of the same origin
+  // reuses the common prefix of tables. If the rest would not leave `reserve_bytes` free, removes the
+  // received files and returns FailedPrecondition.
   static absl::StatusOr<std::unique_ptr<IncomingStore>> Begin(IncomingTarget& home,
                                                               const ImageManifest& manifest,
                                                               std::uint64_t reserve_bytes);
@@ -49,14 +48,14 @@ class IncomingFiles final : public IncomingStore {
   absl::Status FindPosition();
   absl::Status CheckRoom(std::uint64_t reserve_bytes) const;
   absl::Status CompleteFiles();
-  // Makes what has arrived of the present file durable; what is not goes.
+  // Syncs the incomplete file. On failure, truncates it to `durable` bytes.
   absl::Status SyncPart(std::uint64_t durable);
   [[nodiscard]] std::string PathOf(std::size_t file) const;
 
   IncomingTarget& home_;
   const ImageManifest manifest_;
   const std::string directory_;
-  Position next_;       // Invariant: below it everything is in the files, and durable up to the last mark.
+  Position next_;       // Invariant: earlier bytes are written, and durable up to the last sync point.
   std::string opened_;  // The name of the store, once opened.
 };
 

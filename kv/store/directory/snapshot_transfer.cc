@@ -42,7 +42,7 @@ class Sink final : public raft::SnapshotSink {
        std::shared_ptr<const void> held)
       : held_(std::move(held)), options_(options), meta_(std::move(meta)), incoming_(std::move(incoming)) {}
   ~Sink() override {
-    // Opened and then not wanted: opening has changed the files, they are no start for another transfer.
+    // Opened but never installed. Opening changed the files, so no transfer can resume from them.
     if (generation_ != nullptr) generation_->Retire();
   }
   Sink(const Sink&) = delete;
@@ -54,7 +54,7 @@ class Sink final : public raft::SnapshotSink {
 
   absl::Status Finish() override {
     CAIRN_ASSIGN_OR_RETURN(OpenedStore opened, incoming_->Open());
-    // What cannot be used goes, once it is closed: there would be one more at every attempt.
+    // An unusable store is removed after it is closed; otherwise each attempt would leak one.
     const std::function<void()> remove = opened.remove;
     absl::StatusOr<std::shared_ptr<Generation>> generation =
         Generation::Open(std::move(opened), options_, nullptr);
@@ -73,8 +73,7 @@ class Sink final : public raft::SnapshotSink {
 
   absl::StatusOr<std::shared_ptr<Generation>> MakeCurrent() {
     CAIRN_ASSERT(generation_ != nullptr, "a sink was installed before Finish()");
-    // Not ours to remove from here on: even after an error the home may name it, and after a crash would find
-    // neither it nor the one before.
+    // The destructor must not remove the store any more: CURRENT may name it even after an error.
     std::shared_ptr<Generation> generation = std::exchange(generation_, nullptr);
     CAIRN_RETURN_IF_ERROR(incoming_->MakeCurrent());
     return generation;

@@ -10,10 +10,10 @@
 #include "kv/store/options.h"
 #include "raft/replica/ports.h"
 
-// Snapshots as raft/replica/ports.h sees them, on the images of a StoreHome.
+// Implements Raft's snapshot source and sink (raft/replica/ports.h) on the images of a StoreDirectory.
 namespace cairn::kv {
 
-// What an image says of the state in it.
+// The metadata stored in an image.
 struct ImageState {
   schema::State state;
   Members members;
@@ -21,29 +21,27 @@ struct ImageState {
 };
 absl::StatusOr<ImageState> ReadImageState(StoreImage& image);
 
-// What names an image whose last applied entry is `applied`.
+// The manifest of an image whose last applied entry is `applied`.
 ImageManifest ManifestOf(const StoreImage& image, const raft::EntryId& applied);
 
-// An image of everything published so far; where it stands is read from the image itself.
+// Takes an image that includes all published entries. Its log position is read from the image itself.
 absl::StatusOr<std::unique_ptr<raft::SnapshotSource>> MakeSnapshotSource(
     StoreHome& home, const std::shared_ptr<Generation>& generation);
 
-// The sink holds `held` until it goes.
+// The sink keeps `held` alive.
 absl::StatusOr<std::unique_ptr<raft::SnapshotSink>> MakeSnapshotSink(StoreHome& home,
                                                                      const StoreOptions& options,
                                                                      const raft::SnapshotMeta& meta,
                                                                      std::string_view manifest,
                                                                      std::shared_ptr<const void> held);
 
-// Whether an image at this ImageManifest::position has nothing that a state at `applied` lacks.
+// Whether this ImageManifest::position is at or before `applied`.
 bool IsBehind(std::string_view position, raft::Index applied);
 
-// The store in a finished sink, from now on and after a crash the current one of its home. After an error
-// either store may be the current one after a crash, and both are kept.
+// Durably makes the sink's store current. After an error both stores are kept, and a restart may open either.
 // REQUIRES: the sink came from MakeSnapshotSink() and Finish() succeeded.
 absl::StatusOr<std::shared_ptr<Generation>> MakeCurrent(std::unique_ptr<raft::SnapshotSink> sink);
 
-// Where a generation stands, in Raft's words.
 raft::SnapshotMeta SnapshotMetaOf(const schema::State& state, const Members& members);
 
 }  // namespace cairn::kv

@@ -12,7 +12,7 @@
 namespace cairn::kv {
 namespace {
 
-// Where nothing says which of them count.
+// The fallback if the store cannot be opened to list its live tables.
 std::vector<std::string> AllTables(const std::string& directory) {
   std::vector<std::string> paths;
   std::error_code error;

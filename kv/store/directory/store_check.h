@@ -10,11 +10,11 @@ namespace cairn::kv {
 
 struct StoreCheck {
   std::size_t tables = 0;
-  std::vector<std::string> damage;  // A sentence each, with file and offset. Empty: all is whole.
+  std::vector<std::string> damage;  // One message per finding, with file and offset.
 };
 
-// Reads the current store of a directory that no process uses (kv/store/directory/disk_home.h) from end to
-// end and compares all checksums. Changes nothing. An error: it could not be looked at.
+// Verifies all checksums of the current store in a DiskStoreDirectory that no process is using. Read-only. An
+// error means that the check could not run.
 absl::StatusOr<StoreCheck> CheckStore(const std::string& home);
 
 }  // namespace cairn::kv

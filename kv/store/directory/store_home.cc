@@ -26,8 +26,7 @@ bool IsPlainName(std::string_view name) {
          std::string_view::npos;
 }
 
-// All of `text`. Where the digits end alone says nothing: they end in the right place, too, if there are
-// none, or more of them than the number can hold.
+// Checking `end` is not enough: it also reaches the end for empty input and on overflow.
 std::optional<std::uint64_t> ParseSize(std::string_view text) {
   std::uint64_t size = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), size);

@@ -14,38 +14,37 @@
 #include "kv/store/ordered_kv.h"
 #include "raft/replica/ports.h"
 
-// Where stores live: one is current; others come in beside it as snapshots and take its place, or are copied
-// out. On disk (kv/store/directory/disk_home.h) or in memory (tests/kv/store/memory/memory_home.h).
+// A store directory holds the current store, incoming snapshots that will replace it, and outgoing images.
+// Implemented by DiskStoreDirectory and, for tests, MemoryStoreDirectory.
 namespace cairn::kv {
 
 struct OpenedStore {
-  std::shared_ptr<OrderedKv> kv;  // Shared with the home if that keeps it across a simulated crash.
+  std::shared_ptr<OrderedKv> kv;  // Shared with an in-memory directory, to survive simulated crashes.
   std::string name;
-  // Removes the files of a store that is no longer current and has been closed; best effort, for the next
-  // StoreHome::OpenCurrent() repeats it. May outlive the home, as answers that reference the store may.
+  // Removes the files of a replaced, closed store. Best effort: the next OpenCurrent() retries. May outlive
+  // the StoreDirectory, as responses that reference the store may.
   std::function<void()> remove;
-  // What paths of temporary files begin with; those of a process that died are removed when its home is
-  // opened again. Empty: temporary bytes are in memory.
+  // The path prefix of temporary files; OpenCurrent() removes leftovers. If empty, they are kept in memory.
   std::string scratch = {};
 };
 
-// A frozen copy of a store: named files in a fixed order, those that change least first. One thread at a
-// time. Destroying it removes the copy.
+// A checkpoint of a store: files in a fixed order, the most stable first. Destroying it removes the files.
+// Not thread-safe.
 class StoreImage {
  public:
   using FileInfo = raft::SnapshotSource::FileInfo;
   virtual ~StoreImage() = default;
   [[nodiscard]] virtual const std::vector<FileInfo>& files() const = 0;
-  // Which store the files come from: files of the same name, size and origin have the same content.
+  // Identifies the source store. Files with the same name, size and origin have the same content.
   [[nodiscard]] virtual const std::string& origin() const = 0;
-  // The last bytes of a table come only if its checksums are right; else DataLoss, also to `on_damage`.
+  // Reading the end of a table verifies its checksums. A mismatch returns DataLoss and calls `on_damage`.
   virtual absl::Status Read(std::size_t file, std::uint64_t offset, std::size_t length, std::string& out) = 0;
-  // The copy itself, for reading. Must not outlive the image.
+  // Opens the image for reading. The result must not outlive the image.
   virtual absl::StatusOr<std::shared_ptr<OrderedKv>> Open() = 0;
 };
 
-// A store that is being received, file by file. One thread at a time. Destroying it before MakeCurrent()
-// keeps what has arrived, for a later attempt.
+// A store that is being received file by file. Destroying it before MakeCurrent() keeps the received data for
+// a later attempt. Not thread-safe.
 class IncomingStore {
  public:
   using Position = raft::SnapshotSink::Position;
@@ -53,33 +52,34 @@ class IncomingStore {
   [[nodiscard]] virtual Position next() const = 0;
   // REQUIRES: at == next().
   virtual absl::Status Write(Position at, std::string_view bytes) = 0;
-  // All bytes are here: makes them durable and opens them. Not current yet.
+  // Syncs and opens the completely received store, without making it current.
   virtual absl::StatusOr<OpenedStore> Open() = 0;
-  // From now on, also after a crash, this store is the current one. REQUIRES: Open() succeeded.
+  // Durably makes this store current. REQUIRES: Open() succeeded.
   virtual absl::Status MakeCurrent() = 0;
 };
 
 struct ImageManifest {
   std::string origin;
-  std::string position;  // Which state it is; two images of one origin differ in it.
+  std::string position;  // The log position; distinguishes images of one origin.
   std::vector<StoreImage::FileInfo> files;
 
   [[nodiscard]] std::string Encode() const;
-  // From the network: refuses names that are not plain file names, repetitions and nonsense.
+  // Parses untrusted input. Rejects malformed lines, duplicates and names that are not plain file names.
   static absl::StatusOr<ImageManifest> Decode(std::string_view bytes);
 };
 
 class StoreHome {
  public:
   virtual ~StoreHome() = default;
-  // Opens the current store; an empty one if there is none. Removes what earlier crashes left behind.
+  // Opens the current store, creating it if there is none, and removes the leftovers of crashes.
   virtual absl::StatusOr<OpenedStore> OpenCurrent() = 0;
   // Any thread.
   virtual absl::StatusOr<std::unique_ptr<StoreImage>> MakeImage(const OpenedStore& store) = 0;
-  // Goes on where an earlier attempt for the same or an overlapping image ended. One at a time.
+  // Starts a transfer, resuming an earlier one of the same or an overlapping image. Only one may be in
+  // flight.
   virtual absl::StatusOr<std::unique_ptr<IncomingStore>> Receive(const ImageManifest& manifest) = 0;
-  // Removes what a broken transfer has left, if there is something and its image stands at an `obsolete`
-  // position. Best effort. REQUIRES: nothing is being received.
+  // Removes the files of an interrupted transfer if its position is `obsolete`. Best effort. REQUIRES: no
+  // transfer is in flight.
   virtual void ForgetIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) = 0;
 };
 

@@ -14,12 +14,12 @@
 namespace cairn::kv {
 namespace {
 
-// All versions of one key; leaves `it` at the next key.
+// Writes all versions of one key and leaves `it` at the next key.
 absl::Status WriteKey(OrderedKv& kv, BulkWrite& rows, KeyTable::Iterator& it) {
   const std::string_view key = it.key();
   const std::string latest_row = schema::LatestKey(key);
-  // What the applier found is what the family has now: older tables are written before this one, and a
-  // compaction leaves a version alone until the one that replaced it is written behind.
+  // The predecessor that the applier found is still the row in `index`: older tables are written first, and
+  // compaction keeps a version until its successor is on disk.
   std::optional<VersionInfo> latest = it.predecessor();
   if (!latest) {
     CAIRN_ASSIGN_OR_RETURN(latest, schema::LatestVersion(kv, nullptr, latest_row));
@@ -38,8 +38,8 @@ absl::Status WriteKey(OrderedKv& kv, BulkWrite& rows, KeyTable::Iterator& it) {
   return absl::OkStatus();
 }
 
-// A key that changed more than once while a table grew is likely to be wanted again soon. Those that did not
-// are left out, so loading many new keys leaves nothing in memory.
+// A key that changed more than once in one table is likely to be used again soon. A bulk load of new keys
+// therefore leaves no hot keys in memory.
 bool IsPopular(KeyTable::Iterator it) {
   const std::string_view key = it.key();
   it.Next();
@@ -62,11 +62,11 @@ absl::Status WriteOldestBehind(KeyIndex& index, OrderedKv& kv) {
     CAIRN_RETURN_IF_ERROR(WriteKey(kv, *rows, it));
   }
   CAIRN_RETURN_IF_ERROR(rows->Finish());
-  // Not among the rows: the applier writes to this family all the time.
+  // Not part of the bulk write, because the applier writes to `meta` concurrently.
   const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
   batch->Put(Family::kMeta, schema::kWatermarkRow, schema::EncodeRevision(frozen->last));
   CAIRN_RETURN_IF_ERROR(kv.Write(*batch));
-  // Only now: a reader that took the tables before finds the versions in both places, never in none.
+  // Dropped last, so that a reader always finds each version in memory, on disk or both.
   index.DropOldestFrozen(std::move(popular));
   return absl::OkStatus();
 }

@@ -12,16 +12,15 @@ class KeyIndex;
 class OrderedKv;
 class WriteBatch;
 
-// Writes the oldest frozen table of the key index to the index family, moves the watermark and drops the
-// table. Nothing to do is OK. May be repeated after a crash in the middle. The worker's thread, or before
-// there is one.
+// The write-behind: writes the oldest frozen key table, if any, to disk, advances the watermark and drops the
+// table. Safe to repeat after a crash. Runs on the worker thread or while opening.
 //
-// `index` has one row for the newest version of a key, `versions` one for each older version. A new version
-// moves the one before it there, in the same write.
+// The column family `index` has each key's newest version and `versions` the older ones. The write that adds
+// a version also moves its predecessor.
 absl::Status WriteOldestBehind(KeyIndex& index, OrderedKv& kv);
 
-// Adds to `batch` what removes the versions of `key` above `at` from both families, if there are any: the
-// newest one that is left is the key's newest again. For a request that was not finished; may be repeated.
+// Adds writes to `batch` that remove the versions of `key` above `at` from the on-disk index and restore the
+// newest remaining one. Rolls back a partly written request; idempotent.
 absl::Status TakeBack(OrderedKv& kv, WriteBatch& batch, std::string_view key, RevisionId at);
 
 }  // namespace cairn::kv

@@ -60,12 +60,12 @@ std::optional<KeyIndex::Frozen> KeyIndex::OldestFrozen() const {
 }
 
 void KeyIndex::DropOldestFrozen(std::shared_ptr<const KeyTable> popular) {
-  std::shared_ptr<const KeyTable> dropped;  // Freed outside the lock, as is what `popular` takes over.
+  std::shared_ptr<const KeyTable> dropped;  // Freed outside the lock, as are the old hot keys.
   absl::MutexLock lock(&mu_);
   CAIRN_ASSERT(!frozen_.empty(), "no frozen table to drop");
   dropped = frozen_.front().table;
   frozen_.erase(frozen_.begin());
-  // In the same step: the dropped table may have had newer versions of the keys that were popular before.
+  // Replaced atomically with the drop: the dropped table may supersede the old hot keys.
   popular_.swap(popular);
   Publish();
 }

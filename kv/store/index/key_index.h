@@ -14,35 +14,32 @@
 
 namespace cairn::kv {
 
-// The versions of keys that are newer than the index family's watermark: one table that grows and some frozen
-// ones that wait to be written behind. The applier inserts and freezes; the background worker takes the
-// oldest frozen table and drops it when its content is in the family; anyone reads.
+// The in-memory index of versions above the watermark: one active table, and frozen tables that await their
+// write-behind. The applier inserts and freezes, the worker drops written tables, and any thread may read.
 //
-// Bounded by the caller: it freezes when the growing table is full, between two revisions or two batches of
-// one, and waits when too many are frozen.
+// The caller bounds its size: it freezes a full table between batches and waits if too many are frozen.
 class KeyIndex {
  public:
-  // A holder keeps the tables alive, so that a reader is not affected by their being dropped.
+  // An immutable list that keeps the tables alive for a reader.
   struct Tables {
     std::vector<std::shared_ptr<const KeyTable>> unwritten;  // Newest first.
-    // Of some keys, the newest version that is older than all of `unwritten`: it saves asking the family. May
-    // be null.
+    // Caches the newest on-disk version of frequently written keys. May be null.
     std::shared_ptr<const KeyTable> popular;
   };
 
   struct Frozen {
     std::shared_ptr<const KeyTable> table;
-    // Everything up to here is in this table, an older one, or the family. The table may hold changes of the
-    // revision after it, if that was frozen in the middle.
+    // All versions up to this revision are in this table, an older one or on disk. The table may also hold
+    // part of the next revision.
     Revision last;
   };
 
-  explicit KeyIndex(std::size_t table_bytes);  // At which the owner freezes a table.
+  explicit KeyIndex(std::size_t table_bytes);  // The size at which the caller freezes a table.
 
-  // Everything newer than the watermark at the moment of the call.
+  // The tables that cover all versions above the current watermark.
   [[nodiscard]] std::shared_ptr<const Tables> tables() const;
 
-  // Whether everything is in the family.
+  // Whether all versions are in the on-disk index.
   [[nodiscard]] bool Empty() const;
 
   // The applier only.
@@ -54,20 +51,20 @@ class KeyIndex {
   [[nodiscard]] bool active_empty() const { return active_->size() == 0; }
   // REQUIRES: `last` is complete; nothing above the revision after it has been inserted.
   void Freeze(Revision last);
-  // Blocks until at most `max` frozen tables wait, or nothing will be written behind any more.
+  // Blocks until at most `max` tables are frozen or the write-behind has failed.
   void WaitForRoom(std::size_t max) const;
-  // The write-behind has failed for good. Any thread.
+  // Records that the write-behind has failed permanently. Any thread.
   void GiveUpWriting();
 
   // The worker only.
   [[nodiscard]] std::optional<Frozen> OldestFrozen() const;
-  // `popular`: null, or some of that table's keys, each with its newest version there.
+  // `hot_keys` is null or has the newest versions of some of the dropped table's keys.
   void DropOldestFrozen(std::shared_ptr<const KeyTable> popular);
 
  private:
   const std::size_t table_bytes_;
   mutable absl::Mutex mu_;
-  std::shared_ptr<KeyTable> active_;                 // Replaced by the applier under mu_; read by it without.
+  std::shared_ptr<KeyTable> active_;  // The applier replaces it under `mu_` and reads it without.
   std::vector<Frozen> frozen_ ABSL_GUARDED_BY(mu_);  // Oldest first.
   std::shared_ptr<const KeyTable> popular_ ABSL_GUARDED_BY(mu_);
   bool given_up_ ABSL_GUARDED_BY(mu_) = false;

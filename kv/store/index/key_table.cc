@@ -14,16 +14,16 @@ namespace cairn::kv {
 namespace {
 
 constexpr std::size_t kBlockBytes = std::size_t{256} << 10;
-constexpr std::size_t kBytesPerBucket = 96;  // Less than a key takes.
+constexpr std::size_t kBytesPerBucket = 96;  // Less than the size of one key's entry.
 constexpr std::size_t kCacheLine = 64;
 constexpr std::size_t kMostBuckets = std::size_t{1} << 17;
 
-// Abseil's own view: with the standard one it would hash twice, first by the standard library.
+// With std::string_view, Abseil would hash twice, first with std::hash.
 std::size_t HashOfKey(std::string_view key) {
   return absl::HashOf(absl::string_view(key.data(), key.size()));
 }
 
-// Takes one step of each walk, round after round, until `step` has said false of all.
+// Steps all walks round-robin until `step` has returned false for each.
 template <typename Walk, typename Step>
 void InTurns(std::vector<Walk>& walks, Step step) {
   while (!walks.empty()) {
@@ -37,7 +37,7 @@ void InTurns(std::vector<Walk>& walks, Step step) {
 
 }  // namespace
 
-// Nothing in it changes. 64 bytes: reading one version touches one cache line or two.
+// Immutable. Its 64 bytes span one or two cache lines.
 struct KeyTable::Version {
   std::int64_t main;
   std::int64_t create;
@@ -46,10 +46,10 @@ struct KeyTable::Version {
   std::uint64_t hash;
   std::uint32_t sub;
   std::uint32_t deletion : 1;
-  std::uint32_t depth : 31;  // How many are older.
+  std::uint32_t depth : 31;  // The number of older versions.
   const Version* older;      // Null for the oldest one.
-  // One further down, or itself for the oldest: with these an old version of a key that changes all the time
-  // is found in a logarithm of steps (E. Myers, An applicative random-access stack, 1983).
+  // A skip pointer to an older version; the oldest points to itself. Finds any version in O(log n) steps (E.
+  // Myers, An applicative random-access stack, 1983).
   const Version* jump;
 
   [[nodiscard]] RevisionId id() const {
@@ -63,7 +63,7 @@ struct KeyTable::Version {
             .deletion = deletion != 0,
             .hash = hash};
   }
-  // The first one from here on, down, that is at or below `at`; null if there is none.
+  // Returns the newest version at or below `at`, starting at this one, or null.
   [[nodiscard]] const Version* AtOrBelow(RevisionId at) const {
     const Version* found = this;
     while (found != nullptr && found->id() > at) {
@@ -73,12 +73,12 @@ struct KeyTable::Version {
   }
 };
 
-// The links follow the struct in memory, as many as the entry is high, and the key's bytes follow the links.
+// The struct is followed in memory by `height` links and then by the key.
 struct KeyTable::Entry {
   std::atomic<const Version*> newest;
   const Version* predecessor;  // Not in the list of versions; may be null. Does not change.
-  Entry* in_bucket;            // The next one with the same place in the hash table. Does not change.
-  std::uint32_t tag;           // Of the hash: spares comparing most of the other keys.
+  Entry* in_bucket;            // Immutable.
+  std::uint32_t tag;           // High hash bits; avoids most key comparisons.
   std::uint32_t key_size;
   std::uint64_t height;
 
@@ -97,7 +97,7 @@ struct KeyTable::Entry {
   [[nodiscard]] bool Is(std::string_view wanted, std::size_t hash) const {
     return tag == TagOf(hash) && key() == wanted;
   }
-  // Null is allowed. The second line has most of a short key.
+  // `entry` may be null. The second cache line holds most of a short key.
   static void Prefetch(const Entry* entry) {
     if (entry == nullptr) return;
     __builtin_prefetch(entry);
@@ -110,7 +110,7 @@ KeyTable::KeyTable(std::size_t expected_bytes)
     : head_(NewEntry({}, 0, kHeightMax)),
       buckets_(
           std::bit_floor(std::min(std::max(expected_bytes, kBlockBytes) / kBytesPerBucket, kMostBuckets))) {
-  bytes_ = 0;  // Not the head: an empty table is never full.
+  bytes_ = 0;  // Excludes the head, so that an empty table is never full.
 }
 
 KeyTable::~KeyTable() = default;
@@ -124,7 +124,7 @@ char* KeyTable::Allocate(std::size_t bytes) {
     free_bytes_ = block;
     if (blocks_.size() > 1) bytes_.fetch_add(block, std::memory_order_relaxed);
   }
-  // The first block counts as it fills, so that limits below its size mean what they say.
+  // The first block is counted as it fills, so that limits below the block size work.
   if (blocks_.size() == 1) bytes_.fetch_add(bytes, std::memory_order_relaxed);
   char* result = free_;
   free_ += bytes;
@@ -186,7 +186,7 @@ KeyTable::Entry* KeyTable::Find(std::string_view key, std::size_t hash) const {
 
 KeyTable::Entry* KeyTable::FindNotBefore(std::string_view key, Entry** before) const {
   Entry* entry = head_;
-  const Entry* known_not_before = nullptr;  // Spares comparing the same successor again one level down.
+  const Entry* known_not_before = nullptr;  // Avoids repeating a comparison one level down.
   for (int level = height_.load(std::memory_order_relaxed) - 1;; --level) {
     Entry* next = entry->next(level);
     while (next != nullptr && next != known_not_before && next->key() < key) {
@@ -206,7 +206,7 @@ void KeyTable::Insert(std::string_view key, const VersionInfo& info,
     const Version* const newest = entry->newest.load(std::memory_order_relaxed);
     CAIRN_ASSERT(newest->id() < info.id, "version {}.{} inserted after {}.{}", info.id.main, info.id.sub,
                  newest->main, newest->sub);
-    // Release: whoever finds the version finds its fields.
+    // Release: a reader that sees the version also sees its fields.
     entry->newest.store(NewVersion(info, newest), std::memory_order_release);
   } else {
     AddEntry(key, hash, info, replaced);
@@ -230,7 +230,7 @@ void KeyTable::AddEntry(std::string_view key, std::size_t hash, const VersionInf
   entry->in_bucket = bucket.load(std::memory_order_relaxed);
   for (int level = 0; level < height; ++level) {
     entry->links()[level].store(before[level]->next(level), std::memory_order_relaxed);
-    // Release: whoever finds the entry finds its fields and links.
+    // Release: a reader that sees the entry also sees its fields and links.
     before[level]->links()[level].store(entry, std::memory_order_release);
   }
   bucket.store(entry, std::memory_order_release);

@@ -29,10 +29,10 @@ namespace {
 
 using etcdserverpb::RangeRequest;
 
-// Of StreamLimits::sort_bytes for keys descending, which remembers little of each.
+// Descending key order needs only this fraction of StreamLimits::sort_bytes.
 constexpr std::size_t kDescendingShare = 4;
 
-// Keys of a block that is read forwards to be sent backwards, unless there are so many that it must be more.
+// The initial number of keys in a block of DescendingCursor. It grows for very large ranges.
 constexpr std::size_t kBlockKeys = 4096;
 
 absl::Status TooMuchToSort(std::size_t sort_bytes) {
@@ -42,7 +42,7 @@ absl::Status TooMuchToSort(std::size_t sort_bytes) {
                   sort_bytes));
 }
 
-// A share of SortMemory, held while the object lives, or less of it once that is enough.
+// A scoped reservation of SortMemory.
 class SortShare {
  public:
   SortShare(std::shared_ptr<SortMemory> memory, std::size_t bytes)
@@ -51,8 +51,7 @@ class SortShare {
   SortShare(const SortShare&) = delete;
   SortShare& operator=(const SortShare&) = delete;
 
-  [[nodiscard]] std::size_t bytes() const { return bytes_; }  // 0: there was none left.
-  // Keeps no more than `bytes`.
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }  // 0 if the reservation failed.
   void ShrinkTo(std::size_t bytes) {
     if (bytes >= bytes_) return;
     memory_->GiveBack(bytes_ - bytes);
@@ -64,7 +63,7 @@ class SortShare {
   std::size_t bytes_;
 };
 
-// What the orders have in common: the view, the walk over the range, and the piece that is being made.
+// The state common to all orders: the view, the scan and the piece being built.
 class CursorBase : public RangeCursor {
  public:
   using Generations = std::function<std::shared_ptr<Generation>()>;
@@ -78,7 +77,7 @@ class CursorBase : public RangeCursor {
 
   absl::Status Begin() {
     CAIRN_ASSIGN_OR_RETURN(View view, View::Take(generation_()));
-    // A negative revision means now.
+    // A negative revision means the current one.
     CAIRN_RETURN_IF_ERROR(CheckReadable(Revision{std::max<std::int64_t>(request_.revision(), 0)},
                                         view.current(), view.compacted()));
     revision_ = view.current();
@@ -98,13 +97,13 @@ class CursorBase : public RangeCursor {
     if (!walk_) {
       CAIRN_RETURN_IF_ERROR(RenewView());
     }
-    // The client may take a minute for each piece, and what was in memory then must not stay that long.
+    // A slow client must not pin the record cache between pieces.
     view_->LookAtRecords();
     const absl::Cleanup let_go = [this] { view_->LetGoOfRecords(); };
     CAIRN_ASSIGN_OR_RETURN(const Progress progress, Advance());
     if (progress == Progress::kPaused) return RangePiece{.collected = out_.bytes()};
     if (progress == Progress::kFull) {
-      CAIRN_ASSERT(!walk_, "a walk would be held while the client takes its time");
+      CAIRN_ASSERT(!walk_, "an iterator is open between pieces");
       return RangePiece{.body = std::exchange(out_, MessageWriter(pin_bytes_)).Finish()};
     }
     out_.Int(kRangeMore, more_ ? 1 : 0);
@@ -115,13 +114,12 @@ class CursorBase : public RangeCursor {
  protected:
   enum class Progress : std::uint8_t { kPaused, kFull, kDone };
 
-  // Goes on until the budget is spent, the piece is full, or nothing is left. A walk is held only by the
-  // first.
+  // Runs until the budget is exhausted (kPaused), the piece is full or the range ends. Only kPaused may leave
+  // an iterator open.
   virtual absl::StatusOr<Progress> Advance() = 0;
 
-  // Calls `take(key, info)`, which returns absl::StatusOr<bool>, for the keys of `range_` at the moment, from
-  // where the last call paused or from the start. kFull when it returned false; it is asked again, in the
-  // next walk, only if `range_` still has the key. kDone at the end.
+  // Calls `take(key, info)`, which returns absl::StatusOr<bool>, for each key of `range_`, resuming a paused
+  // scan. Returns kFull if `take` returns false; the next call then starts at the beginning of `range_`.
   template <typename Take>
   absl::StatusOr<Progress> Walk(Take&& take) {
     if (!walk_) {
@@ -144,12 +142,12 @@ class CursorBase : public RangeCursor {
     return status;
   }
 
-  // False: there is no room, and it belongs to the next piece.
+  // Returns false if the key does not fit into this piece.
   absl::StatusOr<bool> MaybeAppend(std::string_view key, const VersionInfo& info) {
     if (!request_.keys_only()) return MaybeAppend(info.id);
     return MaybeAppend(WithoutValue(key, info));
   }
-  // The same where only the record's place is known.
+  // As above, given only the record's ID.
   absl::StatusOr<bool> MaybeAppend(RevisionId id) {
     if (budget_.IsAbandoned()) return errors::TooMuchForNow();
     CAIRN_ASSIGN_OR_RETURN(FoundRecord record, view_->RecordOf({.id = id}));
@@ -166,12 +164,12 @@ class CursorBase : public RangeCursor {
   [[nodiscard]] const View& view() const { return *view_; }
   KeyBudget& budget() { return budget_; }
   void CountOne() { ++count_; }
-  // Large values take time as well, and it is that of everybody who waits for the thread.
+  // Large values also take time, during which other requests wait for this thread.
   void PayFor(std::string_view value) { budget_.Charge(value.size() / KeyBudget::kBytesOfAKey); }
 
   const RangeRequest& request_;
-  const std::uint64_t limit_;  // 0: none.
-  KeyRange range_;             // What is walked over; the answer's in the first walk.
+  const std::uint64_t limit_;  // 0 means no limit.
+  KeyRange range_;             // The range being scanned; initially the request's.
   bool more_ = false;
 
  private:
@@ -185,20 +183,20 @@ class CursorBase : public RangeCursor {
     return out_.bytes() == 0 || out_.bytes() + field <= piece_bytes_;
   }
 
-  // Any view shows the revision read as long as no compaction has passed it. The newest one keeps the least
-  // alive: RocksDB can drop what was overwritten since, and the key index its old tables.
+  // Any view can read the revision until a compaction passes it. The newest view pins the fewest RocksDB
+  // versions and key tables.
   absl::Status RenewView() {
     CAIRN_ASSIGN_OR_RETURN(View view, View::Take(generation_()));
     if (view.compacted() > at_.main || view.current() < at_.main) {
       CAIRN_PROBE("range_cursor_overtaken_by_compaction");
       return absl::OkStatus();
     }
-    view_.emplace(std::move(view));  // Not assigned: a snapshot must go before its generation.
+    view_.emplace(std::move(view));  // Assignment would free the generation before its snapshot.
     return absl::OkStatus();
   }
 
   const Generations generation_;
-  std::optional<View> view_;  // Of the walk, if there is one.
+  std::optional<View> view_;
   Revision revision_{};
   RevisionId at_{};
   KeyBudget budget_;
@@ -209,7 +207,7 @@ class CursorBase : public RangeCursor {
   std::uint64_t count_ = 0;
 };
 
-// Also those who only count.
+// Streams in ascending key order. Also serves count_only requests.
 class InKeyOrder final : public CursorBase {
  public:
   using CursorBase::CursorBase;
@@ -219,7 +217,7 @@ class InKeyOrder final : public CursorBase {
     return Walk([this](std::string_view key, const VersionInfo& info) -> absl::StatusOr<bool> {
       if (!request_.count_only() && Passes(request_, info)) {
         if (limit_ > 0 && taken_ == limit_) {
-          more_ = true;  // The walk goes on all the same: `count` is of the whole range.
+          more_ = true;  // The scan continues, because `count` covers the whole range.
         } else {
           CAIRN_ASSIGN_OR_RETURN(const bool fits, MaybeAppend(key, info));
           if (!fits) {
@@ -237,8 +235,8 @@ class InKeyOrder final : public CursorBase {
   std::uint64_t taken_ = 0;
 };
 
-// The index is made to be walked forwards. So the first walk counts, and remembers every so many keys where a
-// block begins; then the blocks are read one by one, the last first, and each is sent from its end.
+// Streams in descending key order, although the index only iterates forwards. A first scan counts the keys
+// and records block boundaries. The blocks are then read last to first, and each is sent in reverse.
 class Descending final : public CursorBase {
  public:
   Descending(Generations generation, const RangeRequest& request, const StreamLimits& limits,
@@ -257,7 +255,7 @@ class Descending final : public CursorBase {
       counted_ = true;
       more_ = limit_ > 0 && seen_ > limit_;
       left_ = more_ ? limit_ : seen_;
-      // The client may take its time over the rest.
+      // Releases unused memory, since the client may be slow.
       share_->ShrinkTo(begin_bytes_ + std::min<std::uint64_t>(block_keys_, seen_) * sizeof(RevisionId));
     }
     while (left_ > 0) {
@@ -288,7 +286,7 @@ class Descending final : public CursorBase {
     return true;
   }
 
-  // The first stays: it is where the first block begins.
+  // Keeps the first boundary.
   void DropEverySecond() {
     begin_bytes_ = 0;
     for (std::size_t i = 0; 2 * i < begins_.size(); ++i) {
@@ -298,7 +296,7 @@ class Descending final : public CursorBase {
     begins_.resize((begins_.size() + 1) / 2);
   }
 
-  // The last of those that are left. It may pause, and then goes on in the middle.
+  // Reads the last unread block. May pause and resume.
   absl::StatusOr<Progress> ReadBlock() {
     CAIRN_ASSERT(!begins_.empty(), "{} keys are in no block", left_);
     range_.begin = begins_.back();
@@ -320,21 +318,21 @@ class Descending final : public CursorBase {
   }
 
   static std::size_t BytesOf(const std::string& begin) { return sizeof(begin) + begin.size(); }
-  // For the places where blocks begin, and for a block.
+  // Block boundaries and the current block each get half of the reservation.
   [[nodiscard]] std::size_t Half() const { return share_->bytes() / 2; }
 
   const std::unique_ptr<SortShare> share_;
   std::size_t block_keys_;
   bool counted_ = false;
-  std::uint64_t seen_ = 0;           // Keys that pass.
-  std::uint64_t left_ = 0;           // Of them not sent yet.
-  std::vector<std::string> begins_;  // Of the blocks not read yet, `block_keys_` keys each.
+  std::uint64_t seen_ = 0;           // Keys that pass the filters.
+  std::uint64_t left_ = 0;           // Keys left to send.
+  std::vector<std::string> begins_;  // First keys of the unread blocks.
   std::size_t begin_bytes_ = 0;
-  std::vector<RevisionId> block_;  // The last that was begun to be read; not empty if `block_is_read_`.
+  std::vector<RevisionId> block_;  // The current block; not empty if `block_is_read_`.
   bool block_is_read_ = false;
 };
 
-// By anything but the key: one walk that collects what to sort by, and then the records in that order.
+// Streams in any other order: one scan collects the sort keys, then the records are read in sorted order.
 class Sorted final : public CursorBase {
  public:
   Sorted(const Generations& generation, const RangeRequest& request, const StreamLimits& limits,
@@ -361,7 +359,7 @@ class Sorted final : public CursorBase {
       if (!sorted && budget().IsAbandoned()) return errors::TooMuchForNow();
       if (!sorted) return Progress::kPaused;
       phase_ = Phase::kSending;
-      share_->ShrinkTo(runs_.bytes());  // The client may take its time over the rest.
+      share_->ShrinkTo(runs_.bytes());  // The client may be slow.
     }
     for (const SortKey* key = runs_.front(); key != nullptr && (limit_ == 0 || sent_ < limit_);
          key = runs_.front()) {
@@ -376,7 +374,7 @@ class Sorted final : public CursorBase {
   absl::StatusOr<bool> Collect(const VersionInfo& info) {
     CountOne();
     if (!Passes(request_, info)) return true;
-    if (!sorts_all_ && seen_ > limit_) return true;  // Only to count.
+    if (!sorts_all_ && seen_ > limit_) return true;  // Counted, but not sorted.
     ++seen_;
     CAIRN_ASSIGN_OR_RETURN(SortKey key, SortKeyOf(view(), request_, info, seen_));
     PayFor(key.value);
@@ -388,7 +386,7 @@ class Sorted final : public CursorBase {
   const bool sorts_all_;
   SortedRuns runs_;
   Phase phase_ = Phase::kCollecting;
-  std::uint64_t seen_ = 0;  // Keys that pass, as far as they matter.
+  std::uint64_t seen_ = 0;  // Keys added to the sort.
   std::uint64_t sent_ = 0;
 };
 

@@ -12,12 +12,11 @@
 
 namespace cairn::kv {
 
-// What all streamed reads that sort may remember together. Thread-safe.
+// The memory budget shared by all sorting streamed reads. Thread-safe.
 class SortMemory {
  public:
   explicit SortMemory(std::size_t bytes) : left_(bytes) {}
 
-  // False if there is not so much left.
   bool MaybeTake(std::size_t bytes);
   void GiveBack(std::size_t bytes) { left_.fetch_add(bytes, std::memory_order_relaxed); }
 
@@ -25,7 +24,7 @@ class SortMemory {
   std::atomic<std::size_t> left_;
 };
 
-// Reader::OpenRange(). `generation` gives the current one, whenever the cursor takes a view.
+// Implements Reader::OpenRange(). `generation` returns the current generation for each new view.
 absl::StatusOr<std::unique_ptr<RangeCursor>> OpenRangeCursor(
     std::function<std::shared_ptr<Generation>()> generation, std::shared_ptr<SortMemory> memory,
     const etcdserverpb::RangeRequest& request, const StreamLimits& limits);

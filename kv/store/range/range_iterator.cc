@@ -16,7 +16,7 @@ class RangeIterator::Source {
   [[nodiscard]] virtual std::string_view key() const = 0;
   [[nodiscard]] virtual const VersionInfo& info() const = 0;
   virtual void NextKey() = 0;
-  // Goes on where the budget was spent, if it was.
+  // Continues if the budget was exhausted; otherwise does nothing.
   virtual void Resume() = 0;
   [[nodiscard]] virtual absl::Status status() const = 0;
 };
@@ -36,14 +36,14 @@ class RangeIterator::TableSource final : public Source {
     Settle();
   }
   void Resume() override {
-    if (status_.ok()) return;  // It knows no other error.
+    if (status_.ok()) return;  // An exhausted budget is the only possible error.
     status_ = absl::OkStatus();
     Settle();
   }
   [[nodiscard]] absl::Status status() const override { return status_; }
 
  private:
-  // From the first version of a key to one that is not too new.
+  // Advances to the next version at or below `at_`.
   void Settle() {
     valid_ = false;
     while (it_.Valid() && (range_.unbounded || it_.key() < range_.end)) {
@@ -95,7 +95,7 @@ class RangeIterator::FamilySource final : public Source {
   [[nodiscard]] absl::Status status() const override { return status_; }
 
  private:
-  // Passes over keys whose versions are all too new.
+  // Skips keys that have no version at or below `at_`.
   void Settle() {
     valid_ = false;
     for (; cursor_->Valid(); cursor_->Next()) {
@@ -107,7 +107,7 @@ class RangeIterator::FamilySource final : public Source {
       status_ = ReadKey();
       if (valid_ || !status_.ok()) return;
     }
-    status_ = cursor_->status();  // Asked once: a range asks status() for each key.
+    status_ = cursor_->status();  // Cached, because status() is called for every key.
   }
 
   absl::Status ReadKey() {
@@ -131,7 +131,7 @@ class RangeIterator::FamilySource final : public Source {
   std::string_view key_;  // In the cursor's row, or in `scratch_`.
   VersionInfo info_;
   bool valid_ = false;
-  bool spent_ = false;  // `status_` says so; else it is an error.
+  bool spent_ = false;  // `status_` is due to the budget, not to the store.
   absl::Status status_;
 };
 

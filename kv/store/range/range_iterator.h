@@ -14,10 +14,10 @@
 
 namespace cairn::kv {
 
-// Walks the keys of a range that were alive at one moment, in order, with their versions of that moment: the
-// tables of the key index and the index family, merged. The view's generation and snapshot and the budget
-// must outlive it, not the view itself: the writer takes a new one in the middle of a request. After Valid()
-// turns false, check status(): errors::TooMuchForNow() when the budget is spent; with a new one it can go on.
+// Iterates in key order over the keys of a range that are live at `at`, merging the key tables with the
+// on-disk index. The budget and the view's generation and snapshot must outlive it. The view itself need not,
+// because the writer replaces it during a request. Check status() once Valid() is false: errors::WouldBlock()
+// means that the budget is exhausted.
 class RangeIterator {
  public:
   RangeIterator(const View& view, KeyRange range, RevisionId at, KeyBudget& budget);
@@ -26,15 +26,15 @@ class RangeIterator {
   RangeIterator& operator=(const RangeIterator&) = delete;
 
   [[nodiscard]] bool Valid() const { return valid_; }
-  [[nodiscard]] std::string_view key() const { return key_; }  // Until the next move.
+  [[nodiscard]] std::string_view key() const { return key_; }  // Valid until the next move.
   [[nodiscard]] const VersionInfo& info() const { return info_; }
   [[nodiscard]] const absl::Status& status() const { return status_; }
   void Next() { FindLive(); }
-  // Goes on to the next key from where the budget was spent. REQUIRES: status() is errors::TooMuchForNow().
+  // Continues after the budget was refilled. REQUIRES: status() is errors::WouldBlock().
   void Resume();
 
  private:
-  // One table, or the family: stands on a key's newest version at or below `at`, if on anything.
+  // A key table or the on-disk index, positioned at a key's newest version at or below `at`.
   class Source;
   class TableSource;
   class FamilySource;
@@ -42,8 +42,8 @@ class RangeIterator {
   void FindLive();
 
   KeyRange range_;
-  std::shared_ptr<const KeyIndex::Tables> tables_;  // Kept for the sources.
-  std::vector<std::unique_ptr<Source>> sources_;    // Newest first, so that the first of equals is right.
+  std::shared_ptr<const KeyIndex::Tables> tables_;  // Keeps the sources' tables alive.
+  std::vector<std::unique_ptr<Source>> sources_;    // Newest first, so the first wins a tie.
   std::string key_;
   VersionInfo info_;
   bool valid_ = false;

@@ -24,13 +24,12 @@ namespace {
 
 using etcdserverpb::RangeRequest;
 
-constexpr std::uint32_t kHeaderRevision = 3;  // Of ResponseHeader.
+constexpr std::uint32_t kHeaderRevision = 3;  // Field number in ResponseHeader.
 
-// Records are read when so many are known to be wanted, or all: whoever may look at few keys only, and gives
-// up over a longer range (kv_service.cc), has read none in vain.
+// Record reads are deferred until this many keys are collected, so that a scan that exhausts a small key
+// budget has wasted no reads.
 constexpr std::size_t kRecordsAtOnce = 1024;
 
-// Of those, so many are read together.
 constexpr std::size_t kRecordsTogether = 64;
 
 // Memory of a sort that uses a file.
@@ -42,8 +41,8 @@ absl::Status TooLarge(std::size_t max_bytes) {
       max_bytes));
 }
 
-// What they take in the text of an answer, which only refers to those of `pin_bytes` or more. Each with the
-// tag and the length that go before it.
+// The buffer space that the records need, including tags and lengths. Records of at least `pin_bytes` are
+// only referenced.
 std::size_t TextBytesOf(std::span<const std::optional<FoundRecord>> records, std::size_t pin_bytes) {
   std::size_t bytes = 0;
   for (const std::optional<FoundRecord>& record : records) {
@@ -52,7 +51,7 @@ std::size_t TextBytesOf(std::span<const std::optional<FoundRecord>> records, std
   return bytes;
 }
 
-// One range being answered.
+// Executes one Range request.
 class RangeQuery {
  public:
   RangeQuery(const View& view, const RangeRequest& request, RevisionId at, const RangeLimits& limits,
@@ -83,17 +82,17 @@ class RangeQuery {
   }
 
  private:
-  // What a sorted answer remembers of a key until all have been seen.
+  // A key held in memory for sorting.
   struct Candidate {
     std::string key;
     VersionInfo info;
-    std::string value;  // Only if sorted by it.
+    std::string value;  // Only when sorting by value.
 
     [[nodiscard]] std::size_t bytes() const { return sizeof(Candidate) + key.size() + value.size(); }
   };
 
-  // Calls `take(key, info)` for every key of the range at the moment, counting them. Keys that cannot be
-  // in the response (`more_` is set, or only the count is wanted) are counted without a call.
+  // Counts the keys of the range and calls `take(key, info)` for each, except those that cannot be in the
+  // response because `more_` or count_only is set.
   template <typename Take>
   absl::Status ForEach(Take&& take) {
     KeyRange range = KeyRange::FromRequest(request_.key(), request_.range_end());
@@ -164,7 +163,7 @@ class RangeQuery {
     return Account(before);
   }
 
-  // For what was appended since the message had so many bytes.
+  // Accounts for the bytes appended since the message had size `before`.
   absl::Status Account(std::size_t before) {
     if (out_.bytes() > max_bytes_) return TooLarge(max_bytes_);
     share_.Add(out_, out_.bytes() - before);
@@ -186,7 +185,7 @@ class RangeQuery {
     AnswerShare sorting = replicated_ != nullptr ? AnswerShare() : share_.Another();
     const bool sorts_all = SortsAll(request_);
     const auto before = [this](const Candidate& a, const Candidate& b) { return Before(a, b); };
-    std::vector<Candidate> best;  // A heap whose front is the worst, once it has `limit_` members.
+    std::vector<Candidate> best;  // With a limit, a heap whose front sorts last.
     std::uint64_t seen = 0;
     std::size_t bytes = 0;
     CAIRN_RETURN_IF_ERROR(ForEach([&](std::string_view key, const VersionInfo& info) -> absl::Status {
@@ -244,7 +243,7 @@ class RangeQuery {
     return absl::OkStatus();
   }
 
-  // Any error of the file only costs the response: the applier must not take it for one of the store.
+  // A temporary file error fails only the response: the applier must not treat it as a store error.
   absl::Status CheckSortFile(const absl::Status& status) {
     if (status.ok()) return status;
     share_.Fail(absl::ResourceExhaustedError(fmt::format(
@@ -262,7 +261,7 @@ class RangeQuery {
     return Account(before);
   }
 
-  // The order asked for; equals go by key, so that every member gives the same answer.
+  // The requested order. Ties are broken by key, so that all members give the same response.
   [[nodiscard]] bool Before(const Candidate& a, const Candidate& b) const {
     const std::strong_ordering order = Compare(a, b);
     if (order == 0) return a.key < b.key;
@@ -307,7 +306,7 @@ class RangeQuery {
   AnswerShare& share_;
   ReplicatedSort* const replicated_;
   MessageWriter& out_;
-  const std::uint64_t limit_;  // 0: none.
+  const std::uint64_t limit_;  // 0 means no limit.
   std::int64_t count_ = 0;
   bool more_ = false;
 };

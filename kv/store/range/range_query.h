@@ -15,31 +15,31 @@
 
 namespace cairn::kv {
 
-// OutOfRange with etcd's texts unless `revision` is one that can be read; 0 is now.
+// Returns etcd's OutOfRange errors for a compacted or future revision. 0 means the current one.
 absl::Status CheckReadable(Revision revision, Revision current, Revision compacted);
 
-// For a range in a session. Whether its sort needs more than `bytes` of memory is replicated state, so it is
-// found out on every member, whatever space that member has.
+// The sort limit of a range in a session. Whether the sort exceeds `bytes` is replicated state, so every
+// member measures it regardless of its free memory.
 struct ReplicatedSort {
   std::size_t bytes = 0;
   bool exceeded = false;
 };
 
 struct RangeLimits {
-  std::size_t max_bytes;  // The message's. Without a counted share, also of the sort.
+  std::size_t max_bytes;  // Limits the response, and also the sort if the reservation is not counted.
   KeyBudget& budget;
-  AnswerShare& share;  // Counts what is appended. A sort that does not fit in its memory uses a file.
+  AnswerShare& share;  // Accounts for the response. A sort that exceeds its memory uses a file.
   ReplicatedSort* replicated = nullptr;
 };
 
-// Appends the fields of a RangeResponse without its header: the keys of the request's range as of `now`, or
-// as of the request's revision. ResourceExhausted once the message exceeds `limits.max_bytes`, or the share
-// has failed; with `limits.replicated` it goes on measuring in the second case. errors::TooMuchForNow() when
-// the budget is spent. REQUIRES: the request was validated, and its revision is readable.
+// Executes a unary Range at the request's revision, or else at `now`, and appends a RangeResponse without
+// header. Returns ResourceExhausted above `limits.max_bytes` or, unless `limits.replicated` is set, when the
+// reservation fails. Returns errors::WouldBlock() if the budget is exhausted. REQUIRES: the request is
+// validated and its revision is readable.
 absl::Status AppendRange(const View& view, const etcdserverpb::RangeRequest& request, RevisionId now,
                          const RangeLimits& limits, MessageWriter& out);
 
-// An encoded ResponseHeader with nothing but a revision: what the responses inside a transaction carry.
+// An encoded ResponseHeader with only a revision, for the responses inside a transaction.
 std::string InnerHeader(Revision revision);
 
 }  // namespace cairn::kv

@@ -14,21 +14,20 @@
 
 namespace cairn::kv {
 
-// Bytes for a while: a file without a name, gone with the object or the process. One thread at a time.
+// An unlinked temporary file. Not thread-safe.
 class ScratchFile {
  public:
-  // `path`: what its name begins with for the moment in which it has one. Without it the bytes are in memory.
-  // `reserve`: so many bytes stay free on its file system; Append() is refused with ResourceExhausted
-  // instead.
+  // `path` is the prefix of its transient name; if empty, the file is in memory. Append() fails with
+  // ResourceExhausted rather than leave fewer than `reserve` bytes free on the file system.
   static absl::StatusOr<std::unique_ptr<ScratchFile>> Open(const std::string& path, std::uint64_t reserve);
 
   [[nodiscard]] std::uint64_t size() const { return size_; }
   [[nodiscard]] int descriptor() const { return descriptor_.get(); }
   absl::Status CheckRoomFor(std::size_t bytes) const;
   absl::Status Append(std::string_view bytes);
-  // Fewer bytes only at the end.
+  // Reads fewer bytes only at the end of the file.
   absl::Status ReadAt(std::uint64_t offset, std::size_t length, std::string& out) const;
-  // What is before `end` will not be read any more. Gives its room back where the file system can.
+  // Frees the disk space before `end`, if the file system can punch holes.
   void Forget(std::uint64_t end);
 
  private:

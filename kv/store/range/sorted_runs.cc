@@ -11,10 +11,10 @@
 namespace cairn::kv {
 namespace {
 
-// What is read and written at a time, at least.
+// Minimum I/O size.
 constexpr std::size_t kBufferBytes = 16 << 10;
 
-// How a key begins in the file. Only this process reads it, so it is as it is in memory.
+// A key's header in the file, in native layout, because only this process reads it.
 struct RunHead {
   std::int64_t number;
   std::uint64_t place;
@@ -32,13 +32,13 @@ bool SortedRuns::Before::operator()(const SortKey& a, const SortKey& b) const {
   return a.place < b.place;
 }
 
-// Reads one run from its begin to its end.
+// Reads one run sequentially.
 class SortedRuns::RunReader {
  public:
   RunReader(const ScratchFile& file, Run run, std::size_t buffer_bytes)
       : file_(&file), run_(run), buffer_bytes_(buffer_bytes) {}
 
-  // The next key becomes the current one. False at the end.
+  // Advances to the next key. Returns false at the end.
   absl::StatusOr<bool> Next() {
     if (read_ == buffer_.size() && run_.begin == run_.end) return false;
     CAIRN_RETURN_IF_ERROR(Need(sizeof(RunHead)));
@@ -56,7 +56,7 @@ class SortedRuns::RunReader {
   [[nodiscard]] const SortKey& key() const { return key_; }
 
  private:
-  // So many unread bytes are in the buffer.
+  // Ensures that the buffer has `bytes` unread bytes.
   absl::Status Need(std::size_t bytes) {
     if (buffer_.size() - read_ >= bytes) return absl::OkStatus();
     const std::uint64_t from = run_.begin - (buffer_.size() - read_);
@@ -69,14 +69,14 @@ class SortedRuns::RunReader {
   }
 
   const ScratchFile* file_;
-  Run run_;  // What is not in the buffer yet.
+  Run run_;  // The part that is not buffered yet.
   std::size_t buffer_bytes_;
   std::string buffer_;
   std::size_t read_ = 0;
   SortKey key_;
 };
 
-// Several runs as one.
+// A k-way merge of runs.
 class SortedRuns::Merge {
  public:
   Merge(Before before, std::vector<RunReader> readers) : before_(before), readers_(std::move(readers)) {}
@@ -189,7 +189,7 @@ absl::StatusOr<bool> SortedRuns::Finish(KeyBudget& budget) {
     return true;
   }
   if (!keys_.empty()) CAIRN_RETURN_IF_ERROR(Spill());
-  std::vector<SortKey>().swap(keys_);  // Its memory is the merge's now.
+  std::vector<SortKey>().swap(keys_);  // Frees the memory for the merge.
   while (true) {
     const bool last = merge_ == nullptr && runs_.size() - merged_ <= ReadableRuns();
     if (merge_ == nullptr) {

@@ -17,11 +17,11 @@
 
 namespace cairn::kv {
 
-// What one key of a range is sorted by.
+// The sort key of one key in a range.
 struct SortKey {
   std::int64_t number = 0;
-  std::string value = {};   // Instead, if sorted by it.
-  std::uint64_t place = 0;  // In the order of keys: stands for the key, and decides between equals.
+  std::string value = {};   // Replaces `number` when sorting by value.
+  std::uint64_t place = 0;  // Rank in key order; breaks ties.
   RevisionId id = {};
 
   [[nodiscard]] std::size_t bytes() const { return sizeof(SortKey) + value.size(); }
@@ -29,15 +29,15 @@ struct SortKey {
 
 enum class SortDirection : std::uint8_t { kAscending, kDescending };
 
-// Sorts any number of keys in a bounded memory. What does not fit is written to a file in sorted runs; those
-// are merged, some at a time, until few enough are left to be read side by side. One thread at a time.
+// An external merge sort in bounded memory. Keys spill to a file in sorted runs, which are merged until few
+// enough remain for one final merge. Not thread-safe.
 class SortedRuns {
  public:
   struct Options {
     SortDirection direction = SortDirection::kAscending;
-    std::uint64_t limit = 0;  // Only so many of the first are wanted; 0: all.
-    std::size_t bytes = 0;    // Of memory, unless the two largest keys take more.
-    // Called when that is used up for the first time.
+    std::uint64_t limit = 0;  // Only the first `limit` keys are needed; 0 means all.
+    std::size_t bytes = 0;    // Memory limit, exceeded only if two keys need more.
+    // Called at the first spill.
     std::function<absl::StatusOr<std::unique_ptr<ScratchFile>>()> open_file;
   };
 
@@ -48,23 +48,23 @@ class SortedRuns {
 
   absl::Status Add(SortKey key);
 
-  // All have been added. False: `budget` did not suffice, so it has to be called again.
+  // Call after the last Add(). Returns false if `budget` ran out; call it again to continue.
   absl::StatusOr<bool> Finish(KeyBudget& budget);
 
-  // Once Finish() has returned true: the first that is left, null at the end.
+  // The next key in order, or null at the end. REQUIRES: Finish() has returned true.
   [[nodiscard]] const SortKey* front() const;
   absl::Status PopFront();
 
-  // Of memory that it holds.
+  // Memory in use.
   [[nodiscard]] std::size_t bytes() const;
 
  private:
-  // Orders; a heap by it has the last key in front.
+  // The sort order. In a heap, the front sorts last.
   struct Before {
     SortDirection direction;
     bool operator()(const SortKey& a, const SortKey& b) const;
   };
-  // Keys in order, one after the other in the file.
+  // A byte range of the file that holds sorted keys.
   struct Run {
     std::uint64_t begin = 0;
     std::uint64_t end = 0;
@@ -73,33 +73,33 @@ class SortedRuns {
   class Merge;
 
   absl::Status Spill();
-  // After a run was written from keys_: with a limit, what comes behind enough others need not be kept.
+  // Updates `bound_` after `keys_` was spilled. REQUIRES: there is a limit.
   void LowerBound();
   absl::Status Write(const SortKey& key);
-  // What has been written since the last run is one.
+  // Completes the run being written.
   absl::Status EndRun();
   absl::Status BeginMerge();
-  // How many runs can be read side by side.
+  // The merge fan-in that fits in memory.
   [[nodiscard]] std::size_t ReadableRuns() const;
 
   const Options options_;
   const Before before_;
-  std::vector<SortKey> keys_;   // A heap; when finished, with the first at the end.
-  std::size_t keys_bytes_ = 0;  // Of keys_.
-  std::size_t largest_ = 0;     // Bytes of the largest key.
+  std::vector<SortKey> keys_;  // A heap; after Finish(), in reverse order.
+  std::size_t keys_bytes_ = 0;
+  std::size_t largest_ = 0;  // Bytes of the largest key.
 
-  // With a limit: so many keys are not behind bound_ that what is behind it is not wanted. Half of each run
-  // go towards the next one.
+  // At least `limit` keys sort at or before `bound_`, so later keys are discarded. The first half of each run
+  // counts towards `next_bound_`.
   std::optional<SortKey> bound_;
   std::optional<SortKey> next_bound_;
   std::uint64_t within_next_bound_ = 0;
 
   std::unique_ptr<ScratchFile> file_;
-  std::string unwritten_;  // The end of the file.
+  std::string unwritten_;  // Write buffer.
   std::vector<Run> runs_;
-  std::size_t merged_ = 0;        // Of them, from the first on, are part of a later one or of merge_.
+  std::size_t merged_ = 0;        // The number of leading runs that merges have consumed.
   std::uint64_t in_run_ = 0;      // Keys that merge_ has written.
-  std::unique_ptr<Merge> merge_;  // Of some runs into another one, or, when finished, of all into the answer.
+  std::unique_ptr<Merge> merge_;  // An intermediate merge or, after Finish(), the final one.
 };
 
 }  // namespace cairn::kv

@@ -9,7 +9,7 @@ void AnswerShare::Spill(MessageWriter& out) {
   absl::Status status =
       out.Relocate([this](EncodedMessage& pieces) { return memory_->files_.Spill(pieces); });
   spilling_ = status.ok();
-  if (status.ok()) return Shrink(std::min(moved, bytes_));  // The heads of nested messages were not counted.
+  if (status.ok()) return Shrink(std::min(moved, bytes_));  // Nested field prefixes were not counted.
   if (!memory_->full()) return;
   out.Drop();
   Fail(std::move(status));

@@ -13,15 +13,14 @@
 
 namespace cairn::kv {
 
-// From this size on a response is large: it goes to a temporary file when the memory is full. Below it, the
-// number of requests bounds the sum.
+// Responses of at least this size spill to a file when memory is full. The limit on concurrent requests
+// bounds the total of smaller ones.
 inline constexpr std::size_t kLargeAnswer = 64 << 10;
 
 // gRPC's limit for a message, less space for the header.
 inline constexpr std::size_t kMaxAnswerBytes = (std::size_t{2} << 30) - 128;
 
-// What all responses of a member hold together, from the first byte that is collected until the last has
-// left. Thread-safe.
+// The memory budget for all of a member's responses, from being built until they are sent. Thread-safe.
 class AnswerMemory {
  public:
   // Full at `bytes`. Each response that is being built may exceed that by kSpillBytes.
@@ -29,7 +28,7 @@ class AnswerMemory {
       : bytes_(bytes), files_(file_bytes) {}
 
   [[nodiscard]] SpillFiles& files() { return files_; }
-  // Whether a large response can be begun, in memory or in a file.
+  // Whether a large response can be started, in memory or in a file.
   [[nodiscard]] bool HasRoom() { return !full() || files_.HasRoom(); }
 
   [[nodiscard]] std::size_t capacity() const { return bytes_; }
@@ -44,11 +43,11 @@ class AnswerMemory {
   SpillFiles files_;
 };
 
-// The share of one answer. It grows while the answer is made and goes where the answer goes; what it has is
-// given back at its end. One thread at a time. The memory must outlive it.
+// One response's part of a ResponseMemory, which must outlive it. It grows with the response, moves with it
+// and is released on destruction. Not thread-safe.
 class AnswerShare {
  public:
-  AnswerShare() = default;  // Of no memory: everything is granted, nothing is counted.
+  AnswerShare() = default;  // Unlimited and not counted.
   explicit AnswerShare(AnswerMemory& memory) : memory_(&memory) {}
   ~AnswerShare() { Set(0); }
 
@@ -67,26 +66,26 @@ class AnswerShare {
     return *this;
   }
 
-  // An empty share of the same memory.
+  // An empty reservation in the same ResponseMemory.
   [[nodiscard]] AnswerShare Another() const { return counted() ? AnswerShare(*memory_) : AnswerShare(); }
   [[nodiscard]] bool counted() const { return memory_ != nullptr; }
 
-  // Counts `bytes` that were appended to `out`, a response or a part of it. Once the memory is full, `out`
-  // moves to files. If they have no space either, it is dropped, and failure() says why.
+  // Counts `bytes` appended to `out`, which may be part of a response. If memory is full, `out` spills to
+  // files; if they are full too, it is dropped and failure() is set.
   void Add(MessageWriter& out, std::size_t bytes) {
     if (memory_ == nullptr) return;
     if (!failure_.ok()) return out.Drop();
     Set(bytes_ + bytes);
     if (out.memory_bytes() >= kSpillBytes && (spilling_ || memory_->full())) Spill(out);
   }
-  // Counts a complete response in place of whatever was counted, and moves it to a file if it is large and
-  // the memory is full. Returns failure().
+  // Sets the reservation to the size of the complete response, and spills it if it is large and memory is
+  // full. Returns failure().
   absl::Status Settle(EncodedMessage& message);
-  // The response cannot be completed for lack of space.
+  // Records that there is no space to complete the response.
   void Fail(absl::Status status);
   [[nodiscard]] const absl::Status& failure() const { return failure_; }
 
-  // False, and nothing has changed, if that makes a large answer and the memory is full.
+  // Returns false, without effect, if the response would be large and memory is full.
   [[nodiscard]] bool MaybeGrow(std::size_t bytes) {
     if (memory_ == nullptr) return true;
     if (bytes_ + bytes >= kLargeAnswer && memory_->full()) return false;
@@ -95,18 +94,18 @@ class AnswerShare {
   }
   void Shrink(std::size_t bytes) {
     if (memory_ == nullptr) return;
-    CAIRN_ASSERT(bytes <= bytes_, "{} of {} bytes given back", bytes, bytes_);
+    CAIRN_ASSERT(bytes <= bytes_, "{} of {} bytes released", bytes, bytes_);
     Set(bytes_ - bytes);
   }
-  // What `other` has as well. REQUIRES: that is nothing, or of the same memory.
+  // Takes over the bytes of `other`. REQUIRES: it is empty or in the same ResponseMemory.
   void TakeOver(AnswerShare& other) {
-    CAIRN_ASSERT(other.bytes_ == 0 || other.memory_ == memory_, "a share of another memory");
+    CAIRN_ASSERT(other.bytes_ == 0 || other.memory_ == memory_, "the reservation belongs to another budget");
     bytes_ += std::exchange(other.bytes_, 0);
   }
-  // So many, whatever is held already: for what is there and cannot be refused.
+  // Sets the size regardless of the budget, for data that already exists.
   void Set(std::size_t bytes) {
     if (memory_ == nullptr || bytes == bytes_) return;
-    memory_->held_.fetch_add(bytes - bytes_, std::memory_order_relaxed);  // Modulo 2^64: it may be less.
+    memory_->held_.fetch_add(bytes - bytes_, std::memory_order_relaxed);  // Wraps around when shrinking.
     bytes_ = bytes;
   }
 
@@ -116,8 +115,8 @@ class AnswerShare {
   void Spill(MessageWriter& out);
 
   AnswerMemory* memory_ = nullptr;
-  std::size_t bytes_ = 0;  // Invariant: 0 without a memory; else in held_.
-  bool spilling_ = false;  // The rest goes to files too, and leaves the memory to smaller responses.
+  std::size_t bytes_ = 0;  // Invariant: included in `memory_->held_`, or 0 if not counted.
+  bool spilling_ = false;  // The rest spills too, leaving the memory to smaller responses.
   absl::Status failure_;
 };
 

@@ -39,9 +39,9 @@ class SpillFiles {
   // Whether kSpillBytes could be spilled now. False counts as a shortage.
   [[nodiscard]] bool HasRoom();
 
-  [[nodiscard]] std::uint64_t bytes() const;  // Of all files.
+  [[nodiscard]] std::uint64_t bytes() const;  // The total size of the files.
 
-  // Somebody has found no space for a message. While the count rises, unread responses are cancelled.
+  // Records that a message found no space. While the count rises, unread responses are cancelled.
   void CountShortage() { shortages_.fetch_add(1, std::memory_order_relaxed); }
   [[nodiscard]] std::uint64_t shortages() const { return shortages_.load(std::memory_order_relaxed); }
 

@@ -22,7 +22,7 @@ std::uint64_t CountSealedMemtables(rocksdb::DB& db, rocksdb::ColumnFamilyHandle*
   return count;
 }
 
-// They are flushed oldest first. Writers may keep the count above zero, so this adds up its decreases.
+// Memtables are flushed oldest first. Writers may keep the count above zero, so this adds up its decreases.
 rocksdb::Status AwaitSealedMemtables(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
   const std::uint64_t awaited = CountSealedMemtables(db, family);
   for (std::uint64_t flushed = 0, previous = awaited; flushed < awaited;) {

@@ -14,8 +14,8 @@ class BackgroundErrorHandler final : public rocksdb::EventListener {
       : debt_(std::move(debt)), on_damage_(std::move(on_damage)) {}
 
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
-    // RocksDB removes the partial output and retries after a second. Beyond the debt limit, flushes would
-    // wait for a compaction that may never succeed.
+    // RocksDB removes the partial output and retries after a second. With a high backlog, flushes would wait
+    // for a compaction that may never succeed.
     if (reason == rocksdb::BackgroundErrorReason::kCompaction && error->IsNoSpace() && !debt_->high()) {
       *error = rocksdb::Status::OK();
       return;

@@ -8,10 +8,10 @@
 
 namespace cairn::kv {
 
-// Keeps the flush atomic with which RocksDB begins a compaction by hand. Version 7.8 chooses the families
-// that are not empty and only then stops the writers: a batch in between is flushed in part (its pull request
-// 11148). So writers wait here from before that choice until RocksDB holds them itself, which it tells by
-// sealing a memtable. They wait neither for the flush nor for the compaction. Thread-safe.
+// Keeps the flush at the start of a manual compaction atomic. RocksDB 7.8 picks the non-empty column families
+// before it stops writers, so a batch in between is flushed partially (RocksDB pull request 11148). The gate
+// blocks writers from before that choice until RocksDB seals a memtable, at which point it blocks them
+// itself. Writers wait for neither the flush nor the compaction. Thread-safe.
 class FlushGate final : public rocksdb::EventListener {
  public:
   // Held during every write.
@@ -19,14 +19,14 @@ class FlushGate final : public rocksdb::EventListener {
   // Held during every other flush, which might leave nothing to seal.
   [[nodiscard]] std::shared_lock<std::shared_mutex> AdmitFlush() { return std::shared_lock(flushes_); }
 
-  // Calls `fill`, which has to leave something in a memtable, and then `compact`. Admits nobody until that
-  // has sealed a memtable, or has returned.
+  // Calls `fill`, which must make a memtable non-empty, then `compact`. Blocks writes and flushes until
+  // `compact` seals a memtable or returns.
   template <typename Fill, typename Compact>
   rocksdb::Status Guard(Fill&& fill, Compact&& compact) {
-    flushes_.lock();  // First: writes go on while this waits for the disk.
+    flushes_.lock();  // First, so that writes continue while a flush finishes.
     writes_.lock();
     rocksdb::Status status = fill();
-    closed_by_ = std::this_thread::get_id();  // Only now: a write may seal a memtable, too.
+    closed_by_ = std::this_thread::get_id();  // After `fill`, whose write may also seal a memtable.
     if (status.ok()) status = compact();
     OpenIfClosedHere();
     return status;

@@ -23,17 +23,16 @@
 namespace cairn::kv {
 namespace {
 
-constexpr std::string_view kBulkExtension = ".bulk";  // Not one that RocksDB knows.
+constexpr std::string_view kBulkExtension = ".bulk";  // RocksDB ignores this extension.
 
-// No name is used twice: one that could not be removed may be that of a table, too.
+// Names are never reused: a file that could not be removed may be a hard link to a live table.
 std::string NewBulkName() {
   static std::atomic<std::uint64_t> last{0};
   return fmt::format("{}{}", ++last, kBulkExtension);
 }
 
-// RocksDB removes the tables of an ingestion that has failed. Where only the sync of its manifest did, that
-// names them all the same, and the store could never be opened again. Those that it does not name go when
-// the store is opened.
+// Stops RocksDB from removing the tables of a failed ingestion. If only the MANIFEST sync failed, the
+// MANIFEST may still name them, and the store would never open again. Opening removes unreferenced tables.
 class TableKeeper final : public rocksdb::FileSystemWrapper {
  public:
   using FileSystemWrapper::FileSystemWrapper;
@@ -58,7 +57,7 @@ class TableKeeper final : public rocksdb::FileSystemWrapper {
   static inline thread_local bool ingesting = false;
 };
 
-// The rows of one family, in files of the size that a flush would make.
+// Writes the rows of one column family into files no larger than a flush would produce.
 class FamilyFiles {
  public:
   FamilyFiles(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family)
@@ -85,20 +84,20 @@ class FamilyFiles {
     closed.column_family = family_;
     closed.external_files = paths_;
     closed.options.move_files = true;
-    closed.options.write_global_seqno = false;  // A table never changes.
-    // Else a file whose first block cannot be read is taken for one without keys, and no error is given.
+    closed.options.write_global_seqno = false;  // Tables must stay immutable.
+    // Otherwise a file with an unreadable first block is silently ingested as empty.
     closed.options.verify_checksums_before_ingest = true;
     return closed;
   }
 
-  // To find the level of a file, RocksDB seeks its first key in the tables that are there: holding the lock
-  // that every reader needs, a poller too. After this it finds them in the cache.
+  // To choose a file's level, RocksDB seeks its first key in existing tables while holding a lock that all
+  // readers need. This loads those blocks into the cache first.
   void WarmPlaces() {
     for (const std::string& key : first_keys_) {
       const std::string after = key + '\0';
       const rocksdb::Slice upper(after);
       rocksdb::ReadOptions options;
-      options.iterate_upper_bound = &upper;  // Or it would walk over all that is deleted.
+      options.iterate_upper_bound = &upper;  // Avoids scanning over tombstones.
       std::unique_ptr<rocksdb::Iterator>(db_.NewIterator(options, family_))->Seek(key);
     }
   }
@@ -122,7 +121,7 @@ class FamilyFiles {
   rocksdb::SstFileWriter writer_;
   std::vector<std::string> paths_;
   std::vector<std::string> first_keys_;  // One for each path.
-  std::optional<std::size_t> room_;      // Bytes that the last file still takes. Nothing: it is not open.
+  std::optional<std::size_t> room_;      // Space left in the open file; nullopt if none is open.
 };
 
 class RocksBulkWrite final : public BulkWrite {
@@ -167,10 +166,11 @@ class RocksBulkWrite final : public BulkWrite {
     for (auto& [family, files] : files_) {
       CAIRN_ASSIGN_OR_RETURN(closed.emplace_back(), files.Close());
     }
-    // What is ingested is durable at once, and must not be so before the writes that came first.
+    // Ingested files are durable immediately, so earlier writes must be flushed first.
     CAIRN_RETURN_IF_ERROR(kv_.FlushAll());
     for (auto& [family, files] : files_) files.WarmPlaces();
-    // While nobody has a snapshot, files of new keys count as older than any: also than one taken meanwhile.
+    // Without a live snapshot, files of new keys get sequence number 0 and would appear in a snapshot taken
+    // during the ingestion.
     const rocksdb::ManagedSnapshot keeps_order(&db_);
     return ToStatus(TableKeeper::Ingest(db_, closed), "ingesting tables");
   }
@@ -179,7 +179,7 @@ class RocksBulkWrite final : public BulkWrite {
   rocksdb::DB& db_;
   const std::span<rocksdb::ColumnFamilyHandle* const> families_;
   const std::size_t least_bytes_;
-  std::vector<Row> few_;  // Until there are files.
+  std::vector<Row> few_;  // Rows held until `min_ingest_bytes_` is reached.
   std::size_t few_bytes_ = 0;
   std::map<Family, FamilyFiles> files_;
 };

@@ -13,18 +13,18 @@
 
 namespace cairn::kv {
 
-// What a RocksDB that takes bulk writes has to be opened with; it does what `below` does.
+// Wraps `below` in the Env that a RocksDB needs for bulk writes.
 std::unique_ptr<rocksdb::Env> NewEnvForBulkWrites(const std::shared_ptr<rocksdb::FileSystem>& below);
 
-// Makes table files of the rows and has `db` ingest them, past its memtables. Fewer than `least_bytes` are
-// not worth the syncs, and become a batch. `kv` is what stands before `db`; both and `families` outlive the
-// result.
+// Returns a bulk write that builds table files and ingests them, bypassing the memtables. Below
+// `min_ingest_bytes` it writes a batch instead, to save the syncs. `kv` wraps `db`; both and `families` must
+// outlive the result.
 std::unique_ptr<BulkWrite> MakeRocksBulkWrite(OrderedKv& kv, rocksdb::DB& db,
                                               std::span<rocksdb::ColumnFamilyHandle* const> families,
                                               std::size_t least_bytes);
 
-// Removes what a crash has left of one. Before the store in `directory` is written to: such a file may be a
-// second name of one of its tables, and must not be written anew.
+// Removes the files of a bulk write that a crash interrupted. Call before the first write: they may be hard
+// links to live tables and must not be overwritten.
 absl::Status RemoveBulkFiles(const std::string& directory);
 
 }  // namespace cairn::kv

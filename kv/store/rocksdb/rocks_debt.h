@@ -10,11 +10,11 @@
 
 namespace cairn::kv {
 
-// Tells when RocksDB's compactions are half-way to where it stalls writes. Its own threads look, whenever
-// they have ended a job: asking takes a lock that is sometimes held across I/O. Thread-safe.
+// Reports when RocksDB's compaction backlog is halfway to a write stall. It is measured on RocksDB's threads
+// after each job, because the query takes a lock that may be held across I/O. Thread-safe.
 class CompactionDebt final : public rocksdb::EventListener {
  public:
-  // These from now on; they live until the next call.
+  // Sets the column families to measure. They must stay valid until the next call.
   void Watch(std::vector<rocksdb::ColumnFamilyHandle*> families);
 
   // Never waits.

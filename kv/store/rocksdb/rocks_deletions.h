@@ -9,15 +9,15 @@
 #include <string>
 #include <string_view>
 
-// How deletions get to the old rows of a family that grows at its end (ADR 20).
+// Compaction hooks that make deleting old rows cheap in an append-mostly column family (ADR 20).
 namespace cairn::kv {
 
-// A flush puts new rows and deletions into one table. That spans all there is, and RocksDB would rewrite
-// every level that it passes. So its first compaction cuts it behind the deletions, and from there on the new
-// rows move down unread. Thread-safe.
+// A flush puts new rows and tombstones for old rows into one table. It spans the whole key space, so RocksDB
+// would rewrite every level that it passes. This partitioner splits it after the last deleted key, and the
+// new rows then descend by trivial moves. Thread-safe.
 class DeletionFront final : public rocksdb::SstPartitionerFactory {
  public:
-  // `key` is deleted; the front never moves back. Only a hint: a wrong one costs time.
+  // Records that `key` was deleted; the front never moves back. A wrong value affects only performance.
   void MoveTo(std::string_view key);
 
   [[nodiscard]] const char* Name() const override { return "DeletionFront"; }
@@ -29,8 +29,8 @@ class DeletionFront final : public rocksdb::SstPartitionerFactory {
   std::string front_ ABSL_GUARDED_BY(mu_);
 };
 
-// Has each table that deletes a range compacted, down to the last level. RocksDB 7.8 weighs it by its own few
-// bytes, so that it would never be worth it, and what it deletes would stay on the disk.
+// Marks tables with range tombstones for compaction down to the last level. RocksDB 7.8 scores them by their
+// own small size and would never reclaim the deleted data.
 std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> MakeRangeDeletionMarker();
 
 }  // namespace cairn::kv

@@ -9,7 +9,7 @@
 // and removes the tables that a truncated MANIFEST does not name.
 namespace cairn::kv {
 
-// Records that the store has durable tables. False if that failed; nothing but the check below is lost then.
+// Records that the store has durable tables. Returns false on failure, which only weakens IsInitialized().
 bool MarkInitialized(rocksdb::Env& env, const std::string& directory);
 
 // Whether the store must have tables. False for a new one, and after a crash during its creation.

@@ -30,12 +30,12 @@
 namespace cairn::kv {
 namespace {
 
-// `versions` is the family that every RocksDB has. So all formats have the same families, and a program that
-// is too old gets as far as saying so.
+// `versions` uses the default column family. All formats thus have the same column families, and an old
+// binary can open the store far enough to report the format mismatch.
 constexpr std::array<const char*, kFamilies> kNames = {"revisions", "index", "lease",  "auth",
                                                        "session",   "meta",  "default"};
 
-// RocksDB reads so many keys together.
+// RocksDB's internal MultiGet batch size.
 constexpr std::size_t kTogether = 32;
 constexpr std::size_t kBytesTogether = 256 << 10;
 
@@ -53,7 +53,7 @@ class RocksSnapshot final : public KvSnapshot {
     return snapshot != nullptr &&
            static_cast<const RocksSnapshot&>(*snapshot).tier_ == rocksdb::kBlockCacheTier;
   }
-  // What a read through `snapshot`, which may be null, sees, and how far it goes for that.
+  // Sets the snapshot and read tier in `options`. `snapshot` may be null.
   static void Apply(const KvSnapshot* snapshot, rocksdb::ReadOptions& options) {
     if (snapshot == nullptr) return;
     const auto& self = static_cast<const RocksSnapshot&>(*snapshot);
@@ -67,8 +67,8 @@ class RocksSnapshot final : public KvSnapshot {
   const rocksdb::Snapshot* snapshot_;
 };
 
-// There are two ways to read and no other ReadOptions in this file. A range walks the whole order within
-// bounds; a point is a Get, which may use the filters.
+// All ReadOptions in this file come from these two functions. Point reads may use filters; range reads use
+// total order within bounds.
 rocksdb::ReadOptions PointRead(const KvSnapshot* snapshot) {
   rocksdb::ReadOptions options;
   RocksSnapshot::Apply(snapshot, options);
@@ -79,8 +79,8 @@ rocksdb::ReadOptions RangeRead(const KvSnapshot* snapshot, const rocksdb::Slice*
   rocksdb::ReadOptions options;
   RocksSnapshot::Apply(snapshot, options);
   options.total_order_seek = true;
-  // The code that merges them in forgets an error at the beginning of a file, and goes on without the rest of
-  // that level (until RocksDB 8.7). It does so where there is no such deletion, too.
+  // Before RocksDB 8.7, the code that merges range tombstones drops an error at the start of a file and skips
+  // the rest of that level, even if there are no such tombstones.
   options.ignore_range_deletions = !Sabotaged("cursor-merges-range-deletions");
   options.iterate_lower_bound = lower;
   options.iterate_upper_bound = upper;
@@ -107,7 +107,7 @@ class RocksBatch final : public WriteBatch {
   }
   void DeleteRange(Family family, std::string_view from, std::string_view to) override {
     Check(batch_.DeleteRange(Handle(family), ToSlice(from), ToSlice(to)));
-    // Tables are cut only between rows (DeletionFront).
+    // DeletionFront can split tables only between point keys.
     if (from < to) Delete(family, from);
   }
   void Clear() override {
@@ -117,13 +117,13 @@ class RocksBatch final : public WriteBatch {
   [[nodiscard]] std::size_t bytes() const override { return batch_.GetDataSize(); }
 
   rocksdb::WriteBatch& batch() { return batch_; }
-  // Of `revisions`. Empty: none.
+  // The last key deleted from `revisions`, or empty.
   [[nodiscard]] std::string_view last_deleted() const { return last_deleted_; }
 
  private:
   rocksdb::ColumnFamilyHandle* Handle(Family family) { return families_[static_cast<std::size_t>(family)]; }
   static void Check(const rocksdb::Status& status) {
-    CAIRN_ASSERT(status.ok(), "a batch in memory refused a step: {}", status.ToString());
+    CAIRN_ASSERT(status.ok(), "adding to a write batch failed: {}", status.ToString());
   }
 
   const std::vector<rocksdb::ColumnFamilyHandle*>& families_;
@@ -139,7 +139,7 @@ class RocksValue final : public PinnedValue {
 
 using OnDamage = std::function<void(const absl::Status&)>;
 
-// Passes `status` on, and tells who wants to know if it is damage.
+// Returns `status`, after passing it to `on_damage` if it is DataLoss.
 absl::Status Told(const OnDamage& on_damage, absl::Status status) {
   if (on_damage && absl::IsDataLoss(status)) on_damage(status);
   return status;
@@ -171,7 +171,7 @@ class RocksCursor final : public Cursor {
  private:
   const OnDamage& on_damage_;
   CursorBounds bounds_;
-  rocksdb::Slice lower_;  // Into `bounds_`, and looked at by the iterator as long as it lives.
+  rocksdb::Slice lower_;  // Points into `bounds_`; must outlive the iterator.
   rocksdb::Slice upper_;
   std::unique_ptr<rocksdb::Iterator> it_;
 };
@@ -192,7 +192,7 @@ class RocksKv final : public OrderedKv {
     for (rocksdb::ColumnFamilyHandle* family : families_) {
       if (!db_->DestroyColumnFamilyHandle(family).ok()) continue;  // It fails only for a null handle.
     }
-    // Closing tells nothing that the flushes did not.
+    // Durability depends only on the flushes, so a close error is ignored.
     const rocksdb::Status closed = db_->Close();
     static_cast<void>(closed);
   }
@@ -221,7 +221,7 @@ class RocksKv final : public OrderedKv {
     const rocksdb::Status status = db_->Get(PointRead(snapshot), Handle(family), ToSlice(key), &value->slice);
     if (status.IsNotFound()) return std::unique_ptr<PinnedValue>();
     CAIRN_RETURN_IF_ERROR(Told(on_damage_, ToStatus(status, "reading a key")));
-    // That is what it says of a file that is not open (until RocksDB 9.1).
+    // Before RocksDB 9.1, a cache-only read returns an empty value if the file is not open.
     if (value->slice.empty() && RocksSnapshot::IsInMemory(snapshot) &&
         !Sabotaged("trust-an-empty-value-from-memory")) {
       return errors::TooMuchForNow();
@@ -236,7 +236,7 @@ class RocksKv final : public OrderedKv {
     std::vector<std::unique_ptr<PinnedValue>> found;
     found.reserve(keys.size());
     if (RocksSnapshot::IsInMemory(snapshot)) {
-      // MultiGet says that what is on the disk alone is there and empty (RocksDB 7.8).
+      // In RocksDB 7.8, a cache-only MultiGet returns uncached values as empty.
       for (const std::string& key : keys) {
         CAIRN_ASSIGN_OR_RETURN(found.emplace_back(), Get(family, key, snapshot));
       }
@@ -293,7 +293,7 @@ class RocksKv final : public OrderedKv {
     rocksdb::Checkpoint* made = nullptr;
     CAIRN_RETURN_IF_ERROR(ToStatus(rocksdb::Checkpoint::Create(db_.get(), &made), "preparing a checkpoint"));
     const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
-    // The copy is that of the flush above, or a later one. A flush of its own might tear a batch (FlushGate).
+    // The checkpoint uses the flush above or a later one. Its own flush could tear a batch (see FlushGate).
     constexpr std::uint64_t kNeverFlush = std::numeric_limits<std::uint64_t>::max();
     const std::uint64_t flush_from = Sabotaged("checkpoint-flushes-by-itself") ? 0 : kNeverFlush;
     return Told(on_damage_,
@@ -302,13 +302,13 @@ class RocksKv final : public OrderedKv {
 
   absl::Status CompactAll(std::atomic<bool>& cancelled) override {
     rocksdb::CompactRangeOptions options;
-    options.exclusive_manual_compaction = false;  // Flushes and what is due by itself go on meanwhile.
+    options.exclusive_manual_compaction = false;  // Flushes and automatic compactions continue.
     options.canceled = &cancelled;
     options.allow_write_stall = true;  // Else it may wait for other compactions while the gate is closed.
     const auto fill = [this] { return db_->Delete(WithoutLog(), Handle(Family::kMeta), "no such row"); };
     for (rocksdb::ColumnFamilyHandle* family : families_) {
       if (cancelled.load()) return absl::OkStatus();
-      // Not kForceOptimized: that ends at the first piece which has only files of its own making.
+      // kForceOptimized would stop at the first part that contains only its own output files.
       using enum rocksdb::BottommostLevelCompaction;
       options.bottommost_level_compaction = family == Handle(Family::kRevisions) ? kForce : kSkip;
       const auto compact = [&] { return db_->CompactRange(options, family, nullptr, nullptr); };
@@ -336,7 +336,7 @@ class RocksKv final : public OrderedKv {
   }
 
   [[nodiscard]] std::uint64_t unflushed_bytes() const override {
-    const std::uint64_t flushed = flushed_.load();  // First: it never passes the other.
+    const std::uint64_t flushed = flushed_.load();  // Loaded first, so the difference is never negative.
     return written_.load() - flushed;
   }
 
@@ -359,9 +359,9 @@ class RocksKv final : public OrderedKv {
   const RocksHooks hooks_;
   const OnDamage on_damage_;
   const std::size_t ingest_bytes_;
-  std::atomic<bool> marked_{false};        // As initialized.
+  std::atomic<bool> marked_{false};        // MarkInitialized() has succeeded.
   std::atomic<std::uint64_t> written_{0};  // Bytes of all batches since opening.
-  // Of them known durable; RocksDB may have flushed more by itself. Invariant: flushed_ <= written_.
+  // The part of `written_` that is known to be durable; RocksDB may have flushed more.
   std::atomic<std::uint64_t> flushed_{0};
 };
 
@@ -399,7 +399,7 @@ absl::Status CheckBeforeOpening(const std::string& directory, const StoreOptions
 
 }  // namespace
 
-// Through a reader of its own: neither the cache nor whoever has the file open is disturbed.
+// Uses a separate reader, which leaves the block cache and open tables undisturbed.
 absl::Status CheckTableFile(const std::string& path) {
   rocksdb::SstFileReader reader{rocksdb::Options()};
   rocksdb::Status status = reader.Open(path);

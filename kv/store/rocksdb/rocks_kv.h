@@ -10,17 +10,16 @@
 
 namespace cairn::kv {
 
-// The ordered-KV port on RocksDB. Its own log is off: the Raft log is the log, and a crash brings back the
-// state of the last flush, all families at one point between two writes; a large bulk write is durable at
-// once. Thread-safe. Everything it handed out is gone before it is.
+// Opens an OrderedKv on RocksDB. The WAL is disabled, so a crash restores the last atomic flush; a large bulk
+// write is durable immediately. The result is thread-safe and must outlive every object that it returns.
 absl::StatusOr<std::unique_ptr<OrderedKv>> OpenRocksKv(const std::string& directory,
                                                        const StoreOptions& options);
 
-// The same for reading only: changes nothing in the directory.
+// As above, but changes nothing in the directory.
 absl::StatusOr<std::unique_ptr<OrderedKv>> OpenRocksKvReadOnly(const std::string& directory,
                                                                const StoreOptions& options);
 
-// Reads a table file from end to end and compares its checksums: data loss names file and offset.
+// Verifies all checksums of a table file. DataLoss names the file and offset.
 absl::Status CheckTableFile(const std::string& path);
 
 }  // namespace cairn::kv

@@ -9,8 +9,8 @@
 namespace cairn::kv {
 namespace {
 
-// What a healthy restart causes: ingested files have no unique ID, and closing cancels a running compaction.
-// A checkpoint pauses file deletions while they are paused already.
+// Warnings of a healthy store: ingested files have no unique ID, closing cancels a compaction, and a
+// checkpoint pauses file deletions that are already paused.
 bool IsRoutineWarning(std::string_view text) {
   return text.find("SST file opened without unique ID") != std::string_view::npos ||
          text.find("File Deletions ") != std::string_view::npos ||
@@ -24,8 +24,8 @@ class RocksLog final : public rocksdb::Logger {
 
   using rocksdb::Logger::Logv;
   void Logv(const rocksdb::InfoLogLevel level, const char* format, va_list values) override {
-    if (level < GetInfoLogLevel() || !on_remark_) return;  // Its options at the start come as information.
-    std::array<char, 1024> line{};                         // What is longer is cut.
+    if (level < GetInfoLogLevel() || !on_remark_) return;  // Also drops the startup dump of options.
+    std::array<char, 1024> line{};                         // Longer lines are truncated.
     const int length = std::vsnprintf(line.data(), line.size(), format, values);
     if (length <= 0) return;
     std::string_view remark(line.data(),

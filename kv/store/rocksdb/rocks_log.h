@@ -8,10 +8,10 @@
 
 namespace cairn::kv {
 
-// Where RocksDB's own remarks go. Without one it keeps a file of them beside the data, and Debian's build
-// ends the process in an assertion when that file cannot grow, as on a full disk.
+// Returns a logger that replaces RocksDB's LOG file. Debian's build aborts if that file cannot grow, as on a
+// full disk.
 //
-// `on_remark` gets each warning and error, from any thread; it must not block. Empty: they are dropped.
+// `on_warning`, if set, receives each warning and error on any thread and must not block.
 std::shared_ptr<rocksdb::Logger> MakeRocksLog(std::function<void(std::string_view remark)> on_remark);
 
 }  // namespace cairn::kv

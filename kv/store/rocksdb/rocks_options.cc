@@ -37,7 +37,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = cache;
   table.format_version = 5;
-  table.cache_index_and_filter_blocks = true;  // Else they would grow with the data, beside the cache.
+  table.cache_index_and_filter_blocks = true;  // Otherwise their memory would grow with the data.
   table.pin_l0_filter_and_index_blocks_in_cache = true;
   rocksdb::ColumnFamilyOptions result;
   result.write_buffer_size = std::max<std::size_t>(options.memtable_bytes / 8, 256 << 10);
@@ -46,42 +46,40 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
   result.compression = rocksdb::kLZ4Compression;
   result.disable_auto_compactions = options.background_jobs == 0;
   if (family == Family::kRevisions) {
-    // Written in order: files do not overlap and move down unread.
+    // Keys are written in order, so files do not overlap and descend by trivial moves.
     result.write_buffer_size = options.memtable_bytes;
     result.target_file_size_base = 32 << 20;
-    // The first two levels hold next to nothing: that is what a table with deletions is merged with.
+    // Keeps the first two levels small, because a table with tombstones is merged with them.
     result.level0_file_num_compaction_trigger = 1;
     result.max_bytes_for_level_base = options.memtable_bytes;
     result.sst_partitioner_factory = hooks.front;
     result.table_properties_collector_factories = {MakeRangeDeletionMarker()};
-    result.max_compaction_bytes = 128 << 20;  // What CompactAll() needs of a disk that may be nearly full.
-    // For deleted rows that a reader still saw when they reached the lowest level: nothing else may come
-    // there.
+    result.max_compaction_bytes = 128 << 20;  // Bounds the free space that CompactAll() needs.
+    // Reclaims deleted rows that a snapshot kept alive until the last level, which may never be compacted
+    // otherwise.
     result.periodic_compaction_seconds = 7ULL * 24 * 3600;
     table.block_size = 16 << 10;
-    // Most reads want one record. Its keys share little, so a restart for each costs next to nothing.
+    // Most reads are point reads. Prefix compression saves little, so a restart point per key is cheap.
     table.block_restart_interval = 1;
     table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
   } else if (family == Family::kIndex) {
     result.write_buffer_size = options.memtable_bytes / 2;
-    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));  // Most new keys are answered by it.
-    // Filters and block indexes stay with their files, two bytes a row: those of a large file are more than a
-    // shard of the cache holds, and in pieces they make a look-up a third dearer.
+    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));  // Avoids reads for most new keys.
+    // Filters and block indexes stay in memory, at two bytes per row. For a large file they exceed a cache
+    // shard, and partitioning them makes lookups a third slower.
     table.cache_index_and_filter_blocks = false;
-    // Older files have pieces. RocksDB fetches a missing one from the disk even for a read that was told not
-    // to.
+    // Older files are partitioned. RocksDB reads a missing partition from disk even in a cache-only read.
     table.metadata_cache_options.partition_pinning = rocksdb::PinningTier::kAll;
-    // Few keys that are looked for are in the memtable, and its skip list takes long to say so.
+    // Most lookups miss the memtable, and a skip list miss is slow.
     result.memtable_whole_key_filtering = true;
     result.memtable_prefix_bloom_size_ratio = 0.02;
   } else if (family == Family::kVersions) {
-    // Only reads of the past come here, by seeking: no filters, and nothing of it stays in memory.
+    // Only historical reads use it, by seeking, so it has no filters and pins no memory.
     result.write_buffer_size = options.memtable_bytes / 2;
-    result.target_file_size_base = 16 << 20;  // The index of a file's blocks fits into a shard of the cache.
+    result.target_file_size_base = 16 << 20;  // A file's block index must fit in a cache shard.
     table.block_size = 8 << 10;
   } else if (family == Family::kSession) {
-    // Written with every request of a session and read only on opening: it need not be in order before a
-    // flush.
+    // Written by every session request but read only on opening, so the memtable need not be sorted.
     result.memtable_factory = std::make_shared<rocksdb::VectorRepFactory>();
   }
   if (HasTinySizes(options)) ShrinkFamily(options.memtable_bytes, result, table);
@@ -108,22 +106,21 @@ rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const RocksHooks
     result.listeners.push_back(MakeBackgroundErrorHandler(hooks.debt, options.on_damage));
     result.max_bgerror_resume_count = 0;
   }
-  result.allow_concurrent_memtable_write = false;  // Only skip lists can.
+  result.allow_concurrent_memtable_write = false;  // Only skip list memtables support it.
   result.max_background_jobs = std::max(options.background_jobs, 1);
-  // Nothing is ingested behind. But without this RocksDB 7 rewrites every file that has reached the lowest
-  // level, only to clear its sequence numbers, as soon as any reader lets go of a snapshot. Later it came to
-  // mean more.
+  // cairn never ingests behind. The option stops RocksDB 7 from rewriting each bottommost file to zero its
+  // sequence numbers whenever a snapshot is released. In later versions it has further effects.
   result.allow_ingest_behind = ROCKSDB_MAJOR == 7;
   result.max_open_files = 512;
-  result.avoid_unnecessary_blocking_io = true;  // Else the last reader of a file removes it, a poller too.
-  result.bytes_per_sync = 1 << 20;  // Spreads the writing of a large file instead of ending it with a stall.
-  // Else each file gets the room of a whole memtable, and giving back the rest holds up the log's syncs.
+  result.avoid_unnecessary_blocking_io = true;  // Otherwise a poller might have to delete a file.
+  result.bytes_per_sync = 1 << 20;              // Avoids one long sync at the end of a large file.
+  // Preallocation reserves a memtable's size per file, and freeing the excess delays the Raft log's syncs.
   result.allow_fallocate = false;
   result.info_log = MakeRocksLog(options.on_remark);
   result.max_manifest_file_size = 16 << 20;
   result.stats_dump_period_sec = 0;
   result.stats_persist_period_sec = 0;
-  // Closing is not a flush: what is durable is what FlushAll() said, in a crash and in a test.
+  // Only FlushAll() promises durability, so closing behaves like a crash, in tests too.
   result.avoid_flush_during_shutdown = true;
   if (HasTinySizes(options)) {
     result.max_open_files = 42;

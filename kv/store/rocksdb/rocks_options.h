@@ -11,17 +11,17 @@
 #include "kv/store/rocksdb/rocks_debt.h"
 #include "kv/store/rocksdb/rocks_deletions.h"
 
-// What a store's RocksDB is opened with.
+// RocksDB options for a store.
 namespace cairn::kv {
 
-// What of ours it calls. One set for each that is open.
+// The callbacks registered with one RocksDB instance.
 struct RocksHooks {
   std::shared_ptr<FlushGate> gate = std::make_shared<FlushGate>();
   std::shared_ptr<DeletionFront> front = std::make_shared<DeletionFront>();
   std::shared_ptr<CompactionDebt> debt = std::make_shared<CompactionDebt>();
 };
 
-// What all stores of the process are opened with.
+// The Env shared by all stores of the process.
 rocksdb::Env& RocksEnv();
 // For fault injection; null restores the default. `env` has the file system of a NewEnvForBulkWrites() and
 // outlives the stores that are opened with it.
@@ -29,7 +29,7 @@ void SetRocksEnvForTests(rocksdb::Env* env);
 
 rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const RocksHooks& hooks);
 
-// `cache`: of blocks, the same for all families.
+// `cache` is the block cache shared by all column families.
 rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& options,
                                            const RocksHooks& hooks,
                                            const std::shared_ptr<rocksdb::Cache>& cache);

@@ -12,7 +12,7 @@ namespace cairn::kv {
 
 // RocksDB's codes do not separate damage from other failures, so this has to look at its messages.
 absl::Status ToError(const rocksdb::Status& status, std::string_view doing) {
-  if (status.IsIncomplete()) return errors::TooMuchForNow();  // Only reads that are kept from the disk.
+  if (status.IsIncomplete()) return errors::TooMuchForNow();  // Only from cache-only reads.
   const std::string cause = status.ToString();
   const auto mentions = [&cause](std::initializer_list<std::string_view> parts) {
     return std::ranges::any_of(parts,

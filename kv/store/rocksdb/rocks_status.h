@@ -10,7 +10,8 @@ namespace cairn::kv {
 // REQUIRES: !status.ok().
 absl::Status ToError(const rocksdb::Status& status, std::string_view doing);
 
-// `doing`: what failed, as in "reading a key". DataLoss if and only if a file is corrupt or missing.
+// Converts a RocksDB status. `operation` is a phrase such as "reading a key". Returns DataLoss if and only if
+// a file is corrupt or missing.
 inline absl::Status ToStatus(const rocksdb::Status& status, std::string_view doing) {
   return status.ok() ? absl::OkStatus() : ToError(status, doing);
 }

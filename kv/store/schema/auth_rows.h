@@ -13,12 +13,12 @@ namespace cairn::kv::schema {
 
 // The rows of the `meta` family that store format 5 adds: the cluster version, and "auth/settings",
 // "auth/user/<name>" and "auth/role/<name>" (proto/cairn/auth_state.proto).
-inline constexpr std::string_view kClusterVersionRow = "cluster-version";  // Absent: the first.
+inline constexpr std::string_view kClusterVersionRow = "cluster-version";  // Absent at version 1.
 inline constexpr std::string_view kAuthRowPrefix = "auth/";
 
-// Also sets the format, so that a binary without auth refuses the store. REQUIRES: above the first version.
+// Also raises the format, so that a binary without auth rejects the store. REQUIRES: `version` > 1.
 void PutClusterVersion(ClusterVersion version, WriteBatch& batch);
-// FailedPrecondition for one that this binary does not support.
+// Returns FailedPrecondition for a version that this binary does not support.
 absl::StatusOr<ClusterVersion> ReadClusterVersion(OrderedKv& kv);
 
 // Writes the rows in which `after` differs from `before`, and returns the difference of their HashOfAuth().

@@ -19,7 +19,7 @@ namespace {
 
 constexpr Revision kFirstFormatWithVersions{3};
 
-// Leaves the last ones in `batch`.
+// Moves old versions from `index` to `versions`. Leaves the last writes in `batch`.
 absl::Status MoveOlderVersions(OrderedKv& kv, WriteBatch& batch) {
   const auto cursor =
       kv.NewCursor(Family::kIndex, {.lower = "", .upper = std::nullopt, .cache = CacheUse::kPassBy});
@@ -53,7 +53,7 @@ absl::Status UpgradeFormat(OrderedKv& kv) {
   batch->Put(Family::kMeta, schema::kUpgradingRow, {});
   CAIRN_RETURN_IF_ERROR(MoveOlderVersions(kv, *batch));
   CAIRN_RETURN_IF_ERROR(kv.Write(*batch));
-  // Until then a range would step over a deletion for every row that has moved.
+  // Without this compaction, ranges would scan a tombstone for every moved row.
   std::atomic<bool> cancelled = false;
   CAIRN_RETURN_IF_ERROR(kv.CompactAll(cancelled));
   batch->Clear();

@@ -9,7 +9,7 @@ namespace {
 
 constexpr char kLease = 'l';
 constexpr char kAttached = 'k';
-constexpr std::size_t kHeadBytes = 9;  // The sort of the row and the id.
+constexpr std::size_t kHeadBytes = 9;  // The row kind and the lease ID.
 
 std::string RowHead(char sort, LeaseId id) {
   std::string row(1, sort);
@@ -18,7 +18,7 @@ std::string RowHead(char sort, LeaseId id) {
   return row;
 }
 
-// Above every row that begins with `head`, which is not all 0xff.
+// The smallest key above all keys with the prefix `head`, which must not be all 0xff.
 std::string After(std::string head) {
   while (head.back() == '\xff') head.pop_back();
   head.back() = static_cast<char>(head.back() + 1);

@@ -10,8 +10,8 @@
 #include "kv/model/revision.h"
 #include "kv/store/ordered_kv.h"
 
-// What the lease family holds: a row for each lease, and one for each key attached to one. A key is attached
-// to a lease exactly while its live version names that lease, so these rows can be told from `revisions`.
+// The rows of the `lease` column family: one per lease and one per attached key. A key is attached exactly
+// while its live version names the lease, so attachments can be derived from `revisions`.
 namespace cairn::kv::schema {
 
 // --- lease id -> the lease ---
@@ -24,13 +24,13 @@ struct NamedLease {
   Lease lease;
 };
 absl::StatusOr<NamedLease> DecodeLease(std::string_view row, std::string_view value);
-// Where these rows are.
+// The bounds of all lease rows.
 CursorBounds LeaseRows();
 
 // --- (lease id, user key) -> nothing ---
 
 std::string AttachedRow(LeaseId id, std::string_view user_key);
-// Where the rows of one lease are, in the order of their keys.
+// The bounds of one lease's attachment rows, which sort by key.
 CursorBounds AttachedRows(LeaseId id);
 // The user key of a row of AttachedRows().
 std::string_view AttachedKey(std::string_view row);

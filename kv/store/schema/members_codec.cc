@@ -49,8 +49,7 @@ absl::StatusOr<Members> DecodeMembers(std::string_view value) {
     if (attributes.incarnation() != 0) member.incarnation = raft::Incarnation{attributes.incarnation()};
     members.members.push_back(std::move(member));
   }
-  // Nobody writes an id twice; in a row that has it all the same the order of the row decides, on every
-  // member.
+  // IDs should be unique; a stable sort keeps the result deterministic if they are not.
   std::ranges::stable_sort(members.members, {}, &MemberInfo::id);
   return members;
 }

@@ -66,7 +66,7 @@ std::string EscapedKey(std::string_view user_key, std::string_view end, std::siz
   return out;
 }
 
-// Hand-written messages of numbers: calls `set(field, value)`, false if `bytes` are not such a message.
+// Calls `set(field, value)` for each field of a message of varints. Returns false if it is malformed.
 template <typename Set>
 bool DecodeNumbers(std::string_view bytes, Set&& set) {
   wire::Reader reader(bytes);
@@ -182,7 +182,7 @@ absl::StatusOr<std::optional<VersionInfo>> LatestVersion(OrderedKv& kv, const Kv
 absl::StatusOr<std::optional<VersionInfo>> OlderVersion(OrderedKv& kv, const KvSnapshot* snapshot,
                                                         std::string_view key, RevisionId at) {
   const std::string from = HistoryKey(key, at);
-  // A cursor for this key alone: a wider one would walk over all that a compaction has removed behind it.
+  // Bounded to this key, because a wider cursor would scan the tombstones that follow it.
   const auto cursor = kv.NewCursor(Family::kVersions, {.lower = from, .upper = IndexAfter(key)}, snapshot);
   cursor->Seek(from);
   if (!cursor->Valid()) {

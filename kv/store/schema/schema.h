@@ -14,7 +14,7 @@
 #include "kv/store/ordered_kv.h"
 #include "raft/core/entry.h"
 
-// What the families of the store hold, byte by byte. The page that draws it: kv/store/README.md.
+// Keys and codecs of the store's column families (docs/formats/store.md).
 namespace cairn::kv::schema {
 
 inline constexpr std::int64_t kFormat = 4;
@@ -22,17 +22,17 @@ inline constexpr std::int64_t kFormat = 4;
 // before.
 inline constexpr std::int64_t kFormatWithAuth = 5;
 inline constexpr std::int64_t kNewestFormat = kFormatWithAuth;
-// Opening a store of an older format makes it one of today's (format_upgrade.h).
+// Older formats are upgraded on opening (format_upgrade.h).
 inline constexpr std::int64_t kOldestFormat = 1;
 inline constexpr std::int64_t kSubMax = 0xffffffff;  // A sub revision has four bytes.
 
 // The greatest id of a revision: "state at revision R" is the state after all of its changes.
 constexpr RevisionId EndOf(Revision revision) { return {.main = revision, .sub = kSubMax}; }
 
-// --- revisions: id -> how it came about and the record ---
+// --- revisions: revision ID -> change ---
 
 std::string RevisionKey(RevisionId id);
-// Data loss for a key of another length.
+// Returns DataLoss for a key of the wrong length.
 absl::StatusOr<RevisionId> DecodeRevisionKey(std::string_view key);
 
 // One type byte (1: a deletion, 2: there is a previous version), the id of the live version that was replaced
@@ -42,7 +42,7 @@ struct Change {
   std::optional<RevisionId> previous;
   std::string_view record;
 };
-// The change's value up to, without, the record.
+// ChangeHead() encodes the part of a change that precedes the record.
 enum class ChangeKind : std::uint8_t { kPut, kDeletion };
 std::string ChangeHead(ChangeKind kind, std::optional<RevisionId> previous);
 absl::StatusOr<Change> DecodeChange(std::string_view value);
@@ -53,9 +53,9 @@ absl::Status MissingRecord(RevisionId id);
 
 std::string LatestKey(std::string_view user_key);
 std::string HistoryKey(std::string_view user_key, RevisionId id);
-// Below every row of keys from `user_key` on.
+// A lower bound for the rows of `user_key` and of all greater keys.
 std::string IndexLower(std::string_view user_key);
-// Above every row of `user_key`, below those of all greater keys.
+// A bound above the rows of `user_key` and below those of all greater keys.
 std::string IndexAfter(std::string_view user_key);
 
 // The user key of a row; `scratch` holds it if it had to be unescaped.
@@ -64,12 +64,12 @@ absl::StatusOr<std::string_view> UserKeyOf(std::string_view row, std::string& sc
 std::string EncodeVersion(const VersionInfo& info);
 absl::StatusOr<VersionInfo> DecodeVersion(std::string_view value);
 
-// What `index` has in `row`, a LatestKey(); it may be a deletion. `snapshot` may be null.
+// Reads `row`, a LatestKey(), from `index`. The result may be a tombstone. `snapshot` may be null.
 absl::StatusOr<std::optional<VersionInfo>> LatestVersion(OrderedKv& kv, const KvSnapshot* snapshot,
                                                          std::string_view row);
 
-// For a key whose row in `index` is above `at`: its newest version at or below, which may be a deletion.
-// `snapshot` may be null.
+// Reads the newest version of `key` at or below `at` from `versions`; it may be a tombstone. `snapshot` may
+// be null. REQUIRES: the key's row in `index` is above `at`.
 absl::StatusOr<std::optional<VersionInfo>> OlderVersion(OrderedKv& kv, const KvSnapshot* snapshot,
                                                         std::string_view key, RevisionId at);
 
@@ -77,23 +77,22 @@ absl::StatusOr<std::optional<VersionInfo>> OlderVersion(OrderedKv& kv, const KvS
 
 inline constexpr std::string_view kStateRow = "state";
 inline constexpr std::string_view kFormatRow = "format";
-inline constexpr std::string_view kUpgradingRow = "upgrading";  // Empty; there until an upgrade has ended.
+inline constexpr std::string_view kUpgradingRow = "upgrading";  // Present during a format upgrade.
 inline constexpr std::string_view kCompactedRow = "compacted";
 inline constexpr std::string_view kCompactionRow = "compaction";
 inline constexpr std::string_view kWatermarkRow = "watermark";
 inline constexpr std::string_view kMembersRow = "members";
-inline constexpr std::string_view kGenesisRow = "genesis";  // As members: those the cluster began with.
-inline constexpr std::string_view kAlarmsRow = "alarms";    // Not there: nothing is on.
+inline constexpr std::string_view kGenesisRow = "genesis";  // The initial members, encoded like kMembersRow.
+inline constexpr std::string_view kAlarmsRow = "alarms";    // Absent until the first alarm.
 
-// Written with every batch: where the state stands.
+// The applied position and totals, written with every batch.
 struct State {
   raft::EntryId applied;
   ClusterTime time;
   Revision revision = kFirstRevision;
   std::int64_t live_keys = 0;
-  // Of the hashes of the live keys' newest records, the leases and the sessions, modulo 2^64
-  // (kv/store/digest.h): a set has one sum, in whatever order it came about. 0 with something there: written
-  // before there was one.
+  // The order-independent sum, modulo 2^64, of the hashes of live records, leases and sessions
+  // (kv/store/digest.h). 0 in a non-empty store means that the row predates digests.
   std::uint64_t sum = 0;
 
   friend bool operator==(const State&, const State&) = default;
@@ -104,11 +103,11 @@ absl::StatusOr<State> DecodeState(std::string_view value);
 std::string EncodeRevision(Revision revision);
 absl::StatusOr<Revision> DecodeRevision(std::string_view value);
 
-// How far the physical removal of history has come.
+// The progress of the physical removal of history.
 struct Compaction {
-  Revision done = kNeverCompacted;    // Removed as of this mark.
-  Revision target = kNeverCompacted;  // The mark it works towards; `done` when idle.
-  RevisionId next{};                  // Working: the first record it has not looked at.
+  Revision done = kNeverCompacted;    // The last completed compact revision.
+  Revision target = kNeverCompacted;  // The compact revision in progress; `done` when idle.
+  RevisionId next{};                  // The first record that is not scanned yet.
 
   friend bool operator==(const Compaction&, const Compaction&) = default;
 };
@@ -121,7 +120,7 @@ absl::StatusOr<Members> DecodeMembers(std::string_view value);
 std::string EncodeAlarms(const Alarms& alarms);
 absl::StatusOr<Alarms> DecodeAlarms(std::string_view value);
 
-// A row of `meta`, decoded; `missing` if there is no such row.
+// Reads and decodes a row of `meta`. Returns `missing` if it is absent.
 template <typename T, typename Decode>
 absl::StatusOr<T> ReadMeta(OrderedKv& kv, std::string_view row, Decode&& decode, T missing,
                            const KvSnapshot* snapshot = nullptr) {

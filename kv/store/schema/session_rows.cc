@@ -13,7 +13,7 @@ constexpr char kAnswers = 'a';
 constexpr char kJournal = 'j';
 constexpr std::size_t kNumberBytes = 8;
 
-// Fields of a row of answers, in turn. Not among those of an answer (IsOneAnswer).
+// The repeated fields of a response row. They differ from a response's own, for IsLegacyResponseRow().
 constexpr std::uint32_t kSequence = 6;
 constexpr std::uint32_t kAnswer = 7;
 constexpr std::uint32_t kOfSession = 8;  // In the journal.

@@ -12,8 +12,8 @@
 #include "kv/model/revision.h"
 #include "kv/store/ordered_kv.h"
 
-// What the session family holds: a row for each session, rows of answers that it remembers, and a journal of
-// the latest answers of all.
+// The rows of the `session` column family: one per session, rows of each session's cached responses, and a
+// shared journal of recent responses.
 namespace cairn::kv::schema {
 
 // --- session id -> time to live and deadline ---
@@ -23,18 +23,18 @@ std::string EncodeSession(const Session& session);
 
 struct NamedSession {
   SessionId id;
-  Session session;  // Without its answers.
+  Session session;  // Without its responses.
 };
 absl::StatusOr<NamedSession> DecodeSession(std::string_view row, std::string_view value);
-// Where these rows are.
+// The bounds of all session rows.
 CursorBounds SessionRows();
 
-// --- (session id, number of the row) -> answers, those that were settled together ---
+// --- (session id, row number) -> responses drained from the journal together ---
 
-// What a request was answered, the same for whoever asks at whichever member.
+// The response that any member returns for a retry.
 struct RememberedAnswer {
-  // Session::answered when it was given. The newest answer has the greatest one and is never among those that
-  // it lets go, so the session has it from its answers.
+  // SessionState::acknowledged when this response was cached. The newest response has the highest value and
+  // is never evicted, so the session row need not store it.
   std::uint64_t answered = 0;
   Revision revision;
   absl::Status status = {};
@@ -43,8 +43,7 @@ struct RememberedAnswer {
 std::string EncodeAnswer(const RememberedAnswer& answer);
 absl::StatusOr<RememberedAnswer> DecodeAnswer(std::string_view value);
 
-// A row stays until its answers are forgotten; then the session's next answers take its place. So it may hold
-// some that are.
+// A row is reused once all of its responses are acknowledged, so it may contain evicted ones.
 std::string AnswersRow(SessionId id, std::uint64_t number);
 void AppendAnswer(std::string& row, std::uint64_t sequence, std::string_view answer);
 
@@ -55,18 +54,18 @@ struct AnswersPlace {
 absl::StatusOr<AnswersPlace> DecodeAnswersRow(std::string_view row);
 
 struct NumberedAnswer {
-  SessionId session = {};  // In the journal; else 0.
+  SessionId session = {};  // Set only in the journal.
   std::uint64_t sequence = 0;
-  std::string_view answer = {};  // Encoded; inside the row.
+  std::string_view answer = {};  // Encoded; points into the row.
 };
 absl::StatusOr<std::vector<NumberedAnswer>> DecodeAnswers(std::string_view value);
-// Before there were such rows, each answer had one of its own, and its number was the sequence number.
+// Detects a row of format 1, which holds one response and is keyed by its sequence number.
 bool IsOneAnswer(std::string_view value);
 
-// Where the answers of all sessions are.
+// The bounds of all sessions' response rows.
 CursorBounds AnswersRows();
 
-// --- number of the row -> answers of one batch, each with its session; read by DecodeAnswers() ---
+// --- journal: row number -> one batch's responses with their sessions; read by DecodeResponses() ---
 
 std::string JournalRow(std::uint64_t number);
 void AppendAnswerOf(std::string& row, SessionId id, std::uint64_t sequence, std::string_view answer);

@@ -12,10 +12,10 @@
 namespace cairn::kv {
 namespace {
 
-// Of a session's answers in its rows, beyond twice what it remembers.
+// A session's rows are consolidated when they exceed twice its cached bytes by this much.
 constexpr std::size_t kForgottenBytes = std::size_t{16} << 10;
 
-// What is gathered of it in one batch; more has to wait until the journal is settled again.
+// Limits consolidation per batch; the rest waits for the next drain.
 constexpr std::size_t kGatheredBytes = std::size_t{1} << 20;
 
 }  // namespace
@@ -29,7 +29,7 @@ absl::Status StoredAnswers::Load(OrderedKv& kv) {
 
 absl::Status StoredAnswers::LoadRows(OrderedKv& kv) {
   const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
-  absl::btree_map<SessionId, std::string> moved;  // Answers that had rows of their own.
+  absl::btree_map<SessionId, std::string> moved;  // Responses from rows of format 1.
   const auto rows = kv.NewCursor(Family::kSession, schema::AnswersRows());
   for (rows->Seek(schema::AnswersRows().lower); rows->Valid(); rows->Next()) {
     CAIRN_ASSIGN_OR_RETURN(const schema::AnswersPlace place, schema::DecodeAnswersRow(rows->key()));
@@ -85,7 +85,7 @@ absl::Status StoredAnswers::LoadAnswer(SessionId id, const schema::NumberedAnswe
   }
   CAIRN_ASSIGN_OR_RETURN(const schema::RememberedAnswer answer, schema::DecodeAnswer(stored.answer));
   sessions_.Forget(id, std::max(session->answered, answer.answered));
-  // Its row may be older than what was said since.
+  // The response may have been acknowledged after its row was written.
   if (stored.sequence > session->answered)
     sessions_.Remember(id, stored.sequence, std::string(stored.answer));
   return absl::OkStatus();
@@ -106,7 +106,7 @@ void StoredAnswers::EndSession(SessionId id, WriteBatch& batch) {
 
 void StoredAnswers::PutInto(WriteBatch& batch) {
   journal_bytes_ += pending_.size();
-  // What the journal has of a session that has ended would be taken for answers of the next with its id.
+  // A removed session's journal entries would be attributed to a new session with the same ID.
   if (std::exchange(session_ended_, false) || journal_bytes_ > most_journal_bytes_) {
     Settle(batch);
   } else if (!pending_.empty()) {
@@ -117,7 +117,7 @@ void StoredAnswers::PutInto(WriteBatch& batch) {
 
 void StoredAnswers::Settle(WriteBatch& batch) {
   while (journal_rows_ > 0) batch.Delete(Family::kSession, schema::JournalRow(--journal_rows_));
-  // Sorted, and each once: a session that ended in this batch may have begun anew with the same numbers.
+  // A session that was removed and reopened in this batch may have repeated sequence numbers.
   std::ranges::sort(unsettled_);
   const auto repeated = std::ranges::unique(unsettled_);
   unsettled_.erase(repeated.begin(), repeated.end());
@@ -140,7 +140,7 @@ void StoredAnswers::PutRow(const Session& session, std::span<const Request> requ
   std::uint64_t last = 0;
   for (const auto& [same, sequence] : requests) {
     const auto found = session.answers.find(sequence);
-    if (found == session.answers.end()) continue;  // Forgotten since.
+    if (found == session.answers.end()) continue;  // Already evicted.
     schema::AppendAnswer(answers, sequence, found->second);
     last = sequence;
   }
@@ -155,8 +155,8 @@ void StoredAnswers::PutRow(const Session& session, std::span<const Request> requ
   sessions_.SetRow(id, number, {.last = last, .bytes = answers.size()});
 }
 
-// One answer that is remembered keeps its whole row. A client that sees to it that there are many such rows
-// must not fill the disk with what is forgotten.
+// One cached response keeps its whole row alive. Without consolidation, a client could fill the disk with
+// evicted responses.
 void StoredAnswers::Gather(SessionId id, const Session& session, WriteBatch& batch) {
   CAIRN_PROBE("writer_gathers_answers");
   std::string answers;

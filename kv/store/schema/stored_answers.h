@@ -16,31 +16,31 @@
 
 namespace cairn::kv {
 
-// Keeps the store's rows of answers in step with a SessionBook (ADR 14).
+// Persists the cached responses of a SessionTable (ADR 14).
 //
-// Most answers are forgotten within milliseconds, with their client's next request. So those of a batch,
-// whatever their sessions, are one row of a journal. When that is full, or a session ends, it is settled:
-// what is still remembered of it goes to the rows of the sessions, and it is emptied, in one batch.
+// The client's next request evicts most responses within milliseconds, so all responses of a batch go into
+// one journal row. When the journal is full or a session is removed, one batch drains it: responses that are
+// still cached move to per-session rows.
 //
-// The applier's thread.
+// Applier only.
 class StoredAnswers {
  public:
   // `sessions` outlives this.
   StoredAnswers(SessionBook& sessions, std::size_t most_journal_bytes)
       : sessions_(sessions), most_journal_bytes_(most_journal_bytes) {}
 
-  // Gives the book, which has the store's sessions by now, their answers. Data loss if a row is damaged or of
-  // no session. Writes to a store of format 1. Once, and first.
+  // Loads the responses into the table, and converts rows of format 1. Returns DataLoss if a row is damaged
+  // or has no session. REQUIRES: this is the first call, and the table has the store's sessions.
   absl::Status Load(OrderedKv& kv);
 
-  // An encoded answer that the book is given.
+  // Journals an encoded response that is being added to the table.
   void Add(SessionId id, std::uint64_t sequence, std::string_view answer);
-  // Before the book lets the session go. `batch` is the one for the next PutInto().
+  // Call before removing the session from the table, with the batch of the next PutInto().
   void EndSession(SessionId id, WriteBatch& batch);
 
-  // Of what was added since the last batch.
+  // Bytes added since the last batch.
   [[nodiscard]] std::size_t pending_bytes() const { return pending_.size(); }
-  // A store that gets `batch` loads what the book remembers now.
+  // Adds the writes to `batch` that make the stored responses match the table.
   void PutInto(WriteBatch& batch);
 
  private:
@@ -52,16 +52,16 @@ class StoredAnswers {
   absl::Status LoadAnswer(SessionId id, const schema::NumberedAnswer& stored);
 
   void Settle(WriteBatch& batch);
-  // Those of `requests`, all of one session, that it still remembers become one of its rows.
+  // Writes the still-cached responses to `requests`, which belong to `session`, as one row.
   void PutRow(const Session& session, std::span<const Request> requests, bool may_gather, WriteBatch& batch);
-  // Puts all that the session remembers into one row, and takes its others away.
+  // Replaces all of the session's rows with one.
   void Gather(SessionId id, const Session& session, WriteBatch& batch);
 
   SessionBook& sessions_;
   const std::size_t most_journal_bytes_;
   std::string pending_;             // The journal's next row.
-  std::vector<Request> unsettled_;  // In that row and in the journal.
-  std::uint64_t journal_rows_ = 0;  // Invariant: they are numbered from 0, without a gap.
+  std::vector<Request> unsettled_;  // The requests in `pending_` and in the journal.
+  std::uint64_t journal_rows_ = 0;  // Invariant: rows are numbered from 0 without gaps.
   std::size_t journal_bytes_ = 0;
   bool session_ended_ = false;  // Since the last batch.
 };

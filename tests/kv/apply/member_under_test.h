@@ -22,7 +22,7 @@
 #include "raft/base/status.h"
 #include "tests/kv/store/memory/memory_home.h"
 
-// One member's database with a log in front of it: requests become entries, answers become messages again.
+// Drives one member's database without Raft: encodes requests as log entries and decodes the responses.
 namespace cairn::kv::test {
 
 inline Members OneMember() {
@@ -32,7 +32,7 @@ inline Members OneMember() {
   return members;
 }
 
-// An answer as a client would see it, but for the answering member's part of the header.
+// A response as a client sees it, without member-specific header fields.
 template <typename Response>
 struct Answered {
   absl::Status status;
@@ -47,13 +47,13 @@ inline DatabaseOptions SmallOptions() {
   DatabaseOptions options;
   options.store.block_cache_bytes = 1 << 20;
   options.store.memtable_bytes = 1 << 20;
-  options.store.record_cache_bytes = 128 << 10;  // The tests write more.
+  options.store.record_cache_bytes = 128 << 10;  // Small enough to cause evictions.
   return options;
 }
 
 class MemberUnderTest {
  public:
-  // Without threads; `home` keeps what was flushed.
+  // In memory, without threads; `store_directory` keeps the flushed state.
   explicit MemberUnderTest(StoreHome& home, const DatabaseOptions& options = SmallOptions())
       : database_(*KvDatabase::OpenInMemory(home, options, OneMember())) {}
   // On RocksDB.
@@ -66,7 +66,7 @@ class MemberUnderTest {
 
   [[nodiscard]] raft::Index applied() { return machine().recovered().last.index; }
 
-  // What the next entries carry; by default time moves on by 10 ms with each.
+  // Fixes the cluster time of the next entries. By default it advances 10 ms per entry.
   void SetTime(ClusterTime time) { time_ = time; }
 
   // The next entry with this content.
@@ -150,7 +150,7 @@ class MemberUnderTest {
     request.mutable_ids()->Assign(ids.begin(), ids.end());
     return Do<v1::LeasesRenewed>(CommandKind::kLeaseRenew, request);
   }
-  Answered<v1::ExpireLeases> Expire(const std::vector<std::int64_t>& ids) {  // The answer is empty.
+  Answered<v1::ExpireLeases> Expire(const std::vector<std::int64_t>& ids) {  // Empty response.
     v1::ExpireLeases request;
     request.mutable_ids()->Assign(ids.begin(), ids.end());
     return Do<v1::ExpireLeases>(CommandKind::kLeaseExpire, request);
@@ -166,12 +166,12 @@ class MemberUnderTest {
     request.set_id(id);
     return Do<v1::SessionOpened>(CommandKind::kSessionRenew, request);
   }
-  Answered<v1::CloseSession> CloseSession(std::int64_t id) {  // The answer is empty.
+  Answered<v1::CloseSession> CloseSession(std::int64_t id) {  // Empty response.
     v1::CloseSession request;
     request.set_id(id);
     return Do<v1::CloseSession>(CommandKind::kSessionClose, request);
   }
-  Answered<v1::ExpireLeases> ExpireSessions(const std::vector<std::int64_t>& ids) {  // The same.
+  Answered<v1::ExpireLeases> ExpireSessions(const std::vector<std::int64_t>& ids) {  // Empty response.
     v1::ExpireLeases request;
     request.mutable_sessions()->Assign(ids.begin(), ids.end());
     return Do<v1::ExpireLeases>(CommandKind::kLeaseExpire, request);
@@ -220,7 +220,7 @@ inline std::string LeasesOf(MemberUnderTest& member) {
   return out;
 }
 
-// Everything, in key order.
+// A request for all keys.
 inline etcdserverpb::RangeRequest All() {
   etcdserverpb::RangeRequest request;
   request.set_key(std::string(1, '\0'));
@@ -228,7 +228,7 @@ inline etcdserverpb::RangeRequest All() {
   return request;
 }
 
-// The keys of an answer, separated by blanks.
+// The keys of a response, separated by spaces.
 inline std::string Keys(const etcdserverpb::RangeResponse& response) {
   std::string out;
   for (const mvccpb::KeyValue& kv : response.kvs()) out += (out.empty() ? "" : " ") + kv.key();

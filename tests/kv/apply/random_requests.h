@@ -14,7 +14,7 @@
 
 namespace cairn::kv::test {
 
-// Commands of every kind over few keys, so that they meet; the same seed gives the same list.
+// Generates commands of every kind from a seed. They use few keys, so that they conflict.
 class RandomRequests {
  public:
   explicit RandomRequests(std::uint64_t seed) : rng_(seed) {}
@@ -25,7 +25,7 @@ class RandomRequests {
     for (std::size_t i = 1; i <= n; ++i) {
       raft::Entry entry;
       entry.id = {.term = raft::Term{1 + i / 50}, .index = raft::Index{i}};
-      entry.time = ClusterTime{i * 100};  // Some leases are over before they are renewed.
+      entry.time = ClusterTime{i * 100};  // Some leases expire before they are renewed.
       if (rng_.Chance(1, 20)) {
         entry.kind = raft::EntryKind::kEmpty;
       } else {
@@ -105,14 +105,14 @@ class RandomRequests {
     return txn;
   }
 
-  // Mostly of a revision that exists.
+  // Usually at an existing revision.
   etcdserverpb::CompactionRequest Compact() {
     etcdserverpb::CompactionRequest request;
     request.set_revision(static_cast<std::int64_t>(rng_.Below(++compactions_ * 8)));
     return request;
   }
 
-  // Few, so that they meet: granted, over, or never granted.
+  // Few IDs, so that requests hit live, expired and unknown leases.
   std::int64_t Lease() { return static_cast<std::int64_t>(rng_.Below(7)) - 2; }
 
   std::string Key() {
@@ -135,7 +135,7 @@ class RandomRequests {
     return LeaseCommand();
   }
 
-  // Few sessions, so that many requests meet one that is open, and numbers that come again.
+  // Few IDs, so that many requests hit an open session and repeat sequence numbers.
   std::int64_t Session() { return 1 + static_cast<std::int64_t>(rng_.Below(3)); }
 
   Payload PerhapsInSession(CommandKind kind, const std::string& request) {
@@ -173,7 +173,7 @@ class RandomRequests {
     return EncodeCommand(CommandKind::kLeaseExpire, expire.SerializeAsString());
   }
 
-  // Mostly off, since under an alarm little else happens.
+  // Usually disarms, since an alarm rejects most other commands.
   Payload AlarmCommand() {
     etcdserverpb::AlarmRequest alarm;
     alarm.set_action(rng_.Chance(1, 6) ? etcdserverpb::AlarmRequest::ACTIVATE

@@ -198,7 +198,7 @@ TEST(Command, HeadersAreThoseOfTheGoldenFile) {
   }
   std::stringstream golden;
   golden << std::ifstream(path).rdbuf();
-  EXPECT_EQ(headers, golden.str()) << "kv/model/README.md draws it; a number is never used again";
+  EXPECT_EQ(headers, golden.str()) << "see docs/formats/commands.md; a number is never used again";
 }
 
 TEST(KeyRange, FollowsEtcdsConventions) {

@@ -9,7 +9,7 @@
 
 namespace cairn::kv::test {
 
-// While it lives, `before` is asked before every operation on files, in whatever thread that goes on.
+// While it exists, calls `before` ahead of every file operation, on that operation's thread.
 class FileObserver final : public files::Observer {
  public:
   using BeforeOperation = std::function<absl::Status(std::string_view operation, const std::string& path)>;

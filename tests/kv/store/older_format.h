@@ -10,7 +10,7 @@
 
 namespace cairn::kv::test {
 
-// Leaves a store that nobody has open as a program of format 2 would have left it.
+// Converts a store that is not in use to format 2.
 inline absl::Status RewriteInFormatTwo(OrderedKv& kv) {
   const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
   const auto cursor = kv.NewCursor(Family::kVersions, {});

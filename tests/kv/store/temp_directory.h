@@ -8,7 +8,7 @@
 
 namespace cairn::kv::test {
 
-// A directory of one test's own, which goes with it. Declared before whatever keeps files in it.
+// A temporary directory, removed on destruction. Declare it before objects that keep files in it.
 class TempDirectory {
  public:
   TempDirectory() {

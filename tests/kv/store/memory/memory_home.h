@@ -8,9 +8,8 @@
 
 namespace cairn::kv {
 
-// A home for stores in memory: what was flushed there survives the database that used it, as a disk survives
-// a process. OpenCurrent() after a database has died is the restart after a loss of power. Not thread-safe
-// but for MakeImage().
+// An in-memory StoreDirectory. Flushed data outlives the database, so a second OpenCurrent() simulates a
+// restart after power loss. Only MakeImage() is thread-safe.
 class MemoryHome final : public StoreHome {
  public:
   MemoryHome() = default;
@@ -20,13 +19,13 @@ class MemoryHome final : public StoreHome {
   absl::StatusOr<std::unique_ptr<IncomingStore>> Receive(const ImageManifest& manifest) override;
   void ForgetIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) override;
 
-  // The current store, for tests that flush or count writes behind the database's back.
+  // The current store, for tests that flush it or count writes directly.
   MemoryKv& current() { return *current_; }
 
  private:
   class Incoming;
 
-  // The bytes of a broken transfer and the manifest they belong to.
+  // The data and manifest of an interrupted transfer.
   struct Transfer {
     std::string manifest;
     std::string bytes;

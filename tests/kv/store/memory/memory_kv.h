@@ -19,9 +19,8 @@
 
 namespace cairn::kv {
 
-// The ordered-KV port in memory, for tests and simulation. Deterministic: nothing happens but in a call.
-// Nothing is durable but what FlushAll() has covered; Crash() takes the rest away, as a loss of power would.
-// Thread-safe.
+// A deterministic in-memory OrderedKv without background work, for tests and simulation. Crash() discards
+// unflushed writes. Thread-safe.
 class MemoryKv final : public OrderedKv {
  public:
   MemoryKv() = default;
@@ -47,19 +46,19 @@ class MemoryKv final : public OrderedKv {
   [[nodiscard]] std::uint64_t unflushed_bytes() const override;
   [[nodiscard]] std::uint64_t bytes_on_disk() const override;
 
-  // Back to the last flush. REQUIRES: no snapshot or cursor is open.
+  // Reverts to the last flush. REQUIRES: no snapshot or cursor is open.
   void Crash();
 
-  // The flushed content as bytes, and back. Load() is an error for bytes not made by Serialize().
+  // Encodes and decodes the flushed content. Load() rejects malformed input.
   [[nodiscard]] std::string Serialize() const;
   static absl::StatusOr<std::unique_ptr<MemoryKv>> Load(std::string_view bytes);
 
-  // Versions and deletions in memory; of a key that no snapshot holds on to, one version or nothing.
+  // The number of versions and tombstones in memory: at most one per key unless a snapshot pins more.
   [[nodiscard]] std::size_t versions() const;
 
   // Batches written so far.
   [[nodiscard]] std::uint64_t writes() const;
-  // Flushes by itself right after the write of that number, as RocksDB may at any time.
+  // Schedules a flush right after write `number`; RocksDB may flush at any time.
   void FlushAfterWrite(std::uint64_t number);
 
  private:
@@ -93,9 +92,9 @@ class MemoryKv final : public OrderedKv {
 
   mutable absl::Mutex mu_;
   std::array<Map, kFamilies> maps_ ABSL_GUARDED_BY(mu_);
-  std::uint64_t number_ ABSL_GUARDED_BY(mu_) = 0;                // Of the last write.
-  std::uint64_t removals_ ABSL_GUARDED_BY(mu_) = 0;              // Of keys from maps_.
-  std::multiset<std::uint64_t> snapshots_ ABSL_GUARDED_BY(mu_);  // Numbers that are still looked at.
+  std::uint64_t number_ ABSL_GUARDED_BY(mu_) = 0;                // The number of the last write.
+  std::uint64_t removals_ ABSL_GUARDED_BY(mu_) = 0;              // Keys erased from `maps_`.
+  std::multiset<std::uint64_t> snapshots_ ABSL_GUARDED_BY(mu_);  // Write numbers of open snapshots.
   // Keys with a version that only a snapshot keeps, and the write that replaced it. Ascending.
   std::deque<Stale> stale_ ABSL_GUARDED_BY(mu_);
   std::vector<Undo> undo_ ABSL_GUARDED_BY(mu_);         // Since the last flush, oldest first.

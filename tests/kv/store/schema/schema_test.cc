@@ -173,7 +173,7 @@ TEST(Schema, RowsAreThoseOfTheGoldenFile) {
   std::stringstream golden;
   golden << std::ifstream(path).rdbuf();
   EXPECT_EQ(GoldenRows(), golden.str()) << "if the format was meant to change, raise schema::kFormat, say so "
-                                           "in kv/store/README.md, and rewrite the "
+                                           "in docs/formats/store.md, and rewrite the "
                                            "golden file with CAIRN_REWRITE_GOLDEN=1";
 }
 

@@ -13,8 +13,8 @@
 
 namespace cairn::kv::stress {
 
-// A random log and what the in-memory store makes of it. Each check returns the error of the store under
-// test, or Aborted if that gave a wrong result. Thread-safe.
+// The oracle: a random log and its results on the in-memory store. Each check returns the error of the store
+// under test, or Aborted for a wrong result. Thread-safe.
 class Model {
  public:
   Model(std::uint64_t seed, std::size_t entries);
@@ -24,11 +24,11 @@ class Model {
   // Applies up to `count` further entries and checks their responses.
   absl::Status Apply(Member& member, std::size_t count) const;
 
-  // One random range, streamed range, read of the history as for a watch, or hash. Also beside writes.
+  // Checks a random range, streamed range, history read or hash. Safe during writes.
   absl::Status CheckRandomRead(Reader& reader, Rng& rng) const;
   // Keys, history, leases and sessions are those of the applied index. REQUIRES: nothing is being applied.
   absl::Status CheckState(const std::shared_ptr<Generation>& generation) const;
-  // Takes a checkpoint, moves it off the faulty disk and checks its state. Also beside writes.
+  // Takes a checkpoint, moves it off the faulty disk and checks its state. Safe during writes.
   absl::Status CheckCheckpoint(Member& member) const;
   // Opens the RocksDB in `directory` and checks its state, which must contain the entry `applied`.
   absl::Status CheckCopy(const std::string& directory, std::size_t applied) const;
