@@ -40,7 +40,7 @@ void SessionBook::Remember(SessionId id, std::uint64_t sequence, std::string ans
                session.answered);
   const std::size_t bytes = RememberedBytes(answer.size());
   const auto [place, added] = session.answers.try_emplace(sequence);
-  CAIRN_ASSERT(added, "{} of session {} is answered twice", sequence, id);
+  CAIRN_ASSERT(added, "{} of session {} is cached twice", sequence, id);
   place->second = std::move(answer);
   session.bytes += bytes;
   answer_bytes_ += bytes;
