@@ -9,19 +9,19 @@ void AnswerGate::Close() {
   closed_.store(true, std::memory_order_relaxed);
 }
 
-bool AnswerGate::Hold(UnaryCall& call) {
+bool AnswerGate::Hold(HeldCall& call) {
   const absl::MutexLock lock(&mu_);
   if (!closed()) return false;
   held_.push_back(&call);
   return true;
 }
 
-std::vector<UnaryCall*> AnswerGate::Take() {
+std::vector<HeldCall*> AnswerGate::Take() {
   const absl::MutexLock lock(&mu_);
   return std::exchange(held_, {});
 }
 
-std::vector<UnaryCall*> AnswerGate::Open() {
+std::vector<HeldCall*> AnswerGate::Open() {
   const absl::MutexLock lock(&mu_);
   closed_.store(false, std::memory_order_relaxed);
   return std::exchange(held_, {});

@@ -4,11 +4,20 @@
 #include <absl/synchronization/mutex.h>
 
 #include <atomic>
+#include <string>
 #include <vector>
 
 namespace cairn::kv::api {
 
-class UnaryCall;
+// A call whose response the gate holds back. Any thread may use it until Release().
+class HeldCall {
+ public:
+  [[nodiscard]] virtual std::string Peer() const = 0;  // Identifies the connection.
+  virtual void Release() = 0;
+
+ protected:
+  ~HeldCall() = default;
+};
 
 // Keeps answers back for the moment in which the server says goodbye to its clients. A client that waits for
 // an answer sends nothing, so nothing is on its way to us when gRPC stops taking calls, and what the client
@@ -21,17 +30,17 @@ class AnswerGate {
   void Close() ABSL_LOCKS_EXCLUDED(mu_);
 
   // Takes `call`, whose answer is ready, until Open(). False: the gate is open.
-  [[nodiscard]] bool Hold(UnaryCall& call) ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] bool Hold(HeldCall& call) ABSL_LOCKS_EXCLUDED(mu_);
 
   // Those that are held now, for the caller to wake. The gate stays closed.
-  [[nodiscard]] std::vector<UnaryCall*> Take() ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] std::vector<HeldCall*> Take() ABSL_LOCKS_EXCLUDED(mu_);
   // Those that were held, for the caller to wake.
-  [[nodiscard]] std::vector<UnaryCall*> Open() ABSL_LOCKS_EXCLUDED(mu_);
+  [[nodiscard]] std::vector<HeldCall*> Open() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
   std::atomic<bool> closed_{false};  // Written under mu_.
   absl::Mutex mu_;
-  std::vector<UnaryCall*> held_ ABSL_GUARDED_BY(mu_);
+  std::vector<HeldCall*> held_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn::kv::api

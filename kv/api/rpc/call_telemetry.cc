@@ -26,6 +26,14 @@ std::string_view FirstKeyOfTxn(std::string_view txn) {
   return FirstBytesField(op.bytes(), kKeyOfOperation);
 }
 
+// Returns a prefix of the first key in an encoded KV request; empty for other methods.
+std::string_view FirstKeyOf(const MethodInfo& method, std::string_view request) {
+  if (method.service != services::kKv) return {};
+  const std::string_view key =
+      method.name == "Txn" ? FirstKeyOfTxn(request) : FirstBytesField(request, kKeyOfOperation);
+  return key.substr(0, kMaxListedKeyBytes);
+}
+
 }  // namespace
 
 bool WantsCall(const Backend& backend, trace::Clock::duration duration) {
@@ -44,11 +52,35 @@ void RecordCall(Backend& backend, MethodIndex method, const grpc::ServerContext&
   backend.deps.tracer->Record(request, [&] { return backend.access.AddressOf(context); });
 }
 
-std::string_view FirstKeyOf(const MethodInfo& method, std::string_view request) {
-  if (method.service != services::kKv) return {};
-  const std::string_view key =
-      method.name == "Txn" ? FirstKeyOfTxn(request) : FirstBytesField(request, kKeyOfOperation);
-  return key.substr(0, kMaxListedKeyBytes);
+CallTelemetry::CallTelemetry(const CallState& call) : call_(call) {
+  call.backend.metrics.Started(call.method);
+  call.backend.metrics.Received(call.method, call.request_size);
+}
+
+void CallTelemetry::SaveFirstKey() { first_key_ = FirstKeyOf(call_.info(), call_.request.bytes()); }
+
+void CallTelemetry::RecordEnd(const CallAuth& auth, const absl::Status& status,
+                              std::size_t response_bytes) const {
+  RpcMetrics& metrics = call_.backend.metrics;
+  if (status.ok()) metrics.Sent(call_.method, response_bytes);
+  const trace::Time now = trace::Clock::now();
+  metrics.Handled(call_.method, status.code(), now - call_.began);
+  if (auth.decided()) {
+    // As in etcd, an applied write counts as a success whatever its result.
+    const bool success = status.ok() || (call_.proposed_as_caller && call_.progress.index.has_value());
+    metrics.Served(read_only_txn_ ? RpcMetrics::kReadOnlyTxn : call_.method, success, now - call_.began);
+  }
+  if (!WantsCall(call_.backend, now - call_.began)) return;
+  RecordCall(call_.backend, call_.method, call_.context, auth.caller(),
+             {.traceparent = call_.metadata.traceparent,
+              .began = call_.began,
+              .ended = now,
+              .progress = call_.progress,
+              .code = status.code(),
+              .request_bytes = call_.request_size,
+              .response_bytes = response_bytes,
+              .key = first_key_.empty() ? FirstKeyOf(call_.info(), call_.request.bytes())
+                                        : std::string_view(first_key_)});
 }
 
 }  // namespace cairn::kv::api

@@ -4,9 +4,7 @@
 
 #include <string_view>
 
-#include "kv/api/backend/backend.h"
-#include "kv/api/protocol/methods.h"
-#include "kv/telemetry/trace/request.h"
+#include "kv/api/rpc/call_auth.h"
 
 namespace cairn::kv::api {
 
@@ -17,7 +15,19 @@ bool WantsCall(const Backend& backend, trace::Clock::duration duration);
 void RecordCall(Backend& backend, MethodIndex method, const grpc::ServerContext& context,
                 const Caller& caller, trace::Request request);
 
-// The beginning of the first key in an encoded KV request; empty for other methods.
-std::string_view FirstKeyOf(const MethodInfo& method, std::string_view request);
+// Records the metrics and the trace of a unary call.
+class CallTelemetry {
+ public:
+  explicit CallTelemetry(const CallState& call);  // Counts the call as started.
+
+  void MarkReadOnlyTxn() { read_only_txn_ = true; }
+  void SaveFirstKey();  // Copies the key for the slow log, before the request is freed.
+  void RecordEnd(const CallAuth& auth, const absl::Status& status, std::size_t response_bytes) const;
+
+ private:
+  const CallState& call_;
+  std::string first_key_;
+  bool read_only_txn_ = false;
+};
 
 }  // namespace cairn::kv::api

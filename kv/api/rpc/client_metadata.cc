@@ -5,6 +5,8 @@
 #include <charconv>
 #include <cstdint>
 
+#include "kv/api/access/access_control.h"
+
 namespace cairn::kv::api {
 namespace {
 
@@ -41,6 +43,21 @@ absl::StatusOr<SessionPlace> SessionMetadata::PlaceFor(const MethodInfo& method)
   }
   place.session = SessionId{id};
   return place;
+}
+
+ClientMetadata ReadMetadata(const grpc::ServerContext& context) {
+  ClientMetadata metadata;
+  for (const auto& [key, value] : context.client_metadata()) {
+    const std::string_view name(key.data(), key.size());
+    const std::string_view text(value.data(), value.size());
+    if (name == "hasleader") metadata.require_leader = text == "true";
+    if (name == "client-api-version") metadata.api_version = text;
+    if (name == "token" || (name == "authorization" && metadata.token.empty())) metadata.token = text;
+    if (name == "traceparent") metadata.traceparent = text;
+    if (name.starts_with(kSessionMetadata)) metadata.session.Take(name, text);
+  }
+  metadata.token = WithoutBearer(metadata.token);
+  return metadata;
 }
 
 }  // namespace cairn::kv::api

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <absl/status/statusor.h>
+#include <grpcpp/server_context.h>
 
 #include <string_view>
 
@@ -24,5 +25,15 @@ struct SessionMetadata {
   // for what is no place, or has one and cannot be made in a session: to ignore it would break a promise.
   [[nodiscard]] absl::StatusOr<SessionPlace> PlaceFor(const MethodInfo& method) const;
 };
+
+// The metadata that a client sends with a call, as views into the call's context.
+struct ClientMetadata {
+  bool require_leader = false;
+  std::string_view api_version;
+  std::string_view token;
+  std::string_view traceparent;
+  SessionMetadata session;
+};
+ClientMetadata ReadMetadata(const grpc::ServerContext& context);
 
 }  // namespace cairn::kv::api

@@ -180,17 +180,17 @@ void CqServer::SayGoodbye(const std::vector<std::uint16_t>& ports,
 // sent. So one answer of each connection waits until the others have arrived.
 void CqServer::LetAnswersGo(const std::vector<std::uint16_t>& ports) {
   const auto deadline = std::chrono::steady_clock::now() + kForTheOthers;
-  std::map<std::string, UnaryCall*> last;
+  std::map<std::string, HeldCall*> last;
   while (true) {
-    for (UnaryCall* call : backend_.gate.Take()) {
-      if (!last.try_emplace(call->Peer(), call).second) call->LetGo();
+    for (HeldCall* call : backend_.gate.Take()) {
+      if (!last.try_emplace(call->Peer(), call).second) call->Release();
     }
     const bool others = backend_.unanswered.value() > last.size() || HaveUnconfirmed(ports);
     if (!others || std::chrono::steady_clock::now() >= deadline) break;
     std::this_thread::sleep_for(kBetweenLooks);
   }
-  for (const auto& [peer, call] : last) call->LetGo();
-  for (UnaryCall* call : backend_.gate.Open()) call->LetGo();
+  for (const auto& [peer, call] : last) call->Release();
+  for (HeldCall* call : backend_.gate.Open()) call->Release();
 }
 
 // gRPC's own way, Shutdown(deadline) and nothing else, is not for us (1.51.1, src/core/lib/surface/server.cc

@@ -4,7 +4,7 @@
 
 #include "kv/api/protocol/errors.h"
 #include "kv/api/rpc/call_telemetry.h"
-#include "kv/api/rpc/unary_call.h"
+#include "kv/api/rpc/client_metadata.h"
 #include "kv/model/errors.h"
 #include "raft/base/assert.h"
 #include "raft/base/utf8.h"
@@ -139,7 +139,7 @@ bool GenericCall::FinishedAsDenied() {
   return !status.ok();
 }
 
-void GenericCall::AuthChanged() {
+void GenericCall::OnAuthChanged() {
   if (finish_called_ || done_ || driver_ == nullptr) return;
   const Inside inside(inside_);
   driver_->OnAuthChanged();
@@ -267,15 +267,15 @@ void GenericCall::OnDone(bool /*ok*/) {
   EndIfOver();
 }
 
-void GenericCall::LeaderLost() {
+void GenericCall::OnLeaderLost() {
   if (require_leader_) End(errors::NoLeader());
 }
 
-void GenericCall::MemberUnfit() {
+void GenericCall::OnCorruption() {
   if (const absl::Status unfit = backend().CheckFitness(Methods()[method_]); !unfit.ok()) End(unfit);
 }
 
-void GenericCall::ServerStopping() { End(errors::Stopped()); }
+void GenericCall::OnServerStopping() { End(errors::Stopped()); }
 
 void GenericCall::End(const absl::Status& reason) {
   if (finish_called_ || done_) return;

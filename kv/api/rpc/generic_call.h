@@ -55,7 +55,7 @@ struct GenericService {
 // call; while it runs it belongs to the completion queue and deletes itself when its last event has come.
 //
 // For drivers: at most one Read() and one Write() at a time, Finish() once.
-class GenericCall final : private Mail {
+class GenericCall final : private Mail, private StreamObserver {
  public:
   // Posts a call that waits for a client.
   static void Arm(Poller& poller, GenericService& service);
@@ -88,16 +88,14 @@ class GenericCall final : private Mail {
   // The driver can retire, or may be able to: see whether the call is over. May destroy both.
   void EndIfOver();
 
-  // From the poller.
-  void LeaderLost();
-  void MemberUnfit();
-  void AuthChanged();
-  void ServerStopping();
-
  private:
   GenericCall(Poller& poller, GenericService& service);
   ~GenericCall();
 
+  void OnLeaderLost() override;
+  void OnCorruption() override;
+  void OnAuthChanged() override;
+  void OnServerStopping() override;
   void OnArrived(bool ok);
   void OnReadDone(bool ok);
   void OnWriteDone(bool ok);

@@ -67,16 +67,15 @@ void HotCall::OnArrived(bool ok) {
   poller_.HotCallBegan();
   pool_.Arm(entry_);
   const HotService::Entry& entry = service_.entries()[entry_];
-  Begin(entry.method, entry.service, *context_, request_);
+  PacedMail& pacer = Methods()[entry.method].reads ? poller_.reads() : poller_.writes();
+  call_.emplace(poller_, *this, &pacer, entry.method, entry.handler, *context_, request_);
   request_.Clear();
 }
-
-void HotCall::OnWoken() { (Methods()[method()].reads ? poller_.reads() : poller_.writes()).Deliver(go_on_); }
 
 void HotCall::SendAndEnd(const grpc::ByteBuffer& response, const grpc::Status& status) {
   if (response.Length() >= kLargeAnswer) poller_.LargeAnswerMoves(*context_);
   // A shutdown orders the last responses around its GOAWAY, and must see them leave at once.
-  const bool stopping = backend().gate.closed() || backend().stopping.load();
+  const bool stopping = poller_.backend().gate.closed() || poller_.backend().stopping.load();
   if (status.ok() && response.Length() <= ResponseBatch::kMaxResponseBytes && !stopping) {
     poller_.responses().Add(response_.Prepare(*context_, response));
   } else if (status.ok()) {
@@ -93,13 +92,16 @@ void HotCall::OnSent(bool /*ok*/) {
 
 void HotCall::OnDone(bool /*ok*/) {
   done_ = true;
-  if (context_->IsCancelled()) SetGone();
+  if (context_->IsCancelled()) {
+    call_->Cancel();
+    poller_.backend().metrics.CountGone();
+  }
   GiveBackIfOver();
 }
 
 void HotCall::GiveBackIfOver() {
   if (!sent_ || !done_) return;  // What has not been sent yet may still be waiting for Raft.
-  End();
+  call_.reset();
   poller_.LargeAnswerOver(*context_);
   writer_.reset();
   context_.reset();

@@ -22,7 +22,7 @@ class HotService final : public grpc::Service {
  public:
   struct Entry {
     MethodIndex method;
-    UnaryCall::Step service;
+    UnaryCall::Handler handler;
     int armed;  // Calls that wait for a request, per poller.
   };
 
@@ -60,30 +60,15 @@ class HotCallPool {
 
 // A call of HotService. While it is armed or running it belongs to the completion queue: it gives itself back
 // when the last of its events has come.
-class HotCall final : public UnaryCall {
+class HotCall final : public UnaryTransport {
  public:
   HotCall(Poller& poller, HotService& service, HotCallPool& pool)
-      : UnaryCall(poller.backend(), poller.mailbox(), poller.raft()),
-        poller_(poller),
-        service_(service),
-        pool_(pool) {}
+      : poller_(poller), service_(service), pool_(pool) {}
 
   void Arm(std::size_t entry);
 
-  [[nodiscard]] std::string Peer() const override { return context_->peer(); }
-
  private:
-  class GoOnMail final : public api::Mail {
-   public:
-    explicit GoOnMail(HotCall& call) : call_(call) {}
-    void OnMail() override { call_.GoOn(); }
-
-   private:
-    HotCall& call_;
-  };
-
   void SendAndEnd(const grpc::ByteBuffer& response, const grpc::Status& status) override;
-  void OnWoken() override;
   void OnArrived(bool ok);
   void OnSent(bool ok);
   void OnDone(bool ok);
@@ -100,7 +85,7 @@ class HotCall final : public UnaryCall {
   bool sent_ = false;
   bool done_ = false;
 
-  GoOnMail go_on_{*this};
+  std::optional<UnaryCall> call_;
   MemberTag<HotCall, &HotCall::OnArrived> arrived_tag_{this};
   MemberTag<HotCall, &HotCall::OnSent> sent_tag_{this};
   MemberTag<HotCall, &HotCall::OnDone> done_tag_{this};

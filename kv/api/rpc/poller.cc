@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "kv/api/net/batch_scheduling.h"
-#include "kv/api/rpc/generic_call.h"
 #include "raft/base/assert.h"
 #include "raft/replica/runtime/stand_in.h"
 
@@ -139,42 +138,30 @@ void Poller::Tick(std::chrono::steady_clock::time_point now) {
   if (on_tick_) on_tick_(now);
   GiveUpLargeAnswers(now);
   ReauthorizeStreams();
-  if (backend_.deps.fitness != nullptr && backend_.deps.fitness->lost()) EndUnfitStreams();
+  if (backend_.deps.fitness != nullptr && backend_.deps.fitness->lost())
+    NotifyStreams(&StreamObserver::OnCorruption);
   if (now >= next_leader_check_) {
     next_leader_check_ = now + backend_.options.election_timeout;
-    CheckLeader(now);
+    CheckLeader();
   }
 }
 
-void Poller::CheckLeader(std::chrono::steady_clock::time_point /*now*/) {
-  if (streams_.empty()) {
+void Poller::CheckLeader() {
+  if (streams_.empty() || backend_.deps.group.has_leader()) {
     checks_without_leader_ = 0;
-    return;
+  } else if (++checks_without_leader_ >= kChecksWithoutLeader) {
+    NotifyStreams(&StreamObserver::OnLeaderLost);
   }
-  if (backend_.deps.group.has_leader()) {
-    checks_without_leader_ = 0;
-    return;
-  }
-  if (++checks_without_leader_ < kChecksWithoutLeader) return;
-  const std::vector<GenericCall*> streams(streams_.begin(), streams_.end());
-  for (GenericCall* stream : streams) stream->LeaderLost();
-}
-
-void Poller::EndUnfitStreams() {
-  const std::vector<GenericCall*> streams(streams_.begin(), streams_.end());
-  for (GenericCall* stream : streams) stream->MemberUnfit();
 }
 
 void Poller::ReauthorizeStreams() {
   const std::shared_ptr<const auth::State> before = std::exchange(auth_state_, backend_.access.state());
-  if (before == auth_state_ || !auth_state_->enabled) return;
-  const std::vector<GenericCall*> streams(streams_.begin(), streams_.end());
-  for (GenericCall* stream : streams) stream->AuthChanged();
+  if (before != auth_state_ && auth_state_->enabled) NotifyStreams(&StreamObserver::OnAuthChanged);
 }
 
-void Poller::EndAllStreams() {
-  const std::vector<GenericCall*> streams(streams_.begin(), streams_.end());
-  for (GenericCall* stream : streams) stream->ServerStopping();
+void Poller::NotifyStreams(void (StreamObserver::*event)()) {
+  const std::vector<StreamObserver*> streams(streams_.begin(), streams_.end());
+  for (StreamObserver* stream : streams) (stream->*event)();
 }
 
 }  // namespace cairn::kv::api

@@ -17,7 +17,17 @@
 
 namespace cairn::kv::api {
 
-class GenericCall;
+// The events that a poller reports to its open streams.
+class StreamObserver {
+ public:
+  virtual void OnLeaderLost() = 0;
+  virtual void OnCorruption() = 0;
+  virtual void OnAuthChanged() = 0;
+  virtual void OnServerStopping() = 0;
+
+ protected:
+  ~StreamObserver() = default;
+};
 
 // One thread and the completion queue it polls. Every call lives on one poller and is touched by its thread
 // only; other threads reach it through the mailbox.
@@ -55,8 +65,8 @@ class Poller {
   // In addition, for the calls that measure the load: a stream or a lock may be idle for hours.
   void HotCallBegan() { ++hot_calls_; }
   void HotCallEnded() { --hot_calls_; }
-  void StreamBegan(GenericCall& stream) { streams_.insert(&stream); }
-  void StreamEnded(GenericCall& stream) { streams_.erase(&stream); }
+  void StreamBegan(StreamObserver& stream) { streams_.insert(&stream); }
+  void StreamEnded(StreamObserver& stream) { streams_.erase(&stream); }
 
   // A large response is being sent. gRPC does not report its progress, so after
   // ApiOptions::large_answer_deadline it is cancelled only if another one needs the space, or much later.
@@ -69,7 +79,7 @@ class Poller {
   class EndStreamsMail final : public Mail {
    public:
     explicit EndStreamsMail(Poller& poller) : poller_(poller) {}
-    void OnMail() override { poller_.EndAllStreams(); }
+    void OnMail() override { poller_.NotifyStreams(&StreamObserver::OnServerStopping); }
 
    private:
     Poller& poller_;
@@ -90,10 +100,9 @@ class Poller {
   void Run();
   void EndIfOver();
   void Tick(std::chrono::steady_clock::time_point now);
-  void CheckLeader(std::chrono::steady_clock::time_point now);
-  void EndAllStreams();
+  void CheckLeader();
+  void NotifyStreams(void (StreamObserver::*event)());
   void ReauthorizeStreams();
-  void EndUnfitStreams();  // Those of a member whose data is wrong.
   void GiveUpLargeAnswers(std::chrono::steady_clock::time_point now);
 
   Backend& backend_;
@@ -114,7 +123,7 @@ class Poller {
   std::size_t posted_ = 0;
   std::size_t hot_calls_ = 0;
   bool ending_ = false;
-  std::unordered_set<GenericCall*> streams_;
+  std::unordered_set<StreamObserver*> streams_;
   struct LargeAnswer {
     std::chrono::steady_clock::time_point began;
     bool is_chunk = false;

@@ -15,152 +15,127 @@ namespace {
 
 using v1::AuthChange;
 
-// From here on the call's parsed request is the change, which has no plaintext password.
-AuthChange& NewChange(UnaryCall& call, AuthChange::Kind kind, const std::string& user,
-                      const std::string& role) {
-  auto& change = call.ReplaceParsed<AuthChange>();
+AuthChange NewChange(AuthChange::Kind kind, const std::string& user, const std::string& role) {
+  AuthChange change;
   change.set_kind(kind);
   change.set_user(user);
   change.set_role(role);
   return change;
 }
 
-void ProposeChange(UnaryCall& call) {
-  call.ProposeMade(CommandKind::kAuthChange, call.parsed<AuthChange>().SerializeAsString(), &AnswerProposed);
-}
-
-void RaiseVersionThenPropose(UnaryCall& call) {
-  if (call.RefusedAfterWait()) return;
-  v1::RaiseClusterVersion raise;
-  raise.set_version(kClusterVersionWithAuth);
-  call.ProposeBeside(CommandKind::kRaiseClusterVersion, raise.SerializeAsString(), [](UnaryCall& raised) {
-    if (!raised.RefusedAfterWait()) ProposeChange(raised);
-  });
+Awaitable HashPasswordInto(UnaryCall& call, const std::string& password, AuthChange& change) {
+  const int cost = call.backend().deps.auth.bcrypt_cost;
+  const auto hash = [password, cost] { return auth::HashPassword(password, cost); };
+  return RunPasswordJob(call, {.account = "new " + change.user(), .cost = cost, .run = hash},
+                        change.mutable_password_hash());
 }
 
 bool ClusterHasAuth(UnaryCall& call) {
   return call.backend().deps.cluster_version() >= kClusterVersionWithAuth;
 }
 
-// Raising the version ends the way back to older binaries, so a change that fails or does nothing must not.
-void ReplicateFirstChange(UnaryCall& call) {
-  if (call.RefusedAfterWait()) return;
-  if (ClusterHasAuth(call)) return ProposeChange(call);
-  const auth::State initial;
-  const absl::StatusOr<auth::State> after = auth::StateAfter(initial, call.parsed<AuthChange>());
-  if (!after.ok()) return call.Refuse(after.status());
-  if (after->revision == initial.revision)
-    return call.Answer(call.backend().deps.reader.current_revision(), {});
+Task RaiseVersionForAuth(UnaryCall& call) {
   const auto ask_members = [](Backend& backend) -> absl::StatusOr<KvResult> {
     if (backend.deps.check_members_support)
       CAIRN_RETURN_IF_ERROR(backend.deps.check_members_support(kClusterVersionWithAuth));
     return KvResult();
   };
-  call.OnWorker(call.backend().auth_worker, ask_members, &RaiseVersionThenPropose);
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.RunOn(call.backend().auth_worker, ask_members));
+  v1::RaiseClusterVersion raise;
+  raise.set_version(kClusterVersionWithAuth);
+  const std::string body = raise.SerializeAsString();
+  CAIRN_CO_RETURN_IF_ERROR(
+      co_await call.Propose(CommandKind::kRaiseClusterVersion, body, ProposeAs::kServer));
+  co_return call.CheckCancelled();
 }
 
-void Replicate(UnaryCall& call) {
-  if (ClusterHasAuth(call)) return ProposeChange(call);
-  call.AfterReadBarrier(&ReplicateFirstChange);
-}
-
-void HashThenReplicate(UnaryCall& call, const std::string& password, AuthChange& change) {
-  const int cost = call.backend().deps.auth.bcrypt_cost;
-  const auto hash = [password, cost] { return auth::HashPassword(password, cost); };
-  AfterPasswordJob(call, {.account = "new " + change.user(), .cost = cost, .run = hash},
-                   change.mutable_password_hash(), [](UnaryCall& hashed) {
-                     if (!hashed.RefusedAfterWait()) Replicate(hashed);
-                   });
+// Only the hash of `password` is replicated.
+Task Replicate(UnaryCall& call, AuthChange change, const std::string* password = nullptr) {
+  if (password != nullptr) CAIRN_CO_RETURN_IF_ERROR(co_await HashPasswordInto(call, *password, change));
+  if (!ClusterHasAuth(call)) CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());  // This member may lag.
+  if (!ClusterHasAuth(call)) {
+    // Raising the version rules out older binaries, so a change that fails or does nothing must not raise it.
+    const auth::State initial;
+    CAIRN_CO_ASSIGN_OR_RETURN(const auth::State after, auth::StateAfter(initial, change));
+    if (after.revision == initial.revision)
+      co_return call.Respond(call.backend().deps.reader.current_revision(), {});
+    CAIRN_CO_RETURN_IF_ERROR(co_await RaiseVersionForAuth(call));
+  }
+  const Awaitable applied = call.Propose(CommandKind::kAuthChange, change.SerializeAsString());
+  CAIRN_CO_RETURN_IF_ERROR(co_await applied);
+  co_return call.Respond(call.result());
 }
 
 }  // namespace
 
-void ServeAuthEnable(UnaryCall& call) {
-  const auto* request = call.Parse<etcdserverpb::AuthEnableRequest>();
-  if (request == nullptr) return;
-  NewChange(call, AuthChange::ENABLE, "", "");
-  Replicate(call);
+Task ServeAuthEnable(UnaryCall& call) {
+  CAIRN_RETURN_IF_ERROR(call.Parse<etcdserverpb::AuthEnableRequest>().status());
+  return Replicate(call, NewChange(AuthChange::ENABLE, "", ""));
 }
 
-void ServeAuthDisable(UnaryCall& call) {
-  const auto* request = call.Parse<etcdserverpb::AuthDisableRequest>();
-  if (request == nullptr) return;
-  NewChange(call, AuthChange::DISABLE, "", "");
-  Replicate(call);
+Task ServeAuthDisable(UnaryCall& call) {
+  CAIRN_RETURN_IF_ERROR(call.Parse<etcdserverpb::AuthDisableRequest>().status());
+  return Replicate(call, NewChange(AuthChange::DISABLE, "", ""));
 }
 
-void ServeUserAdd(UnaryCall& call) {
-  const auto* request = call.Parse<etcdserverpb::AuthUserAddRequest>();
-  if (request == nullptr) return;
-  AuthChange& change = NewChange(call, AuthChange::ADD_USER, request->name(), "");
-  if (request->options().no_password()) return Replicate(call);
-  HashThenReplicate(call, request->password(), change);
+Task ServeUserAdd(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::AuthUserAddRequest>());
+  AuthChange change = NewChange(AuthChange::ADD_USER, request->name(), "");
+  if (request->options().no_password()) return Replicate(call, std::move(change));
+  return Replicate(call, std::move(change), &request->password());
 }
 
-void ServeUserChangePassword(UnaryCall& call) {
-  const auto* request = call.Parse<etcdserverpb::AuthUserChangePasswordRequest>();
-  if (request == nullptr) return;
-  AuthChange& change = NewChange(call, AuthChange::CHANGE_PASSWORD, request->name(), "");
-  if (!request->password().empty()) return HashThenReplicate(call, request->password(), change);
+Task ServeUserChangePassword(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::AuthUserChangePasswordRequest>());
+  AuthChange change = NewChange(AuthChange::CHANGE_PASSWORD, request->name(), "");
+  if (!request->password().empty()) return Replicate(call, std::move(change), &request->password());
   if (request->hashedpassword().empty()) {
     change.set_password_hash(std::string(auth::kLockedPassword));  // As etcd 3.5 and later.
   } else if (!absl::Base64Unescape(request->hashedpassword(), change.mutable_password_hash()) ||
              !auth::CostOfHash(change.password_hash())) {
-    return call.Refuse(absl::InvalidArgumentError("auth: hashedPassword is not a bcrypt hash in base64"));
+    return absl::InvalidArgumentError("auth: hashedPassword is not a bcrypt hash in base64");
   }
-  Replicate(call);
+  return Replicate(call, std::move(change));
 }
 
-void ServeUserDelete(UnaryCall& call) {
-  const auto* request = call.Parse<etcdserverpb::AuthUserDeleteRequest>();
-  if (request == nullptr) return;
-  NewChange(call, AuthChange::DELETE_USER, request->name(), "");
-  Replicate(call);
+Task ServeUserDelete(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::AuthUserDeleteRequest>());
+  return Replicate(call, NewChange(AuthChange::DELETE_USER, request->name(), ""));
 }
 
-void ServeUserGrantRole(UnaryCall& call) {
-  const auto* request = call.Parse<etcdserverpb::AuthUserGrantRoleRequest>();
-  if (request == nullptr) return;
-  NewChange(call, AuthChange::GRANT_ROLE, request->user(), request->role());
-  Replicate(call);
+Task ServeUserGrantRole(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::AuthUserGrantRoleRequest>());
+  return Replicate(call, NewChange(AuthChange::GRANT_ROLE, request->user(), request->role()));
 }
 
-void ServeUserRevokeRole(UnaryCall& call) {
-  const auto* request = call.Parse<etcdserverpb::AuthUserRevokeRoleRequest>();
-  if (request == nullptr) return;
-  NewChange(call, AuthChange::REVOKE_ROLE, request->name(), request->role());
-  Replicate(call);
+Task ServeUserRevokeRole(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::AuthUserRevokeRoleRequest>());
+  return Replicate(call, NewChange(AuthChange::REVOKE_ROLE, request->name(), request->role()));
 }
 
-void ServeRoleAdd(UnaryCall& call) {
-  const auto* request = call.Parse<etcdserverpb::AuthRoleAddRequest>();
-  if (request == nullptr) return;
-  NewChange(call, AuthChange::ADD_ROLE, "", request->name());
-  Replicate(call);
+Task ServeRoleAdd(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::AuthRoleAddRequest>());
+  return Replicate(call, NewChange(AuthChange::ADD_ROLE, "", request->name()));
 }
 
-void ServeRoleDelete(UnaryCall& call) {
-  const auto* request = call.Parse<etcdserverpb::AuthRoleDeleteRequest>();
-  if (request == nullptr) return;
-  NewChange(call, AuthChange::DELETE_ROLE, "", request->role());
-  Replicate(call);
+Task ServeRoleDelete(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::AuthRoleDeleteRequest>());
+  return Replicate(call, NewChange(AuthChange::DELETE_ROLE, "", request->role()));
 }
 
-void ServeRoleGrantPermission(UnaryCall& call) {
-  const auto* request = call.Parse<etcdserverpb::AuthRoleGrantPermissionRequest>();
-  if (request == nullptr) return;
-  AuthChange& change = NewChange(call, AuthChange::GRANT_PERMISSION, "", request->name());
+Task ServeRoleGrantPermission(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::AuthRoleGrantPermissionRequest>());
+  AuthChange change = NewChange(AuthChange::GRANT_PERMISSION, "", request->name());
   if (request->has_perm()) *change.mutable_permission() = request->perm();
-  Replicate(call);
+  return Replicate(call, std::move(change));
 }
 
-void ServeRoleRevokePermission(UnaryCall& call) {
-  const auto* request = call.Parse<etcdserverpb::AuthRoleRevokePermissionRequest>();
-  if (request == nullptr) return;
-  AuthChange& change = NewChange(call, AuthChange::REVOKE_PERMISSION, "", request->role());
+Task ServeRoleRevokePermission(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::AuthRoleRevokePermissionRequest>());
+  AuthChange change = NewChange(AuthChange::REVOKE_PERMISSION, "", request->role());
   change.mutable_permission()->set_key(request->key());
   change.mutable_permission()->set_range_end(request->range_end());
-  Replicate(call);
+  return Replicate(call, std::move(change));
 }
 
 }  // namespace cairn::kv::api

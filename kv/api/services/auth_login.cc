@@ -18,47 +18,17 @@ using etcdserverpb::AuthenticateResponse;
 // Ignored while auth is disabled, and invalid afterwards, which makes the client log in.
 constexpr const char* kTokenWithoutAuth = "auth-is-disabled";
 
-void RespondWithToken(UnaryCall& call, std::string token) {
+absl::Status RespondWithToken(UnaryCall& call, std::string token) {
   AuthenticateResponse response;
   FillHeader(call.backend(), call.backend().deps.reader.current_revision(), response);
   response.set_token(std::move(token));
-  call.Answer(response);
+  return call.Respond(response);
 }
 
-void RespondAsDisabled(UnaryCall& call) {
+absl::Status RespondAsDisabled(UnaryCall& call) {
   // After etcd's error such a client would be locked out from `auth enable` until its restart.
   if (call.caller().needs_first_token) return RespondWithToken(call, kTokenWithoutAuth);
-  call.Refuse(auth::NotEnabled());
-}
-
-void OnLoginApplied(UnaryCall& call) {
-  if (call.RefusedAfterWait()) return;
-  if (!call.result().status.ok()) return call.Refuse(call.result().status);
-  const auto logged_in = DecodeBody<v1::LoggedIn>(call.result().body);
-  if (!logged_in.ok()) return call.Refuse(logged_in.status());
-  RespondWithToken(
-      call, auth::Tokens::SimpleToken(call.parsed<AuthenticateResponse>().token(), logged_in->index()));
-}
-
-void OnTokenIssued(UnaryCall& call) {
-  if (call.RefusedAfterWait()) return;
-  if (call.backend().deps.auth.tokens->uses_jwt())
-    return RespondWithToken(call, call.parsed<AuthenticateResponse>().token());
-  call.ProposeMade(CommandKind::kLogin, Flatten(call.result().body), &OnLoginApplied);
-}
-
-void IssueToken(UnaryCall& call) {
-  if (call.RefusedAfterWait()) return;
-  v1::Login login = call.parsed<v1::Login>();
-  auto& issued = call.ReplaceParsed<AuthenticateResponse>();
-  auto issue = [login = std::move(login), &issued](Backend& backend) mutable -> absl::StatusOr<KvResult> {
-    const Principal principal{.user = login.user(), .login_revision = login.revision()};
-    CAIRN_ASSIGN_OR_RETURN(*issued.mutable_token(),
-                           backend.deps.auth.tokens->Issue(principal, auth::Tokens::Time::Now()));
-    login.set_secret_digest(auth::Tokens::DigestOf(issued.token()));
-    return ResultOf(login, Revision{0});
-  };
-  call.OnWorker(call.backend().auth_worker, std::move(issue), &OnTokenIssued);
+  return auth::NotEnabled();
 }
 
 // `hash` is empty for an unknown user.
@@ -84,25 +54,46 @@ auth::PasswordQueue::Job PasswordCheck(Backend& backend, const AuthenticateReque
   return {.account = hash + " " + request.name(), .cost = cost, .run = std::move(check)};
 }
 
-void LogIn(UnaryCall& call) {
-  if (call.RefusedAfterWait()) return;
-  const std::shared_ptr<const auth::State> state = call.backend().access.state();
-  if (!state->enabled) return RespondAsDisabled(call);
-  const auto& request = call.parsed<AuthenticateRequest>();
-  const auth::User* const user = state->users.Find(request.name());
-  if (user != nullptr && user->password_hash.empty()) return call.Refuse(auth::UserHasNoPassword());
-  auto& login = call.ReplaceParsed<v1::Login>();
-  login.set_user(request.name());
-  login.set_revision(state->revision);
-  AfterPasswordJob(call, PasswordCheck(call.backend(), request, user != nullptr ? user->password_hash : ""),
-                   nullptr, &IssueToken);
+// A JWT is valid by its signature; a simple token becomes valid when its digest is replicated.
+Task IssueToken(UnaryCall& call, const Principal& principal) {
+  std::string token;
+  const auto issue = [&token, &principal](Backend& backend) -> absl::StatusOr<KvResult> {
+    CAIRN_ASSIGN_OR_RETURN(token, backend.deps.auth.tokens->Issue(principal, auth::Tokens::Time::Now()));
+    v1::Login login;
+    login.set_user(principal.user);
+    login.set_revision(principal.login_revision);
+    login.set_secret_digest(auth::Tokens::DigestOf(token));
+    return ResultOf(login, Revision{0});
+  };
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.RunOn(call.backend().auth_worker, issue));
+  if (call.backend().deps.auth.tokens->uses_jwt()) co_return RespondWithToken(call, token);
+
+  const std::string body = Flatten(call.result().body);
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kLogin, body));
+  CAIRN_CO_RETURN_IF_ERROR(call.CheckCancelled());
+  if (!call.result().status.ok()) co_return call.result().status;
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto logged_in, DecodeBody<v1::LoggedIn>(call.result().body));
+  co_return RespondWithToken(call, auth::Tokens::SimpleToken(token, logged_in.index()));
 }
 
 }  // namespace
 
-void ServeAuthenticate(UnaryCall& call) {
-  if (HasNoAuthAndNoLeader(call.backend())) return RespondAsDisabled(call);
-  if (call.Parse<AuthenticateRequest>() != nullptr) call.AfterReadBarrier(&LogIn);
+Task ServeAuthenticate(UnaryCall& call) {
+  if (HasNoAuthAndNoLeader(call.backend())) co_return RespondAsDisabled(call);
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<AuthenticateRequest>());
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
+
+  std::shared_ptr<const auth::State> state = call.backend().access.state();
+  if (!state->enabled) co_return RespondAsDisabled(call);
+  const auth::User* const user = state->users.Find(request->name());
+  if (user != nullptr && user->password_hash.empty()) co_return auth::UserHasNoPassword();
+  const Principal principal{.user = request->name(), .login_revision = state->revision};
+  const std::string hash = user != nullptr ? user->password_hash : "";
+  state.reset();  // The check may wait for a long time.
+
+  const Awaitable checked = RunPasswordJob(call, PasswordCheck(call.backend(), *request, hash), nullptr);
+  CAIRN_CO_RETURN_IF_ERROR(co_await checked);
+  co_return co_await IssueToken(call, principal);
 }
 
 }  // namespace cairn::kv::api

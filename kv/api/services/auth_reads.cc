@@ -8,43 +8,44 @@
 namespace cairn::kv::api {
 namespace {
 
-template <class Request, void (*Read)(UnaryCall&, const Request&, const auth::State&)>
-void ReadAuthState(UnaryCall& call) {
-  if (call.Parse<Request>() == nullptr) return;
-  call.AfterReadBarrier([](UnaryCall& waited) {
-    if (!waited.RefusedAfterWait()) Read(waited, waited.parsed<Request>(), *waited.backend().access.state());
-  });
+template <class Request>
+Task ReadAuthState(UnaryCall& call, absl::Status (*read)(UnaryCall&, const Request&, const auth::State&)) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const Request* request, call.Parse<Request>());
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
+  co_return read(call, *request, *call.backend().access.state());
 }
 
 template <class Response>
-void RespondWithHeader(UnaryCall& call, Response& response) {
+absl::Status RespondWithHeader(UnaryCall& call, Response& response) {
   FillHeader(call.backend(), call.backend().deps.reader.current_revision(), response);
-  call.Answer(response);
+  return call.Respond(response);
 }
 
-void GetStatus(UnaryCall& call, const etcdserverpb::AuthStatusRequest& /*request*/,
-               const auth::State& state) {
+absl::Status GetStatus(UnaryCall& call, const etcdserverpb::AuthStatusRequest& /*request*/,
+                       const auth::State& state) {
   etcdserverpb::AuthStatusResponse response;
   response.set_enabled(state.enabled);
   response.set_authrevision(state.revision);
-  RespondWithHeader(call, response);
+  return RespondWithHeader(call, response);
 }
 
-void GetUser(UnaryCall& call, const etcdserverpb::AuthUserGetRequest& request, const auth::State& state) {
-  if (call.Denied([&request](const auth::Rights& rights) { return rights.user()->name == request.name(); }))
-    return;
+absl::Status GetUser(UnaryCall& call, const etcdserverpb::AuthUserGetRequest& request,
+                     const auth::State& state) {
+  CAIRN_RETURN_IF_ERROR(call.Authorize(
+      [&request](const auth::Rights& rights) { return rights.user()->name == request.name(); }));
   const auth::User* const user = state.users.Find(request.name());
-  if (user == nullptr) return call.Refuse(auth::UserNotFound());
+  if (user == nullptr) return auth::UserNotFound();
   etcdserverpb::AuthUserGetResponse response;
   for (const std::string& role : user->roles) response.add_roles(role);
-  RespondWithHeader(call, response);
+  return RespondWithHeader(call, response);
 }
 
-void GetRole(UnaryCall& call, const etcdserverpb::AuthRoleGetRequest& request, const auth::State& state) {
-  if (call.Denied([&request](const auth::Rights& rights) { return rights.user()->HasRole(request.role()); }))
-    return;
+absl::Status GetRole(UnaryCall& call, const etcdserverpb::AuthRoleGetRequest& request,
+                     const auth::State& state) {
+  CAIRN_RETURN_IF_ERROR(call.Authorize(
+      [&request](const auth::Rights& rights) { return rights.user()->HasRole(request.role()); }));
   const auth::Role* const role = state.roles.Find(request.role());
-  if (role == nullptr) return call.Refuse(auth::RoleNotFound());
+  if (role == nullptr) return auth::RoleNotFound();
   etcdserverpb::AuthRoleGetResponse response;
   if (role->name == auth::kRoot) {
     *response.add_perm() =
@@ -53,35 +54,35 @@ void GetRole(UnaryCall& call, const etcdserverpb::AuthRoleGetRequest& request, c
     for (const auth::Permission& permission : role->permissions)
       *response.add_perm() = auth::ToProto(permission);
   }
-  RespondWithHeader(call, response);
+  return RespondWithHeader(call, response);
 }
 
-void ListUsers(UnaryCall& call, const etcdserverpb::AuthUserListRequest& /*request*/,
-               const auth::State& state) {
-  if (call.Denied(nullptr)) return;
+absl::Status ListUsers(UnaryCall& call, const etcdserverpb::AuthUserListRequest& /*request*/,
+                       const auth::State& state) {
+  CAIRN_RETURN_IF_ERROR(call.Authorize(nullptr));
   etcdserverpb::AuthUserListResponse response;
   for (const auto& user : state.users.all()) response.add_users(user->name);
-  RespondWithHeader(call, response);
+  return RespondWithHeader(call, response);
 }
 
-void ListRoles(UnaryCall& call, const etcdserverpb::AuthRoleListRequest& /*request*/,
-               const auth::State& state) {
-  if (call.Denied(nullptr)) return;
+absl::Status ListRoles(UnaryCall& call, const etcdserverpb::AuthRoleListRequest& /*request*/,
+                       const auth::State& state) {
+  CAIRN_RETURN_IF_ERROR(call.Authorize(nullptr));
   etcdserverpb::AuthRoleListResponse response;
   for (const auto& role : state.roles.all()) response.add_roles(role->name);
-  RespondWithHeader(call, response);
+  return RespondWithHeader(call, response);
 }
 
 }  // namespace
 
-void ServeAuthStatus(UnaryCall& call) {
+Task ServeAuthStatus(UnaryCall& call) {
   if (HasNoAuthAndNoLeader(call.backend())) return GetStatus(call, {}, {});
-  ReadAuthState<etcdserverpb::AuthStatusRequest, GetStatus>(call);
+  return ReadAuthState(call, &GetStatus);
 }
 
-void ServeUserGet(UnaryCall& call) { ReadAuthState<etcdserverpb::AuthUserGetRequest, GetUser>(call); }
-void ServeUserList(UnaryCall& call) { ReadAuthState<etcdserverpb::AuthUserListRequest, ListUsers>(call); }
-void ServeRoleGet(UnaryCall& call) { ReadAuthState<etcdserverpb::AuthRoleGetRequest, GetRole>(call); }
-void ServeRoleList(UnaryCall& call) { ReadAuthState<etcdserverpb::AuthRoleListRequest, ListRoles>(call); }
+Task ServeUserGet(UnaryCall& call) { return ReadAuthState(call, &GetUser); }
+Task ServeUserList(UnaryCall& call) { return ReadAuthState(call, &ListUsers); }
+Task ServeRoleGet(UnaryCall& call) { return ReadAuthState(call, &GetRole); }
+Task ServeRoleList(UnaryCall& call) { return ReadAuthState(call, &ListRoles); }
 
 }  // namespace cairn::kv::api

@@ -12,26 +12,26 @@ inline bool HasNoAuthAndNoLeader(const Backend& backend) {
   return backend.deps.cluster_version() < kClusterVersionWithAuth && !backend.deps.group.has_leader();
 }
 
-void ServeAuthenticate(UnaryCall& call);  // auth_login.cc
+Task ServeAuthenticate(UnaryCall& call);  // auth_login.cc
 
 // auth_reads.cc
-void ServeAuthStatus(UnaryCall& call);
-void ServeUserGet(UnaryCall& call);
-void ServeUserList(UnaryCall& call);
-void ServeRoleGet(UnaryCall& call);
-void ServeRoleList(UnaryCall& call);
+Task ServeAuthStatus(UnaryCall& call);
+Task ServeUserGet(UnaryCall& call);
+Task ServeUserList(UnaryCall& call);
+Task ServeRoleGet(UnaryCall& call);
+Task ServeRoleList(UnaryCall& call);
 
 // auth_changes.cc
-void ServeAuthEnable(UnaryCall& call);
-void ServeAuthDisable(UnaryCall& call);
-void ServeUserAdd(UnaryCall& call);
-void ServeUserDelete(UnaryCall& call);
-void ServeUserChangePassword(UnaryCall& call);
-void ServeUserGrantRole(UnaryCall& call);
-void ServeUserRevokeRole(UnaryCall& call);
-void ServeRoleAdd(UnaryCall& call);
-void ServeRoleDelete(UnaryCall& call);
-void ServeRoleGrantPermission(UnaryCall& call);
-void ServeRoleRevokePermission(UnaryCall& call);
+Task ServeAuthEnable(UnaryCall& call);
+Task ServeAuthDisable(UnaryCall& call);
+Task ServeUserAdd(UnaryCall& call);
+Task ServeUserDelete(UnaryCall& call);
+Task ServeUserChangePassword(UnaryCall& call);
+Task ServeUserGrantRole(UnaryCall& call);
+Task ServeUserRevokeRole(UnaryCall& call);
+Task ServeRoleAdd(UnaryCall& call);
+Task ServeRoleDelete(UnaryCall& call);
+Task ServeRoleGrantPermission(UnaryCall& call);
+Task ServeRoleRevokePermission(UnaryCall& call);
 
 }  // namespace cairn::kv::api

@@ -50,10 +50,10 @@ void Forget(std::uint64_t id, Response& response) {
 }
 
 template <class Response>
-void AnswerMembers(UnaryCall& call) {
+absl::Status RespondWithMembers(UnaryCall& call) {
   auto response = Described<Response>(*call.backend().deps.members());
   FillHeader(call.backend(), kNoRevision, response);
-  call.Answer(response);
+  return call.Respond(response);
 }
 
 bool AreValid(const google::protobuf::RepeatedPtrField<std::string>& peer_urls) {
@@ -62,30 +62,28 @@ bool AreValid(const google::protobuf::RepeatedPtrField<std::string>& peer_urls) 
 }
 
 template <class Response>
-void Change(UnaryCall& call, v1::MemberChange change) {
+Task Change(UnaryCall& call, v1::MemberChange change) {
   if (call.backend().deps.member_changes == nullptr) {
-    return call.Refuse(NotImplemented("changes of membership", "this server has no part in them"));
+    return NotImplemented("changes of membership", "this server has no part in them");
   }
   change.set_user(call.caller().principal.user);
   change.set_login_revision(call.caller().principal.login_revision);
-  call.OnWorker(
-      call.backend().members_worker,
-      [change = std::move(change)](Backend& backend) -> absl::StatusOr<KvResult> {
-        const absl::Time deadline = absl::Now() + absl::FromChrono(backend.options.membership_budget);
-        CAIRN_ASSIGN_OR_RETURN(const v1::MemberChanged changed,
-                               backend.deps.member_changes->Request(change, deadline));
-        const std::shared_ptr<const Members> members = backend.deps.members();
-        auto response = Described<Response>(*members);
-        // Who removes itself does not hear of it any more, and would list itself still.
-        if (change.has_remove()) Forget(change.remove().id(), response);
-        if (change.has_replace()) Forget(change.replace().old_member(), response);
-        if constexpr (std::is_same_v<Response, etcdserverpb::MemberAddResponse>) {
-          const MemberInfo* const added = members->Find(raft::NodeId{changed.added()});
-          if (added != nullptr) Describe(*added, *response.mutable_member());
-        }
-        return ResultOf(response, kNoRevision);
-      },
-      &AnswerResult);
+  auto job = [change = std::move(change)](Backend& backend) -> absl::StatusOr<KvResult> {
+    const absl::Time deadline = absl::Now() + absl::FromChrono(backend.options.membership_budget);
+    CAIRN_ASSIGN_OR_RETURN(const v1::MemberChanged changed,
+                           backend.deps.member_changes->Request(change, deadline));
+    const std::shared_ptr<const Members> members = backend.deps.members();
+    auto response = Described<Response>(*members);
+    // Who removes itself does not hear of it any more, and would list itself still.
+    if (change.has_remove()) Forget(change.remove().id(), response);
+    if (change.has_replace()) Forget(change.replace().old_member(), response);
+    if constexpr (std::is_same_v<Response, etcdserverpb::MemberAddResponse>) {
+      const MemberInfo* const added = members->Find(raft::NodeId{changed.added()});
+      if (added != nullptr) Describe(*added, *response.mutable_member());
+    }
+    return ResultOf(response, kNoRevision);
+  };
+  return RespondFromWorker(call, call.backend().members_worker, std::move(job));
 }
 
 }  // namespace
@@ -96,59 +94,49 @@ etcdserverpb::MemberListResponse ListMembers(const Backend& backend) {
   return response;
 }
 
-void ServeMemberList(UnaryCall& call) {
-  const auto* request = call.Parse<etcdserverpb::MemberListRequest>();
-  if (request == nullptr) return;
-  if (!request->linearizable()) return AnswerMembers<etcdserverpb::MemberListResponse>(call);
-  call.AfterReadBarrier([](UnaryCall& waited) {
-    if (!waited.RefusedAfterWait()) AnswerMembers<etcdserverpb::MemberListResponse>(waited);
-  });
+Task ServeMemberList(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::MemberListRequest>());
+  if (request->linearizable()) CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
+  co_return RespondWithMembers<etcdserverpb::MemberListResponse>(call);
 }
 
-void ServeMemberAdd(UnaryCall& call) {
-  const auto* request = call.Parse<MemberAddRequest>();
-  if (request == nullptr) return;
-  if (!AreValid(request->peerurls())) return call.Refuse(errors::MemberUrlsInvalid());
+Task ServeMemberAdd(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<MemberAddRequest>());
+  if (!AreValid(request->peerurls())) return errors::MemberUrlsInvalid();
   v1::MemberChange change;
   *change.mutable_add() = *request;
-  Change<etcdserverpb::MemberAddResponse>(call, std::move(change));
+  return Change<etcdserverpb::MemberAddResponse>(call, std::move(change));
 }
 
-void ServeMemberRemove(UnaryCall& call) {
-  const auto* request = call.Parse<etcdserverpb::MemberRemoveRequest>();
-  if (request == nullptr) return;
+Task ServeMemberRemove(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::MemberRemoveRequest>());
   v1::MemberChange change;
   *change.mutable_remove() = *request;
-  Change<etcdserverpb::MemberRemoveResponse>(call, std::move(change));
+  return Change<etcdserverpb::MemberRemoveResponse>(call, std::move(change));
 }
 
-void ServeMemberPromote(UnaryCall& call) {
-  const auto* request = call.Parse<etcdserverpb::MemberPromoteRequest>();
-  if (request == nullptr) return;
+Task ServeMemberPromote(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::MemberPromoteRequest>());
   v1::MemberChange change;
   *change.mutable_promote() = *request;
-  Change<etcdserverpb::MemberPromoteResponse>(call, std::move(change));
+  return Change<etcdserverpb::MemberPromoteResponse>(call, std::move(change));
 }
 
-void ServeMemberReplace(UnaryCall& call) {
-  const auto* request = call.Parse<cairn::v1::ReplaceRequest>();
-  if (request == nullptr) return;
+Task ServeMemberReplace(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<cairn::v1::ReplaceRequest>());
   v1::MemberChange change;
   *change.mutable_replace() = *request;
-  Change<cairn::v1::ReplaceResponse>(call, std::move(change));
+  return Change<cairn::v1::ReplaceResponse>(call, std::move(change));
 }
 
-// Who votes does not change, so it is a command like any other.
-void ServeMemberUpdate(UnaryCall& call) {
-  const auto* request = call.Parse<MemberUpdateRequest>();
-  if (request == nullptr) return;
-  // etcd takes any text here, and 3.4 ends over some.
-  if (!AreValid(request->peerurls())) return call.Refuse(errors::MemberUrlsInvalid());
-  call.ProposeThen(CommandKind::kUpdateMember, [](UnaryCall& proposed) {
-    if (!proposed.wait_status().ok()) return proposed.Refuse(proposed.wait_status());
-    if (!proposed.result().status.ok()) return proposed.Refuse(proposed.result().status);
-    AnswerMembers<etcdserverpb::MemberUpdateResponse>(proposed);
-  });
+// The set of voters does not change, so this is an ordinary command.
+Task ServeMemberUpdate(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<MemberUpdateRequest>());
+  // etcd accepts any text here, and some of it crashes 3.4.
+  if (!AreValid(request->peerurls())) co_return errors::MemberUrlsInvalid();
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kUpdateMember, call.request_bytes()));
+  if (!call.result().status.ok()) co_return call.result().status;
+  co_return RespondWithMembers<etcdserverpb::MemberUpdateResponse>(call);
 }
 
 cairn::v1::VersionResponse DescribeVersion(const Backend& backend) {
@@ -161,6 +149,6 @@ cairn::v1::VersionResponse DescribeVersion(const Backend& backend) {
   return response;
 }
 
-void ServeVersion(UnaryCall& call) { call.Answer(DescribeVersion(call.backend())); }
+Task ServeVersion(UnaryCall& call) { return call.Respond(DescribeVersion(call.backend())); }
 
 }  // namespace cairn::kv::api

@@ -122,8 +122,8 @@ void FetchPeerReports(const Backend& backend, const std::vector<PeerTarget>& pee
 
 }  // namespace
 
-void ServeSlowRequests(UnaryCall& call) {
-  if (call.Parse<cairn::v1::SlowRequestsRequest>() == nullptr) return;
+Task ServeSlowRequests(UnaryCall& call) {
+  CAIRN_RETURN_IF_ERROR(call.Parse<cairn::v1::SlowRequestsRequest>().status());
   const Backend& backend = call.backend();
   cairn::v1::SlowRequestsResponse response;
   FillHeader(backend, backend.deps.reader.current_revision(), response);
@@ -131,7 +131,7 @@ void ServeSlowRequests(UnaryCall& call) {
     for (auto& slow : backend.deps.tracer->slow_log().Slowest(trace::Clock::now()))
       *response.add_requests() = std::move(slow);
   }
-  call.Answer(response);
+  return call.Respond(response);
 }
 
 Diagnostics::Diagnostics(Backend& backend)
@@ -192,18 +192,15 @@ absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::Collect(
   return response;
 }
 
-void Diagnostics::Serve(UnaryCall& call) {
-  const auto* request = call.Parse<cairn::v1::DiagnoseRequest>();
-  if (request == nullptr) return;
+Task Diagnostics::Serve(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<cairn::v1::DiagnoseRequest>());
   std::optional<Principal> client;
   if (!request->local()) client = call.caller().principal;
-  call.OnWorker(
-      call.backend().diagnostics->client_worker_,
-      [client](Backend& backend) -> absl::StatusOr<KvResult> {
-        CAIRN_ASSIGN_OR_RETURN(const auto response, backend.diagnostics->Collect(client));
-        return ResultOf(response, backend.deps.reader.current_revision());
-      },
-      &AnswerResult);
+  auto job = [client](Backend& backend) -> absl::StatusOr<KvResult> {
+    CAIRN_ASSIGN_OR_RETURN(const auto response, backend.diagnostics->Collect(client));
+    return ResultOf(response, backend.deps.reader.current_revision());
+  };
+  return RespondFromWorker(call, call.backend().diagnostics->client_worker_, std::move(job));
 }
 
 absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::CollectForPeer(const raft::UnaryRequest& call) {

@@ -7,17 +7,15 @@
 #include <optional>
 
 #include "cairn/diagnosis.pb.h"
-#include "kv/api/backend/backend.h"
+#include "kv/api/rpc/unary_call.h"
 #include "kv/telemetry/diagnosis/history.h"
 #include "raft/transport/unary_request.h"
 
 namespace cairn::kv::api {
 
-class UnaryCall;
-
 inline constexpr char kDiagnosePath[] = "/cairn.v1.Diagnosis/Diagnose";
 
-void ServeSlowRequests(UnaryCall& call);
+Task ServeSlowRequests(UnaryCall& call);
 
 // Serves Diagnose on the client port and the peer port. Thread-safe. The backend must outlive it.
 class Diagnostics {
@@ -27,7 +25,7 @@ class Diagnostics {
   // To be called several times a second: samples the counters.
   void Step(std::chrono::steady_clock::time_point now);
 
-  static void Serve(UnaryCall& call);
+  static Task Serve(UnaryCall& call);
   void AnswerPeer(raft::UnaryRequest request);  // Does not block.
 
   // Waits for peers' calls in flight and rejects later ones. To be called before the transport stops.

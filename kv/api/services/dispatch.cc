@@ -31,7 +31,7 @@ using MakeStream = std::unique_ptr<StreamDriver> (*)(GenericCall& call);
 struct Server {
   std::string_view service = {};
   std::string_view name = {};
-  UnaryCall::Step unary = nullptr;
+  UnaryCall::Handler unary = nullptr;
   MakeStream stream = nullptr;
 };
 
@@ -100,26 +100,22 @@ std::array<Server, kMethods> MakeServers() {
 }
 
 // A unary call that came through the generic service: reads one message, then is like any other.
-class UnaryDriver final : public StreamDriver, public UnaryCall {
+class UnaryDriver final : public StreamDriver, public UnaryTransport {
  public:
-  UnaryDriver(GenericCall& call, Step service)
-      : UnaryCall(call.backend(), call.poller().mailbox(), call.poller().raft()),
-        call_(call),
-        service_(service) {}
-  ~UnaryDriver() override {
-    call_.poller().LargeAnswerOver(call_.context());
-    if (begun_) End();
-  }
+  UnaryDriver(GenericCall& call, UnaryCall::Handler handler) : call_(call), handler_(handler) {}
+  ~UnaryDriver() override { call_.poller().LargeAnswerOver(call_.context()); }
 
   void Start() override { call_.Read(); }
   void OnRead(const grpc::ByteBuffer& message) override {
-    begun_ = true;
-    Begin(call_.method(), service_, call_.context(), message);
+    unary_.emplace(call_.poller(), *this, /*pacer=*/nullptr, call_.method(), handler_, call_.context(),
+                   message);
   }
   void OnHalfClosed() override { call_.Finish(RequestMissing()); }
-  void OnGone() override { SetGone(); }
-  [[nodiscard]] bool Retire() override { return !begun_ || ended(); }
-  [[nodiscard]] std::string Peer() const override { return call_.context().peer(); }
+  void OnGone() override {
+    if (unary_) unary_->Cancel();
+    call_.backend().metrics.CountGone();
+  }
+  [[nodiscard]] bool Retire() override { return !unary_ || unary_->done(); }
 
  private:
   void SendAndEnd(const grpc::ByteBuffer& response, const grpc::Status& status) override {
@@ -129,15 +125,15 @@ class UnaryDriver final : public StreamDriver, public UnaryCall {
   }
 
   GenericCall& call_;
-  const Step service_;
-  bool begun_ = false;
+  const UnaryCall::Handler handler_;
+  std::optional<UnaryCall> unary_;
 };
 
 }  // namespace
 
 std::vector<HotService::Entry> HotMethods() {
-  const auto entry = [](std::string_view name, UnaryCall::Step service, int armed) {
-    return HotService::Entry{MethodNamed("etcdserverpb.KV", name), service, armed};
+  const auto entry = [](std::string_view name, UnaryCall::Handler handler, int armed) {
+    return HotService::Entry{MethodNamed("etcdserverpb.KV", name), handler, armed};
   };
   return {entry("Range", &ServeRange, 64), entry("Put", &ServePut, 64), entry("Txn", &ServeTxn, 64),
           entry("DeleteRange", &ServeDeleteRange, 8), entry("Compact", &ServeCompact, 2)};

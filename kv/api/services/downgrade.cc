@@ -25,24 +25,23 @@ bool IsVersion(std::string_view text) {
 
 }  // namespace
 
-void ServeDowngrade(UnaryCall& call) {
-  const auto* request = call.Parse<etcdserverpb::DowngradeRequest>();
-  if (request == nullptr) return;
+Task ServeDowngrade(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::DowngradeRequest>());
   if (request->action() == etcdserverpb::DowngradeRequest::CANCEL) {
     const Backend& backend = call.backend();
     const std::string& version = backend.options.etcd_version;
     etcdserverpb::DowngradeResponse response;
     FillHeader(backend, backend.deps.reader.current_revision(), response);
     response.set_version(version.substr(0, version.rfind('.')));
-    return call.Answer(response);
+    return call.Respond(response);
   }
   if (request->action() != etcdserverpb::DowngradeRequest::VALIDATE &&
       request->action() != etcdserverpb::DowngradeRequest::ENABLE) {
-    return call.Refuse(absl::UnknownError("etcdserver: unknown method"));
+    return absl::UnknownError("etcdserver: unknown method");
   }
-  call.Refuse(absl::InvalidArgumentError(IsVersion(request->version())
-                                             ? "etcdserver: invalid downgrade target version"
-                                             : "etcdserver: wrong downgrade target version format"));
+  return absl::InvalidArgumentError(IsVersion(request->version())
+                                        ? "etcdserver: invalid downgrade target version"
+                                        : "etcdserver: wrong downgrade target version format");
 }
 
 }  // namespace cairn::kv::api

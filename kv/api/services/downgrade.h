@@ -7,6 +7,6 @@ namespace cairn::kv::api {
 // etcdserverpb.Maintenance.Downgrade. There is no older version of cairn that could take part in a cluster,
 // so every target is refused, as etcd refuses one that is not its own minor version less one; and there is
 // never a job to cancel.
-void ServeDowngrade(UnaryCall& call);
+Task ServeDowngrade(UnaryCall& call);
 
 }  // namespace cairn::kv::api

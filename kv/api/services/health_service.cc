@@ -37,15 +37,14 @@ class HealthWatch final : public StreamDriver {
 
 }  // namespace
 
-void ServeHealthCheck(UnaryCall& call) {
-  const auto* request = call.Parse<HealthCheckRequest>();
-  if (request == nullptr) return;
-  if (!request->service().empty()) return call.Refuse(absl::NotFoundError("unknown service"));
+Task ServeHealthCheck(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<HealthCheckRequest>());
+  if (!request->service().empty()) return absl::NotFoundError("unknown service");
   HealthCheckResponse response;
   const Fitness* fitness = call.backend().deps.fitness;
   const bool fit = fitness == nullptr || !fitness->lost();
   response.set_status(fit ? HealthCheckResponse::SERVING : HealthCheckResponse::NOT_SERVING);
-  call.Answer(response);
+  return call.Respond(response);
 }
 
 std::unique_ptr<StreamDriver> MakeHealthWatch(GenericCall& call) {

@@ -8,7 +8,7 @@
 // grpc.health.v1: the process serves. It says nothing of the quorum; /readyz does.
 namespace cairn::kv::api {
 
-void ServeHealthCheck(UnaryCall& call);
+Task ServeHealthCheck(UnaryCall& call);
 std::unique_ptr<StreamDriver> MakeHealthWatch(GenericCall& call);
 
 }  // namespace cairn::kv::api

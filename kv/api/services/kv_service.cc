@@ -48,37 +48,32 @@ absl::StatusOr<KvResult> ReadWhole(Backend& backend, const Request& request, con
 }
 
 template <class Request>
-void AnswerOrWaitForSpace(UnaryCall& call) {
-  if (!call.wait_status().ok() || call.result().status.ok()) return AnswerResult(call);
-  call.OnWorker(
-      call.backend().space_worker,
-      [&request = call.parsed<Request>(), &gone = call.gone()](Backend& backend) {
-        return ReadWhenThereIsSpace(backend, gone, [&] { return ReadWhole(backend, request, gone); });
-      },
-      &AnswerResult);
+Task ReadOnWorker(UnaryCall& call, const Request& request, Worker& worker) {
+  const auto read = [&call, &request] { return ReadWhole(call.backend(), request, call.cancelled()); };
+  const auto read_now = [read](Backend& /*backend*/) { return read(); };
+  const auto read_later = [&call, read](Backend& backend) {
+    return ReadWhenThereIsSpace(backend, call.cancelled(), read);
+  };
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.RunOn(worker, read_now).IgnoreCancellation());
+  if (!call.result().status.ok())
+    CAIRN_CO_RETURN_IF_ERROR(co_await call.RunOn(call.backend().space_worker, read_later));
+  CAIRN_CO_RETURN_IF_ERROR(call.CheckCancelled());
+  co_return call.Respond(call.result());
 }
 
+// Responds with a read done on the poller. If the memory budget is full, repeats the read on a worker, where
+// the response can spill to a file.
 template <class Request>
-void ReadOnWorker(UnaryCall& call, Worker& worker) {
-  call.OnWorker(
-      worker,
-      [&request = call.parsed<Request>(), &gone = call.gone()](Backend& backend) {
-        return ReadWhole(backend, request, gone);
-      },
-      &AnswerOrWaitForSpace<Request>);
+Task RespondWithRead(UnaryCall& call, const Request& request, const absl::StatusOr<ReadAnswer>& read,
+                     Worker& worker) {
+  if (!read.ok()) return read.status();
+  if (!call.TryReserve(SizeOf(read->body))) return ReadOnWorker(call, request, worker);
+  return call.Respond(read->revision, read->body);
 }
 
-// Of a read on the poller. Without memory for the response, it is read again where it can go to a file.
-template <class Request>
-void AnswerRead(UnaryCall& call, const absl::StatusOr<ReadAnswer>& answer, Worker& worker) {
-  if (!answer.ok()) return call.Refuse(answer.status());
-  if (!call.MaybeHold(SizeOf(answer->body))) return ReadOnWorker<Request>(call, worker);
-  call.Answer(answer->revision, answer->body);
-}
-
-void ReadRange(UnaryCall& call) {
-  const auto& request = call.parsed<RangeRequest>();
-  if (call.Denied([&request](const auth::Rights& rights) { return rights.Allows(request); })) return;
+Task ReadRange(UnaryCall& call, const RangeRequest& request) {
+  CAIRN_RETURN_IF_ERROR(
+      call.Authorize([&request](const auth::Rights& rights) { return rights.Allows(request); }));
   Backend& backend = call.backend();
   // One key is as fast as it gets, however large its value is.
   const bool one_key = request.range_end().empty();
@@ -87,22 +82,21 @@ void ReadRange(UnaryCall& call) {
   const absl::StatusOr<ReadAnswer> answer = backend.deps.reader.Range(request, limits);
   Worker& worker = one_key ? backend.key_worker : backend.range_worker;
   if (one_key ? answer.status() == errors::TooMuchForNow() : IsTooMuch(answer.status())) {
-    return ReadOnWorker<RangeRequest>(call, worker);
+    return ReadOnWorker(call, request, worker);
   }
-  AnswerRead<RangeRequest>(call, answer, worker);
+  return RespondWithRead(call, request, answer, worker);
 }
 
-void ReadTxn(UnaryCall& call) {
-  const auto& request = call.parsed<TxnRequest>();
+Task ReadTxn(UnaryCall& call, const TxnRequest& request) {
   const auto readable = [&request](const auth::Rights& rights) {
     std::vector<LeaseId> no_leases;
     return rights.Allows(request, no_leases);
   };
-  if (call.Denied(readable)) return;
+  CAIRN_RETURN_IF_ERROR(call.Authorize(readable));
   Backend& backend = call.backend();
   const absl::StatusOr<ReadAnswer> answer = backend.deps.reader.ReadOnlyTxn(request, kOnPoller);
-  if (IsTooMuch(answer.status())) return ReadOnWorker<TxnRequest>(call, backend.range_worker);
-  AnswerRead<TxnRequest>(call, answer, backend.range_worker);
+  if (IsTooMuch(answer.status())) return ReadOnWorker(call, request, backend.range_worker);
+  return RespondWithRead(call, request, answer, backend.range_worker);
 }
 
 // A compare-only transaction, which etcd answers from local state, is linearizable here: it has no range that
@@ -129,85 +123,72 @@ bool MayReturnMuch(const etcdserverpb::TxnRequest& txn) {  // NOLINT(misc-no-rec
          std::any_of(txn.failure().begin(), txn.failure().end(), much);
 }
 
-template <CommandKind kKind>
-void ProposeWhenThereIsSpace(UnaryCall& call, bool may_return_much) {
-  if (!may_return_much || call.backend().answers.HasRoom()) return call.Propose(kKind);
-  call.OnWorker(
-      call.backend().write_space_worker,
-      [&gone = call.gone()](Backend& backend) -> absl::StatusOr<KvResult> {
-        CAIRN_RETURN_IF_ERROR(AwaitResponseSpace(backend, gone));
-        return KvResult();
-      },
-      [](UnaryCall& waited) {
-        if (!waited.RefusedAfterWait()) waited.Propose(kKind);
-      });
-}
-
-// Compact(physical) is answered when the history is gone on this member, not only out of reach.
-void WaitForRemoval(UnaryCall& call) {
-  if (!call.wait_status().ok()) return call.Refuse(call.wait_status());
-  if (!call.result().status.ok()) return call.Refuse(call.result().status);
-  call.Wait([](UnaryCall& waited) {
-    if (waited.RefusedAfterWait()) return;
-    // The removal has no answer of its own; the compaction's has only a header.
-    waited.Answer(waited.backend().deps.reader.current_revision(), {});
-  });
-  call.backend().deps.when_compacted(Revision{call.parsed<CompactionRequest>().revision()},
-                                     [&call](absl::Status status) { call.Wake(std::move(status)); });
+Task WaitForResponseBudget(UnaryCall& call) {
+  if (call.backend().answers.HasRoom()) co_return absl::OkStatus();
+  const auto wait = [&call](Backend& backend) -> absl::StatusOr<KvResult> {
+    CAIRN_RETURN_IF_ERROR(AwaitResponseSpace(backend, call.cancelled()));
+    return KvResult();
+  };
+  co_return co_await call.RunOn(call.backend().write_space_worker, wait);
 }
 
 }  // namespace
 
-void ServeRange(UnaryCall& call) {
-  const auto* request = call.Parse<RangeRequest>();
-  if (request == nullptr) return;
-  if (const absl::Status valid = CheckRange(*request); !valid.ok()) return call.Refuse(valid);
-  if (request->serializable()) return ReadRange(call);
-  if (call.backend().IsLearner()) return call.Refuse(errors::NotSupportedForLearner());
-  call.AfterReadBarrier([](UnaryCall& waited) {
-    if (!waited.RefusedAfterWait()) ReadRange(waited);
-  });
-}
-
-void ServePut(UnaryCall& call) {
-  const auto* request = call.Parse<PutRequest>();
-  if (request == nullptr) return;
-  if (const absl::Status valid = CheckPut(*request); !valid.ok()) return call.Refuse(valid);
-  if (RefusedForSpace(call, *request)) return;
-  ProposeWhenThereIsSpace<CommandKind::kPut>(call, request->prev_kv());
-}
-
-void ServeDeleteRange(UnaryCall& call) {
-  const auto* request = call.Parse<DeleteRangeRequest>();
-  if (request == nullptr) return;
-  if (const absl::Status valid = CheckDeleteRange(*request); !valid.ok()) return call.Refuse(valid);
-  ProposeWhenThereIsSpace<CommandKind::kDeleteRange>(call, request->prev_kv());
-}
-
-void ServeTxn(UnaryCall& call) {
-  const auto* request = call.Parse<TxnRequest>();
-  if (request == nullptr) return;
-  const absl::Status valid = CheckTxn(*request, call.backend().options.max_txn_ops);
-  if (!valid.ok()) return call.Refuse(valid);
-  if (!IsReadOnly(*request)) {
-    if (RefusedForSpace(call, *request)) return;
-    return ProposeWhenThereIsSpace<CommandKind::kTxn>(call, MayReturnMuch(*request));
+Task ServeRange(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<RangeRequest>());
+  CAIRN_CO_RETURN_IF_ERROR(CheckRange(*request));
+  if (!request->serializable()) {
+    if (call.backend().IsLearner()) co_return errors::NotSupportedForLearner();
+    CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
   }
-  call.SetReadOnly();
-  if (IsSerializable(*request)) return ReadTxn(call);
-  call.AfterReadBarrier([](UnaryCall& waited) {
-    if (!waited.RefusedAfterWait()) ReadTxn(waited);
-  });
+  co_return co_await ReadRange(call, *request);
 }
 
-void ServeCompact(UnaryCall& call) {
-  const auto* request = call.Parse<CompactionRequest>();
-  if (request == nullptr) return;
-  if (const absl::Status valid = CheckCompact(*request); !valid.ok()) return call.Refuse(valid);
-  if (request->physical() && call.backend().deps.when_compacted) {
-    return call.ProposeThen(CommandKind::kCompact, &WaitForRemoval);
+// The permission to write is checked when the command is applied (kv/apply/authorize.cc).
+Task ServePut(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<PutRequest>());
+  CAIRN_CO_RETURN_IF_ERROR(CheckPut(*request));
+  CAIRN_CO_RETURN_IF_ERROR(co_await CheckSpace(call, *request));
+  if (request->prev_kv()) CAIRN_CO_RETURN_IF_ERROR(co_await WaitForResponseBudget(call));
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kPut));  // Frees `request`.
+  co_return call.Respond(call.result());
+}
+
+Task ServeDeleteRange(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<DeleteRangeRequest>());
+  CAIRN_CO_RETURN_IF_ERROR(CheckDeleteRange(*request));
+  if (request->prev_kv()) CAIRN_CO_RETURN_IF_ERROR(co_await WaitForResponseBudget(call));
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kDeleteRange));
+  co_return call.Respond(call.result());
+}
+
+Task ServeTxn(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<TxnRequest>());
+  CAIRN_CO_RETURN_IF_ERROR(CheckTxn(*request, call.backend().options.max_txn_ops));
+  if (IsReadOnly(*request)) {
+    call.MarkReadOnlyTxn();
+    if (!IsSerializable(*request)) CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
+    co_return co_await ReadTxn(call, *request);
   }
-  call.Propose(CommandKind::kCompact);
+  CAIRN_CO_RETURN_IF_ERROR(co_await CheckSpace(call, *request));
+  if (MayReturnMuch(*request)) CAIRN_CO_RETURN_IF_ERROR(co_await WaitForResponseBudget(call));
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kTxn));
+  co_return call.Respond(call.result());
+}
+
+Task ServeCompact(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<CompactionRequest>());
+  CAIRN_CO_RETURN_IF_ERROR(CheckCompact(*request));
+  const ApiDependencies& deps = call.backend().deps;
+  const bool physical = request->physical() && deps.when_compacted;
+  const Revision revision{request->revision()};
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kCompact));
+  if (!physical || !call.result().status.ok()) co_return call.Respond(call.result());
+
+  // A physical compaction also waits until this member has deleted the history.
+  deps.when_compacted(revision, [&call](absl::Status status) { call.waiter().Wake(std::move(status)); });
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.waiter().Wait());
+  co_return call.Respond(deps.reader.current_revision(), {});
 }
 
 }  // namespace cairn::kv::api

@@ -23,25 +23,17 @@ namespace {
 using etcdserverpb::LeaseGrantRequest;
 using etcdserverpb::LeaseTimeToLiveRequest;
 
-void ProposeGrant(UnaryCall& call);
-
-void AnswerGrant(UnaryCall& call) {
-  if (!call.wait_status().ok()) return call.Refuse(call.wait_status());
-  const absl::Status& status = call.result().status;
-  // An id that we chose ourselves is nobody's mistake. A session remembers it, and would answer so again.
-  if (status == errors::LeaseExists() && call.parsed<LeaseGrantRequest>().id() == 0 && !call.in_session()) {
-    return ProposeGrant(call);
-  }
-  if (!status.ok()) return call.Refuse(status);
-  call.Answer(call.result().revision, call.result().body);
-}
-
-// What depends on chance or on this node's flags is settled here, and the same on all members.
-void ProposeGrant(UnaryCall& call) {
-  LeaseGrantRequest grant = call.parsed<LeaseGrantRequest>();
+// Resolves the random ID and this member's minimum TTL first, so that all members apply the same grant.
+Awaitable ProposeGrant(UnaryCall& call, const LeaseGrantRequest& request) {
+  LeaseGrantRequest grant = request;
   if (grant.id() == 0) grant.set_id(RandomLeaseId().value());
   grant.set_ttl(std::max(grant.ttl(), call.backend().options.min_lease_ttl_seconds));
-  call.ProposeMade(CommandKind::kLeaseGrant, grant.SerializeAsString(), &AnswerGrant);
+  return call.Propose(CommandKind::kLeaseGrant, grant.SerializeAsString());
+}
+
+absl::Status TooManyLeases(std::size_t limit) {
+  return absl::ResourceExhaustedError(
+      fmt::format("etcdserver: the limit of {} leases is reached: revoke some", limit));
 }
 
 bool CheckedByTheService(const auth::Rights& /*rights*/) { return true; }
@@ -68,24 +60,6 @@ absl::StatusOr<KvResult> ReadTimeToLive(Backend& backend, const Caller& caller,
   return ResultOf(response, revision);
 }
 
-void TimeToLiveNow(UnaryCall& call) {
-  if (call.RefusedAfterWait()) return;
-  const auto& request = call.parsed<LeaseTimeToLiveRequest>();
-  if (call.Denied(&CheckedByTheService)) return;
-  if (!request.keys()) {
-    const absl::StatusOr<KvResult> result = ReadTimeToLive(call.backend(), call.caller(), request, {});
-    if (!result.ok()) return call.Refuse(result.status());
-    return call.Answer(result->revision, result->body);
-  }
-  call.OnWorker(
-      call.backend().range_worker,
-      [&request, &caller = call.caller(), &gone = call.gone()](Backend& backend) {
-        return ReadTimeToLive(backend, caller, request,
-                              {.max_bytes = backend.options.max_response_bytes, .abandoned = &gone});
-      },
-      &AnswerResult);
-}
-
 }  // namespace
 
 LeaseId RandomLeaseId() {
@@ -94,46 +68,60 @@ LeaseId RandomLeaseId() {
       std::uniform_int_distribution<std::int64_t>(1, std::numeric_limits<std::int64_t>::max())(generator)};
 }
 
-void ServeLeaseGrant(UnaryCall& call) {
-  const auto* request = call.Parse<LeaseGrantRequest>();
-  if (request == nullptr) return;
-  if (request->ttl() > kMaxLeaseTtlSeconds) return call.Refuse(errors::LeaseTtlTooLarge());
-  if (const std::size_t most = call.backend().options.max_leases; call.backend().leases >= most) {
-    return call.Refuse(absl::ResourceExhaustedError(
-        fmt::format("etcdserver: the limit of {} leases is reached: revoke some", most)));
+Task ServeLeaseGrant(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<LeaseGrantRequest>());
+  if (request->ttl() > kMaxLeaseTtlSeconds) co_return errors::LeaseTtlTooLarge();
+  const std::size_t limit = call.backend().options.max_leases;
+  if (call.backend().leases >= limit) co_return TooManyLeases(limit);
+  CAIRN_CO_RETURN_IF_ERROR(co_await CheckSpace(call, kLeaseCost));
+  // A collision of a random ID is retried, except in a session, which would replay the stored error.
+  const bool may_retry = request->id() == 0 && !call.in_session();
+  while (true) {
+    CAIRN_CO_RETURN_IF_ERROR(co_await ProposeGrant(call, *request));
+    if (!may_retry || call.result().status != errors::LeaseExists()) co_return call.Respond(call.result());
   }
-  if (RefusedForSpace(call, kLeaseCost)) return;
-  ProposeGrant(call);
 }
 
-void ServeLeaseRevoke(UnaryCall& call) {
-  if (call.Parse<etcdserverpb::LeaseRevokeRequest>() == nullptr) return;
-  call.Propose(CommandKind::kLeaseRevoke);
+Task ServeLeaseRevoke(UnaryCall& call) {
+  CAIRN_CO_RETURN_IF_ERROR(call.Parse<etcdserverpb::LeaseRevokeRequest>().status());
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kLeaseRevoke));
+  co_return call.Respond(call.result());
 }
 
-void ServeLeaseTimeToLive(UnaryCall& call) {
-  if (call.Parse<LeaseTimeToLiveRequest>() == nullptr) return;
-  call.AfterReadBarrier(&TimeToLiveNow);
+Task ServeLeaseTimeToLive(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<LeaseTimeToLiveRequest>());
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
+  CAIRN_CO_RETURN_IF_ERROR(call.Authorize(&CheckedByTheService));
+  if (!request->keys()) {
+    CAIRN_CO_ASSIGN_OR_RETURN(const KvResult result,
+                              ReadTimeToLive(call.backend(), call.caller(), *request, {}));
+    co_return call.Respond(result);
+  }
+  const auto read = [&call, request](Backend& backend) {
+    return ReadTimeToLive(backend, call.caller(), *request,
+                          {.max_bytes = backend.options.max_response_bytes, .abandoned = &call.cancelled()});
+  };
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.RunOn(call.backend().range_worker, read));
+  co_return call.Respond(call.result());
 }
 
 // Local, as etcd's: it answers without a quorum, too.
-void ServeLeaseLeases(UnaryCall& call) {
-  if (call.Parse<etcdserverpb::LeaseLeasesRequest>() == nullptr || call.Denied(&CheckedByTheService)) return;
-  call.OnWorker(
-      call.backend().range_worker,
-      [&caller = call.caller()](Backend& backend) -> absl::StatusOr<KvResult> {
-        const Revision revision = backend.deps.reader.current_revision();
-        etcdserverpb::LeaseLeasesResponse response;
-        for (const LeaseId id : backend.deps.reader.Leases()) {
-          CAIRN_RETURN_IF_ERROR(
-              backend.access.Check(caller, Need::kPermission, [&backend, id](const auth::Rights& rights) {
-                return backend.access.AllowsLease(rights, auth::Access::kRead, id);
-              }));
-          response.add_leases()->set_id(id.value());
-        }
-        return ResultOf(response, revision);
-      },
-      &AnswerResult);
+Task ServeLeaseLeases(UnaryCall& call) {
+  CAIRN_RETURN_IF_ERROR(call.Parse<etcdserverpb::LeaseLeasesRequest>().status());
+  CAIRN_RETURN_IF_ERROR(call.Authorize(&CheckedByTheService));
+  auto job = [&caller = call.caller()](Backend& backend) -> absl::StatusOr<KvResult> {
+    const Revision revision = backend.deps.reader.current_revision();
+    etcdserverpb::LeaseLeasesResponse response;
+    for (const LeaseId id : backend.deps.reader.Leases()) {
+      CAIRN_RETURN_IF_ERROR(
+          backend.access.Check(caller, Need::kPermission, [&backend, id](const auth::Rights& rights) {
+            return backend.access.AllowsLease(rights, auth::Access::kRead, id);
+          }));
+      response.add_leases()->set_id(id.value());
+    }
+    return ResultOf(response, revision);
+  };
+  return RespondFromWorker(call, call.backend().range_worker, job);
 }
 
 }  // namespace cairn::kv::api

@@ -5,10 +5,10 @@
 
 namespace cairn::kv::api {
 
-void ServeLeaseGrant(UnaryCall& call);
-void ServeLeaseRevoke(UnaryCall& call);
-void ServeLeaseTimeToLive(UnaryCall& call);
-void ServeLeaseLeases(UnaryCall& call);
+Task ServeLeaseGrant(UnaryCall& call);
+Task ServeLeaseRevoke(UnaryCall& call);
+Task ServeLeaseTimeToLive(UnaryCall& call);
+Task ServeLeaseLeases(UnaryCall& call);
 
 // An id for a lease whose client leaves the choice to us: positive. Thread-safe.
 LeaseId RandomLeaseId();

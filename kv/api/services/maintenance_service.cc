@@ -18,16 +18,14 @@ namespace cairn::kv::api {
 namespace {
 
 template <class Response>
-void AnswerEmpty(UnaryCall& call) {
+absl::Status RespondEmpty(UnaryCall& call) {
   Response response;
   FillHeader(call.backend(), call.backend().deps.reader.current_revision(), response);
-  call.Answer(response);
+  return call.Respond(response);
 }
 
 // Those of one type, or all; of every member, whichever the request names.
-void ListAlarms(UnaryCall& call) {
-  if (call.RefusedAfterWait()) return;
-  const auto wanted = static_cast<AlarmType>(call.parsed<etcdserverpb::AlarmRequest>().alarm());
+absl::Status ListAlarms(UnaryCall& call, AlarmType wanted) {
   etcdserverpb::AlarmResponse response;
   FillHeader(call.backend(), call.backend().deps.reader.current_revision(), response);
   const std::shared_ptr<const Alarms> alarms = call.backend().deps.alarms();
@@ -37,7 +35,7 @@ void ListAlarms(UnaryCall& call) {
     listed.set_memberid(alarm.member);
     listed.set_alarm(static_cast<etcdserverpb::AlarmType>(alarm.type));
   }
-  call.Answer(response);
+  return call.Respond(response);
 }
 
 }  // namespace
@@ -72,13 +70,16 @@ etcdserverpb::StatusResponse DescribeStatus(const Backend& backend) {
   return response;
 }
 
-void ServeStatus(UnaryCall& call) { call.Answer(DescribeStatus(call.backend())); }
+Task ServeStatus(UnaryCall& call) { return call.Respond(DescribeStatus(call.backend())); }
 
-void ServeAlarm(UnaryCall& call) {
-  const auto* request = call.Parse<etcdserverpb::AlarmRequest>();
-  if (request == nullptr) return;
-  if (request->action() != etcdserverpb::AlarmRequest::GET) return call.Propose(CommandKind::kAlarm);
-  call.AfterReadBarrier(&ListAlarms);
+Task ServeAlarm(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::AlarmRequest>());
+  if (request->action() == etcdserverpb::AlarmRequest::GET) {
+    CAIRN_CO_RETURN_IF_ERROR(co_await call.ReadBarrier());
+    co_return ListAlarms(call, static_cast<AlarmType>(request->alarm()));
+  }
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kAlarm));
+  co_return call.Respond(call.result());
 }
 
 absl::Status Defragment(Backend& backend) {
@@ -90,9 +91,9 @@ absl::Status Defragment(Backend& backend) {
   return status;
 }
 
-void ServeDefragment(UnaryCall& call) {
+Task ServeDefragment(UnaryCall& call) {
   Backend& backend = call.backend();
-  if (!backend.deps.defragment) return AnswerEmpty<etcdserverpb::DefragmentResponse>(call);
+  if (!backend.deps.defragment) return RespondEmpty<etcdserverpb::DefragmentResponse>(call);
   // Clients wait five seconds. A small store is done by then, and who asks for its size next sees it; a large
   // one goes on without them.
   constexpr std::uint64_t kSmall = std::uint64_t{128} << 20;
@@ -101,52 +102,44 @@ void ServeDefragment(UnaryCall& call) {
   if (backend.options.quota_bytes <= 0 && backend.deps.reader.sizes().allocated > kSmall) {
     // With too much waiting there already another one would change nothing.
     backend.history_worker.Run([&backend] { Defragment(backend).IgnoreError(); });
-    return AnswerEmpty<etcdserverpb::DefragmentResponse>(call);
+    return RespondEmpty<etcdserverpb::DefragmentResponse>(call);
   }
-  call.OnWorker(
-      backend.history_worker,
-      [](Backend& theirs) -> absl::StatusOr<KvResult> {
-        CAIRN_RETURN_IF_ERROR(Defragment(theirs));
-        return ResultOf(etcdserverpb::DefragmentResponse(), theirs.deps.reader.current_revision());
-      },
-      &AnswerResult);
+  auto job = [](Backend& theirs) -> absl::StatusOr<KvResult> {
+    CAIRN_RETURN_IF_ERROR(Defragment(theirs));
+    return ResultOf(etcdserverpb::DefragmentResponse(), theirs.deps.reader.current_revision());
+  };
+  return RespondFromWorker(call, backend.history_worker, job);
 }
 
-void ServeHashKv(UnaryCall& call) {
-  const auto* request = call.Parse<etcdserverpb::HashKVRequest>();
-  if (request == nullptr) return;
-  call.OnWorker(
-      call.backend().history_worker,
-      [revision = Revision{request->revision()}](Backend& backend) -> absl::StatusOr<KvResult> {
-        CAIRN_ASSIGN_OR_RETURN(const Reader::Hash hash, backend.deps.reader.HashKv(revision));
-        etcdserverpb::HashKVResponse response;
-        response.set_hash(hash.hash);
-        response.set_compact_revision(hash.compacted.value());
-        response.set_hash_revision(hash.hashed.value());
-        return ResultOf(response, hash.current);
-      },
-      &AnswerResult);
+Task ServeHashKv(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::HashKVRequest>());
+  auto job = [revision = Revision{request->revision()}](Backend& backend) -> absl::StatusOr<KvResult> {
+    CAIRN_ASSIGN_OR_RETURN(const Reader::Hash hash, backend.deps.reader.HashKv(revision));
+    etcdserverpb::HashKVResponse response;
+    response.set_hash(hash.hash);
+    response.set_compact_revision(hash.compacted.value());
+    response.set_hash_revision(hash.hashed.value());
+    return ResultOf(response, hash.current);
+  };
+  return RespondFromWorker(call, call.backend().history_worker, job);
 }
 
-void ServeHash(UnaryCall& call) {
-  call.OnWorker(
-      call.backend().history_worker,
-      [](Backend& backend) -> absl::StatusOr<KvResult> {
-        CAIRN_ASSIGN_OR_RETURN(const Reader::Hash hash, backend.deps.reader.HashKv(Revision{0}));
-        // Clients take 0, the checksum of an empty history, for a missing hash. Every other value, and
-        // HashKV, stays comparable with members of earlier releases.
-        etcdserverpb::HashResponse response;
-        response.set_hash(hash.hash != 0 ? hash.hash : std::numeric_limits<std::uint32_t>::max());
-        return ResultOf(response, hash.current);
-      },
-      &AnswerResult);
+Task ServeHash(UnaryCall& call) {
+  auto job = [](Backend& backend) -> absl::StatusOr<KvResult> {
+    CAIRN_ASSIGN_OR_RETURN(const Reader::Hash hash, backend.deps.reader.HashKv(Revision{0}));
+    // Clients take 0, the checksum of an empty history, for a missing hash. Every other value, and
+    // HashKV, stays comparable with members of earlier releases.
+    etcdserverpb::HashResponse response;
+    response.set_hash(hash.hash != 0 ? hash.hash : std::numeric_limits<std::uint32_t>::max());
+    return ResultOf(response, hash.current);
+  };
+  return RespondFromWorker(call, call.backend().history_worker, job);
 }
 
-void ServeDigest(UnaryCall& call) {
-  const auto* request = call.Parse<cairn::v1::DigestRequest>();
-  if (request == nullptr) return;
+Task ServeDigest(UnaryCall& call) {
+  CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<cairn::v1::DigestRequest>());
   const ApiDependencies& deps = call.backend().deps;
-  if (!deps.digest) return call.Refuse(absl::UnimplementedError("this member keeps no digests"));
+  if (!deps.digest) return absl::UnimplementedError("this member keeps no digests");
   cairn::v1::DigestResponse response;
   FillHeader(call.backend(), deps.reader.current_revision(), response);
   response.set_version(kDigestVersion);
@@ -157,28 +150,25 @@ void ServeDigest(UnaryCall& call) {
     response.set_digest(digest->value);
   }
   if (deps.fitness != nullptr) response.set_finding(deps.fitness->finding());
-  call.Answer(response);
+  return call.Respond(response);
 }
 
-void ServeMoveLeader(UnaryCall& call) {
-  const auto* request = call.Parse<etcdserverpb::MoveLeaderRequest>();
-  if (request == nullptr) return;
+Task ServeMoveLeader(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<etcdserverpb::MoveLeaderRequest>());
   const raft::GroupStatus raft = call.backend().deps.group.status();
   const raft::NodeId target{request->targetid()};
-  if (!raft.is_leader()) return call.Refuse(errors::NotLeader());
-  if (!raft.config.IsVoter(target)) return call.Refuse(errors::BadLeaderTransferee());
-  if (target == raft.self) return AnswerEmpty<etcdserverpb::MoveLeaderResponse>(call);
-  call.Wait([](UnaryCall& waited) {
-    const absl::Status& moved = waited.wait_status();
-    if (moved.ok()) return AnswerEmpty<etcdserverpb::MoveLeaderResponse>(waited);
-    if (raft::RaftErrorOf(moved) == raft::RaftError::kStopped) return waited.Refuse(moved);
-    // Without a RaftError the transfer has not begun: leadership or the target's vote was lost between our
-    // look and the replica's.
-    if (raft::RaftErrorOf(moved)) return waited.Refuse(TransferTookTooLong());
-    waited.Refuse(absl::IsInvalidArgument(moved) ? errors::BadLeaderTransferee() : errors::NotLeader());
-  });
+  if (!raft.is_leader()) co_return errors::NotLeader();
+  if (!raft.config.IsVoter(target)) co_return errors::BadLeaderTransferee();
+  if (target == raft.self) co_return RespondEmpty<etcdserverpb::MoveLeaderResponse>(call);
+
   call.backend().deps.group.TransferLeadership(
-      target, [&call](absl::Status status) { call.Wake(std::move(status)); });
+      target, [&call](absl::Status status) { call.waiter().Wake(std::move(status)); });
+  const absl::Status moved = co_await call.waiter().Wait().IgnoreCancellation();
+  if (moved.ok()) co_return RespondEmpty<etcdserverpb::MoveLeaderResponse>(call);
+  if (raft::RaftErrorOf(moved) == raft::RaftError::kStopped) co_return moved;
+  if (raft::RaftErrorOf(moved)) co_return TransferTookTooLong();
+  // The transfer never started: leadership or the target's vote was lost after the checks above.
+  co_return absl::IsInvalidArgument(moved) ? errors::BadLeaderTransferee() : errors::NotLeader();
 }
 
 }  // namespace cairn::kv::api

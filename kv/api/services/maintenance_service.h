@@ -6,13 +6,13 @@
 // etcdserverpb.Maintenance.
 namespace cairn::kv::api {
 
-void ServeAlarm(UnaryCall& call);
-void ServeStatus(UnaryCall& call);      // Local; never waits.
-void ServeDefragment(UnaryCall& call);  // Beside everything else; never needed, but to see room at once.
-void ServeHash(UnaryCall& call);
-void ServeHashKv(UnaryCall& call);
-void ServeMoveLeader(UnaryCall& call);  // On the leader only.
-void ServeDigest(UnaryCall& call);      // cairn.v1.Integrity. Local; never waits.
+Task ServeAlarm(UnaryCall& call);
+Task ServeStatus(UnaryCall& call);      // Local; never waits.
+Task ServeDefragment(UnaryCall& call);  // Beside everything else; never needed, but to see room at once.
+Task ServeHash(UnaryCall& call);
+Task ServeHashKv(UnaryCall& call);
+Task ServeMoveLeader(UnaryCall& call);  // On the leader only.
+Task ServeDigest(UnaryCall& call);      // cairn.v1.Integrity. Local; never waits.
 
 etcdserverpb::StatusResponse DescribeStatus(const Backend& backend);
 

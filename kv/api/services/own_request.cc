@@ -31,13 +31,12 @@ absl::Status InnerError(const absl::Status& status) {
   return absl::UnknownError(known.message());
 }
 
-bool RefusedInside(UnaryCall& call) {
-  // Not RefusedAfterWait(): what was written is written, and a client whose deadline has just passed may
-  // still hear of it.
-  const absl::Status& status = call.wait_status().ok() ? call.result().status : call.wait_status();
-  if (status.ok()) return false;
-  call.Refuse(InnerError(status));
-  return true;
+Task AwaitInner(UnaryCall& call, Awaitable proposal) {
+  absl::Status status = co_await proposal;
+  if (proposal.failed) co_return status;  // Rejected before it was proposed: the error keeps its code.
+  if (status.ok()) status = call.result().status;
+  if (!status.ok()) status = InnerError(status);
+  co_return status;
 }
 
 void OwnRequest::Propose(CommandKind kind, const google::protobuf::MessageLite& request, Next next) {

@@ -41,8 +41,8 @@ inline constexpr ReadLimits kSmallRead = {.max_bytes = kLargeAnswer, .max_keys =
 // Twice, if the first time is too much: so it must be able to be called again.
 using ReadJob = std::function<absl::StatusOr<ReadAnswer>(Reader& reader, const ReadLimits& limits)>;
 
-// In a step of a unary call after ProposeMade(): true, and the call refused, if the request failed.
-[[nodiscard]] bool RefusedInside(UnaryCall& call);
+// Awaits an internal proposal of a unary call. Yields Raft's or the command's error as an InnerError().
+Task AwaitInner(UnaryCall& call, Awaitable proposal);
 
 // The requests of a driver, one at a time. All methods on the thread of the call's poller, where `next` runs
 // as well, with the answer: Raft's or the store's error, what the state machine refused, or the result (empty

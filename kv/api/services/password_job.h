@@ -8,20 +8,19 @@
 
 namespace cairn::kv::api {
 
-// Runs `job.run` for the call, stores its result in `output` if that is not null, and goes on with `next`.
-inline void AfterPasswordJob(UnaryCall& call, auth::PasswordQueue::Job job, std::string* output,
-                             UnaryCall::Step next) {
+// Runs a bcrypt job for the call. Stores its result in `output` unless that is null.
+inline Awaitable RunPasswordJob(UnaryCall& call, auth::PasswordQueue::Job job, std::string* output) {
   job.wanted = [&call] {
     if (call.backend().stopping.load()) return errors::Stopped();
-    return call.gone() ? RequestCanceled() : absl::OkStatus();
+    return call.cancelled() ? RequestCanceled() : absl::OkStatus();
   };
   job.done = [&call, output](absl::StatusOr<std::string> result) {
-    if (!result.ok()) return call.Wake(result.status());
+    if (!result.ok()) return call.waiter().Wake(result.status());
     if (output != nullptr) *output = *std::move(result);
-    call.Wake(absl::OkStatus());
+    call.waiter().Wake(absl::OkStatus());
   };
-  call.Wait(next);
   call.backend().password_queue.Submit(std::move(job));
+  return call.waiter().Wait();
 }
 
 }  // namespace cairn::kv::api

@@ -24,16 +24,11 @@ bool IsTooMuch(const absl::Status& status) {
   return status == errors::TooMuchForNow() || absl::IsResourceExhausted(status);
 }
 
-void AnswerResult(UnaryCall& call) {
-  if (call.RefusedAfterWait()) return;
-  const KvResult& result = call.result();
-  call.Answer(result.revision, result.body);
-}
-
-void AnswerProposed(UnaryCall& call) {
-  if (!call.wait_status().ok()) return call.Refuse(call.wait_status());
-  if (!call.result().status.ok()) return call.Refuse(call.result().status);
-  call.Answer(call.result().revision, call.result().body);
+Task RespondFromWorker(UnaryCall& call, Worker& worker,
+                       // NOLINTNEXTLINE(performance-unnecessary-value-param): the frame must own the job.
+                       std::function<absl::StatusOr<KvResult>(Backend&)> job) {
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.RunOn(worker, job));
+  co_return call.Respond(call.result());
 }
 
 }  // namespace cairn::kv::api

@@ -17,10 +17,8 @@ KvResult ResultOf(const google::protobuf::MessageLite& headless, Revision revisi
 // Of a read with bounds, in keys or in bytes: it is to be done elsewhere.
 bool IsTooMuch(const absl::Status& status);
 
-// The step after a job on a worker.
-void AnswerResult(UnaryCall& call);
-
-// The step after a proposal whose result is the response.
-void AnswerProposed(UnaryCall& call);
+// Runs `job` on `worker` and responds with its result.
+Task RespondFromWorker(UnaryCall& call, Worker& worker,
+                       std::function<absl::StatusOr<KvResult>(Backend&)> job);
 
 }  // namespace cairn::kv::api

@@ -18,7 +18,7 @@
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
 #include "kv/api/rpc/call_telemetry.h"
-#include "kv/api/rpc/unary_call.h"
+#include "kv/api/rpc/client_metadata.h"
 #include "kv/api/services/space_check.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"

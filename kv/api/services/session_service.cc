@@ -5,7 +5,6 @@
 #include "cairn/command.pb.h"
 #include "cairn/session.pb.h"
 #include "kv/api/services/lease_service.h"
-#include "kv/api/services/results.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 
@@ -16,32 +15,35 @@ constexpr std::int64_t kUsualTtlSeconds = 60;
 
 }  // namespace
 
-void ServeSessionOpen(UnaryCall& call) {
-  const auto* request = call.Parse<cairn::v1::OpenSessionRequest>();
-  if (request == nullptr) return;
-  if (request->ttl() > kMaxLeaseTtlSeconds) return call.Refuse(errors::LeaseTtlTooLarge());
+Task ServeSessionOpen(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<cairn::v1::OpenSessionRequest>());
+  if (request->ttl() > kMaxLeaseTtlSeconds) co_return errors::LeaseTtlTooLarge();
   // Chance and this node's flags are settled here, as for a lease.
   kv::v1::OpenSession open;
   open.set_id(RandomLeaseId().value());
   open.set_ttl(request->ttl() <= 0 ? kUsualTtlSeconds
                                    : std::max(request->ttl(), call.backend().options.min_lease_ttl_seconds));
-  call.ProposeMade(CommandKind::kSessionOpen, open.SerializeAsString(), &AnswerProposed);
+  const std::string body = open.SerializeAsString();
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kSessionOpen, body));
+  co_return call.Respond(call.result());
 }
 
-void ServeSessionKeepAlive(UnaryCall& call) {
-  const auto* request = call.Parse<cairn::v1::KeepSessionRequest>();
-  if (request == nullptr) return;
+Task ServeSessionKeepAlive(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<cairn::v1::KeepSessionRequest>());
   kv::v1::RenewSession renew;
   renew.set_id(request->id());
-  call.ProposeMade(CommandKind::kSessionRenew, renew.SerializeAsString(), &AnswerProposed);
+  const std::string body = renew.SerializeAsString();
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kSessionRenew, body));
+  co_return call.Respond(call.result());
 }
 
-void ServeSessionClose(UnaryCall& call) {
-  const auto* request = call.Parse<cairn::v1::CloseSessionRequest>();
-  if (request == nullptr) return;
+Task ServeSessionClose(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<cairn::v1::CloseSessionRequest>());
   kv::v1::CloseSession close;
   close.set_id(request->id());
-  call.ProposeMade(CommandKind::kSessionClose, close.SerializeAsString(), &AnswerProposed);
+  const std::string body = close.SerializeAsString();
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kSessionClose, body));
+  co_return call.Respond(call.result());
 }
 
 }  // namespace cairn::kv::api

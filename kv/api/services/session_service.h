@@ -5,8 +5,8 @@
 namespace cairn::kv::api {
 
 // cairn.v1.Session. Each a step of a unary call.
-void ServeSessionOpen(UnaryCall& call);
-void ServeSessionKeepAlive(UnaryCall& call);
-void ServeSessionClose(UnaryCall& call);
+Task ServeSessionOpen(UnaryCall& call);
+Task ServeSessionKeepAlive(UnaryCall& call);
+Task ServeSessionClose(UnaryCall& call);
 
 }  // namespace cairn::kv::api

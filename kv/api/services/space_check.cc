@@ -36,55 +36,47 @@ void RaiseNoSpace(const Backend& backend) {
                      [](const auto& /*done*/) {});
 }
 
-bool RefusedForCost(UnaryCall& call, std::uint64_t cost, absl::FunctionRef<bool()> exceeds_quota) {
-  if (cost == 0) return false;
-  if (call.RefusedAsTooLarge()) return true;
+// Waits for the alarm, so that a client that gets the error finds the alarm on every member.
+Task RaiseNoSpaceAndReject(UnaryCall& call) {
+  const std::string alarm = call.backend().deps.quota->Raise();
+  CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kAlarm, alarm, ProposeAs::kServer));
+  CAIRN_CO_RETURN_IF_ERROR(call.CheckCancelled());
+  co_return errors::NoSpace();
+}
+
+Task CheckCost(UnaryCall& call, std::uint64_t cost, absl::FunctionRef<bool()> exceeds_quota) {
+  if (cost == 0) return absl::OkStatus();
+  if (call.IsTooLargeToPropose()) return errors::RequestTooLarge();
   const ApiDependencies& deps = call.backend().deps;
   if (call.in_session()) {
     if (exceeds_quota()) RaiseNoSpace(call.backend());
-    return false;
+    return absl::OkStatus();
   }
-  // Applying would refuse it as well, but not before it has taken room in every log. What is applied here may
-  // be a little old, which is no harm for something that comes and goes by itself.
-  if (const std::shared_ptr<const Alarms> alarms = deps.alarms();
-      !alarms->low_on_disk.empty() && alarms->DisksAreLow(deps.members()->config)) {
-    call.Refuse(errors::NoSpace());
-    return true;
-  }
-  if (!exceeds_quota()) return false;
-  const Quota* const quota = deps.quota;
-  if (quota->alarm_is_on()) {
-    call.Refuse(errors::NoSpace());
-    return true;
-  }
-  // Whoever is told that there is no space finds the alarm, on every member.
-  call.ProposeBeside(CommandKind::kAlarm, quota->Raise(), [](UnaryCall& waited) {
-    if (!waited.RefusedAfterWait()) waited.Refuse(errors::NoSpace());
-  });
-  return true;
+  // The applier would reject it too, but only after it has used space in every log. A slightly stale view is
+  // harmless, since this condition is set and cleared automatically.
+  const std::shared_ptr<const Alarms> alarms = deps.alarms();
+  if (!alarms->low_on_disk.empty() && alarms->DisksAreLow(deps.members()->config)) return errors::NoSpace();
+  if (!exceeds_quota()) return absl::OkStatus();
+  if (deps.quota->alarm_is_on()) return errors::NoSpace();
+  return RaiseNoSpaceAndReject(call);
 }
 
 template <class Request>
-bool RefusedForRequest(UnaryCall& call, const Request& request) {
+Task CheckCostOf(UnaryCall& call, const Request& request) {
   const std::uint64_t cost = CostOf(request);
-  return RefusedForCost(call, cost,
-                        [&] { return ExceedsQuota(call.backend(), call.caller(), request, cost); });
+  return CheckCost(call, cost, [&] { return ExceedsQuota(call.backend(), call.caller(), request, cost); });
 }
 
 }  // namespace
 
-bool RefusedForSpace(UnaryCall& call, std::uint64_t cost) {
+Task CheckSpace(UnaryCall& call, std::uint64_t cost) {
   Quota* const quota = call.backend().deps.quota;
-  return RefusedForCost(call, cost, [&] { return quota != nullptr && !quota->HasRoomFor(cost); });
+  return CheckCost(call, cost, [&] { return quota != nullptr && !quota->HasRoomFor(cost); });
 }
 
-bool RefusedForSpace(UnaryCall& call, const etcdserverpb::PutRequest& put) {
-  return RefusedForRequest(call, put);
-}
+Task CheckSpace(UnaryCall& call, const etcdserverpb::PutRequest& put) { return CheckCostOf(call, put); }
 
-bool RefusedForSpace(UnaryCall& call, const etcdserverpb::TxnRequest& txn) {
-  return RefusedForRequest(call, txn);
-}
+Task CheckSpace(UnaryCall& call, const etcdserverpb::TxnRequest& txn) { return CheckCostOf(call, txn); }
 
 void RaiseIfFull(const Backend& backend, const Caller& caller, const etcdserverpb::RequestOp& op) {
   const auto exceeds = [&](const auto& request) {

@@ -10,9 +10,9 @@ namespace cairn::kv::api {
 // Whether there is no room for a request of this cost (kv/apply/space_cost.h). Then the call is refused, or
 // will be when the alarm that this raises is on. A request that is too large to be proposed is refused as
 // that, and raises no alarm; neither does a write that the applier will deny.
-bool RefusedForSpace(UnaryCall& call, std::uint64_t cost);
-bool RefusedForSpace(UnaryCall& call, const etcdserverpb::PutRequest& put);
-bool RefusedForSpace(UnaryCall& call, const etcdserverpb::TxnRequest& txn);
+Task CheckSpace(UnaryCall& call, std::uint64_t cost);
+Task CheckSpace(UnaryCall& call, const etcdserverpb::PutRequest& put);
+Task CheckSpace(UnaryCall& call, const etcdserverpb::TxnRequest& txn);
 
 // For a request in a session, which may have been made before: only applying it tells. If there is no room
 // for it, the alarm is proposed before it, and refuses it unless it is an old one.

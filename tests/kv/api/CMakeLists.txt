@@ -4,7 +4,7 @@ add_subdirectory(http)
 
 cairn_test(kv_api_test
   SOURCES admin/http_test.cc fake_group.cc fake_hub.cc fake_store.cc gateway/gateway_json_test.cc
-          gateway/gateway_json_stream_test.cc
+          gateway/gateway_json_stream_test.cc async/task_test.cc
           gateway/gateway_limits_test.cc gateway/gateway_stream_test.cc gateway/gateway_test.cc backend/call_count_test.cc
           rpc/gathered_requests_test.cc rpc/keepalive_test.cc rpc/limits_test.cc protocol/methods_test.cc rpc/paced_mail_test.cc
           rpc/read_limits_test.cc protocol/wire_test.cc async/worker_test.cc services/alarm_test.cc services/client_writes_test.cc

@@ -59,106 +59,85 @@ constexpr QueueRecipe kCampaign = {
 
 // --- Proclaim, Resign ---
 
-void ProposeTxn(UnaryCall& call, const etcdserverpb::TxnRequest& txn, UnaryCall::Step next) {
-  if (const absl::Status valid = CheckTxn(txn, kAnyNumberOfOps); !valid.ok()) {
-    return call.Refuse(InnerError(valid));
+Awaitable ProposeTxn(UnaryCall& call, const etcdserverpb::TxnRequest& txn) {
+  const absl::Status valid = CheckTxn(txn, kAnyNumberOfOps);
+  if (!valid.ok()) return call.waiter().Fail(InnerError(valid));
+  return call.Propose(CommandKind::kTxn, txn.SerializeAsString());
+}
+
+Task GrantLeaseForLeader(UnaryCall& call, LeaseId& lease) {
+  while (true) {
+    lease = RandomLeaseId();
+    etcdserverpb::LeaseGrantRequest grant;
+    grant.set_id(lease.value());
+    grant.set_ttl(kGrantedLeaseSeconds);
+    const Awaitable granted = call.Propose(CommandKind::kLeaseGrant, grant.SerializeAsString());
+    const absl::Status status = co_await AwaitInner(call, granted);
+    if (status != InnerError(errors::LeaseExists())) co_return status;
   }
-  call.ProposeMade(CommandKind::kTxn, txn.SerializeAsString(), next);
-}
-
-void AnswerProclaim(UnaryCall& call) {
-  if (RefusedInside(call)) return;
-  const auto response = DecodeBody<etcdserverpb::TxnResponse>(call.result().body);
-  if (!response.ok()) return call.Refuse(InnerError(response.status()));
-  if (!response->succeeded()) return call.Refuse(NotLeading());
-  call.Answer(call.result().revision, {});
-}
-
-void Proclaim(UnaryCall& call, LeaseId lease) {
-  const auto& request = call.parsed<ProclaimRequest>();
-  const LeaderKey& leader = request.leader();
-  ProposeTxn(call, PutIfCreatedAt(leader.key(), Revision{leader.rev()}, request.value(), lease),
-             &AnswerProclaim);
-}
-
-// What no campaign answers, but etcd puts up with a leader that names no lease.
-void GrantAndProclaim(UnaryCall& call) {
-  etcdserverpb::LeaseGrantRequest grant;
-  grant.set_id(RandomLeaseId().value());
-  grant.set_ttl(kGrantedLeaseSeconds);
-  call.ProposeMade(CommandKind::kLeaseGrant, grant.SerializeAsString(), [](UnaryCall& waited) {
-    if (waited.wait_status().ok() && waited.result().status == errors::LeaseExists()) {
-      return GrantAndProclaim(waited);
-    }
-    if (RefusedInside(waited)) return;
-    const auto granted = DecodeBody<etcdserverpb::LeaseGrantResponse>(waited.result().body);
-    if (!granted.ok()) return waited.Refuse(InnerError(granted.status()));
-    Proclaim(waited, LeaseId{granted->id()});
-  });
 }
 
 // --- Leader ---
 
-void AnswerLeader(UnaryCall& call, const absl::StatusOr<KvResult>& answer) {
+absl::Status RespondWithLeader(UnaryCall& call, const absl::StatusOr<KvResult>& answer) {
   const auto front = DecodeAnswer<etcdserverpb::RangeResponse>(answer);
-  if (!front.ok()) return call.Refuse(InnerError(front.status()));
-  if (front->kvs().empty()) return call.Refuse(NobodyLeads());
+  if (!front.ok()) return InnerError(front.status());
+  if (front->kvs().empty()) return NobodyLeads();
   v3electionpb::LeaderResponse response;
   FillHeader(call.backend(), answer->revision, response);
   *response.mutable_kv() = front->kvs(0);
-  call.Answer(response);
-}
-
-void ReadLeader(UnaryCall& call) {
-  if (call.Denied(ReadAccessTo(FrontOf(call.parsed<LeaderRequest>().name(), Revision{0})))) return;
-  const auto read = [request = FrontOf(call.parsed<LeaderRequest>().name(), Revision{0})](
-                        Reader& reader, const ReadLimits& limits) -> absl::StatusOr<KvResult> {
-    CAIRN_ASSIGN_OR_RETURN(ReadAnswer answer, reader.Range(request, limits));
-    return ResultOf(std::move(answer));
-  };
-  const absl::StatusOr<KvResult> answer = read(call.backend().deps.reader, kSmallRead);
-  if (!IsTooMuch(answer.status())) return AnswerLeader(call, answer);
-  call.OnWorker(
-      call.backend().range_worker,
-      [read, &gone = call.gone()](Backend& backend) {
-        return read(backend.deps.reader,
-                    {.max_bytes = backend.options.max_response_bytes, .abandoned = &gone});
-      },
-      [](UnaryCall& waited) {
-        if (!waited.wait_status().ok()) return waited.Refuse(InnerError(waited.wait_status()));
-        AnswerLeader(waited, std::move(waited.result()));
-      });
+  return call.Respond(response);
 }
 
 }  // namespace
 
 std::unique_ptr<StreamDriver> MakeCampaign(GenericCall& call) { return MakeQueueCall(call, kCampaign); }
 
-void ServeProclaim(UnaryCall& call) {
-  const auto* request = call.Parse<ProclaimRequest>();
-  if (request == nullptr) return;
-  if (!request->has_leader()) return call.Refuse(LeaderFieldMissing());
-  if (request->leader().lease() == 0) return GrantAndProclaim(call);
-  Proclaim(call, LeaseId{request->leader().lease()});
-}
-
-void ServeLeader(UnaryCall& call) {
-  if (call.Parse<LeaderRequest>() == nullptr) return;
-  call.AfterReadBarrier([](UnaryCall& waited) {
-    if (!waited.wait_status().ok()) return waited.Refuse(InnerError(waited.wait_status()));
-    if (!waited.RefusedAfterWait()) ReadLeader(waited);
-  });
-}
-
-void ServeResign(UnaryCall& call) {
-  const auto* request = call.Parse<ResignRequest>();
-  if (request == nullptr) return;
-  if (!request->has_leader()) return call.Refuse(LeaderFieldMissing());
+Task ServeProclaim(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<ProclaimRequest>());
+  if (!request->has_leader()) co_return LeaderFieldMissing();
   const LeaderKey& leader = request->leader();
-  // Who has lost its place already has nothing to give up.
-  ProposeTxn(call, DeleteIfCreatedAt(leader.key(), Revision{leader.rev()}), [](UnaryCall& waited) {
-    if (!RefusedInside(waited)) waited.Answer(waited.result().revision, {});
-  });
+  LeaseId lease{leader.lease()};
+  // Campaign never returns a leader without a lease, but etcd accepts one.
+  if (leader.lease() == 0) CAIRN_CO_RETURN_IF_ERROR(co_await GrantLeaseForLeader(call, lease));
+  const Awaitable put =
+      ProposeTxn(call, PutIfCreatedAt(leader.key(), Revision{leader.rev()}, request->value(), lease));
+  CAIRN_CO_RETURN_IF_ERROR(co_await AwaitInner(call, put));
+  const auto response = DecodeBody<etcdserverpb::TxnResponse>(call.result().body);
+  if (!response.ok()) co_return InnerError(response.status());
+  if (!response->succeeded()) co_return NotLeading();
+  co_return call.Respond(call.result().revision, {});
+}
+
+Task ServeLeader(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<LeaderRequest>());
+  const absl::Status confirmed = co_await call.ReadBarrier().IgnoreCancellation();
+  if (!confirmed.ok()) co_return InnerError(confirmed);
+  CAIRN_CO_RETURN_IF_ERROR(call.CheckCancelled());
+  const etcdserverpb::RangeRequest front = FrontOf(request->name(), Revision{0});
+  CAIRN_CO_RETURN_IF_ERROR(call.Authorize(ReadAccessTo(front)));
+
+  ReadLimits limits = kSmallRead;
+  const auto read = [&front, &limits](Backend& backend) -> absl::StatusOr<KvResult> {
+    CAIRN_ASSIGN_OR_RETURN(ReadAnswer range, backend.deps.reader.Range(front, limits));
+    return ResultOf(std::move(range));
+  };
+  const absl::StatusOr<KvResult> result = read(call.backend());
+  if (!IsTooMuch(result.status())) co_return RespondWithLeader(call, result);
+  limits = {.max_bytes = call.backend().options.max_response_bytes, .abandoned = &call.cancelled()};
+  const absl::Status status = co_await call.RunOn(call.backend().range_worker, read).IgnoreCancellation();
+  if (!status.ok()) co_return InnerError(status);
+  co_return RespondWithLeader(call, std::move(call.result()));
+}
+
+// Succeeds even if the candidate's key is already gone.
+Task ServeResign(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<ResignRequest>());
+  if (!request->has_leader()) co_return LeaderFieldMissing();
+  const LeaderKey& leader = request->leader();
+  const Awaitable deleted = ProposeTxn(call, DeleteIfCreatedAt(leader.key(), Revision{leader.rev()}));
+  CAIRN_CO_RETURN_IF_ERROR(co_await AwaitInner(call, deleted));
+  co_return call.Respond(call.result().revision, {});
 }
 
 }  // namespace cairn::kv::api

@@ -10,8 +10,8 @@ namespace cairn::kv::api {
 
 std::unique_ptr<StreamDriver> MakeCampaign(GenericCall& call);
 // Any candidate may: what it says counts once it leads.
-void ServeProclaim(UnaryCall& call);
-void ServeLeader(UnaryCall& call);
-void ServeResign(UnaryCall& call);
+Task ServeProclaim(UnaryCall& call);
+Task ServeLeader(UnaryCall& call);
+Task ServeResign(UnaryCall& call);
 
 }  // namespace cairn::kv::api

@@ -39,17 +39,15 @@ constexpr QueueRecipe kLock = {
 
 std::unique_ptr<StreamDriver> MakeLock(GenericCall& call) { return MakeQueueCall(call, kLock); }
 
-void ServeUnlock(UnaryCall& call) {
-  const auto* request = call.Parse<v3lockpb::UnlockRequest>();
-  if (request == nullptr) return;
+Task ServeUnlock(UnaryCall& call) {
+  CAIRN_CO_ASSIGN_OR_RETURN(const auto* request, call.Parse<v3lockpb::UnlockRequest>());
   etcdserverpb::DeleteRangeRequest deletion;
   deletion.set_key(request->key());
-  if (const absl::Status valid = CheckDeleteRange(deletion); !valid.ok()) {
-    return call.Refuse(InnerError(valid));
-  }
-  call.ProposeMade(CommandKind::kDeleteRange, deletion.SerializeAsString(), [](UnaryCall& waited) {
-    if (!RefusedInside(waited)) waited.Answer(waited.result().revision, {});
-  });
+  const absl::Status valid = CheckDeleteRange(deletion);
+  if (!valid.ok()) co_return InnerError(valid);
+  const Awaitable deleted = call.Propose(CommandKind::kDeleteRange, deletion.SerializeAsString());
+  CAIRN_CO_RETURN_IF_ERROR(co_await AwaitInner(call, deleted));
+  co_return call.Respond(call.result().revision, {});
 }
 
 }  // namespace cairn::kv::api

@@ -9,6 +9,6 @@
 namespace cairn::kv::api {
 
 std::unique_ptr<StreamDriver> MakeLock(GenericCall& call);
-void ServeUnlock(UnaryCall& call);
+Task ServeUnlock(UnaryCall& call);
 
 }  // namespace cairn::kv::api

@@ -1,0 +1,43 @@
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <memory>
+
+#include "kv/api/backend/backend.h"
+#include "kv/api/protocol/errors.h"
+#include "kv/api/rpc/client_metadata.h"
+#include "kv/apply/kv_result.h"
+#include "kv/telemetry/trace/request.h"
+
+namespace cairn::kv::api {
+
+// The data that the stages of a unary call share.
+struct CallState {
+  [[nodiscard]] const MethodInfo& info() const { return Methods()[method]; }
+  // Fails if the client has cancelled or its deadline has passed. Any thread, while the call waits.
+  [[nodiscard]] absl::Status CheckCancelled() const {
+    if (cancelled) return RequestCanceled();
+    return deadline <= std::chrono::steady_clock::now() ? DeadlinePassed() : absl::OkStatus();
+  }
+
+  Backend& backend;
+  const MethodIndex method;
+  const grpc::ServerContext& context;
+  const std::size_t request_size;
+  const std::chrono::steady_clock::time_point began = std::chrono::steady_clock::now();
+
+  // Set by CallAdmission.
+  std::chrono::steady_clock::time_point deadline = {};
+  ClientMetadata metadata = {};
+  SessionPlace session = {};
+  ReceivedMessage request = {};
+
+  std::atomic<bool> cancelled{false};
+  bool proposed_as_caller = false;  // If so, the applier checks the caller's permissions.
+  trace::Progress progress = {};
+  std::unique_ptr<KvResult> result = nullptr;  // From the last proposal or worker job.
+  AnswerShare share;                           // Accounts for the response's memory until it is sent.
+};
+
+}  // namespace cairn::kv::api

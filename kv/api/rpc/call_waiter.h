@@ -1,0 +1,70 @@
+#pragma once
+
+#include <coroutine>
+#include <memory>
+#include <utility>
+
+#include "kv/api/rpc/call_state.h"
+#include "kv/api/rpc/paced_mail.h"
+#include "raft/base/assert.h"
+
+namespace cairn::kv::api {
+
+// Suspends a unary call and resumes it on its poller. An operation may start, and even call Wake(), before
+// the call suspends, because the poller handles one event at a time.
+class CallWaiter final : private Mail {
+ public:
+  // An operation in flight. It must be awaited at once, and yields the operation's error or else that of
+  // CallState::CheckCancelled().
+  struct [[nodiscard]] Awaitable {
+    Awaitable IgnoreCancellation() const { return {waiter, failed, false}; }
+
+    [[nodiscard]] bool await_ready() const { return failed; }
+    void await_suspend(std::coroutine_handle<> handle) const { waiter->suspended_ = handle; }
+    absl::Status await_resume() const {
+      return check_cancelled && waiter->status_.ok() ? waiter->call_.CheckCancelled() : waiter->status_;
+    }
+
+    CallWaiter* waiter;
+    bool failed;
+    bool check_cancelled;
+  };
+
+  // With a `pacer`, a woken call queues there before it resumes.
+  CallWaiter(CallState& call, Mailbox& completions, PacedMail* pacer)
+      : call_(call), completions_(completions), pacer_(pacer) {}
+
+  // Each Wait() needs exactly one Wake(), from any thread.
+  Awaitable Wait() { return {this, false, true}; }
+  void Wake(absl::Status status, std::unique_ptr<KvResult> result = nullptr) {
+    status_ = std::move(status);
+    call_.result = std::move(result);
+    completions_.Push(*this);
+  }
+  // Replaces Wait() for an operation that could not start.
+  Awaitable Fail(absl::Status status) {
+    status_ = std::move(status);
+    return {this, true, false};
+  }
+
+ private:
+  void OnMail() override {
+    CAIRN_ASSERT(suspended_ != nullptr, "woken without waiting");
+    if (call_.result != nullptr) call_.share.TakeOver(call_.result->share);
+    if (pacer_ != nullptr && !std::exchange(in_pacer_, true)) return pacer_->Deliver(*this);
+    in_pacer_ = false;
+    if (call_.progress.confirmed && !call_.progress.resumed) call_.progress.resumed = trace::Clock::now();
+    std::exchange(suspended_, nullptr).resume();
+  }
+
+  CallState& call_;
+  Mailbox& completions_;
+  PacedMail* const pacer_;
+  bool in_pacer_ = false;
+  std::coroutine_handle<> suspended_;
+  absl::Status status_;
+};
+
+using Awaitable = CallWaiter::Awaitable;
+
+}  // namespace cairn::kv::api
