@@ -34,7 +34,7 @@ using api::HttpRoutes;
 using api::HttpServer;
 using api::ProbePort;
 
-// Of the limit of descriptors, this many are left for log, store, other members and ourselves.
+// File descriptors reserved for the log, the store, peers and the process itself.
 constexpr rlim_t kOwnDescriptors = 768;
 
 int MaxDescriptor() {
@@ -106,14 +106,13 @@ class OnePortServer final : public ApiServer {
     }
     backend_.unanswered.AwaitNone(deadline);
     backend_.stopping.store(true);
-    backend_.unanswered.AwaitNone(deadline);  // Those that began in between.
+    backend_.unanswered.AwaitNone(deadline);  // Requests that started before `stopping` was set.
   }
 
   void Shutdown() override {
     CAIRN_ASSERT(backend_.stopping.load(), "Drain() comes first");
     diagnostics_.Stop();
-    // In this order: all calls are answered by now, and what the gateway makes of the answers reaches its
-    // clients before the connections of this port are cut.
+    // The gateway stops first, so that its last responses reach clients before the connections are closed.
     if (gateway_) gateway_->Stop();
     if (http_) http_->Stop();
     probes_.reset();
@@ -136,12 +135,12 @@ class OnePortServer final : public ApiServer {
     const ApiOptions& options = backend_.options;
     HttpServer::Options http;
     http.access = {.hosts = options.http_hosts, .origins = options.http_origins};
-    // Idle ones must leave descriptors for gRPC clients; with TLS each takes three.
+    // Idle HTTP connections must leave descriptors for gRPC clients; with TLS each takes three.
     http.max_connections =
         std::min(options.max_http_connections,
                  std::max<std::size_t>(384, static_cast<std::size_t>(MaxDescriptor()) / 6));
     if (options.gateway) http.keeps_body = &IsForGateway;
-    // A message up to twice the limit is refused by the service, with its words; base64 is a third longer.
+    // Messages up to twice the limit must reach the service for its error text; base64 adds a third.
     http.max_body_bytes = 2 * options.receive_limit() / 3 * 4 + (64 << 10);
     http.max_buffered_bytes = options.http_buffer_bytes;
     http.max_all_bodies_bytes = std::max(options.http_buffer_bytes, 4 * http.max_body_bytes);
@@ -157,8 +156,8 @@ class OnePortServer final : public ApiServer {
   std::unique_ptr<Acceptor> acceptor_;
   std::unique_ptr<Gateway> gateway_;
   std::unique_ptr<HttpServer> http_;
-  std::unique_ptr<ProbePort> probes_;  // Null unless it was asked for.
-  std::unique_ptr<CqServer> grpc_;     // Destroyed first: waits for the answers of Raft.
+  std::unique_ptr<ProbePort> probes_;  // Null unless configured.
+  std::unique_ptr<CqServer> grpc_;     // Destroyed first: waits for Raft's callbacks.
 };
 
 }  // namespace

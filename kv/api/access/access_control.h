@@ -18,7 +18,7 @@
 
 namespace cairn::kv::api {
 
-// Without `state`, auth is disabled and the rest is not used.
+// Dependencies of AccessControl. Without `state`, auth is disabled and the rest is unused.
 struct AuthDependencies {
   std::function<std::shared_ptr<const auth::State>()> state = nullptr;
   std::function<absl::StatusOr<std::optional<std::string>>(LeaseId, std::string_view from)> first_leased_key =
@@ -33,18 +33,18 @@ struct AuthDependencies {
 // The sender of a call, identified when the call begins.
 struct Caller {
   Principal principal = {};
-  absl::Status error = absl::OkStatus();  // Why its credentials name no user. Ignored while auth is disabled.
-  // Of Authenticate: a client that never sends a token unless its first login succeeded.
+  absl::Status error = absl::OkStatus();  // Set for bad credentials; ignored with auth disabled.
+  // Set for an Authenticate call by a client that sends tokens only if its first login succeeded.
   bool needs_first_token = false;
 };
 
-// What a request needs beyond its row of the access table. Not evaluated for root.
+// The permission that a request needs beyond its row of the access table. Not evaluated for root.
 using Requirement = std::function<absl::StatusOr<bool>(const auth::Rights&)>;
 std::string_view WithoutBearer(std::string_view token);
 
 Requirement ReadAccessTo(const etcdserverpb::RangeRequest& range);
 
-// Authentication and authorisation against this member's applied state. Thread-safe.
+// Authenticates and authorizes callers against this member's applied state. Thread-safe.
 class AccessControl {
  public:
   explicit AccessControl(const AuthDependencies& deps) : deps_(deps) {}
@@ -59,12 +59,12 @@ class AccessControl {
     absl::Status status = absl::OkStatus();
     // The result may come from this member lagging behind: ask again after a read barrier.
     bool may_be_stale = false;
-    bool login_pending = false;  // Then the barrier is worth waiting for a leader.
+    bool login_pending = false;  // The barrier is needed even if it must wait for a leader.
   };
   [[nodiscard]] Admission Admit(MethodIndex method, const grpc::ServerContext& context,
                                 std::string_view token) const;
 
-  // For an HTTP path outside the gateway. Only a token names a user there. Records a denial.
+  // Authorizes an HTTP path outside the gateway, by token only. Records a denial.
   absl::Status AdmitHttp(std::string_view path, std::string_view authorization);
 
   // kPermission and kPerWatch without a requirement are denied to all but root.
@@ -73,15 +73,14 @@ class AccessControl {
   [[nodiscard]] absl::StatusOr<bool> AllowsLease(const auth::Rights& rights, auth::Access access,
                                                  LeaseId id) const;
 
-  // The command with its sender, for the applier to authorise.
+  // Wraps the command with its sender, for the applier to authorize.
   [[nodiscard]] Payload AsUser(const Principal& principal, Payload command) const;
-  // For what the server proposes of its own accord.
+  // The same for a command that the server initiates.
   [[nodiscard]] Payload AsRoot(Payload command) const;
 
-  // What Record() is to log of a request; empty unless the audit log wants it.
+  // Describes a request for Record(); empty unless the audit log needs it.
   [[nodiscard]] std::string DescribeForAudit(MethodIndex method, std::string_view request) const;
-  // Counts a denial, and writes the audit record if one is due. `context` is null on the peer port and for
-  // HTTP.
+  // Counts a denial and writes an audit record if due. `context` is null on the peer port and for HTTP.
   void Record(const AccessRule& rule, const Caller& caller, const grpc::ServerContext* context,
               const absl::Status& result, std::string_view request = {});
   [[nodiscard]] std::string AddressOf(const grpc::ServerContext& context) const;

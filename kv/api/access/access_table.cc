@@ -30,7 +30,7 @@ constexpr auto kRules = std::to_array<AccessRule>({
     {kClientRpc, "/etcdserverpb.Cluster/MemberUpdate", kRoot, kAudited},
     {kClientRpc, "/etcdserverpb.Cluster/MemberList", kUser},
     {kClientRpc, "/etcdserverpb.Cluster/MemberPromote", kRoot, kAudited},
-    // To list them. The applier requires root to raise or disarm one.
+    // Any user may list alarms. The applier requires root to raise or disarm one.
     {kClientRpc, "/etcdserverpb.Maintenance/Alarm", kUser},
     {kClientRpc, "/etcdserverpb.Maintenance/Status", kUser},
     {kClientRpc, "/etcdserverpb.Maintenance/Defragment", kRoot},

@@ -9,13 +9,13 @@ namespace cairn::kv::api {
 
 enum class Surface : std::uint8_t { kClientRpc, kPeerRpc, kHttp };
 
-// What a request needs while auth is enabled.
+// The access that a request needs while auth is enabled. access_table.cc lists it for every RPC and path.
 enum class Need : std::uint8_t {
-  kUnlisted,  // There is no row: it is denied, also to root.
+  kUnlisted,  // Not in the table: denied even to root.
   kNothing,
   kUser,
-  // A user, and permission for what the request names. The applier checks writes. A service that reads must
-  // state a Requirement, or its response is replaced by a denial.
+  // A user with permission for the request's keys. The applier checks writes. A handler that reads must state
+  // a Requirement, or its response is replaced by a denial.
   kPermission,
   kPerWatch,  // As kPermission, but a denial cancels one watch and leaves the stream open.
   kRoot,
@@ -23,7 +23,7 @@ enum class Need : std::uint8_t {
 
 struct AccessRule {
   Surface surface = Surface::kClientRpc;
-  std::string_view path = {};  // One that ends in a slash covers everything below it.
+  std::string_view path = {};  // A trailing slash makes it a prefix.
   Need need = Need::kUnlisted;
   bool audited = false;  // Recorded whatever its result. Denials always are.
 };

@@ -28,7 +28,7 @@ class AuditLog {
     absl::Status result;
     bool denied = false;
   };
-  // Anyone can cause denials, which must neither fill the disk nor displace the records of changes.
+  // Any client can cause denials, which must neither fill the disk nor displace the records of changes.
   static constexpr int kDenialsPerSecond = 100;
 
   static absl::StatusOr<std::unique_ptr<AuditLog>> Open(const std::string& path);

@@ -9,8 +9,8 @@ void Mailbox::Push(Mail& mail) {
   do {
     mail.next_ = seen;
   } while (!newest_.compare_exchange_weak(seen, &mail, std::memory_order_acq_rel, std::memory_order_relaxed));
-  // Whoever found the mailbox empty owns the alarm until the poller has emptied it again. A deadline in the
-  // past fires in this call, without the timer thread.
+  // The thread that found the list empty owns the alarm until the poller has drained it. A past deadline
+  // fires within this call, without the timer thread.
   if (seen == nullptr) {
     alarm_.Set(&queue_, gpr_time_0(GPR_CLOCK_REALTIME), static_cast<raft::CompletionTag*>(this));
   }
@@ -25,7 +25,7 @@ void Mailbox::Complete(bool /*ok*/) {
 }
 
 void Mailbox::Deliver(Mail* mail) {
-  // Oldest first: who waited longest is answered first.
+  // Reverses the list to deliver the oldest first.
   Mail* in_order = nullptr;
   while (mail != nullptr && mail != &at_work_) {
     Mail* const older = std::exchange(mail->next_, in_order);
@@ -34,7 +34,7 @@ void Mailbox::Deliver(Mail* mail) {
   }
   while (in_order != nullptr) {
     Mail* const next = std::exchange(in_order->next_, nullptr);
-    in_order->OnMail();  // May end `in_order`'s life.
+    in_order->OnMail();  // May destroy `in_order`.
     in_order = next;
   }
 }

@@ -9,7 +9,7 @@
 
 namespace cairn::kv::api {
 
-// Something waiting in a mailbox; a member or base of the object it wakes.
+// An entry of a CompletionQueue; a member or base of the object that it wakes.
 class Mail {
  public:
   virtual void OnMail() = 0;  // On the poller's thread.
@@ -22,25 +22,24 @@ class Mail {
   Mail* next_ = nullptr;
 };
 
-// How other threads hand finished work to the thread that polls a completion queue. Results of Raft come in
-// batches from the applier; only the first of a batch wakes the poller (one immediate grpc::Alarm), the
-// others are found when it comes. Measured, a wake-up costs several microseconds of the applier's time, a
-// push some nanoseconds; finishing the RPC on the applier's thread would cost it the whole of gRPC's share.
+// Passes finished work from other threads to the poller of a grpc::CompletionQueue. Only the first push of a
+// batch wakes the poller, with an expired grpc::Alarm: a wake-up costs the applier microseconds, a push
+// nanoseconds. Finishing RPCs on the applier would put all of gRPC's work on that one thread.
 class Mailbox final : private raft::CompletionTag {
  public:
   explicit Mailbox(grpc::CompletionQueue& queue) : queue_(queue) {}
 
-  // Any thread. `mail` must stay where it is, and must not be pushed again, until OnMail() is called.
-  // REQUIRES: the completion queue is not shut down.
+  // Any thread. `completion` must not be moved or pushed again until its OnCompletion() is called. REQUIRES:
+  // the gRPC queue is not shut down.
   void Push(Mail& mail);
 
-  // Whether `tag`, from the completion queue, is the event that delivers the mail.
+  // Whether `tag`, from the gRPC queue, is this queue's wake-up.
   [[nodiscard]] bool Owns(const void* tag) const {
     return tag == static_cast<const raft::CompletionTag*>(this);
   }
 
  private:
-  // The end of the list while the poller is at it: what comes meanwhile needs no alarm.
+  // Ends the list while the poller drains it, so that concurrent pushes set no alarm.
   class AtWork final : public Mail {
     void OnMail() override {}
   };

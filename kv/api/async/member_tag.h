@@ -4,8 +4,7 @@
 
 namespace cairn::kv::api {
 
-// A tag that is a member of its owner and calls one of the owner's functions. The queue holds its address,
-// so the owner must stay where it is until the event has come.
+// A gRPC tag that calls a member function of its owner. The owner must not move until the event arrives.
 template <class Owner, void (Owner::*kMember)(bool)>
 class MemberTag final : public raft::CompletionTag {
  public:

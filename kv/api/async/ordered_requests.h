@@ -15,8 +15,8 @@
 
 namespace cairn::kv::api {
 
-// What a stream's client has asked and not been answered yet, in its order: the results come in any. For the
-// drivers of such streams to derive from. On the poller's thread, but for the callbacks.
+// Base for stream drivers that respond in request order although results arrive in any order. Only the
+// callbacks may run outside the poller's thread.
 template <typename Request, typename Result>
 class OrderedRequests : private Mail {
  protected:
@@ -28,12 +28,12 @@ class OrderedRequests : private Mail {
   explicit OrderedRequests(Mailbox& mailbox) : mailbox_(mailbox) {}
   ~OrderedRequests() = default;
 
-  // It has its result now, which may have to wait for others, or for the client.
+  // Called for each result, which may still have to wait for earlier ones or for the client.
   virtual void OnArrival(Unanswered& /*one*/) {}
-  // Some requests have their results now. May destroy the object.
+  // Called after a batch of results. May destroy the object.
   virtual void OnResults() = 0;
 
-  // What is returned has to be called once, by any thread; the object must stay until settled().
+  // The returned callback must be called once, on any thread. The object must live until idle().
   absl::AnyInvocable<void(Result)> Add(Request request) {
     const std::uint64_t number = first_number_ + unanswered_.size();
     unanswered_.push_back({.request = std::move(request)});
@@ -48,7 +48,7 @@ class OrderedRequests : private Mail {
     ++first_number_;
   }
 
-  // No result is to come.
+  // Whether all results have been delivered.
   [[nodiscard]] bool settled() const {
     const absl::MutexLock lock(&mu_);
     return on_their_way_ == 0 && !in_mailbox_;
@@ -84,7 +84,7 @@ class OrderedRequests : private Mail {
 
   Mailbox& mailbox_;
   std::deque<Unanswered> unanswered_;
-  std::uint64_t first_number_ = 0;  // Of the front; results are told apart by these.
+  std::uint64_t first_number_ = 0;  // Sequence number of front().
 
   mutable absl::Mutex mu_;
   std::vector<Arrived> arrived_ ABSL_GUARDED_BY(mu_);

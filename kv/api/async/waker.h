@@ -7,8 +7,8 @@
 
 namespace cairn::kv::api {
 
-// Between a watch of the hub and what it wakes on a poller: shared by the two, for the hub may call while the
-// other goes away. Thread-safe.
+// Lets the watch hub wake an object on a poller. Both share it, because the hub may call while that object is
+// being destroyed. Thread-safe.
 class Waker {
  public:
   Waker(Mailbox& mailbox, Mail& mail) : mailbox_(mailbox), mail_(&mail) {}
@@ -19,12 +19,12 @@ class Waker {
     pending_ = true;
     mailbox_.Push(*mail_);
   }
-  // For OnMail(), first of all.
+  // Call at the start of OnCompletion().
   void Delivered() {
     const absl::MutexLock lock(&mu_);
     pending_ = false;
   }
-  // False while the mail is in the mailbox; else it never will be again.
+  // Returns false while the completion is queued. After true, it is never queued again.
   [[nodiscard]] bool DetachUnlessPending() {
     const absl::MutexLock lock(&mu_);
     if (pending_) return false;
@@ -36,7 +36,7 @@ class Waker {
   Mailbox& mailbox_;
   absl::Mutex mu_;
   Mail* mail_ ABSL_GUARDED_BY(mu_);
-  bool pending_ ABSL_GUARDED_BY(mu_) = false;  // In the mailbox: it must stay.
+  bool pending_ ABSL_GUARDED_BY(mu_) = false;  // The completion is queued and must stay alive.
 };
 
 }  // namespace cairn::kv::api

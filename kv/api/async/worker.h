@@ -11,15 +11,15 @@
 
 namespace cairn::kv::api {
 
-// Threads for calls that must not hold up a poller; with one, jobs run in order. Bounded. A thread begins
-// when there is a job for it.
+// A thread pool with a bounded queue, for work that would block a poller. Threads start on demand; with one
+// thread, jobs run in order.
 class Worker {
  public:
   explicit Worker(std::size_t max_waiting, std::size_t max_threads = 1)
       : max_waiting_(max_waiting), max_threads_(max_threads) {}
-  ~Worker();  // Runs what waits, then joins.
+  ~Worker();  // Runs the queued jobs, then joins.
 
-  // False if too much is waiting already. Thread-safe.
+  // Returns false if the queue is full. Thread-safe.
   bool Run(absl::AnyInvocable<void()> job);
 
  private:

@@ -19,22 +19,21 @@ class HeldCall {
   ~HeldCall() = default;
 };
 
-// Keeps answers back for the moment in which the server says goodbye to its clients. A client that waits for
-// an answer sends nothing, so nothing is on its way to us when gRPC stops taking calls, and what the client
-// does after its answer it does elsewhere. Open but for that moment: then a call costs one atomic load.
-// Thread-safe.
+// Holds responses back while a stopping server sends GOAWAY. A client that waits for a response sends
+// nothing, so no request is in transit when gRPC stops accepting calls, and its next one goes to another
+// member. An open gate costs a call one atomic load. Thread-safe.
 class AnswerGate {
  public:
   [[nodiscard]] bool closed() const { return closed_.load(std::memory_order_relaxed); }
 
   void Close() ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Takes `call`, whose answer is ready, until Open(). False: the gate is open.
+  // Holds `call`, whose response is ready. Returns false if the gate is open.
   [[nodiscard]] bool Hold(HeldCall& call) ABSL_LOCKS_EXCLUDED(mu_);
 
-  // Those that are held now, for the caller to wake. The gate stays closed.
+  // Returns the held calls, which the caller must release. The gate stays closed.
   [[nodiscard]] std::vector<HeldCall*> Take() ABSL_LOCKS_EXCLUDED(mu_);
-  // Those that were held, for the caller to wake.
+  // Like Take(), but opens the gate.
   [[nodiscard]] std::vector<HeldCall*> Open() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:

@@ -28,11 +28,11 @@ namespace cairn::kv::api {
 
 class Diagnostics;
 
-// Each holds files that would have been removed, and reads the disk that everybody waits for.
+// Each backup pins a checkpoint and competes for the disk.
 inline constexpr int kBackupsMax = 2;
 
-// What every call works with: what the node is made of, the limits, and the counters that the limits are
-// compared with. One per ApiServer; outlives all its calls. Thread-safe.
+// The state that all calls share: dependencies, limits, workers and counters. One per ApiServer; outlives its
+// calls. Thread-safe.
 struct Backend {
   Backend(ApiOptions the_options, ApiDependencies the_dependencies)
       : options(std::move(the_options)), deps(std::move(the_dependencies)) {}
@@ -46,58 +46,59 @@ struct Backend {
 
   [[nodiscard]] bool IsLearner() const { return deps.is_learner && deps.is_learner(); }
 
-  // Why this member may not answer a method: what its data says is wrong. Where nobody else has that data,
-  // damage ends the changes and not the reads: what can be read is right.
+  // Fails if corruption bars this member from serving the method. A sole voter with damaged files rejects
+  // writes but serves reads, since the readable data is correct.
   [[nodiscard]] absl::Status CheckFitness(const MethodInfo& method) const;
 
-  [[nodiscard]] std::size_t ReaderCount() const;  // ApiOptions::readers, or what stands for 0.
+  [[nodiscard]] std::size_t ReaderCount() const;  // ApiOptions::readers, with 0 resolved.
 
   const ApiOptions options;
   ApiDependencies deps;
-  // For a server that counts for itself.
+  // Used if the dependencies provide none.
   AnswerMemory own_answers{options.max_response_bytes_in_flight, options.max_spill_bytes};
-  // Of answers being made and those that have not left.
+  // Accounts for responses being built or sent.
   AnswerMemory& answers = deps.answers != nullptr ? *deps.answers : own_answers;
   ResponseHandoff handoff;
   AccessControl access{deps.auth};
   RpcMetrics metrics;
   LeaderWait leader_wait{deps.group};
   LeaseRenewals lease_renewals{deps.group};
-  Worker history_worker{16};  // For the few calls that walk the whole history, and may run for seconds.
+  Worker history_worker{16};  // For calls that scan the whole history and may run for seconds.
   // A call has one job at a time, so the limits on calls bound the queues of the next five.
   static constexpr std::size_t kBoundedByCalls = std::numeric_limits<std::size_t>::max();
-  Worker range_worker{kBoundedByCalls, ReaderCount()};  // For reads that are too much for a poller.
+  Worker range_worker{kBoundedByCalls, ReaderCount()};  // For reads too large for a poller.
   Worker key_worker{kBoundedByCalls, ReaderCount()};    // For single keys that are not in memory.
-  Worker stream_worker{kBoundedByCalls};  // For streamed ranges, which come back again and again.
-  Worker space_worker{kBoundedByCalls};   // For reads that wait for space for their response.
+  Worker stream_worker{kBoundedByCalls};                // For the chunks of streamed ranges.
+  Worker space_worker{kBoundedByCalls};                 // For reads that wait for response space.
   Worker write_space_worker{
-      kBoundedByCalls};        // For such writes, which need less and must not wait behind them.
-  QueueIndexes queue_indexes;  // Only the one thread of `recipe_worker` may search them.
-  // For what Lock, Campaign and Observe look at while they wait. A call has one such read at a time, so the
-  // calls bound them; one that was refused would lose its place in the queue.
+      // For writes that wait for response space; they need less and must not queue behind reads.
+      kBoundedByCalls};
+  QueueIndexes queue_indexes;  // Searched only by the thread of `concurrency_worker`.
+  // For the reads of Lock, Campaign and Observe, one per call at a time. Unbounded, because a rejected read
+  // would cost a waiter its position.
   Worker recipe_worker{std::numeric_limits<std::size_t>::max()};
-  std::atomic<int> backups{0};  // Being made, or cleared up after.
+  std::atomic<int> backups{0};  // Backups in progress or being cleaned up.
   Worker backup_worker{kBackupsMax};
-  raft::DurationHistogram backup_durations;  // Of those that were sent to their end.
+  raft::DurationHistogram backup_durations;  // Completed backups only.
   raft::DurationHistogram defragmentations;
-  // On a quarter of the processors.
+  // Uses a quarter of the processors.
   auth::PasswordQueue password_queue{(ReaderCount() + 1) / 2, deps.auth.bcrypt_cost};
   const std::shared_ptr<auth::MatchedPasswords> matched_passwords =
       std::make_shared<auth::MatchedPasswords>();
   // For signing tokens, and asking the members before the first auth change. Calls in flight bound it.
   Worker auth_worker{std::numeric_limits<std::size_t>::max(), (ReaderCount() + 1) / 2};
-  Worker members_worker{16};  // For changes of membership, which wait for one another.
+  Worker members_worker{16};  // Serializes membership changes.
 
-  std::atomic<bool> draining{false};  // No new streams; unary requests that come are answered still.
-  // Order: a request is counted before it looks at `stopping`, so whoever sets `stopping` and then sees none
-  // unanswered knows that all others will be refused.
+  std::atomic<bool> draining{false};  // Rejects new streams; unary requests are still served.
+  // A request is counted in `pending_calls` before it reads `stopping`. So once this is set and the count
+  // reaches zero, all further requests are rejected.
   std::atomic<bool> stopping{false};
   AnswerGate gate;
-  CallCount unanswered;                // Unary requests begun and not yet answered.
-  CallCount live_calls;                // Calls that have begun and not yet left, streams included.
-  std::atomic<std::size_t> leases{0};  // As of the last tick.
+  CallCount unanswered;                // Unary requests without a response yet.
+  CallCount live_calls;                // Calls that gRPC has not finished, streams included.
+  std::atomic<std::size_t> leases{0};  // Number of leases at the last tick.
   std::atomic<std::size_t> streams{0};
-  std::atomic<std::size_t> request_bytes_in_flight{0};  // Of unanswered requests.
+  std::atomic<std::size_t> request_bytes_in_flight{0};  // Total size of pending requests.
   RequestQueue requests{options, unanswered, request_bytes_in_flight, answers.files()};
 
   Diagnostics* diagnostics = nullptr;  // The ApiServer's; null on the peer port.

@@ -39,8 +39,8 @@ namespace trace {
 class Tracer;
 }
 
-// What the API is built on. All references and functions must outlive the ApiServer; all functions are called
-// from any of its threads and must not block.
+// The components that the API uses. All must outlive the ApiServer. The functions are called from any of its
+// threads and must not block unless noted.
 struct ApiDependencies {
   raft::Group& group;
   Reader& reader;
@@ -48,28 +48,27 @@ struct ApiDependencies {
   MemberIdentity identity;  // For response headers; raft_term() is called for each.
   std::function<std::shared_ptr<const Members>()> members;
   std::function<std::shared_ptr<const Alarms>()> alarms;
-  // Calls back, from any thread, when the history up to a revision has been removed physically here
-  // (KvDatabase::WhenCompacted). Empty: Compact(physical) answers like Compact.
+  // Calls back, on any thread, once this member has deleted the history up to a revision
+  // (KvDatabase::WhenCompacted). Empty: a physical compaction does not wait.
   std::function<void(Revision, absl::AnyInvocable<void(absl::Status)>)> when_compacted;
-  // What all answers hold, where the state machine's count as well. Null: the server counts for itself.
+  // The response budget, shared with the state machine. Null: the server has its own.
   AnswerMemory* answers = nullptr;
-  MemberChanges* member_changes = nullptr;  // Null: the membership is not to be changed here.
-  // The members that the cluster began with, encoded, for nodes that join. On the peer port only.
+  MemberChanges* member_changes = nullptr;  // Null: membership changes are rejected.
+  // The encoded initial membership, for joining members. Peer port only.
   std::function<std::string()> genesis = nullptr;
-  std::function<bool()> is_learner = nullptr;  // Whether this member is one; asked for each call. Empty: no.
+  std::function<bool()> is_learner = nullptr;  // Called for each RPC. Empty: not a learner.
 
-  // The state's digest after an entry, 0 for the last one; nothing if it is not known (KvDatabase::DigestAt).
+  // The state digest after an entry (0: the latest), or nullopt if unknown (KvDatabase::DigestAt).
   std::function<std::optional<StateDigest>(raft::Index)> digest = {};
-  const Fitness* fitness = nullptr;  // Whether this member's data can be trusted. Null: it can.
+  const Fitness* fitness = nullptr;  // Null: the data is assumed intact.
 
-  // A copy of the store for Maintenance.Snapshot (KvDatabase::MakeImage). This one may take its time: a
-  // thread of its own calls it. Empty: backups are refused.
+  // Checkpoints the store for Maintenance.Snapshot. May block. Empty: backups are rejected.
   std::function<absl::StatusOr<std::unique_ptr<StoreImage>>()> make_image = {};
-  // As KvDatabase::Defragment(), and as long. Empty: there is nothing to do.
+  // KvDatabase::Defragment(). May block. Empty: a no-op.
   std::function<absl::Status()> defragment = {};
-  Quota* quota = nullptr;  // Null: there is none.
+  Quota* quota = nullptr;  // Null: no quota.
 
-  // Bytes that the store could still grow by on this disk. Empty: nobody knows.
+  // Free disk space for the store, in bytes. Empty: unknown.
   std::function<std::uint64_t()> disk_free = {};
 
   // For /metrics only, read once for each scrape. Empty or null: those metrics stay 0.
@@ -81,7 +80,7 @@ struct ApiDependencies {
   trace::Tracer* tracer = nullptr;  // Null: no traces and no slow requests.
   api::AuthDependencies auth = {};
   std::function<ClusterVersion()> cluster_version = [] { return kFirstClusterVersion; };
-  // OK if every member supports the version. This one blocks. Empty: there is no other member.
+  // OK if every member supports the version. May block. Empty: there is no other member.
   std::function<absl::Status(ClusterVersion)> check_members_support = nullptr;
 };
 

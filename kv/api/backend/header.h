@@ -5,7 +5,7 @@
 
 namespace cairn::kv::api {
 
-// The header of a response that is built as an object.
+// Sets this member's header in a protobuf response.
 template <class Response>
 void FillHeader(const Backend& backend, Revision revision, Response& response) {
   const HeaderFields fields = backend.Header(revision);

@@ -12,18 +12,18 @@
 
 namespace cairn::kv::api {
 
-// Holds requests that Raft has refused for lack of a leader or for load, and submits them again later
-// (docs/adr/0007-requests-wait-for-a-leader.md). They are in no log, so that is safe. Thread-safe.
+// Holds requests that Raft rejected for lack of a leader or for overload, and resubmits them later
+// (docs/adr/0007-requests-wait-for-a-leader.md). This is safe because they are in no log. Thread-safe.
 class LeaderWait {
  public:
   struct Limit {
     std::chrono::steady_clock::time_point deadline;
-    bool wait = true;                         // False: the refusal is passed on, as `hasleader` asks.
+    bool wait = true;                         // False: fail without a leader, as `hasleader` asks.
     const std::atomic<bool>* gone = nullptr;  // Set when the client has cancelled.
-    // Until then a request that is refused for load is submitted again, at every tick.
+    // Until then, a request rejected for overload is resubmitted at every tick.
     std::chrono::steady_clock::time_point overload_deadline = {};
   };
-  // OK: there is a leader. Otherwise the request's error.
+  // Called with OK once there is a leader, or with the request's error.
   using Resume = absl::AnyInvocable<void(absl::Status)>;
   static constexpr std::size_t kMaxWaiting = 65536;
 
@@ -36,7 +36,7 @@ class LeaderWait {
     return !status.ok() && raft::RaftErrorOf(status) == raft::RaftError::kOverloaded;
   }
 
-  // Calls `attempt` with a callback until that gets a result that is not waited on; `done` gets it, once.
+  // Repeats `attempt` until its callback gets a result that is not retried, and passes that to `done`.
   template <typename Result, typename Attempt>
   void Retry(const Limit& limit, Attempt attempt, absl::AnyInvocable<void(Result)> done) {
     attempt([this, limit, attempt, done = std::move(done)](Result result) mutable {
@@ -58,7 +58,7 @@ class LeaderWait {
   void ReadBarrier(const Limit& limit, raft::ReadDone done);
 
   void Tick(std::chrono::steady_clock::time_point now);
-  void Stop();  // Fails what waits, and what would wait later.
+  void Stop();  // Fails all current and future waiters.
 
  private:
   static const absl::Status& StatusIn(const absl::Status& status) { return status; }

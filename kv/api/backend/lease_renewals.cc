@@ -19,10 +19,10 @@ namespace {
 
 constexpr std::size_t kMaxWaiting = 65536;
 constexpr std::size_t kMaxPerEntry = 4096;
-// How long renewals are gathered while an entry is on its way: that is longer than an entry usually takes.
+// How long renewals are batched behind an entry in flight; longer than an entry usually takes.
 constexpr std::chrono::milliseconds kGather{20};
-// A leader that fails takes the entry with it. Renewing twice does no harm, so it is proposed again; the
-// budget of each attempt is the group's.
+// An entry lost with its leader is proposed again, since renewing twice is harmless. Each attempt has the
+// group's timeout.
 constexpr int kMaxAttempts = 3;
 
 bool MayTryAgain(const absl::Status& status, int attempt) {
@@ -30,7 +30,7 @@ bool MayTryAgain(const absl::Status& status, int attempt) {
   return attempt < kMaxAttempts && (error == raft::RaftError::kLost || error == raft::RaftError::kUnknown);
 }
 
-// The times to live of one entry's answer; nothing if it is not such an answer for `count` leases.
+// Decodes the TTLs of an entry's result; nullopt unless there are `count` of them.
 std::optional<v1::LeasesRenewed> TtlsIn(const KvResult& result, std::size_t count) {
   v1::LeasesRenewed renewed;
   if (!result.status.ok() || !renewed.ParseFromString(Flatten(result.body))) return std::nullopt;
@@ -86,7 +86,7 @@ void LeaseRenewals::Settled(Batch batch, int attempt,
     --on_their_way_;
     next = TakeNext(std::chrono::steady_clock::now());
   }
-  // First: what waits should not wait for those who take their answers.
+  // Proposed first, so that the next batch does not wait for the callbacks.
   if (!next.empty()) Propose(std::move(next), 1);
   if (!result.ok()) {
     for (Waiting& waiting : batch) std::move(waiting.done)(result.status());

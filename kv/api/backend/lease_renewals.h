@@ -16,16 +16,15 @@
 
 namespace cairn::kv::api {
 
-// Replicates what clients do to keep their leases alive. What arrives while an entry is on its way is
-// gathered for the next, until that one is applied here or some time has passed: a member that applies slowly
-// must not let leases end that were renewed in time. So a renewal that comes alone leaves at once, and a
-// million leases cost few entries.
+// Batches lease keepalives into log entries. A lone renewal is proposed at once. Those that arrive while an
+// entry is in flight wait until it is applied here, but only briefly: slow applying must not expire a lease
+// that was renewed in time.
 //
-// Thread-safe. `group` outlives it; it outlives every answer that is still to come from the group.
+// Thread-safe. `group` must outlive it, and it must outlive its pending callbacks from `group`.
 class LeaseRenewals {
  public:
-  // The granted time to live in seconds, once the renewal is committed and applied here; 0: there is no such
-  // lease. Called exactly once, from the caller's thread or one of the group's; must not block.
+  // Receives the granted TTL once the renewal is applied here, or 0 if the lease does not exist. Called
+  // exactly once, on the caller's or the group's thread; must not block.
   using Done = absl::AnyInvocable<void(absl::StatusOr<std::int64_t> ttl_seconds)>;
 
   explicit LeaseRenewals(raft::Group& group) : group_(group) {}
@@ -34,7 +33,7 @@ class LeaseRenewals {
 
   void Renew(LeaseId id, Done done);
 
-  // To be called a few times a second: what has been gathered leaves, though no answer has come.
+  // Call a few times a second: proposes an overdue batch even if an entry is still in flight.
   void Tick(std::chrono::steady_clock::time_point now);
 
  private:
@@ -47,14 +46,14 @@ class LeaseRenewals {
   // `attempt` counts from 1.
   void Propose(Batch batch, int attempt);
   void Settled(Batch batch, int attempt, absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result);
-  // What goes into an entry that leaves now; empty if none should.
+  // Returns the batch to propose now, which may be empty.
   [[nodiscard]] Batch TakeNext(std::chrono::steady_clock::time_point now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   raft::Group& group_;
   absl::Mutex mu_;
-  Batch waiting_ ABSL_GUARDED_BY(mu_);         // For the next entry. Invariant: empty if none is on its way.
-  int on_their_way_ ABSL_GUARDED_BY(mu_) = 0;  // Entries.
-  std::chrono::steady_clock::time_point proposed_at_ ABSL_GUARDED_BY(mu_);  // The last one.
+  Batch waiting_ ABSL_GUARDED_BY(mu_);  // Invariant: empty if no entry is in flight.
+  int on_their_way_ ABSL_GUARDED_BY(mu_) = 0;
+  std::chrono::steady_clock::time_point proposed_at_ ABSL_GUARDED_BY(mu_);  // The latest proposal.
 };
 
 }  // namespace cairn::kv::api

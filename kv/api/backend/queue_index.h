@@ -30,11 +30,11 @@ class QueueIndex {
   QueueIndex& operator=(const QueueIndex&) = delete;
 
   struct Position {
-    Revision revision;    // At which this held; not below the store's revision at the call.
-    bool exists = false;  // The key, with that create revision.
-    std::optional<std::string> before = {};  // The newest key that is older.
+    Revision revision;                       // When this held; at least the store's revision at the call.
+    bool exists = false;                     // The key exists with that create revision.
+    std::optional<std::string> before = {};  // The key's predecessor.
   };
-  // Nothing if the keys do not fit the budget.
+  // Returns nullopt if the keys exceed the budget.
   absl::StatusOr<std::optional<Position>> Find(Reader& reader, const std::string& key, Revision created);
   [[nodiscard]] bool in_use() const { return in_use_; }
 
@@ -55,7 +55,7 @@ class QueueIndex {
   bool too_large_ = false;
 };
 
-// An index exists while a call holds it. Thread-safe; outlives the indexes.
+// The QueueIndex of each queue, alive while a call holds it. Thread-safe; outlives the indexes.
 class QueueIndexes {
  public:
   explicit QueueIndexes(std::ptrdiff_t max_bytes = 16 << 20) : free_bytes_(max_bytes) {}

@@ -24,20 +24,21 @@ class RequestQueue {
   // OK: the request is admitted. Called once, from any thread; must not block.
   using Wake = absl::AnyInvocable<void(absl::Status)>;
 
-  // `unanswered` counts every request from before MaybeEnter() until before Leave(), waiting ones too.
+  // `pending` counts every request, waiting or not, from before TryEnter() until just before Leave().
   RequestQueue(const ApiOptions& options, const CallCount& unanswered,
                std::atomic<std::size_t>& bytes_in_flight, SpillFiles& files)
       : options_(options), unanswered_(unanswered), bytes_in_flight_(bytes_in_flight), files_(files) {}
 
   // False: the request has to Wait().
   [[nodiscard]] bool MaybeEnter(std::size_t bytes, raft::Lane lane);
-  // Moves `request` out of gRPC's buffers: to memory, or to a file once the waiting requests hold as much as
-  // those in flight may. False, and `wake` is not called, if there is no space. `gone` must last until then.
+  // Queues the request and moves it out of gRPC's buffers: to memory, or to a file once waiting requests
+  // exceed the in-flight byte limit. Returns false, without calling `wake`, if there is no space. `cancelled`
+  // must stay valid until `wake` is called.
   [[nodiscard]] bool Wait(ReceivedMessage& request, const std::atomic<bool>& gone, Wake wake);
-  // For every request that was admitted.
+  // Must be called for every admitted request.
   void Leave(std::size_t bytes);
 
-  // Fails the requests whose client has gone.
+  // Fails the cancelled requests.
   void Tick();
   [[nodiscard]] std::size_t waiting() const { return small_.size.load() + large_.size.load(); }
 
@@ -50,7 +51,7 @@ class RequestQueue {
   };
   struct Queue {
     std::deque<Waiter> waiters;        // Guarded by mu_.
-    std::atomic<std::size_t> size{0};  // Invariant: that of `waiters`.
+    std::atomic<std::size_t> size{0};  // Invariant: waiters.size().
   };
 
   [[nodiscard]] Queue& QueueFor(std::size_t bytes);

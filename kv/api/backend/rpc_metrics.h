@@ -14,14 +14,14 @@
 
 namespace cairn::kv::api {
 
-// What the API counts about its own calls. Written by all pollers on every call, so: plain relaxed atomics
-// and no allocation. Thread-safe.
+// RPC counters and histograms. All pollers update them on every call, so they use relaxed atomics and do not
+// allocate. Thread-safe.
 class RpcMetrics {
  public:
   static constexpr std::size_t kCodes = 17;
   // Seconds; the buckets of grpc_server_handling_seconds.
   static constexpr std::array<double, 11> kBuckets = {.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10};
-  // Those of etcd_server_request_duration_seconds.
+  // The buckets of etcd_server_request_duration_seconds.
   static constexpr std::array<double, 14> kRequestBuckets = {.001, .002, .004, .008,  .016,  .032,  .064,
                                                              .128, .256, .512, 1.024, 2.048, 4.096, 8.192};
   static constexpr MethodIndex kReadOnlyTxn = kMethods;  // Served() counts it apart from Txn.
@@ -39,9 +39,9 @@ class RpcMetrics {
     Add(methods_[method].messages_sent);
     Add(bytes_sent_, bytes);
   }
-  // A request of a client that named its API version ("" if it did not).
+  // Counts a request by its client's API version ("" if it sent none).
   void CountClient(Shape shape, std::string_view version);
-  // A unary call or a streamed range whose client did not wait for the answer.
+  // Counts a call that its client cancelled before the response.
   void CountGone() { Add(gone_); }
   void CountHealth(bool healthy) { Add(healthy ? health_successes_ : health_failures_); }
 
@@ -66,7 +66,7 @@ class RpcMetrics {
     std::uint64_t unary = 0;
     std::uint64_t stream = 0;
   };
-  // "unknown" always, first.
+  // The first element is always "unknown".
   [[nodiscard]] std::vector<ClientVersion> ReadClients() const;
 
   [[nodiscard]] std::uint64_t bytes_received() const { return Get(bytes_received_); }
@@ -80,7 +80,7 @@ class RpcMetrics {
   static void Add(Counter& counter, std::uint64_t n = 1) { counter.fetch_add(n, std::memory_order_relaxed); }
   static std::uint64_t Get(const Counter& counter) { return counter.load(std::memory_order_relaxed); }
 
-  // A cache line of its own, so that pollers with different methods do not disturb each other.
+  // Aligned to avoid false sharing between methods.
   struct alignas(64) Counters {
     Counter started{0};
     std::array<Counter, kCodes> handled{};
@@ -101,8 +101,8 @@ class RpcMetrics {
   Counter health_successes_{0};
   Counter health_failures_{0};
 
-  // The versions seen so far; the text is the client's choice, so it is short and there are few: others are
-  // counted as unknown. A slot is written once, by whoever claims it, and then published.
+  // A client API version. Clients choose the text, so its length and the number of slots are bounded; others
+  // count as unknown. The thread that claims a slot writes it once and then publishes it.
   struct VersionSlot {
     std::atomic<int> state{0};  // 0 free, 1 being written, 2 readable.
     std::array<char, 16> text{};

@@ -94,7 +94,7 @@ class StatusAndMembers final : public PeerServices {
   void Join(raft::UnaryRequest request) {
     v1::JoinRequest joining;
     if (!Parse(request, joining)) return;
-    // A member that is behind would give away a place that is taken, or gone.
+    // A lagging member could hand out a member ID that is already in use or removed.
     backend_.deps.group.ReadBarrier(
         [this, call = std::move(request), joining = std::move(joining)](absl::Status status) mutable {
           v1::JoinReply reply;
@@ -103,7 +103,7 @@ class StatusAndMembers final : public PeerServices {
         });
   }
 
-  // False: it has been answered.
+  // On failure, responds with an error and returns false.
   static bool Parse(raft::UnaryRequest& request, google::protobuf::MessageLite& message) {
     const api::ReceivedMessage received = api::Contiguous(request.message);
     const std::string_view bytes = received.bytes();
@@ -112,7 +112,7 @@ class StatusAndMembers final : public PeerServices {
     return false;
   }
 
-  // The member that was added for the node with these peer URLs.
+  // Finds the member that was added with the request's peer URLs.
   absl::Status FindPlace(const v1::JoinRequest& request, v1::JoinReply& reply) const {
     const std::multiset<std::string> urls(request.peer_urls().begin(), request.peer_urls().end());
     const std::shared_ptr<const Members> members = backend_.deps.members();

@@ -8,10 +8,8 @@
 
 namespace cairn::kv {
 
-// The few calls that test suites and old clients send to the peer port: Maintenance.Status and
-// Cluster.MemberList, answered locally; and what members and joining nodes ask about the membership
-// (cairn.kv.v1.MemberChanges). For raft::TransportOptions::answer_unary; independent of the ApiServer,
-// so that the peer port may open first.
+// The unary RPCs of the peer port: membership changes and joins, version and trace calls, and the Status and
+// MemberList that old clients send there. Independent of the ApiServer, so the peer port may open first.
 class PeerServices {
  public:
   static std::unique_ptr<PeerServices> Create(ApiOptions options, ApiDependencies dependencies);

@@ -17,8 +17,8 @@ absl::Status FromRaft(raft::RaftError error) {
     case raft::RaftError::kNoLeader:
       return errors::NoLeader();
     case raft::RaftError::kLost:
-      // It certainly did not happen, but etcd has no definite sentence for that: its clients retry reads on
-      // it and take a write's outcome as unknown, which is safe.
+      // The proposal had no effect, but etcd has no definite error for that. On this one, clients retry reads
+      // and treat a write's outcome as unknown, which is safe.
       return errors::TimeoutLeaderFailure();
     case raft::RaftError::kUnknown:
       return errors::TimeoutConnectionLost();
@@ -73,7 +73,7 @@ absl::Status NotImplemented(std::string_view method, std::string_view reason) {
 }
 
 absl::Status UnknownMethod(std::string_view method) {
-  // The name is the client's and may hold anything; a status message must be readable.
+  // The name is untrusted, and a status message must be printable.
   std::string printable(method.substr(0, 200));
   for (char& c : printable) {
     if (c < ' ' || c > '~') c = '?';
@@ -86,7 +86,7 @@ absl::Status ForGoClient(absl::Status status, const MethodInfo& method, std::str
   if (status == errors::NotSupportedForLearner() && api_version.size() == 3 && api_version < "3.6") {
     return absl::UnavailableError(status.message());
   }
-  // It repeats a write after no other text.
+  // The Go client retries a write only after this text.
   if (status == errors::Unfit() && method.in_session)
     return absl::UnavailableError("there is no connection available");
   return status;

@@ -11,8 +11,7 @@ namespace cairn::kv::api {
 
 enum class Shape : std::uint8_t { kUnary, kServerStream, kBidiStream };
 
-// One RPC of etcd's API.
-// The services of etcd's API, as they are named on the wire.
+// The service names on the wire.
 namespace services {
 inline constexpr std::string_view kKv = "etcdserverpb.KV";
 inline constexpr std::string_view kLease = "etcdserverpb.Lease";
@@ -21,37 +20,38 @@ inline constexpr std::string_view kMaintenance = "etcdserverpb.Maintenance";
 inline constexpr std::string_view kAuth = "etcdserverpb.Auth";
 inline constexpr std::string_view kLock = "v3lockpb.Lock";
 inline constexpr std::string_view kElection = "v3electionpb.Election";
-inline constexpr std::string_view kMembers = "cairn.v1.Members";      // Not etcd's.
-inline constexpr std::string_view kIntegrity = "cairn.v1.Integrity";  // The same, as the next.
+inline constexpr std::string_view kMembers = "cairn.v1.Members";  // This and the following are cairn's own.
+inline constexpr std::string_view kIntegrity = "cairn.v1.Integrity";
 inline constexpr std::string_view kSession = "cairn.v1.Session";
 inline constexpr std::string_view kDiagnosis = "cairn.v1.Diagnosis";
 }  // namespace services
 
+// One RPC of the client port.
 struct MethodInfo {
   std::string_view service;
   std::string_view name;
   Shape shape = Shape::kUnary;
-  bool waits = false;        // Unary, but its answer may be a long time in coming (QueueCall).
-  bool by_learners = false;  // Learners answer it, too; of Range only what is serializable.
-  bool by_unfit = false;     // So does a member whose data is wrong: what tells an operator about it.
-  bool reads = false;        // It looks at the state and changes nothing.
-  bool in_session = false;   // A client may ask for it again in a session: it is one command.
-  bool urgent = false;       // A sign of life: still taken when others are too many.
+  bool waits = false;        // Unary, but may wait indefinitely (QueueCall).
+  bool by_learners = false;  // For Range, only if serializable.
+  bool by_unfit = false;     // Operators need it to diagnose corruption.
+  bool reads = false;        // Changes no state.
+  bool in_session = false;   // A single command, which a session can deduplicate.
+  bool urgent = false;       // A health check or keepalive: admitted under overload.
 
   [[nodiscard]] std::string Path() const;  // "/service/name"
-  // By a StreamDriver, with the limits and the end of a stream.
+  // Whether a StreamDriver serves it, with a stream's limits and shutdown.
   [[nodiscard]] bool is_served_as_stream() const { return shape != Shape::kUnary || waits; }
 };
 
 inline constexpr std::size_t kMethods = 60;
 
-// Position in Methods(): the same for the whole life of the process, not across versions.
+// Position in Methods(); not stable across versions.
 using MethodIndex = std::size_t;
 
-// Every RPC there is, served or not: so that each has its counters, and a refusal that names it.
+// The table of all RPCs of the client port.
 const std::array<MethodInfo, kMethods>& Methods();
 
-// Of a path as it comes from the wire.
+// Looks up "/service/name".
 std::optional<MethodIndex> FindMethod(std::string_view path);
 
 // REQUIRES: it exists.

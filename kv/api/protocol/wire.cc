@@ -44,12 +44,12 @@ class HeaderBytes {
   std::size_t size_ = 2;
 };
 
-// One slice for everything in [first, last) and the bytes before it.
+// Copies `prefix` and [first, last) into one slice.
 grpc::Slice Copy(std::string_view prefix, const Bytes* first, const Bytes* last) {
   std::size_t size = prefix.size();
   for (const Bytes* piece = first; piece != last; ++piece) size += piece->view.size();
   grpc::Slice slice(size);
-  auto* out = const_cast<std::uint8_t*>(slice.begin());  // Ours alone until it is handed over.
+  auto* out = const_cast<std::uint8_t*>(slice.begin());  // Not shared yet.
   const auto append = [&out](std::string_view bytes) {
     if (bytes.empty()) return;
     std::memcpy(out, bytes.data(), bytes.size());
@@ -73,7 +73,7 @@ grpc::ByteBuffer Encode(std::string_view prefix, const EncodedMessage& body) {
     slices.push_back(SliceOf(*piece));
     run = piece + 1;
   }
-  if (slices.empty()) {  // Everything fits one slice: nearly every answer.
+  if (slices.empty()) {  // The common case: one slice.
     const grpc::Slice only = Copy(prefix, run, end);
     return {&only, 1};
   }

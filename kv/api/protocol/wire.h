@@ -11,6 +11,7 @@
 
 #include "kv/model/bytes.h"
 
+// Converts between messages and gRPC buffers.
 namespace cairn::kv::api {
 
 std::size_t SizeOf(const EncodedMessage& message);
@@ -26,21 +27,20 @@ struct HeaderFields {
 // Refers to the piece, and keeps its owner alive.
 grpc::Slice SliceOf(const Bytes& piece);
 
-// The header as field 1 of a response.
+// Encodes the header as field 1 of a response.
 std::string EncodeHeader(const HeaderFields& header);
 
-// A response message on the wire: the header as field 1, then the body's pieces. Small pieces are copied next
-// to each other, large ones referenced: the slice holds the piece's owner until the bytes have been sent.
+// Encodes a response: the header, then the body's pieces. Small pieces are copied; large ones are referenced,
+// and their owners kept alive until they are sent.
 grpc::ByteBuffer EncodeResponse(const HeaderFields& header, const EncodedMessage& body);
 
-// A message in pieces, as it is.
+// The same without a header.
 grpc::ByteBuffer EncodePieces(const EncodedMessage& message);
 
-// A message small enough to be built as an object.
+// Serializes a small message.
 grpc::ByteBuffer EncodeMessage(const google::protobuf::MessageLite& message);
 
-// The bytes of a received message, contiguous. The slice returned owns the view; a message that arrived in
-// one piece is not copied.
+// A received message as contiguous bytes. One that arrived in a single slice is not copied.
 struct ReceivedMessage {
   grpc::Slice owner;
   [[nodiscard]] std::string_view bytes() const {

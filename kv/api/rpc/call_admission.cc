@@ -9,10 +9,10 @@ namespace {
 
 using std::chrono::steady_clock;
 
-// From here on a deadline is as good as none. A client may name one that is too far for nanoseconds.
+// A deadline this far away counts as none; it could overflow in nanoseconds.
 constexpr std::int64_t kFarSeconds = std::int64_t{10} * 365 * 24 * 3600;
 
-// Once, at the beginning: a system clock that is set meanwhile neither ends a request nor keeps it.
+// Converts the deadline once, so that a later step of the system clock does not affect the request.
 steady_clock::time_point ToSteadyClock(gpr_timespec deadline, steady_clock::time_point now) {
   const gpr_timespec left = gpr_time_sub(deadline, gpr_now(deadline.clock_type));
   if (left.tv_sec >= kFarSeconds) return steady_clock::time_point::max();

@@ -8,10 +8,10 @@
 
 namespace cairn::kv::api {
 
-// Whether RecordCall() is due for a call of this duration.
+// Whether to call TraceCall() for a call of this duration.
 bool WantsCall(const Backend& backend, trace::Clock::duration duration);
 
-// Gives a finished call to the tracer. Fills in what follows from the method and the caller.
+// Passes a finished call to the tracer, adding the method and the caller.
 void RecordCall(Backend& backend, MethodIndex method, const grpc::ServerContext& context,
                 const Caller& caller, trace::Request request);
 

@@ -10,10 +10,10 @@
 
 namespace cairn::kv::api {
 
-// What all keys of call metadata begin with that say where a request stands in a session.
+// The prefix of the session metadata keys.
 inline constexpr std::string_view kSessionMetadata = "cairn-";
 
-// These keys as they came (proto/cairn/session.proto). Views into the call's metadata.
+// The unparsed session metadata (proto/cairn/session.proto), as views into the call's context.
 struct SessionMetadata {
   std::string_view session;
   std::string_view sequence;
@@ -21,8 +21,8 @@ struct SessionMetadata {
 
   void Take(std::string_view name, std::string_view text);
 
-  // Where a request for this method stands; nowhere if nothing was said, or if it only reads. InvalidArgument
-  // for what is no place, or has one and cannot be made in a session: to ignore it would break a promise.
+  // Parses the session ID and sequence; empty if none was sent or the method only reads. InvalidArgument if
+  // they are malformed or the method cannot run in a session: ignoring them would break exactly-once.
   [[nodiscard]] absl::StatusOr<SessionPlace> PlaceFor(const MethodInfo& method) const;
 };
 

@@ -22,17 +22,15 @@ namespace {
 
 constexpr int kArmedGenericCalls = 16;  // Per poller.
 
-// How long answers may take to leave, and to be read, at the end. Those to a client that reads have been long
-// before, on a busy machine too.
+// How long clients get to read their last responses at shutdown; ample even on a busy machine.
 constexpr std::chrono::milliseconds kLastAnswers{1000};
 constexpr std::chrono::milliseconds kBetweenLooks{2};
 
-// A socket that is closed with something unread in it makes the kernel reset the connection, and a client
-// whom that overtakes loses the answers it has not read yet. So we stop sending first, and let the clients
-// close.
+// Half-closes the connections and waits for the clients to close. Closing a socket with unread input would
+// reset it, and the client could lose responses that it has not read yet.
 void AwaitCloses(const std::vector<std::uint16_t>& ports, std::chrono::steady_clock::time_point deadline) {
   while (FinishConnections(ports) > 0 && std::chrono::steady_clock::now() < deadline) {
-    std::this_thread::sleep_for(kBetweenLooks);  // The kernel tells nobody but gRPC.
+    std::this_thread::sleep_for(kBetweenLooks);  // Only gRPC is notified of a close.
   }
 }
 
@@ -41,11 +39,11 @@ std::uint64_t InodeOf(int fd) {
   return ::fstat(fd, &status) == 0 ? status.st_ino : 0;
 }
 
-// How long the last answer of a connection may wait for others.
+// How long a connection's last response may wait for the earlier ones.
 constexpr std::chrono::milliseconds kForTheOthers{200};
 
-// Contract of etcd's clients with keepalive: the library's own limits (five minutes, and two hours without a
-// call) would cut their idle watches.
+// Matches etcd's keepalive policy. gRPC's defaults (a ping per five minutes, or per two hours without a call)
+// would disconnect idle watches.
 void SetKeepalive(grpc::ServerBuilder& builder, std::chrono::milliseconds ping_interval_min) {
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS,
                              static_cast<int>(ping_interval_min.count()));
@@ -54,16 +52,16 @@ void SetKeepalive(grpc::ServerBuilder& builder, std::chrono::milliseconds ping_i
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 20'000);
 }
 
-// Core compares the limit of a message with its compressed size, and would then unpack it for us. As etcd's,
-// we know no compression: a call that uses it is refused before its message is read.
+// gRPC applies the message limit to the compressed size. As in etcd, compression is unsupported: such a call
+// is rejected before its message is read.
 void SwitchCompressionOff(grpc::ServerBuilder& builder) {
   builder.SetCompressionAlgorithmSupportStatus(GRPC_COMPRESS_DEFLATE, false);
   builder.SetCompressionAlgorithmSupportStatus(GRPC_COMPRESS_GZIP, false);
   builder.AddChannelArgument(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
 }
 
-// gRPC counts its users and tears itself down after the last one, which can take ten seconds when its backup
-// poller sleeps in the kernel. A process that serves keeps it up to the end.
+// gRPC tears itself down after its last user, which can take ten seconds if its backup poller is asleep. This
+// reference is never released.
 void KeepGrpcUp() {
   static const bool kept = [] {
     grpc_init();
@@ -91,8 +89,8 @@ int CqServer::PollerCount() const {
 absl::Status CqServer::Build() {
   KeepGrpcUp();
   grpc::ServerBuilder builder;
-  // Messages up to twice the limit are taken and refused by us with the sentence of etcd's library; what is
-  // larger still is refused by gRPC while it arrives.
+  // Messages up to twice the limit are received and rejected with etcd's text; gRPC rejects larger ones as
+  // they arrive.
   builder.SetMaxReceiveMessageSize(static_cast<int>(2 * backend_.options.receive_limit()));
   builder.SetMaxSendMessageSize(-1);
   SetKeepalive(builder, backend_.options.ping_interval_min);
@@ -174,10 +172,9 @@ void CqServer::SayGoodbye(const std::vector<std::uint16_t>& ports,
   if (!sent_goaways) LetAnswersGo(ports);
 }
 
-// After the goodbye gRPC closes a connection as soon as its last answer is written. The kernel may not have
-// sent all of them by then: many small ones are more than it sends before it hears from the client's. And if
-// the client has said anything that gRPC has not read, closing resets the connection and drops what was not
-// sent. So one answer of each connection waits until the others have arrived.
+// After GOAWAY, gRPC closes a connection as soon as its last response is written, when the kernel may not
+// have sent all of them. With unread input, the close resets the connection and drops the unsent data. So one
+// response per connection is held until the others are acknowledged.
 void CqServer::LetAnswersGo(const std::vector<std::uint16_t>& ports) {
   const auto deadline = std::chrono::steady_clock::now() + kForTheOthers;
   std::map<std::string, HeldCall*> last;
@@ -193,12 +190,10 @@ void CqServer::LetAnswersGo(const std::vector<std::uint16_t>& ports) {
   for (HeldCall* call : backend_.gate.Open()) call->Release();
 }
 
-// gRPC's own way, Shutdown(deadline) and nothing else, is not for us (1.51.1, src/core/lib/surface/server.cc
-// and chttp2_transport.cc): it cancels calls that come after it has begun, so clients read that they had
-// cancelled them; and it waits for every client to confirm a ping, up to 20 s, so that one silent client
-// costs the whole deadline. Cancelling all calls before tells each client that the connection ends, and
-// closes it as soon as what is being written is written: never, if the client does not read. So the kernel is
-// told as well.
+// gRPC's Shutdown(deadline) alone is not enough (1.51.1, src/core/lib/surface/server.cc and
+// chttp2_transport.cc): it fails late calls as Cancelled, and waits up to 20 s for each client to acknowledge
+// a ping. Cancelling all calls first closes each connection once its pending write ends. That never happens
+// if the client does not read, so the sockets are shut down as well.
 void CqServer::Shutdown(Acceptor& listeners) {
   if (std::exchange(shut_down_, true)) return;
   if (server_ == nullptr) return;
@@ -213,7 +208,7 @@ void CqServer::Shutdown(Acceptor& listeners) {
   CutConnections(ports);
   server_->Shutdown(std::chrono::system_clock::now());
   if (goodbye_ == nullptr) return;
-  // All connections are closed, so its one event is there.
+  // All connections are closed, so the event is ready.
   const grpc_event said = grpc_completion_queue_next(goodbye_, gpr_inf_future(GPR_CLOCK_REALTIME), nullptr);
   CAIRN_ASSERT(said.type == GRPC_OP_COMPLETE, "type={}", static_cast<int>(said.type));
   grpc_completion_queue_shutdown(goodbye_);
@@ -223,9 +218,9 @@ void CqServer::Shutdown(Acceptor& listeners) {
 
 CqServer::~CqServer() {
   CAIRN_ASSERT(shut_down_ || server_ == nullptr, "Shutdown() comes first");
-  // A call that waits for Raft must get its answer before its queue may go.
+  // A queue must outlive the calls that wait for Raft.
   for (const auto& poller : pollers_) poller->EndWithLastCall();
-  if (server_ == nullptr) {  // Never started: nobody polls the queues.
+  if (server_ == nullptr) {  // Never started: the queues must still be drained.
     for (const auto& poller : pollers_) poller->Start({});
   }
   for (const auto& poller : pollers_) poller->Join();

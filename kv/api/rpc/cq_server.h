@@ -21,8 +21,7 @@
 
 namespace cairn::kv::api {
 
-// The gRPC side of the client port: a server on completion queues with few polling threads, fed with
-// connections that the acceptor has taken.
+// The gRPC server of the client port: a few pollers, fed with the acceptor's connections.
 class CqServer {
  public:
   struct Services {
@@ -30,27 +29,25 @@ class CqServer {
     GenericService::MakeDriver make_driver;
   };
 
-  // Serves from now on. Internal error if gRPC refuses to start.
+  // Returns Internal if gRPC fails to start.
   static absl::StatusOr<std::unique_ptr<CqServer>> Start(Backend& backend, Services services);
 
-  // Waits for the calls that somebody else still has to answer. REQUIRES: shut down, if it was started.
+  // Waits for calls with pending callbacks. REQUIRES: shut down, if it was started.
   ~CqServer();
 
   // Takes over a connection whose first bytes were read already. Thread-safe until Shutdown().
   void AddConnection(UniqueFd socket, const std::string& first_bytes);
 
-  // That of one of the pollers.
   [[nodiscard]] grpc::CompletionQueue& queue() { return pollers_.front()->queue(); }
 
-  // Ends all streams with Unavailable. REQUIRES: Backend::draining, which refuses later ones.
+  // Ends all streams with Unavailable. REQUIRES: Backend::draining, which rejects new ones.
   void EndStreams();
 
-  // Tells every client to go elsewhere with what it asks next, and takes no more calls. What was asked is
-  // answered. `ports` are those of the connections.
+  // Sends GOAWAY and stops accepting calls; pending ones complete. `ports` are the listening ports.
   void SayGoodbye(const std::vector<std::uint16_t>& ports, std::chrono::steady_clock::time_point deadline);
 
-  // Gives answers that are on their way a moment to leave, then closes all connections. REQUIRES: no
-  // AddConnection() at the same time or later.
+  // Waits briefly for responses in flight, then closes all connections. REQUIRES: no concurrent or later
+  // AddConnection().
   void Shutdown(Acceptor& listeners);
 
  private:
@@ -67,10 +64,10 @@ class CqServer {
   std::vector<std::unique_ptr<Poller>> pollers_;
   std::vector<std::unique_ptr<HotCallPool>> pools_;
   std::unique_ptr<grpc::Server> server_;      // Destroyed before the queues it uses.
-  grpc_completion_queue* goodbye_ = nullptr;  // Once it has been said: hears when all connections are closed.
+  grpc_completion_queue* goodbye_ = nullptr;  // Set by SendGoaway(); signals that all connections are closed.
   bool shut_down_ = false;
   absl::Mutex mu_;
-  std::map<int, std::uint64_t> inodes_ ABSL_GUARDED_BY(mu_);  // By descriptor, of the sockets given to gRPC.
+  std::map<int, std::uint64_t> inodes_ ABSL_GUARDED_BY(mu_);  // Inodes of gRPC's sockets, by descriptor.
 };
 
 }  // namespace cairn::kv::api

@@ -7,12 +7,11 @@
 
 namespace cairn::kv::api {
 
-// What the calls of one poller ask of Raft, gathered while there are events to handle and handed over
-// together: on the way to the disk and back, and to the other members, every hand-over costs each thread a
-// wake-up. On the poller's thread.
+// Batches a poller's proposals and read barriers while it has events to handle, since each submission wakes
+// every thread on the way to the disk and the peers. Poller thread only.
 class GatheredRequests {
  public:
-  // A request waits for so many others to be read from the network, some microseconds each.
+  // Bounds the added latency: reading each request takes a few microseconds.
   static constexpr std::size_t kMost = 64;
 
   explicit GatheredRequests(raft::Group& group) : group_(group) {}

@@ -12,7 +12,7 @@
 namespace cairn::kv::api {
 namespace {
 
-// Delays EndIfOver() to the outermost of our frames.
+// Defers DestroyIfDone() to the outermost stack frame.
 class Inside {
  public:
   explicit Inside(int& depth) : depth_(depth) { ++depth_; }
@@ -32,7 +32,7 @@ GenericCall::~GenericCall() = default;
 
 void GenericCall::Arm(Poller& poller, GenericService& service) {
   poller.CallPosted();
-  auto* call = new GenericCall(poller, service);  // The queue's.
+  auto* call = new GenericCall(poller, service);  // Owned by the gRPC queue.
   call->context_.AsyncNotifyWhenDone(static_cast<raft::CompletionTag*>(&call->done_tag_));
   service.calls.RequestCall(&call->context_, &call->stream_, &poller.queue(), &poller.queue(),
                             static_cast<raft::CompletionTag*>(&call->arrived_tag_));
@@ -183,8 +183,8 @@ void GenericCall::Write(const grpc::ByteBuffer& message, Leaves leaves) {
   writing_ = true;
   backend().metrics.Sent(method_, message.Length());
   grpc::WriteOptions options;
-  // Not the first: it takes the initial metadata along, whose end gRPC tells when they have left (1.51.1,
-  // chttp2_transport.cc), and a message that may wait makes nothing leave. The next would never be written.
+  // The first message is never buffered. It carries the initial metadata, so its write completes only once
+  // sent (gRPC 1.51.1, chttp2_transport.cc), and the next write would never start.
   const bool first = !std::exchange(has_written_, true);
   if (leaves == Leaves::kWithTheNext && !first) options.set_buffer_hint();
   std::optional<grpc::ByteBuffer> placeholder;
@@ -207,7 +207,7 @@ void GenericCall::OnWriteDone(bool ok) {
     } else if (ok && !finish_called_) {
       driver_->OnWritten();
     }
-    // Not ok: the client is gone, and OnDone() says so.
+    // If !ok, the client has disconnected and OnDone() follows.
   }
   EndIfOver();
 }
@@ -285,7 +285,7 @@ void GenericCall::End(const absl::Status& reason) {
 
 void GenericCall::EndIfOver() {
   if (inside_ > 0 || !done_ || reading_ || writing_ || finishing_ || awaits_barrier_) return;
-  if (driver_ && !driver_->Retire()) return;  // The last condition: true is final.
+  if (driver_ && !driver_->Retire()) return;  // Checked last, since success is final.
   if (is_stream()) {
     poller_.StreamEnded(*this);
     backend().streams.fetch_sub(1, std::memory_order_relaxed);

@@ -19,8 +19,8 @@ namespace cairn::kv::api {
 
 class GenericCall;
 
-// What a streaming RPC does. Owned by its GenericCall, called on the poller's thread only; may call the
-// GenericCall from within any of these.
+// The handler of a streaming RPC. Owned by its GenericCall, which it may call from any of these methods.
+// Poller thread only.
 class StreamDriver {
  public:
   virtual ~StreamDriver() = default;
@@ -28,21 +28,19 @@ class StreamDriver {
   virtual void Start() = 0;
   virtual void OnRead(const grpc::ByteBuffer& message) = 0;
   virtual void OnHalfClosed() {}  // The client sends no more; it still receives.
-  virtual void OnWritten() {}     // Room for the next Write().
-  // The client has cancelled or vanished. Nothing need be sent any more; the driver is destroyed as soon as
-  // it can retire.
+  virtual void OnWritten() {}     // The next Write() may start.
+  // The client has cancelled or disconnected. The driver is destroyed once TryDetach() succeeds.
   virtual void OnGone() {}
   virtual void OnAuthChanged() {}  // Users or roles have changed.
-  // The call is to end with `reason`: the server stops, or there is no leader although one was asked for.
-  // True: the driver calls Finish() itself, soon; it may be told again until it has.
+  // The server aborts the call, for example at shutdown or on losing a required leader. Returns true if the
+  // driver will call Finish() itself soon; until then this may be called again.
   [[nodiscard]] virtual bool EndsItself(const absl::Status& /*reason*/) { return false; }
-  // Whether the driver may be destroyed now. False while a callback is on its way to it. True is final: the
-  // driver has made sure, in the same step, that no callback will come; asking first and detaching later
-  // would leave a moment in which another thread posts a driver that is about to go.
+  // Returns whether the driver may be destroyed: false while a callback is pending. True is final. Checking
+  // and detaching must be atomic, or another thread could wake a driver that is about to be destroyed.
   [[nodiscard]] virtual bool Retire() { return true; }
 };
 
-// The methods that are not registered one by one, and what makes the driver for a call of one.
+// Serves all methods outside RegisteredService, with a driver for each call.
 struct GenericService {
   using MakeDriver = std::unique_ptr<StreamDriver> (*)(GenericCall& call);
   explicit GenericService(MakeDriver make) : make_driver(make) {}
@@ -51,22 +49,20 @@ struct GenericService {
   const MakeDriver make_driver;
 };
 
-// Every call that is not one of HotService's: streams, and the unary calls that are rare. One object per
-// call; while it runs it belongs to the completion queue and deletes itself when its last event has come.
-//
-// For drivers: at most one Read() and one Write() at a time, Finish() once.
+// A call of GenericService: a stream or an infrequent unary call. The gRPC queue owns it, and it deletes
+// itself after its last event. A driver may have one Read() and one Write() in flight, and finishes once.
 class GenericCall final : private Mail, private StreamObserver {
  public:
   // Posts a call that waits for a client.
   static void Arm(Poller& poller, GenericService& service);
 
   void Read();
-  // When a message leaves. One that may wait for the next, which MUST follow, shares its packet.
+  // With kWithTheNext a message shares a packet with the next one, which must follow.
   enum class Leaves : std::uint8_t { kNow, kWithTheNext };
   void Write(const grpc::ByteBuffer& message, Leaves leaves = Leaves::kNow);
-  // A message and OK at once.
+  // Sends a last message and status OK.
   void WriteAndFinish(const grpc::ByteBuffer& message);
-  // Waits for a write that is under way.
+  // Takes effect after any write in flight.
   void Finish(const absl::Status& status);
 
   [[nodiscard]] LeaderWait::Limit leader_limit();  // For a request to Raft that begins now.
@@ -74,7 +70,7 @@ class GenericCall final : private Mail, private StreamObserver {
   // Checks `requirement` now, and from now on before each message and after each auth change: the stream ends
   // when the caller no longer meets it.
   absl::Status Require(Requirement requirement);
-  // Of a denial that does not end the stream.
+  // Audits a denial that does not end the stream.
   void RecordDenial(const absl::Status& status);
 
   [[nodiscard]] Poller& poller() { return poller_; }
@@ -85,7 +81,7 @@ class GenericCall final : private Mail, private StreamObserver {
   [[nodiscard]] bool gone() const { return done_; }
   [[nodiscard]] bool reading() const { return reading_; }
   [[nodiscard]] bool half_closed() const { return half_closed_; }
-  // The driver can retire, or may be able to: see whether the call is over. May destroy both.
+  // Destroys the call and its driver if nothing is pending. Call it when TryDetach() may have become true.
   void EndIfOver();
 
  private:
@@ -105,7 +101,7 @@ class GenericCall final : private Mail, private StreamObserver {
   void Authenticate(bool after_barrier);
   void OnMail() override;  // The read barrier of Authenticate() has ended.
   void StartDriver();
-  void CountEnd(absl::StatusCode code);  // Of a stream.
+  void CountEnd(absl::StatusCode code);  // Streams only.
   [[nodiscard]] bool FinishedAsDenied();
   void End(const absl::Status& reason);
   [[nodiscard]] bool is_stream() const;
@@ -130,12 +126,12 @@ class GenericCall final : private Mail, private StreamObserver {
   bool half_closed_ = false;
   bool writing_ = false;
   bool has_written_ = false;
-  bool finishing_ = false;      // The operation is under way.
-  bool finish_called_ = false;  // Nothing but the end may follow.
+  bool finishing_ = false;      // gRPC's Finish is in flight.
+  bool finish_called_ = false;  // No read or write may follow.
   std::optional<absl::Status> finish_after_write_;
   std::atomic<bool> done_{false};
   bool counted_ = false;  // In grpc_server_handled_total.
-  int inside_ = 0;        // Depth of calls of ours on the stack: the object must stay.
+  int inside_ = 0;        // While positive, the object must not be deleted.
 
   MemberTag<GenericCall, &GenericCall::OnArrived> arrived_tag_{this};
   MemberTag<GenericCall, &GenericCall::OnReadDone> read_tag_{this};

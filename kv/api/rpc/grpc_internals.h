@@ -9,7 +9,7 @@ namespace cairn::kv::api {
 // The two internal functions of gRPC that the server uses, each with a fallback. See ADR 25.
 
 struct CallOperations {
-  grpc_call* call = nullptr;  // A server's.
+  grpc_call* call = nullptr;  // A server-side call.
   std::span<const grpc_op> operations;
   void* tag = nullptr;
 };

@@ -36,7 +36,7 @@ void HotCallPool::Arm(std::size_t entry) {
     call = std::move(idle_.back());
     idle_.pop_back();
   }
-  call.release()->Arm(entry);  // The queue's now.
+  call.release()->Arm(entry);  // Now owned by the gRPC queue.
 }
 
 void HotCallPool::GiveBack(std::unique_ptr<HotCall> call) {
@@ -100,7 +100,7 @@ void HotCall::OnDone(bool /*ok*/) {
 }
 
 void HotCall::GiveBackIfOver() {
-  if (!sent_ || !done_) return;  // What has not been sent yet may still be waiting for Raft.
+  if (!sent_ || !done_) return;  // A cancelled call may still be waiting for Raft.
   call_.reset();
   poller_.LargeAnswerOver(*context_);
   writer_.reset();

@@ -16,8 +16,8 @@
 
 namespace cairn::kv::api {
 
-// The methods that make the load. They are registered one by one, so that gRPC reads the request together
-// with the call (one event of the queue less than a generic call), and their messages stay raw bytes.
+// The high-volume KV methods. Registering them makes gRPC deliver the request with the call, which saves a
+// queue event. Their messages stay raw bytes.
 class HotService final : public grpc::Service {
  public:
   struct Entry {
@@ -40,7 +40,7 @@ class HotService final : public grpc::Service {
 
 class HotCall;
 
-// The calls of one poller, reused. On the poller's thread, or before it runs.
+// A poller's reusable calls. Used on the poller's thread, or before it starts.
 class HotCallPool {
  public:
   static constexpr std::size_t kMaxIdle = 1024;
@@ -48,8 +48,8 @@ class HotCallPool {
   HotCallPool(Poller& poller, HotService& service) : poller_(poller), service_(service) {}
   ~HotCallPool();
 
-  void ArmAll();                // The agreed number of calls for each method.
-  void Arm(std::size_t entry);  // One more.
+  void ArmAll();                // Posts Entry::armed calls for each method.
+  void Arm(std::size_t entry);  // Posts one call.
   void GiveBack(std::unique_ptr<HotCall> call);
 
  private:
@@ -58,8 +58,7 @@ class HotCallPool {
   std::vector<std::unique_ptr<HotCall>> idle_;
 };
 
-// A call of HotService. While it is armed or running it belongs to the completion queue: it gives itself back
-// when the last of its events has come.
+// A call of RegisteredService. The gRPC queue owns it until its last event, when it returns to the pool.
 class HotCall final : public UnaryTransport {
  public:
   HotCall(Poller& poller, HotService& service, HotCallPool& pool)

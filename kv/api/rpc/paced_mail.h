@@ -7,14 +7,14 @@
 
 namespace cairn::kv::api {
 
-// Mail that is delivered in portions, in the order in which it came. gRPC reads no socket while its queue has
-// events: a poller that sent ten thousand answers in one go would not hear its leader for longer than an
-// election timeout (ADR 16). On the poller's thread.
+// Delivers completions in order, in bounded batches. gRPC reads no socket while its queue has events, so a
+// poller that sent ten thousand responses at once would miss heartbeats for longer than an election timeout
+// (ADR 16). Poller thread only.
 class PacedMail {
  public:
-  static constexpr std::size_t kPortion = 128;  // Some milliseconds.
+  static constexpr std::size_t kPortion = 128;  // A few milliseconds of work.
 
-  // At once while the present portion lasts. `mail` must stay where it is until then.
+  // Delivers at once unless the current batch is used up. `completion` must not move until delivered.
   void Deliver(Mail& mail) {
     waiting_.push_back(&mail);
     DeliverWhatMayGo();
@@ -36,7 +36,7 @@ class PacedMail {
     }
   }
 
-  std::deque<Mail*> waiting_;  // One for an unanswered call at most, and those are bounded.
+  std::deque<Mail*> waiting_;  // At most one per pending call.
   std::size_t left_ = kPortion;
 };
 

@@ -18,17 +18,17 @@ constexpr int kDeadlinesUntilAbandoned = 60;
 // none: an ordinary election is shorter.
 constexpr int kChecksWithoutLeader = 3;
 
-// What is meant for Raft waits for so many other events at most, some microseconds each.
+// A Raft batch is submitted after at most this many events, of a few microseconds each.
 constexpr int kEventsBeforeRaft = 128;
 
-// The next portion of answers waits until all that has come is taken in, so that it is counted against the
-// bounds; but a flood that never ends must not keep the answers back for good.
+// The next batch of responses waits until all arrivals are read and counted against the limits, but for at
+// most this many events.
 constexpr int kEventsBeforeAnswers = 1024;
 
 // How long a busy poller holds a response for others to join it. An idle one holds none.
 constexpr std::chrono::microseconds kMaxResponseDelay{500};
 
-// Monotonic: with the system's clock, one that is set back would keep a poller asleep.
+// Monotonic, so that a backward step of the system clock cannot keep a poller asleep.
 gpr_timespec NextTick() {
   return gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC),
                       gpr_time_from_millis(Poller::kTick.count(), GPR_TIMESPAN));
@@ -55,7 +55,7 @@ void Poller::Join() {
 }
 
 void Poller::CallWithdrawn() {
-  CAIRN_ASSERT(posted_ > 0, "withdrawn without being posted");
+  CAIRN_ASSERT(posted_ > 0, "no call is posted");
   --posted_;
   EndIfOver();
 }
@@ -88,7 +88,7 @@ void Poller::GiveUpLargeAnswers(std::chrono::steady_clock::time_point now) {
     const bool abandoned =
         now - answer.began >= kDeadlinesUntilAbandoned * backend_.options.large_answer_deadline;
     if (!answer.is_chunk && !space_is_needed && !abandoned) return false;
-    call->TryCancel();  // Its events come as for any client that has gone.
+    call->TryCancel();  // The call then ends as if the client had cancelled.
     return true;
   });
 }
@@ -104,7 +104,7 @@ void Poller::Run() {
   for (;;) {
     void* tag = nullptr;
     bool ok = false;
-    // What clients and peers have brought goes to Raft together, as soon as nothing else is there.
+    // Work for Raft from clients and peers is submitted together once the queue is empty.
     const bool gathered = !raft_.empty() || stand_in.owes();
     const bool holding = !responses_.empty();
     const bool busy = gathered || holding || !reads_.empty() || !writes_.empty();
@@ -123,7 +123,7 @@ void Poller::Run() {
     }
     const auto now = std::chrono::steady_clock::now();
     if (!holding) flush_by = now + kMaxResponseDelay;
-    // Mail is a whole batch of Raft's results, so no more are about to come.
+    // A wake-up delivers a whole batch of Raft's results, so no more are imminent.
     if (next == grpc::CompletionQueue::TIMEOUT || mailbox_.Owns(tag) || now >= flush_by) responses_.Flush();
     BatchScheduling::ReportInFlight(hot_calls_, now);
     scheduling.Update(now);

@@ -29,8 +29,8 @@ class StreamObserver {
   ~StreamObserver() = default;
 };
 
-// One thread and the completion queue it polls. Every call lives on one poller and is touched by its thread
-// only; other threads reach it through the mailbox.
+// A thread and the gRPC queue that it polls. Each call belongs to one poller and is used only on its thread;
+// other threads reach it through completions().
 class Poller {
  public:
   static constexpr std::chrono::milliseconds kTick{100};
@@ -42,8 +42,8 @@ class Poller {
   void Start(std::function<void(std::chrono::steady_clock::time_point)> on_tick);
   // Ends all streams of this poller because the server stops. Any thread.
   void EndStreams() { mailbox_.Push(end_streams_); }
-  // The thread ends when its last call is over, those included that wait for a client. Any thread. REQUIRES:
-  // the gRPC server is shut down, which ends the waiting.
+  // Ends the thread after its last call, posted ones included. Any thread. REQUIRES: the gRPC server is shut
+  // down, which fails the posted calls.
   void EndWithLastCall() { mailbox_.Push(end_with_last_call_); }
   void Join();
 
@@ -51,27 +51,27 @@ class Poller {
   [[nodiscard]] grpc::ServerCompletionQueue& queue() { return *queue_; }
   [[nodiscard]] Mailbox& mailbox() { return mailbox_; }
   [[nodiscard]] GatheredRequests& raft() { return raft_; }
-  // For the calls that come in floods. Apart, so that a probe's read does not wait for a flood of writes.
+  // Pace the registered calls; separately, so that a health probe does not wait behind a burst of writes.
   [[nodiscard]] PacedMail& reads() { return reads_; }
   [[nodiscard]] PacedMail& writes() { return writes_; }
   [[nodiscard]] ResponseBatch& responses() { return responses_; }
 
-  // The calls of this poller; on its thread, or before it runs. Each is posted, and then either withdrawn
-  // because the server shuts down, or begins and ends.
+  // Call accounting, on the poller's thread or before it starts. A posted call either begins and ends, or is
+  // unposted at shutdown.
   void CallPosted() { ++posted_; }
   void CallWithdrawn();
   void CallBegan() { backend_.live_calls.Begin(); }
   void CallEnded();
-  // In addition, for the calls that measure the load: a stream or a lock may be idle for hours.
+  // Only registered calls measure load: a stream or a lock may be idle for hours.
   void HotCallBegan() { ++hot_calls_; }
   void HotCallEnded() { --hot_calls_; }
   void StreamBegan(StreamObserver& stream) { streams_.insert(&stream); }
   void StreamEnded(StreamObserver& stream) { streams_.erase(&stream); }
 
-  // A large response is being sent. gRPC does not report its progress, so after
-  // ApiOptions::large_answer_deadline it is cancelled only if another one needs the space, or much later.
+  // Tracks a large response being sent. gRPC does not report its progress, so after
+  // ApiOptions::large_response_deadline it is cancelled only if another needs the space, or much later.
   void LargeAnswerMoves(grpc::ServerContextBase& call);
-  // The same for a chunk of a stream that holds more than the chunk: it is cancelled in any case.
+  // The same for a chunk of a stream that pins other resources; always cancelled at the deadline.
   void ChunkMoves(grpc::ServerContextBase& call);
   void LargeAnswerOver(grpc::ServerContextBase& call) { large_answers_.erase(&call); }
 
@@ -117,9 +117,8 @@ class Poller {
   std::function<void(std::chrono::steady_clock::time_point)> on_tick_;
   std::thread thread_;
 
-  // The thread's own.
-  // Calls whose objects are the queue's. An event of theirs may be in the queue as long as it is not 0, and
-  // handling it posts operations: the queue must not be shut before.
+  // The following belong to the poller's thread.
+  // Calls owned by the queue. Their events start new operations, so the queue stays open until this is 0.
   std::size_t posted_ = 0;
   std::size_t hot_calls_ = 0;
   bool ending_ = false;
@@ -132,7 +131,7 @@ class Poller {
   std::uint64_t shortages_ = 0;  // SpillFiles::shortages() at the last tick.
   std::chrono::steady_clock::time_point next_leader_check_{};
   int checks_without_leader_ = 0;
-  std::shared_ptr<const auth::State> auth_state_;  // That the streams were last checked against.
+  std::shared_ptr<const auth::State> auth_state_;  // The state that streams were last checked against.
 };
 
 }  // namespace cairn::kv::api

@@ -6,8 +6,7 @@ namespace cairn::kv::api {
 
 // etcdserverpb.Auth.
 
-// A cluster that has never had a user says "not enabled" without a quorum, too: clients ask when they
-// connect.
+// A cluster that has never had a user reports "not enabled" even without a quorum; clients ask on connect.
 inline bool HasNoAuthAndNoLeader(const Backend& backend) {
   return backend.deps.cluster_version() < kClusterVersionWithAuth && !backend.deps.group.has_leader();
 }

@@ -24,7 +24,7 @@ namespace {
 using etcdserverpb::MemberAddRequest;
 using etcdserverpb::MemberUpdateRequest;
 
-constexpr Revision kNoRevision{0};  // Cluster.* never names one.
+constexpr Revision kNoRevision{0};  // Cluster responses carry no revision.
 
 void Describe(const MemberInfo& info, etcdserverpb::Member& member) {
   member.set_id(info.id.value());
@@ -74,7 +74,7 @@ Task Change(UnaryCall& call, v1::MemberChange change) {
                            backend.deps.member_changes->Request(change, deadline));
     const std::shared_ptr<const Members> members = backend.deps.members();
     auto response = Described<Response>(*members);
-    // Who removes itself does not hear of it any more, and would list itself still.
+    // A member that removes itself never applies the change, and would still list itself.
     if (change.has_remove()) Forget(change.remove().id(), response);
     if (change.has_replace()) Forget(change.replace().old_member(), response);
     if constexpr (std::is_same_v<Response, etcdserverpb::MemberAddResponse>) {

@@ -30,7 +30,7 @@ constexpr std::chrono::milliseconds kPeerProbeTimeout{1000};
 constexpr std::chrono::milliseconds kPeerReportTimeout{2000};  // The peer probes too, and counts watchers.
 constexpr std::chrono::milliseconds kPeerStatusTimeout{500};
 
-// REQUIRES: there is one.
+// REQUIRES: `reports` has the member.
 cairn::v1::MemberReport& ReportFor(diagnosis::Reports& reports, std::uint64_t member) {
   return *std::find_if(reports.begin(), reports.end(),
                        [&](const auto& each) { return each.member().id() == member; });

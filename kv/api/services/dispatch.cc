@@ -99,7 +99,7 @@ std::array<Server, kMethods> MakeServers() {
   return servers;
 }
 
-// A unary call that came through the generic service: reads one message, then is like any other.
+// Reads the one message of a generic call and serves it as a UnaryCall.
 class UnaryDriver final : public StreamDriver, public UnaryTransport {
  public:
   UnaryDriver(GenericCall& call, UnaryCall::Handler handler) : call_(call), handler_(handler) {}

@@ -8,9 +8,9 @@
 
 namespace cairn::kv::api {
 
-// Who serves which method.
+// Maps each method to its handler.
 
-// The methods of HotService.
+// The methods of RegisteredService.
 std::vector<HotService::Entry> HotMethods();
 
 // The driver of a generic call whose method is known.

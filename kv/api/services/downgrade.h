@@ -4,9 +4,8 @@
 
 namespace cairn::kv::api {
 
-// etcdserverpb.Maintenance.Downgrade. There is no older version of cairn that could take part in a cluster,
-// so every target is refused, as etcd refuses one that is not its own minor version less one; and there is
-// never a job to cancel.
+// etcdserverpb.Maintenance.Downgrade. Every target is rejected with etcd's error for an invalid version, so
+// there is never a downgrade to cancel.
 Task ServeDowngrade(UnaryCall& call);
 
 }  // namespace cairn::kv::api

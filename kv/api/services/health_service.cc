@@ -9,7 +9,7 @@ namespace {
 using grpc::health::v1::HealthCheckRequest;
 using grpc::health::v1::HealthCheckResponse;
 
-// One status, then silence: it does not change while there is somebody to tell. Stopping ends the stream.
+// Sends one status. It never changes while the stream is open: shutdown ends the stream.
 class HealthWatch final : public StreamDriver {
  public:
   explicit HealthWatch(GenericCall& call) : call_(call) {}
@@ -28,7 +28,7 @@ class HealthWatch final : public StreamDriver {
     call_.Write(EncodeMessage(response));
   }
 
-  // Nothing is read after the one message, so this says that there was none.
+  // Only one message is read, so a half-close means that there was none.
   void OnHalfClosed() override { call_.Finish(RequestMissing()); }
 
  private:

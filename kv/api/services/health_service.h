@@ -5,7 +5,7 @@
 #include "kv/api/rpc/generic_call.h"
 #include "kv/api/rpc/unary_call.h"
 
-// grpc.health.v1: the process serves. It says nothing of the quorum; /readyz does.
+// grpc.health.v1 reports whether this process serves. Unlike /readyz, it ignores the quorum.
 namespace cairn::kv::api {
 
 Task ServeHealthCheck(UnaryCall& call);

@@ -21,8 +21,7 @@ using etcdserverpb::PutRequest;
 using etcdserverpb::RangeRequest;
 using etcdserverpb::TxnRequest;
 
-// What a poller reads itself. More is done on the workers, so that the other calls of the poller, and the
-// streams of the other members, need not wait.
+// Larger reads run on a worker, so that they do not delay the poller's other calls and peer streams.
 constexpr ReadLimits kOnPoller = {.max_bytes = kLargeAnswer, .max_keys = 512, .in_memory = true};
 
 absl::StatusOr<ReadAnswer> ReadFrom(Reader& reader, const RangeRequest& request, const ReadLimits& limits) {
@@ -32,7 +31,7 @@ absl::StatusOr<ReadAnswer> ReadFrom(Reader& reader, const TxnRequest& request, c
   return reader.ReadOnlyTxn(request, limits);
 }
 
-// On a worker. The result's status is an error if there was no space for the response.
+// Runs on a worker. The result's status is an error if there was no space for the response.
 template <class Request>
 absl::StatusOr<KvResult> ReadWhole(Backend& backend, const Request& request, const std::atomic<bool>& gone) {
   AnswerShare share(backend.answers);
@@ -75,7 +74,7 @@ Task ReadRange(UnaryCall& call, const RangeRequest& request) {
   CAIRN_RETURN_IF_ERROR(
       call.Authorize([&request](const auth::Rights& rights) { return rights.Allows(request); }));
   Backend& backend = call.backend();
-  // One key is as fast as it gets, however large its value is.
+  // Reading one key is fast whatever the size of its value.
   const bool one_key = request.range_end().empty();
   ReadLimits limits = kOnPoller;
   if (one_key) limits.max_bytes = backend.options.max_response_bytes;
@@ -99,8 +98,7 @@ Task ReadTxn(UnaryCall& call, const TxnRequest& request) {
   return RespondWithRead(call, request, answer, backend.range_worker);
 }
 
-// A compare-only transaction, which etcd answers from local state, is linearizable here: it has no range that
-// asks for anything less.
+// etcd serves a compare-only transaction from local state. Here it is linearizable, since no range opts out.
 bool IsSerializable(const TxnRequest& request) {
   bool any = false;
   for (const auto* ops : {&request.success(), &request.failure()}) {
@@ -112,8 +110,8 @@ bool IsSerializable(const TxnRequest& request) {
   return any;
 }
 
-// Whether the answer of a write may be as large as that of a read. It must be given once the write has
-// happened, so such a write waits until there is space.
+// A write's response cannot be rejected once it is applied, so a write whose response may be large waits for
+// budget first.
 bool MayReturnMuch(const etcdserverpb::TxnRequest& txn) {  // NOLINT(misc-no-recursion): CheckTxn() bounds it.
   const auto much = [](const etcdserverpb::RequestOp& op) {  // NOLINT(misc-no-recursion)
     return op.has_request_range() || op.request_put().prev_kv() || op.request_delete_range().prev_kv() ||

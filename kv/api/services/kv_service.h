@@ -8,7 +8,7 @@ namespace cairn::kv::api {
 Task ServeRange(UnaryCall& call);
 Task ServePut(UnaryCall& call);
 Task ServeDeleteRange(UnaryCall& call);
-// A transaction that only reads is not replicated: it waits for a linearizable point, like a Range.
+// A read-only transaction is not replicated: like a Range, it waits for a read barrier.
 Task ServeTxn(UnaryCall& call);
 Task ServeCompact(UnaryCall& call);
 

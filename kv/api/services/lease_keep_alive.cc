@@ -13,11 +13,10 @@
 namespace cairn::kv::api {
 namespace {
 
-// One client keeps all its leases alive on one stream: so many requests may be on their way at once, or wait
-// for a client that does not read.
+// Renewals per stream that are in flight or unread. A client renews all its leases on one stream.
 constexpr std::size_t kMaxUnansweredRenewals = 512;
 
-// Without a quorum etcd's members find no leader in this time, and its clients know that sentence.
+// Without a quorum etcd reports "no leader" here, which its clients expect.
 absl::Status ErrorOf(const absl::Status& status) {
   if (raft::RaftErrorOf(status) == raft::RaftError::kTimeout) return errors::NoLeader();
   return ToEtcdError(status);
@@ -28,7 +27,7 @@ struct Renewal {
   Revision revision;
 };
 
-// Answers in the order of the requests, whatever the order in which the renewals come back.
+// Responds in request order, whatever the order in which renewals complete.
 class KeepAliveDriver final : public StreamDriver,
                               private OrderedRequests<Renewal, absl::StatusOr<std::int64_t>> {
  public:
@@ -47,7 +46,7 @@ class KeepAliveDriver final : public StreamDriver,
       return call_.Finish(MalformedRequest("LeaseKeepAliveRequest"));
     }
     Backend& backend = call_.backend();
-    // The header speaks of the time before the renewal, as etcd's.
+    // As in etcd, the header has the revision before the renewal.
     const Renewal renewal{.id = request.id(), .revision = backend.deps.reader.current_revision()};
     const absl::Status permitted =
         backend.access.Check(call_.caller(), Need::kPermission, [&](const auth::Rights& rights) {
@@ -81,7 +80,7 @@ class KeepAliveDriver final : public StreamDriver,
   void Pump() {
     if (writing_ || call_.finished() || call_.gone()) return;
     if (unanswered().empty()) {
-      // A client that has no more to ask waits for the end of the stream.
+      // A client that has half-closed waits for the end of the stream.
       if (call_.half_closed()) call_.Finish(absl::OkStatus());
       return;
     }

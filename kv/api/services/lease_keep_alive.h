@@ -4,6 +4,7 @@
 
 #include "kv/api/rpc/generic_call.h"
 
+// etcdserverpb.Lease/LeaseKeepAlive.
 namespace cairn::kv::api {
 
 std::unique_ptr<StreamDriver> MakeLeaseKeepAlive(GenericCall& call);

@@ -47,7 +47,7 @@ absl::StatusOr<KvResult> ReadTimeToLive(Backend& backend, const Caller& caller,
   if (!lease.ok()) return lease.status();
   etcdserverpb::LeaseTimeToLiveResponse response;
   response.set_id(request.id());
-  response.set_ttl(-1);  // How etcd says that there is no such lease.
+  response.set_ttl(-1);  // etcd's value for a missing lease.
   if (lease->has_value()) {
     CAIRN_RETURN_IF_ERROR(backend.access.Check(caller, Need::kPermission, [&](const auth::Rights& rights) {
       return std::ranges::all_of(
@@ -105,7 +105,7 @@ Task ServeLeaseTimeToLive(UnaryCall& call) {
   co_return call.Respond(call.result());
 }
 
-// Local, as etcd's: it answers without a quorum, too.
+// As in etcd, reads local state and needs no quorum.
 Task ServeLeaseLeases(UnaryCall& call) {
   CAIRN_RETURN_IF_ERROR(call.Parse<etcdserverpb::LeaseLeasesRequest>().status());
   CAIRN_RETURN_IF_ERROR(call.Authorize(&CheckedByTheService));

@@ -3,6 +3,7 @@
 #include "kv/api/rpc/unary_call.h"
 #include "kv/model/revision.h"
 
+// The unary methods of etcdserverpb.Lease.
 namespace cairn::kv::api {
 
 Task ServeLeaseGrant(UnaryCall& call);
@@ -10,7 +11,7 @@ Task ServeLeaseRevoke(UnaryCall& call);
 Task ServeLeaseTimeToLive(UnaryCall& call);
 Task ServeLeaseLeases(UnaryCall& call);
 
-// An id for a lease whose client leaves the choice to us: positive. Thread-safe.
+// A random positive ID, for a grant that names none. Thread-safe.
 LeaseId RandomLeaseId();
 
 }  // namespace cairn::kv::api

@@ -24,7 +24,7 @@ absl::Status RespondEmpty(UnaryCall& call) {
   return call.Respond(response);
 }
 
-// Those of one type, or all; of every member, whichever the request names.
+// Lists the alarms of one type, or all for kNone. The request's member ID is ignored.
 absl::Status ListAlarms(UnaryCall& call, AlarmType wanted) {
   etcdserverpb::AlarmResponse response;
   FillHeader(call.backend(), call.backend().deps.reader.current_revision(), response);
@@ -47,7 +47,7 @@ etcdserverpb::StatusResponse DescribeStatus(const Backend& backend) {
   FillHeader(backend, backend.deps.reader.current_revision(), response);
   response.set_version(backend.options.etcd_version);
   response.set_storageversion(backend.options.etcd_version);
-  // Clients divide by the first and alarm on the second being larger.
+  // Clients divide by dbSize and alert if dbSizeInUse exceeds it.
   const std::uint64_t allocated = std::max<std::uint64_t>({sizes.allocated, sizes.in_use, 1});
   response.set_dbsize(static_cast<std::int64_t>(allocated));
   response.set_dbsizeinuse(static_cast<std::int64_t>(std::max<std::uint64_t>(sizes.in_use, 1)));
@@ -86,7 +86,7 @@ absl::Status Defragment(Backend& backend) {
   const auto began = std::chrono::steady_clock::now();
   absl::Status status = backend.deps.defragment();
   backend.defragmentations.Add(std::chrono::steady_clock::now() - began);
-  // Or a put right after NOSPACE is disarmed would raise it again, by the size of before.
+  // Otherwise the stale size would raise NOSPACE again right after it is disarmed.
   if (backend.deps.quota != nullptr) backend.deps.quota->Step();
   return status;
 }
@@ -94,13 +94,13 @@ absl::Status Defragment(Backend& backend) {
 Task ServeDefragment(UnaryCall& call) {
   Backend& backend = call.backend();
   if (!backend.deps.defragment) return RespondEmpty<etcdserverpb::DefragmentResponse>(call);
-  // Clients wait five seconds. A small store is done by then, and who asks for its size next sees it; a large
-  // one goes on without them.
+  // Clients time out after five seconds. A small store finishes by then, so the next Status shows its new
+  // size; a large one continues in the background.
   constexpr std::uint64_t kSmall = std::uint64_t{128} << 20;
-  // With a quota, what follows is that NOSPACE is disarmed. It would come back, for good, if the room did not
-  // exist by then; so this is answered when it is done, as etcd does.
+  // With a quota, the operator disarms NOSPACE next, and it would return unless the space is free. So the
+  // response then waits for completion, as in etcd.
   if (backend.options.quota_bytes <= 0 && backend.deps.reader.sizes().allocated > kSmall) {
-    // With too much waiting there already another one would change nothing.
+    // If the queue is full, one more job would change nothing.
     backend.history_worker.Run([&backend] { Defragment(backend).IgnoreError(); });
     return RespondEmpty<etcdserverpb::DefragmentResponse>(call);
   }

@@ -8,7 +8,7 @@ namespace cairn::kv::api {
 
 Task ServeAlarm(UnaryCall& call);
 Task ServeStatus(UnaryCall& call);      // Local; never waits.
-Task ServeDefragment(UnaryCall& call);  // Beside everything else; never needed, but to see room at once.
+Task ServeDefragment(UnaryCall& call);  // Online; only frees space sooner.
 Task ServeHash(UnaryCall& call);
 Task ServeHashKv(UnaryCall& call);
 Task ServeMoveLeader(UnaryCall& call);  // On the leader only.

@@ -8,7 +8,7 @@
 
 namespace cairn::kv::api {
 
-// What a member reads of its own state for a diagnosis.
+// Collects this member's state for a diagnosis.
 
 diagnosis::Sample TakeSample(const Backend& backend);
 

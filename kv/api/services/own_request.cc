@@ -10,7 +10,7 @@
 namespace cairn::kv::api {
 namespace {
 
-// The errors of the way and of the state machine, in one place.
+// Merges Raft's error and the command's.
 absl::StatusOr<KvResult> Unwrap(absl::StatusOr<std::unique_ptr<raft::ApplyResult>> answer) {
   if (!answer.ok()) return answer.status();
   auto& result = static_cast<KvResult&>(**answer);

@@ -19,36 +19,33 @@
 #include "kv/model/message_writer.h"
 #include "kv/store/reader.h"
 
-// What the server asks Raft and the store for by itself, on behalf of a client that asked for something else:
-// Lock and Election are recipes of ordinary requests.
+// Requests that the server makes on a client's behalf: Lock and Election are built from ordinary KV requests.
 namespace cairn::kv::api {
 
-// An error of such a request, as the client hears it: etcd's text, but UNKNOWN. That the server stops is not
-// an answer to it: the client is to ask elsewhere.
+// Converts an internal request's error for the client: etcd's text with code Unknown. Shutdown and login
+// errors keep their code, so that the client fails over or logs in.
 absl::Status InnerError(const absl::Status& status);
 
-// The body of an answer that this process has made.
+// Decodes a response body built by this process.
 template <class Message>
 absl::StatusOr<Message> DecodeBody(const EncodedMessage& body);
-// The same of an answer that may be an error.
+// The same for a result that may be an error.
 template <class Message>
 absl::StatusOr<Message> DecodeAnswer(const absl::StatusOr<KvResult>& answer);
 
-// What a poller reads for a recipe. It looks at keys and hardly at records, so it may look at more of them
-// than a client's Range; what is more is done on a worker.
+// Limits of an internal read on a poller; larger reads run on a worker. These reads load few records, so they
+// may scan more keys than a client's Range.
 inline constexpr ReadLimits kSmallRead = {.max_bytes = kLargeAnswer, .max_keys = 2048};
 
-// Twice, if the first time is too much: so it must be able to be called again.
+// Called again on a worker if it exceeds the poller's limits.
 using ReadJob = std::function<absl::StatusOr<ReadAnswer>(Reader& reader, const ReadLimits& limits)>;
 
 // Awaits an internal proposal of a unary call. Yields Raft's or the command's error as an InnerError().
 Task AwaitInner(UnaryCall& call, Awaitable proposal);
 
-// The requests of a driver, one at a time. All methods on the thread of the call's poller, where `next` runs
-// as well, with the answer: Raft's or the store's error, what the state machine refused, or the result (empty
-// after a read barrier). `next` may run before the method returns.
-//
-// Part of the driver, which may not retire while pending(). Afterwards the call may be over, and is ended.
+// Runs a stream driver's internal requests, one at a time, on the poller's thread. `next` gets the error of
+// Raft, the store or the command, or else the result (empty after a read barrier). It may run before the
+// method returns. The driver must not detach while pending(); after `next`, the call may be destroyed.
 class OwnRequest final : private Mail {
  public:
   using Next = absl::AnyInvocable<void(absl::StatusOr<KvResult> answer)>;
@@ -56,15 +53,15 @@ class OwnRequest final : private Mail {
   explicit OwnRequest(GenericCall& call) : call_(call) {}
 
   void Propose(CommandKind kind, const google::protobuf::MessageLite& request, Next next);
-  // As root: a caller who has lost a permission must not leave a key that blocks the others.
+  // For cleanup: a caller that has lost its permission must not leave a key that blocks other waiters.
   void Undo(CommandKind kind, const google::protobuf::MessageLite& request, Next next);
-  // Waits for a linearizable point.
+  // Waits until a local read is linearizable.
   void ReadBarrier(Next next);
-  // From the state as it is here.
+  // Reads local state.
   void Read(ReadJob job, Next next);
 
   [[nodiscard]] bool pending() const { return next_ != nullptr; }
-  // Nobody wants what is being read. The answer comes all the same, and may be an error.
+  // Cancels the read. `next` still runs, possibly with an error.
   void Abandon() { abandoned_ = true; }
 
  private:
@@ -75,7 +72,7 @@ class OwnRequest final : private Mail {
 
   GenericCall& call_;
   Next next_;                        // Null unless pending.
-  absl::StatusOr<KvResult> answer_;  // While pending, of whoever calls Answered().
+  absl::StatusOr<KvResult> answer_;  // While pending, owned by the thread that calls Complete().
   std::atomic<bool> abandoned_{false};
 };
 

@@ -31,10 +31,9 @@ using etcdserverpb::RangeRequest;
 
 constexpr std::size_t kChunkBytes = 1 << 20;
 
-// What one job on the worker looks at: some tens of milliseconds, after which others have their turn.
+// Bounds a worker job to tens of milliseconds, so that streams take turns.
 constexpr std::uint64_t kKeysOfAJob = 16 << 10;
 
-// How long a stream that finds no room waits before it looks again.
 constexpr std::chrono::milliseconds kNoRoomPause{10};
 
 // RangeStreamResponse{range_response = `message`}.
@@ -47,8 +46,8 @@ EncodedMessage Wrap(EncodedMessage message) {
   return message;
 }
 
-// Reads a chunk when the one before it has left: what is held for a client is one chunk, and the cursor,
-// which is the store's. A job on the worker ends with its chunk, so that no client's pace is anybody else's.
+// Reads each chunk after the previous one is sent, so a client holds one chunk and a cursor. A worker job
+// ends with its chunk, so a slow client delays no other.
 class RangeStream final : public StreamDriver, private Mail {
  public:
   explicit RangeStream(GenericCall& call) : call_(call) {}
@@ -90,7 +89,7 @@ class RangeStream final : public StreamDriver, private Mail {
     ChunkHasLeft();
     Abandon();
   }
-  // It does not, but what it holds need not wait for the client to take the end.
+  // Releases the cursor without waiting for the client to read the final status.
   [[nodiscard]] bool EndsItself(const absl::Status& /*reason*/) override {
     Abandon();
     return false;
@@ -109,7 +108,7 @@ class RangeStream final : public StreamDriver, private Mail {
 
   void Resume() {
     waiting_ = false;
-    if (call_.finished() || call_.gone()) {  // Meanwhile.
+    if (call_.finished() || call_.gone()) {
       if (std::exchange(piece_, std::nullopt)) ChunkHasLeft();
       return Abandon();
     }
@@ -137,8 +136,7 @@ class RangeStream final : public StreamDriver, private Mail {
                static_cast<raft::CompletionTag*>(&alarm_tag_));
   }
 
-  // On the worker's thread. There is one: nobody else reads a chunk between the look at the sum and its
-  // growth.
+  // Runs on the worker's only thread, so no other chunk is read between the budget check and the reservation.
   absl::StatusOr<RangePiece> ReadPiece() {
     Backend& backend = call_.backend();
     if (backend.stopping.load()) return errors::Stopped();
@@ -156,8 +154,7 @@ class RangeStream final : public StreamDriver, private Mail {
     CAIRN_ASSIGN_OR_RETURN(RangePiece piece, cursor_->Next({.bytes = kChunkBytes, .keys = kKeysOfAJob}));
     // A chunk that finds no space on disk after all stays in memory, and the next one waits.
     if (SizeOf(piece.body) >= kLargeAnswer && memory.full()) memory.files().Spill(piece.body).IgnoreError();
-    // What is collected between two jobs counts as the chunk that it will be, so that the chunk can be made
-    // whatever others hold by then.
+    // Data collected between jobs reserves a full chunk, so that the chunk can always be completed.
     share_.Set(piece.collected > 0 ? std::max(piece.collected, kChunkBytes) : MemoryBytesOf(piece.body));
     return piece;
   }
@@ -169,24 +166,23 @@ class RangeStream final : public StreamDriver, private Mail {
     }
     if (no_room_) return WaitForRoom();
     if (piece->body.empty() && !piece->last) return ReadOnWorker();
-    // Only while it is the client's turn: nobody is given up for the time that we take.
+    // Only the client's time counts towards the deadline, not the server's.
     call_.poller().ChunkMoves(call_.context());
     if (!piece->last) return call_.Write(EncodePieces(Wrap(std::move(piece->body))));
     const Revision revision = cursor_->revision();
-    cursor_.reset();  // Not when the client has taken the end.
+    cursor_.reset();  // Without waiting for the client to read.
     EncodedMessage last = std::move(piece->body);
     last.insert(last.begin(), Bytes::Own(EncodeHeader(call_.backend().Header(revision))));
     call_.WriteAndFinish(EncodePieces(Wrap(std::move(last))));
   }
 
-  // Or never will.
+  // Called when the chunk has been sent or never will be.
   void ChunkHasLeft() {
     call_.poller().LargeAnswerOver(call_.context());
-    if (waiting_) return;  // Then it has left before, and the next one is the worker's to count.
+    if (waiting_) return;  // Already released; the worker now accounts for the next chunk.
     share_.Set(0);
   }
 
-  // Nobody wants the rest.
   void Abandon() {
     abandoned_ = true;
     if (!waiting_) cursor_.reset();  // Else the worker may be using it.
@@ -196,14 +192,14 @@ class RangeStream final : public StreamDriver, private Mail {
   google::protobuf::Arena arena_;
   RangeRequest* request_ = NewArenaMessage<RangeRequest>(&arena_);
   std::size_t request_bytes_ = 0;  // In request_bytes_in_flight.
-  // For Raft, for the worker or for room. The worker has what stands below it meanwhile.
+  // Waiting for Raft, the worker or budget. The worker may use the following fields meanwhile.
   bool waiting_ = false;
   std::atomic<bool> abandoned_{false};  // Also at the client's deadline: gRPC cancels then.
   absl::Status wait_status_;
   std::unique_ptr<RangeCursor> cursor_;
   std::optional<absl::StatusOr<RangePiece>> piece_;
   bool no_room_ = false;                        // Why `piece_` is empty.
-  AnswerShare share_{call_.backend().answers};  // Of the chunk, until it has left.
+  AnswerShare share_{call_.backend().answers};  // Accounts for the chunk until it is sent.
   grpc::Alarm alarm_;
   MemberTag<RangeStream, &RangeStream::OnAlarm> alarm_tag_{this};
 };

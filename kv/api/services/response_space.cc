@@ -12,10 +12,10 @@
 namespace cairn::kv::api {
 namespace {
 
-// Polled: the disk gains free space without telling anybody.
+// There is no notification for freed disk space.
 constexpr std::chrono::milliseconds kSpacePollInterval{20};
 
-// Unread responses are cancelled within large_answer_deadline while somebody waits here.
+// While a call waits here, unread responses are cancelled within large_response_deadline.
 absl::Status AwaitSpace(Backend& backend, const std::atomic<bool>& gone, absl::FunctionRef<bool()> ready,
                         const absl::Status& on_timeout) {
   const auto deadline = std::chrono::steady_clock::now() + backend.options.large_answer_deadline +

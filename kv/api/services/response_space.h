@@ -9,16 +9,16 @@
 #include "kv/api/backend/backend.h"
 #include "kv/apply/kv_result.h"
 
-// Waiting for space when neither the memory nor the disk can take a response. These block, and are for
-// Backend::space_worker. They end early when `gone` is set or the member stops.
+// Waits for space when neither memory nor disk can hold a response. These functions block, so they run on
+// workers. They return early when `cancelled` is set or the member stops.
 namespace cairn::kv::api {
 
-// Calls `read` until its result has an OK status, and waits in between for other responses to leave. That
-// status is the error if there are none, or if they stay.
+// Retries `read`, as other responses free space, until its result has an OK status. Returns that status if
+// there are no other responses or they do not drain.
 absl::StatusOr<KvResult> ReadWhenThereIsSpace(Backend& backend, const std::atomic<bool>& gone,
                                               absl::FunctionRef<absl::StatusOr<KvResult>()> read);
 
-// Until a large response can be begun; "too many requests" if that takes too long.
+// Waits until a large response can be started; "too many requests" on timeout.
 absl::Status AwaitResponseSpace(Backend& backend, const std::atomic<bool>& gone);
 
 }  // namespace cairn::kv::api

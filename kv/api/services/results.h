@@ -7,14 +7,14 @@
 #include "kv/apply/kv_result.h"
 #include "kv/store/reader.h"
 
-// What is read, on a poller or on a worker, on its way to an answer.
+// Converts the results of reads, on a poller or a worker, into responses.
 namespace cairn::kv::api {
 
 KvResult ResultOf(ReadAnswer answer);
-// Of a response without its header.
+// `headless` is a response without its header.
 KvResult ResultOf(const google::protobuf::MessageLite& headless, Revision revision);
 
-// Of a read with bounds, in keys or in bytes: it is to be done elsewhere.
+// Whether a read exceeded its limits and must be repeated on a worker.
 bool IsTooMuch(const absl::Status& status);
 
 // Runs `job` on `worker` and responds with its result.

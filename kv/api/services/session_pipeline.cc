@@ -36,14 +36,14 @@ using cairn::v1::PipelineRequest;
 using etcdserverpb::RequestOp;
 using etcdserverpb::ResponseOp;
 
-// Of one stream; while there is more, the next message is not read, and gRPC lets the client wait.
+// Per stream. Beyond these limits reading pauses, and flow control blocks the client.
 constexpr std::size_t kMaxUnansweredCommands = 4096;
 constexpr std::size_t kMaxUnansweredBytes = std::size_t{4} << 20;
-// All of a message is proposed in one go, while the poller hears nobody else.
+// A message is proposed as a whole, while the poller serves nothing else.
 constexpr std::size_t kMaxCommandsInMessage = 4096;
-// About what a command takes beside its own bytes, on its way and as a result: an empty one is not for free.
+// Approximate memory of a command and its result, apart from the payload.
 constexpr std::size_t kBytesBesideCommand = 512;
-// A response ends with the answer that reaches this.
+// A response message ends with the result that reaches this size.
 constexpr std::size_t kResponseBytes = std::size_t{256} << 10;
 
 // Numbers of the fields of PipelineResponse and PipelineAnswer.
@@ -55,21 +55,21 @@ constexpr std::uint32_t kResponse = 4;
 
 using Result = absl::StatusOr<std::unique_ptr<raft::ApplyResult>>;
 
-// A command without an answer.
+// A command in flight.
 struct Proposed {
   std::size_t bytes;
-  std::uint32_t field;  // Of ResponseOp.
+  std::uint32_t field;  // Field number in ResponseOp.
   std::size_t result_bytes = 0;
   std::optional<trace::Time> began = std::nullopt;  // The last command of a message is timed for all.
 };
 
 struct Encoded {
   CommandKind kind;
-  std::uint32_t field;  // Of ResponseOp.
+  std::uint32_t field;  // Field number in ResponseOp.
   std::string request;
 };
 
-// Before parsing, which would make an object of each.
+// Runs before parsing, which allocates an object per command.
 absl::Status CheckNumberOfCommands(std::string_view request) {
   wire::Reader fields(request);
   std::size_t commands = 0;
@@ -104,7 +104,7 @@ absl::StatusOr<Encoded> Encode(const RequestOp& op, const Backend& backend) {
   return absl::InvalidArgumentError("cairn: a pipeline takes puts, deletions and transactions");
 }
 
-// OK if the result is what became of the command, now and whenever it is sent again.
+// OK if the result is final, so that a retry would get the same one.
 absl::Status WhyInDoubt(const Result& result) {
   if (!result.ok()) return ToEtcdError(result.status());
   const absl::Status& status = static_cast<const KvResult&>(**result).status;
@@ -125,9 +125,8 @@ MessageWriter AnswerOf(const KvResult& result, std::uint32_t field) {
   return answer;
 }
 
-// Proposes what comes at once, and answers in the order of the sequence numbers, whatever the order in which
-// the results come back. What has no result that is known for certain ends the stream: the client sends it
-// again, with what followed, and the session knows what has taken effect.
+// Proposes commands as they arrive and responds in sequence order. An unknown outcome ends the stream: the
+// client resends from that command, and the session deduplicates.
 class PipelineDriver final : public StreamDriver, private OrderedRequests<Proposed, Result> {
  public:
   explicit PipelineDriver(GenericCall& call)
@@ -195,8 +194,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     return absl::OkStatus();
   }
 
-  // A client that does not read would have thousands of results kept, however many streams it has. One for
-  // which there is no room is as good as lost on its way.
+  // Bounds the results kept for clients that do not read. A result over budget is treated as lost.
   void OnArrival(Unanswered& one) override {
     if (one.request.began) Trace(one.request, *one.result);
     if (!one.result->ok()) return;
@@ -244,7 +242,7 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     while (!unanswered().empty() && front().result && answers.bytes() < kResponseBytes) {
       absl::Status in_doubt = WhyInDoubt(*front().result);
       if (!in_doubt.ok()) {
-        if (answers.bytes() > 0) break;  // What is certain is sent first.
+        if (answers.bytes() > 0) break;  // Known outcomes are sent first.
         return call_.Finish(in_doubt);
       }
       auto& result = static_cast<KvResult&>(***front().result);
@@ -255,16 +253,16 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     }
     if (answers.bytes() > 0) {
       writing_ = true;
-      // However small: what waits behind it is memory that others cannot have.
+      // Tracked however small, because the results behind it hold memory.
       call_.poller().ChunkMoves(call_.context());
       return call_.Write(EncodeResponse(call_.backend().Header(revision), std::move(answers).Finish()));
     }
     if (!unanswered().empty()) return;
-    // A client that has no more to ask waits for the end of the stream.
+    // A client that has half-closed waits for the end of the stream.
     if (!end_.ok() || call_.half_closed()) call_.Finish(end_);
   }
 
-  void Forget() {  // The front.
+  void Forget() {
     const std::size_t bytes = front().request.bytes;
     bytes_ -= bytes;
     call_.backend().request_bytes_in_flight.fetch_sub(bytes, std::memory_order_relaxed);
@@ -280,11 +278,11 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
 
   GenericCall& call_;
   SessionId session_;
-  std::uint64_t next_ = 0;  // The sequence number to come, while something is unanswered.
-  std::size_t bytes_ = 0;   // Of what is unanswered; in request_bytes_in_flight.
-  AnswerShare results_;     // Of those that have come and are not written yet.
+  std::uint64_t next_ = 0;  // The expected sequence number, while commands are pending.
+  std::size_t bytes_ = 0;   // Size of pending commands; in request_bytes_in_flight.
+  AnswerShare results_;     // Accounts for results not yet written.
   bool writing_ = false;
-  absl::Status end_;  // Not OK: no more is taken, and the stream ends with this behind the last answer.
+  absl::Status end_;  // If not OK, reading stops and the stream ends with this after the last response.
 };
 
 }  // namespace

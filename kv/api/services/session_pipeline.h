@@ -6,7 +6,7 @@
 
 namespace cairn::kv::api {
 
-// cairn.v1.Session/Pipeline: commands in, many in a message, and their answers in the same order.
+// cairn.v1.Session/Pipeline: batches of commands, with responses in the same order.
 std::unique_ptr<StreamDriver> MakeSessionPipeline(GenericCall& call);
 
 }  // namespace cairn::kv::api

@@ -4,7 +4,7 @@
 
 namespace cairn::kv::api {
 
-// cairn.v1.Session. Each a step of a unary call.
+// The unary methods of cairn.v1.Session.
 Task ServeSessionOpen(UnaryCall& call);
 Task ServeSessionKeepAlive(UnaryCall& call);
 Task ServeSessionClose(UnaryCall& call);

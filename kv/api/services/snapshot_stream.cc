@@ -25,14 +25,14 @@
 namespace cairn::kv::api {
 namespace {
 
-// Of one message, as in etcd.
+// Bytes per message, as in etcd.
 constexpr std::size_t kBlobBytes = 32 << 10;
 
-// How often a stream that waits for another backup to end looks again.
+// Poll interval while waiting for another backup to end.
 constexpr int kBackupPollMillis = 50;
 
-// The worker reads one piece ahead of what is being sent, so a client holds two of them however slowly it
-// reads, and with them the copy of the store until it is given up.
+// The worker reads one piece ahead, so a client holds at most two pieces. It also pins the checkpoint until
+// the stream ends or times out.
 class SnapshotStream final : public StreamDriver, private Mail {
  public:
   explicit SnapshotStream(GenericCall& call) : call_(call) {}
@@ -40,7 +40,7 @@ class SnapshotStream final : public StreamDriver, private Mail {
   ~SnapshotStream() override {
     call_.poller().LargeAnswerOver(call_.context());
     if (!counted_) return;
-    // Closing a source removes a tree of files; until that is done it counts.
+    // Closing a source deletes a directory tree; the backup counts until that is done.
     OnWorker([&backend = call_.backend(), source = std::move(source_)]() mutable {
       source.reset();
       backend.backups.fetch_sub(1);
@@ -71,7 +71,7 @@ class SnapshotStream final : public StreamDriver, private Mail {
   [[nodiscard]] bool Retire() override { return !reading_ && !queued_; }
 
  private:
-  // What the worker made of one job. All of it is the worker's until the mail has come.
+  // The output of one job, owned by the worker until OnCompletion().
   struct Piece {
     std::string bytes;
     bool last = false;  // The digest.
@@ -132,14 +132,13 @@ class SnapshotStream final : public StreamDriver, private Mail {
     return Piece{.bytes = source_->Digest(), .last = true};
   }
 
-  // One message of the present piece; when it is used up, the next piece takes its place, and the one after
-  // that is asked for.
+  // Sends one message of the current piece. At its end, switches to the next piece and reads ahead.
   void SendNext() {
     idle_ = false;
     if (sent_ == present_.bytes.size()) {
       if (reading_ || !next_) {
-        idle_ = true;                                     // OnMail() goes on.
-        call_.poller().LargeAnswerOver(call_.context());  // It is not the client that lets us wait.
+        idle_ = true;                                     // OnCompletion() continues.
+        call_.poller().LargeAnswerOver(call_.context());  // This wait is not the client's fault.
         return;
       }
       absl::StatusOr<Piece> next = *std::exchange(next_, std::nullopt);
@@ -164,13 +163,13 @@ class SnapshotStream final : public StreamDriver, private Mail {
   grpc::Alarm alarm_;
   MemberTag<SnapshotStream, &SnapshotStream::OnAlarm> alarm_tag_{this};
   bool counted_ = false;                // In Backend::backups.
-  std::atomic<bool> abandoned_{false};  // Nobody wants the rest.
+  std::atomic<bool> abandoned_{false};  // The call was cancelled or aborted.
   Piece present_;                       // Being sent.
-  std::size_t sent_ = 0;                // Of its bytes.
-  bool idle_ = true;                    // Nothing is being sent, for want of the next piece.
+  std::size_t sent_ = 0;                // Bytes sent of `current_`.
+  bool idle_ = true;                    // Waiting for the next piece.
   std::uint64_t remaining_ = 0;         // Not yet sent. The worker sets it, before the first piece.
 
-  bool reading_ = false;  // The worker has what follows.
+  bool reading_ = false;  // While true, the worker owns the following fields.
   std::unique_ptr<BackupSource> source_;
   std::chrono::steady_clock::time_point began_;
   std::optional<absl::StatusOr<Piece>> next_;

@@ -7,19 +7,19 @@
 
 namespace cairn::kv::api {
 
-// Whether there is no room for a request of this cost (kv/apply/space_cost.h). Then the call is refused, or
-// will be when the alarm that this raises is on. A request that is too large to be proposed is refused as
-// that, and raises no alarm; neither does a write that the applier will deny.
+// Fails with "no space" if a request of this cost (kv/apply/space_cost.h) does not fit, after raising NOSPACE
+// if it exceeds the quota. A request too large to propose fails as such and raises no alarm; neither does a
+// write that the applier will deny.
 Task CheckSpace(UnaryCall& call, std::uint64_t cost);
 Task CheckSpace(UnaryCall& call, const etcdserverpb::PutRequest& put);
 Task CheckSpace(UnaryCall& call, const etcdserverpb::TxnRequest& txn);
 
-// For a request in a session, which may have been made before: only applying it tells. If there is no room
-// for it, the alarm is proposed before it, and refuses it unless it is an old one.
+// For a request in a session, which only the applier can recognize as a retry. If it does not fit, proposes
+// the alarm ahead of it; the applier then rejects it unless it is a retry.
 void RaiseIfFull(const Backend& backend, const Caller& caller, const etcdserverpb::RequestOp& op);
 
-// The quota as clients are told. Without one it is what the store could grow to on this disk: whoever warns
-// of a quota that is nearly used up then warns of a disk that is nearly full.
+// The quota reported to clients. Without one, the size that the store could reach on this disk, so that quota
+// alerts warn of a full disk.
 std::int64_t QuotaToShow(const Backend& backend);
 
 }  // namespace cairn::kv::api

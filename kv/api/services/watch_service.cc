@@ -19,8 +19,7 @@
 namespace cairn::kv::api {
 namespace {
 
-// A client that sends requests and takes no answers is not read from beyond this many, so that the answers it
-// is owed stay bounded.
+// Reading pauses beyond this many, which bounds the responses owed to a client that does not read.
 constexpr std::size_t kMaxUnansweredRequests = 1024;
 
 class WatchDriver final : public StreamDriver, private Mail {
@@ -57,7 +56,7 @@ class WatchDriver final : public StreamDriver, private Mail {
     ReadOn();
   }
 
-  // OnHalfClosed(): nothing. A client that has no more to ask still wants its events.
+  // OnHalfClosed() does nothing: a half-closed client still receives events.
 
   void OnGone() override {
     NothingIsOnItsWay();
@@ -115,8 +114,8 @@ class WatchDriver final : public StreamDriver, private Mail {
     call_.EndIfOver();  // May destroy this.
   }
 
-  // Sends the next response if there is one; otherwise the hub will wake us. We know one response ahead: an
-  // event of a hundred watches is a hundred messages, and all but the last may share a packet.
+  // Sends the next response, if any; otherwise the hub wakes the driver later. Looks one response ahead, so
+  // that the messages of an event with many watchers share packets.
   void Pump() {
     if (stream_ == nullptr || call_.finished()) return;
     if (!next_) next_ = Take();
@@ -128,8 +127,8 @@ class WatchDriver final : public StreamDriver, private Mail {
     const grpc::ByteBuffer message = *std::exchange(next_, std::nullopt);
     next_ = Take();
     writing_ = true;
-    // Who takes nothing must not keep the budget of large responses (WatchOptions) from the others for ever.
-    // A smaller one costs no more than the watch itself.
+    // A client that does not read must not hold the budget for large responses (WatchOptions) indefinitely. A
+    // small response costs no more than its watch.
     if (IsLarge(message) || (next_ && IsLarge(*next_))) call_.poller().LargeAnswerMoves(call_.context());
     call_.Write(message, next_ ? GenericCall::Leaves::kWithTheNext : GenericCall::Leaves::kNow);
   }
@@ -145,7 +144,7 @@ class WatchDriver final : public StreamDriver, private Mail {
 
   void NothingIsOnItsWay() { call_.poller().LargeAnswerOver(call_.context()); }
 
-  // That Take() has nothing does not say that nothing is owed: it may be searching between two pieces.
+  // Responses may be pending even if Take() returns none: it may be scanning between two fragments.
   void ReadOn() {
     if (stream_ == nullptr || call_.reading() || call_.half_closed()) return;
     if (stream_->answers_waiting() < kMaxUnansweredRequests) call_.Read();

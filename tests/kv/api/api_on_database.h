@@ -72,7 +72,7 @@ class ApiOnDatabase : public testing::Test {
   }
 
   ~ApiOnDatabase() override {
-    group_->Release();  // What a test holds back must be answered before the server can go.
+    group_->Release();  // Held requests must complete before the server is destroyed.
     server_.reset();
     group_.reset();  // No more Apply().
     database_->SetFeed(nullptr);
@@ -194,7 +194,7 @@ class ApiOnDatabase : public testing::Test {
 
   std::int64_t CurrentRevision() { return database_->reader().current_revision().value(); }
 
-  // That so many calls wait for a lock or to lead: each watches its own key and the one before it.
+  // Waits for `count` lock or election waiters; each watches its own key and its predecessor.
   testing::AssertionResult AwaitWaiters(std::size_t count) {
     if (Eventually([&] { return hub_->counts().watchers == 2 * count; })) return testing::AssertionSuccess();
     return testing::AssertionFailure() << hub_->counts().watchers << " watches";
@@ -207,10 +207,10 @@ class ApiOnDatabase : public testing::Test {
 
   std::uint64_t index_ = 0;
   std::atomic<std::uint64_t> time_ms_{0};  // The cluster time of the next entries.
-  std::atomic<int> answers_to_lose_{0};    // Of so many commands nobody hears what became of them.
+  std::atomic<int> answers_to_lose_{0};    // The results of this many commands are dropped.
   std::function<void()> after_loss_;       // On the group's thread; set before.
   Fitness fitness_;
-  std::shared_ptr<const Members> others_;  // Of a cluster that is larger than this one. Null: it is alone.
+  std::shared_ptr<const Members> others_;  // A larger cluster's members. Null: a single member.
   MemoryHome home_;
   std::unique_ptr<KvDatabase> database_;
   std::unique_ptr<Hub> hub_;

@@ -44,7 +44,7 @@ class ApiTest : public testing::Test {
   }
 
   ~ApiTest() override {
-    group_.Release();  // What a test holds back must be answered before the server can go.
+    group_.Release();  // Held requests must complete before the server is destroyed.
     server_.reset();
   }
 
@@ -89,7 +89,7 @@ class ApiTest : public testing::Test {
                                      arguments);
   }
 
-  // As a node stops it, with nothing in between.
+  // Drains and shuts down, without stopping the group in between.
   void Stop(std::chrono::steady_clock::duration patience = std::chrono::seconds(10)) {
     server_->Drain(std::chrono::steady_clock::now() + patience);
     server_->Shutdown();

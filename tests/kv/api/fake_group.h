@@ -15,19 +15,19 @@
 
 namespace cairn::kv::api {
 
-// A cluster of one that agrees at once: proposals are applied, in order and on a thread of its own as in a
-// real node, by a function of the test. Proposals and reads can be held back, refused, or failed.
+// A single-member group that commits at once. A test's function applies proposals in order on a separate
+// thread. Proposals and reads can be held or failed.
 class FakeGroup final : public raft::Group {
  public:
   using Apply = std::function<absl::StatusOr<std::unique_ptr<raft::ApplyResult>>(const Payload& command)>;
 
   explicit FakeGroup(Apply apply);
-  ~FakeGroup() override;  // Answers what is left as a stopping group does.
+  ~FakeGroup() override;  // Fails pending requests as a stopping group does.
 
-  // Nothing is answered until Release().
+  // No request completes until Release().
   void Hold();
   void Release();
-  // From now on every proposal and every read barrier is answered with this; OK: as usual again.
+  // Fails all later proposals and read barriers; OK restores normal operation.
   void FailWith(const absl::Status& status);
   // Waits until this many requests are being held.
   void AwaitHeld(std::size_t count);
@@ -36,7 +36,7 @@ class FakeGroup final : public raft::Group {
 
   void SetStatus(const raft::GroupStatus& status);
   void SetLeader(std::optional<raft::NodeId> leader);
-  // What TransferLeadership() answers; the targets it was asked for.
+  // The result of TransferLeadership(), and the targets that it was called with.
   void SetTransferResult(const absl::Status& status);
   [[nodiscard]] std::vector<std::optional<raft::NodeId>> transfers() const;
 
@@ -46,7 +46,7 @@ class FakeGroup final : public raft::Group {
   [[nodiscard]] bool has_leader() const override { return status().leader.has_value(); }
   void TransferLeadership(std::optional<raft::NodeId> to,
                           absl::AnyInvocable<void(absl::Status)> done) override;
-  // Answered by what SetChange() was given; FailedPrecondition before.
+  // Calls the function from SetChange(); FailedPrecondition without one.
   void ChangeMembership(raft::MembershipChange change, raft::ProposeDone done) override;
   using Change = std::function<absl::Status(const raft::MembershipChange& change)>;
   void SetChange(Change change) { change_ = std::move(change); }

@@ -14,7 +14,7 @@
 
 namespace cairn::kv::api {
 
-// A hub whose streams send what the test tells them to. Every create request is answered; ids count up.
+// A hub whose streams send scripted responses. Every create request succeeds, with increasing IDs.
 class FakeHub final : public Hub {
  public:
   std::unique_ptr<WatchStream> OpenStream(absl::AnyInvocable<void()> wake) override;
@@ -27,8 +27,7 @@ class FakeHub final : public Hub {
 
   // Sends a response on every open stream, from the caller's thread.
   void Emit(const etcdserverpb::WatchResponse& response);
-  // The streams that are open now have nothing to send until ReleaseResponses(), as one that searches between
-  // two pieces.
+  // Open streams send nothing until ReleaseResponses(), as if scanning between two fragments.
   void HoldResponses();
   void ReleaseResponses();
   void AwaitStreams(std::size_t count);
@@ -40,13 +39,13 @@ class FakeHub final : public Hub {
 
  private:
   class Stream;
-  // What Emit() and a stream share; outlives either.
+  // Shared by Emit() and a stream.
   struct Queue {
     absl::Mutex mu;
-    std::deque<std::string> answers ABSL_GUARDED_BY(mu);  // To requests; they go first.
+    std::deque<std::string> answers ABSL_GUARDED_BY(mu);  // Responses to requests; sent first.
     std::deque<std::string> responses ABSL_GUARDED_BY(mu);
     bool held ABSL_GUARDED_BY(mu) = false;
-    bool waiting ABSL_GUARDED_BY(mu) = false;  // Take() returned nothing and nobody has woken it since.
+    bool waiting ABSL_GUARDED_BY(mu) = false;  // Take() returned nothing, with no wake-up since.
     absl::AnyInvocable<void()> wake;
     void Send(std::string response);
     void Release();

@@ -15,28 +15,27 @@
 
 namespace cairn::kv::api {
 
-// The newest value of each key in a map: enough to see what the API does with requests and answers. What the
-// answers mean is tested where the store is. Thread-safe.
+// A map of each key's latest value: enough to test the API, not the store's semantics. Thread-safe.
 class FakeStore final : public Reader {
  public:
   // Applies one command as a state machine would.
   absl::StatusOr<std::unique_ptr<raft::ApplyResult>> Apply(const Payload& command);
 
-  // The next commands are answered with this instead.
+  // Later commands fail with this.
   void SetApplyError(const absl::Status& status);
-  // The next Range, streamed or not, answers with one value of this size, as a reference to it.
+  // The next Range, streamed or not, returns one value of this size by reference.
   void SetBigValue(std::size_t bytes) { big_value_ = bytes; }
 
   // Streamed ranges end with this once they have given so many pieces.
   void FailStreamsAfter(int pieces, const absl::Status& status);
-  // Until there are so many streamed ranges that the server has not let go.
+  // Waits until `count` cursors are open.
   void AwaitCursors(int count);
 
   // Whether ranges have to wait for the disk from now on.
   void SetCold(bool cold) { cold_ = cold; }
 
-  // A range, streamed or not, or a transaction that reads, looks at this many keys from now on; one that may
-  // does not end before ReleaseReads(), and holds the big value meanwhile if what it collects is counted.
+  // Later reads scan this many keys. Those whose limits allow it block until ReleaseReads(), and meanwhile
+  // reserve the big value if their memory is counted.
   void HoldReads(std::uint64_t keys);
   void AwaitHeldReads(int count);
   void ReleaseReads();
@@ -62,18 +61,18 @@ class FakeStore final : public Reader {
     return {.allocated = allocated, .in_use = 1024, .keys = 3, .leases = 2};
   }
 
-  std::atomic<std::uint64_t> allocated{4096};  // As sizes() says.
+  std::atomic<std::uint64_t> allocated{4096};  // Reported by sizes().
   std::atomic<int> ranges{0};
   std::atomic<int> read_only_txns{0};
   std::atomic<int> pieces{0};             // Given by streamed ranges.
-  std::atomic<std::size_t> collected{0};  // By a streamed range that has looked, and gives nothing yet.
+  std::atomic<std::size_t> collected{0};  // Bytes that a streamed range has collected but not returned.
   std::atomic<int> abandoned_reads{0};    // Held, and abandoned by the time they were released.
 
  private:
   std::atomic<bool> cold_{false};
   class Cursor;
 
-  // OK when there is nothing to hold, or no more.
+  // Blocks while reads are held.
   absl::Status Hold(const ReadLimits& limits);
 
   mutable absl::Mutex mu_;

@@ -14,10 +14,10 @@
 
 namespace cairn::kv::api {
 
-// Bounds on what clients may ask for (limits_test.cc) and on reads and their answers (read_limits_test.cc).
+// Fixture for the limits on requests (limits_test.cc) and on reads and responses (read_limits_test.cc).
 class Limits : public ApiTest {
  protected:
-  // Waits until /metrics has a line that begins with `line`; fails after many looks.
+  // Polls /metrics until a line starts with `line`; fails on timeout.
   void AwaitMetric(const std::string& line) {
     std::string metrics;
     for (int i = 0; i < 2000 && metrics.find("\n" + line) == std::string::npos; ++i) {
@@ -61,7 +61,7 @@ class Limits : public ApiTest {
     return streamed;
   }
 
-  // Each kind of read that looks at what FakeStore::HoldReads() says, answered without Raft.
+  // A read that FakeStore::HoldReads() affects and that needs no Raft.
   using Read = std::function<grpc::Status(grpc::ClientContext& context)>;
   std::vector<Read> ReadsOfManyKeys() {
     etcdserverpb::RangeRequest all;
@@ -91,7 +91,7 @@ class Limits : public ApiTest {
     };
     return {range(all), range(first), txn, stream};
   }
-  // The first leader that an observer hears of.
+  // Reads the first response of Observe.
   Read Observation() {
     return [this](grpc::ClientContext& context) {
       const auto election = v3electionpb::Election::NewStub(channel_);
@@ -104,7 +104,7 @@ class Limits : public ApiTest {
       return grpc::Status::OK;
     };
   }
-  // A client that asks, and is answered in the end.
+  // Runs a read that must eventually succeed.
   static std::thread Reader(const Read& read) {
     return std::thread([read] {
       grpc::ClientContext context;
@@ -113,13 +113,13 @@ class Limits : public ApiTest {
       EXPECT_TRUE(status.ok()) << status.error_message();
     });
   }
-  // Until the server has no more of them.
+  // Waits until the server has no reads in flight.
   void AwaitNoReads() {
     AwaitMetric("cairn_requests_in_flight 0");
     AwaitMetric("cairn_streams 0");
   }
 
-  // As a Go client that has asked for a leader, or with another deadline.
+  // Puts with the caller's metadata and deadline.
   grpc::Status PutWith(grpc::ClientContext& context) {
     etcdserverpb::PutRequest request;
     request.set_key("k");

@@ -20,7 +20,7 @@ class RawClient {
   void Send(std::string_view bytes);
   // Reads until `wanted` appears, the peer closes, or the time is over; returns everything read so far.
   std::string ReadUntil(std::string_view wanted);
-  void Forget() { seen_.clear(); }  // What was read so far.
+  void Forget() { seen_.clear(); }
   // Reads so many bytes, and forgets them. False if the peer closed before, or the time is over.
   bool Take(std::size_t bytes);
   // Whether the peer closed the connection in time.
@@ -35,8 +35,8 @@ class RawClient {
   bool closed_ = false;
 };
 
-// The bytes of a new HTTP/2 connection with one gRPC call on it: a client that sends these and then nothing
-// more opens no flow-control window, so it takes 65,535 bytes of the answer and no more.
+// The bytes of a new HTTP/2 connection with one gRPC call. A client that sends nothing more never extends its
+// flow-control window, so it receives at most 65,535 bytes.
 std::string Http2Call(const std::string& path, const std::string& message);
 // The beginning of a connection, and the headers of a call on stream `stream` (odd, below 128) whose message
 // may follow. With `wide`, the client takes as much as the server will send.
@@ -44,16 +44,16 @@ std::string Http2Preface(bool wide = false);
 std::string Http2SettingsAck();  // Confirms the server's settings.
 std::string Http2Headers(int stream, const std::string& path,
                          const std::vector<std::pair<std::string, std::string>>& metadata = {});
-std::string Http2Message(int stream, const std::string& message);  // And the end of the request.
+std::string Http2Message(int stream, const std::string& message);  // Also half-closes.
 std::string Http2End(int stream);                                  // Without a message.
-std::string Http2Ping(const std::string& bytes);                   // Eight, which the answer repeats.
+std::string Http2Ping(const std::string& bytes);                   // Eight bytes, echoed by the ack.
 
-// One HTTP/1.1 GET (or another method) with Connection: close: the whole answer.
+// Sends one HTTP/1.1 request with Connection: close and returns the whole response.
 std::string HttpGet(std::uint16_t port, const std::string& target, const std::string& method = "GET");
 // The same with a body.
 std::string HttpPost(std::uint16_t port, const std::string& target, const std::string& body,
                      const std::string& headers = "");
-// The part of such an answer behind the head, and its status.
+// The body and the status of such a response.
 std::string BodyOf(const std::string& answer);
 int StatusOf(const std::string& answer);
 

@@ -53,7 +53,7 @@ constexpr QueueRecipe kCampaign = {
     .decode = &DecodeCampaign,
     .answer = &AnswerCampaign,
     .old_value = QueueRecipe::OldValue::kIsReplaced,
-    // etcd would tell a candidate whose key has gone that it leads.
+    // etcd would report a candidate whose key was deleted as the leader.
     .key_is_gone = &NotLeading,
 };
 

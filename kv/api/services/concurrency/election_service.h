@@ -5,11 +5,11 @@
 #include "kv/api/rpc/generic_call.h"
 #include "kv/api/rpc/unary_call.h"
 
-// v3electionpb.Election: the leader is the front of a queue (queue_key.h), and says something with its value.
+// v3electionpb.Election: the leader is the front of a queue (queue_key.h) and publishes its key's value.
 namespace cairn::kv::api {
 
 std::unique_ptr<StreamDriver> MakeCampaign(GenericCall& call);
-// Any candidate may: what it says counts once it leads.
+// Any candidate may proclaim; its value is published once it leads.
 Task ServeProclaim(UnaryCall& call);
 Task ServeLeader(UnaryCall& call);
 Task ServeResign(UnaryCall& call);

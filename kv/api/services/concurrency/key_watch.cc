@@ -16,7 +16,7 @@ KeyWatch::KeyWatch(GenericCall& call, absl::AnyInvocable<void()> on_wake)
       waker_(std::make_shared<Waker>(call.poller().mailbox(), static_cast<Mail&>(*this))) {}
 
 void KeyWatch::Open(std::span<const etcdserverpb::WatchCreateRequest> watches) {
-  // A stream for each turn: what the old one still had to say needs not be told from the new one's.
+  // A new stream, so that responses to the old watches cannot be mistaken for new ones.
   stream_ = call_.backend().deps.hub.OpenStream([waker = waker_] { waker->Wake(); });
   for (const etcdserverpb::WatchCreateRequest& watch : watches) {
     etcdserverpb::WatchRequest request;
@@ -31,7 +31,7 @@ std::optional<WatchResponse> KeyWatch::Take() {
     if (!message) return std::nullopt;
     WatchResponse response;
     const bool decoded = response.ParseFromString(Flatten(*message));
-    CAIRN_ASSERT(decoded, "the hub made a response that is none");
+    CAIRN_ASSERT(decoded, "the hub returned a malformed response");
     if (response.canceled() || response.events_size() > 0) return response;
   }
   return std::nullopt;

@@ -14,20 +14,18 @@
 
 namespace cairn::kv::api {
 
-// What a driver watches for itself. All methods on the thread of the call's poller, where `on_wake` is called
-// too: when Take() may have something, sometimes when it has not.
-//
-// Part of the driver, which may not be destroyed before MaybeDetach() is true. After `on_wake` the call may
-// be over, and is ended.
+// A stream driver's internal watch. Poller thread only. `on_wake` is called when Take() may have a response,
+// sometimes spuriously, and the call may be destroyed after it. The driver must live until MaybeDetach()
+// returns true.
 class KeyWatch final : private Mail {
  public:
   KeyWatch(GenericCall& call, absl::AnyInvocable<void()> on_wake);
 
-  // What was watched before, and has not been taken, is forgotten.
+  // Replaces the previous watches and drops their unread responses.
   void Open(std::span<const etcdserverpb::WatchCreateRequest> watches);
   void Close() { stream_.reset(); }
 
-  // The next response with events, or that cancels a watch; nothing now, or none is open.
+  // Returns the next response with events or a cancellation, if there is one.
   std::optional<etcdserverpb::WatchResponse> Take();
 
   // True is final: `on_wake` will not be called any more.
@@ -42,7 +40,7 @@ class KeyWatch final : private Mail {
   std::unique_ptr<WatchStream> stream_;  // Null when closed.
 };
 
-// Whether a watch was cancelled because the history has gone from where it stood: it can begin anew later.
+// Whether compaction cancelled the watch, which can then restart at a later revision.
 bool IsCompacted(const etcdserverpb::WatchResponse& canceled);
 
 }  // namespace cairn::kv::api

@@ -16,12 +16,9 @@
 namespace cairn::kv::api {
 namespace {
 
-// Follows the leader's key with a watch; when it is deleted, looks who led at that very revision and follows
-// that key from there on. So every change is told, in its order, also those that happen meanwhile, and never
-// one that is older than what was told before. Only when compaction has passed the place of a client that
-// reads too slowly does it go on with the present.
-//
-// What is kept is one response of the hub, and the hub keeps a cursor.
+// Watches the leader's key. When it is deleted, reads the leader at that revision and watches its key from
+// there, so every change is reported in order. Skips to the current revision only if compaction overtakes a
+// slow client. Buffers one response of the hub.
 class ObserveStream final : public StreamDriver {
  public:
   explicit ObserveStream(GenericCall& call) : call_(call), own_(call), watch_(call, [this] { Pump(); }) {}
@@ -41,7 +38,7 @@ class ObserveStream final : public StreamDriver {
     });
   }
 
-  // Nothing is read after the one message, so this says that there was none.
+  // Only one message is read, so a half-close means that there was none.
   void OnHalfClosed() override { call_.Finish(RequestMissing()); }
 
   void OnWritten() override {
@@ -64,7 +61,7 @@ class ObserveStream final : public StreamDriver {
     return true;
   }
 
-  // Revision{0}: the present one.
+  // Revision{0} is the current revision.
   void ReadFront(Revision at) {
     Forget();
     own_.Read([range = FrontOf(name_, at)](Reader& reader,
@@ -115,7 +112,7 @@ class ObserveStream final : public StreamDriver {
   }
 
   void Send(const mvccpb::KeyValue& kv, Revision revision) {
-    // After compaction the present may be what was told last.
+    // After compaction, the current leader may have been sent already.
     if (kv.mod_revision() == sent_revision_ && kv.key() == sent_key_) return;
     sent_revision_ = kv.mod_revision();
     sent_key_ = kv.key();
@@ -132,7 +129,7 @@ class ObserveStream final : public StreamDriver {
 
   std::string name_;
   std::string followed_;                  // The leader's key; empty: there is none.
-  etcdserverpb::WatchResponse response_;  // Invariant: events before next_event_ were told.
+  etcdserverpb::WatchResponse response_;  // Invariant: events before next_event_ were sent.
   int next_event_ = 0;
   std::string sent_key_;
   std::int64_t sent_revision_ = 0;

@@ -19,16 +19,15 @@ namespace {
 using etcdserverpb::TxnResponse;
 using Answer = absl::StatusOr<KvResult>;
 
-// Steps: grant a lease if there is none, join, replace the value if it is another, and then look who is
-// before, wait for the end of that one, and look again.
+// Grants a lease if needed, joins the queue, replaces a differing value, then repeatedly finds the
+// predecessor and waits for its deletion.
 //
-// Looking needs no linearizable point: nobody can come to be before a key that is in the store already, so
-// what is seen too late is only an end. Before the answer, a call that has waited looks once more behind such
-// a point, lest the end of its own key is what it has not seen yet.
+// Those reads need no barrier: no key can get ahead of an existing one, so a stale read can only miss a
+// deletion. A call that has waited reads again after a barrier before it responds, in case it missed the
+// deletion of its own key.
 //
-// A call that fails, or whose client has gone, takes the key out of the queue again if it has put it there,
-// and is finished afterwards: a client that hears of the failure and tries again with the same lease then
-// makes a new key. If it is not known whether the key was put, or whether it is gone, its lease will end it.
+// A failed or cancelled call deletes the key that it created before it finishes, so a retry with the same
+// lease creates a new key. If either write has an unknown outcome, the key expires with its lease.
 class QueueCall final : public StreamDriver {
  public:
   QueueCall(GenericCall& call, const QueueRecipe& recipe)
@@ -54,7 +53,7 @@ class QueueCall final : public StreamDriver {
   void OnHalfClosed() override { call_.Finish(RequestMissing()); }
 
   void OnGone() override {
-    // What was answered stays, even if the answer did not arrive: the client may have read it before it went.
+    // Once the response is sent the key stays: the client may have read it before disconnecting.
     if (call_.finished()) return;
     call_.backend().metrics.CountGone();
     End(RequestCanceled());
@@ -150,17 +149,17 @@ class QueueCall final : public StreamDriver {
     });
   }
 
-  // Of its own key as well: who has lost its place need not wait for those before it.
+  // Also watches its own key, so that a waiter whose key is deleted fails at once.
   void Await(const std::string& before, Revision from) {
     fresh_ = false;
     request_ = {};
     watch_.Open(std::array{DeletionOf(before, from), DeletionOf(key_->key(), from)});
-    // What is kept from here on is little more than what is watched, and the hub bounds that.
+    // From here on the call holds little more than its watches, which the hub bounds.
     ReleaseBytes();
   }
 
   void OnWatch() {
-    if (ending_ || own_.pending()) return;  // The wake-up was on its way already.
+    if (ending_ || own_.pending()) return;  // A stale wake-up.
     const std::optional<etcdserverpb::WatchResponse> response = watch_.Take();
     if (!response) return;
     watch_.Close();
@@ -170,9 +169,9 @@ class QueueCall final : public StreamDriver {
     Look();
   }
 
-  // --- The end without success ---
+  // --- Failure ---
 
-  // In the answer to a request: true if the call goes no further.
+  // For an internal request's callback: if it failed or the call is ending, cleans up and returns true.
   [[nodiscard]] bool Failed(const absl::Status& status) {
     if (!ending_ && status.ok()) return false;
     if (!ending_) ending_ = InnerError(status);
@@ -180,7 +179,7 @@ class QueueCall final : public StreamDriver {
     return true;
   }
 
-  // At any time.
+  // May be called while an internal request is pending.
   void End(const absl::Status& reason) {
     if (ending_) return;
     ending_ = reason;
@@ -193,7 +192,7 @@ class QueueCall final : public StreamDriver {
     const auto left = [this](const Answer& /*answer*/) {
       if (!call_.gone()) call_.Finish(*ending_);
     };
-    if (granted_) {  // The key goes with it, unless the caller may not revoke it any more.
+    if (granted_) {  // Revoking deletes the key too, unless the caller has lost the permission.
       etcdserverpb::LeaseRevokeRequest revoke;
       revoke.set_id(granted_->value());
       return own_.Propose(CommandKind::kLeaseRevoke, revoke, [this](const Answer& answer) {
@@ -217,13 +216,13 @@ class QueueCall final : public StreamDriver {
   std::size_t bytes_ = 0;  // In request_bytes_in_flight.
 
   QueueRequest request_;                // Empty while waiting and afterwards.
-  std::optional<LeaseId> granted_;      // By this call.
+  std::optional<LeaseId> granted_;      // The lease that this call granted.
   std::optional<QueueKey> key_;         // Set once the call joins.
   std::shared_ptr<QueueIndex> index_;   // Likewise.
-  bool put_ = false;                    // By this call, and not known to be gone.
-  Revision created_;                    // Of the key, once it is there.
-  bool fresh_ = true;                   // The state here is not older than this call's last request to Raft.
-  std::optional<absl::Status> ending_;  // What the client will hear; nothing more is begun but to leave.
+  bool put_ = false;                    // This call created the key, and it may still exist.
+  Revision created_;                    // The key's create revision.
+  bool fresh_ = true;                   // The call has not waited since its last request to Raft.
+  std::optional<absl::Status> ending_;  // The final status; once set, only cleanup runs.
 };
 
 }  // namespace

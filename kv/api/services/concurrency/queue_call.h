@@ -15,35 +15,33 @@
 
 namespace cairn::kv::api {
 
-// What a client asks of a queue.
+// A decoded Lock or Campaign request.
 struct QueueRequest {
   std::string name;
-  LeaseId lease{};  // 0: it has none; one is granted.
+  LeaseId lease{};  // 0: the server grants one.
   std::string value;
 };
 
-// Whoever has waited: its key, its creation, and a revision at which it was the front.
+// A waiter that has reached the front: its key, its create revision, and a revision at which it was first.
 struct QueueFront {
   const QueueKey& key;
   Revision created;
   Revision revision;
 };
 
-// What Lock and Campaign do not have in common. Of static lifetime.
+// The differences between Lock and Campaign. Must have static lifetime.
 struct QueueRecipe {
-  // What becomes of a value that the key has from an earlier call with the same lease.
+  // The treatment of a value left by an earlier call with the same lease.
   enum class OldValue : std::uint8_t { kStays, kIsReplaced };
 
   absl::StatusOr<QueueRequest> (*decode)(std::string_view bytes);
   grpc::ByteBuffer (*answer)(const Backend& backend, const QueueFront& front);
   OldValue old_value;
-  absl::Status (*key_is_gone)();  // The lease has ended, or somebody deleted the key.
+  absl::Status (*key_is_gone)();  // The error if the key has expired or was deleted.
 };
 
-// A call that joins a queue and is answered when its key is the front.
-//
-// On the wire it is unary, but it is a StreamDriver and no UnaryCall: it may wait for hours, and a server
-// that drains waits for its unary calls but ends its streams.
+// A call that joins a queue and responds when its key is the front. It is unary on the wire but served as a
+// stream: it may wait for hours, and a draining server waits for unary calls but ends streams.
 std::unique_ptr<StreamDriver> MakeQueueCall(GenericCall& call, const QueueRecipe& recipe);
 
 }  // namespace cairn::kv::api

@@ -35,7 +35,7 @@ void AddCreatedAt(TxnRequest& txn, const std::string& key, Revision created) {
   compare.set_create_revision(created.value());
 }
 
-// By creation; the rest of the queue is not wanted.
+// Selects the queue's first key by create revision.
 void TakeFirst(RangeRequest& range, std::string_view name, RangeRequest::SortOrder order) {
   range.set_key(QueueBegin(name));
   range.set_range_end(QueueEnd(name));
@@ -56,7 +56,7 @@ TxnRequest ScanBefore(const QueueKey& key, Revision created) {
   return txn;
 }
 
-// Bytes that this process has made; still, what is not there must not be looked at.
+// This process built the response, but its shape is still checked before use.
 absl::Status Unexpected() { return absl::DataLossError("an internal response does not match its request"); }
 
 absl::StatusOr<const etcdserverpb::RangeResponse*> RangeAt(const TxnResponse& response, int index) {
@@ -69,7 +69,7 @@ absl::StatusOr<const etcdserverpb::RangeResponse*> RangeAt(const TxnResponse& re
 WatchCreateRequest WatchFrom(Revision from) {
   WatchCreateRequest watch;
   watch.set_start_revision(from.value());
-  watch.set_fragment(true);  // So that what is taken at once is bounded.
+  watch.set_fragment(true);  // Bounds the size of each response.
   return watch;
 }
 
@@ -80,7 +80,7 @@ QueueKey::QueueKey(std::string_view name, LeaseId lease)
 
 TxnRequest JoinQueue(const QueueKey& key, const std::string& value) {
   TxnRequest txn;
-  AddCreatedAt(txn, key.key(), Revision{0});  // How a comparison says that there is none.
+  AddCreatedAt(txn, key.key(), Revision{0});  // A missing key has create revision 0.
   etcdserverpb::PutRequest& put = *txn.add_success()->mutable_request_put();
   put.set_key(key.key());
   put.set_value(value);
@@ -138,7 +138,7 @@ absl::StatusOr<QueueView> ReadQueueView(const TxnResponse& response, Revision cr
   CAIRN_ASSIGN_OR_RETURN(const etcdserverpb::RangeResponse* const before, RangeAt(response, 0));
   CAIRN_ASSIGN_OR_RETURN(const etcdserverpb::RangeResponse* const mine, RangeAt(response, 1));
   QueueView view;
-  // A key of the same name that was created later is somebody else's turn, although of the same lease.
+  // A key recreated later belongs to another call, even with the same lease.
   view.mine_is_there = !mine->kvs().empty() && Revision{mine->kvs(0).create_revision()} == created;
   if (!before->kvs().empty()) view.before = before->kvs(0).key();
   return view;

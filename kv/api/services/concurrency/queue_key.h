@@ -13,12 +13,11 @@
 #include "kv/model/revision.h"
 #include "kv/store/reader.h"
 
-// How contenders for a name line up in the store, which is etcd's layout and known to its clients: each has
-// the key `<name>/<its lease in hex>`, attached to the lease, and the oldest creation is the front. Here are
-// the requests that this is made of, and what their answers say.
+// The key layout of a lock or election, which is etcd's and known to its clients, and the requests on it.
+// Each waiter has the key `<name>/<lease in hex>`, attached to its lease; the oldest key is the front.
 namespace cairn::kv::api {
 
-// Of a lease that a client does not bring itself. Nobody keeps it alive.
+// TTL of the lease granted to a client that brings none. It is not kept alive.
 inline constexpr std::int64_t kGrantedLeaseSeconds = 60;
 
 class QueueKey {
@@ -38,34 +37,34 @@ class QueueKey {
 // Joins the queue, or reads the key if it is there already.
 etcdserverpb::TxnRequest JoinQueue(const QueueKey& key, const std::string& value);
 
-// Where a contender stands. `kv` is its key as it was found, if it was.
+// The outcome of JoinQueue(). `found` is set if the key already existed.
 struct Joined {
   Revision created;
   std::optional<mvccpb::KeyValue> found;
 };
 absl::StatusOr<Joined> ReadJoined(const etcdserverpb::TxnResponse& response, Revision revision);
 
-// Only if the key is the one created then.
+// These take effect only if the key has that create revision.
 etcdserverpb::TxnRequest PutIfCreatedAt(const std::string& key, Revision created, const std::string& value,
                                         LeaseId lease);
 etcdserverpb::TxnRequest DeleteIfCreatedAt(const std::string& key, Revision created);
 
-// What is before a key, at one moment, for ReadQueueView(). A short queue is scanned; a long one is looked up
-// in `index`, but only under `limits` without a bound on keys.
+// Reads a key and its predecessor at one revision, for ReadQueueView(). A short queue is scanned; a long one
+// is looked up in `index`, but only if `limits` has no bound on keys.
 absl::StatusOr<ReadAnswer> LookBefore(Reader& reader, const ReadLimits& limits, QueueIndex& index,
                                       const QueueKey& key, Revision created);
 KeyRange KeysOfQueue(std::string_view name);
 
 struct QueueView {
   bool mine_is_there = false;
-  std::optional<std::string> before;  // The newest key that is older; nothing: mine is the front.
+  std::optional<std::string> before;  // The predecessor; nullopt at the front.
 };
 absl::StatusOr<QueueView> ReadQueueView(const etcdserverpb::TxnResponse& response, Revision created);
 
 // The front of a queue at `at`; Revision{0}: now.
 etcdserverpb::RangeRequest FrontOf(std::string_view name, Revision at);
 
-// --- What to watch ---
+// --- Watches ---
 
 etcdserverpb::WatchCreateRequest DeletionOf(const std::string& key, Revision from);
 etcdserverpb::WatchCreateRequest ChangesOf(const std::string& key, Revision from);
