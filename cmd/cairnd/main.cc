@@ -16,7 +16,7 @@
 #include "cmd/cairnd/run_member.h"
 #include "cmd/cairnd/stop_signal.h"
 #include "kv/config/flags.h"
-#include "kv/config/settings.h"
+#include "kv/config/make_settings.h"
 #include "kv/datadir/data_directory.h"
 #include "kv/model/text.h"
 #include "kv/telemetry/log/limited_warning.h"

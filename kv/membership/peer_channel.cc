@@ -5,7 +5,7 @@
 #include <grpcpp/support/channel_arguments.h>
 
 #include "raft/base/status.h"
-#include "raft/transport/grpc/channel.h"
+#include "raft/transport/channel.h"
 #include "raft/transport/peer_url.h"
 
 namespace cairn::kv {

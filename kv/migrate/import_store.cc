@@ -111,7 +111,7 @@ class Importer {
   absl::Status WriteIndex(Revision complete) {
     CAIRN_RETURN_IF_ERROR(Write());
     generation_->index().Freeze(complete);
-    CAIRN_RETURN_IF_ERROR(WriteOldestBehind(*generation_));
+    CAIRN_RETURN_IF_ERROR(WriteOldestBehind(generation_->index(), generation_->kv()));
     view_ = View::OfWriter(generation_, no_events_);
     return absl::OkStatus();
   }

@@ -1,5 +1,5 @@
 # Without RocksDB, for kv/watch.
-cairn_library(cairn_answer_memory
+cairn_library(cairn_response_memory
   SOURCES response/answer_memory.cc range/scratch_file.cc response/spill_files.cc
   DEPS cairn_kv_model absl::synchronization)
 
@@ -13,5 +13,5 @@ cairn_library(cairn_store
           rocksdb/atomic_flush.cc rocksdb/background_errors.cc rocksdb/rocks_directory.cc rocksdb/rocks_status.cc
           schema/schema.cc schema/session_rows.cc directory/incoming_files.cc directory/snapshot_transfer.cc store.cc directory/store_check.cc
           directory/store_home.cc store_reader.cc schema/stored_answers.cc tiny_sizes.cc view.cc worker.cc writer.cc
-  DEPS cairn_answer_memory cairn_auth cairn_lease cairn_core cairn_proto_etcd cairn_proto_command ${CAIRN_ROCKSDB} absl::synchronization
+  DEPS cairn_response_memory cairn_auth cairn_lease cairn_core cairn_proto_etcd cairn_proto_command ${CAIRN_ROCKSDB} absl::synchronization
   PCH grpc)

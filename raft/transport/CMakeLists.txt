@@ -9,7 +9,7 @@ endif()
 cairn_library(cairn_transport
   SOURCES
     grpc/byte_stream.cc
-    grpc/channel.cc
+    channel.cc
     codec.cc
     grpc/completion_loop.cc
     dialer.cc

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "raft/base/assert.h"
-#include "raft/transport/grpc/channel.h"
+#include "raft/transport/channel.h"
 
 namespace cairn::raft {
 

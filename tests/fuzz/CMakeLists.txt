@@ -43,8 +43,8 @@ cairn_fuzz_target(first_bytes kFirstBytes SOURCES ${fuzz_first_bytes_sources} DE
 cairn_fuzz_target(stored_bytes kStoredBytes SOURCES ${fuzz_stored_sources} DEPS ${fuzz_stored_deps})
 cairn_fuzz_target(backup_file kBackupFile SOURCES ${fuzz_backup_sources} ${CMAKE_SOURCE_DIR}/kv/store/directory/store_home.cc
   DEPS ${fuzz_backup_deps})
-cairn_fuzz_target(etcd_database kEtcdDatabase SOURCES ${fuzz_etcd_sources} DEPS ${fuzz_backup_deps} cairn_auth absl::strings)
-cairn_fuzz_target(etcd_wal kEtcdWal SOURCES ${fuzz_etcd_sources} DEPS ${fuzz_backup_deps} cairn_auth absl::strings)
+cairn_fuzz_target(etcd_database kEtcdDatabase SOURCES ${fuzz_etcd_sources} DEPS ${fuzz_backup_deps} cairn_auth absl::strings ${CAIRN_ROCKSDB})
+cairn_fuzz_target(etcd_wal kEtcdWal SOURCES ${fuzz_etcd_sources} DEPS ${fuzz_backup_deps} cairn_auth absl::strings ${CAIRN_ROCKSDB})
 cairn_fuzz_target(jwt_claims kJwtClaims SOURCES jwt_claims.cc DEPS cairn_login)
 cairn_fuzz_target(history_text kHistoryText SOURCES history_text.cc DEPS cairn_jepsen_history)
 cairn_fuzz_target(pem_text kPemText SOURCES pem_text.cc DEPS cairn_tls)

@@ -125,7 +125,7 @@ class StopTest(unittest.TestCase):
                     seen = len(leader.log_text())
                     leader.signal(signal.SIGTERM)
                     self.assertEqual(leader.wait(), 0)
-                    self.assertIn("handed leadership over", leader.log_text()[seen:])
+                    self.assertIn("transferred leadership", leader.log_text()[seen:])
                     writers.wait_for_more(100)
                 self.assertEqual(writers.errors, {})
                 leader.start()

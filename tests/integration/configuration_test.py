@@ -179,7 +179,7 @@ class ConfigurationTest(unittest.TestCase):
                     resolver.sendto(query[:2] + b"\x81\x83" + query[4:], sender)  # NXDOMAIN.
                     if b"\x04late\x04test\x00\x00\x01" in query:
                         lookups.append(query)
-            return len(lookups) >= 9 and "does not answer" in self.log()
+            return len(lookups) >= 9 and "does not respond" in self.log()
         wait_for(reported, lambda: f"9 lookups, not {len(lookups)}, and a warning", seconds=45)
         # The name server is silent from here on.
         pathlib.Path("/run/hosts").write_text(HOSTS + "127.0.0.1 late.test\n")

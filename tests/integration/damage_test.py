@@ -176,7 +176,7 @@ class DamageTest(unittest.TestCase):
                         self.assertIn(value, (None, filler(key, 1 << 20)))
                     with self.assertRaisesRegex(grpc.RpcError, "corrupt cluster"):
                         client.put(keys[0], b"1")
-                self.assertIn("no other one has it", node.log_text())
+                self.assertIn("no other member has a copy", node.log_text())
                 node.kill()
 
     @staticmethod

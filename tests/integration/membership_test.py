@@ -373,7 +373,7 @@ class ReplaceTest(ClusterTest):
             lives, life = lives + 1, life + 0.001
             if self.lives_until_killed(life, *arguments):
                 break
-            # It cannot go on before the new member has started, so that is done when it was killed often enough in that state.
+            # It cannot continue before the new member has started, so that is done when it was killed often enough in that state.
             if new.process is None and len(seen) > 1 and life > 0.05:
                 command = self.replace(*arguments).start_command()
                 new.join(command[command.index("--initial-cluster") + 1])

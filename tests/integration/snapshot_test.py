@@ -28,7 +28,7 @@ KILLS = [("receiver", 0.02), ("receiver", 0.2), ("sender", 0.4), ("receiver", 0.
 
 
 class Transfer:
-    """A snapshot on its way into a node, watched in the node's directory: it gathers in store/incoming (kv/store/README.md)."""
+    """A snapshot on its way into a node, watched in the node's directory: it gathers in store/incoming (docs/formats/store.md)."""
 
     def __init__(self, node):
         self.node = node

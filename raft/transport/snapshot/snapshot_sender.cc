@@ -7,7 +7,7 @@
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
-#include "raft/transport/grpc/channel.h"
+#include "raft/transport/channel.h"
 #include "raft/transport/snapshot/silence_watch.h"
 
 namespace cairn::raft {

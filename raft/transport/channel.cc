@@ -1,4 +1,4 @@
-#include "raft/transport/grpc/channel.h"
+#include "raft/transport/channel.h"
 
 #include <grpcpp/create_channel.h>
 #include <grpcpp/security/credentials.h>
