@@ -10,8 +10,8 @@ namespace cairn {
 // For what another thread does without telling anybody. True as soon as it holds; false if it does not in
 // time.
 [[nodiscard]] inline bool Eventually(absl::FunctionRef<bool()> holds,
-                                     std::chrono::seconds patience = std::chrono::seconds(20)) {
-  const auto deadline = std::chrono::steady_clock::now() + patience;
+                                     std::chrono::seconds timeout = std::chrono::seconds(20)) {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
   while (!holds()) {
     if (std::chrono::steady_clock::now() >= deadline) return false;
     std::this_thread::yield();

@@ -24,8 +24,9 @@ std::chrono::milliseconds Milliseconds(double seconds) {
 }
 
 void AddCommonFlags(CLI::App& app, LoadOptions& options, Seconds& seconds) {
-  static const std::map<std::string, Target> kTargets = {
-      {"all", Target::kAll}, {"leader", Target::kLeader}, {"follower", Target::kFollower}};
+  static const std::map<std::string, EndpointFilter> kTargets = {{"all", EndpointFilter::kAll},
+                                                                 {"leader", EndpointFilter::kLeader},
+                                                                 {"follower", EndpointFilter::kFollower}};
   app.add_option("--target", options.target, "which nodes get the requests: all, leader, follower")
       ->transform(CLI::CheckedTransformer(kTargets, CLI::ignore_case))
       ->option_text("NAME");
@@ -96,7 +97,7 @@ void AddKubernetesFlags(CLI::App& app, LoadOptions& options) {
       ->check(CLI::Range(0.01, 86'400.0));
 }
 
-void AddOwnFlags(std::string_view operation, CLI::App& app, LoadOptions& options) {
+void AddOperationFlags(std::string_view operation, CLI::App& app, LoadOptions& options) {
   const auto is_one_of = [operation](std::initializer_list<std::string_view> names) {
     return std::ranges::find(names, operation) != names.end();
   };
@@ -163,7 +164,7 @@ absl::Status SplitUser(LoadOptions& options) {
 
 }  // namespace
 
-LoadCommand ParseLoad(const Kind& kind, int argc, char** argv) {
+LoadCommand ParseLoad(const OperationKind& kind, int argc, char** argv) {
   LoadCommand command;
   LoadOptions& options = command.options;
   options.operation = kind.name;
@@ -179,7 +180,7 @@ LoadCommand ParseLoad(const Kind& kind, int argc, char** argv) {
   app.add_option("--password", options.password, "password to log in with; --user is then only the name")
       ->envname("CAIRN_BENCH_PASSWORD");
   AddCommonFlags(app, options, seconds);
-  AddOwnFlags(kind.name, app, options);
+  AddOperationFlags(kind.name, app, options);
   app.add_flag("--json", command.json, "print the result as one line of JSON");
   app.add_option("--html", command.html, "write a page with the result to this file, too");
   try {
@@ -195,7 +196,7 @@ LoadCommand ParseLoad(const Kind& kind, int argc, char** argv) {
   absl::Status status = parsed.status();
   if (parsed.ok()) {
     options.endpoints = *std::move(parsed);
-    status = Complete(options).status();
+    status = ResolveOptions(options).status();
   }
   if (status.ok()) status = SplitUser(options);
   if (!status.ok()) {

@@ -17,6 +17,6 @@ struct LoadCommand {
 };
 
 // argv[0] is the operation's name. Only flags that apply to that operation are accepted.
-LoadCommand ParseLoad(const Kind& kind, int argc, char** argv);
+LoadCommand ParseLoad(const OperationKind& kind, int argc, char** argv);
 
 }  // namespace cairn::bench

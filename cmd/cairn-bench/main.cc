@@ -13,42 +13,44 @@
 namespace cairn::bench {
 namespace {
 
-struct Verb {
+struct Subcommand {
   std::string_view name;
   std::string_view summary;
   int (*run)(int argc, char** argv);
 };
 
 // Subcommands other than the operations in kinds.h.
-constexpr std::array kVerbs = {
-    Verb{"echo", "run the echo baseline: the upper bound on throughput", RunEcho},
-    Verb{"compare", "measure cairn, etcd and the echo baseline side by side", RunCompare},
+constexpr std::array kSubcommands = {
+    Subcommand{"echo", "run the echo baseline: the upper bound on throughput", RunEcho},
+    Subcommand{"compare", "measure cairn, etcd and the echo baseline side by side", RunCompare},
 };
 
 void PrintHelp(std::FILE* out) {
   fmt::print(out, "cairn-bench VERB [OPTIONS]; 'cairn-bench VERB --help' says more.\n\n");
-  for (const Kind& kind : Kinds()) fmt::print(out, "  {:<10} {}\n", kind.name, kind.summary);
-  for (const Verb& verb : kVerbs) fmt::print(out, "  {:<10} {}\n", verb.name, verb.summary);
+  for (const OperationKind& kind : OperationKinds())
+    fmt::print(out, "  {:<10} {}\n", kind.name, kind.summary);
+  for (const Subcommand& subcommand : kSubcommands)
+    fmt::print(out, "  {:<10} {}\n", subcommand.name, subcommand.summary);
 }
 
 int Main(int argc, char** argv) {
   // Abseil's deadlock detection on gRPC's locks costs 2 of a call's 12 microseconds.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   const std::string_view name = argc > 1 ? argv[1] : "";
-  for (const Kind& kind : Kinds()) {
+  for (const OperationKind& kind : OperationKinds()) {
     if (kind.name == name) return RunLoad(kind, argc - 1, argv + 1);
   }
-  for (const Verb& verb : kVerbs) {
-    if (verb.name == name) return verb.run(argc - 1, argv + 1);
+  for (const Subcommand& subcommand : kSubcommands) {
+    if (subcommand.name == name) return subcommand.run(argc - 1, argv + 1);
   }
   if (name == "--version") {
     fmt::print("cairn-bench {} ({})\n", CAIRN_VERSION, CAIRN_COMMIT);
     return kOk;
   }
-  const bool asked = name == "--help" || name == "-h" || name == "help";
-  if (!asked && !name.empty()) fmt::print(stderr, "Error: there is no verb '{}'\n", name);
-  PrintHelp(asked ? stdout : stderr);
-  return asked ? kOk : kUsage;
+  const bool help_requested = name == "--help" || name == "-h" || name == "help";
+  if (!help_requested && !name.empty()) fmt::print(stderr, "Error: there is no verb '{}'\n", name);
+  PrintHelp(help_requested ? stdout : stderr);
+  return help_requested ? kOk : kUsage;
 }
 
 }  // namespace

@@ -23,7 +23,7 @@ absl::StatusOr<Measurement> MeasureWithProgress(const LoadOptions& options) {
 
 }  // namespace
 
-int RunLoad(const Kind& kind, int argc, char** argv) {
+int RunLoad(const OperationKind& kind, int argc, char** argv) {
   const LoadCommand command = ParseLoad(kind, argc, argv);
   if (command.exit_code) return *command.exit_code;
   const absl::StatusOr<Measurement> measurement = MeasureWithProgress(command.options);

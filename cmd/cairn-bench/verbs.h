@@ -10,7 +10,7 @@ inline constexpr int kFailed = 1;  // Requests failed, or nothing could be measu
 inline constexpr int kUsage = 2;
 
 // Entry points of the subcommands. argv[0] is the subcommand's name.
-int RunLoad(const Kind& kind, int argc, char** argv);
+int RunLoad(const OperationKind& kind, int argc, char** argv);
 int RunEcho(int argc, char** argv);
 int RunCompare(int argc, char** argv);
 

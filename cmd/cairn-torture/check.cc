@@ -32,13 +32,13 @@ jepsen::CheckLimits LimitsOf(const Options& options) {
           .bytes = options.mebibytes << 20};
 }
 
-std::string_view NameOf(jepsen::Answer answer) {
-  switch (answer) {
-    case jepsen::Answer::kLegal:
+std::string_view NameOf(jepsen::Validity validity) {
+  switch (validity) {
+    case jepsen::Validity::kValid:
       return "pass";
-    case jepsen::Answer::kIllegal:
+    case jepsen::Validity::kInvalid:
       return "fail";
-    case jepsen::Answer::kUndecided:
+    case jepsen::Validity::kUndecided:
       break;
   }
   return "undecided";
@@ -48,11 +48,11 @@ std::string_view NameOf(jepsen::Answer answer) {
 std::string ToJson(const jepsen::Verdict& verdict) {
   nlohmann::ordered_json json;
   json["name"] = verdict.check;
-  json["verdict"] = NameOf(verdict.answer);
+  json["verdict"] = NameOf(verdict.validity);
   if (!verdict.reason.empty()) json["reason"] = verdict.reason;
   if (!verdict.operations.empty()) {
     nlohmann::ordered_json& witness = json["witness"];
-    witness["reason"] = verdict.story;
+    witness["reason"] = verdict.explanation;
     witness["operations"] = nlohmann::ordered_json::array();
     for (const jepsen::Operation& operation : verdict.operations) {
       witness["operations"].push_back(nlohmann::ordered_json::parse(jepsen::ToJson(operation)));
@@ -64,14 +64,14 @@ std::string ToJson(const jepsen::Verdict& verdict) {
 
 std::string ToText(const jepsen::Verdict& verdict) {
   const std::string reason = jepsen::Printable(verdict.reason);
-  if (verdict.answer == jepsen::Answer::kLegal) {
+  if (verdict.validity == jepsen::Validity::kValid) {
     return fmt::format("{}: yes{}{}", verdict.check, verdict.reason.empty() ? "" : ", ", reason);
   }
-  if (verdict.answer == jepsen::Answer::kUndecided) {
+  if (verdict.validity == jepsen::Validity::kUndecided) {
     return fmt::format("{}: not decided; {}", verdict.check, reason);
   }
   std::string text = fmt::format("{}: NO; {}", verdict.check, reason);
-  if (!verdict.story.empty()) text += "\n  " + jepsen::Printable(verdict.story);
+  if (!verdict.explanation.empty()) text += "\n  " + jepsen::Printable(verdict.explanation);
   for (const jepsen::Operation& operation : verdict.operations) {
     text += "\n    " + jepsen::Printable(jepsen::ToJson(operation));
   }
@@ -82,8 +82,8 @@ std::string ToText(const jepsen::Verdict& verdict) {
 ExitCode ExitCodeOf(const std::vector<jepsen::Verdict>& verdicts) {
   ExitCode code = kPassed;
   for (const jepsen::Verdict& verdict : verdicts) {
-    if (verdict.answer == jepsen::Answer::kIllegal) return kFailed;
-    if (verdict.answer == jepsen::Answer::kUndecided) code = kUndecided;
+    if (verdict.validity == jepsen::Validity::kInvalid) return kFailed;
+    if (verdict.validity == jepsen::Validity::kUndecided) code = kUndecided;
   }
   return code;
 }
@@ -126,7 +126,7 @@ int Check(int argc, char** argv) {
   }
   options.model = jepsen::JepsenModelNamed(model);
   const absl::StatusOr<std::vector<jepsen::Verdict>> verdicts =
-      jepsen::JudgeFile(options.path, LimitsOf(options), options.model);
+      jepsen::CheckFile(options.path, LimitsOf(options), options.model);
   if (!verdicts.ok()) {
     fmt::print(stderr, "Error: {}\n", jepsen::Printable(MessageOf(verdicts.status())));
     return kUndecided;

@@ -35,8 +35,8 @@ int Failover(int argc, char** argv) {
   app.add_option("--max-ms", max_ms, "fail if any failover takes longer (default: no limit)")
       ->check(CLI::PositiveNumber);
   return ParseAndRun(app, argc, argv, options, [&] {
-    if (signal == "STOP") failover.blow = jepsen::Blow::kFreeze;
-    if (cut_off) failover.blow = jepsen::Blow::kCutOff;
+    if (signal == "STOP") failover.fault = jepsen::LeaderFault::kPause;
+    if (cut_off) failover.fault = jepsen::LeaderFault::kIsolate;
     if (max_median_ms > 0) failover.max_median_ms = max_median_ms;
     if (max_ms > 0) failover.max_ms = max_ms;
   });

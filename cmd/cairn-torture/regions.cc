@@ -57,7 +57,7 @@ class Region {
     return Call<pb::KV>(&pb::KV::Stub::Range, request).status();
   }
 
-  bool Leads() const {
+  bool IsLeader() const {
     const auto status = Call<pb::Maintenance>(&pb::Maintenance::Stub::Status, pb::StatusRequest());
     return status.ok() && status->leader() == status->header().member_id();
   }
@@ -116,7 +116,7 @@ absl::StatusOr<std::size_t> LeadingRegion(const std::vector<Region>& regions,
   std::size_t leader = 0;
   const auto find = [&] {
     for (leader = 0; leader < regions.size(); ++leader) {
-      if (leader != lost && regions[leader].Leads()) return absl::OkStatus();
+      if (leader != lost && regions[leader].IsLeader()) return absl::OkStatus();
     }
     return absl::UnavailableError("none of the endpoints is the leader");
   };
@@ -138,7 +138,7 @@ absl::StatusOr<std::string> LatencyTable(const std::vector<Region>& regions, std
     CAIRN_ASSIGN_OR_RETURN(const double read, MedianLatency([&] { return region.ReadLinearizable(value); }));
     CAIRN_ASSIGN_OR_RETURN(const double local, MedianLatency([&] { return region.ReadLocal(); }));
     table += fmt::format("region {}  {:<8}{:>8.1f} ms{:>17.1f} ms{:>10.1f} ms\n", i + 1,
-                         region.Leads() ? "leader" : "follower", write, read, local);
+                         region.IsLeader() ? "leader" : "follower", write, read, local);
   }
   return table;
 }

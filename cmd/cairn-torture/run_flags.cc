@@ -28,13 +28,13 @@ std::string ServerOf(const std::string& target) {
   return (std::filesystem::read_symlink("/proc/self/exe", error).parent_path() / "cairnd").string();
 }
 
-std::string_view InCapitals(jepsen::Ruling ruling) {
-  switch (ruling) {
-    case jepsen::Ruling::kPass:
+std::string_view InCapitals(jepsen::RunVerdict verdict) {
+  switch (verdict) {
+    case jepsen::RunVerdict::kPass:
       return "PASS";
-    case jepsen::Ruling::kFail:
+    case jepsen::RunVerdict::kFail:
       return "FAIL";
-    case jepsen::Ruling::kVoid:
+    case jepsen::RunVerdict::kVoid:
       break;
   }
   return "VOID";
@@ -61,7 +61,7 @@ void CompleteOptions(int argc, char** argv, jepsen::RunOptions& options) {
     options.command += fmt::format(" --seed {}", options.seed);
 }
 
-int RunAndTell(const jepsen::RunOptions& options) {
+int RunAndPrint(const jepsen::RunOptions& options) {
   if (options.endpoints.empty() && access(options.server.c_str(), X_OK) != 0) {
     fmt::print(stderr, "Error: {} cannot be run; --server names another\n", options.server);
     return kUndecided;
@@ -73,9 +73,9 @@ int RunAndTell(const jepsen::RunOptions& options) {
     fmt::print(stderr, "Error: {}\n", jepsen::Printable(MessageOf(result.status())));
     return kUndecided;
   }
-  fmt::print("{}: {}; see {}\n", InCapitals(result->ruling), jepsen::Printable(result->sentence),
+  fmt::print("{}: {}; see {}\n", InCapitals(result->run_verdict), jepsen::Printable(result->verdict_line),
              options.folder);
-  return result->ruling == jepsen::Ruling::kPass ? kPassed : kFailed;
+  return result->run_verdict == jepsen::RunVerdict::kPass ? kPassed : kFailed;
 }
 
 }  // namespace
@@ -108,15 +108,15 @@ jepsen::RunOptions OptionsWithoutNemesis() {
 }
 
 int ParseAndRun(CLI::App& app, int argc, char** argv, jepsen::RunOptions& options,
-                absl::FunctionRef<void()> take) {
+                absl::FunctionRef<void()> after_parse) {
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? kPassed : kUndecided;
   }
-  take();
+  after_parse();
   CompleteOptions(argc, argv, options);
-  return RunAndTell(options);
+  return RunAndPrint(options);
 }
 
 }  // namespace cairn::torture

@@ -21,6 +21,6 @@ jepsen::RunOptions OptionsWithoutNemesis();
 // Returns the exit code.
 int ParseAndRun(
     CLI::App& app, int argc, char** argv, jepsen::RunOptions& options,
-    absl::FunctionRef<void()> take = [] {});
+    absl::FunctionRef<void()> after_parse = [] {});
 
 }  // namespace cairn::torture

@@ -53,7 +53,8 @@ bool IsGroup(const Commands& commands, std::string_view path) {
 }
 
 // Flags may appear before, between and after the words of a command's name.
-Invocation Take(const Commands& commands, const FlagSet& global, const std::vector<std::string>& arguments) {
+Invocation SplitInvocation(const Commands& commands, const FlagSet& global,
+                           const std::vector<std::string>& arguments) {
   Invocation invocation;
   bool complete = false;
   bool flags_over = false;
@@ -94,7 +95,7 @@ int Fail(std::string_view message, std::string_view advice) {
   return kError;
 }
 
-int Print(std::string_view text) { return Session(GlobalOptions()).Out(text); }
+int Print(std::string_view text) { return CommandContext(GlobalOptions()).Out(text); }
 
 int Help(const Commands& commands, const Invocation& invocation) {
   std::string text = ProgramHelp(commands);
@@ -115,7 +116,7 @@ int Run(const std::vector<std::string>& arguments) {
   GlobalOptions options;
   FlagSet flags;
   options.AddTo(flags);
-  const Invocation invocation = Take(commands, flags, arguments);
+  const Invocation invocation = SplitInvocation(commands, flags, arguments);
   if (invocation.help) return Help(commands, invocation);
   if (invocation.version) return Print(VersionText());
   if (invocation.path.empty() || !IsCommand(commands, invocation.path)) {
@@ -139,10 +140,10 @@ int Run(const std::vector<std::string>& arguments) {
     return Fail(MessageOf(parsed.status()),
                 fmt::format("Run 'cairnctl {} --help' for usage.", invocation.path));
   }
-  Session session(options);
-  if (const absl::Status status = CheckTlsPaths(flags); !status.ok()) return session.Fail(status);
+  CommandContext context(options);
+  if (const absl::Status status = CheckTlsPaths(flags); !status.ok()) return context.Fail(status);
   DeduplicateGrpcLog();
-  return chosen->Run(session, *parsed);
+  return chosen->Run(context, *parsed);
 }
 
 }  // namespace

@@ -10,6 +10,6 @@ namespace cairn::node {
 void TrimHeap(std::optional<std::uint64_t> memory_limit);
 
 // Returns all free memory, blocking other allocations. For use after recovery, which reads whole segments.
-void TrimHeapAtOnce();
+void ReleaseFreeHeap();
 
 }  // namespace cairn::node

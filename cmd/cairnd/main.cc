@@ -60,7 +60,7 @@ void RaiseFileLimit() {
 
 // Debian builds Abseil with deadlock detection, which costs several per cent. Only debug and sanitizer builds
 // keep it.
-void SwitchOffDeadlockDetection() {
+void DisableDeadlockDetection() {
 #if defined(__OPTIMIZE__) && !defined(__SANITIZE_THREAD__) && !defined(__SANITIZE_ADDRESS__)
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
 #endif
@@ -71,7 +71,7 @@ void UseSystemResolver() {
   setenv("GRPC_DNS_RESOLVER", "native", /*replace=*/0);  // NOLINT(concurrency-mt-unsafe): no thread runs yet.
 }
 
-void TakeGrpcLog() {
+void CaptureGrpcLog() {
   raft::RedirectGrpcLog([](std::string_view message) {
     static auto* const warning = new LimitedWarning("gRPC error");  // gRPC's threads outlive main().
     warning->Log(std::string(message));
@@ -79,7 +79,7 @@ void TakeGrpcLog() {
 }
 
 // Protobuf reports each string that is not UTF-8. Later versions log through Abseil, as later gRPC does.
-void TakeProtobufLog() {
+void CaptureProtobufLog() {
 #if GOOGLE_PROTOBUF_VERSION < 4022000
   google::protobuf::SetLogHandler(
       [](google::protobuf::LogLevel level, const char* /*file*/, int /*line*/, const std::string& message) {
@@ -103,8 +103,8 @@ int Run(const Settings& settings, const FlagValues& flags) {
   absl::StatusOr<std::unique_ptr<StopSignal>> stop = StopSignal::Create();
   if (!stop.ok()) return Usage(stop.status());
   if (const absl::Status log = SetUpLog(settings.log); !log.ok()) return Usage(log);
-  TakeGrpcLog();
-  TakeProtobufLog();
+  CaptureGrpcLog();
+  CaptureProtobufLog();
   LogStart(settings, flags);
   return RunMember(settings, **stop);
 }
@@ -125,7 +125,7 @@ int Main(const std::vector<std::string>& arguments) {
     for (const std::string& warning : flags->warnings()) PrintError(warning);
     return Usage(settings.status());
   }
-  SwitchOffDeadlockDetection();
+  DisableDeadlockDetection();
   RaiseFileLimit();
   UseSystemResolver();
   // Errors only: gRPC's traces would show tokens.

@@ -20,7 +20,7 @@ namespace cairn::node {
 namespace {
 
 constexpr std::chrono::milliseconds kStep{100};
-constexpr std::chrono::milliseconds kStopPatience{5000};
+constexpr std::chrono::milliseconds kStopTimeout{5000};
 
 // Does nothing without NOTIFY_SOCKET.
 void NotifySystemd(const char* state) {
@@ -39,7 +39,7 @@ int FailToStart(const absl::Status& status) {
   if (absl::IsResourceExhausted(status)) {
     LogError("the disk is full; free some space and start again, the log alone takes 128 MiB");
   }
-  return TellsOfRemoval(status) ? kExitRemoved : kExitFailed;
+  return IsRemovalError(status) ? kExitRemoved : kExitFailed;
 }
 
 class MemberRunner {
@@ -59,7 +59,7 @@ class MemberRunner {
   Settings settings_;
   StopSignal& stop_;
   const Resources resources_ = DetectResources(settings_);
-  const std::shared_ptr<const raft::NodeClock> clock_ = ClockOfThisNode();
+  const std::shared_ptr<const raft::NodeClock> clock_ = ClockFromEnvironment();
   RepairHistory repairs_ = ReadRepairHistory(settings_.data_directory);
   std::optional<std::uint64_t> repairs_at_last_failure_;
   absl::Mutex mu_;
@@ -80,7 +80,7 @@ std::optional<int> MemberRunner::RunOnce() {
   if (!damage || !settings_.self_repair) return Shutdown(**node, ended);
 
   (*node)
-      ->Stop(ended.ok() ? kStopPatience : std::chrono::milliseconds(0))
+      ->Stop(ended.ok() ? kStopTimeout : std::chrono::milliseconds(0))
       .IgnoreError();  // A damaged store may not flush.
   node->reset();
   TakeFatal().IgnoreError();
@@ -94,7 +94,7 @@ std::optional<int> MemberRunner::RunOnce() {
 absl::Status MemberRunner::Serve(Node& node) {
   // Up to here nothing was served, so a signal ended the process immediately, even during a long recovery.
   stop_.CatchNext();
-  TrimHeapAtOnce();
+  ReleaseFreeHeap();
   // While leases exist, steps advance cluster time, so they must come well within an election timeout.
   const std::chrono::milliseconds step_time = std::min(kStep, settings_.election_timeout / 4);
   bool ready = false;
@@ -104,7 +104,7 @@ absl::Status MemberRunner::Serve(Node& node) {
     if (stop_.TakeHangup()) OnHangup(settings_.log);
     if (absl::Status step = node.Step(clock_->Now()); !step.ok()) {
       LogError(
-          TellsOfRemoval(step) ? "this member was removed from the cluster" : "this member cannot continue",
+          IsRemovalError(step) ? "this member was removed from the cluster" : "this member cannot continue",
           {{"reason", std::string(MessageOf(step))}});
       return step;
     }
@@ -132,9 +132,8 @@ int MemberRunner::Shutdown(Node& node, const absl::Status& reason) {
   stop_.ExitOnNext();
   LogInfo("stopping");
   NotifySystemd("STOPPING=1");
-  const bool removed = TellsOfRemoval(reason);
-  const absl::Status closed =
-      node.Stop(reason.ok() || removed ? kStopPatience : std::chrono::milliseconds(0));
+  const bool removed = IsRemovalError(reason);
+  const absl::Status closed = node.Stop(reason.ok() || removed ? kStopTimeout : std::chrono::milliseconds(0));
   if (!closed.ok()) {
     LogError("the store could not be flushed; the missing writes remain in the log",
              {{"reason", std::string(MessageOf(closed))}});

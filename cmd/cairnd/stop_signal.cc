@@ -18,9 +18,9 @@ namespace {
 
 // `catching` holds the eventfd that the handler writes to, or one of these values, which make it exit.
 // Global, because a signal handler takes no context.
-constexpr int kNothingBegan = -1;
+constexpr int kStarting = -1;
 constexpr int kStopping = -2;
-std::atomic<int> catching{kNothingBegan};
+std::atomic<int> catching{kStarting};
 static_assert(std::atomic<int>::is_always_lock_free, "a handler may use nothing else");
 
 std::atomic<bool> hangup{false};
@@ -31,7 +31,7 @@ std::atomic<bool> signalled{false};
 void OnSignal(int /*signal*/) {
   signalled.store(true);
   const int raised = catching.load();
-  if (raised < 0) _exit(raised == kNothingBegan ? 0 : 1);
+  if (raised < 0) _exit(raised == kStarting ? 0 : 1);
   const int interrupted = errno;
   const std::uint64_t one = 1;
   // The write fails only if the eventfd is already signalled.
@@ -55,7 +55,7 @@ absl::StatusOr<std::unique_ptr<StopSignal>> StopSignal::Create() {
   struct sigaction action{};
   action.sa_handler = &OnSignal;
   action.sa_flags = SA_RESTART;
-  catching.store(kNothingBegan);
+  catching.store(kStarting);
   sigaction(SIGTERM, &action, nullptr);
   sigaction(SIGINT, &action, nullptr);
   action.sa_handler = [](int /*signal*/) { hangup.store(true); };
@@ -86,7 +86,7 @@ void StopSignal::Raise() {
 void StopSignal::ExitOnNext() { catching.store(kStopping); }
 
 bool StopSignal::Reset() {
-  catching.store(kNothingBegan);
+  catching.store(kStarting);
   eventfd_t count = 0;
   eventfd_read(raised_.get(), &count);
   return !signalled.load();

@@ -22,29 +22,29 @@ class TestClock final : public raft::NodeClock {
   TestClock(std::string path, std::shared_ptr<const raft::NodeClock> machine);
 
   Time Now() const override ABSL_LOCKS_EXCLUDED(mu_);
-  Time OnMachine(Time time) const override ABSL_LOCKS_EXCLUDED(mu_);
+  Time ToMachineTime(Time time) const override ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
   // A linear mapping from machine time to this clock's time.
-  struct Course {
+  struct Mapping {
     Time at;
-    Time shows;
+    Time reading;
     std::chrono::milliseconds ahead{0};
     int per_mille = 1000;
 
-    Time At(Time machine) const { return shows + (machine - at) / 1000 * per_mille; }
+    Time At(Time machine) const { return reading + (machine - at) / 1000 * per_mille; }
   };
 
-  void Follow(Time machine) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void ReloadFile(Time machine) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const std::string path_;
   const std::shared_ptr<const raft::NodeClock> machine_;
   mutable absl::Mutex mu_;
-  mutable Course course_ ABSL_GUARDED_BY(mu_);
+  mutable Mapping mapping_ ABSL_GUARDED_BY(mu_);
   mutable Time read_at_ ABSL_GUARDED_BY(mu_);
 };
 
 // Returns the machine's clock, or a TestClock if the environment variable CAIRN_TEST_CLOCK names a file.
-std::shared_ptr<const raft::NodeClock> ClockOfThisNode();
+std::shared_ptr<const raft::NodeClock> ClockFromEnvironment();
 
 }  // namespace cairn::node

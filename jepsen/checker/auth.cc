@@ -23,7 +23,7 @@ struct PossibleSettings {
   std::set<std::int64_t> values;
   const AuthOperation* last = nullptr;  // The latest change acknowledged before the interval, if any.
 
-  bool Surely(std::int64_t value) const { return values.size() == 1 && values.contains(value); }
+  bool IsOnly(std::int64_t value) const { return values.size() == 1 && values.contains(value); }
 };
 
 PossibleSettings SettingsDuring(const AuthOperations& changes, std::int64_t start, std::int64_t end) {
@@ -51,8 +51,8 @@ std::string DescribeAuth(const AuthOperation& operation) {
 
 class UserChecker {
  public:
-  UserChecker(const AuthOperations& operations, bool excuse_watches, Judgement& judgement)
-      : excuse_watches_(excuse_watches), judgement_(judgement) {
+  UserChecker(const AuthOperations& operations, bool tolerate_watches, Analysis& analysis)
+      : tolerate_watches_(tolerate_watches), analysis_(analysis) {
     for (const AuthOperation* operation : operations) {
       if (operation->kind == AuthKind::kPut) puts_[operation->value] = operation;
       if (operation->call.outcome == Outcome::kFail) continue;
@@ -82,7 +82,7 @@ class UserChecker {
       Add("old password accepted", request, "succeeded with outdated credentials", password.last);
     }
     const PossibleSettings permission = SettingsDuring(permissions_, request.call.start, end);
-    if (request.kind != AuthKind::kLogin && permission.Surely(0)) {
+    if (request.kind != AuthKind::kLogin && permission.IsOnly(0)) {
       Add("access without permission", request, "succeeded", permission.last);
     }
   }
@@ -90,12 +90,12 @@ class UserChecker {
   void CheckDenied(const AuthOperation& request) {
     if (request.as_root) return Add("wrongly denied", request, "was denied to root", nullptr);
     const PossibleSettings password = SettingsDuring(passwords_, request.call.start, request.call.end);
-    if (!password.Surely(request.generation)) return;
+    if (!password.IsOnly(request.generation)) return;
     if (request.kind == AuthKind::kLogin) {
       return Add("wrongly denied", request, "failed with the current password", password.last);
     }
     const PossibleSettings permission = SettingsDuring(permissions_, request.call.start, request.call.end);
-    if (permission.Surely(1)) Add("wrongly denied", request, "was denied", permission.last);
+    if (permission.IsOnly(1)) Add("wrongly denied", request, "was denied", permission.last);
   }
 
   void CheckObserved(const AuthOperation& put, const AuthOperation& observer) {
@@ -106,28 +106,28 @@ class UserChecker {
     if (observer.kind != AuthKind::kEvent) return;
     // An event that was written before the revocation may arrive at any time.
     const PossibleSettings permission = SettingsDuring(permissions_, put.call.start, observer.call.end);
-    if (!permission.Surely(0)) return;
-    if (excuse_watches_ && permission.last != nullptr)
-      return judgement_.Excuse(kWatchOutlivesPermission.words);
+    if (!permission.IsOnly(0)) return;
+    if (tolerate_watches_ && permission.last != nullptr)
+      return analysis_.Tolerate(kWatchOutlivesPermission.description);
     Add("event without permission", observer,
         fmt::format("delivered a value written at {}", Seconds(put.call.start)), permission.last);
   }
 
   void Add(std::string rule, const AuthOperation& operation, std::string_view what,
            const AuthOperation* cause) {
-    Finding finding{.rule = std::move(rule),
+    Anomaly anomaly{.rule = std::move(rule),
                     .reason = fmt::format("user {}: {} {}", operation.user, DescribeAuth(operation), what)};
     if (cause != nullptr) {
-      finding.reason += fmt::format(", although {} was {}", DescribeAuth(*cause),
+      anomaly.reason += fmt::format(", although {} was {}", DescribeAuth(*cause),
                                     cause->call.ok() ? "already acknowledged" : "rejected");
-      finding.operations.push_back(cause->call.operation);
+      anomaly.operations.push_back(cause->call.operation);
     }
-    finding.operations.push_back(operation.call.operation);
-    judgement_.Add(std::move(finding));
+    anomaly.operations.push_back(operation.call.operation);
+    analysis_.Add(std::move(anomaly));
   }
 
-  const bool excuse_watches_;
-  Judgement& judgement_;
+  const bool tolerate_watches_;
+  Analysis& analysis_;
   AuthOperations permissions_;
   AuthOperations passwords_;
   std::map<std::string_view, const AuthOperation*> puts_;  // By value.
@@ -135,15 +135,15 @@ class UserChecker {
 
 }  // namespace
 
-Judgement CheckAuth(std::span<const AuthOperation> history, bool excuse_watches) {
+Analysis CheckAuth(std::span<const AuthOperation> history, bool tolerate_watches) {
   std::map<std::string_view, AuthOperations> users;
   for (const AuthOperation& operation : history) users[operation.user].push_back(&operation);
-  Judgement judgement;
+  Analysis analysis;
   for (const auto& [user, operations] : users) {
-    UserChecker checker(operations, excuse_watches, judgement);
+    UserChecker checker(operations, tolerate_watches, analysis);
     for (const AuthOperation* operation : operations) checker.Check(*operation);
   }
-  return judgement;
+  return analysis;
 }
 
 }  // namespace cairn::jepsen

@@ -29,6 +29,6 @@ struct AuthOperation {
 //
 // Rules: "access without permission", "event without permission", "old password accepted", "wrongly denied",
 // "rejected write applied". `tolerate_watches`: see kWatchOutlivesPermission.
-Judgement CheckAuth(std::span<const AuthOperation> history, bool excuse_watches);
+Analysis CheckAuth(std::span<const AuthOperation> history, bool tolerate_watches);
 
 }  // namespace cairn::jepsen

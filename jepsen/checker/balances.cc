@@ -14,12 +14,12 @@ std::int64_t TotalOf(const BalancesRead& read) {
 
 }  // namespace
 
-Judgement CheckBalances(std::span<const BalancesRead> reads) {
-  Judgement judgement;
+Analysis CheckBalances(std::span<const BalancesRead> reads) {
+  Analysis analysis;
   for (const BalancesRead& read : reads) {
     const BalancesRead& first = reads.front();
     if (TotalOf(read) != TotalOf(first)) {
-      judgement.Add(
+      analysis.Add(
           {.rule = "total",
            .reason = fmt::format("{} read a total balance of {}, but {} read {}", Describe(first.call),
                                  TotalOf(first), Describe(read.call), TotalOf(read)),
@@ -27,12 +27,12 @@ Judgement CheckBalances(std::span<const BalancesRead> reads) {
     }
     const auto least = std::ranges::min_element(read.balances);
     if (least != read.balances.end() && *least < 0) {
-      judgement.Add({.rule = "negative balance",
-                     .reason = fmt::format("{} read {} in an account", Describe(read.call), *least),
-                     .operations = {read.call.operation}});
+      analysis.Add({.rule = "negative balance",
+                    .reason = fmt::format("{} read {} in an account", Describe(read.call), *least),
+                    .operations = {read.call.operation}});
     }
   }
-  return judgement;
+  return analysis;
 }
 
 }  // namespace cairn::jepsen

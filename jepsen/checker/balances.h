@@ -19,6 +19,6 @@ struct BalancesRead {
 // record only balances; bank.h checks cairn's own more strictly.
 //
 // Rules: "total", "negative balance".
-Judgement CheckBalances(std::span<const BalancesRead> reads);
+Analysis CheckBalances(std::span<const BalancesRead> reads);
 
 }  // namespace cairn::jepsen

@@ -31,7 +31,7 @@ class BankChecker {
  public:
   explicit BankChecker(std::span<const BankOperation> history) : history_(history) {}
 
-  Judgement Check() {
+  Analysis Check() {
     for (std::uint32_t i = 0; i < history_.size(); ++i) {
       const BankOperation& operation = history_[i];
       if (operation.kind == BankOperation::Kind::kTransfer) transfers_.try_emplace(operation.transfer, i);
@@ -41,19 +41,19 @@ class BankChecker {
       if (history_[i].kind != BankOperation::Kind::kOpen && history_[i].call.ok()) CheckSeen(i);
     }
     FindCycle();
-    return std::move(judgement_);
+    return std::move(analysis_);
   }
 
  private:
   using Change = std::pair<std::int64_t, std::int64_t>;  // Account, transfer.
 
   void Add(std::string rule, std::initializer_list<std::uint32_t> operations, std::string reason) {
-    Finding finding{.rule = std::move(rule), .reason = std::move(reason)};
+    Anomaly anomaly{.rule = std::move(rule), .reason = std::move(reason)};
     for (const std::uint32_t i : operations) {
-      finding.operations.push_back(history_[i].call.operation);
-      finding.reason += fmt::format("; {} [{}]", Describe(history_[i].call), Show(history_[i]));
+      anomaly.operations.push_back(history_[i].call.operation);
+      anomaly.reason += fmt::format("; {} [{}]", Describe(history_[i].call), Show(history_[i]));
     }
-    judgement_.Add(std::move(finding));
+    analysis_.Add(std::move(anomaly));
   }
 
   void Open(std::uint32_t i) {
@@ -98,7 +98,8 @@ class BankChecker {
           fmt::format("account {} was changed by transfer {} at revision {} and not at {}", balance.account,
                       balance.transfer, is_new ? origin.call.revision : at->second, balance.revision));
     }
-    if (const std::optional<std::int64_t> left = LeftBy(origin, balance.account); left != balance.amount) {
+    if (const std::optional<std::int64_t> left = BalanceAfter(origin, balance.account);
+        left != balance.amount) {
       Add("balance", {*writer, i},
           fmt::format("transfer {} left {} in account {}, where {} was seen", balance.transfer,
                       left ? fmt::format("{}", *left) : "nothing", balance.account, balance.amount));
@@ -112,7 +113,7 @@ class BankChecker {
     return writer->second;
   }
 
-  static std::optional<std::int64_t> LeftBy(const BankOperation& origin, std::int64_t account) {
+  static std::optional<std::int64_t> BalanceAfter(const BankOperation& origin, std::int64_t account) {
     const auto seen = std::find_if(origin.seen.begin(), origin.seen.end(),
                                    [&](const Balance& balance) { return balance.account == account; });
     if (seen == origin.seen.end()) return std::nullopt;
@@ -139,7 +140,7 @@ class BankChecker {
     for (const BankOperation& operation : history_) calls.push_back(operation.call);
     const std::optional<Cycle> cycle = versions.FindCycle(calls);
     if (!cycle) return;
-    judgement_.Add(Explain(
+    analysis_.Add(Explain(
         *cycle, versions, calls, [&](std::uint32_t i) { return Show(history_[i]); },
         [](std::uint32_t account) { return fmt::format("account {}", account); }));
   }
@@ -162,11 +163,11 @@ class BankChecker {
   std::size_t accounts_ = 0;
   absl::flat_hash_map<std::int64_t, std::uint32_t> transfers_;  // Transfer number to history index.
   absl::flat_hash_map<Change, std::int64_t> revisions_;         // Observed revision of each change.
-  Judgement judgement_;
+  Analysis analysis_;
 };
 
 }  // namespace
 
-Judgement CheckBank(std::span<const BankOperation> history) { return BankChecker(history).Check(); }
+Analysis CheckBank(std::span<const BankOperation> history) { return BankChecker(history).Check(); }
 
 }  // namespace cairn::jepsen

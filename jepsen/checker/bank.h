@@ -36,6 +36,6 @@ struct BankOperation {
 //
 // Other rules: "total" (the sum changed), "below zero", "balance" (the change differs from the transfer),
 // "G1a" (a failed transfer is visible), "unknown transfer", "revision".
-Judgement CheckBank(std::span<const BankOperation> history);
+Analysis CheckBank(std::span<const BankOperation> history);
 
 }  // namespace cairn::jepsen

@@ -19,8 +19,8 @@ std::string Name(const CounterOperation& operation) {
 
 class CounterChecker {
  public:
-  CounterChecker(const std::vector<const CounterOperation*>& operations, Judgement& judgement)
-      : judgement_(judgement) {
+  CounterChecker(const std::vector<const CounterOperation*>& operations, Analysis& analysis)
+      : analysis_(analysis) {
     for (const CounterOperation* operation : operations) {
       if (operation->call.ok()) {
         known_.push_back(operation);
@@ -30,43 +30,43 @@ class CounterChecker {
     }
     // Reads of a number sort after the operation that took it.
     std::stable_sort(known_.begin(), known_.end(),
-                     [](const auto* a, const auto* b) { return Place(*a) < Place(*b); });
+                     [](const auto* a, const auto* b) { return Position(*a) < Position(*b); });
     std::sort(unknown_.begin(), unknown_.end(),
               [](const auto* a, const auto* b) { return a->call.start < b->call.start; });
   }
 
   void Check() {
-    FindTwice();
-    FindAgainstTheClock();
+    FindDuplicates();
+    CheckRealTimeOrder();
     FindSkipped();
   }
 
  private:
-  static std::int64_t Place(const CounterOperation& operation) {
+  static std::int64_t Position(const CounterOperation& operation) {
     return 2 * operation.value + (operation.is_read ? 1 : 0);
   }
 
   void Add(std::string rule, std::string reason, std::initializer_list<const CounterOperation*> operations) {
-    Finding finding{.rule = std::move(rule), .reason = std::move(reason)};
+    Anomaly anomaly{.rule = std::move(rule), .reason = std::move(reason)};
     for (const CounterOperation* operation : operations)
-      finding.operations.push_back(operation->call.operation);
-    judgement_.Add(std::move(finding));
+      anomaly.operations.push_back(operation->call.operation);
+    analysis_.Add(std::move(anomaly));
   }
 
-  void FindTwice() {
+  void FindDuplicates() {
     for (std::size_t i = 1; i < known_.size(); ++i) {
-      if (known_[i]->is_read || Place(*known_[i]) != Place(*known_[i - 1])) continue;
+      if (known_[i]->is_read || Position(*known_[i]) != Position(*known_[i - 1])) continue;
       Add("duplicate value", fmt::format("{}, and so did {}", Name(*known_[i - 1]), Name(*known_[i])),
           {known_[i - 1], known_[i]});
     }
   }
 
-  void FindAgainstTheClock() {
-    std::vector<Placed> placed;
+  void CheckRealTimeOrder() {
+    std::vector<OrderedOperation> ordered;
     for (std::size_t i = 0; i < known_.size(); ++i) {
-      placed.push_back({Place(*known_[i]), known_[i]->call.start, known_[i]->call.end, i});
+      ordered.push_back({Position(*known_[i]), known_[i]->call.start, known_[i]->call.end, i});
     }
-    for (const auto& [first, second] : FindAgainstTime(std::move(placed))) {
+    for (const auto& [first, second] : FindRealTimeViolations(std::move(ordered))) {
       Add("order",
           fmt::format("{}, and after that had ended, {}", Name(*known_[second]), Name(*known_[first])),
           {known_[second], known_[first]});
@@ -99,19 +99,19 @@ class CounterChecker {
     }
   }
 
-  Judgement& judgement_;
+  Analysis& analysis_;
   std::vector<const CounterOperation*> known_;    // Sorted by Position().
   std::vector<const CounterOperation*> unknown_;  // Takes, sorted by invocation time.
 };
 
 }  // namespace
 
-Judgement CheckCounters(std::span<const CounterOperation> history) {
+Analysis CheckCounters(std::span<const CounterOperation> history) {
   std::map<std::string_view, std::vector<const CounterOperation*>> counters;
   for (const CounterOperation& operation : history) counters[operation.counter].push_back(&operation);
-  Judgement judgement;
-  for (const auto& [name, operations] : counters) CounterChecker(operations, judgement).Check();
-  return judgement;
+  Analysis analysis;
+  for (const auto& [name, operations] : counters) CounterChecker(operations, analysis).Check();
+  return analysis;
 }
 
 }  // namespace cairn::jepsen

@@ -23,6 +23,6 @@ struct CounterOperation {
 //
 // Rules: "duplicate value", "order" (a lower number after a higher one), "number skipped" (more numbers are
 // missing than operations of unknown outcome explain).
-Judgement CheckCounters(std::span<const CounterOperation> history);
+Analysis CheckCounters(std::span<const CounterOperation> history);
 
 }  // namespace cairn::jepsen

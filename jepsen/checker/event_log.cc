@@ -20,10 +20,12 @@ bool IsInRange(const Watch& watch, std::string_view key) {
   return key >= watch.key && (open_ended || key < watch.range_end);
 }
 
-std::int64_t FirstOf(const Watch& watch) { return watch.from > 0 ? watch.from : watch.call.revision + 1; }
+std::int64_t FirstRevisionOf(const Watch& watch) {
+  return watch.from > 0 ? watch.from : watch.call.revision + 1;
+}
 
-std::int64_t LastOf(const WatchHistory& history, const Watch& watch) {
-  std::int64_t last = std::max(watch.has_to_reach, FirstOf(watch) - 1);
+std::int64_t LastRevisionOf(const WatchHistory& history, const Watch& watch) {
+  std::int64_t last = std::max(watch.required_revision, FirstRevisionOf(watch) - 1);
   for (const WatchResponse& response : watch.responses) {
     if (response.canceled) break;
     if (response.events.empty() && !history.progress_ahead_of_events) {
@@ -34,18 +36,17 @@ std::int64_t LastOf(const WatchHistory& history, const Watch& watch) {
   return last;
 }
 
-EventLog::EventLog(const WatchHistory& history, Judgement& judgement)
-    : history_(history), judgement_(judgement) {
-  for (const Watch& watch : history.watches) lasts_.push_back(LastOf(history, watch));
+EventLog::EventLog(const WatchHistory& history, Analysis& analysis) : history_(history), analysis_(analysis) {
+  for (const Watch& watch : history.watches) last_revisions_.push_back(LastRevisionOf(history, watch));
   NumberKeys();
   CollectAttempts();
-  const std::vector<Told> told = CollectTold();
-  for (std::size_t begin = 0; begin < told.size();) {
+  const std::vector<EventReport> reported = CollectReports();
+  for (std::size_t begin = 0; begin < reported.size();) {
     std::size_t end = begin;
-    while (end < told.size() && told[end].key == told[begin].key &&
-           told[end].revision == told[begin].revision)
+    while (end < reported.size() && reported[end].key == reported[begin].key &&
+           reported[end].revision == reported[begin].revision)
       ++end;
-    Agree(std::span(told).subspan(begin, end - begin));
+    MergeReports(std::span(reported).subspan(begin, end - begin));
     begin = end;
   }
   NumberVersions();
@@ -79,63 +80,63 @@ void EventLog::CollectAttempts() {
   });
 }
 
-std::vector<EventLog::Told> EventLog::CollectTold() const {
-  std::vector<Told> told;
+std::vector<EventLog::EventReport> EventLog::CollectReports() const {
+  std::vector<EventReport> reported;
   for (const WatchedWrite& write : history_.writes) {
     if (!write.call.ok()) continue;
     for (const WatchedWrite::Change& change : write.changes) {
       if (!change.had_effect) continue;
-      told.push_back({.key = NumberOf(change.key),
-                      .revision = write.call.revision,
-                      .deleted = !change.value,
-                      .value = change.value ? std::string_view(*change.value) : std::string_view(),
-                      .call = &write.call});
+      reported.push_back({.key = NumberOf(change.key),
+                          .revision = write.call.revision,
+                          .deleted = !change.value,
+                          .value = change.value ? std::string_view(*change.value) : std::string_view(),
+                          .call = &write.call});
     }
   }
   for (const Watch& watch : history_.watches) {
     for (const WatchResponse& response : watch.responses) {
       for (const WatchEvent& event : response.events) {
-        told.push_back({.key = NumberOf(event.key),
-                        .revision = event.state.mod_revision,
-                        .event = &event,
-                        .deleted = event.deleted,
-                        .value = event.state.value,
-                        .call = &response.call});
+        reported.push_back({.key = NumberOf(event.key),
+                            .revision = event.state.mod_revision,
+                            .event = &event,
+                            .deleted = event.deleted,
+                            .value = event.state.value,
+                            .call = &response.call});
       }
     }
   }
   // The write response sorts first and is authoritative: it comes straight from applying the log.
-  std::stable_sort(told.begin(), told.end(), [](const Told& a, const Told& b) {
+  std::stable_sort(reported.begin(), reported.end(), [](const EventReport& a, const EventReport& b) {
     return std::tuple(a.key, a.revision, a.event != nullptr) <
            std::tuple(b.key, b.revision, b.event != nullptr);
   });
-  return told;
+  return reported;
 }
 
-void EventLog::Agree(std::span<const Told> told) {
-  const Told& first = told.front();
+void EventLog::MergeReports(std::span<const EventReport> reported) {
+  const EventReport& first = reported.front();
   if (first.event != nullptr && !HasCause(first)) return;
   const KeyState* numbers = nullptr;
-  for (const Told& other : told) {
+  for (const EventReport& other : reported) {
     if (other.deleted != first.deleted || other.value != first.value) {
-      Contradict(other, fmt::format("it was {}", Show(first.deleted, first.value)), first.call);
+      ReportMismatch(other, fmt::format("it was {}", Show(first.deleted, first.value)), first.call);
     } else if (numbers == nullptr && other.event != nullptr && !other.deleted) {
       numbers = &other.event->state;
     }
   }
   events_.push_back(
       {.key = first.key, .deleted = first.deleted, .revision = first.revision, .value = first.value});
-  told_numbers_.push_back(numbers);
+  reported_states_.push_back(numbers);
 }
 
-void EventLog::Contradict(const Told& told, std::string_view why, const Call* other) {
-  Finding finding{
-      .rule = "content",
-      .reason = fmt::format("a watch reported that {} was {} at revision {}, and {} ({})", names_[told.key],
-                            Show(told.deleted, told.value), told.revision, why, Describe(*told.call)),
-      .operations = {told.call->operation}};
-  if (other != nullptr) finding.operations.push_back(other->operation);
-  judgement_.Add(std::move(finding));
+void EventLog::ReportMismatch(const EventReport& reported, std::string_view why, const Call* other) {
+  Anomaly anomaly{.rule = "content",
+                  .reason = fmt::format("a watch reported that {} was {} at revision {}, and {} ({})",
+                                        names_[reported.key], Show(reported.deleted, reported.value),
+                                        reported.revision, why, Describe(*reported.call)),
+                  .operations = {reported.call->operation}};
+  if (other != nullptr) anomaly.operations.push_back(other->operation);
+  analysis_.Add(std::move(anomaly));
 }
 
 std::span<EventLog::Attempt> EventLog::AttemptsAt(std::uint32_t key) {
@@ -146,37 +147,37 @@ std::span<EventLog::Attempt> EventLog::AttemptsAt(std::uint32_t key) {
   return {begin, end};
 }
 
-bool EventLog::HasCause(const Told& told) {
-  const std::span<Attempt> attempts = AttemptsAt(told.key);
+bool EventLog::HasCause(const EventReport& reported) {
+  const std::span<Attempt> attempts = AttemptsAt(reported.key);
   const auto put = std::partition_point(attempts.begin(), attempts.end(), [&](const Attempt& attempt) {
-    return attempt.deletes || attempt.value < told.value;
+    return attempt.deletes || attempt.value < reported.value;
   });
-  if (told.deleted) {
+  if (reported.deleted) {
     const bool possible = std::any_of(attempts.begin(), attempts.end(), [&](const Attempt& attempt) {
       return attempt.deletes && attempt.call->outcome == Outcome::kUnknown &&
-             attempt.call->start <= told.call->end;
+             attempt.call->start <= reported.call->end;
     });
-    if (!possible) Contradict(told, "no operation explains that");
+    if (!possible) ReportMismatch(reported, "no operation explains that");
     return possible;
   }
-  if (put == attempts.end() || put->value != told.value) {
-    Contradict(told, "no client wrote that");
+  if (put == attempts.end() || put->value != reported.value) {
+    ReportMismatch(reported, "no client wrote that");
     return false;
   }
   put->seen = true;
   if (put->call->ok()) {
-    Contradict(told, fmt::format("the write returned revision {}", put->call->revision), put->call);
+    ReportMismatch(reported, fmt::format("the write returned revision {}", put->call->revision), put->call);
   } else if (put->call->outcome == Outcome::kFail) {
-    Contradict(told, "that write had been refused", put->call);
-  } else if (put->call->start > told.call->end) {
-    Contradict(told, "that write had not begun", put->call);
+    ReportMismatch(reported, "that write had been refused", put->call);
+  } else if (put->call->start > reported.call->end) {
+    ReportMismatch(reported, "that write had not begun", put->call);
   } else {
     return true;
   }
   return false;
 }
 
-bool EventLog::MayHideMore(std::uint32_t key) {
+bool EventLog::MayHaveUnobservedWrites(std::uint32_t key) {
   const std::span<Attempt> attempts = AttemptsAt(key);
   return std::any_of(attempts.begin(), attempts.end(), [](const Attempt& attempt) {
     return attempt.call->outcome == Outcome::kUnknown && !attempt.seen;
@@ -188,45 +189,45 @@ void EventLog::NumberVersions() {
   for (std::size_t i = events_.size(); i-- > 0;) first_of_[events_[i].key] = i;
   for (std::size_t key = names_.size(); key-- > 0;)
     first_of_[key] = std::min(first_of_[key], first_of_[key + 1]);
-  bool may_hide_more = false;
+  bool may_have_gaps = false;
   for (std::size_t i = 0; i < events_.size(); ++i) {
     LoggedEvent& event = events_[i];
     const LoggedEvent* before = Before(event);
-    if (before == nullptr) may_hide_more = MayHideMore(event.key);
-    event.follows = !may_hide_more;
+    if (before == nullptr) may_have_gaps = MayHaveUnobservedWrites(event.key);
+    event.contiguous = !may_have_gaps;
     if (event.deleted) continue;
     const bool exists = before != nullptr && !before->deleted;
     event.create_revision = exists ? before->create_revision : event.revision;
     event.version = exists ? before->version + 1 : 1;
-    const KeyState* told = told_numbers_[i];
-    if (told == nullptr) continue;
-    if (told->create_revision == event.create_revision && told->version == event.version) {
-      event.follows = true;
-    } else if (may_hide_more) {
-      LookForGap(event, before, *told);
+    const KeyState* reported = reported_states_[i];
+    if (reported == nullptr) continue;
+    if (reported->create_revision == event.create_revision && reported->version == event.version) {
+      event.contiguous = true;
+    } else if (may_have_gaps) {
+      CheckGap(event, before, *reported);
     }
   }
 }
 
-void EventLog::LookForGap(LoggedEvent& event, const LoggedEvent* before, const KeyState& told) {
+void EventLog::CheckGap(LoggedEvent& event, const LoggedEvent* before, const KeyState& reported) {
   const std::int64_t after = before == nullptr ? 0 : before->revision;
-  if (const Watch* watch = WhoWasTold(event.key, after, event.revision)) {
-    judgement_.Add(
-        {.rule = "complete",
-         .reason = fmt::format(
-             "{} has version {} and create revision {} at revision {}, so it was changed after "
-             "revision {}; watch {} has no filter, but missed that change",
-             names_[event.key], told.version, told.create_revision, event.revision, after, watch->number),
-         .operations = {watch->call.operation}});
+  if (const Watch* watch = FindCoveringWatch(event.key, after, event.revision)) {
+    analysis_.Add({.rule = "complete",
+                   .reason = fmt::format(
+                       "{} has version {} and create revision {} at revision {}, so it was changed after "
+                       "revision {}; watch {} has no filter, but missed that change",
+                       names_[event.key], reported.version, reported.create_revision, event.revision, after,
+                       watch->number),
+                   .operations = {watch->call.operation}});
   }
-  event.create_revision = told.create_revision;
-  event.version = told.version;
+  event.create_revision = reported.create_revision;
+  event.version = reported.version;
 }
 
-const Watch* EventLog::WhoWasTold(std::uint32_t key, std::int64_t after, std::int64_t until) const {
-  for (std::size_t i = 0; i < lasts_.size(); ++i) {
+const Watch* EventLog::FindCoveringWatch(std::uint32_t key, std::int64_t after, std::int64_t until) const {
+  for (std::size_t i = 0; i < last_revisions_.size(); ++i) {
     const Watch& watch = history_.watches[i];
-    if (watch.puts && watch.deletes && FirstOf(watch) <= after + 1 && lasts_[i] >= until &&
+    if (watch.puts && watch.deletes && FirstRevisionOf(watch) <= after + 1 && last_revisions_[i] >= until &&
         IsInRange(watch, names_[key])) {
       return &watch;
     }

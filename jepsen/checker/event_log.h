@@ -17,7 +17,7 @@ struct LoggedEvent {
   std::uint32_t key = 0;
   bool deleted = false;
   // False if an unobserved write of unknown outcome may lie between this event and the key's previous one.
-  bool follows = true;
+  bool contiguous = true;
   std::int64_t revision = 0;
   std::int64_t create_revision = 0;  // 0 for a deletion, like the version.
   std::int64_t version = 0;
@@ -29,7 +29,7 @@ struct LoggedEvent {
 class EventLog {
  public:
   // `history` must outlive the log.
-  EventLog(const WatchHistory& history, Judgement& judgement);
+  EventLog(const WatchHistory& history, Analysis& analysis);
 
   // REQUIRES: the key is in the history.
   std::uint32_t NumberOf(std::string_view key) const { return numbers_.find(key)->second; }
@@ -44,7 +44,7 @@ class EventLog {
 
  private:
   // Evidence of one event, from a write response or a watch.
-  struct Told {
+  struct EventReport {
     std::uint32_t key = 0;
     std::int64_t revision = 0;
     const WatchEvent* event = nullptr;  // Null for a write response.
@@ -63,39 +63,39 @@ class EventLog {
 
   void NumberKeys();
   void CollectAttempts();
-  std::vector<Told> CollectTold() const;
+  std::vector<EventReport> CollectReports() const;
   // Merges all reports of one event into a log entry.
-  void Agree(std::span<const Told> told);
+  void MergeReports(std::span<const EventReport> reported);
   // Whether a write of unknown outcome explains an event that matches no acknowledged write.
-  bool HasCause(const Told& told);
+  bool HasCause(const EventReport& reported);
   std::span<Attempt> AttemptsAt(std::uint32_t key);
-  bool MayHideMore(std::uint32_t key);
+  bool MayHaveUnobservedWrites(std::uint32_t key);
 
   // Computes versions and create revisions by the store's rules, independently of the reported ones.
   void NumberVersions();
   // Handles a `reported` version that implies a missing event before `event`.
-  void LookForGap(LoggedEvent& event, const LoggedEvent* before, const KeyState& told);
-  const Watch* WhoWasTold(std::uint32_t key, std::int64_t after, std::int64_t until) const;
+  void CheckGap(LoggedEvent& event, const LoggedEvent* before, const KeyState& reported);
+  const Watch* FindCoveringWatch(std::uint32_t key, std::int64_t after, std::int64_t until) const;
 
-  void Contradict(const Told& told, std::string_view why, const Call* other = nullptr);
+  void ReportMismatch(const EventReport& reported, std::string_view why, const Call* other = nullptr);
 
   const WatchHistory& history_;
-  Judgement& judgement_;
+  Analysis& analysis_;
   std::vector<std::string_view> names_;  // Sorted.
   absl::flat_hash_map<std::string_view, std::uint32_t> numbers_;
-  std::vector<Attempt> attempts_;    // By key; deletions first, then by value.
-  std::vector<std::int64_t> lasts_;  // LastRevisionOf() each watch.
-  std::vector<LoggedEvent> events_;  // By key and revision.
+  std::vector<Attempt> attempts_;             // By key; deletions first, then by value.
+  std::vector<std::int64_t> last_revisions_;  // LastRevisionOf() each watch.
+  std::vector<LoggedEvent> events_;           // By key and revision.
   // Parallel to events_: the state that the first watch reported, or null.
-  std::vector<const KeyState*> told_numbers_;
+  std::vector<const KeyState*> reported_states_;
   std::vector<std::size_t> first_of_;  // Each key's offset in events_, plus an end sentinel.
 };
 
 bool IsInRange(const Watch& watch, std::string_view key);
 // The first revision that the watch must deliver.
-std::int64_t FirstOf(const Watch& watch);
+std::int64_t FirstRevisionOf(const Watch& watch);
 // The revision up to which the watch must be complete: that of its last event or trusted progress
 // notification, and at least its required_revision.
-std::int64_t LastOf(const WatchHistory& history, const Watch& watch);
+std::int64_t LastRevisionOf(const WatchHistory& history, const Watch& watch);
 
 }  // namespace cairn::jepsen

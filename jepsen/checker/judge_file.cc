@@ -23,13 +23,13 @@ absl::StatusOr<std::string> WorkloadOf(const std::string& path) {
   return header.workload;
 }
 
-std::vector<Verdict> JudgeKeys(KeyHistory history, const CheckLimits& limits) {
+std::vector<Verdict> CheckKeyHistory(KeyHistory history, const CheckLimits& limits) {
   std::vector<Verdict> verdicts;
   verdicts.push_back(CheckLinearizable(history, limits));
   return verdicts;
 }
 
-absl::StatusOr<std::vector<Verdict>> JudgeRecords(History whole) {
+absl::StatusOr<std::vector<Verdict>> CheckRecords(History whole) {
   std::vector<Verdict> verdicts;
   for (const History& history : SplitByWorkload(std::move(whole))) {
     const std::vector<Checker> checkers = CheckersOf(history.header.workload);
@@ -44,23 +44,23 @@ absl::StatusOr<std::vector<Verdict>> JudgeRecords(History whole) {
 
 }  // namespace
 
-absl::StatusOr<std::vector<Verdict>> JudgeFile(const std::string& path, const CheckLimits& limits,
+absl::StatusOr<std::vector<Verdict>> CheckFile(const std::string& path, const CheckLimits& limits,
                                                std::optional<JepsenModel> model) {
-  CAIRN_ASSIGN_OR_RETURN(const Form form, FormOf(path));
-  if (form != Form::kLines) {
+  CAIRN_ASSIGN_OR_RETURN(const HistoryFormat form, DetectFormat(path));
+  if (form != HistoryFormat::kLines) {
     CAIRN_ASSIGN_OR_RETURN(JepsenHistory history, ReadJepsen(path, form, model));
     auto* const keys = std::get_if<KeyHistory>(&history);
-    return keys != nullptr ? JudgeKeys(std::move(*keys), limits)
-                           : JudgeRecords(std::get<History>(std::move(history)));
+    return keys != nullptr ? CheckKeyHistory(std::move(*keys), limits)
+                           : CheckRecords(std::get<History>(std::move(history)));
   }
   CAIRN_ASSIGN_OR_RETURN(const std::string workload, WorkloadOf(path));
   // Register histories can reach gigabytes, so they have a compact reader.
   if (workload == "register") {
     CAIRN_ASSIGN_OR_RETURN(KeyHistory history, ReadKeyLines(path));
-    return JudgeKeys(std::move(history), limits);
+    return CheckKeyHistory(std::move(history), limits);
   }
   CAIRN_ASSIGN_OR_RETURN(History history, ReadHistory(path));
-  return JudgeRecords(std::move(history));
+  return CheckRecords(std::move(history));
 }
 
 }  // namespace cairn::jepsen

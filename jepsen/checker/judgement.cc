@@ -4,15 +4,15 @@
 
 namespace cairn::jepsen {
 
-void Judgement::Add(Finding finding) {
-  if (++counts_[finding.rule] <= kOfEachRule) findings_.push_back(std::move(finding));
+void Analysis::Add(Anomaly anomaly) {
+  if (++counts_[anomaly.rule] <= kMaxPerRule) anomalies_.push_back(std::move(anomaly));
 }
 
-void Judgement::Append(Judgement other) {
+void Analysis::Append(Analysis other) {
   // The counts include anomalies that `other` did not keep.
   for (const auto& [rule, count] : other.counts_) counts_[rule] += count;
-  for (const auto& [words, count] : other.excused_) excused_[words] += count;
-  for (Finding& finding : other.findings_) findings_.push_back(std::move(finding));
+  for (const auto& [words, count] : other.tolerated_) tolerated_[words] += count;
+  for (Anomaly& anomaly : other.anomalies_) anomalies_.push_back(std::move(anomaly));
   for (std::string& note : other.notes_) notes_.push_back(std::move(note));
 }
 

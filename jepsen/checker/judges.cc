@@ -29,27 +29,27 @@ std::string Summary(const std::map<std::string, std::int64_t, std::less<>>& coun
   return summary;
 }
 
-Verdict Judge(std::string check, const History& history, absl::FunctionRef<Judgement()> judge) {
+Verdict RunChecker(std::string check, const History& history, absl::FunctionRef<Analysis()> analyze) {
   Verdict verdict{.check = std::move(check)};
   try {
-    const Judgement judgement = judge();
-    if (judgement.legal()) {
-      if (!judgement.excused().empty()) {
+    const Analysis analysis = analyze();
+    if (analysis.valid()) {
+      if (!analysis.tolerated().empty()) {
         verdict.reason =
-            fmt::format("except for known bugs of this server: {}", Summary(judgement.excused()));
+            fmt::format("except for known bugs of this server: {}", Summary(analysis.tolerated()));
       }
       return verdict;
     }
-    verdict.answer = Answer::kIllegal;
-    verdict.reason = Summary(judgement.counts());
-    const Finding& first = judgement.findings().front();
-    verdict.story = fmt::format("{}: {}", first.rule, first.reason);
+    verdict.validity = Validity::kInvalid;
+    verdict.reason = Summary(analysis.counts());
+    const Anomaly& first = analysis.anomalies().front();
+    verdict.explanation = fmt::format("{}: {}", first.rule, first.reason);
     for (const std::size_t operation : first.operations) {
       verdict.blame.push_back(verdict.operations.size());
       verdict.operations.push_back(history.operations[operation]);
     }
   } catch (const std::exception& error) {  // A JSON field is missing or has the wrong type.
-    verdict.answer = Answer::kUndecided;
+    verdict.validity = Validity::kUndecided;
     verdict.reason = fmt::format("the history does not match its workload: {}", error.what());
   }
   return verdict;
@@ -57,59 +57,59 @@ Verdict Judge(std::string check, const History& history, absl::FunctionRef<Judge
 
 }  // namespace
 
-Verdict JudgeListAppend(const History& history) {
-  return Judge("strictly serializable lists", history,
-               [&] { return CheckListAppend(ListTransactionsOf(history)); });
+Verdict CheckListAppendHistory(const History& history) {
+  return RunChecker("strictly serializable lists", history,
+                    [&] { return CheckListAppend(ListTransactionsOf(history)); });
 }
-Verdict JudgeBank(const History& history) {
-  return Judge("strictly serializable transfers", history,
-               [&] { return CheckBank(BankOperationsOf(history)); });
+Verdict CheckBankHistory(const History& history) {
+  return RunChecker("strictly serializable transfers", history,
+                    [&] { return CheckBank(BankOperationsOf(history)); });
 }
-Verdict JudgeBalances(const History& history) {
-  return Judge("whole transfers", history, [&] { return CheckBalances(BalancesOf(history)); });
+Verdict CheckBalancesHistory(const History& history) {
+  return RunChecker("whole transfers", history, [&] { return CheckBalances(BalancesOf(history)); });
 }
-Verdict JudgeSets(const History& history) {
-  return Judge("linearizable sets", history, [&] { return CheckSets(SetOperationsOf(history)); });
+Verdict CheckSetHistory(const History& history) {
+  return RunChecker("linearizable sets", history, [&] { return CheckSets(SetOperationsOf(history)); });
 }
-Verdict JudgeContracts(const History& history) {
-  return Judge("API contracts", history, [&] {
-    Judgement judgement;
+Verdict CheckContractHistory(const History& history) {
+  return RunChecker("API contracts", history, [&] {
+    Analysis analysis;
     for (std::size_t i = 0; i < history.operations.size(); ++i) {
       const Operation& operation = history.operations[i];
       if (operation.f != "observe" || operation.outcome != Outcome::kOk) continue;
       const nlohmann::json& allowed = operation.fields.at("allowed");
       const nlohmann::json& value = operation.fields.at("value");
       if (std::find(allowed.begin(), allowed.end(), value) != allowed.end()) continue;
-      judgement.Add({.rule = operation.fields.at("contract").get<std::string>(),
-                     .reason = fmt::format("got {}, expected one of {}", value.dump(), allowed.dump()),
-                     .operations = {i}});
+      analysis.Add({.rule = operation.fields.at("contract").get<std::string>(),
+                    .reason = fmt::format("got {}, expected one of {}", value.dump(), allowed.dump()),
+                    .operations = {i}});
     }
-    return judgement;
+    return analysis;
   });
 }
 
-Verdict JudgeCounters(const History& history) {
-  return Judge("unique numbers", history, [&] { return CheckCounters(CounterOperationsOf(history)); });
+Verdict CheckCounterHistory(const History& history) {
+  return RunChecker("unique numbers", history, [&] { return CheckCounters(CounterOperationsOf(history)); });
 }
-Verdict JudgeQueues(const History& history) {
-  return Judge("queues in any order", history, [&] { return CheckQueues(QueueOperationsOf(history)); });
+Verdict CheckQueueHistory(const History& history) {
+  return RunChecker("queues in any order", history, [&] { return CheckQueues(QueueOperationsOf(history)); });
 }
-Verdict JudgeWatches(const History& history) {
-  return Judge("watches", history, [&] { return CheckWatches(WatchHistoryOf(history)); });
+Verdict CheckWatchHistory(const History& history) {
+  return RunChecker("watches", history, [&] { return CheckWatches(WatchHistoryOf(history)); });
 }
-Verdict JudgeLeases(const History& history) {
-  return Judge("leases", history, [&] {
+Verdict CheckLeaseHistory(const History& history) {
+  return RunChecker("leases", history, [&] {
     return CheckLeases(LeaseOperationsOf(history),
                        {.faults_lose_renewals = IsKnown(kFaultsLoseRenewals, history.header)});
   });
 }
-Verdict JudgeLocks(const History& history) {
-  return Judge("fenced locks", history,
-               [&] { return CheckLocks(LockOperationsOf(history), /*fenced=*/true); });
+Verdict CheckLockHistory(const History& history) {
+  return RunChecker("fenced locks", history,
+                    [&] { return CheckLocks(LockOperationsOf(history), /*fenced=*/true); });
 }
-Verdict JudgeUnfencedLocks(const History& history) {
+Verdict CheckUnfencedLockHistory(const History& history) {
   Verdict verdict =
-      Judge("locks", history, [&] { return CheckLocks(LockOperationsOf(history), /*fenced=*/false); });
+      RunChecker("locks", history, [&] { return CheckLocks(LockOperationsOf(history), /*fenced=*/false); });
   // Expected of any lease-based lock: a paused process cannot learn that it lost the lock.
   if (verdict.reason.find("two holders") != std::string::npos) {
     verdict.reason += "; this is why fencing is needed (docs/locks.md)";
@@ -117,9 +117,9 @@ Verdict JudgeUnfencedLocks(const History& history) {
   return verdict;
 }
 
-Verdict JudgeAuth(const History& history) {
+Verdict CheckAuthHistory(const History& history) {
   std::vector<AuthOperation> operations;
-  Verdict verdict = Judge("access control", history, [&] {
+  Verdict verdict = RunChecker("access control", history, [&] {
     operations = AuthOperationsOf(history);
     return CheckAuth(operations, IsKnown(kWatchOutlivesPermission, history.header));
   });
@@ -130,8 +130,8 @@ Verdict JudgeAuth(const History& history) {
   return verdict;
 }
 
-Verdict JudgeMembers(const History& history) {
-  return Judge("linearizable list of members", history, [&] {
+Verdict CheckMemberHistory(const History& history) {
+  return RunChecker("linearizable list of members", history, [&] {
     return CheckMembers(MemberOperationsOf(history), IsKnown(kStaleMemberLists, history.header));
   });
 }

@@ -7,18 +7,18 @@ namespace cairn::jepsen {
 
 // Adapters from the checkers of typed records to the Checker signature (registry.h). A history with a missing
 // field is undecided.
-Verdict JudgeListAppend(const History& history);
-Verdict JudgeAuth(const History& history);
-Verdict JudgeBank(const History& history);
-Verdict JudgeBalances(const History& history);
-Verdict JudgeSets(const History& history);
-Verdict JudgeContracts(const History& history);
-Verdict JudgeCounters(const History& history);
-Verdict JudgeQueues(const History& history);
-Verdict JudgeWatches(const History& history);
-Verdict JudgeLeases(const History& history);
-Verdict JudgeLocks(const History& history);
-Verdict JudgeUnfencedLocks(const History& history);
-Verdict JudgeMembers(const History& history);
+Verdict CheckListAppendHistory(const History& history);
+Verdict CheckAuthHistory(const History& history);
+Verdict CheckBankHistory(const History& history);
+Verdict CheckBalancesHistory(const History& history);
+Verdict CheckSetHistory(const History& history);
+Verdict CheckContractHistory(const History& history);
+Verdict CheckCounterHistory(const History& history);
+Verdict CheckQueueHistory(const History& history);
+Verdict CheckWatchHistory(const History& history);
+Verdict CheckLeaseHistory(const History& history);
+Verdict CheckLockHistory(const History& history);
+Verdict CheckUnfencedLockHistory(const History& history);
+Verdict CheckMemberHistory(const History& history);
 
 }  // namespace cairn::jepsen

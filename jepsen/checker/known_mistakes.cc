@@ -4,17 +4,17 @@
 
 namespace cairn::jepsen {
 
-std::vector<std::string> KnownMistakesOf(std::string_view target) {
+std::vector<std::string> KnownBugsOf(std::string_view target) {
   std::vector<std::string> names;
-  for (const KnownMistake& mistake : {kCompactionHidesDeletions, kProgressAheadOfEvents, kStaleMemberLists,
-                                      kFaultsLoseRenewals, kWatchOutlivesPermission}) {
-    if (mistake.target == target) names.emplace_back(mistake.name);
+  for (const KnownBug& bug : {kCompactionHidesDeletions, kProgressAheadOfEvents, kStaleMemberLists,
+                              kFaultsLoseRenewals, kWatchOutlivesPermission}) {
+    if (bug.target == target) names.emplace_back(bug.name);
   }
   return names;
 }
 
-bool IsKnown(const KnownMistake& mistake, const Header& header) {
-  return std::ranges::find(header.known_mistakes, mistake.name) != header.known_mistakes.end();
+bool IsKnown(const KnownBug& bug, const Header& header) {
+  return std::ranges::find(header.known_bugs, bug.name) != header.known_bugs.end();
 }
 
 }  // namespace cairn::jepsen

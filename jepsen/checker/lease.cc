@@ -28,7 +28,7 @@ std::string Name(const LeaseOperation& operation) {
     case LeaseCall::kAttach:
       what = operation.alive ? "given a key" : "not found by a put";
       break;
-    case LeaseCall::kLook:
+    case LeaseCall::kRead:
       what = operation.alive ? "there" : "gone";
       break;
   }
@@ -38,10 +38,9 @@ std::string Name(const LeaseOperation& operation) {
 // Checks the operations on one lease.
 class LeaseChecker {
  public:
-  LeaseChecker(std::span<const LeaseOperation* const> operations, const LeaseRules& rules,
-               Judgement& judgement)
-      : rules_(rules), judgement_(judgement) {
-    for (const LeaseOperation* operation : operations) Sort(*operation);
+  LeaseChecker(std::span<const LeaseOperation* const> operations, const LeaseRules& rules, Analysis& analysis)
+      : rules_(rules), analysis_(analysis) {
+    for (const LeaseOperation* operation : operations) Classify(*operation);
     std::sort(extended_.begin(), extended_.end(),
               [](const auto* a, const auto* b) { return a->call.start < b->call.start; });
   }
@@ -55,7 +54,7 @@ class LeaseChecker {
   }
 
  private:
-  void Sort(const LeaseOperation& operation) {
+  void Classify(const LeaseOperation& operation) {
     const Call& call = operation.call;
     if (operation.kind == LeaseCall::kRevoke && call.outcome != Outcome::kFail) {
       first_revoke_ = std::min(first_revoke_, call.start);
@@ -76,14 +75,14 @@ class LeaseChecker {
 
   // A missing key proves an expiry only if the key was attached earlier.
   bool IsEvidence(const LeaseOperation& gone) const {
-    if (gone.kind != LeaseCall::kLook || gone.key.empty()) return true;
+    if (gone.kind != LeaseCall::kRead || gone.key.empty()) return true;
     const auto attached = attached_.find(gone.key);
     return attached != attached_.end() && attached->second < gone.call.start;
   }
 
   void Add(std::string rule, const LeaseOperation& first, const LeaseOperation& second,
            std::string_view why) {
-    judgement_.Add(
+    analysis_.Add(
         {.rule = std::move(rule),
          .reason = fmt::format("lease {:x} was {}, and {}: {}", first.lease, Name(first), Name(second), why),
          .operations = {first.call.operation, second.call.operation}});
@@ -99,7 +98,7 @@ class LeaseChecker {
       const std::int64_t early = gone.clocks_at_end - extended.clocks_at_start;
       if (gone.call.end >= until - early) return;
       if (rules_.faults_lose_renewals && MayBeLost(extended, gone))
-        return judgement_.Excuse(kFaultsLoseRenewals.words);
+        return analysis_.Tolerate(kFaultsLoseRenewals.description);
       return Add("expired early", extended, gone, fmt::format("its TTL lasted until {}", Seconds(until)));
     }
   }
@@ -131,7 +130,7 @@ class LeaseChecker {
     if (!alive.healthy_since || may_be_renewed_ || extended_.empty()) return;
     std::int64_t last = *alive.healthy_since;
     for (const LeaseOperation* extended : extended_) last = std::max(last, extended->call.end);
-    const std::int64_t until = last + extended_.back()->ttl + rules_.late;
+    const std::int64_t until = last + extended_.back()->ttl + rules_.expiry_slack;
     if (alive.call.start > until) {
       Add("never expired", *extended_.back(), alive,
           fmt::format("the cluster was healthy since {}, so it should have expired by {}",
@@ -140,7 +139,7 @@ class LeaseChecker {
   }
 
   const LeaseRules& rules_;
-  Judgement& judgement_;
+  Analysis& analysis_;
   std::vector<const LeaseOperation*> extended_;  // Successful grants and renewals, by invocation time.
   std::vector<const LeaseOperation*> alive_;     // Operations that found the lease.
   std::vector<const LeaseOperation*> gone_;      // Operations that missed or revoked it.
@@ -151,12 +150,12 @@ class LeaseChecker {
 
 }  // namespace
 
-Judgement CheckLeases(std::span<const LeaseOperation> history, const LeaseRules& rules) {
+Analysis CheckLeases(std::span<const LeaseOperation> history, const LeaseRules& rules) {
   std::map<std::int64_t, std::vector<const LeaseOperation*>> leases;
   for (const LeaseOperation& operation : history) leases[operation.lease].push_back(&operation);
-  Judgement judgement;
-  for (const auto& [lease, operations] : leases) LeaseChecker(operations, rules, judgement).Check();
-  return judgement;
+  Analysis analysis;
+  for (const auto& [lease, operations] : leases) LeaseChecker(operations, rules, analysis).Check();
+  return analysis;
 }
 
 }  // namespace cairn::jepsen

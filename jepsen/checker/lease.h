@@ -17,11 +17,11 @@ struct LeaseOperation {
     kRenew,
     kRevoke,
     kAttach,  // Puts a key with the lease. No other operation writes that key.
-    kLook,    // Tests whether the key exists or, without a key, the lease.
+    kRead,    // Tests whether the key exists or, without a key, the lease.
   };
 
   Call call;
-  Kind kind = Kind::kLook;
+  Kind kind = Kind::kRead;
   std::int64_t lease = 0;
   std::string key = {};
   // Whether the lease or key existed. Always true for a grant.
@@ -38,7 +38,7 @@ struct LeaseOperation {
 
 struct LeaseRules {
   // Nanoseconds by which a lease may outlive its TTL in a healthy cluster.
-  std::int64_t late = 10'000'000'000;
+  std::int64_t expiry_slack = 10'000'000'000;
   bool faults_lose_renewals = false;  // See kFaultsLoseRenewals.
 };
 
@@ -46,6 +46,6 @@ struct LeaseRules {
 // stays gone once a client has seen it gone. O(n log n).
 //
 // Rules: "expired early", "alive again", "never expired".
-Judgement CheckLeases(std::span<const LeaseOperation> history, const LeaseRules& rules = {});
+Analysis CheckLeases(std::span<const LeaseOperation> history, const LeaseRules& rules = {});
 
 }  // namespace cairn::jepsen

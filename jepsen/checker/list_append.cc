@@ -13,7 +13,7 @@
 namespace cairn::jepsen {
 namespace {
 
-constexpr std::uint32_t kNobody = static_cast<std::uint32_t>(-1);
+constexpr std::uint32_t kNoTransaction = static_cast<std::uint32_t>(-1);
 
 std::string Show(std::span<const std::int64_t> list) {
   // Only the tail is shown, since reads differ there.
@@ -42,7 +42,7 @@ class ListAppendChecker {
   explicit ListAppendChecker(std::span<const ListTransaction> history)
       : history_(history), seen_(history.size()) {}
 
-  Judgement Check() {
+  Analysis Check() {
     NumberKeys();
     for (std::uint32_t t = 0; t < history_.size(); ++t) {
       if (history_[t].call.ok()) CheckInternal(t);
@@ -52,7 +52,7 @@ class ListAppendChecker {
       if (history_[t].call.ok()) CheckReads(t);
     }
     FindCycle();
-    return std::move(judgement_);
+    return std::move(analysis_);
   }
 
  private:
@@ -65,22 +65,22 @@ class ListAppendChecker {
     std::vector<Append> appends = {};                              // In the order of the history.
     absl::flat_hash_map<std::int64_t, std::uint32_t> writer = {};  // Element to transaction.
     const std::vector<std::int64_t>* longest = nullptr;  // The longest read; defines the version order.
-    std::uint32_t longest_reader = kNobody;
+    std::uint32_t longest_reader = kNoTransaction;
   };
 
   void Add(std::string rule, std::initializer_list<std::uint32_t> transactions, std::string reason) {
-    Finding finding{.rule = std::move(rule), .reason = std::move(reason)};
-    for (const std::uint32_t t : transactions) finding.operations.push_back(history_[t].call.operation);
-    judgement_.Add(std::move(finding));
+    Anomaly anomaly{.rule = std::move(rule), .reason = std::move(reason)};
+    for (const std::uint32_t t : transactions) anomaly.operations.push_back(history_[t].call.operation);
+    analysis_.Add(std::move(anomaly));
   }
-  std::string Who(std::uint32_t t) const {
+  std::string DescribeTransaction(std::uint32_t t) const {
     return fmt::format("{} [{}]", Describe(history_[t].call), Show(history_[t]));
   }
 
   Key& KeyOf(const ListOp& op) { return keys_[numbers_.find(op.key)->second]; }
   std::uint32_t WriterOf(const Key& key, std::int64_t element) const {
     const auto writer = key.writer.find(element);
-    return writer == key.writer.end() ? kNobody : writer->second;
+    return writer == key.writer.end() ? kNoTransaction : writer->second;
   }
 
   void NumberKeys() {
@@ -130,7 +130,7 @@ class ListAppendChecker {
       if (ends_with_own && begins_as_before) continue;
       Add("internal", {t},
           fmt::format("{} read {} of {}, which does not follow from what it had read and appended before",
-                      Who(t), Show(list), ops[i].key));
+                      DescribeTransaction(t), Show(list), ops[i].key));
     }
   }
 
@@ -138,22 +138,25 @@ class ListAppendChecker {
   void CheckOrder(const Key& key) {
     if (key.longest == nullptr) return;
     absl::flat_hash_set<std::int64_t> elements;
-    std::uint32_t before = kNobody;
+    std::uint32_t before = kNoTransaction;
     for (const std::int64_t element : *key.longest) {
       if (!elements.insert(element).second) {
         Add("duplicate element", {key.longest_reader},
-            fmt::format("{} is twice in {}, read by {}", element, key.name, Who(key.longest_reader)));
+            fmt::format("{} is twice in {}, read by {}", element, key.name,
+                        DescribeTransaction(key.longest_reader)));
       }
       const std::uint32_t writer = WriterOf(key, element);
-      if (writer == kNobody) {
+      if (writer == kNoTransaction) {
         Add("unknown element", {key.longest_reader},
-            fmt::format("nobody appended {} to {}, read by {}", element, key.name, Who(key.longest_reader)));
+            fmt::format("nobody appended {} to {}, read by {}", element, key.name,
+                        DescribeTransaction(key.longest_reader)));
         continue;
       }
       if (history_[writer].call.outcome == Outcome::kFail) {
         Add("G1a", {writer, key.longest_reader},
             fmt::format("{} was appended to {} by a transaction that was refused ({}), and read by {}",
-                        element, key.name, Who(writer), Who(key.longest_reader)));
+                        element, key.name, DescribeTransaction(writer),
+                        DescribeTransaction(key.longest_reader)));
       }
       seen_[writer] = true;
       CheckRevisions(key, before, writer, "append");
@@ -167,18 +170,18 @@ class ListAppendChecker {
       const Key& key = KeyOf(op);
       if (!std::equal(op.list.begin(), op.list.end(), key.longest->begin())) {
         Add("incompatible order", {t, key.longest_reader},
-            fmt::format("neither of two lists of {} is a prefix of the other: {} and {}", key.name, Who(t),
-                        Who(key.longest_reader)));
+            fmt::format("neither of two lists of {} is a prefix of the other: {} and {}", key.name,
+                        DescribeTransaction(t), DescribeTransaction(key.longest_reader)));
         continue;
       }
       if (op.list.empty()) continue;
       const std::uint32_t writer = WriterOf(key, op.list.back());
-      if (writer == kNobody || writer == t) continue;
+      if (writer == kNoTransaction || writer == t) continue;
       CheckRevisions(key, writer, t, "read");
       if (LastAppendOf(writer, key) != op.list.back()) {
         Add("G1b", {writer, t},
             fmt::format("{} read {} at the end of {}, after which the same transaction appended more: {}",
-                        Who(t), op.list.back(), key.name, Who(writer)));
+                        DescribeTransaction(t), op.list.back(), key.name, DescribeTransaction(writer)));
       }
     }
   }
@@ -193,14 +196,14 @@ class ListAppendChecker {
 
   // Checks that the response revisions agree with the dependency of `later` on the append of `earlier`.
   void CheckRevisions(const Key& key, std::uint32_t earlier, std::uint32_t later, std::string_view what) {
-    if (earlier == kNobody || earlier == later) return;
+    if (earlier == kNoTransaction || earlier == later) return;
     const std::int64_t first = history_[earlier].call.revision;
     const std::int64_t second = history_[later].call.revision;
     // A read-only transaction returns the revision of the last write.
     if (first == 0 || second == 0 || first < second || (what == "read" && first == second)) return;
     Add("revision", {earlier, later},
         fmt::format("the {} of {} at revision {} comes after the append at revision {}: {}; {}", what,
-                    key.name, second, first, Who(later), Who(earlier)));
+                    key.name, second, first, DescribeTransaction(later), DescribeTransaction(earlier)));
   }
 
   void FindCycle() {
@@ -214,7 +217,7 @@ class ListAppendChecker {
     for (const ListTransaction& transaction : history_) calls.push_back(transaction.call);
     const std::optional<Cycle> cycle = versions.FindCycle(calls);
     if (!cycle) return;
-    judgement_.Add(Explain(
+    analysis_.Add(Explain(
         *cycle, versions, calls, [&](std::uint32_t t) { return Show(history_[t]); },
         [&](std::uint32_t key) { return keys_[key].name; }));
   }
@@ -228,7 +231,7 @@ class ListAppendChecker {
       for (const std::int64_t element : *key.longest) {
         ++version;
         in_list.insert(element);
-        if (const std::uint32_t writer = WriterOf(key, element); writer != kNobody)
+        if (const std::uint32_t writer = WriterOf(key, element); writer != kNoTransaction)
           versions.Wrote(writer, k, version);
       }
     }
@@ -254,12 +257,12 @@ class ListAppendChecker {
   std::vector<bool> seen_;  // Per transaction: whether a read observed one of its elements.
   std::vector<Key> keys_;
   absl::flat_hash_map<std::string, std::uint32_t> numbers_;  // Key name to index in keys_.
-  Judgement judgement_;
+  Analysis analysis_;
 };
 
 }  // namespace
 
-Judgement CheckListAppend(std::span<const ListTransaction> history) {
+Analysis CheckListAppend(std::span<const ListTransaction> history) {
   return ListAppendChecker(history).Check();
 }
 

@@ -31,6 +31,6 @@ struct ListTransaction {
 // Rules: G0, G1a (aborted read), G1b (intermediate read), G1c, G-single, G2 and the "-realtime" variants of
 // the cycles. The inference also relies on "internal", "incompatible order", "duplicate element", "unknown
 // element" and "revision".
-Judgement CheckListAppend(std::span<const ListTransaction> history);
+Analysis CheckListAppend(std::span<const ListTransaction> history);
 
 }  // namespace cairn::jepsen

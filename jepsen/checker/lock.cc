@@ -17,8 +17,7 @@ using LockCall = LockOperation::Kind;
 // Checks the operations on one lock.
 class LockChecker {
  public:
-  LockChecker(std::span<const LockOperation* const> operations, Judgement& judgement)
-      : judgement_(judgement) {
+  LockChecker(std::span<const LockOperation* const> operations, Analysis& analysis) : analysis_(analysis) {
     for (const LockOperation* operation : operations) {
       if (!operation->call.ok()) continue;
       if (operation->kind == LockCall::kAcquire) acquired_.push_back(operation);
@@ -32,16 +31,16 @@ class LockChecker {
   }
 
   void CheckTokens() {
-    std::vector<Placed> placed;
+    std::vector<OrderedOperation> ordered;
     for (std::size_t i = 0; i < acquired_.size(); ++i) {
       const LockOperation& acquired = *acquired_[i];
       if (i > 0 && acquired.token == acquired_[i - 1]->token) {
         Add("duplicate token", *acquired_[i - 1], acquired,
             fmt::format("both acquired {} with token {}", acquired.lock, acquired.token));
       }
-      placed.push_back({acquired.token, acquired.call.start, acquired.call.end, i});
+      ordered.push_back({acquired.token, acquired.call.start, acquired.call.end, i});
     }
-    for (const auto& [first, second] : FindAgainstTime(std::move(placed))) {
+    for (const auto& [first, second] : FindRealTimeViolations(std::move(ordered))) {
       Add("token order", *acquired_[second], *acquired_[first],
           fmt::format("the first acquired {} with token {} before the second began, and the second got {}",
                       acquired_[first]->lock, acquired_[second]->token, acquired_[first]->token));
@@ -91,12 +90,12 @@ class LockChecker {
   }
 
   void Add(std::string rule, const LockOperation& first, const LockOperation& second, std::string_view why) {
-    judgement_.Add({.rule = std::move(rule),
-                    .reason = fmt::format("{}; {}: {}", Describe(first.call), Describe(second.call), why),
-                    .operations = {first.call.operation, second.call.operation}});
+    analysis_.Add({.rule = std::move(rule),
+                   .reason = fmt::format("{}; {}: {}", Describe(first.call), Describe(second.call), why),
+                   .operations = {first.call.operation, second.call.operation}});
   }
 
-  Judgement& judgement_;
+  Analysis& analysis_;
   std::vector<const LockOperation*> acquired_;             // By token.
   std::vector<const LockOperation*> written_;              // By revision.
   std::map<std::int64_t, const LockOperation*> released_;  // By token.
@@ -104,17 +103,17 @@ class LockChecker {
 
 }  // namespace
 
-Judgement CheckLocks(std::span<const LockOperation> history, bool fenced) {
+Analysis CheckLocks(std::span<const LockOperation> history, bool fenced) {
   std::map<std::string_view, std::vector<const LockOperation*>> locks;
   for (const LockOperation& operation : history) locks[operation.lock].push_back(&operation);
-  Judgement judgement;
+  Analysis analysis;
   for (const auto& [name, operations] : locks) {
-    LockChecker checker(operations, judgement);
+    LockChecker checker(operations, analysis);
     checker.CheckTokens();
     if (!fenced) checker.CheckHolders();
     checker.CheckWrites();
   }
-  return judgement;
+  return analysis;
 }
 
 }  // namespace cairn::jepsen

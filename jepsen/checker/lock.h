@@ -34,6 +34,6 @@ struct LockOperation {
 // - "fencing": a write was accepted after one with a higher token.
 // `fenced` skips "two holders": a paused client can always overlap its successor, and fencing makes that
 // harmless (docs/locks.md).
-Judgement CheckLocks(std::span<const LockOperation> history, bool fenced);
+Analysis CheckLocks(std::span<const LockOperation> history, bool fenced);
 
 }  // namespace cairn::jepsen

@@ -49,31 +49,31 @@ class MembersChecker {
   MembersChecker(std::span<const MemberOperation> history, bool stale_lists_are_known)
       : history_(history), stale_lists_are_known_(stale_lists_are_known) {}
 
-  Judgement Check() {
+  Analysis Check() {
     for (std::uint32_t i = 0; i < history_.size(); ++i) {
-      if (history_[i].kind == MemberCall::kAdd) Added(i);
+      if (history_[i].kind == MemberCall::kAdd) OnAdd(i);
     }
     for (std::uint32_t i = 0; i < history_.size(); ++i) {
       const MemberOperation& operation = history_[i];
-      if (operation.kind == MemberCall::kRemove) Removed(i);
+      if (operation.kind == MemberCall::kRemove) OnRemove(i);
       if (!operation.call.ok()) continue;
-      if (operation.kind == MemberCall::kPromote) Votes(i, operation.member);
-      for (const ListedMember& listed : operation.listed) Listed(i, listed);
+      if (operation.kind == MemberCall::kPromote) ReportPromotion(i, operation.member);
+      for (const ListedMember& listed : operation.listed) OnListed(i, listed);
     }
-    TellChanges();
-    TellLists();
+    RecordChanges();
+    RecordLists();
     FindCycle();
-    return std::move(judgement_);
+    return std::move(analysis_);
   }
 
  private:
   void Add(std::string rule, std::initializer_list<std::uint32_t> operations, std::string reason) {
-    Finding finding{.rule = std::move(rule), .reason = std::move(reason)};
+    Anomaly anomaly{.rule = std::move(rule), .reason = std::move(reason)};
     for (const std::uint32_t i : operations) {
-      finding.operations.push_back(history_[i].call.operation);
-      finding.reason += fmt::format("; {} [{}]", Describe(history_[i].call), Show(history_[i]));
+      anomaly.operations.push_back(history_[i].call.operation);
+      anomaly.reason += fmt::format("; {} [{}]", Describe(history_[i].call), Show(history_[i]));
     }
-    judgement_.Add(std::move(finding));
+    analysis_.Add(std::move(anomaly));
   }
 
   Member* Find(std::int64_t number) {
@@ -81,14 +81,14 @@ class MembersChecker {
     return found == numbers_.end() ? nullptr : &members_[found->second];
   }
 
-  void Added(std::uint32_t i) {
+  void OnAdd(std::uint32_t i) {
     const MemberOperation& add = history_[i];
     numbers_.emplace(add.member, members_.size());
     members_.push_back({.add = i, .known = add.call.latest()});
-    if (add.call.ok()) HasId(i, members_.back(), add.id);
+    if (add.call.ok()) CheckId(i, members_.back(), add.id);
   }
 
-  void HasId(std::uint32_t i, Member& member, std::uint64_t id) {
+  void CheckId(std::uint32_t i, Member& member, std::uint64_t id) {
     if (member.id == id) return;
     const std::int64_t number = history_[member.add].member;
     if (member.id != 0) {
@@ -102,7 +102,7 @@ class MembersChecker {
         fmt::format("{} and {} are both {:x}", history_[other->second].member, number, id));
   }
 
-  void Removed(std::uint32_t i) {
+  void OnRemove(std::uint32_t i) {
     const MemberOperation& removal = history_[i];
     Member* member = Find(removal.member);
     if (member == nullptr || removal.call.outcome == Outcome::kFail || !removal.removed) return;
@@ -117,11 +117,11 @@ class MembersChecker {
     if (removal.call.ok() || (earlier && !is_certain)) member->removal = i;
   }
 
-  void Votes(std::uint32_t i, std::int64_t number) {
+  void ReportPromotion(std::uint32_t i, std::int64_t number) {
     Add("unstarted member promoted", {i}, fmt::format("{} was never started, but became a voter", number));
   }
 
-  void Listed(std::uint32_t i, const ListedMember& listed) {
+  void OnListed(std::uint32_t i, const ListedMember& listed) {
     Member* member = Find(listed.number);
     if (member == nullptr) {
       Add("unknown member", {i}, fmt::format("nobody added {}", listed.number));
@@ -131,12 +131,12 @@ class MembersChecker {
       Add("refused member", {member->add, i},
           fmt::format("{} is listed, whose add had been refused", listed.number));
     }
-    if (listed.votes) Votes(i, listed.number);
-    HasId(i, *member, listed.id);
+    if (listed.is_voter) ReportPromotion(i, listed.number);
+    CheckId(i, *member, listed.id);
     member->known = std::min(member->known, history_[i].call.end);
   }
 
-  void TellChanges() {
+  void RecordChanges() {
     for (std::uint32_t number = 0; number < members_.size(); ++number) {
       const Member& member = members_[number];
       if (member.known == kNever) continue;
@@ -146,13 +146,13 @@ class MembersChecker {
   }
 
   // Records each list as a read of the members whose lifetime overlaps it. Real-time order covers the rest.
-  void TellLists() {
+  void RecordLists() {
     std::vector<std::uint32_t> reads;
     for (std::uint32_t i = 0; i < history_.size(); ++i) {
       const MemberOperation& operation = history_[i];
       if (!operation.call.ok()) continue;
       if (operation.kind == MemberCall::kList) reads.push_back(i);
-      if (operation.kind == MemberCall::kRemove && !operation.removed) FoundNobody(i);
+      if (operation.kind == MemberCall::kRemove && !operation.removed) OnMemberNotFound(i);
     }
     std::ranges::sort(reads, {}, [&](std::uint32_t i) { return history_[i].call.end; });
     std::vector<std::int64_t> starts(reads.size());  // Earliest invocation from reads[i] on.
@@ -175,7 +175,7 @@ class MembersChecker {
         near.push_back(by_start[next]);
       }
       std::erase_if(near, [&](std::uint32_t number) { return GoneAt(number) < starts[at]; });
-      for (const std::uint32_t number : near) TellAbsence(reads[at], number);
+      for (const std::uint32_t number : near) RecordAbsence(reads[at], number);
       for (const ListedMember& listed : list.listed) {
         const auto found = numbers_.find(listed.number);
         if (found != numbers_.end()) versions_.Read(reads[at], found->second, kMember);
@@ -189,12 +189,12 @@ class MembersChecker {
     return removal ? history_[*removal].call.latest() : kNever;
   }
 
-  void FoundNobody(std::uint32_t i) {
+  void OnMemberNotFound(std::uint32_t i) {
     const auto found = numbers_.find(history_[i].member);
-    if (found != numbers_.end()) TellAbsence(i, found->second);
+    if (found != numbers_.end()) RecordAbsence(i, found->second);
   }
 
-  void TellAbsence(std::uint32_t i, std::uint32_t number) {
+  void RecordAbsence(std::uint32_t i, std::uint32_t number) {
     const MemberOperation& list = history_[i];
     const Member& member = members_[number];
     const std::int64_t name = history_[member.add].member;
@@ -212,10 +212,10 @@ class MembersChecker {
     const std::optional<Cycle> cycle = versions_.FindCycle(calls);
     if (!cycle) return;
     if (stale_lists_are_known_) {
-      judgement_.Excuse(kStaleMemberLists.words);
+      analysis_.Tolerate(kStaleMemberLists.description);
       return;
     }
-    judgement_.Add(Explain(
+    analysis_.Add(Explain(
         *cycle, versions_, calls, [&](std::uint32_t i) { return Show(history_[i]); },
         [&](std::uint32_t number) {
           return fmt::format("member {}", history_[members_[number].add].member);
@@ -228,12 +228,12 @@ class MembersChecker {
   absl::flat_hash_map<std::int64_t, std::uint32_t> numbers_;  // Member number to index in members_.
   absl::flat_hash_map<std::uint64_t, std::uint32_t> ids_;     // Member ID to history index of its add.
   Versions versions_;
-  Judgement judgement_;
+  Analysis analysis_;
 };
 
 }  // namespace
 
-Judgement CheckMembers(std::span<const MemberOperation> history, bool stale_lists_are_known) {
+Analysis CheckMembers(std::span<const MemberOperation> history, bool stale_lists_are_known) {
   return MembersChecker(history, stale_lists_are_known).Check();
 }
 

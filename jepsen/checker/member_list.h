@@ -13,7 +13,7 @@ namespace cairn::jepsen {
 struct ListedMember {
   std::int64_t number = 0;  // Assigned by the workload; unique per add.
   std::uint64_t id = 0;     // Assigned by the cluster.
-  bool votes = false;
+  bool is_voter = false;
 };
 
 // An operation of the members workload, on learners that are never started.
@@ -35,6 +35,6 @@ struct MemberOperation {
 // list that overlaps both its add and its removal is ambiguous, and ignored.
 //
 // `stale_lists_are_known`: see kStaleMemberLists.
-Judgement CheckMembers(std::span<const MemberOperation> history, bool stale_lists_are_known = false);
+Analysis CheckMembers(std::span<const MemberOperation> history, bool stale_lists_are_known = false);
 
 }  // namespace cairn::jepsen

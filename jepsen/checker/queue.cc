@@ -19,13 +19,13 @@ struct QueueElement {
 
 class QueueChecker {
  public:
-  explicit QueueChecker(Judgement& judgement) : judgement_(judgement) {}
+  explicit QueueChecker(Analysis& analysis) : analysis_(analysis) {}
 
   void Add(const QueueOperation& operation) {
     const Call& call = operation.call;
     if (call.outcome == Outcome::kFail) return;
-    if (operation.kind == QueueCall::kDequeue && !call.ok()) ++unknown_takers_;
-    if (operation.kind == QueueCall::kDrain && !call.ok()) lost_drain_ = true;
+    if (operation.kind == QueueCall::kDequeue && !call.ok()) ++unknown_dequeues_;
+    if (operation.kind == QueueCall::kDrain && !call.ok()) has_unknown_drain_ = true;
     if (operation.kind == QueueCall::kDrain && call.ok()) last_drain_ = std::max(last_drain_, call.start);
     for (const std::string& name : operation.elements) {
       QueueElement& element = elements_[name];
@@ -50,13 +50,13 @@ class QueueChecker {
       example = element.put.front();
       missing = name;
     }
-    if (lost <= unknown_takers_ || lost_drain_) return;
-    Find(
+    if (lost <= unknown_dequeues_ || has_unknown_drain_) return;
+    Report(
         "lost element", *example,
         fmt::format(
             "{} enqueued {}, which was never dequeued: {} elements are missing, and {} operations of unknown "
             "outcome may have taken one",
-            Describe(*example), missing, lost, unknown_takers_));
+            Describe(*example), missing, lost, unknown_dequeues_));
   }
 
  private:
@@ -67,40 +67,40 @@ class QueueChecker {
     for (std::size_t i = 0; i < element.taken.size(); ++i) {
       const Call& taken = *element.taken[i];
       if (element.put.empty()) {
-        Find("unknown element", taken,
-             fmt::format("{} dequeued {}, which was never enqueued", Describe(taken), name));
+        Report("unknown element", taken,
+               fmt::format("{} dequeued {}, which was never enqueued", Describe(taken), name));
       } else if (i >= element.put.size()) {
-        Find("duplicate dequeue", taken,
-             fmt::format("{} dequeued {} more often than it was enqueued", Describe(taken), name));
+        Report("duplicate dequeue", taken,
+               fmt::format("{} dequeued {} more often than it was enqueued", Describe(taken), name));
       } else if (element.put[i]->start > taken.end) {
-        Find("order", taken,
-             fmt::format("{} dequeued {} before {} enqueued it", Describe(taken), name,
-                         Describe(*element.put[i])));
+        Report("order", taken,
+               fmt::format("{} dequeued {} before {} enqueued it", Describe(taken), name,
+                           Describe(*element.put[i])));
       }
     }
   }
 
-  void Find(std::string rule, const Call& call, std::string reason) {
-    judgement_.Add({.rule = std::move(rule), .reason = std::move(reason), .operations = {call.operation}});
+  void Report(std::string rule, const Call& call, std::string reason) {
+    analysis_.Add({.rule = std::move(rule), .reason = std::move(reason), .operations = {call.operation}});
   }
 
-  Judgement& judgement_;
+  Analysis& analysis_;
   std::map<std::string_view, QueueElement> elements_;
-  std::size_t unknown_takers_ = 0;
-  bool lost_drain_ = false;       // A drain of unknown outcome may have taken everything.
-  std::int64_t last_drain_ = -1;  // Invocation time.
+  std::size_t unknown_dequeues_ = 0;
+  bool has_unknown_drain_ = false;  // A drain of unknown outcome may have taken everything.
+  std::int64_t last_drain_ = -1;    // Invocation time.
 };
 
 }  // namespace
 
-Judgement CheckQueues(std::span<const QueueOperation> history) {
-  Judgement judgement;
+Analysis CheckQueues(std::span<const QueueOperation> history) {
+  Analysis analysis;
   std::map<std::string_view, QueueChecker> queues;
   for (const QueueOperation& operation : history) {
-    queues.try_emplace(operation.queue, judgement).first->second.Add(operation);
+    queues.try_emplace(operation.queue, analysis).first->second.Add(operation);
   }
   for (auto& [name, queue] : queues) queue.Check();
-  return judgement;
+  return analysis;
 }
 
 }  // namespace cairn::jepsen

@@ -24,6 +24,6 @@ struct QueueOperation {
 //
 // Rules: "unknown element" (never enqueued), "duplicate dequeue", "order" (dequeued before its enqueue was
 // invoked), "lost element" (missing from a later drain, and no dequeue of unknown outcome explains it).
-Judgement CheckQueues(std::span<const QueueOperation> history);
+Analysis CheckQueues(std::span<const QueueOperation> history);
 
 }  // namespace cairn::jepsen

@@ -13,14 +13,14 @@ namespace {
 
 using Json = nlohmann::json;
 
-Call CallOf(const History& history, std::size_t place) {
-  const Operation& operation = history.operations[place];
+Call CallOf(const History& history, std::size_t position) {
+  const Operation& operation = history.operations[position];
   return {.process = operation.process,
           .start = operation.start,
           .end = operation.end.value_or(kNever),
           .outcome = operation.outcome,
           .revision = operation.revision.value_or(0),
-          .operation = place};
+          .operation = position};
 }
 
 std::int64_t Integer(const Json& fields, const char* name) { return fields.at(name).get<std::int64_t>(); }
@@ -207,7 +207,7 @@ std::vector<LeaseOperation> LeaseOperationsOf(const History& history) {
                                                                          {"renew", Kind::kRenew},
                                                                          {"revoke", Kind::kRevoke},
                                                                          {"attach", Kind::kAttach},
-                                                                         {"look", Kind::kLook}};
+                                                                         {"look", Kind::kRead}};
   std::vector<LeaseOperation> operations;
   for (std::size_t i = 0; i < history.operations.size(); ++i) {
     const auto& [f, fields] = std::tie(history.operations[i].f, history.operations[i].fields);
@@ -265,7 +265,7 @@ std::vector<MemberOperation> MemberOperationsOf(const History& history) {
       for (const Json& listed : fields.at("members")) {
         operation.listed.push_back({.number = listed.at(0).get<std::int64_t>(),
                                     .id = listed.at(1).get<std::uint64_t>(),
-                                    .votes = listed.at(2).get<bool>()});
+                                    .is_voter = listed.at(2).get<bool>()});
       }
     } else {
       operation.member = Integer(fields, "member");
@@ -321,7 +321,8 @@ WatchHistory WatchHistoryOf(const History& history) {
   // Lines of different threads may be reordered in the file; those of one thread are not.
   for (auto& [watch, response] : responses)
     result.watches.at(watches.at(watch)).responses.push_back(std::move(response));
-  for (const auto& [watch, revision] : waited) result.watches.at(watches.at(watch)).has_to_reach = revision;
+  for (const auto& [watch, revision] : waited)
+    result.watches.at(watches.at(watch)).required_revision = revision;
   return result;
 }
 

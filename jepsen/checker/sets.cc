@@ -30,39 +30,39 @@ struct Read {
 // Checks the operations on one set.
 class SetChecker {
  public:
-  SetChecker(std::span<const SetOperation* const> operations, Judgement& judgement)
-      : operations_(operations), judgement_(judgement) {}
+  SetChecker(std::span<const SetOperation* const> operations, Analysis& analysis)
+      : operations_(operations), analysis_(analysis) {}
 
   // Returns the number of elements added after the last read.
   std::int64_t Check() {
     for (const SetOperation* operation : operations_) {
-      if (!operation->is_read) Added(*operation);
+      if (!operation->is_read) OnAdd(*operation);
     }
     for (const SetOperation* operation : operations_) {
-      if (operation->is_read && operation->call.ok()) HasRead(*operation);
+      if (operation->is_read && operation->call.ok()) OnRead(*operation);
     }
-    const std::int64_t before = Broken();
+    const std::int64_t before = AnomalyCount();
     FindMissing();
     // Reads can be ordered by size only if none misses an element.
-    if (Broken() == before) FindOrder();
+    if (AnomalyCount() == before) FindOrder();
     return CountNeverRead();
   }
 
  private:
-  std::int64_t Broken() const {
+  std::int64_t AnomalyCount() const {
     std::int64_t all = 0;
-    for (const auto& [rule, count] : judgement_.counts()) all += count;
+    for (const auto& [rule, count] : analysis_.counts()) all += count;
     return all;
   }
   void Add(std::string rule, std::string reason, std::initializer_list<const SetOperation*> operations) {
-    Finding finding{.rule = std::move(rule), .reason = std::move(reason)};
+    Anomaly anomaly{.rule = std::move(rule), .reason = std::move(reason)};
     for (const SetOperation* operation : operations) {
-      if (operation != nullptr) finding.operations.push_back(operation->call.operation);
+      if (operation != nullptr) anomaly.operations.push_back(operation->call.operation);
     }
-    judgement_.Add(std::move(finding));
+    analysis_.Add(std::move(anomaly));
   }
 
-  void Added(const SetOperation& add) {
+  void OnAdd(const SetOperation& add) {
     const auto number = static_cast<std::uint32_t>(elements_.size());
     if (const auto [at, is_new] = numbers_.try_emplace(add.element, number); !is_new) {
       Add("repeated add",
@@ -73,7 +73,7 @@ class SetChecker {
     elements_.push_back({.add = &add, .known = add.call.latest(), .known_by = &add});
   }
 
-  void HasRead(const SetOperation& operation) {
+  void OnRead(const SetOperation& operation) {
     Read read{.operation = &operation};
     for (const std::int64_t value : operation.elements) {
       const auto number = numbers_.find(value);
@@ -120,11 +120,11 @@ class SetChecker {
       const auto must = std::lower_bound(known.begin(), known.end(), start) - known.begin();
       const auto has = std::count_if(read.elements.begin(), read.elements.end(),
                                      [&](std::uint32_t number) { return elements_[number].known < start; });
-      if (has < must) TellMissing(read);
+      if (has < must) ReportMissing(read);
     }
   }
 
-  void TellMissing(const Read& read) {
+  void ReportMissing(const Read& read) {
     const Call& call = read.operation->call;
     for (std::uint32_t number = 0; number < elements_.size(); ++number) {
       const SetElement& element = elements_[number];
@@ -147,8 +147,8 @@ class SetChecker {
   void FindOrder() {
     std::sort(reads_.begin(), reads_.end(),
               [](const Read& a, const Read& b) { return a.elements.size() < b.elements.size(); });
-    std::vector<Placed> placed;
-    std::vector<std::int64_t> place(elements_.size(), kNever);
+    std::vector<OrderedOperation> ordered;
+    std::vector<std::int64_t> position(elements_.size(), kNever);
     for (std::size_t i = 0; i < reads_.size(); ++i) {
       const Read& read = reads_[i];
       if (i > 0 && !std::includes(read.elements.begin(), read.elements.end(), reads_[i - 1].elements.begin(),
@@ -161,16 +161,17 @@ class SetChecker {
         return;
       }
       const auto size = static_cast<std::int64_t>(read.elements.size());
-      for (const std::uint32_t number : read.elements) place[number] = std::min(place[number], 2 * size);
-      placed.push_back(Place(*read.operation, 2 * size + 1));
+      for (const std::uint32_t number : read.elements)
+        position[number] = std::min(position[number], 2 * size);
+      ordered.push_back(AtPosition(*read.operation, 2 * size + 1));
     }
     for (std::size_t number = 0; number < elements_.size(); ++number) {
       // An unobserved add comes last or, if its outcome is unknown, never.
-      if (place[number] != kNever || elements_[number].add->call.ok()) {
-        placed.push_back(Place(*elements_[number].add, place[number]));
+      if (position[number] != kNever || elements_[number].add->call.ok()) {
+        ordered.push_back(AtPosition(*elements_[number].add, position[number]));
       }
     }
-    for (const auto& [first, second] : FindAgainstTime(std::move(placed))) {
+    for (const auto& [first, second] : FindRealTimeViolations(std::move(ordered))) {
       const SetOperation& earlier = *operations_[first];
       const SetOperation& later = *operations_[second];
       Add("order",
@@ -185,8 +186,8 @@ class SetChecker {
                              : fmt::format("the add of {}", operation.element);
   }
 
-  Placed Place(const SetOperation& operation, std::int64_t place) const {
-    return {place, operation.call.start, operation.call.latest(), Number(operation)};
+  OrderedOperation AtPosition(const SetOperation& operation, std::int64_t position) const {
+    return {position, operation.call.start, operation.call.latest(), Number(operation)};
   }
   std::size_t Number(const SetOperation& operation) const {
     return static_cast<std::size_t>(std::lower_bound(operations_.begin(), operations_.end(), &operation) -
@@ -202,7 +203,7 @@ class SetChecker {
   }
 
   const std::span<const SetOperation* const> operations_;  // Sorted by address.
-  Judgement& judgement_;
+  Analysis& analysis_;
   absl::flat_hash_map<std::int64_t, std::uint32_t> numbers_;
   std::vector<SetElement> elements_;
   std::vector<Read> reads_;
@@ -210,17 +211,17 @@ class SetChecker {
 
 }  // namespace
 
-Judgement CheckSets(std::span<const SetOperation> history) {
+Analysis CheckSets(std::span<const SetOperation> history) {
   std::map<std::string_view, std::vector<const SetOperation*>> sets;
   for (const SetOperation& operation : history) sets[operation.set].push_back(&operation);
-  Judgement judgement;
+  Analysis analysis;
   std::int64_t never_read = 0;
-  for (const auto& [name, operations] : sets) never_read += SetChecker(operations, judgement).Check();
+  for (const auto& [name, operations] : sets) never_read += SetChecker(operations, analysis).Check();
   if (never_read > 0) {
-    judgement.Note(
+    analysis.Note(
         fmt::format("{} elements were added after the last read of their set and are unchecked", never_read));
   }
-  return judgement;
+  return analysis;
 }
 
 }  // namespace cairn::jepsen

@@ -24,6 +24,6 @@ struct SetOperation {
 // Rules: "lost element" (missing from all later reads), "stale read" (missing from one read, present in later
 // ones), "unknown element", "refused element", "duplicate element", "order" (several reads conflict).
 // Elements added after the last read are unchecked, and counted in a note.
-Judgement CheckSets(std::span<const SetOperation> history);
+Analysis CheckSets(std::span<const SetOperation> history);
 
 }  // namespace cairn::jepsen

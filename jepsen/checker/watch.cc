@@ -14,8 +14,8 @@ namespace {
 // Checks one watch against the event log.
 class WatchChecker {
  public:
-  WatchChecker(const WatchHistory& history, const EventLog& log, const Watch& watch, Judgement& judgement)
-      : history_(history), log_(log), watch_(watch), judgement_(judgement), first_(FirstOf(watch)) {}
+  WatchChecker(const WatchHistory& history, const EventLog& log, const Watch& watch, Analysis& analysis)
+      : history_(history), log_(log), watch_(watch), analysis_(analysis), first_(FirstRevisionOf(watch)) {}
 
   void Check() {
     for (const WatchResponse& response : watch_.responses) {
@@ -45,12 +45,12 @@ class WatchChecker {
   };
 
   void Add(std::string rule, std::string_view reason, const Call& call, const Call* other = nullptr) {
-    Finding finding{
+    Anomaly anomaly{
         .rule = std::move(rule),
         .reason = fmt::format("watch {} of {} from revision {}: {}", watch_.number, Range(), first_, reason),
         .operations = {watch_.call.operation, call.operation}};
-    if (other != nullptr) finding.operations.push_back(other->operation);
-    judgement_.Add(std::move(finding));
+    if (other != nullptr) anomaly.operations.push_back(other->operation);
+    analysis_.Add(std::move(anomaly));
   }
   std::string Range() const {
     return watch_.range_end.empty() ? watch_.key : fmt::format("{} and what follows", watch_.key);
@@ -89,16 +89,16 @@ class WatchChecker {
     } else if (now.revision < last) {
       Add("ordered",
           fmt::format("{} came after events of revision {}{}", Name(event), last,
-                      WasTold(now) ? ", and had come before" : ""),
+                      WasDelivered(now) ? ", and had come before" : ""),
           call);
-    } else if (now.revision == last && WasTold(now)) {
+    } else if (now.revision == last && WasDelivered(now)) {
       Add("unique", fmt::format("{} came twice", Name(event)), call);
     } else if (now.revision == last && delivered_.size() == begin) {
       Add("atomic",
           fmt::format("{} came after the response with the other events of that revision", Name(event)),
           call);
     } else if (now.revision <= bookmark_.revision && history_.progress_ahead_of_events) {
-      judgement_.Excuse(kProgressAheadOfEvents.words);
+      analysis_.Tolerate(kProgressAheadOfEvents.description);
     } else if (now.revision <= bookmark_.revision) {
       Add("bookmarks",
           fmt::format("{} came after progress to revision {} was reported", Name(event), bookmark_.revision),
@@ -106,7 +106,7 @@ class WatchChecker {
     }
   }
 
-  bool WasTold(const Delivered& now) const {
+  bool WasDelivered(const Delivered& now) const {
     // Scans backwards, so a valid history only visits the current revision.
     for (auto at = delivered_.rbegin(); at != delivered_.rend(); ++at) {
       if (*at == now) return true;
@@ -130,7 +130,7 @@ class WatchChecker {
             call);
       }
     }
-    if (watch_.previous && logged.follows) CheckPrevious(event, logged, call);
+    if (watch_.previous && logged.contiguous) CheckPrevious(event, logged, call);
   }
 
   void CheckPrevious(const WatchEvent& event, const LoggedEvent& logged, const Call& call) {
@@ -177,17 +177,17 @@ class WatchChecker {
 
   // Reports the expected events that were not delivered.
   void FindMissing() {
-    std::vector<Delivered> told = delivered_;
-    std::sort(told.begin(), told.end());
-    auto next = told.begin();
-    for (const LoggedEvent* event : log_.Expected(watch_, first_, LastOf(history_, watch_))) {
+    std::vector<Delivered> received = delivered_;
+    std::sort(received.begin(), received.end());
+    auto next = received.begin();
+    for (const LoggedEvent* event : log_.Expected(watch_, first_, LastRevisionOf(history_, watch_))) {
       const Delivered wanted{event->revision, event->key};
-      next = std::lower_bound(next, told.end(), wanted);
-      if (next != told.end() && *next == wanted) continue;
+      next = std::lower_bound(next, received.end(), wanted);
+      if (next != received.end() && *next == wanted) continue;
       if (WasHidden(*event)) {
-        judgement_.Excuse(kCompactionHidesDeletions.words);
+        analysis_.Tolerate(kCompactionHidesDeletions.description);
       } else {
-        TellMissing(*event, told);
+        ReportMissing(*event, received);
       }
     }
   }
@@ -199,24 +199,24 @@ class WatchChecker {
            });
   }
 
-  void TellMissing(const LoggedEvent& event, const std::vector<Delivered>& told) {
+  void ReportMissing(const LoggedEvent& event, const std::vector<Delivered>& received) {
     const std::string name = fmt::format("the {} of {} at revision {}", event.deleted ? "deletion" : "put",
                                          log_.NameOf(event.key), event.revision);
-    const auto at = std::lower_bound(told.begin(), told.end(), Delivered{event.revision, 0});
+    const auto at = std::lower_bound(received.begin(), received.end(), Delivered{event.revision, 0});
     const auto bookmark = std::find_if(bookmarks_.begin(), bookmarks_.end(), [&](const Bookmark& other) {
       return other.revision >= event.revision;
     });
-    if (at != told.end() && at->revision == event.revision) {
+    if (at != received.end() && at->revision == event.revision) {
       Add("atomic", fmt::format("{} did not come with the other events of that revision", name), watch_.call);
-    } else if (at == told.begin() && !told.empty() && watch_.from > 0) {
+    } else if (at == received.begin() && !received.empty() && watch_.from > 0) {
       Add("resumable",
-          fmt::format("{} did not come; the first event was of revision {}", name, told.front().revision),
+          fmt::format("{} did not come; the first event was of revision {}", name, received.front().revision),
           watch_.call);
-    } else if (at == told.end() && bookmark != bookmarks_.end()) {
+    } else if (at == received.end() && bookmark != bookmarks_.end()) {
       Add("bookmarks",
           fmt::format("{} never came, and progress to revision {} was reported", name, bookmark->revision),
           *bookmark->call);
-    } else if (at == told.end()) {
+    } else if (at == received.end()) {
       Add("complete", fmt::format("{} never came, although the cluster was healthy until the timeout", name),
           watch_.call);
     } else {
@@ -228,7 +228,7 @@ class WatchChecker {
   const WatchHistory& history_;
   const EventLog& log_;
   const Watch& watch_;
-  Judgement& judgement_;
+  Analysis& analysis_;
   const std::int64_t first_;
   std::vector<Delivered> delivered_;  // In arrival order.
   Bookmark bookmark_;                 // The highest so far.
@@ -237,11 +237,11 @@ class WatchChecker {
 
 }  // namespace
 
-Judgement CheckWatches(const WatchHistory& history) {
-  Judgement judgement;
-  const EventLog log(history, judgement);
-  for (const Watch& watch : history.watches) WatchChecker(history, log, watch, judgement).Check();
-  return judgement;
+Analysis CheckWatches(const WatchHistory& history) {
+  Analysis analysis;
+  const EventLog log(history, analysis);
+  for (const Watch& watch : history.watches) WatchChecker(history, log, watch, analysis).Check();
+  return analysis;
 }
 
 }  // namespace cairn::jepsen

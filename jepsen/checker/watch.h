@@ -18,6 +18,6 @@ namespace cairn::jepsen {
 //   is-create       the event shows whether the key existed before
 //   filters         only events that match the range and filters are delivered
 //   content         the event has the value and revision of the write
-Judgement CheckWatches(const WatchHistory& history);
+Analysis CheckWatches(const WatchHistory& history);
 
 }  // namespace cairn::jepsen

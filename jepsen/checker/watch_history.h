@@ -47,7 +47,7 @@ struct Watch {
   bool previous = false;
   std::vector<WatchResponse> responses = {};
   // The watch must reach this revision, because the client waited long for it in a healthy cluster.
-  std::int64_t has_to_reach = 0;
+  std::int64_t required_revision = 0;
 };
 
 // Puts and deletes keys, all at one revision. No two puts of a key have the same value.

@@ -5,10 +5,10 @@
 namespace cairn::jepsen {
 
 // The fault that a failover measurement injects at the leader.
-enum class Blow : std::uint8_t {
-  kKill,    // SIGKILL: its connections are reset.
-  kFreeze,  // SIGSTOP: its connections stay open but silent.
-  kCutOff,  // A partition from all peers. Not available in a bare cluster.
+enum class LeaderFault : std::uint8_t {
+  kKill,     // SIGKILL: its connections are reset.
+  kPause,    // SIGSTOP: its connections stay open but silent.
+  kIsolate,  // A partition from all peers. Not available in a bare cluster.
 };
 
 }  // namespace cairn::jepsen

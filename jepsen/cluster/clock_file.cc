@@ -13,7 +13,7 @@ absl::Status ClockFile::Jump(std::chrono::milliseconds by) {
   return Write();
 }
 
-absl::Status ClockFile::SetPace(int per_mille) {
+absl::Status ClockFile::SetRate(int per_mille) {
   per_mille_ = per_mille;
   return Write();
 }

@@ -19,7 +19,7 @@ class ClockFile {
   // The clock jumps ahead.
   absl::Status Jump(std::chrono::milliseconds by);
   // Sets the clock's speed; 1000 is real time.
-  absl::Status SetPace(int per_mille);
+  absl::Status SetRate(int per_mille);
 
  private:
   absl::Status Write() const;

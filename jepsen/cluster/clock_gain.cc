@@ -9,7 +9,7 @@ namespace {
 
 // A jump of any size advances cluster time by at most an election timeout beyond the applied entries
 // (raft/replica/cluster_clock.h).
-constexpr std::chrono::milliseconds kMostAtOnce{1000};
+constexpr std::chrono::milliseconds kMaxJumpGain{1000};
 
 }  // namespace
 
@@ -27,12 +27,12 @@ void ClockGain::End(Time now) {
   on_ = false;
 }
 
-std::chrono::nanoseconds ClockGain::Least() const {
+std::chrono::nanoseconds ClockGain::LowerBound() const {
   const absl::MutexLock lock(&mu_);
   return settled_;
 }
 
-std::chrono::nanoseconds ClockGain::Most(Time now) const {
+std::chrono::nanoseconds ClockGain::UpperBound(Time now) const {
   const absl::MutexLock lock(&mu_);
   return settled_ + SinceBegin(now);
 }
@@ -40,7 +40,7 @@ std::chrono::nanoseconds ClockGain::Most(Time now) const {
 std::chrono::nanoseconds ClockGain::SinceBegin(Time now) const {
   if (!on_) return std::chrono::nanoseconds(0);
   // A slow clock does not undo earlier gains.
-  return kMostAtOnce + (now - since_) / 1000 * std::max(per_mille_ - 1000, 0);
+  return kMaxJumpGain + (now - since_) / 1000 * std::max(per_mille_ - 1000, 0);
 }
 
 }  // namespace cairn::jepsen

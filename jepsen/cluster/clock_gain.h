@@ -19,8 +19,8 @@ class ClockGain {
   void End(Time now) ABSL_LOCKS_EXCLUDED(mu_);
 
   // LowerBound() counts only the faults that have ended; UpperBound() adds the active one.
-  std::chrono::nanoseconds Least() const ABSL_LOCKS_EXCLUDED(mu_);
-  std::chrono::nanoseconds Most(Time now) const ABSL_LOCKS_EXCLUDED(mu_);
+  std::chrono::nanoseconds LowerBound() const ABSL_LOCKS_EXCLUDED(mu_);
+  std::chrono::nanoseconds UpperBound(Time now) const ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
   std::chrono::nanoseconds SinceBegin(Time now) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

@@ -20,9 +20,9 @@ namespace {
 using std::chrono::milliseconds;
 namespace pb = kv::client::pb;
 
-constexpr milliseconds kChange{60'000};
+constexpr milliseconds kMemberChangeTimeout{60'000};
 
-kv::client::CallOptions Quick(milliseconds timeout) {
+kv::client::CallOptions ShortCallOptions(milliseconds timeout) {
   kv::client::CallOptions options;
   options.timeout = timeout;
   options.dial_timeout = timeout;
@@ -44,50 +44,50 @@ absl::StatusOr<std::unique_ptr<Cluster>> Cluster::Create(const ClusterOptions& o
   std::string members;
   for (std::size_t i = 0; i < options.nodes; ++i) {
     const std::string name = fmt::format("n{}", i + 1);
-    NodePlace place{.name = name,
-                    .client_port = ports[3 * i],
-                    .peer_port = ports[3 * i + 1],
-                    .proxy_port = ports[3 * i + (has_proxies ? 2 : 1)],
-                    .directory = fmt::format("{}/{}", options.directory, name),
-                    .log = fmt::format("{}/{}.log", options.logs, name),
-                    .gated = !options.bare || options.sync_delay > milliseconds(0),
-                    .secure = options.secure};
-    if (has_proxies) CAIRN_RETURN_IF_ERROR(cluster->proxies_->Open(i, place.proxy_port, place.peer_port));
+    NodeConfig config{.name = name,
+                      .client_port = ports[3 * i],
+                      .peer_port = ports[3 * i + 1],
+                      .proxy_port = ports[3 * i + (has_proxies ? 2 : 1)],
+                      .directory = fmt::format("{}/{}", options.directory, name),
+                      .log = fmt::format("{}/{}.log", options.logs, name),
+                      .gated = !options.bare || options.sync_delay > milliseconds(0),
+                      .secure = options.secure};
+    if (has_proxies) CAIRN_RETURN_IF_ERROR(cluster->proxies_->Open(i, config.proxy_port, config.peer_port));
     if (options.namespaces != nullptr) {
-      place.address = Namespaces::AddressOf(i);
-      place.network = options.namespaces->descriptor(i);
+      config.address = Namespaces::AddressOf(i);
+      config.network = options.namespaces->descriptor(i);
     }
-    members += fmt::format("{}{}={}", i == 0 ? "" : ",", name, place.peer_url());
+    members += fmt::format("{}{}={}", i == 0 ? "" : ",", name, config.peer_url());
     MutualTls mutual_tls;
     if (options.secure) {
-      CAIRN_ASSIGN_OR_RETURN(mutual_tls, PrepareMutualTls(options.directory + "/certs", place.address));
+      CAIRN_ASSIGN_OR_RETURN(mutual_tls, PrepareMutualTls(options.directory + "/certs", config.address));
     }
     std::vector<std::string> flags = mutual_tls.server_flags;
     flags.insert(flags.end(), options.flags.begin(), options.flags.end());
     CAIRN_ASSIGN_OR_RETURN(kv::client::Endpoint endpoint,
-                           kv::client::ParseEndpoint(place.url(place.client_port), mutual_tls.client));
+                           kv::client::ParseEndpoint(config.url(config.client_port), mutual_tls.client));
     cluster->endpoints_.push_back(std::move(endpoint));
     std::unique_ptr<SmallDisk> disk;
     if (options.small_disks_mib > 0) {
-      CAIRN_ASSIGN_OR_RETURN(disk, SmallDisk::Mount(place.directory, options.small_disks_mib));
+      CAIRN_ASSIGN_OR_RETURN(disk, SmallDisk::Mount(config.directory, options.small_disks_mib));
     }
     std::error_code error;
-    std::filesystem::create_directories(place.directory, error);
+    std::filesystem::create_directories(config.directory, error);
     if (error)
-      return absl::UnavailableError(fmt::format("cannot create {}: {}", place.directory, error.message()));
+      return absl::UnavailableError(fmt::format("cannot create {}: {}", config.directory, error.message()));
     cluster->nodes_.push_back(
-        std::make_unique<Node>(options.server, std::move(place), std::move(flags), options.environment));
+        std::make_unique<Node>(options.server, std::move(config), std::move(flags), options.environment));
     cluster->nodes_.back()->set_disk(std::move(disk));
     cluster->nodes_.back()->gate().Delay(options.sync_delay);
   }
-  for (const std::unique_ptr<Node>& node : cluster->nodes_) node->Join({.initial_cluster = members});
+  for (const std::unique_ptr<Node>& node : cluster->nodes_) node->SetMembership({.initial_cluster = members});
   cluster->client_ = std::make_unique<kv::client::Client>(cluster->endpoints_);
   if (cluster->proxies_ != nullptr) cluster->proxies_->Start();
   return cluster;
 }
 
-std::unique_ptr<Cluster> Cluster::Join(std::vector<kv::client::Endpoint> endpoints,
-                                       const kv::client::ChannelOptions& options) {
+std::unique_ptr<Cluster> Cluster::Connect(std::vector<kv::client::Endpoint> endpoints,
+                                          const kv::client::ChannelOptions& options) {
   std::unique_ptr<Cluster> cluster(new Cluster());
   cluster->endpoints_ = std::move(endpoints);
   cluster->client_ = std::make_unique<kv::client::Client>(cluster->endpoints_, options);
@@ -106,24 +106,24 @@ absl::Status Cluster::Start(std::size_t node) {
   return status;
 }
 
-absl::Status Cluster::WaitServing(std::size_t node, milliseconds patience) {
-  const auto end = std::chrono::steady_clock::now() + patience;
+absl::Status Cluster::WaitServing(std::size_t node, milliseconds timeout) {
+  const auto end = std::chrono::steady_clock::now() + timeout;
   absl::Status last;
   while (!interrupted) {
-    last = client_->maintenance().Health(node, Quick(milliseconds(1000)));
+    last = client_->maintenance().Health(node, ShortCallOptions(milliseconds(1000)));
     if (last.ok()) return last;
     CAIRN_RETURN_IF_ERROR(CheckAlive());
     if (std::chrono::steady_clock::now() > end) {
       return absl::DeadlineExceededError(
-          fmt::format("n{} does not serve after {} ms: {}", node + 1, patience.count(), MessageOf(last)));
+          fmt::format("n{} does not serve after {} ms: {}", node + 1, timeout.count(), MessageOf(last)));
     }
     Pause(milliseconds(20));
   }
   return absl::CancelledError("interrupted");
 }
 
-absl::Status Cluster::WaitAllServing(milliseconds patience) {
-  const auto end = std::chrono::steady_clock::now() + patience;
+absl::Status Cluster::WaitAllServing(milliseconds timeout) {
+  const auto end = std::chrono::steady_clock::now() + timeout;
   for (std::size_t i = 0; i < size(); ++i) {
     const auto left = std::chrono::duration_cast<milliseconds>(end - std::chrono::steady_clock::now());
     CAIRN_RETURN_IF_ERROR(WaitServing(i, std::max(left, milliseconds(1))));
@@ -132,11 +132,11 @@ absl::Status Cluster::WaitAllServing(milliseconds patience) {
 }
 
 absl::StatusOr<pb::StatusResponse> Cluster::StatusOf(std::size_t node) {
-  return client_->maintenance().Status(node, Quick(milliseconds(300)));
+  return client_->maintenance().Status(node, ShortCallOptions(milliseconds(300)));
 }
 
-absl::StatusOr<std::size_t> Cluster::FindLeader(milliseconds patience) {
-  const auto end = std::chrono::steady_clock::now() + patience;
+absl::StatusOr<std::size_t> Cluster::FindLeader(milliseconds timeout) {
+  const auto end = std::chrono::steady_clock::now() + timeout;
   while (!interrupted && std::chrono::steady_clock::now() < end) {
     std::map<std::uint64_t, std::size_t> votes;  // By reported leader ID.
     std::map<std::uint64_t, std::size_t> node_of_member;
@@ -157,18 +157,18 @@ absl::StatusOr<std::size_t> Cluster::FindLeader(milliseconds patience) {
 
 absl::Status Cluster::CheckAlive() {
   for (const std::unique_ptr<Node>& node : nodes_) {
-    const std::optional<ProcessEnd> end = node->EndedByItself();
-    if (!end || node->may_end()) continue;
-    return absl::InternalError(
-        fmt::format("{} {} unexpectedly: see {}", node->place().name, end->words(), node->place().log));
+    const std::optional<ExitStatus> end = node->PollExit();
+    if (!end || node->may_exit()) continue;
+    return absl::InternalError(fmt::format("{} {} unexpectedly: see {}", node->config().name,
+                                           end->description(), node->config().log));
   }
   return absl::OkStatus();
 }
 
 // ---- Members ----
 
-absl::Status Cluster::Insist(absl::FunctionRef<absl::Status()> change) {
-  const auto end = std::chrono::steady_clock::now() + kChange;
+absl::Status Cluster::Retry(absl::FunctionRef<absl::Status()> change) {
+  const auto end = std::chrono::steady_clock::now() + kMemberChangeTimeout;
   while (true) {
     absl::Status status = change();
     if (status.ok() || interrupted || std::chrono::steady_clock::now() > end) return status;
@@ -179,7 +179,7 @@ absl::Status Cluster::Insist(absl::FunctionRef<absl::Status()> change) {
 
 absl::StatusOr<std::uint64_t> Cluster::MemberId(std::size_t node) {
   CAIRN_ASSIGN_OR_RETURN(const pb::MemberListResponse list, client_->cluster().MemberList());
-  const std::string url = nodes_[node]->place().peer_url();
+  const std::string url = nodes_[node]->config().peer_url();
   for (const pb::Member& member : list.members()) {
     if (std::ranges::find(member.peerurls(), url) != member.peerurls().end()) return member.id();
   }
@@ -188,7 +188,7 @@ absl::StatusOr<std::uint64_t> Cluster::MemberId(std::size_t node) {
 
 absl::Status Cluster::RemoveMember(std::size_t node) {
   // Each attempt looks up the ID, since an earlier one may have succeeded with its response lost.
-  return Insist([&]() -> absl::Status {
+  return Retry([&]() -> absl::Status {
     const absl::StatusOr<std::uint64_t> id = MemberId(node);
     if (absl::IsNotFound(id.status())) return absl::OkStatus();
     if (!id.ok()) return id.status();
@@ -197,18 +197,18 @@ absl::Status Cluster::RemoveMember(std::size_t node) {
 }
 
 absl::StatusOr<std::uint64_t> Cluster::AddLearner(std::size_t node) {
-  Node& comer = *nodes_[node];
+  Node& joiner = *nodes_[node];
   std::error_code error;
-  std::filesystem::remove_all(comer.data(), error);
+  std::filesystem::remove_all(joiner.data(), error);
   if (error)
-    return absl::UnavailableError(fmt::format("cannot remove {}: {}", comer.data(), error.message()));
+    return absl::UnavailableError(fmt::format("cannot remove {}: {}", joiner.data(), error.message()));
   std::uint64_t id = 0;
-  CAIRN_RETURN_IF_ERROR(Insist([&]() -> absl::Status {
+  CAIRN_RETURN_IF_ERROR(Retry([&]() -> absl::Status {
     absl::StatusOr<std::uint64_t> known = MemberId(node);
     if (absl::IsNotFound(known.status())) {
       CAIRN_ASSIGN_OR_RETURN(
           const pb::MemberAddResponse added,
-          client_->cluster().MemberAdd({comer.place().peer_url()}, kv::client::MemberKind::kLearner));
+          client_->cluster().MemberAdd({joiner.config().peer_url()}, kv::client::MemberKind::kLearner));
       known = added.member().id();
     }
     if (!known.ok()) return known.status();
@@ -218,13 +218,13 @@ absl::StatusOr<std::uint64_t> Cluster::AddLearner(std::size_t node) {
   CAIRN_ASSIGN_OR_RETURN(const pb::MemberListResponse list, client_->cluster().MemberList());
   std::vector<std::string> members;
   for (const std::unique_ptr<Node>& one : nodes_) {
-    const std::string url = one->place().peer_url();
+    const std::string url = one->config().peer_url();
     const bool is_member = std::ranges::any_of(list.members(), [&](const pb::Member& member) {
       return std::ranges::find(member.peerurls(), url) != member.peerurls().end();
     });
-    if (is_member) members.push_back(fmt::format("{}={}", one->place().name, url));
+    if (is_member) members.push_back(fmt::format("{}={}", one->config().name, url));
   }
-  comer.Join({.initial_cluster = fmt::format("{}", fmt::join(members, ",")), .joins = true});
+  joiner.SetMembership({.initial_cluster = fmt::format("{}", fmt::join(members, ",")), .joins = true});
   CAIRN_RETURN_IF_ERROR(Start(node));
   return id;
 }
@@ -236,7 +236,7 @@ absl::Status Cluster::AddMember(std::size_t node) {
 
 absl::Status Cluster::Promote(std::uint64_t learner) {
   // Promotion is rejected until the learner has caught up.
-  return Insist([&]() -> absl::Status {
+  return Retry([&]() -> absl::Status {
     absl::Status promoted = client_->cluster().MemberPromote(learner).status();
     if (promoted.ok()) return promoted;
     CAIRN_ASSIGN_OR_RETURN(const pb::MemberListResponse now, client_->cluster().MemberList());

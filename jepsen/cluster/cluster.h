@@ -43,8 +43,8 @@ class Cluster {
   // Does not start the servers.
   static absl::StatusOr<std::unique_ptr<Cluster>> Create(const ClusterOptions& options);
   // Wraps an external cluster, whose processes and network cannot be controlled.
-  static std::unique_ptr<Cluster> Join(std::vector<kv::client::Endpoint> endpoints,
-                                       const kv::client::ChannelOptions& options = {});
+  static std::unique_ptr<Cluster> Connect(std::vector<kv::client::Endpoint> endpoints,
+                                          const kv::client::ChannelOptions& options = {});
 
   std::size_t size() const { return endpoints_.size(); }
   std::size_t servers() const { return nodes_.size(); }      // 0 for an external cluster.
@@ -58,12 +58,12 @@ class Cluster {
   absl::Status Start(std::size_t node);
 
   // Waits until `node` serves a linearizable read. Fails if any server exits unexpectedly.
-  absl::Status WaitServing(std::size_t node, std::chrono::milliseconds patience);
-  absl::Status WaitAllServing(std::chrono::milliseconds patience);
+  absl::Status WaitServing(std::size_t node, std::chrono::milliseconds timeout);
+  absl::Status WaitAllServing(std::chrono::milliseconds timeout);
   // The Status RPC, with a short timeout.
   absl::StatusOr<kv::client::pb::StatusResponse> StatusOf(std::size_t node);
   // Polls all members until a majority names the same reachable leader.
-  absl::StatusOr<std::size_t> FindLeader(std::chrono::milliseconds patience);
+  absl::StatusOr<std::size_t> FindLeader(std::chrono::milliseconds timeout);
 
   // Fails if a server has exited and no fault allowed it.
   absl::Status CheckAlive();
@@ -80,7 +80,7 @@ class Cluster {
   absl::Status Promote(std::uint64_t learner);
 
   // Retries for a minute, or until a server exits unexpectedly.
-  absl::Status Insist(absl::FunctionRef<absl::Status()> change);
+  absl::Status Retry(absl::FunctionRef<absl::Status()> change);
 
  private:
   Cluster() = default;

@@ -25,6 +25,6 @@ inline void SetLinksOf(Cluster& cluster, std::size_t node, const LinkRules& rule
   }
 }
 
-inline void CutOff(Cluster& cluster, std::size_t node) { SetLinksOf(cluster, node, {.cut = true}); }
+inline void Isolate(Cluster& cluster, std::size_t node) { SetLinksOf(cluster, node, {.cut = true}); }
 
 }  // namespace cairn::jepsen

@@ -33,8 +33,8 @@ class File {
 
   bool good() const { return descriptor_.valid(); }
   std::uint64_t size() const {
-    struct stat about{};
-    return fstat(descriptor_.get(), &about) == 0 ? static_cast<std::uint64_t>(about.st_size) : 0;
+    struct stat info{};
+    return fstat(descriptor_.get(), &info) == 0 ? static_cast<std::uint64_t>(info.st_size) : 0;
   }
   // Reads zeros beyond the end, or if the file is missing.
   template <typename Bytes>
@@ -68,13 +68,13 @@ absl::StatusOr<std::vector<std::string>> FilesBelow(const std::string& directory
   return files;
 }
 
-ino_t NumberOf(const std::string& path) {
-  struct stat about{};
-  return stat(path.c_str(), &about) == 0 ? about.st_ino : 0;
+ino_t InodeOf(const std::string& path) {
+  struct stat info{};
+  return stat(path.c_str(), &info) == 0 ? info.st_ino : 0;
 }
 
 // `old_path` is the baseline copy; empty for a new file.
-absl::StatusOr<std::size_t> LoseIn(const std::string& path, const std::string& old_path, Rng& rng) {
+absl::StatusOr<std::size_t> DropSectorsIn(const std::string& path, const std::string& old_path, Rng& rng) {
   const File now(path, O_RDWR);
   const File before(old_path, O_RDONLY);
   if (!now.good()) return absl::UnavailableError(fmt::format("cannot open {}", path));
@@ -139,12 +139,12 @@ absl::StatusOr<std::unique_ptr<UnsyncedWrites>> UnsyncedWrites::Since(const std:
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> files, FilesBelow(directory));
   fs::create_directories(writes->copy_, error);
   for (const std::string& file : files) {
-    const ino_t number = NumberOf(file);
-    if (writes->copies_.contains(number)) continue;  // A hard link, as in a checkpoint.
-    const std::string to = fmt::format("{}/{}", writes->copy_, number);
+    const ino_t inode = InodeOf(file);
+    if (writes->copies_.contains(inode)) continue;  // A hard link, as in a checkpoint.
+    const std::string to = fmt::format("{}/{}", writes->copy_, inode);
     if (!error) fs::copy_file(file, to, error);
     if (error) return absl::UnavailableError(fmt::format("cannot copy {}: {}", file, error.message()));
-    writes->copies_.emplace(number, to);
+    writes->copies_.emplace(inode, to);
   }
   return writes;
 }
@@ -154,13 +154,13 @@ UnsyncedWrites::~UnsyncedWrites() {
   fs::remove_all(copy_, ignored);
 }
 
-absl::StatusOr<std::size_t> UnsyncedWrites::Lose(Rng& rng) const {
+absl::StatusOr<std::size_t> UnsyncedWrites::DropSectors(Rng& rng) const {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> files, FilesBelow(directory_));
   std::size_t lost = 0;
   for (const std::string& file : files) {
-    const auto copy = copies_.find(NumberOf(file));
+    const auto copy = copies_.find(InodeOf(file));
     CAIRN_ASSIGN_OR_RETURN(const std::size_t here,
-                           LoseIn(file, copy == copies_.end() ? "" : copy->second, rng));
+                           DropSectorsIn(file, copy == copies_.end() ? "" : copy->second, rng));
     lost += here;
   }
   return lost;

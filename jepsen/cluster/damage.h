@@ -30,7 +30,7 @@ class UnsyncedWrites {
   UnsyncedWrites& operator=(const UnsyncedWrites&) = delete;
 
   // Reverts random changed sectors and returns their number. REQUIRES: the process has exited.
-  absl::StatusOr<std::size_t> Lose(Rng& rng) const;
+  absl::StatusOr<std::size_t> DropSectors(Rng& rng) const;
 
  private:
   UnsyncedWrites(std::string directory, std::string copy)

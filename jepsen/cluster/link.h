@@ -25,7 +25,7 @@ class Link {
  public:
   using Time = std::chrono::steady_clock::time_point;
 
-  void Follow(const LinkRules& rules) { rules_ = rules; }
+  void set_rules(const LinkRules& rules) { rules_ = rules; }
   const LinkRules& rules() const { return rules_; }
 
   Time ArrivalOf(std::size_t bytes, Time now, Rng& rng);

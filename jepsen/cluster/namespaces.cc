@@ -18,8 +18,8 @@ namespace cairn::jepsen {
 namespace {
 
 // An unused MAC address: frames sent to it are dropped silently.
-constexpr char kNobody[] = "02:00:00:00:00:00";
-constexpr std::chrono::seconds kPatience{10};
+constexpr char kBlackholeMac[] = "02:00:00:00:00:00";
+constexpr std::chrono::seconds kIpTimeout{10};
 
 // Runs ip(8) in the namespace `network`, or else in the current one.
 absl::Status Ip(std::optional<int> network, const std::string& arguments) {
@@ -28,16 +28,16 @@ absl::Status Ip(std::optional<int> network, const std::string& arguments) {
   for (std::string word; words >> word;) options.command.push_back(word);
   Process process(std::move(options));
   CAIRN_RETURN_IF_ERROR(process.Start());
-  if (const ProcessEnd end = process.Wait(kPatience); end.status != 0) {
-    return absl::PermissionDeniedError(fmt::format("ip {} {}", arguments, end.words()));
+  if (const ExitStatus end = process.Wait(kIpTimeout); end.status != 0) {
+    return absl::PermissionDeniedError(fmt::format("ip {} {}", arguments, end.description()));
   }
   return absl::OkStatus();
 }
 
 // Invalid if the system has no network namespaces.
-UniqueFd OpenOwn() { return UniqueFd(open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC)); }
+UniqueFd OpenCurrentNamespace() { return UniqueFd(open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC)); }
 
-absl::Status MoveToNewOne() {
+absl::Status EnterNewNamespace() {
   if (unshare(CLONE_NEWNET) == 0) return absl::OkStatus();
   return absl::PermissionDeniedError("no network namespace: " + std::generic_category().message(errno));
 }
@@ -48,7 +48,7 @@ std::string Namespaces::AddressOf(std::size_t node) { return fmt::format("10.66.
 
 absl::StatusOr<std::unique_ptr<Namespaces>> Namespaces::Create(std::size_t nodes) {
   std::unique_ptr<Namespaces> namespaces(new Namespaces());
-  const UniqueFd before = OpenOwn();
+  const UniqueFd before = OpenCurrentNamespace();
   if (!before.valid()) return absl::PermissionDeniedError("this system has no network namespaces");
   absl::Status status = namespaces->Build(nodes);
   if (!status.ok()) {
@@ -61,10 +61,10 @@ absl::StatusOr<std::unique_ptr<Namespaces>> Namespaces::Create(std::size_t nodes
 
 absl::Status Namespaces::Build(std::size_t nodes) {
   while (nodes_.size() < nodes) {
-    CAIRN_RETURN_IF_ERROR(MoveToNewOne());
-    nodes_.push_back(OpenOwn());
+    CAIRN_RETURN_IF_ERROR(EnterNewNamespace());
+    nodes_.push_back(OpenCurrentNamespace());
   }
-  CAIRN_RETURN_IF_ERROR(MoveToNewOne());
+  CAIRN_RETURN_IF_ERROR(EnterNewNamespace());
   CAIRN_RETURN_IF_ERROR(Ip({}, "link set lo up"));
   CAIRN_RETURN_IF_ERROR(Ip({}, "link add switch type bridge"));
   CAIRN_RETURN_IF_ERROR(Ip({}, "address add 10.66.0.254/24 dev switch"));
@@ -74,24 +74,24 @@ absl::Status Namespaces::Build(std::size_t nodes) {
 }
 
 absl::Status Namespaces::Connect(std::size_t node) const {
-  const int there = nodes_[node].get();
+  const int netns = nodes_[node].get();
   const std::string name = fmt::format("n{}", node + 1);
   CAIRN_RETURN_IF_ERROR(Ip(
-      {}, fmt::format("link add {} type veth peer name cable netns /proc/{}/fd/{}", name, getpid(), there)));
+      {}, fmt::format("link add {} type veth peer name cable netns /proc/{}/fd/{}", name, getpid(), netns)));
   CAIRN_RETURN_IF_ERROR(Ip({}, fmt::format("link set {} master switch up", name)));
-  CAIRN_RETURN_IF_ERROR(Ip(there, "link set lo up"));
-  CAIRN_RETURN_IF_ERROR(Ip(there, fmt::format("address add {}/24 dev cable", AddressOf(node))));
-  return Ip(there, "link set cable up");
+  CAIRN_RETURN_IF_ERROR(Ip(netns, "link set lo up"));
+  CAIRN_RETURN_IF_ERROR(Ip(netns, fmt::format("address add {}/24 dev cable", AddressOf(node))));
+  return Ip(netns, "link set cable up");
 }
 
 void Namespaces::SetLink(std::size_t from, std::size_t to, const LinkRules& rules) {
   CAIRN_ASSERT(rules == LinkRules{.cut = rules.cut}, "a namespace link is either up or down");
   if (from == to) return;
   const std::string address = AddressOf(to);
-  const absl::Status status =
-      Ip(nodes_[from].get(),
-         rules.cut ? fmt::format("neighbour replace {} lladdr {} nud permanent dev cable", address, kNobody)
-                   : fmt::format("neighbour flush to {} nud permanent dev cable", address));
+  const absl::Status status = Ip(
+      nodes_[from].get(), rules.cut ? fmt::format("neighbour replace {} lladdr {} nud permanent dev cable",
+                                                  address, kBlackholeMac)
+                                    : fmt::format("neighbour flush to {} nud permanent dev cable", address));
   CAIRN_ASSERT(status.ok(), "{}", MessageOf(status));
 }
 

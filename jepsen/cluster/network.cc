@@ -34,7 +34,7 @@ UniqueFd MakeSocket() {
   return UniqueFd(made);
 }
 
-void SendAtOnce(int socket) {
+void SetNoDelay(int socket) {
   const int on = 1;
   setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
 }
@@ -66,9 +66,9 @@ Network::~Network() {
   if (thread_.joinable()) thread_.join();
 }
 
-absl::Status Network::Open(std::size_t node, std::uint16_t port, std::uint16_t behind) {
+absl::Status Network::Open(std::size_t node, std::uint16_t port, std::uint16_t target_port) {
   Proxy& proxy = proxies_[node];
-  proxy = {.listener = MakeSocket(), .port = port, .behind = behind};
+  proxy = {.listener = MakeSocket(), .port = port, .target_port = target_port};
   const int on = 1;
   setsockopt(proxy.listener.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
   const sockaddr_in address = Loopback(port);
@@ -116,16 +116,16 @@ void Network::Wake() const {
 void Network::Loop() {
   while (!stop_) {
     WaitForEvents();
-    TakeNews();
+    ApplyUpdates();
     for (std::size_t node = 0; node < nodes_; ++node) Accept(node, proxies_[node]);
     const Link::Time now = Clock::now();
-    for (const std::unique_ptr<Connection>& connection : connections_) Move(*connection, now);
+    for (const std::unique_ptr<Connection>& connection : connections_) Relay(*connection, now);
     std::erase_if(connections_,
                   [](const std::unique_ptr<Connection>& connection) { return !connection->dialer.valid(); });
   }
 }
 
-void Network::TakeNews() {
+void Network::ApplyUpdates() {
   std::uint64_t count = 0;
   [[maybe_unused]] const ssize_t got = read(wake_.get(), &count, sizeof(count));
   std::vector<const Link*> changed;
@@ -134,18 +134,18 @@ void Network::TakeNews() {
     dialers_ = processes_;
     for (std::size_t i = 0; i < links_.size(); ++i) {
       if (links_[i].rules() == rules_[i]) continue;
-      links_[i].Follow(rules_[i]);
+      links_[i].set_rules(rules_[i]);
       changed.push_back(&links_[i]);
     }
   }
   const Link::Time now = Clock::now();
   for (const std::unique_ptr<Connection>& connection : connections_) {
     if (!connection->out) continue;
-    const auto hurry = [&](const Link* link, Pipe& pipe) {
-      if (std::ranges::find(changed, link) != changed.end()) pipe.Hurry(now + link->rules().delay);
+    const auto cap_arrivals = [&](const Link* link, Pipe& pipe) {
+      if (std::ranges::find(changed, link) != changed.end()) pipe.CapArrivals(now + link->rules().delay);
     };
-    hurry(connection->there, *connection->out);
-    hurry(connection->back, *connection->in);
+    cap_arrivals(connection->forward, *connection->out);
+    cap_arrivals(connection->back, *connection->in);
   }
 }
 
@@ -157,44 +157,44 @@ void Network::Accept(std::size_t node, const Proxy& proxy) {
     const int dialer = accept4(proxy.listener.get(), reinterpret_cast<sockaddr*>(&address), &size,
                                SOCK_CLOEXEC | SOCK_NONBLOCK);
     if (dialer < 0) return;
-    SendAtOnce(dialer);
+    SetNoDelay(dialer);
     const std::optional<pid_t> process = FindDialer(ntohs(address.sin_port), proxy.port, dialers_);
     const auto from =
         static_cast<std::size_t>(process ? std::ranges::find(dialers_, *process) - dialers_.begin()
                                          : static_cast<std::ptrdiff_t>(nodes_));
-    connections_.push_back(std::make_unique<Connection>(Connection{.there = &LinkOf(from, node),
+    connections_.push_back(std::make_unique<Connection>(Connection{.forward = &LinkOf(from, node),
                                                                    .back = &LinkOf(node, from),
                                                                    .dialer = UniqueFd(dialer),
-                                                                   .behind = proxy.behind}));
+                                                                   .target_port = proxy.target_port}));
   }
 }
 
 void Network::Dial(Connection& connection) const {
   connection.target = MakeSocket();
-  SendAtOnce(connection.target.get());
+  SetNoDelay(connection.target.get());
   // Non-blocking: a failure shows up as a read error.
-  const sockaddr_in address = Loopback(connection.behind);
-  [[maybe_unused]] const int under_way =
+  const sockaddr_in address = Loopback(connection.target_port);
+  [[maybe_unused]] const int in_flight =
       connect(connection.target.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address));
   connection.out.emplace(connection.dialer.get(), connection.target.get(), buffer_bytes_);
   connection.in.emplace(connection.target.get(), connection.dialer.get(), buffer_bytes_);
 }
 
-void Network::Move(Connection& connection, Link::Time now) {
-  if (connection.there->rules().reset || connection.back->rules().reset) {
+void Network::Relay(Connection& connection, Link::Time now) {
+  if (connection.forward->rules().reset || connection.back->rules().reset) {
     Reset(connection.dialer);
     if (connection.target.valid()) Reset(connection.target);
     return;
   }
-  const bool there_is_cut = connection.there->rules().cut;
+  const bool forward_is_cut = connection.forward->rules().cut;
   const bool back_is_cut = connection.back->rules().cut;
   if (!connection.target.valid()) {
-    if (there_is_cut || back_is_cut) return;
+    if (forward_is_cut || back_is_cut) return;
     Dial(connection);
   }
-  if (events_[connection.out_event].revents != 0) connection.out->Read(*connection.there, now, rng_);
+  if (events_[connection.out_event].revents != 0) connection.out->Read(*connection.forward, now, rng_);
   if (events_[connection.in_event].revents != 0) connection.in->Read(*connection.back, now, rng_);
-  if (!there_is_cut) connection.out->Write(now);
+  if (!forward_is_cut) connection.out->Write(now);
   if (!back_is_cut) connection.in->Write(now);
   if (connection.out->broken() || connection.in->broken()) {
     Reset(connection.dialer);
@@ -226,11 +226,11 @@ void Network::WaitForEvents() {
   };
   for (const std::unique_ptr<Connection>& connection : connections_) {
     if (!connection->out) continue;
-    watch(*connection->there, *connection->out, connection->out_event);
+    watch(*connection->forward, *connection->out, connection->out_event);
     watch(*connection->back, *connection->in, connection->in_event);
   }
-  const timespec patience = absl::ToTimespec(next ? absl::FromChrono(*next - now) : absl::Seconds(60));
-  ppoll(events_.data(), events_.size(), &patience, nullptr);
+  const timespec timeout = absl::ToTimespec(next ? absl::FromChrono(*next - now) : absl::Seconds(60));
+  ppoll(events_.data(), events_.size(), &timeout, nullptr);
 }
 
 }  // namespace cairn::jepsen

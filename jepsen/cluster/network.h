@@ -36,7 +36,7 @@ class Network final : public Links {
   Network& operator=(const Network&) = delete;
 
   // Listens on `port` and forwards to `node` at `target_port`. REQUIRES: before Start().
-  absl::Status Open(std::size_t node, std::uint16_t port, std::uint16_t behind);
+  absl::Status Open(std::size_t node, std::uint16_t port, std::uint16_t target_port);
   void Start();
 
   // Call as soon as the server starts: its earlier connections count as those of unknown_dialer().
@@ -52,14 +52,14 @@ class Network final : public Links {
   struct Proxy {
     UniqueFd listener;
     std::uint16_t port = 0;
-    std::uint16_t behind = 0;
+    std::uint16_t target_port = 0;
   };
   struct Connection {
-    Link* there = nullptr;  // From dialer to target.
+    Link* forward = nullptr;  // From dialer to target.
     Link* back = nullptr;
     UniqueFd dialer;
     UniqueFd target = {};  // Not dialed while the link is cut, as a SYN would be lost too.
-    std::uint16_t behind = 0;
+    std::uint16_t target_port = 0;
     std::optional<Pipe> out = {};
     std::optional<Pipe> in = {};
     std::size_t out_event = 0;  // Index in events_ of the pipe's source; 0 if not polled.
@@ -71,10 +71,10 @@ class Network final : public Links {
 
   // Proxy thread only.
   void Loop();
-  void TakeNews() ABSL_LOCKS_EXCLUDED(mu_);
+  void ApplyUpdates() ABSL_LOCKS_EXCLUDED(mu_);
   void Accept(std::size_t node, const Proxy& proxy);
   void Dial(Connection& connection) const;
-  void Move(Connection& connection, Link::Time now);
+  void Relay(Connection& connection, Link::Time now);
   void WaitForEvents();
 
   const std::size_t nodes_;

@@ -7,34 +7,34 @@
 
 namespace cairn::jepsen {
 
-std::string NodePlace::url(std::uint16_t port) const {
+std::string NodeConfig::url(std::uint16_t port) const {
   return fmt::format("{}://{}:{}", secure ? "https" : "http", address, port);
 }
 
-std::string NodePlace::peer_url() const { return url(proxy_port); }
+std::string NodeConfig::peer_url() const { return url(proxy_port); }
 
-Node::Node(std::string server, NodePlace place, std::vector<std::string> flags,
+Node::Node(std::string server, NodeConfig config, std::vector<std::string> flags,
            std::vector<std::string> environment)
     : server_(std::move(server)),
-      place_(std::move(place)),
+      config_(std::move(config)),
       flags_(std::move(flags)),
       environment_(std::move(environment)),
-      clock_(place_.directory + ".clock") {}
+      clock_(config_.directory + ".clock") {}
 
 absl::Status Node::Start() {
-  const std::string client_url = place_.url(place_.client_port);
+  const std::string client_url = config_.url(config_.client_port);
   ProcessOptions options{
-      .command = {server_, "--name", place_.name, "--data-dir", data(), "--listen-client-urls", client_url,
-                  "--advertise-client-urls", client_url, "--listen-peer-urls", place_.url(place_.peer_port),
-                  "--initial-advertise-peer-urls", place_.peer_url(), "--initial-cluster",
+      .command = {server_, "--name", config_.name, "--data-dir", data(), "--listen-client-urls", client_url,
+                  "--advertise-client-urls", client_url, "--listen-peer-urls", config_.url(config_.peer_port),
+                  "--initial-advertise-peer-urls", config_.peer_url(), "--initial-cluster",
                   membership_.initial_cluster, "--initial-cluster-state",
                   membership_.joins ? "existing" : "new"},
-      .log = place_.log,
+      .log = config_.log,
       .environment = environment_,
-      .gate = place_.gated ? &gate_ : nullptr,
-      .network = place_.network};
+      .gate = config_.gated ? &gate_ : nullptr,
+      .network = config_.network};
   // The test clock is slower to read, so measurements run without it.
-  if (place_.gated) options.environment.push_back(clock_.variable());
+  if (config_.gated) options.environment.push_back(clock_.variable());
   options.command.insert(options.command.end(), flags_.begin(), flags_.end());
   process_ = std::make_unique<Process>(std::move(options));
   return process_->Start();
@@ -50,9 +50,9 @@ void Node::Kill() {
   process_->Wait(std::chrono::milliseconds(0));
 }
 
-ProcessEnd Node::Stop(std::chrono::milliseconds patience) {
+ExitStatus Node::Stop(std::chrono::milliseconds timeout) {
   process_->Signal(SIGTERM);
-  return process_->Wait(patience);
+  return process_->Wait(timeout);
 }
 
 void Node::Restore() {
@@ -62,8 +62,8 @@ void Node::Restore() {
   Signal(SIGCONT);
 }
 
-std::optional<ProcessEnd> Node::EndedByItself() {
-  return process_ != nullptr ? process_->EndedByItself() : std::nullopt;
+std::optional<ExitStatus> Node::PollExit() {
+  return process_ != nullptr ? process_->PollExit() : std::nullopt;
 }
 
 }  // namespace cairn::jepsen

@@ -17,7 +17,7 @@
 namespace cairn::jepsen {
 
 // The addresses and paths of one member.
-struct NodePlace {
+struct NodeConfig {
   std::string name;
   std::uint16_t client_port = 0;
   std::uint16_t peer_port = 0;   // The port that the server listens on.
@@ -37,23 +37,23 @@ struct NodePlace {
 class Node {
  public:
   // `flags` are appended to the server's command line.
-  Node(std::string server, NodePlace place, std::vector<std::string> flags,
+  Node(std::string server, NodeConfig config, std::vector<std::string> flags,
        std::vector<std::string> environment);
 
-  const NodePlace& place() const { return place_; }
-  std::string data() const { return place_.directory + "/data"; }
+  const NodeConfig& config() const { return config_; }
+  std::string data() const { return config_.directory + "/data"; }
 
   // The values of --initial-cluster and --initial-cluster-state (`joins` means "existing").
   struct Membership {
     std::string initial_cluster;
     bool joins = false;
   };
-  void Join(Membership membership) { membership_ = std::move(membership); }
+  void SetMembership(Membership membership) { membership_ = std::move(membership); }
 
   absl::Status Start();
   void Kill();  // Sends SIGKILL and waits for the exit.
   // Sends SIGTERM, then SIGKILL after `timeout`.
-  ProcessEnd Stop(std::chrono::milliseconds patience);
+  ExitStatus Stop(std::chrono::milliseconds timeout);
   void Signal(int signal);  // No-op if not running.
 
   // Resumes the process, unblocks its syncs and frees its disk space.
@@ -63,12 +63,12 @@ class Node {
   pid_t pid() const { return process_ != nullptr ? process_->pid() : 0; }
 
   // Allows the server to exit during a fault; otherwise an exit fails the run. Calls come in pairs and nest.
-  void set_may_end(bool may_end) { may_end_ += may_end ? 1 : -1; }
-  bool may_end() const { return may_end_ > 0; }
+  void set_may_exit(bool may_exit) { may_exit_ += may_exit ? 1 : -1; }
+  bool may_exit() const { return may_exit_ > 0; }
   // Whether no disk fault can delay the server or its graceful shutdown.
-  bool disk_works() const { return gate_.is_open() && !may_end(); }
+  bool disk_works() const { return gate_.is_open() && !may_exit(); }
   // The exit status, if the server has exited by itself since the last call.
-  std::optional<ProcessEnd> EndedByItself();
+  std::optional<ExitStatus> PollExit();
 
   SyncGate& gate() { return gate_; }
   ClockFile& clock() { return clock_; }
@@ -77,12 +77,12 @@ class Node {
 
  private:
   const std::string server_;
-  const NodePlace place_;
+  const NodeConfig config_;
   const std::vector<std::string> flags_;
   const std::vector<std::string> environment_;
   ClockFile clock_;
   Membership membership_;
-  int may_end_ = 0;
+  int may_exit_ = 0;
   // The process is declared last, so that it is destroyed first.
   std::unique_ptr<SmallDisk> disk_;
   SyncGate gate_;

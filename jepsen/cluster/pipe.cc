@@ -50,7 +50,7 @@ void Pipe::Write(Time now) {
   }
 }
 
-void Pipe::Hurry(Time latest) {
+void Pipe::CapArrivals(Time latest) {
   for (Chunk& chunk : chunks_) chunk.arrival = std::min(chunk.arrival, latest);
 }
 

@@ -23,12 +23,12 @@ class Pipe {
   // Forwards the data that is due at `now`.
   void Write(Time now);
   // Makes queued data due by `latest`, after the link has improved.
-  void Hurry(Time latest);
+  void CapArrivals(Time latest);
 
   bool wants_to_read() const { return !ended_ && waiting_bytes_ < buffer_bytes_; }
   // When the next chunk is due; nullopt if there is none.
   std::optional<Time> next_arrival() const;
-  bool done() const { return done_; }  // EOF was delivered, or the receiver is gone.
+  bool done() const { return done_; }      // EOF was delivered, or the receiver is gone.
   bool broken() const { return broken_; }  // The stream ended with a reset.
   int from() const { return from_; }
   int to() const { return to_; }

@@ -17,20 +17,20 @@ constexpr milliseconds kInterval{5};
 constexpr milliseconds kProbeTimeout{5000};
 constexpr milliseconds kConnect{2000};
 
-void Deal(Cluster& cluster, std::size_t node, Blow blow) {
-  if (blow == Blow::kCutOff) return CutOff(cluster, node);
-  cluster.node(node).Signal(blow == Blow::kKill ? SIGKILL : SIGSTOP);
+void InjectFault(Cluster& cluster, std::size_t node, LeaderFault fault) {
+  if (fault == LeaderFault::kIsolate) return Isolate(cluster, node);
+  cluster.node(node).Signal(fault == LeaderFault::kKill ? SIGKILL : SIGSTOP);
 }
 
-absl::Status BringBack(Cluster& cluster, std::size_t node, Blow blow) {
-  switch (blow) {
-    case Blow::kKill:
+absl::Status HealFault(Cluster& cluster, std::size_t node, LeaderFault fault) {
+  switch (fault) {
+    case LeaderFault::kKill:
       cluster.node(node).Kill();
       return cluster.Start(node);
-    case Blow::kFreeze:
+    case LeaderFault::kPause:
       cluster.node(node).Signal(SIGCONT);
       break;
-    case Blow::kCutOff:
+    case LeaderFault::kIsolate:
       cluster.network().Heal();
       break;
   }
@@ -85,8 +85,8 @@ void Prober::Finish(Probe* probe) {
   delete probe;
 }
 
-absl::StatusOr<std::chrono::steady_clock::time_point> Prober::FirstAcknowledgement(milliseconds patience) {
-  const auto end = std::chrono::steady_clock::now() + patience;
+absl::StatusOr<std::chrono::steady_clock::time_point> Prober::FirstAcknowledgement(milliseconds timeout) {
+  const auto end = std::chrono::steady_clock::now() + timeout;
   auto next = std::chrono::steady_clock::now();
   while (!interrupted && std::chrono::steady_clock::now() < end) {
     if (std::chrono::steady_clock::now() >= next) {
@@ -106,14 +106,14 @@ absl::StatusOr<std::chrono::steady_clock::time_point> Prober::FirstAcknowledgeme
   return absl::DeadlineExceededError("no write was acknowledged before the timeout");
 }
 
-absl::StatusOr<std::chrono::nanoseconds> TimeFailover(Cluster& cluster, std::size_t leader, Blow blow,
-                                                      milliseconds patience) {
+absl::StatusOr<std::chrono::nanoseconds> TimeFailover(Cluster& cluster, std::size_t leader, LeaderFault fault,
+                                                      milliseconds timeout) {
   Prober prober(cluster, leader);  // Connects before the measurement starts.
-  const auto struck = std::chrono::steady_clock::now();
-  Deal(cluster, leader, blow);
-  CAIRN_ASSIGN_OR_RETURN(const auto answered, prober.FirstAcknowledgement(patience));
-  CAIRN_RETURN_IF_ERROR(BringBack(cluster, leader, blow));
-  return answered - struck;
+  const auto injected_at = std::chrono::steady_clock::now();
+  InjectFault(cluster, leader, fault);
+  CAIRN_ASSIGN_OR_RETURN(const auto acknowledged_at, prober.FirstAcknowledgement(timeout));
+  CAIRN_RETURN_IF_ERROR(HealFault(cluster, leader, fault));
+  return acknowledged_at - injected_at;
 }
 
 }  // namespace cairn::jepsen

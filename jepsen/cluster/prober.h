@@ -33,7 +33,7 @@ class Prober {
 
   // Probes until a write is acknowledged, and returns that time.
   absl::StatusOr<std::chrono::steady_clock::time_point> FirstAcknowledgement(
-      std::chrono::milliseconds patience);
+      std::chrono::milliseconds timeout);
 
  private:
   struct Probe;
@@ -49,7 +49,7 @@ class Prober {
 
 // Injects `fault` at the leader, and heals it after the failover. Returns the time from the injection to the
 // first acknowledgement of a write invoked after it. Main thread only.
-absl::StatusOr<std::chrono::nanoseconds> TimeFailover(Cluster& cluster, std::size_t leader, Blow blow,
-                                                      std::chrono::milliseconds patience);
+absl::StatusOr<std::chrono::nanoseconds> TimeFailover(Cluster& cluster, std::size_t leader, LeaderFault fault,
+                                                      std::chrono::milliseconds timeout);
 
 }  // namespace cairn::jepsen

@@ -39,11 +39,11 @@ std::vector<std::string> EnvironmentWith(const std::vector<std::string>& overrid
 
 }  // namespace
 
-bool ProcessEnd::orderly() const {
+bool ExitStatus::graceful() const {
   return WIFSIGNALED(status) ? WTERMSIG(status) == SIGTERM : WEXITSTATUS(status) == 0;
 }
 
-std::string ProcessEnd::words() const {
+std::string ExitStatus::description() const {
   if (WIFSIGNALED(status)) return fmt::format("was killed by signal {}", WTERMSIG(status));
   return fmt::format("exited with {}", WEXITSTATUS(status));
 }
@@ -125,27 +125,27 @@ void Process::Signal(int signal) {
   kill(pid_, signal);
 }
 
-ProcessEnd Process::Wait(std::chrono::milliseconds patience) {
+ExitStatus Process::Wait(std::chrono::milliseconds timeout) {
   CAIRN_ASSERT(running(), "no process to wait for");
-  const auto deadline = std::chrono::steady_clock::now() + patience;
-  while (patience.count() != 0 && std::chrono::steady_clock::now() <= deadline) {
-    if (const std::optional<ProcessEnd> end = EndedByItself()) return *end;
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  while (timeout.count() != 0 && std::chrono::steady_clock::now() <= deadline) {
+    if (const std::optional<ExitStatus> end = PollExit()) return *end;
     std::this_thread::sleep_for(std::chrono::milliseconds(2));
   }
-  if (patience.count() != 0) kill(pid_, SIGKILL);
-  const std::optional<ProcessEnd> end = Join();
+  if (timeout.count() != 0) kill(pid_, SIGKILL);
+  const std::optional<ExitStatus> end = Join();
   CAIRN_ASSERT(end.has_value(), "cannot wait for process {}", pid_);
   return *end;
 }
 
-std::optional<ProcessEnd> Process::Reap(int flags) {
+std::optional<ExitStatus> Process::Reap(int flags) {
   if (!running()) return std::nullopt;
   int status = 0;
   for (pid_t ended = 0; (ended = waitpid(pid_, &status, flags)) != pid_;) {
     if (ended == 0 || errno != EINTR) return std::nullopt;
   }
   pid_ = 0;
-  return ProcessEnd{.status = status};
+  return ExitStatus{.status = status};
 }
 
 }  // namespace cairn::jepsen

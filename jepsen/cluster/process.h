@@ -28,12 +28,12 @@ struct ProcessOptions {
   ProcessMode mode = ProcessMode::kSupervised;
 };
 
-struct ProcessEnd {
+struct ExitStatus {
   int status = 0;  // From waitpid().
 
   // Whether the process exited with 0 or by SIGTERM, as a server does after a graceful shutdown.
-  bool orderly() const;
-  std::string words() const;
+  bool graceful() const;
+  std::string description() const;
 };
 
 // A child process. Not thread-safe. Use a supervised one only from the main thread.
@@ -50,11 +50,11 @@ class Process {
   // REQUIRES: running().
   void Signal(int signal);
   // Waits for the exit, and sends SIGKILL after `timeout` unless that is zero. REQUIRES: running().
-  ProcessEnd Wait(std::chrono::milliseconds patience);
+  ExitStatus Wait(std::chrono::milliseconds timeout);
   // Waits for the exit. Returns nullopt if its status is unavailable, as when SIGCHLD is ignored.
-  std::optional<ProcessEnd> Join() { return Reap(0); }
+  std::optional<ExitStatus> Join() { return Reap(0); }
   // Reaps the process if it has exited. Does not block.
-  std::optional<ProcessEnd> EndedByItself() { return Reap(WNOHANG); }
+  std::optional<ExitStatus> PollExit() { return Reap(WNOHANG); }
 
   bool running() const { return pid_ > 0; }
   pid_t pid() const { return pid_; }                // 0 unless running.
@@ -65,7 +65,7 @@ class Process {
  private:
   absl::Status Fork(char* const* arguments, char* const* environment, int output);
   absl::Status Spawn(char* const* arguments, char* const* environment, int output);
-  std::optional<ProcessEnd> Reap(int flags);
+  std::optional<ExitStatus> Reap(int flags);
 
   const ProcessOptions options_;
   pid_t pid_ = 0;

@@ -46,9 +46,9 @@ absl::Status SmallDisk::Fill(std::uint64_t bytes) {
   // Allocate in small steps: the server writes concurrently, so one large allocation would keep failing.
   std::uint64_t taken = 0;
   while (file.valid() && error == ENOSPC) {
-    struct statvfs room{};
-    statvfs(directory_.c_str(), &room);
-    const std::uint64_t free = room.f_bavail * room.f_frsize;
+    struct statvfs stats{};
+    statvfs(directory_.c_str(), &stats);
+    const std::uint64_t free = stats.f_bavail * stats.f_frsize;
     if (free <= bytes) {
       error = 0;
       break;

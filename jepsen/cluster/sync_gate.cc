@@ -35,9 +35,9 @@ using Clock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
 // The longest delay from opening the gate to releasing blocked calls.
-constexpr milliseconds kLook{10};
+constexpr milliseconds kGatePollInterval{10};
 
-constexpr std::uint32_t kAsk = SECCOMP_RET_USER_NOTIF;
+constexpr std::uint32_t kNotify = SECCOMP_RET_USER_NOTIF;
 constexpr auto kCalls = std::to_array<std::uint32_t>(
     {__NR_fsync, __NR_fdatasync, __NR_sync_file_range, __NR_msync, __NR_syncfs, __NR_sync});
 
@@ -51,7 +51,7 @@ constexpr auto MakeFilter() {
     filter[i + 1] = BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, kCalls[i], to_the_end, 0);
   }
   filter[kCalls.size() + 1] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW);
-  filter[kCalls.size() + 2] = BPF_STMT(BPF_RET | BPF_K, kAsk);
+  filter[kCalls.size() + 2] = BPF_STMT(BPF_RET | BPF_K, kNotify);
   return filter;
 }
 constexpr auto kFilter = MakeFilter();
@@ -96,7 +96,7 @@ int ReceiveDescriptor(int socket) {
 }
 
 // Resumes or fails a blocked call. The ioctl fails harmlessly if the process was killed.
-void Answer(int listener, std::uint64_t id, int error) {
+void Respond(int listener, std::uint64_t id, int error) {
   seccomp_notif_resp response{};
   response.id = id;
   response.error = -error;
@@ -105,8 +105,8 @@ void Answer(int listener, std::uint64_t id, int error) {
 }
 
 // The time until the oldest call has waited a positive `delay_ms`, at most kGatePollInterval.
-timespec UntilNextLook(Clock::time_point oldest, int delay_ms) {
-  std::chrono::nanoseconds left = kLook;
+timespec UntilNextPoll(Clock::time_point oldest, int delay_ms) {
+  std::chrono::nanoseconds left = kGatePollInterval;
   if (delay_ms > 0) left = std::clamp(oldest + milliseconds(delay_ms) - Clock::now(), {}, left);
   return {.tv_sec = 0, .tv_nsec = left.count()};
 }
@@ -160,10 +160,10 @@ void SyncGate::Loop(int listener) {
   std::vector<Waiting> waiting;
   while (true) {
     pollfd events{.fd = listener, .events = POLLIN, .revents = 0};
-    const timespec patience =
-        waiting.empty() ? timespec{}
-                        : UntilNextLook(waiting.front().since, holds() ? kClosed : delay_ms_.load());
-    ppoll(&events, 1, waiting.empty() ? nullptr : &patience, nullptr);
+    const timespec timeout = waiting.empty()
+                                 ? timespec{}
+                                 : UntilNextPoll(waiting.front().since, holds() ? kClosed : delay_ms_.load());
+    ppoll(&events, 1, waiting.empty() ? nullptr : &timeout, nullptr);
     if ((events.revents & POLLIN) != 0) {
       seccomp_notif call{};
       if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) == 0) waiting.push_back({call.id, Clock::now()});
@@ -177,7 +177,7 @@ void SyncGate::Loop(int listener) {
     if (delay == kClosed || holds()) continue;
     std::erase_if(waiting, [&](const Waiting& one) {
       if (delay > 0 && Clock::now() < one.since + milliseconds(delay)) return false;
-      Answer(listener, one.id, delay == kFailing ? EIO : 0);
+      Respond(listener, one.id, delay == kFailing ? EIO : 0);
       return true;
     });
   }

@@ -21,7 +21,7 @@ const char* NameOf(KeyCall call) {
 
 }  // namespace
 
-Operation ToOperation(const KeyOperation& operation, const Texts& texts) {
+Operation ToOperation(const KeyOperation& operation, const TextPool& texts) {
   const auto text = [&texts](TextId id) {
     return id == kNoText ? nlohmann::json(nullptr) : nlohmann::json(texts.TextOf(id));
   };
@@ -38,7 +38,7 @@ Operation ToOperation(const KeyOperation& operation, const Texts& texts) {
   if (operation.known && operation.call == KeyCall::kDelete) {
     record.fields["deleted"] = operation.applied ? 1 : 0;
   }
-  if (operation.version != KeyOperation::kNotTold) record.fields["version"] = operation.version;
+  if (operation.version != KeyOperation::kNotReported) record.fields["version"] = operation.version;
   if (operation.mod_revision != 0) record.fields["mod_revision"] = operation.mod_revision;
   return record;
 }

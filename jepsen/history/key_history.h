@@ -22,7 +22,7 @@ enum class KeyCall : std::uint8_t {
 // carry no information and are not stored.
 struct KeyOperation {
   static constexpr Nanoseconds kNever = std::numeric_limits<Nanoseconds>::max();
-  static constexpr std::int32_t kNotTold = -1;
+  static constexpr std::int32_t kNotReported = -1;
 
   Nanoseconds start = 0;
   Nanoseconds end = kNever;       // kNever if the outcome is unknown.
@@ -33,7 +33,7 @@ struct KeyOperation {
   TextId value = kNoText;  // Written or read; kNoText if the key is absent.
   TextId from = kNoText;   // The expected value of a CAS.
   // The version that a get read (0 if absent), or that a put or CAS produced.
-  std::int32_t version = kNotTold;
+  std::int32_t version = kNotReported;
   KeyCall call = KeyCall::kGet;
   bool known = false;    // The operation completed with a result.
   bool applied = false;  // A completed CAS swapped, or a completed delete found the key.
@@ -45,10 +45,10 @@ struct KeyOperation {
 struct KeyHistory {
   std::vector<KeyOperation> operations;
   TextId initial = kNoText;
-  Texts texts;
+  TextPool texts;
 };
 
 // Converts back to a full record, for output.
-Operation ToOperation(const KeyOperation& operation, const Texts& texts);
+Operation ToOperation(const KeyOperation& operation, const TextPool& texts);
 
 }  // namespace cairn::jepsen

@@ -29,7 +29,7 @@ struct Line {
   std::optional<bool> applied;
   std::int64_t revision = 0;
   std::int64_t mod_revision = 0;
-  std::int64_t version = KeyOperation::kNotTold;
+  std::int64_t version = KeyOperation::kNotReported;
 };
 
 std::optional<KeyCall> CallNamed(std::string_view name) {
@@ -48,7 +48,7 @@ std::optional<Outcome> OutcomeNamed(std::string_view name) {
 }
 
 // Interns a string or an integer; null becomes kNoText.
-bool TakeText(const JsonFields& field, Texts& texts, std::optional<TextId>& id) {
+bool TakeText(const JsonFields& field, TextPool& texts, std::optional<TextId>& id) {
   if (field.kind() == FieldKind::kString) {
     id = texts.IdOf(field.text());
   } else if (field.kind() == FieldKind::kInteger) {
@@ -71,7 +71,7 @@ bool TakeCount(const JsonFields& field, std::int64_t& integer) {
 }
 
 // Returns false for an invalid value. Ignores unknown fields.
-bool Take(const JsonFields& field, Texts& texts, Line& line) {
+bool Take(const JsonFields& field, TextPool& texts, Line& line) {
   const std::string_view name = field.name();
   if (name == "process") {
     line.nemesis = field.kind() == FieldKind::kString;
@@ -103,7 +103,7 @@ bool Take(const JsonFields& field, Texts& texts, Line& line) {
 }
 
 // Describes a missing or inconsistent field; empty if the line is valid.
-std::string_view WrongWith(const Line& line) {
+std::string_view FindError(const Line& line) {
   if (!line.call.has_value()) return "\"f\" is none of get, put, cas and delete";
   if (!line.process.has_value()) return "\"process\" is missing";
   if (!line.start.has_value()) return "\"start\" is missing";
@@ -127,7 +127,7 @@ std::string_view WrongWith(const Line& line) {
 
 }  // namespace
 
-absl::StatusOr<std::optional<KeyOperation>> ParseKeyOperation(std::string_view text, Texts& texts) {
+absl::StatusOr<std::optional<KeyOperation>> ParseKeyOperation(std::string_view text, TextPool& texts) {
   Line line;
   JsonFields fields(text);
   while (fields.Next()) {
@@ -140,7 +140,7 @@ absl::StatusOr<std::optional<KeyOperation>> ParseKeyOperation(std::string_view t
     return absl::InvalidArgumentError("\"process\" is a string; a client's process must be an integer");
   }
   if (line.nemesis) return std::nullopt;
-  if (const std::string_view wrong = WrongWith(line); !wrong.empty()) {
+  if (const std::string_view wrong = FindError(line); !wrong.empty()) {
     return absl::InvalidArgumentError(std::string(wrong));
   }
   const bool known = *line.outcome == Outcome::kOk;
@@ -155,7 +155,7 @@ absl::StatusOr<std::optional<KeyOperation>> ParseKeyOperation(std::string_view t
                       .key = *line.key,
                       .value = deletes ? kNoText : line.value.value_or(kNoText),
                       .from = swaps ? line.from.value_or(kNoText) : kNoText,
-                      .version = known ? static_cast<std::int32_t>(line.version) : KeyOperation::kNotTold,
+                      .version = known ? static_cast<std::int32_t>(line.version) : KeyOperation::kNotReported,
                       .call = *line.call,
                       .known = known,
                       .applied = known && (swaps || deletes) && line.applied.value_or(false)};

@@ -12,7 +12,7 @@
 namespace cairn::jepsen {
 
 // Parses a line of a `register` history. Returns nullopt for a line that cannot affect the check.
-absl::StatusOr<std::optional<KeyOperation>> ParseKeyOperation(std::string_view line, Texts& texts);
+absl::StatusOr<std::optional<KeyOperation>> ParseKeyOperation(std::string_view line, TextPool& texts);
 
 // Reads a `register` history.jsonl, at about a million lines per second.
 absl::StatusOr<KeyHistory> ReadKeyLines(const std::string& path);

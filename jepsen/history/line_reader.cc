@@ -15,7 +15,7 @@
 namespace cairn::jepsen {
 namespace {
 
-constexpr std::size_t kPieceBytes = 1 << 16;
+constexpr std::size_t kReadBufferBytes = 1 << 16;
 
 // Why a file that starts with `head` cannot be read as text; empty if it can.
 std::string_view EncodingProblem(std::string_view head) {
@@ -53,19 +53,19 @@ bool LineReader::NextVerbatim() {
   if (!status_.ok()) return false;
   std::size_t searched = 0;
   while (true) {
-    const char* const begin = piece_.data() + at_;
+    const char* const begin = buffer_.data() + at_;
     const auto* const end =
-        static_cast<const char*>(std::memchr(begin + searched, '\n', have_ - at_ - searched));
+        static_cast<const char*>(std::memchr(begin + searched, '\n', filled_ - at_ - searched));
     if (end != nullptr) {
       line_ = {begin, static_cast<std::size_t>(end - begin)};
       at_ += line_.size() + 1;
       break;
     }
-    searched = have_ - at_;
+    searched = filled_ - at_;
     if (Refill()) continue;
-    if (!status_.ok() || at_ == have_) return false;
-    line_ = {piece_.data() + at_, have_ - at_};  // An unterminated last line.
-    at_ = have_;
+    if (!status_.ok() || at_ == filled_) return false;
+    line_ = {buffer_.data() + at_, filled_ - at_};  // An unterminated last line.
+    at_ = filled_;
     break;
   }
   // Strip byte order marks from any line, since files get concatenated.
@@ -75,30 +75,31 @@ bool LineReader::NextVerbatim() {
 }
 
 bool LineReader::Refill() {
-  std::memmove(piece_.data(), piece_.data() + at_, have_ - at_);
-  have_ -= at_;
+  std::memmove(buffer_.data(), buffer_.data() + at_, filled_ - at_);
+  filled_ -= at_;
   at_ = 0;
-  if (piece_.size() - have_ < kPieceBytes / 2) piece_.resize(std::max(kPieceBytes, piece_.size() * 2));
+  if (buffer_.size() - filled_ < kReadBufferBytes / 2)
+    buffer_.resize(std::max(kReadBufferBytes, buffer_.size() * 2));
   ssize_t count = 0;
   do {
-    count = ::read(file_.get(), piece_.data() + have_, piece_.size() - have_);
+    count = ::read(file_.get(), buffer_.data() + filled_, buffer_.size() - filled_);
   } while (count < 0 && errno == EINTR);
   if (count < 0) status_ = absl::UnavailableError(fmt::format("cannot read {}: {}", path_, ErrnoText(errno)));
   if (count <= 0) return false;
   Accept(static_cast<std::size_t>(count));
-  const std::string_view problem = number_ == 0 ? EncodingProblem({piece_.data(), have_}) : "";
+  const std::string_view problem = number_ == 0 ? EncodingProblem({buffer_.data(), filled_}) : "";
   if (!problem.empty()) status_ = absl::InvalidArgumentError(fmt::format("{} {}", path_, problem));
   return problem.empty();
 }
 
 void LineReader::Accept(std::size_t count) {
-  const std::string_view fresh(piece_.data() + have_, count);
+  const std::string_view fresh(buffer_.data() + filled_, count);
   if (!after_cr_ && fresh.find('\r') == std::string_view::npos) {
-    have_ += count;
+    filled_ += count;
     return;
   }
   for (const char c : fresh) {
-    if (c != '\n' || !after_cr_) piece_[have_++] = c == '\r' ? '\n' : c;
+    if (c != '\n' || !after_cr_) buffer_[filled_++] = c == '\r' ? '\n' : c;
     after_cr_ = c == '\r';
   }
 }

@@ -40,9 +40,9 @@ class LineReader {
 
   UniqueFd file_;
   std::string path_;
-  std::string piece_;
-  std::size_t at_ = 0;    // Offset of the next line in buffer_.
-  std::size_t have_ = 0;  // Valid bytes in buffer_.
+  std::string buffer_;
+  std::size_t at_ = 0;      // Offset of the next line in buffer_.
+  std::size_t filled_ = 0;  // Valid bytes in buffer_.
   std::string_view line_;
   std::size_t number_ = 0;
   bool after_cr_ = false;

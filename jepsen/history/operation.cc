@@ -56,7 +56,7 @@ absl::StatusOr<std::optional<Integer>> TakeInteger(Json& json, const char* name)
 }
 
 template <typename Integer>
-absl::StatusOr<Integer> TakeNeeded(Json& json, const char* name) {
+absl::StatusOr<Integer> TakeRequired(Json& json, const char* name) {
   CAIRN_ASSIGN_OR_RETURN(const std::optional<Integer> value, TakeInteger<Integer>(json, name));
   if (!value.has_value()) return absl::InvalidArgumentError(fmt::format("\"{}\" is missing", name));
   return *value;
@@ -100,7 +100,7 @@ std::string ToJson(const Header& header) {
   json["workload"] = header.workload;
   json["nodes"] = header.nodes;
   json["seed"] = header.seed;
-  if (!header.known_mistakes.empty()) json["known_mistakes"] = header.known_mistakes;
+  if (!header.known_bugs.empty()) json["known_mistakes"] = header.known_bugs;
   return json.dump();
 }
 
@@ -120,7 +120,7 @@ std::string ToJson(const Operation& operation) {
 
 absl::StatusOr<Header> ParseHeader(std::string_view line) {
   CAIRN_ASSIGN_OR_RETURN(Json json, ParseObject(line));
-  CAIRN_ASSIGN_OR_RETURN(const int format, TakeNeeded<int>(json, "cairn_history"));
+  CAIRN_ASSIGN_OR_RETURN(const int format, TakeRequired<int>(json, "cairn_history"));
   if (format != kFormat) {
     return absl::InvalidArgumentError(
         fmt::format("the history has format {}; this program reads format {}", format, kFormat));
@@ -129,7 +129,7 @@ absl::StatusOr<Header> ParseHeader(std::string_view line) {
   CAIRN_ASSIGN_OR_RETURN(header.workload, TakeString(json, "workload"));
   CAIRN_ASSIGN_OR_RETURN(const std::optional<std::uint32_t> nodes, TakeInteger<std::uint32_t>(json, "nodes"));
   CAIRN_ASSIGN_OR_RETURN(const std::optional<std::uint64_t> seed, TakeInteger<std::uint64_t>(json, "seed"));
-  CAIRN_ASSIGN_OR_RETURN(header.known_mistakes, TakeStrings(json, "known_mistakes"));
+  CAIRN_ASSIGN_OR_RETURN(header.known_bugs, TakeStrings(json, "known_mistakes"));
   header.nodes = nodes.value_or(0);
   header.seed = seed.value_or(0);
   return header;
@@ -138,10 +138,10 @@ absl::StatusOr<Header> ParseHeader(std::string_view line) {
 absl::StatusOr<Operation> ParseOperation(std::string_view line) {
   CAIRN_ASSIGN_OR_RETURN(Json json, ParseObject(line));
   Operation operation;
-  CAIRN_ASSIGN_OR_RETURN(operation.process, TakeNeeded<std::uint32_t>(json, "process"));
+  CAIRN_ASSIGN_OR_RETURN(operation.process, TakeRequired<std::uint32_t>(json, "process"));
   CAIRN_ASSIGN_OR_RETURN(operation.f, TakeString(json, "f"));
   if (operation.f.empty()) return absl::InvalidArgumentError("\"f\" is missing");
-  CAIRN_ASSIGN_OR_RETURN(operation.start, TakeNeeded<Nanoseconds>(json, "start"));
+  CAIRN_ASSIGN_OR_RETURN(operation.start, TakeRequired<Nanoseconds>(json, "start"));
   CAIRN_ASSIGN_OR_RETURN(operation.end, TakeInteger<Nanoseconds>(json, "end"));
   CAIRN_ASSIGN_OR_RETURN(operation.outcome, TakeOutcome(json));
   CAIRN_ASSIGN_OR_RETURN(operation.error, TakeString(json, "error"));

@@ -40,7 +40,7 @@ struct Header {
   std::uint32_t nodes = 0;
   std::uint64_t seed = 0;
   // Names of the server bugs that the checkers tolerate (checker/known_mistakes.h).
-  std::vector<std::string> known_mistakes = {};
+  std::vector<std::string> known_bugs = {};
 };
 
 struct History {

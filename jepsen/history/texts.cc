@@ -29,50 +29,50 @@ std::optional<TextId> NumeralId(std::string_view text) {
 
 }  // namespace
 
-Texts::Texts() : texts_(1, nullptr), places_(1024, kNoText) {}
+TextPool::TextPool() : texts_(1, nullptr), slots_(1024, kNoText) {}
 
-TextId Texts::IdOf(std::string_view text) {
+TextId TextPool::IdOf(std::string_view text) {
   if (const std::optional<TextId> numeral = NumeralId(text)) return *numeral;
-  std::size_t place = PlaceOf(text);
-  if (places_[place] != kNoText) return places_[place];
-  if (texts_.size() * 2 > places_.size()) {
+  std::size_t slot = SlotOf(text);
+  if (slots_[slot] != kNoText) return slots_[slot];
+  if (texts_.size() * 2 > slots_.size()) {
     Grow();
-    place = PlaceOf(text);
+    slot = SlotOf(text);
   }
   const auto id = static_cast<TextId>(texts_.size());
   CAIRN_ASSERT(id < kNumeral, "more than 2^31 different texts");
   texts_.push_back(Store(text));
-  places_[place] = id;
+  slots_[slot] = id;
   return id;
 }
 
-std::string Texts::TextOf(TextId id) const {
-  std::string room;
-  return std::string(ViewOf(id, room));
+std::string TextPool::TextOf(TextId id) const {
+  std::string scratch;
+  return std::string(ViewOf(id, scratch));
 }
 
-std::string_view Texts::ViewOf(TextId id, std::string& room) const {
+std::string_view TextPool::ViewOf(TextId id, std::string& scratch) const {
   CAIRN_ASSERT(id != kNoText, "kNoText has no string");
   if (id < kNumeral) return Stored(id);
-  room = fmt::to_string(id - kNumeral);
-  return room;
+  scratch = fmt::to_string(id - kNumeral);
+  return scratch;
 }
 
 // The slot that holds `text`, or the empty slot for it.
-std::size_t Texts::PlaceOf(std::string_view text) const {
-  const std::size_t mask = places_.size() - 1;
-  std::size_t place = XXH3_64bits(text.data(), text.size()) & mask;
-  while (places_[place] != kNoText && Stored(places_[place]) != text) place = (place + 1) & mask;
-  return place;
+std::size_t TextPool::SlotOf(std::string_view text) const {
+  const std::size_t mask = slots_.size() - 1;
+  std::size_t slot = XXH3_64bits(text.data(), text.size()) & mask;
+  while (slots_[slot] != kNoText && Stored(slots_[slot]) != text) slot = (slot + 1) & mask;
+  return slot;
 }
 
-std::string_view Texts::Stored(TextId id) const {
+std::string_view TextPool::Stored(TextId id) const {
   std::uint32_t size = 0;
   std::memcpy(&size, texts_[id], sizeof(size));
   return {texts_[id] + sizeof(size), size};
 }
 
-const char* Texts::Store(std::string_view text) {
+const char* TextPool::Store(std::string_view text) {
   const auto size = static_cast<std::uint32_t>(text.size());
   const std::size_t bytes = sizeof(size) + text.size();
   if (bytes > free_bytes_) {
@@ -88,9 +88,9 @@ const char* Texts::Store(std::string_view text) {
   return begin;
 }
 
-void Texts::Grow() {
-  places_.assign(places_.size() * 2, kNoText);
-  for (TextId id = 1; id < texts_.size(); ++id) places_[PlaceOf(Stored(id))] = id;
+void TextPool::Grow() {
+  slots_.assign(slots_.size() * 2, kNoText);
+  for (TextId id = 1; id < texts_.size(); ++id) slots_[SlotOf(Stored(id))] = id;
 }
 
 }  // namespace cairn::jepsen

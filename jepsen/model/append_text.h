@@ -17,10 +17,10 @@ namespace cairn::jepsen {
 class SeenTexts {
  public:
   // `texts` must outlive this object.
-  SeenTexts(std::span<const KeyOperation> operations, const Texts& texts);
+  SeenTexts(std::span<const KeyOperation> operations, const TextPool& texts);
 
   // Whether some observed string starts with `text`.
-  bool Begins(std::string_view text) const;
+  bool HasPrefix(std::string_view text) const;
 
   // True if the key has no puts. Every state is then a prefix or an extension of longest().
   bool only_grows() const { return only_grows_; }
@@ -37,7 +37,7 @@ class SeenTexts {
 class AppendText {
  public:
   // `texts` must outlive this state and its successors.
-  AppendText(const Texts& texts, TextId initial, std::span<const KeyOperation> operations)
+  AppendText(const TextPool& texts, TextId initial, std::span<const KeyOperation> operations)
       : texts_(&texts),
         seen_(std::make_shared<const SeenTexts>(operations, texts)),
         text_(texts.TextOf(initial)) {}
@@ -46,10 +46,10 @@ class AppendText {
   std::uint64_t Hash() const;
 
  private:
-  const Texts* texts_;
+  const TextPool* texts_;
   std::shared_ptr<const SeenTexts> seen_;  // Shared by all states of a search.
   std::string text_;                       // Empty if unobservable_.
-  bool useless_ = false;  // No get saw this string or an extension. All such states are equal.
+  bool unobservable_ = false;  // No get saw this string or an extension. All such states are equal.
 };
 
 }  // namespace cairn::jepsen

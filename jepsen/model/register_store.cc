@@ -18,13 +18,13 @@ std::optional<RegisterStore> RegisterStore::After(const KeyOperation& operation)
   // Most candidates fail, so check the leading reads before copying the state.
   for (const RegisterAccess& access : accesses) {
     if (access.writes) break;
-    if (access.answered && held_[access.key] != access.value) return std::nullopt;
+    if (access.completed && held_[access.key] != access.value) return std::nullopt;
   }
   RegisterStore after = *this;
   for (const RegisterAccess& access : accesses) {
     TextId& held = after.held_[access.key];
     if (!access.writes) {
-      if (access.answered && held != access.value) return std::nullopt;
+      if (access.completed && held != access.value) return std::nullopt;
       continue;
     }
     after.hash_ ^= HashOf(access.key, held) ^ HashOf(access.key, access.value);

@@ -14,7 +14,7 @@ struct RegisterAccess {
   bool writes = false;
   std::uint32_t key = 0;   // The number of the register.
   TextId value = kNoText;  // Written or read; kNoText if empty.
-  bool answered = true;    // False if a read's result is unknown.
+  bool completed = true;   // False if a read's result is unknown.
 };
 
 // The accesses of a transaction, in order.

@@ -112,15 +112,15 @@ void Simulation::TakeEffect(Pending& pending) {
     operation.from = clients_.values == 0 || rng_.Chance(1, 2) ? held.value : NewValue();
     if (operation.from == kNoText) operation.from = NewValue();
   }
-  const bool refused = (operation.call == KeyCall::kCas && operation.from != held.value) ||
-                       (operation.call == KeyCall::kDelete && held.value == kNoText);
+  const bool rejected = (operation.call == KeyCall::kCas && operation.from != held.value) ||
+                        (operation.call == KeyCall::kDelete && held.value == kNoText);
   // Half of the unknown outcomes lose the request, and half the response.
   const bool happens = !pending.lost || rng_.Chance(1, 2);
-  if (operation.call != KeyCall::kGet && !refused && happens) {
+  if (operation.call != KeyCall::kGet && !rejected && happens) {
     Write(held, operation);
   }
   operation.known = !pending.lost;
-  operation.applied = operation.known && !refused && operation.call != KeyCall::kGet;
+  operation.applied = operation.known && !rejected && operation.call != KeyCall::kGet;
   if (pending.lost) operation.end = KeyOperation::kNever;
   if (operation.call == KeyCall::kGet) operation.value = held.value;
   const bool late = history_.operations.size() > clients_.operations / 10 * 9;

@@ -6,17 +6,17 @@ namespace cairn::jepsen {
 
 Step StepOf(const KeyOperation& operation) {
   using Guard = Step::Guard;
-  const bool refused = operation.known && !operation.applied;
+  const bool rejected = operation.known && !operation.applied;
   switch (operation.call) {
     case KeyCall::kGet:
       return {.guard = Guard::kEquals, .expected = operation.value};
     case KeyCall::kPut:
       return {.writes = true, .value = operation.value};
     case KeyCall::kCas:
-      if (refused) return {.guard = Guard::kDiffers, .expected = operation.from};
+      if (rejected) return {.guard = Guard::kDiffers, .expected = operation.from};
       return {.guard = Guard::kEquals, .writes = true, .expected = operation.from, .value = operation.value};
     case KeyCall::kDelete:
-      if (refused) return {.guard = Guard::kEquals, .expected = kNoText};
+      if (rejected) return {.guard = Guard::kEquals, .expected = kNoText};
       if (operation.known) return {.guard = Guard::kDiffers, .writes = true, .expected = kNoText};
       return {.writes = true};  // A blind write of kNoText, whether or not the key exists.
     case KeyCall::kAppend:

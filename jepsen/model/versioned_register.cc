@@ -12,10 +12,10 @@ namespace cairn::jepsen {
 std::optional<VersionedRegister> VersionedRegister::After(const KeyOperation& operation) const {
   const Step step = StepOf(operation);
   if (!step.Allows(value)) return std::nullopt;
-  return step.writes ? Written(operation) : Seen(operation);
+  return step.writes ? AfterWrite(operation) : AfterRead(operation);
 }
 
-std::optional<VersionedRegister> VersionedRegister::Written(const KeyOperation& operation) const {
+std::optional<VersionedRegister> VersionedRegister::AfterWrite(const KeyOperation& operation) const {
   if (operation.revision != 0 && operation.revision <= revision) return std::nullopt;
   // Deleting an absent key is a no-op. The guard has already rejected a delete that reported a key.
   if (operation.call == KeyCall::kDelete && value == kNoText) return *this;
@@ -23,41 +23,42 @@ std::optional<VersionedRegister> VersionedRegister::Written(const KeyOperation& 
   if (operation.call == KeyCall::kDelete) {
     next.value = kNoText;
     next.version = 0;
-    next.mod_revision = kUntold;
+    next.mod_revision = kUnknownRevision;
     next.above = 0;
   } else {
     next.value = operation.value;
     next.version = version + 1;
-    if (operation.version != KeyOperation::kNotTold && operation.version != next.version) return std::nullopt;
+    if (operation.version != KeyOperation::kNotReported && operation.version != next.version)
+      return std::nullopt;
     next.mod_revision = operation.revision;
     next.above = operation.revision == 0 ? revision : 0;
   }
-  next.most = 0;
+  next.at_most = 0;
   next.revision = operation.revision == 0 ? revision + 1 : operation.revision;
   return next;
 }
 
-std::optional<VersionedRegister> VersionedRegister::Seen(const KeyOperation& operation) const {
+std::optional<VersionedRegister> VersionedRegister::AfterRead(const KeyOperation& operation) const {
   if (operation.revision != 0 && operation.revision < revision) return std::nullopt;
-  if (operation.version != KeyOperation::kNotTold && operation.version != version) return std::nullopt;
+  if (operation.version != KeyOperation::kNotReported && operation.version != version) return std::nullopt;
   VersionedRegister next = *this;
   if (operation.mod_revision != 0) {
-    if (mod_revision != kUntold && mod_revision != operation.mod_revision) return std::nullopt;
-    if (mod_revision == kUntold && operation.mod_revision <= above) return std::nullopt;
-    if (most != 0 && operation.mod_revision > most) return std::nullopt;
+    if (mod_revision != kUnknownRevision && mod_revision != operation.mod_revision) return std::nullopt;
+    if (mod_revision == kUnknownRevision && operation.mod_revision <= above) return std::nullopt;
+    if (at_most != 0 && operation.mod_revision > at_most) return std::nullopt;
     if (operation.revision != 0 && operation.mod_revision > operation.revision) return std::nullopt;
     next.mod_revision = operation.mod_revision;
     next.above = 0;
-    next.most = 0;
-  } else if (mod_revision == kUntold && value != kNoText && most == 0) {
-    next.most = operation.revision;
+    next.at_most = 0;
+  } else if (mod_revision == kUnknownRevision && value != kNoText && at_most == 0) {
+    next.at_most = operation.revision;
   }
   next.revision = std::max({revision, operation.revision, operation.mod_revision});
   return next;
 }
 
 std::uint64_t VersionedRegister::Hash() const {
-  const std::array<std::int64_t, 6> words = {value, version, mod_revision, above, most, revision};
+  const std::array<std::int64_t, 6> words = {value, version, mod_revision, above, at_most, revision};
   return XXH3_64bits(words.data(), sizeof(words));
 }
 

@@ -10,14 +10,14 @@ namespace cairn::jepsen {
 // The model of an etcd key: value, version and mod revision, all of which must match the responses. After a
 // write of unknown outcome, the mod revision is unknown until a get reports it.
 struct VersionedRegister {
-  static constexpr std::int64_t kUntold = 0;
+  static constexpr std::int64_t kUnknownRevision = 0;
 
   TextId value = kNoText;
   std::int32_t version = 0;
-  std::int64_t mod_revision = kUntold;
+  std::int64_t mod_revision = kUnknownRevision;
   // Bounds of an unknown mod_revision: (above, at_most]. at_most is 0 if unbounded.
   std::int64_t above = 0;
-  std::int64_t most = 0;
+  std::int64_t at_most = 0;
   std::int64_t revision = 0;  // The highest known store revision.
 
   // The state after `operation`, or nullopt if its response is impossible in this state.
@@ -26,8 +26,8 @@ struct VersionedRegister {
   std::uint64_t Hash() const;
 
  private:
-  std::optional<VersionedRegister> Written(const KeyOperation& operation) const;
-  std::optional<VersionedRegister> Seen(const KeyOperation& operation) const;
+  std::optional<VersionedRegister> AfterWrite(const KeyOperation& operation) const;
+  std::optional<VersionedRegister> AfterRead(const KeyOperation& operation) const;
 };
 
 }  // namespace cairn::jepsen

@@ -27,15 +27,15 @@ class Aimed final : public Nemesis {
 
   Aimed(Event event, std::string_view name) : event_(event), name_(name) {}
 
-  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
     const auto leader = cluster.FindLeader(kEventTimeout);
-    if (!leader.ok()) return StrikeAt({}, "there was no leader");
+    if (!leader.ok()) return FaultAt({}, "there was no leader");
     node_ = event_ == Event::kFlush ? rng.Below(cluster.size()) : PickOther(cluster, *leader, rng);
     CAIRN_ASSIGN_OR_RETURN(const bool seen, Provoke(cluster, *leader, rng));
-    absl::StatusOr<Strike> strike = seen ? Hit(cluster, rng) : StrikeAt({node_}, "was not hit");
+    absl::StatusOr<FaultRecord> record = seen ? Hit(cluster, rng) : FaultAt({node_}, "was not hit");
     cluster.node(node_).gate().Release();
     outcome_ = fmt::format("{} {}", name_, seen ? "hit" : "missed");
-    return strike;
+    return record;
   }
 
   absl::Status End(Cluster& cluster) override {
@@ -81,21 +81,21 @@ class Aimed final : public Nemesis {
     });
     return PollUntil(kEventTimeout, [&] {
       const auto now = cluster.StatusOf(node_);
-      return now.ok() && now->raftterm() > before->raftterm() && (event_ == Event::kVote || Leads(*now));
+      return now.ok() && now->raftterm() > before->raftterm() && (event_ == Event::kVote || IsLeader(*now));
     });
   }
 
-  absl::StatusOr<Strike> Hit(Cluster& cluster, Rng& rng) const {
+  absl::StatusOr<FaultRecord> Hit(Cluster& cluster, Rng& rng) const {
     const std::uint64_t dice = rng.Below(4);
     if (dice < 2) return CutPower(cluster, {node_}, rng);
     if (dice == 2) {
       cluster.node(node_).Signal(SIGSTOP);
-      return StrikeAt({node_}, "paused");
+      return FaultAt({node_}, "paused");
     }
     // Restart at once, while the election or transfer may still be in progress.
     cluster.node(node_).Kill();
     CAIRN_RETURN_IF_ERROR(cluster.Start(node_));
-    return StrikeAt({node_}, "killed and restarted");
+    return FaultAt({node_}, "killed and restarted");
   }
 
   const Event event_;

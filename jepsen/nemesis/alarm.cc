@@ -13,14 +13,14 @@ namespace pb = kv::client::pb;
 
 class Alarm final : public Nemesis {
  public:
-  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
     CAIRN_RETURN_IF_ERROR(Send(cluster, pb::AlarmRequest::ACTIVATE).status());
     // A graceful stop flushes the store, so the alarm is not replayed from the log.
     if (cluster.node(node_).running()) cluster.node(node_).Stop(std::chrono::seconds(20));
     CAIRN_RETURN_IF_ERROR(cluster.Start(node_));
     CAIRN_ASSIGN_OR_RETURN(const pb::AlarmResponse active, Send(cluster, pb::AlarmRequest::GET));
-    if (!active.alarms().empty()) return StrikeAt({node_}, "restarted under NOSPACE");
+    if (!active.alarms().empty()) return FaultAt({node_}, "restarted under NOSPACE");
     End(cluster).IgnoreError();
     return absl::DataLossError(fmt::format("n{} lost the NOSPACE alarm in a restart", node_ + 1));
   }
@@ -40,7 +40,7 @@ class Alarm final : public Nemesis {
                                                 &pb::Maintenance::Stub::Alarm);
       return response.status();
     };
-    CAIRN_RETURN_IF_ERROR(cluster.Insist(attempt));
+    CAIRN_RETURN_IF_ERROR(cluster.Retry(attempt));
     return response;
   }
 

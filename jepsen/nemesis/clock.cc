@@ -10,16 +10,16 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr int kTrue = 1000;  // Per mille of real time.
+constexpr int kNormalRate = 1000;  // Per mille of real time.
 
 class ClockJump final : public Nemesis {
  public:
-  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
     const std::size_t node = PickVictim(cluster, rng);
     const milliseconds jump(rng.Chance(1, 2) ? rng.Between(50, 2000) : rng.Between(2000, 3'600'000));
-    cluster.clock_gain().Begin(kTrue, std::chrono::steady_clock::now());
+    cluster.clock_gain().Begin(kNormalRate, std::chrono::steady_clock::now());
     CAIRN_RETURN_IF_ERROR(cluster.node(node).clock().Jump(jump));
-    return StrikeAt({node}, fmt::format("jumped ahead by {} ms", jump.count()));
+    return FaultAt({node}, fmt::format("jumped ahead by {} ms", jump.count()));
   }
   absl::Status End(Cluster& cluster) override {
     cluster.clock_gain().End(std::chrono::steady_clock::now());
@@ -29,15 +29,15 @@ class ClockJump final : public Nemesis {
 
 class ClockDrift final : public Nemesis {
  public:
-  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
-    const auto pace = static_cast<int>(rng.Chance(1, 2) ? rng.Between(300, 950) : rng.Between(1050, 3000));
-    cluster.clock_gain().Begin(pace, std::chrono::steady_clock::now());
-    CAIRN_RETURN_IF_ERROR(cluster.node(node_).clock().SetPace(pace));
-    return StrikeAt({node_}, fmt::format("runs at {} per mille of real time", pace));
+    const auto rate = static_cast<int>(rng.Chance(1, 2) ? rng.Between(300, 950) : rng.Between(1050, 3000));
+    cluster.clock_gain().Begin(rate, std::chrono::steady_clock::now());
+    CAIRN_RETURN_IF_ERROR(cluster.node(node_).clock().SetRate(rate));
+    return FaultAt({node_}, fmt::format("runs at {} per mille of real time", rate));
   }
   absl::Status End(Cluster& cluster) override {
-    const absl::Status set = cluster.node(node_).clock().SetPace(kTrue);
+    const absl::Status set = cluster.node(node_).clock().SetRate(kNormalRate);
     cluster.clock_gain().End(std::chrono::steady_clock::now());
     return set;
   }

@@ -18,15 +18,15 @@ constexpr milliseconds kElection{1000};
 
 class DeposedLeader final : public Nemesis {
  public:
-  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
     const auto old = cluster.FindLeader(kElection);
-    if (!old.ok()) return StrikeAt({}, "there was no leader");
+    if (!old.ok()) return FaultAt({}, "there was no leader");
     const bool delivers = rng.Chance(1, 2);
-    CutOff(cluster, *old);
+    Isolate(cluster, *old);
     Prober(cluster, Prober::Only{*old}).FirstAcknowledgement(milliseconds(400)).IgnoreError();
     const bool stepped_down = PollUntil(kStepDown, [&] {
       const auto status = cluster.StatusOf(*old);
-      return !status.ok() || !Leads(*status);
+      return !status.ok() || !IsLeader(*status);
     });
     if (!stepped_down && !interrupted) {
       return absl::InternalError(
@@ -41,15 +41,14 @@ class DeposedLeader final : public Nemesis {
     }
     if (delivers) {
       // Isolate all members, so that they have no leader when the delayed messages arrive.
-      for (std::size_t node = 0; node < cluster.size(); ++node) CutOff(cluster, node);
+      for (std::size_t node = 0; node < cluster.size(); ++node) Isolate(cluster, node);
       Pause(kElection);
     } else {
       SetLinksOf(cluster, *old, {.reset = true});
       Pause(milliseconds(50));
     }
     SetLinksOf(cluster, *old, {});
-    return StrikeAt({*old},
-                    delivers ? "deposed; its messages arrive late" : "deposed; its messages are lost");
+    return FaultAt({*old}, delivers ? "deposed; its messages arrive late" : "deposed; its messages are lost");
   }
 
   absl::Status End(Cluster& cluster) override {

@@ -25,7 +25,7 @@ class DiskDamage final : public Nemesis {
  public:
   explicit DiskDamage(DamageKind kind) : kind_(kind) {}
 
-  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
     Node& node = cluster.node(node_);
     node.Kill();
@@ -36,15 +36,15 @@ class DiskDamage final : public Nemesis {
     std::error_code ignored;
     std::filesystem::remove(node.data() + "/repairs",
                             ignored);  // Resets the repair back-off.
-    log_.emplace(node.place().log).NewLines();
+    log_.emplace(node.config().log).NewLines();
     absl::StatusOr<Damage> damage = absl::NotFoundError("no table");
     if (rng.Chance(1, 2)) damage = DamageFile(node.data() + "/store", ".sst", kind_, rng);
     if (damage.ok()) table_ = *damage;
     if (absl::IsNotFound(damage.status())) damage = DamageFile(node.data() + "/log", ".log", kind_, rng);
     CAIRN_RETURN_IF_ERROR(damage.status());
-    node.set_may_end(true);
+    node.set_may_exit(true);
     CAIRN_RETURN_IF_ERROR(cluster.Start(node_));
-    return StrikeAt({node_}, damage->description);
+    return FaultAt({node_}, damage->description);
   }
 
   absl::Status End(Cluster& cluster) override {
@@ -56,7 +56,7 @@ class DiskDamage final : public Nemesis {
       Pause(kUntilReported);
       CAIRN_RETURN_IF_ERROR(AwaitRepair(cluster));
     }
-    cluster.node(node_).set_may_end(false);
+    cluster.node(node_).set_may_exit(false);
     if (!replace_) return absl::OkStatus();
     cluster.node(node_).Kill();
     CAIRN_RETURN_IF_ERROR(cluster.RemoveMember(node_));
@@ -83,8 +83,8 @@ class DiskDamage final : public Nemesis {
       return cluster.client().maintenance().Health(node_, {.timeout = milliseconds(1000)});
     };
     // The second round reads the lines that the member logged just before it served.
-    absl::Status status = cluster.Insist(poll);
-    if (status.ok()) status = cluster.Insist(poll);
+    absl::Status status = cluster.Retry(poll);
+    if (status.ok()) status = cluster.Retry(poll);
     if (interrupted) return absl::CancelledError("interrupted");
     return Annotate(status, fmt::format("n{} neither repaired itself nor asked to be replaced", node_ + 1));
   }

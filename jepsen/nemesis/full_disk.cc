@@ -8,21 +8,21 @@ namespace {
 
 class FullDisk final : public Nemesis {
  public:
-  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
     nodes_ = PickVictims(cluster, rng);
     const std::uint64_t left = rng.Chance(1, 2) ? 0 : rng.Below(16 << 20);
     for (const std::size_t node : nodes_) {
-      cluster.node(node).set_may_end(true);
+      cluster.node(node).set_may_exit(true);
       CAIRN_RETURN_IF_ERROR(cluster.node(node).disk()->Fill(left));
     }
-    return StrikeAt(nodes_, "have a full disk");
+    return FaultAt(nodes_, "have a full disk");
   }
 
   absl::Status End(Cluster& cluster) override {
     for (const std::size_t node : nodes_) cluster.node(node).disk()->Free();
     CAIRN_RETURN_IF_ERROR(cluster.CheckAlive());
     for (const std::size_t node : nodes_) {
-      cluster.node(node).set_may_end(false);
+      cluster.node(node).set_may_exit(false);
       if (!cluster.node(node).running()) CAIRN_RETURN_IF_ERROR(cluster.Start(node));
     }
     return absl::OkStatus();

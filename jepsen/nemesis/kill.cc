@@ -10,12 +10,12 @@ namespace {
 
 class Kill final : public Nemesis {
  public:
-  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
     killed_ = PickVictims(cluster, rng);
     // Signal all before waiting for any, so that they die at the same time.
     for (const std::size_t node : killed_) cluster.node(node).Signal(SIGKILL);
     for (const std::size_t node : killed_) cluster.node(node).Kill();
-    return StrikeAt(killed_, "killed");
+    return FaultAt(killed_, "killed");
   }
 
   absl::Status End(Cluster& cluster) override {

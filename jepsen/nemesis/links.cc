@@ -11,7 +11,7 @@ namespace {
 using std::chrono::milliseconds;
 
 // Applies `rules` to all links, or to those of one member.
-Strike Worsen(Cluster& cluster, Rng& rng, const LinkRules& rules, std::string_view how) {
+FaultRecord Degrade(Cluster& cluster, Rng& rng, const LinkRules& rules, std::string_view how) {
   const std::optional<std::size_t> only =
       rng.Chance(1, 2) ? std::optional(PickVictim(cluster, rng)) : std::nullopt;
   for (std::size_t from = 0; from < cluster.size(); ++from) {
@@ -23,25 +23,25 @@ Strike Worsen(Cluster& cluster, Rng& rng, const LinkRules& rules, std::string_vi
           .detail = fmt::format("{}: {}", only ? fmt::format("n{}", *only + 1) : "all links", how)};
 }
 
-Strike Slow(Cluster& cluster, Rng& rng) {
+FaultRecord Slow(Cluster& cluster, Rng& rng) {
   const auto delay = static_cast<std::int64_t>(rng.Between(5, 150));
-  return Worsen(cluster, rng, {.delay = milliseconds(delay), .jitter = milliseconds(delay)},
-                fmt::format("{} to {} ms each way", delay, 2 * delay));
+  return Degrade(cluster, rng, {.delay = milliseconds(delay), .jitter = milliseconds(delay)},
+                 fmt::format("{} to {} ms each way", delay, 2 * delay));
 }
 
-Strike Lossy(Cluster& cluster, Rng& rng) {
+FaultRecord Lossy(Cluster& cluster, Rng& rng) {
   const std::uint64_t lost = rng.Between(5, 100);
-  return Worsen(cluster, rng, {.delay = milliseconds(1), .lost_per_thousand = lost},
-                fmt::format("{} of 1000 packets lost", lost));
+  return Degrade(cluster, rng, {.delay = milliseconds(1), .lost_per_thousand = lost},
+                 fmt::format("{} of 1000 packets lost", lost));
 }
 
-Strike Narrow(Cluster& cluster, Rng& rng) {
+FaultRecord Narrow(Cluster& cluster, Rng& rng) {
   const auto kilobytes = static_cast<std::int64_t>(rng.Between(20, 500));
-  return Worsen(cluster, rng, {.bytes_per_second = kilobytes * 1000}, fmt::format("{} kB/s", kilobytes));
+  return Degrade(cluster, rng, {.bytes_per_second = kilobytes * 1000}, fmt::format("{} kB/s", kilobytes));
 }
 
 // The delay keeps messages in flight, so that a request can arrive while its response is lost.
-Strike Resets(Cluster& cluster, Rng& rng) {
+FaultRecord Resets(Cluster& cluster, Rng& rng) {
   const std::size_t node = PickVictim(cluster, rng);
   const std::uint64_t times = rng.Between(1, 5);
   for (std::uint64_t i = 0; i < times; ++i) {
@@ -50,15 +50,15 @@ Strike Resets(Cluster& cluster, Rng& rng) {
     SetLinksOf(cluster, node, {.reset = true});
     Pause(milliseconds(20));
   }
-  if (rng.Chance(1, 2)) return StrikeAt({node}, fmt::format("has {} resets, then no connections", times));
+  if (rng.Chance(1, 2)) return FaultAt({node}, fmt::format("has {} resets, then no connections", times));
   SetLinksOf(cluster, node, {});
-  return StrikeAt({node}, fmt::format("has {} resets", times));
+  return FaultAt({node}, fmt::format("has {} resets", times));
 }
 
-template <Strike (*worsen)(Cluster&, Rng&)>
+template <FaultRecord (*degrade)(Cluster&, Rng&)>
 class BadLinks final : public Nemesis {
  public:
-  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override { return worsen(cluster, rng); }
+  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override { return degrade(cluster, rng); }
   absl::Status End(Cluster& cluster) override {
     cluster.network().Heal();
     return absl::OkStatus();

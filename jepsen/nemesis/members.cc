@@ -13,7 +13,7 @@
 namespace cairn::jepsen {
 namespace {
 
-constexpr std::chrono::milliseconds kChangePatience{20'000};
+constexpr std::chrono::milliseconds kChangeTimeout{20'000};
 
 // Tries `change` after a random delay, so that it overlaps with later faults.
 std::jthread TryLater(Rng& rng, std::function<absl::Status()> change) {
@@ -29,20 +29,20 @@ std::jthread TryLater(Rng& rng, std::function<absl::Status()> change) {
 // Kills a member, wipes its data and replaces it.
 class LostDisk final : public Nemesis {
  public:
-  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
     cluster.node(node_).Kill();
     CAIRN_RETURN_IF_ERROR(cluster.RemoveMember(node_));
     CAIRN_ASSIGN_OR_RETURN(learner_, cluster.AddLearner(node_));
-    cluster.node(node_).set_may_end(true);  // It gives up joining if it cannot reach the cluster.
+    cluster.node(node_).set_may_exit(true);  // It gives up joining if it cannot reach the cluster.
     promotion_ = TryLater(
         rng, [&cluster, this] { return cluster.client().cluster().MemberPromote(learner_).status(); });
-    return StrikeAt({node_}, "lost its disk, and joins as a new member");
+    return FaultAt({node_}, "lost its disk, and joins as a new member");
   }
   absl::Status End(Cluster& cluster) override {
     promotion_ = {};
     CAIRN_RETURN_IF_ERROR(cluster.CheckAlive());
-    cluster.node(node_).set_may_end(false);
+    cluster.node(node_).set_may_exit(false);
     CAIRN_RETURN_IF_ERROR(cluster.Start(node_));
     return cluster.Promote(learner_);
   }
@@ -56,22 +56,22 @@ class LostDisk final : public Nemesis {
 // Removes a running member. It exits when it learns of the removal, or End() stops it.
 class Churn final : public Nemesis {
  public:
-  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
-    cluster.node(node_).set_may_end(true);
+    cluster.node(node_).set_may_exit(true);
     removal_ = TryLater(rng, [&cluster, this] {
       const absl::StatusOr<std::uint64_t> id = cluster.MemberId(node_);
       return id.ok() ? cluster.client().cluster().MemberRemove(*id).status() : id.status();
     });
-    return StrikeAt({node_}, "removed from the cluster");
+    return FaultAt({node_}, "removed from the cluster");
   }
   absl::Status End(Cluster& cluster) override {
     removal_ = {};
     CAIRN_RETURN_IF_ERROR(cluster.RemoveMember(node_));
     Node& node = cluster.node(node_);
     CAIRN_RETURN_IF_ERROR(cluster.CheckAlive());
-    if (node.running()) node.Stop(kChangePatience);
-    node.set_may_end(false);
+    if (node.running()) node.Stop(kChangeTimeout);
+    node.set_may_exit(false);
     return cluster.AddMember(node_);
   }
 

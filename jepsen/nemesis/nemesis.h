@@ -15,7 +15,7 @@
 namespace cairn::jepsen {
 
 // The description of an injected fault, for faults.jsonl.
-struct Strike {
+struct FaultRecord {
   std::optional<std::size_t> node;  // Unset unless exactly one member is affected.
   std::string detail;
   std::string outcome = {};  // See Nemesis::outcome().
@@ -26,7 +26,7 @@ struct Strike {
 class Nemesis {
  public:
   virtual ~Nemesis() = default;
-  virtual absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) = 0;
+  virtual absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) = 0;
   // Heals the fault. The cluster may still be recovering on return.
   virtual absl::Status End(Cluster& cluster) = 0;
   // After End(): how the cluster dealt with the fault, where there are several correct ways.
@@ -43,11 +43,11 @@ enum class Layer : std::uint8_t {
   // before the next round of faults.
   kMembers,
   kDamage,
-  kAlone,  // Checks the cluster's reaction, so it overlaps with nothing.
+  kExclusive,  // Checks the cluster's reaction, so it overlaps with nothing.
 };
 
 // A requirement of a fault, beyond local processes.
-enum class Need : std::uint8_t {
+enum class Prerequisite : std::uint8_t {
   kNothing,
   kThreeNodes,
   kFiveNodes,
@@ -61,7 +61,7 @@ struct NemesisKind {
   std::string_view name;
   std::string_view summary;
   Layer layer;
-  std::vector<Need> needs;
+  std::vector<Prerequisite> needs;
   std::unique_ptr<Nemesis> (*make)();
 };
 const std::vector<NemesisKind>& NemesisKinds();

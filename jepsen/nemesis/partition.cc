@@ -18,10 +18,10 @@ std::vector<std::size_t> Shuffled(std::size_t count, Rng& rng) {
   return nodes;
 }
 
-Strike Several(std::string detail) { return {.node = std::nullopt, .detail = std::move(detail)}; }
+FaultRecord MultiNodeFault(std::string detail) { return {.node = std::nullopt, .detail = std::move(detail)}; }
 
 // A majority and a minority.
-Strike Halves(Cluster& cluster, Rng& rng) {
+FaultRecord Halves(Cluster& cluster, Rng& rng) {
   const std::vector<std::size_t> nodes = Shuffled(cluster.size(), rng);
   const auto middle = nodes.begin() + static_cast<std::ptrdiff_t>(nodes.size() / 2);
   const std::vector<std::size_t> few(nodes.begin(), middle);
@@ -29,44 +29,45 @@ Strike Halves(Cluster& cluster, Rng& rng) {
   for (const std::size_t a : few) {
     for (const std::size_t b : many) CutBothWays(cluster, a, b);
   }
-  return Several(fmt::format("{} | {}", NamesOf(few), NamesOf(many)));
+  return MultiNodeFault(fmt::format("{} | {}", NamesOf(few), NamesOf(many)));
 }
 
-Strike LeaderAlone(Cluster& cluster, Rng& rng) {
+FaultRecord LeaderAlone(Cluster& cluster, Rng& rng) {
   const auto leader = cluster.FindLeader(std::chrono::milliseconds(2000));
   const std::size_t alone = leader.ok() ? *leader : rng.Below(cluster.size());
-  CutOff(cluster, alone);
+  Isolate(cluster, alone);
   return {.node = alone,
           .detail = fmt::format("n{}, {}, alone", alone + 1, leader.ok() ? "the leader" : "no leader")};
 }
 
 // One member can send but not receive, or the reverse.
-Strike OneWay(Cluster& cluster, Rng& rng) {
+FaultRecord OneWay(Cluster& cluster, Rng& rng) {
   const std::size_t node = PickVictim(cluster, rng);
-  const bool deaf = rng.Chance(1, 2);
+  const bool inbound = rng.Chance(1, 2);
   for (std::size_t other = 0; other < cluster.size(); ++other) {
     if (other == node) continue;
-    if (deaf) {
+    if (inbound) {
       Cut(cluster, other, node);
     } else {
       Cut(cluster, node, other);
     }
   }
-  return {.node = node, .detail = fmt::format("n{} {}", node + 1, deaf ? "cannot receive" : "cannot send")};
+  return {.node = node,
+          .detail = fmt::format("n{} {}", node + 1, inbound ? "cannot receive" : "cannot send")};
 }
 
 // Two separated halves, and one member that reaches both.
-Strike Bridge(Cluster& cluster, Rng& rng) {
+FaultRecord Bridge(Cluster& cluster, Rng& rng) {
   const std::vector<std::size_t> nodes = Shuffled(cluster.size(), rng);
   const std::size_t middle = nodes.size() / 2;  // The bridge.
   for (std::size_t a = 0; a < middle; ++a) {
     for (std::size_t b = middle + 1; b < nodes.size(); ++b) CutBothWays(cluster, nodes[a], nodes[b]);
   }
-  return Several(fmt::format("n{} bridges the two sides", nodes[middle] + 1));
+  return MultiNodeFault(fmt::format("n{} bridges the two sides", nodes[middle] + 1));
 }
 
 // Each of five members reaches only its two neighbours in a ring, and so a different majority.
-Strike Ring(Cluster& cluster, Rng& rng) {
+FaultRecord Ring(Cluster& cluster, Rng& rng) {
   const std::vector<std::size_t> nodes = Shuffled(cluster.size(), rng);
   const std::size_t size = nodes.size();
   for (std::size_t a = 0; a < size; ++a) {
@@ -75,13 +76,13 @@ Strike Ring(Cluster& cluster, Rng& rng) {
       if (!neighbours) CutBothWays(cluster, nodes[a], nodes[b]);
     }
   }
-  return Several(fmt::format("a ring of {}", NamesOf(nodes)));
+  return MultiNodeFault(fmt::format("a ring of {}", NamesOf(nodes)));
 }
 
-template <Strike (*shape)(Cluster&, Rng&)>
+template <FaultRecord (*shape)(Cluster&, Rng&)>
 class Partition final : public Nemesis {
  public:
-  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override { return shape(cluster, rng); }
+  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override { return shape(cluster, rng); }
   absl::Status End(Cluster& cluster) override {
     cluster.network().Heal();
     return absl::OkStatus();

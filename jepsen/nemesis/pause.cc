@@ -9,10 +9,10 @@ namespace {
 
 class PauseProcess final : public Nemesis {
  public:
-  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
     paused_ = PickVictims(cluster, rng);
     for (const std::size_t node : paused_) cluster.node(node).Signal(SIGSTOP);
-    return StrikeAt(paused_, "paused");
+    return FaultAt(paused_, "paused");
   }
 
   absl::Status End(Cluster& cluster) override {

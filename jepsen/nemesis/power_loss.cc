@@ -13,11 +13,11 @@
 namespace cairn::jepsen {
 namespace {
 
-constexpr std::chrono::milliseconds kStandStill{20};  // Lets system calls in flight finish.
+constexpr std::chrono::milliseconds kDrainTime{20};  // Lets system calls in flight finish.
 
 class PowerLoss final : public Nemesis {
  public:
-  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
     nodes_ = PickVictims(cluster, rng);
     return CutPower(cluster, nodes_, rng);
   }
@@ -33,18 +33,18 @@ class PowerLoss final : public Nemesis {
 
 }  // namespace
 
-absl::StatusOr<Strike> CutPower(Cluster& cluster, const std::vector<std::size_t>& nodes, Rng& rng) {
+absl::StatusOr<FaultRecord> CutPower(Cluster& cluster, const std::vector<std::size_t>& nodes, Rng& rng) {
   for (const std::size_t node : nodes) {
     cluster.node(node).gate().Close();
     cluster.node(node).Signal(SIGSTOP);
   }
-  Pause(kStandStill);
+  Pause(kDrainTime);
   std::vector<std::unique_ptr<UnsyncedWrites>> writes;
   for (const std::size_t node : nodes) {
     const Node& victim = cluster.node(node);
     // The copy goes outside the member's disk, which may be small.
     CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<UnsyncedWrites> since,
-                           UnsyncedWrites::Since(victim.data(), victim.place().directory + ".synced"));
+                           UnsyncedWrites::Since(victim.data(), victim.config().directory + ".synced"));
     writes.push_back(std::move(since));
   }
   for (const std::size_t node : nodes) cluster.node(node).Signal(SIGCONT);
@@ -53,10 +53,10 @@ absl::StatusOr<Strike> CutPower(Cluster& cluster, const std::vector<std::size_t>
   for (const std::size_t node : nodes) cluster.node(node).Kill();
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     cluster.node(nodes[i]).gate().Open();
-    CAIRN_ASSIGN_OR_RETURN(const std::size_t here, writes[i]->Lose(rng));
+    CAIRN_ASSIGN_OR_RETURN(const std::size_t here, writes[i]->DropSectors(rng));
     lost += here;
   }
-  return StrikeAt(nodes, fmt::format("without power; {} unsynced sectors lost", lost));
+  return FaultAt(nodes, fmt::format("without power; {} unsynced sectors lost", lost));
 }
 
 std::unique_ptr<Nemesis> MakePowerLoss() { return std::make_unique<PowerLoss>(); }

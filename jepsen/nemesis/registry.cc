@@ -4,7 +4,7 @@ namespace cairn::jepsen {
 
 const std::vector<NemesisKind>& NemesisKinds() {
   using enum Layer;
-  using enum Need;
+  using enum Prerequisite;
   static const auto& kinds = *new std::vector<NemesisKind>{
       {"kill", "SIGKILL to one, several or all", kProcess, {}, MakeKill},
       {"pause", "SIGSTOP, and SIGCONT later", kProcess, {}, MakePause},
@@ -80,20 +80,20 @@ const std::vector<NemesisKind>& NemesisKinds() {
 
       {"stalled-majority",
        "fsync hangs on a majority: no commit or election may succeed",
-       kAlone,
+       kExclusive,
        {kThreeNodes, kCairn},
        MakeStalledMajority},
       {"deposed-leader",
        "an isolated leader must step down; it returns with a conflicting log",
-       kAlone,
+       kExclusive,
        {kThreeNodes, kProxies},
        MakeDeposedLeader},
       {"stale-leader",
        "an isolated leader has a slow clock; no read may be stale",
-       kAlone,
+       kExclusive,
        {kThreeNodes, kProxies, kCairn},
        MakeStaleLeader},
-      {"alarm", "NOSPACE is raised, and must survive a restart", kAlone, {kCairn}, MakeAlarm},
+      {"alarm", "NOSPACE is raised, and must survive a restart", kExclusive, {kCairn}, MakeAlarm},
   };
   return kinds;
 }

@@ -7,21 +7,21 @@
 namespace cairn::jepsen {
 namespace {
 
-constexpr std::chrono::milliseconds kRestartPatience{20'000};
+constexpr std::chrono::milliseconds kRestartTimeout{20'000};
 
 class Restart final : public Nemesis {
  public:
-  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
     node_ = PickVictim(cluster, rng);
     Node& node = cluster.node(node_);
-    if (!node.running()) return StrikeAt({}, "no node to stop");
-    const bool can = node.disk_works();
-    const ProcessEnd end = node.Stop(kRestartPatience);
-    if (!end.orderly() && can) {
-      return absl::InternalError(fmt::format("n{} got SIGTERM and {} (timeout {} ms)", node_ + 1, end.words(),
-                                             kRestartPatience.count()));
+    if (!node.running()) return FaultAt({}, "no node to stop");
+    const bool disk_ok = node.disk_works();
+    const ExitStatus end = node.Stop(kRestartTimeout);
+    if (!end.graceful() && disk_ok) {
+      return absl::InternalError(fmt::format("n{} got SIGTERM and {} (timeout {} ms)", node_ + 1,
+                                             end.description(), kRestartTimeout.count()));
     }
-    return StrikeAt({node_}, "stopped gracefully");
+    return FaultAt({node_}, "stopped gracefully");
   }
 
   absl::Status End(Cluster& cluster) override { return cluster.Start(node_); }

@@ -17,7 +17,7 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr milliseconds kInFlight{60};  // More than a heartbeat interval.
-constexpr int kSlowPace = 50;          // Per mille.
+constexpr int kSlowRate = 50;          // Per mille.
 
 // 0 if the member does not respond.
 std::int64_t AppliedRevision(Cluster& cluster, std::size_t node) {
@@ -42,8 +42,8 @@ std::future<absl::Status> StartCheckedRead(Cluster& cluster, std::size_t node, s
 
 absl::Status IsolateAndReadAtOthers(Cluster& cluster, std::size_t old) {
   const std::int64_t applied = AppliedRevision(cluster, old);
-  CutOff(cluster, old);
-  absl::Status status = cluster.node(old).clock().SetPace(kSlowPace);
+  Isolate(cluster, old);
+  absl::Status status = cluster.node(old).clock().SetRate(kSlowRate);
   std::vector<std::future<absl::Status>> reads;
   for (std::size_t node = 0; node < cluster.size(); ++node) {
     if (node == old) continue;
@@ -57,12 +57,12 @@ absl::Status IsolateAndReadAtOthers(Cluster& cluster, std::size_t old) {
 
 class StaleLeader final : public Nemesis {
  public:
-  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
     const auto old = cluster.FindLeader(milliseconds(1000));
-    if (!old.ok()) return StrikeAt({}, "there was no leader");
+    if (!old.ok()) return FaultAt({}, "there was no leader");
     SetLinksOf(cluster, *old, {.delay = kInFlight});
     Pause(milliseconds(rng.Between(300, 600)));
-    cluster.clock_gain().Begin(kSlowPace, std::chrono::steady_clock::now());
+    cluster.clock_gain().Begin(kSlowRate, std::chrono::steady_clock::now());
     absl::Status status = IsolateAndReadAtOthers(cluster, *old);
     Pause(milliseconds(300));  // For the clients to write.
     const std::size_t other = PickOther(cluster, *old, rng);
@@ -71,11 +71,11 @@ class StaleLeader final : public Nemesis {
     cluster.network().SetLink(other, *old, {});
     Pause(kInFlight);
     cluster.network().Heal();
-    status.Update(cluster.node(*old).clock().SetPace(1000));
+    status.Update(cluster.node(*old).clock().SetRate(1000));
     cluster.clock_gain().End(std::chrono::steady_clock::now());
     status.Update(read.get());
     CAIRN_RETURN_IF_ERROR(status);
-    return StrikeAt({*old}, "isolated as leader, with a slow clock");
+    return FaultAt({*old}, "isolated as leader, with a slow clock");
   }
 
   absl::Status End(Cluster& /*cluster*/) override { return absl::OkStatus(); }

@@ -32,16 +32,16 @@ absl::Status CheckNoElection(Cluster& cluster, std::size_t leader, std::size_t c
   }
   TransferLeadership(cluster, leader, candidate, kAttempt);
   const auto status = cluster.StatusOf(candidate);
-  if (!status.ok() || !Leads(*status) || status->raftterm() <= term) return absl::OkStatus();
+  if (!status.ok() || !IsLeader(*status) || status->raftterm() <= term) return absl::OkStatus();
   return absl::DataLossError(
       fmt::format("n{} won term {} while no majority could sync a vote", candidate + 1, status->raftterm()));
 }
 
 class StalledMajority final : public Nemesis {
  public:
-  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
     const auto leader = cluster.FindLeader(kAttempt);
-    if (!leader.ok()) return StrikeAt({}, "there was no leader");
+    if (!leader.ok()) return FaultAt({}, "there was no leader");
     const std::size_t spared = PickOther(cluster, *leader, rng);
     nodes_ = {*leader};
     for (std::size_t node = 0; 2 * nodes_.size() < cluster.size(); ++node) {
@@ -55,7 +55,7 @@ class StalledMajority final : public Nemesis {
     const auto next = cluster.FindLeader(kAttempt);
     Stall(cluster);
     if (next.ok()) CAIRN_RETURN_IF_ERROR(CheckNoElection(cluster, *next, spared));
-    return StrikeAt(nodes_, "cannot sync");
+    return FaultAt(nodes_, "cannot sync");
   }
 
   absl::Status End(Cluster& cluster) override {

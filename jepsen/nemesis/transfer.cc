@@ -11,15 +11,15 @@ namespace {
 
 class Transfer final : public Nemesis {
  public:
-  absl::StatusOr<Strike> Begin(Cluster& cluster, Rng& rng) override {
+  absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
     const auto leader = cluster.FindLeader(std::chrono::milliseconds(2000));
-    if (!leader.ok()) return Strike{.node = std::nullopt, .detail = "there was no leader"};
+    if (!leader.ok()) return FaultRecord{.node = std::nullopt, .detail = "there was no leader"};
     const std::size_t to = PickOther(cluster, *leader, rng);
     const bool moved = TransferLeadership(cluster, *leader, to, std::chrono::seconds(5));
-    return Strike{.node = *leader,
-                  .detail = fmt::format(
-                      "n{} {} n{}", *leader + 1,
-                      moved ? "transferred leadership to" : "could not transfer leadership to", to + 1)};
+    return FaultRecord{.node = *leader,
+                       .detail = fmt::format(
+                           "n{} {} n{}", *leader + 1,
+                           moved ? "transferred leadership to" : "could not transfer leadership to", to + 1)};
   }
   absl::Status End(Cluster& /*cluster*/) override { return absl::OkStatus(); }
 };

@@ -12,7 +12,7 @@ namespace cairn::jepsen {
 bool TransferLeadership(Cluster& cluster, std::size_t from, std::size_t to,
                         std::chrono::milliseconds timeout);
 
-inline bool Leads(const kv::client::pb::StatusResponse& status) {
+inline bool IsLeader(const kv::client::pb::StatusResponse& status) {
   return status.leader() == status.header().member_id();
 }
 

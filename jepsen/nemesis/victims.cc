@@ -18,8 +18,8 @@ std::vector<std::size_t> PickVictims(Cluster& cluster, Rng& rng) {
   std::vector<std::size_t> victims = {PickVictim(cluster, rng)};
   const std::uint64_t dice = rng.Below(10);
   for (std::size_t node = 0; node < cluster.size() && dice < 4; ++node) {
-    const bool everybody = dice < 2;
-    if (node != victims.front() && (everybody || rng.Chance(1, 2))) victims.push_back(node);
+    const bool all = dice < 2;
+    if (node != victims.front() && (all || rng.Chance(1, 2))) victims.push_back(node);
   }
   std::erase_if(victims, [&](std::size_t node) { return !cluster.node(node).running(); });
   std::ranges::sort(victims);
@@ -36,11 +36,11 @@ std::string NamesOf(const std::vector<std::size_t>& nodes) {
   return names;
 }
 
-Strike StrikeAt(const std::vector<std::size_t>& nodes, std::string_view did) {
-  Strike strike{.node = std::nullopt,
-                .detail = fmt::format("{}{}{}", NamesOf(nodes), nodes.empty() ? "" : " ", did)};
-  if (nodes.size() == 1) strike.node = nodes.front();
-  return strike;
+FaultRecord FaultAt(const std::vector<std::size_t>& nodes, std::string_view action) {
+  FaultRecord record{.node = std::nullopt,
+                     .detail = fmt::format("{}{}{}", NamesOf(nodes), nodes.empty() ? "" : " ", action)};
+  if (nodes.size() == 1) record.node = nodes.front();
+  return record;
 }
 
 }  // namespace cairn::jepsen

@@ -22,6 +22,6 @@ std::size_t PickOther(const Cluster& cluster, std::size_t node, Rng& rng);
 std::string NamesOf(const std::vector<std::size_t>& nodes);
 
 // Describes a fault such as "n1, n3 killed".
-Strike StrikeAt(const std::vector<std::size_t>& nodes, std::string_view did);
+FaultRecord FaultAt(const std::vector<std::size_t>& nodes, std::string_view action);
 
 }  // namespace cairn::jepsen

@@ -8,7 +8,7 @@ namespace cairn::jepsen::report {
 namespace {
 
 constexpr std::string_view kOthers = "other errors";
-constexpr std::size_t kLongestError = 300;
+constexpr std::size_t kMaxErrorBytes = 300;
 
 bool IsDigit(char letter) { return letter >= '0' && letter <= '9'; }
 
@@ -25,11 +25,11 @@ void ErrorTexts::Add(std::string_view text, Nanoseconds at) {
   }
   auto known = by_shape_.find(shape_);
   if (known == by_shape_.end()) {
-    if (by_shape_.size() >= kMost) text = shape_ = kOthers;
+    if (by_shape_.size() >= kMaxDistinct) text = shape_ = kOthers;
     known = by_shape_
                 .try_emplace(
                     shape_,
-                    ErrorText{.text = Shortened(std::string(text), kLongestError), .times = 0, .first = at})
+                    ErrorText{.text = Truncate(std::string(text), kMaxErrorBytes), .times = 0, .first = at})
                 .first;
   }
   ++known->second.times;

@@ -20,7 +20,7 @@ struct ErrorText {
 // counted as "other errors".
 class ErrorTexts {
  public:
-  static constexpr std::size_t kMost = 100;
+  static constexpr std::size_t kMaxDistinct = 100;
 
   void Add(std::string_view text, Nanoseconds at);
 

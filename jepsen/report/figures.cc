@@ -18,7 +18,7 @@ std::string ThreeDigits(double value) {
 
 }  // namespace
 
-std::string Count(std::int64_t count) {
+std::string FormatCount(std::int64_t count) {
   const std::string digits = fmt::format("{}", count);
   std::string text;
   for (std::size_t i = 0; i < digits.size(); ++i) {
@@ -28,7 +28,7 @@ std::string Count(std::int64_t count) {
   return text;
 }
 
-std::string Duration(std::optional<Nanoseconds> duration) {
+std::string FormatDuration(std::optional<Nanoseconds> duration) {
   if (!duration.has_value()) return "never";
   struct Unit {
     const char* name;
@@ -46,13 +46,15 @@ std::string Duration(std::optional<Nanoseconds> duration) {
   return fmt::format("{} h {} min", seconds / 3600, seconds / 60 % 60);
 }
 
-std::string Shortened(std::string text, std::size_t most) {
-  if (text.size() <= most) return text;
-  std::size_t end = most - 3;
+std::string Truncate(std::string text, std::size_t limit) {
+  if (text.size() <= limit) return text;
+  std::size_t end = limit - 3;
   while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xC0) == 0x80) --end;
   return text.substr(0, end) + "...";
 }
 
-std::string Moment(Nanoseconds time) { return fmt::format("{:.4f} s", static_cast<double>(time) / 1e9); }
+std::string FormatTimestamp(Nanoseconds time) {
+  return fmt::format("{:.4f} s", static_cast<double>(time) / 1e9);
+}
 
 }  // namespace cairn::jepsen::report

@@ -11,11 +11,11 @@ namespace cairn::jepsen::report {
 
 // Human-readable numbers and times. dom.js has the equivalents for the HTML report.
 
-std::string Count(std::int64_t count);                      // 1,204,331
-std::string Duration(std::optional<Nanoseconds> duration);  // 4.21 ms, 12 min 7 s, "never"
-std::string Moment(Nanoseconds time);                       // 31.0079 s, since the start of the run
+std::string FormatCount(std::int64_t count);                      // 1,204,331
+std::string FormatDuration(std::optional<Nanoseconds> duration);  // 4.21 ms, 12 min 7 s, "never"
+std::string FormatTimestamp(Nanoseconds time);                    // 31.0079 s, since the start of the run
 
 // Truncates `text` at a UTF-8 character boundary to `limit` bytes, including a trailing "...".
-std::string Shortened(std::string text, std::size_t most);
+std::string Truncate(std::string text, std::size_t limit);
 
 }  // namespace cairn::jepsen::report

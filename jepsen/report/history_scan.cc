@@ -11,42 +11,42 @@ namespace cairn::jepsen::report {
 namespace {
 
 // Returns false for a malformed line. Reuses the string buffers of `summary`.
-bool ReadGlance(std::string_view line, Glance& glance) {
-  glance.f.clear();
-  glance.error.clear();
-  glance.end.reset();
+bool ParseSummary(std::string_view line, OperationSummary& summary) {
+  summary.f.clear();
+  summary.error.clear();
+  summary.end.reset();
   std::optional<Nanoseconds> start;
   bool has_outcome = false;
   JsonFields fields(line);
   while (fields.Next()) {
     const std::string_view name = fields.name();
     if (name == "start" && fields.kind() == JsonFields::Kind::kInteger) start = fields.integer();
-    if (name == "end" && fields.kind() == JsonFields::Kind::kInteger) glance.end = fields.integer();
+    if (name == "end" && fields.kind() == JsonFields::Kind::kInteger) summary.end = fields.integer();
     if (fields.kind() != JsonFields::Kind::kString) continue;
-    if (name == "f") glance.f = fields.text();
-    if (name == "error") glance.error = fields.text();
+    if (name == "f") summary.f = fields.text();
+    if (name == "error") summary.error = fields.text();
     if (name != "outcome") continue;
     has_outcome = fields.text() == "ok" || fields.text() == "fail" || fields.text() == "unknown";
-    glance.outcome = fields.text() == "ok"     ? Outcome::kOk
-                     : fields.text() == "fail" ? Outcome::kFail
-                                               : Outcome::kUnknown;
+    summary.outcome = fields.text() == "ok"     ? Outcome::kOk
+                      : fields.text() == "fail" ? Outcome::kFail
+                                                : Outcome::kUnknown;
   }
-  if (!fields.error().empty() || glance.f.empty() || !start.has_value() || !has_outcome) return false;
-  glance.start = *start;
-  return !glance.end.has_value() || *glance.end >= glance.start;
+  if (!fields.error().empty() || summary.f.empty() || !start.has_value() || !has_outcome) return false;
+  summary.start = *start;
+  return !summary.end.has_value() || *summary.end >= summary.start;
 }
 
 }  // namespace
 
-absl::StatusOr<Scan> ScanHistory(const std::filesystem::path& folder,
-                                 absl::FunctionRef<void(const Glance&)> see) {
+absl::StatusOr<ScanResult> ScanHistory(const std::filesystem::path& folder,
+                                       absl::FunctionRef<void(const OperationSummary&)> visit) {
   CAIRN_ASSIGN_OR_RETURN(LineReader lines, LineReader::Open((folder / "history.jsonl").string()));
-  Scan scan;
+  ScanResult scan;
   CAIRN_ASSIGN_OR_RETURN(scan.header, ReadHeader(lines));
-  Glance glance;
+  OperationSummary summary;
   while (lines.Next()) {
-    if (ReadGlance(lines.line(), glance)) {
-      see(glance);
+    if (ParseSummary(lines.line(), summary)) {
+      visit(summary);
     } else {
       ++scan.unreadable;
     }

@@ -13,7 +13,7 @@
 namespace cairn::jepsen::report {
 namespace {
 
-std::string Escaped(std::string_view text) {
+std::string EscapeHtml(std::string_view text) {
   std::string escaped;
   for (const char letter : text) {
     switch (letter) {
@@ -37,7 +37,7 @@ std::string Escaped(std::string_view text) {
 }
 
 // Escapes '<' so that the JSON cannot close its <script>. It occurs only in strings, where \u003c is equal.
-std::string Embedded(const nlohmann::ordered_json& data) {
+std::string JsonForScript(const nlohmann::ordered_json& data) {
   std::string embedded;
   for (const char letter : data.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace)) {
     if (letter == '<') {
@@ -57,8 +57,8 @@ std::string HashSource(std::string_view text) {
 }
 
 // Replaces each {{name}} with its value. Inserted values are not rescanned.
-std::string Filled(std::string_view form,
-                   std::initializer_list<std::pair<std::string_view, std::string>> values) {
+std::string RenderTemplate(std::string_view form,
+                           std::initializer_list<std::pair<std::string_view, std::string>> values) {
   std::string filled;
   for (std::size_t at = 0; at < form.size();) {
     const std::size_t open = form.find("{{", at);
@@ -79,13 +79,13 @@ std::string Filled(std::string_view form,
 
 std::string HtmlPage(const PageFiles& files, std::string_view title, std::string_view text,
                      const nlohmann::ordered_json& data) {
-  return Filled(files.html, {{"title", Escaped(title)},
-                             {"summary", Escaped(text)},
-                             {"data", Embedded(data)},
-                             {"style", std::string(files.css)},
-                             {"style_hash", HashSource(files.css)},
-                             {"script", std::string(files.js)},
-                             {"script_hash", HashSource(files.js)}});
+  return RenderTemplate(files.html, {{"title", EscapeHtml(title)},
+                                     {"summary", EscapeHtml(text)},
+                                     {"data", JsonForScript(data)},
+                                     {"style", std::string(files.css)},
+                                     {"style_hash", HashSource(files.css)},
+                                     {"script", std::string(files.js)},
+                                     {"script_hash", HashSource(files.js)}});
 }
 
 }  // namespace cairn::jepsen::report

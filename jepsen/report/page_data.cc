@@ -17,11 +17,11 @@ namespace {
 
 using OrderedJson = nlohmann::ordered_json;
 
-constexpr std::size_t kMostFaults = 5000;  // Limits the chart; the table counts all faults.
+constexpr std::size_t kMaxFaults = 5000;  // Limits the chart; the table counts all faults.
 
-std::string_view Name(Judgement judgement) {
+std::string_view Name(CheckVerdict verdict) {
   constexpr std::array<std::string_view, 3> kNames = {"pass", "fail", "void"};
-  return kNames[static_cast<std::size_t>(judgement)];
+  return kNames[static_cast<std::size_t>(verdict)];
 }
 
 std::string_view Name(Outcome outcome) {
@@ -50,28 +50,28 @@ OrderedJson WitnessData(const Witness& witness) {
                           {"end", Micros(operation.end)},
                           {"outcome", Name(operation.outcome)},
                           {"label", Label(operation, naming)},
-                          {"words", Sentence(operation)}});
+                          {"words", DescribeOperation(operation)}});
   }
   return {{"reason", witness.reason},
           {"operations", std::move(operations)},
           {"blame", witness.blame},
-          {"story", Story(witness)},
-          {"left_out", witness.left_out}};
+          {"story", ExplainWitness(witness)},
+          {"left_out", witness.omitted}};
 }
 
 OrderedJson ChecksData(const std::vector<Check>& checks) {
   OrderedJson data = OrderedJson::array();
   for (const Check& check : checks) {
-    data.push_back({{"name", check.name}, {"verdict", Name(check.judgement)}, {"reason", check.reason}});
+    data.push_back({{"name", check.name}, {"verdict", Name(check.verdict)}, {"reason", check.reason}});
     if (check.witness.has_value()) data.back()["witness"] = WitnessData(*check.witness);
   }
   return data;
 }
 
-OrderedJson Level(const Slices<Tally>& slices) {
+OrderedJson Level(const TimeSlices<OutcomeStats>& slices) {
   OrderedJson ok = OrderedJson::array(), fail = OrderedJson::array(), unknown = OrderedJson::array();
   OrderedJson p50 = OrderedJson::array(), p99 = OrderedJson::array(), max = OrderedJson::array();
-  for (const Tally& slice : slices.values()) {
+  for (const OutcomeStats& slice : slices.values()) {
     ok.push_back(slice.Count(Outcome::kOk));
     fail.push_back(slice.Count(Outcome::kFail));
     unknown.push_back(slice.Count(Outcome::kUnknown));
@@ -91,29 +91,29 @@ OrderedJson Level(const Slices<Tally>& slices) {
 }
 
 // Two resolutions: a fine one for zooming, and one that fits a screen.
-OrderedJson Levels(const Slices<Tally>& slices) {
+OrderedJson Levels(const TimeSlices<OutcomeStats>& slices) {
   if (slices.values().empty()) return OrderedJson::array();
   return {Level(slices), Level(slices.Coarser(4))};
 }
 
 OrderedJson FaultsData(const RunReport& report) {
   OrderedJson data = OrderedJson::array();
-  for (std::size_t i = 0; i < std::min(report.faults.size(), kMostFaults); ++i) {
+  for (std::size_t i = 0; i < std::min(report.faults.size(), kMaxFaults); ++i) {
     const Fault& fault = report.faults[i];
     data.push_back({{"fault", fault.name},
                     {"node", fault.node.has_value() ? OrderedJson(*fault.node) : OrderedJson(nullptr)},
                     {"start", Micros(fault.start)},
                     {"end", Micros(fault.end.value_or(report.length))},
                     {"detail", fault.detail},
-                    {"next", Micros(report.standstills[i].next_write)},
-                    {"gap", Micros(report.standstills[i].longest_gap)}});
+                    {"next", Micros(report.outages[i].next_write)},
+                    {"gap", Micros(report.outages[i].longest_gap)}});
   }
   return data;
 }
 
-OrderedJson RecoveryData(const RunReport& report) {
+OrderedJson OutageData(const RunReport& report) {
   OrderedJson data = OrderedJson::array();
-  for (const Standstills& row : ByFault(report)) {
+  for (const OutageSummary& row : OutagesByFault(report)) {
     data.push_back(
         {{"fault", row.fault},
          {"times", row.times},
@@ -123,20 +123,20 @@ OrderedJson RecoveryData(const RunReport& report) {
   return data;
 }
 
-OrderedJson TallyData(const std::string& name, const Tally& tally) {
+OrderedJson StatsData(const std::string& name, const OutcomeStats& stats) {
   return {{"f", name},
-          {"ok", tally.Count(Outcome::kOk)},
-          {"fail", tally.Count(Outcome::kFail)},
-          {"unknown", tally.Count(Outcome::kUnknown)},
-          {"p50", Micros(tally.latencies().Percentile(0.5))},
-          {"p99", Micros(tally.latencies().Percentile(0.99))},
-          {"max", Micros(tally.latencies().max())}};
+          {"ok", stats.Count(Outcome::kOk)},
+          {"fail", stats.Count(Outcome::kFail)},
+          {"unknown", stats.Count(Outcome::kUnknown)},
+          {"p50", Micros(stats.latencies().Percentile(0.5))},
+          {"p99", Micros(stats.latencies().Percentile(0.99))},
+          {"max", Micros(stats.latencies().max())}};
 }
 
 OrderedJson OperationsData(const RunReport& report) {
   OrderedJson data = OrderedJson::array();
-  for (const auto& [f, tally] : report.by_f) data.push_back(TallyData(f, tally));
-  if (report.by_f.size() != 1) data.push_back(TallyData("all", report.all));
+  for (const auto& [f, stats] : report.by_f) data.push_back(StatsData(f, stats));
+  if (report.by_f.size() != 1) data.push_back(StatsData("all", report.all));
   return data;
 }
 
@@ -149,31 +149,31 @@ OrderedJson ErrorsData(const std::vector<ErrorText>& errors) {
 }
 
 // Name-value pairs that describe the run.
-OrderedJson Facts(const RunReport& report) {
-  const Ruling& ruling = report.ruling;
+OrderedJson RunProperties(const RunReport& report) {
+  const VerdictFile& verdict_file = report.verdict_file;
   const Header& header = report.scan.header;
   OrderedJson facts = OrderedJson::array();
   const auto add = [&](std::string_view name, const std::string& value) {
     if (!value.empty()) facts.push_back({name, value});
   };
-  add("Started", ruling.started);
-  add("Version", ruling.version);
+  add("Started", verdict_file.started);
+  add("Version", verdict_file.version);
   add("Workload", header.workload);
   add("Nodes", fmt::to_string(header.nodes));
   add("Seed", fmt::to_string(header.seed));
   std::string nemeses;
-  for (const std::string& nemesis : ruling.nemeses) nemeses += (nemeses.empty() ? "" : ", ") + nemesis;
+  for (const std::string& nemesis : verdict_file.nemeses) nemeses += (nemeses.empty() ? "" : ", ") + nemesis;
   add("Nemeses", nemeses);
-  add("Sizes", ruling.sizes);
-  add("Outcomes", ruling.outcomes);
+  add("Sizes", verdict_file.sizes);
+  add("Outcomes", verdict_file.outcomes);
   std::string logs;
   for (const LogFile& log : report.logs) {
     logs += fmt::format("{}logs/{} ({} KiB)", logs.empty() ? "" : ", ", log.name,
-                        Count((log.bytes + 1023) / 1024));
+                        FormatCount((log.bytes + 1023) / 1024));
   }
   add("Logs", logs);
   if (report.scan.unreadable > 0) {
-    add("Not counted", Count(report.scan.unreadable) + " lines of history.jsonl that are malformed");
+    add("Not counted", FormatCount(report.scan.unreadable) + " lines of history.jsonl that are malformed");
   }
   return facts;
 }
@@ -187,16 +187,16 @@ void EscapeControls(nlohmann::ordered_json& data) {
 }  // namespace
 
 nlohmann::ordered_json PageData(const RunReport& report) {
-  nlohmann::ordered_json data = {{"verdict", Name(report.ruling.judgement)},
+  nlohmann::ordered_json data = {{"verdict", Name(report.verdict_file.verdict)},
                                  {"headline", Headline(report)},
-                                 {"ran", WhatRan(report)},
-                                 {"command", report.ruling.command},
-                                 {"facts", Facts(report)},
-                                 {"checks", ChecksData(report.ruling.checks)},
+                                 {"ran", DescribeRun(report)},
+                                 {"command", report.verdict_file.command},
+                                 {"facts", RunProperties(report)},
+                                 {"checks", ChecksData(report.verdict_file.checks)},
                                  {"last", Micros(report.length)},
                                  {"levels", Levels(report.slices)},
                                  {"faults", FaultsData(report)},
-                                 {"recovery", RecoveryData(report)},
+                                 {"recovery", OutageData(report)},
                                  {"operations", OperationsData(report)},
                                  {"errors", ErrorsData(report.errors)}};
   EscapeControls(data);

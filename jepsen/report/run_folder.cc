@@ -16,15 +16,15 @@ namespace {
 
 using Json = nlohmann::json;
 
-constexpr std::size_t kMostOfWitness = 300;  // Longer timelines are unreadable.
+constexpr std::size_t kMaxWitnessOperations = 300;  // Longer timelines are unreadable.
 
-constexpr std::size_t kLongestReason = 500;
+constexpr std::size_t kMaxReasonBytes = 500;
 
-absl::StatusOr<Judgement> ParseJudgement(const Json& json) {
+absl::StatusOr<CheckVerdict> ParseCheckVerdict(const Json& json) {
   const std::string verdict = TextOf(json, "verdict");
-  if (verdict == "pass") return Judgement::kPass;
-  if (verdict == "fail") return Judgement::kFail;
-  if (verdict == "void" || verdict == "undecided") return Judgement::kVoid;
+  if (verdict == "pass") return CheckVerdict::kPass;
+  if (verdict == "fail") return CheckVerdict::kFail;
+  if (verdict == "void" || verdict == "undecided") return CheckVerdict::kVoid;
   return absl::InvalidArgumentError(fmt::format("\"verdict\" is \"{}\", not pass, fail or void", verdict));
 }
 
@@ -32,34 +32,34 @@ absl::StatusOr<Check> ParseCheck(const Json& json) {
   if (!json.is_object()) return absl::InvalidArgumentError("expected a JSON object");
   Check check;
   check.name = TextOf(json, "name");
-  check.reason = Shortened(TextOf(json, "reason"), kLongestReason);
-  CAIRN_ASSIGN_OR_RETURN(check.judgement, ParseJudgement(json));
+  check.reason = Truncate(TextOf(json, "reason"), kMaxReasonBytes);
+  CAIRN_ASSIGN_OR_RETURN(check.verdict, ParseCheckVerdict(json));
   if (const auto witness = json.find("witness"); witness != json.end() && witness->is_object()) {
-    CAIRN_ASSIGN_OR_RETURN(Witness parsed, ParseWitness(*witness, kMostOfWitness));
-    parsed.reason = parsed.reason.empty() ? check.reason : Shortened(parsed.reason, kLongestReason);
+    CAIRN_ASSIGN_OR_RETURN(Witness parsed, ParseWitness(*witness, kMaxWitnessOperations));
+    parsed.reason = parsed.reason.empty() ? check.reason : Truncate(parsed.reason, kMaxReasonBytes);
     if (!parsed.operations.empty()) check.witness = std::move(parsed);
   }
   return check;
 }
 
-absl::StatusOr<Ruling> ParseRuling(const Json& json) {
+absl::StatusOr<VerdictFile> ParseVerdictFile(const Json& json) {
   if (!json.is_object()) return absl::InvalidArgumentError("expected a JSON object");
-  Ruling ruling;
-  CAIRN_ASSIGN_OR_RETURN(ruling.judgement, ParseJudgement(json));
-  ruling.command = TextOf(json, "command");
-  ruling.version = TextOf(json, "version");
-  ruling.sizes = TextOf(json, "sizes");
-  ruling.outcomes = TextOf(json, "outcomes");
-  ruling.started = TextOf(json, "started");
+  VerdictFile verdict_file;
+  CAIRN_ASSIGN_OR_RETURN(verdict_file.verdict, ParseCheckVerdict(json));
+  verdict_file.command = TextOf(json, "command");
+  verdict_file.version = TextOf(json, "version");
+  verdict_file.sizes = TextOf(json, "sizes");
+  verdict_file.outcomes = TextOf(json, "outcomes");
+  verdict_file.started = TextOf(json, "started");
   for (const Json& nemesis : ArrayOf(json, "nemeses")) {
-    if (nemesis.is_string()) ruling.nemeses.push_back(nemesis.get<std::string>());
+    if (nemesis.is_string()) verdict_file.nemeses.push_back(nemesis.get<std::string>());
   }
   for (const Json& entry : ArrayOf(json, "checks")) {
     absl::StatusOr<Check> check = ParseCheck(entry);
-    if (!check.ok()) return Annotate(check.status(), fmt::format("check {}", ruling.checks.size() + 1));
-    ruling.checks.push_back(*std::move(check));
+    if (!check.ok()) return Annotate(check.status(), fmt::format("check {}", verdict_file.checks.size() + 1));
+    verdict_file.checks.push_back(*std::move(check));
   }
-  return ruling;
+  return verdict_file;
 }
 
 absl::StatusOr<Fault> ParseFault(std::string_view line) {
@@ -81,19 +81,20 @@ absl::StatusOr<Fault> ParseFault(std::string_view line) {
 
 }  // namespace
 
-absl::StatusOr<Ruling> ReadRuling(const std::filesystem::path& folder) {
+absl::StatusOr<VerdictFile> ReadVerdictFile(const std::filesystem::path& folder) {
   const std::filesystem::path path = folder / "verdict.json";
   const absl::StatusOr<std::string> text = ReadWhole(path.string());
   if (absl::IsNotFound(text.status())) {
-    Ruling ruling;
-    ruling.checks.push_back(
+    VerdictFile verdict_file;
+    verdict_file.checks.push_back(
         {.name = "finished", .reason = "the run has no verdict: it was cut short", .witness = {}});
-    return ruling;
+    return verdict_file;
   }
   CAIRN_RETURN_IF_ERROR(text.status());
-  absl::StatusOr<Ruling> ruling = ParseRuling(Json::parse(*text, nullptr, /*allow_exceptions=*/false));
-  if (!ruling.ok()) return Annotate(ruling.status(), path.string());
-  return ruling;
+  absl::StatusOr<VerdictFile> verdict_file =
+      ParseVerdictFile(Json::parse(*text, nullptr, /*allow_exceptions=*/false));
+  if (!verdict_file.ok()) return Annotate(verdict_file.status(), path.string());
+  return verdict_file;
 }
 
 absl::StatusOr<std::vector<Fault>> ReadFaults(const std::filesystem::path& folder) {

@@ -15,18 +15,18 @@ namespace cairn::jepsen::report {
 
 // Reads the small files of a run directory (docs/torture.md). history_scan.h streams the history.
 
-enum class Judgement : std::uint8_t { kPass, kFail, kVoid };
+enum class CheckVerdict : std::uint8_t { kPass, kFail, kVoid };
 
 struct Check {
   std::string name;
-  Judgement judgement = Judgement::kVoid;
+  CheckVerdict verdict = CheckVerdict::kVoid;
   std::string reason;
   std::optional<Witness> witness;
 };
 
 // The contents of verdict.json.
-struct Ruling {
-  Judgement judgement = Judgement::kVoid;
+struct VerdictFile {
+  CheckVerdict verdict = CheckVerdict::kVoid;
   std::vector<Check> checks;
   std::string command, version, started, sizes, outcomes;  // Empty if absent.
   std::vector<std::string> nemeses;
@@ -47,7 +47,7 @@ struct LogFile {
 };
 
 // An interrupted run has no verdict.json; it is reported as void, with a check that gives the reason.
-absl::StatusOr<Ruling> ReadRuling(const std::filesystem::path& folder);
+absl::StatusOr<VerdictFile> ReadVerdictFile(const std::filesystem::path& folder);
 
 // Sorted by start; empty if the file is missing.
 absl::StatusOr<std::vector<Fault>> ReadFaults(const std::filesystem::path& folder);

@@ -13,7 +13,7 @@
 namespace cairn::jepsen::report {
 namespace {
 
-constexpr std::size_t kMostKinds = 64;  // Bounds `by_f` for a damaged history.
+constexpr std::size_t kMaxKinds = 64;  // Bounds `by_f` for a damaged history.
 
 template <std::size_t kSize>
 bool IsOneOf(std::string_view f, const std::array<std::string_view, kSize>& names) {
@@ -34,39 +34,39 @@ bool IsWrite(std::string_view f) {
 }
 
 // The value at `index` in sorted order; "never" sorts last.
-std::optional<Nanoseconds> AtPlace(const std::vector<Standstill>& all, std::size_t place,
-                                   std::optional<Nanoseconds> Standstill::* member) {
+std::optional<Nanoseconds> NthSmallest(const std::vector<Outage>& all, std::size_t index,
+                                       std::optional<Nanoseconds> Outage::* member) {
   std::vector<std::optional<Nanoseconds>> values;
-  for (const Standstill& each : all) values.push_back(each.*member);
+  for (const Outage& each : all) values.push_back(each.*member);
   std::sort(values.begin(), values.end(),
             [](const auto& a, const auto& b) { return a.has_value() && (!b.has_value() || *a < *b); });
-  return values[place];
+  return values[index];
 }
 
-Standstill AtPlace(const std::vector<Standstill>& all, std::size_t place) {
-  return {.next_write = AtPlace(all, place, &Standstill::next_write),
-          .longest_gap = AtPlace(all, place, &Standstill::longest_gap)};
+Outage NthSmallest(const std::vector<Outage>& all, std::size_t index) {
+  return {.next_write = NthSmallest(all, index, &Outage::next_write),
+          .longest_gap = NthSmallest(all, index, &Outage::longest_gap)};
 }
 
 std::string Plural(std::int64_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", Count(count), noun, count == 1 ? "" : "s");
+  return fmt::format("{} {}{}", FormatCount(count), noun, count == 1 ? "" : "s");
 }
 
 }  // namespace
 
 absl::StatusOr<RunReport> ReadRun(const std::filesystem::path& folder) {
   RunReport report;
-  CAIRN_ASSIGN_OR_RETURN(report.ruling, ReadRuling(folder));
+  CAIRN_ASSIGN_OR_RETURN(report.verdict_file, ReadVerdictFile(folder));
   CAIRN_ASSIGN_OR_RETURN(report.faults, ReadFaults(folder));
   report.logs = ListLogs(folder);
 
-  Recovery recovery(report.faults);
+  OutageTracker tracker(report.faults);
   ErrorTexts errors;
-  const auto see = [&](const Glance& operation) {
+  const auto visit = [&](const OperationSummary& operation) {
     const Nanoseconds end = operation.end.value_or(operation.start);
     const Nanoseconds latency = end - operation.start;
     report.length = std::max(report.length, end);
-    if (report.by_f.size() < kMostKinds || report.by_f.contains(operation.f)) {
+    if (report.by_f.size() < kMaxKinds || report.by_f.contains(operation.f)) {
       report.by_f[operation.f].Add(operation.outcome, latency);
     }
     if (!operation.error.empty()) errors.Add(operation.error, end);
@@ -77,48 +77,48 @@ absl::StatusOr<RunReport> ReadRun(const std::filesystem::path& folder) {
     report.all.Add(operation.outcome, latency);
     if (operation.end.has_value()) report.slices.At(end).Add(operation.outcome, latency);
     if (operation.outcome == Outcome::kOk && IsWrite(operation.f)) {
-      recovery.AddAcknowledged(operation.start, end);
+      tracker.AddAcknowledged(operation.start, end);
     }
   };
-  CAIRN_ASSIGN_OR_RETURN(report.scan, ScanHistory(folder, see));
+  CAIRN_ASSIGN_OR_RETURN(report.scan, ScanHistory(folder, visit));
   for (const Fault& fault : report.faults) {
     report.length = std::max(report.length, fault.end.value_or(fault.start));
   }
-  report.standstills = recovery.Standstills();
+  report.outages = tracker.Outages();
   report.errors = errors.Sorted();
   return report;
 }
 
-std::vector<Standstills> ByFault(const RunReport& report) {
-  std::map<std::string, std::vector<Standstill>> by_name;
+std::vector<OutageSummary> OutagesByFault(const RunReport& report) {
+  std::map<std::string, std::vector<Outage>> by_name;
   for (std::size_t i = 0; i < report.faults.size(); ++i) {
-    by_name[report.faults[i].name].push_back(report.standstills[i]);
+    by_name[report.faults[i].name].push_back(report.outages[i]);
   }
-  std::vector<Standstills> table;
+  std::vector<OutageSummary> table;
   for (const auto& [name, all] : by_name) {
     table.push_back({.fault = name,
                      .times = all.size(),
-                     .median = AtPlace(all, (all.size() - 1) / 2),
-                     .worst = AtPlace(all, all.size() - 1)});
+                     .median = NthSmallest(all, (all.size() - 1) / 2),
+                     .worst = NthSmallest(all, all.size() - 1)});
   }
   return table;
 }
 
 std::string Headline(const RunReport& report) {
-  const Ruling& ruling = report.ruling;
-  if (ruling.judgement == Judgement::kPass) {
-    return fmt::format("All {} held", Plural(static_cast<std::int64_t>(ruling.checks.size()), "check"));
+  const VerdictFile& verdict_file = report.verdict_file;
+  if (verdict_file.verdict == CheckVerdict::kPass) {
+    return fmt::format("All {} held", Plural(static_cast<std::int64_t>(verdict_file.checks.size()), "check"));
   }
   // Use the first check whose verdict is the overall one.
-  for (const Check& check : ruling.checks) {
-    if (check.judgement != ruling.judgement) continue;
+  for (const Check& check : verdict_file.checks) {
+    if (check.verdict != verdict_file.verdict) continue;
     return check.witness.has_value() ? check.witness->reason : check.name + ": " + check.reason;
   }
-  return ruling.judgement == Judgement::kFail ? "A guarantee was violated; no check names it"
-                                              : "The run proves nothing";
+  return verdict_file.verdict == CheckVerdict::kFail ? "A guarantee was violated; no check names it"
+                                                     : "The run proves nothing";
 }
 
-std::string WhatRan(const RunReport& report) {
+std::string DescribeRun(const RunReport& report) {
   const Header& header = report.scan.header;
   std::string text = header.workload;
   if (header.nodes > 0) text += ", " + Plural(header.nodes, "node");
@@ -127,7 +127,7 @@ std::string WhatRan(const RunReport& report) {
   if (report.events > 0)
     operations +=
         fmt::format(" ({}, {})", Plural(report.all.total(), "request"), Plural(report.events, "event"));
-  return fmt::format("{}, {}, {}, {}", text, Duration(report.length), operations,
+  return fmt::format("{}, {}, {}, {}", text, FormatDuration(report.length), operations,
                      Plural(static_cast<std::int64_t>(report.faults.size()), "fault"));
 }
 

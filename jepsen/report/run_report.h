@@ -20,17 +20,17 @@ namespace cairn::jepsen::report {
 // of operations.
 struct RunReport {
   static constexpr Nanoseconds kFirstSlice = 1'000'000'000 / 64;  // Doubles to a whole second.
-  static constexpr std::size_t kMostSlices = 2048;
+  static constexpr std::size_t kMaxSlices = 2048;
 
-  Ruling ruling;
-  Scan scan;
-  std::vector<Fault> faults;            // Sorted by start.
-  std::vector<Standstill> standstills;  // Parallel to `faults`.
-  std::map<std::string, Tally> by_f;
-  Tally all;
+  VerdictFile verdict_file;
+  ScanResult scan;
+  std::vector<Fault> faults;    // Sorted by start.
+  std::vector<Outage> outages;  // Parallel to `faults`.
+  std::map<std::string, OutcomeStats> by_f;
+  OutcomeStats all;
   std::int64_t events = 0;  // Operations that are not requests, and not in `all`.
   // Bucketed by end time; operations that never ended count only in `all`.
-  Slices<Tally> slices{kFirstSlice, kMostSlices};
+  TimeSlices<OutcomeStats> slices{kFirstSlice, kMaxSlices};
   std::vector<ErrorText> errors;
   std::vector<LogFile> logs;
   Nanoseconds length = 0;  // Time of the last operation or fault.
@@ -39,17 +39,17 @@ struct RunReport {
 absl::StatusOr<RunReport> ReadRun(const std::filesystem::path& folder);
 
 // The median and worst outage for one kind of fault.
-struct Standstills {
+struct OutageSummary {
   std::string fault;
   std::size_t times = 0;
-  Standstill median, worst;
+  Outage median, worst;
 };
-std::vector<Standstills> ByFault(const RunReport& report);
+std::vector<OutageSummary> OutagesByFault(const RunReport& report);
 
 // One sentence that states the run's result.
 std::string Headline(const RunReport& report);
 
 // "register, 3 nodes, 10 min 0 s, 1,204,331 operations, 214 faults"
-std::string WhatRan(const RunReport& report);
+std::string DescribeRun(const RunReport& report);
 
 }  // namespace cairn::jepsen::report

@@ -13,24 +13,24 @@ namespace cairn::jepsen::report {
 // width doubles, so insertion order does not matter. Value must be empty by default and have Merge(const
 // Value&).
 template <typename Value>
-class Slices {
+class TimeSlices {
  public:
   // REQUIRES: width > 0, limit > 1.
-  Slices(Nanoseconds width, std::size_t most) : width_(width), most_(most) {
-    CAIRN_ASSERT(width > 0 && most > 1, "width={} most={}", width, most);
+  TimeSlices(Nanoseconds width, std::size_t limit) : width_(width), limit_(limit) {
+    CAIRN_ASSERT(width > 0 && limit > 1, "width={} most={}", width, limit);
   }
 
   Value& At(Nanoseconds time) {
     time = std::max<Nanoseconds>(time, 0);
-    while (time / width_ >= static_cast<Nanoseconds>(most_)) *this = Coarser(2);
+    while (time / width_ >= static_cast<Nanoseconds>(limit_)) *this = Coarser(2);
     const auto index = static_cast<std::size_t>(time / width_);
     if (index >= values_.size()) values_.resize(index + 1);
     return values_[index];
   }
 
   // The same run in slices `factor` times as wide.
-  Slices Coarser(std::size_t factor) const {
-    Slices coarser(width_ * static_cast<Nanoseconds>(factor), most_);
+  TimeSlices Coarser(std::size_t factor) const {
+    TimeSlices coarser(width_ * static_cast<Nanoseconds>(factor), limit_);
     coarser.values_.resize((values_.size() + factor - 1) / factor);
     for (std::size_t i = 0; i < values_.size(); ++i) coarser.values_[i / factor].Merge(values_[i]);
     return coarser;
@@ -41,7 +41,7 @@ class Slices {
 
  private:
   Nanoseconds width_;
-  std::size_t most_;
+  std::size_t limit_;
   std::vector<Value> values_;
 };
 

@@ -15,13 +15,13 @@
 namespace cairn::jepsen::report {
 namespace {
 
-constexpr std::size_t kMostErrors = 8;
+constexpr std::size_t kMaxErrors = 8;
 constexpr std::size_t kFirstColumn = 20;
 constexpr std::size_t kColumn = 13;
 
-std::string_view Loudly(Judgement judgement) {
+std::string_view VerdictLabel(CheckVerdict verdict) {
   constexpr std::array<std::string_view, 3> kNames = {"pass", "FAIL", "VOID"};
-  return kNames[static_cast<std::size_t>(judgement)];
+  return kNames[static_cast<std::size_t>(verdict)];
 }
 
 void AddRow(TextPage& page, const std::string& first, std::initializer_list<std::string> cells) {
@@ -30,13 +30,13 @@ void AddRow(TextPage& page, const std::string& first, std::initializer_list<std:
   page.Add(row);
 }
 
-void AddStories(TextPage& page, const std::vector<Check>& checks, const std::string& headline) {
+void AddWitnesses(TextPage& page, const std::vector<Check>& checks, const std::string& headline) {
   for (const Check& check : checks) {
     if (!check.witness.has_value()) continue;
     page.AddBlank();
     if (check.witness->reason != headline) page.Add(check.name + ": " + check.witness->reason, 2);
     int number = 0;
-    for (const std::string& line : Story(*check.witness)) {
+    for (const std::string& line : ExplainWitness(*check.witness)) {
       page.Add(fmt::format("  {}. {}", ++number, line), 5);
     }
   }
@@ -49,47 +49,47 @@ void AddChecks(TextPage& page, const std::vector<Check>& checks) {
   page.AddBlank();
   page.Add("Checks");
   for (const Check& check : checks) {
-    page.Add(
-        fmt::format("  {}  {}  {}", Loudly(check.judgement), PaddedRight(check.name, widest), check.reason),
-        widest + 10);
+    page.Add(fmt::format("  {}  {}  {}", VerdictLabel(check.verdict), PaddedRight(check.name, widest),
+                         check.reason),
+             widest + 10);
   }
 }
 
-void AddTally(TextPage& page, const std::string& name, const Tally& tally) {
-  const bool any = tally.Count(Outcome::kOk) > 0;
-  const auto latency = [&](Nanoseconds value) { return any ? Duration(value) : "-"; };
-  const Histogram& latencies = tally.latencies();
+void AddStatsRow(TextPage& page, const std::string& name, const OutcomeStats& stats) {
+  const bool any = stats.Count(Outcome::kOk) > 0;
+  const auto latency = [&](Nanoseconds value) { return any ? FormatDuration(value) : "-"; };
+  const Histogram& latencies = stats.latencies();
   AddRow(page, "  " + name,
-         {Count(tally.Count(Outcome::kOk)), Count(tally.Count(Outcome::kFail)),
-          Count(tally.Count(Outcome::kUnknown)), latency(latencies.Percentile(0.5)),
+         {FormatCount(stats.Count(Outcome::kOk)), FormatCount(stats.Count(Outcome::kFail)),
+          FormatCount(stats.Count(Outcome::kUnknown)), latency(latencies.Percentile(0.5)),
           latency(latencies.Percentile(0.99)), latency(latencies.max())});
 }
 
 void AddOperations(TextPage& page, const RunReport& report) {
   page.AddBlank();
   AddRow(page, "Operations", {"ok", "failed", "unknown", "p50", "p99", "slowest"});
-  for (const auto& [f, tally] : report.by_f) AddTally(page, f, tally);
-  if (report.by_f.size() != 1) AddTally(page, "all", report.all);
+  for (const auto& [f, stats] : report.by_f) AddStatsRow(page, f, stats);
+  if (report.by_f.size() != 1) AddStatsRow(page, "all", report.all);
 }
 
 // Adds a sparkline of successes, and below it the number of faults that began in each column.
 void AddOverTime(TextPage& page, const RunReport& report) {
   constexpr std::array<std::string_view, 9> kBlocks = {" ", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"};
-  constexpr std::size_t kMost = TextPage::kColumns - 2;
+  constexpr std::size_t kMaxColumns = TextPage::kColumns - 2;
   const std::size_t have = report.slices.values().size();
   if (have < 2) return;
-  const Slices<Tally> slices = report.slices.Coarser((have + kMost - 1) / kMost);
-  std::int64_t most = 1;
-  for (const Tally& slice : slices.values()) most = std::max(most, slice.Count(Outcome::kOk));
+  const TimeSlices<OutcomeStats> slices = report.slices.Coarser((have + kMaxColumns - 1) / kMaxColumns);
+  std::int64_t peak = 1;
+  for (const OutcomeStats& slice : slices.values()) peak = std::max(peak, slice.Count(Outcome::kOk));
   std::string blocks;
-  for (const Tally& slice : slices.values()) {
+  for (const OutcomeStats& slice : slices.values()) {
     const std::int64_t count = slice.Count(Outcome::kOk);  // Rounded up below, to stay visible.
-    blocks += kBlocks[static_cast<std::size_t>((count * 8 + most - 1) / most)];
+    blocks += kBlocks[static_cast<std::size_t>((count * 8 + peak - 1) / peak)];
   }
   std::vector<int> begun(slices.values().size());
   for (const Fault& fault : report.faults) {
-    const auto place = static_cast<std::size_t>(fault.start / slices.width());
-    if (place < begun.size()) ++begun[place];
+    const auto index = static_cast<std::size_t>(fault.start / slices.width());
+    if (index < begun.size()) ++begun[index];
   }
   std::string marks;
   for (const int count : begun) marks += count == 0 ? ' ' : static_cast<char>('0' + std::min(count, 9));
@@ -97,8 +97,8 @@ void AddOverTime(TextPage& page, const RunReport& report) {
   const double seconds = static_cast<double>(slices.width()) / 1e9;
   page.AddBlank();
   page.Add(fmt::format("Successes over time (a column is {}, the highest {} a second{})",
-                       Duration(slices.width()),
-                       Count(static_cast<std::int64_t>(static_cast<double>(most) / seconds)),
+                       FormatDuration(slices.width()),
+                       FormatCount(static_cast<std::int64_t>(static_cast<double>(peak) / seconds)),
                        marks.empty() ? "" : "; below: how many faults began"));
   page.Add("  " + blocks);
   if (!marks.empty()) page.Add("  " + marks);
@@ -108,11 +108,11 @@ void AddFaults(TextPage& page, const RunReport& report) {
   if (report.faults.empty()) return;
   page.AddBlank();
   AddRow(page, "Faults", {"times", "next write", "at worst", "longest gap", "at worst"});
-  for (const Standstills& row : ByFault(report)) {
-    AddRow(
-        page, "  " + row.fault,
-        {Count(static_cast<std::int64_t>(row.times)), Duration(row.median.next_write),
-         Duration(row.worst.next_write), Duration(row.median.longest_gap), Duration(row.worst.longest_gap)});
+  for (const OutageSummary& row : OutagesByFault(report)) {
+    AddRow(page, "  " + row.fault,
+           {FormatCount(static_cast<std::int64_t>(row.times)), FormatDuration(row.median.next_write),
+            FormatDuration(row.worst.next_write), FormatDuration(row.median.longest_gap),
+            FormatDuration(row.worst.longest_gap)});
   }
 }
 
@@ -120,13 +120,13 @@ void AddErrors(TextPage& page, const RunReport& report) {
   if (report.errors.empty()) return;
   page.AddBlank();
   page.Add("Errors");
-  for (std::size_t i = 0; i < std::min(report.errors.size(), kMostErrors); ++i) {
+  for (std::size_t i = 0; i < std::min(report.errors.size(), kMaxErrors); ++i) {
     const ErrorText& error = report.errors[i];
-    page.Add(PaddedLeft(Count(error.times), 11) + "  " + error.text, 13);
+    page.Add(PaddedLeft(FormatCount(error.times), 11) + "  " + error.text, 13);
   }
-  if (report.errors.size() > kMostErrors) {
+  if (report.errors.size() > kMaxErrors) {
     page.Add(
-        fmt::format("             and {} more texts, in report.html", report.errors.size() - kMostErrors));
+        fmt::format("             and {} more texts, in report.html", report.errors.size() - kMaxErrors));
   }
 }
 
@@ -134,24 +134,26 @@ void AddErrors(TextPage& page, const RunReport& report) {
 
 std::string Summary(const RunReport& report) {
   TextPage page;
-  const bool passed = report.ruling.judgement == Judgement::kPass;
-  page.Add(fmt::format("{}: {}", passed ? "PASS" : Loudly(report.ruling.judgement), Headline(report)), 6);
-  page.Add(WhatRan(report));
-  if (!report.ruling.sizes.empty()) page.Add("Sizes: " + report.ruling.sizes, 2);
+  const bool passed = report.verdict_file.verdict == CheckVerdict::kPass;
+  page.Add(
+      fmt::format("{}: {}", passed ? "PASS" : VerdictLabel(report.verdict_file.verdict), Headline(report)),
+      6);
+  page.Add(DescribeRun(report));
+  if (!report.verdict_file.sizes.empty()) page.Add("Sizes: " + report.verdict_file.sizes, 2);
   if (report.scan.unreadable > 0) {
-    page.Add("Malformed lines of history.jsonl, not counted: " + Count(report.scan.unreadable));
+    page.Add("Malformed lines of history.jsonl, not counted: " + FormatCount(report.scan.unreadable));
   }
-  AddStories(page, report.ruling.checks, Headline(report));
-  AddChecks(page, report.ruling.checks);
+  AddWitnesses(page, report.verdict_file.checks, Headline(report));
+  AddChecks(page, report.verdict_file.checks);
   AddOperations(page, report);
   AddOverTime(page, report);
   AddFaults(page, report);
-  if (!report.ruling.outcomes.empty()) page.Add("  " + report.ruling.outcomes, 2);
+  if (!report.verdict_file.outcomes.empty()) page.Add("  " + report.verdict_file.outcomes, 2);
   AddErrors(page, report);
-  if (!report.ruling.command.empty()) {
+  if (!report.verdict_file.command.empty()) {
     page.AddBlank();
     page.Add("To reproduce");
-    page.AddCommand(report.ruling.command);
+    page.AddCommand(report.verdict_file.command);
   }
   return page.text();
 }

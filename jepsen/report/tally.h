@@ -10,14 +10,14 @@
 namespace cairn::jepsen::report {
 
 // Outcome counts and latencies of a set of operations.
-class Tally {
+class OutcomeStats {
  public:
   void Add(Outcome outcome, Nanoseconds latency) {
     ++counts_[static_cast<std::size_t>(outcome)];
     if (outcome == Outcome::kOk) latencies_.Record(latency);
   }
 
-  void Merge(const Tally& other) {
+  void Merge(const OutcomeStats& other) {
     for (std::size_t i = 0; i < counts_.size(); ++i) counts_[i] += other.counts_[i];
     latencies_.Merge(other.latencies_);
   }

@@ -25,18 +25,18 @@ absl::StatusOr<std::vector<Part>> ParseParts(const Json& json) {
     CAIRN_ASSIGN_OR_RETURN(Operation operation, ParseOperation(record.dump()));
     parts.push_back({.operation = std::move(operation)});
   }
-  for (const Json& place : ArrayOf(json, "blame")) {
-    if (!place.is_number_unsigned() || place.get<std::size_t>() >= parts.size()) {
+  for (const Json& index : ArrayOf(json, "blame")) {
+    if (!index.is_number_unsigned() || index.get<std::size_t>() >= parts.size()) {
       return absl::InvalidArgumentError(
-          fmt::format("\"blame\" names {}, and there are {} operations", place.dump(), parts.size()));
+          fmt::format("\"blame\" names {}, and there are {} operations", index.dump(), parts.size()));
     }
-    parts[place.get<std::size_t>()].blamed = true;
+    parts[index.get<std::size_t>()].blamed = true;
   }
   return parts;
 }
 
 // Keeps the `limit` operations nearest in time to the blamed ones; without any, the earliest.
-void KeepNearest(std::vector<Part>& parts, std::size_t most) {
+void KeepNearest(std::vector<Part>& parts, std::size_t limit) {
   Nanoseconds from = std::numeric_limits<Nanoseconds>::max();
   Nanoseconds to = 0;
   for (const Part& part : parts) {
@@ -52,18 +52,18 @@ void KeepNearest(std::vector<Part>& parts, std::size_t most) {
   };
   std::stable_sort(parts.begin(), parts.end(),
                    [&](const Part& a, const Part& b) { return distance(a) < distance(b); });
-  parts.resize(most);
+  parts.resize(limit);
 }
 
 }  // namespace
 
-absl::StatusOr<Witness> ParseWitness(const Json& json, std::size_t most) {
+absl::StatusOr<Witness> ParseWitness(const Json& json, std::size_t limit) {
   Witness witness;
   witness.reason = TextOf(json, "reason");
   CAIRN_ASSIGN_OR_RETURN(std::vector<Part> parts, ParseParts(json));
-  if (parts.size() > most) {
-    witness.left_out = parts.size() - most;
-    KeepNearest(parts, most);
+  if (parts.size() > limit) {
+    witness.omitted = parts.size() - limit;
+    KeepNearest(parts, limit);
   }
   std::stable_sort(parts.begin(), parts.end(),
                    [](const Part& a, const Part& b) { return a.operation.start < b.operation.start; });

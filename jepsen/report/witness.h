@@ -16,10 +16,10 @@ struct Witness {
   std::string reason;
   std::vector<Operation> operations;  // Sorted by start.
   std::vector<std::size_t> blame;     // Ascending indexes of the conflicting operations.
-  std::size_t left_out = 0;           // Operations dropped to fit the limit.
+  std::size_t omitted = 0;            // Operations dropped to fit the limit.
 };
 
 // Parses a witness from verdict.json. Keeps at most `limit` operations: the blamed and those nearest in time.
-absl::StatusOr<Witness> ParseWitness(const nlohmann::json& json, std::size_t most);
+absl::StatusOr<Witness> ParseWitness(const nlohmann::json& json, std::size_t limit);
 
 }  // namespace cairn::jepsen::report

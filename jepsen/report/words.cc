@@ -12,13 +12,13 @@ namespace {
 using Json = nlohmann::json;
 
 // Longer values are truncated.
-constexpr std::size_t kLongest = 60;
+constexpr std::size_t kMaxValueBytes = 60;
 
 std::string Value(const Json& value) {
   if (value.is_null()) return "nothing";
-  return Shortened(value.is_string() ? value.get<std::string>()
-                                     : value.dump(-1, ' ', false, Json::error_handler_t::replace),
-                   kLongest);
+  return Truncate(value.is_string() ? value.get<std::string>()
+                                    : value.dump(-1, ' ', false, Json::error_handler_t::replace),
+                  kMaxValueBytes);
 }
 
 // Formats a transaction's steps and results: "append x 3, read y [1,2]".
@@ -41,20 +41,21 @@ std::string At(const Operation& operation) {
 }
 
 std::string Revision(const Operation& operation) {
-  return operation.revision.has_value() ? fmt::format(" (revision {})", Count(*operation.revision)) : "";
+  return operation.revision.has_value() ? fmt::format(" (revision {})", FormatCount(*operation.revision))
+                                        : "";
 }
 
-std::string Ending(const Operation& operation) {
-  const std::string error = operation.error.empty() ? "" : ": " + Shortened(operation.error, kLongest);
+std::string DescribeOutcome(const Operation& operation) {
+  const std::string error = operation.error.empty() ? "" : ": " + Truncate(operation.error, kMaxValueBytes);
   if (operation.outcome == Outcome::kOk) {
-    return fmt::format("completed at {}{}", Moment(operation.end.value_or(0)), Revision(operation));
+    return fmt::format("completed at {}{}", FormatTimestamp(operation.end.value_or(0)), Revision(operation));
   }
   if (operation.outcome == Outcome::kFail) return "rejected" + error;
   return (operation.end.has_value() ? "outcome unknown" : "no response") + error;
 }
 
 // The latest time at which the operation can take effect; nullopt if unbounded.
-std::optional<Nanoseconds> Over(const Operation& operation) {
+std::optional<Nanoseconds> LatestEffectTime(const Operation& operation) {
   return operation.outcome == Outcome::kUnknown ? std::nullopt : operation.end;
 }
 
@@ -70,9 +71,9 @@ std::string Label(const Operation& operation, Naming naming) {
   if (operation.f == "delete") return "delete" + key;
   if (operation.f == "cas") {
     const auto swapped = operation.fields.find("swapped");
-    const bool refused = ok && swapped != operation.fields.end() && *swapped == Json(false);
+    const bool rejected = ok && swapped != operation.fields.end() && *swapped == Json(false);
     return fmt::format("cas{} from {} to {}{}", key, Field(operation, "from"), Field(operation, "value"),
-                       refused ? " → no" : "");
+                       rejected ? " → no" : "");
   }
   if (const auto steps = operation.fields.find("ops"); steps != operation.fields.end()) return Steps(*steps);
   std::string label = operation.f;
@@ -82,28 +83,29 @@ std::string Label(const Operation& operation, Naming naming) {
   return label;
 }
 
-std::string Sentence(const Operation& operation) {
+std::string DescribeOperation(const Operation& operation) {
   return fmt::format("{} by process {}{}, begun at {}, {}", Label(operation), operation.process,
-                     At(operation), Moment(operation.start), Ending(operation));
+                     At(operation), FormatTimestamp(operation.start), DescribeOutcome(operation));
 }
 
-std::vector<std::string> Story(const Witness& witness) {
-  std::vector<std::string> story;
+std::vector<std::string> ExplainWitness(const Witness& witness) {
+  std::vector<std::string> lines;
   const Operation* before = nullptr;
-  for (const std::size_t place : witness.blame) {
-    const Operation& operation = witness.operations[place];
-    std::string when = fmt::format("begun at {}", Moment(operation.start));
+  for (const std::size_t index : witness.blame) {
+    const Operation& operation = witness.operations[index];
+    std::string when = fmt::format("begun at {}", FormatTimestamp(operation.start));
     if (before != nullptr) {
-      const std::optional<Nanoseconds> over = Over(*before);
+      const std::optional<Nanoseconds> over = LatestEffectTime(*before);
       when = over.has_value() && *over <= operation.start
-                 ? fmt::format("begun {} after {} completed", Duration(operation.start - *over), story.size())
-                 : fmt::format("begun while {} was in flight", story.size());
+                 ? fmt::format("begun {} after {} completed", FormatDuration(operation.start - *over),
+                               lines.size())
+                 : fmt::format("begun while {} was in flight", lines.size());
     }
-    story.push_back(fmt::format("{} by process {}{}, {}, {}", Label(operation), operation.process,
-                                At(operation), when, Ending(operation)));
+    lines.push_back(fmt::format("{} by process {}{}, {}, {}", Label(operation), operation.process,
+                                At(operation), when, DescribeOutcome(operation)));
     before = &operation;
   }
-  return story;
+  return lines;
 }
 
 }  // namespace cairn::jepsen::report

@@ -17,9 +17,9 @@ enum class Naming : std::uint8_t { kWithKey, kWithoutKey };
 std::string Label(const Operation& operation, Naming naming = Naming::kWithKey);
 
 // A full description in one line.
-std::string Sentence(const Operation& operation);
+std::string DescribeOperation(const Operation& operation);
 
 // One line per blamed operation, by start time, stating the real-time order that makes them illegal.
-std::vector<std::string> Story(const Witness& witness);
+std::vector<std::string> ExplainWitness(const Witness& witness);
 
 }  // namespace cairn::jepsen::report

@@ -22,7 +22,7 @@ constexpr milliseconds kCatchUp{30'000};
 constexpr milliseconds kStop{20'000};
 
 // From cairn's assertions, the sanitizers and the Go runtime.
-constexpr auto kAlarming = std::to_array<std::string_view>(
+constexpr auto kCrashMarkers = std::to_array<std::string_view>(
     {"invariant broken", "ERROR: AddressSanitizer", "WARNING: ThreadSanitizer",
      "runtime error:", "panic:", "\"level\":\"panic\"", "fatal error:", "terminate called"});
 
@@ -60,9 +60,9 @@ absl::Status StopAll(Cluster& cluster) {
   absl::Status first;
   for (std::size_t node = 0; node < cluster.servers(); ++node) {
     if (!cluster.node(node).running()) continue;
-    const ProcessEnd end = cluster.node(node).Stop(kStop);
-    if (!end.orderly() && first.ok()) {
-      first = absl::InternalError(fmt::format("n{} got SIGTERM and {}", node + 1, end.words()));
+    const ExitStatus end = cluster.node(node).Stop(kStop);
+    if (!end.graceful() && first.ok()) {
+      first = absl::InternalError(fmt::format("n{} got SIGTERM and {}", node + 1, end.description()));
     }
   }
   return first;
@@ -75,9 +75,9 @@ absl::Status ScanLogs(const std::string& directory) {
     std::int64_t number = 0;
     for (std::string line; std::getline(log, line);) {
       ++number;
-      const bool alarming = std::ranges::any_of(
-          kAlarming, [&](std::string_view words) { return line.find(words) != std::string::npos; });
-      if (alarming) {
+      const bool crashed = std::ranges::any_of(
+          kCrashMarkers, [&](std::string_view words) { return line.find(words) != std::string::npos; });
+      if (crashed) {
         return absl::InternalError(
             fmt::format("{}:{}: {}", entry.path().filename().string(), number, line.substr(0, 300)));
       }

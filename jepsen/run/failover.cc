@@ -16,9 +16,9 @@ constexpr milliseconds kLongestRecovery{30'000};
 constexpr milliseconds kSettle{200};  // Fault-free time between trials.
 
 // The name of the equivalent nemesis.
-const char* FaultOf(Blow blow) {
-  if (blow == Blow::kCutOff) return "partition-leader";
-  return blow == Blow::kKill ? "kill" : "pause";
+const char* FaultOf(LeaderFault fault) {
+  if (fault == LeaderFault::kIsolate) return "partition-leader";
+  return fault == LeaderFault::kKill ? "kill" : "pause";
 }
 
 // REQUIRES: sorted, not empty.
@@ -28,26 +28,26 @@ double Percentile(const std::vector<double>& sorted, double part) {
 
 }  // namespace
 
-absl::StatusOr<std::vector<double>> MeasureFailover(const Storm::Parts& parts,
+absl::StatusOr<std::vector<double>> MeasureFailover(const FaultSchedule::Parts& parts,
                                                     const FailoverOptions& options) {
   Cluster& cluster = parts.cluster;
   std::vector<double> times;
-  for (int strike = 0; strike < options.times; ++strike) {
-    parts.progress.Say(fmt::format("{} of {} fail-overs done", strike, options.times));
+  for (int trial = 0; trial < options.times; ++trial) {
+    parts.progress.SetStatus(fmt::format("{} of {} fail-overs done", trial, options.times));
     CAIRN_RETURN_IF_ERROR(cluster.WaitAllServing(kLongestRecovery));
     if (!Pause(kSettle)) return absl::CancelledError("interrupted");
     CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster.FindLeader(kLongestRecovery));
     const Nanoseconds start = parts.recorder.Now();
-    CAIRN_ASSIGN_OR_RETURN(const auto time, TimeFailover(cluster, leader, options.blow, kLongestRecovery));
+    CAIRN_ASSIGN_OR_RETURN(const auto time, TimeFailover(cluster, leader, options.fault, kLongestRecovery));
     times.push_back(std::chrono::duration<double, std::milli>(time).count());
-    parts.log.Write(FaultOf(options.blow),
+    parts.log.Write(FaultOf(options.fault),
                     {.node = leader, .detail = fmt::format("the leader; {:.0f} ms", times.back())}, start,
                     parts.recorder.Now());
   }
   return times;
 }
 
-absl::StatusOr<std::string> JudgeFailover(std::vector<double> times, const FailoverOptions& options) {
+absl::StatusOr<std::string> CheckFailover(std::vector<double> times, const FailoverOptions& options) {
   std::ranges::sort(times);
   const double median = Percentile(times, 0.5);
   std::string figures = fmt::format("median {:.0f} ms, p90 {:.0f} ms, max {:.0f} ms ({} times)", median,

@@ -12,10 +12,10 @@ namespace cairn::jepsen {
 
 // Fails the leader options.times times under load, with a full recovery in between. Returns the milliseconds
 // from each fault to the first acknowledgement of a write invoked after it. Main thread only.
-absl::StatusOr<std::vector<double>> MeasureFailover(const Storm::Parts& parts,
+absl::StatusOr<std::vector<double>> MeasureFailover(const FaultSchedule::Parts& parts,
                                                     const FailoverOptions& options);
 
 // Returns "median 120 ms, p90 180 ms, max 210 ms (30 times)", or an error if a limit is exceeded.
-absl::StatusOr<std::string> JudgeFailover(std::vector<double> times, const FailoverOptions& options);
+absl::StatusOr<std::string> CheckFailover(std::vector<double> times, const FailoverOptions& options);
 
 }  // namespace cairn::jepsen

@@ -13,14 +13,14 @@ absl::StatusOr<std::unique_ptr<FaultLog>> FaultLog::Create(const std::string& pa
   return std::unique_ptr<FaultLog>(new FaultLog(std::move(file)));
 }
 
-void FaultLog::Write(std::string_view fault, const Strike& strike, Nanoseconds start, Nanoseconds end) {
+void FaultLog::Write(std::string_view fault, const FaultRecord& record, Nanoseconds start, Nanoseconds end) {
   nlohmann::ordered_json line = {{"fault", fault}};
-  if (strike.node) line["node"] = *strike.node + 1;
+  if (record.node) line["node"] = *record.node + 1;
   line["start"] = start;
   line["end"] = end;
   line["detail"] =
-      strike.outcome.empty() ? strike.detail : fmt::format("{} ({})", strike.detail, strike.outcome);
-  if (!strike.outcome.empty()) ++outcomes_[strike.outcome];
+      record.outcome.empty() ? record.detail : fmt::format("{} ({})", record.detail, record.outcome);
+  if (!record.outcome.empty()) ++outcomes_[record.outcome];
   file_ << line.dump() << std::endl;  // Flushed, in case the run is killed.
   ++count_;
 }

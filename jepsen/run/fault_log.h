@@ -19,7 +19,7 @@ class FaultLog {
   static absl::StatusOr<std::unique_ptr<FaultLog>> Create(const std::string& path);
 
   // Records a fault that has ended.
-  void Write(std::string_view fault, const Strike& strike, Nanoseconds start, Nanoseconds end);
+  void Write(std::string_view fault, const FaultRecord& record, Nanoseconds start, Nanoseconds end);
 
   std::size_t count() const { return count_; }
   // "flush hit: 2, vote missed: 1".

@@ -10,26 +10,27 @@
 
 namespace cairn::jepsen {
 
-std::string_view NameOf(Ruling ruling) {
-  switch (ruling) {
-    case Ruling::kPass:
+std::string_view NameOf(RunVerdict run_verdict) {
+  switch (run_verdict) {
+    case RunVerdict::kPass:
       return "pass";
-    case Ruling::kFail:
+    case RunVerdict::kFail:
       return "fail";
-    case Ruling::kVoid:
+    case RunVerdict::kVoid:
       break;
   }
   return "void";
 }
 
-void Findings::Add(std::string name, Ruling ruling, std::string reason) {
-  checks_.push_back({.name = std::move(name), .ruling = ruling, .reason = std::move(reason), .witness = {}});
+void RunChecks::Add(std::string name, RunVerdict run_verdict, std::string reason) {
+  checks_.push_back(
+      {.name = std::move(name), .run_verdict = run_verdict, .reason = std::move(reason), .witness = {}});
 }
 
-void Findings::Add(std::string name, const absl::Status& status) {
+void RunChecks::Add(std::string name, const absl::Status& status) {
   // An interrupted run is inconclusive.
-  const Ruling bad = absl::IsCancelled(status) ? Ruling::kVoid : Ruling::kFail;
-  Add(std::move(name), status.ok() ? Ruling::kPass : bad, std::string(MessageOf(status)));
+  const RunVerdict bad = absl::IsCancelled(status) ? RunVerdict::kVoid : RunVerdict::kFail;
+  Add(std::move(name), status.ok() ? RunVerdict::kPass : bad, std::string(MessageOf(status)));
 }
 
 namespace {
@@ -40,47 +41,47 @@ nlohmann::ordered_json WitnessOf(const Verdict& verdict) {
   for (const Operation& operation : verdict.operations) {
     operations.push_back(nlohmann::ordered_json::parse(ToJson(operation)));
   }
-  return {{"reason", verdict.story}, {"operations", std::move(operations)}, {"blame", verdict.blame}};
+  return {{"reason", verdict.explanation}, {"operations", std::move(operations)}, {"blame", verdict.blame}};
 }
 
 }  // namespace
 
-void Findings::Add(const Verdict& verdict) {
-  Ruling ruling = Ruling::kVoid;
-  if (verdict.answer == Answer::kLegal) ruling = Ruling::kPass;
-  if (verdict.answer == Answer::kIllegal) ruling = Ruling::kFail;
-  Add(verdict.check, ruling, verdict.reason);
+void RunChecks::Add(const Verdict& verdict) {
+  RunVerdict run_verdict = RunVerdict::kVoid;
+  if (verdict.validity == Validity::kValid) run_verdict = RunVerdict::kPass;
+  if (verdict.validity == Validity::kInvalid) run_verdict = RunVerdict::kFail;
+  Add(verdict.check, run_verdict, verdict.reason);
   checks_.back().witness = WitnessOf(verdict);
 }
 
-Ruling Findings::ruling() const {
-  const auto any = [this](Ruling ruling) {
-    return std::ranges::any_of(checks_, [=](const Check& check) { return check.ruling == ruling; });
+RunVerdict RunChecks::run_verdict() const {
+  const auto any = [this](RunVerdict run_verdict) {
+    return std::ranges::any_of(checks_, [=](const Check& check) { return check.run_verdict == run_verdict; });
   };
-  if (any(Ruling::kFail)) return Ruling::kFail;
-  return any(Ruling::kVoid) ? Ruling::kVoid : Ruling::kPass;
+  if (any(RunVerdict::kFail)) return RunVerdict::kFail;
+  return any(RunVerdict::kVoid) ? RunVerdict::kVoid : RunVerdict::kPass;
 }
 
-std::string Findings::reasons() const {
+std::string RunChecks::reasons() const {
   std::string reasons;
   for (const Check& check : checks_) {
-    if (check.ruling == Ruling::kPass || check.ruling != ruling()) continue;
+    if (check.run_verdict == RunVerdict::kPass || check.run_verdict != run_verdict()) continue;
     reasons += fmt::format("{}{}: {}", reasons.empty() ? "" : "; ", check.name, check.reason);
   }
   return reasons;
 }
 
-absl::Status Findings::Write(const std::string& path, nlohmann::ordered_json about) const {
-  about["verdict"] = NameOf(ruling());
-  about["checks"] = nlohmann::ordered_json::array();
+absl::Status RunChecks::Write(const std::string& path, nlohmann::ordered_json metadata) const {
+  metadata["verdict"] = NameOf(run_verdict());
+  metadata["checks"] = nlohmann::ordered_json::array();
   for (const Check& check : checks_) {
     nlohmann::ordered_json entry = {
-        {"name", check.name}, {"verdict", NameOf(check.ruling)}, {"reason", check.reason}};
+        {"name", check.name}, {"verdict", NameOf(check.run_verdict)}, {"reason", check.reason}};
     if (!check.witness.is_null()) entry["witness"] = check.witness;
-    about["checks"].push_back(std::move(entry));
+    metadata["checks"].push_back(std::move(entry));
   }
   std::ofstream file(path);
-  file << about.dump(1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) << '\n';
+  file << metadata.dump(1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) << '\n';
   file.close();
   return file ? absl::OkStatus() : absl::UnavailableError("cannot write " + path);
 }

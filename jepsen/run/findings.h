@@ -11,34 +11,34 @@
 namespace cairn::jepsen {
 
 // The result of a run or of one check. kVoid is inconclusive: no violation, but too little evidence.
-enum class Ruling : std::uint8_t { kPass, kFail, kVoid };
+enum class RunVerdict : std::uint8_t { kPass, kFail, kVoid };
 
 // The results of a run's checks: the content of verdict.json (docs/formats/history.md).
-class Findings {
+class RunChecks {
  public:
-  void Add(std::string name, Ruling ruling, std::string reason = "");
+  void Add(std::string name, RunVerdict run_verdict, std::string reason = "");
   // OK is a pass, Cancelled is void, and any other error is a failure.
   void Add(std::string name, const absl::Status& status);
   void Add(const Verdict& verdict);
 
   // The overall result: kFail takes precedence over kVoid, and kVoid over kPass.
-  Ruling ruling() const;
+  RunVerdict run_verdict() const;
   // The reasons of the checks that caused a failed or void result.
   std::string reasons() const;
 
   // `metadata` describes the run, and is written along with the checks.
-  absl::Status Write(const std::string& path, nlohmann::ordered_json about) const;
+  absl::Status Write(const std::string& path, nlohmann::ordered_json metadata) const;
 
  private:
   struct Check {
     std::string name;
-    Ruling ruling = Ruling::kVoid;
+    RunVerdict run_verdict = RunVerdict::kVoid;
     std::string reason;
     nlohmann::ordered_json witness;  // Null: none.
   };
   std::vector<Check> checks_;
 };
 
-std::string_view NameOf(Ruling ruling);  // "pass", "fail", "void"
+std::string_view NameOf(RunVerdict run_verdict);  // "pass", "fail", "void"
 
 }  // namespace cairn::jepsen

@@ -12,33 +12,33 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr milliseconds kComeBack{30'000};
-constexpr std::int64_t kBetween = 200;  // Successful ones.
+constexpr milliseconds kRecoveryTimeout{30'000};
+constexpr std::int64_t kOperationsBetweenKills = 200;  // Successful ones.
 
-absl::Status WaitForLoad(const Storm::Parts& parts) {
-  const std::int64_t goal = parts.recorder.counts().ok + kBetween;
-  const auto end = std::chrono::steady_clock::now() + kComeBack;
+absl::Status WaitForLoad(const FaultSchedule::Parts& parts) {
+  const std::int64_t goal = parts.recorder.counts().ok + kOperationsBetweenKills;
+  const auto end = std::chrono::steady_clock::now() + kRecoveryTimeout;
   while (parts.recorder.counts().ok < goal) {
     if (!Pause(milliseconds(5))) return absl::CancelledError("interrupted");
     CAIRN_RETURN_IF_ERROR(parts.cluster.CheckAlive());
     if (std::chrono::steady_clock::now() > end) {
-      return absl::DeadlineExceededError(
-          fmt::format("no {} operations succeeded within {} ms", kBetween, kComeBack.count()));
+      return absl::DeadlineExceededError(fmt::format("no {} operations succeeded within {} ms",
+                                                     kOperationsBetweenKills, kRecoveryTimeout.count()));
     }
   }
   return absl::OkStatus();
 }
 
-absl::Status KillOne(Cluster& cluster, std::size_t victim, milliseconds away) {
+absl::Status KillOne(Cluster& cluster, std::size_t victim, milliseconds downtime) {
   // With fewer than three members, no majority remains.
   std::optional<Prober> prober;
   if (cluster.size() > 2) prober.emplace(cluster, victim);  // Connected before the signal.
   cluster.node(victim).Kill();
-  if (prober) CAIRN_RETURN_IF_ERROR(prober->FirstAcknowledgement(kComeBack).status());
-  Pause(away);
+  if (prober) CAIRN_RETURN_IF_ERROR(prober->FirstAcknowledgement(kRecoveryTimeout).status());
+  Pause(downtime);
   CAIRN_RETURN_IF_ERROR(cluster.Start(victim));
   // Only the victim was down.
-  return cluster.WaitServing(victim, kComeBack);
+  return cluster.WaitServing(victim, kRecoveryTimeout);
 }
 
 absl::Status KillAll(Cluster& cluster) {
@@ -46,14 +46,14 @@ absl::Status KillAll(Cluster& cluster) {
   for (std::size_t node = 0; node < cluster.size(); ++node) cluster.node(node).Signal(SIGKILL);
   for (std::size_t node = 0; node < cluster.size(); ++node) cluster.node(node).Kill();
   CAIRN_RETURN_IF_ERROR(cluster.StartAll());
-  return cluster.WaitAllServing(kComeBack);
+  return cluster.WaitAllServing(kRecoveryTimeout);
 }
 
 }  // namespace
 
-absl::Status KillAgainAndAgain(const Storm::Parts& parts, const KillOptions& options, Rng& rng) {
+absl::Status KillRepeatedly(const FaultSchedule::Parts& parts, const KillOptions& options, Rng& rng) {
   for (int kill = 0; kill < options.times; ++kill) {
-    parts.progress.Say(fmt::format("{} of {} kills done", kill, options.times));
+    parts.progress.SetStatus(fmt::format("{} of {} kills done", kill, options.times));
     CAIRN_RETURN_IF_ERROR(WaitForLoad(parts));
     const milliseconds pause(rng.Below(300));
     const std::size_t victim = static_cast<std::size_t>(kill) % parts.cluster.size();

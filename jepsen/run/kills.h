@@ -9,6 +9,6 @@ namespace cairn::jepsen {
 
 // Kills members under load, options.times times, and waits for them to serve again. They are killed all at
 // once, or in turn; then the others must acknowledge a write before each restart. Main thread only.
-absl::Status KillAgainAndAgain(const Storm::Parts& parts, const KillOptions& options, Rng& rng);
+absl::Status KillRepeatedly(const FaultSchedule::Parts& parts, const KillOptions& options, Rng& rng);
 
 }  // namespace cairn::jepsen

@@ -19,7 +19,7 @@ struct WorkDone {
 // Returns why the throughput was too low for a verdict, or an empty string. The total must reach the highest
 // min_rate of the workloads, and each workload its own min_rate divided by their number. `wanted` replaces
 // both rules with a total rate per second.
-std::string TooLittleWork(const std::vector<WorkDone>& done, std::chrono::duration<double> time,
-                          std::optional<double> wanted);
+std::string CheckThroughput(const std::vector<WorkDone>& done, std::chrono::duration<double> time,
+                            std::optional<double> wanted);
 
 }  // namespace cairn::jepsen

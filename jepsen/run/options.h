@@ -14,7 +14,7 @@ namespace cairn::jepsen {
 // Options of `cairn-torture failover`, which repeatedly fails the leader and times the write outage.
 struct FailoverOptions {
   int times = 30;
-  Blow blow = Blow::kKill;
+  LeaderFault fault = LeaderFault::kKill;
   // Limits on the median and the maximum; exceeding one fails the run.
   std::optional<double> max_median_ms;
   std::optional<double> max_ms;

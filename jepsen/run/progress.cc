@@ -23,7 +23,7 @@ Progress::~Progress() {
   if (on_terminal_) fmt::print(stderr, "\r\033[K");
 }
 
-void Progress::Say(std::string what) {
+void Progress::SetStatus(std::string what) {
   const absl::MutexLock lock(&mu_);
   what_ = std::move(what);
 }

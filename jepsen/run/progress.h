@@ -22,7 +22,7 @@ class Progress {
   Progress& operator=(const Progress&) = delete;
 
   // Sets the description of the current activity.
-  void Say(std::string what) ABSL_LOCKS_EXCLUDED(mu_);
+  void SetStatus(std::string what) ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
   void Loop() ABSL_LOCKS_EXCLUDED(mu_);

@@ -37,9 +37,9 @@ using std::chrono::milliseconds;
 constexpr milliseconds kStartUp{60'000};
 constexpr milliseconds kHeal{60'000};
 constexpr milliseconds kHealAfterFailure{10'000};
-constexpr milliseconds kCalm{2'000};  // Minimum load time after healing.
+constexpr milliseconds kQuietPeriod{2'000};  // Minimum load time after healing.
 // The longest wait for a successful operation after healing. A lock stays held until its lease expires.
-constexpr milliseconds kGoOn{30'000};
+constexpr milliseconds kProgressTimeout{30'000};
 // Enough for the log segments, a few tables and some free space.
 constexpr std::uint64_t kSmallDiskMib = 1024;
 
@@ -58,9 +58,9 @@ class Torture {
   // Sets up the cluster. Errors here are usage or environment errors, not test failures.
   absl::Status Prepare();
   // Runs the load and the faults. From here on, errors are recorded as failed checks.
-  void Play();
-  void Judge();
-  absl::StatusOr<RunResult> Conclude();
+  void Execute();
+  void Check();
+  absl::StatusOr<RunResult> WriteResults();
 
  private:
   absl::StatusOr<std::unique_ptr<Cluster>> MakeCluster();
@@ -68,9 +68,9 @@ class Torture {
   absl::Status EnableAuth();
   std::string PathOf(std::string_view name) const { return fmt::format("{}/{}", options_.folder, name); }
   void StartWorkloads();
-  absl::Status Strike(Progress& progress);
+  absl::Status InjectFaults(Progress& progress);
   // Empty if the throughput suffices.
-  std::string WhatWasDoneTooLittle() const;
+  std::string ThroughputShortfall() const;
   // Heals all faults, then waits until every member serves and the workloads make progress.
   absl::Status Heal(milliseconds timeout);
 
@@ -84,14 +84,14 @@ class Torture {
   std::unique_ptr<HistoryWriter> writer_;
   std::unique_ptr<Recorder> recorder_;
   std::unique_ptr<FaultLog> faults_;
-  std::atomic<Nanoseconds> whole_since_ = -1;     // -1 until healed.
+  std::atomic<Nanoseconds> healthy_since_ = -1;   // -1 until healed.
   std::vector<std::unique_ptr<Recorder>> parts_;  // One per workload of a mixed history.
   std::vector<std::unique_ptr<Workload>> workloads_;
   std::string version_;   // The servers' version.
   std::string failover_;  // Summary of the failover times.
   std::string sizes_;
   LogMonitor monitor_;
-  Findings findings_;
+  RunChecks checks_;
 };
 
 // ---- Setup ----
@@ -117,7 +117,7 @@ absl::StatusOr<std::unique_ptr<Cluster>> Torture::MakeCluster() {
       CAIRN_ASSIGN_OR_RETURN(kv::client::Endpoint endpoint, kv::client::ParseEndpoint(text, tls));
       endpoints.push_back(std::move(endpoint));
     }
-    return Cluster::Join(std::move(endpoints), channel_);
+    return Cluster::Connect(std::move(endpoints), channel_);
   }
   ClusterOptions cluster{
       .server = options_.server,
@@ -125,7 +125,7 @@ absl::StatusOr<std::unique_ptr<Cluster>> Torture::MakeCluster() {
       .directory = PathOf("data"),
       .logs = PathOf("logs"),
       .seed = options_.seed,
-      .bare = options_.kills || (options_.failover && options_.failover->blow != Blow::kCutOff),
+      .bare = options_.kills || (options_.failover && options_.failover->fault != LeaderFault::kIsolate),
       .secure = options_.secure};
   if (options_.target == "cairn" && !cluster.bare) {
     const ServerSizes sizes =
@@ -140,17 +140,17 @@ absl::StatusOr<std::unique_ptr<Cluster>> Torture::MakeCluster() {
   for (std::string flag; flags >> flag;) cluster.flags.push_back(flag);
   if (options_.namespaces) MakeNamespaces();
   cluster.namespaces = namespaces_.get();
-  Abilities abilities{.has_proxies = namespaces_ == nullptr};
-  CAIRN_ASSIGN_OR_RETURN(nemeses_, SelectNemeses(options_, abilities));
+  Capabilities capabilities{.has_proxies = namespaces_ == nullptr};
+  CAIRN_ASSIGN_OR_RETURN(nemeses_, SelectNemeses(options_, capabilities));
   const bool wants_small_disks = std::ranges::any_of(nemeses_.kinds, [](const NemesisKind* kind) {
-    return std::ranges::find(kind->needs, Need::kSmallDisk) != kind->needs.end();
+    return std::ranges::find(kind->needs, Prerequisite::kSmallDisk) != kind->needs.end();
   });
   if (wants_small_disks) {
     cluster.small_disks_mib = kSmallDiskMib;
     absl::StatusOr<std::unique_ptr<Cluster>> made = Cluster::Create(cluster);
     if (!absl::IsPermissionDenied(made.status())) return made;
-    abilities.mounts = false;
-    CAIRN_ASSIGN_OR_RETURN(nemeses_, SelectNemeses(options_, abilities));
+    capabilities.mounts = false;
+    CAIRN_ASSIGN_OR_RETURN(nemeses_, SelectNemeses(options_, capabilities));
     cluster.small_disks_mib = 0;
   }
   return Cluster::Create(cluster);
@@ -179,10 +179,10 @@ absl::Status Torture::Prepare() {
   const Header header{.workload = kinds_.size() == 1 ? std::string(kinds_.front()->name) : "mixed",
                       .nodes = static_cast<std::uint32_t>(cluster_->size()),
                       .seed = options_.seed,
-                      .known_mistakes = KnownMistakesOf(options_.target)};
+                      .known_bugs = KnownBugsOf(options_.target)};
   CAIRN_ASSIGN_OR_RETURN(writer_, HistoryWriter::Create(PathOf("history.jsonl"), header));
   for (std::size_t node = 0; options_.target == "cairn" && node < cluster_->servers(); ++node) {
-    monitor_.Follow(cluster_->node(node).place().log);
+    monitor_.Follow(cluster_->node(node).config().log);
   }
   CAIRN_RETURN_IF_ERROR(cluster_->StartAll());
   if (!options_.user.empty()) {
@@ -200,23 +200,24 @@ absl::Status Torture::Prepare() {
 // ---- The run ----
 
 void Torture::StartWorkloads() {
-  Stage stage{.endpoints = cluster_->endpoints(),
-              .channel = channel_,
-              .clients_per_node = options_.clients,
-              .max_rate = options_.max_rate,
-              .seed = options_.seed,
-              .prefix = options_.endpoints.empty() ? "" : fmt::format("cairn-torture/{:x}/", started_),
-              .recorder = recorder_.get(),
-              .whole_since = [this]() -> std::optional<Nanoseconds> {
-                const Nanoseconds since = whole_since_;
-                return since < 0 ? std::nullopt : std::optional(since);
-              },
-              .clocks =
-                  [this] {
-                    const ClockGain& gain = cluster_->clock_gain();
-                    return ClocksGained{.least = gain.Least().count(),
-                                        .most = gain.Most(std::chrono::steady_clock::now()).count()};
-                  }};
+  WorkloadContext stage{
+      .endpoints = cluster_->endpoints(),
+      .channel = channel_,
+      .clients_per_node = options_.clients,
+      .max_rate = options_.max_rate,
+      .seed = options_.seed,
+      .prefix = options_.endpoints.empty() ? "" : fmt::format("cairn-torture/{:x}/", started_),
+      .recorder = recorder_.get(),
+      .healthy_since = [this]() -> std::optional<Nanoseconds> {
+        const Nanoseconds since = healthy_since_;
+        return since < 0 ? std::nullopt : std::optional(since);
+      },
+      .clocks =
+          [this] {
+            const ClockGain& gain = cluster_->clock_gain();
+            return ClocksGained{.lower = gain.LowerBound().count(),
+                                .upper = gain.UpperBound(std::chrono::steady_clock::now()).count()};
+          }};
   for (const WorkloadKind* kind : kinds_) {
     if (kinds_.size() > 1) {
       parts_.push_back(std::make_unique<Recorder>(*recorder_, std::string(kind->name)));
@@ -234,106 +235,107 @@ absl::Status Torture::Heal(milliseconds timeout) {
     CAIRN_RETURN_IF_ERROR(cluster_->Start(node));
   }
   CAIRN_RETURN_IF_ERROR(cluster_->WaitAllServing(timeout));
-  whole_since_ = recorder_->Now();
+  healthy_since_ = recorder_->Now();
   const std::int64_t before = recorder_->counts().ok;
-  const auto end = std::chrono::steady_clock::now() + kGoOn;
+  const auto end = std::chrono::steady_clock::now() + kProgressTimeout;
   while (std::chrono::steady_clock::now() < end) {
-    if (!Pause(kCalm)) return absl::CancelledError("interrupted");
+    if (!Pause(kQuietPeriod)) return absl::CancelledError("interrupted");
     if (recorder_->counts().ok > before) return absl::OkStatus();
   }
   return absl::InternalError(
-      fmt::format("every node serves again, but in {} ms no operation succeeded", kGoOn.count()));
+      fmt::format("every node serves again, but in {} ms no operation succeeded", kProgressTimeout.count()));
 }
 
-absl::Status Torture::Strike(Progress& progress) {
-  const Storm::Parts parts{.cluster = *cluster_,
-                           .recorder = *recorder_,
-                           .log = *faults_,
-                           .progress = progress,
-                           .monitor = monitor_,
-                           .overlap_member_changes = options_.target == "cairn"};
+absl::Status Torture::InjectFaults(Progress& progress) {
+  const FaultSchedule::Parts parts{.cluster = *cluster_,
+                                   .recorder = *recorder_,
+                                   .log = *faults_,
+                                   .progress = progress,
+                                   .monitor = monitor_,
+                                   .overlap_member_changes = options_.target == "cairn"};
   if (options_.kills) {
     Rng rng(options_.seed);
-    return KillAgainAndAgain(parts, *options_.kills, rng);
+    return KillRepeatedly(parts, *options_.kills, rng);
   }
-  if (!options_.failover) return Storm(parts, nemeses_.kinds, options_.seed).Rage(options_.time);
+  if (!options_.failover) return FaultSchedule(parts, nemeses_.kinds, options_.seed).Run(options_.time);
   CAIRN_ASSIGN_OR_RETURN(std::vector<double> times, MeasureFailover(parts, *options_.failover));
-  CAIRN_ASSIGN_OR_RETURN(failover_, JudgeFailover(std::move(times), *options_.failover));
+  CAIRN_ASSIGN_OR_RETURN(failover_, CheckFailover(std::move(times), *options_.failover));
   return absl::OkStatus();
 }
 
-std::string Torture::WhatWasDoneTooLittle() const {
+std::string Torture::ThroughputShortfall() const {
   std::vector<WorkDone> done;
   for (std::size_t i = 0; i < kinds_.size(); ++i) {
     const Recorder& recorder = parts_.empty() ? *recorder_ : *parts_[i];
     done.push_back({.kind = kinds_[i], .ok = recorder.counts().ok});
   }
-  return TooLittleWork(done, std::chrono::nanoseconds(recorder_->Now()), options_.min_rate);
+  return CheckThroughput(done, std::chrono::nanoseconds(recorder_->Now()), options_.min_rate);
 }
 
-void Torture::Play() {
+void Torture::Execute() {
   recorder_ = std::make_unique<Recorder>(*writer_);
   Progress progress(*recorder_, options_.time);
   StartWorkloads();
-  findings_.Add("servers go on", Strike(progress));
-  const std::string too_few = WhatWasDoneTooLittle();
-  findings_.Add("rate", too_few.empty() ? Ruling::kPass : Ruling::kVoid, too_few);
-  progress.Say("all faults are over; waiting for every node");
-  const absl::Status healed = Heal(findings_.ruling() == Ruling::kFail ? kHealAfterFailure : kHeal);
-  findings_.Add("heals", healed);
-  progress.Say("stopping the clients");
+  checks_.Add("servers go on", InjectFaults(progress));
+  const std::string too_few = ThroughputShortfall();
+  checks_.Add("rate", too_few.empty() ? RunVerdict::kPass : RunVerdict::kVoid, too_few);
+  progress.SetStatus("all faults are over; waiting for every node");
+  const absl::Status healed = Heal(checks_.run_verdict() == RunVerdict::kFail ? kHealAfterFailure : kHeal);
+  checks_.Add("heals", healed);
+  progress.SetStatus("stopping the clients");
   for (const std::unique_ptr<Workload>& workload : workloads_) workload->Stop();
-  progress.Say("final reads");
+  progress.SetStatus("final reads");
   absl::Status read;
   for (std::size_t i = 0; i < workloads_.size() && healed.ok() && read.ok(); ++i)
-    read = workloads_[i]->ReadAtEnd();
-  findings_.Add("final reads", read);
-  if (healed.ok()) findings_.Add("members are equal", CheckEqualHashes(*cluster_));
+    read = workloads_[i]->FinalRead();
+  checks_.Add("final reads", read);
+  if (healed.ok()) checks_.Add("members are equal", CheckEqualHashes(*cluster_));
   workloads_.clear();
 }
 
 // ---- Results ----
 
-void Torture::Judge() {
-  findings_.Add("servers end in order", StopAll(*cluster_));
+void Torture::Check() {
+  checks_.Add("servers end in order", StopAll(*cluster_));
   absl::Status logs = ScanLogs(PathOf("logs"));
   logs.Update(monitor_.Check());
-  findings_.Add("logs", logs);
+  checks_.Add("logs", logs);
   const absl::Status written = writer_->Close();
   const absl::StatusOr<std::vector<Verdict>> verdicts =
-      written.ok() ? JudgeFile(PathOf("history.jsonl"), CheckLimits()) : written;
+      written.ok() ? CheckFile(PathOf("history.jsonl"), CheckLimits()) : written;
   if (!verdicts.ok()) {
-    findings_.Add("history", Ruling::kVoid, std::string(MessageOf(verdicts.status())));
+    checks_.Add("history", RunVerdict::kVoid, std::string(MessageOf(verdicts.status())));
     return;
   }
-  for (const Verdict& verdict : *verdicts) findings_.Add(verdict);
+  for (const Verdict& verdict : *verdicts) checks_.Add(verdict);
 }
 
-absl::StatusOr<RunResult> Torture::Conclude() {
-  nlohmann::ordered_json about = {{"command", options_.command},
-                                  {"started", fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(started_))},
-                                  {"version", version_},
-                                  {"sizes", sizes_},
-                                  {"outcomes", faults_->Outcomes()},
-                                  {"nemeses", nlohmann::json::array()}};
-  for (const NemesisKind* kind : nemeses_.kinds) about["nemeses"].push_back(kind->name);
-  CAIRN_RETURN_IF_ERROR(findings_.Write(PathOf("verdict.json"), std::move(about)));
+absl::StatusOr<RunResult> Torture::WriteResults() {
+  nlohmann::ordered_json metadata = {{"command", options_.command},
+                                     {"started", fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(started_))},
+                                     {"version", version_},
+                                     {"sizes", sizes_},
+                                     {"outcomes", faults_->Outcomes()},
+                                     {"nemeses", nlohmann::json::array()}};
+  for (const NemesisKind* kind : nemeses_.kinds) metadata["nemeses"].push_back(kind->name);
+  CAIRN_RETURN_IF_ERROR(checks_.Write(PathOf("verdict.json"), std::move(metadata)));
   const absl::StatusOr<std::string> summary = report::WriteReport(options_.folder);
   if (!summary.ok()) fmt::print(stderr, "no report: {}\n", MessageOf(summary.status()));
   if (summary.ok() && isatty(STDERR_FILENO) == 1) fmt::print(stderr, "\n{}\n", *summary);
-  const Ruling ruling = findings_.ruling();
+  const RunVerdict run_verdict = checks_.run_verdict();
   const Recorder::Counts counts = recorder_->counts();
   cluster_.reset();
-  if (ruling == Ruling::kPass && !options_.keep) {
+  if (run_verdict == RunVerdict::kPass && !options_.keep) {
     std::error_code ignored;
     std::filesystem::remove_all(PathOf("data"), ignored);
   }
-  std::string sentence =
+  std::string verdict_line =
       fmt::format("{} operations, {} faults, seed {}", counts.ok + counts.failed + counts.unknown,
                   faults_->count(), options_.seed);
-  if (!failover_.empty()) sentence = fmt::format("fail-over: {}; {}", failover_, sentence);
-  if (ruling != Ruling::kPass) sentence = fmt::format("{} ({})", findings_.reasons(), sentence);
-  return RunResult{.ruling = ruling, .sentence = std::move(sentence)};
+  if (!failover_.empty()) verdict_line = fmt::format("fail-over: {}; {}", failover_, verdict_line);
+  if (run_verdict != RunVerdict::kPass)
+    verdict_line = fmt::format("{} ({})", checks_.reasons(), verdict_line);
+  return RunResult{.run_verdict = run_verdict, .verdict_line = std::move(verdict_line)};
 }
 
 }  // namespace
@@ -341,9 +343,9 @@ absl::StatusOr<RunResult> Torture::Conclude() {
 absl::StatusOr<RunResult> Run(const RunOptions& options) {
   Torture torture(options);
   CAIRN_RETURN_IF_ERROR(torture.Prepare());
-  torture.Play();
-  torture.Judge();
-  return torture.Conclude();
+  torture.Execute();
+  torture.Check();
+  return torture.WriteResults();
 }
 
 }  // namespace cairn::jepsen

@@ -10,8 +10,8 @@
 namespace cairn::jepsen {
 
 struct RunResult {
-  Ruling ruling = Ruling::kVoid;
-  std::string sentence;
+  RunVerdict run_verdict = RunVerdict::kVoid;
+  std::string verdict_line;
 };
 
 // Performs a run: starts a cluster, injects faults under load, heals it, does the final reads and checks the

@@ -8,57 +8,58 @@ namespace cairn::jepsen {
 namespace {
 
 // Empty if the nemesis is available.
-std::string Obstacle(const NemesisKind& kind, const RunOptions& options, const Abilities& abilities) {
+std::string UnavailableReason(const NemesisKind& kind, const RunOptions& options,
+                              const Capabilities& capabilities) {
   const bool ours = options.endpoints.empty();
   const std::size_t nodes = ours ? options.nodes : options.endpoints.size();
   if (!ours && kind.name != "transfer") return "the cluster is external";
-  for (const Need need : kind.needs) {
+  for (const Prerequisite need : kind.needs) {
     switch (need) {
-      case Need::kNothing:
+      case Prerequisite::kNothing:
         break;
-      case Need::kThreeNodes:
+      case Prerequisite::kThreeNodes:
         if (nodes < 3) return "it needs three nodes";
         break;
-      case Need::kFiveNodes:
+      case Prerequisite::kFiveNodes:
         if (nodes < 5) return "it needs five nodes";
         break;
-      case Need::kCairn:
+      case Prerequisite::kCairn:
         if (options.target != "cairn") return fmt::format("{} does not support it", options.target);
         break;
-      case Need::kSmallDisk:
-        if (!abilities.mounts) return "it needs permission to mount a small disk";
+      case Prerequisite::kSmallDisk:
+        if (!capabilities.mounts) return "it needs permission to mount a small disk";
         break;
-      case Need::kProxies:
-        if (!abilities.has_proxies) return "links between namespaces are either up or down";
+      case Prerequisite::kProxies:
+        if (!capabilities.has_proxies) return "links between namespaces are either up or down";
         break;
     }
   }
   return "";
 }
 
-bool Means(std::string_view word, const NemesisKind& kind) {
+bool MatchesName(std::string_view word, const NemesisKind& kind) {
   return kind.name == word || (kind.name.starts_with(word) && kind.name.substr(word.size()).starts_with('-'));
 }
 
 }  // namespace
 
-absl::StatusOr<Selection> SelectNemeses(const RunOptions& options, const Abilities& abilities) {
+absl::StatusOr<Selection> SelectNemeses(const RunOptions& options, const Capabilities& capabilities) {
   Selection selection;
   for (const std::string& word : options.nemeses) {
     if (word == "none") continue;
     bool known = false;
     for (const NemesisKind& kind : NemesisKinds()) {
-      if (word != "all" && !Means(word, kind)) continue;
+      if (word != "all" && !MatchesName(word, kind)) continue;
       known = true;
-      const std::string obstacle = Obstacle(kind, options, abilities);
-      if (obstacle.empty()) {
+      const std::string reason = UnavailableReason(kind, options, capabilities);
+      if (reason.empty()) {
         if (std::ranges::find(selection.kinds, &kind) == selection.kinds.end())
           selection.kinds.push_back(&kind);
       } else if (word != kind.name) {
-        selection.notes.push_back(fmt::format("without {}: {}", kind.name, obstacle));
+        selection.notes.push_back(fmt::format("without {}: {}", kind.name, reason));
       } else {
         return absl::InvalidArgumentError(
-            fmt::format("--nemesis {} is not available: {}", kind.name, obstacle));
+            fmt::format("--nemesis {} is not available: {}", kind.name, reason));
       }
     }
     if (!known)

@@ -18,14 +18,14 @@ struct Selection {
 };
 
 // The features available to a run.
-struct Abilities {
+struct Capabilities {
   bool mounts = true;  // Small disks can be mounted.
   bool has_proxies = true;
 };
 
 // Resolves --nemesis. "all" and prefixes such as "partition" select the available matches, and "none"
 // nothing. Returns InvalidArgument for an unknown name, or an exact name that is unavailable.
-absl::StatusOr<Selection> SelectNemeses(const RunOptions& options, const Abilities& abilities);
+absl::StatusOr<Selection> SelectNemeses(const RunOptions& options, const Capabilities& capabilities);
 
 // Resolves --workload. "mixed" selects every available workload with `in_mixed`.
 absl::StatusOr<std::vector<const WorkloadKind*>> SelectWorkloads(const std::vector<std::string>& names,

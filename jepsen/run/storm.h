@@ -17,7 +17,7 @@ namespace cairn::jepsen {
 
 // Injects rounds of up to three overlapping faults, with pauses in between. The seed determines their kinds
 // and durations. Main thread only.
-class Storm {
+class FaultSchedule {
  public:
   struct Parts {  // All must outlive the schedule.
     Cluster& cluster;
@@ -30,28 +30,28 @@ class Storm {
   };
 
   // With no `kinds`, only the load runs.
-  Storm(const Parts& parts, std::vector<const NemesisKind*> kinds, std::uint64_t seed)
+  FaultSchedule(const Parts& parts, std::vector<const NemesisKind*> kinds, std::uint64_t seed)
       : parts_(parts), kinds_(std::move(kinds)), rng_(seed) {}
 
   // Returns once `time` has passed and the last fault is healed. An error means that the cluster misbehaved
   // or did not recover.
-  absl::Status Rage(std::chrono::seconds time);
+  absl::Status Run(std::chrono::seconds time);
 
  private:
   struct Fault {
     const NemesisKind* kind;
     std::unique_ptr<Nemesis> nemesis;
-    Strike strike;
+    FaultRecord record;
     Nanoseconds start = 0;
   };
 
-  bool GoTogether(Layer a, Layer b) const;
+  bool CanOverlap(Layer a, Layer b) const;
   std::vector<const NemesisKind*> Draw();
   absl::Status Begin(const NemesisKind& kind);
   absl::Status EndAll();
   // Sleeps while checking for server exits and violations in the logs.
-  absl::Status Watch(std::chrono::milliseconds time);
-  void Tell();
+  absl::Status MonitorFor(std::chrono::milliseconds time);
+  void ShowActiveFaults();
 
   const Parts parts_;
   const std::vector<const NemesisKind*> kinds_;

@@ -19,7 +19,7 @@ using nlohmann::json;
 
 constexpr std::int64_t kAccounts = 8;
 constexpr std::int64_t kOpening = 100;
-constexpr std::int64_t kMostAtOnce = 20;
+constexpr std::int64_t kMaxTransfer = 20;
 
 struct Account {
   std::int64_t amount = 0;
@@ -35,11 +35,11 @@ struct Account {
 
 class Bank final : public Workload {
  public:
-  explicit Bank(const Stage& stage)
-      : stage_(stage), threads_(stage, [this](LoadClient& client) { return Step(client); }) {}
+  explicit Bank(const WorkloadContext& context)
+      : context_(context), threads_(context, [this](LoadClient& client) { return Step(client); }) {}
 
   void Stop() override { threads_.Stop(); }
-  absl::Status ReadAtEnd() override;
+  absl::Status FinalRead() override;
 
  private:
   absl::Status Step(LoadClient& client);
@@ -47,13 +47,13 @@ class Bank final : public Workload {
   absl::Status Transfer(LoadClient& client);
   absl::Status Read(LoadClient& client);
 
-  std::string KeyName(std::int64_t account) const { return fmt::format("{}b/{}", stage_.prefix, account); }
+  std::string KeyName(std::int64_t account) const { return fmt::format("{}b/{}", context_.prefix, account); }
   json Show(std::int64_t account, const mvccpb::KeyValue& state) const {
     const Account seen = Account::FromValue(state.value());
     return {account, seen.amount, seen.transfer, state.mod_revision()};
   }
 
-  const Stage stage_;
+  const WorkloadContext context_;
   std::atomic<std::int64_t> last_transfer_ = 0;
   absl::Mutex opening_;
   std::atomic<bool> open_ = false;
@@ -72,7 +72,7 @@ absl::Status Bank::Step(LoadClient& client) {
 // after an unknown outcome.
 absl::Status Bank::Open(LoadClient& client) {
   std::vector<std::string> keys;
-  Seen nothing;
+  ReadSet nothing;
   for (std::int64_t account = 0; account < kAccounts; ++account) {
     keys.push_back(KeyName(account));
     nothing[keys.back()];
@@ -86,7 +86,7 @@ absl::Status Bank::Open(LoadClient& client) {
   Operation operation{.process = client.process(), .f = "open", .start = 0, .node = client.node()};
   absl::Status status = Commit(client, request).status();
   if (!status.ok() && !absl::IsAborted(status)) return status;
-  CAIRN_ASSIGN_OR_RETURN(const Seen seen, Look(client, keys));
+  CAIRN_ASSIGN_OR_RETURN(const ReadSet seen, ReadKeys(client, keys));
   json accounts = json::array();
   for (std::int64_t account = 0; account < kAccounts; ++account) {
     accounts.push_back(Show(account, seen.at(keys[static_cast<std::size_t>(account)])));
@@ -103,38 +103,39 @@ absl::Status Bank::Open(LoadClient& client) {
 absl::Status Bank::Transfer(LoadClient& client) {
   const auto from = static_cast<std::int64_t>(client.rng().Below(kAccounts));
   const auto to = (from + 1 + static_cast<std::int64_t>(client.rng().Below(kAccounts - 1))) % kAccounts;
-  const auto amount = static_cast<std::int64_t>(client.rng().Between(1, kMostAtOnce));
+  const auto amount = static_cast<std::int64_t>(client.rng().Between(1, kMaxTransfer));
   const std::int64_t number = ++last_transfer_;
-  json asked = {{"transfer", number}, {"from", from}, {"to", to}, {"amount", amount}};
-  return client.Do(Effect::kWrite, "transfer", std::move(asked), [&](Operation& operation) -> absl::Status {
-    CAIRN_ASSIGN_OR_RETURN(const Seen seen, Look(client, {KeyName(from), KeyName(to)}));
-    operation.fields["accounts"] = {Show(from, seen.at(KeyName(from))), Show(to, seen.at(KeyName(to)))};
-    const std::int64_t has = Account::FromValue(seen.at(KeyName(from)).value()).amount;
-    const std::int64_t gets = Account::FromValue(seen.at(KeyName(to)).value()).amount;
-    if (has < amount) return absl::AbortedError("insufficient balance");
-    pb::TxnRequest request = IfUnchanged(seen);
-    for (const auto& [account, left] : {std::pair(from, has - amount), std::pair(to, gets + amount)}) {
-      pb::PutRequest& put = *request.add_success()->mutable_request_put();
-      put.set_key(KeyName(account));
-      put.set_value(Account{left, number}.ToValue());
-    }
-    CAIRN_ASSIGN_OR_RETURN(const pb::TxnResponse response, Commit(client, request));
-    operation.revision = response.header().revision();
-    return absl::OkStatus();
-  });
+  json arguments = {{"transfer", number}, {"from", from}, {"to", to}, {"amount", amount}};
+  return client.Invoke(
+      Effect::kWrite, "transfer", std::move(arguments), [&](Operation& operation) -> absl::Status {
+        CAIRN_ASSIGN_OR_RETURN(const ReadSet seen, ReadKeys(client, {KeyName(from), KeyName(to)}));
+        operation.fields["accounts"] = {Show(from, seen.at(KeyName(from))), Show(to, seen.at(KeyName(to)))};
+        const std::int64_t has = Account::FromValue(seen.at(KeyName(from)).value()).amount;
+        const std::int64_t gets = Account::FromValue(seen.at(KeyName(to)).value()).amount;
+        if (has < amount) return absl::AbortedError("insufficient balance");
+        pb::TxnRequest request = IfUnchanged(seen);
+        for (const auto& [account, left] : {std::pair(from, has - amount), std::pair(to, gets + amount)}) {
+          pb::PutRequest& put = *request.add_success()->mutable_request_put();
+          put.set_key(KeyName(account));
+          put.set_value(Account{left, number}.ToValue());
+        }
+        CAIRN_ASSIGN_OR_RETURN(const pb::TxnResponse response, Commit(client, request));
+        operation.revision = response.header().revision();
+        return absl::OkStatus();
+      });
 }
 
 absl::Status Bank::Read(LoadClient& client) {
-  return client.Do(Effect::kRead, "read", json::object(), [&](Operation& operation) -> absl::Status {
+  return client.Invoke(Effect::kRead, "read", json::object(), [&](Operation& operation) -> absl::Status {
     pb::RangeRequest request;
     request.set_key(KeyName(0));
     request.set_range_end(KeyName(kAccounts));
     CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse response,
-                           client.client().kv().Get(request, client.calls()));
+                           client.client().kv().Get(request, client.call_options()));
     operation.revision = response.header().revision();
     json accounts = json::array();
     for (const mvccpb::KeyValue& state : response.kvs()) {
-      const std::int64_t account = NumberIn(state.key().substr(stage_.prefix.size() + 2));
+      const std::int64_t account = NumberIn(state.key().substr(context_.prefix.size() + 2));
       accounts.push_back(Show(account, state));
     }
     operation.fields["accounts"] = std::move(accounts);
@@ -143,9 +144,9 @@ absl::Status Bank::Read(LoadClient& client) {
 }
 
 // Reads all accounts at each member.
-absl::Status Bank::ReadAtEnd() {
-  for (std::size_t node = 0; node < stage_.endpoints.size(); ++node) {
-    LoadClient client(stage_, node);
+absl::Status Bank::FinalRead() {
+  for (std::size_t node = 0; node < context_.endpoints.size(); ++node) {
+    LoadClient client(context_, node);
     CAIRN_RETURN_IF_ERROR(Read(client));
   }
   return absl::OkStatus();
@@ -153,6 +154,8 @@ absl::Status Bank::ReadAtEnd() {
 
 }  // namespace
 
-std::unique_ptr<Workload> StartBank(const Stage& stage) { return std::make_unique<Bank>(stage); }
+std::unique_ptr<Workload> StartBank(const WorkloadContext& context) {
+  return std::make_unique<Bank>(context);
+}
 
 }  // namespace cairn::jepsen

@@ -8,6 +8,6 @@ namespace cairn::jepsen {
 
 // The bank workload: transfers between two accounts, and reads of all accounts. Each account records the
 // transfer that changed it last.
-std::unique_ptr<Workload> StartBank(const Stage& stage);
+std::unique_ptr<Workload> StartBank(const WorkloadContext& context);
 
 }  // namespace cairn::jepsen

@@ -5,12 +5,12 @@
 
 namespace cairn::jepsen {
 
-ClientThreads::ClientThreads(const Stage& stage, Step step) : step_(std::move(step)) {
-  const std::size_t count = stage.clients_per_node * stage.endpoints.size();
+ClientThreads::ClientThreads(const WorkloadContext& context, Step step) : step_(std::move(step)) {
+  const std::size_t count = context.clients_per_node * context.endpoints.size();
   const std::uint64_t mean_pause_us =
-      stage.max_rate ? count * 1'000'000 / static_cast<std::uint64_t>(*stage.max_rate) : 0;
+      context.max_rate ? count * 1'000'000 / static_cast<std::uint64_t>(*context.max_rate) : 0;
   for (std::size_t number = 0; number < count; ++number) {
-    threads_.emplace_back([this, mean_pause_us, client = std::make_unique<LoadClient>(stage, number)] {
+    threads_.emplace_back([this, mean_pause_us, client = std::make_unique<LoadClient>(context, number)] {
       while (!stop_) {
         if (mean_pause_us > 0) {
           std::this_thread::sleep_for(std::chrono::microseconds(client->rng().Below(2 * mean_pause_us)));

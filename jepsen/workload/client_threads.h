@@ -17,7 +17,7 @@ class ClientThreads {
   // client backs off, so that fast rejections do not flood the history.
   using Step = std::function<absl::Status(LoadClient& client)>;
 
-  ClientThreads(const Stage& stage, Step step);
+  ClientThreads(const WorkloadContext& context, Step step);
   ~ClientThreads() { Stop(); }
   ClientThreads(const ClientThreads&) = delete;
   ClientThreads& operator=(const ClientThreads&) = delete;

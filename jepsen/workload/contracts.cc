@@ -45,7 +45,7 @@ Expectation ValueIs(const std::string& key, std::vector<std::string> allowed, st
     pb::RangeRequest request;
     request.set_key(key);
     request.set_revision(revision);
-    const auto response = client.client().kv().Get(request, client.calls());
+    const auto response = client.client().kv().Get(request, client.call_options());
     if (absl::IsOutOfRange(response.status())) return kOutOfRange;
     CAIRN_RETURN_IF_ERROR(response.status());
     return response->kvs().empty() ? kAbsent : response->kvs(0).value();
@@ -57,7 +57,8 @@ Expectation ValueIs(const std::string& key, std::vector<std::string> allowed, st
 Observation PutInSession(LoadClient& client, const std::string& key, std::int64_t session, int sequence) {
   pb::PutResponse response;
   const absl::Status status = client.client().caller().Converse<pb::KV::Stub>(
-      CallKind::kWrite, client.calls(), std::nullopt, [&](pb::KV::Stub& stub, grpc::ClientContext& context) {
+      CallKind::kWrite, client.call_options(), std::nullopt,
+      [&](pb::KV::Stub& stub, grpc::ClientContext& context) {
         context.AddMetadata("cairn-session", fmt::to_string(session));
         context.AddMetadata("cairn-sequence", fmt::to_string(sequence));
         return stub.Put(&context, PutOf(key, ""), &response);
@@ -70,7 +71,8 @@ Observation PutInSession(LoadClient& client, const std::string& key, std::int64_
 
 // A retry gets the first response, or is rejected once that was acknowledged.
 absl::StatusOr<Expectation> SessionRetry(LoadClient& client, const std::string& key) {
-  CAIRN_ASSIGN_OR_RETURN(const std::int64_t session, client.client().caller().OpenSession(client.calls()));
+  CAIRN_ASSIGN_OR_RETURN(const std::int64_t session,
+                         client.client().caller().OpenSession(client.call_options()));
   const auto put = [key, session](LoadClient& by) { return PutInSession(by, key, session, 1); };
   CAIRN_ASSIGN_OR_RETURN(const std::string first, put(client));
   if (client.rng().Chance(1, 2)) return Expectation{{first, kSessionExpired}, put};
@@ -81,7 +83,8 @@ absl::StatusOr<Expectation> SessionRetry(LoadClient& client, const std::string& 
 // A pipelined command does not take effect without its predecessor.
 absl::StatusOr<Expectation> PipelineGap(LoadClient& client, const std::string& key) {
   using Stub = kv::client::v1::Session::Stub;
-  CAIRN_ASSIGN_OR_RETURN(const std::int64_t session, client.client().caller().OpenSession(client.calls()));
+  CAIRN_ASSIGN_OR_RETURN(const std::int64_t session,
+                         client.client().caller().OpenSession(client.call_options()));
   kv::client::v1::PipelineRequest request;
   request.set_session(session);
   request.set_first(2);
@@ -93,14 +96,17 @@ absl::StatusOr<Expectation> PipelineGap(LoadClient& client, const std::string& k
     context.TryCancel();
     return stream->Finish();
   };
-  client.client().caller().Converse<Stub>(CallKind::kWrite, client.calls(), std::nullopt, send).IgnoreError();
+  client.client()
+      .caller()
+      .Converse<Stub>(CallKind::kWrite, client.call_options(), std::nullopt, send)
+      .IgnoreError();
   return ValueIs(key, {kAbsent});
 }
 
 // A transaction that reads a future revision fails as a whole.
 absl::StatusOr<Expectation> RejectedTxn(LoadClient& client, const std::string& key) {
   // This request makes the members of etcd 3.4.23 diverge, so it goes only to cairn, which has sessions.
-  CAIRN_RETURN_IF_ERROR(client.client().caller().OpenSession(client.calls()).status());
+  CAIRN_RETURN_IF_ERROR(client.client().caller().OpenSession(client.call_options()).status());
   pb::TxnRequest request;
   *request.add_success()->mutable_request_put() = PutOf(key, "applied");
   // Large entries fill log segments, and these do not grow the store.
@@ -114,7 +120,7 @@ absl::StatusOr<Expectation> RejectedTxn(LoadClient& client, const std::string& k
   // Without a session, only the member that responds computes the result.
   client.client()
       .caller()
-      .Call(CallKind::kWrite, client.calls(), std::nullopt, request, &pb::KV::Stub::Txn)
+      .Call(CallKind::kWrite, client.call_options(), std::nullopt, request, &pb::KV::Stub::Txn)
       .IgnoreError();
   return ValueIs(key, {kAbsent});
 }
@@ -122,10 +128,10 @@ absl::StatusOr<Expectation> RejectedTxn(LoadClient& client, const std::string& k
 // A key that is overwritten without its lease outlives the lease.
 absl::StatusOr<Expectation> DetachedKey(LoadClient& client, const std::string& key) {
   kv::client::Lease& leases = client.client().lease();
-  CAIRN_ASSIGN_OR_RETURN(const auto lease, leases.Grant(std::chrono::seconds(30), 0, client.calls()));
+  CAIRN_ASSIGN_OR_RETURN(const auto lease, leases.Grant(std::chrono::seconds(30), 0, client.call_options()));
   CAIRN_RETURN_IF_ERROR(client.Put(PutOf(key, "leased", lease.id())).status());
   CAIRN_RETURN_IF_ERROR(client.Put(PutOf(key, "detached")).status());
-  CAIRN_RETURN_IF_ERROR(leases.Revoke(lease.id(), client.calls()).status());
+  CAIRN_RETURN_IF_ERROR(leases.Revoke(lease.id(), client.call_options()).status());
   return ValueIs(key, {"detached"});
 }
 
@@ -148,13 +154,14 @@ absl::StatusOr<Expectation> RangeCount(LoadClient& client, const std::string& ke
     request.set_key(prefix);
     request.set_range_end(kv::client::PrefixEnd(prefix));
     request.set_count_only(true);
-    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse response, by.client().kv().Get(request, by.calls()));
+    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse response,
+                           by.client().kv().Get(request, by.call_options()));
     return fmt::to_string(response.count());
   };
   CAIRN_RETURN_IF_ERROR(count(client).status());
   pb::DeleteRangeRequest deletion;
   deletion.set_key(fmt::format("{}/{}", key, client.rng().Below(kCounted)));
-  CAIRN_RETURN_IF_ERROR(client.client().kv().Delete(deletion, client.calls()).status());
+  CAIRN_RETURN_IF_ERROR(client.client().kv().Delete(deletion, client.call_options()).status());
   return Expectation{{fmt::to_string(kCounted - 1)}, count};
 }
 
@@ -171,17 +178,17 @@ constexpr auto kContracts = std::to_array<Contract>({{"session-retry", SessionRe
 
 class Contracts final : public Workload {
  public:
-  explicit Contracts(const Stage& stage)
-      : stage_(stage),
-        cases_(stage.clients_per_node * stage.endpoints.size()),
-        threads_(stage, [this](LoadClient& client) { return Step(client); }) {}
+  explicit Contracts(const WorkloadContext& context)
+      : context_(context),
+        cases_(context.clients_per_node * context.endpoints.size()),
+        threads_(context, [this](LoadClient& client) { return Step(client); }) {}
 
   void Stop() override { threads_.Stop(); }
 
   // Observes each case at a different member from the one that prepared it.
-  absl::Status ReadAtEnd() override {
+  absl::Status FinalRead() override {
     for (std::size_t number = 0; number < cases_.size(); ++number) {
-      LoadClient client(stage_, number + 1);
+      LoadClient client(context_, number + 1);
       for (const std::optional<Case>& one : cases_[number]) {
         // A second attempt, since an election fails a write that is not retried.
         if (one && !Observe(client, *one).ok()) CAIRN_RETURN_IF_ERROR(Observe(client, *one));
@@ -204,25 +211,26 @@ class Contracts final : public Workload {
     std::optional<Case>& slot = cases_[client.number()][client.rng().Below(kCasesPerClient)];
     if (slot && client.rng().Chance(15, 16)) return Observe(client, *slot);
     const Contract& contract = kContracts[client.rng().Below(kContracts.size())];
-    const std::string key = fmt::format("{}contract/{}", stage_.prefix, ++keys_);
-    return client.Do(Effect::kWrite, "prepare", {{"contract", contract.name}, {"key", key}}, [&](Operation&) {
-      const absl::StatusOr<Expectation> expectation = contract.prepare(client, key);
-      if (expectation.ok()) slot = Case{contract.name, key, *expectation};
-      return expectation.status();
-    });
+    const std::string key = fmt::format("{}contract/{}", context_.prefix, ++keys_);
+    return client.Invoke(Effect::kWrite, "prepare", {{"contract", contract.name}, {"key", key}},
+                         [&](Operation&) {
+                           const absl::StatusOr<Expectation> expectation = contract.prepare(client, key);
+                           if (expectation.ok()) slot = Case{contract.name, key, *expectation};
+                           return expectation.status();
+                         });
   }
 
   static absl::Status Observe(LoadClient& client, const Case& one) {
-    return client.Do(Effect::kRead, "observe",
-                     {{"contract", one.contract}, {"key", one.key}, {"allowed", one.expectation.allowed}},
-                     [&](Operation& operation) {
-                       const Observation value = one.expectation.observe(client);
-                       if (value.ok()) operation.fields["value"] = *value;
-                       return value.status();
-                     });
+    return client.Invoke(Effect::kRead, "observe",
+                         {{"contract", one.contract}, {"key", one.key}, {"allowed", one.expectation.allowed}},
+                         [&](Operation& operation) {
+                           const Observation value = one.expectation.observe(client);
+                           if (value.ok()) operation.fields["value"] = *value;
+                           return value.status();
+                         });
   }
 
-  const Stage stage_;
+  const WorkloadContext context_;
   std::atomic<std::uint64_t> keys_ = 0;
   std::vector<std::array<std::optional<Case>, kCasesPerClient>> cases_;  // By client; used by its thread.
   ClientThreads threads_;  // Last: the threads use the other fields.
@@ -230,6 +238,8 @@ class Contracts final : public Workload {
 
 }  // namespace
 
-std::unique_ptr<Workload> StartContracts(const Stage& stage) { return std::make_unique<Contracts>(stage); }
+std::unique_ptr<Workload> StartContracts(const WorkloadContext& context) {
+  return std::make_unique<Contracts>(context);
+}
 
 }  // namespace cairn::jepsen

@@ -17,52 +17,54 @@ constexpr std::uint64_t kCounters = 3;
 
 class Counter final : public Workload {
  public:
-  explicit Counter(const Stage& stage)
-      : stage_(stage), threads_(stage, [this](LoadClient& client) {
-          const std::string counter = fmt::format("{}c/{}", stage_.prefix, client.rng().Below(kCounters));
+  explicit Counter(const WorkloadContext& context)
+      : context_(context), threads_(context, [this](LoadClient& client) {
+          const std::string counter = fmt::format("{}c/{}", context_.prefix, client.rng().Below(kCounters));
           return client.rng().Below(100) < 25 ? Read(client, counter) : Take(client, counter);
         }) {}
 
   void Stop() override { threads_.Stop(); }
-  absl::Status ReadAtEnd() override;
+  absl::Status FinalRead() override;
 
  private:
   static absl::Status Take(LoadClient& client, const std::string& counter);
   static absl::Status Read(LoadClient& client, const std::string& counter);
 
-  const Stage stage_;
+  const WorkloadContext context_;
   ClientThreads threads_;  // Last: the threads use the other fields.
 };
 
 absl::Status Counter::Take(LoadClient& client, const std::string& counter) {
-  return client.Do(Effect::kWrite, "take", {{"counter", counter}}, [&](Operation& operation) -> absl::Status {
-    pb::PutRequest request;
-    request.set_key(counter);
-    request.set_prev_kv(true);
-    CAIRN_ASSIGN_OR_RETURN(const pb::PutResponse response, client.Put(request));
-    operation.revision = response.header().revision();
-    operation.fields["value"] = response.prev_kv().version() + 1;
-    return absl::OkStatus();
-  });
+  return client.Invoke(Effect::kWrite, "take", {{"counter", counter}},
+                       [&](Operation& operation) -> absl::Status {
+                         pb::PutRequest request;
+                         request.set_key(counter);
+                         request.set_prev_kv(true);
+                         CAIRN_ASSIGN_OR_RETURN(const pb::PutResponse response, client.Put(request));
+                         operation.revision = response.header().revision();
+                         operation.fields["value"] = response.prev_kv().version() + 1;
+                         return absl::OkStatus();
+                       });
 }
 
 absl::Status Counter::Read(LoadClient& client, const std::string& counter) {
-  return client.Do(Effect::kRead, "read", {{"counter", counter}}, [&](Operation& operation) -> absl::Status {
-    pb::RangeRequest request;
-    request.set_key(counter);
-    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse response,
-                           client.client().kv().Get(request, client.calls()));
-    operation.revision = response.header().revision();
-    operation.fields["value"] = response.kvs_size() == 0 ? 0 : response.kvs(0).version();
-    return absl::OkStatus();
-  });
+  return client.Invoke(Effect::kRead, "read", {{"counter", counter}},
+                       [&](Operation& operation) -> absl::Status {
+                         pb::RangeRequest request;
+                         request.set_key(counter);
+                         CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse response,
+                                                client.client().kv().Get(request, client.call_options()));
+                         operation.revision = response.header().revision();
+                         operation.fields["value"] = response.kvs_size() == 0 ? 0 : response.kvs(0).version();
+                         return absl::OkStatus();
+                       });
 }
 
-absl::Status Counter::ReadAtEnd() {
-  for (std::size_t node = 0; node < stage_.endpoints.size(); ++node) {
-    LoadClient client(stage_, node);
+absl::Status Counter::FinalRead() {
+  for (std::size_t node = 0; node < context_.endpoints.size(); ++node) {
+    LoadClient client(context_, node);
     for (std::uint64_t counter = 0; counter < kCounters; ++counter) {
-      CAIRN_RETURN_IF_ERROR(Read(client, fmt::format("{}c/{}", stage_.prefix, counter)));
+      CAIRN_RETURN_IF_ERROR(Read(client, fmt::format("{}c/{}", context_.prefix, counter)));
     }
   }
   return absl::OkStatus();
@@ -70,6 +72,8 @@ absl::Status Counter::ReadAtEnd() {
 
 }  // namespace
 
-std::unique_ptr<Workload> StartCounter(const Stage& stage) { return std::make_unique<Counter>(stage); }
+std::unique_ptr<Workload> StartCounter(const WorkloadContext& context) {
+  return std::make_unique<Counter>(context);
+}
 
 }  // namespace cairn::jepsen

@@ -7,6 +7,6 @@
 namespace cairn::jepsen {
 
 // The counter workload: each put takes the key's next version as a unique number; reads return the last one.
-std::unique_ptr<Workload> StartCounter(const Stage& stage);
+std::unique_ptr<Workload> StartCounter(const WorkloadContext& context);
 
 }  // namespace cairn::jepsen

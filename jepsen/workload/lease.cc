@@ -20,12 +20,12 @@ using std::chrono::seconds;
 
 constexpr seconds kShortestTtl{2};
 constexpr std::size_t kLeasesPerClient = 20;
-constexpr std::uint64_t kMostRenewals = 8;
+constexpr std::uint64_t kMaxRenewals = 8;
 // The pause per step. TTLs are whole seconds, so faster polling adds little.
 constexpr std::chrono::milliseconds kLeasePause{5};
 
 // A client's view of one lease.
-struct Held {
+struct TrackedLease {
   std::int64_t lease = 0;  // 0 if not granted yet.
   std::string key = {};
   bool attached = false;
@@ -36,12 +36,12 @@ struct Held {
 
 class Lease final : public Workload {
  public:
-  explicit Lease(const Stage& stage)
-      : stage_(stage),
-        held_(stage.clients_per_node * stage.endpoints.size()),
-        threads_(stage, [this](LoadClient& client) {
+  explicit Lease(const WorkloadContext& context)
+      : context_(context),
+        held_(context.clients_per_node * context.endpoints.size()),
+        threads_(context, [this](LoadClient& client) {
           std::this_thread::sleep_for(kLeasePause);
-          for (Held& held : held_[client.number()]) {
+          for (TrackedLease& held : held_[client.number()]) {
             if (!held.late_renewal || client.recorder().Now() < *held.late_renewal) continue;
             held.late_renewal.reset();
             return Renew(client, held);
@@ -50,24 +50,25 @@ class Lease final : public Workload {
         }) {}
 
   void Stop() override { threads_.Stop(); }
-  absl::Status ReadAtEnd() override;
+  absl::Status FinalRead() override;
 
  private:
-  absl::Status Step(LoadClient& client, Held& held);
+  absl::Status Step(LoadClient& client, TrackedLease& held);
   // Like LoadClient::Invoke(), and records the clock gain.
-  absl::Status Do(LoadClient& client, Effect effect, std::string f, nlohmann::json asked,
-                  absl::FunctionRef<absl::Status(Operation& operation)> ask);
-  absl::Status Grant(LoadClient& client, Held& held, seconds ttl);
+  absl::Status Invoke(LoadClient& client, Effect effect, std::string f, nlohmann::json arguments,
+                      absl::FunctionRef<absl::Status(Operation& operation)> invoke);
+  absl::Status Grant(LoadClient& client, TrackedLease& held, seconds ttl);
   absl::Status AwaitExpiry();
-  absl::Status Attach(LoadClient& client, Held& held);
-  absl::Status Renew(LoadClient& client, Held& held);
-  absl::Status Revoke(LoadClient& client, Held& held);
-  absl::Status Look(LoadClient& client, Held& held);
-  absl::Status LookAtLease(LoadClient& client, Held& held);
+  absl::Status Attach(LoadClient& client, TrackedLease& held);
+  absl::Status Renew(LoadClient& client, TrackedLease& held);
+  absl::Status Revoke(LoadClient& client, TrackedLease& held);
+  absl::Status ReadKey(LoadClient& client, TrackedLease& held);
+  absl::Status ReadLease(LoadClient& client, TrackedLease& held);
 
   // Records whether the lease existed. NotFound counts as a result, not as an error.
   template <typename Response>
-  static absl::Status Alive(const absl::StatusOr<Response>& response, Held& held, Operation& operation) {
+  static absl::Status RecordAlive(const absl::StatusOr<Response>& response, TrackedLease& held,
+                                  Operation& operation) {
     if (!response.ok() && !absl::IsNotFound(response.status())) return response.status();
     operation.fields["alive"] = response.ok();
     if (response.ok()) operation.revision = response->header().revision();
@@ -75,13 +76,13 @@ class Lease final : public Workload {
     return absl::OkStatus();
   }
 
-  const Stage stage_;
+  const WorkloadContext context_;
   std::atomic<std::uint64_t> keys_ = 0;
-  std::vector<std::array<Held, kLeasesPerClient>> held_;  // By client; used by its thread.
-  ClientThreads threads_;                                 // Last: the threads use the other fields.
+  std::vector<std::array<TrackedLease, kLeasesPerClient>> held_;  // By client; used by its thread.
+  ClientThreads threads_;                                         // Last: the threads use the other fields.
 };
 
-absl::Status Lease::Step(LoadClient& client, Held& held) {
+absl::Status Lease::Step(LoadClient& client, TrackedLease& held) {
   if (held.lease == 0) return Grant(client, held, kShortestTtl + seconds(client.rng().Below(3)));
   if (!held.attached && !held.gone) return Attach(client, held);
   const std::uint64_t dice = client.rng().Below(100);
@@ -89,7 +90,7 @@ absl::Status Lease::Step(LoadClient& client, Held& held) {
     // Check a few times that the lease stays gone, then replace it.
     if (dice < 30) return Renew(client, held);
     if (dice < 60) return Attach(client, held);
-    if (dice < 80) return Look(client, held);
+    if (dice < 80) return ReadKey(client, held);
     held = {};
     return absl::OkStatus();
   }
@@ -98,30 +99,31 @@ absl::Status Lease::Step(LoadClient& client, Held& held) {
     return Renew(client, held);
   }
   if (dice < 11) return Revoke(client, held);
-  return dice < 80 ? Look(client, held) : LookAtLease(client, held);
+  return dice < 80 ? ReadKey(client, held) : ReadLease(client, held);
 }
 
-absl::Status Lease::Do(LoadClient& client, Effect effect, std::string f, nlohmann::json asked,
-                       absl::FunctionRef<absl::Status(Operation&)> ask) {
-  const Nanoseconds least = stage_.clocks().least;
-  return client.Do(effect, std::move(f), std::move(asked), [&](Operation& operation) {
-    absl::Status status = ask(operation);
-    if (const Nanoseconds most = stage_.clocks().most; most > 0) operation.fields["clocks"] = {least, most};
+absl::Status Lease::Invoke(LoadClient& client, Effect effect, std::string f, nlohmann::json arguments,
+                           absl::FunctionRef<absl::Status(Operation&)> invoke) {
+  const Nanoseconds lower = context_.clocks().lower;
+  return client.Invoke(effect, std::move(f), std::move(arguments), [&](Operation& operation) {
+    absl::Status status = invoke(operation);
+    if (const Nanoseconds upper = context_.clocks().upper; upper > 0)
+      operation.fields["clocks"] = {lower, upper};
     return status;
   });
 }
 
-absl::Status Lease::Grant(LoadClient& client, Held& held, seconds ttl) {
-  return Do(
+absl::Status Lease::Grant(LoadClient& client, TrackedLease& held, seconds ttl) {
+  return Invoke(
       client, Effect::kWrite, "grant", {{"asked", ttl.count()}}, [&](Operation& operation) -> absl::Status {
         CAIRN_ASSIGN_OR_RETURN(const pb::LeaseGrantResponse response,
-                               client.client().lease().Grant(ttl, 0, client.calls()));
+                               client.client().lease().Grant(ttl, 0, client.call_options()));
         operation.revision = response.header().revision();
         operation.fields["lease"] = response.id();
         operation.fields["ttl"] = response.ttl();
         held = {.lease = response.id(),
-                .key = fmt::format("{}e/{}", stage_.prefix, ++keys_),
-                .renewals = client.rng().Below(kMostRenewals)};
+                .key = fmt::format("{}e/{}", context_.prefix, ++keys_),
+                .renewals = client.rng().Below(kMaxRenewals)};
         if (client.rng().Chance(1, 3)) {
           const std::chrono::nanoseconds after = ttl + std::chrono::milliseconds(client.rng().Below(500));
           held.late_renewal = operation.start + after.count();
@@ -131,69 +133,71 @@ absl::Status Lease::Grant(LoadClient& client, Held& held, seconds ttl) {
       });
 }
 
-absl::Status Lease::Attach(LoadClient& client, Held& held) {
+absl::Status Lease::Attach(LoadClient& client, TrackedLease& held) {
   // A second key tests whether a lease that is gone still accepts puts.
   const std::string key = held.gone ? held.key + "/late" : held.key;
-  return Do(
-      client, Effect::kWrite, "attach", {{"lease", held.lease}, {"key", key}}, [&](Operation& operation) {
-        pb::PutRequest request;
-        request.set_key(key);
-        request.set_lease(held.lease);
-        const absl::Status status = Alive(client.client().kv().Put(request, client.calls()), held, operation);
-        held.attached = held.attached || status.ok();
-        return status;
-      });
+  return Invoke(client, Effect::kWrite, "attach", {{"lease", held.lease}, {"key", key}},
+                [&](Operation& operation) {
+                  pb::PutRequest request;
+                  request.set_key(key);
+                  request.set_lease(held.lease);
+                  const absl::Status status =
+                      RecordAlive(client.client().kv().Put(request, client.call_options()), held, operation);
+                  held.attached = held.attached || status.ok();
+                  return status;
+                });
 }
 
-absl::Status Lease::Renew(LoadClient& client, Held& held) {
-  return Do(client, Effect::kWrite, "renew", {{"lease", held.lease}}, [&](Operation& operation) {
+absl::Status Lease::Renew(LoadClient& client, TrackedLease& held) {
+  return Invoke(client, Effect::kWrite, "renew", {{"lease", held.lease}}, [&](Operation& operation) {
     const absl::StatusOr<pb::LeaseKeepAliveResponse> response =
-        client.client().lease().KeepAliveOnce(held.lease, client.calls());
+        client.client().lease().KeepAliveOnce(held.lease, client.call_options());
     if (response.ok()) operation.fields["ttl"] = response->ttl();
-    return Alive(response, held, operation);
+    return RecordAlive(response, held, operation);
   });
 }
 
-absl::Status Lease::Revoke(LoadClient& client, Held& held) {
-  return Do(client, Effect::kWrite, "revoke", {{"lease", held.lease}}, [&](Operation& operation) {
-    return Alive(client.client().lease().Revoke(held.lease, client.calls()), held, operation);
+absl::Status Lease::Revoke(LoadClient& client, TrackedLease& held) {
+  return Invoke(client, Effect::kWrite, "revoke", {{"lease", held.lease}}, [&](Operation& operation) {
+    return RecordAlive(client.client().lease().Revoke(held.lease, client.call_options()), held, operation);
   });
 }
 
-absl::Status Lease::Look(LoadClient& client, Held& held) {
-  nlohmann::json asked = {{"lease", held.lease}, {"key", held.key}};
-  if (const std::optional<Nanoseconds> since = stage_.whole_since()) asked["healthy_since"] = *since;
-  return Do(client, Effect::kRead, "look", std::move(asked), [&](Operation& operation) -> absl::Status {
-    pb::RangeRequest request;
-    request.set_key(held.key);
-    CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse response,
-                           client.client().kv().Get(request, client.calls()));
-    operation.revision = response.header().revision();
-    operation.fields["alive"] = response.kvs_size() > 0;
-    held.gone = held.gone || response.kvs_size() == 0;
-    return absl::OkStatus();
-  });
+absl::Status Lease::ReadKey(LoadClient& client, TrackedLease& held) {
+  nlohmann::json arguments = {{"lease", held.lease}, {"key", held.key}};
+  if (const std::optional<Nanoseconds> since = context_.healthy_since()) arguments["healthy_since"] = *since;
+  return Invoke(client, Effect::kRead, "look", std::move(arguments),
+                [&](Operation& operation) -> absl::Status {
+                  pb::RangeRequest request;
+                  request.set_key(held.key);
+                  CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse response,
+                                         client.client().kv().Get(request, client.call_options()));
+                  operation.revision = response.header().revision();
+                  operation.fields["alive"] = response.kvs_size() > 0;
+                  held.gone = held.gone || response.kvs_size() == 0;
+                  return absl::OkStatus();
+                });
 }
 
-absl::Status Lease::LookAtLease(LoadClient& client, Held& held) {
-  return Do(client, Effect::kRead, "look", {{"lease", held.lease}},
-            [&](Operation& operation) -> absl::Status {
-              CAIRN_ASSIGN_OR_RETURN(const pb::LeaseTimeToLiveResponse response,
-                                     client.client().lease().TimeToLive(
-                                         held.lease, kv::client::AttachedKeys::kLeaveOut, client.calls()));
-              operation.revision = response.header().revision();
-              operation.fields["alive"] = response.ttl() >= 0;
-              operation.fields["left"] = response.ttl();
-              held.gone = held.gone || response.ttl() < 0;
-              return absl::OkStatus();
-            });
+absl::Status Lease::ReadLease(LoadClient& client, TrackedLease& held) {
+  return Invoke(
+      client, Effect::kRead, "look", {{"lease", held.lease}}, [&](Operation& operation) -> absl::Status {
+        CAIRN_ASSIGN_OR_RETURN(const pb::LeaseTimeToLiveResponse response,
+                               client.client().lease().TimeToLive(
+                                   held.lease, kv::client::AttachedKeys::kLeaveOut, client.call_options()));
+        operation.revision = response.header().revision();
+        operation.fields["alive"] = response.ttl() >= 0;
+        operation.fields["left"] = response.ttl();
+        held.gone = held.gone || response.ttl() < 0;
+        return absl::OkStatus();
+      });
 }
 
 // Only a healthy cluster has to expire a lease in time, so one is observed after the faults.
 absl::Status Lease::AwaitExpiry() {
   constexpr seconds kLate{11};  // More than the checker allows.
-  LoadClient client(stage_, 0);
-  Held held;
+  LoadClient client(context_, 0);
+  TrackedLease held;
   for (int attempt = 1; !held.attached && !held.gone; ++attempt) {
     absl::Status status = held.lease == 0 ? Grant(client, held, kShortestTtl) : Attach(client, held);
     if (!status.ok() && attempt > 5) return status;
@@ -201,18 +205,18 @@ absl::Status Lease::AwaitExpiry() {
   const auto end = std::chrono::steady_clock::now() + kShortestTtl + kLate;
   while (!held.gone && std::chrono::steady_clock::now() < end) {
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
-    Look(client, held).IgnoreError();
+    ReadKey(client, held).IgnoreError();
   }
   return absl::OkStatus();
 }
 
 // Reads all remaining keys at each member.
-absl::Status Lease::ReadAtEnd() {
-  for (std::size_t node = 0; node < stage_.endpoints.size(); ++node) {
-    LoadClient client(stage_, node);
+absl::Status Lease::FinalRead() {
+  for (std::size_t node = 0; node < context_.endpoints.size(); ++node) {
+    LoadClient client(context_, node);
     for (auto& of_client : held_) {
-      for (Held& held : of_client) {
-        if (held.attached) CAIRN_RETURN_IF_ERROR(Look(client, held));
+      for (TrackedLease& held : of_client) {
+        if (held.attached) CAIRN_RETURN_IF_ERROR(ReadKey(client, held));
       }
     }
   }
@@ -221,6 +225,8 @@ absl::Status Lease::ReadAtEnd() {
 
 }  // namespace
 
-std::unique_ptr<Workload> StartLease(const Stage& stage) { return std::make_unique<Lease>(stage); }
+std::unique_ptr<Workload> StartLease(const WorkloadContext& context) {
+  return std::make_unique<Lease>(context);
+}
 
 }  // namespace cairn::jepsen

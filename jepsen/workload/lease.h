@@ -8,6 +8,6 @@ namespace cairn::jepsen {
 
 // The lease workload: leases with one key each are renewed for a while and then left to expire, while clients
 // poll their existence.
-std::unique_ptr<Workload> StartLease(const Stage& stage);
+std::unique_ptr<Workload> StartLease(const WorkloadContext& context);
 
 }  // namespace cairn::jepsen

@@ -11,29 +11,29 @@ namespace {
 using std::chrono::milliseconds;
 
 kv::client::CallOptions CallsOfLoad() {
-  kv::client::CallOptions calls;
-  calls.timeout = milliseconds(2000);
-  calls.dial_timeout = milliseconds(200);
-  calls.backoff = {.first = milliseconds(5), .last = milliseconds(50)};
-  return calls;
+  kv::client::CallOptions call_options;
+  call_options.timeout = milliseconds(2000);
+  call_options.dial_timeout = milliseconds(200);
+  call_options.backoff = {.first = milliseconds(5), .last = milliseconds(50)};
+  return call_options;
 }
 
 }  // namespace
 
-LoadClient::LoadClient(const Stage& stage, std::size_t number)
-    : recorder_(*stage.recorder),
+LoadClient::LoadClient(const WorkloadContext& context, std::size_t number)
+    : recorder_(*context.recorder),
       number_(number),
-      node_(static_cast<std::uint32_t>(number % stage.endpoints.size()) + 1),
+      node_(static_cast<std::uint32_t>(number % context.endpoints.size()) + 1),
       process_(recorder_.NewProcess()),
-      rng_(stage.seed * 1'000'003 + number),
-      calls_(CallsOfLoad()),
-      client_({stage.endpoints[node_ - 1]}, stage.channel) {}
+      rng_(context.seed * 1'000'003 + number),
+      call_options_(CallsOfLoad()),
+      client_({context.endpoints[node_ - 1]}, context.channel) {}
 
-absl::Status LoadClient::Do(Effect effect, std::string f, nlohmann::json asked,
-                            absl::FunctionRef<absl::Status(Operation&)> ask) {
-  Operation operation{.process = process_, .f = std::move(f), .node = node_, .fields = std::move(asked)};
+absl::Status LoadClient::Invoke(Effect effect, std::string f, nlohmann::json arguments,
+                                absl::FunctionRef<absl::Status(Operation&)> invoke) {
+  Operation operation{.process = process_, .f = std::move(f), .node = node_, .fields = std::move(arguments)};
   operation.start = recorder_.Now();
-  absl::Status status = ask(operation);
+  absl::Status status = invoke(operation);
   operation.end = recorder_.Now();
   operation.outcome = Outcome::kOk;
   if (!status.ok()) {
@@ -48,8 +48,8 @@ absl::Status LoadClient::Do(Effect effect, std::string f, nlohmann::json asked,
 }
 
 absl::StatusOr<kv::client::pb::PutResponse> LoadClient::Put(const kv::client::pb::PutRequest& request) {
-  if (rng_.Chance(1, 2)) return client_.kv().Put(request, calls_);
-  return client_.caller().Call(kv::client::CallKind::kWrite, calls_, std::nullopt, request,
+  if (rng_.Chance(1, 2)) return client_.kv().Put(request, call_options_);
+  return client_.caller().Call(kv::client::CallKind::kWrite, call_options_, std::nullopt, request,
                                &kv::client::pb::KV::Stub::Put);
 }
 

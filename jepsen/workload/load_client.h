@@ -22,15 +22,15 @@ enum class Effect { kRead, kWrite };
 class LoadClient {
  public:
   // `number` identifies the client within its workload, and determines its member and seed.
-  LoadClient(const Stage& stage, std::size_t number);
+  LoadClient(const WorkloadContext& context, std::size_t number);
 
   // Calls `invoke`, records it as the operation `f` with `arguments`, and returns its status. `invoke` adds
   // the results to operation.fields and sets operation.revision.
   //
   // The status determines whether a failed write may have taken effect (kv/client/failure.h). After an
   // unknown outcome the client continues as a new process.
-  absl::Status Do(Effect effect, std::string f, nlohmann::json asked,
-                  absl::FunctionRef<absl::Status(Operation& operation)> ask);
+  absl::Status Invoke(Effect effect, std::string f, nlohmann::json arguments,
+                      absl::FunctionRef<absl::Status(Operation& operation)> invoke);
 
   // Half of these go without a session, as from an etcd client: a session hides a write that is applied
   // twice.
@@ -39,7 +39,7 @@ class LoadClient {
   // Has the client's member as its only endpoint, number 0.
   kv::client::Client& client() { return client_; }
   // Short timeouts, so that a paused member does not block the client for long.
-  const kv::client::CallOptions& calls() const { return calls_; }
+  const kv::client::CallOptions& call_options() const { return call_options_; }
   Rng& rng() { return rng_; }
   std::uint32_t node() const { return node_; }  // 1-based.
   std::uint32_t process() const { return process_; }
@@ -52,7 +52,7 @@ class LoadClient {
   const std::uint32_t node_;
   std::uint32_t process_;
   Rng rng_;
-  kv::client::CallOptions calls_;
+  kv::client::CallOptions call_options_;
   kv::client::Client client_;
 };
 

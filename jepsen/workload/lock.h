@@ -10,8 +10,8 @@ namespace cairn::jepsen {
 // beyond its lease's TTL and then writes anyway, like a process stopped just after checking its lease.
 //
 // Writes are fenced: each is conditional on still holding the lock (docs/locks.md).
-std::unique_ptr<Workload> StartLock(const Stage& stage);
+std::unique_ptr<Workload> StartLock(const WorkloadContext& context);
 // The same without fencing. It is expected to fail, which shows that the checker finds the anomalies.
-std::unique_ptr<Workload> StartLockUnfenced(const Stage& stage);
+std::unique_ptr<Workload> StartLockUnfenced(const WorkloadContext& context);
 
 }  // namespace cairn::jepsen

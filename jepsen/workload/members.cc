@@ -23,7 +23,7 @@ namespace pb = kv::client::pb;
 // Membership changes commit one at a time.
 constexpr std::chrono::milliseconds kMemberPause{10};
 // Kept small, since the leader keeps dialing every learner.
-constexpr std::size_t kMost = 5;
+constexpr std::size_t kMaxLearners = 5;
 
 // A learner's number is encoded in its address, as an offset from 127.64.0.0.
 constexpr std::int64_t kNumbers = 1 << 22;
@@ -46,51 +46,52 @@ std::optional<std::int64_t> NumberOf(const pb::Member& member) {
   return (net - kFirstNet) << 16 | high << 8 | low;
 }
 
-struct Found {
+struct Learner {
   std::int64_t number = 0;
   std::uint64_t id = 0;
 };
 
 class Members final : public Workload {
  public:
-  explicit Members(const Stage& stage)
-      : stage_(stage),
+  explicit Members(const WorkloadContext& context)
+      : context_(context),
         // Avoids the numbers of learners left by another run.
-        first_(stage.prefix.empty() ? 0
-                                    : static_cast<std::int64_t>(absl::HashOf(stage.prefix) % (kNumbers / 2))),
+        first_(context.prefix.empty()
+                   ? 0
+                   : static_cast<std::int64_t>(absl::HashOf(context.prefix) % (kNumbers / 2))),
         last_(first_),
-        seen_(stage.clients_per_node * stage.endpoints.size()),
-        threads_(stage, [this](LoadClient& client) {
+        seen_(context.clients_per_node * context.endpoints.size()),
+        threads_(context, [this](LoadClient& client) {
           std::this_thread::sleep_for(kMemberPause);
           return Step(client, seen_[client.number()]);
         }) {}
 
   void Stop() override { threads_.Stop(); }
-  absl::Status ReadAtEnd() override;
+  absl::Status FinalRead() override;
 
  private:
   // `seen` holds the learners of the client's last list, and may be stale.
-  absl::Status Step(LoadClient& client, std::vector<Found>& seen);
+  absl::Status Step(LoadClient& client, std::vector<Learner>& seen);
   absl::Status Add(LoadClient& client);
-  absl::Status List(LoadClient& client, std::vector<Found>& seen);
-  absl::Status Promote(LoadClient& client, const Found& member);
-  absl::Status Remove(LoadClient& client, const Found& member);
+  absl::Status List(LoadClient& client, std::vector<Learner>& seen);
+  absl::Status Promote(LoadClient& client, const Learner& member);
+  absl::Status Remove(LoadClient& client, const Learner& member);
 
-  const Stage stage_;
+  const WorkloadContext context_;
   const std::int64_t first_;
   std::atomic<std::int64_t> last_;
-  std::vector<std::vector<Found>> seen_;  // By client; used by its thread.
-  ClientThreads threads_;                 // Last: the threads use the other fields.
+  std::vector<std::vector<Learner>> seen_;  // By client; used by its thread.
+  ClientThreads threads_;                   // Last: the threads use the other fields.
 };
 
-absl::Status Members::Step(LoadClient& client, std::vector<Found>& seen) {
+absl::Status Members::Step(LoadClient& client, std::vector<Learner>& seen) {
   const std::uint64_t dice = client.rng().Below(100);
   if (dice < 50) return List(client, seen);
-  if (dice < 70 && seen.size() < kMost) return Add(client);
+  if (dice < 70 && seen.size() < kMaxLearners) return Add(client);
   if (seen.empty()) return List(client, seen);
   const auto member = seen.begin() + static_cast<std::ptrdiff_t>(client.rng().Below(seen.size()));
   if (dice < 75) return Promote(client, *member);
-  const Found removed = *member;
+  const Learner removed = *member;
   seen.erase(member);
   return Remove(client, removed);
 }
@@ -98,19 +99,20 @@ absl::Status Members::Step(LoadClient& client, std::vector<Found>& seen) {
 absl::Status Members::Add(LoadClient& client) {
   const std::int64_t number = ++last_;
   if (number >= kNumbers) return absl::ResourceExhaustedError("no numbers are left for further members");
-  return client.Do(Effect::kWrite, "add", {{"member", number}}, [&](Operation& operation) -> absl::Status {
-    CAIRN_ASSIGN_OR_RETURN(const pb::MemberAddResponse response,
-                           client.client().cluster().MemberAdd(
-                               {UrlOf(number)}, kv::client::MemberKind::kLearner, client.calls()));
-    operation.fields["id"] = response.member().id();
-    return absl::OkStatus();
-  });
+  return client.Invoke(
+      Effect::kWrite, "add", {{"member", number}}, [&](Operation& operation) -> absl::Status {
+        CAIRN_ASSIGN_OR_RETURN(const pb::MemberAddResponse response,
+                               client.client().cluster().MemberAdd(
+                                   {UrlOf(number)}, kv::client::MemberKind::kLearner, client.call_options()));
+        operation.fields["id"] = response.member().id();
+        return absl::OkStatus();
+      });
 }
 
-absl::Status Members::List(LoadClient& client, std::vector<Found>& seen) {
-  return client.Do(Effect::kRead, "list", {}, [&](Operation& operation) -> absl::Status {
+absl::Status Members::List(LoadClient& client, std::vector<Learner>& seen) {
+  return client.Invoke(Effect::kRead, "list", {}, [&](Operation& operation) -> absl::Status {
     CAIRN_ASSIGN_OR_RETURN(const pb::MemberListResponse response,
-                           client.client().cluster().MemberList(client.calls()));
+                           client.client().cluster().MemberList(client.call_options()));
     seen.clear();
     nlohmann::json members = nlohmann::json::array();
     for (const pb::Member& member : response.members()) {
@@ -124,19 +126,20 @@ absl::Status Members::List(LoadClient& client, std::vector<Found>& seen) {
   });
 }
 
-absl::Status Members::Promote(LoadClient& client, const Found& member) {
+absl::Status Members::Promote(LoadClient& client, const Learner& member) {
   const absl::Status status =
-      client.Do(Effect::kWrite, "promote", {{"member", member.number}}, [&](Operation&) -> absl::Status {
-        return client.client().cluster().MemberPromote(member.id, client.calls()).status();
+      client.Invoke(Effect::kWrite, "promote", {{"member", member.number}}, [&](Operation&) -> absl::Status {
+        return client.client().cluster().MemberPromote(member.id, client.call_options()).status();
       });
   // The rejection is expected, so do not back off.
   return absl::IsFailedPrecondition(status) ? absl::OkStatus() : status;
 }
 
-absl::Status Members::Remove(LoadClient& client, const Found& member) {
-  return client.Do(
+absl::Status Members::Remove(LoadClient& client, const Learner& member) {
+  return client.Invoke(
       Effect::kWrite, "remove", {{"member", member.number}}, [&](Operation& operation) -> absl::Status {
-        absl::Status status = client.client().cluster().MemberRemove(member.id, client.calls()).status();
+        absl::Status status =
+            client.client().cluster().MemberRemove(member.id, client.call_options()).status();
         if (!status.ok() && !absl::IsNotFound(status)) return status;
         operation.fields["removed"] = status.ok();
         return absl::OkStatus();
@@ -144,19 +147,21 @@ absl::Status Members::Remove(LoadClient& client, const Found& member) {
 }
 
 // Lists the members at each endpoint, then removes the remaining learners.
-absl::Status Members::ReadAtEnd() {
-  std::vector<Found> left;
-  for (std::size_t node = 0; node < stage_.endpoints.size(); ++node) {
-    LoadClient client(stage_, node);
+absl::Status Members::FinalRead() {
+  std::vector<Learner> left;
+  for (std::size_t node = 0; node < context_.endpoints.size(); ++node) {
+    LoadClient client(context_, node);
     CAIRN_RETURN_IF_ERROR(List(client, left));
   }
-  LoadClient client(stage_, 0);
-  for (const Found& member : left) CAIRN_RETURN_IF_ERROR(Remove(client, member));
+  LoadClient client(context_, 0);
+  for (const Learner& member : left) CAIRN_RETURN_IF_ERROR(Remove(client, member));
   return absl::OkStatus();
 }
 
 }  // namespace
 
-std::unique_ptr<Workload> StartMembers(const Stage& stage) { return std::make_unique<Members>(stage); }
+std::unique_ptr<Workload> StartMembers(const WorkloadContext& context) {
+  return std::make_unique<Members>(context);
+}
 
 }  // namespace cairn::jepsen

@@ -26,22 +26,22 @@ json ToJson(const mvccpb::Event& event) {
   return {kv.key(), value, kv.mod_revision(), kv.create_revision(), kv.version(), std::move(previous)};
 }
 
-pb::WatchRequest CreateRequest(const WatchWish& wish) {
+pb::WatchRequest CreateRequest(const WatchOptions& options) {
   pb::WatchRequest request;
   pb::WatchCreateRequest& create = *request.mutable_create_request();
-  create.set_key(wish.key);
-  create.set_range_end(wish.range_end);
-  create.set_start_revision(wish.from);
-  create.set_prev_kv(wish.prev_kv);
-  if (!wish.puts) create.add_filters(pb::WatchCreateRequest::NOPUT);
-  if (!wish.deletes) create.add_filters(pb::WatchCreateRequest::NODELETE);
+  create.set_key(options.key);
+  create.set_range_end(options.range_end);
+  create.set_start_revision(options.from);
+  create.set_prev_kv(options.prev_kv);
+  if (!options.puts) create.add_filters(pb::WatchCreateRequest::NOPUT);
+  if (!options.deletes) create.add_filters(pb::WatchCreateRequest::NODELETE);
   return request;
 }
 
 class Recording {
  public:
-  Recording(LoadClient& client, std::int64_t number, const WatchWish& wish)
-      : client_(client), wish_(wish), since_(client.recorder().Now()), end_{.number = number} {}
+  Recording(LoadClient& client, std::int64_t number, const WatchOptions& options)
+      : client_(client), options_(options), since_(client.recorder().Now()), end_{.number = number} {}
 
   const WatchEnd& end() const { return end_; }
 
@@ -74,17 +74,17 @@ class Recording {
   void OnCreated(const pb::WatchResponse& response) {
     Operation operation = Begin("watch");
     operation.revision = response.header().revision();
-    operation.fields.update({{"key", wish_.key},
-                             {"range_end", wish_.range_end},
-                             {"from", wish_.from},
-                             {"puts", wish_.puts},
-                             {"deletes", wish_.deletes},
-                             {"prev_kv", wish_.prev_kv}});
+    operation.fields.update({{"key", options_.key},
+                             {"range_end", options_.range_end},
+                             {"from", options_.from},
+                             {"puts", options_.puts},
+                             {"deletes", options_.deletes},
+                             {"prev_kv", options_.prev_kv}});
     if (response.canceled()) {
       operation.outcome = Outcome::kFail;
       operation.error = response.cancel_reason();
     } else {
-      end_.next = wish_.from > 0 ? wish_.from : response.header().revision() + 1;
+      end_.next = options_.from > 0 ? options_.from : response.header().revision() + 1;
     }
     client_.recorder().Write(std::move(operation));
   }
@@ -103,30 +103,30 @@ class Recording {
   }
 
   LoadClient& client_;
-  const WatchWish& wish_;
+  const WatchOptions& options_;
   Nanoseconds since_;  // Time of the previous response.
   WatchEnd end_;
 };
 
 }  // namespace
 
-WatchEnd RecordWatch(LoadClient& client, std::int64_t number, const WatchWish& wish,
+WatchEnd RecordWatch(LoadClient& client, std::int64_t number, const WatchOptions& options,
                      std::chrono::milliseconds time, const std::stop_token& stop,
                      absl::FunctionRef<bool(std::int64_t next)> enough) {
   const std::unique_ptr<pb::Watch::Stub> stub = pb::Watch::NewStub(client.client().endpoints().channel(0));
   grpc::ClientContext context;
   kv::client::CallToken token(client.client().endpoints().login());
-  if (!token.Attach(0, client.calls().timeout, context).ok()) return {.number = number};
+  if (!token.Attach(0, client.call_options().timeout, context).ok()) return {.number = number};
   context.set_deadline(std::chrono::system_clock::now() + time);
   const std::stop_callback<std::function<void()>> cancel(stop, [&] { context.TryCancel(); });
   const auto stream = stub->Watch(&context);
-  Recording recording(client, number, wish);
+  Recording recording(client, number, options);
   pb::WatchResponse response;
-  bool more = stream->Write(CreateRequest(wish));
+  bool more = stream->Write(CreateRequest(options));
   while (more && stream->Read(&response)) {
     if (response.canceled() && token.MaybeRefresh(response.cancel_reason())) break;
     more = recording.On(response) && !enough(recording.end().next);
-    if (more && wish.progress && client.rng().Chance(1, 20)) {
+    if (more && options.progress && client.rng().Chance(1, 20)) {
       pb::WatchRequest request;
       request.mutable_progress_request();
       more = stream->Write(request);

@@ -16,12 +16,12 @@ void Recorder::Write(Operation operation) {
       ++unknown_;
       break;
   }
-  if (whole_ == nullptr) {
+  if (parent_ == nullptr) {
     writer_.Write(operation);
     return;
   }
   operation.fields["workload"] = workload_;
-  whole_->Write(std::move(operation));
+  parent_->Write(std::move(operation));
 }
 
 }  // namespace cairn::jepsen

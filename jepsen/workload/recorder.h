@@ -17,8 +17,8 @@ class Recorder {
   explicit Recorder(HistoryWriter& writer) : writer_(writer) {}
 
   // A recorder that tags operations with `workload`, for a mixed history. `parent` must outlive it.
-  Recorder(Recorder& whole, std::string workload)
-      : writer_(whole.writer_), began_(whole.began_), whole_(&whole), workload_(std::move(workload)) {}
+  Recorder(Recorder& parent, std::string workload)
+      : writer_(parent.writer_), began_(parent.began_), parent_(&parent), workload_(std::move(workload)) {}
 
   Nanoseconds Now() const {
     return std::chrono::duration_cast<std::chrono::nanoseconds>(std::chrono::steady_clock::now() - began_)
@@ -26,7 +26,7 @@ class Recorder {
   }
 
   // Returns an unused process ID.
-  std::uint32_t NewProcess() { return whole_ != nullptr ? whole_->NewProcess() : processes_++; }
+  std::uint32_t NewProcess() { return parent_ != nullptr ? parent_->NewProcess() : processes_++; }
 
   void Write(Operation operation);
 
@@ -40,7 +40,7 @@ class Recorder {
  private:
   HistoryWriter& writer_;
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
-  Recorder* const whole_ = nullptr;  // If set, operations are forwarded to it.
+  Recorder* const parent_ = nullptr;  // If set, operations are forwarded to it.
   const std::string workload_;
   std::atomic<std::uint32_t> processes_ = 0;
   std::atomic<std::int64_t> ok_ = 0;

@@ -20,11 +20,11 @@ constexpr std::uint64_t kOperationsPerKey = 400;
 
 class Register final : public Workload {
  public:
-  explicit Register(const Stage& stage)
-      : stage_(stage), threads_(stage, [this](LoadClient& client) { return Step(client); }) {}
+  explicit Register(const WorkloadContext& context)
+      : context_(context), threads_(context, [this](LoadClient& client) { return Step(client); }) {}
 
   void Stop() override { threads_.Stop(); }
-  absl::Status ReadAtEnd() override;
+  absl::Status FinalRead() override;
 
  private:
   absl::Status Step(LoadClient& client);
@@ -33,10 +33,10 @@ class Register final : public Workload {
   absl::Status CompareAndSwap(LoadClient& client, const std::string& key);
   absl::Status Delete(LoadClient& client, const std::string& key);
 
-  std::string KeyName(std::uint64_t number) const { return fmt::format("{}r/{}", stage_.prefix, number); }
+  std::string KeyName(std::uint64_t number) const { return fmt::format("{}r/{}", context_.prefix, number); }
   std::string NewValue() { return fmt::to_string(++last_value_); }
 
-  const Stage stage_;
+  const WorkloadContext context_;
   std::atomic<std::uint64_t> operations_ = 0;
   std::atomic<std::uint64_t> last_value_ = 0;
   ClientThreads threads_;  // Last: the threads use the other fields.
@@ -53,11 +53,11 @@ absl::Status Register::Step(LoadClient& client) {
 }
 
 absl::Status Register::Get(LoadClient& client, const std::string& key) {
-  return client.Do(Effect::kRead, "get", {{"key", key}}, [&](Operation& operation) -> absl::Status {
+  return client.Invoke(Effect::kRead, "get", {{"key", key}}, [&](Operation& operation) -> absl::Status {
     pb::RangeRequest request;
     request.set_key(key);
     CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse response,
-                           client.client().kv().Get(request, client.calls()));
+                           client.client().kv().Get(request, client.call_options()));
     operation.revision = response.header().revision();
     const bool found = response.kvs_size() > 0;
     operation.fields["value"] = found ? nlohmann::json(response.kvs(0).value()) : nlohmann::json(nullptr);
@@ -69,51 +69,52 @@ absl::Status Register::Get(LoadClient& client, const std::string& key) {
 
 absl::Status Register::Put(LoadClient& client, const std::string& key) {
   const std::string value = NewValue();
-  return client.Do(Effect::kWrite, "put", {{"key", key}, {"value", value}},
-                   [&](Operation& operation) -> absl::Status {
-                     pb::PutRequest request;
-                     request.set_key(key);
-                     request.set_value(value);
-                     CAIRN_ASSIGN_OR_RETURN(const pb::PutResponse response, client.Put(request));
-                     operation.revision = response.header().revision();
-                     return absl::OkStatus();
-                   });
+  return client.Invoke(Effect::kWrite, "put", {{"key", key}, {"value", value}},
+                       [&](Operation& operation) -> absl::Status {
+                         pb::PutRequest request;
+                         request.set_key(key);
+                         request.set_value(value);
+                         CAIRN_ASSIGN_OR_RETURN(const pb::PutResponse response, client.Put(request));
+                         operation.revision = response.header().revision();
+                         return absl::OkStatus();
+                       });
 }
 
 // The expected value comes from an unrecorded read, so that about half of the swaps succeed under contention.
 absl::Status Register::CompareAndSwap(LoadClient& client, const std::string& key) {
-  pb::RangeRequest look;
-  look.set_key(key);
-  look.set_serializable(true);
-  CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse seen, client.client().kv().Get(look, client.calls()));
+  pb::RangeRequest lookup;
+  lookup.set_key(key);
+  lookup.set_serializable(true);
+  CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse seen,
+                         client.client().kv().Get(lookup, client.call_options()));
   if (seen.kvs_size() == 0) return Put(client, key);
   const std::string& from = seen.kvs(0).value();
   const std::string value = NewValue();
-  return client.Do(Effect::kWrite, "cas", {{"key", key}, {"from", from}, {"value", value}},
-                   [&](Operation& operation) -> absl::Status {
-                     pb::TxnRequest request;
-                     pb::Compare& compare = *request.add_compare();
-                     compare.set_key(key);
-                     compare.set_target(pb::Compare::VALUE);
-                     compare.set_result(pb::Compare::EQUAL);
-                     compare.set_value(from);
-                     pb::PutRequest& put = *request.add_success()->mutable_request_put();
-                     put.set_key(key);
-                     put.set_value(value);
-                     CAIRN_ASSIGN_OR_RETURN(const pb::TxnResponse response,
-                                            client.client().kv().Txn(request, client.calls()));
-                     operation.revision = response.header().revision();
-                     operation.fields["swapped"] = response.succeeded();
-                     return absl::OkStatus();
-                   });
+  return client.Invoke(Effect::kWrite, "cas", {{"key", key}, {"from", from}, {"value", value}},
+                       [&](Operation& operation) -> absl::Status {
+                         pb::TxnRequest request;
+                         pb::Compare& compare = *request.add_compare();
+                         compare.set_key(key);
+                         compare.set_target(pb::Compare::VALUE);
+                         compare.set_result(pb::Compare::EQUAL);
+                         compare.set_value(from);
+                         pb::PutRequest& put = *request.add_success()->mutable_request_put();
+                         put.set_key(key);
+                         put.set_value(value);
+                         CAIRN_ASSIGN_OR_RETURN(const pb::TxnResponse response,
+                                                client.client().kv().Txn(request, client.call_options()));
+                         operation.revision = response.header().revision();
+                         operation.fields["swapped"] = response.succeeded();
+                         return absl::OkStatus();
+                       });
 }
 
 absl::Status Register::Delete(LoadClient& client, const std::string& key) {
-  return client.Do(Effect::kWrite, "delete", {{"key", key}}, [&](Operation& operation) -> absl::Status {
+  return client.Invoke(Effect::kWrite, "delete", {{"key", key}}, [&](Operation& operation) -> absl::Status {
     pb::DeleteRangeRequest request;
     request.set_key(key);
     CAIRN_ASSIGN_OR_RETURN(const pb::DeleteRangeResponse response,
-                           client.client().kv().Delete(request, client.calls()));
+                           client.client().kv().Delete(request, client.call_options()));
     operation.revision = response.header().revision();
     operation.fields["deleted"] = response.deleted();
     return absl::OkStatus();
@@ -121,10 +122,10 @@ absl::Status Register::Delete(LoadClient& client, const std::string& key) {
 }
 
 // Reads every key, round-robin over the members.
-absl::Status Register::ReadAtEnd() {
+absl::Status Register::FinalRead() {
   std::vector<std::unique_ptr<LoadClient>> clients;
-  for (std::size_t node = 0; node < stage_.endpoints.size(); ++node) {
-    clients.push_back(std::make_unique<LoadClient>(stage_, node));
+  for (std::size_t node = 0; node < context_.endpoints.size(); ++node) {
+    clients.push_back(std::make_unique<LoadClient>(context_, node));
   }
   const std::uint64_t keys = (operations_ / (kKeysAtATime * kOperationsPerKey) + 1) * kKeysAtATime;
   for (std::uint64_t key = 0; key < keys; ++key) {
@@ -135,6 +136,8 @@ absl::Status Register::ReadAtEnd() {
 
 }  // namespace
 
-std::unique_ptr<Workload> StartRegister(const Stage& stage) { return std::make_unique<Register>(stage); }
+std::unique_ptr<Workload> StartRegister(const WorkloadContext& context) {
+  return std::make_unique<Register>(context);
+}
 
 }  // namespace cairn::jepsen

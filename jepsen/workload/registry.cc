@@ -15,11 +15,11 @@ namespace cairn::jepsen {
 namespace {
 
 // Operations per second. Lock clients wait for the holder, which may pause.
-constexpr double kLocksWait = 2;
+constexpr double kLockMinRate = 2;
 // Membership changes commit one at a time.
-constexpr double kChangesWait = 5;
+constexpr double kMembersMinRate = 5;
 // The auth workload is paced, and a denial does not count as a success.
-constexpr double kOftenDenied = 5;
+constexpr double kAuthMinRate = 5;
 
 }  // namespace
 
@@ -35,13 +35,13 @@ const std::vector<WorkloadKind>& WorkloadKinds() {
       {"contracts", "session retries, rejected transactions, old revisions, counts and detached keys",
        StartContracts},
       {"lock", "locks whose holders pause, and then write only if they still hold them", StartLock,
-       /*in_mixed=*/true, kLocksWait},
+       /*in_mixed=*/true, kLockMinRate},
       {"members", "add, list, promote and remove learners that are never started", StartMembers,
-       /*in_mixed=*/true, kChangesWait},
+       /*in_mixed=*/true, kMembersMinRate},
       {"auth", "restricted users read, write and watch while their access changes (with --secure)", StartAuth,
-       /*in_mixed=*/true, kOftenDenied, /*needs_auth=*/true},
+       /*in_mixed=*/true, kAuthMinRate, /*needs_auth=*/true},
       {"lock-unfenced", "locks without fencing: it fails, and shows what fencing is for", StartLockUnfenced,
-       /*in_mixed=*/false, kLocksWait},
+       /*in_mixed=*/false, kLockMinRate},
   };
   return kinds;
 }

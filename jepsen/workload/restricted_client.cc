@@ -23,7 +23,8 @@ const std::shared_ptr<grpc::Channel>& ChannelOf(LoadClient& client) {
 }  // namespace
 
 absl::Status RestrictedClient::Step(LoadClient& client, const AuthAccount& current) {
-  if (!ChannelOf(client)->WaitForConnected(std::chrono::system_clock::now() + client.calls().dial_timeout)) {
+  if (!ChannelOf(client)->WaitForConnected(std::chrono::system_clock::now() +
+                                           client.call_options().dial_timeout)) {
     return absl::UnavailableError("cannot connect");
   }
   // The deletion of an earlier user may have failed, so its token is dropped sooner or later.
@@ -38,9 +39,9 @@ absl::Status RestrictedClient::Step(LoadClient& client, const AuthAccount& curre
 }
 
 absl::Status RestrictedClient::Attempt(LoadClient& client, Effect effect, std::string f, Send send) {
-  return client.Do(effect, std::move(f), account_.fields(), [&](Operation& operation) {
+  return client.Invoke(effect, std::move(f), account_.fields(), [&](Operation& operation) {
     grpc::ClientContext context;
-    context.set_deadline(std::chrono::system_clock::now() + client.calls().timeout);
+    context.set_deadline(std::chrono::system_clock::now() + client.call_options().timeout);
     if (!token_.empty()) context.AddMetadata("token", token_);
     const grpc::Status status = send(context, operation);
     if (status.ok()) return absl::OkStatus();
@@ -110,7 +111,7 @@ void RestrictedClient::Watch(LoadClient& client) const {
         operation.fields["saw"] = event.kv().value();
         return absl::OkStatus();
       };
-      client.Do(Effect::kRead, "auth-event", account_.fields(), record).IgnoreError();
+      client.Invoke(Effect::kRead, "auth-event", account_.fields(), record).IgnoreError();
     }
   }
   context.TryCancel();

@@ -8,6 +8,6 @@ namespace cairn::jepsen {
 
 // The sets workload: grow-only sets with one key per element, read as a range. A new set starts every few
 // hundred elements.
-std::unique_ptr<Workload> StartSets(const Stage& stage);
+std::unique_ptr<Workload> StartSets(const WorkloadContext& context);
 
 }  // namespace cairn::jepsen

@@ -6,12 +6,12 @@
 
 namespace cairn::jepsen {
 
-absl::StatusOr<Seen> Look(LoadClient& client, const std::vector<std::string>& keys) {
-  Seen seen;
+absl::StatusOr<ReadSet> ReadKeys(LoadClient& client, const std::vector<std::string>& keys) {
+  ReadSet seen;
   if (keys.empty()) return seen;
   pb::TxnRequest request;
   for (const std::string& key : keys) request.add_success()->mutable_request_range()->set_key(key);
-  const absl::StatusOr<pb::TxnResponse> response = client.client().kv().Txn(request, client.calls());
+  const absl::StatusOr<pb::TxnResponse> response = client.client().kv().Txn(request, client.call_options());
   if (!response.ok()) return absl::UnavailableError(response.status().message());
   for (std::size_t i = 0; i < keys.size(); ++i) {
     const pb::RangeResponse& read = response->responses(static_cast<int>(i)).response_range();
@@ -20,7 +20,7 @@ absl::StatusOr<Seen> Look(LoadClient& client, const std::vector<std::string>& ke
   return seen;
 }
 
-pb::TxnRequest IfUnchanged(const Seen& seen) {
+pb::TxnRequest IfUnchanged(const ReadSet& seen) {
   pb::TxnRequest request;
   for (const auto& [key, state] : seen) {
     pb::Compare& compare = *request.add_compare();
@@ -33,7 +33,7 @@ pb::TxnRequest IfUnchanged(const Seen& seen) {
 }
 
 absl::StatusOr<pb::TxnResponse> Commit(LoadClient& client, const pb::TxnRequest& request) {
-  CAIRN_ASSIGN_OR_RETURN(pb::TxnResponse response, client.client().kv().Txn(request, client.calls()));
+  CAIRN_ASSIGN_OR_RETURN(pb::TxnResponse response, client.client().kv().Txn(request, client.call_options()));
   if (!response.succeeded()) return absl::AbortedError("transaction conflict");
   return response;
 }

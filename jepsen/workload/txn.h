@@ -17,13 +17,13 @@ namespace pb = kv::client::pb;
 // Optimistic transactions in two requests: read the keys, then write if they are unchanged.
 
 // The keys as read. An absent key has version 0.
-using Seen = std::map<std::string, mvccpb::KeyValue>;
+using ReadSet = std::map<std::string, mvccpb::KeyValue>;
 
 // Reads the keys atomically. An error is a definite failure, since nothing was written.
-absl::StatusOr<Seen> Look(LoadClient& client, const std::vector<std::string>& keys);
+absl::StatusOr<ReadSet> ReadKeys(LoadClient& client, const std::vector<std::string>& keys);
 
 // A transaction with no operations yet, conditional on the mod revisions in `seen`.
-pb::TxnRequest IfUnchanged(const Seen& seen);
+pb::TxnRequest IfUnchanged(const ReadSet& seen);
 
 // Returns Aborted, a definite failure, if the condition does not hold.
 absl::StatusOr<pb::TxnResponse> Commit(LoadClient& client, const pb::TxnRequest& request);

@@ -26,14 +26,14 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr std::uint64_t kKeys = 12;
-constexpr std::uint64_t kMostChanges = 4;
-constexpr seconds kPatienceAtEnd{60};
+constexpr std::uint64_t kMaxChanges = 4;
+constexpr seconds kFinalWatchTimeout{60};
 
 class WatchWorkload final : public Workload {
  public:
-  explicit WatchWorkload(const Stage& stage)
-      : stage_(stage), writers_(stage, [this](LoadClient& client) { return Write(client); }) {
-    const std::size_t nodes = stage.endpoints.size();
+  explicit WatchWorkload(const WorkloadContext& context)
+      : context_(context), writers_(context, [this](LoadClient& client) { return Write(client); }) {
+    const std::size_t nodes = context.endpoints.size();
     for (std::size_t node = 0; node < nodes; ++node) {
       watchers_.emplace_back([this, node] { WatchAll(node); });
       watchers_.emplace_back([this, node] { WatchSome(node); });
@@ -47,7 +47,7 @@ class WatchWorkload final : public Workload {
     for (std::thread& watcher : watchers_) watcher.join();
     watchers_.clear();
   }
-  absl::Status ReadAtEnd() override;
+  absl::Status FinalRead() override;
 
  private:
   // Changes one or more keys at one revision.
@@ -58,15 +58,15 @@ class WatchWorkload final : public Workload {
   void WatchSome(std::size_t node);
   // A client's number seeds its generator, so each watch needs a new one.
   std::size_t NewClientAt(std::size_t node) const {
-    return node + static_cast<std::size_t>(last_watch_) * stage_.endpoints.size();
+    return node + static_cast<std::size_t>(last_watch_) * context_.endpoints.size();
   }
-  WatchWish SomeWish(LoadClient& client);
-  WatchWish Everything(std::int64_t from) const {
+  WatchOptions RandomOptions(LoadClient& client);
+  WatchOptions Everything(std::int64_t from) const {
     return {.key = prefix_, .range_end = kv::client::PrefixEnd(prefix_), .from = from, .progress = true};
   }
 
-  const Stage stage_;
-  const std::string prefix_ = stage_.prefix + "w/";
+  const WorkloadContext context_;
+  const std::string prefix_ = context_.prefix + "w/";
   std::atomic<std::int64_t> last_value_ = 0;
   std::atomic<std::int64_t> last_watch_ = 0;
   std::atomic<std::int64_t> last_revision_ = 0;  // The highest acknowledged write.
@@ -78,37 +78,38 @@ class WatchWorkload final : public Workload {
 
 absl::Status WatchWorkload::Write(LoadClient& client) {
   std::map<std::string, bool> changes;  // Whether each key is deleted.
-  for (std::uint64_t count = client.rng().Chance(3, 4) ? 1 : client.rng().Between(2, kMostChanges); count > 0;
+  for (std::uint64_t count = client.rng().Chance(3, 4) ? 1 : client.rng().Between(2, kMaxChanges); count > 0;
        --count) {
     changes[prefix_ + fmt::to_string(client.rng().Below(kKeys))] = client.rng().Chance(1, 5);
   }
-  json asked = json::array();
+  json arguments = json::array();
   pb::TxnRequest request;
   for (const auto& [key, deletes] : changes) {
     if (deletes) {
       request.add_success()->mutable_request_delete_range()->set_key(key);
-      asked.push_back({key, nullptr, 0});
+      arguments.push_back({key, nullptr, 0});
       continue;
     }
     pb::PutRequest& put = *request.add_success()->mutable_request_put();
     put.set_key(key);
     put.set_value(fmt::to_string(++last_value_));
-    asked.push_back({key, put.value()});
+    arguments.push_back({key, put.value()});
   }
   std::int64_t deleted_at = 0;
-  CAIRN_RETURN_IF_ERROR(client.Do(
-      Effect::kWrite, "write", {{"changes", std::move(asked)}}, [&](Operation& operation) -> absl::Status {
-        CAIRN_ASSIGN_OR_RETURN(const pb::TxnResponse response, Commit(client, request));
-        operation.revision = response.header().revision();
-        last_revision_ = std::max<std::int64_t>(last_revision_, *operation.revision);
-        for (int i = 0; i < response.responses_size(); ++i) {
-          if (!response.responses(i).has_response_delete_range()) continue;
-          const std::int64_t deleted = response.responses(i).response_delete_range().deleted();
-          operation.fields["changes"][static_cast<std::size_t>(i)][2] = deleted;
-          if (deleted > 0) deleted_at = *operation.revision;
-        }
-        return absl::OkStatus();
-      }));
+  CAIRN_RETURN_IF_ERROR(
+      client.Invoke(Effect::kWrite, "write", {{"changes", std::move(arguments)}},
+                    [&](Operation& operation) -> absl::Status {
+                      CAIRN_ASSIGN_OR_RETURN(const pb::TxnResponse response, Commit(client, request));
+                      operation.revision = response.header().revision();
+                      last_revision_ = std::max<std::int64_t>(last_revision_, *operation.revision);
+                      for (int i = 0; i < response.responses_size(); ++i) {
+                        if (!response.responses(i).has_response_delete_range()) continue;
+                        const std::int64_t deleted = response.responses(i).response_delete_range().deleted();
+                        operation.fields["changes"][static_cast<std::size_t>(i)][2] = deleted;
+                        if (deleted > 0) deleted_at = *operation.revision;
+                      }
+                      return absl::OkStatus();
+                    }));
   // Compaction exactly at a tombstone is a likely source of bugs.
   if (deleted_at > 0 && client.rng().Chance(1, 40)) return Compact(client, deleted_at);
   return absl::OkStatus();
@@ -116,11 +117,11 @@ absl::Status WatchWorkload::Write(LoadClient& client) {
 
 absl::Status WatchWorkload::Compact(LoadClient& client, std::int64_t revision) {
   const absl::Status status =
-      client.Do(Effect::kWrite, "compact", {{"at", revision}}, [&](Operation& operation) {
+      client.Invoke(Effect::kWrite, "compact", {{"at", revision}}, [&](Operation& operation) {
         pb::CompactionRequest request;
         request.set_revision(revision);
         const absl::StatusOr<pb::CompactionResponse> response =
-            client.client().kv().Compact(request, client.calls());
+            client.client().kv().Compact(request, client.call_options());
         if (response.ok()) operation.revision = response->header().revision();
         return response.status();
       });
@@ -132,7 +133,7 @@ absl::Status WatchWorkload::Compact(LoadClient& client, std::int64_t revision) {
 void WatchWorkload::WatchAll(std::size_t node) {
   std::int64_t next = 1;
   while (!stop_.stop_requested()) {
-    LoadClient client(stage_, NewClientAt(node));
+    LoadClient client(context_, NewClientAt(node));
     const milliseconds time(client.rng().Between(500, 10'000));
     const WatchEnd end = RecordWatch(client, ++last_watch_, Everything(next), time, stop_.get_token(),
                                      [](std::int64_t) { return false; });
@@ -145,77 +146,79 @@ void WatchWorkload::WatchAll(std::size_t node) {
 
 void WatchWorkload::WatchSome(std::size_t node) {
   while (!stop_.stop_requested()) {
-    LoadClient client(stage_, NewClientAt(node));
-    const WatchWish wish = SomeWish(client);
+    LoadClient client(context_, NewClientAt(node));
+    const WatchOptions options = RandomOptions(client);
     const milliseconds time(client.rng().Between(50, 2000));
-    const WatchEnd end =
-        RecordWatch(client, ++last_watch_, wish, time, stop_.get_token(), [](std::int64_t) { return false; });
+    const WatchEnd end = RecordWatch(client, ++last_watch_, options, time, stop_.get_token(),
+                                     [](std::int64_t) { return false; });
     if (end.next == 0) std::this_thread::sleep_for(milliseconds(20));
   }
 }
 
-WatchWish WatchWorkload::SomeWish(LoadClient& client) {
-  WatchWish wish{.key = prefix_ + fmt::to_string(client.rng().Below(kKeys)),
-                 .puts = client.rng().Chance(4, 5),
-                 .prev_kv = client.rng().Chance(1, 2)};
-  wish.deletes = !wish.puts || client.rng().Chance(4, 5);
-  if (client.rng().Chance(1, 2)) wish.range_end = kv::client::PrefixEnd(prefix_);
+WatchOptions WatchWorkload::RandomOptions(LoadClient& client) {
+  WatchOptions options{.key = prefix_ + fmt::to_string(client.rng().Below(kKeys)),
+                       .puts = client.rng().Chance(4, 5),
+                       .prev_kv = client.rng().Chance(1, 2)};
+  options.deletes = !options.puts || client.rng().Chance(4, 5);
+  if (client.rng().Chance(1, 2)) options.range_end = kv::client::PrefixEnd(prefix_);
   const std::int64_t now = last_revision_;
   const std::int64_t compacted = compacted_;
   switch (client.rng().Below(4)) {
     case 0:
       break;  // From now on.
     case 1:
-      wish.from = compacted;
+      options.from = compacted;
       break;
     case 2:
-      wish.from = now + static_cast<std::int64_t>(client.rng().Between(1, 50));
+      options.from = now + static_cast<std::int64_t>(client.rng().Between(1, 50));
       break;
     default:
-      wish.from = std::max(compacted, now - static_cast<std::int64_t>(client.rng().Below(500)));
+      options.from = std::max(compacted, now - static_cast<std::int64_t>(client.rng().Below(500)));
       break;
   }
-  return wish;
+  return options;
 }
 
 // Writes every key, then checks that a watch from the compact revision reaches the last write at each member.
-absl::Status WatchWorkload::ReadAtEnd() {
-  LoadClient writer(stage_, 0);
+absl::Status WatchWorkload::FinalRead() {
+  LoadClient writer(context_, 0);
   std::int64_t last = 0;
   for (std::uint64_t key = 0; key < kKeys; ++key) {
     const std::string name = prefix_ + fmt::to_string(key);
     const std::string value = fmt::to_string(++last_value_);
     CAIRN_RETURN_IF_ERROR(
-        writer.Do(Effect::kWrite, "write", {{"changes", json::array({json{name, value, nullptr}})}},
-                  [&](Operation& operation) -> absl::Status {
-                    pb::PutRequest request;
-                    request.set_key(name);
-                    request.set_value(value);
-                    CAIRN_ASSIGN_OR_RETURN(const pb::PutResponse response,
-                                           writer.client().kv().Put(request, writer.calls()));
-                    last = response.header().revision();
-                    operation.revision = last;
-                    return absl::OkStatus();
-                  }));
+        writer.Invoke(Effect::kWrite, "write", {{"changes", json::array({json{name, value, nullptr}})}},
+                      [&](Operation& operation) -> absl::Status {
+                        pb::PutRequest request;
+                        request.set_key(name);
+                        request.set_value(value);
+                        CAIRN_ASSIGN_OR_RETURN(const pb::PutResponse response,
+                                               writer.client().kv().Put(request, writer.call_options()));
+                        last = response.header().revision();
+                        operation.revision = last;
+                        return absl::OkStatus();
+                      }));
   }
-  for (std::size_t node = 0; node < stage_.endpoints.size(); ++node) {
-    LoadClient client(stage_, node);
-    WatchWish everything = Everything(compacted_);
+  for (std::size_t node = 0; node < context_.endpoints.size(); ++node) {
+    LoadClient client(context_, node);
+    WatchOptions everything = Everything(compacted_);
     everything.progress = false;  // A progress notification must not replace the last event.
-    const WatchEnd end = RecordWatch(client, ++last_watch_, everything, kPatienceAtEnd, {},
+    const WatchEnd end = RecordWatch(client, ++last_watch_, everything, kFinalWatchTimeout, {},
                                      [&](std::int64_t next) { return next > last; });
     if (end.next == 0)
       return absl::UnavailableError(fmt::format("node {} does not confirm a watch", client.node()));
     if (end.next > last || end.compact_revision > 0) continue;
     // Events that a healthy cluster did not deliver within the timeout count as lost.
-    (void)client.Do(Effect::kRead, "waited", {{"watch", end.number}, {"for", last}},
-                    [](Operation&) { return absl::OkStatus(); });
+    (void)client.Invoke(Effect::kRead, "waited", {{"watch", end.number}, {"for", last}},
+                        [](Operation&) { return absl::OkStatus(); });
   }
   return absl::OkStatus();
 }
 
 }  // namespace
 
-std::unique_ptr<Workload> StartWatch(const Stage& stage) { return std::make_unique<WatchWorkload>(stage); }
+std::unique_ptr<Workload> StartWatch(const WorkloadContext& context) {
+  return std::make_unique<WatchWorkload>(context);
+}
 
 }  // namespace cairn::jepsen

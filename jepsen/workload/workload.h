@@ -18,12 +18,12 @@ namespace cairn::jepsen {
 
 // Bounds on how far the members' clocks have run ahead of real time, and so on how early a lease may expire.
 struct ClocksGained {
-  Nanoseconds least = 0;
-  Nanoseconds most = 0;
+  Nanoseconds lower = 0;
+  Nanoseconds upper = 0;
 };
 
 // The inputs of a workload.
-struct Stage {
+struct WorkloadContext {
   std::vector<kv::client::Endpoint> endpoints;  // One per member, in order.
   kv::client::ChannelOptions channel = {};      // With the login of the clients, if any.
   std::size_t clients_per_node = 2;
@@ -32,7 +32,7 @@ struct Stage {
   std::string prefix;            // Key prefix that separates this run from earlier ones.
   Recorder* recorder = nullptr;  // Must outlive the workload. Thread-safe.
   // The time since which the cluster has been free of faults; nullopt before that. Thread-safe.
-  std::function<std::optional<Nanoseconds>()> whole_since = [] { return std::nullopt; };
+  std::function<std::optional<Nanoseconds>()> healthy_since = [] { return std::nullopt; };
   // Thread-safe.
   std::function<ClocksGained()> clocks = [] { return ClocksGained(); };
 };
@@ -49,17 +49,17 @@ class Workload {
   virtual void Stop() = 0;
 
   // Reads and records the final state, once all members are healthy. Fails only if it cannot be read.
-  virtual absl::Status ReadAtEnd() = 0;
+  virtual absl::Status FinalRead() = 0;
 };
 
 // An entry of the table in registry.cc.
 struct WorkloadKind {
   std::string_view name;  // As in the history header.
   std::string_view summary;
-  std::unique_ptr<Workload> (*start)(const Stage& stage);
+  std::unique_ptr<Workload> (*start)(const WorkloadContext& context);
   bool in_mixed = true;  // False for a workload that is expected to fail.
   // Successful operations per second needed for a verdict. Divided by the number of workloads in a mixed run.
-  double least_rate = 20;
+  double min_rate = 20;
   bool needs_auth = false;  // It runs only with --secure.
 };
 const std::vector<WorkloadKind>& WorkloadKinds();

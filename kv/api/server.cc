@@ -65,8 +65,8 @@ class OnePortServer final : public ApiServer {
       CAIRN_ASSIGN_OR_RETURN(probes_,
                              ProbePort::Start(backend_, AcceptorOptions(backend_.options.listen_probes)));
     }
-    CAIRN_ASSIGN_OR_RETURN(
-        grpc_, CqServer::Start(backend_, {.hot = api::HotMethods(), .make_driver = &api::MakeDriver}));
+    CAIRN_ASSIGN_OR_RETURN(grpc_, CqServer::Start(backend_, {.registered = api::RegisteredMethods(),
+                                                             .make_driver = &api::MakeDriver}));
     if (backend_.options.gateway) {
       gateway_ = std::make_unique<Gateway>(
           backend_, [this](UniqueFd socket) { grpc_->AddConnection(std::move(socket), ""); });
@@ -102,11 +102,11 @@ class OnePortServer final : public ApiServer {
     if (gateway_) gateway_->Close();
     if (grpc_) {
       grpc_->EndStreams();
-      grpc_->SayGoodbye(acceptor_->ports(), deadline);
+      grpc_->SendGoaway(acceptor_->ports(), deadline);
     }
-    backend_.unanswered.AwaitNone(deadline);
+    backend_.pending_calls.AwaitZero(deadline);
     backend_.stopping.store(true);
-    backend_.unanswered.AwaitNone(deadline);  // Requests that started before `stopping` was set.
+    backend_.pending_calls.AwaitZero(deadline);  // Requests that started before `stopping` was set.
   }
 
   void Shutdown() override {
@@ -144,8 +144,8 @@ class OnePortServer final : public ApiServer {
     http.max_body_bytes = 2 * options.receive_limit() / 3 * 4 + (64 << 10);
     http.max_buffered_bytes = options.http_buffer_bytes;
     http.max_all_bodies_bytes = std::max(options.http_buffer_bytes, 4 * http.max_body_bytes);
-    http.large_write_deadline = options.large_answer_deadline;
-    http.large_bytes = kLargeAnswer;
+    http.large_write_deadline = options.large_response_deadline;
+    http.large_bytes = kLargeResponse;
     return http;
   }
 

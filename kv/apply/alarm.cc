@@ -27,7 +27,7 @@ void Append(MessageWriter& out, const Alarm& alarm) {
 
 }  // namespace
 
-bool NoSpaceIn(const Writer& writer) {
+bool IsOutOfSpace(const Writer& writer) {
   return writer.alarms().Has(AlarmType::kNoSpace) || writer.alarms().DisksAreLow(writer.members().config);
 }
 
@@ -37,7 +37,7 @@ absl::Status CheckAlarms(const Writer& writer, CommandKind kind) {
     case CommandKind::kPut:
     case CommandKind::kLeaseGrant:
       if (alarms.Has(AlarmType::kCorrupt)) return errors::Corrupt();
-      return NoSpaceIn(writer) ? errors::NoSpace() : absl::OkStatus();
+      return IsOutOfSpace(writer) ? errors::NoSpace() : absl::OkStatus();
     case CommandKind::kDeleteRange:
     case CommandKind::kTxn:
     case CommandKind::kCompact:
@@ -58,7 +58,7 @@ absl::Status CheckAlarms(const Writer& writer, CommandKind kind) {
     case CommandKind::kRaiseClusterVersion:
     case CommandKind::kReportDisk:
     case CommandKind::kReportDigest:
-    case CommandKind::kReportFitness:
+    case CommandKind::kReportCorruptionState:
       break;
   }
   return absl::OkStatus();
@@ -68,24 +68,24 @@ absl::Status CheckAlarms(const Writer& writer, CommandKind kind) {
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyAlarm(ApplyContext& context, std::string_view body) {
   etcdserverpb::AlarmRequest request;
   if (!request.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
-    return RefusedResult(context, absl::InvalidArgumentError("the body of the alarm cannot be decoded"));
+    return RejectedResult(context, absl::InvalidArgumentError("the body of the alarm cannot be decoded"));
   }
   const Alarm alarm{.member = request.memberid(), .type = static_cast<AlarmType>(request.alarm())};
   Alarms alarms = context.writer.alarms();
-  const auto place = std::ranges::lower_bound(alarms.raised, alarm);
-  const bool on = place != alarms.raised.end() && *place == alarm;
+  const auto it = std::ranges::lower_bound(alarms.raised, alarm);
+  const bool is_raised = it != alarms.raised.end() && *it == alarm;
   MessageWriter out(context.pin_bytes);
   if (request.action() == etcdserverpb::AlarmRequest::ACTIVATE && alarm.type != AlarmType::kNone) {
-    if (!on) {
+    if (!is_raised) {
       if (alarms.raised.size() >= kMaxAlarms) {
-        return RefusedResult(context, absl::ResourceExhaustedError("too many alarms are on: disarm some"));
+        return RejectedResult(context, absl::ResourceExhaustedError("too many alarms are on: disarm some"));
       }
-      alarms.raised.insert(place, alarm);
+      alarms.raised.insert(it, alarm);
       context.writer.SetAlarms(std::move(alarms));
     }
     Append(out, alarm);
-  } else if (request.action() == etcdserverpb::AlarmRequest::DEACTIVATE && on) {
-    alarms.raised.erase(place);
+  } else if (request.action() == etcdserverpb::AlarmRequest::DEACTIVATE && is_raised) {
+    alarms.raised.erase(it);
     context.writer.SetAlarms(std::move(alarms));
     Append(out, alarm);
   }
@@ -95,7 +95,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyAlarm(ApplyContext& context, std:
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyReportDisk(ApplyContext& context, std::string_view body) {
   v1::ReportDisk report;
   if (!report.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
-    return RefusedResult(context, absl::InvalidArgumentError("the body of the report cannot be decoded"));
+    return RejectedResult(context, absl::InvalidArgumentError("the body of the report cannot be decoded"));
   }
   Alarms alarms = context.writer.alarms();
   SetListed(alarms.low_on_disk, context.writer.members().config, raft::NodeId{report.member_id()},

@@ -11,7 +11,7 @@ namespace {
 constexpr std::uint8_t kCommandVersion = 1;
 
 // Returns null for an unknown kind.
-ApplyRequest FindRequest(CommandKind kind) {
+CommandHandler FindHandler(CommandKind kind) {
   switch (kind) {
     case CommandKind::kPut:
       return ApplyPut;
@@ -31,8 +31,8 @@ ApplyRequest FindRequest(CommandKind kind) {
       return ApplyReportDisk;
     case CommandKind::kReportDigest:
       return ApplyReportDigest;
-    case CommandKind::kReportFitness:
-      return ApplyReportFitness;
+    case CommandKind::kReportCorruptionState:
+      return ApplyReportCorruptionState;
     case CommandKind::kLeaseGrant:
       return ApplyLeaseGrant;
     case CommandKind::kLeaseRevoke:
@@ -63,8 +63,8 @@ ApplyRequest FindRequest(CommandKind kind) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyAny(ApplyContext& context, const Command& command) {
-  const ApplyRequest apply = FindRequest(command.kind);
+absl::StatusOr<std::unique_ptr<KvResult>> DispatchCommand(ApplyContext& context, const Command& command) {
+  const CommandHandler apply = FindHandler(command.kind);
   if (apply == nullptr || command.version != kCommandVersion) {
     // Skipping the entry would make this member diverge from members that know the command.
     return absl::FailedPreconditionError(
@@ -73,17 +73,17 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyAny(ApplyContext& context, const 
                     "newer one on this data directory",
                     context.index, static_cast<int>(command.kind), command.version));
   }
-  if (absl::Status refused = CheckClusterVersion(context.writer, command.kind); !refused.ok()) {
-    return RefusedResult(context, std::move(refused));
+  if (absl::Status rejected = CheckClusterVersion(context.writer, command.kind); !rejected.ok()) {
+    return RejectedResult(context, std::move(rejected));
   }
   if (context.writer.auth().enabled) {
-    CAIRN_ASSIGN_OR_RETURN(Refusal denial, Authorize(context, command));
-    if (!denial.status.ok()) return RefusedResult(context, std::move(denial.status));
+    CAIRN_ASSIGN_OR_RETURN(Rejection denial, Authorize(context, command));
+    if (!denial.status.ok()) return RejectedResult(context, std::move(denial.status));
   }
   // Alarms are checked at apply time, so that a command proposed before an alarm and applied after it has the
   // same result on every member.
-  if (absl::Status refused = CheckAlarms(context.writer, command.kind); !refused.ok()) {
-    return RefusedResult(context, std::move(refused));
+  if (absl::Status rejected = CheckAlarms(context.writer, command.kind); !rejected.ok()) {
+    return RejectedResult(context, std::move(rejected));
   }
   return apply(context, command.body);
 }

@@ -7,7 +7,8 @@ namespace cairn::kv {
 namespace {
 
 std::unique_ptr<KvResult> UndecodableAuthCommand(const ApplyContext& context) {
-  return RefusedResult(context, absl::InvalidArgumentError("the body of the auth command cannot be decoded"));
+  return RejectedResult(context,
+                        absl::InvalidArgumentError("the body of the auth command cannot be decoded"));
 }
 
 }  // namespace
@@ -16,14 +17,14 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyAsUser(ApplyContext& context, std
   std::optional<UserCommand> wrapped = DecodeAsUser(body);
   if (!wrapped) return UndecodableAuthCommand(context);
   context.principal = std::move(wrapped->principal);
-  return ApplyAny(context, wrapped->command);
+  return DispatchCommand(context, wrapped->command);
 }
 
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyAuthChange(ApplyContext& context, std::string_view body) {
   const auto change = ParseBody<v1::AuthChange>(body);
   if (!change) return UndecodableAuthCommand(context);
   absl::StatusOr<auth::State> after = auth::StateAfter(context.writer.auth(), *change);
-  if (!after.ok()) return RefusedResult(context, after.status());
+  if (!after.ok()) return RejectedResult(context, after.status());
   if (auth::Restricts(context.writer.auth(), *change)) context.auth_effects.access_restricted = true;
   context.writer.SetAuth(*std::move(after));
   return FinishResult(context, MessageWriter(context.pin_bytes));
@@ -32,11 +33,11 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyAuthChange(ApplyContext& context,
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyLogin(ApplyContext& context, std::string_view body) {
   const auto login = ParseBody<v1::Login>(body);
   if (!login || login->revision() == 0) return UndecodableAuthCommand(context);
-  if (!context.writer.auth().enabled) return RefusedResult(context, auth::NotEnabled());
+  if (!context.writer.auth().enabled) return RejectedResult(context, auth::NotEnabled());
   Principal principal{.user = login->user(), .login_revision = login->revision()};
   // The password may have changed while bcrypt ran.
   if (!auth::Rights::Of(context.writer.auth(), principal).ok())
-    return RefusedResult(context, auth::LoginFailed());
+    return RejectedResult(context, auth::LoginFailed());
   context.auth_effects.logins.push_back({.entry = {.term = context.term, .index = context.index},
                                          .secret_digest = login->secret_digest(),
                                          .principal = std::move(principal)});

@@ -19,7 +19,7 @@ bool NeedsNoUser(CommandKind kind) {
     case CommandKind::kLeaseExpire:
     case CommandKind::kReportDisk:
     case CommandKind::kReportDigest:
-    case CommandKind::kReportFitness:
+    case CommandKind::kReportCorruptionState:
       return true;
     default:
       return false;
@@ -60,13 +60,13 @@ bool AllowsCommand(const auth::Rights& rights, const Command& command, std::vect
 
 }  // namespace
 
-absl::StatusOr<Refusal> Authorize(ApplyContext& context, const Command& command) {
-  if (NeedsNoUser(command.kind) || Sabotaged("auth-not-checked-at-apply")) return Refusal{};
+absl::StatusOr<Rejection> Authorize(ApplyContext& context, const Command& command) {
+  if (NeedsNoUser(command.kind) || Sabotaged("auth-not-checked-at-apply")) return Rejection{};
   Writer& writer = context.writer;
   const absl::StatusOr<auth::Rights> rights = auth::Rights::Of(writer.auth(), context.principal);
-  if (!rights.ok() || rights->unrestricted()) return Refusal{rights.status()};
+  if (!rights.ok() || rights->unrestricted()) return Rejection{rights.status()};
   std::vector<LeaseId> leases;
-  if (!AllowsCommand(*rights, command, leases)) return Refusal{auth::PermissionDenied()};
+  if (!AllowsCommand(*rights, command, leases)) return Rejection{auth::PermissionDenied()};
   std::ranges::sort(leases);
   leases.erase(std::unique(leases.begin(), leases.end()), leases.end());
   CAIRN_RETURN_IF_ERROR(writer.WriteAttachmentsOf(leases));
@@ -75,9 +75,9 @@ absl::StatusOr<Refusal> Authorize(ApplyContext& context, const Command& command)
       return FirstAttachedKey(writer.view().kv(), lease, from);
     };
     CAIRN_ASSIGN_OR_RETURN(const bool allowed, rights->AllowsAll(auth::Access::kWrite, seek));
-    if (!allowed) return Refusal{auth::PermissionDenied()};
+    if (!allowed) return Rejection{auth::PermissionDenied()};
   }
-  return Refusal{};
+  return Rejection{};
 }
 
 }  // namespace cairn::kv

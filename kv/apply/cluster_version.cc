@@ -6,9 +6,9 @@
 namespace cairn::kv {
 
 absl::Status CheckClusterVersion(const Writer& writer, CommandKind kind) {
-  const bool of_auth =
+  const bool is_auth_command =
       kind == CommandKind::kAsUser || kind == CommandKind::kAuthChange || kind == CommandKind::kLogin;
-  if (!of_auth || writer.cluster_version() >= kClusterVersionWithAuth) return absl::OkStatus();
+  if (!is_auth_command || writer.cluster_version() >= kClusterVersionWithAuth) return absl::OkStatus();
   return absl::FailedPreconditionError("etcdserver: not capable");
 }
 
@@ -16,7 +16,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyRaiseClusterVersion(ApplyContext&
                                                                    std::string_view body) {
   const auto request = ParseBody<v1::RaiseClusterVersion>(body);
   if (!request)
-    return RefusedResult(context, absl::InvalidArgumentError("the cluster version cannot be decoded"));
+    return RejectedResult(context, absl::InvalidArgumentError("the cluster version cannot be decoded"));
   if (request->version() > kSupportedClusterVersion) {
     return absl::FailedPreconditionError(
         fmt::format("entry {} raises the cluster version to {}, and this version of cairn supports {}: start "

@@ -12,9 +12,9 @@ constexpr std::size_t kAlarmBytes = 64;  // More than the three fields of an Ala
 
 }  // namespace
 
-raft::Lane LaneOfCommand(std::string_view command) {
+raft::Priority PriorityOfCommand(std::string_view command) {
   absl::StatusOr<Command> decoded = DecodeCommand(command);
-  if (!decoded.ok()) return raft::Lane::kOrdinary;
+  if (!decoded.ok()) return raft::Priority::kOrdinary;
   if (decoded->kind == CommandKind::kAsUser) {
     if (const std::optional<UserCommand> wrapped = DecodeAsUser(decoded->body)) decoded = wrapped->command;
   }
@@ -24,11 +24,11 @@ raft::Lane LaneOfCommand(std::string_view command) {
     case CommandKind::kSessionRenew:
     case CommandKind::kLogin:  // A keepalive stream starts with a login.
     case CommandKind::kReportDisk:
-      return raft::Lane::kUrgent;
+      return raft::Priority::kUrgent;
     case CommandKind::kAlarm:  // The body comes from the client, which could pad it.
-      return decoded->body.size() <= kAlarmBytes ? raft::Lane::kUrgent : raft::Lane::kOrdinary;
+      return decoded->body.size() <= kAlarmBytes ? raft::Priority::kUrgent : raft::Priority::kOrdinary;
     default:
-      return raft::Lane::kOrdinary;
+      return raft::Priority::kOrdinary;
   }
 }
 

@@ -8,6 +8,6 @@ namespace cairn::kv {
 
 // Returns a command's proposal priority. Renewals and expiry are urgent, so that write overload neither costs
 // a client its lock nor keeps a dead client's lock held. So are the commands that protect the disk.
-raft::Lane LaneOfCommand(std::string_view command);
+raft::Priority PriorityOfCommand(std::string_view command);
 
 }  // namespace cairn::kv

@@ -10,11 +10,12 @@ namespace cairn::kv {
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyCompact(ApplyContext& context, std::string_view body) {
   etcdserverpb::CompactionRequest request;
   if (!request.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
-    return RefusedResult(context, absl::InvalidArgumentError("the body of the compaction cannot be decoded"));
+    return RejectedResult(context,
+                          absl::InvalidArgumentError("the body of the compaction cannot be decoded"));
   }
   const Revision revision{request.revision()};
-  if (revision <= context.writer.compacted()) return RefusedResult(context, errors::Compacted());
-  if (revision > context.writer.revision()) return RefusedResult(context, errors::FutureRevision());
+  if (revision <= context.writer.compacted()) return RejectedResult(context, errors::Compacted());
+  if (revision > context.writer.revision()) return RejectedResult(context, errors::FutureRevision());
   // Only the compact revision is replicated; history is removed in the background. For a physical compaction,
   // the responding member waits with KvDatabase::WhenCompacted().
   context.writer.SetCompacted(revision);

@@ -14,16 +14,17 @@ namespace {
 
 class StoreDatabase final : public KvDatabase {
  public:
-  StoreDatabase(std::unique_ptr<StoreHome> home, std::unique_ptr<Store> store, const DatabaseOptions& options)
-      : home_(std::move(home)),
+  StoreDatabase(std::unique_ptr<StoreDirectory> store_directory, std::unique_ptr<Store> store,
+                const DatabaseOptions& options)
+      : store_directory_(std::move(store_directory)),
         store_(std::move(store)),
         machine_(*store_, {.batch_bytes = options.batch_bytes,
-                           .answer_bytes = options.answer_bytes,
-                           .session_answer_bytes = options.session_answer_bytes,
+                           .max_response_bytes = options.max_response_bytes,
+                           .max_session_response_bytes = options.max_session_response_bytes,
                            .pin_bytes = options.store.pin_bytes,
                            .feed_bytes = options.feed_bytes,
-                           .answers = options.answers,
-                           .court = options.court,
+                           .response_memory = options.response_memory,
+                           .detector = options.detector,
                            .on_login = options.on_login}) {}
 
   [[nodiscard]] Reader& reader() override { return store_->reader(); }
@@ -51,17 +52,17 @@ class StoreDatabase final : public KvDatabase {
   }
   LeaseState leases() override {
     const std::shared_ptr<Generation> generation = store_->generation();
-    return {.book = std::shared_ptr<const LeaseBook>(generation, &generation->leases()),
-            .sessions = std::shared_ptr<const SessionBook>(generation, &generation->sessions()),
+    return {.leases = std::shared_ptr<const LeaseTable>(generation, &generation->leases()),
+            .sessions = std::shared_ptr<const SessionTable>(generation, &generation->sessions()),
             .time = generation->state().time,
-            .held = generation->alarms()->Has(AlarmType::kCorrupt)};
+            .expiry_suspended = generation->alarms()->Has(AlarmType::kCorrupt)};
   }
   [[nodiscard]] const LeaseCounts& lease_counts() const override { return machine_.lease_counts(); }
   void WhenCompacted(Revision revision, absl::AnyInvocable<void(absl::Status)> done) override {
     store_->WhenCompacted(revision, std::move(done));
   }
   absl::Status Defragment() override { return store_->Defragment(); }
-  void GiveUpWaiting(absl::Status error) override { store_->GiveUpWaiting(error); }
+  void CancelWaiters(absl::Status error) override { store_->CancelWaiters(error); }
   [[nodiscard]] std::vector<std::string> Tables() const override {
     return store_->generation()->kv().Tables();
   }
@@ -72,19 +73,20 @@ class StoreDatabase final : public KvDatabase {
   absl::Status Close() override { return store_->Close(); }
 
  private:
-  std::unique_ptr<StoreHome> home_;  // Null if not owned.
+  std::unique_ptr<StoreDirectory> store_directory_;  // Null if not owned.
   std::unique_ptr<Store> store_;
   KvStateMachine machine_;
 };
 
-absl::StatusOr<std::unique_ptr<KvDatabase>> Make(StoreHome& home, std::unique_ptr<StoreHome> owned,
+absl::StatusOr<std::unique_ptr<KvDatabase>> Make(StoreDirectory& store_directory,
+                                                 std::unique_ptr<StoreDirectory> owned,
                                                  std::unique_ptr<Worker> worker,
                                                  const DatabaseOptions& options, const Members& bootstrap) {
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Store> store,
-                         Store::Open(home, std::move(worker), options.store, bootstrap));
-  if (options.answers != nullptr) {
-    options.answers->files().SetLocation(store->generation()->store().scratch,
-                                         options.store.scratch_reserve_bytes);
+                         Store::Open(store_directory, std::move(worker), options.store, bootstrap));
+  if (options.response_memory != nullptr) {
+    options.response_memory->files().SetLocation(store->generation()->store().scratch,
+                                                 options.store.scratch_reserve_bytes);
   }
   return std::make_unique<StoreDatabase>(std::move(owned), std::move(store), options);
 }
@@ -94,23 +96,23 @@ absl::StatusOr<std::unique_ptr<KvDatabase>> Make(StoreHome& home, std::unique_pt
 absl::StatusOr<std::unique_ptr<KvDatabase>> KvDatabase::Open(const std::string& directory,
                                                              const DatabaseOptions& options,
                                                              const Members& bootstrap) {
-  auto home = std::make_unique<DiskHome>(directory, options.store);
-  StoreHome& reference = *home;
-  return Make(reference, std::move(home), MakeThreadWorker(options.store.compaction_pause), options,
-              bootstrap);
+  auto store_directory = std::make_unique<DiskStoreDirectory>(directory, options.store);
+  StoreDirectory& reference = *store_directory;
+  return Make(reference, std::move(store_directory), MakeThreadWorker(options.store.compaction_pause),
+              options, bootstrap);
 }
 
-absl::StatusOr<std::unique_ptr<KvDatabase>> KvDatabase::OpenInMemory(StoreHome& home,
+absl::StatusOr<std::unique_ptr<KvDatabase>> KvDatabase::OpenInMemory(StoreDirectory& store_directory,
                                                                      const DatabaseOptions& options,
                                                                      const Members& bootstrap) {
-  return OpenInMemory(home, MakeInlineWorker(), options, bootstrap);
+  return OpenInMemory(store_directory, MakeInlineWorker(), options, bootstrap);
 }
 
-absl::StatusOr<std::unique_ptr<KvDatabase>> KvDatabase::OpenInMemory(StoreHome& home,
+absl::StatusOr<std::unique_ptr<KvDatabase>> KvDatabase::OpenInMemory(StoreDirectory& store_directory,
                                                                      std::unique_ptr<Worker> worker,
                                                                      const DatabaseOptions& options,
                                                                      const Members& bootstrap) {
-  return Make(home, nullptr, std::move(worker), options, bootstrap);
+  return Make(store_directory, nullptr, std::move(worker), options, bootstrap);
 }
 
 }  // namespace cairn::kv

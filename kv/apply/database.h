@@ -26,7 +26,7 @@
 
 namespace cairn::kv {
 
-class StoreHome;
+class StoreDirectory;
 class StoreImage;
 class Worker;
 
@@ -38,15 +38,15 @@ struct DatabaseOptions {
   std::size_t feed_bytes = 32 << 20;
   // Response limit for a transaction or deletion. Above it the client learns only that the request took
   // effect.
-  std::size_t answer_bytes = kMaxAnswerBytes;
+  std::size_t max_response_bytes = kMaxResponseBytes;
   // A session caches a distinct error if a response or sort exceeds this size. The error is replicated state,
   // so the value must never change. The first attempt still gets the response.
-  std::size_t session_answer_bytes = std::size_t{256} << 20;
+  std::size_t max_session_response_bytes = std::size_t{256} << 20;
   // Accounts for the memory of all responses, including reads; its spill files go next to the store. May be
   // null. Must outlive the database and every response.
-  AnswerMemory* answers = nullptr;
+  ResponseMemory* response_memory = nullptr;
   // Receives the members' digest reports. May be null. Must outlive the database.
-  DigestCourt* court = nullptr;
+  DivergenceDetector* detector = nullptr;
   LoginListener on_login = nullptr;
 };
 
@@ -64,11 +64,11 @@ class KvDatabase {
 
   // A deterministic database for tests and simulation: no disk, and background work runs inline.
   // `store_directory` must outlive it; reopening restores the flushed state.
-  static absl::StatusOr<std::unique_ptr<KvDatabase>> OpenInMemory(StoreHome& home,
+  static absl::StatusOr<std::unique_ptr<KvDatabase>> OpenInMemory(StoreDirectory& store_directory,
                                                                   const DatabaseOptions& options,
                                                                   const Members& bootstrap);
   // As above, but background work runs on `worker`.
-  static absl::StatusOr<std::unique_ptr<KvDatabase>> OpenInMemory(StoreHome& home,
+  static absl::StatusOr<std::unique_ptr<KvDatabase>> OpenInMemory(StoreDirectory& store_directory,
                                                                   std::unique_ptr<Worker> worker,
                                                                   const DatabaseOptions& options,
                                                                   const Members& bootstrap);
@@ -119,7 +119,7 @@ class KvDatabase {
 
   // Fails current and future compaction waiters with `error`, on shutdown or a fatal error. The compaction
   // itself continues. Thread-safe; idempotent, the first error wins. REQUIRES: !error.ok().
-  virtual void GiveUpWaiting(absl::Status error) = 0;
+  virtual void CancelWaiters(absl::Status error) = 0;
 
   // See OrderedKv::Tables() and CheckTable(). Thread-safe.
   [[nodiscard]] virtual std::vector<std::string> Tables() const = 0;

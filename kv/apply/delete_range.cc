@@ -37,10 +37,10 @@ absl::Status ExecuteDeleteRange(ApplyContext& context, std::string_view key, std
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyDeleteRange(ApplyContext& context, std::string_view body) {
   etcdserverpb::DeleteRangeRequest request;
   if (!request.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
-    return RefusedResult(context, absl::InvalidArgumentError("the body of the deletion cannot be decoded"));
+    return RejectedResult(context, absl::InvalidArgumentError("the body of the deletion cannot be decoded"));
   }
   if (absl::Status status = CheckDeleteRange(request); !status.ok()) {
-    return RefusedResult(context, std::move(status));
+    return RejectedResult(context, std::move(status));
   }
   MessageWriter out = context.NewBody();
   CAIRN_RETURN_IF_ERROR(

@@ -13,10 +13,10 @@ namespace cairn::kv {
 // fields.
 class KvResult final : public raft::ApplyResult {
  public:
-  absl::Status status;  // etcd's code and text. If OK, `body` is the response.
-  Revision revision;    // For the response header.
-  EncodedMessage body;  // The encoded response message without its header field.
-  AnswerShare share;    // Accounts for the memory of `body`.
+  absl::Status status;              // etcd's code and text. If OK, `body` is the response.
+  Revision revision;                // For the response header.
+  EncodedMessage body;              // The encoded response message without its header field.
+  ResponseReservation reservation;  // Accounts for the memory of `body`.
 };
 
 }  // namespace cairn::kv

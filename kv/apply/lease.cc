@@ -33,12 +33,12 @@ constexpr std::uint32_t kTtls = 1;
 constexpr std::size_t kExpiredLeaseBytes = std::size_t{256} << 10;
 
 std::unique_ptr<KvResult> UndecodableLeaseRequest(const ApplyContext& context) {
-  return RefusedResult(context,
-                       absl::InvalidArgumentError("the body of the lease request cannot be decoded"));
+  return RejectedResult(context,
+                        absl::InvalidArgumentError("the body of the lease request cannot be decoded"));
 }
 
 // Deletes all keys of an expired lease, or returns false and deletes none if they exceed `budget`.
-absl::StatusOr<bool> ExpireAnother(Writer& writer, LeaseId id, std::size_t& budget) {
+absl::StatusOr<bool> DeleteKeysWithinBudget(Writer& writer, LeaseId id, std::size_t& budget) {
   CAIRN_ASSIGN_OR_RETURN(const std::optional<std::vector<std::string>> keys,
                          ListAttached(writer, id, budget));
   if (!keys) return false;
@@ -54,9 +54,9 @@ absl::StatusOr<bool> ExpireAnother(Writer& writer, LeaseId id, std::size_t& budg
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseGrant(ApplyContext& context, std::string_view body) {
   const auto request = ParseBody<etcdserverpb::LeaseGrantRequest>(body);
   if (!request || request->id() == 0 || request->ttl() <= 0) return UndecodableLeaseRequest(context);
-  if (request->ttl() > kMaxLeaseTtlSeconds) return RefusedResult(context, errors::LeaseTtlTooLarge());
+  if (request->ttl() > kMaxLeaseTtlSeconds) return RejectedResult(context, errors::LeaseTtlTooLarge());
   const LeaseId id{request->id()};
-  if (context.writer.leases().Find(id)) return RefusedResult(context, errors::LeaseExists());
+  if (context.writer.leases().Find(id)) return RejectedResult(context, errors::LeaseExists());
   ++context.leases.granted;
   context.writer.GrantLease(
       id, {.ttl_seconds = request->ttl(), .deadline = DeadlineAfter(context.time, request->ttl())});
@@ -71,10 +71,10 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseRevoke(ApplyContext& context
   if (!request) return UndecodableLeaseRequest(context);
   const LeaseId id{request->id()};
   Writer& writer = context.writer;
-  if (!writer.leases().Find(id)) return RefusedResult(context, errors::LeaseNotFound());
+  if (!writer.leases().Find(id)) return RejectedResult(context, errors::LeaseNotFound());
   CAIRN_RETURN_IF_ERROR(writer.WriteAttachmentsOf({&id, 1}));
   CAIRN_RETURN_IF_ERROR(DeleteAttached(writer, id).status());
-  writer.EndLease(id);
+  writer.RemoveLease(id);
   ++context.leases.revoked;
   return FinishResult(context, MessageWriter(context.pin_bytes));
 }
@@ -111,8 +111,9 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseExpire(ApplyContext& context
   for (const std::int64_t number : request->ids()) {
     const LeaseId id{number};
     const std::optional<Lease> lease = writer.leases().Find(id);
-    const bool over = lease && (lease->deadline <= context.time || Sabotaged("end-a-lease-that-was-renewed"));
-    if (over && named.insert(id).second) ended.push_back(id);
+    const bool finished =
+        lease && (lease->deadline <= context.time || Sabotaged("end-a-lease-that-was-renewed"));
+    if (finished && named.insert(id).second) ended.push_back(id);
   }
   CAIRN_RETURN_IF_ERROR(writer.WriteAttachmentsOf(ended));
   std::size_t budget = kExpiredLeaseBytes;
@@ -121,10 +122,10 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseExpire(ApplyContext& context
       CAIRN_ASSIGN_OR_RETURN(const std::size_t bytes, DeleteAttached(writer, ended[i]));
       budget -= std::min(budget, bytes);
     } else {
-      CAIRN_ASSIGN_OR_RETURN(const bool expired, ExpireAnother(writer, ended[i], budget));
+      CAIRN_ASSIGN_OR_RETURN(const bool expired, DeleteKeysWithinBudget(writer, ended[i], budget));
       if (!expired) break;
     }
-    writer.EndLease(ended[i]);
+    writer.RemoveLease(ended[i]);
     writer.EndRevision();
     ++context.leases.revoked;
     ++context.leases.expired;

@@ -26,16 +26,16 @@ std::vector<raft::NodeId> RemovedAfter(const Members& before, const raft::Member
 
 absl::StatusOr<Members> MembersAfter(const Members& before, std::string_view payload) {
   CAIRN_ASSIGN_OR_RETURN(raft::Membership membership, raft::DecodeMembership(payload));
-  Members told;
+  Members from_entry;
   if (absl::StatusOr<Members> decoded = schema::DecodeMembers(payload); decoded.ok()) {
-    told = *std::move(decoded);
+    from_entry = *std::move(decoded);
   } else {
     CAIRN_PROBE("membership_context_unknown");  // All members ignore the same bytes.
   }
   Members after{.config = std::move(membership.config), .members = {}, .removed = {}};
   after.removed = RemovedAfter(before, after.config);
   for (const raft::NodeId id : after.config.All()) {
-    const MemberInfo* info = told.Find(id);
+    const MemberInfo* info = from_entry.Find(id);
     if (info == nullptr) info = before.Find(id);
     MemberInfo member = info == nullptr ? MemberInfo{.id = id} : *info;
     member.joining = member.joining && after.config.IsLearner(id);

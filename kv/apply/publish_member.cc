@@ -12,18 +12,18 @@ namespace cairn::kv {
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyPublishMember(ApplyContext& context, std::string_view body) {
   v1::PublishMember request;
   if (!request.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
-    return RefusedResult(context,
-                         absl::InvalidArgumentError("the body of the publication cannot be decoded"));
+    return RejectedResult(context,
+                          absl::InvalidArgumentError("the body of the publication cannot be decoded"));
   }
   Members members = context.writer.members();
   const auto member =
       std::find_if(members.members.begin(), members.members.end(),
                    [&request](const MemberInfo& info) { return info.id.value() == request.member_id(); });
-  if (member == members.members.end()) return RefusedResult(context, errors::MemberNotFound());
+  if (member == members.members.end()) return RejectedResult(context, errors::MemberNotFound());
   const raft::Incarnation incarnation{request.incarnation()};
   if (member->incarnation && *member->incarnation != incarnation) {
     // A new data directory with the same member ID has lost its votes.
-    return RefusedResult(
+    return RejectedResult(
         context, absl::FailedPreconditionError(fmt::format(
                      "member {:x} has lost its data: put a new member in its place", member->id.value())));
   }

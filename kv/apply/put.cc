@@ -70,13 +70,13 @@ std::optional<PutFields> DecodePut(std::string_view body) {
   return put;
 }
 
-absl::StatusOr<Refusal> MayPut(const Writer& writer, const PutFields& put) {
+absl::StatusOr<Rejection> CheckPutAgainstState(const Writer& writer, const PutFields& put) {
   if (put.ignore_value || put.ignore_lease) {
     CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> live,
                            writer.view().Lookup(put.key, writer.before()));
-    if (!live) return Refusal{errors::KeyNotFound()};
+    if (!live) return Rejection{errors::KeyNotFound()};
   }
-  return Refusal{CheckLease(writer, put)};
+  return Rejection{CheckLease(writer, put)};
 }
 
 absl::Status ExecutePut(ApplyContext& context, const PutFields& put, MessageWriter& out) {
@@ -97,14 +97,15 @@ absl::Status ExecutePut(ApplyContext& context, const PutFields& put, MessageWrit
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyPut(ApplyContext& context, std::string_view body) {
   const std::optional<PutFields> put = DecodePut(body);
   if (!put)
-    return RefusedResult(context, absl::InvalidArgumentError("the body of the put cannot be decoded"));
-  if (absl::Status status = CheckFields(*put); !status.ok()) return RefusedResult(context, std::move(status));
+    return RejectedResult(context, absl::InvalidArgumentError("the body of the put cannot be decoded"));
+  if (absl::Status status = CheckFields(*put); !status.ok())
+    return RejectedResult(context, std::move(status));
   // If both lease and key are missing, etcd reports the lease for a put and the key for a transaction.
   if (absl::Status status = CheckLease(context.writer, *put); !status.ok()) {
-    return RefusedResult(context, std::move(status));
+    return RejectedResult(context, std::move(status));
   }
-  CAIRN_ASSIGN_OR_RETURN(Refusal refusal, MayPut(context.writer, *put));
-  if (!refusal.status.ok()) return RefusedResult(context, std::move(refusal.status));
+  CAIRN_ASSIGN_OR_RETURN(Rejection rejection, CheckPutAgainstState(context.writer, *put));
+  if (!rejection.status.ok()) return RejectedResult(context, std::move(rejection.status));
   MessageWriter out = context.NewBody();
   CAIRN_RETURN_IF_ERROR(ExecutePut(context, *put, out));
   return FinishResult(context, std::move(out));

@@ -30,30 +30,30 @@ struct ApplyContext {
   raft::Index index;
   ClusterTime time;
   LeaseCounts& leases;
-  std::vector<DigestReport>& digests_heard;
+  std::vector<DigestReport>& digest_reports;
   raft::Term term;
   AuthEffects& auth_effects;
   Principal principal = {};
-  bool answer = false;  // The response body must be built.
-  std::size_t answer_bytes = 0;
-  std::size_t session_answer_bytes = 0;  // As in DatabaseOptions.
+  bool wants_response = false;  // The response body must be built.
+  std::size_t max_response_bytes = 0;
+  std::size_t max_session_response_bytes = 0;  // As in DatabaseOptions.
   std::size_t pin_bytes = 0;
-  std::size_t keep_bytes = SIZE_MAX;  // A larger body is measured but not kept.
-  AnswerShare share = {};             // Accounts for the response's memory.
+  std::size_t keep_bytes = SIZE_MAX;     // A larger body is measured but not kept.
+  ResponseReservation reservation = {};  // Accounts for the response's memory.
   // Set in a session. `exceeded` is also set if the body is larger than `bytes`.
   std::optional<ReplicatedSort> session_limit = std::nullopt;
-  bool answer_too_large = false;  // Stops building the response; writes continue.
+  bool response_too_large = false;  // Stops building the response; writes continue.
   bool body_dropped = false;
 
   [[nodiscard]] MessageWriter NewBody() const { return MessageWriter(pin_bytes, keep_bytes); }
   // In a session the size of the body is needed even if there is no space for it.
-  [[nodiscard]] bool collects() const {
-    return answer && !answer_too_large && (session_limit.has_value() || share.failure().ok());
+  [[nodiscard]] bool builds_response() const {
+    return wants_response && !response_too_large && (session_limit.has_value() || reservation.failure().ok());
   }
 };
 
 // A client error, as opposed to an internal one. OK if the request is accepted.
-struct Refusal {
+struct Rejection {
   absl::Status status;
 };
 
@@ -68,8 +68,8 @@ inline ClusterTime DeadlineAfter(ClusterTime time, std::int64_t ttl_seconds) {
   return ClusterTime{time.value() + static_cast<std::uint64_t>(ttl_seconds) * 1000};
 }
 
-using ApplyRequest = absl::StatusOr<std::unique_ptr<KvResult>> (*)(ApplyContext& context,
-                                                                   std::string_view body);
+using CommandHandler = absl::StatusOr<std::unique_ptr<KvResult>> (*)(ApplyContext& context,
+                                                                     std::string_view body);
 
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyPut(ApplyContext& context, std::string_view body);
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyDeleteRange(ApplyContext& context, std::string_view body);
@@ -80,7 +80,8 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyUpdateMember(ApplyContext& contex
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyAlarm(ApplyContext& context, std::string_view body);
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyReportDisk(ApplyContext& context, std::string_view body);
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyReportDigest(ApplyContext& context, std::string_view body);
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyReportFitness(ApplyContext& context, std::string_view body);
+absl::StatusOr<std::unique_ptr<KvResult>> ApplyReportCorruptionState(ApplyContext& context,
+                                                                     std::string_view body);
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseGrant(ApplyContext& context, std::string_view body);
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseRevoke(ApplyContext& context, std::string_view body);
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseRenew(ApplyContext& context, std::string_view body);
@@ -97,7 +98,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyRaiseClusterVersion(ApplyContext&
 
 // Checks the cluster version, permissions and alarms, then calls the command's handler. Returns
 // FailedPrecondition for an unknown kind or version.
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyAny(ApplyContext& context, const Command& command);
+absl::StatusOr<std::unique_ptr<KvResult>> DispatchCommand(ApplyContext& context, const Command& command);
 
 // Rejects commands that a raised alarm forbids. ApplyTxn() checks NOSPACE itself, because a transaction may
 // contain no puts.
@@ -105,9 +106,9 @@ absl::Status CheckAlarms(const Writer& writer, CommandKind kind);
 // Whether the cluster version allows a command of this kind.
 absl::Status CheckClusterVersion(const Writer& writer, CommandKind kind);
 // Checks the principal's permission for the command against the auth state at this log index.
-absl::StatusOr<Refusal> Authorize(ApplyContext& context, const Command& command);
+absl::StatusOr<Rejection> Authorize(ApplyContext& context, const Command& command);
 // Whether NOSPACE is raised or no majority of voters has free disk space.
-bool NoSpaceIn(const Writer& writer);
+bool IsOutOfSpace(const Writer& writer);
 
 // --- Operations shared by transactions and standalone requests ---
 
@@ -125,7 +126,7 @@ struct PutFields {
 std::optional<PutFields> DecodePut(std::string_view body);
 
 // Whether the put may be applied to the state at writer.before().
-absl::StatusOr<Refusal> MayPut(const Writer& writer, const PutFields& put);
+absl::StatusOr<Rejection> CheckPutAgainstState(const Writer& writer, const PutFields& put);
 // Applies the put and appends a PutResponse without header. REQUIRES: CheckPutAgainstState() passed.
 absl::Status ExecutePut(ApplyContext& context, const PutFields& put, MessageWriter& out);
 
@@ -139,7 +140,7 @@ absl::Status AppendRecord(ApplyContext& context, std::uint32_t field, const Vers
 
 // --- Results ---
 
-std::unique_ptr<KvResult> RefusedResult(const ApplyContext& context, absl::Status status);
+std::unique_ptr<KvResult> RejectedResult(const ApplyContext& context, absl::Status status);
 // The error for an applied request whose response exceeds `bytes`. Sessions store this text.
 absl::Status TookEffectButTooLarge(Revision revision, std::size_t bytes);
 // Builds the result of an applied request, with body `out` if a response is wanted. A response that is too

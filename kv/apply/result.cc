@@ -7,7 +7,7 @@
 
 namespace cairn::kv {
 
-std::unique_ptr<KvResult> RefusedResult(const ApplyContext& context, absl::Status status) {
+std::unique_ptr<KvResult> RejectedResult(const ApplyContext& context, absl::Status status) {
   auto result = std::make_unique<KvResult>();
   result->status = std::move(status);
   result->revision = context.writer.revision();
@@ -25,16 +25,16 @@ absl::Status TookEffectButTooLarge(Revision revision, std::size_t bytes) {
 std::unique_ptr<KvResult> FinishResult(ApplyContext& context, MessageWriter&& out) {
   auto result = std::make_unique<KvResult>();
   result->revision = context.writer.visible_revision();
-  if (!context.answer) return result;
-  if (context.session_limit && (context.answer_too_large || out.bytes() > context.session_limit->bytes))
+  if (!context.wants_response) return result;
+  if (context.session_limit && (context.response_too_large || out.bytes() > context.session_limit->bytes))
     context.session_limit->exceeded = true;
-  if (context.answer_too_large || out.bytes() > context.answer_bytes) {
-    result->status = TookEffectButTooLarge(result->revision, context.answer_bytes);
+  if (context.response_too_large || out.bytes() > context.max_response_bytes) {
+    result->status = TookEffectButTooLarge(result->revision, context.max_response_bytes);
     return result;
   }
   context.body_dropped = out.dropped();
   result->body = std::move(out).Finish();
-  if (const absl::Status settled = context.share.Settle(result->body); !settled.ok()) {
+  if (const absl::Status settled = context.reservation.Finalize(result->body); !settled.ok()) {
     context.body_dropped = true;
     result->body.clear();
     result->status = absl::UnavailableError(fmt::format(
@@ -42,13 +42,13 @@ std::unique_ptr<KvResult> FinishResult(ApplyContext& context, MessageWriter&& ou
         result->revision, MessageOf(settled)));
     return result;
   }
-  result->share = std::move(context.share);
+  result->reservation = std::move(context.reservation);
   return result;
 }
 
 absl::Status AppendRecord(ApplyContext& context, std::uint32_t field, const VersionInfo& info,
                           MessageWriter& out) {
-  if (!context.collects()) return absl::OkStatus();
+  if (!context.builds_response()) return absl::OkStatus();
   CAIRN_ASSIGN_OR_RETURN(FoundRecord record, context.writer.view().RecordOf(info));
   const std::size_t before = out.bytes();
   if (record.bytes().size() < out.pin_bytes()) {
@@ -56,8 +56,8 @@ absl::Status AppendRecord(ApplyContext& context, std::uint32_t field, const Vers
   } else {
     out.Message(field, std::move(record).Share(context.writer.view().generation()));
   }
-  context.share.Add(out, out.bytes() - before);
-  if (out.bytes() > context.answer_bytes) context.answer_too_large = true;
+  context.reservation.Add(out, out.bytes() - before);
+  if (out.bytes() > context.max_response_bytes) context.response_too_large = true;
   return absl::OkStatus();
 }
 

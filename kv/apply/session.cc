@@ -19,38 +19,40 @@
 namespace cairn::kv {
 namespace {
 
-using schema::RememberedAnswer;
+using schema::CachedResponse;
 
 // Numbers of SessionOpened's fields.
 constexpr std::uint32_t kOpenedId = 2;
 constexpr std::uint32_t kOpenedTtl = 3;
 
 // Limits of a session's response cache, in bytes.
-struct Room {
-  std::size_t answer;   // For a larger response, only the fact that the request took effect is cached.
-  std::size_t session;  // Unacknowledged responses. The last one may exceed the limit.
+struct CacheBudget {
+  std::size_t response;  // For a larger response, only the fact that the request took effect is cached.
+  std::size_t session;   // Unacknowledged responses. The last one may exceed the limit.
 };
-constexpr Room kUsualRoom = {.answer = std::size_t{32} << 10, .session = std::size_t{1} << 20};
-static_assert(kUsualRoom.answer < kLargeAnswer, "a response that is remembered never needs a file");
+constexpr CacheBudget kDefaultCacheBudget = {.response = std::size_t{32} << 10,
+                                             .session = std::size_t{1} << 20};
+static_assert(kDefaultCacheBudget.response < kLargeResponse,
+              "a response that is remembered never needs a file");
 // Once all sessions together cache this much, kMinCacheBudget applies.
-constexpr std::size_t kAllBytes = std::size_t{256} << 20;
-constexpr Room kLeastRoom = {.answer = 1 << 10, .session = 1 << 10};
+constexpr std::size_t kTotalCacheBytes = std::size_t{256} << 20;
+constexpr CacheBudget kMinCacheBudget = {.response = 1 << 10, .session = 1 << 10};
 constexpr std::size_t kMaxSessions = 100'000;
 
 // An expiry entry stops removing sessions once it has freed this many cached bytes.
 constexpr std::size_t kExpiredSessionBytes = std::size_t{1} << 20;
 
 std::unique_ptr<KvResult> UndecodableSessionRequest(const ApplyContext& context) {
-  return RefusedResult(context,
-                       absl::InvalidArgumentError("the body of the session's request cannot be decoded"));
+  return RejectedResult(context,
+                        absl::InvalidArgumentError("the body of the session's request cannot be decoded"));
 }
 
 // Any request acts as a keepalive. The deadline is written at most once per quarter TTL, to save writes.
-void NoteSignOfLife(ApplyContext& context, SessionId id) {
-  const Session& session = *context.writer.sessions().Find(id);
+void RefreshSessionDeadline(ApplyContext& context, SessionId id) {
+  const SessionState& session = *context.writer.sessions().Find(id);
   const ClusterTime deadline = DeadlineAfter(context.time, session.ttl_seconds);
-  const std::uint64_t life = deadline.value() - context.time.value();
-  if (deadline.value() >= session.deadline.value() + life / 4)
+  const std::uint64_t ttl_ms = deadline.value() - context.time.value();
+  if (deadline.value() >= session.deadline.value() + ttl_ms / 4)
     context.writer.SetSessionDeadline(id, deadline);
 }
 
@@ -60,27 +62,27 @@ std::uint64_t UserIdIn(const ApplyContext& context) {
 }
 
 // With auth enabled, another user's session does not exist: its cached responses may hold any key.
-const Session* FindOwnSession(const ApplyContext& context, SessionId id) {
-  const Session* const session = context.writer.sessions().Find(id);
+const SessionState* FindOwnSession(const ApplyContext& context, SessionId id) {
+  const SessionState* const session = context.writer.sessions().Find(id);
   if (session == nullptr || !context.writer.auth().enabled || Sabotaged("auth-sessions-have-no-owner"))
     return session;
   return session->owner == UserIdIn(context) ? session : nullptr;
 }
 
-Room RoomIn(const SessionBook& sessions) {
-  return sessions.answer_bytes() < kAllBytes ? kUsualRoom : kLeastRoom;
+CacheBudget CacheBudgetOf(const SessionTable& sessions) {
+  return sessions.response_bytes() < kTotalCacheBytes ? kDefaultCacheBudget : kMinCacheBudget;
 }
 
 // Whether the session can cache another response after evicting those up to `acknowledged`.
-bool HasRoom(const SessionBook& sessions, const Session& session, std::uint64_t answered) {
-  const std::size_t most = RoomIn(sessions).session;
-  if (session.bytes < most) return true;
+bool HasCacheSpace(const SessionTable& sessions, const SessionState& session, std::uint64_t acknowledged) {
+  const std::size_t limit = CacheBudgetOf(sessions).session;
+  if (session.bytes < limit) return true;
   std::size_t bytes = session.bytes;
-  for (const auto& [sequence, answer] : session.answers) {
-    if (sequence > answered) break;
-    bytes -= RememberedBytes(answer.size());
+  for (const auto& [sequence, response] : session.responses) {
+    if (sequence > acknowledged) break;
+    bytes -= CachedResponseBytes(response.size());
   }
-  return bytes < most;
+  return bytes < limit;
 }
 
 std::size_t SizeOf(const EncodedMessage& message) {
@@ -89,74 +91,76 @@ std::size_t SizeOf(const EncodedMessage& message) {
   return bytes;
 }
 
-RememberedAnswer AnswerToRemember(const ApplyContext& context, const KvResult& result,
-                                  std::uint64_t answered) {
-  RememberedAnswer answer{.answered = answered, .revision = result.revision, .status = result.status};
+CachedResponse ResponseToCache(const ApplyContext& context, const KvResult& result,
+                               std::uint64_t acknowledged) {
+  CachedResponse response{.acknowledged = acknowledged, .revision = result.revision, .status = result.status};
   if (context.session_limit->exceeded) {
-    answer.status = TookEffectButTooLarge(result.revision, context.session_limit->bytes);
-  } else if (!context.body_dropped && SizeOf(result.body) <= RoomIn(context.writer.sessions()).answer) {
-    answer.body = Flatten(result.body);
+    response.status = TookEffectButTooLarge(result.revision, context.session_limit->bytes);
+  } else if (!context.body_dropped &&
+             SizeOf(result.body) <= CacheBudgetOf(context.writer.sessions()).response) {
+    response.body = Flatten(result.body);
   } else {
-    answer.status = absl::UnavailableError(fmt::format(
+    response.status = absl::UnavailableError(fmt::format(
         "etcdserver: the request took effect at revision {}, but its answer was too large to be remembered "
         "for another time: read the keys",
         result.revision));
   }
-  return answer;
+  return response;
 }
 
-absl::StatusOr<std::unique_ptr<KvResult>> AnswerAgain(std::string_view remembered) {
-  CAIRN_ASSIGN_OR_RETURN(RememberedAnswer answer, schema::DecodeAnswer(remembered));
+absl::StatusOr<std::unique_ptr<KvResult>> ReplayCachedResponse(std::string_view cached) {
+  CAIRN_ASSIGN_OR_RETURN(CachedResponse response, schema::DecodeResponse(cached));
   auto result = std::make_unique<KvResult>();
-  result->status = std::move(answer.status);
-  result->revision = answer.revision;
-  if (!answer.body.empty()) result->body.push_back(Bytes::Own(std::move(answer.body)));
+  result->status = std::move(response.status);
+  result->revision = response.revision;
+  if (!response.body.empty()) result->body.push_back(Bytes::Own(std::move(response.body)));
   return result;
 }
 
 // Applies the command and caches its response on every member. The cached value must not depend on this
 // member's free space or on whether a client is waiting here.
-absl::StatusOr<std::unique_ptr<KvResult>> ApplyAndRemember(ApplyContext& context, const SessionCommand& in,
-                                                           std::uint64_t answered) {
+absl::StatusOr<std::unique_ptr<KvResult>> ApplyAndCache(ApplyContext& context, const SessionCommand& envelope,
+                                                        std::uint64_t acknowledged) {
   context.session_limit =
-      ReplicatedSort{.bytes = std::min(context.session_answer_bytes, context.answer_bytes)};
-  if (!std::exchange(context.answer, true)) {
+      ReplicatedSort{.bytes = std::min(context.max_session_response_bytes, context.max_response_bytes)};
+  if (!std::exchange(context.wants_response, true)) {
     // Of a response that is too large to cache, only the size is replicated state.
-    context.keep_bytes = kUsualRoom.answer;
-    context.answer_bytes = context.session_limit->bytes;
+    context.keep_bytes = kDefaultCacheBudget.response;
+    context.max_response_bytes = context.session_limit->bytes;
   }
-  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<KvResult> result, ApplyAny(context, in.command));
-  context.writer.Remember(in.place.session, in.place.sequence, AnswerToRemember(context, *result, answered));
-  NoteSignOfLife(context, in.place.session);
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<KvResult> result, DispatchCommand(context, envelope.command));
+  context.writer.CacheResponse(envelope.position.session, envelope.position.sequence,
+                               ResponseToCache(context, *result, acknowledged));
+  RefreshSessionDeadline(context, envelope.position.session);
   return result;
 }
 
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyInSession(ApplyContext& context, std::string_view body) {
-  const std::optional<SessionCommand> in = DecodeInSession(body);
-  if (!in) return UndecodableSessionRequest(context);
-  const SessionPlace& place = in->place;
-  const SessionBook& sessions = context.writer.sessions();
-  const Session* session = FindOwnSession(context, place.session);
-  if (session == nullptr) return RefusedResult(context, errors::SessionNotFound());
-  const std::uint64_t answered = std::max(session->answered, place.answered);
-  if (place.sequence <= answered) {
-    if (Sabotaged("apply-what-the-session-has-forgotten")) return ApplyAny(context, in->command);
-    return RefusedResult(context, errors::SequenceIsOver());
+  const std::optional<SessionCommand> envelope = DecodeInSession(body);
+  if (!envelope) return UndecodableSessionRequest(context);
+  const SessionSequence& position = envelope->position;
+  const SessionTable& sessions = context.writer.sessions();
+  const SessionState* session = FindOwnSession(context, position.session);
+  if (session == nullptr) return RejectedResult(context, errors::SessionNotFound());
+  const std::uint64_t acknowledged = std::max(session->acknowledged, position.acknowledged);
+  if (position.sequence <= acknowledged) {
+    if (Sabotaged("apply-what-the-session-has-forgotten")) return DispatchCommand(context, envelope->command);
+    return RejectedResult(context, errors::SequenceAcknowledged());
   }
-  if (const auto found = session->answers.find(place.sequence); found != session->answers.end()) {
-    if (Sabotaged("apply-a-repeated-request-again")) return ApplyAny(context, in->command);
-    NoteSignOfLife(context, place.session);
-    return AnswerAgain(found->second);
+  if (const auto found = session->responses.find(position.sequence); found != session->responses.end()) {
+    if (Sabotaged("apply-a-repeated-request-again")) return DispatchCommand(context, envelope->command);
+    RefreshSessionDeadline(context, position.session);
+    return ReplayCachedResponse(found->second);
   }
   // The preceding command was lost; the client will retry it.
-  if (place.in_order && place.sequence - 1 > answered && !session->answers.contains(place.sequence - 1) &&
-      !Sabotaged("apply-a-pipeline-out-of-order")) {
-    return RefusedResult(context, errors::SequenceIsEarly());
+  if (position.in_order && position.sequence - 1 > acknowledged &&
+      !session->responses.contains(position.sequence - 1) && !Sabotaged("apply-a-pipeline-out-of-order")) {
+    return RejectedResult(context, errors::SequenceOutOfOrder());
   }
-  if (!HasRoom(sessions, *session, answered)) return RefusedResult(context, errors::SessionFull());
-  return ApplyAndRemember(context, *in, answered);
+  if (!HasCacheSpace(sessions, *session, acknowledged)) return RejectedResult(context, errors::SessionFull());
+  return ApplyAndCache(context, *envelope, acknowledged);
 }
 
 absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionOpen(ApplyContext& context, std::string_view body) {
@@ -165,9 +169,9 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionOpen(ApplyContext& context
     return UndecodableSessionRequest(context);
   }
   const SessionId id{request->id()};
-  if (context.writer.sessions().Find(id) != nullptr) return RefusedResult(context, errors::SessionExists());
+  if (context.writer.sessions().Find(id) != nullptr) return RejectedResult(context, errors::SessionExists());
   if (context.writer.sessions().size() >= kMaxSessions) {
-    return RefusedResult(context, errors::TooManySessions());
+    return RejectedResult(context, errors::TooManySessions());
   }
   context.writer.OpenSession(id, {.ttl_seconds = request->ttl(),
                                   .deadline = DeadlineAfter(context.time, request->ttl()),
@@ -182,8 +186,8 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionClose(ApplyContext& contex
   const auto request = ParseBody<v1::CloseSession>(body);
   if (!request) return UndecodableSessionRequest(context);
   const SessionId id{request->id()};
-  if (FindOwnSession(context, id) == nullptr) return RefusedResult(context, errors::SessionNotFound());
-  context.writer.EndSession(id);
+  if (FindOwnSession(context, id) == nullptr) return RejectedResult(context, errors::SessionNotFound());
+  context.writer.RemoveSession(id);
   return FinishResult(context, MessageWriter(context.pin_bytes));
 }
 
@@ -191,8 +195,8 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionRenew(ApplyContext& contex
   const auto request = ParseBody<v1::RenewSession>(body);
   if (!request) return UndecodableSessionRequest(context);
   const SessionId id{request->id()};
-  const Session* session = FindOwnSession(context, id);
-  if (session == nullptr) return RefusedResult(context, errors::SessionNotFound());
+  const SessionState* session = FindOwnSession(context, id);
+  if (session == nullptr) return RejectedResult(context, errors::SessionNotFound());
   const std::int64_t ttl = session->ttl_seconds;
   context.writer.SetSessionDeadline(id, DeadlineAfter(context.time, ttl));
   MessageWriter out(context.pin_bytes);
@@ -202,15 +206,15 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplySessionRenew(ApplyContext& contex
 }
 
 void ExpireSessions(ApplyContext& context, const google::protobuf::RepeatedField<std::int64_t>& ids) {
-  std::size_t let_go = 0;
+  std::size_t freed_bytes = 0;
   for (const std::int64_t number : ids) {
     const SessionId id{number};
-    const Session* session = context.writer.sessions().Find(id);
+    const SessionState* session = context.writer.sessions().Find(id);
     // Skips sessions that were used after this entry was proposed.
     if (session == nullptr || session->deadline > context.time) continue;
-    if (let_go > kExpiredSessionBytes) return;
-    let_go += session->bytes;
-    context.writer.EndSession(id);
+    if (freed_bytes > kExpiredSessionBytes) return;
+    freed_bytes += session->bytes;
+    context.writer.RemoveSession(id);
   }
 }
 

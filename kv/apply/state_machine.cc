@@ -18,10 +18,10 @@ namespace {
 
 // A batch is committed when its responses reach this size. Read-heavy transactions barely grow the batch, so
 // their responses would otherwise accumulate in memory.
-constexpr std::size_t kAnswersBytes = std::size_t{16} << 20;
+constexpr std::size_t kMaxPendingBytes = std::size_t{16} << 20;
 
 // The number of entries whose keys are prefetched together. The data must fit in one core's cache.
-constexpr std::size_t kLookAhead = 64;
+constexpr std::size_t kPrefetchEntries = 64;
 
 }  // namespace
 
@@ -42,7 +42,8 @@ raft::SnapshotMeta KvStateMachine::recovered() const {
 absl::Status KvStateMachine::Apply(std::span<raft::ApplyItem> items) {
   CAIRN_RETURN_IF_ERROR(store_.background_status());
   for (std::size_t i = 0; i < items.size(); ++i) {
-    if (i % kLookAhead == 0) LookAhead(items.subspan(i, std::min(kLookAhead, items.size() - i)));
+    if (i % kPrefetchEntries == 0)
+      PrefetchKeys(items.subspan(i, std::min(kPrefetchEntries, items.size() - i)));
     raft::ApplyItem& item = items[i];
     const raft::Entry& entry = item.entry;
     CAIRN_ASSERT(entry.id.index == Next(writer_->state().applied.index), "entry {} after {}", entry.id.index,
@@ -53,13 +54,13 @@ absl::Status KvStateMachine::Apply(std::span<raft::ApplyItem> items) {
       if (writer_->between_entries()) CAIRN_RETURN_IF_ERROR(Commit());
       return result.status();
     }
-    if (item.done != nullptr) Hold(item, *std::move(result));
-    if (writer_->full() || answers_bytes_ >= kAnswersBytes) CAIRN_RETURN_IF_ERROR(Commit());
+    if (item.done != nullptr) DeferResponse(item, *std::move(result));
+    if (writer_->full() || pending_bytes_ >= kMaxPendingBytes) CAIRN_RETURN_IF_ERROR(Commit());
   }
   return Commit();
 }
 
-void KvStateMachine::LookAhead(std::span<const raft::ApplyItem> items) {
+void KvStateMachine::PrefetchKeys(std::span<const raft::ApplyItem> items) {
   if (items.size() == 1) return;
   std::vector<std::string_view> keys;
   keys.reserve(items.size());
@@ -68,21 +69,22 @@ void KvStateMachine::LookAhead(std::span<const raft::ApplyItem> items) {
     const std::string_view key = KeyOfCommand(item.entry.payload.bytes());
     if (!key.empty()) keys.push_back(key);
   }
-  writer_->LookAhead(std::move(keys));
+  writer_->PrefetchKeys(std::move(keys));
 }
 
-void KvStateMachine::Hold(raft::ApplyItem& item, std::unique_ptr<KvResult> result) {
-  for (const Bytes& piece : result->body) answers_bytes_ += piece.view.size();
-  answers_.push_back({.item = &item, .result = std::move(result)});
+void KvStateMachine::DeferResponse(raft::ApplyItem& item, std::unique_ptr<KvResult> result) {
+  for (const Bytes& piece : result->body) pending_bytes_ += piece.view.size();
+  pending_responses_.push_back({.item = &item, .result = std::move(result)});
 }
 
-absl::StatusOr<std::unique_ptr<KvResult>> KvStateMachine::ApplyEntry(const raft::Entry& entry, bool answer) {
+absl::StatusOr<std::unique_ptr<KvResult>> KvStateMachine::ApplyEntry(const raft::Entry& entry,
+                                                                     bool wants_response) {
   std::unique_ptr<KvResult> result;
   switch (entry.kind) {
     case raft::EntryKind::kEmpty:
       break;
     case raft::EntryKind::kCommand: {
-      CAIRN_ASSIGN_OR_RETURN(result, ApplyCommand(entry, answer));
+      CAIRN_ASSIGN_OR_RETURN(result, ApplyCommand(entry, wants_response));
       break;
     }
     case raft::EntryKind::kMembership: {
@@ -92,7 +94,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> KvStateMachine::ApplyEntry(const raft:
     }
   }
   writer_->EndEntry(entry.id, entry.time);
-  if (answer && result == nullptr) {
+  if (wants_response && result == nullptr) {
     result = std::make_unique<KvResult>();
     result->revision = writer_->revision();
   }
@@ -100,21 +102,22 @@ absl::StatusOr<std::unique_ptr<KvResult>> KvStateMachine::ApplyEntry(const raft:
 }
 
 absl::StatusOr<std::unique_ptr<KvResult>> KvStateMachine::ApplyCommand(const raft::Entry& entry,
-                                                                       bool answer) {
+                                                                       bool wants_response) {
   CAIRN_ASSIGN_OR_RETURN(const Command command, DecodeCommand(entry.payload.bytes()));
   ApplyContext context{.writer = *writer_,
                        .index = entry.id.index,
                        .time = entry.time,
                        .leases = lease_counts_,
-                       .digests_heard = digests_heard_,
+                       .digest_reports = digest_reports_,
                        .term = entry.id.term,
                        .auth_effects = auth_effects_,
-                       .answer = answer,
-                       .answer_bytes = options_.answer_bytes,
-                       .session_answer_bytes = options_.session_answer_bytes,
+                       .wants_response = wants_response,
+                       .max_response_bytes = options_.max_response_bytes,
+                       .max_session_response_bytes = options_.max_session_response_bytes,
                        .pin_bytes = options_.pin_bytes};
-  if (answer && options_.answers != nullptr) context.share = AnswerShare(*options_.answers);
-  return ApplyAny(context, command);
+  if (wants_response && options_.response_memory != nullptr)
+    context.reservation = ResponseReservation(*options_.response_memory);
+  return DispatchCommand(context, command);
 }
 
 absl::Status KvStateMachine::Commit() {
@@ -129,11 +132,11 @@ absl::Status KvStateMachine::Commit() {
   }
   // A restarted member serves its flushed state until it has replayed the log.
   if (std::exchange(auth_effects_.access_restricted, false)) store_.StartFlush();
-  answers_bytes_ = 0;
-  for (Answer& answer : std::exchange(answers_, {})) {
-    answer.item->Answer(std::move(answer.result));
+  pending_bytes_ = 0;
+  for (PendingResponse& response : std::exchange(pending_responses_, {})) {
+    response.item->Respond(std::move(response.result));
   }
-  TellCourt();
+  DeliverDigestReports();
   // Runs after the responses, because a full key index blocks until the write-behind catches up.
   if (visible.compacted) store_.StartCompaction();
   store_.FreezeIndex(Freeze::kIfFull);
@@ -142,19 +145,19 @@ absl::Status KvStateMachine::Commit() {
 }
 
 // Runs after the commit, because a report may refer to an entry of the same batch.
-void KvStateMachine::TellCourt() {
-  for (const DigestReport& report : std::exchange(digests_heard_, {})) {
-    if (options_.court == nullptr) continue;
+void KvStateMachine::DeliverDigestReports() {
+  for (const DigestReport& report : std::exchange(digest_reports_, {})) {
+    if (options_.detector == nullptr) continue;
     const std::optional<std::uint64_t> own = store_.generation()->digests().At(report.index);
-    options_.court->Hear(report, own, writer_->members().config);
+    options_.detector->OnReport(report, own, writer_->members().config);
   }
 }
 
 std::uint64_t KvStateMachine::unflushed_bytes() const { return store_.generation()->kv().unflushed_bytes(); }
 
-bool KvStateMachine::upkeep_lags() const {
+bool KvStateMachine::has_compaction_backlog() const {
   const std::shared_ptr<Generation> generation = store_.generation();
-  return generation->compactor().overtaken() || generation->kv().upkeep_lags();
+  return generation->compactor().lagging() || generation->kv().has_compaction_backlog();
 }
 
 absl::StatusOr<std::unique_ptr<raft::SnapshotSource>> KvStateMachine::OpenSnapshot() {

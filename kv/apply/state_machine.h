@@ -22,12 +22,12 @@ class KvStateMachine final : public raft::StateMachine {
  public:
   struct Options {
     std::size_t batch_bytes;
-    std::size_t answer_bytes;
-    std::size_t session_answer_bytes = SIZE_MAX;  // See DatabaseOptions.
+    std::size_t max_response_bytes;
+    std::size_t max_session_response_bytes = SIZE_MAX;  // See DatabaseOptions.
     std::size_t pin_bytes;
     std::size_t feed_bytes = 32 << 20;
-    AnswerMemory* answers = nullptr;
-    DigestCourt* court = nullptr;
+    ResponseMemory* response_memory = nullptr;
+    DivergenceDetector* detector = nullptr;
     LoginListener on_login = nullptr;
   };
 
@@ -45,7 +45,7 @@ class KvStateMachine final : public raft::StateMachine {
   void StartFlush() override { store_.StartFlush(); }
   [[nodiscard]] raft::EntryId flushed() const override { return store_.flushed(); }
   [[nodiscard]] std::uint64_t unflushed_bytes() const override;
-  [[nodiscard]] bool upkeep_lags() const override;
+  [[nodiscard]] bool has_compaction_backlog() const override;
   absl::StatusOr<std::unique_ptr<raft::SnapshotSource>> OpenSnapshot() override;
   absl::StatusOr<std::unique_ptr<raft::SnapshotSink>> ReceiveSnapshot(const raft::SnapshotMeta& meta,
                                                                       std::string_view manifest) override;
@@ -53,29 +53,29 @@ class KvStateMachine final : public raft::StateMachine {
 
  private:
   // A response that is deferred until its batch is visible.
-  struct Answer {
+  struct PendingResponse {
     raft::ApplyItem* item;  // Valid during the current Apply().
     std::unique_ptr<KvResult> result;
   };
 
-  void LookAhead(std::span<const raft::ApplyItem> items);
+  void PrefetchKeys(std::span<const raft::ApplyItem> items);
   // The result of the entry, null if it has none.
-  absl::StatusOr<std::unique_ptr<KvResult>> ApplyEntry(const raft::Entry& entry, bool answer);
-  void Hold(raft::ApplyItem& item, std::unique_ptr<KvResult> result);
-  absl::StatusOr<std::unique_ptr<KvResult>> ApplyCommand(const raft::Entry& entry, bool answer);
+  absl::StatusOr<std::unique_ptr<KvResult>> ApplyEntry(const raft::Entry& entry, bool wants_response);
+  void DeferResponse(raft::ApplyItem& item, std::unique_ptr<KvResult> result);
+  absl::StatusOr<std::unique_ptr<KvResult>> ApplyCommand(const raft::Entry& entry, bool wants_response);
   absl::Status Commit();
-  void TellCourt();
+  void DeliverDigestReports();
   [[nodiscard]] std::unique_ptr<Writer> NewWriter();
 
   Store& store_;
   const Options options_;
   RevisionFeed* feed_ = nullptr;
   LeaseCounts lease_counts_;
-  AuthEffects auth_effects_;                 // For the open batch.
-  std::unique_ptr<Writer> writer_;           // Writes to the current generation.
-  std::vector<Answer> answers_;              // For the open batch.
-  std::vector<DigestReport> digests_heard_;  // For the open batch.
-  std::size_t answers_bytes_ = 0;            // Total body size of `pending_responses_`.
+  AuthEffects auth_effects_;                        // For the open batch.
+  std::unique_ptr<Writer> writer_;                  // Writes to the current generation.
+  std::vector<PendingResponse> pending_responses_;  // For the open batch.
+  std::vector<DigestReport> digest_reports_;        // For the open batch.
+  std::size_t pending_bytes_ = 0;                   // Total body size of `pending_responses_`.
 };
 
 }  // namespace cairn::kv

@@ -60,24 +60,25 @@ absl::StatusOr<Path> ChoosePath(const Writer& writer, const TxnRequest& request)
   return path;
 }
 
-absl::StatusOr<Refusal> MayExecute(const ApplyContext& context, const TxnRequest& request, const Path& path) {
+absl::StatusOr<Rejection> CheckPath(const ApplyContext& context, const TxnRequest& request,
+                                    const Path& path) {
   const Writer& writer = context.writer;
   auto nested = path.nested.begin();
   for (const RequestOp& op : Branch(request, path)) {
-    Refusal refusal;
+    Rejection rejection;
     if (op.has_request_range()) {
       // Checked even if no client waits here, so that all members reject the same transactions.
-      if (!context.answer && Sabotaged("skip-reads-that-nobody-waits-for")) continue;
-      refusal.status =
+      if (!context.wants_response && Sabotaged("skip-reads-that-nobody-waits-for")) continue;
+      rejection.status =
           CheckReadable(Revision{op.request_range().revision()}, writer.revision(), writer.compacted());
     } else if (op.has_request_put()) {
-      CAIRN_ASSIGN_OR_RETURN(refusal, MayPut(writer, FieldsOf(op.request_put())));
+      CAIRN_ASSIGN_OR_RETURN(rejection, CheckPutAgainstState(writer, FieldsOf(op.request_put())));
     } else if (op.has_request_txn()) {
-      CAIRN_ASSIGN_OR_RETURN(refusal, MayExecute(context, op.request_txn(), *nested++));
+      CAIRN_ASSIGN_OR_RETURN(rejection, CheckPath(context, op.request_txn(), *nested++));
     }
-    if (!refusal.status.ok()) return refusal;
+    if (!rejection.status.ok()) return rejection;
   }
-  return Refusal{};
+  return Rejection{};
 }
 
 absl::Status ExecuteTxn(ApplyContext& context, const TxnRequest& request, const Path& path,
@@ -86,17 +87,17 @@ absl::Status ExecuteTxn(ApplyContext& context, const TxnRequest& request, const 
 // A range changes nothing, so it is skipped unless a response is being built.
 absl::Status ExecuteRange(ApplyContext& context, const etcdserverpb::RangeRequest& request,
                           MessageWriter& out) {
-  if (!context.collects()) return absl::OkStatus();
+  if (!context.builds_response()) return absl::OkStatus();
   out.Message(kHeader, InnerHeader(context.writer.visible_revision()));
   KeyBudget unlimited = KeyBudget::Unlimited();
   absl::Status status = AppendRange(context.writer.view(), request, context.writer.now(),
-                                    {.max_bytes = context.answer_bytes,
+                                    {.max_bytes = context.max_response_bytes,
                                      .budget = unlimited,
-                                     .share = context.share,
+                                     .reservation = context.reservation,
                                      .replicated = context.session_limit ? &*context.session_limit : nullptr},
                                     out);
   if (!absl::IsResourceExhausted(status)) return status;
-  if (status != context.share.failure()) context.answer_too_large = true;
+  if (status != context.reservation.failure()) context.response_too_large = true;
   return absl::OkStatus();
 }
 
@@ -122,12 +123,12 @@ absl::Status ExecuteOp(ApplyContext& context, const RequestOp& op, std::vector<P
     response.Message(kHeader, std::string_view());  // etcd sends an empty header here.
     CAIRN_RETURN_IF_ERROR(ExecuteTxn(context, op.request_txn(), *nested++, response));
   }
-  if (!context.collects()) return absl::OkStatus();
+  if (!context.builds_response()) return absl::OkStatus();
   MessageWriter wrapped = context.NewBody();
   wrapped.Message(kind, std::move(response));
   out.Message(kResponses, std::move(wrapped));
-  context.share.Add(out, 0);
-  if (out.bytes() > context.answer_bytes) context.answer_too_large = true;
+  context.reservation.Add(out, 0);
+  if (out.bytes() > context.max_response_bytes) context.response_too_large = true;
   return absl::OkStatus();
 }
 
@@ -147,19 +148,19 @@ absl::Status ExecuteTxn(ApplyContext& context, const TxnRequest& request, const 
 absl::StatusOr<std::unique_ptr<KvResult>> ApplyTxn(ApplyContext& context, std::string_view body) {
   TxnRequest request;
   if (!request.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
-    return RefusedResult(context,
-                         absl::InvalidArgumentError("the body of the transaction cannot be decoded"));
+    return RejectedResult(context,
+                          absl::InvalidArgumentError("the body of the transaction cannot be decoded"));
   }
   if (absl::Status status = CheckTxn(request, kAnyNumberOfOps); !status.ok()) {
-    return RefusedResult(context, std::move(status));
+    return RejectedResult(context, std::move(status));
   }
-  if (NoSpaceIn(context.writer) && CostOf(request) > 0) {
-    return RefusedResult(context, errors::NoSpace());
+  if (IsOutOfSpace(context.writer) && CostOf(request) > 0) {
+    return RejectedResult(context, errors::NoSpace());
   }
   CAIRN_ASSIGN_OR_RETURN(const Path path, ChoosePath(context.writer, request));
-  CAIRN_ASSIGN_OR_RETURN(Refusal refusal, MayExecute(context, request, path));
-  if (!refusal.status.ok() && !Sabotaged("do-half-of-a-refused-txn")) {
-    return RefusedResult(context, std::move(refusal.status));
+  CAIRN_ASSIGN_OR_RETURN(Rejection rejection, CheckPath(context, request, path));
+  if (!rejection.status.ok() && !Sabotaged("do-half-of-a-refused-txn")) {
+    return RejectedResult(context, std::move(rejection.status));
   }
   MessageWriter out = context.NewBody();
   CAIRN_RETURN_IF_ERROR(ExecuteTxn(context, request, path, out));

@@ -21,7 +21,7 @@ namespace cairn::kv::auth {
 class PasswordQueue::Scheduler : public std::enable_shared_from_this<Scheduler> {
  public:
   Scheduler(std::size_t concurrency, int usual_cost)
-      : max_ordinary_cost_(std::clamp(usual_cost, 12, 15)), ordinary_places_(concurrency) {}
+      : max_ordinary_cost_(std::clamp(usual_cost, 12, 15)), ordinary_slots_(concurrency) {}
 
   void Add(Job job) {
     const absl::MutexLock lock(&mu_);
@@ -53,7 +53,7 @@ class PasswordQueue::Scheduler : public std::enable_shared_from_this<Scheduler> 
                              accounts_.empty() ? absl::InfiniteDuration() : kPollInterval);
         if (stopping_) return;
         changed_ = false;
-        DropUnwanted();
+        DropCancelled();
         while (Account* const next = NextToRun()) Start(*next);
         callbacks.swap(callbacks_);
       }
@@ -79,17 +79,17 @@ class PasswordQueue::Scheduler : public std::enable_shared_from_this<Scheduler> 
     });
   }
 
-  bool EndIfUnwanted(Job& job) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    const absl::Status status = job.wanted();
+  bool EndIfCancelled(Job& job) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    const absl::Status status = job.check_cancelled();
     if (!status.ok()) End(job, status);
     return !status.ok();
   }
 
-  void DropUnwanted() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+  void DropCancelled() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     for (auto& [name, account] : accounts_) {
-      for (Job& job : account.waiting) EndIfUnwanted(job);
+      for (Job& job : account.waiting) EndIfCancelled(job);
       waiting_ -= account.waiting.remove_if([](const Job& job) { return job.done == nullptr; });
-      if (!account.running || (account.running->done != nullptr && !EndIfUnwanted(*account.running)))
+      if (!account.running || (account.running->done != nullptr && !EndIfCancelled(*account.running)))
         continue;
       if (std::chrono::steady_clock::now() < account.lower_priority_at) continue;
       account.lower_priority_at = std::chrono::steady_clock::time_point::max();
@@ -100,14 +100,14 @@ class PasswordQueue::Scheduler : public std::enable_shared_from_this<Scheduler> 
                   [](const auto& one) { return !one.second.running && one.second.waiting.empty(); });
   }
 
-  std::size_t& FreePlacesFor(const Job& job) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    return job.cost <= max_ordinary_cost_ ? ordinary_places_ : expensive_places_;
+  std::size_t& FreeSlotsFor(const Job& job) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    return job.cost <= max_ordinary_cost_ ? ordinary_slots_ : expensive_slots_;
   }
 
   Account* NextToRun() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     Account* next = nullptr;
     for (auto& [name, account] : accounts_) {
-      if (account.running || account.waiting.empty() || FreePlacesFor(account.waiting.front()) == 0) continue;
+      if (account.running || account.waiting.empty() || FreeSlotsFor(account.waiting.front()) == 0) continue;
       if (next == nullptr || account.turn < next->turn) next = &account;
     }
     return next;
@@ -117,7 +117,7 @@ class PasswordQueue::Scheduler : public std::enable_shared_from_this<Scheduler> 
     Job& job = account.running.emplace(std::move(account.waiting.front()));
     account.waiting.pop_front();
     --waiting_;
-    --FreePlacesFor(job);
+    --FreeSlotsFor(job);
     account.lower_priority_at = std::chrono::steady_clock::now() + kIdlePriorityAfter;
     try {
       std::thread thread([self = shared_from_this(), &account, run = std::move(job.run)]() mutable {
@@ -135,7 +135,7 @@ class PasswordQueue::Scheduler : public std::enable_shared_from_this<Scheduler> 
 
   void Finish(Account& account, absl::StatusOr<std::string> result) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     if (account.running->done != nullptr) End(*account.running, std::move(result));
-    ++FreePlacesFor(*account.running);
+    ++FreeSlotsFor(*account.running);
     account.running.reset();
     account.turn = ++turns_;
     changed_ = true;
@@ -146,8 +146,8 @@ class PasswordQueue::Scheduler : public std::enable_shared_from_this<Scheduler> 
   std::map<std::string, Account> accounts_ ABSL_GUARDED_BY(mu_);  // Only accounts with a job.
   std::vector<absl::AnyInvocable<void()>> callbacks_ ABSL_GUARDED_BY(mu_);
   std::size_t waiting_ ABSL_GUARDED_BY(mu_) = 0;
-  std::size_t ordinary_places_ ABSL_GUARDED_BY(mu_);
-  std::size_t expensive_places_ ABSL_GUARDED_BY(mu_) = kMaxExpensiveRunning;
+  std::size_t ordinary_slots_ ABSL_GUARDED_BY(mu_);
+  std::size_t expensive_slots_ ABSL_GUARDED_BY(mu_) = kMaxExpensiveRunning;
   std::uint64_t turns_ ABSL_GUARDED_BY(mu_) = 0;
   bool changed_ ABSL_GUARDED_BY(mu_) = false;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;

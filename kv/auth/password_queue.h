@@ -21,7 +21,7 @@ class PasswordQueue {
     std::string account;
     int cost = 0;
     // Polled until `done` is called. An error ends the job with it; a running hash is abandoned.
-    absl::AnyInvocable<absl::Status()> wanted = nullptr;
+    absl::AnyInvocable<absl::Status()> check_cancelled = nullptr;
     absl::AnyInvocable<absl::StatusOr<std::string>()> run;  // Must own its inputs: it may outlive the queue.
     absl::AnyInvocable<void(absl::StatusOr<std::string>)> done = nullptr;  // Called once.
   };

@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::size_t kLookupsBeforeCache = 16;
 
-Access ToChange(bool prev_kv) {
+Access AccessForWrite(bool prev_kv) {
   return prev_kv && !Sabotaged("auth-prev-kv-needs-no-read") ? Access::kReadWrite : Access::kWrite;
 }
 
@@ -98,10 +98,12 @@ bool Rights::Allows(const etcdserverpb::RangeRequest& request) const {
 }
 
 bool Rights::Allows(const etcdserverpb::DeleteRangeRequest& request) const {
-  return Allows(ToChange(request.prev_kv()), request.key(), request.range_end());
+  return Allows(AccessForWrite(request.prev_kv()), request.key(), request.range_end());
 }
 
-bool Rights::AllowsPut(std::string_view key, bool prev_kv) const { return Allows(ToChange(prev_kv), key); }
+bool Rights::AllowsPut(std::string_view key, bool prev_kv) const {
+  return Allows(AccessForWrite(prev_kv), key);
+}
 
 // NOLINTBEGIN(misc-no-recursion): protobuf's parser bounds the depth.
 bool Rights::Allows(const etcdserverpb::TxnRequest& request, std::vector<LeaseId>& leases) const {

@@ -46,7 +46,7 @@ std::uint64_t DecodeBackupChecksum(std::string_view bytes) {
   return FromLittleEndian(bytes);
 }
 
-std::string EncodeBackupHead(const BackupInfo& info) {
+std::string EncodeBackupHeader(const BackupInfo& info) {
   v1::BackupDescription description;
   description.set_program(info.program);
   description.set_cluster_id(info.cluster_id);
@@ -63,7 +63,7 @@ std::string EncodeBackupHead(const BackupInfo& info) {
   return head + EncodeBackupChecksum(Checksum(head));
 }
 
-absl::StatusOr<std::size_t> BackupHeadBytes(std::string_view prelude) {
+absl::StatusOr<std::size_t> BackupHeaderBytes(std::string_view prelude) {
   CAIRN_ASSERT(prelude.size() == kBackupPreludeBytes, "size={}", prelude.size());
   if (!prelude.starts_with(kMagic)) {
     if (prelude.starts_with(kBoltPage)) {
@@ -89,7 +89,7 @@ absl::StatusOr<std::size_t> BackupHeadBytes(std::string_view prelude) {
   return kBackupPreludeBytes + static_cast<std::size_t>(bytes) + kBackupChecksumBytes;
 }
 
-absl::StatusOr<BackupInfo> DecodeBackupHead(std::string_view head) {
+absl::StatusOr<BackupInfo> DecodeBackupHeader(std::string_view head) {
   CAIRN_ASSERT(head.size() >= kBackupPreludeBytes + kBackupChecksumBytes, "size={}", head.size());
   const std::string_view covered = head.substr(0, head.size() - kBackupChecksumBytes);
   const std::uint64_t recorded = DecodeBackupChecksum(head.substr(covered.size()));

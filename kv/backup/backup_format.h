@@ -33,12 +33,12 @@ inline constexpr std::size_t kBackupBlockBytes = (1 << 20) - kBackupChecksumByte
 inline constexpr std::size_t kBackupPageBytes = 512;
 
 // Encodes the prelude, the description and their checksum.
-std::string EncodeBackupHead(const BackupInfo& info);
+std::string EncodeBackupHeader(const BackupInfo& info);
 // Returns the header's length, given its first kBackupPreludeBytes. FailedPrecondition: a newer format.
 // InvalidArgument: not a backup; the message names the file type if it is recognized.
-absl::StatusOr<std::size_t> BackupHeadBytes(std::string_view prelude);
+absl::StatusOr<std::size_t> BackupHeaderBytes(std::string_view prelude);
 // REQUIRES: `head` has the length that BackupHeaderBytes() returned.
-absl::StatusOr<BackupInfo> DecodeBackupHead(std::string_view head);
+absl::StatusOr<BackupInfo> DecodeBackupHeader(std::string_view head);
 
 std::string EncodeBackupChecksum(std::uint64_t checksum);
 std::uint64_t DecodeBackupChecksum(std::string_view bytes);

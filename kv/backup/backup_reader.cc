@@ -26,7 +26,7 @@ class FileInput final : public BackupBytesInput {
   const std::uint64_t size_;
 };
 
-absl::Status EndsTooSoon(const BackupBytesInput& input, std::uint64_t needed) {
+absl::Status TruncatedError(const BackupBytesInput& input, std::uint64_t needed) {
   return Corruption(input.name(), input.size(),
                     fmt::format("it ends here, and should have {} bytes", needed));
 }
@@ -42,13 +42,13 @@ absl::StatusOr<std::unique_ptr<BackupReader>> BackupReader::Open(std::unique_ptr
                                                                  BackupDigest digest) {
   std::string head;
   CAIRN_RETURN_IF_ERROR(input->Read(0, kBackupPreludeBytes, head));
-  if (head.size() < kBackupPreludeBytes) return EndsTooSoon(*input, kBackupPreludeBytes);
-  const absl::StatusOr<std::size_t> bytes = BackupHeadBytes(head);
+  if (head.size() < kBackupPreludeBytes) return TruncatedError(*input, kBackupPreludeBytes);
+  const absl::StatusOr<std::size_t> bytes = BackupHeaderBytes(head);
   if (!bytes.ok()) return Annotate(bytes.status(), input->name());
-  if (*bytes > input->size()) return EndsTooSoon(*input, *bytes);
+  if (*bytes > input->size()) return TruncatedError(*input, *bytes);
   CAIRN_RETURN_IF_ERROR(input->Read(0, *bytes, head));
-  if (head.size() < *bytes) return EndsTooSoon(*input, *bytes);
-  absl::StatusOr<BackupInfo> info = DecodeBackupHead(head);
+  if (head.size() < *bytes) return TruncatedError(*input, *bytes);
+  absl::StatusOr<BackupInfo> info = DecodeBackupHeader(head);
   if (!info.ok()) return Corruption(input->name(), 0, MessageOf(info.status()));
   std::unique_ptr<BackupReader> reader(new BackupReader(std::move(input), *std::move(info), head));
   CAIRN_RETURN_IF_ERROR(reader->CheckSize(digest));
@@ -72,13 +72,14 @@ absl::Status BackupReader::CheckSize(BackupDigest digest) const {
     if (digest == BackupDigest::kOptional) return absl::OkStatus();
     return Corruption(input_->name(), end_, "the SHA-256 at its end is missing");
   }
-  if (size() < whole) return EndsTooSoon(*input_, whole);
+  if (size() < whole) return TruncatedError(*input_, whole);
   return Corruption(input_->name(), whole, fmt::format("it should end here, and has {} bytes", size()));
 }
 
-absl::Status BackupReader::Take(std::size_t length, std::string& bytes) {
+absl::Status BackupReader::ReadExactly(std::size_t length, std::string& bytes) {
   CAIRN_RETURN_IF_ERROR(input_->Read(offset_, length, bytes));
-  if (bytes.size() < length) return EndsTooSoon(*input_, end_ + Sha256::kBytes);  // Truncated since Open().
+  if (bytes.size() < length)
+    return TruncatedError(*input_, end_ + Sha256::kBytes);  // Truncated since Open().
   offset_ += length;
   return absl::OkStatus();
 }
@@ -91,7 +92,7 @@ absl::StatusOr<std::optional<BackupBlock>> BackupReader::Next(std::string& bytes
     return std::nullopt;
   }
   const std::uint64_t begin = offset_;
-  CAIRN_RETURN_IF_ERROR(Take(block->bytes + kBackupChecksumBytes, bytes));
+  CAIRN_RETURN_IF_ERROR(ReadExactly(block->bytes + kBackupChecksumBytes, bytes));
   digest_.Add(bytes);
   const std::uint64_t recorded = DecodeBackupChecksum(std::string_view(bytes).substr(block->bytes));
   bytes.resize(block->bytes);
@@ -103,7 +104,7 @@ absl::StatusOr<std::optional<BackupBlock>> BackupReader::Next(std::string& bytes
                   block->bytes, info_.image.files[block->file].name, recorded, chain_));
 }
 
-absl::Status BackupReader::ReadToTheEnd() {
+absl::Status BackupReader::VerifyRemaining() {
   std::string bytes;
   while (true) {
     CAIRN_ASSIGN_OR_RETURN(const std::optional<BackupBlock> block, Next(bytes));
@@ -114,13 +115,13 @@ absl::Status BackupReader::ReadToTheEnd() {
 absl::Status BackupReader::CheckEnd() {
   std::string bytes;
   const std::uint64_t begin = offset_;
-  CAIRN_RETURN_IF_ERROR(Take(static_cast<std::size_t>(end_ - offset_), bytes));
+  CAIRN_RETURN_IF_ERROR(ReadExactly(static_cast<std::size_t>(end_ - offset_), bytes));
   if (bytes.find_first_not_of('\0') != std::string::npos) {
     return Corruption(input_->name(), begin, "there should be nothing but zeroes up to the SHA-256");
   }
   digest_.Add(bytes);
   if (size() == end_) return absl::OkStatus();
-  CAIRN_RETURN_IF_ERROR(Take(Sha256::kBytes, bytes));
+  CAIRN_RETURN_IF_ERROR(ReadExactly(Sha256::kBytes, bytes));
   if (bytes == digest_.Finish()) return absl::OkStatus();
   return Corruption(input_->name(), end_, "the SHA-256 does not match the contents");
 }

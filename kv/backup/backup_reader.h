@@ -43,14 +43,14 @@ class BackupReader {
   // Reads the next block into `bytes`. Returns nullopt once the whole backup has been read and verified.
   absl::StatusOr<std::optional<BackupBlock>> Next(std::string& bytes);
   // Verifies and discards the remaining blocks.
-  absl::Status ReadToTheEnd();
+  absl::Status VerifyRemaining();
   // The chained checksum of the header and all blocks read so far.
   [[nodiscard]] std::uint64_t checksum() const { return chain_; }
 
  private:
   BackupReader(std::unique_ptr<BackupBytesInput> input, BackupInfo info, const std::string& head);
 
-  absl::Status Take(std::size_t length, std::string& bytes);
+  absl::Status ReadExactly(std::size_t length, std::string& bytes);
   absl::Status CheckSize(BackupDigest digest) const;
   absl::Status CheckEnd();
 

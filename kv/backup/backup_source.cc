@@ -29,7 +29,7 @@ absl::StatusOr<std::unique_ptr<BackupSource>> BackupSource::Open(std::unique_ptr
 BackupSource::BackupSource(std::unique_ptr<StoreImage> image, BackupInfo info)
     : image_(std::move(image)),
       info_(std::move(info)),
-      head_(EncodeBackupHead(info_)),
+      head_(EncodeBackupHeader(info_)),
       bytes_(BackupBytes(info_, head_.size())) {}
 
 absl::StatusOr<std::string> BackupSource::Next() {
@@ -40,10 +40,10 @@ absl::StatusOr<std::string> BackupSource::Next() {
   } else if (const std::optional<BackupBlock> block = blocks_.Next()) {
     CAIRN_ASSIGN_OR_RETURN(piece, ReadBlock(*block));
   } else {
-    piece.assign(static_cast<std::size_t>(bytes_ - given_), '\0');
-    CAIRN_ASSERT(piece.size() < kBackupPageBytes, "{} of {} bytes were emitted", given_, bytes_);
+    piece.assign(static_cast<std::size_t>(bytes_ - emitted_), '\0');
+    CAIRN_ASSERT(piece.size() < kBackupPageBytes, "{} of {} bytes were emitted", emitted_, bytes_);
   }
-  given_ += piece.size();
+  emitted_ += piece.size();
   digest_.Add(piece);
   return piece;
 }

@@ -45,7 +45,7 @@ class BackupSource {
   BackupBlocks blocks_{info_.image.files};
   std::string head_;  // Empty once Next() has returned it.
   const std::uint64_t bytes_;
-  std::uint64_t given_ = 0;
+  std::uint64_t emitted_ = 0;
   std::uint64_t chain_ = 0;  // The last checksum: the seed of the next one.
   Sha256 digest_;
 };

@@ -31,15 +31,15 @@ absl::Status CopyFiles(BackupReader& backup, IncomingStore& incoming) {
 }
 
 // Deletes the `meta` rows that describe the old cluster, such as alarms and former members.
-absl::Status ForgetCluster(OrderedKv& kv, WriteBatch& batch) {
-  constexpr std::array<std::string_view, 5> kOfTheKeys = {schema::kStateRow, schema::kFormatRow,
-                                                          schema::kCompactedRow, schema::kCompactionRow,
-                                                          schema::kWatermarkRow};
+absl::Status DeleteClusterRows(OrderedKv& kv, WriteBatch& batch) {
+  constexpr std::array<std::string_view, 5> kKeptRows = {schema::kStateRow, schema::kFormatRow,
+                                                         schema::kCompactedRow, schema::kCompactionRow,
+                                                         schema::kWatermarkRow};
   const auto cursor = kv.NewCursor(Family::kMeta, {.lower = "", .upper = std::nullopt});
   for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
     if (cursor->key() == schema::kClusterVersionRow || cursor->key().starts_with(schema::kAuthRowPrefix))
       continue;
-    if (std::ranges::find(kOfTheKeys, cursor->key()) == kOfTheKeys.end()) {
+    if (std::ranges::find(kKeptRows, cursor->key()) == kKeptRows.end()) {
       batch.Delete(Family::kMeta, cursor->key());
     }
   }
@@ -51,9 +51,11 @@ absl::Status ForgetCluster(OrderedKv& kv, WriteBatch& batch) {
 absl::StatusOr<RestoredStore> RestoreStore(BackupReader& backup, const std::string& directory,
                                            const RestoreOptions& options) {
   const StoreOptions store_options;
-  DiskHome home(directory, store_options);
-  home.ForgetIncoming([](std::string_view /*position*/) { return true; });  // Left by a killed restore.
-  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<IncomingStore> incoming, home.Receive(backup.info().image));
+  DiskStoreDirectory store_directory(directory, store_options);
+  store_directory.DiscardIncoming(
+      [](std::string_view /*position*/) { return true; });  // Left by a killed restore.
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<IncomingStore> incoming,
+                         store_directory.Receive(backup.info().image));
   CAIRN_RETURN_IF_ERROR(CopyFiles(backup, *incoming));
   CAIRN_ASSIGN_OR_RETURN(OpenedStore opened, incoming->Open());
   // Opening rolls back a partly applied request, whose rows would become visible below the raised revision.
@@ -63,7 +65,7 @@ absl::StatusOr<RestoredStore> RestoreStore(BackupReader& backup, const std::stri
   CAIRN_ASSIGN_OR_RETURN(state.revision, RaiseRevision(state.revision, options.revision_bump));
   OrderedKv& kv = generation->kv();
   const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
-  CAIRN_RETURN_IF_ERROR(ForgetCluster(kv, *batch));
+  CAIRN_RETURN_IF_ERROR(DeleteClusterRows(kv, *batch));
   batch->Put(Family::kMeta, schema::kStateRow, schema::EncodeState(state));
   batch->Put(Family::kMeta, schema::kMembersRow, schema::EncodeMembers(options.members));
   batch->Put(Family::kMeta, schema::kGenesisRow, schema::EncodeMembers(options.members));

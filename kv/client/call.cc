@@ -38,12 +38,13 @@ std::string Advice(CallKind kind, const Attempt& attempt, Outcome outcome) {
 }
 
 std::string Message(const CallOptions& options, const Attempt& attempt) {
-  const std::string& said = attempt.status.error_message();
-  if (!attempt.sent) return said;
-  if (attempt.status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED && !said.starts_with("etcdserver")) {
+  const std::string& error = attempt.status.error_message();
+  if (!attempt.sent) return error;
+  if (attempt.status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED &&
+      !error.starts_with("etcdserver")) {
     return fmt::format("no response within {}", Seconds(options.timeout));
   }
-  return said;
+  return error;
 }
 
 bool IsConnectTimeout(const Attempt& attempt) {
@@ -88,7 +89,7 @@ class AttemptLoop {
         last_ = attempt(endpoint, TimeFor(order.size()));
         if (last_.status.error_message().starts_with("etcdserver: ") &&
             Judge(kind_, last_) == Verdict::kTryElsewhere) {
-          refusal_ = {endpoint, last_};
+          rejection_ = {endpoint, last_};
         }
         if (!IsConnectTimeout(last_)) cause_ = {endpoint, last_};
         attempt_timeout_.Observe(last_.status, order.size());
@@ -100,9 +101,9 @@ class AttemptLoop {
           case Verdict::kDone:
             return absl::OkStatus();
           case Verdict::kGiveUp:
-            return GaveUp();
+            return FinalError();
           case Verdict::kTryOthers:
-            if (order.size() == 1) return GaveUp();
+            if (order.size() == 1) return FinalError();
             break;
           case Verdict::kTryElsewhere:
             break;
@@ -134,11 +135,11 @@ class AttemptLoop {
   // left.
   absl::Status TimedOut() {
     if (cause_.has_value()) std::tie(last_endpoint_, last_) = *cause_;
-    if (refusal_.has_value()) std::tie(last_endpoint_, last_) = *refusal_;
-    return GaveUp();
+    if (rejection_.has_value()) std::tie(last_endpoint_, last_) = *rejection_;
+    return FinalError();
   }
 
-  absl::Status GaveUp() const {
+  absl::Status FinalError() const {
     CAIRN_ASSERT(last_endpoint_.has_value(), "no attempt was made");
     const auto code = last_.sent ? static_cast<absl::StatusCode>(last_.status.error_code())
                                  : absl::StatusCode::kUnavailable;
@@ -158,7 +159,7 @@ class AttemptLoop {
   std::optional<std::size_t> last_endpoint_;
   Attempt last_;
   std::optional<std::pair<std::size_t, Attempt>>
-      refusal_;  // The last error that a member sent, and its endpoint.
+      rejection_;  // The last error that a member sent, and its endpoint.
   std::optional<std::pair<std::size_t, Attempt>> cause_;  // The last error other than a connect timeout.
   bool any_sent_ = false;
   Outcome outcome_ = Outcome::kNotApplied;  // Combined over all attempts.
@@ -221,8 +222,8 @@ absl::StatusOr<std::int64_t> Caller::OpenSession(const CallOptions& options,
   v1::OpenSessionRequest request;
   // A client that idles longer opens a new session. The TTL also covers the call's timeout, since an expiry
   // between attempts leaves the outcome unknown.
-  constexpr milliseconds kRest{30'000};
-  request.set_ttl(std::chrono::ceil<std::chrono::seconds>(std::max(kRest, options.timeout)).count());
+  constexpr milliseconds kMinSessionTtl{30'000};
+  request.set_ttl(std::chrono::ceil<std::chrono::seconds>(std::max(kMinSessionTtl, options.timeout)).count());
   // kRead reports a failure as not applied, which is true of the write that has not been sent yet.
   const absl::StatusOr<v1::OpenSessionResponse> opened =
       Call(CallKind::kRead, options, only, request, &v1::Session::Stub::Open);

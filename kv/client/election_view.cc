@@ -6,7 +6,7 @@
 namespace cairn::kv::client {
 namespace {
 
-pb::RangeResponse Told(const pb::ResponseHeader& header, const mvccpb::KeyValue& kv) {
+pb::RangeResponse LeaderResponse(const pb::ResponseHeader& header, const mvccpb::KeyValue& kv) {
   pb::RangeResponse leader;
   *leader.mutable_header() = header;
   *leader.add_kvs() = kv;
@@ -31,7 +31,7 @@ absl::Status ElectionView::Observe(OnLeader on_leader, const WaitOptions& option
       CAIRN_ASSIGN_OR_RETURN(leader, FirstToStand(front.header().revision() + 1, wait));
       if (leader.kvs().empty()) continue;
     } else {
-      leader = Told(front.header(), front.kvs(0));
+      leader = LeaderResponse(front.header(), front.kvs(0));
     }
     CAIRN_RETURN_IF_ERROR(on_leader(leader));
     CAIRN_RETURN_IF_ERROR(Follow(leader.kvs(0).key(), leader.header().revision() + 1, wait, on_leader));
@@ -46,7 +46,7 @@ absl::StatusOr<pb::RangeResponse> ElectionView::FirstToStand(std::int64_t from, 
   pb::RangeResponse first;
   const auto on_event = [&](const pb::ResponseHeader& header, const mvccpb::Event& event) {
     if (event.type() == mvccpb::Event::DELETE) return WatchNext::kGoOn;
-    first = Told(header, event.kv());
+    first = LeaderResponse(header, event.kv());
     // The response may hold later events, which must be reported too.
     first.mutable_header()->set_revision(event.kv().mod_revision());
     return WatchNext::kDone;
@@ -63,7 +63,7 @@ absl::Status ElectionView::Follow(const std::string& key, std::int64_t from, con
   const auto on_event = [&](const pb::ResponseHeader& header,
                             const mvccpb::Event& event) -> absl::StatusOr<WatchNext> {
     if (event.type() == mvccpb::Event::DELETE) return WatchNext::kDone;
-    CAIRN_RETURN_IF_ERROR(on_leader(Told(header, event.kv())));
+    CAIRN_RETURN_IF_ERROR(on_leader(LeaderResponse(header, event.kv())));
     return WatchNext::kGoOn;
   };
   return WatchUntilDone(client_, std::move(options), wait, on_event);

@@ -13,13 +13,13 @@ namespace {
 // gRPC advances a connection only while a thread waits on it, and reports a failure until a later attempt
 // succeeds. So a failed channel gets a short wait too, to drive any new attempt.
 bool AwaitReady(grpc::Channel& channel, std::chrono::system_clock::time_point deadline) {
-  constexpr std::chrono::milliseconds kMoment{20};
+  constexpr std::chrono::milliseconds kReconnectWait{20};
   while (true) {
     const grpc_connectivity_state state = channel.GetState(/*try_to_connect=*/true);
     if (state == GRPC_CHANNEL_READY) return true;
     if (state == GRPC_CHANNEL_SHUTDOWN) return false;
     const auto until = state == GRPC_CHANNEL_TRANSIENT_FAILURE
-                           ? std::min(deadline, std::chrono::system_clock::now() + kMoment)
+                           ? std::min(deadline, std::chrono::system_clock::now() + kReconnectWait)
                            : deadline;
     if (!channel.WaitForStateChange(state, until)) return false;
   }

@@ -7,7 +7,7 @@
 namespace cairn::kv::client {
 namespace {
 
-constexpr std::chrono::milliseconds kAvoidFirst{100};
+constexpr std::chrono::milliseconds kInitialBackoff{100};
 constexpr int kDoublings = 5;  // At most 3.2 s, so a restarted member is soon used again.
 
 }  // namespace
@@ -36,7 +36,7 @@ void HealthMemory::Succeeded(std::size_t endpoint) {
 
 void HealthMemory::Failed(std::size_t endpoint, SteadyTime now) {
   Record& record = records_.at(endpoint);
-  record.bad_until = now + kAvoidFirst * (1 << std::min(record.failures, kDoublings));
+  record.bad_until = now + kInitialBackoff * (1 << std::min(record.failures, kDoublings));
   record.failures = std::min(record.failures + 1, kDoublings + 1);
 }
 

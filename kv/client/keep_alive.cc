@@ -22,8 +22,8 @@ SteadyTime Now() { return std::chrono::steady_clock::now(); }
 struct KeepAlive::Stream {
   BidiStream<pb::LeaseKeepAliveRequest, pb::LeaseKeepAliveResponse> rpc;
   bool started = false;
-  bool given_up = false;  // Cancelled; waiting for its status.
-  SteadyTime start_by;    // Deadline for the stream to start.
+  bool cancelled = false;  // Cancelled; waiting for its status.
+  SteadyTime start_by;     // Deadline for the stream to start.
 };
 
 KeepAlive::KeepAlive(Endpoints& endpoints, KeepAliveOptions options, KeepAliveCallbacks callbacks)
@@ -89,7 +89,7 @@ absl::Status KeepAlive::Renew() {
 absl::Status KeepAlive::DoWhatIsDue(SteadyTime now) {
   if (schedule_.IsOver(now)) return absl::OkStatus();
   if (stream_ == nullptr) return now >= rotation_.open_at() ? Open(now) : absl::OkStatus();
-  if (stream_->given_up || stream_->rpc.broken()) return absl::OkStatus();
+  if (stream_->cancelled || stream_->rpc.broken()) return absl::OkStatus();
   if (!stream_->started) {
     if (now >= stream_->start_by) GiveUp("the node did not accept the stream in time");
   } else if (now >= schedule_.answer_due()) {
@@ -104,7 +104,7 @@ SteadyTime KeepAlive::NextDue() const {
   SteadyTime time = schedule_.deadline();
   if (stream_ == nullptr) {
     time = std::min(time, rotation_.open_at());
-  } else if (!stream_->given_up && !stream_->rpc.broken()) {
+  } else if (!stream_->cancelled && !stream_->rpc.broken()) {
     if (!stream_->started) {
       time = std::min(time, stream_->start_by);
     } else {
@@ -172,7 +172,7 @@ absl::Status KeepAlive::OnAnswer() {
 absl::Status KeepAlive::OnStreamEnd() {
   const grpc::Status status = stream_->rpc.status();
   // If GiveUp() cancelled the stream, it has already recorded the reason.
-  if (!stream_->given_up) Remember(status.ok() ? "the server ended the stream" : status.error_message());
+  if (!stream_->cancelled) Remember(status.ok() ? "the server ended the stream" : status.error_message());
   stream_.reset();
   schedule_.OnStreamEnd();
   const std::string error = status.error_message();
@@ -190,7 +190,7 @@ void KeepAlive::FailOver() {
 
 void KeepAlive::GiveUp(std::string trouble) {
   Remember(std::move(trouble));
-  stream_->given_up = true;
+  stream_->cancelled = true;
   stream_->rpc.Cancel();
 }
 

@@ -9,14 +9,14 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr milliseconds kLeastPause{500};
+constexpr milliseconds kMinInterval{500};
 // Servers accept TTLs of centuries, which would overflow a time in nanoseconds.
-constexpr std::chrono::seconds kLongest = std::chrono::hours(24 * 365);
+constexpr std::chrono::seconds kMaxTtl = std::chrono::hours(24 * 365);
 
 }  // namespace
 
-KeepAliveSchedule::KeepAliveSchedule(SteadyTime now, milliseconds life, milliseconds answer_timeout)
-    : answer_timeout_(answer_timeout), deadline_(now + std::min<milliseconds>(life, kLongest)), next_(now) {
+KeepAliveSchedule::KeepAliveSchedule(SteadyTime now, milliseconds life, milliseconds response_timeout)
+    : answer_timeout_(response_timeout), deadline_(now + std::min<milliseconds>(life, kMaxTtl)), next_(now) {
   SetInterval(life);
 }
 
@@ -31,7 +31,7 @@ void KeepAliveSchedule::OnSent(SteadyTime now) {
 void KeepAliveSchedule::OnAnswer(std::chrono::seconds ttl) {
   CAIRN_ASSERT(asked(), "a response without a request");
   CAIRN_ASSERT(ttl.count() > 0, "ttl={}", ttl.count());
-  ttl = std::min(ttl, kLongest);
+  ttl = std::min(ttl, kMaxTtl);
   SetInterval(ttl);
   deadline_ = *asked_at_ + ttl;
   next_ = *asked_at_ + interval_;
@@ -42,11 +42,11 @@ void KeepAliveSchedule::OnStreamEnd() {
   if (asked()) {
     next_ = *asked_at_;
   } else if (last_asked_at_.has_value()) {
-    next_ = std::min(next_, *last_asked_at_ + kLeastPause);
+    next_ = std::min(next_, *last_asked_at_ + kMinInterval);
   }
   asked_at_.reset();
 }
 
-void KeepAliveSchedule::SetInterval(milliseconds life) { interval_ = std::max(life / 3, kLeastPause); }
+void KeepAliveSchedule::SetInterval(milliseconds life) { interval_ = std::max(life / 3, kMinInterval); }
 
 }  // namespace cairn::kv::client

@@ -41,10 +41,10 @@ absl::StatusOr<pb::LeaseKeepAliveResponse> Lease::KeepAliveOnce(std::int64_t id,
     const auto stream = stub.LeaseKeepAlive(&context);
     stream->Write(request);
     // No half-close: etcd's gRPC proxy would end the stream without a response.
-    const bool answered = stream->Read(&response);
-    if (answered) context.TryCancel();
+    const bool responded = stream->Read(&response);
+    if (responded) context.TryCancel();
     grpc::Status end = stream->Finish();
-    if (answered) return response.ttl() > 0 ? grpc::Status::OK : LeaseNotFound();
+    if (responded) return response.ttl() > 0 ? grpc::Status::OK : LeaseNotFound();
     if (!end.ok()) return end;
     return {grpc::StatusCode::UNAVAILABLE, "the server ended the stream without a response"};
   };

@@ -21,7 +21,7 @@ constexpr std::size_t kBatch = 128;
 constexpr milliseconds kLongPause{1000};
 
 // Whether to resend the pending commands in the same session.
-bool IsWorthSendingAgain(const grpc::Status& status) {
+bool ShouldResend(const grpc::Status& status) {
   const std::string message = status.error_message();
   switch (status.error_code()) {
     case grpc::StatusCode::OK:
@@ -41,18 +41,18 @@ bool IsWorthSendingAgain(const grpc::Status& status) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Pipeline>> Pipeline::Open(Client& client, OnAnswer on_answer,
+absl::StatusOr<std::unique_ptr<Pipeline>> Pipeline::Open(Client& client, OnAnswer on_response,
                                                          const PipelineOptions& options) {
   absl::StatusOr<std::int64_t> session = client.caller().OpenSession(options.call);
   if (!session.ok()) return session.status();
-  return std::unique_ptr<Pipeline>(new Pipeline(client.caller(), *session, std::move(on_answer), options));
+  return std::unique_ptr<Pipeline>(new Pipeline(client.caller(), *session, std::move(on_response), options));
 }
 
-Pipeline::Pipeline(Caller& caller, std::int64_t session, OnAnswer on_answer, const PipelineOptions& options)
+Pipeline::Pipeline(Caller& caller, std::int64_t session, OnAnswer on_response, const PipelineOptions& options)
     : caller_(caller),
       endpoints_(caller.endpoints()),
       session_(session),
-      on_answer_(std::move(on_answer)),
+      on_answer_(std::move(on_response)),
       options_(options),
       rotation_(endpoints_.size(), endpoints_.Order().front(), steady_clock::now(),
                 static_cast<std::uint64_t>(session)) {}
@@ -170,7 +170,7 @@ absl::Status Pipeline::OnResponse() {
   rotation_.Succeeded();
   token_.Accepted();
   endpoints_.Succeeded(rotation_.endpoint());
-  for (const v1::PipelineAnswer& answer : response.answers()) {
+  for (const v1::PipelineAnswer& result : response.answers()) {
     if (written_ == 0) {
       ended_ = absl::DataLossError("the server sent more responses than there were requests");
       return *ended_;
@@ -178,7 +178,7 @@ absl::Status Pipeline::OnResponse() {
     bytes_ -= unanswered_.front().bytes;
     unanswered_.pop_front();
     --written_;
-    on_answer_(first_++, answer);
+    on_answer_(first_++, result);
   }
   return absl::OkStatus();
 }
@@ -193,7 +193,7 @@ absl::Status Pipeline::OnStreamEnd() {
   // The session has expired, or was opened without a user before authentication was enabled.
   if (session_lost && first_ >= in_doubt_below_) return ReplaceSession();
   if (token_.MaybeRefresh(status.error_message())) return absl::OkStatus();
-  const bool retry = IsWorthSendingAgain(status) || token_.IsNewTokenRejected(status.error_message());
+  const bool retry = ShouldResend(status) || token_.IsNewTokenRejected(status.error_message());
   return retry ? FailOver(status) : End(status);
 }
 

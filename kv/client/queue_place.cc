@@ -77,18 +77,18 @@ absl::StatusOr<QueuePlace::Joined> QueuePlace::Join(const std::string& value, co
 
 absl::StatusOr<std::int64_t> QueuePlace::WaitForFront(const Wait& wait) {
   CAIRN_ASSERT(taken(), "the queue was not joined");
-  pb::TxnRequest look;
+  pb::TxnRequest txn;
   // Watch only the immediate predecessor, so that each deletion wakes one waiter.
-  pb::RangeRequest& before = *look.add_success()->mutable_request_range();
+  pb::RangeRequest& before = *txn.add_success()->mutable_request_range();
   before = FirstOf(queue_, pb::RangeRequest::DESCEND);
   before.set_max_create_revision(created_ - 1);
   before.set_keys_only(true);
-  pb::RangeRequest& mine = *look.add_success()->mutable_request_range();
+  pb::RangeRequest& mine = *txn.add_success()->mutable_request_range();
   mine.set_key(key_);
   mine.set_keys_only(true);
   while (true) {
     CAIRN_RETURN_IF_ERROR(wait.WhyToStop());
-    CAIRN_ASSIGN_OR_RETURN(const pb::TxnResponse view, session_.client().kv().Txn(look, wait.call()));
+    CAIRN_ASSIGN_OR_RETURN(const pb::TxnResponse view, session_.client().kv().Txn(txn, wait.call()));
     CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse* const others, RangeAt(view, 0));
     CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse* const own, RangeAt(view, 1));
     // Read both at one revision: a waiter without predecessors may have lost its own key too.

@@ -8,14 +8,14 @@
 namespace cairn::kv::client {
 namespace {
 
-bool IsRefusalBeforeProposal(const grpc::Status& status) {
+bool IsRejectionBeforeProposal(const grpc::Status& status) {
   const std::string message = status.error_message();  // By value: a view would dangle.
   return message == "etcdserver: no leader" || message == "etcdserver: too many requests" ||
          message == "etcdserver: the data of this member is damaged, ask another one";
 }
 
 // A learner rejects most RPCs, but may be among the endpoints.
-bool IsRefusalOfLearner(const grpc::Status& status) {
+bool IsRejectionOfLearner(const grpc::Status& status) {
   return status.error_message() == "etcdserver: rpc not supported for learner";
 }
 
@@ -26,10 +26,12 @@ bool IsConnectFailure(const grpc::Status& status) {
 }
 
 // An error about the session, not the request: an earlier attempt may have taken effect.
-bool IsRefusalOfSession(const grpc::Status& status) { return status.error_message().starts_with("cairn: "); }
+bool IsRejectionOfSession(const grpc::Status& status) {
+  return status.error_message().starts_with("cairn: ");
+}
 
 bool IsSessionFull(const grpc::Status& status) {
-  return IsRefusalOfSession(status) && status.error_code() == grpc::StatusCode::RESOURCE_EXHAUSTED;
+  return IsRejectionOfSession(status) && status.error_code() == grpc::StatusCode::RESOURCE_EXHAUSTED;
 }
 
 // The request was applied, but its result is permanently unavailable.
@@ -42,7 +44,7 @@ bool IsOverload(const grpc::Status& status) {
 }
 
 bool CertainlyNotProposed(const Attempt& attempt) {
-  return !attempt.sent || IsConnectFailure(attempt.status) || IsRefusalBeforeProposal(attempt.status) ||
+  return !attempt.sent || IsConnectFailure(attempt.status) || IsRejectionBeforeProposal(attempt.status) ||
          IsSessionFull(attempt.status);
 }
 
@@ -66,7 +68,7 @@ std::string_view BareError(std::string_view error) {
 
 Verdict Judge(CallKind kind, const Attempt& attempt) {
   if (attempt.sent && attempt.status.ok()) return Verdict::kDone;
-  if (IsRefusalOfLearner(attempt.status)) return Verdict::kTryOthers;
+  if (IsRejectionOfLearner(attempt.status)) return Verdict::kTryOthers;
   if (CertainlyNotProposed(attempt)) return Verdict::kTryElsewhere;
   if (attempt.new_token_rejected) {
     // A partitioned member never learns of the token, whereas a burst of auth changes is transient.
@@ -106,8 +108,8 @@ Outcome OutcomeOf(const Attempt& attempt) {
 
 bool IsRefusedForGood(const Attempt& attempt) {
   return !attempt.status.ok() && OutcomeOf(attempt) == Outcome::kNotApplied &&
-         !CertainlyNotProposed(attempt) && !IsRefusalOfLearner(attempt.status) &&
-         !IsRefusalOfSession(attempt.status) && !FailedAuth(attempt);
+         !CertainlyNotProposed(attempt) && !IsRejectionOfLearner(attempt.status) &&
+         !IsRejectionOfSession(attempt.status) && !FailedAuth(attempt);
 }
 
 bool IsSessionLost(const absl::Status& status) {
@@ -134,7 +136,7 @@ bool IsFinalLoginFailure(const grpc::Status& status) {
 
 bool IsEndpointFailure(const Attempt& attempt) {
   if (!attempt.sent || attempt.new_token_rejected) return true;
-  if (IsOverload(attempt.status) || IsRefusalOfLearner(attempt.status)) return true;
+  if (IsOverload(attempt.status) || IsRejectionOfLearner(attempt.status)) return true;
   return attempt.status.error_code() == grpc::StatusCode::UNAVAILABLE ||
          attempt.status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED;
 }

@@ -35,7 +35,8 @@ absl::StatusOr<tls::ServerCheck> LoadServerCheck(const TlsOptions& options) {
     if (skip) return absl::OkStatus();
     CAIRN_ASSIGN_OR_RETURN(const tls::Certificates chain, tls::ParseCertificates(chain_pem));
     const tls::TrustStore& trust = store != nullptr ? *store : tls::TrustStore::System();
-    const tls::Verdict verdict = trust.VerifyServer(tls::AsPresented(chain), host, tls::Check::kHandshake);
+    const tls::Verdict verdict =
+        trust.VerifyServer(tls::AsPresented(chain), host, tls::VerifyMode::kHandshake);
     if (!verdict.rejection) return absl::OkStatus();
     return absl::PermissionDeniedError(
         fmt::format("the server's {}", MessageOf(verdict.rejection->ToStatus(*chain.front()))));

@@ -10,7 +10,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr milliseconds kAWhile = std::chrono::hours(1);
+constexpr milliseconds kMaxWait = std::chrono::hours(1);
 
 std::optional<SteadyTime> DeadlineAfter(std::optional<milliseconds> time) {
   if (!time.has_value()) return std::nullopt;
@@ -34,10 +34,10 @@ absl::Status Wait::WhyToStop() const {
 }
 
 milliseconds Wait::Left() const {
-  if (!deadline_.has_value()) return kAWhile;
+  if (!deadline_.has_value()) return kMaxWait;
   // Rounded up, so that zero means that the deadline has passed.
   const auto left = std::chrono::ceil<milliseconds>(*deadline_ - std::chrono::steady_clock::now());
-  return std::clamp(left, milliseconds(0), kAWhile);
+  return std::clamp(left, milliseconds(0), kMaxWait);
 }
 
 CallOptions Wait::call() const {

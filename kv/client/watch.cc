@@ -28,7 +28,7 @@ bool IsWorthResuming(const grpc::Status& status) {
 }
 
 // A cancel reason has Go's format: "rpc error: code = PermissionDenied desc = etcdserver: permission denied".
-absl::Status RefusalOf(const std::string& reason, const std::string& endpoint) {
+absl::Status RejectionOf(const std::string& reason, const std::string& endpoint) {
   absl::StatusCode code = absl::StatusCode::kFailedPrecondition;
   if (reason.find("PermissionDenied") != std::string::npos) code = absl::StatusCode::kPermissionDenied;
   if (reason.find("Unauthenticated") != std::string::npos) code = absl::StatusCode::kUnauthenticated;
@@ -275,7 +275,7 @@ std::optional<absl::StatusOr<pb::WatchResponse>> Watcher::OnCancelled(const pb::
   cancellation_ = response;
   const std::string& endpoint = endpoints_.name(rotation_.endpoint());
   if (response.compact_revision() > 0) return End(Compacted(response.compact_revision(), endpoint));
-  return End(RefusalOf(reason, endpoint));
+  return End(RejectionOf(reason, endpoint));
 }
 
 }  // namespace cairn::kv::client

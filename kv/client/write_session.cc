@@ -34,12 +34,12 @@ void SessionNumbers::Stamp(std::uint64_t number, grpc::ClientContext& context) c
   if (up_to != number - 1) context.AddMetadata("cairn-answered", std::to_string(up_to));
 }
 
-absl::StatusOr<std::shared_ptr<SessionNumbers>> WriteSession::Get(std::chrono::milliseconds patience,
+absl::StatusOr<std::shared_ptr<SessionNumbers>> WriteSession::Get(std::chrono::milliseconds timeout,
                                                                   Open open) {
   {
     const absl::MutexLock lock(&mu_);
     const auto settled = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return !opening_; };
-    if (!mu_.AwaitWithTimeout(absl::Condition(&settled), absl::FromChrono(patience))) {
+    if (!mu_.AwaitWithTimeout(absl::Condition(&settled), absl::FromChrono(timeout))) {
       return absl::DeadlineExceededError("no session was opened in time");
     }
     if (numbers_ != nullptr || !offered_) return numbers_;

@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::int64_t kLongestTokenTtlSeconds = std::int64_t{100} * 365 * 24 * 3600;
 
-absl::Status TakeJwt(std::span<const std::string> pairs, Settings& settings) {
+absl::Status ApplyJwtOptions(std::span<const std::string> pairs, Settings& settings) {
   std::map<std::string, std::string> options;
   for (const std::string& pair : pairs) {
     const std::size_t equals = pair.find('=');
@@ -40,7 +40,7 @@ absl::Status TakeJwt(std::span<const std::string> pairs, Settings& settings) {
 
 }  // namespace
 
-absl::Status TakeAuth(const FlagValues& flags, Settings& settings) {
+absl::Status ApplyAuthFlags(const FlagValues& flags, Settings& settings) {
   kv::auth::Options& auth = settings.auth;
   auth.identify_by_certificate = flags.Switch("client-cert-auth");
   auth.anonymous_member_list = flags.Switch("anonymous-member-list");
@@ -53,7 +53,7 @@ absl::Status TakeAuth(const FlagValues& flags, Settings& settings) {
         fmt::format("--bcrypt-cost {} is not within 4 to 31; using {}", cost, auth.bcrypt_cost));
   }
   const std::vector<std::string> parts = absl::StrSplit(flags.Text("auth-token", "simple"), ',');
-  if (parts.front() == "jwt") return TakeJwt(std::span(parts).subspan(1), settings);
+  if (parts.front() == "jwt") return ApplyJwtOptions(std::span(parts).subspan(1), settings);
   if (parts.front() != "simple" && !parts.front().empty())
     return absl::InvalidArgumentError("--auth-token must begin with 'simple' or 'jwt'");
   const std::int64_t ttl = flags.Number("auth-token-ttl", 0);

@@ -8,6 +8,6 @@
 namespace cairn::node {
 
 // Fills in `settings.auth` from the authentication flags.
-absl::Status TakeAuth(const FlagValues& flags, Settings& settings);
+absl::Status ApplyAuthFlags(const FlagValues& flags, Settings& settings);
 
 }  // namespace cairn::node

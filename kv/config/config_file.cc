@@ -42,7 +42,7 @@ std::string FlagOfKey(std::string_view section, const std::string& key) {
 }
 
 absl::StatusOr<std::string> FlagText(const FlagSpec& flag, const YamlNode& node) {
-  if (flag.kind == FlagKind::kOlderName) return FlagText(*FindFlag(flag.help), node);
+  if (flag.kind == FlagKind::kAlias) return FlagText(*FindFlag(flag.help), node);
   if (node.kind == YamlNode::Kind::kMapping) {
     return ErrorInLine(node.line,
                        fmt::format("{} takes a value, not a mapping; check the indentation", flag.name));
@@ -72,7 +72,7 @@ class ConfigReader {
  public:
   // Applies keys in file order, as etcd does. Contrary to the YAML specification, a merge therefore overrides
   // the keys above it.
-  absl::Status TakeMapping(const YamlNode& mapping, const std::string& section) {
+  absl::Status ReadMapping(const YamlNode& mapping, const std::string& section) {
     if (mapping.kind == YamlNode::Kind::kNull) return absl::OkStatus();
     if (mapping.kind != YamlNode::Kind::kMapping)
       return ErrorInLine(mapping.line, "expected lines of the form 'key: value'");
@@ -96,7 +96,7 @@ class ConfigReader {
         Warn(line, fmt::format("{} is repeated; {}", key,
                                is_section ? "the settings of both count" : "the last value counts"));
       }
-      CAIRN_RETURN_IF_ERROR(is_section ? TakeMapping(value, key) : TakeValue(section, key, value, line));
+      CAIRN_RETURN_IF_ERROR(is_section ? ReadMapping(value, key) : ReadValue(section, key, value, line));
     }
     return absl::OkStatus();
   }
@@ -119,13 +119,13 @@ class ConfigReader {
 
   // The first mapping of a list wins.
   absl::Status Merge(const YamlNode& merged, const std::string& section) {
-    if (merged.kind != YamlNode::Kind::kList) return TakeMapping(merged, section);
+    if (merged.kind != YamlNode::Kind::kList) return ReadMapping(merged, section);
     for (std::size_t i = merged.items.size(); i > 0; --i)
-      CAIRN_RETURN_IF_ERROR(TakeMapping(*merged.items[i - 1], section));
+      CAIRN_RETURN_IF_ERROR(ReadMapping(*merged.items[i - 1], section));
     return absl::OkStatus();
   }
 
-  absl::Status TakeValue(const std::string& section, const std::string& key, const YamlNode& value,
+  absl::Status ReadValue(const std::string& section, const std::string& key, const YamlNode& value,
                          int line) {
     const std::string name = FlagOfKey(section, key);
     auto& settings = section.empty() ? file_.settings : in_sections_;
@@ -158,7 +158,7 @@ class ConfigReader {
 absl::StatusOr<ConfigFile> ParseConfigFile(std::string_view text) {
   CAIRN_ASSIGN_OR_RETURN(const auto root, ParseYamlDocument(text));
   ConfigReader reader;
-  CAIRN_RETURN_IF_ERROR(reader.TakeMapping(*root, ""));
+  CAIRN_RETURN_IF_ERROR(reader.ReadMapping(*root, ""));
   return std::move(reader).Finish();
 }
 

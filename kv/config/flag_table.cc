@@ -63,8 +63,7 @@ constexpr auto kTable = std::to_array<FlagSpec>({
      "a peer certificate must be valid for one of these hosts"},
     {"peer-skip-client-san-verification", kSwitch, "", "",
      "do not match a peer's certificate against its source address"},
-    {"experimental-peer-skip-client-san-verification", kOlderName, "", "",
-     "peer-skip-client-san-verification"},
+    {"experimental-peer-skip-client-san-verification", kAlias, "", "", "peer-skip-client-san-verification"},
     {"peer-auto-tls", kSwitch, "", "",
      "encrypt peer traffic with self-signed certificates, without authentication"},
     // TLS on all listeners.
@@ -120,7 +119,7 @@ constexpr auto kTable = std::to_array<FlagSpec>({
      "space reserved in the data directory, released when the disk fills"},
     {"watch-progress-notify-interval", kDuration, "DURATION", "10m",
      "between progress notifications of a watch that asks for them"},
-    {"experimental-watch-progress-notify-interval", kOlderName, "", "", "watch-progress-notify-interval"},
+    {"experimental-watch-progress-notify-interval", kAlias, "", "", "watch-progress-notify-interval"},
 
     // Logs.
     {"log-level", kText, "LEVEL", "info", "debug, info, warn, error, panic or fatal"},
@@ -130,11 +129,11 @@ constexpr auto kTable = std::to_array<FlagSpec>({
      "default, stderr, stdout, systemd/journal, or paths of files"},
     {"enable-log-rotation", kSwitch, "", "", "rotate log files by size"},
     {"log-rotation-config-json", kText, "JSON", "100 MiB, 1000 files", "maxsize in MiB, and maxbackups"},
-    {"log-output", kOlderName, "", "", "log-outputs"},
+    {"log-output", kAlias, "", "", "log-outputs"},
 
     // Traces, slow requests and profiles.
     {"enable-distributed-tracing", kSwitch, "", "", "export OpenTelemetry spans by OTLP/gRPC"},
-    {"experimental-enable-distributed-tracing", kOlderName, "", "", "enable-distributed-tracing"},
+    {"experimental-enable-distributed-tracing", kAlias, "", "", "enable-distributed-tracing"},
     {"distributed-tracing-address", kText, "HOST:PORT", "localhost:4317", "address of the collector"},
     {"distributed-tracing-service-name", kText, "NAME", "etcd",
      "service.name of the spans, the same on all members"},
@@ -145,23 +144,22 @@ constexpr auto kTable = std::to_array<FlagSpec>({
      "a request that takes this long is logged as slow"},
     {"warning-apply-duration", kDuration, "DURATION", "100ms",
      "a request that takes this long to apply or read is logged as slow"},
-    {"experimental-distributed-tracing-address", kOlderName, "", "", "distributed-tracing-address"},
-    {"experimental-distributed-tracing-service-name", kOlderName, "", "", "distributed-tracing-service-name"},
-    {"experimental-distributed-tracing-instance-id", kOlderName, "", "", "distributed-tracing-instance-id"},
-    {"experimental-distributed-tracing-sampling-rate", kOlderName, "", "",
-     "distributed-tracing-sampling-rate"},
-    {"experimental-warning-unary-request-duration", kOlderName, "", "", "warning-unary-request-duration"},
-    {"experimental-warning-apply-duration", kOlderName, "", "", "warning-apply-duration"},
+    {"experimental-distributed-tracing-address", kAlias, "", "", "distributed-tracing-address"},
+    {"experimental-distributed-tracing-service-name", kAlias, "", "", "distributed-tracing-service-name"},
+    {"experimental-distributed-tracing-instance-id", kAlias, "", "", "distributed-tracing-instance-id"},
+    {"experimental-distributed-tracing-sampling-rate", kAlias, "", "", "distributed-tracing-sampling-rate"},
+    {"experimental-warning-unary-request-duration", kAlias, "", "", "warning-unary-request-duration"},
+    {"experimental-warning-apply-duration", kAlias, "", "", "warning-apply-duration"},
     {"enable-pprof", kSwitch, "", "", "serve CPU and heap profiles below /debug/pprof/ on the client URLs"},
 
     {"help", kSwitch, "", "", "print this and exit"},
     {"version", kSwitch, "", "", "print version and commit, and exit"},
 
     // Rejected at a first start: if they were ignored, each member would bootstrap its own cluster.
-    {"discovery", kRefused, "", "", kNoDiscovery},
-    {"discovery-srv", kRefused, "", "", kNoDiscovery},
-    {"discovery-token", kRefused, "", "", kNoDiscovery},
-    {"discovery-endpoints", kRefused, "", "", kNoDiscovery},
+    {"discovery", kRejected, "", "", kNoDiscovery},
+    {"discovery-srv", kRejected, "", "", kNoDiscovery},
+    {"discovery-token", kRejected, "", "", kNoDiscovery},
+    {"discovery-endpoints", kRejected, "", "", kNoDiscovery},
 
     // Accepted, without effect.
     {"backend-batch-interval", kIgnored, "", "", ""},
@@ -203,7 +201,7 @@ constexpr auto kTable = std::to_array<FlagSpec>({
     {"experimental-enable-lease-checkpoint-persist", kIgnoredSwitch, "", "", ""},
     {"experimental-enable-v2v3", kIgnored, "", "", ""},
     {"experimental-initial-corrupt-check", kIgnoredSwitch, "", "", ""},
-    {"experimental-max-learners", kOlderName, "", "", "max-learners"},
+    {"experimental-max-learners", kAlias, "", "", "max-learners"},
     {"experimental-memory-mlock", kIgnoredSwitch, "", "", ""},
     {"experimental-snapshot-catchup-entries", kIgnored, "", "", ""},
     {"experimental-stop-grpc-service-on-defrag", kIgnoredSwitch, "", "", ""},
@@ -259,7 +257,7 @@ constexpr auto kTable = std::to_array<FlagSpec>({
 std::span<const FlagSpec> FlagTable() { return kTable; }
 
 bool FlagSpec::is_switch() const {
-  if (kind == FlagKind::kOlderName) return FindFlag(help)->is_switch();
+  if (kind == FlagKind::kAlias) return FindFlag(help)->is_switch();
   return kind == FlagKind::kSwitch || kind == FlagKind::kIgnoredSwitch;
 }
 

@@ -14,8 +14,8 @@ enum class FlagKind : std::uint8_t {
   kIgnored,        // An etcd flag with a value and no effect here; logged once.
   kIgnoredSwitch,  // An etcd switch with no effect here.
   kRetired,        // Ignored by etcd too; the value is optional.
-  kOlderName,      // An alias of the flag named by `help`, which takes precedence.
-  kRefused,        // An etcd flag that is unsafe to ignore at a first start; a member with data ignores it.
+  kAlias,          // An alias of the flag named by `help`, which takes precedence.
+  kRejected,       // An etcd flag that is unsafe to ignore at a first start; a member with data ignores it.
 };
 
 // One flag of cairnd. Its environment variable is ETCD_ and the name in upper case with underscores.
@@ -28,7 +28,7 @@ struct FlagSpec {
 
   [[nodiscard]] bool is_switch() const;
   // Whether the flag never takes its value from the next argument.
-  [[nodiscard]] bool stands_alone() const { return is_switch() || kind == FlagKind::kRetired; }
+  [[nodiscard]] bool value_optional() const { return is_switch() || kind == FlagKind::kRetired; }
 };
 
 // All flags: the supported ones, then the flags of etcd 3.4 to 3.6 that have no effect here.

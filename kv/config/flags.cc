@@ -78,9 +78,9 @@ std::string HelpText() {
       case FlagKind::kRetired:
         ignored += fmt::format("{}--{}", ignored.empty() ? "" : " ", flag.name);
         break;
-      case FlagKind::kRefused:
+      case FlagKind::kRejected:
         break;
-      case FlagKind::kOlderName:
+      case FlagKind::kAlias:
         text += fmt::format("  {:<50} older name of --{}\n", fmt::format("--{}", flag.name), flag.help);
         break;
       default:
@@ -116,7 +116,7 @@ std::int64_t FlagValues::Milliseconds(std::string_view flag, std::int64_t fallba
 
 class FlagParser {
  public:
-  absl::Status TakeArguments(std::span<const std::string> arguments) {
+  absl::Status ParseArguments(std::span<const std::string> arguments) {
     for (FlagScanner scanner(arguments, FlagDialect::kServer); scanner.Next();) {
       const std::string_view argument = scanner.argument();
       if (argument == "--" && scanner.rest().empty()) break;
@@ -129,7 +129,7 @@ class FlagParser {
         return absl::InvalidArgumentError(fmt::format(
             "there is no flag --{}; did you mean --{}? See cairnd --help", name, NearestFlag(name)));
       }
-      const std::optional<std::string_view> given = scanner.TakeValue(flag->stands_alone());
+      const std::optional<std::string_view> given = scanner.TakeValue(flag->value_optional());
       if (!given) return absl::InvalidArgumentError(fmt::format("--{} needs a value", name));
       std::string value(*given);
       if (!scanner.has_inline_value() && value.starts_with("--") &&
@@ -139,12 +139,12 @@ class FlagParser {
       }
       if (result_.Text(flag->name, value) != value)
         result_.notices_.push_back(fmt::format("--{} is repeated; the last value counts", flag->name));
-      CAIRN_RETURN_IF_ERROR(Take(*flag, std::move(value), fmt::format("--{}", flag->name)));
+      CAIRN_RETURN_IF_ERROR(Set(*flag, std::move(value), fmt::format("--{}", flag->name)));
     }
     return absl::OkStatus();
   }
 
-  absl::Status TakeEnvironment(Environment environment) {
+  absl::Status ParseEnvironment(Environment environment) {
     for (const auto& [variable, value] : environment) {
       // As in etcd, an empty variable counts as unset.
       if (!variable.starts_with(kEnvironmentPrefix) || value.empty()) continue;
@@ -159,25 +159,25 @@ class FlagParser {
         result_.notices_.push_back(
             fmt::format("the environment variable {} is overridden by --{}", variable, flag->name));
       } else {
-        CAIRN_RETURN_IF_ERROR(Take(*flag, value, variable));
+        CAIRN_RETURN_IF_ERROR(Set(*flag, value, variable));
       }
     }
     return absl::OkStatus();
   }
 
   // Call it after each source of flags, so that the command line still overrides the environment.
-  absl::Status ReplaceOlderNames() {
+  absl::Status ResolveAliases() {
     for (const FlagSpec& flag : FlagTable()) {
-      if (flag.kind != FlagKind::kOlderName) continue;
+      if (flag.kind != FlagKind::kAlias) continue;
       auto given = result_.values_.extract(std::string(flag.name));
       if (given.empty()) continue;
-      const FlagSpec* const meant = FindFlag(flag.help);
-      CAIRN_ASSERT(meant != nullptr, "--{} is an alias of an unknown flag", flag.name);
-      if (result_.Has(meant->name)) {
-        result_.notices_.push_back(fmt::format("--{} is overridden by --{}", flag.name, meant->name));
+      const FlagSpec* const target = FindFlag(flag.help);
+      CAIRN_ASSERT(target != nullptr, "--{} is an alias of an unknown flag", flag.name);
+      if (result_.Has(target->name)) {
+        result_.notices_.push_back(fmt::format("--{} is overridden by --{}", flag.name, target->name));
         continue;
       }
-      CAIRN_RETURN_IF_ERROR(Take(*meant, std::move(given.mapped()), fmt::format("--{}", flag.name)));
+      CAIRN_RETURN_IF_ERROR(Set(*target, std::move(given.mapped()), fmt::format("--{}", flag.name)));
     }
     return absl::OkStatus();
   }
@@ -213,7 +213,7 @@ class FlagParser {
     }
     for (auto& [name, setting] : file.settings) {
       CAIRN_RETURN_IF_ERROR(
-          Take(*FindFlag(name), std::move(setting.value), fmt::format("{} (line {})", name, setting.line)));
+          Set(*FindFlag(name), std::move(setting.value), fmt::format("{} (line {})", name, setting.line)));
     }
     return absl::OkStatus();
   }
@@ -227,24 +227,24 @@ class FlagParser {
   }
 
  private:
-  absl::Status Take(const FlagSpec& flag, std::string value, std::string_view given_as) {
-    const auto wrong = [&](std::string_view what) {
+  absl::Status Set(const FlagSpec& flag, std::string value, std::string_view given_as) {
+    const auto invalid = [&](std::string_view what) {
       const std::string problem = fmt::format("{} is '{}', which is not {}", given_as, value, what);
       if (std::ranges::count(kLenientFlags, flag.name) == 0) return absl::InvalidArgumentError(problem);
       result_.warnings_.push_back(problem + "; ignoring it");
       return absl::OkStatus();
     };
-    if (flag.is_switch() && !ParseSwitch(value)) return wrong("true or false");
+    if (flag.is_switch() && !ParseSwitch(value)) return invalid("true or false");
     switch (flag.kind) {
       case FlagKind::kNumber:
-        if (!ParseNumber(value)) return wrong("a whole number");
+        if (!ParseNumber(value)) return invalid("a whole number");
         if (const auto octal = ParseLeadingZeroOctal(value); octal && octal != ParseNumber(value)) {
           result_.warnings_.push_back(
               fmt::format("{} is {}, read as decimal; etcd reads it as octal, {}", given_as, value, *octal));
         }
         break;
       case FlagKind::kDuration:
-        if (!ParseMilliseconds(value)) return wrong("a duration such as 10m or 1.5s");
+        if (!ParseMilliseconds(value)) return invalid("a duration such as 10m or 1.5s");
         break;
       case FlagKind::kIgnored:
       case FlagKind::kIgnoredSwitch:
@@ -254,10 +254,10 @@ class FlagParser {
               fmt::format("{} is accepted for etcd compatibility and has no effect", given_as));
         }
         break;
-      case FlagKind::kRefused:
+      case FlagKind::kRejected:
       case FlagKind::kText:
       case FlagKind::kSwitch:
-      case FlagKind::kOlderName:  // ResolveAliases() validates it as the target flag.
+      case FlagKind::kAlias:  // ResolveAliases() validates it as the target flag.
         break;
     }
     result_.values_.insert_or_assign(std::string(flag.name), std::move(value));
@@ -269,14 +269,14 @@ class FlagParser {
 
 absl::StatusOr<FlagValues> ParseFlags(std::span<const std::string> arguments, Environment environment) {
   FlagParser parser;
-  CAIRN_RETURN_IF_ERROR(parser.TakeArguments(arguments));
-  CAIRN_RETURN_IF_ERROR(parser.ReplaceOlderNames());
+  CAIRN_RETURN_IF_ERROR(parser.ParseArguments(arguments));
+  CAIRN_RETURN_IF_ERROR(parser.ResolveAliases());
   if (const std::string path = parser.ConfigFilePath(environment); path.empty()) {
-    CAIRN_RETURN_IF_ERROR(parser.TakeEnvironment(environment));
+    CAIRN_RETURN_IF_ERROR(parser.ParseEnvironment(environment));
   } else {
     CAIRN_RETURN_IF_ERROR(Annotate(parser.ReplaceWithFile(path, environment), "--config-file " + path));
   }
-  CAIRN_RETURN_IF_ERROR(parser.ReplaceOlderNames());
+  CAIRN_RETURN_IF_ERROR(parser.ResolveAliases());
   return std::move(parser).Finish();
 }
 

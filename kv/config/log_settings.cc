@@ -27,7 +27,7 @@ std::vector<std::string> LogOutputsOf(const std::string& list) {
   return outputs;
 }
 
-absl::Status TakeRotation(const std::string& json, Settings& settings) {
+absl::Status ApplyLogRotation(const std::string& json, Settings& settings) {
   LogSettings& log = settings.log;
   log.rotate_bytes = 100 << 20;
   const auto malformed = [] {
@@ -61,7 +61,7 @@ absl::Status TakeRotation(const std::string& json, Settings& settings) {
 
 }  // namespace
 
-absl::Status TakeLog(const FlagValues& flags, Settings& settings) {
+absl::Status ApplyLogFlags(const FlagValues& flags, Settings& settings) {
   LogSettings& log = settings.log;
   struct Level {
     std::string_view name;
@@ -98,7 +98,7 @@ absl::Status TakeLog(const FlagValues& flags, Settings& settings) {
 
   log.outputs = LogOutputsOf(flags.Text("log-outputs", ""));
   if (!flags.Switch("enable-log-rotation")) return absl::OkStatus();
-  return TakeRotation(flags.Text("log-rotation-config-json", "{}"), settings);
+  return ApplyLogRotation(flags.Text("log-rotation-config-json", "{}"), settings);
 }
 
 }  // namespace cairn::node

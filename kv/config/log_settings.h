@@ -8,6 +8,6 @@
 namespace cairn::node {
 
 // Fills in `settings.log` from the logging flags.
-absl::Status TakeLog(const FlagValues& flags, Settings& settings);
+absl::Status ApplyLogFlags(const FlagValues& flags, Settings& settings);
 
 }  // namespace cairn::node

@@ -28,7 +28,7 @@ constexpr std::int64_t kLongestElectionMs = 50000;
 constexpr std::string_view kAdvertisePeer = "initial-advertise-peer-urls";
 
 template <typename... Arguments>
-absl::Status Wrong(fmt::format_string<Arguments...> format, Arguments&&... arguments) {
+absl::Status InvalidSetting(fmt::format_string<Arguments...> format, Arguments&&... arguments) {
   return absl::InvalidArgumentError(fmt::format(format, std::forward<Arguments>(arguments)...));
 }
 
@@ -55,7 +55,7 @@ absl::StatusOr<std::vector<std::string>> AdvertisedUrls(const FlagValues& flags,
   return TextsOf(urls);
 }
 
-absl::Status TakeAddresses(const FlagValues& flags, Settings& settings) {
+absl::Status ApplyAddressFlags(const FlagValues& flags, Settings& settings) {
   CAIRN_ASSIGN_OR_RETURN(settings.listen_client_urls,
                          UrlsOf(flags, "listen-client-urls", "http://127.0.0.1:2379"));
   CAIRN_ASSIGN_OR_RETURN(settings.listen_peer_urls,
@@ -66,7 +66,7 @@ absl::Status TakeAddresses(const FlagValues& flags, Settings& settings) {
   return absl::OkStatus();
 }
 
-absl::Status TakeHttp(const FlagValues& flags, Settings& settings) {
+absl::Status ApplyHttpFlags(const FlagValues& flags, Settings& settings) {
   // Empty means the default, as in etcd.
   if (!flags.Text("listen-metrics-urls", "").empty()) {
     CAIRN_ASSIGN_OR_RETURN(settings.listen_metrics_urls, UrlsOf(flags, "listen-metrics-urls", ""));
@@ -93,17 +93,17 @@ bool AreSameEndpoints(const std::vector<std::string>& a, const std::vector<std::
 }
 
 // On a restart the stored membership applies. The URLs are still needed for a self-signed certificate.
-void TakeClusterOfRestart(const FlagValues& flags, Settings& settings) {
+void ApplyRestartFlags(const FlagValues& flags, Settings& settings) {
   settings.advertise_peer_urls =
       TextsOf(UrlsOf(flags, kAdvertisePeer, "").value_or(settings.listen_peer_urls));
   std::ranges::sort(settings.advertise_peer_urls);
   settings.force_new_cluster = flags.Switch("force-new-cluster");
 }
 
-absl::Status TakeCluster(const FlagValues& flags, Settings& settings) {
+absl::Status ApplyBootstrapFlags(const FlagValues& flags, Settings& settings) {
   for (const FlagSpec& flag : FlagTable()) {
-    if (flag.kind == FlagKind::kRefused && flags.Has(flag.name))
-      return Wrong("--{} is rejected: {}", flag.name, flag.help);
+    if (flag.kind == FlagKind::kRejected && flags.Has(flag.name))
+      return InvalidSetting("--{} is rejected: {}", flag.name, flag.help);
   }
   if (flags.Switch("force-new-cluster")) {
     settings.warnings.push_back(
@@ -115,7 +115,7 @@ absl::Status TakeCluster(const FlagValues& flags, Settings& settings) {
   settings.cluster_token = flags.Text("initial-cluster-token", "etcd-cluster");
   const std::string state = flags.Text("initial-cluster-state", "new");
   if (state != "new" && state != "existing") {
-    return Wrong("--initial-cluster-state is '{}'; it is either new or existing", state);
+    return InvalidSetting("--initial-cluster-state is '{}'; it is either new or existing", state);
   }
   settings.joins = state == "existing";
 
@@ -127,40 +127,42 @@ absl::Status TakeCluster(const FlagValues& flags, Settings& settings) {
   }
   CAIRN_ASSIGN_OR_RETURN(settings.initial_cluster, ParseInitialCluster(flags.Text("initial-cluster", "")));
   if (!settings.joins && !settings.initial_cluster.empty() && settings.initial_cluster.front().name.empty()) {
-    return Wrong("--initial-cluster gives {} no name; each of the first members has one",
-                 fmt::join(settings.initial_cluster.front().urls, ","));
+    return InvalidSetting("--initial-cluster gives {} no name; each of the first members has one",
+                          fmt::join(settings.initial_cluster.front().urls, ","));
   }
   const auto own = std::find_if(settings.initial_cluster.begin(), settings.initial_cluster.end(),
                                 [&](const ClusterEntry& entry) { return entry.name == settings.name; });
   if (own == settings.initial_cluster.end()) {
-    return Wrong("--initial-cluster has no entry for this member, '{}' (--name)", settings.name);
+    return InvalidSetting("--initial-cluster has no entry for this member, '{}' (--name)", settings.name);
   }
   const bool etcd_default =
       !flags.Has(kAdvertisePeer) && own->urls == std::vector<std::string>{"http://localhost:2380"};
   if (!etcd_default && own->urls != settings.advertise_peer_urls &&
       !AreSameEndpoints(own->urls, settings.advertise_peer_urls)) {
-    return Wrong("--initial-cluster gives {} for '{}', and --initial-advertise-peer-urls {}; make them equal",
-                 fmt::join(own->urls, ","), settings.name, fmt::join(settings.advertise_peer_urls, ","));
+    return InvalidSetting(
+        "--initial-cluster gives {} for '{}', and --initial-advertise-peer-urls {}; make them equal",
+        fmt::join(own->urls, ","), settings.name, fmt::join(settings.advertise_peer_urls, ","));
   }
   settings.advertise_peer_urls = own->urls;  // Peers derive this member's ID from this spelling.
   return absl::OkStatus();
 }
 
-absl::Status TakeTiming(const FlagValues& flags, Settings& settings) {
+absl::Status ApplyTimingFlags(const FlagValues& flags, Settings& settings) {
   const std::int64_t heartbeat = flags.Number("heartbeat-interval", settings.heartbeat_interval.count());
   if (heartbeat < 1 || heartbeat > kLongestElectionMs / 5) {
-    return Wrong("--heartbeat-interval is {} ms; it must be between 1 and {}", heartbeat,
-                 kLongestElectionMs / 5);
+    return InvalidSetting("--heartbeat-interval is {} ms; it must be between 1 and {}", heartbeat,
+                          kLongestElectionMs / 5);
   }
   // If the heartbeat is too slow for cairn's default timeout, fall back to at least etcd's default.
   const std::int64_t usual = settings.election_timeout.count();
   const std::int64_t election = flags.Number(
       "election-timeout", 5 * heartbeat <= usual ? usual : std::max<std::int64_t>(1000, 5 * heartbeat));
   if (election > kLongestElectionMs)
-    return Wrong("--election-timeout is {} ms; it may be up to {}", election, kLongestElectionMs);
+    return InvalidSetting("--election-timeout is {} ms; it may be up to {}", election, kLongestElectionMs);
   if (election < 5 * heartbeat) {
-    return Wrong("--election-timeout ({} ms) must be at least five times --heartbeat-interval ({} ms)",
-                 election, heartbeat);
+    return InvalidSetting(
+        "--election-timeout ({} ms) must be at least five times --heartbeat-interval ({} ms)", election,
+        heartbeat);
   }
   settings.heartbeat_interval = milliseconds(std::max(heartbeat / kTickMs * kTickMs, kTickMs));
   settings.election_timeout =
@@ -168,16 +170,17 @@ absl::Status TakeTiming(const FlagValues& flags, Settings& settings) {
   return absl::OkStatus();
 }
 
-absl::Status TakeLimits(const FlagValues& flags, Settings& settings) {
+absl::Status ApplyLimitFlags(const FlagValues& flags, Settings& settings) {
   const std::int64_t snapshot_count = flags.Number("snapshot-count", 10000);
-  if (snapshot_count < 0) return Wrong("--snapshot-count is {}; it must be 0 or more", snapshot_count);
+  if (snapshot_count < 0)
+    return InvalidSetting("--snapshot-count is {}; it must be 0 or more", snapshot_count);
   if (snapshot_count > 0) settings.snapshot_count = static_cast<std::uint64_t>(snapshot_count);
   const std::int64_t catchup = flags.Number("snapshot-catchup-entries", 5000);
-  if (catchup < 0) return Wrong("--snapshot-catchup-entries is {}; it must be 0 or more", catchup);
+  if (catchup < 0) return InvalidSetting("--snapshot-catchup-entries is {}; it must be 0 or more", catchup);
   settings.snapshot_catchup_entries = static_cast<std::uint64_t>(catchup);
 
   const std::int64_t request = flags.Number("max-request-bytes", 1536 << 10);
-  if (request < 0) return Wrong("--max-request-bytes is {}; it must be 0 or more", request);
+  if (request < 0) return InvalidSetting("--max-request-bytes is {}; it must be 0 or more", request);
   if (request > 0)
     settings.max_request_bytes = static_cast<std::size_t>(std::min(request, kLargestRequestBytes));
   if (request < 1024 || request > (10 << 20)) {
@@ -187,14 +190,14 @@ absl::Status TakeLimits(const FlagValues& flags, Settings& settings) {
   }
 
   const std::int64_t operations = flags.Number("max-txn-ops", 128);
-  if (operations < 0) return Wrong("--max-txn-ops is {}; it must be 0 or more", operations);
+  if (operations < 0) return InvalidSetting("--max-txn-ops is {}; it must be 0 or more", operations);
   if (operations == 0)
     settings.warnings.emplace_back("--max-txn-ops 0 rejects every transaction that is not empty");
   settings.max_txn_ops = operations;
 
   if (flags.Has("max-learners")) {
     const std::int64_t learners = flags.Number("max-learners", 0);
-    if (learners < 0) return Wrong("--max-learners is {}; it must not be below 0", learners);
+    if (learners < 0) return InvalidSetting("--max-learners is {}; it must not be below 0", learners);
     settings.max_learners = static_cast<std::size_t>(learners);
   }
 
@@ -207,26 +210,28 @@ absl::Status TakeLimits(const FlagValues& flags, Settings& settings) {
   return absl::OkStatus();
 }
 
-absl::Status TakeDiskMarks(const FlagValues& flags, Settings& settings) {
-  const auto take = [&flags](std::string_view flag, std::optional<std::uint64_t>& mark) -> absl::Status {
+absl::Status ApplyDiskFlags(const FlagValues& flags, Settings& settings) {
+  const auto take = [&flags](std::string_view flag, std::optional<std::uint64_t>& threshold) -> absl::Status {
     if (!flags.Has(flag)) return absl::OkStatus();
     const std::int64_t bytes = flags.Number(flag, 0);
-    if (bytes < 0) return Wrong("--{} is {}; it must not be below 0", flag, bytes);
-    mark = static_cast<std::uint64_t>(bytes);
+    if (bytes < 0) return InvalidSetting("--{} is {}; it must not be below 0", flag, bytes);
+    threshold = static_cast<std::uint64_t>(bytes);
     return absl::OkStatus();
   };
   CAIRN_RETURN_IF_ERROR(take("disk-low-bytes", settings.disk_low_bytes));
   return take("disk-reserve-bytes", settings.disk_reserve_bytes);
 }
 
-absl::Status TakeMemoryLimit(const FlagValues& flags, Settings& settings) {
+absl::Status ApplyMemoryLimit(const FlagValues& flags, Settings& settings) {
   if (!flags.Has("memory-limit")) return absl::OkStatus();
   const std::string text = flags.Text("memory-limit", "");
   const std::optional<std::uint64_t> bytes = ParseByteSize(text);
-  if (!bytes) return Wrong("--memory-limit is '{}', which is not a size such as 512MiB or 2GiB", text);
+  if (!bytes)
+    return InvalidSetting("--memory-limit is '{}', which is not a size such as 512MiB or 2GiB", text);
   if (*bytes != 0 && *bytes < kSmallestMemoryLimit) {
-    return Wrong("--memory-limit is {} bytes; it must be at least {}MiB ({} bytes), or 0 for no limit",
-                 *bytes, kSmallestMemoryLimit >> 20, kSmallestMemoryLimit);
+    return InvalidSetting(
+        "--memory-limit is {} bytes; it must be at least {}MiB ({} bytes), or 0 for no limit", *bytes,
+        kSmallestMemoryLimit >> 20, kSmallestMemoryLimit);
   }
   settings.memory_limit = bytes;
   return absl::OkStatus();
@@ -241,36 +246,37 @@ bool IsInDirectory(const std::string& path, const std::string& directory) {
   return normal(path).starts_with(normal(directory));
 }
 
-absl::Status TakeBackups(const FlagValues& flags, Settings& settings) {
+absl::Status ApplyBackupFlags(const FlagValues& flags, Settings& settings) {
   if (!flags.Has("backup-dir")) {
     for (const std::string_view flag : {"backup-interval", "backup-retention"}) {
-      if (flags.Has(flag)) return Wrong("--{} needs --backup-dir", flag);
+      if (flags.Has(flag)) return InvalidSetting("--{} needs --backup-dir", flag);
     }
     return absl::OkStatus();
   }
   BackupSettings backup{.directory = flags.Text("backup-dir", "")};
   if (backup.directory.find("://") != std::string::npos)
-    return Wrong("--backup-dir must be a directory, not a URL");
+    return InvalidSetting("--backup-dir must be a directory, not a URL");
   for (const std::string& own : {settings.data_directory, settings.log_directory}) {
     if (IsInDirectory(backup.directory, own))
-      return Wrong("--backup-dir must be outside of {}, which has to be emptied for a restore", own);
+      return InvalidSetting("--backup-dir must be outside of {}, which has to be emptied for a restore", own);
   }
   backup.interval = milliseconds(flags.Milliseconds("backup-interval", backup.interval.count()));
   if (backup.interval < std::chrono::seconds(1))
-    return Wrong("--backup-interval is {}; it must be at least 1s", flags.Text("backup-interval", ""));
+    return InvalidSetting("--backup-interval is {}; it must be at least 1s",
+                          flags.Text("backup-interval", ""));
   const std::int64_t retention =
       flags.Number("backup-retention", static_cast<std::int64_t>(backup.retention));
-  if (retention < 1) return Wrong("--backup-retention is {}; it must be at least 1", retention);
+  if (retention < 1) return InvalidSetting("--backup-retention is {}; it must be at least 1", retention);
   backup.retention = static_cast<std::size_t>(retention);
   settings.backup = std::move(backup);
   return absl::OkStatus();
 }
 
-absl::Status TakeRetention(const FlagValues& flags, Settings& settings) {
+absl::Status ApplyRetentionFlags(const FlagValues& flags, Settings& settings) {
   const std::string mode = flags.Text("auto-compaction-mode", "periodic");
   const bool periodic = mode == "periodic";
   if (!periodic && mode != "revision") {
-    return Wrong("--auto-compaction-mode is '{}'; it is either periodic or revision", mode);
+    return InvalidSetting("--auto-compaction-mode is '{}'; it is either periodic or revision", mode);
   }
   if (!flags.Has("auto-compaction-retention")) {
     // The default of one hour does not apply in revision mode, where etcd also keeps all history.
@@ -291,9 +297,9 @@ absl::Status TakeRetention(const FlagValues& flags, Settings& settings) {
     retention = 0;
   }
   if (!retention || *retention < 0) {
-    return Wrong("--auto-compaction-retention is '{}'; {}", text,
-                 periodic ? "it is a number of hours or a duration such as 30m"
-                          : "with --auto-compaction-mode revision it is a number of revisions");
+    return InvalidSetting("--auto-compaction-retention is '{}'; {}", text,
+                          periodic ? "it is a number of hours or a duration such as 30m"
+                                   : "with --auto-compaction-mode revision it is a number of revisions");
   }
   if (*retention == 0) {
     settings.retention = kv::KeepAll();
@@ -315,23 +321,23 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
   settings.etcd_directory = flags.Text("data-dir", settings.name + ".etcd");
   settings.log_directory = flags.Text("wal-dir", settings.data_directory + "/log");
   settings.self_repair = flags.Switch("self-repair", true);
-  CAIRN_RETURN_IF_ERROR(TakeAddresses(flags, settings));
-  CAIRN_RETURN_IF_ERROR(TakeHttp(flags, settings));
-  CAIRN_RETURN_IF_ERROR(TakeTls(flags, settings));
-  CAIRN_RETURN_IF_ERROR(TakeAuth(flags, settings));
+  CAIRN_RETURN_IF_ERROR(ApplyAddressFlags(flags, settings));
+  CAIRN_RETURN_IF_ERROR(ApplyHttpFlags(flags, settings));
+  CAIRN_RETURN_IF_ERROR(ApplyTlsFlags(flags, settings));
+  CAIRN_RETURN_IF_ERROR(ApplyAuthFlags(flags, settings));
   if (has_data && has_data(settings.data_directory)) {
-    TakeClusterOfRestart(flags, settings);
+    ApplyRestartFlags(flags, settings);
   } else {
-    CAIRN_RETURN_IF_ERROR(TakeCluster(flags, settings));
+    CAIRN_RETURN_IF_ERROR(ApplyBootstrapFlags(flags, settings));
   }
-  CAIRN_RETURN_IF_ERROR(TakeTiming(flags, settings));
-  CAIRN_RETURN_IF_ERROR(TakeLimits(flags, settings));
-  CAIRN_RETURN_IF_ERROR(TakeDiskMarks(flags, settings));
-  CAIRN_RETURN_IF_ERROR(TakeMemoryLimit(flags, settings));
-  CAIRN_RETURN_IF_ERROR(TakeBackups(flags, settings));
-  CAIRN_RETURN_IF_ERROR(TakeRetention(flags, settings));
-  TakeTracing(flags, settings);
-  CAIRN_RETURN_IF_ERROR(TakeLog(flags, settings));
+  CAIRN_RETURN_IF_ERROR(ApplyTimingFlags(flags, settings));
+  CAIRN_RETURN_IF_ERROR(ApplyLimitFlags(flags, settings));
+  CAIRN_RETURN_IF_ERROR(ApplyDiskFlags(flags, settings));
+  CAIRN_RETURN_IF_ERROR(ApplyMemoryLimit(flags, settings));
+  CAIRN_RETURN_IF_ERROR(ApplyBackupFlags(flags, settings));
+  CAIRN_RETURN_IF_ERROR(ApplyRetentionFlags(flags, settings));
+  ApplyTracingFlags(flags, settings);
+  CAIRN_RETURN_IF_ERROR(ApplyLogFlags(flags, settings));
   return settings;
 }
 

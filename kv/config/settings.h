@@ -76,7 +76,7 @@ struct Settings {
   std::int64_t max_txn_ops = 128;
   std::size_t max_learners = std::numeric_limits<std::size_t>::max();
   std::int64_t quota_bytes = 0;                 // 0: none.
-  std::optional<std::uint64_t> disk_low_bytes;  // For this and the next, see DiskWatchOptions.
+  std::optional<std::uint64_t> disk_low_bytes;  // For this and the next, see DiskMonitorOptions.
   std::optional<std::uint64_t> disk_reserve_bytes;
   kv::Retention retention = kv::KeepFor{std::chrono::hours(1)};
   std::chrono::milliseconds watch_progress_interval = std::chrono::minutes(10);

@@ -62,7 +62,7 @@ absl::StatusOr<tls::Version> VersionOf(const FlagValues& flags, std::string_view
   return absl::InvalidArgumentError(fmt::format("--{} is '{}'; it is either TLS1.2 or TLS1.3", flag, text));
 }
 
-absl::Status TakeProtocol(const FlagValues& flags, tls::Policy& policy) {
+absl::Status ApplyProtocolFlags(const FlagValues& flags, tls::Policy& policy) {
   CAIRN_ASSIGN_OR_RETURN(policy.min_version, VersionOf(flags, "tls-min-version", policy.min_version));
   CAIRN_ASSIGN_OR_RETURN(policy.max_version, VersionOf(flags, "tls-max-version", policy.max_version));
   CAIRN_ASSIGN_OR_RETURN(policy.cipher_suites, NameList(flags, "cipher-suites"));
@@ -131,7 +131,7 @@ absl::StatusOr<std::optional<tls::Policy>> PolicyOf(const FlagValues& flags, con
   }
   if (policy.certificate_file.empty() && policy.outbound_certificate_file.empty() && policy.ca_file.empty())
     return std::nullopt;
-  CAIRN_RETURN_IF_ERROR(TakeProtocol(flags, policy));
+  CAIRN_RETURN_IF_ERROR(ApplyProtocolFlags(flags, policy));
   return policy;
 }
 
@@ -149,7 +149,7 @@ absl::Status CheckGrpcIsProtected(const FlagValues& flags, const Settings& setti
 
 }  // namespace
 
-absl::Status TakeTls(const FlagValues& flags, Settings& settings) {
+absl::Status ApplyTlsFlags(const FlagValues& flags, Settings& settings) {
   const bool clients = HasHttps(settings.listen_client_urls) || HasHttps(settings.listen_client_http_urls) ||
                        HasHttps(settings.listen_metrics_urls);
   CAIRN_ASSIGN_OR_RETURN(settings.client_tls,

@@ -9,6 +9,6 @@ namespace cairn::node {
 
 // Fills in both TLS policies. Returns InvalidArgument for a security flag that cannot be enforced.
 // REQUIRES: `settings` has its data directory and all URLs.
-absl::Status TakeTls(const FlagValues& flags, Settings& settings);
+absl::Status ApplyTlsFlags(const FlagValues& flags, Settings& settings);
 
 }  // namespace cairn::node

@@ -8,7 +8,7 @@ namespace cairn::node {
 namespace {
 
 // Zero keeps the default: etcd's generated configuration files have it for "not set".
-void TakeThreshold(const FlagValues& flags, std::string_view flag, std::chrono::milliseconds& threshold) {
+void ApplyThreshold(const FlagValues& flags, std::string_view flag, std::chrono::milliseconds& threshold) {
   constexpr std::int64_t kYearMs = std::int64_t{365} * 24 * 3'600'000;
   if (const std::int64_t given = flags.Milliseconds(flag, 0); given > 0)
     threshold = std::chrono::milliseconds(std::min(given, kYearMs));
@@ -16,11 +16,11 @@ void TakeThreshold(const FlagValues& flags, std::string_view flag, std::chrono::
 
 }  // namespace
 
-void TakeTracing(const FlagValues& flags, Settings& settings) {
+void ApplyTracingFlags(const FlagValues& flags, Settings& settings) {
   kv::trace::Options& trace = settings.trace;
   settings.pprof = flags.Switch("enable-pprof");
-  TakeThreshold(flags, "warning-unary-request-duration", trace.slow_request);
-  TakeThreshold(flags, "warning-apply-duration", trace.slow_execution);
+  ApplyThreshold(flags, "warning-unary-request-duration", trace.slow_request);
+  ApplyThreshold(flags, "warning-apply-duration", trace.slow_execution);
   if (!flags.Switch("enable-distributed-tracing")) return;
   // Warnings only: earlier releases ignored these flags, and started with any value.
 

@@ -6,6 +6,6 @@
 namespace cairn::node {
 
 // Applies the flags for traces, slow requests and profiles.
-void TakeTracing(const FlagValues& flags, Settings& settings);
+void ApplyTracingFlags(const FlagValues& flags, Settings& settings);
 
 }  // namespace cairn::node

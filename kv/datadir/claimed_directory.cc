@@ -20,7 +20,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::uint64_t kClaimFormat = 1;
+constexpr std::uint64_t kIdentityFormat = 1;
 constexpr const char* kIdentityFile = "identity";
 constexpr const char* kLockFile = "LOCK";
 constexpr std::string_view kOfFlags = "cluster-of-flags";
@@ -44,7 +44,7 @@ absl::Status SystemError(int error, const std::string& path, std::string_view do
 }
 
 // Adds advice for the operator to an error from creating a directory.
-absl::Status Advise(const absl::Status& error, const std::string& path) {
+absl::Status WithAdvice(const absl::Status& error, const std::string& path) {
   std::string_view advice;
   if (absl::IsPermissionDenied(error)) advice = "; the user that runs cairnd needs permission to create it";
   if (absl::IsResourceExhausted(error)) advice = "; free some space and start again";
@@ -64,16 +64,16 @@ absl::StatusOr<UniqueFd> Lock(const std::string& path, std::string_view flag) {
 std::string Encode(const OwnerRecord& owner) {
   const Identity& identity = owner.identity;
   std::string text =
-      fmt::format("format {}\ncluster {:016x}\nmember {:016x}\nincarnation {:016x}\nstate {}\n", kClaimFormat,
-                  identity.cluster.value(), identity.member.value(), identity.incarnation.value(),
-                  owner.complete ? "complete" : "begun");
+      fmt::format("format {}\ncluster {:016x}\nmember {:016x}\nincarnation {:016x}\nstate {}\n",
+                  kIdentityFormat, identity.cluster.value(), identity.member.value(),
+                  identity.incarnation.value(), owner.complete ? "complete" : "begun");
   if (owner.cluster_of_flags) text += fmt::format("{} {:016x}\n", kOfFlags, owner.cluster_of_flags->value());
   if (owner.log) text += fmt::format("{} {:016x}\n", kLog, owner.log->value());
   return text;
 }
 
 absl::StatusOr<OwnerRecord> Decode(std::string_view text, const std::string& path) {
-  CAIRN_ASSIGN_OR_RETURN(std::string_view rest, FieldsOf(text, kClaimFormat, path));
+  CAIRN_ASSIGN_OR_RETURN(std::string_view rest, FieldsOf(text, kIdentityFormat, path));
   std::uint64_t cluster = 0;
   std::uint64_t member = 0;
   std::uint64_t incarnation = 0;
@@ -95,29 +95,29 @@ absl::StatusOr<OwnerRecord> Decode(std::string_view text, const std::string& pat
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<ClaimedDirectory>> ClaimedDirectory::Open(const std::string& path,
-                                                                         std::string_view flag) {
-  if (const absl::Status made = raft::MakeDirectories(path); !made.ok()) return Advise(made, path);
+absl::StatusOr<std::unique_ptr<LockedDirectory>> LockedDirectory::Open(const std::string& path,
+                                                                       std::string_view flag) {
+  if (const absl::Status made = raft::MakeDirectories(path); !made.ok()) return WithAdvice(made, path);
   if (access(path.c_str(), R_OK | W_OK | X_OK) != 0) return SystemError(errno, path, "cannot use");
   CAIRN_ASSIGN_OR_RETURN(UniqueFd lock, Lock(path, flag));
-  return std::unique_ptr<ClaimedDirectory>(new ClaimedDirectory(path, std::move(lock)));
+  return std::unique_ptr<LockedDirectory>(new LockedDirectory(path, std::move(lock)));
 }
 
-absl::StatusOr<std::optional<OwnerRecord>> ClaimedDirectory::OwnerOf(const std::string& path) {
+absl::StatusOr<std::optional<OwnerRecord>> LockedDirectory::OwnerOf(const std::string& path) {
   const std::string name = path + "/" + kIdentityFile;
   std::error_code error;
   if (!fs::exists(name, error)) return std::nullopt;
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(path));
-  CAIRN_ASSIGN_OR_RETURN(const std::string text, ReadSealed(*disk, kIdentityFile));
+  CAIRN_ASSIGN_OR_RETURN(const std::string text, ReadChecksummed(*disk, kIdentityFile));
   return Decode(text, name);
 }
 
-absl::Status ClaimedDirectory::WriteOwner(const OwnerRecord& owner) const {
+absl::Status LockedDirectory::WriteOwner(const OwnerRecord& owner) const {
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(path_));
-  return ReplaceSealed(*disk, kIdentityFile, Encode(owner));
+  return ReplaceChecksummed(*disk, kIdentityFile, Encode(owner));
 }
 
-bool ClaimedDirectory::HasContent(const std::string& path) {
+bool LockedDirectory::HasContent(const std::string& path) {
   std::error_code error;
   for (const fs::directory_entry& entry : fs::directory_iterator(path, error)) {
     const std::string name = entry.path().filename();

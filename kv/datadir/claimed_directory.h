@@ -26,12 +26,12 @@ struct OwnerRecord {
 };
 
 // A directory that belongs to one member and is locked for the lifetime of this object. Not thread-safe.
-class ClaimedDirectory {
+class LockedDirectory {
  public:
   // Creates the directory if needed, and locks it. `flag` names its command-line flag, for error messages.
   // FailedPrecondition: locked by another process; PermissionDenied; ResourceExhausted: disk full.
-  static absl::StatusOr<std::unique_ptr<ClaimedDirectory>> Open(const std::string& path,
-                                                                std::string_view flag);
+  static absl::StatusOr<std::unique_ptr<LockedDirectory>> Open(const std::string& path,
+                                                               std::string_view flag);
 
   [[nodiscard]] const std::string& path() const { return path_; }
 
@@ -49,7 +49,7 @@ class ClaimedDirectory {
   static bool HasContent(const std::string& path);
 
  private:
-  ClaimedDirectory(std::string path, UniqueFd lock) : path_(std::move(path)), lock_(std::move(lock)) {}
+  LockedDirectory(std::string path, UniqueFd lock) : path_(std::move(path)), lock_(std::move(lock)) {}
 
   const std::string path_;
   const UniqueFd lock_;  // The LOCK file.

@@ -17,19 +17,19 @@ namespace {
 namespace fs = std::filesystem;
 
 template <typename... Arguments>
-absl::Status Refuse(fmt::format_string<Arguments...> format, Arguments&&... arguments) {
+absl::Status Reject(fmt::format_string<Arguments...> format, Arguments&&... arguments) {
   return absl::FailedPreconditionError(fmt::format(format, std::forward<Arguments>(arguments)...));
 }
 
 // A directory without an identity must hold no log, store or unfinished restore.
 absl::Status CheckEmpty(const std::string& path, const std::vector<std::string>& parts) {
   std::error_code error;
-  if (fs::exists(path + "/" + ClaimedDirectory::kRestoring, error)) {
-    return Refuse("a backup was being restored into {}, and that has not ended: restore it again", path);
+  if (fs::exists(path + "/" + LockedDirectory::kRestoring, error)) {
+    return Reject("a backup was being restored into {}, and that has not ended: restore it again", path);
   }
   for (const std::string& part : parts) {
-    if (!ClaimedDirectory::HasContent(part)) continue;
-    return Refuse(
+    if (!LockedDirectory::HasContent(part)) continue;
+    return Reject(
         "{} has data in it, but {} has no identity file; give a directory that is empty or complete", part,
         path);
   }
@@ -37,24 +37,25 @@ absl::Status CheckEmpty(const std::string& path, const std::vector<std::string>&
 }
 
 // An interrupted first start may have stored the members that it was given.
-absl::Status CheckSameMember(const std::string& path, const Identity& recorded, const Identity& wanted) {
-  if (recorded.cluster == wanted.cluster && recorded.member == wanted.member) return absl::OkStatus();
-  return Refuse(
+absl::Status CheckSameMember(const std::string& path, const Identity& recorded, const Identity& requested) {
+  if (recorded.cluster == requested.cluster && recorded.member == requested.member) return absl::OkStatus();
+  return Reject(
       "{} belongs to member {:016x} of cluster {:016x}, whose first start was interrupted, and the flags "
       "describe member {:016x} of cluster "
       "{:016x}; give the flags it was made with, or another --data-dir",
-      path, recorded.member.value(), recorded.cluster.value(), wanted.member.value(), wanted.cluster.value());
+      path, recorded.member.value(), recorded.cluster.value(), requested.member.value(),
+      requested.cluster.value());
 }
 
-absl::Status RefuseUnknownLog(const std::string& path) {
-  return Refuse(
+absl::Status RejectUnknownLog(const std::string& path) {
+  return Reject(
       "{} has no identity file, so the owner of this log is unknown; bring back the whole directory", path);
 }
 
-absl::Status CheckWhole(const std::vector<std::string>& parts) {
+absl::Status CheckPresent(const std::vector<std::string>& parts) {
   for (const std::string& part : parts) {
-    if (ClaimedDirectory::HasContent(part)) continue;
-    return Refuse(
+    if (LockedDirectory::HasContent(part)) continue;
+    return Reject(
         "{} is missing or empty: this member has lost its vote and its acknowledged entries; "
         "bring it back, or put a new member in its place ('cairnctl member replace')",
         part);
@@ -65,7 +66,7 @@ absl::Status CheckWhole(const std::vector<std::string>& parts) {
 }  // namespace
 
 bool DataDirectory::HoldsMember(const std::string& path) {
-  const absl::StatusOr<std::optional<OwnerRecord>> owner = ClaimedDirectory::OwnerOf(path);
+  const absl::StatusOr<std::optional<OwnerRecord>> owner = LockedDirectory::OwnerOf(path);
   return !owner.ok() || (owner->has_value() && (*owner)->complete);
 }
 
@@ -76,18 +77,18 @@ absl::Status DataDirectory::CheckNotForeign(const std::string& path, const std::
     return fs::weakly_canonical(fs::absolute(each, error), error) / "";
   };
   if (canonical(path) == canonical(log_path) && !error) {
-    return Refuse("--wal-dir is {}, the data directory itself; give a directory of its own", log_path);
+    return Reject("--wal-dir is {}, the data directory itself; give a directory of its own", log_path);
   }
   if (fs::exists(path + "/identity", error)) {
     const bool known = log_path == path + "/log" || fs::exists(log_path + "/identity", error);
-    return known || !ClaimedDirectory::HasContent(log_path) ? absl::OkStatus() : RefuseUnknownLog(log_path);
+    return known || !LockedDirectory::HasContent(log_path) ? absl::OkStatus() : RejectUnknownLog(log_path);
   }
   for (const std::string& each : {path, etcd_path}) {
     // etcd's directory is private to its user; what cannot be read is not known to be empty.
     const bool unreadable = ::access((each + "/member").c_str(), R_OK) != 0 && errno == EACCES &&
                             (each != path || fs::exists(each + "/member", error));
-    if (!unreadable && !ClaimedDirectory::HasContent(each + "/member")) continue;
-    return Refuse(
+    if (!unreadable && !LockedDirectory::HasContent(each + "/member")) continue;
+    return Reject(
         "{0} looks like a data directory of etcd; import it with 'cairnctl snapshot restore {0} --data-dir "
         "{1}' (docs/migration.md), or give another --data-dir to start empty",
         each, each == path ? "NEW-DIRECTORY" : path);
@@ -95,67 +96,68 @@ absl::Status DataDirectory::CheckNotForeign(const std::string& path, const std::
   return CheckEmpty(path, {log_path, path + "/store"});
 }
 
-absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(const Wanted& wanted) {
-  CAIRN_RETURN_IF_ERROR(CheckNotForeign(wanted.path, wanted.log_path, wanted.path));
+absl::StatusOr<std::unique_ptr<DataDirectory>> DataDirectory::Open(const Options& requested) {
+  CAIRN_RETURN_IF_ERROR(CheckNotForeign(requested.path, requested.log_path, requested.path));
   std::unique_ptr<DataDirectory> directory(new DataDirectory());
-  CAIRN_ASSIGN_OR_RETURN(directory->data_, ClaimedDirectory::Open(wanted.path, "--data-dir"));
-  CAIRN_RETURN_IF_ERROR(directory->TakeIdentity(wanted));
+  CAIRN_ASSIGN_OR_RETURN(directory->data_, LockedDirectory::Open(requested.path, "--data-dir"));
+  CAIRN_RETURN_IF_ERROR(directory->LoadOrCreateIdentity(requested));
   return directory;
 }
 
-absl::Status DataDirectory::TakeIdentity(const Wanted& wanted) {
-  const std::vector<std::string> parts = {wanted.log_path, store_path()};
+absl::Status DataDirectory::LoadOrCreateIdentity(const Options& requested) {
+  const std::vector<std::string> parts = {requested.log_path, store_path()};
   CAIRN_ASSIGN_OR_RETURN(const std::optional<OwnerRecord> owner, data_->ReadOwner());
   is_new_ = !owner || !owner->complete;
-  Identity identity = wanted.identity;
-  if (wanted.ask && is_new_) {
-    CAIRN_ASSIGN_OR_RETURN(identity, wanted.ask());
+  Identity identity = requested.identity;
+  if (requested.fetch_identity && is_new_) {
+    CAIRN_ASSIGN_OR_RETURN(identity, requested.fetch_identity());
   }
   identity_ = owner ? owner->identity : identity;
   if (owner) {
     if (is_new_) CAIRN_RETURN_IF_ERROR(CheckSameMember(path(), owner->identity, identity));
     // An interrupted first start may lack either part. That is safe: it has acknowledged nothing.
     if (owner->complete)
-      CAIRN_RETURN_IF_ERROR(CheckWhole(wanted.store_may_be_lost ? std::vector{wanted.log_path} : parts));
+      CAIRN_RETURN_IF_ERROR(
+          CheckPresent(requested.store_may_be_lost ? std::vector{requested.log_path} : parts));
   } else {
     CAIRN_RETURN_IF_ERROR(CheckEmpty(path(), parts));
   }
-  CAIRN_ASSIGN_OR_RETURN(log_, ClaimedDirectory::Open(wanted.log_path, "--wal-dir"));
+  CAIRN_ASSIGN_OR_RETURN(log_, LockedDirectory::Open(requested.log_path, "--wal-dir"));
   CAIRN_ASSIGN_OR_RETURN(const std::optional<OwnerRecord> log_owner, log_->ReadOwner());
-  log_made_by_ = owner ? owner->log : std::nullopt;
+  log_incarnation_ = owner ? owner->log : std::nullopt;
   CAIRN_RETURN_IF_ERROR(CheckLogOwner(log_owner));
   // A repeated first start adopts the log that it is given, since none holds acknowledged data yet.
-  if (is_new_) log_made_by_ = log_owner ? log_owner->log : identity.incarnation;
+  if (is_new_) log_incarnation_ = log_owner ? log_owner->log : identity.incarnation;
   // Data directory first: after a crash, a missing log is created, but a log on its own is rejected.
   if (!owner) CAIRN_RETURN_IF_ERROR(data_->WriteOwner({.identity = identity_, .complete = false}));
   if (log_owner && log_owner->identity == identity_) return absl::OkStatus();
-  return log_->WriteOwner({.identity = identity_, .complete = true, .log = log_made_by_});
+  return log_->WriteOwner({.identity = identity_, .complete = true, .log = log_incarnation_});
 }
 
 absl::Status DataDirectory::CheckLogOwner(const std::optional<OwnerRecord>& owner) const {
   // The random incarnation ties the two together. The cluster differs after a crash in ChangeCluster().
   if (owner && owner->identity.member == identity_.member &&
       owner->identity.incarnation == identity_.incarnation) {
-    if (is_new_ || owner->log == log_made_by_) return absl::OkStatus();
-    return Refuse(
+    if (is_new_ || owner->log == log_incarnation_) return absl::OkStatus();
+    return Reject(
         "{} is a log that a first start of this member began and did not finish; what it voted for and "
         "acknowledged since is in another one: give the --wal-dir that it was last started with",
         log_path());
   }
   if (owner) {
-    return Refuse(
+    return Reject(
         "{} is the log of member {:016x} of cluster {:016x} with another data directory than {}; give the "
         "--wal-dir that goes with this one",
         log_path(), owner->identity.member.value(), owner->identity.cluster.value(), path());
   }
-  if (is_new_ && !ClaimedDirectory::HasContent(log_path())) return absl::OkStatus();
+  if (is_new_ && !LockedDirectory::HasContent(log_path())) return absl::OkStatus();
   // A log inside the data directory may predate log identities.
   if (!is_new_ && log_path() == path() + "/log") return absl::OkStatus();
-  return RefuseUnknownLog(log_path());
+  return RejectUnknownLog(log_path());
 }
 
 absl::Status DataDirectory::ChangeCluster(raft::ClusterId cluster) {
-  OwnerRecord owner{.identity = identity_, .complete = true, .log = log_made_by_};
+  OwnerRecord owner{.identity = identity_, .complete = true, .log = log_incarnation_};
   owner.identity.cluster = cluster;
   CAIRN_RETURN_IF_ERROR(data_->WriteOwner(owner));
   identity_ = owner.identity;
@@ -164,7 +166,7 @@ absl::Status DataDirectory::ChangeCluster(raft::ClusterId cluster) {
 
 absl::Status DataDirectory::MarkComplete() {
   if (!is_new_) return absl::OkStatus();
-  return data_->WriteOwner({.identity = identity_, .complete = true, .log = log_made_by_});
+  return data_->WriteOwner({.identity = identity_, .complete = true, .log = log_incarnation_});
 }
 
 }  // namespace cairn::node

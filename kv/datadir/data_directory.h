@@ -19,12 +19,12 @@ namespace cairn::node {
 // Not thread-safe. The data and log directories are locked for the lifetime of this object.
 class DataDirectory {
  public:
-  struct Wanted {
+  struct Options {
     std::string path;
     std::string log_path;
     Identity identity;  // For a first start; a complete directory keeps its own.
     // Set for a joining member, which gets its identity from the cluster instead of its flags. May block.
-    std::function<absl::StatusOr<Identity>()> ask = nullptr;
+    std::function<absl::StatusOr<Identity>()> fetch_identity = nullptr;
     bool store_may_be_lost = false;  // The caller can repair it.
   };
 
@@ -32,7 +32,7 @@ class DataDirectory {
   // - FailedPrecondition: locked by another process, initialized for another member, a newer format, data
   //   without an identity, an identity without data, or the log of another directory.
   // - PermissionDenied; ResourceExhausted: disk full; DataLoss: an identity file is damaged.
-  static absl::StatusOr<std::unique_ptr<DataDirectory>> Open(const Wanted& wanted);
+  static absl::StatusOr<std::unique_ptr<DataDirectory>> Open(const Options& requested);
 
   // Whether a first start or a restore has completed there. Also true of an identity that Open() will report
   // as unreadable.
@@ -58,13 +58,13 @@ class DataDirectory {
  private:
   DataDirectory() = default;
 
-  absl::Status TakeIdentity(const Wanted& wanted);
+  absl::Status LoadOrCreateIdentity(const Options& requested);
   [[nodiscard]] absl::Status CheckLogOwner(const std::optional<OwnerRecord>& owner) const;
 
-  std::unique_ptr<ClaimedDirectory> data_;
-  std::unique_ptr<ClaimedDirectory> log_;
+  std::unique_ptr<LockedDirectory> data_;
+  std::unique_ptr<LockedDirectory> log_;
   Identity identity_;
-  std::optional<raft::Incarnation> log_made_by_;  // As OwnerRecord::log.
+  std::optional<raft::Incarnation> log_incarnation_;  // As OwnerRecord::log.
   bool is_new_ = false;
 };
 

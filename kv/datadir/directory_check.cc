@@ -20,9 +20,9 @@ namespace {
 
 // Skips duplicates: a damaged segment is found both by its own check and by the recovery of the whole log.
 void AddDamage(DirectoryCheck& check, const std::string& where, const absl::Status& status) {
-  std::string sentence = fmt::format("{}/{}", where, MessageOf(status));
-  if (std::ranges::find(check.damage, sentence) == check.damage.end()) {
-    check.damage.push_back(std::move(sentence));
+  std::string message = fmt::format("{}/{}", where, MessageOf(status));
+  if (std::ranges::find(check.damage, message) == check.damage.end()) {
+    check.damage.push_back(std::move(message));
   }
 }
 
@@ -33,10 +33,10 @@ absl::Status CheckLog(const std::string& directory, DirectoryCheck& check) {
     const absl::Status status = raft::CheckSealedSegment(*disk, segment);
     if (absl::IsDataLoss(status)) AddDamage(check, directory, status);
   }
-  const absl::StatusOr<raft::Recovery> whole = raft::Recover(*disk);
+  const absl::StatusOr<raft::RecoveredLog> whole = raft::Recover(*disk);
   if (whole.ok()) {
     check.segments = whole->segments.size();
-    if (whole->contents.cut_tail) check.notes.push_back(*whole->contents.cut_tail);
+    if (whole->contents.torn_tail) check.notes.push_back(*whole->contents.torn_tail);
     return absl::OkStatus();
   }
   if (!absl::IsDataLoss(whole.status())) return whole.status();
@@ -55,10 +55,10 @@ absl::StatusOr<DirectoryCheck> CheckDirectory(const std::string& directory,
     if (std::filesystem::exists(path, error)) continue;
     return absl::NotFoundError(fmt::format("{} is not there: {} holds no member's data", path, directory));
   }
-  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<ClaimedDirectory> claimed,
-                         ClaimedDirectory::Open(directory, "--data-dir"));
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<LockedDirectory> locked,
+                         LockedDirectory::Open(directory, "--data-dir"));
   DirectoryCheck check;
-  const absl::Status owner = claimed->ReadOwner().status();
+  const absl::Status owner = locked->ReadOwner().status();
   if (absl::IsDataLoss(owner)) check.damage.emplace_back(MessageOf(owner));
   const absl::StatusOr<Finding> finding = ReadFinding(directory);
   if (finding.ok() && !finding->text.empty()) {

@@ -24,21 +24,21 @@ absl::Status RecordFinding(const std::string& directory, const Finding& finding)
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(directory));
   std::string line = finding.text;
   std::ranges::replace(line, '\n', ' ');
-  return ReplaceSealed(*disk, kFindingFile,
-                       fmt::format("format {}\n{}\n{}\n", kFindingFormat, line,
-                                   finding.fault == kv::Fault::kDamage ? kDamage : kDivergence));
+  return ReplaceChecksummed(*disk, kFindingFile,
+                            fmt::format("format {}\n{}\n{}\n", kFindingFormat, line,
+                                        finding.kind == kv::CorruptionKind::kDamage ? kDamage : kDivergence));
 }
 
 absl::StatusOr<Finding> ReadFinding(const std::string& directory) {
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(directory));
-  const absl::StatusOr<std::string> text = ReadSealed(*disk, kFindingFile);
+  const absl::StatusOr<std::string> text = ReadChecksummed(*disk, kFindingFile);
   if (absl::IsNotFound(text.status())) return Finding();
   CAIRN_RETURN_IF_ERROR(text.status());
   CAIRN_ASSIGN_OR_RETURN(const std::string_view rest,
                          FieldsOf(*text, kFindingFormat, directory + "/" + kFindingFile));
   const std::size_t end = std::min(rest.find('\n'), rest.size());
   const bool is_damage = rest.substr(end).starts_with(fmt::format("\n{}\n", kDamage));
-  return Finding{.fault = is_damage ? kv::Fault::kDamage : kv::Fault::kDivergence,
+  return Finding{.kind = is_damage ? kv::CorruptionKind::kDamage : kv::CorruptionKind::kDivergence,
                  .text = std::string(rest.substr(0, end))};
 }
 

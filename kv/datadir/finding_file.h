@@ -13,7 +13,7 @@ namespace cairn::node {
 // quarantined after a restart.
 
 struct Finding {
-  kv::Fault fault = kv::Fault::kDivergence;
+  kv::CorruptionKind kind = kv::CorruptionKind::kDivergence;
   std::string text = {};  // Empty if nothing was found.
 };
 

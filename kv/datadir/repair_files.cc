@@ -22,13 +22,13 @@ constexpr std::size_t kMaxCauseBytes = 2000;
 
 absl::Status WriteRepairFile(const std::string& directory, const char* name, std::string_view fields) {
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(directory));
-  return ReplaceSealed(*disk, name, fmt::format("format 1\n{}\n", fields));
+  return ReplaceChecksummed(*disk, name, fmt::format("format 1\n{}\n", fields));
 }
 
 absl::StatusOr<std::string> ReadRepairFile(const std::string& directory, const char* name) {
   CAIRN_RETURN_IF_ERROR(files::Size(directory + "/" + name).status());  // Opening would create the directory.
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(directory));
-  CAIRN_ASSIGN_OR_RETURN(const std::string text, ReadSealed(*disk, name));
+  CAIRN_ASSIGN_OR_RETURN(const std::string text, ReadChecksummed(*disk, name));
   CAIRN_ASSIGN_OR_RETURN(const std::string_view fields, FieldsOf(text, 1, name));
   return std::string(fields.substr(0, fields.rfind("\nchecksum ")));
 }

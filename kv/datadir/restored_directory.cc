@@ -33,46 +33,47 @@ raft::Incarnation NewIncarnation() {
 //
 // A single member gets a unique ID. Several members are restored independently and share only their inputs,
 // so repeating a restore gives the same ID unless the token changes (docs/adr/0010-backups.md).
-raft::ClusterId ClusterIdAfter(const Bootstrap& bootstrap, std::uint64_t backup, std::int64_t revision_bump,
-                               raft::Incarnation incarnation) {
+raft::ClusterId RestoredClusterId(const Bootstrap& bootstrap, std::uint64_t backup,
+                                  std::int64_t revision_bump, raft::Incarnation incarnation) {
   std::string begins_with = fmt::format("{:x} {}", bootstrap.cluster.value(), revision_bump);
   if (bootstrap.members.members.size() == 1) begins_with += fmt::format(" {:x}", incarnation.value());
   return raft::ClusterId{Checksum(begins_with, backup)};
 }
 
-std::string MarkOf(const std::string& path) { return path + "/" + ClaimedDirectory::kRestoring; }
+std::string MarkerPath(const std::string& path) { return path + "/" + LockedDirectory::kRestoring; }
 
 absl::Status CheckUnused(const std::string& path, std::string_view flag) {
   std::error_code error;
-  const bool interrupted = fs::exists(MarkOf(path), error) && !fs::exists(path + "/identity", error);
-  if (interrupted || !ClaimedDirectory::HasContent(path)) return absl::OkStatus();
+  const bool interrupted = fs::exists(MarkerPath(path), error) && !fs::exists(path + "/identity", error);
+  if (interrupted || !LockedDirectory::HasContent(path)) return absl::OkStatus();
   return absl::FailedPreconditionError(
       fmt::format("{} exists and is not empty; give another {}, or move this one away", path, flag));
 }
 
 // Locks the directory, writes the restore marker, and removes the remains of an interrupted restore.
-absl::StatusOr<std::unique_ptr<ClaimedDirectory>> Begin(const std::string& path, std::string_view flag) {
+absl::StatusOr<std::unique_ptr<LockedDirectory>> BeginRestore(const std::string& path,
+                                                              std::string_view flag) {
   CAIRN_RETURN_IF_ERROR(CheckUnused(path, flag));  // Avoids creating a lock file in a foreign directory.
-  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<ClaimedDirectory> directory, ClaimedDirectory::Open(path, flag));
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<LockedDirectory> directory, LockedDirectory::Open(path, flag));
   CAIRN_RETURN_IF_ERROR(CheckUnused(path, flag));
-  CAIRN_RETURN_IF_ERROR(files::Append(MarkOf(path), "a backup is being restored here\n"));
+  CAIRN_RETURN_IF_ERROR(files::Append(MarkerPath(path), "a backup is being restored here\n"));
   CAIRN_RETURN_IF_ERROR(files::Sync(path));
   std::error_code error;
   for (const fs::directory_entry& entry : fs::directory_iterator(path, error)) {
     const std::string name = entry.path().filename();
-    if (name != ClaimedDirectory::kRestoring && name != "LOCK" && name != "lost+found")
+    if (name != LockedDirectory::kRestoring && name != "LOCK" && name != "lost+found")
       files::RemoveTree(entry.path());
   }
   return directory;
 }
 
-absl::Status End(const std::string& path) {
-  files::RemoveTree(MarkOf(path));
+absl::Status FinishRestore(const std::string& path) {
+  files::RemoveTree(MarkerPath(path));
   return files::Sync(path);
 }
 
 // Creates an empty log that starts after `base`, the store's last applied entry.
-absl::Status BeginLog(const std::string& path, const raft::EntryId& base) {
+absl::Status CreateLogAt(const std::string& path, const raft::EntryId& base) {
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(path));
   // The next segment has the usual size.
   CAIRN_ASSIGN_OR_RETURN(const raft::SegmentedLog::Opened opened,
@@ -99,10 +100,10 @@ absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, kv::Ba
 absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeStore make_store,
                                                 std::int64_t revision_bump) {
   const Bootstrap bootstrap = MakeBootstrap(settings);
-  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<ClaimedDirectory> data,
-                         Begin(settings.data_directory, "--data-dir"));
-  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<ClaimedDirectory> log,
-                         Begin(settings.log_directory, "--wal-dir"));
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<LockedDirectory> data,
+                         BeginRestore(settings.data_directory, "--data-dir"));
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<LockedDirectory> log,
+                         BeginRestore(settings.log_directory, "--wal-dir"));
   const std::string directory = data->path() + "/store";
   const auto contents = make_store(directory, {.members = bootstrap.members, .revision_bump = revision_bump});
   if (!contents.ok()) {
@@ -110,19 +111,19 @@ absl::StatusOr<RestoredMember> RestoreDirectory(const Settings& settings, MakeSt
     return contents.status();
   }
   const kv::RestoredStore& store = contents->store;
-  CAIRN_RETURN_IF_ERROR(BeginLog(log->path(), store.meta.last));
+  CAIRN_RETURN_IF_ERROR(CreateLogAt(log->path(), store.meta.last));
   const raft::Incarnation incarnation = NewIncarnation();
   const OwnerRecord owner{
-      .identity = {.cluster = ClusterIdAfter(bootstrap, contents->checksum, revision_bump, incarnation),
+      .identity = {.cluster = RestoredClusterId(bootstrap, contents->checksum, revision_bump, incarnation),
                    .member = bootstrap.self,
                    .incarnation = incarnation},
       .complete = true,
       .cluster_of_flags = bootstrap.cluster};
   CAIRN_RETURN_IF_ERROR(log->WriteOwner(owner));
-  CAIRN_RETURN_IF_ERROR(End(log->path()));
+  CAIRN_RETURN_IF_ERROR(FinishRestore(log->path()));
   CAIRN_RETURN_IF_ERROR(data->WriteOwner(owner));
   // The directory is now valid, even if the marker remains.
-  CAIRN_RETURN_IF_ERROR(End(data->path()));
+  CAIRN_RETURN_IF_ERROR(FinishRestore(data->path()));
   return RestoredMember{.identity = owner.identity, .store = store};
 }
 

@@ -15,9 +15,9 @@ namespace cairn::node {
 namespace {
 
 // Far more than any member needs. Reads stop here, so a longer file would fail its checksum.
-constexpr std::size_t kLongest = 1 << 20;
+constexpr std::size_t kMaxFileBytes = 1 << 20;
 
-absl::Status CheckSeal(std::string_view text, const std::string& path) {
+absl::Status VerifyChecksumLine(std::string_view text, const std::string& path) {
   const std::size_t at = text.rfind("checksum ");
   std::string_view seal = at == std::string_view::npos ? "" : text.substr(at);
   std::uint64_t recorded = 0;
@@ -32,29 +32,29 @@ absl::Status CheckSeal(std::string_view text, const std::string& path) {
 
 }  // namespace
 
-absl::Status ReplaceSealed(raft::Disk& disk, const std::string& name, std::string text) {
+absl::Status ReplaceChecksummed(raft::Disk& disk, const std::string& name, std::string text) {
   text += fmt::format("checksum {:016x}\n", Checksum(text));
-  if (text.size() > kLongest) {
+  if (text.size() > kMaxFileBytes) {
     return absl::ResourceExhaustedError(
-        fmt::format("{} would have {} bytes, and may have {}", name, text.size(), kLongest));
+        fmt::format("{} would have {} bytes, and may have {}", name, text.size(), kMaxFileBytes));
   }
-  const std::string beside = name + ".new";
+  const std::string temporary = name + ".new";
   {
-    CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::File> file, disk.Open(beside, {.create = true}));
+    CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::File> file, disk.Open(temporary, {.create = true}));
     CAIRN_RETURN_IF_ERROR(file->Truncate(0));
     const std::array<std::string_view, 1> pieces = {text};
     CAIRN_RETURN_IF_ERROR(file->WriteAt(0, pieces));
     CAIRN_RETURN_IF_ERROR(file->Sync());
   }
-  CAIRN_RETURN_IF_ERROR(disk.Rename(beside, name));
+  CAIRN_RETURN_IF_ERROR(disk.Rename(temporary, name));
   return disk.SyncDirectory();
 }
 
-absl::StatusOr<std::string> ReadSealed(raft::Disk& disk, const std::string& name) {
+absl::StatusOr<std::string> ReadChecksummed(raft::Disk& disk, const std::string& name) {
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::File> file,
                          disk.Open(name, {.create = false, .read_only = true}));
   std::string text;
-  CAIRN_RETURN_IF_ERROR(file->ReadAt(0, kLongest, text));
+  CAIRN_RETURN_IF_ERROR(file->ReadAt(0, kMaxFileBytes, text));
   CAIRN_RETURN_IF_ERROR(disk.SyncDirectory());
   return text;
 }
@@ -70,7 +70,7 @@ absl::StatusOr<std::string_view> FieldsOf(std::string_view text, std::uint64_t n
         fmt::format("{} has format {}, and this cairnd knows formats up to {}; start a newer cairnd", path,
                     format, newest_format));
   }
-  CAIRN_RETURN_IF_ERROR(CheckSeal(text, path));
+  CAIRN_RETURN_IF_ERROR(VerifyChecksumLine(text, path));
   return rest;
 }
 

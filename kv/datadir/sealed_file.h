@@ -16,11 +16,11 @@ namespace cairn::node {
 
 // Appends the checksum and replaces the file atomically, by renaming a synced temporary file. Durable when OK
 // is returned. ResourceExhausted: the file would exceed 1 MiB.
-absl::Status ReplaceSealed(raft::Disk& disk, const std::string& name, std::string text);
+absl::Status ReplaceChecksummed(raft::Disk& disk, const std::string& name, std::string text);
 
 // Returns the whole file, or NotFound. Syncs the directory, because the writer may have been killed between
 // its rename and its sync.
-absl::StatusOr<std::string> ReadSealed(raft::Disk& disk, const std::string& name);
+absl::StatusOr<std::string> ReadChecksummed(raft::Disk& disk, const std::string& name);
 
 // Verifies `text` and returns all lines after the first, including the checksum. FailedPrecondition: the
 // format is above `newest_format`. DataLoss: the text is damaged. Both errors name `path`.

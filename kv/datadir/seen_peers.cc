@@ -26,7 +26,7 @@ absl::Status CheckSame(raft::NodeId member, raft::Incarnation recorded, raft::In
 absl::StatusOr<std::unique_ptr<SeenPeers>> SeenPeers::Open(const std::string& directory) {
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(directory));
   Seen seen;
-  const absl::StatusOr<std::string> text = ReadSealed(*disk, kPeersFile);
+  const absl::StatusOr<std::string> text = ReadChecksummed(*disk, kPeersFile);
   if (text.ok()) {
     CAIRN_ASSIGN_OR_RETURN(seen, Decode(*text, directory + "/" + kPeersFile));
   } else if (!absl::IsNotFound(text.status())) {
@@ -56,7 +56,7 @@ absl::Status SeenPeers::Write(raft::NodeId member, raft::Incarnation incarnation
     next = seen_;
   }
   next[member] = incarnation;
-  CAIRN_RETURN_IF_ERROR(ReplaceSealed(*disk_, kPeersFile, Encode(next)));
+  CAIRN_RETURN_IF_ERROR(ReplaceChecksummed(*disk_, kPeersFile, Encode(next)));
   const absl::MutexLock lock(&mu_);
   seen_.swap(next);
   return absl::OkStatus();

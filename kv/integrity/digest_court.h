@@ -28,12 +28,13 @@ struct DigestReport {
 //
 // The leader reports its digest periodically. A follower reports only on a mismatch, and then all members
 // report. Reports are log entries, so all members see them in the same order. Thread-safe.
-class DigestCourt {
+class DivergenceDetector {
  public:
-  explicit DigestCourt(raft::NodeId self) : self_(self) {}
+  explicit DivergenceDetector(raft::NodeId self) : self_(self) {}
 
   // Records an applied report. `own` is this member's digest at the same index, if it is still known.
-  void Hear(const DigestReport& report, std::optional<std::uint64_t> own, const raft::MemberConfig& config);
+  void OnReport(const DigestReport& report, std::optional<std::uint64_t> own,
+                const raft::MemberConfig& config);
 
   struct Findings {
     // Describes the mismatch if this member differs from the majority. The other fields are then unset.
@@ -46,21 +47,21 @@ class DigestCourt {
   [[nodiscard]] Findings findings() const;
 
  private:
-  struct Case {
-    std::map<raft::NodeId, std::uint64_t> said;
+  struct Round {
+    std::map<raft::NodeId, std::uint64_t> reported;
     std::optional<std::uint64_t> own;
     bool decided = false;
 
-    [[nodiscard]] bool IsContested() const;
-    [[nodiscard]] std::optional<std::uint64_t> Verdict(const raft::MemberConfig& config) const;
+    [[nodiscard]] bool HasMismatch() const;
+    [[nodiscard]] std::optional<std::uint64_t> MajorityDigest(const raft::MemberConfig& config) const;
   };
 
   // Older rounds are dropped; divergence shows again in the next.
-  static constexpr std::size_t kCasesMax = 16;
+  static constexpr std::size_t kMaxRounds = 16;
 
   const raft::NodeId self_;
   mutable absl::Mutex mu_;
-  std::map<raft::Index, Case> cases_ ABSL_GUARDED_BY(mu_);
+  std::map<raft::Index, Round> rounds_ ABSL_GUARDED_BY(mu_);
   std::optional<std::string> minority_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -10,7 +10,7 @@
 
 namespace cairn::kv {
 
-enum class Fault : std::uint8_t {
+enum class CorruptionKind : std::uint8_t {
   kDamage,      // Some data is unreadable. The rest is covered by checksums and is correct.
   kDivergence,  // The data is readable, but differs from the majority's.
 };
@@ -20,23 +20,23 @@ enum class Fault : std::uint8_t {
 // which has its own checksums, because the quorum may need it.
 //
 // The state lasts until the data is replaced. Thread-safe.
-class Fitness {
+class CorruptionState {
  public:
   // `finding` describes the corruption and its location. Only the first call has an effect.
-  void Lose(Fault fault, std::string_view finding) {
+  void MarkCorrupt(CorruptionKind kind, std::string_view finding) {
     absl::MutexLock lock(&mu_);
-    if (lost()) return;
+    if (is_corrupt()) return;
     finding_ = finding;
-    fault_ = fault;
-    lost_.store(true, std::memory_order_release);
+    kind_ = kind;
+    corrupt_.store(true, std::memory_order_release);
   }
 
-  [[nodiscard]] bool lost() const { return lost_.load(std::memory_order_acquire); }
+  [[nodiscard]] bool is_corrupt() const { return corrupt_.load(std::memory_order_acquire); }
 
   // REQUIRES: is_corrupt().
-  [[nodiscard]] Fault fault() const {
+  [[nodiscard]] CorruptionKind kind() const {
     absl::MutexLock lock(&mu_);
-    return fault_;
+    return kind_;
   }
 
   // Empty unless is_corrupt().
@@ -46,10 +46,10 @@ class Fitness {
   }
 
  private:
-  std::atomic<bool> lost_{false};  // Written under mu_.
+  std::atomic<bool> corrupt_{false};  // Written under mu_.
   mutable absl::Mutex mu_;
   std::string finding_ ABSL_GUARDED_BY(mu_);
-  Fault fault_ ABSL_GUARDED_BY(mu_) = Fault::kDamage;
+  CorruptionKind kind_ ABSL_GUARDED_BY(mu_) = CorruptionKind::kDamage;
 };
 
 }  // namespace cairn::kv

@@ -43,7 +43,7 @@ Scrub::~Scrub() {
 void Scrub::Run() {
   do {
     for (const ScrubbedFiles& files : files_) CheckAll(files);
-  } while (!Rest(options_.between_rounds));
+  } while (!SleepOrStop(options_.round_interval));
 }
 
 void Scrub::CheckAll(const ScrubbedFiles& files) {
@@ -55,11 +55,11 @@ void Scrub::CheckAll(const ScrubbedFiles& files) {
     const absl::Status status = files.check(path);
     // Other errors are transient, or are reported by the file's next reader.
     if (absl::IsDataLoss(status) && !Sabotaged("scrub-passes-over-damage")) on_damage_(status);
-    if (Rest(std::chrono::milliseconds(bytes * 1000 / options_.bytes_per_second))) return;
+    if (SleepOrStop(std::chrono::milliseconds(bytes * 1000 / options_.bytes_per_second))) return;
   }
 }
 
-bool Scrub::Rest(std::chrono::milliseconds time) {
+bool Scrub::SleepOrStop(std::chrono::milliseconds time) {
   absl::MutexLock lock(&mu_);
   return mu_.AwaitWithTimeout(absl::Condition(&stop_), absl::FromChrono(time));
 }

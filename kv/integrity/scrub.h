@@ -15,7 +15,7 @@ namespace cairn::kv {
 
 struct ScrubOptions {
   std::uint64_t bytes_per_second = 16 << 20;  // Average rate; each single file is read at full speed.
-  std::chrono::milliseconds between_rounds = std::chrono::hours(1);
+  std::chrono::milliseconds round_interval = std::chrono::hours(1);
 };
 
 // A set of files to scrub. Both functions are called only on the scrub's thread.
@@ -42,7 +42,7 @@ class Scrub {
   void Run();
   void CheckAll(const ScrubbedFiles& files);
   // Returns true if the scrub must stop.
-  [[nodiscard]] bool Rest(std::chrono::milliseconds time);
+  [[nodiscard]] bool SleepOrStop(std::chrono::milliseconds time);
 
   const std::vector<ScrubbedFiles> files_;
   const ScrubOptions options_;

@@ -10,29 +10,29 @@
 namespace cairn::kv {
 
 void StateComparison::Step(Clock::time_point now) {
-  const DigestCourt::Findings findings = court_.findings();
-  if (findings.minority) fitness_.Lose(Fault::kDivergence, *findings.minority);
-  if (on_its_way_->load()) return;
-  if (TellFitness() || fitness_.lost()) return;
+  const DivergenceDetector::Findings findings = detector_.findings();
+  if (findings.minority) corruption_state_.MarkCorrupt(CorruptionKind::kDivergence, *findings.minority);
+  if (in_flight_->load()) return;
+  if (ReportCorruptionState() || corruption_state_.is_corrupt()) return;
   if (findings.to_report) return Report(*findings.to_report);
   if (!findings.undecided) {
     undecided_since_.reset();
     return ReportAsLeader(now);
   }
   if (!undecided_since_) undecided_since_ = now;
-  const auto patience =
-      Sabotaged("raise-corrupt-before-all-have-spoken") ? Clock::duration(0) : options_.patience;
-  if (now - *undecided_since_ >= patience && RaiseCorrupt()) return;
+  const auto timeout =
+      Sabotaged("raise-corrupt-before-all-have-spoken") ? Clock::duration(0) : options_.timeout;
+  if (now - *undecided_since_ >= timeout && RaiseCorrupt()) return;
   ReportAsLeader(now);  // A returning member may no longer have the digest of the disputed index.
 }
 
-bool StateComparison::TellFitness() {
-  const bool believed_unfit = std::ranges::binary_search(state_.alarms()->unfit, options_.self);
-  if (believed_unfit == fitness_.lost()) return false;
+bool StateComparison::ReportCorruptionState() {
+  const bool reported_corrupt = std::ranges::binary_search(state_.alarms()->quarantined, options_.self);
+  if (reported_corrupt == corruption_state_.is_corrupt()) return false;
   v1::ReportFitness report;
   report.set_member_id(options_.self.value());
-  report.set_lost(fitness_.lost());
-  Propose(CommandKind::kReportFitness, report.SerializeAsString());
+  report.set_lost(corruption_state_.is_corrupt());
+  Propose(CommandKind::kReportCorruptionState, report.SerializeAsString());
   return true;
 }
 
@@ -69,11 +69,11 @@ void StateComparison::Report(const DigestReport& report) {
 
 // Errors are ignored: the next Step() retries.
 void StateComparison::Propose(CommandKind kind, const std::string& body) {
-  on_its_way_->store(true);
+  in_flight_->store(true);
   group_.Propose(
       EncodeCommand(kind, body),
-      [on_its_way = on_its_way_](const absl::StatusOr<std::unique_ptr<raft::ApplyResult>>& /*result*/) {
-        on_its_way->store(false);
+      [in_flight = in_flight_](const absl::StatusOr<std::unique_ptr<raft::ApplyResult>>& /*result*/) {
+        in_flight->store(false);
       });
 }
 

@@ -22,7 +22,7 @@ struct StateComparisonOptions {
   // Time between the leader's reports while there are writes. Bounds how long a diverged member serves.
   std::chrono::milliseconds interval{1000};
   // How long to wait for missing reports when digests differ and none has a majority.
-  std::chrono::milliseconds patience{5000};
+  std::chrono::milliseconds timeout{5000};
 };
 
 // Proposes digest reports and acts on the DivergenceDetector's findings. A member in the minority marks
@@ -39,31 +39,35 @@ class StateComparison {
   };
 
   // The arguments must outlive all proposals (Group::Stop).
-  StateComparison(raft::Group& group, const DigestCourt& court, Fitness& fitness, State state,
-                  const StateComparisonOptions& options)
-      : group_(group), court_(court), fitness_(fitness), state_(std::move(state)), options_(options) {}
+  StateComparison(raft::Group& group, const DivergenceDetector& detector, CorruptionState& corruption_state,
+                  State state, const StateComparisonOptions& options)
+      : group_(group),
+        detector_(detector),
+        corruption_state_(corruption_state),
+        state_(std::move(state)),
+        options_(options) {}
 
   // Call a few times a second. At most one proposal is in flight.
   void Step(Clock::time_point now);
 
  private:
   // Both return whether they proposed an entry.
-  bool TellFitness();
+  bool ReportCorruptionState();
   bool RaiseCorrupt();
   void Report(const DigestReport& report);
   void ReportAsLeader(Clock::time_point now);
   void Propose(CommandKind kind, const std::string& body);
 
   raft::Group& group_;
-  const DigestCourt& court_;
-  Fitness& fitness_;
+  const DivergenceDetector& detector_;
+  CorruptionState& corruption_state_;
   const State state_;
   const StateComparisonOptions options_;
   Clock::time_point next_report_;
   std::optional<raft::Index> last_reported_;
   std::optional<Clock::time_point> undecided_since_;
   // Shared with the proposal's callback, which may outlive this object.
-  const std::shared_ptr<std::atomic<bool>> on_its_way_ = std::make_shared<std::atomic<bool>>(false);
+  const std::shared_ptr<std::atomic<bool>> in_flight_ = std::make_shared<std::atomic<bool>>(false);
 };
 
 }  // namespace cairn::kv

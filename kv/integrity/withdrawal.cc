@@ -12,23 +12,23 @@
 
 namespace cairn::node {
 
-bool Withdrawal::IsFit(std::chrono::steady_clock::time_point now) {
-  if (!fitness_.lost()) return true;
-  Remember();
+bool Quarantine::CheckIntact(std::chrono::steady_clock::time_point now) {
+  if (!corruption_state_.is_corrupt()) return true;
+  PersistFinding();
   if (Sabotaged("unfit-member-leads-on")) return false;
-  if (now >= next_hand_over_ && group_.status().is_leader() && !options_.is_alone()) {
-    next_hand_over_ = now + options_.patience;
+  if (now >= next_transfer_ && group_.status().is_leader() && !options_.is_only_voter()) {
+    next_transfer_ = now + options_.transfer_interval;
     LogInfo("transferring leadership because the data is corrupt");
     group_.TransferLeadership(std::nullopt, [](const absl::Status& /*result*/) {});
   }
   return false;
 }
 
-void Withdrawal::Remember() {
-  if (!fitness_.lost() || std::exchange(told_, true)) return;
-  const Finding finding{.fault = fitness_.fault(), .text = fitness_.finding()};
+void Quarantine::PersistFinding() {
+  if (!corruption_state_.is_corrupt() || std::exchange(persisted_, true)) return;
+  const Finding finding{.kind = corruption_state_.kind(), .text = corruption_state_.finding()};
   const std::string_view consequence =
-      options_.is_alone() && finding.fault == kv::Fault::kDamage
+      options_.is_only_voter() && finding.kind == kv::CorruptionKind::kDamage
           ? "the data of this member is damaged, and no other member has a copy: "
             "from now on it serves reads of intact data "
             "and rejects writes; save what can be read, then restore "

@@ -34,13 +34,13 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
   void Step(steady_clock::time_point now) {
     if (!group_.status().is_leader()) return;
     const LeaseState state = state_();
-    if (state.book->size() == 0 && state.sessions->size() == 0) return;
-    const Due due = DueIn(state);
-    if (due.none() && !TimeStandsStill(state.time, now)) return;
+    if (state.leases->size() == 0 && state.sessions->size() == 0) return;
+    const Due due = FindDue(state);
+    if (due.none() && !ClusterTimeIsStale(state.time, now)) return;
     {
       absl::MutexLock lock(&mu_);
-      if (closed_ || on_its_way_) return;
-      on_its_way_ = true;
+      if (closed_ || in_flight_) return;
+      in_flight_ = true;
     }
     Propose(due);
   }
@@ -52,17 +52,17 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
   }
 
  private:
-  [[nodiscard]] Due DueIn(const LeaseState& state) const {
+  [[nodiscard]] Due FindDue(const LeaseState& state) const {
     const auto timeout = static_cast<std::uint64_t>(options_.election_timeout.count());
     const std::uint64_t grace = Sabotaged("end-leases-at-their-deadline") ? 0 : timeout;
-    if (state.held || state.time.value() < grace) return {};
+    if (state.expiry_suspended || state.time.value() < grace) return {};
     const ClusterTime by{state.time.value() - grace};
-    return {.leases = state.book->DueBy(by, options_.leases_per_entry),
+    return {.leases = state.leases->DueBy(by, options_.leases_per_entry),
             .sessions = state.sessions->DueBy(by, options_.leases_per_entry)};
   }
 
   // Whether an entry is needed to advance cluster time. Runs on Step()'s thread.
-  [[nodiscard]] bool TimeStandsStill(ClusterTime time, steady_clock::time_point now) {
+  [[nodiscard]] bool ClusterTimeIsStale(ClusterTime time, steady_clock::time_point now) {
     if (time != seen_time_ || !seen_at_) {
       seen_time_ = time;
       seen_at_ = now;
@@ -82,25 +82,25 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
     group_.Propose(
         EncodeCommand(CommandKind::kLeaseExpire, body.SerializeAsString()),
         [self = shared_from_this(), more](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
-          self->Done(result.ok() && more);
+          self->OnProposalDone(result.ok() && more);
         });
   }
 
   // Runs on the applier or replica thread. After an error, the next Step() retries.
-  void Done(bool more) {
+  void OnProposalDone(bool more) {
     {
       absl::MutexLock lock(&mu_);
       more = more && !closed_;
-      on_its_way_ = more;
+      in_flight_ = more;
     }
     if (!more) return;
-    const Due due = DueIn(state_());
+    const Due due = FindDue(state_());
     if (!due.none()) {
       CAIRN_PROBE("lease_expiry_goes_on");
       return Propose(due);
     }
     absl::MutexLock lock(&mu_);
-    on_its_way_ = false;
+    in_flight_ = false;
   }
 
   raft::Group& group_;
@@ -109,7 +109,7 @@ class LeaseExpiry::Proposer : public std::enable_shared_from_this<LeaseExpiry::P
   ClusterTime seen_time_;                            // Used only by Step()'s thread.
   std::optional<steady_clock::time_point> seen_at_;  // When Step() first saw `seen_time_`.
   absl::Mutex mu_;
-  bool on_its_way_ ABSL_GUARDED_BY(mu_) = false;
+  bool in_flight_ ABSL_GUARDED_BY(mu_) = false;
   bool closed_ ABSL_GUARDED_BY(mu_) = false;
 };
 

@@ -6,14 +6,14 @@
 
 namespace cairn::kv {
 
-void LeaseBook::Add(LeaseId id, const Lease& lease) {
+void LeaseTable::Add(LeaseId id, const Lease& lease) {
   absl::MutexLock lock(&mu_);
   const bool added = leases_.try_emplace(id, lease).second;
   CAIRN_ASSERT(added, "lease {} granted twice", id);
   by_deadline_.emplace(lease.deadline, id);
 }
 
-void LeaseBook::SetDeadline(LeaseId id, ClusterTime deadline) {
+void LeaseTable::SetDeadline(LeaseId id, ClusterTime deadline) {
   absl::MutexLock lock(&mu_);
   const auto found = leases_.find(id);
   CAIRN_ASSERT(found != leases_.end(), "no lease {} to renew", id);
@@ -22,7 +22,7 @@ void LeaseBook::SetDeadline(LeaseId id, ClusterTime deadline) {
   by_deadline_.emplace(deadline, id);
 }
 
-void LeaseBook::Remove(LeaseId id) {
+void LeaseTable::Remove(LeaseId id) {
   absl::MutexLock lock(&mu_);
   const auto found = leases_.find(id);
   CAIRN_ASSERT(found != leases_.end(), "no lease {} to end", id);
@@ -30,19 +30,19 @@ void LeaseBook::Remove(LeaseId id) {
   leases_.erase(found);
 }
 
-std::optional<Lease> LeaseBook::Find(LeaseId id) const {
+std::optional<Lease> LeaseTable::Find(LeaseId id) const {
   absl::MutexLock lock(&mu_);
   const auto found = leases_.find(id);
   if (found == leases_.end()) return std::nullopt;
   return found->second;
 }
 
-std::size_t LeaseBook::size() const {
+std::size_t LeaseTable::size() const {
   absl::MutexLock lock(&mu_);
   return leases_.size();
 }
 
-std::vector<LeaseId> LeaseBook::DueBy(ClusterTime time, std::size_t max) const {
+std::vector<LeaseId> LeaseTable::DueBy(ClusterTime time, std::size_t max) const {
   std::vector<LeaseId> due;
   absl::MutexLock lock(&mu_);
   for (const auto& [deadline, id] : by_deadline_) {
@@ -52,7 +52,7 @@ std::vector<LeaseId> LeaseBook::DueBy(ClusterTime time, std::size_t max) const {
   return due;
 }
 
-std::vector<LeaseId> LeaseBook::InOrder() const {
+std::vector<LeaseId> LeaseTable::ListByDeadline() const {
   constexpr std::size_t kSlice = 4096;  // Bounds how long the lock blocks the applier.
   std::vector<LeaseId> ids;
   absl::flat_hash_set<LeaseId> seen;  // A lease renewed between slices appears again.

@@ -25,7 +25,7 @@ struct Lease {
 
 // All leases, indexed in memory by ID and by deadline. Attached keys are only on disk. The applier writes;
 // any thread may read.
-class LeaseBook {
+class LeaseTable {
  public:
   // REQUIRES: there is no lease `id`.
   void Add(LeaseId id, const Lease& lease);
@@ -38,7 +38,7 @@ class LeaseBook {
   // Returns up to `max` leases with a deadline at or before `time`, earliest first.
   [[nodiscard]] std::vector<LeaseId> DueBy(ClusterTime time, std::size_t max) const;
   // Returns all leases, earliest deadline first. Not atomic: a concurrent renewal may not affect the order.
-  [[nodiscard]] std::vector<LeaseId> InOrder() const;
+  [[nodiscard]] std::vector<LeaseId> ListByDeadline() const;
 
  private:
   mutable absl::Mutex mu_;

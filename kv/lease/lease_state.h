@@ -9,10 +9,10 @@ namespace cairn::kv {
 
 // A member's leases and sessions, and the cluster time of its last applied entry.
 struct LeaseState {
-  std::shared_ptr<const LeaseBook> book;  // Both tables are live, not copies.
-  std::shared_ptr<const SessionBook> sessions;
+  std::shared_ptr<const LeaseTable> leases;  // Both tables are live, not copies.
+  std::shared_ptr<const SessionTable> sessions;
   ClusterTime time;
-  bool held = false;  // True while the CORRUPT alarm is raised.
+  bool expiry_suspended = false;  // True while the CORRUPT alarm is raised.
 };
 
 }  // namespace cairn::kv

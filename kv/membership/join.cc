@@ -24,11 +24,11 @@ namespace {
 using std::chrono::steady_clock;
 
 // A peer may not yet have applied the change that added this member.
-constexpr std::chrono::seconds kPatience{10};
-constexpr std::chrono::seconds kForOneAnswer{2};
-constexpr std::chrono::milliseconds kBetweenRounds{200};
+constexpr std::chrono::seconds kJoinTimeout{10};
+constexpr std::chrono::seconds kJoinCallTimeout{2};
+constexpr std::chrono::milliseconds kJoinRetryInterval{200};
 
-std::vector<std::string> OthersOf(const Settings& settings) {
+std::vector<std::string> OtherPeerUrls(const Settings& settings) {
   std::vector<std::string> urls;
   for (const ClusterEntry& entry : settings.initial_cluster) {
     if (entry.name != settings.name) urls.insert(urls.end(), entry.urls.begin(), entry.urls.end());
@@ -36,12 +36,12 @@ std::vector<std::string> OthersOf(const Settings& settings) {
   return urls;
 }
 
-absl::StatusOr<Bootstrap> Ask(const std::string& peer_url, const Settings& settings,
-                              const raft::TlsCredentialsFor& tls) {
+absl::StatusOr<Bootstrap> RequestJoin(const std::string& peer_url, const Settings& settings,
+                                      const raft::TlsCredentialsFor& tls) {
   CAIRN_ASSIGN_OR_RETURN(const std::shared_ptr<grpc::Channel> channel, kv::DialMember(peer_url, tls));
   const auto stub = kv::v1::MemberChanges::NewStub(channel);
   grpc::ClientContext context;
-  context.set_deadline(std::chrono::system_clock::now() + kForOneAnswer);
+  context.set_deadline(std::chrono::system_clock::now() + kJoinCallTimeout);
   kv::v1::JoinRequest request;
   for (const std::string& own : settings.advertise_peer_urls) request.add_peer_urls(own);
   request.set_supported_cluster_version(kv::kSupportedClusterVersion);
@@ -60,8 +60,8 @@ absl::StatusOr<Bootstrap> Ask(const std::string& peer_url, const Settings& setti
 
 }  // namespace
 
-absl::StatusOr<Bootstrap> AskToJoin(const Settings& settings, const raft::TlsCredentialsFor& tls) {
-  const std::vector<std::string> others = OthersOf(settings);
+absl::StatusOr<Bootstrap> JoinCluster(const Settings& settings, const raft::TlsCredentialsFor& tls) {
+  const std::vector<std::string> others = OtherPeerUrls(settings);
   if (others.empty()) {
     return absl::InvalidArgumentError(
         "--initial-cluster-state is 'existing', and there is no data: --initial-cluster has to name members "
@@ -69,17 +69,17 @@ absl::StatusOr<Bootstrap> AskToJoin(const Settings& settings, const raft::TlsCre
   }
   LogInfo("requesting this member's ID from the cluster",
           {{"peers", fmt::format("{}", fmt::join(others, ","))}});
-  const steady_clock::time_point deadline = steady_clock::now() + kPatience;
+  const steady_clock::time_point deadline = steady_clock::now() + kJoinTimeout;
   absl::Status last;
   while (true) {
     for (const std::string& url : others) {
-      absl::StatusOr<Bootstrap> answer = Ask(url, settings, tls);
-      if (answer.ok() || absl::IsFailedPrecondition(answer.status())) return answer;
+      absl::StatusOr<Bootstrap> response = RequestJoin(url, settings, tls);
+      if (response.ok() || absl::IsFailedPrecondition(response.status())) return response;
       // NotFound is more informative than a connection error.
-      if (!absl::IsNotFound(last)) last = answer.status();
+      if (!absl::IsNotFound(last)) last = response.status();
     }
     if (steady_clock::now() >= deadline) return last;
-    std::this_thread::sleep_for(kBetweenRounds);
+    std::this_thread::sleep_for(kJoinRetryInterval);
   }
 }
 

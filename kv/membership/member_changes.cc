@@ -19,11 +19,11 @@ namespace cairn::kv {
 namespace {
 
 // Short, because peers are nearby and shutdown waits for it.
-constexpr std::chrono::milliseconds kToConnect{500};
+constexpr std::chrono::milliseconds kLeaderConnectTimeout{500};
 
 // A result that another thread sets. Held by shared_ptr, because the waiter may time out first.
 template <typename T>
-class Answer {
+class AwaitedResult {
  public:
   void Set(T value) {
     value_ = std::move(value);
@@ -45,7 +45,7 @@ raft::NodeId RandomId() {
 }
 
 // Whether Raft rejected the change before appending it, so that it had no effect.
-bool WasNotTaken(const absl::Status& status) {
+bool WasNotAppended(const absl::Status& status) {
   return absl::IsFailedPrecondition(status) && !raft::RaftErrorOf(status);
 }
 
@@ -53,7 +53,8 @@ bool WasNotTaken(const absl::Status& status) {
 std::shared_ptr<grpc::Channel> Connect(const MemberInfo& member, const raft::TlsCredentialsFor& tls) {
   for (const std::string& url : member.peer_urls) {
     const absl::StatusOr<std::shared_ptr<grpc::Channel>> channel = DialMember(url, tls);
-    if (channel.ok() && (*channel)->WaitForConnected(std::chrono::system_clock::now() + kToConnect)) {
+    if (channel.ok() &&
+        (*channel)->WaitForConnected(std::chrono::system_clock::now() + kLeaderConnectTimeout)) {
       return *channel;
     }
   }
@@ -74,18 +75,18 @@ bool Removes(const v1::MemberChange& change, raft::NodeId id) {
 }  // namespace
 
 absl::Status MemberChanges::AwaitReadBarrier(absl::Time deadline) {
-  const auto answer = std::make_shared<Answer<absl::Status>>();
-  group_.ReadBarrier([answer](absl::Status status) { answer->Set(std::move(status)); });
-  const absl::Status* status = answer->Await(deadline);
+  const auto result = std::make_shared<AwaitedResult<absl::Status>>();
+  group_.ReadBarrier([result](absl::Status status) { result->Set(std::move(status)); });
+  const absl::Status* status = result->Await(deadline);
   if (status == nullptr) return errors::Timeout();
   // etcd reports a membership change without a quorum as an unhealthy cluster.
   return raft::RaftErrorOf(*status) == raft::RaftError::kNoLeader ? errors::Unhealthy() : *status;
 }
 
-bool MemberChanges::HandOver(absl::Time deadline) {
-  const auto answer = std::make_shared<Answer<absl::Status>>();
-  group_.TransferLeadership(std::nullopt, [answer](absl::Status status) { answer->Set(std::move(status)); });
-  const absl::Status* const done = answer->Await(deadline);
+bool MemberChanges::TransferLeadership(absl::Time deadline) {
+  const auto result = std::make_shared<AwaitedResult<absl::Status>>();
+  group_.TransferLeadership(std::nullopt, [result](absl::Status status) { result->Set(std::move(status)); });
+  const absl::Status* const done = result->Await(deadline);
   return done != nullptr && done->ok();
 }
 
@@ -96,7 +97,7 @@ absl::StatusOr<v1::MemberChanged> MemberChanges::Request(const v1::MemberChange&
     const raft::GroupStatus status = group_.status();
     if (!status.leader) continue;  // Lost since the barrier; the next barrier waits for a leader.
     absl::StatusOr<v1::MemberChanged> changed =
-        status.is_leader() ? Make(change, deadline) : AskLeader(*status.leader, change, deadline);
+        status.is_leader() ? Execute(change, deadline) : ForwardToLeader(*status.leader, change, deadline);
     if (changed.status() == errors::NotLeader()) continue;
     if (!changed.ok()) return changed;
     // The response lists the members, so wait for the local apply. A removed member never sees it.
@@ -133,45 +134,46 @@ absl::StatusOr<raft::MembershipChange> MemberChanges::Plan(const v1::MemberChang
   return absl::InvalidArgumentError("a change of membership of an unknown kind");
 }
 
-absl::StatusOr<v1::MemberChanged> MemberChanges::Make(const v1::MemberChange& change, absl::Time deadline) {
+absl::StatusOr<v1::MemberChanged> MemberChanges::Execute(const v1::MemberChange& change,
+                                                         absl::Time deadline) {
   {
     const absl::MutexLock lock(&mu_);
-    const auto free = [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS { return !making_; };
+    const auto free = [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS { return !change_in_flight_; };
     if (!mu_.AwaitWithDeadline(absl::Condition(&free), deadline)) return errors::Timeout();
-    making_ = true;
+    change_in_flight_ = true;
   }
-  absl::StatusOr<v1::MemberChanged> changed = MakeInTurn(change, deadline);
-  EndTurn();
+  absl::StatusOr<v1::MemberChanged> changed = ExecuteExclusively(change, deadline);
+  EndChange();
   return changed;
 }
 
-void MemberChanges::EndTurn() {
+void MemberChanges::EndChange() {
   const absl::MutexLock lock(&mu_);
-  making_ = false;
+  change_in_flight_ = false;
 }
 
-void MemberChanges::GiveVotes() {
+void MemberChanges::PromoteJoiningMembers() {
   const std::shared_ptr<const Members> members = members_();
   if (std::ranges::none_of(members->members, &MemberInfo::joining) || !group_.status().is_leader()) return;
   {
     const absl::MutexLock lock(&mu_);
-    if (std::exchange(making_, true)) return;
+    if (std::exchange(change_in_flight_, true)) return;
   }
   // Without the barrier, a member whose removal is committed but not yet applied here could be added back as
   // a voter that all peers reject.
   group_.ReadBarrier([this](const absl::Status& status) {
-    if (!status.ok()) return EndTurn();
+    if (!status.ok()) return EndChange();
     const std::shared_ptr<const Members> now = members_();
     const raft::GroupStatus raft = group_.status();
-    raft::MembershipChange change = PlanVote({.members = *now, .raft = raft});
-    if (change.steps.empty()) return EndTurn();
+    raft::MembershipChange change = PlanAutoPromote({.members = *now, .raft = raft});
+    if (change.steps.empty()) return EndChange();
     // Errors are ignored: the next call retries.
-    group_.ChangeMembership(std::move(change), [this](const auto& /*result*/) { EndTurn(); });
+    group_.ChangeMembership(std::move(change), [this](const auto& /*result*/) { EndChange(); });
   });
 }
 
-absl::StatusOr<v1::MemberChanged> MemberChanges::MakeInTurn(const v1::MemberChange& change,
-                                                            absl::Time deadline) {
+absl::StatusOr<v1::MemberChanged> MemberChanges::ExecuteExclusively(const v1::MemberChange& change,
+                                                                    absl::Time deadline) {
   while (absl::Now() < deadline) {
     // After the barrier all earlier changes are applied, so no member is added twice.
     CAIRN_RETURN_IF_ERROR(AwaitReadBarrier(deadline));
@@ -184,14 +186,14 @@ absl::StatusOr<v1::MemberChanged> MemberChanges::MakeInTurn(const v1::MemberChan
     CAIRN_ASSIGN_OR_RETURN(raft::MembershipChange planned, Plan(change, id));
     if (planned.steps.empty()) return v1::MemberChanged();
     // A leader that removed itself would lose its requests in flight, so its successor makes the change.
-    if (Removes(planned, group_.status().self) && HandOver(deadline)) return errors::NotLeader();
+    if (Removes(planned, group_.status().self) && TransferLeadership(deadline)) return errors::NotLeader();
 
-    const auto answer = std::make_shared<Answer<absl::Status>>();
+    const auto result = std::make_shared<AwaitedResult<absl::Status>>();
     group_.ChangeMembership(std::move(planned),
-                            [answer](const auto& applied) { answer->Set(applied.status()); });
-    const absl::Status* made = answer->Await(deadline);
+                            [result](const auto& applied) { result->Set(applied.status()); });
+    const absl::Status* made = result->Await(deadline);
     if (made == nullptr) return errors::Timeout();
-    if (WasNotTaken(*made)) continue;  // Another change is in flight, or the leader changed.
+    if (WasNotAppended(*made)) continue;  // Another change is in flight, or the leader changed.
     CAIRN_RETURN_IF_ERROR(*made);
     v1::MemberChanged changed;
     if (change.has_add()) changed.set_added(id.value());
@@ -204,9 +206,9 @@ absl::StatusOr<v1::MemberChanged> MemberChanges::MakeInTurn(const v1::MemberChan
   return errors::Timeout();
 }
 
-absl::StatusOr<v1::MemberChanged> MemberChanges::AskLeader(raft::NodeId leader,
-                                                           const v1::MemberChange& change,
-                                                           absl::Time deadline) {
+absl::StatusOr<v1::MemberChanged> MemberChanges::ForwardToLeader(raft::NodeId leader,
+                                                                 const v1::MemberChange& change,
+                                                                 absl::Time deadline) {
   const std::shared_ptr<const Members> members = members_();
   const MemberInfo* const member = members->Find(leader);
   const std::shared_ptr<grpc::Channel> channel =
@@ -218,13 +220,13 @@ absl::StatusOr<v1::MemberChanged> MemberChanges::AskLeader(raft::NodeId leader,
   {
     const absl::MutexLock lock(&mu_);
     if (stopped_) return errors::Stopped();
-    asking_ = &context;
+    forwarded_call_ = &context;
   }
   v1::MemberChanged changed;
   const grpc::Status status = stub->Make(&context, change, &changed);
   {
     const absl::MutexLock lock(&mu_);
-    asking_ = nullptr;
+    forwarded_call_ = nullptr;
     if (stopped_ && !status.ok()) return errors::Stopped();
   }
   if (status.ok()) return changed;
@@ -239,7 +241,7 @@ absl::StatusOr<v1::MemberChanged> MemberChanges::AskLeader(raft::NodeId leader,
 void MemberChanges::Stop() {
   const absl::MutexLock lock(&mu_);
   stopped_ = true;
-  if (asking_ != nullptr) asking_->TryCancel();
+  if (forwarded_call_ != nullptr) forwarded_call_->TryCancel();
 }
 
 }  // namespace cairn::kv

@@ -47,35 +47,36 @@ class MemberChanges {
   absl::StatusOr<v1::MemberChanged> Request(const v1::MemberChange& change, absl::Time deadline);
 
   // Executes the change on the leader. Elsewhere returns errors::NotLeader() without any effect.
-  absl::StatusOr<v1::MemberChanged> Make(const v1::MemberChange& change, absl::Time deadline)
+  absl::StatusOr<v1::MemberChanged> Execute(const v1::MemberChange& change, absl::Time deadline)
       ABSL_LOCKS_EXCLUDED(mu_);
 
   // On the leader, promotes a joining member that has caught up, unless a change is in flight. Call
   // periodically, from any thread; does not block.
-  void GiveVotes() ABSL_LOCKS_EXCLUDED(mu_);
+  void PromoteJoiningMembers() ABSL_LOCKS_EXCLUDED(mu_);
 
   // Transfers leadership to the best follower. Returns whether that succeeded by `deadline`.
-  bool HandOver(absl::Time deadline);
+  bool TransferLeadership(absl::Time deadline);
 
   // Cancels the forwarded call in flight and rejects new ones. Local waits end when the Group stops.
   void Stop() ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
   absl::Status AwaitReadBarrier(absl::Time deadline);
-  absl::StatusOr<v1::MemberChanged> MakeInTurn(const v1::MemberChange& change, absl::Time deadline);
-  void EndTurn() ABSL_LOCKS_EXCLUDED(mu_);
+  absl::StatusOr<v1::MemberChanged> ExecuteExclusively(const v1::MemberChange& change, absl::Time deadline);
+  void EndChange() ABSL_LOCKS_EXCLUDED(mu_);
   absl::StatusOr<raft::MembershipChange> Plan(const v1::MemberChange& change, raft::NodeId new_id) const;
-  absl::StatusOr<v1::MemberChanged> AskLeader(raft::NodeId leader, const v1::MemberChange& change,
-                                              absl::Time deadline) ABSL_LOCKS_EXCLUDED(mu_);
+  absl::StatusOr<v1::MemberChanged> ForwardToLeader(raft::NodeId leader, const v1::MemberChange& change,
+                                                    absl::Time deadline) ABSL_LOCKS_EXCLUDED(mu_);
 
   raft::Group& group_;
   const std::function<std::shared_ptr<const Members>()> members_;
   const Options options_;
 
   absl::Mutex mu_;
-  bool making_ ABSL_GUARDED_BY(mu_) = false;  // Each plan must see the previous change's result.
+  bool change_in_flight_ ABSL_GUARDED_BY(mu_) = false;  // Each plan must see the previous change's result.
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;
-  grpc::ClientContext* asking_ ABSL_GUARDED_BY(mu_) = nullptr;  // The forwarded call in flight, or null.
+  grpc::ClientContext* forwarded_call_ ABSL_GUARDED_BY(mu_) =
+      nullptr;  // The forwarded call in flight, or null.
 };
 
 }  // namespace cairn::kv

@@ -13,7 +13,7 @@ constexpr char kRemoval[] = "cairn/removal";  // Status payload key of a Removal
 
 }  // namespace
 
-bool TellsOfRemoval(const absl::Status& status) { return status.GetPayload(kRemoval).has_value(); }
+bool IsRemovalError(const absl::Status& status) { return status.GetPayload(kRemoval).has_value(); }
 
 absl::Status RemovalError(const std::string& reason) {
   absl::Status status = absl::FailedPreconditionError(reason);
@@ -21,7 +21,7 @@ absl::Status RemovalError(const std::string& reason) {
   return status;
 }
 
-absl::Status MembershipWatch::Step(raft::ReplicaRuntime& replica) {
+absl::Status MembershipMonitor::Step(raft::ReplicaRuntime& replica) {
   CAIRN_RETURN_IF_ERROR(CheckNotRemoved());
   std::shared_ptr<const kv::Members> members = database_.members();
   if (members == seen_members_) return absl::OkStatus();
@@ -39,13 +39,13 @@ absl::Status MembershipWatch::Step(raft::ReplicaRuntime& replica) {
 
 // A joining member starts from the initial membership, which does not list it. Until it applies its own
 // addition it counts as a learner, and rejects requests that need current state, above all MemberList.
-bool MembershipWatch::IsLearnerIn(const kv::Members& members) const {
+bool MembershipMonitor::IsLearnerIn(const kv::Members& members) const {
   const kv::MemberInfo* const self = members.Find(directory_.identity().member);
   return self == nullptr || self->learner;
 }
 
 // Checks the local state and the peers' reports, because a removed member may never receive that entry.
-absl::Status MembershipWatch::CheckNotRemoved() {
+absl::Status MembershipMonitor::CheckNotRemoved() {
   const raft::NodeId self = directory_.identity().member;
   std::string reason;
   if (database_.members()->WasRemoved(self)) {
@@ -62,7 +62,7 @@ absl::Status MembershipWatch::CheckNotRemoved() {
 }
 
 // A crash loses applied state that is not flushed, and a peer without its data could connect before replay.
-absl::Status MembershipWatch::RecordIncarnations() {
+absl::Status MembershipMonitor::RecordIncarnations() {
   for (const kv::MemberInfo& member : seen_members_->members) {
     if (!member.incarnation || member.id == directory_.identity().member) continue;
     CAIRN_RETURN_IF_ERROR(Annotate(seen_peers_.Replace(member.id, *member.incarnation),
@@ -71,14 +71,14 @@ absl::Status MembershipWatch::RecordIncarnations() {
   return absl::OkStatus();
 }
 
-void MembershipWatch::OnRemovalReported(std::string_view reason) {
+void MembershipMonitor::OnRemovalReported(std::string_view reason) {
   const absl::MutexLock lock(&removal_mu_);
   removal_ = reason;
 }
 
 // A voter never becomes a learner again. A promotion is applied before Step() sees it, and a client that
 // knows of the promotion must not be rejected.
-bool MembershipWatch::IsLearner() const {
+bool MembershipMonitor::IsLearner() const {
   return is_learner_.load(std::memory_order_relaxed) && IsLearnerIn(*database_.members());
 }
 

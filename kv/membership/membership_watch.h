@@ -16,13 +16,13 @@ namespace cairn::node {
 
 // The error that stops a member after its removal from the cluster.
 absl::Status RemovalError(const std::string& reason);
-bool TellsOfRemoval(const absl::Status& status);
+bool IsRemovalError(const absl::Status& status);
 
 // Follows the applied membership: this member's promotion or removal, and changes of its peers.
 // Thread-safe, except for Step(). REQUIRES, for every call: the store is open.
-class MembershipWatch {
+class MembershipMonitor {
  public:
-  MembershipWatch(const kv::KvDatabase& database, const DataDirectory& directory, SeenPeers& seen_peers)
+  MembershipMonitor(const kv::KvDatabase& database, const DataDirectory& directory, SeenPeers& seen_peers)
       : database_(database), directory_(directory), seen_peers_(seen_peers) {}
 
   absl::Status Step(raft::ReplicaRuntime& replica);  // An error is final.

@@ -58,7 +58,7 @@ Voters CountVoters(const ClusterView& view, NodeId without = {}) {
 }
 
 // Rejects a change that would leave no active majority.
-absl::StatusOr<MembershipChange> IfQuorumAnswers(const ClusterView& view, MembershipChange change) {
+absl::StatusOr<MembershipChange> RequireActiveQuorum(const ClusterView& view, MembershipChange change) {
   CAIRN_ASSIGN_OR_RETURN(const raft::MemberConfig after, raft::ApplyChange(view.members.config, change));
   if (!raft::QuorumAgrees(after, [&](NodeId id) { return IsActive(view, id); })) return errors::Unhealthy();
   return change;
@@ -98,7 +98,7 @@ absl::StatusOr<MembershipChange> PlanRemove(const ClusterView& view, NodeId id) 
   if (!view.members.config.IsVoter(id)) return change;
   // The other members are joining and not yet promoted.
   if (view.members.config.voters.size() == 1) return errors::Unhealthy();
-  return IfQuorumAnswers(view, std::move(change));
+  return RequireActiveQuorum(view, std::move(change));
 }
 
 absl::StatusOr<MembershipChange> PlanPromote(const ClusterView& view, NodeId id) {
@@ -106,7 +106,7 @@ absl::StatusOr<MembershipChange> PlanPromote(const ClusterView& view, NodeId id)
   if (member == nullptr) return errors::MemberNotFound();
   if (!member->learner) return errors::NotALearner();
   if (!IsInSync(view, id)) return errors::LearnerNotReady();
-  return IfQuorumAnswers(view, {.steps = {{.kind = Kind::kAddVoter, .id = id}}, .context = {}});
+  return RequireActiveQuorum(view, {.steps = {{.kind = Kind::kAddVoter, .id = id}}, .context = {}});
 }
 
 absl::StatusOr<MembershipChange> PlanReplace(const ClusterView& view, NodeId outgoing, NodeId incoming) {
@@ -125,16 +125,16 @@ absl::StatusOr<MembershipChange> PlanReplace(const ClusterView& view, NodeId out
         "member {:x} is a learner and has no vote to hand over: remove it, and add another", outgoing));
   }
   if (!IsInSync(view, incoming)) return errors::LearnerNotReady();
-  return IfQuorumAnswers(
+  return RequireActiveQuorum(
       view, {.steps = {{.kind = Kind::kAddVoter, .id = incoming}, {.kind = Kind::kRemove, .id = outgoing}},
              .context = {}});
 }
 
-MembershipChange PlanVote(const ClusterView& view) {
+MembershipChange PlanAutoPromote(const ClusterView& view) {
   for (const MemberInfo& member : view.members.members) {
     if (!member.joining || member.name.empty() || !IsInSync(view, member.id)) continue;
     absl::StatusOr<MembershipChange> change =
-        IfQuorumAnswers(view, {.steps = {{.kind = Kind::kAddVoter, .id = member.id}}, .context = {}});
+        RequireActiveQuorum(view, {.steps = {{.kind = Kind::kAddVoter, .id = member.id}}, .context = {}});
     if (change.ok()) return *std::move(change);
   }
   return {};

@@ -43,6 +43,6 @@ absl::StatusOr<raft::MembershipChange> PlanReplace(const ClusterView& view, raft
                                                    raft::NodeId incoming);
 
 // Promotes a joining member that has caught up. The result has no steps if there is none.
-raft::MembershipChange PlanVote(const ClusterView& view);
+raft::MembershipChange PlanAutoPromote(const ClusterView& view);
 
 }  // namespace cairn::kv

@@ -19,7 +19,7 @@ absl::Status Publisher::Step(std::chrono::steady_clock::time_point now) {
   if (done_) return absl::OkStatus();
   {
     absl::MutexLock lock(&progress_->mu);
-    if (!progress_->refused.ok()) return progress_->refused;
+    if (!progress_->rejected.ok()) return progress_->rejected;
     if (progress_->waiting) return absl::OkStatus();
   }
   if (IsPublished()) {
@@ -56,7 +56,7 @@ void Publisher::Propose() {
                    absl::MutexLock lock(&progress->mu);
                    progress->waiting = false;
                    // Raft errors (no leader, proposal lost) are transient: Step() retries.
-                   if (result.ok()) progress->refused = static_cast<const kv::KvResult&>(**result).status;
+                   if (result.ok()) progress->rejected = static_cast<const kv::KvResult&>(**result).status;
                  });
 }
 

@@ -34,8 +34,8 @@ class Publisher {
   // Shared with the proposal's callback, which may outlive this object.
   struct Progress {
     absl::Mutex mu;
-    bool waiting ABSL_GUARDED_BY(mu) = false;  // A proposal is in flight.
-    absl::Status refused ABSL_GUARDED_BY(mu);  // The applier's error, if any.
+    bool waiting ABSL_GUARDED_BY(mu) = false;   // A proposal is in flight.
+    absl::Status rejected ABSL_GUARDED_BY(mu);  // The applier's error, if any.
   };
 
   [[nodiscard]] bool IsPublished() const;

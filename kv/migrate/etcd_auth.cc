@@ -15,7 +15,7 @@
 namespace cairn::kv::etcd {
 namespace {
 
-bool TakeAuthSetting(std::string_view key, std::string_view value, auth::State& state) {
+bool ImportAuthSetting(std::string_view key, std::string_view value, auth::State& state) {
   if (key == kAuthEnabledRow) {
     state.enabled = value == "\1";
     return value.size() == 1 && FromBigEndian(value) <= 1;
@@ -31,7 +31,7 @@ std::string PasswordHashOf(const authpb::User& user) {
   return user.password().empty() ? std::string(auth::kLockedPassword) : user.password();
 }
 
-bool TakeUser(std::string_view name, std::string_view value, auth::State& state) {
+bool ImportUser(std::string_view name, std::string_view value, auth::State& state) {
   authpb::User stored;
   if (!stored.ParseFromString(std::string(value)) || stored.name() != name) return false;
   const std::uint64_t id = state.users.all().size() + 1;
@@ -47,7 +47,7 @@ bool TakeUser(std::string_view name, std::string_view value, auth::State& state)
   return true;
 }
 
-bool TakeRole(std::string_view name, std::string_view value, auth::State& state) {
+bool ImportRole(std::string_view name, std::string_view value, auth::State& state) {
   authpb::Role stored;
   if (!stored.ParseFromString(std::string(value)) || stored.name() != name) return false;
   std::vector<auth::Permission> permissions;
@@ -69,9 +69,9 @@ absl::StatusOr<auth::State> ReadAuthBuckets(Snapshot& source) {
       return take(key, value, state) ? absl::OkStatus() : source.InvalidRow(bucket, key);
     });
   };
-  CAIRN_RETURN_IF_ERROR(read(kAuthBucket, TakeAuthSetting));
-  CAIRN_RETURN_IF_ERROR(read(kUsersBucket, TakeUser));
-  CAIRN_RETURN_IF_ERROR(read(kRolesBucket, TakeRole));
+  CAIRN_RETURN_IF_ERROR(read(kAuthBucket, ImportAuthSetting));
+  CAIRN_RETURN_IF_ERROR(read(kUsersBucket, ImportUser));
+  CAIRN_RETURN_IF_ERROR(read(kRolesBucket, ImportRole));
   return state;
 }
 

@@ -68,14 +68,14 @@ absl::Status WalCheck::Read(BackupBytesInput& segment) {
     if (8 + length > segment.size() - offset)
       return Corruption(segment.name(), offset, "a record is truncated");
     CAIRN_RETURN_IF_ERROR(segment.Read(offset + 8, length, bytes));
-    if (!TakeRecord(bytes)) return Corruption(segment.name(), offset, "a record is torn or damaged");
+    if (!ParseRecord(bytes)) return Corruption(segment.name(), offset, "a record is torn or damaged");
     if (tail_.size() > kTailMax) return Unapplied(tail_.front().index);
     offset += 8 + length + padding;
   }
   return absl::OkStatus();
 }
 
-bool WalCheck::TakeRecord(std::string_view record) {
+bool WalCheck::ParseRecord(std::string_view record) {
   const LowFields fields(record);
   const std::uint64_t type = fields.numbers[1];
   const auto crc = static_cast<std::uint32_t>(fields.numbers[2]);
@@ -89,7 +89,7 @@ bool WalCheck::TakeRecord(std::string_view record) {
       member_ = LowFields(data).numbers[1];
       return true;
     case kEntryRecord:
-      return TakeEntry(data);
+      return ParseEntry(data);
     case kSnapshotRecord:
       snapshot_index_ = std::max(snapshot_index_, LowFields(data).numbers[1]);
       return true;
@@ -101,7 +101,7 @@ bool WalCheck::TakeRecord(std::string_view record) {
   }
 }
 
-bool WalCheck::TakeEntry(std::string_view entry) {
+bool WalCheck::ParseEntry(std::string_view entry) {
   const LowFields fields(entry);
   if (!fields.ok) return false;
   if (fields.numbers[3] > last_index_ + 1) from_first_entry_ = false;
@@ -115,7 +115,7 @@ bool WalCheck::TakeEntry(std::string_view entry) {
       member_changes_.push_back({.index = last_index_,
                                  .member = change.numbers[3],
                                  .removal = change.numbers[2] == kRemoveNode,
-                                 .founder = change.numbers[1] == 0});
+                                 .initial = change.numbers[1] == 0});
     }
     return change.ok;
   }
@@ -153,13 +153,14 @@ absl::Status WalCheck::Finish() const {
 }
 
 absl::Status WalCheck::CheckSoleMember(const std::set<std::uint64_t>& listed) const {
-  const bool log_is_whole = from_first_entry_ && last_index_ >= snapshot_index_ && !member_changes_.empty();
+  const bool log_is_complete =
+      from_first_entry_ && last_index_ >= snapshot_index_ && !member_changes_.empty();
   std::set<std::uint64_t> members;
-  if (!log_is_whole) members = listed;
+  if (!log_is_complete) members = listed;
   for (const MemberChange& change : member_changes_) {
     if (change.removal) {
       if (change.index <= std::max(applied_.index, commit_index_)) members.erase(change.member);
-    } else if (change.founder || change.index > applied_.index || listed.contains(change.member)) {
+    } else if (change.initial || change.index > applied_.index || listed.contains(change.member)) {
       members.insert(change.member);  // Any other was applied and rejected, or removed later.
     }
   }

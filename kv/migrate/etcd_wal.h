@@ -46,11 +46,11 @@ class WalCheck {
     std::uint64_t index = 0;
     std::uint64_t member = 0;
     bool removal = false;
-    bool founder = false;  // Written by the first start or a restore, so it cannot have been rejected.
+    bool initial = false;  // Written by the first start or a restore, so it cannot have been rejected.
   };
 
-  [[nodiscard]] bool TakeRecord(std::string_view record);
-  [[nodiscard]] bool TakeEntry(std::string_view entry);
+  [[nodiscard]] bool ParseRecord(std::string_view record);
+  [[nodiscard]] bool ParseEntry(std::string_view entry);
 
   const AppliedState applied_;
   std::optional<std::uint32_t> crc_;

@@ -74,7 +74,7 @@ absl::StatusOr<View> Unpack(BackupReader& backup, const std::string& directory) 
   options.members.members = {MemberInfo{.id = raft::NodeId{1}}};
   CAIRN_RETURN_IF_ERROR(RestoreStore(backup, directory, options).status());
   const StoreOptions store_options;
-  CAIRN_ASSIGN_OR_RETURN(OpenedStore opened, DiskHome(directory, store_options).OpenCurrent());
+  CAIRN_ASSIGN_OR_RETURN(OpenedStore opened, DiskStoreDirectory(directory, store_options).OpenCurrent());
   CAIRN_ASSIGN_OR_RETURN(const auto generation, Generation::Open(std::move(opened), store_options, nullptr));
   return View::Take(generation);
 }

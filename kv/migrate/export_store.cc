@@ -31,7 +31,7 @@ absl::Status ExportChanges(const View& view, bolt::Writer& out, const Progress& 
       std::max(view.generation()->state().live_keys, view.current().value() - view.compacted().value()));
   std::uint64_t done = 0;
   const auto cursor = view.kv().NewCursor(
-      Family::kRevisions, {.lower = "", .upper = std::nullopt, .cache = CacheUse::kPassBy}, view.snapshot());
+      Family::kRevisions, {.lower = "", .upper = std::nullopt, .cache = CacheUse::kBypass}, view.snapshot());
   for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
     CAIRN_RETURN_IF_ERROR(progress("writing keys", done, total));
     CAIRN_ASSIGN_OR_RETURN(const RevisionId id, schema::DecodeRevisionKey(cursor->key()));
@@ -52,7 +52,7 @@ absl::Status ExportChanges(const View& view, bolt::Writer& out, const Progress& 
 absl::Status ExportLeases(const View& view, bolt::Writer& out) {
   const auto cursor = view.kv().NewCursor(Family::kLease, schema::LeaseRows(), view.snapshot());
   for (cursor->Seek(schema::LeaseRows().lower); cursor->Valid(); cursor->Next()) {
-    CAIRN_ASSIGN_OR_RETURN(const schema::NamedLease named,
+    CAIRN_ASSIGN_OR_RETURN(const schema::DecodedLease named,
                            schema::DecodeLease(cursor->key(), cursor->value()));
     // No remaining time: an etcd without lease checkpoints would renew the lease by that instead of its TTL.
     const etcd::Row row = etcd::EncodeLease({.id = named.id, .ttl_seconds = named.lease.ttl_seconds});

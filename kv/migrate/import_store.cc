@@ -31,7 +31,7 @@ class Importer {
   explicit Importer(std::shared_ptr<Generation> generation)
       : generation_(std::move(generation)),
         batch_(generation_->kv().NewBatch()),
-        view_(View::OfWriter(generation_, no_events_)) {}
+        view_(View::ForWriter(generation_, no_events_)) {}
 
   absl::Status Add(const etcd::Change& change) {
     const KeyValueView& kv = change.kv;
@@ -111,8 +111,8 @@ class Importer {
   absl::Status WriteIndex(Revision complete) {
     CAIRN_RETURN_IF_ERROR(Write());
     generation_->index().Freeze(complete);
-    CAIRN_RETURN_IF_ERROR(WriteOldestBehind(generation_->index(), generation_->kv()));
-    view_ = View::OfWriter(generation_, no_events_);
+    CAIRN_RETURN_IF_ERROR(WriteOldestFrozenTable(generation_->index(), generation_->kv()));
+    view_ = View::ForWriter(generation_, no_events_);
     return absl::OkStatus();
   }
 
@@ -129,8 +129,8 @@ class Importer {
 absl::StatusOr<RestoredContents> ImportStore(etcd::Snapshot& source, const std::string& directory,
                                              const RestoreOptions& options,
                                              const StoreOptions& store_options) {
-  DiskHome home(directory, store_options);
-  CAIRN_ASSIGN_OR_RETURN(OpenedStore opened, home.OpenCurrent());
+  DiskStoreDirectory store_directory(directory, store_options);
+  CAIRN_ASSIGN_OR_RETURN(OpenedStore opened, store_directory.OpenCurrent());
   CAIRN_ASSIGN_OR_RETURN(auto generation,
                          Generation::Open(std::move(opened), store_options, &options.members));
   Importer importer(std::move(generation));

@@ -24,13 +24,13 @@ std::string TextOf(const Alarm& alarm) {
   return fmt::format("{}alarm:{} ", member, NameOf(alarm.type));
 }
 
-std::vector<Alarm> Alarms::Shown() const {
-  std::vector<Alarm> shown = raised;
-  for (const raft::NodeId id : unfit) {
+std::vector<Alarm> Alarms::Reported() const {
+  std::vector<Alarm> reported = raised;
+  for (const raft::NodeId id : quarantined) {
     const Alarm corrupt{.member = id.value(), .type = AlarmType::kCorrupt};
-    if (std::ranges::find(raised, corrupt) == raised.end()) shown.push_back(corrupt);
+    if (std::ranges::find(raised, corrupt) == raised.end()) reported.push_back(corrupt);
   }
-  return shown;
+  return reported;
 }
 
 bool Alarms::Has(AlarmType type) const {
@@ -40,11 +40,11 @@ bool Alarms::Has(AlarmType type) const {
 bool Alarms::DisksAreLow(const raft::MemberConfig& config) const {
   if (low_on_disk.empty()) return false;
   const auto low = [this](raft::NodeId id) { return std::ranges::binary_search(low_on_disk, id); };
-  const auto no_majority_has_room = [&low](const std::vector<raft::NodeId>& voters) {
+  const auto no_majority_has_space = [&low](const std::vector<raft::NodeId>& voters) {
     return !voters.empty() &&
            2 * static_cast<std::size_t>(std::ranges::count_if(voters, low)) >= voters.size();
   };
-  return no_majority_has_room(config.voters) || no_majority_has_room(config.outgoing);
+  return no_majority_has_space(config.voters) || no_majority_has_space(config.outgoing);
 }
 
 }  // namespace cairn::kv

@@ -38,10 +38,10 @@ struct Alarms {
   std::vector<Alarm> raised = {};              // Sorted and unique. Alarms stay until they are disarmed.
   std::vector<raft::NodeId> low_on_disk = {};  // Sorted. A member removes itself once it has space.
   // Sorted. Members that found their own data corrupt and stopped serving; the others continue.
-  std::vector<raft::NodeId> unfit = {};
+  std::vector<raft::NodeId> quarantined = {};
 
   // The alarms shown to operators: `raised`, plus CORRUPT for each quarantined member.
-  [[nodiscard]] std::vector<Alarm> Shown() const;
+  [[nodiscard]] std::vector<Alarm> Reported() const;
 
   [[nodiscard]] bool Has(AlarmType type) const;
   // Whether no majority of voters has free space. Puts are then rejected, because full disks would cost the

@@ -12,28 +12,28 @@ namespace cairn::kv {
 
 // The kinds of replicated commands (docs/formats/commands.md). The values are persisted: never reuse one.
 enum class CommandKind : std::uint8_t {
-  kPut = 1,                   // etcdserverpb.PutRequest
-  kDeleteRange = 2,           // etcdserverpb.DeleteRangeRequest
-  kTxn = 3,                   // etcdserverpb.TxnRequest
-  kCompact = 4,               // etcdserverpb.CompactionRequest
-  kPublishMember = 5,         // cairn.kv.v1.PublishMember: name, client URLs, incarnation
-  kUpdateMember = 6,          // etcdserverpb.MemberUpdateRequest: peer URLs
-  kLeaseGrant = 16,           // etcdserverpb.LeaseGrantRequest, with the final ID and TTL
-  kLeaseRevoke = 17,          // etcdserverpb.LeaseRevokeRequest
-  kLeaseRenew = 18,           // cairn.kv.v1.RenewLeases
-  kLeaseExpire = 19,          // cairn.kv.v1.ExpireLeases
-  kAsUser = 32,               // Envelope with the user (user_command.h). From cluster version 2 on.
-  kAuthChange = 33,           // cairn.kv.v1.AuthChange. From cluster version 2 on.
-  kLogin = 34,                // cairn.kv.v1.Login. From cluster version 2 on.
-  kSessionOpen = 64,          // cairn.kv.v1.OpenSession
-  kSessionClose = 65,         // cairn.kv.v1.CloseSession
-  kSessionRenew = 66,         // cairn.kv.v1.RenewSession
-  kInSession = 67,            // Envelope with a session ID and sequence number (session_command.h)
-  kAlarm = 80,                // etcdserverpb.AlarmRequest
-  kReportDisk = 81,           // cairn.kv.v1.ReportDisk
-  kReportDigest = 82,         // cairn.kv.v1.ReportDigest
-  kReportFitness = 83,        // cairn.kv.v1.ReportFitness
-  kRaiseClusterVersion = 84,  // cairn.kv.v1.RaiseClusterVersion
+  kPut = 1,                     // etcdserverpb.PutRequest
+  kDeleteRange = 2,             // etcdserverpb.DeleteRangeRequest
+  kTxn = 3,                     // etcdserverpb.TxnRequest
+  kCompact = 4,                 // etcdserverpb.CompactionRequest
+  kPublishMember = 5,           // cairn.kv.v1.PublishMember: name, client URLs, incarnation
+  kUpdateMember = 6,            // etcdserverpb.MemberUpdateRequest: peer URLs
+  kLeaseGrant = 16,             // etcdserverpb.LeaseGrantRequest, with the final ID and TTL
+  kLeaseRevoke = 17,            // etcdserverpb.LeaseRevokeRequest
+  kLeaseRenew = 18,             // cairn.kv.v1.RenewLeases
+  kLeaseExpire = 19,            // cairn.kv.v1.ExpireLeases
+  kAsUser = 32,                 // Envelope with the user (user_command.h). From cluster version 2 on.
+  kAuthChange = 33,             // cairn.kv.v1.AuthChange. From cluster version 2 on.
+  kLogin = 34,                  // cairn.kv.v1.Login. From cluster version 2 on.
+  kSessionOpen = 64,            // cairn.kv.v1.OpenSession
+  kSessionClose = 65,           // cairn.kv.v1.CloseSession
+  kSessionRenew = 66,           // cairn.kv.v1.RenewSession
+  kInSession = 67,              // Envelope with a session ID and sequence number (session_command.h)
+  kAlarm = 80,                  // etcdserverpb.AlarmRequest
+  kReportDisk = 81,             // cairn.kv.v1.ReportDisk
+  kReportDigest = 82,           // cairn.kv.v1.ReportDigest
+  kReportCorruptionState = 83,  // cairn.kv.v1.ReportFitness
+  kRaiseClusterVersion = 84,    // cairn.kv.v1.RaiseClusterVersion
   // Reserved: 20-31 leases, 35-63 auth, 68-79 sessions, 85-95 cluster version.
 };
 

@@ -46,7 +46,7 @@ absl::Status TimeoutWaitAppliedIndex() {
 absl::Status TooManyRequests() { return absl::UnknownError("etcdserver: too many requests"); }
 absl::Status Unhealthy() { return absl::UnavailableError("etcdserver: unhealthy cluster"); }
 absl::Status Corrupt() { return absl::DataLossError("etcdserver: corrupt cluster"); }
-absl::Status Unfit() {
+absl::Status Quarantined() {
   return absl::UnavailableError("etcdserver: the data of this member is damaged, ask another one");
 }
 absl::Status MemberNotFound() { return absl::NotFoundError("etcdserver: member not found"); }
@@ -74,11 +74,11 @@ absl::Status NotSupportedForLearner() {
 absl::Status SessionNotFound() {
   return absl::NotFoundError("cairn: there is no such session, or its time is over: open another one");
 }
-absl::Status SequenceIsOver() {
+absl::Status SequenceAcknowledged() {
   return absl::OutOfRangeError(
       "cairn: the response to this sequence number was acknowledged by the client and is no longer cached");
 }
-absl::Status SequenceIsEarly() {
+absl::Status SequenceOutOfOrder() {
   return absl::FailedPreconditionError(
       "cairn: the request before this one has not taken effect yet: send that again, then this");
 }
@@ -89,9 +89,9 @@ absl::Status SessionFull() {
 absl::Status SessionExists() { return absl::AlreadyExistsError("cairn: there is such a session already"); }
 absl::Status TooManySessions() { return absl::ResourceExhaustedError("cairn: too many sessions are open"); }
 
-bool IsOfSession(const absl::Status& status) { return MessageOf(status).starts_with("cairn: "); }
+bool IsSessionError(const absl::Status& status) { return MessageOf(status).starts_with("cairn: "); }
 
-absl::Status TooMuchForNow() {
+absl::Status WouldBlock() {
   return absl::AbortedError("the read looks at more keys than it may: ask for a part of the range");
 }
 

@@ -32,7 +32,7 @@ absl::Status TimeoutWaitAppliedIndex();
 absl::Status TooManyRequests();  // UNKNOWN on the wire, as etcd sends it.
 absl::Status Unhealthy();
 absl::Status Corrupt();
-absl::Status Unfit();  // Not in etcd: this member's data is corrupt. Clients retry elsewhere.
+absl::Status Quarantined();  // Not in etcd: this member's data is corrupt. Clients retry elsewhere.
 absl::Status MemberNotFound();
 absl::Status MemberUrlsInvalid();
 absl::Status PeerUrlExists();
@@ -46,17 +46,17 @@ absl::Status NotSupportedForLearner();
 // same sequence number may have. ---
 
 absl::Status SessionNotFound();
-absl::Status SequenceIsOver();
-absl::Status SequenceIsEarly();
+absl::Status SequenceAcknowledged();
+absl::Status SequenceOutOfOrder();
 absl::Status SessionFull();
 absl::Status SessionExists();
 absl::Status TooManySessions();
-bool IsOfSession(const absl::Status& status);
+bool IsSessionError(const absl::Status& status);
 
 // --- Internal ---
 
 // A read exceeded ReadLimits::max_keys, needed the disk despite ReadLimits::in_memory, or was cancelled. The
 // caller may retry on a thread that can block. Distinct from every other read error.
-absl::Status TooMuchForNow();
+absl::Status WouldBlock();
 
 }  // namespace cairn::kv::errors

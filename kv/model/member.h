@@ -37,7 +37,7 @@ struct Members {
   // Whether `id` alone is a quorum, so that no other member is guaranteed to have its data.
   [[nodiscard]] bool IsOnlyVoter(raft::NodeId id) const;
   // Whether a member other than `except` uses `url`.
-  [[nodiscard]] bool HasPeerUrl(std::string_view url, raft::NodeId but) const;
+  [[nodiscard]] bool HasPeerUrl(std::string_view url, raft::NodeId except) const;
 
   friend bool operator==(const Members&, const Members&) = default;
 };

@@ -32,9 +32,9 @@ class MessageWriter {
   void Drop();
 
   // Reserves space for about `bytes` more.
-  void Expect(std::size_t bytes);
+  void Reserve(std::size_t bytes);
 
-  [[nodiscard]] std::size_t bytes() const { return bytes_ + text_.size(); }
+  [[nodiscard]] std::size_t bytes() const { return bytes_ + buffer_.size(); }
   [[nodiscard]] std::size_t memory_bytes() const { return bytes() - file_bytes_; }
   [[nodiscard]] std::size_t pin_bytes() const { return pin_bytes_; }
   [[nodiscard]] bool dropped() const { return bytes() > keep_bytes_; }
@@ -43,14 +43,14 @@ class MessageWriter {
  private:
   void Append(std::string_view text);
   void Append(Bytes piece);
-  void CloseText();
+  void SealBuffer();
 
   std::size_t pin_bytes_;
   std::size_t keep_bytes_;
   EncodedMessage pieces_;
   std::size_t bytes_ = 0;       // In `pieces_`, or dropped.
   std::size_t file_bytes_ = 0;  // The part of bytes_ that is in files.
-  std::string text_;            // The bytes after `pieces_`.
+  std::string buffer_;          // The bytes after `pieces_`.
 };
 
 // The whole message in one string.

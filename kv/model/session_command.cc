@@ -7,14 +7,14 @@
 
 namespace cairn::kv {
 
-Payload EncodeInSession(const SessionPlace& place, CommandKind kind, std::string_view request) {
+Payload EncodeInSession(const SessionSequence& position, CommandKind kind, std::string_view request) {
   std::string bytes;
   bytes.reserve(2 + kSessionOverhead + request.size());
   AppendCommandHeader(bytes, CommandKind::kInSession);
-  wire::AppendVarint(bytes, static_cast<std::uint64_t>(place.session.value()));
-  wire::AppendVarint(bytes, place.sequence);
-  wire::AppendVarint(bytes, place.answered);
-  wire::AppendVarint(bytes, place.in_order ? 1 : 0);
+  wire::AppendVarint(bytes, static_cast<std::uint64_t>(position.session.value()));
+  wire::AppendVarint(bytes, position.sequence);
+  wire::AppendVarint(bytes, position.acknowledged);
+  wire::AppendVarint(bytes, position.in_order ? 1 : 0);
   AppendCommandHeader(bytes, kind);
   bytes.append(request);
   return Payload::FromString(std::move(bytes));
@@ -23,16 +23,16 @@ Payload EncodeInSession(const SessionPlace& place, CommandKind kind, std::string
 std::optional<SessionCommand> DecodeInSession(std::string_view body) {
   const std::optional<std::uint64_t> session = wire::TakeVarint(body);
   const std::optional<std::uint64_t> sequence = wire::TakeVarint(body);
-  const std::optional<std::uint64_t> answered = wire::TakeVarint(body);
+  const std::optional<std::uint64_t> acknowledged = wire::TakeVarint(body);
   const std::optional<std::uint64_t> in_order = wire::TakeVarint(body);
-  if (!session || !sequence || !answered || !in_order) return std::nullopt;
+  if (!session || !sequence || !acknowledged || !in_order) return std::nullopt;
   const absl::StatusOr<Command> command = DecodeCommand(body);
   if (!command.ok() || command->kind == CommandKind::kInSession || command->kind == CommandKind::kAsUser)
     return std::nullopt;
-  return SessionCommand{.place = {.session = SessionId{static_cast<std::int64_t>(*session)},
-                                  .sequence = *sequence,
-                                  .answered = *answered,
-                                  .in_order = *in_order != 0},
+  return SessionCommand{.position = {.session = SessionId{static_cast<std::int64_t>(*session)},
+                                     .sequence = *sequence,
+                                     .acknowledged = *acknowledged,
+                                     .in_order = *in_order != 0},
                         .command = *command};
 }
 

@@ -10,7 +10,7 @@ constexpr std::size_t kMaxVarint32Bytes = 5;
 
 // These two return the number of bytes consumed, or 0 on error. GCC 12 would pass a std::optional through
 // memory, which stalls the CPU on every field.
-std::size_t TakeFixed(std::string_view& bytes, std::size_t size, std::uint64_t& value) {
+std::size_t ConsumeFixed(std::string_view& bytes, std::size_t size, std::uint64_t& value) {
   if (bytes.size() < size) return 0;
   value = 0;
   for (std::size_t i = 0; i < size; ++i) {
@@ -20,7 +20,7 @@ std::size_t TakeFixed(std::string_view& bytes, std::size_t size, std::uint64_t& 
   return size;
 }
 
-inline std::size_t TakeVariable(std::string_view& bytes, std::uint64_t& value) {
+inline std::size_t ConsumeVarint(std::string_view& bytes, std::uint64_t& value) {
   value = 0;
   for (std::size_t i = 0; i < bytes.size() && i < 10; ++i) {
     const auto byte = static_cast<std::uint8_t>(bytes[i]);
@@ -37,14 +37,14 @@ inline std::size_t TakeVariable(std::string_view& bytes, std::uint64_t& value) {
 
 std::optional<std::uint64_t> TakeVarint(std::string_view& bytes) {
   std::uint64_t value = 0;
-  if (TakeVariable(bytes, value) == 0) return std::nullopt;
+  if (ConsumeVarint(bytes, value) == 0) return std::nullopt;
   return value;
 }
 
 bool Reader::Next() {
   if (!ok_ || rest_.empty()) return false;
   std::uint64_t value = 0;
-  std::size_t taken = TakeVariable(rest_, value);
+  std::size_t taken = ConsumeVarint(rest_, value);
   if (taken == 0 || taken > kMaxVarint32Bytes) return Fail();
   // Drops bits beyond 32, as protobuf does.
   const auto tag = static_cast<std::uint32_t>(value);
@@ -54,13 +54,13 @@ bool Reader::Next() {
   switch (type_) {
     case Type::kVarint:
     case Type::kBytes:
-      taken = TakeVariable(rest_, value);
+      taken = ConsumeVarint(rest_, value);
       break;
     case Type::kFixed64:
-      taken = TakeFixed(rest_, 8, value);
+      taken = ConsumeFixed(rest_, 8, value);
       break;
     case Type::kFixed32:
-      taken = TakeFixed(rest_, 4, value);
+      taken = ConsumeFixed(rest_, 4, value);
       break;
     default:
       return Fail();  // Groups, which neither cairn nor etcd clients write.

@@ -67,10 +67,10 @@ absl::Status CannotListen(const absl::Status& status, std::string_view port, std
 // The state keeps a quarantined member listed after its removal, and no `alarm disarm` clears that.
 std::shared_ptr<const kv::Alarms> AlarmsOfCurrentMembers(kv::KvDatabase& database) {
   std::shared_ptr<const kv::Alarms> alarms = database.alarms();
-  if (alarms->unfit.empty()) return alarms;
+  if (alarms->quarantined.empty()) return alarms;
   const auto members = database.members();
   auto current = std::make_shared<kv::Alarms>(*alarms);
-  std::erase_if(current->unfit, [&](raft::NodeId id) { return members->WasRemoved(id); });
+  std::erase_if(current->quarantined, [&](raft::NodeId id) { return members->WasRemoved(id); });
   return current;
 }
 
@@ -90,13 +90,13 @@ class Member final : public Node {
 
   absl::Status Start();
   absl::Status Step(steady_clock::time_point now) override;
-  absl::Status Stop(milliseconds patience) override;
+  absl::Status Stop(milliseconds timeout) override;
   [[nodiscard]] bool IsReady() const override {
-    return replica_->status().leader && (publisher_->done() || storage_.fitness().lost());
+    return replica_->status().leader && (publisher_->done() || storage_.corruption_state().is_corrupt());
   }
   [[nodiscard]] std::optional<Damage> RepairableDamage() const override {
-    if (!majority_watch_ || !majority_watch_->can_repair()) return std::nullopt;
-    return DamageOfFinding(storage_.fitness().finding(), storage_.directory().log_path());
+    if (!majority_monitor_ || !majority_monitor_->can_repair()) return std::nullopt;
+    return DamageOfFinding(storage_.corruption_state().finding(), storage_.directory().log_path());
   }
 
  private:
@@ -109,8 +109,8 @@ class Member final : public Node {
   absl::Status OpenStore();
   void MakeReplica(raft::RestoredState restored);
   absl::Status StartServers();
-  void WatchDisk();
-  void HandOver(steady_clock::time_point deadline);
+  void CheckDiskSpace();
+  void TransferLeadership(steady_clock::time_point deadline);
 
   [[nodiscard]] kv::ApiDependencies MakeApiDependencies();
   [[nodiscard]] kv::MemberIdentity MakeHeaderIdentity();
@@ -126,11 +126,11 @@ class Member final : public Node {
   NodeTls tls_;
   NodeAuth auth_;
   NodeStorage storage_{settings_, ApiOptionsOf(settings_, resources_).max_response_bytes_in_flight};
-  std::optional<MembershipWatch> membership_;
+  std::optional<MembershipMonitor> membership_;
   std::unique_ptr<raft::ReplicaRuntime> replica_;
   std::unique_ptr<raft::Group> as_root_;
   std::unique_ptr<kv::MemberChanges> member_changes_;
-  std::unique_ptr<kv::DiskReport> disk_report_;
+  std::unique_ptr<kv::DiskReporter> disk_reporter_;
   std::unique_ptr<kv::Quota> quota_;
   std::unique_ptr<kv::StateComparison> state_comparison_;
   std::unique_ptr<kv::Hub> hub_;
@@ -142,9 +142,9 @@ class Member final : public Node {
   std::unique_ptr<kv::ApiServer> api_;
   std::unique_ptr<kv::api::Acceptor> peer_listener_;
   std::unique_ptr<Publisher> publisher_;
-  std::optional<Withdrawal> withdrawal_;
-  std::optional<MajorityWatch> majority_watch_;
-  std::optional<News> news_;
+  std::optional<Quarantine> quarantine_;
+  std::optional<MajorityMonitor> majority_monitor_;
+  std::optional<EventLogger> event_logger_;
   std::unique_ptr<kv::LeaseExpiry> lease_expiry_;
   std::unique_ptr<kv::AutoCompaction> auto_compaction_;
   bool disk_is_low_ = false;  // As last logged.
@@ -194,28 +194,31 @@ void Member::MakeReplica(raft::RestoredState restored) {
         return PeersOf(self, membership, *database().members(), storage_.seen_peers());
       },
       [this](const absl::Status& status) {
-        if (absl::IsDataLoss(status)) storage_.fitness().Lose(kv::Fault::kDamage, MessageOf(status));
+        if (absl::IsDataLoss(status))
+          storage_.corruption_state().MarkCorrupt(kv::CorruptionKind::kDamage, MessageOf(status));
         on_fatal_(status);
       },
       clock_);
   as_root_ = ProposingAsRoot(*replica_, database());
   member_changes_ = std::make_unique<kv::MemberChanges>(
       *replica_, [this] { return database().members(); },
-      kv::MemberChanges::Options{
-          .max_learners = settings_.max_learners,
-          .tls_credentials = tls_.outbound(),
-          .authorize = [this](const kv::Principal& who) { return RequireRoot(database(), who); }});
-  disk_report_ = std::make_unique<kv::DiskReport>(*replica_, self, [this] { return database().alarms(); });
+      kv::MemberChanges::Options{.max_learners = settings_.max_learners,
+                                 .tls_credentials = tls_.outbound(),
+                                 .authorize = [this](const kv::Principal& principal) {
+                                   return RequireRoot(database(), principal);
+                                 }});
+  disk_reporter_ =
+      std::make_unique<kv::DiskReporter>(*replica_, self, [this] { return database().alarms(); });
   state_comparison_ = std::make_unique<kv::StateComparison>(
-      *as_root_, storage_.court(), storage_.fitness(),
+      *as_root_, storage_.divergence_detector(), storage_.corruption_state(),
       kv::StateComparison::State{.digest = [this] { return database().digest(); },
                                  .alarms = [this] { return database().alarms(); }},
       kv::StateComparisonOptions{.self = self});
   quota_ = std::make_unique<kv::Quota>(
       *as_root_, kv::QuotaOptions{.bytes = static_cast<std::uint64_t>(settings_.quota_bytes), .self = self},
       [this] { return database().reader().sizes().allocated; }, [this] { return database().alarms(); });
-  kv::WatchOptions watch_options = WatchOptionsOf(settings_, resources_);
-  watch_options.files = &storage_.answers().files();
+  kv::HubOptions watch_options = WatchOptionsOf(settings_, resources_);
+  watch_options.files = &storage_.response_memory().files();
   hub_ = kv::Hub::Create(database().reader(), MakeHeaderIdentity(), watch_options);
   database().SetFeed(hub_.get());
 }
@@ -232,21 +235,22 @@ void Member::MakeTransport() {
       .self = storage_.identity().member,
       .group = *replica_,
       .database = database(),
-      .fitness = storage_.fitness(),
+      .corruption_state = storage_.corruption_state(),
       .seen_incarnation = std::bind_front(&SeenPeers::IncarnationOf, &storage_.seen_peers()),
       .read_committed = std::bind_front(&raft::ReplicaRuntime::ReadCommitted, replica_.get())});
   peer_services_ = kv::PeerServices::Create(ApiOptionsOf(settings_, resources_), MakeApiDependencies());
   raft::TransportOptions options = TransportOptionsOf(settings_, resources_, storage_.identity());
   options.tls_credentials = tls_.outbound();
-  options.answer_unary = [this, services = peer_services_.get()](raft::UnaryRequest request) {
-    if (request.method == kv::api::kDiagnosePath) return api_->diagnostics().AnswerPeer(std::move(request));
+  options.handle_unary = [this, services = peer_services_.get()](raft::UnaryRequest request) {
+    if (request.method == kv::api::kDiagnosePath) return api_->diagnostics().ServePeer(std::move(request));
     if (request.method == kv::repair::kRepairPath) return repair_server_->Serve(std::move(request));
-    services->Answer(std::move(request));
+    services->Serve(std::move(request));
   };
   raft::StateMachine& machine = database().state_machine();
   raft::TransportHooks hooks;
   hooks.open_snapshot = [this, &machine]() -> absl::StatusOr<std::unique_ptr<raft::SnapshotSource>> {
-    if (storage_.fitness().lost()) return kv::errors::Unfit();  // Corruption must not spread to peers.
+    if (storage_.corruption_state().is_corrupt())
+      return kv::errors::Quarantined();  // Corruption must not spread to peers.
     return machine.OpenSnapshot();
   };
   hooks.receive_snapshot = [&machine](const raft::SnapshotMeta& meta, std::string_view manifest) {
@@ -258,9 +262,9 @@ void Member::MakeTransport() {
                                  : storage_.seen_peers().Replace(member, incarnation);
   };
   hooks.was_removed = [this](raft::NodeId member) { return database().members()->WasRemoved(member); };
-  hooks.told_of_removal = [this](std::string_view reason) { membership_->OnRemovalReported(reason); };
-  hooks.notice = [](raft::TransportHooks::Severity severity, std::string_view sentence) {
-    severity == raft::TransportHooks::Severity::kWarning ? LogWarning(sentence) : LogInfo(sentence);
+  hooks.on_removed = [this](std::string_view reason) { membership_->OnRemovalReported(reason); };
+  hooks.notice = [](raft::TransportHooks::Severity severity, std::string_view message) {
+    severity == raft::TransportHooks::Severity::kWarning ? LogWarning(message) : LogInfo(message);
   };
   transport_ = std::make_unique<raft::Transport>(std::move(options), std::move(hooks));
 }
@@ -276,7 +280,7 @@ kv::ApiDependencies Member::MakeApiDependencies() {
               [this](kv::Revision revision, absl::AnyInvocable<void(absl::Status)> done) {
                 database().WhenCompacted(revision, std::move(done));
               },
-          .answers = &storage_.answers(),
+          .response_memory = &storage_.response_memory(),
           .member_changes = member_changes_.get(),
           .genesis = [this] { return kv::schema::EncodeMembers(database().genesis()); },
           .is_learner = [this] { return membership_->IsLearner(); },
@@ -286,11 +290,11 @@ kv::ApiDependencies Member::MakeApiDependencies() {
             if (!value) return std::nullopt;
             return kv::StateDigest{.index = index, .value = *value};
           },
-          .fitness = &storage_.fitness(),
+          .corruption_state = &storage_.corruption_state(),
           .make_image = [this] { return database().MakeImage(); },
           .defragment = [this] { return storage_.Defragment(); },
           .quota = quota_.get(),
-          .disk_free = [this] { return storage_.disk_watch().free_bytes(); },
+          .disk_free = [this] { return storage_.disk_monitor().free_bytes(); },
           .lease_counts = &database().lease_counts(),
           .replica_metrics = &replica_->metrics(),
           .transport_stats = [this] { return transport_->stats(); },
@@ -350,15 +354,15 @@ absl::Status Member::StartServers() {
   self.incarnation = storage_.identity().incarnation;
   publisher_ =
       std::make_unique<Publisher>(*replica_, [this] { return database().members(); }, std::move(self));
-  withdrawal_.emplace(
-      storage_.fitness(), *replica_,
-      Withdrawal::Options{
+  quarantine_.emplace(
+      storage_.corruption_state(), *replica_,
+      Quarantine::Options{
           .directory = storage_.directory().path(),
-          .patience = 2 * settings_.election_timeout,
-          .is_alone = [this] { return database().members()->IsOnlyVoter(storage_.identity().member); },
+          .transfer_interval = 2 * settings_.election_timeout,
+          .is_only_voter = [this] { return database().members()->IsOnlyVoter(storage_.identity().member); },
           .can_self_repair = [this] { return CanSelfRepair(); }});
-  news_.emplace(fmt::format("{}", fmt::join(TextsOf(settings_.listen_client_urls), ",")),
-                fmt::format("{}", fmt::join(TextsOf(settings_.listen_peer_urls), ",")));
+  event_logger_.emplace(fmt::format("{}", fmt::join(TextsOf(settings_.listen_client_urls), ",")),
+                        fmt::format("{}", fmt::join(TextsOf(settings_.listen_peer_urls), ",")));
   return absl::OkStatus();
 }
 
@@ -372,28 +376,28 @@ absl::Status Member::Step(steady_clock::time_point now) {
   auth_.Step(database());
   state_comparison_->Step(now);
   repair_server_->Step(now);
-  if (settings_.self_repair && storage_.fitness().lost() && !majority_watch_)
-    majority_watch_.emplace(database(), storage_.identity(), repairs_, tls_.outbound());
-  news_->Tell(replica_->status(), replica_->metrics().snapshots_installed);
+  if (settings_.self_repair && storage_.corruption_state().is_corrupt() && !majority_monitor_)
+    majority_monitor_.emplace(database(), storage_.identity(), repairs_, tls_.outbound());
+  event_logger_->LogChanges(replica_->status(), replica_->metrics().snapshots_installed);
   // The remaining steps propose entries based on local state, so a corrupt member skips them.
-  if (!withdrawal_->IsFit(now)) return absl::OkStatus();
+  if (!quarantine_->CheckIntact(now)) return absl::OkStatus();
   absl::Status published = publisher_->Step(now);
   if (!published.ok()) return Annotate(published, "the cluster rejects this member");
   auth_.RevokeEmptyKeyPermissions(database(), *as_root_);
   lease_expiry_->Step(now);
-  member_changes_->GiveVotes();
+  member_changes_->PromoteJoiningMembers();
   auto_compaction_->Step(now);
   quota_->Step();
-  WatchDisk();
+  CheckDiskSpace();
   if (backups_ != nullptr && IsReady()) backups_->Begin();
   return absl::OkStatus();
 }
 
-void Member::WatchDisk() {
-  const bool low = storage_.disk_watch().Step();
-  disk_report_->Step(low);
+void Member::CheckDiskSpace() {
+  const bool low = storage_.disk_monitor().Step();
+  disk_reporter_->Step(low);
   if (low == std::exchange(disk_is_low_, low)) return;
-  const std::string free = fmt::to_string(storage_.disk_watch().free_bytes());
+  const std::string free = fmt::to_string(storage_.disk_monitor().free_bytes());
   if (low) {
     LogWarning(
         "the disk is low on space: free some; puts are rejected unless a majority of voters has free space",
@@ -406,41 +410,41 @@ void Member::WatchDisk() {
 // --- Stop ---
 
 // Runs while the API still serves, so that requests arriving meanwhile are forwarded to the new leader.
-void Member::HandOver(steady_clock::time_point deadline) {
+void Member::TransferLeadership(steady_clock::time_point deadline) {
   const raft::GroupStatus status = replica_->status();
   if (!status.is_leader() || status.config.voters.size() < 2) return;
-  if (member_changes_->HandOver(absl::Now() + absl::FromChrono(deadline - steady_clock::now()))) {
+  if (member_changes_->TransferLeadership(absl::Now() + absl::FromChrono(deadline - steady_clock::now()))) {
     LogInfo("transferred leadership");
   } else {
     LogWarning("could not transfer leadership; the others will elect a leader");
   }
 }
 
-absl::Status Member::Stop(milliseconds patience) {
+absl::Status Member::Stop(milliseconds timeout) {
   stopped_ = true;
   if (backups_ != nullptr) backups_->Cancel();
   storage_.StopScrub();
-  majority_watch_.reset();
+  majority_monitor_.reset();
   if (repair_server_) repair_server_->Stop();
-  const steady_clock::time_point deadline = steady_clock::now() + patience;
-  const bool graceful = patience.count() > 0;
+  const steady_clock::time_point deadline = steady_clock::now() + timeout;
+  const bool graceful = timeout.count() > 0;
   if (replica_ != nullptr && graceful)
-    HandOver(std::min(deadline, steady_clock::now() + 4 * settings_.election_timeout));
+    TransferLeadership(std::min(deadline, steady_clock::now() + 4 * settings_.election_timeout));
   // A physical Compact may wait for minutes. Failing the wait does not cancel the compaction.
-  if (storage_.has_database()) database().GiveUpWaiting(kv::errors::Stopped());
+  if (storage_.has_database()) database().CancelWaiters(kv::errors::Stopped());
   if (api_ != nullptr) api_->Drain(deadline);
   if (member_changes_ != nullptr) member_changes_->Stop();
   if (replica_ != nullptr) {
     const auto left = std::chrono::duration_cast<milliseconds>(deadline - steady_clock::now());
-    replica_->Stop({.hand_over = graceful, .patience = std::max(left, milliseconds(0))});
+    replica_->Stop({.transfer_leadership = graceful, .timeout = std::max(left, milliseconds(0))});
   }
   // Sends the responses that the replica completed while stopping, then closes the connections.
   if (api_ != nullptr) api_->Shutdown();
   lease_expiry_.reset();
   auto_compaction_.reset();
   publisher_.reset();
-  if (withdrawal_) withdrawal_->Remember();  // Corruption may be the cause of this shutdown.
-  withdrawal_.reset();
+  if (quarantine_) quarantine_->PersistFinding();  // Corruption may be the cause of this shutdown.
+  quarantine_.reset();
   peer_listener_.reset();
   if (transport_ != nullptr) transport_->Stop();
   api_.reset();

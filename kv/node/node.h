@@ -43,7 +43,7 @@ class Node {
 
   // Transfers leadership, stops accepting requests, drains those in flight for up to `timeout`, and flushes
   // the store. Returns the flush's status; a failed flush loses nothing, because the log has all entries.
-  virtual absl::Status Stop(std::chrono::milliseconds patience) = 0;
+  virtual absl::Status Stop(std::chrono::milliseconds timeout) = 0;
 };
 
 // Runs RepairOffline() with the ports, TLS files and store options of the member. REQUIRES: no Node exists.

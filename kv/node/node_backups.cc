@@ -30,7 +30,8 @@ std::unique_ptr<kv::BackupSchedule> ScheduleBackups(const Settings& settings, co
       .program = CAIRN_VERSION, .cluster_id = identity.cluster.value(), .member_id = identity.member.value()};
   options.interval = absl::FromChrono(settings.backup->interval);
   options.make_image = [&storage, &group]() -> absl::StatusOr<std::unique_ptr<kv::StoreImage>> {
-    if (storage.fitness().lost()) return absl::FailedPreconditionError("this member's data is corrupt");
+    if (storage.corruption_state().is_corrupt())
+      return absl::FailedPreconditionError("this member's data is corrupt");
     if (!group.status().leader)
       return absl::UnavailableError("this member has no leader, so its data may be stale");
     return storage.database().MakeImage();

@@ -29,7 +29,7 @@ raft::ReplicaOptions ReplicaOptionsOf(const Settings& settings, const Resources&
   options.cluster = identity.cluster;
   options.origin = RandomNonZero();
   options.tick = kTick;
-  options.lane_of = kv::LaneOfCommand;
+  options.priority_of = kv::PriorityOfCommand;
   options.max_payload_bytes = settings.max_request_bytes + kCommandOverhead;
   options.max_pending_bytes = std::max(options.max_pending_bytes, 2 * options.max_payload_bytes);
   options.core.max_uncommitted_bytes =
@@ -109,8 +109,8 @@ kv::DatabaseOptions DatabaseOptionsOf(const Settings& settings, const Resources&
   return options;
 }
 
-kv::WatchOptions WatchOptionsOf(const Settings& settings, const Resources& resources) {
-  kv::WatchOptions options;
+kv::HubOptions WatchOptionsOf(const Settings& settings, const Resources& resources) {
+  kv::HubOptions options;
   MemoryBudgets(settings, resources).Fit(options);
   options.fragment_bytes = ApiOptionsOf(settings, resources).receive_limit();
   options.seed = RandomNonZero();

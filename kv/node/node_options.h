@@ -20,7 +20,7 @@ kv::ApiOptions ApiOptionsOf(const Settings& settings, const Resources& resources
 kv::ApiOptions ListeningApiOptionsOf(const Settings& settings, const Resources& resources,
                                      const NodeTls& tls);
 kv::DatabaseOptions DatabaseOptionsOf(const Settings& settings, const Resources& resources);
-kv::WatchOptions WatchOptionsOf(const Settings& settings, const Resources& resources);
+kv::HubOptions WatchOptionsOf(const Settings& settings, const Resources& resources);
 raft::TransportOptions TransportOptionsOf(const Settings& settings, const Resources& resources,
                                           const Identity& identity);
 // REQUIRES: `tls` is not null if the URL has TLS.

@@ -21,37 +21,38 @@
 namespace cairn::node {
 
 absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentials) {
-  const auto as_told = [this] {
+  const auto new_identity = [this] {
     return Identity{.cluster = bootstrap_.cluster,
                     .member = bootstrap_.self,
                     .incarnation = raft::Incarnation{RandomNonZero()}};
   };
-  DataDirectory::Wanted wanted{.path = settings_.data_directory,
-                               .log_path = settings_.log_directory,
-                               .identity = as_told(),
-                               .ask = nullptr,
-                               .store_may_be_lost = settings_.self_repair && !settings_.force_new_cluster};
+  DataDirectory::Options options{.path = settings_.data_directory,
+                                 .log_path = settings_.log_directory,
+                                 .identity = new_identity(),
+                                 .fetch_identity = nullptr,
+                                 .store_may_be_lost = settings_.self_repair && !settings_.force_new_cluster};
   if (settings_.joins) {
-    wanted.ask = [this, as_told, &credentials]() -> absl::StatusOr<Identity> {
-      absl::StatusOr<Bootstrap> joined = AskToJoin(settings_, credentials);
+    options.fetch_identity = [this, new_identity, &credentials]() -> absl::StatusOr<Identity> {
+      absl::StatusOr<Bootstrap> joined = JoinCluster(settings_, credentials);
       if (!joined.ok()) return Annotate(joined.status(), "cannot join the cluster");
       bootstrap_ = *std::move(joined);
-      return as_told();
+      return new_identity();
     };
   }
-  CAIRN_ASSIGN_OR_RETURN(directory_, DataDirectory::Open(wanted));
+  CAIRN_ASSIGN_OR_RETURN(directory_, DataDirectory::Open(options));
   // Deletes the previous run's reserve file: on a full disk, opening the store and the log needs that space.
-  disk_watch_ = std::make_unique<DiskWatch>(DiskWatchOptions{.data_directory = directory_->path(),
-                                                             .log_directory = directory_->log_path(),
-                                                             .low_bytes = settings_.disk_low_bytes,
-                                                             .reserve_bytes = settings_.disk_reserve_bytes});
+  disk_monitor_ =
+      std::make_unique<DiskMonitor>(DiskMonitorOptions{.data_directory = directory_->path(),
+                                                       .log_directory = directory_->log_path(),
+                                                       .low_bytes = settings_.disk_low_bytes,
+                                                       .reserve_bytes = settings_.disk_reserve_bytes});
   absl::StatusOr<std::unique_ptr<SeenPeers>> seen_peers = SeenPeers::Open(directory_->path());
   if (!seen_peers.ok()) return Annotate(seen_peers.status(), "cannot read the recorded peer incarnations");
   seen_peers_ = *std::move(seen_peers);
   const absl::StatusOr<Finding> finding = ReadFinding(directory_->path());
   if (!finding.ok()) return MarkDamage(finding.status(), /*in_store=*/true);
-  if (!finding->text.empty()) fitness_.Lose(finding->fault, finding->text);
-  court_ = std::make_unique<kv::DigestCourt>(directory_->identity().member);
+  if (!finding->text.empty()) corruption_state_.MarkCorrupt(finding->kind, finding->text);
+  divergence_detector_ = std::make_unique<kv::DivergenceDetector>(directory_->identity().member);
   const Identity& identity = directory_->identity();
   LogInfo("opened the data directory", {{"directory", settings_.data_directory},
                                         {"new", directory_->is_new() ? "true" : "false"},
@@ -62,19 +63,20 @@ absl::Status NodeStorage::OpenDirectory(const raft::TlsCredentialsFor& credentia
 }
 
 absl::Status NodeStorage::OpenStore(kv::DatabaseOptions options) {
-  options.answers = &answers_;
-  options.court = court_.get();
+  options.response_memory = &response_memory_;
+  options.detector = divergence_detector_.get();
   // A RocksDB compaction that read the damage would fail all writes, and the next entry would be fatal.
-  if (fitness_.lost()) options.store.background_jobs = 0;
+  if (corruption_state_.is_corrupt()) options.store.background_jobs = 0;
   options.store.on_damage = [this](const absl::Status& damage) {
-    fitness_.Lose(kv::Fault::kDamage, MessageOf(damage));
+    corruption_state_.MarkCorrupt(kv::CorruptionKind::kDamage, MessageOf(damage));
   };
-  options.store.on_remark = [](std::string_view remark) {
-    LogWarning("RocksDB warning", {{"text", std::string(remark)}});
+  options.store.on_warning = [](std::string_view warning) {
+    LogWarning("RocksDB warning", {{"text", std::string(warning)}});
   };
   // Opening would put an empty store in the place of a missing one.
-  const absl::Status present =
-      directory_->is_new() ? absl::OkStatus() : kv::DiskHome::CurrentIn(directory_->store_path()).status();
+  const absl::Status present = directory_->is_new()
+                                   ? absl::OkStatus()
+                                   : kv::DiskStoreDirectory::CurrentIn(directory_->store_path()).status();
   absl::StatusOr<std::unique_ptr<kv::KvDatabase>> database =
       present.ok() ? kv::KvDatabase::Open(directory_->store_path(), options, bootstrap_.members) : present;
   if (absl::IsDataLoss(database.status()))
@@ -98,9 +100,9 @@ absl::StatusOr<raft::RestoredState> NodeStorage::OpenLog(std::uint64_t segment_b
                     directory_->log_path(), MessageOf(opened.status())));
   }
   if (!opened.ok()) return MarkDamage(Annotate(opened.status(), "cannot open the log"), /*in_store=*/false);
-  if (opened->contents.cut_tail) {
+  if (opened->contents.torn_tail) {
     LogWarning("the end of the log was torn and was cut off, as after a power loss",
-               {{"place", *opened->contents.cut_tail}});
+               {{"place", *opened->contents.torn_tail}});
   }
   log_ = std::move(opened->log);
   const raft::SnapshotMeta state = database_->state_machine().recovered();
@@ -125,8 +127,9 @@ void NodeStorage::StartScrub() {
   scrub_ = std::make_unique<kv::Scrub>(
       std::vector<kv::ScrubbedFiles>{std::move(tables), SealedSegmentsOf(*log_disk_, log),
                                      OpenSegmentOf(*log_disk_, log)},
-      kv::ScrubOptions(),
-      [this](const absl::Status& damage) { fitness_.Lose(kv::Fault::kDamage, MessageOf(damage)); });
+      kv::ScrubOptions(), [this](const absl::Status& damage) {
+        corruption_state_.MarkCorrupt(kv::CorruptionKind::kDamage, MessageOf(damage));
+      });
 }
 
 // Runs on an API thread. Logs failures, because the client may have disconnected.

@@ -25,7 +25,9 @@ namespace cairn::node {
 class NodeStorage {
  public:
   NodeStorage(const Settings& settings, std::size_t response_bytes_in_flight)
-      : settings_(settings), bootstrap_(MakeBootstrap(settings)), answers_(response_bytes_in_flight) {}
+      : settings_(settings),
+        bootstrap_(MakeBootstrap(settings)),
+        response_memory_(response_bytes_in_flight) {}
 
   // Call these three in order. A joining member uses `credentials` to fetch its identity from the cluster.
   absl::Status OpenDirectory(const raft::TlsCredentialsFor& credentials);
@@ -43,23 +45,23 @@ class NodeStorage {
   [[nodiscard]] kv::KvDatabase& database() const { return *database_; }
   [[nodiscard]] DataDirectory& directory() const { return *directory_; }
   [[nodiscard]] const Identity& identity() const { return directory_->identity(); }
-  [[nodiscard]] DiskWatch& disk_watch() const { return *disk_watch_; }
+  [[nodiscard]] DiskMonitor& disk_monitor() const { return *disk_monitor_; }
   [[nodiscard]] SeenPeers& seen_peers() const { return *seen_peers_; }
-  [[nodiscard]] kv::DigestCourt& court() const { return *court_; }
-  [[nodiscard]] kv::AnswerMemory& answers() { return answers_; }
-  [[nodiscard]] kv::Fitness& fitness() { return fitness_; }
-  [[nodiscard]] const kv::Fitness& fitness() const { return fitness_; }
+  [[nodiscard]] kv::DivergenceDetector& divergence_detector() const { return *divergence_detector_; }
+  [[nodiscard]] kv::ResponseMemory& response_memory() { return response_memory_; }
+  [[nodiscard]] kv::CorruptionState& corruption_state() { return corruption_state_; }
+  [[nodiscard]] const kv::CorruptionState& corruption_state() const { return corruption_state_; }
 
  private:
   const Settings& settings_;
   Bootstrap bootstrap_;  // From the flags, or from the cluster that this member joins.
 
   std::unique_ptr<DataDirectory> directory_;
-  std::unique_ptr<DiskWatch> disk_watch_;
+  std::unique_ptr<DiskMonitor> disk_monitor_;
   std::unique_ptr<SeenPeers> seen_peers_;
-  kv::AnswerMemory answers_;
-  kv::Fitness fitness_;
-  std::unique_ptr<kv::DigestCourt> court_;
+  kv::ResponseMemory response_memory_;
+  kv::CorruptionState corruption_state_;
+  std::unique_ptr<kv::DivergenceDetector> divergence_detector_;
   std::unique_ptr<kv::KvDatabase> database_;
   std::unique_ptr<raft::PosixDisk> log_disk_;
   std::unique_ptr<raft::SegmentedLog> log_;  // Null after TakeLog().

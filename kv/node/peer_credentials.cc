@@ -25,10 +25,10 @@ absl::Status PeerCredentials::Verify(const raft::PeerUrl& url, std::string chain
   {
     // Under the lock, so that LostTrust() sees every certificate accepted with older credentials.
     const absl::MutexLock lock(&mu_);
-    status = source_->current()->VerifyServer(chain_pem, url.host, tls::Check::kHandshake);
+    status = source_->current()->VerifyServer(chain_pem, url.host, tls::VerifyMode::kHandshake);
     if (status.ok() && accepted_.size() < kMaxAccepted) accepted_.emplace(url.host, std::move(chain_pem));
   }
-  if (!status.ok()) source_->NoteFailure(url.host_and_port(), MessageOf(status));
+  if (!status.ok()) source_->RecordFailure(url.host_and_port(), MessageOf(status));
   return status;
 }
 
@@ -37,7 +37,7 @@ bool PeerCredentials::LostTrust() {
   const std::shared_ptr<const tls::Credentials> current = source_->current();
   bool lost = accepted_.size() >= kMaxAccepted;  // Some were not recorded.
   for (const auto& [host, chain_pem] : accepted_) {
-    lost = lost || !current->VerifyServer(chain_pem, host, tls::Check::kOpenConnection).ok();
+    lost = lost || !current->VerifyServer(chain_pem, host, tls::VerifyMode::kOpenConnection).ok();
   }
   if (lost) accepted_.clear();
   return lost;

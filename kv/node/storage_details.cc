@@ -14,7 +14,7 @@ void DescribeStorage(const NodeStorage& storage, cairn::v1::MemberDetails& detai
   const std::string log = absolute(storage.directory().log_path());
   details.add_directories(data);
   if (!log.starts_with(data + "/")) details.add_directories(log);
-  details.set_disk_sufficient_bytes(storage.disk_watch().sufficient_bytes());
+  details.set_disk_sufficient_bytes(storage.disk_monitor().sufficient_bytes());
 
   details.set_incarnation(storage.identity().incarnation.value());
   for (auto& link : *details.mutable_links()) {

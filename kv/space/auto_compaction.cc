@@ -18,9 +18,9 @@ void AutoCompaction::Step(std::chrono::steady_clock::time_point now) {
     compacted = std::exchange(progress_->compacted, std::nullopt);
   }
   if (compacted) schedule_.Compacted(*compacted);
-  const std::optional<Revision> mark =
+  const std::optional<Revision> target =
       schedule_.Step(now, current_(), !waiting && group_.status().is_leader());
-  if (mark) Propose(*mark);
+  if (target) Propose(*target);
 }
 
 void AutoCompaction::Propose(Revision revision) {

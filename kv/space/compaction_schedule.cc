@@ -17,24 +17,24 @@ CompactionSchedule::CompactionSchedule(const Retention& retention, Time start) :
   if (const auto* keep = std::get_if<KeepFor>(&retention)) {
     step_ = std::max(std::min(keep->period, kLongestPause) / kStepsInPause, milliseconds(1));
     pause_ = kStepsInPause * step_;
-    notes_max_ = static_cast<std::size_t>(keep->period / step_) + 1;
-    next_look_ = start;
+    max_samples_ = static_cast<std::size_t>(keep->period / step_) + 1;
+    next_sample_ = start;
     earliest_ = start + keep->period;
   } else if (const auto* revisions = std::get_if<KeepRevisions>(&retention)) {
     step_ = kRevisionStep;
     revisions_ = revisions->count;
-    next_look_ = start + step_;
+    next_sample_ = start + step_;
   }
 }
 
-std::optional<Revision> CompactionSchedule::Step(Time now, Revision current, bool leads) {
-  if (now < next_look_) return std::nullopt;
-  next_look_ = now + step_;
-  const std::optional<Revision> mark = Mark(current);
-  Note(current);
-  if (!leads || !mark || mark == last_ || now < earliest_) return std::nullopt;
+std::optional<Revision> CompactionSchedule::Step(Time now, Revision current, bool is_leader) {
+  if (now < next_sample_) return std::nullopt;
+  next_sample_ = now + step_;
+  const std::optional<Revision> target = TargetRevision(current);
+  AddSample(current);
+  if (!is_leader || !target || target == last_ || now < earliest_) return std::nullopt;
   proposed_at_ = now;
-  return mark;
+  return target;
 }
 
 void CompactionSchedule::Compacted(Revision revision) {
@@ -42,16 +42,16 @@ void CompactionSchedule::Compacted(Revision revision) {
   earliest_ = proposed_at_ + pause_;
 }
 
-std::optional<Revision> CompactionSchedule::Mark(Revision current) const {
-  if (notes_max_ > 0) return notes_.empty() ? std::nullopt : std::optional(notes_.front());
+std::optional<Revision> CompactionSchedule::TargetRevision(Revision current) const {
+  if (max_samples_ > 0) return samples_.empty() ? std::nullopt : std::optional(samples_.front());
   if (current.value() <= revisions_) return std::nullopt;
   return Revision{current.value() - revisions_};
 }
 
-void CompactionSchedule::Note(Revision current) {
-  if (notes_max_ == 0) return;
-  notes_.push_back(current);
-  if (notes_.size() > notes_max_) notes_.pop_front();
+void CompactionSchedule::AddSample(Revision current) {
+  if (max_samples_ == 0) return;
+  samples_.push_back(current);
+  if (samples_.size() > max_samples_) samples_.pop_front();
 }
 
 }  // namespace cairn::kv

@@ -23,20 +23,20 @@ class CompactionSchedule {
 
   // Call more often than the sampling interval, with the applied revision. On the leader, returns the
   // revision to compact to, if one is due. Retries at the next sample unless Compacted() is called.
-  std::optional<Revision> Step(Time now, Revision current, bool leads);
+  std::optional<Revision> Step(Time now, Revision current, bool is_leader);
   void Compacted(Revision revision);
 
  private:
   // The oldest revision that the retention policy keeps.
-  [[nodiscard]] std::optional<Revision> Mark(Revision current) const;
-  void Note(Revision current);
+  [[nodiscard]] std::optional<Revision> TargetRevision(Revision current) const;
+  void AddSample(Revision current);
 
   std::chrono::milliseconds step_{0};   // Sampling interval.
   std::chrono::milliseconds pause_{0};  // Minimum time between compactions.
-  std::size_t notes_max_ = 0;           // 0 in revision mode.
-  std::deque<Revision> notes_;          // Oldest first; spans one period when full.
+  std::size_t max_samples_ = 0;         // 0 in revision mode.
+  std::deque<Revision> samples_;        // Oldest first; spans one period when full.
   std::int64_t revisions_ = 0;          // Revisions to keep; 0 in periodic mode.
-  Time next_look_ = Time::max();        // Stays at max() if all history is kept.
+  Time next_sample_ = Time::max();      // Stays at max() if all history is kept.
   Time earliest_;                       // Earliest time of the next compaction.
   Time proposed_at_;
   std::optional<Revision> last_;  // The last compact revision.

@@ -12,10 +12,10 @@ namespace cairn::kv {
 
 // Reports whether this member is low on disk space, until the replicated state matches. Step() is called from
 // one thread; proposal callbacks run on others.
-class DiskReport {
+class DiskReporter {
  public:
   // `alarms` returns the applied alarms. It and `group` must outlive all proposals (Group::Stop).
-  DiskReport(raft::Group& group, raft::NodeId self, std::function<std::shared_ptr<const Alarms>()> alarms);
+  DiskReporter(raft::Group& group, raft::NodeId self, std::function<std::shared_ptr<const Alarms>()> alarms);
 
   // Call a few times a second. At most one proposal is in flight.
   void Step(bool low);
@@ -25,7 +25,7 @@ class DiskReport {
   const raft::NodeId self_;
   const std::function<std::shared_ptr<const Alarms>()> alarms_;
   // Shared with the proposal's callback, which may outlive this object.
-  const std::shared_ptr<std::atomic<bool>> on_its_way_ = std::make_shared<std::atomic<bool>>(false);
+  const std::shared_ptr<std::atomic<bool>> in_flight_ = std::make_shared<std::atomic<bool>>(false);
 };
 
 }  // namespace cairn::kv

@@ -19,7 +19,7 @@ struct DiskSpace {
 // Measures the file system that contains `path`.
 absl::StatusOr<DiskSpace> DiskSpaceAt(const std::string& path);
 
-struct DiskWatchOptions {
+struct DiskMonitorOptions {
   std::string data_directory;
   std::string log_directory;  // May be on a disk of its own.
   // Free space below which a disk is low. Default: a tenth of the disk, at most 256 MiB. 0: never low.
@@ -33,11 +33,11 @@ struct DiskWatchOptions {
 // deletes it when the disk is full, so that deletes, lease renewals and compactions can still be written.
 //
 // Not thread-safe, except where noted.
-class DiskWatch {
+class DiskMonitor {
  public:
-  using Look = std::function<absl::StatusOr<DiskSpace>(const std::string& path)>;
+  using Measure = std::function<absl::StatusOr<DiskSpace>(const std::string& path)>;
 
-  explicit DiskWatch(DiskWatchOptions options, Look look = &DiskSpaceAt);
+  explicit DiskMonitor(DiskMonitorOptions options, Measure measure = &DiskSpaceAt);
 
   // Call a few times a second. Returns whether a disk is low; it stays low until 25 % above the threshold.
   bool Step();
@@ -57,11 +57,11 @@ class DiskWatch {
     bool low = false;
   };
 
-  void Judge(Disk& disk, std::uint64_t room);
-  void KeepReserve(std::uint64_t free);
+  void UpdateLow(Disk& disk, std::uint64_t available);
+  void UpdateReserve(std::uint64_t free);
   [[nodiscard]] std::string ReservePath() const { return data_.path + "/reserve"; }
 
-  const Look look_;
+  const Measure measure_;
   Disk data_;
   Disk log_;
   std::uint64_t reserve_ = 0;    // Target size of the reserve file.

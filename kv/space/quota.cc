@@ -15,18 +15,18 @@ Quota::Quota(raft::Group& group, QuotaOptions options, std::function<std::uint64
 
 void Quota::Step() {
   if (options_.bytes == 0) return;
-  const absl::MutexLock lock(&looking_);
+  const absl::MutexLock lock(&step_mu_);
   const std::uint64_t size = size_();
   expected_.store(size);
-  if (size <= options_.bytes || alarm_is_on() || raising_->exchange(true)) return;
+  if (size <= options_.bytes || alarm_is_active() || raising_->exchange(true)) return;
   // Errors are ignored: the next Step() retries.
-  group_.Propose(EncodeCommand(CommandKind::kAlarm, Raise()),
+  group_.Propose(EncodeCommand(CommandKind::kAlarm, EncodeAlarmRequest()),
                  [raising = raising_](const absl::StatusOr<std::unique_ptr<raft::ApplyResult>>& /*result*/) {
                    raising->store(false);
                  });
 }
 
-bool Quota::HasRoomFor(std::uint64_t cost) {
+bool Quota::TryReserve(std::uint64_t cost) {
   if (options_.bytes == 0) return true;
   // Concurrent requests may both pass; the quota is approximate.
   if (expected_.load() + cost > options_.bytes) return false;
@@ -34,12 +34,12 @@ bool Quota::HasRoomFor(std::uint64_t cost) {
   return true;
 }
 
-bool Quota::alarm_is_on() const {
+bool Quota::alarm_is_active() const {
   const Alarm own{.member = options_.self.value(), .type = AlarmType::kNoSpace};
   return std::ranges::binary_search(alarms_()->raised, own);
 }
 
-std::string Quota::Raise() const {
+std::string Quota::EncodeAlarmRequest() const {
   etcdserverpb::AlarmRequest raise;
   raise.set_action(etcdserverpb::AlarmRequest::ACTIVATE);
   raise.set_memberid(options_.self.value());

@@ -32,19 +32,19 @@ class Quota {
   void Step();
 
   // Returns whether a request of this cost fits. If so, counts the cost until the next Step(). Thread-safe.
-  [[nodiscard]] bool HasRoomFor(std::uint64_t cost);
+  [[nodiscard]] bool TryReserve(std::uint64_t cost);
 
   // Whether this member's alarm is on. Any thread.
-  [[nodiscard]] bool alarm_is_on() const;
+  [[nodiscard]] bool alarm_is_active() const;
   // Returns the serialized AlarmRequest that raises this member's alarm.
-  [[nodiscard]] std::string Raise() const;
+  [[nodiscard]] std::string EncodeAlarmRequest() const;
 
  private:
   raft::Group& group_;
   const QuotaOptions options_;
   const std::function<std::uint64_t()> size_;
   const std::function<std::shared_ptr<const Alarms>()> alarms_;
-  absl::Mutex looking_;                     // Keeps a stale measurement from overwriting a newer one.
+  absl::Mutex step_mu_;                     // Keeps a stale measurement from overwriting a newer one.
   std::atomic<std::uint64_t> expected_{0};  // The last measured size plus the costs reserved since.
   // True while a proposal is in flight. Shared with its callback, which may outlive this object.
   const std::shared_ptr<std::atomic<bool>> raising_ = std::make_shared<std::atomic<bool>>(false);

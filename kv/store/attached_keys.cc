@@ -15,15 +15,15 @@
 namespace cairn::kv {
 namespace {
 
-class Search {
+class AttachedKeyScan {
  public:
-  Search(const View& view, LeaseId id, const ReadLimits& limits)
-      : view_(view), id_(id), limits_(limits), budget_(KeyBudget::kUnlimited, limits.abandoned) {}
+  AttachedKeyScan(const View& view, LeaseId id, const ReadLimits& limits)
+      : view_(view), id_(id), limits_(limits), budget_(KeyBudget::kUnlimited, limits.cancelled) {}
 
   absl::StatusOr<std::vector<std::string>> Run() && {
-    CAIRN_RETURN_IF_ERROR(LookAtRows());
+    CAIRN_RETURN_IF_ERROR(ScanRows());
     const std::size_t in_order = keys_.size();
-    CAIRN_RETURN_IF_ERROR(LookAtLaterChanges());
+    CAIRN_RETURN_IF_ERROR(ScanLaterChanges());
     if (keys_.size() == in_order) return std::move(keys_);
     std::sort(keys_.begin(), keys_.end());
     keys_.erase(std::unique(keys_.begin(), keys_.end()), keys_.end());
@@ -31,7 +31,7 @@ class Search {
   }
 
  private:
-  absl::Status LookAtRows() {
+  absl::Status ScanRows() {
     const CursorBounds rows = schema::AttachedRows(id_);
     const auto cursor = view_.kv().NewCursor(Family::kLease, rows, view_.snapshot());
     for (cursor->Seek(rows.lower); cursor->Valid(); cursor->Next()) {
@@ -43,7 +43,7 @@ class Search {
   // The first batches of an unfinished request may have removed attachment rows that the view must still see.
   // A key's first change after the view's revision identifies them. This scan is usually empty, and at most
   // as long as that request.
-  absl::Status LookAtLaterChanges() {
+  absl::Status ScanLaterChanges() {
     const std::string from = schema::RevisionKey({.main = Next(view_.current()), .sub = 0});
     const auto cursor =
         view_.kv().NewCursor(Family::kRevisions, {.lower = from, .upper = std::nullopt}, view_.snapshot());
@@ -58,7 +58,7 @@ class Search {
   }
 
   absl::Status AddIfAttached(std::string_view key) {
-    if (!budget_.MaybeTakeOne()) return errors::TooMuchForNow();
+    if (!budget_.TryConsume()) return errors::WouldBlock();
     CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> live,
                            view_.Lookup(key, schema::EndOf(view_.current())));
     if (!live || live->lease != id_) return absl::OkStatus();
@@ -83,7 +83,7 @@ class Search {
 
 absl::StatusOr<std::vector<std::string>> AttachedKeys(const View& view, LeaseId id,
                                                       const ReadLimits& limits) {
-  return Search(view, id, limits).Run();
+  return AttachedKeyScan(view, id, limits).Run();
 }
 
 absl::StatusOr<std::optional<std::string>> FirstAttachedKey(OrderedKv& kv, LeaseId id,

@@ -34,7 +34,7 @@ absl::Status Compactor::Load() {
   return absl::OkStatus();
 }
 
-bool Compactor::overtaken() const {
+bool Compactor::lagging() const {
   const Revision target{target_.load()};
   return done() < target && target < Revision{compacted_.load()};
 }
@@ -52,29 +52,29 @@ absl::StatusOr<bool> Compactor::Step() {
                          schema::ReadMeta(kv_, schema::kWatermarkRow, schema::DecodeRevision, Revision{0}));
   // Each new compact revision schedules a write-behind and then another step, so the work resumes.
   if (watermark < progress_->target && !index_.Empty()) return false;
-  CAIRN_ASSIGN_OR_RETURN(const bool finished, Walk());
+  CAIRN_ASSIGN_OR_RETURN(const bool finished, ScanRecords());
   return !finished || Revision{compacted_.load()} > done();
 }
 
 // Scans the records of one step. Returns true at the end of the scan.
-absl::StatusOr<bool> Compactor::Walk() {
+absl::StatusOr<bool> Compactor::ScanRecords() {
   const std::string from = schema::RevisionKey(next_);
   const auto cursor = kv_.NewCursor(
       Family::kRevisions, {.lower = from,
                            .upper = schema::RevisionKey({.main = Next(progress_->target), .sub = 0}),
-                           .cache = CacheUse::kPassBy});  // Read only once.
+                           .cache = CacheUse::kBypass});  // Read only once.
   const std::unique_ptr<WriteBatch> batch = kv_.NewBatch();
-  std::size_t looked = 0;
+  std::size_t scanned = 0;
   std::size_t bytes = 0;
   for (cursor->Seek(from);
-       cursor->Valid() && looked < options_.compaction_step && bytes < options_.compaction_step_bytes;
+       cursor->Valid() && scanned < options_.compaction_step && bytes < options_.compaction_step_bytes;
        cursor->Next()) {
     CAIRN_ASSIGN_OR_RETURN(const RevisionId id, schema::DecodeRevisionKey(cursor->key()));
     CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(cursor->value()));
-    CAIRN_RETURN_IF_ERROR(Look(id, change, *batch));
+    CAIRN_RETURN_IF_ERROR(VisitRecord(id, change, *batch));
     CAIRN_RETURN_IF_ERROR(WriteIfLarge(kv_, *batch));
     next_ = After(id);
-    ++looked;
+    ++scanned;
     bytes += cursor->value().size();
   }
   CAIRN_RETURN_IF_ERROR(cursor->status());
@@ -86,7 +86,7 @@ absl::StatusOr<bool> Compactor::Walk() {
   return finished;
 }
 
-absl::Status Compactor::Look(RevisionId id, const schema::Change& change, WriteBatch& batch) {
+absl::Status Compactor::VisitRecord(RevisionId id, const schema::Change& change, WriteBatch& batch) {
   const std::optional<KeyValueView> kv = DecodeKeyValue(change.record);
   if (!kv)
     return absl::DataLossError(
@@ -123,8 +123,9 @@ absl::Status Compactor::DropIndexRow(std::string_view key, RevisionId id, Dead d
 }
 
 void Compactor::MarkDead(RevisionId id) {
-  const auto found = std::lower_bound(window_.begin(), window_.end(), id,
-                                      [](const Seen& seen, RevisionId wanted) { return seen.id < wanted; });
+  const auto found =
+      std::lower_bound(window_.begin(), window_.end(), id,
+                       [](const WindowRecord& seen, RevisionId wanted) { return seen.id < wanted; });
   if (found != window_.end() && found->id == id) {
     found->dead = true;
   } else {
@@ -142,7 +143,7 @@ absl::Status Compactor::EndWindow(RevisionId next, bool finished) {
   }
   for (auto it = window_.begin(); it != window_.end();) {
     const auto end =
-        std::find_if(it, window_.end(), [it](const Seen& seen) { return seen.dead != it->dead; });
+        std::find_if(it, window_.end(), [it](const WindowRecord& seen) { return seen.dead != it->dead; });
     if (it->dead && static_cast<std::size_t>(end - it) >= options_.compaction_run) {
       CAIRN_PROBE("compaction_removes_a_run");
       batch->DeleteRange(Family::kRevisions, schema::RevisionKey(it->id),

@@ -40,19 +40,19 @@ class Compactor {
   [[nodiscard]] Revision done() const { return Revision{done_.load()}; }
 
   // Whether the compact revision advanced again before the scan reached its target. Thread-safe.
-  [[nodiscard]] bool overtaken() const;
+  [[nodiscard]] bool lagging() const;
 
   // Loads the persisted progress. Must be called first.
   absl::Status Load();
 
  private:
-  struct Seen {
+  struct WindowRecord {
     RevisionId id;
     bool dead;
   };
 
-  absl::StatusOr<bool> Walk();
-  absl::Status Look(RevisionId id, const schema::Change& change, WriteBatch& batch);
+  absl::StatusOr<bool> ScanRecords();
+  absl::Status VisitRecord(RevisionId id, const schema::Change& change, WriteBatch& batch);
   [[nodiscard]] bool IsDue(RevisionId id, RevisionId replaced) const;
   // A replaced version has a row in `versions`; a tombstone may also be in `index`.
   enum class Dead : std::uint8_t { kReplaced, kDeletion };
@@ -68,7 +68,7 @@ class Compactor {
   std::atomic<std::int64_t> target_{kNeverCompacted.value()};  // Target of the latest scan.
   std::optional<schema::Compaction> progress_;  // Nullopt when idle. `next` advances once per window.
   RevisionId next_{};                           // Scan position within the window.
-  std::vector<Seen> window_;                    // Records of the window so far, ascending.
+  std::vector<WindowRecord> window_;            // Records of the window so far, ascending.
   std::vector<RevisionId> dead_before_;         // Dead records that precede the window.
 };
 

@@ -67,7 +67,7 @@ bool HoldsForMissing(const Compare& compare) {
 absl::StatusOr<bool> CompareHolds(const View& view, const Compare& compare, RevisionId at,
                                   KeyBudget& budget) {
   if (compare.range_end().empty()) {
-    if (!budget.MaybeTakeOne()) return errors::TooMuchForNow();
+    if (!budget.TryConsume()) return errors::WouldBlock();
     CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> info, view.Lookup(compare.key(), at));
     if (!info) return HoldsForMissing(compare);
     return HoldsFor(view, compare, *info);

@@ -17,21 +17,21 @@ std::uint64_t HashOf(LeaseId id, const Lease& lease) {
   return Checksum(schema::EncodeLease(lease), static_cast<std::uint64_t>(id.value()));
 }
 
-std::uint64_t HashOf(SessionId id, const Session& session) {
+std::uint64_t HashOf(SessionId id, const SessionState& session) {
   return Checksum(schema::EncodeSession(session), ~static_cast<std::uint64_t>(id.value()));
 }
 
-std::uint64_t HashOfAnswer(SessionId id, std::uint64_t sequence, std::string_view answer) {
+std::uint64_t HashOfResponse(SessionId id, std::uint64_t sequence, std::string_view response) {
   const std::array<std::uint64_t, 2> place = {static_cast<std::uint64_t>(id.value()), sequence};
-  return Checksum(answer, Checksum({reinterpret_cast<const char*>(place.data()), sizeof(place)}));
+  return Checksum(response, Checksum({reinterpret_cast<const char*>(place.data()), sizeof(place)}));
 }
 
-std::uint64_t SumOf(const SessionBook& sessions) {
+std::uint64_t SumOf(const SessionTable& sessions) {
   std::uint64_t sum = 0;
   for (const SessionId id : sessions.DueBy(ClusterTime{~std::uint64_t{0}}, sessions.size())) {
-    const Session& session = *sessions.Find(id);
+    const SessionState& session = *sessions.Find(id);
     sum += HashOf(id, session);
-    for (const auto& [sequence, answer] : session.answers) sum += HashOfAnswer(id, sequence, answer);
+    for (const auto& [sequence, response] : session.responses) sum += HashOfResponse(id, sequence, response);
   }
   return sum;
 }

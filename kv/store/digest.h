@@ -39,10 +39,10 @@ struct StateDigest {
 std::uint64_t HashOf(LeaseId id, const Lease& lease);
 
 // The contributions of a session and of one cached response.
-std::uint64_t HashOf(SessionId id, const Session& session);
-std::uint64_t HashOfAnswer(SessionId id, std::uint64_t sequence, std::string_view answer);
+std::uint64_t HashOf(SessionId id, const SessionState& session);
+std::uint64_t HashOfResponse(SessionId id, std::uint64_t sequence, std::string_view response);
 // The sum over all sessions and their responses. Call on the applier thread or while opening.
-std::uint64_t SumOf(const SessionBook& sessions);
+std::uint64_t SumOf(const SessionTable& sessions);
 
 // The digest's inputs other than the state row.
 struct DigestParts {

@@ -57,11 +57,12 @@ absl::StatusOr<std::shared_ptr<Generation>> Generation::Open(OpenedStore store, 
   CAIRN_ASSIGN_OR_RETURN(const auto format, generation->kv().Get(Family::kMeta, schema::kFormatRow));
   if (format == nullptr) {
     if (bootstrap == nullptr) return absl::DataLossError("the store is empty: not a copy of any member's");
-    CAIRN_RETURN_IF_ERROR(generation->Initialise(*bootstrap));
+    CAIRN_RETURN_IF_ERROR(generation->Initialize(*bootstrap));
   }
   CAIRN_RETURN_IF_ERROR(UpgradeFormat(generation->kv()));
   CAIRN_RETURN_IF_ERROR(generation->Load());
-  if (!Sabotaged("keep-half-a-request-after-a-crash")) CAIRN_RETURN_IF_ERROR(generation->RemoveUnfinished());
+  if (!Sabotaged("keep-half-a-request-after-a-crash"))
+    CAIRN_RETURN_IF_ERROR(generation->RollBackPartialRequest());
   CAIRN_RETURN_IF_ERROR(generation->RebuildIndex());
   CAIRN_RETURN_IF_ERROR(generation->LoadLeases());
   CAIRN_RETURN_IF_ERROR(generation->LoadSessions());
@@ -80,10 +81,10 @@ Generation::~Generation() {
   if (!retired()) return;
   auto store = std::make_unique<RetiredStore>(std::move(store_));
   // The last owner may be a reader, whose thread must not block on removing large files.
-  if (elsewhere_) elsewhere_([store = std::move(store)] { store->Close(); });
+  if (close_executor_) close_executor_([store = std::move(store)] { store->Close(); });
 }
 
-absl::Status Generation::Initialise(const Members& bootstrap) {
+absl::Status Generation::Initialize(const Members& bootstrap) {
   const std::unique_ptr<WriteBatch> batch = kv().NewBatch();
   batch->Put(Family::kMeta, schema::kFormatRow, schema::EncodeRevision(Revision{schema::kFormat}));
   batch->Put(Family::kMeta, schema::kStateRow, schema::EncodeState({}));
@@ -138,7 +139,7 @@ absl::Status Generation::Load() {
 // `revisions` and the index and restores their lease attachments.
 //
 // Changes are undone newest first, so that the last write for a key restores its original version.
-absl::Status Generation::RemoveUnfinished() {
+absl::Status Generation::RollBackPartialRequest() {
   const std::string from = schema::RevisionKey({.main = Next(current()), .sub = 0});
   const std::string last =
       schema::RevisionKey(schema::EndOf(Revision{std::numeric_limits<std::int64_t>::max()}));
@@ -147,7 +148,7 @@ absl::Status Generation::RemoveUnfinished() {
   for (cursor->SeekForPrev(last); cursor->Valid(); cursor->Prev()) {
     CAIRN_PROBE("store_unfinished_request_removed");
     CAIRN_ASSIGN_OR_RETURN(const RevisionId id, schema::DecodeRevisionKey(cursor->key()));
-    CAIRN_RETURN_IF_ERROR(TakeBackChange(id, cursor->value(), *batch));
+    CAIRN_RETURN_IF_ERROR(RollBackChange(id, cursor->value(), *batch));
     batch->Delete(Family::kRevisions, cursor->key());
     if (batch->bytes() < kCleanUpBytes) continue;
     CAIRN_RETURN_IF_ERROR(kv().Write(*batch));
@@ -157,10 +158,10 @@ absl::Status Generation::RemoveUnfinished() {
   return kv().Write(*batch);
 }
 
-absl::Status Generation::TakeBackChange(RevisionId id, std::string_view value, WriteBatch& batch) {
+absl::Status Generation::RollBackChange(RevisionId id, std::string_view value, WriteBatch& batch) {
   CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(value));
   CAIRN_ASSIGN_OR_RETURN(const KeyValueView changed, RecordIn(change, id));
-  CAIRN_RETURN_IF_ERROR(TakeBack(kv(), batch, changed.key, schema::EndOf(current())));
+  CAIRN_RETURN_IF_ERROR(RollBackVersions(kv(), batch, changed.key, schema::EndOf(current())));
   if (changed.lease != LeaseId{0})
     batch.Delete(Family::kLease, schema::AttachedRow(changed.lease, changed.key));
   if (!change.previous || change.previous->main > current()) return absl::OkStatus();
@@ -170,15 +171,16 @@ absl::Status Generation::TakeBackChange(RevisionId id, std::string_view value, W
     return absl::DataLossError(fmt::format("store: the record {}.{} is gone, which {}.{} replaced",
                                            change.previous->main, change.previous->sub, id.main, id.sub));
   CAIRN_ASSIGN_OR_RETURN(const schema::Change before, schema::DecodeChange(stored->bytes()));
-  CAIRN_ASSIGN_OR_RETURN(const KeyValueView lives, RecordIn(before, *change.previous));
-  if (lives.lease != LeaseId{0}) batch.Put(Family::kLease, schema::AttachedRow(lives.lease, lives.key), {});
+  CAIRN_ASSIGN_OR_RETURN(const KeyValueView restored, RecordIn(before, *change.previous));
+  if (restored.lease != LeaseId{0})
+    batch.Put(Family::kLease, schema::AttachedRow(restored.lease, restored.key), {});
   return absl::OkStatus();
 }
 
 absl::Status Generation::LoadLeases() {
   const auto cursor = kv().NewCursor(Family::kLease, schema::LeaseRows());
   for (cursor->Seek(schema::LeaseRows().lower); cursor->Valid(); cursor->Next()) {
-    CAIRN_ASSIGN_OR_RETURN(const schema::NamedLease named,
+    CAIRN_ASSIGN_OR_RETURN(const schema::DecodedLease named,
                            schema::DecodeLease(cursor->key(), cursor->value()));
     leases_.Add(named.id, named.lease);
   }
@@ -188,13 +190,13 @@ absl::Status Generation::LoadLeases() {
 absl::Status Generation::LoadSessions() {
   const auto sessions = kv().NewCursor(Family::kSession, schema::SessionRows());
   for (sessions->Seek(schema::SessionRows().lower); sessions->Valid(); sessions->Next()) {
-    CAIRN_ASSIGN_OR_RETURN(schema::NamedSession named,
+    CAIRN_ASSIGN_OR_RETURN(schema::DecodedSession named,
                            schema::DecodeSession(sessions->key(), sessions->value()));
     sessions_.Add(named.id, std::move(named.session));
   }
   CAIRN_RETURN_IF_ERROR(sessions->status());
   if (Sabotaged("forget-answers-at-a-restart")) return absl::OkStatus();
-  return answers_.Load(kv());
+  return responses_.Load(kv());
 }
 
 absl::Status Generation::LoadDigest() {
@@ -204,7 +206,7 @@ absl::Status Generation::LoadDigest() {
     CAIRN_PROBE("store_digest_computed");
     // RebuildIndex() leaves no frozen table.
     CAIRN_ASSIGN_OR_RETURN(state.sum, SumOfKeys(kv(), *index_.tables()->unwritten.front()));
-    for (const LeaseId id : leases_.InOrder()) state.sum += HashOf(id, *leases_.Find(id));
+    for (const LeaseId id : leases_.ListByDeadline()) state.sum += HashOf(id, *leases_.Find(id));
     state.sum += SumOf(sessions_);
     Publish(state);
   }
@@ -218,7 +220,7 @@ absl::Status Generation::RebuildIndex() {
                          schema::ReadMeta(kv(), schema::kWatermarkRow, schema::DecodeRevision, Revision{0}));
   const std::string from = schema::RevisionKey({.main = Next(watermark), .sub = 0});
   const auto cursor =
-      kv().NewCursor(Family::kRevisions, {.lower = from, .upper = std::nullopt, .cache = CacheUse::kPassBy});
+      kv().NewCursor(Family::kRevisions, {.lower = from, .upper = std::nullopt, .cache = CacheUse::kBypass});
   for (cursor->Seek(from); cursor->Valid(); cursor->Next()) {
     CAIRN_ASSIGN_OR_RETURN(const RevisionId id, schema::DecodeRevisionKey(cursor->key()));
     CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(cursor->value()));
@@ -227,7 +229,7 @@ absl::Status Generation::RebuildIndex() {
     if (index_.active_bytes() >= options_.key_index_bytes) {
       index_.Freeze(Previous(id.main));  // This record's revision may continue in the next table.
       ResetTail();
-      CAIRN_RETURN_IF_ERROR(WriteOldestBehind(index_, kv()));
+      CAIRN_RETURN_IF_ERROR(WriteOldestFrozenTable(index_, kv()));
     }
     index_.Insert(record.key, {.id = id,
                                .create = record.create,

@@ -55,9 +55,9 @@ class Generation {
   // Digests of published states. The writer appends.
   DigestRing& digests() { return digests_; }
   // These reflect applied entries and may be ahead of the published state.
-  LeaseBook& leases() { return leases_; }
-  SessionBook& sessions() { return sessions_; }
-  StoredAnswers& answers() { return answers_; }
+  LeaseTable& leases() { return leases_; }
+  SessionTable& sessions() { return sessions_; }
+  StoredResponses& responses() { return responses_; }
   [[nodiscard]] const StoreOptions& options() const { return options_; }
 
   // The published state. Thread-safe.
@@ -90,8 +90,8 @@ class Generation {
   // The destructor of a retired generation passes `run` a task that closes the store and removes its files.
   // Destroying the task has the same effect as running it. Set before the generation is shared between
   // threads.
-  using Elsewhere = std::function<void(absl::AnyInvocable<void()> close)>;
-  void CloseElsewhere(Elsewhere run) { elsewhere_ = std::move(run); }
+  using CloseExecutor = std::function<void(absl::AnyInvocable<void()> close)>;
+  void SetCloseExecutor(CloseExecutor run) { close_executor_ = std::move(run); }
 
   // Marks the store as replaced: background work stops, and its files are removed when it is closed.
   void Retire() { retired_.store(true); }
@@ -100,11 +100,11 @@ class Generation {
  private:
   Generation(OpenedStore store, const StoreOptions& options);
 
-  absl::Status Initialise(const Members& bootstrap);
+  absl::Status Initialize(const Members& bootstrap);
   absl::Status Load();
-  absl::Status RemoveUnfinished();
+  absl::Status RollBackPartialRequest();
   // Adds the writes that undo change `id` to `batch`, except the deletion of its record.
-  absl::Status TakeBackChange(RevisionId id, std::string_view value, WriteBatch& batch);
+  absl::Status RollBackChange(RevisionId id, std::string_view value, WriteBatch& batch);
   absl::Status RebuildIndex();
   absl::Status LoadLeases();
   absl::Status LoadSessions();
@@ -116,9 +116,9 @@ class Generation {
   RecordCache records_;
   std::unique_ptr<KeyChangeLog> key_changes_;  // Not null once open.
   std::unique_ptr<RankCache> ranks_;
-  LeaseBook leases_;
-  SessionBook sessions_;
-  StoredAnswers answers_{sessions_, options_.answer_journal_bytes};
+  LeaseTable leases_;
+  SessionTable sessions_;
+  StoredResponses responses_{sessions_, options_.response_journal_bytes};
   DigestRing digests_;
   Members genesis_;  // Constant once open.
   std::atomic<std::int64_t> current_{kFirstRevision.value()};
@@ -127,7 +127,7 @@ class Generation {
   Compactor compactor_{*store_.kv, index_, options_, compacted_};
   std::uint64_t tail_bytes_ = 0;
   std::atomic<bool> retired_{false};
-  Elsewhere elsewhere_;
+  CloseExecutor close_executor_;
   mutable absl::Mutex mu_;
   schema::State state_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<const Members> members_ ABSL_GUARDED_BY(mu_);

@@ -39,8 +39,8 @@ absl::Status ForEachChange(const View& view, RevisionId from, Revision to, Take&
     if (!kv)
       return absl::DataLossError(
           fmt::format("store: the record {}.{} is not a key and value", id.main, id.sub));
-    CAIRN_ASSIGN_OR_RETURN(const bool go_on, take(id, change, *kv));
-    if (!go_on) return absl::OkStatus();
+    CAIRN_ASSIGN_OR_RETURN(const bool proceed, take(id, change, *kv));
+    if (!proceed) return absl::OkStatus();
   }
   return cursor->status();
 }
@@ -63,7 +63,7 @@ absl::StatusOr<bool> IsStored(const View& view, RevisionId id) {
   return row != nullptr;
 }
 
-absl::StatusOr<bool> LivesAtTheMark(const View& view, std::string_view key, RevisionId id) {
+absl::StatusOr<bool> IsLiveAtCompactRevision(const View& view, std::string_view key, RevisionId id) {
   CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> live,
                          view.Lookup(key, schema::EndOf(view.compacted())));
   return live && live->id == id;
@@ -124,8 +124,8 @@ absl::StatusOr<Reader::Hash> HashHistory(const View& view, Revision revision) {
       view, RevisionId{}, revision,
       [&](RevisionId id, const schema::Change& change, const KeyValueView& kv) -> absl::StatusOr<bool> {
         if (id.main < compacted) {
-          CAIRN_ASSIGN_OR_RETURN(const bool counts,
-                                 all_removed ? IsStored(view, id) : LivesAtTheMark(view, kv.key, id));
+          CAIRN_ASSIGN_OR_RETURN(const bool counts, all_removed ? IsStored(view, id)
+                                                                : IsLiveAtCompactRevision(view, kv.key, id));
           if (!counts) return true;
         }
         hash = ExtendCrc32c(hash, schema::RevisionKey(id));

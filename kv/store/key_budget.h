@@ -15,16 +15,16 @@ class KeyBudget {
  public:
   static constexpr std::uint64_t kUnlimited = std::numeric_limits<std::uint64_t>::max();
   // Reading this many value bytes costs as much as one key.
-  static constexpr std::size_t kBytesOfAKey = 4 << 10;
+  static constexpr std::size_t kValueBytesPerKey = 4 << 10;
 
-  // `abandoned` may be null.
-  explicit KeyBudget(std::uint64_t keys, const std::atomic<bool>* abandoned = nullptr)
-      : left_(keys), abandoned_(abandoned) {}
+  // `cancelled` may be null.
+  explicit KeyBudget(std::uint64_t keys, const std::atomic<bool>* cancelled = nullptr)
+      : left_(keys), cancelled_(cancelled) {}
   static KeyBudget Unlimited() { return KeyBudget(kUnlimited); }
 
   // Consumes one key. Returns false if the budget is exhausted.
-  bool MaybeTakeOne() {
-    if (left_ == 0 || IsAbandoned()) return false;
+  bool TryConsume() {
+    if (left_ == 0 || IsCancelled()) return false;
     if (left_ != kUnlimited) --left_;
     return true;
   }
@@ -37,13 +37,13 @@ class KeyBudget {
   // Replaces the remaining budget.
   void Refill(std::uint64_t keys) { left_ = keys; }
 
-  [[nodiscard]] bool IsAbandoned() const {
-    return abandoned_ != nullptr && abandoned_->load(std::memory_order_relaxed);
+  [[nodiscard]] bool IsCancelled() const {
+    return cancelled_ != nullptr && cancelled_->load(std::memory_order_relaxed);
   }
 
  private:
   std::uint64_t left_;
-  const std::atomic<bool>* const abandoned_;
+  const std::atomic<bool>* const cancelled_;
 };
 
 }  // namespace cairn::kv

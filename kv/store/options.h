@@ -19,7 +19,7 @@ struct StoreOptions {
   std::size_t key_index_frozen_max = 2;          // With more frozen tables, the applier blocks.
   std::size_t record_cache_bytes = 48 << 20;     // In addition to the block cache.
   std::size_t ingest_bytes = 64 << 10;           // Minimum size of a bulk write that bypasses the memtables.
-  std::size_t answer_journal_bytes = 128 << 10;  // The session journal is drained above this size.
+  std::size_t response_journal_bytes = 128 << 10;  // The session journal is drained above this size.
   int background_jobs = 2;  // Concurrent flushes and compactions. 0 disables compactions.
 
   std::int64_t count_span_keys = 128;       // Keys between two boundaries of a rank table. At least 1.
@@ -42,7 +42,7 @@ struct StoreOptions {
   // Optional. Called with file and offset whenever a read finds damage. Any thread; must not block.
   std::function<void(const absl::Status& damage)> on_damage = {};
   // Optional. Called with each RocksDB warning or error. Any thread; must not block.
-  std::function<void(std::string_view remark)> on_remark = {};
+  std::function<void(std::string_view warning)> on_warning = {};
 
   std::size_t pin_bytes = 16 << 10;  // Responses reference values from this size and copy smaller ones.
 };

@@ -72,7 +72,7 @@ class PinnedValue {
 };
 
 // Whether a read fills the block cache. One-off scans bypass it to avoid evicting useful blocks.
-enum class CacheUse : std::uint8_t { kFill, kPassBy };
+enum class CacheUse : std::uint8_t { kFill, kBypass };
 
 struct CursorBounds {
   std::string lower;                 // Inclusive.
@@ -96,7 +96,7 @@ class OrderedKv {
                                                            const KvSnapshot* snapshot = nullptr) = 0;
   // A batched Get(). A result is null if the key is missing or if earlier values reached 256 KiB; use Get()
   // to tell which. REQUIRES: `keys` ascend strictly.
-  virtual absl::StatusOr<std::vector<std::unique_ptr<PinnedValue>>> GetAll(
+  virtual absl::StatusOr<std::vector<std::unique_ptr<PinnedValue>>> MultiGet(
       Family family, std::span<const std::string> keys, const KvSnapshot* snapshot = nullptr,
       CacheUse cache = CacheUse::kFill) = 0;
   virtual std::unique_ptr<Cursor> NewCursor(Family family, CursorBounds bounds,
@@ -123,7 +123,7 @@ class OrderedKv {
   // Bytes written since the last FlushAll() began. Cheap.
   [[nodiscard]] virtual std::uint64_t unflushed_bytes() const = 0;
   // Whether the engine's compactions are so far behind that writes will soon stall. Never blocks.
-  [[nodiscard]] virtual bool upkeep_lags() const { return false; }
+  [[nodiscard]] virtual bool has_compaction_backlog() const { return false; }
   [[nodiscard]] virtual std::uint64_t bytes_on_disk() const = 0;
 };
 

@@ -25,7 +25,7 @@ namespace cairn::kv {
 
 // The result of a read: the encoded response without its header (field 1), which the API prepends, and the
 // revision for that header.
-struct ReadAnswer {
+struct EncodedResponse {
   Revision revision;
   EncodedMessage body;
 };
@@ -37,9 +37,9 @@ struct ReadLimits {
   // Fail with errors::WouldBlock() instead of waiting for the disk.
   bool in_memory = false;
   // Any thread may set the flag to stop the read at the next key.
-  const std::atomic<bool>* abandoned = nullptr;
+  const std::atomic<bool>* cancelled = nullptr;
   // Accounts for the response and spills it to files when memory is full. May be null.
-  AnswerShare* share = nullptr;
+  ResponseReservation* reservation = nullptr;
 };
 
 // Resource limits of a streamed read.
@@ -47,7 +47,7 @@ struct StreamLimits {
   // Memory for results that are not in key order; see Reader::OpenRange(). At least 1 KiB.
   std::size_t sort_bytes = 16 << 20;
   // See ReadLimits::cancelled. Must outlive the cursor.
-  const std::atomic<bool>* abandoned = nullptr;
+  const std::atomic<bool>* cancelled = nullptr;
 };
 
 // Limits of one RangeCursor::Next() call.
@@ -106,8 +106,8 @@ class Reader {
   // errors::WouldBlock() at the other limits or on cancellation, and with the reservation's failure() if
   // neither memory nor disk has space. REQUIRES: the request is validated and, if linearizable, its read
   // index is applied.
-  virtual absl::StatusOr<ReadAnswer> Range(const etcdserverpb::RangeRequest& request,
-                                           const ReadLimits& limits) = 0;
+  virtual absl::StatusOr<EncodedResponse> Range(const etcdserverpb::RangeRequest& request,
+                                                const ReadLimits& limits) = 0;
 
   // Streams the same response without a size limit. The cost depends on the order:
   // - ascending keys: one scan, no memory;
@@ -120,8 +120,8 @@ class Reader {
                                                                  const StreamLimits& limits) = 0;
 
   // Returns an etcdserverpb.TxnResponse. All ranges and comparisons share the limits.
-  virtual absl::StatusOr<ReadAnswer> ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
-                                                 const ReadLimits& limits) = 0;
+  virtual absl::StatusOr<EncodedResponse> ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
+                                                      const ReadLimits& limits) = 0;
 
   // Returns the changes in `range` (null: all keys) starting at `from`, up to the limits. Fails with
   // Compacted() if `from` is below the compact revision.

@@ -24,26 +24,27 @@ constexpr int kOffsetBits = 17;
 constexpr std::size_t kMaxBlock = kAlignment << kOffsetBits;
 constexpr std::size_t kMinBlock = 64 << 10;
 
-constexpr std::uint64_t Place(std::uint64_t block, std::size_t offset, std::uint64_t tag) {
+constexpr std::uint64_t EncodeSlot(std::uint64_t block, std::size_t offset, std::uint64_t tag) {
   return block << (kOffsetBits + kTagBits) | offset / kAlignment << kTagBits | tag;
 }
-constexpr std::uint64_t BlockOf(std::uint64_t place) { return place >> (kOffsetBits + kTagBits); }
-constexpr std::size_t OffsetOf(std::uint64_t place) {
-  return (place >> kTagBits & ((1 << kOffsetBits) - 1)) * kAlignment;
+constexpr std::uint64_t BlockOf(std::uint64_t slot) { return slot >> (kOffsetBits + kTagBits); }
+constexpr std::size_t OffsetOf(std::uint64_t slot) {
+  return (slot >> kTagBits & ((1 << kOffsetBits) - 1)) * kAlignment;
 }
-constexpr std::uint64_t TagOf(std::uint64_t place) { return place & ((1 << kTagBits) - 1); }
+constexpr std::uint64_t TagOf(std::uint64_t slot) { return slot & ((1 << kTagBits) - 1); }
 
 // Set associativity. Consecutive rows, which are often read together, share a set and thus a cache line.
 constexpr std::size_t kWays = 4;
 
-struct Wanted {
-  explicit Wanted(RevisionId id)
+struct SlotKey {
+  explicit SlotKey(RevisionId id)
       : number(static_cast<std::uint64_t>(id.main.value()) +
                static_cast<std::uint64_t>(id.sub) * 0x9e3779b97f4a7c15),
         tag(number * 0xd6e8feb86659fd93 >> (64 - kTagBits)) {}
 
-  [[nodiscard]] std::span<std::atomic<std::uint64_t>> In(std::span<std::atomic<std::uint64_t>> places) const {
-    return places.subspan(number & (places.size() - 1) & ~(kWays - 1), kWays);
+  [[nodiscard]] std::span<std::atomic<std::uint64_t>> SlotsIn(
+      std::span<std::atomic<std::uint64_t>> slots) const {
+    return slots.subspan(number & (slots.size() - 1) & ~(kWays - 1), kWays);
   }
 
   std::uint64_t number;
@@ -55,34 +56,34 @@ struct Wanted {
 RecordCache::RecordCache(std::size_t bytes)
     : block_bytes_(std::clamp(std::bit_floor(bytes / 32), kMinBlock, kMaxBlock)),
       max_blocks_(std::max<std::size_t>(bytes / block_bytes_, 2)),
-      max_places_(std::bit_ceil(std::max(bytes / 128, kWays))),
+      max_slots_(std::bit_ceil(std::max(bytes / 128, kWays))),
       newest_(std::make_shared<const Contents>()),
       contents_(newest_) {}
 
-const char* RecordCache::Contents::RowAt(const std::atomic<std::uint64_t>& place, std::uint64_t tag) const {
-  const std::uint64_t at = place.load(std::memory_order_acquire);
+const char* RecordCache::Contents::RowAt(const std::atomic<std::uint64_t>& slot, std::uint64_t tag) const {
+  const std::uint64_t at = slot.load(std::memory_order_acquire);
   // Unsigned wraparound lets one comparison exclude both older and newer blocks.
   if (TagOf(at) != tag || BlockOf(at) - first_block_ >= blocks_.size()) return nullptr;
   return blocks_[BlockOf(at) - first_block_].get() + OffsetOf(at);
 }
 
-void RecordCache::Contents::PrefetchPlace(RevisionId id) const {
-  if (places_ != nullptr) __builtin_prefetch(Wanted(id).In(*places_).data());
+void RecordCache::Contents::PrefetchSlot(RevisionId id) const {
+  if (slots_ != nullptr) __builtin_prefetch(SlotKey(id).SlotsIn(*slots_).data());
 }
 
 void RecordCache::Contents::PrefetchRow(RevisionId id) const {
-  if (places_ == nullptr) return;
-  const Wanted wanted(id);
-  for (const std::atomic<std::uint64_t>& place : wanted.In(*places_)) {
-    if (const char* row = RowAt(place, wanted.tag)) __builtin_prefetch(row);
+  if (slots_ == nullptr) return;
+  const SlotKey slot_key(id);
+  for (const std::atomic<std::uint64_t>& slot : slot_key.SlotsIn(*slots_)) {
+    if (const char* row = RowAt(slot, slot_key.tag)) __builtin_prefetch(row);
   }
 }
 
 std::string_view RecordCache::Contents::Find(RevisionId id) const {
-  if (places_ == nullptr) return {};
-  const Wanted wanted(id);
-  for (const std::atomic<std::uint64_t>& place : wanted.In(*places_)) {
-    const char* row = RowAt(place, wanted.tag);
+  if (slots_ == nullptr) return {};
+  const SlotKey slot_key(id);
+  for (const std::atomic<std::uint64_t>& slot : slot_key.SlotsIn(*slots_)) {
+    const char* row = RowAt(slot, slot_key.tag);
     if (row == nullptr) continue;
     RecordHead head;
     std::memcpy(&head, row, sizeof(head));
@@ -91,7 +92,7 @@ std::string_view RecordCache::Contents::Find(RevisionId id) const {
   return {};
 }
 
-std::shared_ptr<const RecordCache::Contents> RecordCache::Look() const {
+std::shared_ptr<const RecordCache::Contents> RecordCache::Pin() const {
   absl::MutexLock lock(&mu_);
   return contents_;
 }
@@ -99,8 +100,8 @@ std::shared_ptr<const RecordCache::Contents> RecordCache::Look() const {
 void RecordCache::BeginBlock() {
   const std::shared_ptr<const Contents> before = newest_;  // Its oldest block is freed outside `mu_`.
   auto contents = std::make_shared<Contents>(*before);
-  if (contents->places_ == nullptr) {
-    contents->places_ = std::make_shared<std::vector<std::atomic<std::uint64_t>>>(max_places_);
+  if (contents->slots_ == nullptr) {
+    contents->slots_ = std::make_shared<std::vector<std::atomic<std::uint64_t>>>(max_slots_);
   }
   if (contents->blocks_.size() == max_blocks_) {
     contents->blocks_.erase(contents->blocks_.begin());
@@ -127,15 +128,15 @@ void RecordCache::Insert(RevisionId id, std::string_view row) {
   std::memcpy(to, &head, sizeof(head));
   std::memcpy(to + sizeof(head), row.data(), row.size());
 
-  const Wanted wanted(id);
-  const std::span<std::atomic<std::uint64_t>> mine = wanted.In(*newest_->places_);
-  const auto block = [](const std::atomic<std::uint64_t>& place) {
-    return BlockOf(place.load(std::memory_order_relaxed));
+  const SlotKey slot_key(id);
+  const std::span<std::atomic<std::uint64_t>> candidates = slot_key.SlotsIn(*newest_->slots_);
+  const auto block = [](const std::atomic<std::uint64_t>& slot) {
+    return BlockOf(slot.load(std::memory_order_relaxed));
   };
   const std::uint64_t last_block = newest_->first_block_ + newest_->blocks_.size() - 1;
   // Release: a reader that sees the slot also sees the row.
-  std::ranges::min_element(mine, {}, block)
-      ->store(Place(last_block, used_, wanted.tag), std::memory_order_release);
+  std::ranges::min_element(candidates, {}, block)
+      ->store(EncodeSlot(last_block, used_, slot_key.tag), std::memory_order_release);
   used_ += needed;
 }
 

@@ -33,21 +33,21 @@ class RecordCache {
     [[nodiscard]] std::string_view Find(RevisionId id) const;
     // For a batch, call PrefetchSlot() for all rows, then PrefetchRow(), then Find(), so that the CPU cache
     // misses overlap.
-    void PrefetchPlace(RevisionId id) const;
+    void PrefetchSlot(RevisionId id) const;
     void PrefetchRow(RevisionId id) const;
 
    private:
     friend class RecordCache;
 
     // Null if the slot has another tag or its block is not in `blocks_`.
-    [[nodiscard]] const char* RowAt(const std::atomic<std::uint64_t>& place, std::uint64_t tag) const;
+    [[nodiscard]] const char* RowAt(const std::atomic<std::uint64_t>& slot, std::uint64_t tag) const;
 
-    std::shared_ptr<std::vector<std::atomic<std::uint64_t>>> places_;
+    std::shared_ptr<std::vector<std::atomic<std::uint64_t>>> slots_;
     std::vector<std::shared_ptr<char[]>> blocks_;  // Ascending.
     std::uint64_t first_block_ = 1;                // The number of blocks_.front().
   };
   // Never null.
-  [[nodiscard]] std::shared_ptr<const Contents> Look() const;
+  [[nodiscard]] std::shared_ptr<const Contents> Pin() const;
 
   void Insert(RevisionId id, std::string_view row);
 
@@ -56,7 +56,7 @@ class RecordCache {
 
   const std::size_t block_bytes_;
   const std::size_t max_blocks_;
-  const std::size_t max_places_;
+  const std::size_t max_slots_;
 
   absl::Mutex inserting_ ABSL_ACQUIRED_BEFORE(mu_);
   std::shared_ptr<const Contents> newest_ ABSL_GUARDED_BY(inserting_);  // `contents_`, without a second lock.

@@ -14,23 +14,24 @@
 
 namespace cairn::kv {
 
-Store::Store(StoreHome& home, std::unique_ptr<Worker> worker, const StoreOptions& options)
-    : home_(home),
+Store::Store(StoreDirectory& store_directory, std::unique_ptr<Worker> worker, const StoreOptions& options)
+    : store_directory_(store_directory),
       options_(options),
       reader_(std::make_unique<StoreReader>([this] { return generation(); }, options_.sort_bytes)),
       worker_(std::move(worker)) {}
 
-absl::StatusOr<std::unique_ptr<Store>> Store::Open(StoreHome& home, std::unique_ptr<Worker> worker,
+absl::StatusOr<std::unique_ptr<Store>> Store::Open(StoreDirectory& store_directory,
+                                                   std::unique_ptr<Worker> worker,
                                                    const StoreOptions& options, const Members& bootstrap) {
   CAIRN_ASSIGN_OR_RETURN(const StoreOptions sized, WithSizesFromEnvironment(options));
-  if (sized.memtable_bytes != options.memtable_bytes && options.on_remark) {
-    options.on_remark("CAIRN_TEST_TABLE_KIB is set: files and caches are tiny; never do this in production");
+  if (sized.memtable_bytes != options.memtable_bytes && options.on_warning) {
+    options.on_warning("CAIRN_TEST_TABLE_KIB is set: files and caches are tiny; never do this in production");
   }
-  std::unique_ptr<Store> store(new Store(home, std::move(worker), sized));
-  CAIRN_ASSIGN_OR_RETURN(OpenedStore opened, home.OpenCurrent());
+  std::unique_ptr<Store> store(new Store(store_directory, std::move(worker), sized));
+  CAIRN_ASSIGN_OR_RETURN(OpenedStore opened, store_directory.OpenCurrent());
   CAIRN_ASSIGN_OR_RETURN(std::shared_ptr<Generation> generation,
                          Generation::Open(std::move(opened), sized, &bootstrap));
-  store->Adopt(std::move(generation));
+  store->SetGeneration(std::move(generation));
   store->FreezeIndex(Freeze::kIfFull);
   store->StartCompaction();  // Resumes an interrupted compaction.
   return store;
@@ -38,13 +39,13 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Open(StoreHome& home, std::unique_
 
 Store::~Store() {
   worker_->Stop();
-  GiveUpWaiting(absl::CancelledError("the store was closed"));
+  CancelWaiters(absl::CancelledError("the store was closed"));
 }
 
 // A newly opened generation is durable, so this also resets `flushed_`.
-void Store::Adopt(std::shared_ptr<Generation> generation) {
+void Store::SetGeneration(std::shared_ptr<Generation> generation) {
   // A weak pointer, because readers may hold the generation after the worker is gone.
-  generation->CloseElsewhere([worker = std::weak_ptr<Worker>(worker_)](absl::AnyInvocable<void()> close) {
+  generation->SetCloseExecutor([worker = std::weak_ptr<Worker>(worker_)](absl::AnyInvocable<void()> close) {
     const std::shared_ptr<Worker> alive = worker.lock();
     if (alive != nullptr) alive->Post(Worker::Urgency::kWhenIdle, std::move(close));
   });
@@ -67,17 +68,17 @@ void Store::FreezeIndex(Freeze when) {
   const bool full = index.active_bytes() >= options_.key_index_bytes ||
                     generation->tail_bytes() >= options_.key_index_tail_bytes;
   if (when == Freeze::kIfFull && !full) return;
-  index.WaitForRoom(options_.key_index_frozen_max);
+  index.WaitForCapacity(options_.key_index_frozen_max);
   index.Freeze(generation->current());
   generation->ResetTail();
   worker_->Post(Worker::Urgency::kSoon, [this, generation] {
     if (generation->retired()) return;
     // Skipped after a failure, since the oldest table may be partly written.
     absl::Status status = background_status();
-    if (status.ok()) status = WriteOldestBehind(generation->index(), generation->kv());
-    Report(status);
+    if (status.ok()) status = WriteOldestFrozenTable(generation->index(), generation->kv());
+    RecordBackgroundError(status);
     // Wakes the applier if it is blocked; it sees the error before its next Apply().
-    if (!status.ok()) generation->index().GiveUpWriting();
+    if (!status.ok()) generation->index().MarkWriteFailed();
   });
 }
 
@@ -85,7 +86,7 @@ void Store::StartCompaction() {
   const std::shared_ptr<Generation> generation = this->generation();
   if (generation->compacted() == kNeverCompacted) return;
   // The compactor deletes rows of the on-disk index, so dead versions must be written there first.
-  FreezeIndex(Freeze::kAnyway);
+  FreezeIndex(Freeze::kAlways);
   PostCompaction(generation);
 }
 
@@ -93,8 +94,8 @@ void Store::PostCompaction(std::shared_ptr<Generation> generation) {
   worker_->Post(Worker::Urgency::kWhenIdle, [this, generation = std::move(generation)]() mutable {
     if (generation->retired()) return;
     const absl::StatusOr<bool> more = generation->compactor().Step();
-    if (!more.ok()) return Report(more.status());
-    TellWaiters(generation->compactor().done());
+    if (!more.ok()) return RecordBackgroundError(more.status());
+    NotifyWaiters(generation->compactor().done());
     if (*more) PostCompaction(std::move(generation));
   });
 }
@@ -103,20 +104,21 @@ void Store::StartFlush() {
   worker_->Post(Worker::Urgency::kSoon, [this, generation = generation()] {
     if (generation->retired()) return;
     const absl::Status status = Flush(*generation);
-    Report(status);
-    if (status.ok()) ForgetIncoming(flushed().index);
+    RecordBackgroundError(status);
+    if (status.ok()) DiscardIncoming(flushed().index);
   });
 }
 
-void Store::ForgetIncoming(raft::Index applied) {
+void Store::DiscardIncoming(raft::Index applied) {
   {
     absl::MutexLock lock(&mu_);
     if (!receiving_.expired() && !Sabotaged("remove-a-snapshot-that-is-arriving")) return;
-    forgetting_ = true;
+    discarding_ = true;
   }
-  home_.ForgetIncoming([applied](std::string_view position) { return IsBehind(position, applied); });
+  store_directory_.DiscardIncoming(
+      [applied](std::string_view position) { return IsBehind(position, applied); });
   absl::MutexLock lock(&mu_);
-  forgetting_ = false;
+  discarding_ = false;
 }
 
 absl::Status Store::Flush(Generation& generation) {
@@ -135,57 +137,57 @@ raft::EntryId Store::flushed() const {
 void Store::WhenCompacted(Revision revision, absl::AnyInvocable<void(absl::Status)> done) {
   const std::shared_ptr<Generation> generation = this->generation();
   if (revision <= generation->compactor().done()) return std::move(done)(absl::OkStatus());
-  const absl::Status given_up = [&] {
+  const absl::Status cancel_status = [&] {
     absl::MutexLock lock(&mu_);
-    if (given_up_.ok()) waiters_.emplace_back(revision, std::exchange(done, nullptr));
-    return given_up_;
+    if (cancel_status_.ok()) waiters_.emplace_back(revision, std::exchange(done, nullptr));
+    return cancel_status_;
   }();
-  if (!given_up.ok()) return std::move(done)(given_up);
+  if (!cancel_status.ok()) return std::move(done)(cancel_status);
   // Checks again, in case a step finished before the waiter was registered.
-  TellWaiters(generation->compactor().done());
+  NotifyWaiters(generation->compactor().done());
 }
 
 absl::Status Store::Defragment() {
   const std::shared_ptr<Generation> generation = this->generation();
   // Includes the memtables in the compaction.
   const absl::Status flushed = Flush(*generation);
-  Report(flushed);
+  RecordBackgroundError(flushed);
   CAIRN_RETURN_IF_ERROR(flushed);
   return generation->kv().CompactAll(stop_defragmenting_);
 }
 
-void Store::GiveUpWaiting(const absl::Status& error) {
+void Store::CancelWaiters(const absl::Status& error) {
   CAIRN_ASSERT(!error.ok(), "waiters cancelled without an error");
   stop_defragmenting_.store(true);
-  std::vector<Waiter> told;
+  std::vector<Waiter> ready;
   {
     absl::MutexLock lock(&mu_);
-    given_up_.Update(error);
-    told.swap(waiters_);
+    cancel_status_.Update(error);
+    ready.swap(waiters_);
   }
-  for (auto& [revision, callback] : told) std::move(callback)(error);
+  for (auto& [revision, callback] : ready) std::move(callback)(error);
 }
 
-void Store::TellWaiters(Revision done) {
-  std::vector<Waiter> told;
+void Store::NotifyWaiters(Revision done) {
+  std::vector<Waiter> ready;
   {
     absl::MutexLock lock(&mu_);
     const auto waits = std::stable_partition(waiters_.begin(), waiters_.end(),
                                              [done](const Waiter& waiter) { return waiter.first <= done; });
-    told.assign(std::make_move_iterator(waiters_.begin()), std::make_move_iterator(waits));
+    ready.assign(std::make_move_iterator(waiters_.begin()), std::make_move_iterator(waits));
     waiters_.erase(waiters_.begin(), waits);
   }
-  for (auto& [revision, callback] : told) std::move(callback)(absl::OkStatus());
+  for (auto& [revision, callback] : ready) std::move(callback)(absl::OkStatus());
 }
 
-void Store::Report(const absl::Status& status) {
+void Store::RecordBackgroundError(const absl::Status& status) {
   if (status.ok()) return;
   {
     absl::MutexLock lock(&mu_);
     background_status_.Update(status);
   }
   // Compaction cannot proceed after a failed step or write-behind.
-  GiveUpWaiting(status);
+  CancelWaiters(status);
 }
 
 absl::Status Store::background_status() const {
@@ -194,25 +196,25 @@ absl::Status Store::background_status() const {
 }
 
 absl::StatusOr<std::unique_ptr<raft::SnapshotSource>> Store::OpenSnapshot() {
-  return MakeSnapshotSource(home_, generation());
+  return MakeSnapshotSource(store_directory_, generation());
 }
 
 absl::StatusOr<std::unique_ptr<raft::SnapshotSink>> Store::ReceiveSnapshot(const raft::SnapshotMeta& meta,
                                                                            std::string_view manifest) {
   const std::shared_ptr<const void> held = std::make_shared<const int>();
   {
-    const auto not_forgetting = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !forgetting_; };
+    const auto not_discarding = [this]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !discarding_; };
     absl::MutexLock lock(&mu_);
-    mu_.Await(absl::Condition(&not_forgetting));
+    mu_.Await(absl::Condition(&not_discarding));
     receiving_ = held;
   }
-  return MakeSnapshotSink(home_, options_, meta, manifest, held);
+  return MakeSnapshotSink(store_directory_, options_, meta, manifest, held);
 }
 
 absl::Status Store::Install(std::unique_ptr<raft::SnapshotSink> sink) {
   CAIRN_ASSIGN_OR_RETURN(std::shared_ptr<Generation> fresh, MakeCurrent(std::move(sink)));
   const std::shared_ptr<Generation> old = generation();
-  Adopt(std::move(fresh));
+  SetGeneration(std::move(fresh));
   old->Retire();
   FreezeIndex(Freeze::kIfFull);
   StartCompaction();

@@ -23,13 +23,14 @@
 
 namespace cairn::kv {
 
-enum class Freeze : std::uint8_t { kIfFull, kAnyway };
+enum class Freeze : std::uint8_t { kIfFull, kAlways };
 
 // Owns the current generation and schedules its background work. Thread-safe except for methods marked
 // "Applier only". Must outlive all readers.
 class Store {
  public:
-  static absl::StatusOr<std::unique_ptr<Store>> Open(StoreHome& home, std::unique_ptr<Worker> worker,
+  static absl::StatusOr<std::unique_ptr<Store>> Open(StoreDirectory& store_directory,
+                                                     std::unique_ptr<Worker> worker,
                                                      const StoreOptions& options, const Members& bootstrap);
   ~Store();
   Store(const Store&) = delete;
@@ -50,8 +51,8 @@ class Store {
   [[nodiscard]] raft::EntryId flushed() const;
 
   void WhenCompacted(Revision revision, absl::AnyInvocable<void(absl::Status)> done);
-  // As KvDatabase::GiveUpWaiting().
-  void GiveUpWaiting(const absl::Status& error);
+  // As KvDatabase::CancelWaiters().
+  void CancelWaiters(const absl::Status& error);
 
   // As KvDatabase::Defragment().
   absl::Status Defragment();
@@ -61,7 +62,9 @@ class Store {
 
   absl::StatusOr<std::unique_ptr<raft::SnapshotSource>> OpenSnapshot();
   // Returns a checkpoint, for backups.
-  absl::StatusOr<std::unique_ptr<StoreImage>> MakeImage() { return home_.MakeImage(generation()->store()); }
+  absl::StatusOr<std::unique_ptr<StoreImage>> MakeImage() {
+    return store_directory_.MakeImage(generation()->store());
+  }
   absl::StatusOr<std::unique_ptr<raft::SnapshotSink>> ReceiveSnapshot(const raft::SnapshotMeta& meta,
                                                                       std::string_view manifest);
   // Replaces the state with the snapshot, durably. On error the old state stays in use. Applier only.
@@ -73,17 +76,17 @@ class Store {
  private:
   using Waiter = std::pair<Revision, absl::AnyInvocable<void(absl::Status)>>;
 
-  Store(StoreHome& home, std::unique_ptr<Worker> worker, const StoreOptions& options);
+  Store(StoreDirectory& store_directory, std::unique_ptr<Worker> worker, const StoreOptions& options);
 
-  void Adopt(std::shared_ptr<Generation> generation);
+  void SetGeneration(std::shared_ptr<Generation> generation);
   void PostCompaction(std::shared_ptr<Generation> generation);
-  void TellWaiters(Revision done);
-  void Report(const absl::Status& status);
+  void NotifyWaiters(Revision done);
+  void RecordBackgroundError(const absl::Status& status);
   absl::Status Flush(Generation& generation);
   // Removes the files of an interrupted transfer once the applied state has passed it.
-  void ForgetIncoming(raft::Index applied);
+  void DiscardIncoming(raft::Index applied);
 
-  StoreHome& home_;
+  StoreDirectory& store_directory_;
   const StoreOptions options_;
   std::unique_ptr<Reader> reader_;
   mutable absl::Mutex mu_;
@@ -91,10 +94,10 @@ class Store {
   raft::EntryId flushed_ ABSL_GUARDED_BY(mu_);
   absl::Status background_status_ ABSL_GUARDED_BY(mu_);
   std::vector<Waiter> waiters_ ABSL_GUARDED_BY(mu_);  // Invariant: empty unless `cancel_status_` is OK.
-  absl::Status given_up_ ABSL_GUARDED_BY(mu_);        // If not OK, new waiters fail with it.
+  absl::Status cancel_status_ ABSL_GUARDED_BY(mu_);   // If not OK, new waiters fail with it.
   std::atomic<bool> stop_defragmenting_{false};
   std::weak_ptr<const void> receiving_ ABSL_GUARDED_BY(mu_);  // Held by the sink, if there is one.
-  bool forgetting_ ABSL_GUARDED_BY(mu_) = false;              // Blocks new sinks.
+  bool discarding_ ABSL_GUARDED_BY(mu_) = false;              // Blocks new sinks.
   std::shared_ptr<Worker> worker_;                            // Last: its tasks use the other fields.
 };
 

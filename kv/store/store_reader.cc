@@ -41,22 +41,23 @@ std::optional<Payload> Own(std::string_view bytes) {
 Revision StoreReader::current_revision() const { return generation_()->current(); }
 Revision StoreReader::compacted_revision() const { return generation_()->compacted(); }
 
-absl::StatusOr<ReadAnswer> StoreReader::Range(const etcdserverpb::RangeRequest& request,
-                                              const ReadLimits& limits) {
+absl::StatusOr<EncodedResponse> StoreReader::Range(const etcdserverpb::RangeRequest& request,
+                                                   const ReadLimits& limits) {
   const std::shared_ptr<Generation> generation = generation_();
-  KeyBudget budget(limits.max_keys, limits.abandoned);
-  AnswerShare uncounted;
+  KeyBudget budget(limits.max_keys, limits.cancelled);
+  ResponseReservation uncounted;
   MessageWriter out(generation->options().pin_bytes);
   CAIRN_ASSIGN_OR_RETURN(const View view, View::Take(generation, limits.in_memory));
   // Outside a transaction, a negative revision means the current one.
   CAIRN_RETURN_IF_ERROR(CheckReadable(Revision{std::max<std::int64_t>(request.revision(), 0)}, view.current(),
                                       view.compacted()));
-  CAIRN_RETURN_IF_ERROR(AppendRange(view, request, schema::EndOf(view.current()),
-                                    {.max_bytes = limits.max_bytes,
-                                     .budget = budget,
-                                     .share = limits.share != nullptr ? *limits.share : uncounted},
-                                    out));
-  return ReadAnswer{.revision = view.current(), .body = std::move(out).Finish()};
+  CAIRN_RETURN_IF_ERROR(
+      AppendRange(view, request, schema::EndOf(view.current()),
+                  {.max_bytes = limits.max_bytes,
+                   .budget = budget,
+                   .reservation = limits.reservation != nullptr ? *limits.reservation : uncounted},
+                  out));
+  return EncodedResponse{.revision = view.current(), .body = std::move(out).Finish()};
 }
 
 absl::StatusOr<std::unique_ptr<RangeCursor>> StoreReader::OpenRange(const etcdserverpb::RangeRequest& request,
@@ -64,12 +65,12 @@ absl::StatusOr<std::unique_ptr<RangeCursor>> StoreReader::OpenRange(const etcdse
   return OpenRangeCursor(generation_, sort_memory_, request, limits);
 }
 
-absl::StatusOr<ReadAnswer> StoreReader::ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
-                                                    const ReadLimits& limits) {
+absl::StatusOr<EncodedResponse> StoreReader::ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
+                                                         const ReadLimits& limits) {
   const std::shared_ptr<Generation> generation = generation_();
-  KeyBudget budget(limits.max_keys, limits.abandoned);
-  AnswerShare uncounted;
-  AnswerShare& share = limits.share != nullptr ? *limits.share : uncounted;
+  KeyBudget budget(limits.max_keys, limits.cancelled);
+  ResponseReservation uncounted;
+  ResponseReservation& reservation = limits.reservation != nullptr ? *limits.reservation : uncounted;
   MessageWriter out(generation->options().pin_bytes);
   CAIRN_ASSIGN_OR_RETURN(const View view, View::Take(generation, limits.in_memory));
   const RevisionId now = schema::EndOf(view.current());
@@ -84,16 +85,17 @@ absl::StatusOr<ReadAnswer> StoreReader::ReadOnlyTxn(const etcdserverpb::TxnReque
   for (const etcdserverpb::RequestOp& op : ops) {
     MessageWriter range(out.pin_bytes());
     range.Message(kHeader, InnerHeader(view.current()));
-    const std::size_t room = limits.max_bytes - std::min(limits.max_bytes, out.bytes());
+    const std::size_t remaining = limits.max_bytes - std::min(limits.max_bytes, out.bytes());
     CAIRN_RETURN_IF_ERROR(AppendRange(view, op.request_range(), now,
-                                      {.max_bytes = room, .budget = budget, .share = share}, range));
+                                      {.max_bytes = remaining, .budget = budget, .reservation = reservation},
+                                      range));
     MessageWriter response(out.pin_bytes());
     response.Message(kResponseRange, std::move(range));
     out.Message(kResponses, std::move(response));
-    share.Add(out, 0);
-    CAIRN_RETURN_IF_ERROR(share.failure());
+    reservation.Add(out, 0);
+    CAIRN_RETURN_IF_ERROR(reservation.failure());
   }
-  return ReadAnswer{.revision = view.current(), .body = std::move(out).Finish()};
+  return EncodedResponse{.revision = view.current(), .body = std::move(out).Finish()};
 }
 
 absl::StatusOr<HistoryChunk> StoreReader::ReadHistory(RevisionId from, const KeyRange* range,
@@ -141,7 +143,7 @@ absl::StatusOr<std::optional<Reader::LeaseStatus>> StoreReader::FindLease(LeaseI
   return status;
 }
 
-std::vector<LeaseId> StoreReader::Leases() const { return generation_()->leases().InOrder(); }
+std::vector<LeaseId> StoreReader::Leases() const { return generation_()->leases().ListByDeadline(); }
 
 Reader::Sizes StoreReader::sizes() const {
   const std::shared_ptr<Generation> generation = generation_();

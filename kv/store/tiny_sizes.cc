@@ -14,7 +14,7 @@ StoreOptions WithTinySizes(StoreOptions options, std::size_t table_kib) {
   options.record_cache_bytes = 4 * table_bytes;
   options.key_index_tail_bytes = 16 * table_bytes;
   options.ingest_bytes = table_bytes;
-  options.answer_journal_bytes = table_bytes;
+  options.response_journal_bytes = table_bytes;
   options.count_span_keys = 8;
   options.compaction_step = 128;
   options.compaction_window = 512;

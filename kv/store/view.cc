@@ -29,14 +29,14 @@ absl::StatusOr<View> View::Take(const std::shared_ptr<Generation>& generation, b
     // Read after the snapshot. History is removed only after its compact revision is published, so anything
     // missing from the snapshot is below this one.
     view.compacted_ = generation->compacted();
-    view.records_ = generation->records().Look();
+    view.records_ = generation->records().Pin();
     if (view.compacted_ <= current) return view;
     // A compaction passed the revision before the snapshot was taken; retry.
     CAIRN_PROBE("view_overtaken_by_compaction");
   }
 }
 
-View View::OfWriter(std::shared_ptr<Generation> generation, const std::vector<Event>& pending) {
+View View::ForWriter(std::shared_ptr<Generation> generation, const std::vector<Event>& pending) {
   const Revision current = generation->current();
   View view(std::move(generation), current);
   view.pending_ = &pending;
@@ -50,7 +50,7 @@ absl::StatusOr<std::optional<VersionInfo>> View::Lookup(std::string_view key, Re
     found = table->Newest(key, at);
     if (found) break;
   }
-  if (!found && tables_->popular != nullptr) found = tables_->popular->Newest(key, at);
+  if (!found && tables_->hot_keys != nullptr) found = tables_->hot_keys->Newest(key, at);
   if (!found) {
     CAIRN_ASSIGN_OR_RETURN(found, LookupInFamily(key, at));
   }
@@ -65,24 +65,24 @@ absl::StatusOr<std::optional<VersionInfo>> View::LookupInFamily(std::string_view
 
 absl::StatusOr<std::optional<VersionInfo>> View::Latest(std::string_view key) const {
   const std::string row = schema::LatestKey(key);
-  const auto found = std::ranges::lower_bound(ahead_.rows, row);
-  if (found == ahead_.rows.end() || *found != row) return schema::LatestVersion(kv(), snapshot(), row);
-  return ahead_.latest[static_cast<std::size_t>(found - ahead_.rows.begin())];
+  const auto found = std::ranges::lower_bound(prefetched_.rows, row);
+  if (found == prefetched_.rows.end() || *found != row) return schema::LatestVersion(kv(), snapshot(), row);
+  return prefetched_.latest[static_cast<std::size_t>(found - prefetched_.rows.begin())];
 }
 
-void View::LookAhead(std::vector<std::string_view> keys) {
+void View::PrefetchKeys(std::vector<std::string_view> keys) {
   const KeyTable& growing = *tables_->unwritten.front();
-  growing.Sift(keys);
+  growing.FilterAbsent(keys);
   if (keys.empty()) return;
   const std::vector<std::string_view> fresh = keys;
-  for (const auto& frozen : std::span(tables_->unwritten).subspan(1)) frozen->Sift(keys);
-  if (tables_->popular != nullptr) tables_->popular->Sift(keys);
-  if (keys.size() > 1) ahead_ = ReadAhead(keys).value_or(RowsAhead{});
-  growing.PrefetchPlaces(fresh);  // Last, because the reads evict CPU cache lines.
+  for (const auto& frozen : std::span(tables_->unwritten).subspan(1)) frozen->FilterAbsent(keys);
+  if (tables_->hot_keys != nullptr) tables_->hot_keys->FilterAbsent(keys);
+  if (keys.size() > 1) prefetched_ = PrefetchRows(keys).value_or(PrefetchedRows{});
+  growing.PrefetchInsertPositions(fresh);  // Last, because the reads evict CPU cache lines.
 }
 
-absl::StatusOr<View::RowsAhead> View::ReadAhead(std::span<const std::string_view> keys) const {
-  RowsAhead ahead;
+absl::StatusOr<View::PrefetchedRows> View::PrefetchRows(std::span<const std::string_view> keys) const {
+  PrefetchedRows ahead;
   ahead.rows.reserve(keys.size());
   for (const std::string_view key : keys) ahead.rows.push_back(schema::LatestKey(key));
   std::ranges::sort(ahead.rows);
@@ -91,7 +91,7 @@ absl::StatusOr<View::RowsAhead> View::ReadAhead(std::span<const std::string_view
   // These keys are about to enter the active table, so their blocks need no caching. The values are too small
   // to reach MultiGet()'s size limit.
   CAIRN_ASSIGN_OR_RETURN(const auto values,
-                         kv().GetAll(Family::kIndex, ahead.rows, snapshot(), CacheUse::kPassBy));
+                         kv().MultiGet(Family::kIndex, ahead.rows, snapshot(), CacheUse::kBypass));
   ahead.latest.resize(values.size());
   for (std::size_t i = 0; i < values.size(); ++i) {
     if (values[i] == nullptr) continue;
@@ -112,7 +112,7 @@ absl::StatusOr<std::optional<FoundRecord>> View::Record(RevisionId id) const {
     }
   }
   const std::shared_ptr<const RecordCache::Contents> now =
-      records_ == nullptr ? generation_->records().Look() : nullptr;
+      records_ == nullptr ? generation_->records().Pin() : nullptr;
   const std::string_view cached = (now != nullptr ? *now : *records_).Find(id);
   if (!cached.empty()) {
     CAIRN_ASSIGN_OR_RETURN(const schema::Change change, schema::DecodeChange(cached));
@@ -135,7 +135,7 @@ absl::StatusOr<std::vector<std::optional<FoundRecord>>> View::RecordsOf(
     std::span<const VersionInfo> infos) const {
   std::vector<std::optional<FoundRecord>> found(infos.size());
   if (pending_ != nullptr) return found;  // Some records may still be in the open batch.
-  for (const VersionInfo& info : infos) records_->PrefetchPlace(info.id);
+  for (const VersionInfo& info : infos) records_->PrefetchSlot(info.id);
   for (const VersionInfo& info : infos) records_->PrefetchRow(info.id);
   std::vector<std::size_t> missing;
   for (std::size_t i = 0; i < infos.size(); ++i) {
@@ -152,7 +152,7 @@ absl::StatusOr<std::vector<std::optional<FoundRecord>>> View::RecordsOf(
   std::vector<std::string> keys;
   keys.reserve(missing.size());
   for (const std::size_t i : missing) keys.push_back(schema::RevisionKey(infos[i].id));
-  CAIRN_ASSIGN_OR_RETURN(auto pinned, kv().GetAll(Family::kRevisions, keys, snapshot()));
+  CAIRN_ASSIGN_OR_RETURN(auto pinned, kv().MultiGet(Family::kRevisions, keys, snapshot()));
   for (std::size_t n = 0; n < missing.size(); ++n) {
     if (pinned[n] == nullptr) continue;
     generation_->records().Insert(infos[missing[n]].id, pinned[n]->bytes());

@@ -55,7 +55,7 @@ class View {
   // The applier's view: the latest state plus the open batch (`pending`, ascending; must outlive the view).
   // It needs no snapshot, because only the applier changes the state and background work removes nothing
   // newer than the compact revision. Its current() and compacted() are meaningless; use the writer's.
-  static View OfWriter(std::shared_ptr<Generation> generation, const std::vector<Event>& pending);
+  static View ForWriter(std::shared_ptr<Generation> generation, const std::vector<Event>& pending);
 
   [[nodiscard]] Revision current() const { return current_; }
   [[nodiscard]] Revision compacted() const { return compacted_; }
@@ -64,8 +64,8 @@ class View {
   [[nodiscard]] const KvSnapshot* snapshot() const { return snapshot_.get(); }
   // An idle view may unpin the record cache, and must pin it again before the next read. REQUIRES: no
   // FoundRecord of this view exists.
-  void LetGoOfRecords() { records_ = nullptr; }
-  void LookAtRecords() { records_ = generation_->records().Look(); }
+  void UnpinRecordCache() { records_ = nullptr; }
+  void PinRecordCache() { records_ = generation_->records().Pin(); }
   [[nodiscard]] OrderedKv& kv() const { return generation_->kv(); }
 
   // Returns the newest version of `key` at or below `at`, or nullopt if the key did not exist then.
@@ -73,7 +73,7 @@ class View {
 
   // Speeds up the next lookups and inserts of a few dozen keys. Errors are left for Lookup() to report. Not
   // thread-safe.
-  void LookAhead(std::vector<std::string_view> keys);
+  void PrefetchKeys(std::vector<std::string_view> keys);
 
   // Returns the record of change `id`, or nullopt if it is not stored.
   [[nodiscard]] absl::StatusOr<std::optional<FoundRecord>> Record(RevisionId id) const;
@@ -92,11 +92,11 @@ class View {
   [[nodiscard]] absl::StatusOr<std::optional<VersionInfo>> Latest(std::string_view key) const;
 
   // Rows of `index` that were read after taking the tables, so any later change to them is in `tables_`.
-  struct RowsAhead {
+  struct PrefetchedRows {
     std::vector<std::string> rows;                   // Ascending.
     std::vector<std::optional<VersionInfo>> latest;  // Parallel to `rows`.
   };
-  [[nodiscard]] absl::StatusOr<RowsAhead> ReadAhead(std::span<const std::string_view> keys) const;
+  [[nodiscard]] absl::StatusOr<PrefetchedRows> PrefetchRows(std::span<const std::string_view> keys) const;
 
   // Declared in acquisition order, so that they are released in reverse.
   std::shared_ptr<Generation> generation_;
@@ -107,7 +107,7 @@ class View {
   Revision current_;
   Revision compacted_ = kNeverCompacted;
   const std::vector<Event>* pending_ = nullptr;
-  RowsAhead ahead_;
+  PrefetchedRows prefetched_;
 };
 
 }  // namespace cairn::kv

@@ -35,7 +35,7 @@ Writer::Writer(std::shared_ptr<Generation> generation, WriterOptions options)
     : generation_(std::move(generation)),
       options_(std::move(options)),
       batch_(generation_->kv().NewBatch()),
-      view_(View::OfWriter(generation_, pending_)),
+      view_(View::ForWriter(generation_, pending_)),
       state_(generation_->state()),
       compacted_(generation_->compacted()),
       members_(generation_->members()),
@@ -64,12 +64,12 @@ absl::Status Writer::Put(std::string_view key, std::string_view value, LeaseId l
   stored.reserve(head + KeyValueSize(kv));
   AppendKeyValue(stored, kv);
   if (!previous) ++live_keys_added_;
-  const LeaseId had = previous ? previous->lease : LeaseId{0};
-  if (had != lease) {
-    if (!Sabotaged("leave-key-with-its-old-lease")) Detach(had, key);
+  const LeaseId old_lease = previous ? previous->lease : LeaseId{0};
+  if (old_lease != lease) {
+    if (!Sabotaged("leave-key-with-its-old-lease")) Detach(old_lease, key);
     Attach(lease, key);
   }
-  sum_added_ += Change(key, std::move(stored), head, info, previous) - replaced_hash;
+  sum_added_ += AppendChange(key, std::move(stored), head, info, previous) - replaced_hash;
   return absl::OkStatus();
 }
 
@@ -80,7 +80,7 @@ absl::Status Writer::Delete(std::string_view key, const VersionInfo& previous) {
   AppendKeyValue(stored, {.key = key, .value = {}, .mod = Next(state_.revision)});
   --live_keys_added_;
   Detach(previous.lease, key);
-  Change(key, std::move(stored), head, {.deletion = true}, previous);
+  AppendChange(key, std::move(stored), head, {.deletion = true}, previous);
   sum_added_ -= hash;
   return absl::OkStatus();
 }
@@ -119,8 +119,8 @@ void Writer::SetLeaseDeadline(LeaseId id, ClusterTime deadline) {
   batch_->Put(Family::kLease, schema::LeaseRow(id), schema::EncodeLease(lease));
 }
 
-void Writer::EndLease(LeaseId id) {
-  in_one_batch_ = true;
+void Writer::RemoveLease(LeaseId id) {
+  unsplittable_ = true;
   const std::optional<Lease> lease = leases().Find(id);
   CAIRN_ASSERT(lease.has_value(), "no lease {} to end", id);
   sum_added_ -= HashOf(id, *lease);
@@ -128,16 +128,16 @@ void Writer::EndLease(LeaseId id) {
   batch_->Delete(Family::kLease, schema::LeaseRow(id));
 }
 
-void Writer::OpenSession(SessionId id, const Session& session) {
-  in_one_batch_ = true;
+void Writer::OpenSession(SessionId id, const SessionState& session) {
+  unsplittable_ = true;
   generation_->sessions().Add(id, session);
   sum_added_ += HashOf(id, session);
   batch_->Put(Family::kSession, schema::SessionRow(id), schema::EncodeSession(session));
 }
 
 void Writer::SetSessionDeadline(SessionId id, ClusterTime deadline) {
-  in_one_batch_ = true;
-  const Session* session = sessions().Find(id);
+  unsplittable_ = true;
+  const SessionState* session = sessions().Find(id);
   CAIRN_ASSERT(session != nullptr, "no session {} to renew", id);
   sum_added_ -= HashOf(id, *session);
   generation_->sessions().SetDeadline(id, deadline);
@@ -145,30 +145,31 @@ void Writer::SetSessionDeadline(SessionId id, ClusterTime deadline) {
   batch_->Put(Family::kSession, schema::SessionRow(id), schema::EncodeSession(*session));
 }
 
-void Writer::EndSession(SessionId id) {
-  in_one_batch_ = true;
-  const Session* session = sessions().Find(id);
+void Writer::RemoveSession(SessionId id) {
+  unsplittable_ = true;
+  const SessionState* session = sessions().Find(id);
   CAIRN_ASSERT(session != nullptr, "no session {} to end", id);
   sum_added_ -= HashOf(id, *session);
-  for (const auto& [sequence, answer] : session->answers) sum_added_ -= HashOfAnswer(id, sequence, answer);
-  generation_->answers().EndSession(id, *batch_);
+  for (const auto& [sequence, response] : session->responses)
+    sum_added_ -= HashOfResponse(id, sequence, response);
+  generation_->responses().RemoveSession(id, *batch_);
   generation_->sessions().Remove(id);
   batch_->Delete(Family::kSession, schema::SessionRow(id));
 }
 
-void Writer::Remember(SessionId id, std::uint64_t sequence, const schema::RememberedAnswer& answer) {
-  in_one_batch_ = true;
-  const Session* session = sessions().Find(id);
+void Writer::CacheResponse(SessionId id, std::uint64_t sequence, const schema::CachedResponse& response) {
+  unsplittable_ = true;
+  const SessionState* session = sessions().Find(id);
   CAIRN_ASSERT(session != nullptr, "no session {} to cache a response for", id);
-  for (const auto& [earlier, forgotten] : session->answers) {
-    if (earlier > answer.answered) break;
-    sum_added_ -= HashOfAnswer(id, earlier, forgotten);
+  for (const auto& [earlier, evicted] : session->responses) {
+    if (earlier > response.acknowledged) break;
+    sum_added_ -= HashOfResponse(id, earlier, evicted);
   }
-  generation_->sessions().Forget(id, answer.answered);
-  std::string encoded = schema::EncodeAnswer(answer);
-  sum_added_ += HashOfAnswer(id, sequence, encoded);
-  generation_->answers().Add(id, sequence, encoded);
-  generation_->sessions().Remember(id, sequence, std::move(encoded));
+  generation_->sessions().Acknowledge(id, response.acknowledged);
+  std::string encoded = schema::EncodeResponse(response);
+  sum_added_ += HashOfResponse(id, sequence, encoded);
+  generation_->responses().Add(id, sequence, encoded);
+  generation_->sessions().CacheResponse(id, sequence, std::move(encoded));
 }
 
 absl::Status Writer::WriteAttachmentsOf(std::span<const LeaseId> ids) {
@@ -179,8 +180,8 @@ absl::Status Writer::WriteAttachmentsOf(std::span<const LeaseId> ids) {
   return absl::OkStatus();
 }
 
-std::uint64_t Writer::Change(std::string_view key, std::string value, std::size_t head,
-                             const VersionInfo& info, const std::optional<VersionInfo>& previous) {
+std::uint64_t Writer::AppendChange(std::string_view key, std::string value, std::size_t head,
+                                   const VersionInfo& info, const std::optional<VersionInfo>& previous) {
   const Revision revision = Next(state_.revision);
   if (!open_) {
     open_.emplace();
@@ -203,7 +204,7 @@ std::uint64_t Writer::Change(std::string_view key, std::string value, std::size_
               .key = retained_key,
               .previous = IdOf(previous)};
   pending_.push_back(event);
-  Collect(std::move(event));
+  CollectEvent(std::move(event));
   return checksum;
 }
 
@@ -216,7 +217,7 @@ Payload Writer::Retain(std::string value, std::size_t head, std::uint64_t checks
 }
 
 // Keeps the event for the feed, until the revision exceeds `feed_bytes`.
-void Writer::Collect(Event event) {
+void Writer::CollectEvent(Event event) {
   RevisionEvents& collected = *open_->events;
   if (!collected.complete) return Include(*collected.within, event.key);
   open_->bytes += sizeof(Event) + event.record.size();
@@ -230,7 +231,7 @@ void Writer::Collect(Event event) {
 }
 
 absl::Status Writer::SplitIfLarge() {
-  CAIRN_ASSERT(!in_one_batch_, "the entry after {} cannot be split any more", state_.applied.index);
+  CAIRN_ASSERT(!unsplittable_, "the entry after {} cannot be split any more", state_.applied.index);
   if (!full()) return absl::OkStatus();
   CAIRN_PROBE("writer_splits_a_request");
   // The state row still names the previous entry. After a crash these changes lie above the stored revision,
@@ -248,7 +249,7 @@ absl::Status Writer::SplitIfLarge() {
 void Writer::SetCompacted(Revision compacted) {
   CAIRN_ASSERT(compacted > compacted_, "compacted {} after {}", compacted, compacted_);
   compacted_ = compacted;
-  compacted_moved_ = true;
+  compacted_changed_ = true;
   digest_parts_.compacted = compacted;
   batch_->Put(Family::kMeta, schema::kCompactedRow, schema::EncodeRevision(compacted));
 }
@@ -258,7 +259,7 @@ void Writer::SetMembers(Members members) {
   batch_->Put(Family::kMeta, schema::kMembersRow, row);
   digest_parts_.members = Checksum(row);
   members_ = std::make_shared<const Members>(std::move(members));
-  members_moved_ = true;
+  members_changed_ = true;
 }
 
 void Writer::SetAlarms(Alarms alarms) {
@@ -266,7 +267,7 @@ void Writer::SetAlarms(Alarms alarms) {
   batch_->Put(Family::kMeta, schema::kAlarmsRow, row);
   if (!Sabotaged("digest-leaves-out-the-alarms")) digest_parts_.alarms = Checksum(row);
   alarms_ = std::make_shared<const Alarms>(std::move(alarms));
-  alarms_moved_ = true;
+  alarms_changed_ = true;
 }
 
 void Writer::RaiseClusterVersion(ClusterVersion version) {
@@ -284,7 +285,7 @@ void Writer::SetAuth(auth::State state) {
 
 void Writer::EndRevision() {
   if (!open_) return;
-  in_one_batch_ = true;
+  unsplittable_ = true;
   state_.revision = Next(state_.revision);
   complete_.push_back(std::move(open_->events));
   open_.reset();
@@ -300,11 +301,11 @@ void Writer::EndEntry(raft::EntryId id, ClusterTime time) {
   state_.live_keys += std::exchange(live_keys_added_, 0);
   state_.sum += std::exchange(sum_added_, 0);
   digests_.push_back(DigestOf(state_, digest_parts_));
-  in_one_batch_ = false;
+  unsplittable_ = false;
 }
 
 absl::Status Writer::WriteBatchOut() {
-  generation_->answers().PutInto(*batch_);
+  generation_->responses().PutInto(*batch_);
   schema::State stored = state_;
   if (open_ && Sabotaged("save-applied-index-before-the-changes"))
     stored.applied.index = Next(stored.applied.index);
@@ -327,12 +328,12 @@ absl::Status Writer::Commit() {
 
 void Writer::Publish() {
   // The compact revision goes first: at worst, a reader rejects an old revision slightly early.
-  if (std::exchange(compacted_moved_, false)) {
+  if (std::exchange(compacted_changed_, false)) {
     generation_->PublishCompacted(compacted_);
     visible_.compacted = compacted_;
   }
-  if (std::exchange(members_moved_, false)) generation_->PublishMembers(members_);
-  if (std::exchange(alarms_moved_, false)) generation_->PublishAlarms(alarms_);
+  if (std::exchange(members_changed_, false)) generation_->PublishMembers(members_);
+  if (std::exchange(alarms_changed_, false)) generation_->PublishAlarms(alarms_);
   generation_->PublishClusterVersion(cluster_version());
   // Before the revision: a reader that sees a write must also see every revocation before it.
   if (std::exchange(auth_changed_, false)) generation_->PublishAuth(auth_);

@@ -52,7 +52,7 @@ class Writer {
 
   // The state including everything changed so far; read at now().
   [[nodiscard]] const View& view() const { return view_; }
-  void LookAhead(std::vector<std::string_view> keys) { view_.LookAhead(std::move(keys)); }
+  void PrefetchKeys(std::vector<std::string_view> keys) { view_.PrefetchKeys(std::move(keys)); }
   [[nodiscard]] RevisionId now() const { return schema::EndOf(Next(state_.revision)); }
   // The state before the current request.
   [[nodiscard]] RevisionId before() const { return schema::EndOf(state_.revision); }
@@ -79,14 +79,14 @@ class Writer {
 
   // --- Leases. Put() and Delete() maintain the attachments. ---
 
-  [[nodiscard]] const LeaseBook& leases() const { return generation_->leases(); }
+  [[nodiscard]] const LeaseTable& leases() const { return generation_->leases(); }
   // REQUIRES: there is no lease `id`.
   void GrantLease(LeaseId id, const Lease& lease);
   // REQUIRES: there is a lease `id`.
   void SetLeaseDeadline(LeaseId id, ClusterTime deadline);
   // REQUIRES: the same entry has deleted the lease's keys. No SplitIfLarge() may follow, because a crash
   // would restore the keys but not the lease.
-  void EndLease(LeaseId id);
+  void RemoveLease(LeaseId id);
   // Commits the batch if it changes the attachments of these leases, so that cursors see them. REQUIRES: the
   // current request has changed nothing.
   absl::Status WriteAttachmentsOf(std::span<const LeaseId> ids);
@@ -94,15 +94,15 @@ class Writer {
   // --- Sessions. No SplitIfLarge() may follow these calls: an entry that is replayed after a crash must not
   // find its own session changes. ---
 
-  [[nodiscard]] const SessionBook& sessions() const { return generation_->sessions(); }
+  [[nodiscard]] const SessionTable& sessions() const { return generation_->sessions(); }
   // REQUIRES: there is no session `id`.
-  void OpenSession(SessionId id, const Session& session);
+  void OpenSession(SessionId id, const SessionState& session);
   // These three require that session `id` exists.
   void SetSessionDeadline(SessionId id, ClusterTime deadline);
-  void EndSession(SessionId id);
+  void RemoveSession(SessionId id);
   // Caches the response to `sequence` and evicts those up to response.acknowledged. REQUIRES: that number
   // does not decrease, and `sequence` is above it and not cached.
-  void Remember(SessionId id, std::uint64_t sequence, const schema::RememberedAnswer& answer);
+  void CacheResponse(SessionId id, std::uint64_t sequence, const schema::CachedResponse& response);
 
   void SetCompacted(Revision compacted);
   void SetMembers(Members members);
@@ -117,11 +117,11 @@ class Writer {
   void EndEntry(raft::EntryId id, ClusterTime time);
 
   // Whether the current entry has changed nothing yet.
-  [[nodiscard]] bool between_entries() const { return !open_ && !in_one_batch_; }
+  [[nodiscard]] bool between_entries() const { return !open_ && !unsplittable_; }
 
   // Whether Commit() is due because of the batch's size.
   [[nodiscard]] bool full() const {
-    return batch_->bytes() + generation_->answers().pending_bytes() >= options_.batch_bytes;
+    return batch_->bytes() + generation_->responses().pending_bytes() >= options_.batch_bytes;
   }
 
   // Writes the batch and publishes it. An error leaves a state that must not be used further.
@@ -135,17 +135,17 @@ class Writer {
   Visible TakeVisible();
 
   // Releases key tables whose write-behind has finished. Call between entries.
-  void RefreshView() { view_ = View::OfWriter(generation_, pending_); }
+  void RefreshView() { view_ = View::ForWriter(generation_, pending_); }
 
  private:
   void Attach(LeaseId lease, std::string_view key);
   void Detach(LeaseId lease, std::string_view key);
-  void Collect(Event event);
+  void CollectEvent(Event event);
   // The record that starts at `head` in `value`, for the watchers and for later reads of this batch.
   Payload Retain(std::string value, std::size_t head, std::uint64_t checksum);
   // Returns the record's hash.
-  std::uint64_t Change(std::string_view key, std::string value, std::size_t head, const VersionInfo& info,
-                       const std::optional<VersionInfo>& previous);
+  std::uint64_t AppendChange(std::string_view key, std::string value, std::size_t head,
+                             const VersionInfo& info, const std::optional<VersionInfo>& previous);
   [[nodiscard]] absl::StatusOr<std::uint64_t> HashOfRecord(const VersionInfo& info) const;
   absl::Status WriteBatchOut();
   // Makes the complete, written entries visible.
@@ -168,11 +168,11 @@ class Writer {
   std::optional<OpenRequest> open_;                 // Nullopt until the request changes a key.
   std::int64_t live_keys_added_ = 0;                // By the current request.
   std::uint64_t sum_added_ = 0;                     // By the current request.
-  bool in_one_batch_ = false;                       // The rest of the current entry must go into this batch.
+  bool unsplittable_ = false;                       // The rest of the current entry must go into this batch.
   absl::flat_hash_set<LeaseId> attached_in_batch_;  // Leases whose attachments `batch_` changes.
-  bool compacted_moved_ = false;                    // Publish() resets these four flags.
-  bool members_moved_ = false;
-  bool alarms_moved_ = false;
+  bool compacted_changed_ = false;                  // Publish() resets these four flags.
+  bool members_changed_ = false;
+  bool alarms_changed_ = false;
   bool auth_changed_ = false;
   std::vector<std::shared_ptr<const RevisionEvents>> complete_;  // Not yet published.
   std::vector<std::uint64_t> digests_;                           // One per complete, unpublished entry.

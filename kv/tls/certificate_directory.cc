@@ -45,8 +45,8 @@ absl::Status CheckDirectoryAndDays(const std::string& directory, int days) {
 }
 
 absl::Status CheckPairName(const std::string& name) {
-  const auto unfit = [](unsigned char c) { return c == '/' || absl::ascii_iscntrl(c); };
-  if (!name.empty() && name[0] != '.' && std::ranges::none_of(name, unfit)) return absl::OkStatus();
+  const auto forbidden = [](unsigned char c) { return c == '/' || absl::ascii_iscntrl(c); };
+  if (!name.empty() && name[0] != '.' && std::ranges::none_of(name, forbidden)) return absl::OkStatus();
   return absl::InvalidArgumentError(fmt::format(
       "'{}' cannot name a certificate's files: it is empty, starts with a dot, or has a slash or a "
       "control character",

@@ -16,8 +16,8 @@ absl::Status Unusable(const std::string& path) {
   return absl::InvalidArgumentError(fmt::format("{}: {}", path, TakeOpenSslError()));
 }
 
-Presented PresentedByClient(X509* leaf, const STACK_OF(X509) * others) {
-  Presented presented = {leaf};
+PresentedChain PresentedByClient(X509* leaf, const STACK_OF(X509) * others) {
+  PresentedChain presented = {leaf};
   for (int i = 0; i < sk_X509_num(others); ++i) {
     if (X509* const each = sk_X509_value(others, i); each != leaf) presented.push_back(each);
   }
@@ -48,8 +48,8 @@ absl::StatusOr<std::shared_ptr<const Credentials>> Credentials::Parse(const Poli
   return credentials;
 }
 
-absl::Status Credentials::NoteFile(const std::string& path, std::string_view pem,
-                                   const Certificates& certificates) {
+absl::Status Credentials::RecordFile(const std::string& path, std::string_view pem,
+                                     const Certificates& certificates) {
   if (const int damaged = SplitPem(pem).damaged; damaged > 0) damaged_blocks_[path] = damaged;
   for (const Owned<X509>& certificate : certificates) {
     std::tm end{};
@@ -67,7 +67,7 @@ absl::StatusOr<Identity> Credentials::LoadIdentity(const FileContents& files,
   const std::string& pem = files.at(certificate_file);
   CAIRN_ASSIGN_OR_RETURN(Identity identity,
                          Identity::Parse(certificate_file, pem, key_file, files.at(key_file)));
-  CAIRN_RETURN_IF_ERROR(NoteFile(certificate_file, pem, identity.chain));
+  CAIRN_RETURN_IF_ERROR(RecordFile(certificate_file, pem, identity.chain));
   return identity;
 }
 
@@ -96,7 +96,7 @@ absl::Status Credentials::LoadTrust(const FileContents& files) {
     const std::string& pem = files.at(policy_.ca_file);
     absl::StatusOr<Certificates> authorities = ParseCertificates(pem);
     if (!authorities.ok()) return Annotate(authorities.status(), policy_.ca_file);
-    CAIRN_RETURN_IF_ERROR(NoteFile(policy_.ca_file, pem, *authorities));
+    CAIRN_RETURN_IF_ERROR(RecordFile(policy_.ca_file, pem, *authorities));
     for (const Owned<X509>& authority : *authorities) {
       if (SSL_CTX_add_client_CA(context_.get(), authority.get()) != 1) return Unusable(policy_.ca_file);
     }
@@ -120,7 +120,8 @@ int Credentials::VerifyInHandshake(X509_STORE_CTX* chain, void* credentials) {
   X509* const leaf = X509_STORE_CTX_get0_cert(chain);
   const std::optional<Rejection> rejection =
       static_cast<const Credentials*>(credentials)
-          ->VerifyClient(PresentedByClient(leaf, X509_STORE_CTX_get0_untrusted(chain)), Check::kHandshake);
+          ->VerifyClient(PresentedByClient(leaf, X509_STORE_CTX_get0_untrusted(chain)),
+                         VerifyMode::kHandshake);
   if (!rejection) return 1;
   X509_STORE_CTX_set_error(chain, rejection->error);
   const auto* const session =
@@ -133,11 +134,11 @@ absl::Status Credentials::RecheckClient(const SSL& session) const {
   X509* const leaf = SSL_get0_peer_certificate(&session);
   if (leaf == nullptr || Sabotaged("tls-keep-revoked-connections")) return absl::OkStatus();
   const std::optional<Rejection> rejection =
-      VerifyClient(PresentedByClient(leaf, SSL_get_peer_cert_chain(&session)), Check::kOpenConnection);
+      VerifyClient(PresentedByClient(leaf, SSL_get_peer_cert_chain(&session)), VerifyMode::kOpenConnection);
   return rejection ? rejection->ToStatus(*leaf) : absl::OkStatus();
 }
 
-std::optional<Rejection> Credentials::VerifyClient(const Presented& presented, Check check) const {
+std::optional<Rejection> Credentials::VerifyClient(const PresentedChain& presented, VerifyMode check) const {
   const Verdict verdict = trust().Verify(presented, Purpose::kClient, check);
   if (verdict.rejection) return verdict.rejection;
   if (std::optional<Rejection> revoked = CheckRevocation(presented, verdict.path)) return revoked;
@@ -145,7 +146,7 @@ std::optional<Rejection> Credentials::VerifyClient(const Presented& presented, C
 }
 
 absl::Status Credentials::VerifyServer(std::string_view chain_pem, const std::string& host,
-                                       Check check) const {
+                                       VerifyMode check) const {
   if (policy_.self_signed) return absl::OkStatus();
   CAIRN_ASSIGN_OR_RETURN(const Certificates chain, ParseCertificates(chain_pem));
   const Verdict verdict = trust().VerifyServer(AsPresented(chain), host, check);
@@ -157,7 +158,8 @@ absl::Status Credentials::VerifyServer(std::string_view chain_pem, const std::st
   return rejection ? rejection->ToStatus(*chain.front()) : absl::OkStatus();
 }
 
-std::optional<Rejection> Credentials::CheckRevocation(const Presented& by_serial, const Path& path) const {
+std::optional<Rejection> Credentials::CheckRevocation(const PresentedChain& by_serial,
+                                                      const Path& path) const {
   const auto revoked_by_issuer = [&](X509* each) {
     const bool is_root =
         each != path.front() && DerOf(X509_get_subject_name(each)) == DerOf(X509_get_issuer_name(each));
@@ -173,8 +175,9 @@ std::optional<Rejection> Credentials::CheckRevocation(const Presented& by_serial
 std::optional<Rejection> Credentials::CheckAllowedNames(const X509& leaf) const {
   const bool allowed = (policy_.allowed_common_names.empty() && policy_.allowed_hosts.empty()) ||
                        std::ranges::count(policy_.allowed_common_names, CommonNameOf(leaf)) > 0 ||
-                       std::ranges::any_of(policy_.allowed_hosts,
-                                           [&](const std::string& host) { return NamesHost(leaf, host); });
+                       std::ranges::any_of(policy_.allowed_hosts, [&](const std::string& host) {
+                         return IsValidForHost(leaf, host);
+                       });
   if (allowed || Sabotaged("tls-ignore-allowed-names")) return std::nullopt;
   return Rejection{.error = X509_V_ERR_CERT_REJECTED, .reason = "it has none of the allowed names"};
 }

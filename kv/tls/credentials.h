@@ -33,7 +33,7 @@ class Credentials {
   // Whether the client of a completed handshake, which may have used older credentials, is still trusted.
   [[nodiscard]] absl::Status RecheckClient(const SSL& session) const;
   [[nodiscard]] absl::Status VerifyServer(std::string_view chain_pem, const std::string& host,
-                                          Check check) const;
+                                          VerifyMode check) const;
 
   [[nodiscard]] const Policy& policy() const { return policy_; }
   [[nodiscard]] const KeyPair& outbound() const { return outbound_; }  // Empty if there is no certificate.
@@ -45,15 +45,17 @@ class Credentials {
  private:
   explicit Credentials(Policy policy) : policy_(std::move(policy)) {}
 
-  absl::Status NoteFile(const std::string& path, std::string_view pem, const Certificates& certificates);
+  absl::Status RecordFile(const std::string& path, std::string_view pem, const Certificates& certificates);
   absl::StatusOr<Identity> LoadIdentity(const FileContents& files, const std::string& certificate_file,
                                         const std::string& key_file);
   absl::Status LoadIdentities(const FileContents& files);
   absl::Status LoadTrust(const FileContents& files);
 
   [[nodiscard]] const TrustStore& trust() const { return trust_ ? *trust_ : TrustStore::System(); }
-  [[nodiscard]] std::optional<Rejection> VerifyClient(const Presented& presented, Check check) const;
-  [[nodiscard]] std::optional<Rejection> CheckRevocation(const Presented& by_serial, const Path& path) const;
+  [[nodiscard]] std::optional<Rejection> VerifyClient(const PresentedChain& presented,
+                                                      VerifyMode check) const;
+  [[nodiscard]] std::optional<Rejection> CheckRevocation(const PresentedChain& by_serial,
+                                                         const Path& path) const;
   [[nodiscard]] std::optional<Rejection> CheckAllowedNames(const X509& leaf) const;
   static int VerifyInHandshake(X509_STORE_CTX* chain, void* credentials);
 

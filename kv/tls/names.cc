@@ -122,7 +122,7 @@ AlternativeNames AlternativeNamesOf(const X509& certificate) {
   return names;
 }
 
-bool NamesHost(const X509& certificate, const std::string& host) {
+bool IsValidForHost(const X509& certificate, const std::string& host) {
   const AlternativeNames names = AlternativeNamesOf(certificate);
   if (const std::optional<std::string> address = BinaryAddress(host)) {
     return std::ranges::any_of(names.addresses,

@@ -30,7 +30,7 @@ AlternativeNames AlternativeNamesOf(const X509& certificate);
 
 // Whether a subject alternative name matches a host name or IP address, by Go's rules: the CN does not count,
 // and a first label "*" stands for exactly one label.
-bool NamesHost(const X509& certificate, const std::string& host);
+bool IsValidForHost(const X509& certificate, const std::string& host);
 
 std::string LowerCase(std::string_view text);  // ASCII only.
 

@@ -58,7 +58,7 @@ class OpenSslValidation {
  public:
   explicit OpenSslValidation(const Path& path) : path_(path) {}
 
-  std::optional<Rejection> Run(Check check) {
+  std::optional<Rejection> Run(VerifyMode check) {
     const Owned<STACK_OF(X509)> none(sk_X509_new_null());
     const Owned<X509_STORE_CTX> context(X509_STORE_CTX_new());
     if (none == nullptr || context == nullptr ||
@@ -73,7 +73,8 @@ class OpenSslValidation {
     X509_VERIFY_PARAM_set_hostflags(parameters, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
     X509_VERIFY_PARAM_add0_policy(parameters, OBJ_nid2obj(NID_any_policy));
     X509_VERIFY_PARAM_set_flags(parameters, X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_POLICY_CHECK);
-    if (check == Check::kOpenConnection) X509_VERIFY_PARAM_set_flags(parameters, X509_V_FLAG_NO_CHECK_TIME);
+    if (check == VerifyMode::kOpenConnection)
+      X509_VERIFY_PARAM_set_flags(parameters, X509_V_FLAG_NO_CHECK_TIME);
     // The count shows that OpenSSL checked every link of this path.
     if (X509_verify_cert(context.get()) == 1 && links_verified_ == path_.size()) return std::nullopt;
 
@@ -232,7 +233,7 @@ absl::Status Rejection::ToStatus(const X509& leaf) const {
                                                  Quoted(X509_get_subject_name(&leaf)), reason));
 }
 
-std::optional<Rejection> ValidatePath(const Path& path, Purpose purpose, Check check) {
+std::optional<Rejection> ValidatePath(const Path& path, Purpose purpose, VerifyMode check) {
   if (std::optional<Rejection> rejection = OpenSslValidation(path).Run(check)) return rejection;
   for (std::size_t depth = 0; depth < path.size(); ++depth) {
     if (std::optional<Rejection> rejection = CheckGoRules(path, depth, purpose))

@@ -93,7 +93,7 @@ absl::Status NoPemItem(std::string_view what, const PemText& text) {
 }
 
 template <typename Write>
-std::string Written(const Write& write) {
+std::string WriteToString(const Write& write) {
   const Owned<BIO> output(BIO_new(BIO_s_mem()));
   const bool written = output != nullptr && write(output.get()) == 1;
   CAIRN_ASSERT(written, "writing PEM to memory: {}", TakeOpenSslError());
@@ -191,7 +191,7 @@ absl::StatusOr<std::vector<Owned<X509_CRL>>> ParseRevocationLists(std::string_vi
 }
 
 std::string ToPem(const X509& certificate) {
-  return Written([&](BIO* out) { return PEM_write_bio_X509(out, &certificate); });
+  return WriteToString([&](BIO* out) { return PEM_write_bio_X509(out, &certificate); });
 }
 
 std::string ToPem(const Certificates& certificates) {
@@ -201,7 +201,7 @@ std::string ToPem(const Certificates& certificates) {
 }
 
 std::string ToPem(const EVP_PKEY& private_key) {
-  return Written([&](BIO* out) {
+  return WriteToString([&](BIO* out) {
     return PEM_write_bio_PrivateKey(out, &private_key, nullptr, nullptr, 0, nullptr, nullptr);
   });
 }

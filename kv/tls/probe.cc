@@ -89,7 +89,7 @@ class ProbeSocket {
   bool closed_ = false;
 };
 
-int NoteCertificateRequest(SSL* /*session*/, void* result) {
+int OnCertificateRequest(SSL* /*session*/, void* result) {
   static_cast<ProbeResult*>(result)->requested_certificate = true;
   return 1;
 }
@@ -105,7 +105,7 @@ Owned<SSL> NewProbeSession(const Identity* identity, ProbeResult& result) {
   SSL_set_bio(session.get(), input.release(), output.release());
   SSL_set_min_proto_version(session.get(), TLS1_2_VERSION);
   SSL_set_alpn_protos(session.get(), reinterpret_cast<const unsigned char*>("\x02h2"), 3);
-  SSL_set_cert_cb(session.get(), &NoteCertificateRequest, &result);
+  SSL_set_cert_cb(session.get(), &OnCertificateRequest, &result);
   SSL_set_connect_state(session.get());
   return session;
 }

@@ -8,8 +8,8 @@ namespace cairn::tls {
 namespace {
 
 // At startup a damaged block is skipped, as in etcd. New damage is rejected as a probable partial write.
-absl::StatusOr<std::shared_ptr<const Credentials>> ParseSuccessor(const Credentials& before,
-                                                                  const FileContents& files) {
+absl::StatusOr<std::shared_ptr<const Credentials>> ParseReloaded(const Credentials& before,
+                                                                 const FileContents& files) {
   CAIRN_ASSIGN_OR_RETURN(std::shared_ptr<const Credentials> next, Credentials::Parse(before.policy(), files));
   for (const auto& [path, count] : next->damaged_blocks()) {
     const auto known = before.damaged_blocks().find(path);
@@ -38,7 +38,7 @@ absl::StatusOr<bool> Source::Reload() {
   if (last_read_ != previous || last_read_ == last_tried_) return false;
   last_tried_ = last_read_;
   absl::StatusOr<std::shared_ptr<const Credentials>> parsed =
-      last_read_.ok() ? ParseSuccessor(*before, *last_read_) : last_read_.status();
+      last_read_.ok() ? ParseReloaded(*before, *last_read_) : last_read_.status();
   reload_failing_ = !parsed.ok();
   if (!parsed.ok()) return parsed.status();
   const absl::MutexLock lock(&mu_);
@@ -46,8 +46,8 @@ absl::StatusOr<bool> Source::Reload() {
   return true;
 }
 
-void Source::NoteFailure(std::string peer, std::string_view cause,
-                         std::chrono::steady_clock::time_point now) {
+void Source::RecordFailure(std::string peer, std::string_view cause,
+                           std::chrono::steady_clock::time_point now) {
   ++failures_;
   Failure failure{.peer = std::move(peer), .cause = std::string(cause)};
   {

@@ -39,8 +39,8 @@ class Source {
   [[nodiscard]] bool reload_failing() const { return reload_failing_; }
 
   // Counts a rejected connection, and reports it within the rate limit.
-  void NoteFailure(std::string peer, std::string_view cause,
-                   std::chrono::steady_clock::time_point now = std::chrono::steady_clock::now());
+  void RecordFailure(std::string peer, std::string_view cause,
+                     std::chrono::steady_clock::time_point now = std::chrono::steady_clock::now());
   [[nodiscard]] std::uint64_t failures() const { return failures_; }
 
  private:

@@ -39,7 +39,7 @@ bool IsSameAuthority(const X509* a, const X509* b) {
 // A depth-first search that ends at the first valid path.
 class TrustStore::Search {
  public:
-  Search(const TrustStore& store, const Presented& presented, Purpose purpose, Check check)
+  Search(const TrustStore& store, const PresentedChain& presented, Purpose purpose, VerifyMode check)
       : store_(store), presented_(presented), purpose_(purpose), check_(check), path_{presented.front()} {}
 
   Verdict Run() && {
@@ -80,7 +80,7 @@ class TrustStore::Search {
   bool Extend() {
     X509* const child = path_.back();
     const std::vector<Candidate> candidates = IssuersOf(child);
-    if (candidates.empty()) NoteUntrusted(*child, "is not a trusted CA");
+    if (candidates.empty()) RecordUntrusted(*child, "is not a trusted CA");
     for (const auto& [issuer, trusted] : candidates) {
       if (++tried_ > kMaxCandidates) {
         untrusted_ = "too many certificates could be its issuer";
@@ -88,7 +88,7 @@ class TrustStore::Search {
       }
       // ValidatePath() checks every signature; this check only selects among candidates.
       if (candidates.size() > 1 && !IsSignedBy(child, issuer)) {
-        NoteUntrusted(*child, kOtherKey);
+        RecordUntrusted(*child, kOtherKey);
         continue;
       }
       path_.push_back(issuer);
@@ -104,31 +104,31 @@ class TrustStore::Search {
     // Errors about a CA that did not sign the certificate would be misleading.
     for (std::size_t i = path_.size() - 1; i > 0; --i) {
       if (IsSignedBy(path_[i - 1], path_[i])) continue;
-      NoteUntrusted(*path_[i - 1], kOtherKey);
+      RecordUntrusted(*path_[i - 1], kOtherKey);
       return false;
     }
     if (!invalid_) invalid_ = std::move(rejection);
     return false;
   }
 
-  void NoteUntrusted(const X509& child, std::string_view why) {
+  void RecordUntrusted(const X509& child, std::string_view why) {
     untrusted_ = fmt::format("its issuer {} {}", Quoted(X509_get_issuer_name(&child)), why);
   }
 
   static constexpr std::string_view kOtherKey = "is not a trusted CA (the CA of that name has another key)";
 
   const TrustStore& store_;
-  const Presented& presented_;
+  const PresentedChain& presented_;
   const Purpose purpose_;
-  const Check check_;
+  const VerifyMode check_;
   Path path_;
   int tried_ = 0;
   std::optional<Rejection> invalid_;  // Why the first path to a trusted certificate failed validation.
   std::string untrusted_;
 };
 
-Presented AsPresented(const Certificates& certificates) {
-  Presented presented;
+PresentedChain AsPresented(const Certificates& certificates) {
+  PresentedChain presented;
   for (const Owned<X509>& certificate : certificates) presented.push_back(certificate.get());
   return presented;
 }
@@ -151,7 +151,7 @@ bool TrustStore::Contains(const X509& certificate) const {
   return std::any_of(first, last, [&](const auto& each) { return X509_cmp(each.second, &certificate) == 0; });
 }
 
-Verdict TrustStore::Verify(const Presented& presented, Purpose purpose, Check check) const {
+Verdict TrustStore::Verify(const PresentedChain& presented, Purpose purpose, VerifyMode check) const {
   Verdict verdict = Search(*this, presented, purpose, check).Run();
   ERR_clear_error();  // A leftover error would fail another connection on this thread.
   if (verdict.rejection && Sabotaged("tls-trust-any-chain"))
@@ -159,9 +159,10 @@ Verdict TrustStore::Verify(const Presented& presented, Purpose purpose, Check ch
   return verdict;
 }
 
-Verdict TrustStore::VerifyServer(const Presented& presented, const std::string& host, Check check) const {
+Verdict TrustStore::VerifyServer(const PresentedChain& presented, const std::string& host,
+                                 VerifyMode check) const {
   Verdict verdict = Verify(presented, Purpose::kServer, check);
-  if (verdict.rejection || NamesHost(*presented.front(), host) || Sabotaged("tls-any-server-name"))
+  if (verdict.rejection || IsValidForHost(*presented.front(), host) || Sabotaged("tls-any-server-name"))
     return verdict;
   const AlternativeNames names = AlternativeNamesOf(*presented.front());
   const std::string reason = fmt::format(

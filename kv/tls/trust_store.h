@@ -12,8 +12,8 @@
 namespace cairn::tls {
 
 // The certificates that the remote side sent: the leaf first, the rest in any order. Does not own them.
-using Presented = std::vector<X509*>;
-Presented AsPresented(const Certificates& certificates);
+using PresentedChain = std::vector<X509*>;
+PresentedChain AsPresented(const Certificates& certificates);
 
 struct Verdict {
   std::optional<Rejection> rejection;  // Unset if the certificate is trusted.
@@ -30,9 +30,10 @@ class TrustStore {
   static const TrustStore& System();
 
   // REQUIRES for both: `presented` is not empty.
-  [[nodiscard]] Verdict Verify(const Presented& presented, Purpose purpose, Check check) const;
+  [[nodiscard]] Verdict Verify(const PresentedChain& presented, Purpose purpose, VerifyMode check) const;
   // Also requires that the certificate names `host`.
-  [[nodiscard]] Verdict VerifyServer(const Presented& presented, const std::string& host, Check check) const;
+  [[nodiscard]] Verdict VerifyServer(const PresentedChain& presented, const std::string& host,
+                                     VerifyMode check) const;
 
   [[nodiscard]] const Certificates& certificates() const { return trusted_; }
 

@@ -20,7 +20,7 @@ class ByteBudget {
     } while (!used_.compare_exchange_weak(used, used + bytes, std::memory_order_relaxed));
     return true;
   }
-  void GiveBack(std::size_t bytes) { used_.fetch_sub(bytes, std::memory_order_relaxed); }
+  void Release(std::size_t bytes) { used_.fetch_sub(bytes, std::memory_order_relaxed); }
   [[nodiscard]] std::size_t used() const { return used_.load(std::memory_order_relaxed); }
 
  private:
@@ -34,7 +34,7 @@ class ByteCharge {
  public:
   explicit ByteCharge(std::shared_ptr<ByteBudget> budget) : budget_(std::move(budget)) {}
   ~ByteCharge() {
-    if (budget_ != nullptr) budget_->GiveBack(bytes_);
+    if (budget_ != nullptr) budget_->Release(bytes_);
   }
   ByteCharge(ByteCharge&& other) noexcept
       : budget_(std::move(other.budget_)), bytes_(std::exchange(other.bytes_, 0)) {}
@@ -47,7 +47,7 @@ class ByteCharge {
     bytes_ = bytes;
     return true;
   }
-  void Release() { budget_->GiveBack(std::exchange(bytes_, 0)); }
+  void Release() { budget_->Release(std::exchange(bytes_, 0)); }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
  private:

@@ -22,20 +22,20 @@ bool Matches(const Watcher& watcher, const Event& event) {
 
 // Reads the parts from the store. Events outside `range` count towards the limits too; otherwise a scan for a
 // rare key would be unbounded.
-absl::StatusOr<Search> FromHistory(const Search& search, const KeyRange& range, Reader& reader,
-                                   const SearchLimits& limits) {
-  Search read{.from = search.from};
+absl::StatusOr<WatchScan> FromHistory(const WatchScan& scan, const KeyRange& range, Reader& reader,
+                                      const WatchScanLimits& limits) {
+  WatchScan read{.from = scan.from};
   const Revision readable = reader.current_revision();
-  RevisionId from = search.from;
+  RevisionId from = scan.from;
   if (Sabotaged("skip-what-was-compacted-under-a-watch"))
     from.main = std::max(from.main, reader.compacted_revision());
   CAIRN_ASSIGN_OR_RETURN(HistoryChunk chunk, reader.ReadHistory(from, &range,
                                                                 {.revisions = limits.revisions,
                                                                  .bytes = limits.bytes,
-                                                                 .revision_bytes = limits.piece_bytes}));
+                                                                 .revision_bytes = limits.fragment_bytes}));
   // At the end of the history, `next` may be any future revision. Only the revisions that were readable
   // before the call are certainly covered.
-  read.end = std::min(chunk.next, std::max(RevisionId{.main = Next(readable)}, search.from));
+  read.end = std::min(chunk.next, std::max(RevisionId{.main = Next(readable)}, scan.from));
   for (std::shared_ptr<const RevisionEvents>& events : chunk.revisions) {
     const bool whole = events->revision < chunk.next.main;
     read.end = std::max(read.end, whole ? RevisionId{.main = Next(events->revision)} : chunk.next);
@@ -43,98 +43,100 @@ absl::StatusOr<Search> FromHistory(const Search& search, const KeyRange& range, 
     read.parts.push_back({.slot = std::make_shared<RevisionSlot>(std::move(events), nullptr)});
   }
   if (!read.parts.empty() && Sabotaged("drop-a-watch-event-at-catch-up")) read.parts.pop_back();
-  CAIRN_ASSERT(read.end > search.from, "reading the history made no progress: from={}.{} end={}.{}",
-               search.from.main, search.from.sub, read.end.main, read.end.sub);
+  CAIRN_ASSERT(read.end > scan.from, "reading the history made no progress: from={}.{} end={}.{}",
+               scan.from.main, scan.from.sub, read.end.main, read.end.sub);
   return read;
 }
 
-bool EndsBefore(const Draft& draft, Revision revision, const SearchLimits& limits) {
-  if (!draft.newest() || *draft.newest() == revision) return false;
-  return draft.header() || draft.spilled().events > 0 || draft.revisions() >= limits.revisions ||
-         draft.bytes() >= limits.bytes;
+bool EndsBefore(const WatchResponseBuilder& builder, Revision revision, const WatchScanLimits& limits) {
+  if (!builder.newest() || *builder.newest() == revision) return false;
+  return builder.header() || builder.spilled().events > 0 || builder.revisions() >= limits.revisions ||
+         builder.bytes() >= limits.bytes;
 }
 
 // Handles a scan that stopped inside `revision`, at next().
-Step StopInside(Draft& draft, Revision revision) {
-  if (draft.newest() != revision) return Step::kComplete;  // No event of it is selected yet.
-  if (draft.watcher().fragment || !draft.has_earlier_revisions()) return Step::kUnfinished;
-  draft.DropNewestRevision();
-  return Step::kComplete;
+WatchScanResult StopInside(WatchResponseBuilder& builder, Revision revision) {
+  if (builder.newest() != revision) return WatchScanResult::kComplete;  // No event of it is selected yet.
+  if (builder.watcher().fragment || !builder.has_earlier_revisions()) return WatchScanResult::kUnfinished;
+  builder.DropNewestRevision();
+  return WatchScanResult::kComplete;
 }
 
-bool MaybeCharge(Draft& draft) {
-  return draft.charge().MaybeRaiseTo((draft.held_bytes() / kChargeStep + 1) * kChargeStep);
+bool MaybeCharge(WatchResponseBuilder& builder) {
+  return builder.charge().MaybeRaiseTo((builder.held_bytes() / kChargeStep + 1) * kChargeStep);
 }
 
-bool MaybeKeepInMemory(Draft& draft, const SearchLimits& limits) {
-  const std::size_t held = draft.held_bytes();
-  if (draft.bytes() > limits.response_bytes) return false;
-  if (held <= limits.piece_bytes) return true;
-  return draft.spilled().events == 0 && held <= limits.memory_bytes && MaybeCharge(draft);
+bool MaybeKeepInMemory(WatchResponseBuilder& builder, const WatchScanLimits& limits) {
+  const std::size_t held = builder.held_bytes();
+  if (builder.bytes() > limits.response_bytes) return false;
+  if (held <= limits.fragment_bytes) return true;
+  return builder.spilled().events == 0 && held <= limits.memory_bytes && MaybeCharge(builder);
 }
 
 // Spills a response of one revision. Without disk space it may use the hub's whole response budget.
-absl::Status KeepInFile(Draft& draft, const SearchLimits& limits) {
-  if (draft.bytes() > limits.response_bytes) {
-    const Revision revision = *draft.newest();
+absl::Status KeepInFile(WatchResponseBuilder& builder, const WatchScanLimits& limits) {
+  if (builder.bytes() > limits.response_bytes) {
+    const Revision revision = *builder.newest();
     return absl::ResourceExhaustedError(fmt::format(
         "etcdserver: the events of revision {} exceed {} bytes; watch with fragments, or from revision {} on",
         revision, limits.response_bytes, Next(revision)));
   }
-  if (draft.Spill(limits.files).ok() || MaybeCharge(draft)) return absl::OkStatus();
-  return draft.spill_failure();
+  if (builder.Spill(limits.files).ok() || MaybeCharge(builder)) return absl::OkStatus();
+  return builder.spill_failure();
 }
 
-absl::StatusOr<Step> Choose(Draft& draft, const Search& search, Reader& reader, const SearchLimits& limits) {
-  const Watcher& watcher = draft.watcher();
+absl::StatusOr<WatchScanResult> SelectEvents(WatchResponseBuilder& builder, const WatchScan& scan,
+                                             Reader& reader, const WatchScanLimits& limits) {
+  const Watcher& watcher = builder.watcher();
   std::size_t added = 0;
-  for (const Search::Part& part : search.parts) {
+  for (const WatchScan::Part& part : scan.parts) {
     const Revision revision = part.slot->revision();
-    if (EndsBefore(draft, revision, limits)) {
-      draft.GoOnAt({.main = revision});
-      return Step::kComplete;
+    if (EndsBefore(builder, revision, limits)) {
+      builder.AdvanceTo({.main = revision});
+      return WatchScanResult::kComplete;
     }
     const std::vector<Event>& events = part.slot->events();
     for (std::size_t i = part.first; i < events.size() && i <= part.last; ++i) {
       if (!Matches(watcher, events[i])) continue;
-      if (!watcher.fragment && added >= limits.piece_bytes) {
+      if (!watcher.fragment && added >= limits.fragment_bytes) {
         CAIRN_PROBE("watch_large_response_takes_turns");
-        draft.GoOnAt(events[i].id);
-        return StopInside(draft, revision);
+        builder.AdvanceTo(events[i].id);
+        return StopInside(builder, revision);
       }
-      ChosenEvent event{.event = &events[i]};
+      SelectedEvent event{.event = &events[i]};
       if (watcher.previous_records) {
         CAIRN_ASSIGN_OR_RETURN(event.previous_record, part.slot->PreviousRecord(reader, i));
       }
       const std::size_t bytes = EncodedSize(event);
-      if (watcher.fragment && !draft.chosen().events.empty() &&
-          kResponseOverhead + draft.bytes() + bytes >= limits.piece_bytes) {
-        const bool more_of_it = draft.newest() == revision;
-        draft.GoOnAt(more_of_it ? events[i].id : RevisionId{.main = revision});
-        return more_of_it ? Step::kPiece : Step::kComplete;
+      if (watcher.fragment && !builder.selected().events.empty() &&
+          kResponseOverhead + builder.bytes() + bytes >= limits.fragment_bytes) {
+        const bool same_revision = builder.newest() == revision;
+        builder.AdvanceTo(same_revision ? events[i].id : RevisionId{.main = revision});
+        return same_revision ? WatchScanResult::kFragment : WatchScanResult::kComplete;
       }
-      if (Sabotaged("tell-an-event-twice")) draft.Add(part.slot, event, bytes);
-      draft.Add(part.slot, std::move(event), bytes);
+      if (Sabotaged("tell-an-event-twice")) builder.Add(part.slot, event, bytes);
+      builder.Add(part.slot, std::move(event), bytes);
       added += bytes;
-      if (watcher.fragment || MaybeKeepInMemory(draft, limits)) continue;
-      if (draft.has_earlier_revisions()) {
-        draft.DropNewestRevision();  // Send the earlier revisions first.
-        return Step::kComplete;
+      if (watcher.fragment || MaybeKeepInMemory(builder, limits)) continue;
+      if (builder.has_earlier_revisions()) {
+        builder.DropNewestRevision();  // Send the earlier revisions first.
+        return WatchScanResult::kComplete;
       }
-      CAIRN_RETURN_IF_ERROR(KeepInFile(draft, limits));
+      CAIRN_RETURN_IF_ERROR(KeepInFile(builder, limits));
     }
   }
-  draft.GoOnAt(search.end);
-  return search.end.sub > 0 ? StopInside(draft, search.end.main) : Step::kComplete;
+  builder.AdvanceTo(scan.end);
+  return scan.end.sub > 0 ? StopInside(builder, scan.end.main) : WatchScanResult::kComplete;
 }
 
 }  // namespace
 
-absl::StatusOr<Step> Extend(Draft& draft, const Search& search, Reader& reader, const SearchLimits& limits) {
-  if (!search.parts.empty()) return Choose(draft, search, reader, limits);
-  CAIRN_ASSIGN_OR_RETURN(const Search read,
-                         FromHistory(search, draft.watcher().group->range, reader, limits));
-  return Choose(draft, read, reader, limits);
+absl::StatusOr<WatchScanResult> ExtendResponse(WatchResponseBuilder& builder, const WatchScan& scan,
+                                               Reader& reader, const WatchScanLimits& limits) {
+  if (!scan.parts.empty()) return SelectEvents(builder, scan, reader, limits);
+  CAIRN_ASSIGN_OR_RETURN(const WatchScan read,
+                         FromHistory(scan, builder.watcher().group->range, reader, limits));
+  return SelectEvents(builder, read, reader, limits);
 }
 
 }  // namespace cairn::kv

@@ -12,59 +12,61 @@ constexpr std::size_t kHeldOverhead = 256;
 
 }  // namespace
 
-void Draft::Add(const SlotRef& slot, ChosenEvent event, std::size_t bytes) {
+void WatchResponseBuilder::Add(const SlotRef& slot, SelectedEvent event, std::size_t bytes) {
   const RevisionId id = event.event->id;
   CAIRN_ASSERT(id >= next_, "selected twice: {}.{} below {}.{}", id.main, id.sub, next_.main, next_.sub);
   if (newest_ != id.main) {
     newest_before_ = std::exchange(newest_, id.main);
-    earlier_ = {.slots = chosen_.slots.size(), .events = chosen_.events.size(), .bytes = bytes_};
+    earlier_ = {.slots = selected_.slots.size(), .events = selected_.events.size(), .bytes = bytes_};
     ++revisions_;
   }
-  if (chosen_.slots.empty() || chosen_.slots.back() != slot) chosen_.slots.push_back(slot);
-  chosen_.events.push_back(std::move(event));
+  if (selected_.slots.empty() || selected_.slots.back() != slot) selected_.slots.push_back(slot);
+  selected_.events.push_back(std::move(event));
   bytes_ += bytes;
   next_ = {.main = id.main, .sub = id.sub + 1};
 }
 
-void Draft::GoOnAt(RevisionId next) {
+void WatchResponseBuilder::AdvanceTo(RevisionId next) {
   CAIRN_ASSERT(next >= next_, "the scan moves backwards: {}.{} below {}.{}", next.main, next.sub, next_.main,
                next_.sub);
   next_ = next;
 }
 
-void Draft::DropNewestRevision() {
+void WatchResponseBuilder::DropNewestRevision() {
   CAIRN_ASSERT(has_earlier_revisions(), "nothing would be left of the response");
   next_ = {.main = *newest_, .sub = 0};
   newest_ = newest_before_;
-  chosen_.events.erase(chosen_.events.begin() + static_cast<std::ptrdiff_t>(earlier_.events),
-                       chosen_.events.end());
-  chosen_.slots.resize(earlier_.slots);
+  selected_.events.erase(selected_.events.begin() + static_cast<std::ptrdiff_t>(earlier_.events),
+                         selected_.events.end());
+  selected_.slots.resize(earlier_.slots);
   bytes_ = earlier_.bytes;
   --revisions_;
   earlier_ = {};
 }
 
-ChosenEvents Draft::TakePiece(const WatchHeader& header) {
+SelectedEvents WatchResponseBuilder::TakeFragment(const WatchHeader& header) {
   header_ = header;
   bytes_ = 0;
   earlier_ = {};
-  return std::exchange(chosen_, {});
+  return std::exchange(selected_, {});
 }
 
-absl::Status Draft::Spill(SpillFiles& files) {
+absl::Status WatchResponseBuilder::Spill(SpillFiles& files) {
   CAIRN_ASSERT(!has_earlier_revisions(), "the newest revision could not be dropped any more");
   if (!spill_failure_.ok()) return spill_failure_;
-  EncodedMessage encoded = EncodeMoreEvents(chosen_.events);
+  EncodedMessage encoded = EncodeMoreEvents(selected_.events);
   spill_failure_ = files.Spill(encoded);
   if (!spill_failure_.ok()) return spill_failure_;
   for (Bytes& piece : encoded) spilled_.encoded.push_back(std::move(piece));
-  spilled_.events += chosen_.events.size();
+  spilled_.events += selected_.events.size();
   spilled_.bytes += std::exchange(bytes_, 0);
-  chosen_ = {};
+  selected_ = {};
   charge_.Release();
   return absl::OkStatus();
 }
 
-std::size_t Draft::held_bytes() const { return bytes_ + chosen_.events.size() * kHeldOverhead; }
+std::size_t WatchResponseBuilder::held_bytes() const {
+  return bytes_ + selected_.events.size() * kHeldOverhead;
+}
 
 }  // namespace cairn::kv

@@ -17,23 +17,23 @@ namespace cairn::kv {
 // only a position, so a client that stops reading pins no events.
 //
 // Only the newest revision may be incomplete, and it is then sent only as a fragment.
-class Draft {
+class WatchResponseBuilder {
  public:
   // Starts at the watcher's cursor. `charge` accounts for responses larger than a fragment.
-  Draft(Watcher& watcher, bool behind, ByteCharge charge)
+  WatchResponseBuilder(Watcher& watcher, bool behind, ByteCharge charge)
       : watcher_(&watcher),
         behind_(behind),
         charge_(std::move(charge)),
-        next_{.main = watcher.next, .sub = watcher.passed} {}
+        next_{.main = watcher.next, .sub = watcher.next_sub} {}
 
   // Adds an event whose encoded size is `bytes`. REQUIRES: it is not below next().
-  void Add(const SlotRef& slot, ChosenEvent event, std::size_t bytes);
+  void Add(const SlotRef& slot, SelectedEvent event, std::size_t bytes);
   // Records that all events below `next` were scanned. REQUIRES: next >= next().
-  void GoOnAt(RevisionId next);
+  void AdvanceTo(RevisionId next);
   // Drops the newest revision, which is left for another response. REQUIRES: has_earlier_revisions().
   void DropNewestRevision();
   // Removes the selected events to send them as a fragment. All fragments share `header`.
-  ChosenEvents TakePiece(const WatchHeader& header);
+  SelectedEvents TakeFragment(const WatchHeader& header);
   // Moves the selected events to a file. A failure is permanent. REQUIRES: !has_earlier_revisions().
   absl::Status Spill(SpillFiles& files);
 
@@ -54,7 +54,7 @@ class Draft {
   [[nodiscard]] std::optional<Revision> newest() const { return newest_; }
   [[nodiscard]] bool has_earlier_revisions() const { return earlier_.events > 0; }
   [[nodiscard]] std::size_t revisions() const { return revisions_; }
-  [[nodiscard]] const ChosenEvents& chosen() const { return chosen_; }
+  [[nodiscard]] const SelectedEvents& selected() const { return selected_; }
   [[nodiscard]] std::size_t bytes() const { return spilled_.bytes + bytes_; }  // Encoded size.
   // The approximate memory of selected(), which exceeds the encoded size.
   [[nodiscard]] std::size_t held_bytes() const;
@@ -73,7 +73,7 @@ class Draft {
   bool behind_;
   ByteCharge charge_;
   RevisionId next_;
-  ChosenEvents chosen_;
+  SelectedEvents selected_;
   std::size_t bytes_ = 0;  // Invariant: the encoded size of `selected_`.
   std::size_t revisions_ = 0;
   std::optional<Revision> newest_;

@@ -25,7 +25,7 @@ RevisionSlot::RevisionSlot(std::shared_ptr<const RevisionEvents> events,
 
 RevisionSlot::~RevisionSlot() {
   absl::MutexLock lock(&mu_);  // Only for the thread-safety analysis.
-  if (previous_budget_ != nullptr) previous_budget_->GiveBack(taken_);
+  if (previous_budget_ != nullptr) previous_budget_->Release(taken_);
 }
 
 std::size_t RevisionSlot::IndexOf(std::int64_t sub) const {
@@ -52,7 +52,7 @@ absl::StatusOr<std::optional<Payload>> RevisionSlot::PreviousRecord(Reader& read
   if (previous_budget_->MaybeTake(bytes)) {
     if (previous_.empty()) previous_.resize(events().size());
     if (previous_[event]) {
-      previous_budget_->GiveBack(bytes);  // Another thread was first.
+      previous_budget_->Release(bytes);  // Another thread was first.
     } else {
       previous_[event] = *record;
       taken_ += bytes;

@@ -51,7 +51,7 @@ void ReleaseWaiting(RangeGroup& group, Revision from, Revision revision, Wakes& 
 // Keeps recent revisions in a ring and records which ranges they touch. Streams pull their events from it.
 class RingHub final : public Hub {
  public:
-  RingHub(Reader& reader, MemberIdentity identity, const WatchOptions& options)
+  RingHub(Reader& reader, MemberIdentity identity, const HubOptions& options)
       : state_(reader, std::move(identity), options) {}
 
   ~RingHub() override {
@@ -77,15 +77,15 @@ class RingHub final : public Hub {
           CAIRN_PROBE("watch_revision_not_complete");
           CAIRN_ASSERT(slot->revision() == Next(state_.ring.last()), "the feed left a gap: last={} fed={}",
                        state_.ring.last(), slot->revision());
-          Forget(slot->revision(), slot->revision(), slot->within(), wakes);
+          FallBackToHistory(slot->revision(), slot->revision(), slot->within(), wakes);
           continue;
         }
         state_.ring.Push(slot);
-        NoteHits(*slot, wakes);
+        RecordHits(*slot, wakes);
       }
       // Keep some revisions for watchers that fail over from another member. Trim gradually, since freeing is
       // slow.
-      if (state_.streams.empty()) state_.ring.Trim(state_.options.lonely_ring_bytes, 4 * slots.size());
+      if (state_.streams.empty()) state_.ring.Trim(state_.options.idle_ring_bytes, 4 * slots.size());
       WakeAwaiting(wakes);
     }
     Call(wakes);
@@ -104,7 +104,7 @@ class RingHub final : public Hub {
       CAIRN_ASSERT(Next(current) >= missed, "the state went back: from={} to={}", state_.ring.last(),
                    current);
       if (missed > current) return;  // The snapshot has no new revision.
-      Forget(missed, current, std::nullopt, wakes);
+      FallBackToHistory(missed, current, std::nullopt, wakes);
       WakeAwaiting(wakes);
     }
     CAIRN_PROBE("watch_state_replaced");
@@ -143,7 +143,7 @@ class RingHub final : public Hub {
  private:
   // Handles revisions [first, last] whose events were not fed: affected watchers must read the history.
   // `within` bounds the changed keys, if known.
-  void Forget(Revision first, Revision last, const std::optional<KeyRange>& within, Wakes& wakes)
+  void FallBackToHistory(Revision first, Revision last, const std::optional<KeyRange>& within, Wakes& wakes)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(state_.mu) {
     state_.ring.Restart(last);
     state_.index.ForEach([&](RangeGroup& group) {
@@ -155,7 +155,7 @@ class RingHub final : public Hub {
   }
 
   // Notes for every range which of the revision's events touch it, and readies its watchers.
-  void NoteHits(const RevisionSlot& slot, Wakes& wakes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(state_.mu) {
+  void RecordHits(const RevisionSlot& slot, Wakes& wakes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(state_.mu) {
     const Revision revision = slot.revision();
     const std::size_t max_hits = HitsPerRange(state_.options.hits, state_.index.size());
     for (std::size_t i = 0; i < slot.events().size(); ++i) {
@@ -165,7 +165,7 @@ class RingHub final : public Hub {
           group.hits.back().last = at;
           return;
         }
-        if (group.waiting.size() == group.members) {
+        if (group.waiting.size() == group.watcher_count) {
           group.hits.clear();  // No watcher needs the old hits.
           group.floor = Previous(revision);
         } else if (group.hits.size() >= max_hits) {
@@ -193,7 +193,7 @@ class RingHub final : public Hub {
 
 }  // namespace
 
-std::unique_ptr<Hub> Hub::Create(Reader& reader, MemberIdentity identity, WatchOptions options) {
+std::unique_ptr<Hub> Hub::Create(Reader& reader, MemberIdentity identity, HubOptions options) {
   return std::make_unique<RingHub>(reader, std::move(identity), options);
 }
 

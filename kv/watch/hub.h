@@ -19,7 +19,7 @@ namespace cairn::kv {
 // Revisions must be fed without a gap, starting after Reader::current_revision() at Create().
 class Hub : public RevisionFeed {
  public:
-  static std::unique_ptr<Hub> Create(Reader& reader, MemberIdentity identity, WatchOptions options);
+  static std::unique_ptr<Hub> Create(Reader& reader, MemberIdentity identity, HubOptions options);
 
   // `wake` may be called from any thread, at most once for each Take() that returned nothing, never under a
   // lock of the hub, and must not block or call the stream.

@@ -17,16 +17,16 @@ struct MemberIdentity {
 };
 
 // The limits and memory budgets of a Hub.
-struct WatchOptions {
+struct HubOptions {
   std::size_t fragment_bytes =
-      (1536 << 10) + (512 << 10);           // Larger responses are fragmented if the watch allows it.
-  std::size_t ring_bytes = 32 << 20;        // Recent revisions kept for watchers that keep up.
-  std::size_t lonely_ring_bytes = 4 << 20;  // The same while there is no stream.
-  std::size_t previous_bytes = 16 << 20;    // The cache of previous records, for prev_kv.
-  std::size_t catch_up_revisions = 1000;    // Whole revisions in one catch-up response.
-  std::size_t catch_up_bytes = 1 << 20;     // A response ends after the revision that exceeds this.
+      (1536 << 10) + (512 << 10);         // Larger responses are fragmented if the watch allows it.
+  std::size_t ring_bytes = 32 << 20;      // Recent revisions kept for watchers that keep up.
+  std::size_t idle_ring_bytes = 4 << 20;  // The same while there is no stream.
+  std::size_t previous_bytes = 16 << 20;  // The cache of previous records, for prev_kv.
+  std::size_t catch_up_revisions = 1000;  // Whole revisions in one catch-up response.
+  std::size_t catch_up_bytes = 1 << 20;   // A response ends after the revision that exceeds this.
   // A watch without fragments is cancelled if one revision needs a larger response.
-  std::size_t response_bytes = kMaxAnswerBytes;
+  std::size_t response_bytes = kMaxResponseBytes;
   // A response that needs more memory spills to files. Small events need more memory than their encoded size.
   std::size_t response_memory_bytes = 16 << 20;
   // Memory of all responses that are larger than `fragment_bytes`, until they were written. Others use files.

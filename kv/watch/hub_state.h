@@ -25,7 +25,7 @@ class Stream;
 // The state shared by the hub and its streams. Its lock is never held while reading the store, building a
 // response, or calling `wake`.
 struct HubState {
-  HubState(Reader& with_reader, MemberIdentity with_identity, const WatchOptions& with_options)
+  HubState(Reader& with_reader, MemberIdentity with_identity, const HubOptions& with_options)
       : reader(with_reader),
         identity(std::move(with_identity)),
         options(with_options),
@@ -62,7 +62,7 @@ struct HubState {
 
   Reader& reader;
   const MemberIdentity identity;
-  const WatchOptions options;
+  const HubOptions options;
   const std::shared_ptr<ByteBudget> previous_budget;
   const std::shared_ptr<ByteBudget> response_budget;
   const std::shared_ptr<ByteBudget> watch_budget;

@@ -17,34 +17,34 @@ class ProgressRequest {
   // The response waits until all events up to `target` are fed and sent. `blockers` watchers have such
   // events.
   // REQUIRES: !is_pending().
-  void Start(Revision target, std::size_t owed) {
+  void Start(Revision target, std::size_t blockers) {
     CAIRN_ASSERT(!target_, "one at a time: {} after {}", target, *target_);
     target_ = target;
-    owed_ = owed;
+    blockers_ = blockers;
   }
   // Defers a request that arrived at store revision `readable`. REQUIRES: is_pending().
   void Postpone(Revision readable) { postponed_ = std::max(postponed_.value_or(readable), readable); }
 
   // Called when a watcher with cursor `next` becomes ready, and when it leaves that cursor.
-  void Owe(Revision next) {
-    if (Covers(next)) ++owed_;
+  void AddBlocker(Revision next) {
+    if (Covers(next)) ++blockers_;
   }
-  void Settle(Revision next) {
+  void RemoveBlocker(Revision next) {
     if (!Covers(next)) return;
-    CAIRN_ASSERT(owed_ > 0, "no blocker up to {}", *target_);
-    --owed_;
+    CAIRN_ASSERT(blockers_ > 0, "no blocker up to {}", *target_);
+    --blockers_;
   }
 
   // Returns the revision to report. The caller then starts any postponed request. REQUIRES: is_ready().
   Revision Finish() {
-    owed_ = 0;
+    blockers_ = 0;
     return *std::exchange(target_, std::nullopt);
   }
   // The store revision at the last postponed request, if any.
   std::optional<Revision> TakePostponed() { return std::exchange(postponed_, std::nullopt); }
 
   [[nodiscard]] bool is_pending() const { return target_.has_value(); }
-  [[nodiscard]] bool is_ready(Revision fed) const { return target_ && owed_ == 0 && fed >= *target_; }
+  [[nodiscard]] bool is_ready(Revision fed) const { return target_ && blockers_ == 0 && fed >= *target_; }
   [[nodiscard]] bool awaits_more_than(Revision fed) const { return target_ && fed < *target_; }
 
  private:
@@ -52,7 +52,7 @@ class ProgressRequest {
 
   std::optional<Revision> target_;
   // Invariant: with a target, the number of watchers that do not wait and whose `next` is not above it.
-  std::size_t owed_ = 0;
+  std::size_t blockers_ = 0;
   std::optional<Revision> postponed_;
 };
 

@@ -28,7 +28,7 @@ RangeGroup& RangeIndex::FindOrCreate(const KeyRange& range, Revision floor) {
 }
 
 void RangeIndex::Erase(RangeGroup& group) {
-  CAIRN_ASSERT(group.members == 0, "members={}", group.members);
+  CAIRN_ASSERT(group.watcher_count == 0, "members={}", group.watcher_count);
   if (group.range.IsSingle()) {
     singles_.erase(group.range.begin);
   } else {

@@ -29,10 +29,10 @@ constexpr std::uint8_t kEventPrevKv = (mvccpb::Event::kPrevKvFieldNumber << 3) |
 std::size_t FieldSize(std::size_t length) { return 1 + CodedOutputStream::VarintSize64(length) + length; }
 
 // The encoded mvccpb.Event, without its tag and length in the response.
-std::size_t EventSize(const ChosenEvent& chosen) {
-  std::size_t size = FieldSize(chosen.event->record.size());
-  if (chosen.event->deletion) size += 2;
-  if (chosen.previous_record) size += FieldSize(chosen.previous_record->size());
+std::size_t EventSize(const SelectedEvent& selected) {
+  std::size_t size = FieldSize(selected.event->record.size());
+  if (selected.event->deletion) size += 2;
+  if (selected.previous_record) size += FieldSize(selected.previous_record->size());
   return size;
 }
 
@@ -83,23 +83,23 @@ void Fill(const WatchHeader& header, etcdserverpb::ResponseHeader& message) {
   message.set_raft_term(header.raft_term);
 }
 
-EncodedMessage AppendEvents(std::string begun, std::span<const ChosenEvent> events) {
+EncodedMessage AppendEvents(std::string begun, std::span<const SelectedEvent> events) {
   Assembler assembler(std::move(begun));
   std::size_t copied = 0;
-  for (const ChosenEvent& chosen : events) {
-    const std::size_t size = EncodedSize(chosen);
+  for (const SelectedEvent& selected : events) {
+    const std::size_t size = EncodedSize(selected);
     copied += size < kReferenceFrom ? size : 32;
   }
   assembler.Reserve(copied);
-  for (const ChosenEvent& chosen : events) {
+  for (const SelectedEvent& selected : events) {
     assembler.Byte(kResponseEvents);
-    assembler.Length(EventSize(chosen));
-    if (chosen.event->deletion) {
+    assembler.Length(EventSize(selected));
+    if (selected.event->deletion) {
       assembler.Byte(kEventType);
       assembler.Byte(mvccpb::Event::DELETE);
     }
-    assembler.Record(kEventKv, chosen.event->record);
-    if (chosen.previous_record) assembler.Record(kEventPrevKv, *chosen.previous_record);
+    assembler.Record(kEventKv, selected.event->record);
+    if (selected.previous_record) assembler.Record(kEventPrevKv, *selected.previous_record);
   }
   return std::move(assembler).Finish();
 }
@@ -119,18 +119,18 @@ EncodedMessage EncodeNotice(const WatchHeader& header, const WatchNotice& notice
   return message;
 }
 
-std::size_t EncodedSize(const ChosenEvent& event) { return FieldSize(EventSize(event)); }
+std::size_t EncodedSize(const SelectedEvent& event) { return FieldSize(EventSize(event)); }
 
-EncodedMessage EncodeEvents(const WatchHeader& header, std::int64_t watch_id, Piece piece,
-                            std::span<const ChosenEvent> events) {
+EncodedMessage EncodeEvents(const WatchHeader& header, std::int64_t watch_id, FragmentPosition piece,
+                            std::span<const SelectedEvent> events) {
   etcdserverpb::WatchResponse response;
   Fill(header, *response.mutable_header());
   response.set_watch_id(watch_id);
-  response.set_fragment(piece == Piece::kMoreFollow);
+  response.set_fragment(piece == FragmentPosition::kMoreFollow);
   return AppendEvents(response.SerializeAsString(), events);
 }
 
-EncodedMessage EncodeMoreEvents(std::span<const ChosenEvent> events) { return AppendEvents({}, events); }
+EncodedMessage EncodeMoreEvents(std::span<const SelectedEvent> events) { return AppendEvents({}, events); }
 
 void Attach(ByteCharge charge, EncodedMessage& message) {
   if (charge.bytes() == 0) return;

@@ -34,33 +34,33 @@ struct WatchNotice {
 EncodedMessage EncodeNotice(const WatchHeader& header, const WatchNotice& notice);
 
 // An event selected for one watcher.
-struct ChosenEvent {
+struct SelectedEvent {
   const Event* event = nullptr;                 // Points into one of SelectedEvents::slots.
   std::optional<Payload> previous_record = {};  // For prev_kv, if available.
 };
 
 // The events of one response, and the slots that keep them alive.
-struct ChosenEvents {
+struct SelectedEvents {
   std::vector<SlotRef> slots = {};
-  std::vector<ChosenEvent> events = {};
+  std::vector<SelectedEvent> events = {};
 };
 
-enum class Piece : std::uint8_t {
+enum class FragmentPosition : std::uint8_t {
   kLast,        // A whole response, or its last fragment.
   kMoreFollow,  // Only if the watch allows fragments.
 };
 
-std::size_t EncodedSize(const ChosenEvent& event);
+std::size_t EncodedSize(const SelectedEvent& event);
 
 // An upper bound on a message without its events: four ten-byte integers, an ID and a flag.
 inline constexpr std::size_t kResponseOverhead = 64;
 
 // Encodes a WatchResponse that carries `events`. Small records are copied, large ones referenced.
-EncodedMessage EncodeEvents(const WatchHeader& header, std::int64_t watch_id, Piece piece,
-                            std::span<const ChosenEvent> events);
+EncodedMessage EncodeEvents(const WatchHeader& header, std::int64_t watch_id, FragmentPosition piece,
+                            std::span<const SelectedEvent> events);
 
 // Encodes only the events, to be appended to such a message.
-EncodedMessage EncodeMoreEvents(std::span<const ChosenEvent> events);
+EncodedMessage EncodeMoreEvents(std::span<const SelectedEvent> events);
 
 // Keeps `charge` as long as the message is kept: until it was written to the client.
 void Attach(ByteCharge charge, EncodedMessage& message);

@@ -29,7 +29,7 @@ constexpr std::string_view kCompacted = "etcdserver: mvcc: required revision has
 // cheaper for a slow connection.
 constexpr std::size_t kMergeFrom = 16;
 // Ring slots copied under the lock for one scan.
-constexpr std::size_t kSearchSlots = 512;
+constexpr std::size_t kScanSlots = 512;
 // The limit on fruitless ring scans per Take(), since other clients share the thread. A history read is far
 // more expensive and uses the whole budget.
 constexpr int kTakeBudget = 512;
@@ -55,12 +55,12 @@ void ApplyFilters(const etcdserverpb::WatchCreateRequest& request, Watcher& watc
 
 }  // namespace
 
-struct Stream::Turn {
-  enum class Kind : std::uint8_t { kNothing, kProgress, kNotify, kSearch };
+struct Stream::Action {
+  enum class Kind : std::uint8_t { kNothing, kProgress, kNotify, kScan };
   Kind kind = Kind::kNothing;
   std::int64_t watch_id = kNoWatch;  // kNotify.
   Revision revision;                 // kProgress, kNotify.
-  Search search;                     // kSearch.
+  WatchScan scan;                    // kScan.
 };
 
 Stream::Stream(HubState& hub, absl::AnyInvocable<void()> wake)
@@ -96,7 +96,7 @@ void Stream::Handle(const etcdserverpb::WatchRequest& request) {
   bool wake = false;
   {
     absl::MutexLock lock(&hub_.mu);
-    wake = parked_ && (!answers_.empty() || HasSomething());
+    wake = parked_ && (!notices_.empty() || HasOutput());
     if (wake) parked_ = false;
   }
   if (wake) gate_->Call();
@@ -109,26 +109,27 @@ void Stream::Create(const etcdserverpb::WatchCreateRequest& request) {
   const Revision start{request.start_revision()};
   const KeyRange range = RangeOf(request);
   ByteCharge charge(hub_.watch_budget);
-  std::string refusal;
+  std::string rejection;
   if (start.value() < 0) {
-    refusal = kCompacted;
+    rejection = kCompacted;
   } else if (const absl::Status permitted = Authorize(range); !permitted.ok()) {
-    refusal = MessageOf(permitted);
+    rejection = MessageOf(permitted);
   } else if (range.IsEmpty()) {
-    refusal = kEmptyRange;
+    rejection = kEmptyRange;
   } else if (request.watch_id() != 0 && watchers_.Find(request.watch_id()) != nullptr) {
-    refusal = kDuplicateId;
+    rejection = kDuplicateId;
   } else if (request.key().size() + request.range_end().size() > hub_.options.max_key_bytes) {
-    refusal = kTooLarge;
+    rejection = kTooLarge;
   } else if (!charge.MaybeRaiseTo(kWatchOverhead + range.begin.size() + range.end.size())) {
-    refusal = fmt::format(
+    rejection = fmt::format(
         "etcdserver: the watches of this member take the {} bytes that are set aside for them; cancel some "
         "or "
         "ask another member",
         hub_.options.watch_bytes);
   }
-  if (!refusal.empty()) {
-    Answer(readable, {.watch_id = kNoWatch, .created = true, .canceled = true, .cancel_reason = refusal});
+  if (!rejection.empty()) {
+    QueueNotice(readable,
+                {.watch_id = kNoWatch, .created = true, .canceled = true, .cancel_reason = rejection});
     return;
   }
 
@@ -154,13 +155,13 @@ void Stream::Register(std::unique_ptr<Watcher> owned, const KeyRange& range, Rev
     if (!too_old) {
       if (start > now) watcher.future_start = start;
       watcher.group = &hub_.index.FindOrCreate(range, hub_.ring.last());
-      ++watcher.group->members;
-      Place(watcher, {.main = start.value() == 0 ? Next(now) : start});
+      ++watcher.group->watcher_count;
+      Reschedule(watcher, {.main = start.value() == 0 ? Next(now) : start});
     }
   }
-  Answer(now, {.watch_id = watcher.id, .created = true});
+  QueueNotice(now, {.watch_id = watcher.id, .created = true});
   if (too_old) {
-    Answer(Revision{0}, {.watch_id = watcher.id, .canceled = true, .compact_revision = compacted});
+    QueueNotice(Revision{0}, {.watch_id = watcher.id, .canceled = true, .compact_revision = compacted});
     absl::MutexLock lock(&hub_.mu);
     watchers_.Retire(watcher);
   }
@@ -174,11 +175,11 @@ void Stream::Cancel(std::int64_t watch_id) {
     absl::MutexLock lock(&hub_.mu);
     now = std::max(now, hub_.ring.last());  // The feed may have advanced while waiting for the lock.
     // Drop the remaining fragments, so that they do not delay the cancellation.
-    if (draft_ && &draft_->watcher() == watcher) draft_.reset();
+    if (builder_ && &builder_->watcher() == watcher) builder_.reset();
     Detach(*watcher);
     watchers_.Erase(*watcher);
   }
-  Answer(now, {.watch_id = watch_id, .canceled = true});
+  QueueNotice(now, {.watch_id = watch_id, .canceled = true});
 }
 
 void Stream::Reauthorize() {
@@ -188,7 +189,7 @@ void Stream::Reauthorize() {
     if (absl::Status status = Authorize(watcher->group->range); !status.ok())
       denied.emplace_back(watcher.get(), std::move(status));
   }
-  for (const auto& [watcher, status] : denied) answers_.push_back(CancelFailed(*watcher, status));
+  for (const auto& [watcher, status] : denied) notices_.push_back(CancelFailed(*watcher, status));
 }
 
 void Stream::RequestProgress() {
@@ -201,31 +202,31 @@ void Stream::RequestProgress() {
   }
 }
 
-void Stream::Answer(Revision revision, const WatchNotice& notice) {
-  answers_.push_back(EncodeNotice(hub_.Header(revision), notice));
+void Stream::QueueNotice(Revision revision, const WatchNotice& notice) {
+  notices_.push_back(EncodeNotice(hub_.Header(revision), notice));
 }
 
 // --- Responses ---
 
 std::optional<EncodedMessage> Stream::Take() {
-  const bool between_pieces = draft_ && draft_->header();
-  if (!answers_.empty() && !between_pieces) {
-    EncodedMessage answer = std::move(answers_.front());
-    answers_.pop_front();
-    return answer;
+  const bool between_fragments = builder_ && builder_->header();
+  if (!notices_.empty() && !between_fragments) {
+    EncodedMessage notice = std::move(notices_.front());
+    notices_.pop_front();
+    return notice;
   }
   for (int budget = kTakeBudget; budget > 0;) {
-    Turn turn = NextTurn();
-    switch (turn.kind) {
-      case Turn::Kind::kNothing:
+    Action action = NextAction();
+    switch (action.kind) {
+      case Action::Kind::kNothing:
         return std::nullopt;
-      case Turn::Kind::kProgress:
-      case Turn::Kind::kNotify:
-        return EncodeNotice(hub_.Header(turn.revision), {.watch_id = turn.watch_id});
-      case Turn::Kind::kSearch:
-        if (std::optional<EncodedMessage> message = Deliver(turn.search)) return message;
+      case Action::Kind::kProgress:
+      case Action::Kind::kNotify:
+        return EncodeNotice(hub_.Header(action.revision), {.watch_id = action.watch_id});
+      case Action::Kind::kScan:
+        if (std::optional<EncodedMessage> message = Deliver(action.scan)) return message;
         // An unfinished response also uses the whole budget.
-        budget -= turn.search.parts.empty() || draft_ ? kTakeBudget : 1;
+        budget -= action.scan.parts.empty() || builder_ ? kTakeBudget : 1;
         break;
     }
   }
@@ -234,49 +235,49 @@ std::optional<EncodedMessage> Stream::Take() {
   return std::nullopt;
 }
 
-Stream::Turn Stream::NextTurn() {
+Stream::Action Stream::NextAction() {
   absl::MutexLock lock(&hub_.mu);
-  Turn turn;
-  if (!draft_ && progress_.is_ready(hub_.ring.last())) {
-    turn.kind = Turn::Kind::kProgress;
-    turn.revision = progress_.Finish();
+  Action action;
+  if (!builder_ && progress_.is_ready(hub_.ring.last())) {
+    action.kind = Action::Kind::kProgress;
+    action.revision = progress_.Finish();
     if (const auto postponed = progress_.TakePostponed()) StartProgress(*postponed);
-    return turn;
+    return action;
   }
-  if (!draft_) {
+  if (!builder_) {
     if (ready_.empty() || paused_ticks_ > 0) {
       parked_ = true;
-      return turn;
+      return action;
     }
     Watcher* const watcher = &ready_.front();
     ready_.pop_front();
     if (std::exchange(watcher->notify, false) && watcher->waiting_hook.is_linked()) {
-      turn.kind = Turn::Kind::kNotify;
-      turn.watch_id = watcher->id;
-      turn.revision = hub_.ring.last();
-      return turn;
+      action.kind = Action::Kind::kNotify;
+      action.watch_id = watcher->id;
+      action.revision = hub_.ring.last();
+      return action;
     }
-    draft_.emplace(*watcher, hub_.IsBehind(*watcher), ByteCharge(hub_.response_budget));
+    builder_.emplace(*watcher, hub_.IsBehind(*watcher), ByteCharge(hub_.response_budget));
   }
-  turn.kind = Turn::Kind::kSearch;
-  turn.search.from = draft_->next();
-  FillParts(turn.search);
-  return turn;
+  action.kind = Action::Kind::kScan;
+  action.scan.from = builder_->next();
+  FillParts(action.scan);
+  return action;
 }
 
 // An up-to-date watcher follows its range's hits, and a lagging one scans the ring. If its cursor has left
 // the ring, the scan gets no parts and reads the history.
-void Stream::FillParts(Search& search) const {
-  const RangeGroup& group = *draft_->watcher().group;
-  const Revision from = search.from.main;
+void Stream::FillParts(WatchScan& scan) const {
+  const RangeGroup& group = *builder_->watcher().group;
+  const Revision from = scan.from.main;
   if (!hub_.ring.Contains(from)) return;
   if (hub_.IsBehind(group, from)) {
     const Revision end =
-        std::min(hub_.ring.last(), Revision{from.value() + static_cast<std::int64_t>(kSearchSlots) - 1});
+        std::min(hub_.ring.last(), Revision{from.value() + static_cast<std::int64_t>(kScanSlots) - 1});
     for (Revision revision = from; revision <= end; revision = Next(revision)) {
-      search.parts.push_back({.slot = hub_.ring.At(revision)});
+      scan.parts.push_back({.slot = hub_.ring.At(revision)});
     }
-    search.end = {.main = Next(end)};
+    scan.end = {.main = Next(end)};
   } else {
     const auto first = FirstHit(group.hits, from);
     CAIRN_ASSERT(first != group.hits.end() && first->revision == from,
@@ -284,37 +285,39 @@ void Stream::FillParts(Search& search) const {
     const auto waiting = static_cast<std::size_t>(group.hits.end() - first);
     const std::size_t count = waiting < kMergeFrom ? 1 : std::min(waiting, hub_.options.catch_up_revisions);
     for (auto hit = first; hit != first + static_cast<std::ptrdiff_t>(count); ++hit) {
-      search.parts.push_back({.slot = hub_.ring.At(hit->revision), .first = hit->first, .last = hit->last});
+      scan.parts.push_back({.slot = hub_.ring.At(hit->revision), .first = hit->first, .last = hit->last});
     }
-    search.end = {.main = Next(search.parts.back().slot->revision())};
+    scan.end = {.main = Next(scan.parts.back().slot->revision())};
   }
-  Search::Part& part = search.parts.front();
-  part.first = std::max(part.first, part.slot->IndexOf(search.from.sub));
+  WatchScan::Part& part = scan.parts.front();
+  part.first = std::max(part.first, part.slot->IndexOf(scan.from.sub));
 }
 
-std::optional<EncodedMessage> Stream::Deliver(const Search& search) {
-  const absl::StatusOr<Step> step = Extend(*draft_, search, hub_.reader,
-                                           {.revisions = hub_.options.catch_up_revisions,
-                                            .bytes = hub_.options.catch_up_bytes,
-                                            .piece_bytes = hub_.options.fragment_bytes,
-                                            .response_bytes = hub_.options.response_bytes,
-                                            .memory_bytes = hub_.options.response_memory_bytes,
-                                            .files = hub_.files});
+std::optional<EncodedMessage> Stream::Deliver(const WatchScan& scan) {
+  const absl::StatusOr<WatchScanResult> step =
+      ExtendResponse(*builder_, scan, hub_.reader,
+                     {.revisions = hub_.options.catch_up_revisions,
+                      .bytes = hub_.options.catch_up_bytes,
+                      .fragment_bytes = hub_.options.fragment_bytes,
+                      .response_bytes = hub_.options.response_bytes,
+                      .memory_bytes = hub_.options.response_memory_bytes,
+                      .files = hub_.files});
   if (!step.ok()) {
-    if (step.status() == draft_->spill_failure() && MaybeWaitForSpace()) return std::nullopt;
-    return CancelFailed(draft_->watcher(), step.status());
+    if (step.status() == builder_->spill_failure() && MaybeWaitForSpace()) return std::nullopt;
+    return CancelFailed(builder_->watcher(), step.status());
   }
-  const absl::Status permitted = Authorize(draft_->watcher().group->range);
+  const absl::Status permitted = Authorize(builder_->watcher().group->range);
   if (!permitted.ok() && !Sabotaged("auth-watch-outlives-its-permission"))
-    return CancelFailed(draft_->watcher(), permitted);
+    return CancelFailed(builder_->watcher(), permitted);
   switch (*step) {
-    case Step::kUnfinished:
+    case WatchScanResult::kUnfinished:
       return std::nullopt;
-    case Step::kPiece: {
-      const WatchHeader header = draft_->header() ? *draft_->header() : hub_.Header(*draft_->newest());
-      return Encode(header, draft_->watcher(), Piece::kMoreFollow, draft_->TakePiece(header));
+    case WatchScanResult::kFragment: {
+      const WatchHeader header = builder_->header() ? *builder_->header() : hub_.Header(*builder_->newest());
+      return Encode(header, builder_->watcher(), FragmentPosition::kMoreFollow,
+                    builder_->TakeFragment(header));
     }
-    case Step::kComplete:
+    case WatchScanResult::kComplete:
       return FinishResponse();
   }
   return std::nullopt;
@@ -323,60 +326,60 @@ std::optional<EncodedMessage> Stream::Deliver(const Search& search) {
 // Discards the response so that others can finish, and retries later. Returns false if no other response
 // holds space, since waiting would not help.
 bool Stream::MaybeWaitForSpace() {
-  const bool alone = hub_.response_budget->used() == draft_->charge().bytes() &&
-                     hub_.files.bytes() == draft_->spilled().bytes;
+  const bool alone = hub_.response_budget->used() == builder_->charge().bytes() &&
+                     hub_.files.bytes() == builder_->spilled().bytes;
   if (alone) return false;
-  Watcher& watcher = draft_->watcher();
-  draft_.reset();
+  Watcher& watcher = builder_->watcher();
+  builder_.reset();
   absl::MutexLock lock(&hub_.mu);
-  progress_.Settle(watcher.next);  // Reschedule() adds it again.
-  Place(watcher, {.main = watcher.next, .sub = watcher.passed});
+  progress_.RemoveBlocker(watcher.next);  // Reschedule() adds it again.
+  Reschedule(watcher, {.main = watcher.next, .sub = watcher.next_sub});
   paused_ticks_ = last_pause_ticks_ = std::clamp(2 * last_pause_ticks_, kFirstPauseTicks, kMaxPauseTicks);
   return true;
 }
 
-EncodedMessage Stream::Encode(const WatchHeader& header, const Watcher& watcher, Piece piece,
-                              const ChosenEvents& chosen) {
-  hub_.events_sent.fetch_add(chosen.events.size(), std::memory_order_relaxed);
-  return EncodeEvents(header, watcher.id, piece, chosen.events);
+EncodedMessage Stream::Encode(const WatchHeader& header, const Watcher& watcher, FragmentPosition piece,
+                              const SelectedEvents& selected) {
+  hub_.events_sent.fetch_add(selected.events.size(), std::memory_order_relaxed);
+  return EncodeEvents(header, watcher.id, piece, selected.events);
 }
 
 std::optional<EncodedMessage> Stream::FinishResponse() {
-  Draft draft = *std::exchange(draft_, std::nullopt);
-  Watcher& watcher = draft.watcher();
-  const RevisionId next = draft.next();
-  Revision revision = draft.newest().value_or(Revision{0});
+  WatchResponseBuilder builder = *std::exchange(builder_, std::nullopt);
+  Watcher& watcher = builder.watcher();
+  const RevisionId next = builder.next();
+  Revision revision = builder.newest().value_or(Revision{0});
   {
     absl::MutexLock lock(&hub_.mu);
-    progress_.Settle(watcher.next);  // Reschedule() adds it again if needed.
-    Place(watcher, next);
-    if (!draft.newest()) return std::nullopt;
+    progress_.RemoveBlocker(watcher.next);  // Reschedule() adds it again if needed.
+    Reschedule(watcher, next);
+    if (!builder.newest()) return std::nullopt;
     watcher.sent_since_tick = true;
     last_pause_ticks_ = 0;
     // etcd reports the store's revision during catch-up, so a client that resumes from it misses events. Here
     // the header has the last scanned revision, which may be ahead of the feed. Only the response that
     // completes the catch-up may report the feed's revision.
-    if (draft.behind()) revision = std::max(revision, Previous(next.main));
-    if (draft.behind() && watcher.waiting_hook.is_linked()) revision = std::max(revision, hub_.ring.last());
+    if (builder.behind()) revision = std::max(revision, Previous(next.main));
+    if (builder.behind() && watcher.waiting_hook.is_linked()) revision = std::max(revision, hub_.ring.last());
   }
-  const WatchHeader header = draft.header() ? *draft.header() : hub_.Header(revision);
-  const Draft::Spilled& spilled = draft.spilled();
+  const WatchHeader header = builder.header() ? *builder.header() : hub_.Header(revision);
+  const WatchResponseBuilder::Spilled& spilled = builder.spilled();
   if (spilled.events == 0) {
-    EncodedMessage message = Encode(header, watcher, Piece::kLast, draft.chosen());
-    Attach(std::move(draft.charge()), message);
+    EncodedMessage message = Encode(header, watcher, FragmentPosition::kLast, builder.selected());
+    Attach(std::move(builder.charge()), message);
     return message;
   }
-  hub_.events_sent.fetch_add(spilled.events + draft.chosen().events.size(), std::memory_order_relaxed);
-  EncodedMessage message = EncodeEvents(header, watcher.id, Piece::kLast, {});
+  hub_.events_sent.fetch_add(spilled.events + builder.selected().events.size(), std::memory_order_relaxed);
+  EncodedMessage message = EncodeEvents(header, watcher.id, FragmentPosition::kLast, {});
   message.insert(message.end(), spilled.encoded.begin(), spilled.encoded.end());
-  for (Bytes& piece : EncodeMoreEvents(draft.chosen().events)) message.push_back(std::move(piece));
-  Attach(std::move(draft.charge()), message);
+  for (Bytes& piece : EncodeMoreEvents(builder.selected().events)) message.push_back(std::move(piece));
+  Attach(std::move(builder.charge()), message);
   return message;
 }
 
 // Cancels a watch that cannot continue. After a compaction, the notice has the revision to resume from.
 EncodedMessage Stream::CancelFailed(Watcher& watcher, const absl::Status& status) {
-  if (draft_ && &draft_->watcher() == &watcher) draft_.reset();
+  if (builder_ && &builder_->watcher() == &watcher) builder_.reset();
   const std::int64_t id = watcher.id;
   Revision now = hub_.reader.current_revision();
   {
@@ -398,13 +401,13 @@ EncodedMessage Stream::CancelFailed(Watcher& watcher, const absl::Status& status
 // --- Under the hub's lock ---
 
 // Moves a watcher's cursor to `next`, and makes it waiting or ready. REQUIRES: it is in no list.
-void Stream::Place(Watcher& watcher, RevisionId next) {
-  const RevisionId before{.main = watcher.next, .sub = watcher.passed};
+void Stream::Reschedule(Watcher& watcher, RevisionId next) {
+  const RevisionId before{.main = watcher.next, .sub = watcher.next_sub};
   CAIRN_ASSERT(next >= before, "the cursor moves backwards: from={}.{} to={}.{}", before.main, before.sub,
                next.main, next.sub);
   RangeGroup& group = *watcher.group;
   watcher.next = next.main;
-  watcher.passed = next.sub;
+  watcher.next_sub = next.sub;
   Revision at = next.main;
   if (at > group.floor) {
     const auto hit = FirstHit(group.hits, at);
@@ -425,21 +428,21 @@ void Stream::MakeReady(Watcher& watcher, Revision revision) {
 }
 
 void Stream::Enqueue(Watcher& watcher, Revision next) {
-  if (watcher.next != next) watcher.passed = 0;
+  if (watcher.next != next) watcher.next_sub = 0;
   watcher.next = next;
   if (!watcher.ready_hook.is_linked())
     ready_.push_back(watcher);  // It may already be queued for a progress notification.
-  progress_.Owe(next);
+  progress_.AddBlocker(next);
 }
 
 // Takes a watcher out of its group and all lists.
 void Stream::Detach(Watcher& watcher) {
   if (watcher.group == nullptr) return;
   RangeGroup& group = *std::exchange(watcher.group, nullptr);
-  if (!watcher.waiting_hook.is_linked()) progress_.Settle(watcher.next);
+  if (!watcher.waiting_hook.is_linked()) progress_.RemoveBlocker(watcher.next);
   if (watcher.ready_hook.is_linked()) ready_.erase(ready_.iterator_to(watcher));
   if (watcher.waiting_hook.is_linked()) group.waiting.erase(group.waiting.iterator_to(watcher));
-  if (--group.members == 0) hub_.index.Erase(group);
+  if (--group.watcher_count == 0) hub_.index.Erase(group);
 }
 
 // As in etcd, the request is dropped if a watch is catching up. A watcher that merely has events ready only
@@ -447,29 +450,29 @@ void Stream::Detach(Watcher& watcher) {
 void Stream::StartProgress(Revision readable) {
   const Revision target = std::max(readable, hub_.ring.last());
   std::size_t watching = 0;
-  std::size_t owed = 0;
+  std::size_t blockers = 0;
   for (const auto& [id, watcher] : watchers_.all()) {
     if (watcher->group == nullptr) continue;
     ++watching;
     if (watcher->future_start && *watcher->future_start > target) return;
     if (watcher->waiting_hook.is_linked()) continue;
     if (hub_.IsBehind(*watcher)) return;
-    if (watcher->next <= target) ++owed;
+    if (watcher->next <= target) ++blockers;
   }
   if (watching == 0) return;
-  if (Sabotaged("progress-ahead-of-its-stream")) owed = 0;
-  progress_.Start(target, owed);
+  if (Sabotaged("progress-ahead-of-its-stream")) blockers = 0;
+  progress_.Start(target, blockers);
   if (progress_.awaits_more_than(hub_.ring.last())) hub_.awaiting_revision.push_back(this);
 }
 
 std::shared_ptr<WakeGate> Stream::TakeWake() {
   hub_.mu.AssertHeld();
-  if (!parked_ || !HasSomething()) return nullptr;
+  if (!parked_ || !HasOutput()) return nullptr;
   parked_ = false;
   return gate_;
 }
 
-bool Stream::HasSomething() const {
+bool Stream::HasOutput() const {
   return (!ready_.empty() && paused_ticks_ == 0) || progress_.is_ready(hub_.ring.last());
 }
 
@@ -479,7 +482,7 @@ void Stream::Tick(std::chrono::steady_clock::time_point now) {
   if (tick_due_ && now < *tick_due_) return;
   const bool first = !tick_due_;
   tick_due_ = now + hub_.NextProgressInterval();
-  if (first || watchers_.notified() == 0) return;
+  if (first || watchers_.progress_watchers() == 0) return;
   for (const auto& [id, watcher] : watchers_.all()) {
     const bool sent = std::exchange(watcher->sent_since_tick, false);
     if (!watcher->progress_notify || sent || !watcher->waiting_hook.is_linked()) continue;

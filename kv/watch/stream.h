@@ -37,7 +37,7 @@ class Stream final : public WatchStream {
 
   void Handle(const etcdserverpb::WatchRequest& request) override;
   std::optional<EncodedMessage> Take() override;
-  [[nodiscard]] std::size_t answers_waiting() const override { return answers_.size(); }
+  [[nodiscard]] std::size_t responses_waiting() const override { return notices_.size(); }
   void SetAuthorizer(Authorizer authorizer) override { authorizer_ = std::move(authorizer); }
   void Reauthorize() override;
 
@@ -57,36 +57,36 @@ class Stream final : public WatchStream {
   void Create(const etcdserverpb::WatchCreateRequest& request);
   void Cancel(std::int64_t watch_id);
   void RequestProgress();
-  void Answer(Revision revision, const WatchNotice& notice);
+  void QueueNotice(Revision revision, const WatchNotice& notice);
   void Register(std::unique_ptr<Watcher> watcher, const KeyRange& range, Revision readable, Revision start);
 
   // One step of Take(), chosen under the lock and performed without it.
-  struct Turn;
-  Turn NextTurn();
-  std::optional<EncodedMessage> Deliver(const Search& search);
+  struct Action;
+  Action NextAction();
+  std::optional<EncodedMessage> Deliver(const WatchScan& scan);
   std::optional<EncodedMessage> FinishResponse();
-  EncodedMessage Encode(const WatchHeader& header, const Watcher& watcher, Piece piece,
-                        const ChosenEvents& chosen);
+  EncodedMessage Encode(const WatchHeader& header, const Watcher& watcher, FragmentPosition piece,
+                        const SelectedEvents& selected);
   bool MaybeWaitForSpace();
   EncodedMessage CancelFailed(Watcher& watcher, const absl::Status& status);
   [[nodiscard]] absl::Status Authorize(const KeyRange& range) const {
     return authorizer_ ? authorizer_(range) : absl::OkStatus();
   }
 
-  void FillParts(Search& search) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
-  void Place(Watcher& watcher, RevisionId next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
+  void FillParts(WatchScan& scan) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
+  void Reschedule(Watcher& watcher, RevisionId next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
   void Enqueue(Watcher& watcher, Revision next) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
   void Detach(Watcher& watcher) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
   void StartProgress(Revision readable) ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
-  [[nodiscard]] bool HasSomething() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
+  [[nodiscard]] bool HasOutput() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(hub_.mu);
 
   HubState& hub_;
   const std::shared_ptr<WakeGate> gate_;
   Authorizer authorizer_;
 
-  std::deque<EncodedMessage> answers_;  // In request order.
+  std::deque<EncodedMessage> notices_;  // In request order.
   // The response being built. Its watcher is in no list until it is complete.
-  std::optional<Draft> draft_;
+  std::optional<WatchResponseBuilder> builder_;
 
   // Modified only by Handle() and Take(), under hub_.mu, so they may read it without the lock.
   WatcherTable watchers_;

@@ -16,11 +16,11 @@ class WakeGate {
 
   void Call() {
     absl::MutexLock lock(&mu_);
-    ++asked_;
+    ++pending_calls_;
     if (calling_) return;  // The calling thread repeats the callback.
     calling_ = true;
-    while (asked_ > 0 && !closed_) {
-      --asked_;
+    while (pending_calls_ > 0 && !closed_) {
+      --pending_calls_;
       mu_.Unlock();
       wake_();
       mu_.Lock();
@@ -37,7 +37,7 @@ class WakeGate {
 
  private:
   absl::Mutex mu_;
-  int asked_ ABSL_GUARDED_BY(mu_) = 0;
+  int pending_calls_ ABSL_GUARDED_BY(mu_) = 0;
   bool calling_ ABSL_GUARDED_BY(mu_) = false;
   bool closed_ ABSL_GUARDED_BY(mu_) = false;
   absl::AnyInvocable<void()> wake_;  // Called by the thread that set calling_.

@@ -30,7 +30,7 @@ class WatchStream {
   virtual std::optional<EncodedMessage> Take() = 0;
 
   // The number of queued create and cancel responses. Take() may return nullopt even if there are some.
-  [[nodiscard]] virtual std::size_t answers_waiting() const = 0;
+  [[nodiscard]] virtual std::size_t responses_waiting() const = 0;
 
   // Called when a watch is created, and between reading and sending each response. An error cancels the
   // watch, with its message as the reason.

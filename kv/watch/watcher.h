@@ -41,7 +41,7 @@ struct Watcher {
 
   RangeGroup* group = nullptr;
   Revision next;                 // The cursor: no earlier revision remains to be sent. Never decreases.
-  std::int64_t passed = 0;       // Sub revisions of `next` below this one do not match.
+  std::int64_t next_sub = 0;     // Sub revisions of `next` below this one do not match.
   bool notify = false;           // A progress notification is due.
   bool sent_since_tick = false;  // Suppresses the next progress notification.
   boost::intrusive::list_member_hook<> waiting_hook;
@@ -75,7 +75,7 @@ struct RangeGroup {
   Revision floor;         // Every revision above it that changed the range is in `hits`.
   std::vector<Hit> hits;  // Ascending, bounded. A watcher whose cursor is not above `floor` has to search.
   WatcherList<&Watcher::waiting_hook> waiting;
-  std::size_t members = 0;
+  std::size_t watcher_count = 0;
 };
 
 }  // namespace cairn::kv

@@ -25,13 +25,13 @@ Watcher& WatcherTable::Insert(std::unique_ptr<Watcher> owned) {
   Watcher& watcher = *owned;
   const bool inserted = watchers_.emplace(watcher.id, std::move(owned)).second;
   CAIRN_ASSERT(inserted, "the id is taken: {}", watcher.id);
-  if (watcher.progress_notify) ++notified_;
+  if (watcher.progress_notify) ++progress_watchers_;
   return watcher;
 }
 
 void WatcherTable::Erase(Watcher& watcher) {
   CAIRN_ASSERT(watcher.group == nullptr, "watch {} is still in its group", watcher.id);
-  if (watcher.progress_notify) --notified_;
+  if (watcher.progress_notify) --progress_watchers_;
   std::erase(retired_, watcher.id);
   watchers_.erase(watcher.id);
 }

@@ -31,13 +31,13 @@ class WatcherTable {
     return watchers_;
   }
   [[nodiscard]] std::size_t size() const { return watchers_.size(); }
-  [[nodiscard]] std::size_t notified() const { return notified_; }
+  [[nodiscard]] std::size_t progress_watchers() const { return progress_watchers_; }
 
  private:
   absl::flat_hash_map<std::int64_t, std::unique_ptr<Watcher>> watchers_;
   std::int64_t next_id_ = 0;
   std::deque<std::int64_t> retired_;  // Oldest first; bounded.
-  std::size_t notified_ = 0;
+  std::size_t progress_watchers_ = 0;
 };
 
 }  // namespace cairn::kv

@@ -31,14 +31,14 @@ UniqueFd OpenFile(const std::string& path, int flags) {
   return UniqueFd(::open(path.c_str(), flags | O_CLOEXEC, 0644));
 }
 
-std::atomic<Observer*> observer_of_all = nullptr;
+std::atomic<Observer*> global_observer = nullptr;
 
 }  // namespace
 
-void SetObserver(Observer* observer) { observer_of_all.store(observer); }
+void SetObserver(Observer* observer) { global_observer.store(observer); }
 
 absl::Status Observe(std::string_view operation, const std::string& path) {
-  Observer* const observer = observer_of_all.load();
+  Observer* const observer = global_observer.load();
   return observer == nullptr ? absl::OkStatus() : observer->Before(operation, path);
 }
 

@@ -20,8 +20,8 @@ inline bool Sabotaged(std::string_view bug) {
   }();
   if (bug != chosen) return false;
   // Printed once, to distinguish an undetected bug from one that was never reached.
-  static const int told = std::fprintf(stderr, "sabotaged: %s\n", chosen.c_str());
-  return told != 0;
+  static const int printed = std::fprintf(stderr, "sabotaged: %s\n", chosen.c_str());
+  return printed != 0;
 }
 #else
 constexpr bool Sabotaged(const char* /*bug*/) { return false; }

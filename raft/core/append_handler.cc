@@ -18,7 +18,7 @@ bool HasPrevious(const LogView& log, const EntryId& previous) {
          (previous.index <= log.last().index && Sabotaged("append-after-another-terms-entry"));
 }
 
-void Refuse(CoreState& state, NodeId from, const EntryId& previous) {
+void Reject(CoreState& state, NodeId from, const EntryId& previous) {
   state.outbox.SendNow(from, state.term,
                        AppendReply{.accepted = false,
                                    .match = {},
@@ -27,7 +27,7 @@ void Refuse(CoreState& state, NodeId from, const EntryId& previous) {
 }
 
 // Truncates only at a conflict: a delayed, shorter append must not remove entries that a later one added.
-void TakeEntries(CoreState& state, std::vector<Entry>& entries) {
+void AppendMissingEntries(CoreState& state, std::vector<Entry>& entries) {
   for (Entry& entry : entries) {
     if (entry.id.index <= state.log.commit()) continue;
     if (state.log.Matches(entry.id) && !Sabotaged("append-cuts-what-agrees")) continue;
@@ -65,11 +65,11 @@ void BecomeFollower(CoreState& state, Term term, std::optional<NodeId> leader) {
     state.vote.reset();
   }
   // A leader's timer was not running. Other roles keep their elapsed time unless the new leader is known.
-  if (state.leader() != nullptr || leader) state.timer.Redraw(state.rng);
+  if (state.leader() != nullptr || leader) state.timer.RestartRandomized(state.rng);
   state.role = Follower{.leader = leader};
 }
 
-bool HearFromLeader(CoreState& state, NodeId from) {
+bool AcceptLeader(CoreState& state, NodeId from) {
   if (state.leader() != nullptr) return false;
   Follower* follower = state.follower();
   if (follower == nullptr || !follower->leader) {
@@ -79,7 +79,7 @@ bool HearFromLeader(CoreState& state, NodeId from) {
   if (follower->leader != from) return false;
   state.timer.Restart();
   follower->leader_stream_broken = false;
-  follower->hint_countdown.reset();
+  follower->early_pre_vote_ticks.reset();
   return true;
 }
 
@@ -92,18 +92,18 @@ void HandleAppendRequest(CoreState& state, NodeId from, AppendRequest request) {
   // While a snapshot is being installed the log is about to be replaced; the leader probes again later.
   if (state.installing) return;
   state.time = std::max(state.time, request.time);
-  if (!HasPrevious(state.log, request.previous)) return Refuse(state, from, request.previous);
+  if (!HasPrevious(state.log, request.previous)) return Reject(state, from, request.previous);
   if (Contradicts(state.log, request.entries)) {
     CAIRN_PROBE("append_contradicts_committed");
     return;
   }
-  const Index vouched = Advance(request.previous.index, request.entries.size());
-  TakeEntries(state, request.entries);
+  const Index last_verified = Advance(request.previous.index, request.entries.size());
+  AppendMissingEntries(state, request.entries);
   // Entries beyond this request are unverified and may be stale, so they must not be committed.
   const Index commit =
-      std::min(request.commit, Sabotaged("commit-a-stale-tail") ? state.log.last().index : vouched);
+      std::min(request.commit, Sabotaged("commit-a-stale-tail") ? state.log.last().index : last_verified);
   if (commit > state.log.commit()) state.log.Commit(commit);
-  AcknowledgeUpTo(state, from, std::max(vouched, state.log.commit()));
+  AcknowledgeUpTo(state, from, std::max(last_verified, state.log.commit()));
 }
 
 void HandleHeartbeatRequest(CoreState& state, NodeId from, const HeartbeatRequest& request) {
@@ -120,7 +120,7 @@ void AcknowledgeUpTo(CoreState& state, NodeId leader, Index match) {
   state.outbox.SendAfterSync(leader, state.term, reply);
 }
 
-void AnswerOldTerm(CoreState& state, NodeId to) {
+void RejectStaleLeader(CoreState& state, NodeId to) {
   state.outbox.SendNow(to, state.term, AppendReply{.accepted = false});
 }
 

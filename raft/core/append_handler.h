@@ -14,7 +14,7 @@ void BecomeFollower(CoreState& state, Term term, std::optional<NodeId> leader);
 
 // Records `from` as the leader of the current term, and restarts the election timer. Returns false if the
 // term has another leader; the caller must then ignore the message.
-[[nodiscard]] bool HearFromLeader(CoreState& state, NodeId from);
+[[nodiscard]] bool AcceptLeader(CoreState& state, NodeId from);
 
 void ForgetLeader(CoreState& state);
 
@@ -26,6 +26,6 @@ void HandleHeartbeatRequest(CoreState& state, NodeId from, const HeartbeatReques
 void AcknowledgeUpTo(CoreState& state, NodeId leader, Index match);
 
 // Sends the current term to the leader of an older one, which makes it step down.
-void AnswerOldTerm(CoreState& state, NodeId to);
+void RejectStaleLeader(CoreState& state, NodeId to);
 
 }  // namespace cairn::raft

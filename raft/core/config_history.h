@@ -24,7 +24,7 @@ class ConfigHistory {
 
   void Restart(Index base, MemberConfig config);
 
-  [[nodiscard]] const MemberConfig& in_force() const { return configs_.back().config; }
+  [[nodiscard]] const MemberConfig& current() const { return configs_.back().config; }
   [[nodiscard]] Index last_changed() const { return configs_.back().index; }  // The index of current().
   [[nodiscard]] const MemberConfig& At(Index index) const;                    // REQUIRES: index >= the base.
 

@@ -48,9 +48,9 @@ void Handle(CoreState& state, NodeId, ReadIndexReply&& reply) { HandleReadIndexR
 // A message of an older term changes no state, but requests are rejected so that the sender learns the
 // current term (Raft §5.1). Otherwise a member whose term ran ahead during a partition could never rejoin.
 template <typename Body>
-void AnswerLowerTerm(CoreState& state, NodeId from, const Body& body) {
+void RejectStaleMessage(CoreState& state, NodeId from, const Body& body) {
   if constexpr (kOnlyFromLeader<Body>) {
-    AnswerOldTerm(state, from);
+    RejectStaleLeader(state, from);
   } else if constexpr (std::is_same_v<Body, ReadIndexRequest>) {
     state.outbox.SendNow(from, state.term,
                          ReadIndexReply{.token = body.token, .confirmed = false, .index = {}});
@@ -61,13 +61,13 @@ template <typename Body>
 void StepInTerm(CoreState& state, NodeId from, Term term, Body&& body) {
   constexpr bool kFromLeader = kOnlyFromLeader<std::decay_t<Body>>;
   if (term < state.term && !(kFromLeader && Sabotaged("obey-a-leader-of-an-old-term"))) {
-    return AnswerLowerTerm(state, from, body);
+    return RejectStaleMessage(state, from, body);
   }
   if (term > state.term) {
     // Raft §5.1: a higher term turns any role into a follower.
     BecomeFollower(state, term, kFromLeader ? std::optional(from) : std::nullopt);
   } else if constexpr (kFromLeader) {
-    if (!HearFromLeader(state, from)) return;
+    if (!AcceptLeader(state, from)) return;
   }
   Handle(state, from, std::forward<Body>(body));
 }
@@ -88,8 +88,8 @@ bool HasUnwritten(const CoreState& state) {
 }
 
 // No entries are applied while a snapshot is being installed.
-bool HasCommittedToHandOut(const CoreState& state) {
-  return !state.installing && state.handed_out < state.log.commit();
+bool HasEntriesToApply(const CoreState& state) {
+  return !state.installing && state.applying < state.log.commit();
 }
 
 void TakeWrites(CoreState& state, Output& output) {
@@ -104,12 +104,12 @@ void TakeWrites(CoreState& state, Output& output) {
 }
 
 void TakeCommitted(CoreState& state, Output& output) {
-  if (!HasCommittedToHandOut(state)) return;
+  if (!HasEntriesToApply(state)) return;
   const Index up_to = Sabotaged("apply-before-commit") ? state.log.last().index : state.log.commit();
-  const std::size_t count = up_to.value() - state.handed_out.value();
-  const auto page = state.log.From(Next(state.handed_out), count, state.options.max_committed_bytes);
+  const std::size_t count = up_to.value() - state.applying.value();
+  const auto page = state.log.From(Next(state.applying), count, state.options.max_committed_bytes);
   output.committed.assign(page.begin(), page.end());
-  state.handed_out = page.back().id.index;
+  state.applying = page.back().id.index;
 }
 
 }  // namespace
@@ -136,7 +136,7 @@ ProposeResult Core::Propose(std::span<Proposal> proposals, ClusterTime now) {
   return ProposeEntries(*state_, proposals, now);
 }
 
-void Core::ReadIndex(ReadToken token) { AskForReadIndex(*state_, token); }
+void Core::ReadIndex(ReadToken token) { RequestReadIndex(*state_, token); }
 
 absl::Status Core::ChangeMembership(ProposalId id, const MembershipChange& change, ClusterTime now) {
   CAIRN_RETURN_IF_ERROR(ProposeMembership(*state_, id, change, now));
@@ -149,12 +149,12 @@ absl::Status Core::TransferLeadership(NodeId to) { return StartTransfer(*state_,
 
 void Core::LogPersisted(WriteNumber write) {
   state_->writes.Persisted(write);
-  CountStoredSelfVote(*state_, write);
+  CountDurableSelfVote(*state_, write);
   if (state_->leader() != nullptr) AdvanceCommit(*state_);
 }
 
 void Core::Applied(Index index) {
-  CAIRN_ASSERT(index <= state_->handed_out, "index={} handed_out={}", index, state_->handed_out);
+  CAIRN_ASSERT(index <= state_->applying, "index={} handed_out={}", index, state_->applying);
   state_->applied = std::max(state_->applied, index);
 }
 
@@ -186,7 +186,7 @@ void Core::StorageStalled() {
   if (state_->follower() == nullptr) BecomeFollower(*state_, state_->term, std::nullopt);
 }
 
-void Core::StorageAnswers() { state_->storage_stalled = false; }
+void Core::StorageResumed() { state_->storage_stalled = false; }
 
 Output Core::TakeOutput() {
   CoreState& state = *state_;
@@ -212,7 +212,7 @@ Output Core::TakeOutput() {
 bool Core::HasOutput() const {
   const Leader* leader = state_->leader();
   if (leader != nullptr && leader->flush_due) return true;
-  return !state_->outbox.empty() || HasUnwritten(*state_) || HasCommittedToHandOut(*state_) ||
+  return !state_->outbox.empty() || HasUnwritten(*state_) || HasEntriesToApply(*state_) ||
          state_->forwarded_reads.can_start();
 }
 
@@ -245,7 +245,7 @@ CoreStatus Core::status() const {
                               .match = peer.match(),
                               .next = peer.next(),
                               .recently_active = peer.recently_active || peer.active_before,
-                              .refuses_acknowledged = peer.refuses_acknowledged()});
+                              .lost_acknowledged = peer.lost_acknowledged()});
     }
     if (leader->transfer) status.transferring_to = leader->transfer->to;
   }

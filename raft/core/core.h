@@ -27,8 +27,8 @@ struct PeerStatus {
   enum class State : std::uint8_t { kProbe, kReplicate, kSnapshot } state;
   Index match;
   Index next;
-  bool recently_active;       // Responded within the last one or two election timeouts.
-  bool refuses_acknowledged;  // See Progress::lost_acknowledged().
+  bool recently_active;    // Responded within the last one or two election timeouts.
+  bool lost_acknowledged;  // See Progress::lost_acknowledged().
 };
 
 struct CoreStatus {
@@ -107,7 +107,7 @@ class Core {
   // Reports that a log write hangs. A leader steps down within its term. The member does not campaign until
   // StorageResumed(), because it could not persist its own vote.
   void StorageStalled();
-  void StorageAnswers();
+  void StorageResumed();
 
   // All effects since the last call.
   [[nodiscard]] Output TakeOutput();

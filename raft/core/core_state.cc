@@ -27,7 +27,7 @@ CoreState::CoreState(const CoreOptions& core_options, RestoredState restored)
       log(restored.base.last, restored.base.time, std::move(restored.entries), restored.applied),
       configs(restored.base.last.index, std::move(restored.base.config)),
       writes(log.last().index),
-      handed_out(restored.applied),
+      applying(restored.applied),
       applied(restored.applied),
       time(log.last_time()),
       timer(core_options.election_ticks, rng),
@@ -62,7 +62,7 @@ void CoreState::AppendEntry(Entry entry) {
 
 void CoreState::TruncateLog(Index from) {
   log.Truncate(from);
-  if (!Sabotaged("count-overwritten-entries-as-durable")) writes.Void(from);
+  if (!Sabotaged("count-overwritten-entries-as-durable")) writes.InvalidateFrom(from);
   if (!Sabotaged("keep-configuration-of-a-cut-entry")) configs.Truncate(from);
 }
 

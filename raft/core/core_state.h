@@ -32,7 +32,7 @@ struct CoreState {
   LogView log;
   ConfigHistory configs;  // Follows the log entry by entry.
   WriteTracker writes;
-  Index handed_out;  // The last index in an Output::committed. Invariant: applied <= applying.
+  Index applying;    // The last index in an Output::committed. Invariant: applied <= applying.
   Index applied;     // Invariant: <= log.commit().
   ClusterTime time;  // The maximum over entries, heartbeats and proposals. Never decreases.
 
@@ -40,7 +40,7 @@ struct CoreState {
   ElectionTimer timer;  // Unused on a leader.
   // The term of the last early pre-vote (election.h). One per term suffices for a fast failover, and keeps a
   // flapping network from causing repeated elections.
-  std::optional<Term> hinted_in;
+  std::optional<Term> early_pre_vote_term;
 
   bool storage_stalled = false;  // A log write hangs; the member neither leads nor campaigns.
 
@@ -49,7 +49,7 @@ struct CoreState {
   Outbox outbox;
 
   [[nodiscard]] NodeId self() const { return options.self; }
-  [[nodiscard]] const MemberConfig& config() const { return configs.in_force(); }
+  [[nodiscard]] const MemberConfig& config() const { return configs.current(); }
   [[nodiscard]] Leader* leader() { return std::get_if<Leader>(&role); }
   [[nodiscard]] const Leader* leader() const { return std::get_if<Leader>(&role); }
   [[nodiscard]] Follower* follower() { return std::get_if<Follower>(&role); }

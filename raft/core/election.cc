@@ -34,7 +34,7 @@ bool MayCampaign(const CoreState& state) {
 
 // A sole voter campaigns without waiting for a timeout. It does wait while it still follows a leader that is
 // being removed, so that this leader can commit the removal.
-bool IsAlone(const CoreState& state) {
+bool IsSoleVoter(const CoreState& state) {
   const Follower* follower = state.follower();
   const MemberConfig& config = state.config();
   return follower != nullptr && !follower->leader && !config.joint() && config.voters.size() == 1 &&
@@ -50,11 +50,11 @@ void ForEachOtherVoter(const CoreState& state, Send send) {
 
 // Whether to reject a candidate of a higher term because the leader made contact within the minimum election
 // timeout (Raft §6, last paragraph). This keeps removed and rejoining members from disrupting the cluster.
-bool TrustsLeader(const CoreState& state, const VoteRequest& request) {
+bool HasLiveLeader(const CoreState& state, const VoteRequest& request) {
   if (!state.options.check_quorum || request.leadership_transfer) return false;
   if (state.leader() != nullptr) return true;
   const Follower* follower = state.follower();
-  if (follower == nullptr || !follower->leader || !state.timer.within_minimum()) return false;
+  if (follower == nullptr || !follower->leader || !state.timer.within_min_timeout()) return false;
   // This member also lost its stream to the leader, so a recent heartbeat proves nothing. It supports an
   // early pre-vote, and the election that follows it.
   if (follower->leader_stream_broken && (request.broken_stream || !request.pre_vote)) {
@@ -66,7 +66,7 @@ bool TrustsLeader(const CoreState& state, const VoteRequest& request) {
 
 // Whether to abandon this member's pre-vote after granting one to `other`. Both could win and then split the
 // real vote, so the one with the older log yields, or the higher ID if the logs are equal.
-bool GivesWayTo(const CoreState& state, NodeId other, const EntryId& other_last) {
+bool ShouldYieldTo(const CoreState& state, NodeId other, const EntryId& other_last) {
   if (!std::holds_alternative<PreCandidate>(state.role)) return false;
   return other_last != state.log.last() || other < state.self();
 }
@@ -88,9 +88,9 @@ void BecomeLeader(CoreState& state) {
 void StartElection(CoreState& state, CampaignReason reason) {
   BecomeFollower(state, Next(state.term), std::nullopt);
   state.vote = state.self();
-  state.timer.Redraw(state.rng);
-  state.role = Candidate{.votes = {}, .self_vote = state.writes.next()};
-  if (Sabotaged("count-own-vote-before-fsync")) CountStoredSelfVote(state, state.writes.next());
+  state.timer.RestartRandomized(state.rng);
+  state.role = Candidate{.votes = {}, .self_vote_write = state.writes.next()};
+  if (Sabotaged("count-own-vote-before-fsync")) CountDurableSelfVote(state, state.writes.next());
   // Requests wait until the new term is durable. Otherwise this member could crash and campaign again in the
   // same term with a shorter log, and win with votes that were granted for the longer one.
   const VoteRequest request{.pre_vote = false,
@@ -104,7 +104,7 @@ void StartElection(CoreState& state, CampaignReason reason) {
 
 void StartPreVote(CoreState& state, CampaignReason reason) {
   BecomeFollower(state, state.term, std::nullopt);
-  state.timer.Redraw(state.rng);
+  state.timer.RestartRandomized(state.rng);
   state.role = PreCandidate{.votes = {{state.self(), true}}};
   const VoteRequest request{.pre_vote = true,
                             .last_log = state.log.last(),
@@ -113,7 +113,7 @@ void StartPreVote(CoreState& state, CampaignReason reason) {
   ForEachOtherVoter(state, [&](NodeId id) { state.outbox.SendNow(id, Next(state.term), request); });
 }
 
-void SettlePreVote(CoreState& state) {
+void TallyPreVotes(CoreState& state) {
   const auto& votes = std::get<PreCandidate>(state.role).votes;
   switch (CountVotes(state.config(), votes)) {
     case VoteOutcome::kPending:
@@ -125,7 +125,7 @@ void SettlePreVote(CoreState& state) {
   }
 }
 
-void SettleElection(CoreState& state) {
+void TallyVotes(CoreState& state) {
   const auto& votes = std::get<Candidate>(state.role).votes;
   switch (CountVotes(state.config(), votes)) {
     case VoteOutcome::kPending:
@@ -137,7 +137,7 @@ void SettleElection(CoreState& state) {
   }
 }
 
-void RefuseVote(CoreState& state, NodeId to, bool pre_vote) {
+void RejectVote(CoreState& state, NodeId to, bool pre_vote) {
   state.outbox.SendNow(to, state.term, VoteReply{.pre_vote = pre_vote, .granted = false});
 }
 
@@ -147,7 +147,7 @@ void HandlePreVoteReply(CoreState& state, NodeId from, Term term, bool granted) 
   // Ignore stale replies. A grant carries the requested term, a rejection the voter's term.
   if (candidate == nullptr || term != (granted ? Next(state.term) : state.term)) return;
   candidate->votes.emplace(from, granted);
-  SettlePreVote(state);
+  TallyPreVotes(state);
 }
 
 }  // namespace
@@ -157,32 +157,32 @@ void Campaign(CoreState& state, CampaignReason reason) {
   if (!MayCampaign(state)) return;
   if (!state.options.pre_vote || reason == CampaignReason::kTransfer) return StartElection(state, reason);
   StartPreVote(state, reason);
-  SettlePreVote(state);  // A sole voter has already won.
+  TallyPreVotes(state);  // A sole voter has already won.
 }
 
 void HandleVoteRequest(CoreState& state, NodeId from, Term term, const VoteRequest& request) {
   // The sender's term is stale (a pre-vote carries that term plus one). The rejection updates it.
   if (term < state.term || (request.pre_vote && term == state.term)) {
-    return RefuseVote(state, from, request.pre_vote);
+    return RejectVote(state, from, request.pre_vote);
   }
   if (term > state.term) {
-    if (TrustsLeader(state, request)) return RefuseVote(state, from, request.pre_vote);
+    if (HasLiveLeader(state, request)) return RejectVote(state, from, request.pre_vote);
     if (!request.pre_vote) BecomeFollower(state, term, std::nullopt);
   }
   // This member could not persist the real vote, so the candidate would raise the term in vain.
-  if (request.pre_vote && state.storage_stalled) return RefuseVote(state, from, request.pre_vote);
+  if (request.pre_vote && state.storage_stalled) return RejectVote(state, from, request.pre_vote);
   // One vote per term (Raft §5.2), and no new one once the term has a leader. Pre-votes are not limited.
-  const bool free = request.pre_vote || state.vote == from || (!state.vote && !state.known_leader()) ||
-                    Sabotaged("vote-twice-in-a-term");
+  const bool can_vote = request.pre_vote || state.vote == from || (!state.vote && !state.known_leader()) ||
+                        Sabotaged("vote-twice-in-a-term");
   // The election restriction (Raft §5.4.1): a candidate that lacks a committed entry gets no majority.
-  const bool complete =
+  const bool up_to_date =
       AtLeastAsUpToDate(request.last_log, state.log.last()) || Sabotaged("vote-for-a-shorter-log");
-  if (!free || !complete) {
-    return RefuseVote(state, from, request.pre_vote);
+  if (!can_vote || !up_to_date) {
+    return RejectVote(state, from, request.pre_vote);
   }
   const VoteReply granted{.pre_vote = request.pre_vote, .granted = true};
   if (request.pre_vote) {
-    if (GivesWayTo(state, from, request.last_log)) BecomeFollower(state, state.term, std::nullopt);
+    if (ShouldYieldTo(state, from, request.last_log)) BecomeFollower(state, state.term, std::nullopt);
     return state.outbox.SendNow(from, term, granted);
   }
   state.vote = from;
@@ -200,28 +200,28 @@ void HandleVoteReply(CoreState& state, NodeId from, Term term, const VoteReply& 
   auto* candidate = std::get_if<Candidate>(&state.role);
   if (candidate == nullptr || (term < state.term && !Sabotaged("count-votes-of-an-earlier-term"))) return;
   candidate->votes.emplace(from, reply.granted);
-  SettleElection(state);
+  TallyVotes(state);
 }
 
-void CountStoredSelfVote(CoreState& state, WriteNumber write) {
+void CountDurableSelfVote(CoreState& state, WriteNumber write) {
   auto* candidate = std::get_if<Candidate>(&state.role);
-  if (candidate == nullptr || write < candidate->self_vote) return;
-  if (candidate->votes.emplace(state.self(), true).second) SettleElection(state);
+  if (candidate == nullptr || write < candidate->self_vote_write) return;
+  if (candidate->votes.emplace(state.self(), true).second) TallyVotes(state);
 }
 
 void TickElection(CoreState& state) {
   Follower* follower = state.follower();
-  if (follower != nullptr && follower->hint_countdown && --*follower->hint_countdown <= 0) {
+  if (follower != nullptr && follower->early_pre_vote_ticks && --*follower->early_pre_vote_ticks <= 0) {
     CAIRN_PROBE("broken_stream_pre_vote");
-    state.hinted_in = state.term;
+    state.early_pre_vote_term = state.term;
     return Campaign(state, CampaignReason::kBrokenStream);
   }
-  RepeatForwardedReads(state);
-  if (!state.timer.Tick() && !(IsAlone(state) && MayCampaign(state))) return;
+  RetryForwardedReads(state);
+  if (!state.timer.Tick() && !(IsSoleVoter(state) && MayCampaign(state))) return;
   if (MayCampaign(state)) return Campaign(state, CampaignReason::kTimeout);
   // A member that cannot campaign still forgets the leader, so that reads fail instead of hanging.
   BecomeFollower(state, state.term, std::nullopt);
-  state.timer.Redraw(state.rng);
+  state.timer.RestartRandomized(state.rng);
 }
 
 void HandleBrokenStream(CoreState& state, NodeId peer) {
@@ -230,10 +230,10 @@ void HandleBrokenStream(CoreState& state, NodeId peer) {
   follower->leader_stream_broken = true;
   // Without pre-vote, campaigning early could depose a healthy leader. Only HasLiveLeader() is affected then.
   if (!state.options.pre_vote || !MayCampaign(state)) return;
-  if (state.hinted_in == state.term || follower->hint_countdown) return;
+  if (state.early_pre_vote_term == state.term || follower->early_pre_vote_ticks) return;
   // All followers see the stream break at the same time; a random delay avoids a split vote.
   const auto spread = static_cast<std::uint64_t>(state.options.heartbeat_ticks);
-  follower->hint_countdown = static_cast<int>(state.rng.Between(1, spread));
+  follower->early_pre_vote_ticks = static_cast<int>(state.rng.Between(1, spread));
 }
 
 void HandleTimeoutNow(CoreState& state) {

@@ -34,7 +34,7 @@ void HandleVoteRequest(CoreState& state, NodeId from, Term term, const VoteReque
 void HandleVoteReply(CoreState& state, NodeId from, Term term, const VoteReply& reply);
 
 // Counts a candidate's own vote if it is among the writes up to `write`, which are now durable.
-void CountStoredSelfVote(CoreState& state, WriteNumber write);
+void CountDurableSelfVote(CoreState& state, WriteNumber write);
 
 // Advances the timers by one tick. REQUIRES: not leader.
 void TickElection(CoreState& state);

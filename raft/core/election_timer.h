@@ -8,10 +8,10 @@ namespace cairn::raft {
 // so that two members rarely time out together (Raft §5.2).
 class ElectionTimer {
  public:
-  ElectionTimer(int election_ticks, Rng& rng) : election_ticks_(election_ticks) { Redraw(rng); }
+  ElectionTimer(int election_ticks, Rng& rng) : election_ticks_(election_ticks) { RestartRandomized(rng); }
 
   void Restart() { elapsed_ = 0; }
-  void Redraw(Rng& rng) {
+  void RestartRandomized(Rng& rng) {
     elapsed_ = 0;
     timeout_ = election_ticks_ + static_cast<int>(rng.Below(static_cast<std::uint64_t>(election_ticks_)));
   }
@@ -20,7 +20,7 @@ class ElectionTimer {
   bool Tick() { return ++elapsed_ >= timeout_; }
 
   // Whether fewer than T ticks have passed since the last restart.
-  [[nodiscard]] bool within_minimum() const { return elapsed_ < election_ticks_; }
+  [[nodiscard]] bool within_min_timeout() const { return elapsed_ < election_ticks_; }
   [[nodiscard]] int elapsed() const { return elapsed_; }
   [[nodiscard]] int timeout() const { return timeout_; }
 

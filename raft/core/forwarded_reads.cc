@@ -7,32 +7,32 @@
 namespace cairn::raft {
 
 bool ForwardedReads::Add(ReadToken token) {
-  if (under_way_.size() + waiting_.size() >= max_reads_) return false;
+  if (in_flight_.size() + waiting_.size() >= max_reads_) return false;
   waiting_.push_back(token);
   return true;
 }
 
 std::optional<ReadToken> ForwardedReads::StartBatch() {
   if (!can_start()) return std::nullopt;
-  under_way_.swap(waiting_);
+  in_flight_.swap(waiting_);
   batch_ = Next(batch_);
   ticks_ = 0;
   return batch_;
 }
 
-std::optional<ReadToken> ForwardedReads::Tick(int patience) {
-  if (under_way_.empty() || ++ticks_ < patience) return std::nullopt;
+std::optional<ReadToken> ForwardedReads::Tick(int timeout) {
+  if (in_flight_.empty() || ++ticks_ < timeout) return std::nullopt;
   ticks_ = 0;
   return batch_;
 }
 
 std::vector<ReadToken> ForwardedReads::Finish(ReadToken batch) {
   if (batch != batch_ && !Sabotaged("take-an-answer-to-an-earlier-read")) return {};
-  return std::exchange(under_way_, {});
+  return std::exchange(in_flight_, {});
 }
 
 std::vector<ReadToken> ForwardedReads::TakeAll() {
-  std::vector<ReadToken> all = std::exchange(under_way_, {});
+  std::vector<ReadToken> all = std::exchange(in_flight_, {});
   all.insert(all.end(), waiting_.begin(), waiting_.end());
   waiting_.clear();
   return all;

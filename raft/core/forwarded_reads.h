@@ -24,7 +24,7 @@ class ForwardedReads {
   std::optional<ReadToken> StartBatch();
 
   // Returns the token to retry with once `timeout` ticks have passed without a reply.
-  std::optional<ReadToken> Tick(int patience);
+  std::optional<ReadToken> Tick(int timeout);
 
   // Removes and returns the reads of `batch`; none if the reply is stale.
   std::vector<ReadToken> Finish(ReadToken batch);
@@ -32,15 +32,15 @@ class ForwardedReads {
   // Removes and returns all reads.
   std::vector<ReadToken> TakeAll();
 
-  [[nodiscard]] bool can_start() const { return under_way_.empty() && !waiting_.empty(); }
+  [[nodiscard]] bool can_start() const { return in_flight_.empty() && !waiting_.empty(); }
   [[nodiscard]] ReadToken batch() const { return batch_; }
-  [[nodiscard]] std::span<const ReadToken> under_way() const { return under_way_; }
+  [[nodiscard]] std::span<const ReadToken> in_flight() const { return in_flight_; }
 
  private:
   ReadToken batch_;  // The token of the latest batch.
   std::size_t max_reads_;
   int ticks_ = 0;  // Since the batch was last sent.
-  std::vector<ReadToken> under_way_;
+  std::vector<ReadToken> in_flight_;
   std::vector<ReadToken> waiting_;
 };
 

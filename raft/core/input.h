@@ -25,11 +25,11 @@ struct Proposal {
   Payload payload;
 };
 
-enum class ProposeRefusal : std::uint8_t { kNone, kNotLeader, kTransferring, kOverloaded };
+enum class ProposeRejection : std::uint8_t { kNone, kNotLeader, kTransferring, kOverloaded };
 
 struct ProposeResult {
   std::size_t accepted = 0;  // This prefix of the batch was appended; the rest had no effect.
-  ProposeRefusal refusal = ProposeRefusal::kNone;
+  ProposeRejection rejection = ProposeRejection::kNone;
 };
 
 }  // namespace cairn::raft

@@ -13,7 +13,7 @@ namespace {
 
 // A member learns of its removal from the log, not from a snapshot that omits it. If its addition is not yet
 // committed it accepts such a snapshot: the entry that adds it follows, and may need it for a quorum.
-bool WouldExpelUs(const CoreState& state, const SnapshotMeta& meta) {
+bool WouldRemoveSelf(const CoreState& state, const SnapshotMeta& meta) {
   return !meta.config.Contains(state.self()) && state.configs.At(state.log.commit()).Contains(state.self());
 }
 
@@ -23,7 +23,7 @@ void HandleInstallSnapshot(CoreState& state, NodeId from, const InstallSnapshot&
   if (state.installing) return;
   const SnapshotMeta& meta = request.meta;
   state.time = std::max(state.time, meta.time);
-  if (meta.last.index <= state.log.commit() || WouldExpelUs(state, meta)) {
+  if (meta.last.index <= state.log.commit() || WouldRemoveSelf(state, meta)) {
     // Report the commit index, so that the leader can resume from there.
     CAIRN_PROBE("snapshot_ignored");
     return AcknowledgeUpTo(state, from, state.log.commit());
@@ -48,7 +48,7 @@ void FinishInstall(CoreState& state, Index index) {
   if (Sabotaged("keep-old-members-after-a-snapshot")) meta.config = state.config();
   state.configs.Restart(index, std::move(meta.config));
   state.writes.Restart(index);
-  state.handed_out = index;
+  state.applying = index;
   state.applied = index;
   // The leader may have changed. A snapshot holds only committed entries, so it matches any later leader.
   if (const auto leader = state.known_leader()) AcknowledgeUpTo(state, *leader, index);

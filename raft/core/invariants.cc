@@ -32,9 +32,8 @@ void CheckLog(const CoreState& state, std::span<const Entry> tail) {
   // A member adopts a term before it accepts entries of that term.
   CAIRN_ASSERT(log.last().term <= state.term, "last={} term={}", log.last().term, state.term);
   CAIRN_ASSERT(log.base().index <= state.applied, "base={} applied={}", log.base().index, state.applied);
-  CAIRN_ASSERT(state.applied <= state.handed_out, "applied={} handed_out={}", state.applied,
-               state.handed_out);
-  CAIRN_ASSERT(state.handed_out <= log.commit(), "handed_out={} commit={}", state.handed_out, log.commit());
+  CAIRN_ASSERT(state.applied <= state.applying, "applied={} handed_out={}", state.applied, state.applying);
+  CAIRN_ASSERT(state.applying <= log.commit(), "handed_out={} commit={}", state.applying, log.commit());
   CAIRN_ASSERT(log.commit() <= log.last().index, "commit={} last={}", log.commit(), log.last().index);
   // Only entries passed to the disk can be durable.
   CAIRN_ASSERT(state.writes.durable() < log.first_unwritten(), "durable={} first_unwritten={}",
@@ -100,7 +99,7 @@ void CheckLeader(const CoreState& state, const Leader& leader) {
                uncommitted);
   // Reads and membership changes wait for the first commit of the term.
   if (!HasCommittedInOwnTerm(state)) {
-    CAIRN_ASSERT(!leader.reads.round_under_way(), "commit={} term={}", state.log.commit(), state.term);
+    CAIRN_ASSERT(!leader.reads.round_in_flight(), "commit={} term={}", state.log.commit(), state.term);
     const Term changed = state.log.TermAt(state.configs.last_changed()).value_or(Term{});
     CAIRN_ASSERT(changed < state.term, "config of term {} in term {}", changed, state.term);
   }
@@ -115,17 +114,17 @@ void CheckRole(const CoreState& state) {
   if (const auto* candidate = std::get_if<Candidate>(&state.role)) {
     CAIRN_ASSERT(state.vote == state.self(), "term={}", state.term);
     // The candidate's own vote is in the next write at the latest.
-    CAIRN_ASSERT(candidate->self_vote <= state.writes.next(), "self_vote={} next={}", candidate->self_vote,
-                 state.writes.next());
+    CAIRN_ASSERT(candidate->self_vote_write <= state.writes.next(), "self_vote={} next={}",
+                 candidate->self_vote_write, state.writes.next());
   }
   if (const Follower* follower = state.follower()) {
     CAIRN_ASSERT(follower->leader != state.self(), "term={}", state.term);
-    if (follower->hint_countdown) CAIRN_ASSERT(follower->leader_stream_broken, "term={}", state.term);
+    if (follower->early_pre_vote_ticks) CAIRN_ASSERT(follower->leader_stream_broken, "term={}", state.term);
     if (follower->leader_stream_broken) CAIRN_ASSERT(follower->leader.has_value(), "term={}", state.term);
   }
   // A forwarded read without a leader would wait for ever.
   if (!state.known_leader() || state.leader() != nullptr) {
-    CAIRN_ASSERT(state.forwarded_reads.under_way().empty() && !state.forwarded_reads.can_start(), "term={}",
+    CAIRN_ASSERT(state.forwarded_reads.in_flight().empty() && !state.forwarded_reads.can_start(), "term={}",
                  state.term);
   }
   CAIRN_ASSERT(state.timer.timeout() >= state.options.election_ticks, "timeout={}", state.timer.timeout());
@@ -142,7 +141,7 @@ void CheckRole(const CoreState& state) {
   }
 }
 
-bool PromisesStorage(const Message& message) {
+bool RequiresSync(const Message& message) {
   if (const auto* vote = std::get_if<VoteReply>(&message.body)) return vote->granted && !vote->pre_vote;
   if (const auto* request = std::get_if<VoteRequest>(&message.body)) return !request->pre_vote;
   const auto* append = std::get_if<AppendReply>(&message.body);
@@ -185,12 +184,12 @@ void MemberInvariants::Check(const Core& core) {
   CheckConfig(state, tail);
   CheckRole(state);
 
-  Seen now{.hard_state = {.term = state.term, .vote = state.vote},
-           .base = state.log.base().index,
-           .commit = state.log.commit(),
-           .applied = state.applied,
-           .time = state.time,
-           .last_as_leader = std::nullopt};
+  PreviousState now{.hard_state = {.term = state.term, .vote = state.vote},
+                    .base = state.log.base().index,
+                    .commit = state.log.commit(),
+                    .applied = state.applied,
+                    .time = state.time,
+                    .last_as_leader = std::nullopt};
   if (state.leader() != nullptr) now.last_as_leader = state.log.last();
   if (before_) {
     CAIRN_ASSERT(before_->hard_state.term <= state.term, "term falls: {} {}", before_->hard_state.term,
@@ -224,7 +223,7 @@ void MemberInvariants::CheckOutput(const Core& core, const Output& output) {
   }
   for (const Envelope& envelope : output.send_now) {
     // Votes and acknowledgements are sent immediately only if no write is in flight.
-    if (PromisesStorage(envelope.message)) {
+    if (RequiresSync(envelope.message)) {
       CAIRN_ASSERT(state.writes.idle(), "to={} term={}", envelope.to, envelope.message.term);
     }
   }
@@ -253,7 +252,7 @@ void ClusterInvariants::CheckLogMatching(const Core& changed, const Output& outp
   for (const Entry& entry : output.entries) {
     const auto previous_term = log.TermAt(Previous(entry.id.index));
     if (!previous_term) continue;
-    const Known known{.id = entry.id, .previous_term = *previous_term, .content = ContentOf(entry)};
+    const EntryRecord known{.id = entry.id, .previous_term = *previous_term, .content = ContentOf(entry)};
     const auto [at, is_new] = entries_.emplace(std::pair(entry.id.index, entry.id.term), known);
     if (entry.kind == EntryKind::kMembership) CheckMembershipChange(Inspect(changed), entry.id.index);
     if (is_new) continue;
@@ -285,7 +284,7 @@ void ClusterInvariants::CheckStateMachineSafety(const Core& changed, const Outpu
       grew = true;
       continue;
     }
-    const Known& known = committed_[index.value() - 1];
+    const EntryRecord& known = committed_[index.value() - 1];
     CAIRN_ASSERT(known.id == entry.id, "member {} commits term {} at {}, another one committed term {}",
                  state.self(), entry.id.term, index, known.id.term);
     CAIRN_ASSERT(known.content == ContentOf(entry), "member {} at {}", state.self(), index);
@@ -306,7 +305,7 @@ void ClusterInvariants::CheckLeaderCompleteness(const Core& leader) const {
   const LogView& log = Inspect(leader).log;
   const Term term = leader.term();
   const std::span<const Entry> entries = EntriesFrom(log, Next(log.base().index));
-  const auto check = [&](const Known& known, bool has) {
+  const auto check = [&](const EntryRecord& known, bool has) {
     // A leader of an earlier term, elected late, need not know what a later one has committed.
     CAIRN_ASSERT(has || known.committed_in >= term,
                  "leader {} of term {} lacks committed entry {} of term {}", Inspect(leader).self(), term,

@@ -21,7 +21,7 @@ class MemberInvariants {
   static void CheckOutput(const Core& core, const Output& output);
 
  private:
-  struct Seen {
+  struct PreviousState {
     HardState hard_state;
     Index base;
     Index commit;
@@ -29,7 +29,7 @@ class MemberInvariants {
     ClusterTime time;
     std::optional<EntryId> last_as_leader;
   };
-  std::optional<Seen> before_;
+  std::optional<PreviousState> before_;
 };
 
 // The properties of Raft's Figure 3, over all members and all time.
@@ -47,7 +47,7 @@ class ClusterInvariants {
   [[nodiscard]] const EntryId& CommittedId(Index index) const { return committed_[index.value() - 1].id; }
 
  private:
-  struct Known {
+  struct EntryRecord {
     EntryId id;
     Term previous_term;
     std::uint64_t content = 0;  // A checksum of everything in the entry.
@@ -61,8 +61,8 @@ class ClusterInvariants {
   void CheckLeaderCompleteness(const Core& leader) const;
 
   std::map<Term, NodeId> leaders_;
-  std::map<std::pair<Index, Term>, Known> entries_;  // Every entry that ever was in a log.
-  std::vector<Known> committed_;                     // Index 1 first.
+  std::map<std::pair<Index, Term>, EntryRecord> entries_;  // Every entry that ever was in a log.
+  std::vector<EntryRecord> committed_;                     // Index 1 first.
   std::map<NodeId, Index> checked_commit_;
 };
 

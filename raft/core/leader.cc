@@ -29,7 +29,7 @@ Index QuorumMatch(const CoreState& state) {
 }
 
 // The highest index at which the peer's log can match, given the hint in its rejection.
-Index AgreementPoint(const LogView& log, const EntryId& hint) {
+Index HighestPossibleMatch(const LogView& log, const EntryId& hint) {
   // Terms below the base are unknown. Probing there triggers a snapshot.
   if (hint.index < log.base().index) return hint.index;
   return log.LastAtOrBelow(hint.index, hint.term).index;
@@ -37,9 +37,9 @@ Index AgreementPoint(const LogView& log, const EntryId& hint) {
 
 void CheckQuorum(CoreState& state) {
   Leader& leader = *state.leader();
-  const bool heard_majority = QuorumAgrees(
+  const bool quorum_active = QuorumAgrees(
       state.config(), [&](NodeId id) { return id == state.self() || leader.peers.at(id).recently_active; });
-  if (state.options.check_quorum && !heard_majority && !Sabotaged("lead-without-a-quorum")) {
+  if (state.options.check_quorum && !quorum_active && !Sabotaged("lead-without-a-quorum")) {
     CAIRN_PROBE("check_quorum_stepped_down");
     return BecomeFollower(state, state.term, std::nullopt);
   }
@@ -64,7 +64,7 @@ void AdvanceCommit(CoreState& state) {
     }
     state.log.Commit(quorum_match);
     leader->flush_due = true;
-    SettleMembership(state);
+    ActOnCommittedConfig(state);
   }
 }
 
@@ -77,7 +77,7 @@ void HandleAppendReply(CoreState& state, NodeId from, const AppendReply& reply) 
   peer->second.recently_active = true;
   leader->flush_due = true;
   if (!reply.accepted) {
-    peer->second.OnRejected(reply.rejected, AgreementPoint(state.log, reply.hint));
+    peer->second.OnRejected(reply.rejected, HighestPossibleMatch(state.log, reply.hint));
     return;
   }
   if (!peer->second.OnAccepted(reply.match, state.log.base().index)) return;
@@ -112,7 +112,7 @@ void TickLeader(CoreState& state) {
   }
   if (++leader.heartbeat_ticks < state.options.heartbeat_ticks) return;
   leader.heartbeat_ticks = 0;
-  SendHeartbeats(state, HeartbeatScope::kEverybody);
+  SendHeartbeats(state, HeartbeatScope::kAllPeers);
 }
 
 }  // namespace cairn::raft

@@ -22,19 +22,19 @@ LogView::LogView(EntryId base, ClusterTime base_time, std::vector<Entry> entries
 
 std::optional<Term> LogView::TermAt(Index index) const {
   if (index < base_.index || index > last().index) return std::nullopt;
-  return index == base_.index ? base_.term : entries_[Place(index)].id.term;
+  return index == base_.index ? base_.term : entries_[OffsetOf(index)].id.term;
 }
 
 const Entry& LogView::At(Index index) const {
   CAIRN_ASSERT(index > base_.index, "index={} base={}", index, base_.index);
   CAIRN_ASSERT(index <= last().index, "index={} last={}", index, last().index);
-  return entries_[Place(index)];
+  return entries_[OffsetOf(index)];
 }
 
 std::span<const Entry> LogView::From(Index from, std::size_t max_entries, std::size_t max_bytes) const {
   CAIRN_ASSERT(from > base_.index, "from={} base={}", from, base_.index);
   if (from > last().index) return {};
-  const auto all = std::span<const Entry>(entries_).subspan(Place(from));
+  const auto all = std::span<const Entry>(entries_).subspan(OffsetOf(from));
   std::size_t count = 1;
   std::size_t bytes = all.front().payload.size();
   while (count < all.size() && count < max_entries) {
@@ -50,7 +50,7 @@ EntryId LogView::LastAtOrBelow(Index index, Term term) const {
   if (top <= base_.index) return base_;
   // Terms never decrease along a log, which allows a binary search.
   const auto begin = entries_.begin() + static_cast<std::ptrdiff_t>(dropped_);
-  const auto end = entries_.begin() + static_cast<std::ptrdiff_t>(Place(top) + 1);
+  const auto end = entries_.begin() + static_cast<std::ptrdiff_t>(OffsetOf(top) + 1);
   const auto after = std::upper_bound(begin, end, term,
                                       [](Term limit, const Entry& entry) { return limit < entry.id.term; });
   return after == begin ? base_ : std::prev(after)->id;
@@ -66,7 +66,7 @@ void LogView::Append(Entry entry) {
 void LogView::Truncate(Index from) {
   CAIRN_ASSERT(from > commit_, "truncating committed entries: from={} commit={}", from, commit_);
   CAIRN_ASSERT(from <= last().index, "nothing to cut: from={} last={}", from, last().index);
-  entries_.resize(Place(from));
+  entries_.resize(OffsetOf(from));
   first_unwritten_ = std::min(first_unwritten_, from);
 }
 
@@ -78,7 +78,7 @@ void LogView::Commit(Index to) {
 
 std::span<const Entry> LogView::TakeUnwritten() {
   if (first_unwritten_ > last().index) return {};
-  const auto unwritten = std::span<const Entry>(entries_).subspan(Place(first_unwritten_));
+  const auto unwritten = std::span<const Entry>(entries_).subspan(OffsetOf(first_unwritten_));
   first_unwritten_ = Next(last().index);
   return unwritten;
 }
@@ -88,7 +88,7 @@ void LogView::CompactTo(Index index) {
   CAIRN_ASSERT(index <= commit_, "index={} commit={}", index, commit_);
   CAIRN_ASSERT(index < first_unwritten_, "index={} first_unwritten={}", index, first_unwritten_);
   if (index == base_.index) return;
-  const std::size_t end = Place(index) + 1;
+  const std::size_t end = OffsetOf(index) + 1;
   const Entry& newest_dropped = entries_[end - 1];
   base_ = newest_dropped.id;
   base_time_ = newest_dropped.time;

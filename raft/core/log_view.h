@@ -66,7 +66,7 @@ class LogView {
  private:
   [[nodiscard]] std::size_t size() const { return entries_.size() - dropped_; }
   // The position of `index` in entries_. REQUIRES: base().index < index.
-  [[nodiscard]] std::size_t Place(Index index) const {
+  [[nodiscard]] std::size_t OffsetOf(Index index) const {
     return dropped_ + static_cast<std::size_t>(index.value() - base_.index.value() - 1);
   }
 

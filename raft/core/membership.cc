@@ -19,8 +19,8 @@ absl::Status MayChange(const CoreState& state) {
   if (!HasCommittedInOwnTerm(state) && !Sabotaged("change-members-before-own-terms-commit")) {
     return absl::FailedPreconditionError("the leader has not committed an entry of its term yet; try again");
   }
-  const bool under_way = state.configs.last_changed() > state.log.commit() || state.config().joint();
-  if (under_way && !Sabotaged("two-changes-of-members-at-once")) {
+  const bool in_flight = state.configs.last_changed() > state.log.commit() || state.config().joint();
+  if (in_flight && !Sabotaged("two-changes-of-members-at-once")) {
     return absl::FailedPreconditionError("another membership change is under way; try again");
   }
   return absl::OkStatus();
@@ -33,11 +33,11 @@ void AppendConfig(CoreState& state, ProposalId id, const Membership& membership,
 }
 
 // The successor of a removed leader. Skips peers that lost entries, since their match index is wrong.
-std::optional<NodeId> BestFollower(const CoreState& state) {
+std::optional<NodeId> MostUpToDateVoter(const CoreState& state) {
   std::optional<NodeId> best;
   Index best_match;
   for (const auto& [id, peer] : state.leader()->peers) {
-    if (!state.config().IsIncomingVoter(id) || peer.refuses_acknowledged()) continue;
+    if (!state.config().IsIncomingVoter(id) || peer.lost_acknowledged()) continue;
     if (best && peer.match() <= best_match) continue;
     best = id;
     best_match = peer.match();
@@ -55,7 +55,7 @@ absl::Status ProposeMembership(CoreState& state, ProposalId id, const Membership
   return absl::OkStatus();
 }
 
-void SettleMembership(CoreState& state) {
+void ActOnCommittedConfig(CoreState& state) {
   if (state.configs.last_changed() > state.log.commit()) return;
   if (state.config().joint()) {
     CAIRN_PROBE("left_joint_config");
@@ -65,7 +65,8 @@ void SettleMembership(CoreState& state) {
   CAIRN_PROBE("leader_removed_itself");
   // Send the commit index first, so that the successor knows that the removal is committed.
   SendAppends(state);
-  if (const auto successor = BestFollower(state)) state.outbox.SendNow(*successor, state.term, TimeoutNow{});
+  if (const auto successor = MostUpToDateVoter(state))
+    state.outbox.SendNow(*successor, state.term, TimeoutNow{});
   BecomeFollower(state, state.term, std::nullopt);
 }
 

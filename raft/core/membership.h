@@ -16,6 +16,6 @@ absl::Status ProposeMembership(CoreState& state, ProposalId id, const Membership
 
 // Called after each commit. Once the latest configuration is committed, leaves it if it is joint, or steps
 // down if this member is no longer a voter. REQUIRES: leader.
-void SettleMembership(CoreState& state);
+void ActOnCommittedConfig(CoreState& state);
 
 }  // namespace cairn::raft

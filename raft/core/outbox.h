@@ -26,8 +26,8 @@ class Outbox {
     after_sync_.push_back({.from = self_, .to = to, .message = {.term = term, .body = std::move(body)}});
   }
 
-  void AnswerRead(ReadReady read) { reads_.push_back(read); }
-  void AskForSnapshot(NodeId to) { snapshots_needed_.push_back({.to = to}); }
+  void CompleteRead(ReadReady read) { reads_.push_back(read); }
+  void RequestSnapshot(NodeId to) { snapshots_needed_.push_back({.to = to}); }
   void Install(SnapshotMeta meta) { install_ = std::move(meta); }
 
   // Moves everything into `output`.

@@ -11,7 +11,7 @@ namespace cairn::raft {
 bool Progress::CanSend() const {
   switch (state_) {
     case State::kProbe:
-      return !probe_under_way_;
+      return !probe_in_flight_;
     case State::kReplicate:
       return !inflight_.full();
     case State::kSnapshot:
@@ -20,17 +20,17 @@ bool Progress::CanSend() const {
   return false;
 }
 
-bool Progress::WantsEmpty(Index commit) const {
-  return poke_ || (state_ == State::kReplicate && told_commit_ < commit);
+bool Progress::NeedsEmptyAppend(Index commit) const {
+  return force_append_ || (state_ == State::kReplicate && sent_commit_ < commit);
 }
 
 void Progress::OnSent(std::uint64_t count, std::size_t bytes, Index commit) {
   CAIRN_ASSERT(CanSend(), "match={} next={} inflight={}", match_, next_, inflight_.count());
-  poke_ = false;
-  told_commit_ = std::max(told_commit_, commit);
+  force_append_ = false;
+  sent_commit_ = std::max(sent_commit_, commit);
   if (state_ == State::kProbe) {
     // next_ advances only when the peer accepts the probe.
-    probe_under_way_ = true;
+    probe_in_flight_ = true;
     return;
   }
   if (count == 0) return;
@@ -41,8 +41,8 @@ void Progress::OnSent(std::uint64_t count, std::size_t bytes, Index commit) {
 bool Progress::OnAccepted(Index match, Index first_usable) {
   if (match <= match_ && state_ != State::kProbe) return false;
   // Even a stale acknowledgement ends probing: it shows that the peer is reachable and its log matches.
-  const bool news = match > match_ || state_ == State::kProbe;
-  if (match >= match_) refuses_acknowledged_ = false;
+  const bool advanced = match > match_ || state_ == State::kProbe;
+  if (match >= match_) lost_acknowledged_ = false;
   match_ = Sabotaged("believe-a-late-acknowledgement") ? match : std::max(match_, match);
   next_ = std::max(next_, cairn::Next(match_));
   switch (state_) {
@@ -57,10 +57,10 @@ bool Progress::OnAccepted(Index match, Index first_usable) {
       if (match_ >= first_usable) BecomeReplicate();
       break;
   }
-  return news;
+  return advanced;
 }
 
-bool Progress::OnRejected(Index rejected, Index agree) {
+bool Progress::OnRejected(Index rejected, Index match_hint) {
   if (rejected == Index{}) return false;  // Index 0 always matches.
   switch (state_) {
     case State::kReplicate:
@@ -71,14 +71,14 @@ bool Progress::OnRejected(Index rejected, Index agree) {
       if (rejected <= match_) {
         // No lower index can be tried, since match_ may be committed. An immediate retry would be a busy
         // loop.
-        refuses_acknowledged_ = true;
+        lost_acknowledged_ = true;
         return false;
       }
       break;
     case State::kSnapshot:
       return false;
   }
-  BecomeProbe(cairn::Next(std::max(match_, std::min(agree, Previous(rejected)))));
+  BecomeProbe(cairn::Next(std::max(match_, std::min(match_hint, Previous(rejected)))));
   return true;
 }
 
@@ -88,13 +88,13 @@ void Progress::OnHeartbeatReply(Index last) {
   if (state_ == State::kSnapshot || !std::exchange(may_resume_, false)) return;
   switch (state_) {
     case State::kProbe:
-      probe_under_way_ = false;
-      poke_ = true;
+      probe_in_flight_ = false;
+      force_append_ = true;
       break;
     case State::kReplicate:
       if (inflight_.full()) inflight_.FreeOldest();
       // An empty append detects lost entries without resending them.
-      if (match_ < last) poke_ = true;
+      if (match_ < last) force_append_ = true;
       break;
     case State::kSnapshot:
       break;
@@ -110,37 +110,37 @@ void Progress::OnSnapshotReceived(Index index) {
   if (state_ != State::kSnapshot) return;
   // The installation may still fail, so probe.
   BecomeProbe(cairn::Next(std::max(match_, index)));
-  probe_under_way_ = true;
+  probe_in_flight_ = true;
 }
 
 void Progress::OnSnapshotFailed() {
   if (state_ != State::kSnapshot) return;
   BecomeProbe(cairn::Next(match_));
   // Wait for a heartbeat reply before retrying.
-  probe_under_way_ = true;
+  probe_in_flight_ = true;
 }
 
 void Progress::BecomeProbe(Index next) {
   CAIRN_ASSERT(next > match_, "next={} match={}", next, match_);
   state_ = State::kProbe;
   next_ = next;
-  told_commit_ = Index{};
-  probe_under_way_ = false;
-  poke_ = true;
+  sent_commit_ = Index{};
+  probe_in_flight_ = false;
+  force_append_ = true;
   inflight_.Clear();
 }
 
 void Progress::BecomeReplicate() {
   state_ = State::kReplicate;
   next_ = cairn::Next(match_);
-  probe_under_way_ = false;
+  probe_in_flight_ = false;
   inflight_.Clear();
 }
 
 void Progress::BecomeSnapshot() {
   state_ = State::kSnapshot;
-  probe_under_way_ = false;
-  poke_ = false;
+  probe_in_flight_ = false;
+  force_append_ = false;
   inflight_.Clear();
 }
 

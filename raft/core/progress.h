@@ -30,7 +30,7 @@ class Progress {
   // Whether flow control allows an append.
   [[nodiscard]] bool CanSend() const;
   // Whether to send an append even without entries, as a probe or to update the commit index.
-  [[nodiscard]] bool WantsEmpty(Index commit) const;
+  [[nodiscard]] bool NeedsEmptyAppend(Index commit) const;
 
   // Records a sent append of `count` entries from next() on, with `bytes` of payload.
   void OnSent(std::uint64_t count, std::size_t bytes, Index commit);
@@ -42,7 +42,7 @@ class Progress {
   // Records the rejection of an append that followed `rejected`; the logs match up to `match_hint` at most.
   // Returns false for a stale reply. Also returns false if the peer had acknowledged `rejected`: then only
   // lost_acknowledged() changes, and the next probe waits for a heartbeat.
-  bool OnRejected(Index rejected, Index agree);
+  bool OnRejected(Index rejected, Index match_hint);
 
   // Records a periodic heartbeat, whose reply may resume paused replication.
   void OnHeartbeatSent() { may_resume_ = true; }
@@ -58,7 +58,7 @@ class Progress {
 
   // The peer lacks entries that it acknowledged: its disk lost synced writes or was rolled back. This leader
   // cannot repair it, because a match index never decreases.
-  [[nodiscard]] bool refuses_acknowledged() const { return refuses_acknowledged_; }
+  [[nodiscard]] bool lost_acknowledged() const { return lost_acknowledged_; }
 
   bool recently_active = true;  // Responded since the last quorum check, or is new.
   bool active_before = false;   // The value of recently_active at the last quorum check.
@@ -72,11 +72,11 @@ class Progress {
   State state_ = State::kProbe;
   Index match_;                   // Highest index known to agree and to be durable there.
   Index next_;                    // The first entry to send. Invariant: match_ < next_.
-  Index told_commit_;             // The highest commit index that an append since the last probe carried.
-  bool probe_under_way_ = false;  // Probe state: paused until an append or heartbeat reply.
-  bool poke_ = true;              // Send an append even if it is empty.
+  Index sent_commit_;             // The highest commit index that an append since the last probe carried.
+  bool probe_in_flight_ = false;  // Probe state: paused until an append or heartbeat reply.
+  bool force_append_ = true;      // Send an append even if it is empty.
   bool may_resume_ = false;       // A periodic heartbeat awaits its reply.
-  bool refuses_acknowledged_ = false;
+  bool lost_acknowledged_ = false;
   Inflight inflight_;  // Replicate only; empty otherwise.
 };
 

@@ -26,15 +26,15 @@ std::uint64_t MajorityReached(const std::vector<NodeId>& voters,
 
 VoteOutcome CountHalf(const std::vector<NodeId>& voters, const std::map<NodeId, bool>& votes) {
   std::size_t granted = 0;
-  std::size_t refused = 0;
+  std::size_t rejected = 0;
   for (const NodeId id : voters) {
     const auto vote = votes.find(id);
     if (vote == votes.end()) continue;
-    ++(vote->second ? granted : refused);
+    ++(vote->second ? granted : rejected);
   }
   const std::size_t majority = voters.size() / 2 + 1;
   if (granted >= majority) return VoteOutcome::kWon;
-  return voters.size() - refused < majority ? VoteOutcome::kLost : VoteOutcome::kPending;
+  return voters.size() - rejected < majority ? VoteOutcome::kLost : VoteOutcome::kPending;
 }
 
 }  // namespace

@@ -13,7 +13,7 @@ bool ReadQueue::Add(PendingRead read) {
 }
 
 bool ReadQueue::StartRound(Index commit) {
-  if (waiting_.empty() || round_under_way()) return false;
+  if (waiting_.empty() || round_in_flight()) return false;
   CAIRN_ASSERT(commit >= index_, "commit={} index={}", commit, index_);
   round_ = Next(round_);
   index_ = commit;
@@ -22,7 +22,7 @@ bool ReadQueue::StartRound(Index commit) {
 }
 
 ReadQueue::Confirmed ReadQueue::Confirm(ReadRound round) {
-  if (!round_under_way() || round < round_) return {};
+  if (!round_in_flight() || round < round_) return {};
   return {.index = index_, .reads = std::exchange(confirming_, {})};
 }
 

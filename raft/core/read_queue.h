@@ -39,7 +39,7 @@ class ReadQueue {
   std::vector<PendingRead> TakeAll();
 
   [[nodiscard]] ReadRound round() const { return round_; }  // The latest begun; goes into every heartbeat.
-  [[nodiscard]] bool round_under_way() const { return !confirming_.empty(); }
+  [[nodiscard]] bool round_in_flight() const { return !confirming_.empty(); }
   [[nodiscard]] bool waiting() const { return !waiting_.empty(); }
   [[nodiscard]] std::size_t size() const { return confirming_.size() + waiting_.size(); }
 

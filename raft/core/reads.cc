@@ -11,20 +11,20 @@ namespace cairn::raft {
 namespace {
 
 // `index` is empty for an unconfirmed read.
-void Answer(CoreState& state, const PendingRead& read, std::optional<Index> index) {
+void Respond(CoreState& state, const PendingRead& read, std::optional<Index> index) {
   const bool confirmed = index.has_value();
   const Index at = index.value_or(Index{});
   if (!read.from) {
-    return state.outbox.AnswerRead({.token = read.token, .confirmed = confirmed, .index = at});
+    return state.outbox.CompleteRead({.token = read.token, .confirmed = confirmed, .index = at});
   }
   state.outbox.SendNow(*read.from, state.term,
                        ReadIndexReply{.token = read.token, .confirmed = confirmed, .index = at});
 }
 
-void Refuse(CoreState& state, const PendingRead& read) { Answer(state, read, std::nullopt); }
+void Reject(CoreState& state, const PendingRead& read) { Respond(state, read, std::nullopt); }
 
-void TakeRead(CoreState& state, Leader& leader, const PendingRead& read) {
-  if (!leader.reads.Add(read)) return Refuse(state, read);
+void EnqueueRead(CoreState& state, Leader& leader, const PendingRead& read) {
+  if (!leader.reads.Add(read)) return Reject(state, read);
   leader.flush_due = true;
 }
 
@@ -38,34 +38,34 @@ bool ConfirmedByRequest(const CoreState& state, NodeId from) {
 
 }  // namespace
 
-void AskForReadIndex(CoreState& state, ReadToken token) {
+void RequestReadIndex(CoreState& state, ReadToken token) {
   const PendingRead read{.from = std::nullopt, .token = token};
-  if (Leader* leader = state.leader()) return TakeRead(state, *leader, read);
-  if (!state.known_leader() || !state.forwarded_reads.Add(token)) Refuse(state, read);
+  if (Leader* leader = state.leader()) return EnqueueRead(state, *leader, read);
+  if (!state.known_leader() || !state.forwarded_reads.Add(token)) Reject(state, read);
 }
 
 void HandleReadIndexRequest(CoreState& state, NodeId from, const ReadIndexRequest& request) {
   const PendingRead read{.from = from, .token = request.token};
   Leader* const leader = state.leader();
-  if (leader == nullptr) return Refuse(state, read);
-  if (ConfirmedByRequest(state, from)) return Answer(state, read, state.log.commit());
-  TakeRead(state, *leader, read);
+  if (leader == nullptr) return Reject(state, read);
+  if (ConfirmedByRequest(state, from)) return Respond(state, read, state.log.commit());
+  EnqueueRead(state, *leader, read);
 }
 
 void HandleReadIndexReply(CoreState& state, const ReadIndexReply& reply) {
   for (const ReadToken token : state.forwarded_reads.Finish(reply.token)) {
-    Answer(state, {.from = std::nullopt, .token = token},
-           reply.confirmed ? std::optional(reply.index) : std::nullopt);
+    Respond(state, {.from = std::nullopt, .token = token},
+            reply.confirmed ? std::optional(reply.index) : std::nullopt);
   }
 }
 
 void FailReads(CoreState& state) {
   if (Sabotaged("forget-reads-with-the-lead")) return;
   if (Leader* leader = state.leader()) {
-    for (const PendingRead& read : leader->reads.TakeAll()) Refuse(state, read);
+    for (const PendingRead& read : leader->reads.TakeAll()) Reject(state, read);
   }
   for (const ReadToken token : state.forwarded_reads.TakeAll()) {
-    Refuse(state, {.from = std::nullopt, .token = token});
+    Reject(state, {.from = std::nullopt, .token = token});
   }
 }
 
@@ -86,17 +86,17 @@ void StartReadRound(CoreState& state) {
 
 void ConfirmReads(CoreState& state) {
   Leader& leader = *state.leader();
-  if (!leader.reads.round_under_way()) return;
+  if (!leader.reads.round_in_flight()) return;
   std::uint64_t round = QuorumReached(state.config(), [&](NodeId id) {
     return (id == state.self() ? leader.reads.round() : leader.peers.at(id).confirmed_round).value();
   });
   if (Sabotaged("read-without-confirmation")) round = leader.reads.round().value();
   const ReadQueue::Confirmed confirmed = leader.reads.Confirm(ReadRound{round});
-  for (const PendingRead& read : confirmed.reads) Answer(state, read, confirmed.index);
+  for (const PendingRead& read : confirmed.reads) Respond(state, read, confirmed.index);
   if (leader.reads.waiting()) leader.flush_due = true;
 }
 
-void RepeatForwardedReads(CoreState& state) {
+void RetryForwardedReads(CoreState& state) {
   const auto batch = state.forwarded_reads.Tick(state.options.heartbeat_ticks);
   if (!batch) return;
   CAIRN_ASSERT(state.known_leader().has_value(), "forwarded reads without a leader: term={}", state.term);

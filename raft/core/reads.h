@@ -7,7 +7,7 @@
 // ReadIndex: linearizable reads without a log entry (Raft §8, thesis 6.4). Every token gets one result.
 namespace cairn::raft {
 
-void AskForReadIndex(CoreState& state, ReadToken token);
+void RequestReadIndex(CoreState& state, ReadToken token);
 void HandleReadIndexRequest(CoreState& state, NodeId from, const ReadIndexRequest& request);
 void HandleReadIndexReply(CoreState& state, const ReadIndexReply& reply);
 
@@ -21,6 +21,6 @@ void StartReadRound(CoreState& state);
 void ConfirmReads(CoreState& state);
 
 // Follower, on each tick: resends a batch whose reply is overdue.
-void RepeatForwardedReads(CoreState& state);
+void RetryForwardedReads(CoreState& state);
 
 }  // namespace cairn::raft

@@ -14,13 +14,13 @@ void SendAppendsTo(CoreState& state, NodeId to, Progress& peer) {
   const LogView& log = state.log;
   while (peer.CanSend()) {
     const bool behind = peer.next() <= log.last().index;
-    if (!behind && !peer.WantsEmpty(log.commit())) return;
+    if (!behind && !peer.NeedsEmptyAppend(log.commit())) return;
     const Index previous = Previous(peer.next());
     const std::optional<Term> previous_term = log.TermAt(previous);
     if (!previous_term) {
       CAIRN_PROBE("peer_needs_snapshot");
       peer.OnSnapshotNeeded();
-      return state.outbox.AskForSnapshot(to);
+      return state.outbox.RequestSnapshot(to);
     }
     std::span<const Entry> entries;
     if (behind) {
@@ -43,12 +43,12 @@ ProposeResult ProposeEntries(CoreState& state, std::span<Proposal> proposals, Cl
   ProposeResult result;
   Leader* leader = state.leader();
   if (leader == nullptr) {
-    result.refusal = ProposeRefusal::kNotLeader;
+    result.rejection = ProposeRejection::kNotLeader;
     return result;
   }
   if (leader->transfer) {
     // New entries would delay the leadership transfer (thesis 3.10).
-    result.refusal = ProposeRefusal::kTransferring;
+    result.rejection = ProposeRejection::kTransferring;
     return result;
   }
   for (Proposal& proposal : proposals) {
@@ -56,7 +56,7 @@ ProposeResult ProposeEntries(CoreState& state, std::span<Proposal> proposals, Cl
     // The limit never rejects the first uncommitted proposal, or an empty one.
     if (bytes > 0 && leader->uncommitted_bytes > 0 &&
         leader->uncommitted_bytes + bytes > state.options.max_uncommitted_bytes) {
-      result.refusal = ProposeRefusal::kOverloaded;
+      result.rejection = ProposeRejection::kOverloaded;
       break;
     }
     AppendAsLeader(state, EntryKind::kCommand, proposal.id, std::move(proposal.payload), now);
@@ -100,7 +100,7 @@ void SendHeartbeats(CoreState& state, HeartbeatScope scope) {
   Leader& leader = *state.leader();
   for (auto& [id, peer] : leader.peers) {
     if (scope == HeartbeatScope::kVoters && !state.config().IsVoter(id)) continue;
-    if (scope == HeartbeatScope::kEverybody) peer.OnHeartbeatSent();
+    if (scope == HeartbeatScope::kAllPeers) peer.OnHeartbeatSent();
     state.outbox.SendNow(id, state.term,
                          HeartbeatRequest{// Beyond its match index, the peer's log may differ.
                                           .commit = Sabotaged("heartbeat-commits-what-a-peer-lacks")

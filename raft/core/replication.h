@@ -26,8 +26,8 @@ void SyncPeersWithConfig(CoreState& state);
 void SendAppends(CoreState& state);
 
 enum class HeartbeatScope : std::uint8_t {
-  kEverybody,  // Periodic; a reply may resume paused replication.
-  kVoters,     // For a read round; a reply only confirms leadership.
+  kAllPeers,  // Periodic; a reply may resume paused replication.
+  kVoters,    // For a read round; a reply only confirms leadership.
 };
 void SendHeartbeats(CoreState& state, HeartbeatScope scope);
 

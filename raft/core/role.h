@@ -19,7 +19,7 @@ struct Follower {
 
   // The stream to `leader` broke and an immediate reconnect failed, so its process is probably dead.
   bool leader_stream_broken = false;
-  std::optional<int> hint_countdown =
+  std::optional<int> early_pre_vote_ticks =
       std::nullopt;  // Ticks until the early pre-vote. Set only if leader_stream_broken.
 };
 
@@ -28,8 +28,8 @@ struct PreCandidate {
 };
 
 struct Candidate {
-  std::map<NodeId, bool> votes;  // Includes the candidate's own vote only once that is durable.
-  WriteNumber self_vote{};       // The write that persists its own vote.
+  std::map<NodeId, bool> votes;   // Includes the candidate's own vote only once that is durable.
+  WriteNumber self_vote_write{};  // The write that persists its own vote.
 };
 
 struct Transfer {

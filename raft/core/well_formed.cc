@@ -9,7 +9,7 @@ namespace cairn::raft {
 namespace {
 
 // Elections never reach this term. Adopting a higher one could overflow the next election's term.
-constexpr Term kLastTerm{std::uint64_t{1} << 63};
+constexpr Term kMaxTerm{std::uint64_t{1} << 63};
 
 bool IsWellFormed(Term term, const AppendRequest& request) {
   if (request.previous.term > term) return false;
@@ -41,7 +41,7 @@ bool IsWellFormed(Term, const Body&) {
 }  // namespace
 
 bool IsWellFormed(NodeId self, NodeId from, const Message& message) {
-  if (from == NodeId{} || from == self || message.term == Term{} || message.term > kLastTerm) return false;
+  if (from == NodeId{} || from == self || message.term == Term{} || message.term > kMaxTerm) return false;
   return std::visit([&](const auto& body) { return IsWellFormed(message.term, body); }, message.body);
 }
 

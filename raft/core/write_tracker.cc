@@ -12,7 +12,7 @@ WriteNumber WriteTracker::Begin(Index last) {
   return last_begun_;
 }
 
-void WriteTracker::Void(Index from) {
+void WriteTracker::InvalidateFrom(Index from) {
   CAIRN_ASSERT(from > Index{}, "from={}", from);
   const Index kept = Previous(from);
   durable_ = std::min(durable_, kept);

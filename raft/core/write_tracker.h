@@ -18,7 +18,7 @@ class WriteTracker {
   WriteNumber Begin(Index last);
 
   // Records a truncation: no earlier write covers the entries at and after `from` any more.
-  void Void(Index from);
+  void InvalidateFrom(Index from);
 
   // Records that all writes up to `write` are durable. Repeated and late calls are harmless.
   // REQUIRES: write <= last_begun().

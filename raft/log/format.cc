@@ -31,12 +31,12 @@ T Get(std::string_view bytes, std::uint64_t offset) {
   return value;
 }
 
-bool SealHolds(std::string_view header) {
+bool HeaderChecksumMatches(std::string_view header) {
   return Checksum(header.substr(0, header.size() - kChecksumBytes)) ==
          Get<std::uint64_t>(header, header.size() - kChecksumBytes);
 }
 
-absl::Status Wrong(std::string_view what) { return absl::InvalidArgumentError(std::string(what)); }
+absl::Status FormatError(std::string_view what) { return absl::InvalidArgumentError(std::string(what)); }
 
 void PutHardState(const HardState& hard_state, char* out, std::uint64_t term_at, std::uint64_t voted_at) {
   Put(out, term_at, hard_state.term.value());
@@ -65,7 +65,7 @@ std::optional<std::uint64_t> ParseHex(std::string_view digits) {
 
 }  // namespace
 
-std::uint64_t Seal(char* header, std::uint64_t header_bytes) {
+std::uint64_t StoreHeaderChecksum(char* header, std::uint64_t header_bytes) {
   const std::uint64_t checksum = Checksum({header, header_bytes - kChecksumBytes});
   Put(header, header_bytes - kChecksumBytes, checksum);
   return checksum;
@@ -75,7 +75,7 @@ std::string EncodeSegmentHeader(const SegmentHeader& header) {
   std::string bytes(kSegmentHeaderBytes, '\0');
   Put(bytes.data(), 0, kSegmentMagic);
   Put(bytes.data(), 8, kFormatVersion);
-  Put(bytes.data(), 12, static_cast<std::uint8_t>(header.starts_anew ? 1 : 0));
+  Put(bytes.data(), 12, static_cast<std::uint8_t>(header.resets_log ? 1 : 0));
   Put(bytes.data(), 16, header.generation.value());
   Put(bytes.data(), 24, header.first_batch.value());
   Put(bytes.data(), 32, header.before.term.value());
@@ -84,17 +84,18 @@ std::string EncodeSegmentHeader(const SegmentHeader& header) {
   PutHardState(header.hard_state, bytes.data(), /*term_at=*/56, /*voted_at=*/13);
   Put(bytes.data(), 72, header.salt.value());
   Put(bytes.data(), 80, header.bytes);
-  Seal(bytes.data(), bytes.size());
+  StoreHeaderChecksum(bytes.data(), bytes.size());
   return bytes;
 }
 
 absl::StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
   if (bytes.size() < kSegmentHeaderBytes) {
-    return Wrong(fmt::format("the segment header is truncated to {} bytes", bytes.size()));
+    return FormatError(fmt::format("the segment header is truncated to {} bytes", bytes.size()));
   }
   bytes = bytes.substr(0, kSegmentHeaderBytes);
-  if (Get<std::uint64_t>(bytes, 0) != kSegmentMagic) return Wrong("the segment header has no magic number");
-  if (!SealHolds(bytes)) return Wrong("the segment header does not match its checksum");
+  if (Get<std::uint64_t>(bytes, 0) != kSegmentMagic)
+    return FormatError("the segment header has no magic number");
+  if (!HeaderChecksumMatches(bytes)) return FormatError("the segment header does not match its checksum");
   const auto version = Get<std::uint32_t>(bytes, 8);
   if (version < kOldestFormatVersion || version > kFormatVersion) {
     return absl::FailedPreconditionError(fmt::format("log format {}; this program reads {} to {}", version,
@@ -103,7 +104,7 @@ absl::StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
   const SegmentHeader header{
       .generation = Generation{Get<std::uint64_t>(bytes, 16)},
       .salt = Salt{Get<std::uint64_t>(bytes, 72)},
-      .starts_anew = Get<std::uint8_t>(bytes, 12) != 0,
+      .resets_log = Get<std::uint8_t>(bytes, 12) != 0,
       .first_batch = BatchNumber{Get<std::uint64_t>(bytes, 24)},
       .before = GetEntryId(bytes, 32),
       .previous_end = Get<std::uint64_t>(bytes, 48),
@@ -113,8 +114,8 @@ absl::StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
   // Larger counters could overflow.
   for (const std::uint64_t count :
        {header.generation.value(), header.first_batch.value(), header.before.index.value() + 1}) {
-    if (count == 0 || count > kLargestCount)
-      return Wrong(fmt::format("the segment header has an out-of-range counter {}", count));
+    if (count == 0 || count > kMaxCounter)
+      return FormatError(fmt::format("the segment header has an out-of-range counter {}", count));
   }
   return header;
 }
@@ -129,18 +130,18 @@ void EncodeFrameHeader(const FrameHeader& header, char* out) {
   Put(out, 32, header.records);
   Put(out, 40, header.chain);
   Put(out, 48, header.salt.value());
-  Seal(out, kFrameHeaderBytes);
+  StoreHeaderChecksum(out, kFrameHeaderBytes);
 }
 
 bool HasFrameMagic(std::string_view bytes) { return Get<std::uint32_t>(bytes, 0) == kFrameMagic; }
 
 absl::StatusOr<FrameHeader> DecodeFrameHeader(std::string_view bytes) {
   if (bytes.size() < kFrameHeaderBytes) {
-    return Wrong(fmt::format("the frame header is truncated to {} bytes", bytes.size()));
+    return FormatError(fmt::format("the frame header is truncated to {} bytes", bytes.size()));
   }
   bytes = bytes.substr(0, kFrameHeaderBytes);
-  if (!HasFrameMagic(bytes)) return Wrong("the frame header has no magic number");
-  if (!SealHolds(bytes)) return Wrong("the frame header does not match its checksum");
+  if (!HasFrameMagic(bytes)) return FormatError("the frame header has no magic number");
+  if (!HeaderChecksumMatches(bytes)) return FormatError("the frame header does not match its checksum");
   const FrameHeader header{
       .kind = static_cast<FrameHeader::Kind>(Get<std::uint8_t>(bytes, 4)),
       .generation = Generation{Get<std::uint64_t>(bytes, 8)},
@@ -153,11 +154,11 @@ absl::StatusOr<FrameHeader> DecodeFrameHeader(std::string_view bytes) {
   switch (header.kind) {
     case FrameHeader::Kind::kBatch:
       return header;
-    case FrameHeader::Kind::kMark:
-      if (header.body_bytes != 0) return Wrong("a sync marker with a body");
+    case FrameHeader::Kind::kSyncMarker:
+      if (header.body_bytes != 0) return FormatError("a sync marker with a body");
       return header;
   }
-  return Wrong(fmt::format("a frame of unknown kind {}", static_cast<int>(header.kind)));
+  return FormatError(fmt::format("a frame of unknown kind {}", static_cast<int>(header.kind)));
 }
 
 std::uint64_t ChainChecksum(std::uint64_t chain, std::uint64_t record_checksum) {
@@ -179,14 +180,14 @@ std::uint64_t EncodeEntryHeader(const Entry& entry, char* out) {
   Put(out, 40, entry.proposal.sequence);
   // At 48 eight bytes are reserved for the state digest.
   Put(out, 56, entry.payload.checksum());
-  return Seal(out, kEntryHeaderBytes);
+  return StoreHeaderChecksum(out, kEntryHeaderBytes);
 }
 
 std::uint64_t EncodeHardState(const HardState& hard_state, char* out) {
   std::memset(out, 0, kControlRecordBytes);
   Put(out, 0, static_cast<std::uint8_t>(RecordType::kHardState));
   PutHardState(hard_state, out, /*term_at=*/8, /*voted_at=*/1);
-  return Seal(out, kControlRecordBytes);
+  return StoreHeaderChecksum(out, kControlRecordBytes);
 }
 
 std::uint64_t EncodeTruncation(const EntryId& keep, char* out) {
@@ -194,18 +195,18 @@ std::uint64_t EncodeTruncation(const EntryId& keep, char* out) {
   Put(out, 0, static_cast<std::uint8_t>(RecordType::kTruncation));
   Put(out, 8, keep.term.value());
   Put(out, 16, keep.index.value());
-  return Seal(out, kControlRecordBytes);
+  return StoreHeaderChecksum(out, kControlRecordBytes);
 }
 
 absl::StatusOr<RecordHeader> DecodeRecordHeader(std::string_view bytes) {
-  if (bytes.empty()) return Wrong("a record is missing");
+  if (bytes.empty()) return FormatError("a record is missing");
   RecordHeader header{.type = static_cast<RecordType>(Get<std::uint8_t>(bytes, 0))};
   header.header_bytes = header.type == RecordType::kEntry ? kEntryHeaderBytes : kControlRecordBytes;
   if (bytes.size() < header.header_bytes) {
-    return Wrong(fmt::format("a record header is truncated to {} bytes", bytes.size()));
+    return FormatError(fmt::format("a record header is truncated to {} bytes", bytes.size()));
   }
   const std::string_view own = bytes.substr(0, header.header_bytes);
-  if (!SealHolds(own)) return Wrong("a record header does not match its checksum");
+  if (!HeaderChecksumMatches(own)) return FormatError("a record header does not match its checksum");
   header.checksum = Get<std::uint64_t>(own, own.size() - kChecksumBytes);
   switch (header.type) {
     case RecordType::kEntry:
@@ -217,8 +218,8 @@ absl::StatusOr<RecordHeader> DecodeRecordHeader(std::string_view bytes) {
                       .proposal = {Get<std::uint64_t>(own, 32), Get<std::uint64_t>(own, 40)},
                       .payload = {}};
       if (header.entry.kind > EntryKind::kMembership) {
-        return Wrong(fmt::format("entry {} is of unknown kind {}", header.entry.id.index,
-                                 static_cast<int>(header.entry.kind)));
+        return FormatError(fmt::format("entry {} is of unknown kind {}", header.entry.id.index,
+                                       static_cast<int>(header.entry.kind)));
       }
       return header;
     case RecordType::kHardState:
@@ -228,7 +229,7 @@ absl::StatusOr<RecordHeader> DecodeRecordHeader(std::string_view bytes) {
       header.keep = GetEntryId(own, 8);
       return header;
   }
-  return Wrong(fmt::format("a record of unknown type {}", static_cast<int>(header.type)));
+  return FormatError(fmt::format("a record of unknown type {}", static_cast<int>(header.type)));
 }
 
 std::string SegmentName(Generation generation) { return fmt::format("{:016x}.log", generation.value()); }

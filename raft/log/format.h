@@ -28,7 +28,7 @@ inline constexpr Salt kNoSalt{0};  // Format 1 has no salt.
 inline constexpr std::uint32_t kFormatVersion = 2;
 inline constexpr std::uint32_t kOldestFormatVersion = 1;  // Has zeroes for the salt and the size.
 // Unreachable by counting. A segment header with a larger counter is rejected.
-inline constexpr std::uint64_t kLargestCount = std::uint64_t{1} << 62;
+inline constexpr std::uint64_t kMaxCounter = std::uint64_t{1} << 62;
 // The header has its own page, written once, so that a torn frame cannot damage it.
 inline constexpr std::uint64_t kSegmentHeaderBytes = 4096;
 inline constexpr std::uint64_t kFrameHeaderBytes = 64;
@@ -51,7 +51,7 @@ struct SegmentHeader {
   Generation generation;
   Salt salt{};
   // Earlier segments are obsolete: the log was reset to `before`, or is new.
-  bool starts_anew = false;
+  bool resets_log = false;
   BatchNumber first_batch;
   EntryId before;                  // The log's last entry when the segment was begun.
   std::uint64_t previous_end = 0;  // The end of the previous segment's frames; 0 if resets_log.
@@ -68,8 +68,8 @@ absl::StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view bytes);
 
 struct FrameHeader {
   enum class Kind : std::uint8_t {
-    kBatch = 1,  // One call of SegmentedLog::Write().
-    kMark = 2,   // No body. All batches below `batch` were synced. The next batch overwrites it.
+    kBatch = 1,       // One call of SegmentedLog::Write().
+    kSyncMarker = 2,  // No body. All batches below `batch` were synced. The next batch overwrites it.
   };
   Kind kind = Kind::kBatch;
   Generation generation;
@@ -84,7 +84,7 @@ struct FrameHeader {
 };
 
 // Checksums a header, stores the result in its last eight bytes, and returns it.
-std::uint64_t Seal(char* header, std::uint64_t header_bytes);
+std::uint64_t StoreHeaderChecksum(char* header, std::uint64_t header_bytes);
 
 // Writes kFrameHeaderBytes to `out`.
 void EncodeFrameHeader(const FrameHeader& header, char* out);

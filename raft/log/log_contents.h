@@ -13,7 +13,7 @@ struct LogContents {
   HardState hard_state;
   EntryId base;  // The ID before `entries`; {0, 0} for a new log.
   std::vector<Entry> entries;
-  std::optional<std::string> cut_tail;  // A log message, if a torn tail was truncated.
+  std::optional<std::string> torn_tail;  // A log message, if a torn tail was truncated.
 };
 
 }  // namespace cairn::raft

@@ -6,11 +6,11 @@
 
 namespace cairn::raft {
 
-LogTail::LogTail(EntryId base, std::span<const Entry> entries) : base_(base), last_(base) {
+TermMap::TermMap(EntryId base, std::span<const Entry> entries) : base_(base), last_(base) {
   for (const Entry& entry : entries) Append(entry.id);
 }
 
-EntryId LogTail::At(Index index) const {
+EntryId TermMap::At(Index index) const {
   CAIRN_ASSERT(index >= base_.index, "index={} base={}", index, base_.index);
   CAIRN_ASSERT(index <= last_.index, "index={} last={}", index, last_.index);
   const auto later =
@@ -19,7 +19,7 @@ EntryId LogTail::At(Index index) const {
   return {later == starts_.begin() ? base_.term : std::prev(later)->term, index};
 }
 
-void LogTail::Append(const EntryId& id) {
+void TermMap::Append(const EntryId& id) {
   CAIRN_ASSERT(id.index == Next(last_.index), "gap: index={} last={}", id.index, last_.index);
   CAIRN_ASSERT(id.term >= last_.term, "term falls: index={} term={} before={}", id.index, id.term,
                last_.term);
@@ -27,12 +27,12 @@ void LogTail::Append(const EntryId& id) {
   last_ = id;
 }
 
-void LogTail::TruncateAfter(Index index) {
+void TermMap::TruncateAfter(Index index) {
   last_ = At(index);
   while (!starts_.empty() && starts_.back().index > index) starts_.pop_back();
 }
 
-void LogTail::ReleaseUpTo(Index index) {
+void TermMap::ReleaseUpTo(Index index) {
   base_ = At(index);
   while (!starts_.empty() && starts_.front().index <= index) starts_.pop_front();
 }

@@ -8,9 +8,9 @@
 namespace cairn::raft {
 
 // Maps each index of the log to its term, in memory proportional to the number of terms.
-class LogTail {
+class TermMap {
  public:
-  LogTail(EntryId base, std::span<const Entry> entries);
+  TermMap(EntryId base, std::span<const Entry> entries);
 
   [[nodiscard]] const EntryId& base() const { return base_; }
   [[nodiscard]] const EntryId& last() const { return last_; }

@@ -29,7 +29,7 @@ MetadataRecord EncodeMetadata(const LogMetadata& metadata) {
                            metadata.generation.value(),
                            metadata.next_batch.value(),
                            0};
-  Seal(reinterpret_cast<char*>(record.data()), sizeof(record));
+  StoreHeaderChecksum(reinterpret_cast<char*>(record.data()), sizeof(record));
   return record;
 }
 

@@ -16,7 +16,7 @@ namespace cairn::raft {
 namespace {
 
 absl::Status CheckSegments(Disk& disk) {
-  CAIRN_ASSIGN_OR_RETURN(const Recovery found, Recover(disk));
+  CAIRN_ASSIGN_OR_RETURN(const RecoveredLog found, Recover(disk));
   return found.segments.empty() ? absl::DataLossError("there is no segment") : absl::OkStatus();
 }
 
@@ -71,7 +71,7 @@ absl::Status RebuildLog(Disk& disk, const EntryId& base) {
   return Segment::Begin(disk, temporary,
                         {.generation = Next(std::max(highest, metadata.generation)),
                          .salt = kNoSalt,
-                         .starts_anew = true,
+                         .resets_log = true,
                          .first_batch = metadata.next_batch,
                          .before = base,
                          .hard_state = metadata.hard_state})

@@ -19,7 +19,7 @@
 namespace cairn::raft {
 namespace {
 
-struct Found {
+struct SegmentFile {
   std::string name;
   std::uint64_t bytes = 0;
   SegmentHeader header;
@@ -43,9 +43,9 @@ absl::StatusOr<SegmentHeader> ReadHeader(const File& file, const std::string& na
   return header;
 }
 
-absl::StatusOr<std::vector<Found>> FindSegments(Disk& disk) {
+absl::StatusOr<std::vector<SegmentFile>> FindSegments(Disk& disk) {
   CAIRN_ASSIGN_OR_RETURN(const std::vector<std::string> names, disk.List());
-  std::vector<Found> segments;
+  std::vector<SegmentFile> segments;
   for (const std::string& name : names) {
     const std::optional<Generation> generation = GenerationOf(name);
     if (!generation) continue;
@@ -59,37 +59,37 @@ absl::StatusOr<std::vector<Found>> FindSegments(Disk& disk) {
 
 // The frames of one segment in order, as far as their headers can be followed.
 struct Frames {
-  struct Place {
+  struct Frame {
     std::uint64_t offset;
     FrameHeader header;
   };
-  std::vector<Place> chain;
-  bool marked = false;
+  std::vector<Frame> chain;
+  bool has_sync_marker = false;
   std::uint64_t end = kSegmentHeaderBytes;  // The offset after the chain.
   std::optional<std::string> end_damage;    // Set if `end` holds no frame, sync marker or zeroes.
   BatchNumber highest;                      // Over all valid headers, in the chain or not.
   std::uint64_t highest_at = 0;
 };
 
-void Notice(Frames& frames, std::uint64_t offset, const FrameHeader& header) {
+void TrackHighestBatch(Frames& frames, std::uint64_t offset, const FrameHeader& header) {
   if (header.batch <= frames.highest) return;
   frames.highest = header.batch;
   frames.highest_at = offset;
 }
 
 // False for a stale frame in a recycled file, and for a payload that resembles a header.
-bool Belongs(const FrameHeader& header, const SegmentHeader& segment) {
+bool BelongsToSegment(const FrameHeader& header, const SegmentHeader& segment) {
   return (header.generation == segment.generation || Sabotaged("log-reads-earlier-life-of-file")) &&
          (header.salt == segment.salt || Sabotaged("log-takes-payload-for-frame"));
 }
 
 // Scans the rest of the file. A valid header of a later batch proves that the chain's end is not a torn tail.
-void SearchBehind(std::string_view file, const SegmentHeader& segment, Frames& frames) {
+void ScanForLaterFrames(std::string_view file, const SegmentHeader& segment, Frames& frames) {
   if (Sabotaged("log-cuts-rot-like-torn-tail")) return;
   for (std::uint64_t at = frames.end; at + kFrameHeaderBytes <= file.size(); at += kFrameAlignment) {
     if (!HasFrameMagic(file.substr(at))) continue;
     const absl::StatusOr<FrameHeader> header = DecodeFrameHeader(file.substr(at));
-    if (header.ok() && Belongs(*header, segment)) Notice(frames, at, *header);
+    if (header.ok() && BelongsToSegment(*header, segment)) TrackHighestBatch(frames, at, *header);
   }
 }
 
@@ -103,23 +103,23 @@ Frames FollowFrames(std::string_view file, const SegmentHeader& segment) {
       if (place.find_first_not_of('\0') != std::string_view::npos) {
         frames.end_damage = std::string(MessageOf(header.status()));
       }
-      SearchBehind(file, segment, frames);
+      ScanForLaterFrames(file, segment, frames);
       return frames;
     }
-    if (!Belongs(*header, segment) || header->batch != expected) {
+    if (!BelongsToSegment(*header, segment) || header->batch != expected) {
       frames.end_damage = fmt::format(
           "batch {} of generation {:x}{} where {} of {:x} belongs", header->batch, header->generation.value(),
           header->salt == segment.salt ? "" : " and another salt", expected, segment.generation.value());
-      SearchBehind(file, segment, frames);
+      ScanForLaterFrames(file, segment, frames);
       return frames;
     }
-    Notice(frames, frames.end, *header);
-    if (header->kind == FrameHeader::Kind::kMark) {
-      frames.marked = true;
+    TrackHighestBatch(frames, frames.end, *header);
+    if (header->kind == FrameHeader::Kind::kSyncMarker) {
+      frames.has_sync_marker = true;
       // Frames follow a sync marker only if the disk lost the write that replaced it. Without a salt, a match
       // could as well be a client's value.
       if (segment.salt != kNoSalt && !Sabotaged("log-believes-stale-mark"))
-        SearchBehind(file, segment, frames);
+        ScanForLaterFrames(file, segment, frames);
       return frames;
     }
     if (header->body_bytes > file.size() || frames.end + FrameBytes(header->body_bytes) > file.size()) {
@@ -160,53 +160,54 @@ absl::Status ForEachSealedBatch(const File& source, const std::string& name, con
 class Replay {
  public:
   // The file up to `sealed_end`, all of which was durable when the next segment was begun.
-  absl::Status ReadSealed(Disk& disk, const Found& segment, std::uint64_t sealed_end);
+  absl::Status ReadSealed(Disk& disk, const SegmentFile& segment, std::uint64_t sealed_end);
   // The last segment, whose last batch may be torn.
-  absl::Status ReadLast(Disk& disk, const Found& segment);
-  Recovery Take() && { return std::move(recovery_); }
+  absl::Status ReadLast(Disk& disk, const SegmentFile& segment);
+  RecoveredLog Take() && { return std::move(recovered_); }
 
  private:
-  absl::Status Begin(const Found& segment);
-  absl::Status Apply(const Found& segment, std::uint64_t offset, std::vector<Record> records);
+  absl::Status Begin(const SegmentFile& segment);
+  absl::Status Apply(const SegmentFile& segment, std::uint64_t offset, std::vector<Record> records);
   absl::Status Apply(Entry entry);
   absl::Status Apply(const Truncation& truncation);
   [[nodiscard]] EntryId last() const {
-    return recovery_.contents.entries.empty() ? recovery_.contents.base
-                                              : recovery_.contents.entries.back().id;
+    return recovered_.contents.entries.empty() ? recovered_.contents.base
+                                               : recovered_.contents.entries.back().id;
   }
   void KeepLastBatch(std::string_view file, const Frames& frames);
-  void Cut(const Found& segment, std::uint64_t offset, std::uint64_t bytes, std::string_view what);
+  void TruncateTornTail(const SegmentFile& segment, std::uint64_t offset, std::uint64_t bytes,
+                        std::string_view what);
 
-  Recovery recovery_;
+  RecoveredLog recovered_;
 };
 
 // Checks that the header continues the previous segment. A mismatch means a missing or foreign segment.
-absl::Status Replay::Begin(const Found& segment) {
-  LogContents& contents = recovery_.contents;
+absl::Status Replay::Begin(const SegmentFile& segment) {
+  LogContents& contents = recovered_.contents;
   const SegmentHeader& header = segment.header;
-  if (recovery_.segments.empty()) {
+  if (recovered_.segments.empty()) {
     contents.base = header.before;
     contents.hard_state = header.hard_state;
-    recovery_.next_batch = header.first_batch;
-  } else if (header.generation != Next(recovery_.segments.back().generation)) {
+    recovered_.next_batch = header.first_batch;
+  } else if (header.generation != Next(recovered_.segments.back().generation)) {
     return Corruption(
         segment.name, 0,
         fmt::format("the segment before it, {}, is missing", SegmentName(Previous(header.generation))));
   } else if (header.before != last() || header.hard_state != contents.hard_state ||
-             header.first_batch != recovery_.next_batch) {
+             header.first_batch != recovered_.next_batch) {
     return Corruption(
         segment.name, 0,
         fmt::format("it follows entry {} of term {} and batch {}, the segment before ends with entry {} "
                     "of term {} and batch {}",
                     header.before.index, header.before.term, header.first_batch, last().index, last().term,
-                    recovery_.next_batch));
+                    recovered_.next_batch));
   }
-  recovery_.segments.push_back(
+  recovered_.segments.push_back(
       {.generation = header.generation, .bytes = segment.bytes, .last = last().index});
   return absl::OkStatus();
 }
 
-absl::Status Replay::ReadSealed(Disk& disk, const Found& segment, std::uint64_t sealed_end) {
+absl::Status Replay::ReadSealed(Disk& disk, const SegmentFile& segment, std::uint64_t sealed_end) {
   CAIRN_RETURN_IF_ERROR(Begin(segment));
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<File> source, disk.Open(segment.name, {.read_only = true}));
   return ForEachSealedBatch(*source, segment.name, segment.header, sealed_end,
@@ -215,7 +216,7 @@ absl::Status Replay::ReadSealed(Disk& disk, const Found& segment, std::uint64_t 
                             });
 }
 
-absl::Status Replay::ReadLast(Disk& disk, const Found& segment) {
+absl::Status Replay::ReadLast(Disk& disk, const SegmentFile& segment) {
   CAIRN_RETURN_IF_ERROR(Begin(segment));
   auto file = std::make_shared<std::string>();
   {
@@ -228,53 +229,54 @@ absl::Status Replay::ReadLast(Disk& disk, const Found& segment) {
   file->resize(frames.end);
   file->shrink_to_fit();
 
-  recovery_.end = frames.end;
-  recovery_.salt = segment.header.salt;
+  recovered_.end = frames.end;
+  recovered_.salt = segment.header.salt;
   for (const auto& [offset, header] : frames.chain) {
     auto batch = ReadBatch(file, offset, header);
     if (const auto* damage = std::get_if<BatchDamage>(&batch)) {
       // Batch n + 1 and the sync marker are written only after batch n is synced. A valid header of either
       // proves that this is corruption, not a torn write.
       if (frames.highest > header.batch) return Corruption(segment.name, damage->offset, damage->what);
-      Cut(segment, offset, FrameBytes(header.body_bytes), damage->what);
+      TruncateTornTail(segment, offset, FrameBytes(header.body_bytes), damage->what);
       return absl::OkStatus();
     }
     CAIRN_RETURN_IF_ERROR(Apply(segment, offset, std::get<std::vector<Record>>(std::move(batch))));
   }
-  if (frames.highest > recovery_.next_batch) {
+  if (frames.highest > recovered_.next_batch) {
     return Corruption(
         segment.name, frames.end,
         fmt::format("{}; batch {} is at offset {}", frames.end_damage.value_or("batches are missing"),
                     frames.highest, frames.highest_at));
   }
-  if (frames.end_damage) Cut(segment, frames.end, kFrameHeaderBytes, *frames.end_damage);
+  if (frames.end_damage) TruncateTornTail(segment, frames.end, kFrameHeaderBytes, *frames.end_damage);
   return absl::OkStatus();
 }
 
 // Includes the terminating zeroes, without which a recycled file would show old content there.
 void Replay::KeepLastBatch(std::string_view file, const Frames& frames) {
-  if (frames.chain.empty() || frames.marked) return;
+  if (frames.chain.empty() || frames.has_sync_marker) return;
   const std::uint64_t offset = frames.chain.back().offset;
   const std::uint64_t end_bytes = frames.end_damage ? 0 : kFrameHeaderBytes;
-  recovery_.last_batch = {.offset = offset,
-                          .bytes = std::string(file.substr(offset, frames.end - offset + end_bytes))};
+  recovered_.last_batch = {.offset = offset,
+                           .bytes = std::string(file.substr(offset, frames.end - offset + end_bytes))};
 }
 
-void Replay::Cut(const Found& segment, std::uint64_t offset, std::uint64_t bytes, std::string_view what) {
+void Replay::TruncateTornTail(const SegmentFile& segment, std::uint64_t offset, std::uint64_t bytes,
+                              std::string_view what) {
   CAIRN_PROBE("log_torn_tail_cut");
-  recovery_.end = offset;
-  recovery_.clear_tail = true;
-  if (recovery_.last_batch.offset >= offset) recovery_.last_batch = {};
-  recovery_.contents.cut_tail = fmt::format("{}: truncated a torn batch of {} bytes at offset {}: {}",
-                                            segment.name, bytes, offset, what);
+  recovered_.end = offset;
+  recovered_.clear_tail = true;
+  if (recovered_.last_batch.offset >= offset) recovered_.last_batch = {};
+  recovered_.contents.torn_tail = fmt::format("{}: truncated a torn batch of {} bytes at offset {}: {}",
+                                              segment.name, bytes, offset, what);
 }
 
 // The checksums matched, so an inconsistency here is not a torn write.
-absl::Status Replay::Apply(const Found& segment, std::uint64_t offset, std::vector<Record> records) {
+absl::Status Replay::Apply(const SegmentFile& segment, std::uint64_t offset, std::vector<Record> records) {
   for (Record& record : records) {
     absl::Status status;
     if (auto* hard_state = std::get_if<HardState>(&record)) {
-      recovery_.contents.hard_state = *hard_state;
+      recovered_.contents.hard_state = *hard_state;
     } else if (const auto* truncation = std::get_if<Truncation>(&record)) {
       status = Apply(*truncation);
     } else {
@@ -282,8 +284,8 @@ absl::Status Replay::Apply(const Found& segment, std::uint64_t offset, std::vect
     }
     if (!status.ok()) return Corruption(segment.name, offset, MessageOf(status));
   }
-  recovery_.segments.back().last = last().index;
-  recovery_.next_batch = Next(recovery_.next_batch);
+  recovered_.segments.back().last = last().index;
+  recovered_.next_batch = Next(recovered_.next_batch);
   return absl::OkStatus();
 }
 
@@ -292,12 +294,12 @@ absl::Status Replay::Apply(Entry entry) {
     return absl::InvalidArgumentError(fmt::format("entry {} of term {} follows entry {} of term {}",
                                                   entry.id.index, entry.id.term, last().index, last().term));
   }
-  recovery_.contents.entries.push_back(std::move(entry));
+  recovered_.contents.entries.push_back(std::move(entry));
   return absl::OkStatus();
 }
 
 absl::Status Replay::Apply(const Truncation& truncation) {
-  LogContents& contents = recovery_.contents;
+  LogContents& contents = recovered_.contents;
   const Index keep = truncation.keep.index;
   if (keep > last().index) {
     return absl::InvalidArgumentError(
@@ -314,7 +316,7 @@ absl::Status Replay::Apply(const Truncation& truncation) {
     return absl::InvalidArgumentError(fmt::format("truncation after entry {} of term {}, which is of term {}",
                                                   keep, truncation.keep.term, last().term));
   }
-  for (SegmentInfo& earlier : recovery_.segments) earlier.last = std::min(earlier.last, keep);
+  for (SegmentInfo& earlier : recovered_.segments) earlier.last = std::min(earlier.last, keep);
   return absl::OkStatus();
 }
 
@@ -333,7 +335,7 @@ absl::StatusOr<Frames> ReadFrames(const File& source, const SegmentHeader& segme
 
 // A read that races with the writer may see a partial batch followed by a complete one. So a first read finds
 // the synced prefix, and a second verifies it.
-absl::Status CheckBesideWriter(Disk& disk, const std::string& name, Generation generation) {
+absl::Status CheckWhileWritten(Disk& disk, const std::string& name, Generation generation) {
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<File> file, disk.Open(name, {.read_only = true}));
   CAIRN_ASSIGN_OR_RETURN(const SegmentHeader header, ReadHeader(*file, name, generation));
   CAIRN_ASSIGN_OR_RETURN(const Frames frames, ReadFrames(*file, header));
@@ -346,13 +348,13 @@ absl::Status CheckBesideWriter(Disk& disk, const std::string& name, Generation g
     }
   }
   const std::uint64_t synced =
-      frames.marked || frames.chain.empty() ? frames.end : frames.chain.back().offset;
+      frames.has_sync_marker || frames.chain.empty() ? frames.end : frames.chain.back().offset;
   return ForEachSealedBatch(*file, name, header, synced,
                             [](std::uint64_t, const std::vector<Record>&) { return absl::OkStatus(); });
 }
 
 // From the segments alone, a missing last file or a zeroed tail looks like a shorter log.
-absl::Status CheckAgainstMetadata(Disk& disk, const Recovery& found) {
+absl::Status CheckAgainstMetadata(Disk& disk, const RecoveredLog& found) {
   CAIRN_ASSIGN_OR_RETURN(const std::optional<LogMetadata> metadata, ReadLogMetadata(disk));
   if (!metadata || Sabotaged("log-overlooks-a-lost-tail")) return absl::OkStatus();
   if (found.segments.empty() || found.segments.back().generation < metadata->generation) {
@@ -366,27 +368,27 @@ absl::Status CheckAgainstMetadata(Disk& disk, const Recovery& found) {
 
 }  // namespace
 
-absl::StatusOr<Recovery> Recover(Disk& disk) {
-  CAIRN_ASSIGN_OR_RETURN(const std::vector<Found> found, FindSegments(disk));
-  const auto last_reset = std::find_if(found.rbegin(), found.rend(), [](const Found& segment) {
-    return segment.header.starts_anew && !Sabotaged("log-forgets-reset");
+absl::StatusOr<RecoveredLog> Recover(Disk& disk) {
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<SegmentFile> found, FindSegments(disk));
+  const auto last_reset = std::find_if(found.rbegin(), found.rend(), [](const SegmentFile& segment) {
+    return segment.header.resets_log && !Sabotaged("log-forgets-reset");
   });
   const std::size_t first =
       last_reset == found.rend() ? 0 : static_cast<std::size_t>(found.rend() - last_reset) - 1;
 
   Replay replay;
-  const std::span<const Found> in_force = std::span(found).subspan(first);
-  for (std::size_t i = 0; i < in_force.size(); ++i) {
-    if (i + 1 < in_force.size()) {
-      CAIRN_RETURN_IF_ERROR(replay.ReadSealed(disk, in_force[i], in_force[i + 1].header.previous_end));
+  const std::span<const SegmentFile> live = std::span(found).subspan(first);
+  for (std::size_t i = 0; i < live.size(); ++i) {
+    if (i + 1 < live.size()) {
+      CAIRN_RETURN_IF_ERROR(replay.ReadSealed(disk, live[i], live[i + 1].header.previous_end));
     } else {
-      CAIRN_RETURN_IF_ERROR(replay.ReadLast(disk, in_force[i]));
+      CAIRN_RETURN_IF_ERROR(replay.ReadLast(disk, live[i]));
     }
   }
-  Recovery recovery = std::move(replay).Take();
+  RecoveredLog recovery = std::move(replay).Take();
   CAIRN_RETURN_IF_ERROR(CheckAgainstMetadata(disk, recovery));
-  for (const Found& segment : std::span(found).first(first)) {
-    recovery.void_segments.push_back(
+  for (const SegmentFile& segment : std::span(found).first(first)) {
+    recovery.obsolete_segments.push_back(
         {.generation = segment.header.generation, .bytes = segment.bytes, .last = Index{0}});
   }
   return recovery;
@@ -403,12 +405,12 @@ absl::Status CheckSealedSegment(Disk& disk, const std::string& name) {
   CAIRN_ASSERT(generation.has_value(), "{} is not a segment", name);
   const auto check = [&]() -> absl::Status {
     CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<File> file, disk.Open(name, {.read_only = true}));
-    const std::string follower = SegmentName(Next(*generation));
-    CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<File> next, disk.Open(follower, {.read_only = true}));
+    const std::string next_name = SegmentName(Next(*generation));
+    CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<File> next, disk.Open(next_name, {.read_only = true}));
     CAIRN_ASSIGN_OR_RETURN(const SegmentHeader header, ReadHeader(*file, name, *generation));
-    CAIRN_ASSIGN_OR_RETURN(const SegmentHeader after, ReadHeader(*next, follower, Next(*generation)));
+    CAIRN_ASSIGN_OR_RETURN(const SegmentHeader after, ReadHeader(*next, next_name, Next(*generation)));
     if (Sabotaged("log-scrub-reads-headers-only")) return absl::OkStatus();
-    if (after.starts_anew) return absl::OkStatus();  // A reset made this segment obsolete.
+    if (after.resets_log) return absl::OkStatus();  // A reset made this segment obsolete.
     return ForEachSealedBatch(*file, name, header, after.previous_end,
                               [](std::uint64_t, const std::vector<Record>&) { return absl::OkStatus(); });
   };
@@ -428,7 +430,7 @@ absl::StatusOr<std::string> OpenSegment(const Disk& disk) {
 absl::Status CheckOpenSegment(Disk& disk, const std::string& name) {
   const std::optional<Generation> generation = GenerationOf(name);
   CAIRN_ASSERT(generation.has_value(), "{} is not a segment", name);
-  absl::Status status = CheckBesideWriter(disk, name, *generation);
+  absl::Status status = CheckWhileWritten(disk, name, *generation);
   if (status.ok()) return status;
   // A segment that is no longer open may have been recycled. If not, it is checked as sealed next time.
   CAIRN_ASSIGN_OR_RETURN(const std::string open, OpenSegment(disk));

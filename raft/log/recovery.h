@@ -21,11 +21,11 @@ struct SegmentInfo {
 };
 
 // The result of recovery: the log's contents, and the information needed to resume writing.
-struct Recovery {
+struct RecoveredLog {
   LogContents contents;
   std::vector<SegmentInfo> segments;  // Oldest first; empty: there is no log yet.
   // Older than the last reset; may be recycled.
-  std::vector<SegmentInfo> void_segments;
+  std::vector<SegmentInfo> obsolete_segments;
   // The offset, number and salt of the next batch in the last segment.
   std::uint64_t end = 0;
   BatchNumber next_batch;
@@ -42,7 +42,7 @@ struct Recovery {
 
 // Reads and checks the whole log; changes nothing. Corruption() with file and offset for what a torn last
 // batch cannot explain.
-absl::StatusOr<Recovery> Recover(Disk& disk);
+absl::StatusOr<RecoveredLog> Recover(Disk& disk);
 
 // All segments but the last, oldest first. They are immutable.
 absl::StatusOr<std::vector<std::string>> SealedSegments(const Disk& disk);

@@ -14,7 +14,7 @@ namespace {
 
 // Zeroes after a frame terminate the log. If they reach a new page they fill it, because a partial write of
 // an uncached page makes the kernel read it first.
-std::uint64_t ZeroesBehind(std::uint64_t begin, std::uint64_t end) {
+std::uint64_t TrailingZeroBytes(std::uint64_t begin, std::uint64_t end) {
   constexpr std::uint64_t kPageBytes = 4096;
   const std::uint64_t page_end = RoundUp(end + kFrameHeaderBytes, kPageBytes);
   return page_end > RoundUp(begin + kFrameHeaderBytes, kPageBytes) ? page_end - end : kFrameHeaderBytes;
@@ -65,27 +65,28 @@ absl::StatusOr<std::unique_ptr<Segment>> Segment::Continue(Disk& disk, const Rec
 
 absl::Status Segment::Append(RecordWriter& batch, BatchNumber number) {
   const std::uint64_t frame_bytes = batch.frame_bytes();
-  CAIRN_ASSERT(frame_bytes <= room(), "frame={} free={}", frame_bytes, room());
+  CAIRN_ASSERT(frame_bytes <= free_bytes(), "frame={} free={}", frame_bytes, free_bytes());
   const std::uint64_t end_bytes =
       Sabotaged("log-leaves-old-bytes-behind-batch")
           ? 0
-          : std::min(ZeroesBehind(end_, end_ + frame_bytes), room() - frame_bytes);
+          : std::min(TrailingZeroBytes(end_, end_ + frame_bytes), free_bytes() - frame_bytes);
   CAIRN_RETURN_IF_ERROR(file_->WriteAt(end_, batch.Finish(generation_, salt_, number, end_bytes)));
   if (!Sabotaged("log-answers-before-sync")) CAIRN_RETURN_IF_ERROR(file_->Sync());
   end_ += frame_bytes;
-  marked_ = false;
+  has_sync_marker_ = false;
   return absl::OkStatus();
 }
 
-absl::Status Segment::WriteMark(BatchNumber next) {
-  if (marked_ || room() < kFrameHeaderBytes || Sabotaged("log-never-marks-synced")) return absl::OkStatus();
-  std::array<char, kFrameHeaderBytes> mark;
+absl::Status Segment::WriteSyncMarker(BatchNumber next) {
+  if (has_sync_marker_ || free_bytes() < kFrameHeaderBytes || Sabotaged("log-never-marks-synced"))
+    return absl::OkStatus();
+  std::array<char, kFrameHeaderBytes> marker;
   EncodeFrameHeader(
-      {.kind = FrameHeader::Kind::kMark, .generation = generation_, .salt = salt_, .batch = next},
-      mark.data());
-  const std::string_view piece(mark.data(), mark.size());
+      {.kind = FrameHeader::Kind::kSyncMarker, .generation = generation_, .salt = salt_, .batch = next},
+      marker.data());
+  const std::string_view piece(marker.data(), marker.size());
   CAIRN_RETURN_IF_ERROR(file_->WriteAt(end_, {&piece, 1}));
-  marked_ = true;
+  has_sync_marker_ = true;
   return absl::OkStatus();
 }
 

@@ -31,7 +31,7 @@ class Segment {
     Salt salt;
     std::uint64_t end = 0;
     bool clear_tail = false;
-    Recovery::LastBatch last_batch;
+    RecoveredLog::LastBatch last_batch;
   };
   static absl::StatusOr<std::unique_ptr<Segment>> Continue(Disk& disk, const Recovered& recovered);
 
@@ -40,10 +40,10 @@ class Segment {
 
   // Records that the last batch was synced. The marker itself is not synced: it is cheap, and survives a
   // killed process. Batch `next` overwrites it.
-  absl::Status WriteMark(BatchNumber next);
+  absl::Status WriteSyncMarker(BatchNumber next);
 
   [[nodiscard]] Salt salt() const { return salt_; }
-  [[nodiscard]] std::uint64_t room() const { return bytes_ - end_; }
+  [[nodiscard]] std::uint64_t free_bytes() const { return bytes_ - end_; }
   [[nodiscard]] std::uint64_t end() const { return end_; }
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
 
@@ -58,7 +58,7 @@ class Segment {
   // The offset of the next frame. Invariant: a multiple of kFrameAlignment, at most bytes_.
   std::uint64_t end_;
   std::uint64_t bytes_;
-  bool marked_ = false;
+  bool has_sync_marker_ = false;
 };
 
 }  // namespace cairn::raft

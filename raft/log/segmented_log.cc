@@ -27,7 +27,7 @@ struct SegmentedLog::State {
         pool(std::move(pool_in)),
         salt(salt_in),
         hard_state(contents.hard_state),
-        tail(contents.base, contents.entries) {}
+        terms(contents.base, contents.entries) {}
 
   Disk& disk;
   SparePool pool;
@@ -35,14 +35,14 @@ struct SegmentedLog::State {
   std::unique_ptr<Segment> current;
   std::deque<SegmentInfo> segments;  // Oldest first. Invariant: the last one describes `current`.
   HardState hard_state;              // The latest written.
-  LogTail tail;
+  TermMap terms;
   BatchNumber next_batch{1};
   RecordWriter batch;
   std::optional<LogMetadataWriter> metadata_writer;
   absl::Status failed;  // The first error; permanent.
 
   // A failed operation leaves the disk in an unknown state, which only recovery can resolve.
-  absl::Status Remember(absl::Status status) {
+  absl::Status LatchError(absl::Status status) {
     if (!Sabotaged("log-goes-on-after-error")) failed = status;
     return status;
   }
@@ -56,7 +56,7 @@ struct SegmentedLog::State {
 
   absl::Status Write(std::span<const LogWrite> writes);
   void Encode(const LogWrite& write, Index& lowest_kept);
-  absl::Status BeginSegment(bool starts_anew, EntryId before, const HardState& hard_state_before,
+  absl::Status BeginSegment(bool resets_log, EntryId before, const HardState& hard_state_before,
                             std::uint64_t frame_bytes);
   absl::Status ReleaseUpTo(Index index);
   absl::Status Reset(EntryId base);
@@ -66,7 +66,7 @@ absl::StatusOr<SegmentedLog::Opened> SegmentedLog::Open(Disk& disk, const LogOpt
   CAIRN_ASSERT(options.segment_bytes >= 2 * kSegmentHeaderBytes, "segment_bytes={}", options.segment_bytes);
   CAIRN_ASSERT(options.spare_segments >= 0, "spare_segments={}", options.spare_segments);
   CAIRN_ASSERT(options.salt != kNoSalt, "a salt of {}", kNoSalt);
-  CAIRN_ASSIGN_OR_RETURN(Recovery found, Recover(disk));
+  CAIRN_ASSIGN_OR_RETURN(RecoveredLog found, Recover(disk));
   if (found.segments.empty() && options.must_exist) return absl::NotFoundError("there is no segment");
   // After a process crash, the recovered data may exist only in the page cache. Make it durable before
   // building on it: the directory here, the last segment below.
@@ -78,7 +78,7 @@ absl::StatusOr<SegmentedLog::Opened> SegmentedLog::Open(Disk& disk, const LogOpt
                                        options.salt ? *options.salt : Salt{RandomNonZero()}, found.contents);
   if (found.segments.empty()) {
     CAIRN_RETURN_IF_ERROR(state->pool.PrepareOne());
-    CAIRN_RETURN_IF_ERROR(state->BeginSegment(/*starts_anew=*/true, found.contents.base,
+    CAIRN_RETURN_IF_ERROR(state->BeginSegment(/*resets_log=*/true, found.contents.base,
                                               found.contents.hard_state,
                                               /*frame_bytes=*/0));
   } else {
@@ -90,10 +90,10 @@ absl::StatusOr<SegmentedLog::Opened> SegmentedLog::Open(Disk& disk, const LogOpt
                                                     .end = found.end,
                                                     .clear_tail = found.clear_tail,
                                                     .last_batch = std::move(found.last_batch)}));
-    for (const SegmentInfo& segment : found.void_segments) {
+    for (const SegmentInfo& segment : found.obsolete_segments) {
       CAIRN_RETURN_IF_ERROR(state->pool.Recycle(SegmentName(segment.generation), segment.bytes));
     }
-    if (!found.void_segments.empty()) CAIRN_RETURN_IF_ERROR(disk.SyncDirectory());
+    if (!found.obsolete_segments.empty()) CAIRN_RETURN_IF_ERROR(disk.SyncDirectory());
   }
   if (options.keep_metadata) {
     CAIRN_ASSIGN_OR_RETURN(state->metadata_writer, LogMetadataWriter::Open(disk, state->metadata()));
@@ -108,27 +108,27 @@ SegmentedLog::~SegmentedLog() = default;
 
 absl::Status SegmentedLog::Write(std::span<const LogWrite> writes) {
   CAIRN_RETURN_IF_ERROR(state_->failed);
-  return state_->Remember(state_->Write(writes));
+  return state_->LatchError(state_->Write(writes));
 }
 
 absl::Status SegmentedLog::ReleaseUpTo(Index index) {
   CAIRN_RETURN_IF_ERROR(state_->failed);
-  return state_->Remember(state_->ReleaseUpTo(index));
+  return state_->LatchError(state_->ReleaseUpTo(index));
 }
 
 absl::Status SegmentedLog::Reset(EntryId base) {
   CAIRN_RETURN_IF_ERROR(state_->failed);
-  return state_->Remember(state_->Reset(base));
+  return state_->LatchError(state_->Reset(base));
 }
 
-absl::Status SegmentedLog::Mark() {
+absl::Status SegmentedLog::MarkSynced() {
   CAIRN_RETURN_IF_ERROR(state_->failed);
-  return state_->Remember(state_->current->WriteMark(state_->next_batch));
+  return state_->LatchError(state_->current->WriteSyncMarker(state_->next_batch));
 }
 
 absl::Status SegmentedLog::PrepareSpares() {
-  CAIRN_RETURN_IF_ERROR(Mark());
-  return state_->Remember(state_->pool.PrepareSlice());
+  CAIRN_RETURN_IF_ERROR(MarkSynced());
+  return state_->LatchError(state_->pool.PrepareSlice());
 }
 
 std::uint64_t SegmentedLog::bytes_on_disk() const {
@@ -138,21 +138,20 @@ std::uint64_t SegmentedLog::bytes_on_disk() const {
 }
 
 absl::Status SegmentedLog::State::Write(std::span<const LogWrite> writes) {
-  const EntryId before = tail.last();
+  const EntryId before = terms.last();
   const HardState hard_state_before = hard_state;
   Index lowest_kept = before.index;
   batch.Begin();
   for (const LogWrite& write : writes) Encode(write, lowest_kept);
   if (batch.empty()) return absl::OkStatus();
 
-  if (batch.frame_bytes() > current->room() || current->salt() == kNoSalt) {
-    CAIRN_RETURN_IF_ERROR(
-        BeginSegment(/*starts_anew=*/false, before, hard_state_before, batch.frame_bytes()));
+  if (batch.frame_bytes() > current->free_bytes() || current->salt() == kNoSalt) {
+    CAIRN_RETURN_IF_ERROR(BeginSegment(/*resets_log=*/false, before, hard_state_before, batch.frame_bytes()));
   }
   CAIRN_RETURN_IF_ERROR(current->Append(batch, next_batch));
   next_batch = Next(next_batch);
   for (SegmentInfo& segment : segments) segment.last = std::min(segment.last, lowest_kept);
-  segments.back().last = tail.last().index;
+  segments.back().last = terms.last().index;
   return UpdateMetadata();
 }
 
@@ -164,21 +163,21 @@ void SegmentedLog::State::Encode(const LogWrite& write, Index& lowest_kept) {
   }
   if (write.entries.empty()) return;
   const Index first = write.entries.front().id.index;
-  CAIRN_ASSERT(first > tail.base().index, "rewriting what was released: index={} base={}", first,
-               tail.base().index);
-  if (first <= tail.last().index) {
-    tail.TruncateAfter(Previous(first));
-    batch.AddTruncation(tail.last());
-    lowest_kept = std::min(lowest_kept, tail.last().index);
+  CAIRN_ASSERT(first > terms.base().index, "rewriting what was released: index={} base={}", first,
+               terms.base().index);
+  if (first <= terms.last().index) {
+    terms.TruncateAfter(Previous(first));
+    batch.AddTruncation(terms.last());
+    lowest_kept = std::min(lowest_kept, terms.last().index);
   }
   for (const Entry& entry : write.entries) {
-    tail.Append(entry.id);
+    terms.Append(entry.id);
     batch.Add(entry);
   }
 }
 
 // `before` and `hard_state_before` exclude the batch that needs the new segment.
-absl::Status SegmentedLog::State::BeginSegment(bool starts_anew, EntryId before,
+absl::Status SegmentedLog::State::BeginSegment(bool resets_log, EntryId before,
                                                const HardState& hard_state_before,
                                                std::uint64_t frame_bytes) {
   const Generation generation = segments.empty() ? Generation{1} : Next(segments.back().generation);
@@ -187,10 +186,10 @@ absl::Status SegmentedLog::State::BeginSegment(bool starts_anew, EntryId before,
   CAIRN_ASSIGN_OR_RETURN(current, Segment::Begin(disk, spare,
                                                  {.generation = generation,
                                                   .salt = salt,
-                                                  .starts_anew = starts_anew,
+                                                  .resets_log = resets_log,
                                                   .first_batch = next_batch,
                                                   .before = before,
-                                                  .previous_end = starts_anew ? 0 : current->end(),
+                                                  .previous_end = resets_log ? 0 : current->end(),
                                                   .hard_state = hard_state_before}));
   segments.push_back({.generation = generation, .bytes = current->bytes(), .last = before.index});
   return absl::OkStatus();
@@ -199,12 +198,12 @@ absl::Status SegmentedLog::State::BeginSegment(bool starts_anew, EntryId before,
 // Releases oldest first and syncs after each, because recovery treats a gap as corruption. The open segment
 // always stays.
 absl::Status SegmentedLog::State::ReleaseUpTo(Index index) {
-  CAIRN_ASSERT(index <= tail.last().index, "index={} last={}", index, tail.last().index);
+  CAIRN_ASSERT(index <= terms.last().index, "index={} last={}", index, terms.last().index);
   while (segments.size() > 1 && segments.front().last <= index) {
     const SegmentInfo& oldest = segments.front();
     CAIRN_RETURN_IF_ERROR(pool.Recycle(SegmentName(oldest.generation), oldest.bytes));
     if (!Sabotaged("log-reuses-file-before-release-is-synced")) CAIRN_RETURN_IF_ERROR(disk.SyncDirectory());
-    tail.ReleaseUpTo(std::max(oldest.last, tail.base().index));
+    terms.ReleaseUpTo(std::max(oldest.last, terms.base().index));
     segments.pop_front();
   }
   return absl::OkStatus();
@@ -213,8 +212,8 @@ absl::Status SegmentedLog::State::ReleaseUpTo(Index index) {
 // The new segment's header is the commit point. The old segments can then go in any order, and recovery
 // removes those that a crash leaves.
 absl::Status SegmentedLog::State::Reset(EntryId base) {
-  CAIRN_RETURN_IF_ERROR(BeginSegment(/*starts_anew=*/true, base, hard_state, /*frame_bytes=*/0));
-  tail = LogTail(base, {});
+  CAIRN_RETURN_IF_ERROR(BeginSegment(/*resets_log=*/true, base, hard_state, /*frame_bytes=*/0));
+  terms = TermMap(base, {});
   CAIRN_RETURN_IF_ERROR(UpdateMetadata());
   while (segments.size() > 1) {
     CAIRN_RETURN_IF_ERROR(pool.Recycle(SegmentName(segments.front().generation), segments.front().bytes));

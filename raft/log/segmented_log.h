@@ -67,7 +67,7 @@ class SegmentedLog {
 
   // Writes a sync marker, so that recovery can distinguish damage to the last batch from a torn tail
   // (docs/adr/0002-own-log.md). One small write and no sync. Call before a clean shutdown.
-  absl::Status Mark();
+  absl::Status MarkSynced();
 
   // Call when idle. Calls MarkSynced() and zero-fills at most 1 MiB of a spare segment. A disk too full for a
   // spare is not an error.

@@ -96,7 +96,7 @@ absl::Status SparePool::PrepareOne() {
     // Allocate first, to detect a full disk before writing.
     CAIRN_RETURN_IF_ERROR(unfinished_->file->Allocate(segment_bytes_));
   }
-  while (ready_.empty()) CAIRN_RETURN_IF_ERROR(Zero(kZeroesUnderWay));
+  while (ready_.empty()) CAIRN_RETURN_IF_ERROR(Zero(kInitialSliceBytes));
   return absl::OkStatus();
 }
 

@@ -41,7 +41,7 @@ class SparePool {
  private:
   static constexpr std::uint64_t kSliceBytes = 1 << 20;  // Bounds the delay of a log write.
   // For PrepareOne(). Syncing a whole segment at once would stall other users of the disk for about 100 ms.
-  static constexpr std::uint64_t kZeroesUnderWay = 4 * kSliceBytes;
+  static constexpr std::uint64_t kInitialSliceBytes = 4 * kSliceBytes;
 
   struct Unfinished {
     std::string name;

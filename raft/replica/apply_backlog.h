@@ -25,7 +25,7 @@ class ApplyBacklog {
 
   // Records that the entries (committed(), last] went to the applier at `tick`. `time` is the cluster time of
   // `last`. REQUIRES: last > committed().
-  void HandedOver(Index last, ClusterTime time, std::size_t bytes, std::uint64_t tick) {
+  void Submitted(Index last, ClusterTime time, std::size_t bytes, std::uint64_t tick) {
     CAIRN_ASSERT(last > committed_, "last={} committed={}", last, committed_);
     committed_ = last;
     unapplied_.push_back({.last = last,
@@ -41,7 +41,7 @@ class ApplyBacklog {
     CAIRN_ASSERT(index <= committed_, "applied={} committed={}", index, committed_);
     applied_ = std::max(applied_, index);
     while (!unapplied_.empty() && unapplied_.front().last <= index) {
-      window_.Waited(unapplied_.front().entries, tick - unapplied_.front().tick);
+      window_.RecordLatency(unapplied_.front().entries, tick - unapplied_.front().tick);
       applied_time_ = std::max(applied_time_, unapplied_.front().time);
       unapplied_bytes_ -= unapplied_.front().bytes;
       unapplied_.pop_front();
@@ -61,7 +61,7 @@ class ApplyBacklog {
     return committed_.value() - applied_.value() > limits_.entries || unapplied_bytes_ > limits_.bytes;
   }
   // How many more entries the apply window admits to a log that ends at `last`.
-  [[nodiscard]] std::size_t RoomBehind(Index last) const {
+  [[nodiscard]] std::size_t EntryBudget(Index last) const {
     const std::size_t waiting = last > applied_ ? last.value() - applied_.value() : 0;
     return window_.size() - std::min(window_.size(), waiting);
   }
@@ -72,7 +72,7 @@ class ApplyBacklog {
   [[nodiscard]] ClusterTime applied_time() const { return applied_time_; }
 
  private:
-  struct HandOver {
+  struct Batch {
     Index last;
     ClusterTime time;
     std::size_t bytes = 0;    // Payload bytes.
@@ -84,7 +84,7 @@ class ApplyBacklog {
   Index committed_;  // Last index given to the applier. Invariant: applied_ <= committed_.
   Index applied_;
   ClusterTime applied_time_;
-  std::deque<HandOver> unapplied_;
+  std::deque<Batch> unapplied_;
   std::size_t unapplied_bytes_ = 0;  // Sum over unapplied_.
   ApplyWindow window_;
 };

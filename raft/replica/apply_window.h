@@ -19,7 +19,7 @@ class ApplyWindow {
   [[nodiscard]] std::size_t size() const { return size_; }
 
   // Records that a backlog of `entries` took `ticks` to apply.
-  void Waited(std::size_t entries, std::uint64_t ticks) {
+  void RecordLatency(std::size_t entries, std::uint64_t ticks) {
     if (ticks > wait_ticks_) {
       size_ = std::max<std::size_t>(entries * wait_ticks_ / ticks, 1);
     } else if (2 * ticks <= wait_ticks_) {

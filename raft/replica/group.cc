@@ -9,7 +9,7 @@
 namespace cairn::raft {
 namespace {
 
-constexpr absl::string_view kRaftErrorMark = "cairn/raft-error";
+constexpr absl::string_view kRaftErrorPayload = "cairn/raft-error";
 
 absl::StatusCode CodeOf(RaftError error) {
   switch (error) {
@@ -34,7 +34,7 @@ absl::StatusCode CodeOf(RaftError error) {
 
 absl::Status MakeRaftError(RaftError error, std::string_view detail) {
   absl::Status status(CodeOf(error), std::string(detail));
-  status.SetPayload(kRaftErrorMark, absl::Cord(std::to_string(static_cast<int>(error))));
+  status.SetPayload(kRaftErrorPayload, absl::Cord(std::to_string(static_cast<int>(error))));
   return status;
 }
 
@@ -46,7 +46,7 @@ void Group::Submit(Requests requests) {
 }
 
 std::optional<RaftError> RaftErrorOf(const absl::Status& status) {
-  const auto mark = status.GetPayload(kRaftErrorMark);
+  const auto mark = status.GetPayload(kRaftErrorPayload);
   int number = 0;
   if (!mark || !absl::SimpleAtoi(std::string(*mark), &number)) return std::nullopt;
   return static_cast<RaftError>(number);

@@ -8,16 +8,16 @@ namespace cairn::raft {
 
 // A command's admission priority (ADR 16). Under overload, ordinary commands queue or are rejected. Urgent
 // commands overtake them, and wait where ordinary ones are rejected. The log has no priorities.
-enum class Lane : std::uint8_t { kOrdinary, kUrgent };
+enum class Priority : std::uint8_t { kOrdinary, kUrgent };
 
 // Classifies a command; supplied by the state machine. Must be thread-safe and accept arbitrary bytes.
-using LaneOf = Lane (*)(std::string_view command);
+using PriorityOf = Priority (*)(std::string_view command);
 
-constexpr Lane AllOrdinary(std::string_view /*command*/) { return Lane::kOrdinary; }
+constexpr Priority AllOrdinary(std::string_view /*command*/) { return Priority::kOrdinary; }
 
 // The queue limit for `priority`, given the limit for ordinary commands.
-constexpr std::size_t BoundFor(Lane lane, std::size_t bound) {
-  return lane == Lane::kUrgent ? bound + bound / 4 : bound;
+constexpr std::size_t BoundFor(Priority priority, std::size_t bound) {
+  return priority == Priority::kUrgent ? bound + bound / 4 : bound;
 }
 
 }  // namespace cairn::raft

@@ -14,7 +14,7 @@ constexpr std::uint64_t kEntryOverhead = 96;
 
 }  // namespace
 
-LogKeeper::LogKeeper(const ReplicaOptions& options, const RestoredState& restored)
+LogRetention::LogRetention(const ReplicaOptions& options, const RestoredState& restored)
     : options_(options),
       interval_ticks_(static_cast<std::uint64_t>(options.snapshot_interval / options.tick)),
       first_kept_(restored.base.last.index),
@@ -26,13 +26,13 @@ LogKeeper::LogKeeper(const ReplicaOptions& options, const RestoredState& restore
   }
 }
 
-void LogKeeper::Committed(const Entry& entry) {
+void LogRetention::Committed(const Entry& entry) {
   CAIRN_ASSERT(entry.id.index == Next(last()), "committed={} after={}", entry.id.index, last());
   const std::uint64_t before = total_through_.empty() ? total_before_ : total_through_.back();
   total_through_.push_back(before + entry.payload.size() + kEntryOverhead);
 }
 
-bool LogKeeper::ShouldFlush(std::uint64_t tick, std::uint64_t unflushed_bytes) const {
+bool LogRetention::ShouldFlush(std::uint64_t tick, std::uint64_t unflushed_bytes) const {
   if (flushing_ || applied_ <= flushed_) return false;
   const std::uint64_t entries = applied_.value() - flushed_.value();
   const bool worth_it =
@@ -41,14 +41,14 @@ bool LogKeeper::ShouldFlush(std::uint64_t tick, std::uint64_t unflushed_bytes) c
   return BytesBetween(flushed_, applied_) >= options_.max_log_bytes;
 }
 
-void LogKeeper::Flushed(Index index, std::uint64_t tick) {
+void LogRetention::Flushed(Index index, std::uint64_t tick) {
   flushing_ = false;
   last_flush_tick_ = tick;
   // A flush that started before a snapshot was installed reports a lower index than the snapshot.
   flushed_ = std::max(flushed_, std::min(index, last()));
 }
 
-void LogKeeper::Reset(Index index, std::uint64_t tick) {
+void LogRetention::Reset(Index index, std::uint64_t tick) {
   total_through_.clear();
   total_before_ = 0;
   first_kept_ = index;
@@ -59,17 +59,17 @@ void LogKeeper::Reset(Index index, std::uint64_t tick) {
   pins_.clear();
 }
 
-void LogKeeper::Pin(NodeId peer, Index from) { pins_.insert_or_assign(peer, from); }
+void LogRetention::Pin(NodeId peer, Index from) { pins_.insert_or_assign(peer, from); }
 
-std::vector<NodeId> LogKeeper::OverdrawnPins() const {
-  std::vector<NodeId> overdrawn;
+std::vector<NodeId> LogRetention::OversizedPins() const {
+  std::vector<NodeId> oversized;
   for (const auto& [peer, from] : pins_) {
-    if (BytesBetween(from, last()) > options_.max_pinned_bytes) overdrawn.push_back(peer);
+    if (BytesBetween(from, last()) > options_.max_pinned_bytes) oversized.push_back(peer);
   }
-  return overdrawn;
+  return oversized;
 }
 
-bool LogKeeper::WatchFollowers(const std::vector<PeerStatus>& peers) {
+bool LogRetention::UpdateFollowerLag(const std::vector<PeerStatus>& peers) {
   const std::uint64_t half = options_.max_pinned_bytes / 2;
   bool far_behind = false;
   lagging_at_.reset();
@@ -87,7 +87,7 @@ bool LogKeeper::WatchFollowers(const std::vector<PeerStatus>& peers) {
   return far_behind;
 }
 
-std::optional<Index> LogKeeper::Release() {
+std::optional<Index> LogRetention::Release() {
   const Index safe =
       Sabotaged("truncate-log-past-the-flushed-state") ? applied_ : std::min(flushed_, applied_);
   Index to = std::min(MarginBelow(safe), applied_);
@@ -104,14 +104,14 @@ std::optional<Index> LogKeeper::Release() {
   return to;
 }
 
-std::uint64_t LogKeeper::TotalThrough(Index index) const {
+std::uint64_t LogRetention::TotalThrough(Index index) const {
   if (index <= first_kept_) return total_before_;
   CAIRN_ASSERT(index <= last(), "index={} last={}", index, last());
   return total_through_[index.value() - first_kept_.value() - 1];
 }
 
 // The lowest index whose successors up to `index` fit into the margin.
-Index LogKeeper::MarginBelow(Index index) const {
+Index LogRetention::MarginBelow(Index index) const {
   if (index <= first_kept_) return first_kept_;
   const std::uint64_t span = index.value() - first_kept_.value();
   Index low{span > options_.margin_entries ? index.value() - options_.margin_entries : first_kept_.value()};

@@ -15,10 +15,10 @@ namespace cairn::raft {
 
 // Decides when to flush the state (a snapshot point) and how much log to retain before it: a margin for slow
 // followers, and the entries that snapshot receivers need next. No I/O. Not thread-safe; owned by Replica.
-class LogKeeper {
+class LogRetention {
  public:
   // The state is on stable storage up to `restored.applied`.
-  LogKeeper(const ReplicaOptions& options, const RestoredState& restored);
+  LogRetention(const ReplicaOptions& options, const RestoredState& restored);
 
   // Call for each committed entry, in order.
   void Committed(const Entry& entry);
@@ -41,12 +41,12 @@ class LogKeeper {
   void UnpinAll() { pins_.clear(); }
   [[nodiscard]] const std::map<NodeId, Index>& pins() const { return pins_; }
   // Pins that keep more than ReplicaOptions::max_pinned_bytes.
-  [[nodiscard]] std::vector<NodeId> OverdrawnPins() const;
+  [[nodiscard]] std::vector<NodeId> OversizedPins() const;
 
   // Returns whether an active follower is far behind (ReplicaOptions::max_lag_bytes) but can still catch up.
   // Retains the entries that active followers lack until the next call, up to a bound. `peers` is empty
   // unless this member leads.
-  [[nodiscard]] bool WatchFollowers(const std::vector<PeerStatus>& peers);
+  [[nodiscard]] bool UpdateFollowerLag(const std::vector<PeerStatus>& peers);
 
   // Returns the index through which the caller must now release the log, if it has advanced.
   std::optional<Index> Release();

@@ -46,7 +46,7 @@ std::vector<Envelope> LogQueue::HoldUntil(WriteNumber core_write, std::vector<En
 
 LogQueue::Done LogQueue::Persisted(WriteNumber number, std::uint64_t tick) {
   CAIRN_ASSERT(number <= last_task_, "persisted={} submitted={}", number, last_task_);
-  answered_ = tick;
+  last_completion_ = tick;
   Done done;
   const std::uint64_t left = last_task_.value() - number.value();
   while (tasks_.size() > left) {

@@ -43,7 +43,7 @@ class LogQueue {
   // The tick of the oldest pending task or of the last completion, whichever is later; nullopt if idle. So a
   // long queue that makes progress does not count as a stalled disk.
   [[nodiscard]] std::optional<std::uint64_t> waits_since() const {
-    return tasks_.empty() ? std::nullopt : std::optional(std::max(tasks_.front().since, answered_));
+    return tasks_.empty() ? std::nullopt : std::optional(std::max(tasks_.front().since, last_completion_));
   }
 
  private:
@@ -63,7 +63,7 @@ class LogQueue {
   std::deque<Task> tasks_;             // In flight; the last has the number last_task_.
   WriteNumber last_task_;              // In the port's numbering.
   WriteNumber persisted_;              // In the core's numbering.
-  std::uint64_t answered_ = 0;         // Tick of the last completion.
+  std::uint64_t last_completion_ = 0;  // Tick of the last completion.
   std::size_t unpersisted_bytes_ = 0;  // Sum over tasks_.
   std::deque<Held> held_;              // In rising order of `until`.
 };

@@ -7,7 +7,7 @@
 namespace cairn::raft {
 
 // How much a leader may still append to its log in the current turn.
-struct LogRoom {
+struct LogBudget {
   std::size_t entries = 0;
   // Payload bytes. The last entry may exceed this, or a large one would never be admitted.
   std::size_t bytes = std::numeric_limits<std::size_t>::max();

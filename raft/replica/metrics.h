@@ -57,7 +57,7 @@ struct ReplicaMetrics {
   Counter failed_read_indexes{0};  // Rounds that were not confirmed and were retried.
   Counter reads_failed{0};
   Counter proposals_forwarded{0};
-  Counter forwards_refused{0};
+  Counter forwards_rejected{0};
   // Causes: a full inbox, a lagging applier or disk, or a message type that peers may not send.
   Counter peer_messages_dropped{0};
   Counter commits_contradicting{0};  // Entries naming a local proposal that was not sent in their term.

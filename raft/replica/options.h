@@ -22,9 +22,9 @@ struct ReplicaOptions {
   std::chrono::milliseconds tick{10};  // Duration of one tick of `core`.
 
   // A request fails with kTimeout after this time plus two election timeouts.
-  std::chrono::milliseconds request_budget{5000};
+  std::chrono::milliseconds request_timeout{5000};
 
-  LaneOf lane_of = AllOrdinary;
+  PriorityOf priority_of = AllOrdinary;
 
   std::size_t max_payload_bytes = 8 << 20;
   std::size_t max_pending_proposals = 65536;  // Local proposals; more fail with kOverloaded.

@@ -13,7 +13,7 @@ constexpr std::uint64_t kMaxBackOffTimeouts = 64;  // In election timeouts.
 
 }  // namespace
 
-void OutgoingSnapshots::Wanted(NodeId to, Term term, Index flushed, std::uint64_t tick) {
+void OutgoingSnapshots::Request(NodeId to, Term term, Index flushed, std::uint64_t tick) {
   Transfer& transfer = transfers_[to];
   // The core timed out on the receiver, or a transfer from an earlier term remains. The core repeats its
   // request after the transport reports the end.
@@ -62,7 +62,7 @@ void OutgoingSnapshots::Cancel(NodeId to, Transfer& transfer) {
 
 void OutgoingSnapshots::Tick(const std::vector<PeerStatus>& peers, Term term, Index flushed,
                              std::uint64_t tick) {
-  for (const NodeId to : log_.OverdrawnPins()) {
+  for (const NodeId to : log_.OversizedPins()) {
     CAIRN_PROBE("replica_snapshot_aborted");
     log_.Unpin(to);
     peers_.CancelSnapshot(to);

@@ -17,11 +17,11 @@ namespace cairn::raft {
 // not repeated at full speed. Not thread-safe; owned by Replica.
 class OutgoingSnapshots {
  public:
-  OutgoingSnapshots(PeerPort& peers, LogKeeper& log, ReplicaMetrics& metrics, std::uint64_t election_ticks)
+  OutgoingSnapshots(PeerPort& peers, LogRetention& log, ReplicaMetrics& metrics, std::uint64_t election_ticks)
       : peers_(peers), log_(log), metrics_(metrics), election_ticks_(election_ticks) {}
 
   // The core requests a snapshot for `to`. `flushed` is the index of the durable state.
-  void Wanted(NodeId to, Term term, Index flushed, std::uint64_t tick);
+  void Request(NodeId to, Term term, Index flushed, std::uint64_t tick);
 
   // How a transfer ended. After kReceived, the receiver still needs the entries that follow the snapshot.
   enum class Outcome : std::uint8_t { kReceived, kFailed };
@@ -52,7 +52,7 @@ class OutgoingSnapshots {
   void Cancel(NodeId to, Transfer& transfer);
 
   PeerPort& peers_;
-  LogKeeper& log_;
+  LogRetention& log_;
   ReplicaMetrics& metrics_;
   const std::uint64_t election_ticks_;
   std::map<NodeId, Transfer> transfers_;

@@ -5,7 +5,7 @@
 
 namespace cairn::raft {
 
-void PeerBook::Restored(const RestoredState& restored) {
+void PeerTable::Restored(const RestoredState& restored) {
   Installed({.config = restored.base.config, .context = {}});
   for (const Entry& entry : restored.entries) {
     if (entry.kind != EntryKind::kMembership || entry.id.index <= restored.applied) continue;
@@ -14,33 +14,33 @@ void PeerBook::Restored(const RestoredState& restored) {
   }
 }
 
-void PeerBook::Appended(Index at, const Membership& membership) {
+void PeerTable::Appended(Index at, const Membership& membership) {
   appended_.erase(appended_.lower_bound(at), appended_.end());
   appended_.emplace(at, membership.config);
-  Learn(membership);
-  Tell();
+  AddPeers(membership);
+  UpdateTransport();
 }
 
-void PeerBook::Committed(Index at, const Membership& membership) {
+void PeerTable::Committed(Index at, const Membership& membership) {
   appended_.erase(appended_.begin(), appended_.upper_bound(at));
-  Learn(membership);
+  AddPeers(membership);
   DropAllBut(membership.config);
-  Tell();
+  UpdateTransport();
 }
 
-void PeerBook::Installed(const Membership& membership) {
+void PeerTable::Installed(const Membership& membership) {
   appended_.clear();
-  Learn(membership);
+  AddPeers(membership);
   DropAllBut(membership.config);
-  Tell();
+  UpdateTransport();
 }
 
-void PeerBook::Refresh(const MemberConfig& config) {
-  Learn({.config = config, .context = {}});
-  Tell();
+void PeerTable::Refresh(const MemberConfig& config) {
+  AddPeers({.config = config, .context = {}});
+  UpdateTransport();
 }
 
-void PeerBook::DropAllBut(const MemberConfig& config) {
+void PeerTable::DropAllBut(const MemberConfig& config) {
   std::erase_if(peers_, [&](const auto& peer) {
     const NodeId id = peer.first;
     return !config.Contains(id) && std::ranges::none_of(appended_, [&](const auto& appended) {
@@ -49,7 +49,7 @@ void PeerBook::DropAllBut(const MemberConfig& config) {
   });
 }
 
-void PeerBook::Learn(const Membership& membership) {
+void PeerTable::AddPeers(const Membership& membership) {
   for (PeerPort::Peer& peer : peers_of_(membership)) {
     if (peer.id == self_) continue;
     const NodeId id = peer.id;
@@ -57,7 +57,7 @@ void PeerBook::Learn(const Membership& membership) {
   }
 }
 
-void PeerBook::Tell() {
+void PeerTable::UpdateTransport() {
   std::vector<PeerPort::Peer> peers;
   peers.reserve(peers_.size());
   for (const auto& [id, peer] : peers_) peers.push_back(peer);

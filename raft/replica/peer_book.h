@@ -15,9 +15,9 @@ namespace cairn::raft {
 // A configuration takes effect when it is appended (Raft §6), so a new member is connected then. A member is
 // disconnected only when its removal commits: until then its vote may be needed, and the entry may be
 // truncated. A member keeps its address even if a later entry omits it. Not thread-safe; owned by Replica.
-class PeerBook {
+class PeerTable {
  public:
-  PeerBook(NodeId self, PeersOf peers_of, PeerPort& port)
+  PeerTable(NodeId self, PeersOf peers_of, PeerPort& port)
       : self_(self), peers_of_(std::move(peers_of)), port_(port) {}
 
   // Loads the applied configuration and the later ones in the log, at startup.
@@ -36,9 +36,9 @@ class PeerBook {
   void Refresh(const MemberConfig& config);
 
  private:
-  void Learn(const Membership& membership);
+  void AddPeers(const Membership& membership);
   void DropAllBut(const MemberConfig& config);
-  void Tell();
+  void UpdateTransport();
 
   const NodeId self_;
   PeersOf peers_of_;

@@ -31,10 +31,10 @@ struct ApplyItem {
   ProposeDone done;
 
   // Calls and clears `done`, so an item with `done` set is still pending. REQUIRES: done is set.
-  void Answer(absl::StatusOr<std::unique_ptr<ApplyResult>> result) {
+  void Respond(absl::StatusOr<std::unique_ptr<ApplyResult>> result) {
     if (result.ok() && *result != nullptr) (*result)->log_index = entry.id.index;
-    ProposeDone answered = std::exchange(done, nullptr);
-    answered(std::move(result));
+    ProposeDone callback = std::exchange(done, nullptr);
+    callback(std::move(result));
   }
 };
 
@@ -59,7 +59,7 @@ class StateMachine {
   // Bytes a flush would write now; thread-safe and cheap.
   [[nodiscard]] virtual std::uint64_t unflushed_bytes() const = 0;
   // Whether a compaction backlog requires the leader to throttle writes. Thread-safe and cheap.
-  [[nodiscard]] virtual bool upkeep_lags() const { return false; }
+  [[nodiscard]] virtual bool has_compaction_backlog() const { return false; }
 
   // Opens a consistent image of the flushed state for sending. Any thread but the replica's: may take
   // milliseconds.
@@ -134,12 +134,12 @@ struct ForwardedProposals {
   Term term;
   std::vector<std::pair<ProposalId, Payload>> proposals;
 };
-struct ForwardRefused {
+struct ForwardRejected {
   Term term;
   std::vector<ProposalId> proposals;  // Certainly not in the log, and never will be.
   bool overloaded = false;
 };
-using PeerMessage = std::variant<Message, ForwardedProposals, ForwardRefused>;
+using PeerMessage = std::variant<Message, ForwardedProposals, ForwardRejected>;
 
 // The streams to the other members. Best effort: messages that cannot be sent are dropped and reported.
 class PeerPort {

@@ -25,7 +25,9 @@ class ReceivedSnapshots {
   }
 
   // Call after processing the core's output: the remaining snapshots were rejected.
-  [[nodiscard]] std::vector<std::unique_ptr<SnapshotSink>> TakeRefused() { return std::exchange(sinks_, {}); }
+  [[nodiscard]] std::vector<std::unique_ptr<SnapshotSink>> TakeRejected() {
+    return std::exchange(sinks_, {});
+  }
 
  private:
   std::vector<std::unique_ptr<SnapshotSink>> sinks_;

@@ -31,16 +31,16 @@ Replica::Replica(const ReplicaOptions& options, const RestoredState& restored, c
       ports_(ports),
       metrics_(metrics),
       election_ticks_(static_cast<std::uint64_t>(options.core.election_ticks)),
-      budget_ticks_(TicksOf(options.request_budget, options.tick) + 2 * election_ticks_),
+      timeout_ticks_(TicksOf(options.request_timeout, options.tick) + 2 * election_ticks_),
       hold_ticks_(kHoldTimeouts * 2 * election_ticks_),
       core_(options.core, restored),
       log_(ports.log),
       clients_(options),
       clock_(election_ticks_ * static_cast<std::uint64_t>(options.tick.count())),
       peers_(self_, std::move(peers_of), ports.peers),
-      log_keeper_(options, restored),
-      snapshots_(ports.peers, log_keeper_, metrics, election_ticks_),
-      succession_(core_, election_ticks_),
+      retention_(options, restored),
+      snapshots_(ports.peers, retention_, metrics, election_ticks_),
+      transfer_(core_, election_ticks_),
       backlog_(restored.applied, {.entries = options.max_unapplied_entries,
                                   .bytes = options.max_unapplied_bytes,
                                   .wait_ticks = std::max<std::uint64_t>(election_ticks_ / 2, 1)}),
@@ -51,7 +51,7 @@ Replica::Replica(const ReplicaOptions& options, const RestoredState& restored, c
                   .own = clients_.proposals,
                   .peers = ports.peers,
                   .metrics = metrics},
-                 budget_ticks_),
+                 timeout_ticks_),
       log_end_(restored.entries.empty() ? restored.base.last.index : restored.entries.back().id.index) {
   CAIRN_ASSERT(options.origin != 0, "the origin must not be 0");
   clock_.Applied(restored.base.time);
@@ -63,43 +63,43 @@ Replica::~Replica() = default;
 // ---- Clients ----
 
 void Replica::Propose(Payload command, ProposeDone done) {
-  if (Refusing()) return clients_.proposals.Refuse(std::move(done), RefusalReason());
+  if (IsRejecting()) return clients_.proposals.Reject(std::move(done), RejectionReason());
   if (LeaderlessForLong()) {
-    return clients_.proposals.Refuse(std::move(done), MakeRaftError(RaftError::kNoLeader, "no leader"));
+    return clients_.proposals.Reject(std::move(done), MakeRaftError(RaftError::kNoLeader, "no leader"));
   }
   if (command.size() > options_.max_payload_bytes) {
-    return clients_.proposals.Refuse(
+    return clients_.proposals.Reject(
         std::move(done),
         MakeRaftError(RaftError::kTooLarge, fmt::format("a command of {} bytes; the limit is {}",
                                                         command.size(), options_.max_payload_bytes)));
   }
-  const Lane lane = options_.lane_of(command.bytes());
+  const Priority priority = options_.priority_of(command.bytes());
   // A follower's backlog is no reason to reject: the leader decides on admission.
-  if (lane == Lane::kOrdinary && leader_ == self_ && TooFarBehind()) {
-    return clients_.proposals.Refuse(std::move(done), MakeRaftError(RaftError::kOverloaded, kTooFarBehind));
+  if (priority == Priority::kOrdinary && leader_ == self_ && TooFarBehind()) {
+    return clients_.proposals.Reject(std::move(done), MakeRaftError(RaftError::kOverloaded, kTooFarBehind));
   }
-  clients_.proposals.Add(std::move(command), std::move(done), tick_ + budget_ticks_, lane);
+  clients_.proposals.Add(std::move(command), std::move(done), tick_ + timeout_ticks_, priority);
 }
 
 void Replica::ReadBarrier(ReadDone done) {
-  if (Refusing()) return clients_.reads.Refuse(std::move(done), RefusalReason());
+  if (IsRejecting()) return clients_.reads.Reject(std::move(done), RejectionReason());
   if (LeaderlessForLong()) {
-    return clients_.reads.Refuse(std::move(done), MakeRaftError(RaftError::kNoLeader, "no leader"));
+    return clients_.reads.Reject(std::move(done), MakeRaftError(RaftError::kNoLeader, "no leader"));
   }
-  clients_.reads.Add(std::move(done), tick_ + budget_ticks_);
+  clients_.reads.Add(std::move(done), tick_ + timeout_ticks_);
 }
 
 void Replica::TransferLeadership(std::optional<NodeId> to, TransferDone done) {
-  if (Refusing()) return clients_.transfers.Refuse(std::move(done), RefusalReason());
-  absl::StatusOr<NodeId> successor = succession_.HandOverTo(to);
+  if (IsRejecting()) return clients_.transfers.Reject(std::move(done), RejectionReason());
+  absl::StatusOr<NodeId> successor = transfer_.TransferTo(to);
   if (!successor.ok() || *successor == self_) {
-    return clients_.transfers.Refuse(std::move(done), std::move(successor).status());
+    return clients_.transfers.Reject(std::move(done), std::move(successor).status());
   }
   clients_.transfers.Add(*successor, tick_ + 2 * election_ticks_, std::move(done));
 }
 
 void Replica::ChangeMembership(MembershipChange change, ProposeDone done) {
-  if (Refusing()) return clients_.proposals.Refuse(std::move(done), RefusalReason());
+  if (IsRejecting()) return clients_.proposals.Reject(std::move(done), RejectionReason());
   clients_.changes.push_back({.change = std::move(change), .done = std::move(done)});
 }
 
@@ -107,7 +107,7 @@ void Replica::PeersChanged() {
   if (failure_.ok()) peers_.Refresh(core_.status().config);
 }
 
-absl::Status Replica::RefusalReason() const {
+absl::Status Replica::RejectionReason() const {
   if (failure_.ok()) return MakeRaftError(RaftError::kStopped, "this member is shutting down");
   return MakeRaftError(RaftError::kStopped, fmt::format("this member has failed: {}", MessageOf(failure_)));
 }
@@ -119,31 +119,31 @@ bool Replica::LeaderlessForLong() const { return !leader_ && tick_ - leaderless_
 void Replica::Tick() {
   if (!failure_.ok()) return;
   ++tick_;
-  if (std::exchange(sent_idly_, false)) sent_ = true;
+  if (std::exchange(flush_at_tick_, false)) sent_ = true;
   core_.Tick();
-  succession_.WatchDisk(log_.waits_since(), tick_);
+  transfer_.CheckDisk(log_.waits_since(), tick_);
   clients_.Tick(tick_, election_ticks_, leader_, metrics_);
   // A proposal sent just before its deadline would time out and still commit: wasted work, and an unknown
   // outcome instead of a rejection. Under sustained overload, every dequeued proposal would be that old.
-  if (leader_) clients_.proposals.RefuseDueBy(tick_ + budget_ticks_ / 3);
-  if (LeaderlessForLong()) clients_.GiveUpWithoutLeader();
-  KeepLogShort();
+  if (leader_) clients_.proposals.RejectExpiringBy(tick_ + timeout_ticks_ / 3);
+  if (LeaderlessForLong()) clients_.FailWithoutLeader();
+  TickSnapshots();
   SetThrottle();
   ReleaseLog();
 }
 
 void Replica::SetThrottle() {
   const bool follower_lags =
-      log_keeper_.WatchFollowers(core_.is_leader() ? core_.status().peers : std::vector<PeerStatus>{});
+      retention_.UpdateFollowerLag(core_.is_leader() ? core_.status().peers : std::vector<PeerStatus>{});
   if (follower_lags) CAIRN_PROBE("replica_throttled_for_a_follower");
-  const bool wanted = follower_lags || (core_.is_leader() && ports_.machine.upkeep_lags());
+  const bool wanted = follower_lags || (core_.is_leader() && ports_.machine.has_compaction_backlog());
   throttle_.Tick(wanted);
   metrics_.throttled.store(wanted ? 1 : 0, std::memory_order_relaxed);
 }
 
-void Replica::KeepLogShort() {
-  if (log_keeper_.ShouldFlush(tick_, ports_.machine.unflushed_bytes())) {
-    log_keeper_.FlushStarted();
+void Replica::TickSnapshots() {
+  if (retention_.ShouldFlush(tick_, ports_.machine.unflushed_bytes())) {
+    retention_.FlushStarted();
     metrics_.snapshot_points.fetch_add(1, std::memory_order_relaxed);
     ports_.apply.StartFlush();
   }
@@ -156,7 +156,7 @@ void Replica::KeepLogShort() {
 }
 
 void Replica::ReleaseLog() {
-  const std::optional<Index> to = log_keeper_.Release();
+  const std::optional<Index> to = retention_.Release();
   if (!to) return;
   ports_.log.ReleaseUpTo(*to);
   core_.CompactLog(*to);
@@ -175,7 +175,7 @@ void Replica::OnApplied(Index index) {
   backlog_.Applied(index, tick_);
   clock_.Applied(backlog_.applied_time());
   core_.Applied(backlog_.applied());
-  log_keeper_.Applied(backlog_.applied());
+  retention_.Applied(backlog_.applied());
   clients_.reads.Applied(backlog_.applied());
 }
 
@@ -189,7 +189,7 @@ void Replica::InstalledAndReset(const SnapshotMeta& meta) {
   backlog_.Reset(meta.last.index);
   log_end_ = meta.last.index;
   clock_.Applied(meta.time);
-  log_keeper_.Reset(meta.last.index, tick_);
+  retention_.Reset(meta.last.index, tick_);
   core_.SnapshotInstalled(meta.last.index);
   peers_.Installed({.config = meta.config, .context = {}});
   clients_.reads.Applied(meta.last.index);
@@ -198,7 +198,7 @@ void Replica::InstalledAndReset(const SnapshotMeta& meta) {
 
 void Replica::OnFlushed(EntryId flushed) {
   if (!failure_.ok()) return;
-  log_keeper_.Flushed(flushed.index, tick_);
+  retention_.Flushed(flushed.index, tick_);
   ReleaseLog();
 }
 
@@ -216,8 +216,8 @@ void Replica::HandlePeerMessage(NodeId from, PeerMessage message) {
     core_.Step(from, std::move(*raft_message));
   } else if (auto* forwarded = std::get_if<ForwardedProposals>(&message)) {
     admission_.Forwarded(from, std::move(*forwarded), tick_);
-  } else if (auto* refused = std::get_if<ForwardRefused>(&message)) {
-    admission_.Refused(*refused, from == leader_, tick_);
+  } else if (auto* rejected = std::get_if<ForwardRejected>(&message)) {
+    admission_.Rejected(*rejected, from == leader_, tick_);
   }
 }
 
@@ -229,7 +229,7 @@ bool Replica::MayStep(const Message& message) const {
   // A follower with a lagging applier or disk drops entries, which fills the leader's in-flight window and
   // bounds memory. Heartbeats and votes pass. With a stalled disk, empty appends are dropped too: their
   // responses would wait for the disk and accumulate with each heartbeat.
-  const bool lost = succession_.disk_stalled() || (!append->entries.empty() && TooFarBehind());
+  const bool lost = transfer_.disk_stalled() || (!append->entries.empty() && TooFarBehind());
   if (lost) CAIRN_PROBE("replica_append_dropped_for_backlog");
   return !lost;
 }
@@ -256,7 +256,7 @@ void Replica::OnSnapshotSent(NodeId to, std::optional<Index> index) {
 void Replica::OnSnapshotReceived(NodeId from, Term term, std::unique_ptr<SnapshotSink> sink) {
   if (!failure_.ok()) return ports_.apply.Discard(std::move(sink));
   Message message{.term = term, .body = InstallSnapshot{.meta = sink->meta()}};
-  if (Sabotaged("drop-a-snapshot-when-another-comes")) received_.TakeRefused().clear();
+  if (Sabotaged("drop-a-snapshot-when-another-comes")) received_.TakeRejected().clear();
   received_.Add(std::move(sink));
   core_.Step(from, std::move(message));
 }
@@ -272,22 +272,22 @@ void Replica::OnFatal(absl::Status status) {
 
 void Replica::Run(MonotonicTime now) {
   if (failure_.ok()) {
-    NoteLeader(now);
+    UpdateLeader(now);
     Send(std::exchange(released_, {}));
     ProposeWaiting(now);
     ChangeMembershipNow(now);
     StartReadRound();
-    while (core_.HasOutput()) Perform(core_.TakeOutput());
+    while (core_.HasOutput()) ProcessOutput(core_.TakeOutput());
     // A sink's destructor closes a store and deletes files, which must not block this thread.
-    for (auto& sink : received_.TakeRefused()) ports_.apply.Discard(std::move(sink));
-    NoteLeader(now);
+    for (auto& sink : received_.TakeRejected()) ports_.apply.Discard(std::move(sink));
+    UpdateLeader(now);
     if (std::exchange(sent_, false)) ports_.peers.Flush();
   }
   UpdateMetrics();
-  clients_.DeliverAnswers(metrics_);
+  clients_.DeliverResponses(metrics_);
 }
 
-void Replica::NoteLeader(MonotonicTime now) {
+void Replica::UpdateLeader(MonotonicTime now) {
   const std::optional<NodeId> leader = core_.leader();
   const Term term = core_.term();
   if (leader == leader_ && term == term_) return;
@@ -308,7 +308,7 @@ void Replica::ProposeWaiting(MonotonicTime now) {
                              .tick = tick_,
                              .leader = leader_,
                              .term = term_,
-                             .room = throttle_.Room(backlog_.RoomBehind(log_end_)),
+                             .budget = throttle_.Budget(backlog_.EntryBudget(log_end_)),
                              .too_far_behind = TooFarBehind()});
 }
 
@@ -317,9 +317,9 @@ void Replica::ChangeMembershipNow(MonotonicTime now) {
     const ProposalId id = clients_.proposals.next_id();
     absl::Status status = core_.ChangeMembership(id, change, clock_.Propose(now));
     if (status.ok()) {
-      clients_.proposals.AddSent(core_.term(), std::move(done), tick_ + budget_ticks_);
+      clients_.proposals.AddSent(core_.term(), std::move(done), tick_ + timeout_ticks_);
     } else {
-      clients_.proposals.Refuse(std::move(done), std::move(status));
+      clients_.proposals.Reject(std::move(done), std::move(status));
     }
   }
 }
@@ -334,7 +334,7 @@ void Replica::StartReadRound() {
 
 // ---- Core output ----
 
-void Replica::Perform(Output output) {
+void Replica::ProcessOutput(Output output) {
   if (ports_.observe_output) ports_.observe_output(core_, output);
   if (output.install) Install(*output.install);  // 1.
   if (output.write) {                            // 2.
@@ -350,7 +350,7 @@ void Replica::Perform(Output output) {
     clients_.reads.Ready(ready, backlog_.applied());
   }
   for (const SnapshotNeeded& needed : output.snapshots_needed) {  // 7.
-    snapshots_.Wanted(needed.to, core_.term(), ports_.machine.flushed().index, tick_);
+    snapshots_.Request(needed.to, core_.term(), ports_.machine.flushed().index, tick_);
   }
 }
 
@@ -372,7 +372,7 @@ void Replica::StartWrite(WriteNumber write, std::optional<HardState> hard_state,
       peers_.Appended(entry.id.index, *membership);
   }
   if (!entries.empty()) log_end_ = entries.back().id.index;
-  throttle_.Took(bytes);
+  throttle_.Consume(bytes);
   log_.Write(write, hard_state, std::move(entries), tick_);
 }
 
@@ -382,7 +382,7 @@ void Replica::Send(std::vector<Envelope> envelopes) {
       core_.Step(self_, std::move(envelope.message));
       continue;
     }
-    (RepeatsAcknowledgement(envelope.message) ? sent_idly_ : sent_) = true;
+    (RepeatsAcknowledgement(envelope.message) ? flush_at_tick_ : sent_) = true;
     ports_.peers.Send(envelope.to, std::move(envelope.message));
   }
 }
@@ -407,7 +407,7 @@ void Replica::Apply(std::vector<Entry> committed) {
     last = entry.id.index;
     bytes += entry.payload.size();
     time = entry.time;
-    log_keeper_.Committed(entry);
+    retention_.Committed(entry);
     if (entry.kind == EntryKind::kMembership) {
       if (auto membership = DecodeMembership(entry.payload.bytes()); membership.ok()) {
         peers_.Committed(entry.id.index, *membership);
@@ -416,27 +416,27 @@ void Replica::Apply(std::vector<Entry> committed) {
     ProposeDone done = clients_.proposals.Committed(entry.id, entry.proposal);
     items.push_back({.entry = std::move(entry), .done = std::move(done)});
   }
-  backlog_.HandedOver(last, time, bytes, tick_);
+  backlog_.Submitted(last, time, bytes, tick_);
   ports_.apply.Apply(std::move(items));
 }
 
 // ---- Stopping ----
 
 void Replica::BeginStop() {
-  if (Refusing()) return;
+  if (IsRejecting()) return;
   stopping_ = true;
-  succession_.BeginStop(tick_);
+  transfer_.BeginStop(tick_);
 }
 
 bool Replica::drained() const {
   if (!failure_.ok()) return true;
-  return !succession_.handing_over(tick_) && clients_.empty() && backlog_.empty();
+  return !transfer_.transferring(tick_) && clients_.empty() && backlog_.empty();
 }
 
 void Replica::Abandon() {
   stopping_ = true;
-  clients_.FailAll(RefusalReason());
-  clients_.DeliverAnswers(metrics_);
+  clients_.FailAll(RejectionReason());
+  clients_.DeliverResponses(metrics_);
 }
 
 // ---- Status and metrics ----
@@ -446,7 +446,7 @@ GroupStatus Replica::Describe() const {
   std::vector<NodeId> lost_acknowledged;
   std::vector<FollowerStatus> followers;
   for (const PeerStatus& peer : status.peers) {
-    if (peer.refuses_acknowledged) lost_acknowledged.push_back(peer.id);
+    if (peer.lost_acknowledged) lost_acknowledged.push_back(peer.id);
     followers.push_back({.id = peer.id, .match = peer.match, .active = peer.recently_active});
   }
   return {.self = self_,
@@ -461,7 +461,7 @@ GroupStatus Replica::Describe() const {
           .leader_changes = metrics_.leader_changes.load(std::memory_order_relaxed),
           .lost_acknowledged = std::move(lost_acknowledged),
           .followers = std::move(followers),
-          .disk_stalled = succession_.disk_stalled()};
+          .disk_stalled = transfer_.disk_stalled()};
 }
 
 void Replica::UpdateMetrics() {

@@ -49,7 +49,7 @@ class Replica final : public ReplicaEvents {
     // members (raft/core/invariants.h). Empty in production.
     std::function<void(const Core&, const Output&)> observe_output = {};
   };
-  using TransferDone = Transfers::Done;
+  using TransferDone = PendingTransfers::Done;
 
   Replica(const ReplicaOptions& options, const RestoredState& restored, const Ports& ports, PeersOf peers_of,
           ReplicaMetrics& metrics);
@@ -98,14 +98,14 @@ class Replica final : public ReplicaEvents {
 
  private:
   // The steps of Run(), in order.
-  void NoteLeader(MonotonicTime now);
+  void UpdateLeader(MonotonicTime now);
   void ProposeWaiting(MonotonicTime now);
   void ChangeMembershipNow(MonotonicTime now);
   void StartReadRound();
   void UpdateMetrics();
 
   // Processes one core output, in the order that raft/core/output.h specifies.
-  void Perform(Output output);
+  void ProcessOutput(Output output);
   void Install(const SnapshotMeta& meta);
   void StartWrite(WriteNumber write, std::optional<HardState> hard_state, std::vector<Entry> entries);
   void Send(std::vector<Envelope> envelopes);
@@ -116,16 +116,16 @@ class Replica final : public ReplicaEvents {
   [[nodiscard]] bool MayStep(const Message& message) const;
   void InstalledAndReset(const SnapshotMeta& meta);
   void SetThrottle();
-  void KeepLogShort();
+  void TickSnapshots();
   void ReleaseLog();
 
-  [[nodiscard]] bool Refusing() const { return stopping_ || !failure_.ok(); }
-  [[nodiscard]] absl::Status RefusalReason() const;
+  [[nodiscard]] bool IsRejecting() const { return stopping_ || !failure_.ok(); }
+  [[nodiscard]] absl::Status RejectionReason() const;
   [[nodiscard]] bool LeaderlessForLong() const;
   // Whether the applier or disk lags so far that new entries would only accumulate in memory.
   [[nodiscard]] bool TooFarBehind() const {
     return backlog_.full() || log_.unpersisted_bytes() > options_.max_unpersisted_bytes ||
-           log_keeper_.FlushLags();
+           retention_.FlushLags();
   }
 
   const ReplicaOptions options_;
@@ -133,17 +133,17 @@ class Replica final : public ReplicaEvents {
   const Ports ports_;
   ReplicaMetrics& metrics_;
   const std::uint64_t election_ticks_;
-  const std::uint64_t budget_ticks_;
+  const std::uint64_t timeout_ticks_;
   const std::uint64_t hold_ticks_;  // How long requests wait while there is no leader.
 
   Core core_;
   LogQueue log_;
   ClientRequests clients_;
   ClusterClock clock_;
-  PeerBook peers_;
-  LogKeeper log_keeper_;
+  PeerTable peers_;
+  LogRetention retention_;
   OutgoingSnapshots snapshots_;
-  Succession succession_;
+  LeadershipTransfer transfer_;
   ApplyBacklog backlog_;
   Throttle throttle_;
   Admission admission_;
@@ -158,9 +158,9 @@ class Replica final : public ReplicaEvents {
 
   std::vector<Envelope> released_;  // Their writes are durable; sent by the next turn.
 
-  bool sent_ = false;       // This turn must end with PeerPort::Flush().
-  bool sent_idly_ = false;  // A message was sent whose flush can wait for the next tick.
-  EntryId acknowledged_;    // Term and match index of the last acknowledgement sent.
+  bool sent_ = false;           // This turn must end with PeerPort::Flush().
+  bool flush_at_tick_ = false;  // A message was sent whose flush can wait for the next tick.
+  EntryId acknowledged_;        // Term and match index of the last acknowledgement sent.
   bool stopping_ = false;
   absl::Status failure_;
 };

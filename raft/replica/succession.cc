@@ -10,25 +10,25 @@ namespace {
 
 // Election timeouts without a completed write until the disk counts as stalled. That is 2.4 s by default,
 // well beyond a merely slow write.
-constexpr std::uint64_t kDiskPatienceTimeouts = 8;
+constexpr std::uint64_t kDiskStallTimeouts = 8;
 
 // Election timeouts allowed for a transfer and the election that follows.
-constexpr std::uint64_t kHandOverTimeouts = 2;
+constexpr std::uint64_t kTransferTimeouts = 2;
 
 }  // namespace
 
-std::optional<NodeId> Succession::BestFollower() const {
+std::optional<NodeId> LeadershipTransfer::BestFollower() const {
   const CoreStatus status = core_.status();
   const PeerStatus* best = nullptr;
   for (const PeerStatus& peer : status.peers) {
-    const bool eligible = peer.recently_active && !peer.refuses_acknowledged &&
+    const bool eligible = peer.recently_active && !peer.lost_acknowledged &&
                           std::ranges::binary_search(status.config.voters, peer.id);
     if (eligible && (best == nullptr || peer.match > best->match)) best = &peer;
   }
   return best == nullptr ? std::nullopt : std::optional(best->id);
 }
 
-absl::StatusOr<NodeId> Succession::HandOverTo(std::optional<NodeId> to) {
+absl::StatusOr<NodeId> LeadershipTransfer::TransferTo(std::optional<NodeId> to) {
   if (!core_.is_leader()) return absl::FailedPreconditionError("this member does not lead");
   if (!to) to = BestFollower();
   if (!to) return absl::FailedPreconditionError("no follower is there to take over");
@@ -36,32 +36,32 @@ absl::StatusOr<NodeId> Succession::HandOverTo(std::optional<NodeId> to) {
   return *to;
 }
 
-void Succession::BeginStop(std::uint64_t tick) {
-  if (HandOverTo(std::nullopt).ok()) stop_waits_until_ = tick + kHandOverTimeouts * election_ticks_;
+void LeadershipTransfer::BeginStop(std::uint64_t tick) {
+  if (TransferTo(std::nullopt).ok()) stop_waits_until_ = tick + kTransferTimeouts * election_ticks_;
 }
 
-bool Succession::handing_over(std::uint64_t tick) const {
+bool LeadershipTransfer::transferring(std::uint64_t tick) const {
   return core_.is_leader() && tick < stop_waits_until_;
 }
 
-void Succession::WatchDisk(std::optional<std::uint64_t> waits_since, std::uint64_t tick) {
-  const bool stalled = waits_since && tick - *waits_since >= kDiskPatienceTimeouts * election_ticks_;
+void LeadershipTransfer::CheckDisk(std::optional<std::uint64_t> waits_since, std::uint64_t tick) {
+  const bool stalled = waits_since && tick - *waits_since >= kDiskStallTimeouts * election_ticks_;
   if (!stalled) {
-    if (disk_ == Disk::kGivenUp) core_.StorageAnswers();
-    disk_ = Disk::kAnswers;
+    if (disk_ == Disk::kStalled) core_.StorageResumed();
+    disk_ = Disk::kHealthy;
     return;
   }
-  if (disk_ == Disk::kGivenUp) return;
-  if (disk_ == Disk::kAnswers && HandOverTo(std::nullopt).ok()) {
+  if (disk_ == Disk::kStalled) return;
+  if (disk_ == Disk::kHealthy && TransferTo(std::nullopt).ok()) {
     CAIRN_PROBE("replica_disk_stalled_hands_over");
-    disk_ = Disk::kHandingOver;
-    resign_at_ = tick + kHandOverTimeouts * election_ticks_;
-  } else if (disk_ == Disk::kHandingOver && core_.is_leader() && tick < resign_at_) {
+    disk_ = Disk::kTransferring;
+    resign_at_ = tick + kTransferTimeouts * election_ticks_;
+  } else if (disk_ == Disk::kTransferring && core_.is_leader() && tick < resign_at_) {
     return;
   } else {
     if (core_.is_leader()) CAIRN_PROBE("replica_disk_stalled_resigns");
     core_.StorageStalled();
-    disk_ = Disk::kGivenUp;
+    disk_ = Disk::kStalled;
   }
 }
 

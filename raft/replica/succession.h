@@ -15,10 +15,11 @@ namespace cairn::raft {
 // A leader whose fdatasync hangs keeps sending heartbeats and commits through its followers. But it can
 // persist neither entries nor a vote, so one more failure can stop the cluster. After a timeout it therefore
 // transfers leadership, and steps down if that fails. It does not campaign until the disk recovers.
-class Succession {
+class LeadershipTransfer {
  public:
   // `core` must outlive it.
-  Succession(Core& core, std::uint64_t election_ticks) : core_(core), election_ticks_(election_ticks) {}
+  LeadershipTransfer(Core& core, std::uint64_t election_ticks)
+      : core_(core), election_ticks_(election_ticks) {}
 
   // The recently active voter with the highest match index, excluding any that lost acknowledged entries.
   [[nodiscard]] std::optional<NodeId> BestFollower() const;
@@ -26,25 +27,25 @@ class Succession {
   // Starts a transfer to `to`, or to BestFollower() if empty, and returns the target. A transfer to this
   // member is a no-op. FailedPrecondition: not the leader, or no eligible follower. Other errors are those of
   // Core::TransferLeadership().
-  [[nodiscard]] absl::StatusOr<NodeId> HandOverTo(std::optional<NodeId> to);
+  [[nodiscard]] absl::StatusOr<NodeId> TransferTo(std::optional<NodeId> to);
 
   // Starts a transfer for shutdown, if this member leads and a follower is eligible.
   void BeginStop(std::uint64_t tick);
   // Whether a stopping leader should keep waiting for its transfer.
-  [[nodiscard]] bool handing_over(std::uint64_t tick) const;
+  [[nodiscard]] bool transferring(std::uint64_t tick) const;
 
   // Call once per tick with LogQueue::waits_since().
-  void WatchDisk(std::optional<std::uint64_t> waits_since, std::uint64_t tick);
-  [[nodiscard]] bool disk_stalled() const { return disk_ != Disk::kAnswers; }
+  void CheckDisk(std::optional<std::uint64_t> waits_since, std::uint64_t tick);
+  [[nodiscard]] bool disk_stalled() const { return disk_ != Disk::kHealthy; }
 
  private:
   // kTransferring: `resign_at_` is set. kStalled: the stall has been reported to the core.
-  enum class Disk : std::uint8_t { kAnswers, kHandingOver, kGivenUp };
+  enum class Disk : std::uint8_t { kHealthy, kTransferring, kStalled };
 
   Core& core_;
   const std::uint64_t election_ticks_;
   std::uint64_t stop_waits_until_ = 0;  // Deadline of the shutdown transfer, in ticks.
-  Disk disk_ = Disk::kAnswers;
+  Disk disk_ = Disk::kHealthy;
   std::uint64_t resign_at_ = 0;  // The tick at which to step down.
 };
 

@@ -19,22 +19,22 @@ class Throttle {
 
   void Tick(bool wanted) {
     if (!wanted) return credit_.reset();
-    credit_ = std::min(credit_.value_or(0) + bytes_per_tick_, kSavedTicks * bytes_per_tick_);
+    credit_ = std::min(credit_.value_or(0) + bytes_per_tick_, kBurstTicks * bytes_per_tick_);
   }
 
   // Combines the limit of `entries` with the current byte credit.
-  [[nodiscard]] LogRoom Room(std::size_t entries) const {
+  [[nodiscard]] LogBudget Budget(std::size_t entries) const {
     if (!credit_) return {.entries = entries};
     return {.entries = entries, .bytes = static_cast<std::size_t>(std::max<std::int64_t>(*credit_, 0))};
   }
 
   // Deducts appended payload bytes. The credit may become negative.
-  void Took(std::size_t bytes) {
+  void Consume(std::size_t bytes) {
     if (credit_) *credit_ -= static_cast<std::int64_t>(bytes);
   }
 
  private:
-  static constexpr std::int64_t kSavedTicks = 10;  // Bucket capacity, in ticks of credit.
+  static constexpr std::int64_t kBurstTicks = 10;  // Bucket capacity, in ticks of credit.
 
   const std::int64_t bytes_per_tick_;
   std::optional<std::int64_t> credit_;  // Bytes. Empty: no limit.

@@ -27,7 +27,7 @@ constexpr int kHttp2FrameBytes = 1 << 20;
 constexpr int kLookupIntervalMs = 500;
 
 // A member needs one peer stream and a few unary calls.
-constexpr int kMaxStreamsOfAConnection = 64;
+constexpr int kMaxStreamsPerConnection = 64;
 
 constexpr std::size_t kHeaderSlackBytes = 64 << 10;
 
@@ -92,7 +92,7 @@ void ConfigurePeerServer(const TransportOptions& options, grpc::ServerBuilder& b
     builder.SetCompressionAlgorithmSupportStatus(algorithm, false);  // Rejected at the call's headers.
   }
   builder.SetDefaultCompressionAlgorithm(GRPC_COMPRESS_NONE);
-  builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kMaxStreamsOfAConnection);
+  builder.AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS, kMaxStreamsPerConnection);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, kKeepaliveTimeMs / 2);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MAX_PING_STRIKES, 0);  // Never disconnect for keepalives.
   builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS, kHandshakeTimeoutMs);

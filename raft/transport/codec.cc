@@ -18,8 +18,10 @@ namespace cairn::raft {
 namespace {
 
 // Deltas are signed and modulo 2^64, so any pair of values can be encoded.
-std::int64_t Step(std::uint64_t from, std::uint64_t to) { return static_cast<std::int64_t>(to - from); }
-std::uint64_t After(std::uint64_t from, std::int64_t step) { return from + static_cast<std::uint64_t>(step); }
+std::int64_t DeltaOf(std::uint64_t from, std::uint64_t to) { return static_cast<std::int64_t>(to - from); }
+std::uint64_t AddDelta(std::uint64_t from, std::int64_t step) {
+  return from + static_cast<std::uint64_t>(step);
+}
 
 absl::Status Malformed(std::string_view what) {
   return absl::DataLossError(fmt::format("a frame with a valid checksum makes no sense: {}", what));
@@ -31,16 +33,16 @@ class ProposalColumns {
   explicit ProposalColumns(wire::Proposals& out) : out_(out) {}
 
   void Add(const ProposalId& id) {
-    out_.add_origin_of(PlaceOf(id.origin));
-    out_.add_sequence_steps(Step(last_sequence_, id.sequence));
+    out_.add_origin_of(OriginIndex(id.origin));
+    out_.add_sequence_steps(DeltaOf(last_sequence_, id.sequence));
     last_sequence_ = id.sequence;
   }
 
  private:
   // Searches backwards: adjacent proposals usually share an origin, and there are few origins.
-  std::uint32_t PlaceOf(std::uint64_t origin) {
-    for (int place = out_.origins_size(); place-- > 0;) {
-      if (out_.origins(place) == origin) return static_cast<std::uint32_t>(place);
+  std::uint32_t OriginIndex(std::uint64_t origin) {
+    for (int position = out_.origins_size(); position-- > 0;) {
+      if (out_.origins(position) == origin) return static_cast<std::uint32_t>(position);
     }
     out_.add_origins(origin);
     return static_cast<std::uint32_t>(out_.origins_size() - 1);
@@ -56,10 +58,10 @@ absl::StatusOr<std::vector<ProposalId>> ReadProposals(const wire::Proposals& in)
   ids.reserve(static_cast<std::size_t>(in.origin_of_size()));
   std::uint64_t sequence = 0;
   for (int i = 0; i < in.origin_of_size(); ++i) {
-    const std::uint32_t place = in.origin_of(i);
-    if (place >= static_cast<std::uint32_t>(in.origins_size())) return Malformed("an origin is not there");
-    sequence = After(sequence, in.sequence_steps(i));
-    ids.push_back({.origin = in.origins(static_cast<int>(place)), .sequence = sequence});
+    const std::uint32_t position = in.origin_of(i);
+    if (position >= static_cast<std::uint32_t>(in.origins_size())) return Malformed("an origin is not there");
+    sequence = AddDelta(sequence, in.sequence_steps(i));
+    ids.push_back({.origin = in.origins(static_cast<int>(position)), .sequence = sequence});
   }
   return ids;
 }
@@ -92,7 +94,7 @@ class FrameWriter {
     }
   }
 
-  void Write(const ForwardRefused& message, wire::PeerMessage& out) {
+  void Write(const ForwardRejected& message, wire::PeerMessage& out) {
     out.set_term(message.term.value());
     wire::ForwardRefused& body = *out.mutable_forward_refused();
     body.set_overloaded(message.overloaded);
@@ -137,9 +139,9 @@ class FrameWriter {
     for (const Entry& entry : in.entries) {
       CAIRN_ASSERT(entry.id.index == Next(last.index), "a gap: index={} after={}", entry.id.index,
                    last.index);
-      out.add_term_steps(Step(last.term.value(), entry.id.term.value()));
+      out.add_term_steps(DeltaOf(last.term.value(), entry.id.term.value()));
       out.add_kinds(static_cast<std::uint32_t>(entry.kind));
-      out.add_time_steps(Step(time.value(), entry.time.value()));
+      out.add_time_steps(DeltaOf(time.value(), entry.time.value()));
       ids.Add(entry.proposal);
       Write(entry.payload, *out.mutable_payloads());
       last = entry.id;
@@ -223,7 +225,7 @@ class MessageReader {
       case wire::PeerMessage::kForwardedProposals:
         return Forwarded(in_.forwarded_proposals());
       case wire::PeerMessage::kForwardRefused:
-        return Refused(in_.forward_refused());
+        return Rejected(in_.forward_refused());
       case wire::PeerMessage::BODY_NOT_SET:
         break;
     }
@@ -288,14 +290,14 @@ class MessageReader {
       if (in.kinds(i) > static_cast<std::uint32_t>(EntryKind::kMembership)) {
         return Malformed("an entry of an unknown kind");
       }
-      id = {.term = Term{After(id.term.value(), in.term_steps(i))}, .index = Next(id.index)};
-      time = ClusterTime{After(time.value(), in.time_steps(i))};
-      const auto place = static_cast<std::size_t>(i);
+      id = {.term = Term{AddDelta(id.term.value(), in.term_steps(i))}, .index = Next(id.index)};
+      time = ClusterTime{AddDelta(time.value(), in.time_steps(i))};
+      const auto position = static_cast<std::size_t>(i);
       out.entries.push_back({.id = id,
                              .kind = static_cast<EntryKind>(in.kinds(i)),
                              .time = time,
-                             .proposal = ids[place],
-                             .payload = std::move(payloads[place])});
+                             .proposal = ids[position],
+                             .payload = std::move(payloads[position])});
     }
     return absl::OkStatus();
   }
@@ -323,9 +325,9 @@ class MessageReader {
     return out;
   }
 
-  absl::StatusOr<PeerMessage> Refused(const wire::ForwardRefused& in) {
+  absl::StatusOr<PeerMessage> Rejected(const wire::ForwardRefused& in) {
     CAIRN_ASSIGN_OR_RETURN(std::vector<ProposalId> ids, ReadProposals(in.ids()));
-    return ForwardRefused{.term = term(), .proposals = std::move(ids), .overloaded = in.overloaded()};
+    return ForwardRejected{.term = term(), .proposals = std::move(ids), .overloaded = in.overloaded()};
   }
 
   const wire::PeerMessage& in_;
@@ -341,7 +343,7 @@ absl::StatusOr<Frame> Decode(FrameReader& reader) {
   }
   Frame frame;
   if (header.has_hello()) frame.hello = FromWire(header.hello());
-  frame.refused = header.refused();
+  frame.rejected = header.refused();
   if (header.ping() != 0) frame.ping = header.ping();
   if (header.pong() != 0) frame.pong = Frame::Pong{.ping = header.pong(), .kept = header.pong_kept()};
   frame.messages.reserve(static_cast<std::size_t>(header.messages_size()));
@@ -359,7 +361,7 @@ grpc::ByteBuffer EncodeFrame(const Frame& frame) {
   google::protobuf::Arena arena;
   auto& header = *NewArenaMessage<wire::FrameHeader>(&arena);
   if (frame.hello) ToWire(*frame.hello, *header.mutable_hello());
-  if (!frame.refused.empty()) header.set_refused(frame.refused);
+  if (!frame.rejected.empty()) header.set_refused(frame.rejected);
   if (frame.ping) header.set_ping(*frame.ping);
   if (frame.pong) {
     header.set_pong(frame.pong->ping);
@@ -390,8 +392,8 @@ std::size_t EstimateBytes(const PeerMessage& message) {
     }
   } else if (const auto* forwarded = std::get_if<ForwardedProposals>(&message)) {
     for (const auto& [id, payload] : forwarded->proposals) bytes += kProposal + payload.size();
-  } else if (const auto* refused = std::get_if<ForwardRefused>(&message)) {
-    bytes += kProposal * refused->proposals.size();
+  } else if (const auto* rejected = std::get_if<ForwardRejected>(&message)) {
+    bytes += kProposal * rejected->proposals.size();
   }
   return bytes;
 }

@@ -20,15 +20,15 @@ void Dialer::SetTargets(std::vector<std::string> targets) {
   channel_.reset();
   pause_ = std::chrono::milliseconds(0);
   if (exchange_ != nullptr) {
-    if (!exchange_->agreed()) exchange_->Cancel();  // OnClosed() dials the new targets.
+    if (!exchange_->established()) exchange_->Cancel();  // OnClosed() dials the new targets.
     return;
   }
-  AskAgain();
+  Redial();
 }
 
-void Dialer::AskAgain() {
+void Dialer::Redial() {
   if (exchange_ != nullptr) return;
-  if (waits_to_be_called()) {
+  if (is_passive()) {
     if (!timer_) DialAfter(environment_.options.late_dial_pause);
     return;
   }
@@ -45,8 +45,7 @@ void Dialer::RedialTls() {
 void Dialer::Dial() {
   CAIRN_ASSERT(exchange_ == nullptr && !timer_, "peer={}", peer_);
   if (targets_.empty()) return;
-  if (waits_to_be_called() && host_.IsConnected(peer_))
-    return DialAfter(environment_.options.late_dial_pause);
+  if (is_passive() && host_.IsConnected(peer_)) return DialAfter(environment_.options.late_dial_pause);
   dialled_tls_ = IsTlsTarget(targets_[target_]);
   if (channel_ == nullptr) channel_ = DialPeer(targets_[target_], environment_.options);
   exchange_ = Exchange::Dial(environment_, loop_, host_, channel_, peer_);
@@ -69,19 +68,19 @@ void Dialer::DropStaleChannel() {
   if (state == GRPC_CHANNEL_TRANSIENT_FAILURE) pause_ = std::chrono::milliseconds(0);
 }
 
-void Dialer::OnOver(const Exchange& exchange) {
+void Dialer::OnClosed(const Exchange& exchange) {
   if (exchange_.get() != &exchange) return;
   exchange_.reset();
   DropStaleChannel();
-  if (exchange.refused()) return DialAfter(environment_.options.refused_pause);
-  if (waits_to_be_called() && exchange.agreed()) return DialAfter(environment_.options.late_dial_pause);
+  if (exchange.rejected()) return DialAfter(environment_.options.rejected_pause);
+  if (is_passive() && exchange.established()) return DialAfter(environment_.options.late_dial_pause);
   const auto now = CompletionLoop::Clock::now();
-  if (exchange.agreed() && now - *exchange.agreed_at() > environment_.options.reconnect_max) {
+  if (exchange.established() && now - *exchange.established_at() > environment_.options.reconnect_max) {
     pause_ = std::chrono::milliseconds(0);
     return Dial();  // The one immediate attempt after a break.
   }
   // A stream that breaks as soon as it is made must not become a busy loop.
-  if (!exchange.agreed() && targets_.size() > 1) {
+  if (!exchange.established() && targets_.size() > 1) {
     target_ = (target_ + 1) % targets_.size();
     channel_.reset();
   }

@@ -28,15 +28,15 @@ class Dialer {
   void SetTargets(std::vector<std::string> targets);
 
   // Call when a stream that this dialer opened has ended.
-  void OnOver(const Exchange& exchange);
+  void OnClosed(const Exchange& exchange);
 
   // Call after a membership change: a peer that rejected this member may now accept it.
-  void AskAgain();
+  void Redial();
   // Breaks the stream if it was dialled with TLS.
   void RedialTls();
 
  private:
-  [[nodiscard]] bool waits_to_be_called() const { return peer_ < environment_.self.self; }
+  [[nodiscard]] bool is_passive() const { return peer_ < environment_.self.self; }
   void Dial();
   void DropStaleChannel();
   void DialAfter(std::chrono::milliseconds pause);

@@ -17,8 +17,8 @@ struct Environment {
   ReplicaEvents* events = nullptr;  // Null before Start().
 
   using Severity = TransportHooks::Severity;
-  void Tell(Severity severity, std::string_view sentence) const {
-    if (hooks.notice) hooks.notice(severity, sentence);
+  void Log(Severity severity, std::string_view text) const {
+    if (hooks.notice) hooks.notice(severity, text);
   }
 };
 

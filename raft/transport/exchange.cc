@@ -14,7 +14,7 @@ namespace {
 constexpr char kExchangeMethod[] = "/cairn.raft.wire.Peer/Exchange";
 
 // Limits the first message, so that an unidentified caller cannot make the decoder allocate much.
-constexpr std::size_t kMaxGreetingBytes = 4096;
+constexpr std::size_t kMaxHelloBytes = 4096;
 
 }  // namespace
 
@@ -48,8 +48,8 @@ void Exchange::StartTimer() {
 
 void Exchange::OnOpened() {
   if (dialled()) {
-    Write({.hello = Introduce(environment_.self, *peer_),
-           .refused = {},
+    Write({.hello = MakeHello(environment_.self, *peer_),
+           .rejected = {},
            .messages = {},
            .ping = {},
            .pong = {}});
@@ -61,99 +61,99 @@ void Exchange::OnOpened() {
 }
 
 absl::StatusOr<Frame> Exchange::Check(const grpc::ByteBuffer& message) const {
-  if (state_ == State::kConnecting && message.Length() > kMaxGreetingBytes) {
+  if (state_ == State::kConnecting && message.Length() > kMaxHelloBytes) {
     return absl::FailedPreconditionError("the first message is too long for an introduction");
   }
   CAIRN_ASSIGN_OR_RETURN(Frame frame, DecodeFrame(message));
-  if (state_ == State::kConnecting && !frame.hello && frame.refused.empty()) {
+  if (state_ == State::kConnecting && !frame.hello && frame.rejected.empty()) {
     return absl::FailedPreconditionError("the first message is no introduction");
   }
   return frame;
 }
 
 void Exchange::OnRead(const grpc::ByteBuffer& message) {
-  if (state_ == State::kRefused) return;
+  if (state_ == State::kRejected) return;
   absl::StatusOr<Frame> frame = Check(message);
-  if (!frame.ok()) return agreed() ? BreakOff(frame.status()) : Refuse(frame.status());
-  if (!frame->refused.empty()) {
-    state_ = State::kRefused;
-    refused_ = true;
-    reason_ = Printable(frame->refused);
+  if (!frame.ok()) return established() ? Abort(frame.status()) : Reject(frame.status());
+  if (!frame->rejected.empty()) {
+    state_ = State::kRejected;
+    rejected_ = true;
+    reason_ = Printable(frame->rejected);
     if (dialled()) return Cancel();  // Only the peer can finish the call, and it might never do so.
-    host_.OnTurnedAway(reason_);
+    host_.OnRejected(reason_);
     return stream_->Finish(grpc::Status::OK);
   }
   if (state_ == State::kConnecting) {
-    Greet(*frame);
+    HandleHello(*frame);
   } else {
-    if (state_ == State::kConfirming) Agree();
+    if (state_ == State::kConfirming) Establish();
     // A frame without messages is only the confirmation.
-    if (agreed() && !frame->messages.empty()) link_->Receive(*std::move(frame), message.Length());
+    if (established() && !frame->messages.empty()) link_->Receive(*std::move(frame), message.Length());
   }
-  if (state_ != State::kRefused) DeferSmallWindowUpdates([this] { stream_->Read(); });
+  if (state_ != State::kRejected) DeferSmallWindowUpdates([this] { stream_->Read(); });
 }
 
-void Exchange::Greet(const Frame& frame) {
+void Exchange::HandleHello(const Frame& frame) {
   const Hello& hello = *frame.hello;
   if (dialled() && hello.member != *peer_) {
-    return Refuse(absl::FailedPreconditionError(fmt::format(
+    return Reject(absl::FailedPreconditionError(fmt::format(
         "member {:x} answers where member {:x} should: check the peer URLs", hello.member, *peer_)));
   }
   // Each pair has one stream. The higher ID dials only if there is none, so a caller that claims that ID
   // cannot displace an established stream.
   if (!dialled() && hello.member > environment_.self.self && host_.IsConnected(hello.member)) {
-    return Refuse(absl::FailedPreconditionError(fmt::format(
+    return Reject(absl::FailedPreconditionError(fmt::format(
         "member {:x} dialled member {:x}, but {}", hello.member, environment_.self.self, kAlreadyConnected)));
   }
   hello_ = hello;
   if (dialled()) {
-    Agree();
+    Establish();
   } else {
     absl::StatusOr<std::shared_ptr<PeerLink>> link = host_.Admit(hello);
-    if (!link.ok()) return Refuse(link.status());
+    if (!link.ok()) return Reject(link.status());
     link_ = *std::move(link);
-    host_.OnIntroduced(shared_from_this());
-    Write({.hello = Introduce(environment_.self, hello.member),
-           .refused = {},
+    host_.OnIdentified(shared_from_this());
+    Write({.hello = MakeHello(environment_.self, hello.member),
+           .rejected = {},
            .messages = {},
            .ping = {},
            .pong = {}});
     state_ = State::kConfirming;
-    if (Sabotaged("transport-agrees-alone")) Agree();
+    if (Sabotaged("transport-agrees-alone")) Establish();
   }
 }
 
-void Exchange::Agree() {
+void Exchange::Establish() {
   // The accepting side checks again: the membership may have changed since the hello, and a change closes
   // only established streams.
   absl::StatusOr<std::shared_ptr<PeerLink>> link = host_.Admit(*hello_);
-  if (!link.ok()) return Refuse(link.status());
+  if (!link.ok()) return Reject(link.status());
   link_ = *std::move(link);
   if (dialled()) Write(Frame());
   if (timer_) loop_.Cancel(*std::exchange(timer_, std::nullopt));
-  state_ = State::kAgreed;
-  agreed_at_ = CompletionLoop::Clock::now();
-  host_.OnAgreed(shared_from_this(), link_->Attach(stream_));
+  state_ = State::kEstablished;
+  established_at_ = CompletionLoop::Clock::now();
+  host_.OnEstablished(shared_from_this(), link_->Attach(stream_));
 }
 
-void Exchange::BreakOff(const absl::Status& why) {
-  state_ = State::kRefused;
+void Exchange::Abort(const absl::Status& why) {
+  state_ = State::kRejected;
   reason_ = MessageOf(why);
   if (dialled()) return Cancel();  // Other frames may be in flight, so no reason is sent.
   stream_->Finish(grpc::Status(grpc::StatusCode::DATA_LOSS, reason_));
 }
 
-void Exchange::Refuse(const absl::Status& why) {
-  state_ = State::kRefused;
+void Exchange::Reject(const absl::Status& why) {
+  state_ = State::kRejected;
   reason_ = MessageOf(why);
-  refused_ = true;
+  rejected_ = true;
   if (!dialled()) {
-    host_.OnTurnedAway(reason_);
+    host_.OnRejected(reason_);
     const auto code = absl::IsPermissionDenied(why) ? grpc::StatusCode::PERMISSION_DENIED
                                                     : grpc::StatusCode::FAILED_PRECONDITION;
     return stream_->Finish(grpc::Status(code, reason_));
   }
-  Write({.hello = {}, .refused = reason_, .messages = {}, .ping = {}, .pong = {}}, ByteStream::Last::kYes);
+  Write({.hello = {}, .rejected = reason_, .messages = {}, .ping = {}, .pong = {}}, ByteStream::Last::kYes);
   stream_->Read();  // Detects the end of the stream.
 }
 
@@ -170,7 +170,7 @@ void Exchange::OnWritten() {
   if (waiting_) {
     const Waiting next = *std::exchange(waiting_, std::nullopt);
     Write(next.frame, next.last);
-  } else if (state_ == State::kAgreed) {
+  } else if (state_ == State::kEstablished) {
     link_->Written();
   }
 }
@@ -183,13 +183,13 @@ void Exchange::OnEnded(const grpc::Status& status) {
       status.error_message().starts_with(fmt::format(
           "member {:x} was removed from cluster {:x}:", environment_.self.self, environment_.self.cluster));
   if ((removed || status.error_code() == grpc::StatusCode::FAILED_PRECONDITION) && reason_.empty()) {
-    refused_ = true;
-    refused_as_removed_ = removed;
+    rejected_ = true;
+    rejected_as_removed_ = removed;
     reason_ = Printable(status.error_message());
   }
   if (reason_.empty()) reason_ = status.ok() ? "the stream ended" : Printable(status.error_message());
   const bool broken = link_ != nullptr && link_->Detach(*stream_);
-  host_.OnOver(shared_from_this(), broken);
+  host_.OnClosed(shared_from_this(), broken);
 }
 
 }  // namespace cairn::raft

@@ -36,18 +36,18 @@ class ExchangeHost {
   [[nodiscard]] virtual bool IsConnected(NodeId id) const = 0;
 
   // An incoming call's hello was admitted; the handshake is not yet complete.
-  virtual void OnIntroduced(const std::shared_ptr<Exchange>& exchange) = 0;
+  virtual void OnIdentified(const std::shared_ptr<Exchange>& exchange) = 0;
 
   // The handshake is complete and the exchange is attached to its link. `replaced` is the link's previous
   // stream, or null.
-  virtual void OnAgreed(const std::shared_ptr<Exchange>& exchange,
-                        const std::shared_ptr<ByteStream>& replaced) = 0;
+  virtual void OnEstablished(const std::shared_ptr<Exchange>& exchange,
+                             const std::shared_ptr<ByteStream>& replaced) = 0;
 
   // Either side rejected an incoming call. Called before the call is finished.
-  virtual void OnTurnedAway(const std::string& reason) = 0;
+  virtual void OnRejected(const std::string& reason) = 0;
 
   // The stream has ended, in any state. `broken`: it was attached to its link.
-  virtual void OnOver(const std::shared_ptr<Exchange>& exchange, bool broken) = 0;
+  virtual void OnClosed(const std::shared_ptr<Exchange>& exchange, bool broken) = 0;
 };
 
 // One peer stream (the Peer.Exchange RPC), from its handshake to its end:
@@ -79,12 +79,14 @@ class Exchange final : public StreamEvents, public std::enable_shared_from_this<
 
   // Why the stream ended, for logs: either side's rejection, or gRPC's error.
   [[nodiscard]] const std::string& reason() const { return reason_; }
-  [[nodiscard]] bool refused() const { return refused_; }
+  [[nodiscard]] bool rejected() const { return rejected_; }
   // Whether the peer rejected this member as removed from the cluster.
-  [[nodiscard]] bool refused_as_removed() const { return refused_as_removed_; }
+  [[nodiscard]] bool rejected_as_removed() const { return rejected_as_removed_; }
   // Whether and when the handshake completed.
-  [[nodiscard]] bool agreed() const { return agreed_at_.has_value(); }
-  [[nodiscard]] std::optional<CompletionLoop::Clock::time_point> agreed_at() const { return agreed_at_; }
+  [[nodiscard]] bool established() const { return established_at_.has_value(); }
+  [[nodiscard]] std::optional<CompletionLoop::Clock::time_point> established_at() const {
+    return established_at_;
+  }
   [[nodiscard]] bool dialled() const { return peer_.has_value(); }
   // The dialled member. REQUIRES: dialled().
   [[nodiscard]] NodeId peer() const { return *peer_; }
@@ -93,8 +95,8 @@ class Exchange final : public StreamEvents, public std::enable_shared_from_this<
   enum class State : std::uint8_t {
     kConnecting,  // Waiting for the peer's hello.
     kConfirming,  // Accepting side: hello sent, waiting for confirmation.
-    kAgreed,
-    kRefused,  // Rejected by either side, or aborted. Further frames are ignored.
+    kEstablished,
+    kRejected,  // Rejected by either side, or aborted. Further frames are ignored.
   };
 
   Exchange(const Environment& environment, CompletionLoop& loop, ExchangeHost& host,
@@ -107,11 +109,11 @@ class Exchange final : public StreamEvents, public std::enable_shared_from_this<
   void OnEnded(const grpc::Status& status) override;
 
   absl::StatusOr<Frame> Check(const grpc::ByteBuffer& message) const;
-  void Greet(const Frame& frame);
-  void Agree();
-  void Refuse(const absl::Status& why);
+  void HandleHello(const Frame& frame);
+  void Establish();
+  void Reject(const absl::Status& why);
   // Ends an established stream after a damaged frame.
-  void BreakOff(const absl::Status& why);
+  void Abort(const absl::Status& why);
   void Write(const Frame& frame, ByteStream::Last last = ByteStream::Last::kNo);
   void StartTimer();
 
@@ -129,9 +131,9 @@ class Exchange final : public StreamEvents, public std::enable_shared_from_this<
   };
   std::optional<Waiting> waiting_;  // To be written when the write in flight is done.
   State state_ = State::kConnecting;
-  std::optional<CompletionLoop::Clock::time_point> agreed_at_;
-  bool refused_ = false;
-  bool refused_as_removed_ = false;
+  std::optional<CompletionLoop::Clock::time_point> established_at_;
+  bool rejected_ = false;
+  bool rejected_as_removed_ = false;
   std::string reason_;
 };
 

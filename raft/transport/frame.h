@@ -26,7 +26,7 @@ struct Hello {
 // One gRPC message of the Exchange stream. Everything in it is optional.
 struct Frame {
   std::optional<Hello> hello;
-  std::string refused;  // If set, why the sender rejects the stream. No frame follows.
+  std::string rejected;  // If set, why the sender rejects the stream. No frame follows.
   std::vector<PeerMessage> messages;
 
   // Microseconds on the sender's clock.

@@ -5,7 +5,7 @@
 #include "raft/base/sabotage.h"
 namespace cairn::raft {
 
-Hello Introduce(const Identity& self, NodeId receiver) {
+Hello MakeHello(const Identity& self, NodeId receiver) {
   return {.protocol = Hello::kProtocol,
           .cluster = self.cluster,
           .member = self.self,

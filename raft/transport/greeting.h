@@ -23,7 +23,7 @@ struct KnownMember {
   std::optional<Incarnation> incarnation;  // Empty before its first handshake.
 };
 
-Hello Introduce(const Identity& self, NodeId receiver);
+Hello MakeHello(const Identity& self, NodeId receiver);
 
 // Validates `hello`; both sides can log the error. PermissionDenied: the sender was removed.
 // FailedPrecondition: a wrong protocol, cluster or receiver, this member's own ID, or a changed incarnation,

@@ -34,7 +34,7 @@ struct TransportOptions {
 
   // Handles unary calls on the peer port; if empty, they fail as unimplemented. Runs on the peer streams'
   // thread and must not block. Its captures must outlive the transport.
-  std::function<void(UnaryRequest request)> answer_unary;
+  std::function<void(UnaryRequest request)> handle_unary;
 
   std::size_t max_queue_bytes = 32 << 20;  // Per peer; a message that does not fit is dropped.
   // Batching limit. The peer sees no message until the whole frame arrives, so a frame must cross a slow link
@@ -44,7 +44,7 @@ struct TransportOptions {
 
   std::chrono::milliseconds reconnect_min{50};  // Initial backoff; the first attempt is immediate.
   std::chrono::milliseconds reconnect_max{500};
-  std::chrono::milliseconds refused_pause{1000};    // Before redialling after a rejection.
+  std::chrono::milliseconds rejected_pause{1000};   // Before redialling after a rejection.
   std::chrono::milliseconds late_dial_pause{1000};  // Before dialling a peer with a lower ID.
   std::chrono::milliseconds hello_timeout{2000};    // Covers connecting and the handshake.
 
@@ -53,7 +53,7 @@ struct TransportOptions {
   int snapshot_attempts = 5;                    // Attempts without progress before a transfer fails.
   std::chrono::milliseconds snapshot_retry_pause{200};
   // Idle timeouts of a snapshot stream: during the transfer, and during the receiver's final verification.
-  std::chrono::milliseconds snapshot_silence{15'000};
+  std::chrono::milliseconds snapshot_idle_timeout{15'000};
   std::chrono::milliseconds snapshot_finish_timeout{300'000};
   std::size_t max_outgoing_snapshots = 2;  // Concurrent transfers; others are queued.
 };
@@ -81,12 +81,12 @@ struct TransportHooks {
 
   // Called each time a peer rejects this member as removed. May be empty. Runs on the peer streams' thread;
   // must not block.
-  std::function<void(std::string_view reason)> told_of_removal = nullptr;
+  std::function<void(std::string_view reason)> on_removed = nullptr;
 
   // Logs an event for the operator, such as a rejection or a lost connection. Repeats are suppressed. May be
   // empty. Any thread; must not block.
   enum class Severity : std::uint8_t { kInfo, kWarning };
-  std::function<void(Severity severity, std::string_view sentence)> notice;
+  std::function<void(Severity severity, std::string_view text)> notice;
 };
 
 }  // namespace cairn::raft

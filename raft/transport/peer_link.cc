@@ -24,11 +24,11 @@ bool IsAppend(const PeerMessage& message) {
   return core != nullptr && std::holds_alternative<AppendRequest>(core->body);
 }
 
-ForwardRefused RefusalOf(const ForwardedProposals& forwarded) {
-  ForwardRefused refused{.term = forwarded.term, .proposals = {}, .overloaded = true};
-  refused.proposals.reserve(forwarded.proposals.size());
-  for (const auto& [id, payload] : forwarded.proposals) refused.proposals.push_back(id);
-  return refused;
+ForwardRejected RejectionOf(const ForwardedProposals& forwarded) {
+  ForwardRejected rejected{.term = forwarded.term, .proposals = {}, .overloaded = true};
+  rejected.proposals.reserve(forwarded.proposals.size());
+  for (const auto& [id, payload] : forwarded.proposals) rejected.proposals.push_back(id);
+  return rejected;
 }
 
 }  // namespace
@@ -38,7 +38,7 @@ PeerLink::PeerLink(NodeId id, const Environment& environment)
 
 void PeerLink::Send(PeerMessage message) {
   if (EstimateBytes(message) > environment_.options.max_message_bytes) {
-    environment_.Tell(
+    environment_.Log(
         Environment::Severity::kWarning,
         fmt::format("a message of about {} bytes to member {:x} is larger than the limit of {}; dropped",
                     EstimateBytes(message), id_, environment_.options.max_message_bytes));
@@ -62,17 +62,17 @@ void PeerLink::Send(PeerMessage message) {
 
 void PeerLink::Drop(PeerMessage message, Lost& lost) {
   Add(messages_dropped_);
-  if (IsAppend(message) && !std::exchange(unreachable_told_, true)) lost.unreachable = true;
+  if (IsAppend(message) && !std::exchange(unreachable_reported_, true)) lost.unreachable = true;
   if (const auto* forwarded = std::get_if<ForwardedProposals>(&message);
       forwarded != nullptr && !Sabotaged("transport-drops-forwards")) {
-    lost.refusals.emplace_back(RefusalOf(*forwarded));
+    lost.rejections.emplace_back(RejectionOf(*forwarded));
   }
 }
 
 void PeerLink::Report(Lost lost) const {
   if (environment_.events == nullptr) return;
   if (lost.unreachable) environment_.events->OnPeerUnreachable(id_);
-  if (!lost.refusals.empty()) environment_.events->OnPeerMessages(id_, std::move(lost.refusals));
+  if (!lost.rejections.empty()) environment_.events->OnPeerMessages(id_, std::move(lost.rejections));
 }
 
 void PeerLink::Flush() {
@@ -84,9 +84,9 @@ void PeerLink::Flush() {
     stream = stream_;
     frame.messages = queue_.Take(environment_.options.max_frame_bytes);
     in_flight_ = true;
-    if (unreachable_told_ && queue_.relaxed()) unreachable_told_ = false;
+    if (unreachable_reported_ && queue_.below_low_water()) unreachable_reported_ = false;
   }
-  round_trip_.Mark(frame, RoundTripMeter::Clock::now());
+  round_trip_.OnSend(frame, RoundTripMeter::Clock::now());
   const grpc::ByteBuffer buffer = EncodeFrame(frame);
   Add(frames_sent_);
   Add(messages_sent_, frame.messages.size());
@@ -108,12 +108,12 @@ std::shared_ptr<ByteStream> PeerLink::Attach(std::shared_ptr<ByteStream> stream)
   std::shared_ptr<ByteStream> old;
   {
     absl::MutexLock lock(&mu_);
-    unreachable_told_ = false;
+    unreachable_reported_ = false;
     if (std::exchange(in_flight_, false)) Add(frames_failed_);
     old = std::exchange(stream_, std::move(stream));
   }
   // Messages sent on the old stream may be lost.
-  if (old != nullptr) Report({.unreachable = true, .refusals = {}});
+  if (old != nullptr) Report({.unreachable = true, .rejections = {}});
   return old;
 }
 
@@ -127,7 +127,7 @@ bool PeerLink::Detach(const ByteStream& stream) {
     if (std::exchange(in_flight_, false)) Add(frames_failed_);
     // Sent messages may be lost too, so the core must probe the peer's log.
     lost.unreachable = !Sabotaged("transport-hides-a-break");
-    unreachable_told_ = true;
+    unreachable_reported_ = true;
     for (PeerMessage& message : queue_.TakeAll()) Drop(std::move(message), lost);
   }
   Add(broken_);
@@ -139,7 +139,7 @@ void PeerLink::Receive(Frame frame, std::size_t bytes) {
   Add(frames_received_);
   Add(messages_received_, frame.messages.size());
   Add(bytes_received_, bytes);
-  round_trip_.See(frame, RoundTripMeter::Clock::now());
+  round_trip_.OnReceive(frame, RoundTripMeter::Clock::now());
   if (!frame.messages.empty()) environment_.events->OnPeerMessages(id_, std::move(frame.messages));
 }
 
@@ -162,7 +162,7 @@ PeerStats PeerLink::stats() const {
                   .frames_failed = Get(frames_failed_),
                   .streams_opened = Get(opened_),
                   .streams_broken = Get(broken_),
-                  .streams_refused = Get(refused_),
+                  .streams_rejected = Get(rejected_),
                   .queue_bytes = 0,
                   .round_trip = round_trip_.histogram()};
   absl::MutexLock lock(&mu_);

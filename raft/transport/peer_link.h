@@ -47,7 +47,7 @@ class PeerLink {
   // Call when a write on the current stream completes. Starts the next.
   void Written() ABSL_LOCKS_EXCLUDED(mu_);
 
-  void CountRefusal() { refused_.fetch_add(1, std::memory_order_relaxed); }
+  void CountRejection() { rejected_.fetch_add(1, std::memory_order_relaxed); }
 
   [[nodiscard]] bool connected() const ABSL_LOCKS_EXCLUDED(mu_);
   [[nodiscard]] PeerStats stats() const ABSL_LOCKS_EXCLUDED(mu_);
@@ -56,7 +56,7 @@ class PeerLink {
   // The events to report to the replica for dropped messages.
   struct Lost {
     bool unreachable = false;
-    std::vector<PeerMessage> refusals;  // Delivered as if the peer had sent them.
+    std::vector<PeerMessage> rejections;  // Delivered as if the peer had sent them.
   };
   void Drop(PeerMessage message, Lost& lost) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Report(Lost lost) const;
@@ -69,7 +69,7 @@ class PeerLink {
   SendQueue queue_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<ByteStream> stream_ ABSL_GUARDED_BY(mu_);  // Null while disconnected.
   bool in_flight_ ABSL_GUARDED_BY(mu_) = false;              // A frame is being written to stream_.
-  bool unreachable_told_ ABSL_GUARDED_BY(mu_) = false;       // Reset when the peer is reachable again.
+  bool unreachable_reported_ ABSL_GUARDED_BY(mu_) = false;   // Reset when the peer is reachable again.
 
   std::atomic<std::uint64_t> bytes_sent_{0};
   std::atomic<std::uint64_t> bytes_received_{0};
@@ -82,7 +82,7 @@ class PeerLink {
   std::atomic<std::uint64_t> frames_failed_{0};
   std::atomic<std::uint64_t> opened_{0};
   std::atomic<std::uint64_t> broken_{0};
-  std::atomic<std::uint64_t> refused_{0};
+  std::atomic<std::uint64_t> rejected_{0};
 };
 
 }  // namespace cairn::raft

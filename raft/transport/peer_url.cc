@@ -11,7 +11,7 @@
 namespace cairn::raft {
 namespace {
 
-absl::Status Refuse(std::string_view text, std::string_view why) {
+absl::Status Reject(std::string_view text, std::string_view why) {
   return absl::InvalidArgumentError(fmt::format("peer URL \"{}\": {}", text, why));
 }
 
@@ -42,15 +42,15 @@ absl::StatusOr<PeerUrl> ParsePeerUrl(std::string_view text) {
     const std::string path(parts.rest);
     // gRPC would read these as part of a target's syntax.
     if (path.empty() || path.starts_with("//") || path.find_first_of(",?#% ") != std::string::npos) {
-      return Refuse(text, "the socket needs a path without spaces or any of ,?#%");
+      return Reject(text, "the socket needs a path without spaces or any of ,?#%");
     }
     return PeerUrl{.host = "localhost", .kind = PeerUrl::HostKind::kUnix, .tls = tls, .path = path};
   }
   if (parts.scheme != "http" && parts.scheme != "https")
-    return Refuse(text, "it has to begin with http://, https://, unix:// or unixs://");
-  if (parts.has_path) return Refuse(text, "nothing may follow the port");
-  if (!parts.port_text) return Refuse(text, "the port is missing");
-  if (!parts.port) return Refuse(text, "the port has to be a number from 0 to 65535");
+    return Reject(text, "it has to begin with http://, https://, unix:// or unixs://");
+  if (parts.has_path) return Reject(text, "nothing may follow the port");
+  if (!parts.port_text) return Reject(text, "the port is missing");
+  if (!parts.port) return Reject(text, "the port has to be a number from 0 to 65535");
 
   PeerUrl url{.host = std::string(parts.host), .port = *parts.port, .tls = tls};
   if (parts.bracketed && IsLiteral(AF_INET6, url.host)) {
@@ -60,7 +60,7 @@ absl::StatusOr<PeerUrl> ParsePeerUrl(std::string_view text) {
   } else if (!parts.bracketed && IsName(url.host)) {
     url.kind = PeerUrl::HostKind::kName;
   } else {
-    return Refuse(text, "the host has to be a name, an IPv4 address, or an IPv6 address in brackets");
+    return Reject(text, "the host has to be a name, an IPv4 address, or an IPv6 address in brackets");
   }
   return url;
 }

@@ -18,18 +18,18 @@ constexpr std::size_t kMaxAccepted = 256;
 // Limits incoming calls that await a hello. gRPC buffers a whole message before exposing its length, so each
 // can hold a maximum-size message. A new call evicts the oldest. A real member sends its hello at once, so
 // idle callers cannot lock it out.
-constexpr std::size_t kMaxStrangers = 16;
+constexpr std::size_t kMaxUnidentified = 16;
 
 // Limits guests. A member that missed membership changes sees only a few. Disconnected guests are evicted.
 constexpr std::size_t kMaxGuests = 16;
 
 // Limits the rejection reasons kept for log deduplication.
-constexpr std::size_t kMaxRemembered = 64;
+constexpr std::size_t kMaxLoggedRejections = 64;
 
 // A member that is back within this time has merely restarted, and causes no warning.
 constexpr std::chrono::seconds kRestartTime{10};
 
-Environment::Severity SeverityOfRefusal(std::string_view reason) {
+Environment::Severity SeverityOfRejection(std::string_view reason) {
   return reason.ends_with(kAlreadyConnected) ? Environment::Severity::kInfo : Environment::Severity::kWarning;
 }
 
@@ -42,8 +42,8 @@ std::vector<std::string> Peers::TargetsOf(const PeerPort::Peer& peer) const {
     if (url.ok()) {
       urls.push_back(*std::move(url));
     } else {
-      environment_.Tell(Environment::Severity::kWarning,
-                        fmt::format("member {:x}: {}", peer.id, MessageOf(url.status())));
+      environment_.Log(Environment::Severity::kWarning,
+                       fmt::format("member {:x}: {}", peer.id, MessageOf(url.status())));
     }
   }
   return DialTargets(urls);
@@ -54,14 +54,14 @@ void Peers::SetPeers(const std::vector<PeerPort::Peer>& peers) {
   for (const PeerPort::Peer& peer : peers) {
     if (peer.id == environment_.self.self) continue;
     next[peer.id] = {
-        .link = nullptr, .targets = TargetsOf(peer), .incarnation = peer.incarnation, .introduced = {}};
+        .link = nullptr, .targets = TargetsOf(peer), .incarnation = peer.incarnation, .first_seen = {}};
   }
   {
     absl::MutexLock lock(&mu_);
     for (auto& [id, member] : next) {
       if (const Member* const known = Known(id)) {
         member.link = known->link;
-        member.introduced = known->introduced;
+        member.first_seen = known->first_seen;
       } else {
         member.link = std::make_shared<PeerLink>(id, environment_);
       }
@@ -114,20 +114,20 @@ std::vector<std::string> Peers::Targets(NodeId id) const {
   return member == members_.end() ? std::vector<std::string>() : member->second.targets;
 }
 
-absl::StatusOr<Peers::Member*> Peers::Recognise(const Hello& hello, bool removed) {
+absl::StatusOr<Peers::Member*> Peers::Identify(const Hello& hello, bool removed) {
   const Member* const found = Known(hello.member);
   CAIRN_RETURN_IF_ERROR(CheckHello(
       environment_.self, hello,
       {.removed = removed, .incarnation = found == nullptr ? std::optional<Incarnation>() : found->known()}));
   if (const auto member = members_.find(hello.member); member != members_.end()) return &member->second;
-  Member* const guest = Welcome(hello.member);
+  Member* const guest = FindOrAddGuest(hello.member);
   if (guest != nullptr) return guest;
   return absl::FailedPreconditionError(fmt::format(
       "member {:x} is not in the membership that member {:x} knows, and too many others are not, either",
       hello.member, environment_.self.self));
 }
 
-Peers::Member* Peers::Welcome(NodeId id) {
+Peers::Member* Peers::FindOrAddGuest(NodeId id) {
   const auto found = guests_.find(id);
   if (found != guests_.end()) return &found->second;
   if (guests_.size() >= kMaxGuests) {
@@ -139,7 +139,7 @@ Peers::Member* Peers::Welcome(NodeId id) {
               .emplace(id, Member{.link = std::make_shared<PeerLink>(id, environment_),
                                   .targets = {},
                                   .incarnation = {},
-                                  .introduced = {}})
+                                  .first_seen = {}})
               .first->second;
 }
 
@@ -149,12 +149,12 @@ absl::StatusOr<std::shared_ptr<PeerLink>> Peers::Admit(const Hello& hello) {
   const bool removed = WasRemoved(hello.member);
   {
     absl::MutexLock lock(&mu_);
-    CAIRN_ASSIGN_OR_RETURN(Member* const member, Recognise(hello, removed));
+    CAIRN_ASSIGN_OR_RETURN(Member* const member, Identify(hello, removed));
     // The incarnation is binding even if recording fails: its votes or acknowledgements may already count.
-    if (!member->introduced || member->introduced->incarnation != hello.incarnation) {
-      member->introduced = {.incarnation = hello.incarnation};
+    if (!member->first_seen || member->first_seen->incarnation != hello.incarnation) {
+      member->first_seen = {.incarnation = hello.incarnation};
     }
-    if (member->introduced->recorded) return member->link;
+    if (member->first_seen->recorded) return member->link;
     if (member->incarnation) from = From::kMembership;
   }
   if (environment_.hooks.record_incarnation) {
@@ -165,28 +165,28 @@ absl::StatusOr<std::shared_ptr<PeerLink>> Peers::Admit(const Hello& hello) {
   // The membership may have changed meanwhile.
   const bool removed_by_now = WasRemoved(hello.member);
   absl::MutexLock lock(&mu_);
-  CAIRN_ASSIGN_OR_RETURN(Member* const member, Recognise(hello, removed_by_now));
-  if (member->introduced && member->introduced->incarnation == hello.incarnation) {
-    member->introduced->recorded = true;
+  CAIRN_ASSIGN_OR_RETURN(Member* const member, Identify(hello, removed_by_now));
+  if (member->first_seen && member->first_seen->incarnation == hello.incarnation) {
+    member->first_seen->recorded = true;
   }
   return member->link;
 }
 
-void Peers::TellOfStranger(const std::string& reason) {
-  strangers_.fetch_add(1, std::memory_order_relaxed);
+void Peers::ReportRejectedStream(const std::string& reason) {
+  handshakes_rejected_.fetch_add(1, std::memory_order_relaxed);
   {
     absl::MutexLock lock(&mu_);
-    if (told_of_strangers_.size() >= kMaxRemembered) told_of_strangers_.clear();
-    if (!told_of_strangers_.insert(reason).second) return;
+    if (logged_rejections_.size() >= kMaxLoggedRejections) logged_rejections_.clear();
+    if (!logged_rejections_.insert(reason).second) return;
   }
-  environment_.Tell(SeverityOfRefusal(reason), "rejected a stream: " + reason);
+  environment_.Log(SeverityOfRejection(reason), "rejected a stream: " + reason);
 }
 
-void Peers::TellOnce(NodeId id, Environment::Severity severity, const std::string& sentence) {
-  std::string& last = told_[id];
-  if (last == sentence) return;
-  last = sentence;
-  environment_.Tell(severity, sentence);
+void Peers::LogOnce(NodeId id, Environment::Severity severity, const std::string& text) {
+  std::string& last = last_logged_[id];
+  if (last == text) return;
+  last = text;
+  environment_.Log(severity, text);
 }
 
 void Peers::Listen(AcceptedStream::Request request) {
@@ -200,93 +200,91 @@ void Peers::AcceptNext() {
 
 void Peers::OnAccepted(const std::shared_ptr<Exchange>& exchange) {
   accepted_.insert(exchange);
-  strangers_in_.push_back(exchange);
+  unidentified_.push_back(exchange);
   if (closed_ || accepted_.size() > kMaxAccepted) exchange->Cancel();
-  if (strangers_in_.size() > kMaxStrangers) {
+  if (unidentified_.size() > kMaxUnidentified) {
     CAIRN_PROBE("peer_stranger_pushed_out");
-    strangers_in_.front()->Cancel();
-    strangers_in_.pop_front();
+    unidentified_.front()->Cancel();
+    unidentified_.pop_front();
   }
   AcceptNext();
 }
 
-void Peers::OnIntroduced(const std::shared_ptr<Exchange>& exchange) { std::erase(strangers_in_, exchange); }
+void Peers::OnIdentified(const std::shared_ptr<Exchange>& exchange) { std::erase(unidentified_, exchange); }
 
-void Peers::OnAgreed(const std::shared_ptr<Exchange>& exchange, const std::shared_ptr<ByteStream>& replaced) {
+void Peers::OnEstablished(const std::shared_ptr<Exchange>& exchange,
+                          const std::shared_ptr<ByteStream>& replaced) {
   const NodeId id = exchange->link()->id();
   if (replaced != nullptr) {
     CAIRN_PROBE("peer_stream_replaced");
     replaced->Cancel();
   }
   // If the peer was removed and added again, a stream on its old link may remain. Only this closes it.
-  std::shared_ptr<Exchange>& current = agreed_[id];
+  std::shared_ptr<Exchange>& current = established_[id];
   if (current != nullptr && current != exchange) current->Cancel();
   current = exchange;
-  told_.erase(id);
+  last_logged_.erase(id);
   unreachable_since_.erase(id);
-  environment_.Tell(Environment::Severity::kInfo, fmt::format("connected to member {:x}", id));
+  environment_.Log(Environment::Severity::kInfo, fmt::format("connected to member {:x}", id));
 }
 
-void Peers::OnOver(const std::shared_ptr<Exchange>& exchange, bool broken) {
+void Peers::OnClosed(const std::shared_ptr<Exchange>& exchange, bool broken) {
   accepted_.erase(exchange);
-  std::erase(strangers_in_, exchange);
-  if (exchange->refused() && exchange->link() != nullptr) exchange->link()->CountRefusal();
-  if (!closed_) TellWhy(*exchange, broken);
+  std::erase(unidentified_, exchange);
+  if (exchange->rejected() && exchange->link() != nullptr) exchange->link()->CountRejection();
+  if (!closed_) LogStreamEnd(*exchange, broken);
   if (broken) {
     // The peer may have been removed, added and connected anew by then.
-    const auto current = agreed_.find(exchange->link()->id());
-    if (current != agreed_.end() && current->second == exchange) agreed_.erase(current);
-    if (!closed_) AskWhetherItLives(exchange->link());
+    const auto current = established_.find(exchange->link()->id());
+    if (current != established_.end() && current->second == exchange) established_.erase(current);
+    if (!closed_) ProbePeer(exchange->link());
   }
   if (exchange->dialled()) {
     const auto dialer = dialers_.find(exchange->peer());
-    if (dialer != dialers_.end()) dialer->second->OnOver(*exchange);
+    if (dialer != dialers_.end()) dialer->second->OnClosed(*exchange);
   }
 }
 
-void Peers::TellWhy(const Exchange& exchange, bool broken) {
-  if (exchange.refused_as_removed() && environment_.hooks.told_of_removal) {
-    environment_.hooks.told_of_removal(exchange.reason());
+void Peers::LogStreamEnd(const Exchange& exchange, bool broken) {
+  if (exchange.rejected_as_removed() && environment_.hooks.on_removed) {
+    environment_.hooks.on_removed(exchange.reason());
   }
-  if (exchange.refused()) {
+  if (exchange.rejected()) {
     if (!exchange.dialled()) return;  // Already logged by OnRejected().
-    return TellOnce(exchange.peer(), SeverityOfRefusal(exchange.reason()), exchange.reason());
+    return LogOnce(exchange.peer(), SeverityOfRejection(exchange.reason()), exchange.reason());
   }
   if (broken) {
     const NodeId id = exchange.link()->id();
-    return TellOnce(id, Environment::Severity::kInfo,
-                    fmt::format("the stream with member {:x} broke: {}", id, exchange.reason()));
+    return LogOnce(id, Environment::Severity::kInfo,
+                   fmt::format("the stream with member {:x} broke: {}", id, exchange.reason()));
   }
   if (exchange.dialled() && dialers_.contains(exchange.peer()) && !IsConnected(exchange.peer())) {
     const auto now = CompletionLoop::Clock::now();
     if (now - unreachable_since_.try_emplace(exchange.peer(), now).first->second < kRestartTime) return;
-    TellOnce(exchange.peer(), Environment::Severity::kWarning,
-             fmt::format("member {:x} does not respond at {}; still trying", exchange.peer(),
-                         fmt::join(Targets(exchange.peer()), " or ")));
+    LogOnce(exchange.peer(), Environment::Severity::kWarning,
+            fmt::format("member {:x} does not respond at {}; still trying", exchange.peer(),
+                        fmt::join(Targets(exchange.peer()), " or ")));
   }
 }
 
-void Peers::AskWhetherItLives(const std::shared_ptr<PeerLink>& link) {
+void Peers::ProbePeer(const std::shared_ptr<PeerLink>& link) {
   const std::vector<std::string> targets = Targets(link->id());
   // The peer is down only if all its addresses refuse the connection.
-  auto refused_to_come = std::make_shared<std::size_t>(targets.size());
+  auto targets_left = std::make_shared<std::size_t>(targets.size());
   for (const std::string& target : targets) {
-    auto question = std::make_shared<std::shared_ptr<Reachability>>();
-    *question = Reachability::Ask(environment_, loop_, target,
-                                  [this, link, question, refused_to_come](Reachability::Answer answer) {
-                                    questions_.erase(*question);
-                                    if (Sabotaged("transport-takes-slow-peer-for-dead"))
-                                      answer = Reachability::Answer::kRefused;
-                                    if (answer != Reachability::Answer::kRefused || --*refused_to_come > 0)
-                                      return;
-                                    if (!closed_ && !link->connected())
-                                      environment_.events->OnStreamBroken(link->id());
-                                  });
-    questions_.insert(*question);
+    auto probe = std::make_shared<std::shared_ptr<ReachabilityProbe>>();
+    *probe = ReachabilityProbe::Start(
+        environment_, loop_, target, [this, link, probe, targets_left](ReachabilityProbe::Result result) {
+          probes_.erase(*probe);
+          if (Sabotaged("transport-takes-slow-peer-for-dead")) result = ReachabilityProbe::Result::kRefused;
+          if (result != ReachabilityProbe::Result::kRefused || --*targets_left > 0) return;
+          if (!closed_ && !link->connected()) environment_.events->OnStreamBroken(link->id());
+        });
+    probes_.insert(*probe);
   }
 }
 
-bool Peers::MayTalk(const Exchange& exchange) const {
+bool Peers::IsStillAdmitted(const Exchange& exchange) const {
   const NodeId id = exchange.link()->id();
   if (WasRemoved(id)) return false;  // Its next handshake reports the removal.
   absl::MutexLock lock(&mu_);
@@ -298,8 +296,8 @@ bool Peers::MayTalk(const Exchange& exchange) const {
 
 void Peers::Reconcile() {
   if (closed_) return;
-  for (const auto& [id, exchange] : agreed_) {
-    if (!MayTalk(*exchange)) exchange->Cancel();
+  for (const auto& [id, exchange] : established_) {
+    if (!IsStillAdmitted(*exchange)) exchange->Cancel();
   }
   std::map<NodeId, std::vector<std::string>> to_dial;
   {
@@ -311,7 +309,7 @@ void Peers::Reconcile() {
     std::unique_ptr<Dialer>& dialer = dialers_[id];
     if (dialer == nullptr) dialer = std::make_unique<Dialer>(environment_, loop_, *this, id);
     dialer->SetTargets(std::move(targets));
-    dialer->AskAgain();
+    dialer->Redial();
   }
 }
 
@@ -323,7 +321,7 @@ void Peers::Close() {
   closed_ = true;
   dialers_.clear();  // Cancels their streams.
   for (const auto& exchange : accepted_) exchange->Cancel();
-  for (const auto& question : questions_) question->Cancel();
+  for (const auto& probe : probes_) probe->Cancel();
 }
 
 }  // namespace cairn::raft

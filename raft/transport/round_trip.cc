@@ -14,11 +14,11 @@ std::uint64_t Microseconds(RoundTripMeter::Clock::duration duration) {
 
 }  // namespace
 
-void RoundTripMeter::Mark(Frame& frame, Clock::time_point now) {
+void RoundTripMeter::OnSend(Frame& frame, Clock::time_point now) {
   absl::MutexLock lock(&mu_);
-  if (owed_) {
-    frame.pong = Frame::Pong{.ping = *owed_, .kept = Microseconds(now - owed_since_)};
-    owed_.reset();
+  if (peer_ping_) {
+    frame.pong = Frame::Pong{.ping = *peer_ping_, .kept = Microseconds(now - peer_ping_at_)};
+    peer_ping_.reset();
   }
   if (last_ping_ && now - *last_ping_ < kPingInterval) return;
   last_ping_ = now;
@@ -26,17 +26,17 @@ void RoundTripMeter::Mark(Frame& frame, Clock::time_point now) {
   frame.ping = outstanding_;
 }
 
-void RoundTripMeter::See(const Frame& frame, Clock::time_point now) {
+void RoundTripMeter::OnReceive(const Frame& frame, Clock::time_point now) {
   if (!frame.ping && !frame.pong) return;
   absl::MutexLock lock(&mu_);
   if (frame.ping) {
-    owed_ = frame.ping;
-    owed_since_ = now;
+    peer_ping_ = frame.ping;
+    peer_ping_at_ = now;
   }
   if (frame.pong && frame.pong->ping == outstanding_) {
-    const std::uint64_t away =
+    const std::uint64_t elapsed =
         Microseconds(now.time_since_epoch()) - *std::exchange(outstanding_, std::nullopt);
-    Count(away - std::min(away, frame.pong->kept));
+    Count(elapsed - std::min(elapsed, frame.pong->kept));
   }
 }
 
@@ -44,7 +44,7 @@ void RoundTripMeter::Restart() {
   absl::MutexLock lock(&mu_);
   last_ping_.reset();
   outstanding_.reset();
-  owed_.reset();
+  peer_ping_.reset();
 }
 
 void RoundTripMeter::Count(std::uint64_t microseconds) {

@@ -18,10 +18,10 @@ class RoundTripMeter {
   using Clock = std::chrono::steady_clock;
 
   // Adds a periodic ping and any pending pong to an outgoing frame.
-  void Mark(Frame& frame, Clock::time_point now);
+  void OnSend(Frame& frame, Clock::time_point now);
 
   // Processes the ping and pong of an incoming frame.
-  void See(const Frame& frame, Clock::time_point now);
+  void OnReceive(const Frame& frame, Clock::time_point now);
 
   // Discards outstanding pings when the stream is replaced.
   void Restart();
@@ -34,8 +34,8 @@ class RoundTripMeter {
   mutable absl::Mutex mu_;
   std::optional<Clock::time_point> last_ping_ ABSL_GUARDED_BY(mu_);
   std::optional<std::uint64_t> outstanding_ ABSL_GUARDED_BY(mu_);  // The local ping that awaits its pong.
-  std::optional<std::uint64_t> owed_ ABSL_GUARDED_BY(mu_);         // The peer's ping, to be echoed.
-  Clock::time_point owed_since_ ABSL_GUARDED_BY(mu_);
+  std::optional<std::uint64_t> peer_ping_ ABSL_GUARDED_BY(mu_);    // The peer's ping, to be echoed.
+  Clock::time_point peer_ping_at_ ABSL_GUARDED_BY(mu_);
   RoundTripHistogram histogram_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -32,7 +32,7 @@ class SendQueue {
   [[nodiscard]] bool empty() const { return items_.empty(); }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   // Whether the queue has drained enough to end an overflow.
-  [[nodiscard]] bool relaxed() const { return bytes_ <= max_bytes_ / 2; }
+  [[nodiscard]] bool below_low_water() const { return bytes_ <= max_bytes_ / 2; }
 
  private:
   struct Item {

@@ -33,8 +33,8 @@ struct PeerStats {
   std::uint64_t frames_failed = 0;      // The stream broke during the write; delivery is unknown.
   std::uint64_t streams_opened = 0;
   std::uint64_t streams_broken = 0;
-  std::uint64_t streams_refused = 0;  // By us or by the peer.
-  std::uint64_t queue_bytes = 0;      // A gauge.
+  std::uint64_t streams_rejected = 0;  // By us or by the peer.
+  std::uint64_t queue_bytes = 0;       // A gauge.
   RoundTripHistogram round_trip;
 };
 
@@ -51,7 +51,7 @@ struct SnapshotStats {
 struct TransportStats {
   std::vector<PeerStats> peers;  // In order of id.
   SnapshotStats snapshots;
-  std::uint64_t strangers_refused = 0;  // Incoming streams rejected in the handshake.
+  std::uint64_t handshakes_rejected = 0;  // Incoming streams rejected in the handshake.
 };
 
 }  // namespace cairn::raft

@@ -57,7 +57,7 @@ struct Transport::State {
     environment.hooks = std::move(hooks);
   }
 
-  absl::Status Listen(grpc::CompletionQueue* busy);
+  absl::Status Listen(grpc::CompletionQueue* shared_queue);
   void Serve();
 
   Environment environment;
@@ -80,7 +80,7 @@ struct Transport::State {
   std::unique_ptr<grpc::Server> server;             // Destroyed first: its calls use the fields above.
 };
 
-absl::Status Transport::State::Listen(grpc::CompletionQueue* busy) {
+absl::Status Transport::State::Listen(grpc::CompletionQueue* shared_queue) {
   CAIRN_ASSIGN_OR_RETURN(listeners, ParseListeners(environment.options.listen_urls));
   grpc::ServerBuilder builder;
   if (environment.options.external_listeners) {
@@ -96,7 +96,7 @@ absl::Status Transport::State::Listen(grpc::CompletionQueue* busy) {
   }
   builder.RegisterService(&peer_service);
   builder.RegisterService(&snapshot_service);
-  if (environment.options.answer_unary) builder.RegisterAsyncGenericService(&other_service);
+  if (environment.options.handle_unary) builder.RegisterAsyncGenericService(&other_service);
   auto queue = builder.AddCompletionQueue();
   server = builder.BuildAndStart();
   for (const Listener& listener : listeners) {
@@ -113,7 +113,7 @@ absl::Status Transport::State::Listen(grpc::CompletionQueue* busy) {
     return absl::InternalError("gRPC did not start; its log says why");
   }
   arrivals = queue.get();
-  peer_loop.Start(std::move(queue), CompletionLoop::Arrivals::kYes, busy);
+  peer_loop.Start(std::move(queue), CompletionLoop::Arrivals::kYes, shared_queue);
   snapshot_loop.Start(std::make_unique<grpc::CompletionQueue>(), CompletionLoop::Arrivals::kNo);
   return absl::OkStatus();
 }
@@ -123,7 +123,7 @@ void Transport::State::Serve() {
     peers.Listen([this](auto* context, auto* stream, grpc::CompletionQueue* queue, void* tag) {
       peer_service.RequestExchange(context, stream, queue, arrivals, tag);
     });
-    if (!environment.options.answer_unary) return;
+    if (!environment.options.handle_unary) return;
     unary_calls.Listen([this](auto* context, auto* stream, grpc::CompletionQueue* queue, void* tag) {
       other_service.RequestCall(context, stream, queue, arrivals, tag);
     });
@@ -140,10 +140,10 @@ Transport::Transport(TransportOptions options, TransportHooks hooks)
 
 Transport::~Transport() { Stop(); }
 
-absl::Status Transport::Start(ReplicaEvents& events, grpc::CompletionQueue* busy) {
+absl::Status Transport::Start(ReplicaEvents& events, grpc::CompletionQueue* shared_queue) {
   CAIRN_ASSERT(state_->environment.events == nullptr, "started twice");
   state_->environment.events = &events;
-  CAIRN_RETURN_IF_ERROR(state_->Listen(busy));
+  CAIRN_RETURN_IF_ERROR(state_->Listen(shared_queue));
   state_->running = true;
   state_->Serve();
   return absl::OkStatus();
@@ -216,7 +216,7 @@ TransportStats Transport::stats() const {
                      .receive_failures = received.failures.load(),
                      .bytes_sent = sent.bytes.load(),
                      .bytes_received = received.bytes.load()};
-  stats.strangers_refused = state_->peers.strangers();
+  stats.handshakes_rejected = state_->peers.handshakes_rejected();
   return stats;
 }
 

@@ -43,7 +43,7 @@ class Transport final : public PeerPort {
   //
   // If set, `shared_queue` carries the peer streams, which saves wake-ups (grpc/completion_loop.h). Another
   // thread must poll it until Stop() returns, and treat each tag as a CompletionTag.
-  absl::Status Start(ReplicaEvents& events, grpc::CompletionQueue* busy = nullptr);
+  absl::Status Start(ReplicaEvents& events, grpc::CompletionQueue* shared_queue = nullptr);
 
   // Breaks all streams, stops listening and joins the threads; no event comes afterwards. Drains nothing.
   // Idempotent.

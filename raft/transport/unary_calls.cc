@@ -40,18 +40,19 @@ class UnaryCalls::Call final : public StreamEvents, public std::enable_shared_fr
 
   void OnRead(const grpc::ByteBuffer& message) override {
     CancelTimer();
-    calls_.environment_.options.answer_unary(
+    calls_.environment_.options.handle_unary(
         {.method = stream_->method(),
          .message = message,
          .deadline = stream_->deadline(),
-         .answer = [self = shared_from_this()](const grpc::Status& status, const grpc::ByteBuffer& answer) {
-           self->calls_.loop_.Post([self, status, answer] { self->Answer(status, answer); });
+         .respond = [self = shared_from_this()](const grpc::Status& status,
+                                                const grpc::ByteBuffer& response) {
+           self->calls_.loop_.Post([self, status, response] { self->Respond(status, response); });
          }});
   }
 
-  void Answer(const grpc::Status& status, const grpc::ByteBuffer& answer) {
+  void Respond(const grpc::Status& status, const grpc::ByteBuffer& response) {
     if (!status.ok()) return stream_->Finish(status);
-    if (stream_->ClaimWrite()) stream_->Write(answer);
+    if (stream_->ClaimWrite()) stream_->Write(response);
   }
 
   void OnWritten() override { stream_->Finish(grpc::Status::OK); }

@@ -15,7 +15,7 @@ struct UnaryRequest {
   grpc::ByteBuffer message;
   std::chrono::system_clock::time_point deadline;
   // Call once, from any thread, even if the caller has gone. `message` is sent only if `status` is OK.
-  absl::AnyInvocable<void(const grpc::Status& status, const grpc::ByteBuffer& message)> answer;
+  absl::AnyInvocable<void(const grpc::Status& status, const grpc::ByteBuffer& message)> respond;
 };
 
 }  // namespace cairn::raft

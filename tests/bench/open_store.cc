@@ -54,8 +54,8 @@ absl::Status Fill(KvDatabase& database, std::uint64_t keys, std::size_t value_by
   return database.Close();
 }
 
-absl::Status ForgetSum(const std::string& directory) {
-  CAIRN_ASSIGN_OR_RETURN(const std::string current, DiskHome::CurrentIn(directory));
+absl::Status DeleteStoredDigest(const std::string& directory) {
+  CAIRN_ASSIGN_OR_RETURN(const std::string current, DiskStoreDirectory::CurrentIn(directory));
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<OrderedKv> kv, OpenRocksKv(current, {}));
   CAIRN_ASSIGN_OR_RETURN(const auto row, kv->Get(Family::kMeta, schema::kStateRow));
   CAIRN_ASSIGN_OR_RETURN(schema::State state, schema::DecodeState(row->bytes()));
@@ -81,7 +81,7 @@ absl::Status Run(const std::string& directory, std::uint64_t keys, std::size_t v
     CAIRN_RETURN_IF_ERROR(Fill(*database, keys, value_bytes));
   }
   CAIRN_RETURN_IF_ERROR(Open(directory, "with a digest"));
-  CAIRN_RETURN_IF_ERROR(ForgetSum(directory));
+  CAIRN_RETURN_IF_ERROR(DeleteStoredDigest(directory));
   CAIRN_RETURN_IF_ERROR(Open(directory, "without one"));
   return Open(directory, "the time after that");
 }

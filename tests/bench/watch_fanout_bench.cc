@@ -17,7 +17,7 @@ std::vector<std::shared_ptr<const RevisionEvents>> MakeRevisions(const std::vect
                                                                  std::size_t count) {
   FakeStore store;
   for (std::size_t i = 0; i < count; ++i) store.Put(keys[i % keys.size()], std::string(256, 'x'));
-  return store.Everything();
+  return store.AllRevisions();
 }
 
 void Watch(WatchStream& stream, const std::string& key, const std::string& range_end) {

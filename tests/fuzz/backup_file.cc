@@ -41,14 +41,14 @@ class Input final : public kv::BackupBytesInput {
 absl::Status ReadAll(const std::string& bytes) {
   if (bytes.size() < kv::kBackupPreludeBytes) return absl::InvalidArgumentError("short");
   auto reader = BackupReader::Open(std::make_unique<Input>(bytes), kv::BackupDigest::kOptional);
-  return reader.ok() ? (*reader)->ReadToTheEnd() : reader.status();
+  return reader.ok() ? (*reader)->VerifyRemaining() : reader.status();
 }
 
 // A backup's first bytes around any description.
 std::string HeadOf(std::string_view description) {
   BackupInfo none;
   none.image = {.origin = "", .position = "", .files = {{.name = "x", .size = 0}}};
-  std::string head = kv::EncodeBackupHead(none).substr(0, kv::kBackupPreludeBytes);
+  std::string head = kv::EncodeBackupHeader(none).substr(0, kv::kBackupPreludeBytes);
   for (int i = 0; i < 4; ++i) head[12 + i] = static_cast<char>(description.size() >> 8 * i);
   head += description;
   return head + kv::EncodeBackupChecksum(Checksum(head));
@@ -58,12 +58,12 @@ bool RunBackupFile(std::string_view input) {
   SilenceProtobufLog();
   ReadAll(std::string(input)).IgnoreError();
   const std::string head = HeadOf(input);
-  const absl::StatusOr<BackupInfo> info = kv::DecodeBackupHead(head);
+  const absl::StatusOr<BackupInfo> info = kv::DecodeBackupHeader(head);
   if (!info.ok()) return false;
-  const std::string again = kv::EncodeBackupHead(*info);
-  const absl::StatusOr<BackupInfo> reread = kv::DecodeBackupHead(again);
+  const std::string again = kv::EncodeBackupHeader(*info);
+  const absl::StatusOr<BackupInfo> reread = kv::DecodeBackupHeader(again);
   CAIRN_ASSERT(reread.ok(), "{}", MessageOf(reread.status()));
-  CAIRN_ASSERT(kv::EncodeBackupHead(*reread) == again, "another description came back");
+  CAIRN_ASSERT(kv::EncodeBackupHeader(*reread) == again, "another description came back");
   const std::uint64_t bytes = kv::BackupBytes(*info, head.size());
   CAIRN_ASSERT(bytes % kv::kBackupPageBytes == 0 && bytes >= head.size(), "{} bytes", bytes);
   // Files of nothing but zeroes, whose checksums are wrong.
@@ -84,7 +84,7 @@ std::vector<std::string> BackupFileSeeds() {
                     .image = {.origin = "store-1", .position = "index 17 term 3", .files = {}}};
     info.image.files.push_back({.name = "000012.sst", .size = size});
     info.image.files.push_back({.name = "CURRENT", .size = 16});
-    const std::string head = kv::EncodeBackupHead(info);
+    const std::string head = kv::EncodeBackupHeader(info);
     seeds.push_back(head.substr(kv::kBackupPreludeBytes,
                                 head.size() - kv::kBackupPreludeBytes - kv::kBackupChecksumBytes));
   }

@@ -15,7 +15,7 @@ namespace cairn::fuzz {
 namespace {
 
 bool RunLine(std::string_view bytes) {
-  jepsen::Texts texts;
+  jepsen::TextPool texts;
   const auto read = jepsen::ParseKeyOperation(bytes, texts);
   if (!read.ok() || !read->has_value()) return read.ok();
   // Bytes that are no UTF-8 change when they are written for the first time, and never again.
@@ -49,7 +49,7 @@ void RunHistoryFile(std::string_view bytes) {
   const std::string path = "/proc/self/fd/" + std::to_string(file);
   const std::string text = jepsen::ReadWhole(path).value_or("");
   CAIRN_ASSERT(text.find('\r') == std::string::npos, "a CR is left in {}", text);
-  if (const auto form = jepsen::FormOf(path); form.ok() && *form != jepsen::Form::kLines) {
+  if (const auto form = jepsen::DetectFormat(path); form.ok() && *form != jepsen::HistoryFormat::kLines) {
     jepsen::ReadJepsenEvents(path, *form, [](const jepsen::JepsenEvent&) {
       return absl::OkStatus();
     }).IgnoreError();

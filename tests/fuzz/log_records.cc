@@ -26,7 +26,7 @@ const std::string kName = SegmentName(Generation{1});
 bool CountsUpToTheLimit(std::string_view file) {
   const absl::StatusOr<SegmentHeader> header = DecodeSegmentHeader(file);
   return header.ok() &&
-         std::max(header->first_batch.value(), header->before.index.value()) > kLargestCount - file.size();
+         std::max(header->first_batch.value(), header->before.index.value()) > kMaxCounter - file.size();
 }
 
 bool RunLogRecords(std::string_view bytes) {

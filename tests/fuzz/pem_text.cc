@@ -18,12 +18,12 @@ bool RunPemText(std::string_view bytes) {
   tls::ParseRevocationLists(bytes).IgnoreError();
   const absl::StatusOr<tls::Certificates> certificates = tls::ParseCertificates(bytes);
   if (!certificates.ok()) return false;
-  const tls::Presented presented = tls::AsPresented(*certificates);
+  const tls::PresentedChain presented = tls::AsPresented(*certificates);
   tls::Certificates trusted;
   X509_up_ref(presented.back());
   trusted.emplace_back(presented.back());
   std::ignore =
-      tls::TrustStore(std::move(trusted)).VerifyServer(presented, "a.test", tls::Check::kOpenConnection);
+      tls::TrustStore(std::move(trusted)).VerifyServer(presented, "a.test", tls::VerifyMode::kOpenConnection);
   // A mutated signature ends the verification before names are compared.
   if (const auto constraints = tls::NameConstraints::Of(*presented.back()))
     std::ignore = constraints->Permit(tls::AlternativeNamesOf(*presented.front()));

@@ -114,8 +114,8 @@ bool Same(std::string_view bytes, const absl::StatusOr<Value>& value, std::strin
 
 // For rows of numbered fields, which may come in any order and with unknown ones between them.
 template <typename Value>
-bool RereadsTheSame(const absl::StatusOr<Value>& value, std::string (*encode)(const Value&),
-                    absl::StatusOr<Value> (*decode)(std::string_view)) {
+bool RoundTrips(const absl::StatusOr<Value>& value, std::string (*encode)(const Value&),
+                absl::StatusOr<Value> (*decode)(std::string_view)) {
   if (!value.ok()) return false;
   const absl::StatusOr<Value> reread = decode(encode(*value));
   CAIRN_ASSERT(reread.ok(), "{}", MessageOf(reread.status()));
@@ -131,7 +131,7 @@ bool RunIndexRow(std::string_view bytes) {
 }
 
 absl::StatusOr<kv::Lease> DecodeLease(std::string_view value) {
-  const absl::StatusOr<kv::schema::NamedLease> named =
+  const absl::StatusOr<kv::schema::DecodedLease> named =
       kv::schema::DecodeLease(kv::schema::LeaseRow(LeaseId{7}), value);
   if (!named.ok()) return named.status();
   return named->lease;
@@ -157,21 +157,21 @@ bool RunStoredBytes(std::string_view input) {
                std::string(change.record);
       });
     case Decoder::kVersion:
-      return RereadsTheSame(kv::schema::DecodeVersion(bytes), kv::schema::EncodeVersion,
-                            kv::schema::DecodeVersion);
+      return RoundTrips(kv::schema::DecodeVersion(bytes), kv::schema::EncodeVersion,
+                        kv::schema::DecodeVersion);
     case Decoder::kState:
-      return RereadsTheSame(kv::schema::DecodeState(bytes), kv::schema::EncodeState, kv::schema::DecodeState);
+      return RoundTrips(kv::schema::DecodeState(bytes), kv::schema::EncodeState, kv::schema::DecodeState);
     case Decoder::kCompaction:
       return Same(bytes, kv::schema::DecodeCompaction(bytes), kv::schema::EncodeCompaction);
     case Decoder::kMembers:
-      return RereadsTheSame(kv::schema::DecodeMembers(bytes), kv::schema::EncodeMembers,
-                            kv::schema::DecodeMembers);
+      return RoundTrips(kv::schema::DecodeMembers(bytes), kv::schema::EncodeMembers,
+                        kv::schema::DecodeMembers);
     case Decoder::kRocksManifest:
       return RunRocksManifest(bytes);
     case Decoder::kIndexRow:
       return RunIndexRow(bytes);
     case Decoder::kLease:
-      return RereadsTheSame<kv::Lease>(DecodeLease(bytes), kv::schema::EncodeLease, DecodeLease);
+      return RoundTrips<kv::Lease>(DecodeLease(bytes), kv::schema::EncodeLease, DecodeLease);
   }
   CAIRN_ASSERT(false, "no decoder {}", static_cast<int>(decoder));
 }

@@ -74,8 +74,8 @@ class Increments {
 
   absl::Status Pipe(int writer) {
     Client client(endpoints_, {}, static_cast<std::size_t>(writer) % endpoints_.size());
-    const auto count = [this](std::uint64_t, const v1::PipelineAnswer& answer) {
-      answer.code() == 0 ? ++made_ : failed_ = true;
+    const auto count = [this](std::uint64_t, const v1::PipelineAnswer& response) {
+      response.code() == 0 ? ++made_ : failed_ = true;
     };
     PipelineOptions options;
     options.window = 4;  // More, and a member that was away does not catch up.

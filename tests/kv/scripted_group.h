@@ -30,7 +30,7 @@ class ScriptedGroup : public raft::Group {
   void ChangeMembership(raft::MembershipChange /*change*/, raft::ProposeDone /*done*/) override {}
 
   // Completes the oldest proposal.
-  void Answer(absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
+  void Respond(absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
     raft::ProposeDone done = std::move(proposals.front().second);
     proposals.pop_front();
     done(std::move(result));

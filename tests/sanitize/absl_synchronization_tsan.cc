@@ -202,17 +202,17 @@ void Notification::WaitForNotification() const {
 bool Notification::WaitForNotificationWithTimeout(Duration timeout) const {
   CAIRN_REAL(bool, "_ZNK4absl7debian312Notification30WaitForNotificationWithTimeoutENS0_8DurationE",
              const Notification*, Duration);
-  const bool notified = real(this, timeout);
-  if (notified) __tsan_acquire(FlagOf(this));
-  return notified;
+  const bool progress_watchers = real(this, timeout);
+  if (progress_watchers) __tsan_acquire(FlagOf(this));
+  return progress_watchers;
 }
 
 bool Notification::WaitForNotificationWithDeadline(Time deadline) const {
   CAIRN_REAL(bool, "_ZNK4absl7debian312Notification31WaitForNotificationWithDeadlineENS0_4TimeE",
              const Notification*, Time);
-  const bool notified = real(this, deadline);
-  if (notified) __tsan_acquire(FlagOf(this));
-  return notified;
+  const bool progress_watchers = real(this, deadline);
+  if (progress_watchers) __tsan_acquire(FlagOf(this));
+  return progress_watchers;
 }
 
 // Copies of an error share a count, which orders its end behind all their uses. It is counted down here,

@@ -14,55 +14,56 @@
 namespace cairn::sim {
 namespace {
 
-constexpr SimClock::Micros kClientPatience = 8 * kSecond;
-constexpr SimClock::Micros kShortRest = 20'000;
-constexpr SimClock::Micros kLongRest = 400'000;
+constexpr SimClock::Micros kClientTimeout = 8 * kSecond;
+constexpr SimClock::Micros kShortThinkTime = 20'000;
+constexpr SimClock::Micros kLongThinkTime = 400'000;
 constexpr std::uint64_t kKeys = 16;
 
 }  // namespace
 
 void Client::Start() {
-  if (std::exchange(runs_, true)) return;
-  if (!asks_) Rest();
+  if (std::exchange(running_, true)) return;
+  if (!in_flight_) ScheduleNext();
 }
 
 void Client::MemberStopped(std::uint64_t id) {
-  if (asks_ && at_ == id) Rest();
+  if (in_flight_ && member_id_ == id) ScheduleNext();
 }
 
-void Client::Rest() {
-  asks_ = false;
-  ++turn_;
-  if (!runs_) return;
+void Client::ScheduleNext() {
+  in_flight_ = false;
+  ++request_id_;
+  if (!running_) return;
   // In bursts: what comes together meets.
-  const SimClock::Micros longest = cluster_.rng().Chance(1, 3) ? kShortRest : kLongRest;
-  cluster_.clock().After(cluster_.rng().Between(500, longest), [this, turn = turn_] {
-    if (turn == turn_ && runs_) Begin();
+  const SimClock::Micros longest = cluster_.rng().Chance(1, 3) ? kShortThinkTime : kLongThinkTime;
+  cluster_.clock().After(cluster_.rng().Between(500, longest), [this, turn = request_id_] {
+    if (turn == request_id_ && running_) Begin();
   });
 }
 
 void Client::Begin() {
-  at_ = cluster_.AnyMachine();
-  if (!cluster_.member(at_).up()) return Rest();
-  asks_ = true;
-  cluster_.clock().After(kClientPatience, [this, turn = turn_] {
-    if (turn == turn_) Rest();  // The member is paused; its answer may still come, and is judged then.
+  member_id_ = cluster_.AnyMachine();
+  if (!cluster_.member(member_id_).up()) return ScheduleNext();
+  in_flight_ = true;
+  cluster_.clock().After(kClientTimeout, [this, turn = request_id_] {
+    if (turn == request_id_)
+      ScheduleNext();  // The member is paused; its answer may still come, and is judged then.
   });
-  Choose();
+  SendRandomRequest();
 }
 
-void Client::Choose() {
-  if (session_ && !session_->unanswered.empty()) return SendInSession();
+void Client::SendRandomRequest() {
+  if (session_ && !session_->pending.empty()) return SendInSession();
   if (lease_ && cluster_.clock().now() >= lease_->renew_at) return Renew();
   const bool is_root = ReferenceAuth::UserName(number_) == "root";
-  if (cluster_.uses_auth() && is_root && cluster_.rng().Chance(1, 3)) return Administer();
+  if (cluster_.uses_auth() && is_root && cluster_.rng().Chance(1, 3)) return ChangeAuth();
   if (!session_ && cluster_.rng().Chance(1, 20)) return OpenSession();
   if (cluster_.rng().Chance(1, 1000)) return Compact();
   const std::uint64_t dice = cluster_.rng().Below(100);
   if (dice < 40) return Read();
   if (dice < 65) return Put();
   if (dice < 73) return Delete();
-  if (dice < 88) return Swap();
+  if (dice < 88) return CompareAndSwap();
   if (dice < 95) return Txn();
   return lease_ ? Revoke() : Grant();
 }
@@ -81,16 +82,16 @@ void Client::Read() {
   range.set_key(Key());
   if (cluster_.rng().Chance(1, 8)) range.set_range_end(Key());
   if (cluster_.rng().Chance(1, 20)) range.set_count_only(true);
-  SimProcess& process = cluster_.process(at_);
-  const Referee::Read read = cluster_.referee().BeginRead(std::move(range));
-  cluster_.trace().Note(cluster_.clock().now(), Happening::kRequest, number_, 0, at_);
-  process.ReadBarrier([this, read, turn = turn_, &process](const absl::Status& status) {
-    cluster_.trace().Note(cluster_.clock().now(), Happening::kAnswer, number_, 0,
-                          static_cast<std::uint64_t>(status.code()));
+  SimProcess& process = cluster_.process(member_id_);
+  const Oracle::Read read = cluster_.oracle().BeginRead(std::move(range));
+  cluster_.trace().Add(cluster_.clock().now(), TraceEvent::kRequest, number_, 0, member_id_);
+  process.ReadBarrier([this, read, turn = request_id_, &process](const absl::Status& status) {
+    cluster_.trace().Add(cluster_.clock().now(), TraceEvent::kResponse, number_, 0,
+                         static_cast<std::uint64_t>(status.code()));
     if (status.ok())
-      cluster_.referee().HasRead(read, process.applied(),
-                                 process.database().reader().Range(read.request, {}));
-    if (turn == turn_) Rest();
+      cluster_.oracle().CheckRead(read, process.applied(),
+                                  process.database().reader().Range(read.request, {}));
+    if (turn == request_id_) ScheduleNext();
   });
 }
 
@@ -111,11 +112,11 @@ void Client::Delete() {
 }
 
 // Writes if nobody else has written since; reads what is there otherwise.
-void Client::Swap() {
+void Client::CompareAndSwap() {
   const std::string key = Key();
   etcdserverpb::RangeRequest now;
   now.set_key(key);
-  const ReferenceStore& store = cluster_.referee().store();
+  const ReferenceStore& store = cluster_.oracle().store();
   const etcdserverpb::RangeResponse found = store.Range(now, store.revision());
   etcdserverpb::TxnRequest txn;
   etcdserverpb::Compare& compare = *txn.add_compare();
@@ -153,7 +154,7 @@ void Client::Txn() {
 }
 
 void Client::Compact() {
-  const std::int64_t revision = cluster_.referee().store().revision();
+  const std::int64_t revision = cluster_.oracle().store().revision();
   etcdserverpb::CompactionRequest request;
   request.set_revision(
       std::max<std::int64_t>(1, revision - static_cast<std::int64_t>(cluster_.rng().Below(200))));
@@ -167,7 +168,7 @@ void Client::Grant() {
   const SimClock::Micros start = cluster_.clock().now();
   Propose(kv::CommandKind::kLeaseGrant, grant, {}, [this, grant, start](const kv::KvResult& result) {
     if (!result.status.ok()) return;
-    cluster_.referee().Promised(grant.id(), grant.ttl(), start);
+    cluster_.oracle().OnLeaseExtended(grant.id(), grant.ttl(), start);
     lease_ = {.id = grant.id(),
               .ttl = grant.ttl(),
               .renew_at = start + static_cast<SimClock::Micros>(grant.ttl()) * kSecond / 3};
@@ -175,7 +176,7 @@ void Client::Grant() {
 }
 
 void Client::Renew() {
-  const Held lease = *lease_;
+  const HeldLease lease = *lease_;
   if (cluster_.rng().Chance(1, 10)) {
     lease_.reset();  // Forgotten: it has to end by itself.
     return Read();
@@ -189,7 +190,7 @@ void Client::Renew() {
     std::string body;
     for (const kv::Bytes& piece : result.body) body += piece.view;
     if (!renewed.ParseFromString(body) || renewed.ttls_size() != 1) return;
-    if (renewed.ttls(0) > 0) return cluster_.referee().Promised(lease.id, lease.ttl, start);
+    if (renewed.ttls(0) > 0) return cluster_.oracle().OnLeaseExtended(lease.id, lease.ttl, start);
     if (lease_ && lease_->id == lease.id) lease_.reset();
   });
 }
@@ -201,8 +202,8 @@ void Client::Revoke() {
   Propose(kv::CommandKind::kLeaseRevoke, revoke);
 }
 
-void Client::Administer() {
-  const ReferenceAuth& auth = cluster_.referee().store().auth();
+void Client::ChangeAuth() {
+  const ReferenceAuth& auth = cluster_.oracle().store().auth();
   if (auth.has_version()) return Propose(kv::CommandKind::kAuthChange, auth.NextChange(cluster_.rng()));
   kv::v1::RaiseClusterVersion raise;
   raise.set_version(kv::kClusterVersionWithAuth);
@@ -221,8 +222,8 @@ void Client::OpenSession() {
 void Client::Write(kv::CommandKind kind, const google::protobuf::MessageLite& request, std::string value) {
   if (!session_ || cluster_.rng().Chance(1, 3)) return Propose(kind, request, std::move(value));
   const std::uint64_t sequence = ++session_->sequence;
-  session_->unanswered = kv::EncodeInSession(
-      {.session = kv::SessionId{session_->id}, .sequence = sequence, .answered = sequence - 1}, kind,
+  session_->pending = kv::EncodeInSession(
+      {.session = kv::SessionId{session_->id}, .sequence = sequence, .acknowledged = sequence - 1}, kind,
       request.SerializeAsString());
   SendInSession();
 }
@@ -230,44 +231,44 @@ void Client::Write(kv::CommandKind kind, const google::protobuf::MessageLite& re
 // Whatever is said of one attempt, another one may take effect: so none is marked by its value. That it is
 // written once the Referee sees anyway.
 void Client::SendInSession() {
-  Send(kv::CommandKind::kInSession, session_->unanswered, {},
+  Send(kv::CommandKind::kInSession, session_->pending, {},
        [this, id = session_->id, sequence = session_->sequence](const kv::KvResult& result) {
          if (!session_ || session_->id != id || session_->sequence != sequence) return;
-         session_->unanswered = {};
+         session_->pending = {};
          if (result.status == kv::errors::SessionNotFound()) session_.reset();
        });
 }
 
 void Client::Propose(kv::CommandKind kind, const google::protobuf::MessageLite& request, std::string value,
-                     Then then) {
+                     Callback then) {
   Send(kind, kv::EncodeCommand(kind, request.SerializeAsString()), std::move(value), std::move(then));
 }
 
-void Client::Send(kv::CommandKind kind, Payload command, std::string value, Then then) {
-  if (const ReferenceAuth& auth = cluster_.referee().store().auth(); auth.has_version()) {
+void Client::Send(kv::CommandKind kind, Payload command, std::string value, Callback then) {
+  if (const ReferenceAuth& auth = cluster_.oracle().store().auth(); auth.has_version()) {
     if (cluster_.rng().Chance(1, 4)) login_revision_ = auth.revision();
     command = kv::EncodeAsUser({.user = ReferenceAuth::UserName(number_), .login_revision = login_revision_},
                                command.bytes());
   }
-  const Referee::Write write = cluster_.referee().BeginWrite(command, std::move(value));
-  SimProcess& process = cluster_.process(at_);
-  cluster_.trace().Note(cluster_.clock().now(), Happening::kRequest, number_,
-                        static_cast<std::uint64_t>(kind), at_);
+  const Oracle::Write write = cluster_.oracle().BeginWrite(command, std::move(value));
+  SimProcess& process = cluster_.process(member_id_);
+  cluster_.trace().Add(cluster_.clock().now(), TraceEvent::kRequest, number_,
+                       static_cast<std::uint64_t>(kind), member_id_);
   process.Propose(std::move(command),
-                  [this, write, then = std::move(then), turn = turn_, &process](const auto& answer) {
+                  [this, write, then = std::move(then), turn = request_id_, &process](const auto& response) {
                     std::int64_t revision = 0;
-                    if (answer.ok()) {
-                      const auto& result = static_cast<const kv::KvResult&>(**answer);
+                    if (response.ok()) {
+                      const auto& result = static_cast<const kv::KvResult&>(**response);
                       revision = result.revision.value();
-                      cluster_.referee().Written(write, process.answering(), result);
+                      cluster_.oracle().Written(write, process.responding_index(), result);
                       if (then) then(result);
                     } else {
-                      cluster_.referee().NotWritten(write, answer.status());
+                      cluster_.oracle().NotWritten(write, response.status());
                     }
-                    cluster_.trace().Note(cluster_.clock().now(), Happening::kAnswer, number_,
-                                          static_cast<std::uint64_t>(revision),
-                                          static_cast<std::uint64_t>(answer.status().code()));
-                    if (turn == turn_) Rest();
+                    cluster_.trace().Add(cluster_.clock().now(), TraceEvent::kResponse, number_,
+                                         static_cast<std::uint64_t>(revision),
+                                         static_cast<std::uint64_t>(response.status().code()));
+                    if (turn == request_id_) ScheduleNext();
                   });
 }
 

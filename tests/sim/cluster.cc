@@ -20,7 +20,7 @@ using raft::Replica;
 namespace {
 
 // It is full, or does not work.
-bool IsOfTheDisk(const absl::Status& status) {
+bool IsDiskError(const absl::Status& status) {
   return absl::IsResourceExhausted(status) || absl::IsUnavailable(status);
 }
 
@@ -45,7 +45,7 @@ Payload AlarmCommand(etcdserverpb::AlarmRequest::AlarmAction action, etcdserverp
 
 MemberOptions Cluster::SmallOptions() {
   MemberOptions options;
-  options.replica.request_budget = std::chrono::milliseconds(1500);
+  options.replica.request_timeout = std::chrono::milliseconds(1500);
   options.replica.snapshot_count = 40;
   options.replica.snapshot_bytes = 1;
   options.replica.margin_entries = 20;
@@ -58,7 +58,7 @@ MemberOptions Cluster::SmallOptions() {
   options.database.batch_bytes = 2 << 10;
   options.database.store.key_index_bytes = 8 << 10;
   options.database.store.record_cache_bytes = 128 << 10;
-  options.database.store.answer_journal_bytes = 512;
+  options.database.store.response_journal_bytes = 512;
   // Whoever waits for room in the index would wait for ever, in one thread.
   options.database.store.key_index_frozen_max = 1'000'000;
   return options;
@@ -66,24 +66,24 @@ MemberOptions Cluster::SmallOptions() {
 
 Cluster::Cluster(const ClusterOptions& options)
     : rng_(options.seed),
-      referee_(clock_, options.member.replica.core.election_ticks * options.member.replica.tick),
+      oracle_(clock_, options.member.replica.core.election_ticks * options.member.replica.tick),
       net_(clock_, rng_,
            [this](NodeId from, NodeId to, raft::PeerMessage message) {
              const auto process = ProcessOf(to);
              if (process == nullptr) return;
-             trace_.Note(clock_.now(), Happening::kMessage, from.value(), to.value(), message.index());
+             trace_.Add(clock_.now(), TraceEvent::kMessage, from.value(), to.value(), message.index());
              process->Receive(from, std::move(message));
            }),
       snapshots_(clock_, rng_, net_, [this](NodeId id) { return ProcessOf(id); }),
-      world_{.clock = clock_,
-             .rng = rng_,
-             .net = net_,
-             .referee = referee_,
-             .lookout = lookout_,
-             .trace = trace_,
-             .send_snapshot = [this](NodeId from, NodeId to,
-                                     raft::Term term) { snapshots_.Send(from, to, term); },
-             .on_exit = [this](NodeId id, const absl::Status& why) { HasExited(id, why); }},
+      env_{.clock = clock_,
+           .rng = rng_,
+           .net = net_,
+           .oracle = oracle_,
+           .triggers = triggers_,
+           .trace = trace_,
+           .send_snapshot = [this](NodeId from, NodeId to,
+                                   raft::Term term) { snapshots_.Send(from, to, term); },
+           .on_exit = [this](NodeId id, const absl::Status& why) { OnExit(id, why); }},
       options_(options.member),
       genesis_(FirstMembers(options.members)) {
   for (std::uint64_t i = 0; i < options.members + options.spares; ++i) AddMachine();
@@ -100,7 +100,7 @@ Cluster::~Cluster() {
 
 std::uint64_t Cluster::AddMachine() {
   const NodeId id{members_.size() + 1};
-  members_.push_back(std::make_unique<SimMember>(id, options_, genesis_, world_));
+  members_.push_back(std::make_unique<SimMember>(id, options_, genesis_, env_));
   machines_.push_back(id.value());
   return id.value();
 }
@@ -117,16 +117,16 @@ void Cluster::StartAll() {
 void Cluster::Start(std::uint64_t id) {
   const absl::Status status = TryStart(id);
   // Nobody loses what it had, whatever fails but the bits on the disk.
-  CAIRN_ASSERT(status.ok() || IsOfTheDisk(status), "member {}: {}", id, MessageOf(status));
+  CAIRN_ASSERT(status.ok() || IsDiskError(status), "member {}: {}", id, MessageOf(status));
 }
 
 absl::Status Cluster::TryStart(std::uint64_t id) {
-  if (member(id).up() || GivenUp(id) || held_down_.contains(id) || repairer_->Holds(id))
+  if (member(id).up() || IsRetired(id) || restart_disabled_.contains(id) || repairer_->IsRepairing(id))
     return absl::OkStatus();
   absl::Status status = member(id).Start();
   if (status.ok()) return status;
   member(id).disk().KillProcess();
-  if (IsOfTheDisk(status)) StartSoon(id);
+  if (IsDiskError(status)) StartSoon(id);
   return status;
 }
 
@@ -134,32 +134,32 @@ void Cluster::StartSoon(std::uint64_t id) {
   clock_.After(rng_.Between(kSecond / 2, 2 * kSecond), [this, id] { Start(id); });
 }
 
-void Cluster::GiveUp(std::uint64_t id) {
-  if (member(id).up()) Crash(id, Loss::kProcess);
-  given_up_.insert(id);
+void Cluster::Retire(std::uint64_t id) {
+  if (member(id).up()) Crash(id, CrashKind::kProcess);
+  retired_.insert(id);
 }
 
-void Cluster::HasExited(NodeId id, const absl::Status& why) {
-  trace_.Note(clock_.now(), Happening::kFailure, id.value(), static_cast<std::uint64_t>(why.code()));
-  if (why.message() == "removed") return GiveUp(id.value());
-  CAIRN_ASSERT(absl::IsCancelled(why) || IsOfTheDisk(why) || held_down_.contains(id.value()),
+void Cluster::OnExit(NodeId id, const absl::Status& why) {
+  trace_.Add(clock_.now(), TraceEvent::kFailure, id.value(), static_cast<std::uint64_t>(why.code()));
+  if (why.message() == "removed") return Retire(id.value());
+  CAIRN_ASSERT(absl::IsCancelled(why) || IsDiskError(why) || restart_disabled_.contains(id.value()),
                "member {} ends for a reason that no fault explains: {}", id, MessageOf(why));
   // Somebody starts it again, as systemd does.
-  Crash(id.value(), Loss::kProcess);
+  Crash(id.value(), CrashKind::kProcess);
   StartSoon(id.value());
 }
 
-void Cluster::Crash(std::uint64_t id, Loss loss) {
+void Cluster::Crash(std::uint64_t id, CrashKind loss) {
   member(id).Crash(loss);
   for (const auto& client : clients_) client->MemberStopped(id);
   for (const auto& watcher : watchers_) watcher->MemberStopped(id);
-  if (loss == Loss::kPower) return;
+  if (loss == CrashKind::kPower) return;
   for (const auto& other : members_) {
-    if (other->up() && net_.Connected(NodeId{id}, other->id())) TellOfBrokenStream(other->id(), NodeId{id});
+    if (other->up() && net_.Connected(NodeId{id}, other->id())) NotifyStreamBroken(other->id(), NodeId{id});
   }
 }
 
-void Cluster::TellOfBrokenStream(NodeId to, NodeId peer) {
+void Cluster::NotifyStreamBroken(NodeId to, NodeId peer) {
   clock_.After(rng_.Between(kMillisecond, 5 * kMillisecond), [this, to, peer] {
     const auto process = ProcessOf(to);
     if (process == nullptr) return;
@@ -173,8 +173,8 @@ void Cluster::TellOfBrokenStream(NodeId to, NodeId peer) {
 void Cluster::BreakStreams(std::uint64_t a, std::uint64_t b) {
   if (a == b) return;
   net_.BreakStreams(NodeId{a}, NodeId{b});
-  TellOfBrokenStream(NodeId{a}, NodeId{b});
-  TellOfBrokenStream(NodeId{b}, NodeId{a});
+  NotifyStreamBroken(NodeId{a}, NodeId{b});
+  NotifyStreamBroken(NodeId{b}, NodeId{a});
 }
 
 void Cluster::Isolate(std::uint64_t id) {
@@ -217,7 +217,8 @@ bool Cluster::RunUntil(const std::function<bool()>& condition, SimClock::Micros 
 
 // ---- Clients ----
 
-std::shared_ptr<Cluster::Answer> Cluster::Put(std::uint64_t id, const std::string& key, std::string* value) {
+std::shared_ptr<Cluster::Response> Cluster::Put(std::uint64_t id, const std::string& key,
+                                                std::string* value) {
   etcdserverpb::PutRequest put;
   put.set_key(key);
   put.set_value(fmt::format("test.{}", ++values_));
@@ -225,53 +226,54 @@ std::shared_ptr<Cluster::Answer> Cluster::Put(std::uint64_t id, const std::strin
   return Propose(id, kv::EncodeCommand(kv::CommandKind::kPut, put.SerializeAsString()), put.value());
 }
 
-std::shared_ptr<Cluster::Answer> Cluster::Propose(std::uint64_t id, Payload command, std::string value) {
-  auto answer = std::make_shared<Answer>();
-  if (!member(id).up()) return answer;
-  if (referee_.store().auth().has_version()) command = kv::EncodeAsUser({.user = "root"}, command.bytes());
-  const Referee::Write write = referee_.BeginWrite(command, std::move(value));
+std::shared_ptr<Cluster::Response> Cluster::Propose(std::uint64_t id, Payload command, std::string value) {
+  auto response = std::make_shared<Response>();
+  if (!member(id).up()) return response;
+  if (oracle_.store().auth().has_version()) command = kv::EncodeAsUser({.user = "root"}, command.bytes());
+  const Oracle::Write write = oracle_.BeginWrite(command, std::move(value));
   SimProcess& process = this->process(id);
-  process.Propose(std::move(command), [this, write, answer, &process](const auto& result) {
-    CAIRN_ASSERT(++answer->calls == 1, "write {} was answered twice", write.value);
-    answer->status = result.status();
-    if (result.ok()) return referee_.Written(write, process.answering(), **result);
-    referee_.NotWritten(write, result.status());
+  process.Propose(std::move(command), [this, write, response, &process](const auto& result) {
+    CAIRN_ASSERT(++response->calls == 1, "write {} was answered twice", write.value);
+    response->status = result.status();
+    if (result.ok()) return oracle_.Written(write, process.responding_index(), **result);
+    oracle_.NotWritten(write, result.status());
   });
-  return answer;
+  return response;
 }
 
-std::shared_ptr<Cluster::Answer> Cluster::Read(std::uint64_t id, const std::string& key) {
+std::shared_ptr<Cluster::Response> Cluster::Read(std::uint64_t id, const std::string& key) {
   etcdserverpb::RangeRequest range;
   range.set_key(key);
   return Read(id, range);
 }
 
-std::shared_ptr<Cluster::Answer> Cluster::Read(std::uint64_t id, const etcdserverpb::RangeRequest& range) {
-  auto answer = std::make_shared<Answer>();
-  if (!member(id).up()) return answer;
-  const Referee::Read read = referee_.BeginRead(range);
+std::shared_ptr<Cluster::Response> Cluster::Read(std::uint64_t id, const etcdserverpb::RangeRequest& range) {
+  auto response = std::make_shared<Response>();
+  if (!member(id).up()) return response;
+  const Oracle::Read read = oracle_.BeginRead(range);
   SimProcess& process = this->process(id);
-  process.ReadBarrier([this, read, answer, &process](const absl::Status& status) {
-    CAIRN_ASSERT(++answer->calls == 1, "a read of {} was answered twice", read.request.key());
-    answer->status = status;
+  process.ReadBarrier([this, read, response, &process](const absl::Status& status) {
+    CAIRN_ASSERT(++response->calls == 1, "a read of {} was answered twice", read.request.key());
+    response->status = status;
     if (status.ok())
-      referee_.HasRead(read, process.applied(), process.database().reader().Range(read.request, {}));
+      oracle_.CheckRead(read, process.applied(), process.database().reader().Range(read.request, {}));
   });
-  return answer;
+  return response;
 }
 
-std::shared_ptr<Cluster::Answer> Cluster::Change(std::vector<raft::MembershipStep> steps) {
-  auto answer = std::make_shared<Answer>();
+std::shared_ptr<Cluster::Response> Cluster::Change(std::vector<raft::MembershipStep> steps) {
+  auto response = std::make_shared<Response>();
   const auto leader = Leader();
   if (!leader) {
-    ++answer->calls;
-    return answer;
+    ++response->calls;
+    return response;
   }
-  process(*leader).ChangeMembership({.steps = std::move(steps), .context = ""}, [answer](const auto& result) {
-    ++answer->calls;
-    answer->status = result.status();
-  });
-  return answer;
+  process(*leader).ChangeMembership({.steps = std::move(steps), .context = ""},
+                                    [response](const auto& result) {
+                                      ++response->calls;
+                                      response->status = result.status();
+                                    });
+  return response;
 }
 
 void Cluster::AddClients(int clients, int watchers) {
@@ -297,7 +299,7 @@ void Cluster::StopClients() {
 // One that is lost may be a member until it has been replaced.
 std::vector<std::uint64_t> Cluster::ServingMembers() const {
   std::vector<std::uint64_t> members = Members();
-  std::erase_if(members, [this](std::uint64_t id) { return GivenUp(id); });
+  std::erase_if(members, [this](std::uint64_t id) { return IsRetired(id); });
   return members;
 }
 
@@ -310,17 +312,17 @@ void Cluster::CheckServes(std::uint64_t id) {
                "a read through member {}: {}", id, MessageOf(read->status));
 }
 
-bool Cluster::AllAtTheEnd() {
+bool Cluster::AllCaughtUp() {
   return std::ranges::all_of(ServingMembers(), [this](std::uint64_t id) {
     return member(id).up() &&
-           process(id).database().state_machine().recovered().last.index.value() == referee_.applied();
+           process(id).database().state_machine().recovered().last.index.value() == oracle_.applied();
   });
 }
 
 void Cluster::Heal() {
-  lookout_.Forget();
+  triggers_.CancelAll();
   net_.Heal();
-  net_.SetWeather({});
+  net_.SetLinkQuality({});
   StopClients();
   for (const auto& member : members_) member->Repair();
   StartAll();
@@ -330,7 +332,7 @@ std::uint64_t Cluster::AnyMachine() {
   while (true) {
     const std::size_t place = rng_.Below(machines_.size());
     const std::uint64_t id = machines_[place];
-    if (member(id).up() || !GivenUp(id)) return id;
+    if (member(id).up() || !IsRetired(id)) return id;
     machines_.erase(machines_.begin() + static_cast<std::ptrdiff_t>(place));
   }
 }
@@ -341,20 +343,20 @@ void Cluster::HealAndCheck() {
                "no leader 5 s after all faults ended");
   Run(5 * kSecond);  // Whatever still waits is answered.
   CAIRN_ASSERT(Leader().has_value(), "the leader was lost without a fault");
-  if (referee_.store().no_space()) Propose(*Leader(), AlarmCommand(etcdserverpb::AlarmRequest::DEACTIVATE));
-  CAIRN_ASSERT(RunUntil([&] { return !referee_.store().no_space(); }, 3 * kSecond), "NOSPACE stays on");
+  if (oracle_.store().no_space()) Propose(*Leader(), AlarmCommand(etcdserverpb::AlarmRequest::DEACTIVATE));
+  CAIRN_ASSERT(RunUntil([&] { return !oracle_.store().no_space(); }, 3 * kSecond), "NOSPACE stays on");
   for (const std::uint64_t id : ServingMembers()) CheckServes(id);
-  CAIRN_ASSERT(RunUntil([&] { return AllAtTheEnd(); }, 3 * kSecond), "a member does not catch up");
+  CAIRN_ASSERT(RunUntil([&] { return AllCaughtUp(); }, 3 * kSecond), "a member does not catch up");
   for (const std::uint64_t id : ServingMembers()) {
-    referee_.CheckState(NodeId{id}, process(id).database().reader());
+    oracle_.CheckState(NodeId{id}, process(id).database().reader());
   }
   // Nobody renews any more.
-  CAIRN_ASSERT(RunUntil([&] { return referee_.store().leases().empty(); }, 10 * kSecond),
-               "{} leases do not end", referee_.store().leases().size());
+  CAIRN_ASSERT(RunUntil([&] { return oracle_.store().leases().empty(); }, 10 * kSecond),
+               "{} leases do not end", oracle_.store().leases().size());
   for (const auto& watcher : watchers_) {
-    CAIRN_ASSERT(RunUntil([&] { return watcher->HasEverything(); }, 5 * kSecond),
+    CAIRN_ASSERT(RunUntil([&] { return watcher->CaughtUp(); }, 5 * kSecond),
                  "watcher {} waits for revision {} of {}", watcher->number(), watcher->next(),
-                 referee_.store().revision());
+                 oracle_.store().revision());
   }
 }
 

@@ -53,9 +53,9 @@ class Cluster {
   [[nodiscard]] SimProcess& process(std::uint64_t id) { return member(id).process(); }
   [[nodiscard]] std::uint64_t size() const { return members_.size(); }
   [[nodiscard]] SimNet& net() { return net_; }
-  [[nodiscard]] SnapshotCarrier& snapshots() { return snapshots_; }
-  [[nodiscard]] Referee& referee() { return referee_; }
-  [[nodiscard]] Lookout& lookout() { return lookout_; }
+  [[nodiscard]] SimSnapshotTransport& snapshots() { return snapshots_; }
+  [[nodiscard]] Oracle& oracle() { return oracle_; }
+  [[nodiscard]] FaultTriggers& triggers() { return triggers_; }
   [[nodiscard]] Repairer& repairer() { return *repairer_; }
   [[nodiscard]] Rng& rng() { return rng_; }
   [[nodiscard]] SimClock& clock() { return clock_; }
@@ -69,14 +69,14 @@ class Cluster {
   // Returns the startup error. A start that fails on a disk error is retried automatically.
   absl::Status TryStart(std::uint64_t id);
   // Kills the process. Peers see its streams break, except after a power loss.
-  void Crash(std::uint64_t id, Loss loss);
+  void Crash(std::uint64_t id, CrashKind loss);
   // A machine for a new member, not started. Returns its id.
   std::uint64_t AddMachine();
   // Retires a machine permanently, after its removal or the loss of its disk.
-  void GiveUp(std::uint64_t id);
-  [[nodiscard]] bool GivenUp(std::uint64_t id) const { return given_up_.contains(id); }
+  void Retire(std::uint64_t id);
+  [[nodiscard]] bool IsRetired(std::uint64_t id) const { return retired_.contains(id); }
   // Disables the automatic restart of a member.
-  void HoldDown(std::uint64_t id) { held_down_.insert(id); }
+  void DisableRestart(std::uint64_t id) { restart_disabled_.insert(id); }
   // A random machine for a client: up or down, but not retired.
   std::uint64_t AnyMachine();
   void Isolate(std::uint64_t id);
@@ -97,17 +97,17 @@ class Cluster {
   // --- Clients ---
 
   // The outcome of one request, filled in on completion.
-  struct Answer {
+  struct Response {
     int calls = 0;
     absl::Status status = absl::UnknownError("not answered");
   };
-  std::shared_ptr<Answer> Put(std::uint64_t id, const std::string& key, std::string* value = nullptr);
-  std::shared_ptr<Answer> Read(std::uint64_t id, const std::string& key);
-  std::shared_ptr<Answer> Read(std::uint64_t id, const etcdserverpb::RangeRequest& range);
-  // As root. `value`: see Referee::Write.
-  std::shared_ptr<Answer> Propose(std::uint64_t id, Payload command, std::string value = {});
+  std::shared_ptr<Response> Put(std::uint64_t id, const std::string& key, std::string* value = nullptr);
+  std::shared_ptr<Response> Read(std::uint64_t id, const std::string& key);
+  std::shared_ptr<Response> Read(std::uint64_t id, const etcdserverpb::RangeRequest& range);
+  // As root. `value`: see Oracle::Write.
+  std::shared_ptr<Response> Propose(std::uint64_t id, Payload command, std::string value = {});
   // Proposes a membership change to the leader, if there is one.
-  std::shared_ptr<Answer> Change(std::vector<raft::MembershipStep> steps);
+  std::shared_ptr<Response> Change(std::vector<raft::MembershipStep> steps);
 
   // Clients run until StopClients(); watchers never stop.
   void AddClients(int clients, int watchers = 0);
@@ -125,28 +125,28 @@ class Cluster {
 
  private:
   [[nodiscard]] std::shared_ptr<SimProcess> ProcessOf(raft::NodeId id) const;
-  void HasExited(raft::NodeId id, const absl::Status& why);
+  void OnExit(raft::NodeId id, const absl::Status& why);
   void StartSoon(std::uint64_t id);
   // `to` notices that its stream to `peer` has ended.
-  void TellOfBrokenStream(raft::NodeId to, raft::NodeId peer);
+  void NotifyStreamBroken(raft::NodeId to, raft::NodeId peer);
   [[nodiscard]] std::vector<std::uint64_t> ServingMembers() const;
   void CheckServes(std::uint64_t id);
-  [[nodiscard]] bool AllAtTheEnd();
+  [[nodiscard]] bool AllCaughtUp();
 
   SimClock clock_;
   Rng rng_;
   Trace trace_;
-  Referee referee_;
-  Lookout lookout_{clock_};
+  Oracle oracle_;
+  FaultTriggers triggers_{clock_};
   SimNet net_;
-  SnapshotCarrier snapshots_;
-  World world_;
+  SimSnapshotTransport snapshots_;
+  SimEnvironment env_;
   const MemberOptions options_;
   kv::Members genesis_;
   std::vector<std::unique_ptr<SimMember>> members_;
   std::unique_ptr<Repairer> repairer_ = std::make_unique<Repairer>(*this);
-  std::set<std::uint64_t> given_up_;
-  std::set<std::uint64_t> held_down_;
+  std::set<std::uint64_t> retired_;
+  std::set<std::uint64_t> restart_disabled_;
   std::vector<std::uint64_t> machines_;  // Excludes most retired machines.
   std::vector<std::unique_ptr<Client>> clients_;
   bool uses_auth_ = false;

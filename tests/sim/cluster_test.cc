@@ -26,23 +26,23 @@ SimClock::Micros LongestElectionTimeout(const ClusterOptions& options) {
   return static_cast<SimClock::Micros>(2 * options.member.replica.core.election_ticks) * 10 * kMillisecond;
 }
 
-TEST(Replica, ThreeNodesServeWritesAndReadsThroughEveryNode) {
+TEST(Replica, EveryMemberServesWritesAndReads) {
   Cluster cluster(OptionsOf(3, 1));
   cluster.StartAll();
   cluster.AddClients(8);
   cluster.Run(3 * kSecond);
   cluster.HealAndCheck();
-  EXPECT_GT(cluster.referee().counts().writes, 40U);
-  EXPECT_GT(cluster.referee().counts().reads, 40U);
-  EXPECT_EQ(cluster.referee().counts().failures, 0U);
+  EXPECT_GT(cluster.oracle().counts().writes, 40U);
+  EXPECT_GT(cluster.oracle().counts().reads, 40U);
+  EXPECT_EQ(cluster.oracle().counts().failures, 0U);
 }
 
-TEST(Replica, OneNodeServesAlone) {
+TEST(Replica, SingleMemberServes) {
   Cluster cluster(OptionsOf(1, 1));
   cluster.StartAll();
   cluster.AddClients(2);
   cluster.Run(kSecond);
-  cluster.Crash(1, Loss::kPower);
+  cluster.Crash(1, CrashKind::kPower);
   cluster.StartAll();
   cluster.Run(kSecond);
   cluster.HealAndCheck();
@@ -52,7 +52,7 @@ TEST(Replica, OneNodeServesAlone) {
 // old one commits nothing and confirms no read, so nobody who talks to it is told anything wrong; within an
 // election timeout it notices that no majority answers and steps down; and its clients get an answer and go
 // on elsewhere.
-TEST(Replica, MajorityElectsANewLeaderWhileTheOldOneStillRunsAndTheOldOneServesNobody) {
+TEST(Replica, MajorityElectsANewLeaderAndTheOldOneServesNothing) {
   const ClusterOptions options = OptionsOf(3, 7);
   Cluster cluster(options);
   cluster.StartAll();
@@ -93,17 +93,17 @@ TEST(Replica, MajorityElectsANewLeaderWhileTheOldOneStillRunsAndTheOldOneServesN
   EXPECT_EQ(raft::RaftErrorOf(cut_off_write->status), raft::RaftError::kUnknown);
   EXPECT_EQ(raft::RaftErrorOf(cut_off_read->status), raft::RaftError::kNoLeader);
   EXPECT_LT(cluster.clock().now() - cut_at, 5 * kSecond);
-  const auto refused = cluster.Put(old_leader, "k");
+  const auto rejected = cluster.Put(old_leader, "k");
   cluster.Run(10 * kMillisecond);
-  EXPECT_EQ(raft::RaftErrorOf(refused->status), raft::RaftError::kNoLeader);
+  EXPECT_EQ(raft::RaftErrorOf(rejected->status), raft::RaftError::kNoLeader);
 
   // When the cut heals it follows, and what it alone had is gone.
   cluster.HealAndCheck();
-  EXPECT_FALSE(cluster.referee().WasWritten(lost_value));
+  EXPECT_FALSE(cluster.oracle().WasWritten(lost_value));
 }
 
 // R94: the leader's process is stopped for longer than an election, with a read in flight, and goes on.
-TEST(Replica, ALeaderThatSleptThroughAnElectionAnswersNoStaleRead) {
+TEST(Replica, LeaderPausedThroughAnElectionServesNoStaleRead) {
   Cluster cluster(OptionsOf(3, 11));
   cluster.StartAll();
   ASSERT_TRUE(cluster.RunUntil([&] { return cluster.Leader().has_value(); }, 2 * kSecond));
@@ -127,7 +127,7 @@ TEST(Replica, ALeaderThatSleptThroughAnElectionAnswersNoStaleRead) {
 
 // R94, its second half: the index is confirmed, and then nothing happens for longer than an election. The
 // read began before the writes that follow, so it may miss them; one that begins after them may not.
-TEST(Replica, AReadThatStallsBetweenItsIndexAndItsAnswerIsNotStale) {
+TEST(Replica, AReadThatStallsBetweenItsIndexAndItsResponseIsNotStale) {
   Cluster cluster(OptionsOf(3, 15));
   cluster.StartAll();
   ASSERT_TRUE(cluster.RunUntil([&] { return cluster.Leader().has_value(); }, 2 * kSecond));
@@ -141,7 +141,7 @@ TEST(Replica, AReadThatStallsBetweenItsIndexAndItsAnswerIsNotStale) {
   cluster.Run(100 * kMillisecond);
   ASSERT_EQ(early->calls, 0);
   cluster.member(slow).Pause(2 * kSecond);
-  cluster.Crash(leader, Loss::kPower);
+  cluster.Crash(leader, CrashKind::kPower);
   cluster.Run(50 * kMillisecond);
   cluster.StartAll();
   const auto second = cluster.Put(third, "k");
@@ -167,7 +167,7 @@ TEST(Replica, AFollowerThatWasPausedDoesNotDisturbTheLeader) {
 }
 
 // R27: the leader's disk hangs, the leader goes on beating.
-TEST(Replica, ALeaderWhoseDiskHangsIsReplacedInBoundedTimeAndDisturbsNobody) {
+TEST(Replica, LeaderWithStalledDiskIsReplacedWithoutDisruption) {
   Cluster cluster(OptionsOf(3, 13));
   cluster.StartAll();
   ASSERT_TRUE(cluster.RunUntil([&] { return cluster.Leader().has_value(); }, 2 * kSecond));
@@ -194,7 +194,7 @@ TEST(Replica, ALeaderWhoseDiskHangsIsReplacedInBoundedTimeAndDisturbsNobody) {
   cluster.HealAndCheck();
 }
 
-TEST(Replica, OneNodeWhoseDiskHangsResignsAndComesBackWithIt) {
+TEST(Replica, SingleMemberStepsDownWhileItsDiskStalls) {
   Cluster cluster(OptionsOf(1, 14));
   cluster.StartAll();
   ASSERT_TRUE(cluster.RunUntil([&] { return cluster.Leader().has_value(); }, 2 * kSecond));
@@ -214,20 +214,20 @@ TEST(Replica, PowerLossOnAllNodesAtOnceLosesNoAcknowledgedWrite) {
   cluster.AddClients(8);
   for (int round = 0; round < 25; ++round) {
     cluster.Run(cluster.rng().Between(300 * kMillisecond, 1500 * kMillisecond));
-    for (std::uint64_t id = 1; id <= cluster.size(); ++id) cluster.Crash(id, Loss::kPower);
+    for (std::uint64_t id = 1; id <= cluster.size(); ++id) cluster.Crash(id, CrashKind::kPower);
     cluster.Run(cluster.rng().Between(1, 200 * kMillisecond));
     cluster.StartAll();
   }
   cluster.HealAndCheck();
-  EXPECT_GT(cluster.referee().counts().writes, 200U);
+  EXPECT_GT(cluster.oracle().counts().writes, 200U);
 }
 
-TEST(Replica, AFollowerThatWasAwayTooLongComesBackBySnapshotWhileOthersWrite) {
+TEST(Replica, LaggingFollowerCatchesUpBySnapshotUnderLoad) {
   Cluster cluster(OptionsOf(3, 5));
   cluster.StartAll();
   ASSERT_TRUE(cluster.RunUntil([&] { return cluster.Leader().has_value(); }, 2 * kSecond));
   const std::uint64_t away = *cluster.Leader() == 1 ? 2 : 1;
-  cluster.Crash(away, Loss::kPower);
+  cluster.Crash(away, CrashKind::kPower);
   cluster.AddClients(8);
   cluster.Run(8 * kSecond);
   const raft::Index kept = cluster.process(*cluster.Leader()).replica().core().status().first_kept.index;
@@ -240,7 +240,7 @@ TEST(Replica, AFollowerThatWasAwayTooLongComesBackBySnapshotWhileOthersWrite) {
 }
 
 // A planned hand-over fails nobody's request.
-TEST(Replica, LeadershipHandedOverUnderLoadCostsNoRequest) {
+TEST(Replica, LeadershipTransferUnderLoadLosesNoRequest) {
   Cluster cluster(OptionsOf(3, 6));
   cluster.StartAll();
   ASSERT_TRUE(cluster.RunUntil([&] { return cluster.Leader().has_value(); }, 2 * kSecond));
@@ -257,7 +257,7 @@ TEST(Replica, LeadershipHandedOverUnderLoadCostsNoRequest) {
     EXPECT_NE(cluster.Leader(), leader);
   }
   EXPECT_EQ(moved, 20);
-  EXPECT_EQ(cluster.referee().counts().failures, 0U);
+  EXPECT_EQ(cluster.oracle().counts().failures, 0U);
   cluster.HealAndCheck();
 }
 
@@ -274,8 +274,8 @@ raft::MembershipStep Remove(std::uint64_t id) {
 [[nodiscard]] bool ChangeTo(Cluster& cluster, const raft::MembershipStep& step) {
   const bool wanted = step.kind != raft::MembershipStep::Kind::kRemove;
   for (int attempt = 0; attempt < 20; ++attempt) {
-    const auto answer = cluster.Change({step});
-    static_cast<void>(cluster.RunUntil([&] { return answer->calls > 0; }, 2 * kSecond));
+    const auto response = cluster.Change({step});
+    static_cast<void>(cluster.RunUntil([&] { return response->calls > 0; }, 2 * kSecond));
     const std::vector<std::uint64_t> members = cluster.Members();
     const bool there = std::ranges::find(members, step.id.value()) != members.end();
     if (!members.empty() && there == wanted) return true;
@@ -317,7 +317,7 @@ TEST(Replica, MembersAreReplacedUnderLoadWithCrashes) {
       ASSERT_FALSE(members.empty());
       cluster.Run(cluster.rng().Between(1, 50 * kMillisecond));
       const std::uint64_t victim = members[cluster.rng().Below(members.size())];
-      cluster.Crash(victim, cluster.rng().Chance(1, 2) ? Loss::kPower : Loss::kProcess);
+      cluster.Crash(victim, cluster.rng().Chance(1, 2) ? CrashKind::kPower : CrashKind::kProcess);
       cluster.Run(cluster.rng().Between(1, 800 * kMillisecond));
       cluster.StartAll();
       ASSERT_TRUE(LeadBy(cluster, 1));
@@ -327,18 +327,18 @@ TEST(Replica, MembersAreReplacedUnderLoadWithCrashes) {
     }
     cluster.HealAndCheck();
     EXPECT_EQ(cluster.Members(), (std::vector<std::uint64_t>{1, 4, 5}));
-    EXPECT_GT(cluster.referee().counts().writes, 10U);  // Many ask those that are not members.
+    EXPECT_GT(cluster.oracle().counts().writes, 10U);  // Many ask those that are not members.
   }
 }
 
 // Member 3 was away when 4 joined, and knows nothing of it; 4 leads.
-TEST(Replica, AMemberThatWasAwayWhenTheLeaderJoinedHearsIt) {
+TEST(Replica, MemberAcceptsALeaderThatJoinedWhileItWasDown) {
   ClusterOptions options = OptionsOf(3, 31);
   options.spares = 1;
   Cluster cluster(options);
   cluster.StartAll();
   ASSERT_TRUE(LeadBy(cluster, 1));
-  cluster.Crash(3, Loss::kPower);
+  cluster.Crash(3, CrashKind::kPower);
   ASSERT_TRUE(ChangeTo(cluster, Add(4)));
   cluster.Run(kSecond);
   cluster.process(*cluster.Leader()).Post([](raft::Replica& replica) {
@@ -354,8 +354,8 @@ TEST(Replica, AMemberThatWasAwayWhenTheLeaderJoinedHearsIt) {
 
 // A member's disk forgets what it had acknowledged, or writes it to another place. The member says so when it
 // starts on it, or the leader finds out; nobody else is harmed.
-TEST(Simulation, AMemberWhoseDiskHasLiedIsNoticedAndHarmsNobody) {
-  int refused_to_start = 0;
+TEST(Simulation, SilentDiskFaultIsDetectedAndContained) {
+  int rejected_to_start = 0;
   int named_by_leader = 0;
   for (std::uint64_t seed = 1; seed <= 40; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
@@ -365,14 +365,14 @@ TEST(Simulation, AMemberWhoseDiskHasLiedIsNoticedAndHarmsNobody) {
     const std::uint64_t victim = *cluster.Leader() == 1 ? 2 : 1;
     cluster.AddClients(4);
     cluster.Run(kSecond);
-    cluster.referee().storage().Distrust(raft::NodeId{victim});
+    cluster.oracle().storage().MarkDiskFaulty(raft::NodeId{victim});
     if (seed % 2 == 0) {
       cluster.member(victim).disk().LoseSyncs();
     } else {
       cluster.member(victim).disk().MisdirectNextWrite();
     }
     cluster.Run(cluster.rng().Between(20 * kMillisecond, 500 * kMillisecond));
-    cluster.Crash(victim, Loss::kPower);
+    cluster.Crash(victim, CrashKind::kPower);
     cluster.member(victim).disk().Repair();
     if (cluster.TryStart(victim).ok()) {
       cluster.Run(2 * kSecond);
@@ -380,37 +380,37 @@ TEST(Simulation, AMemberWhoseDiskHasLiedIsNoticedAndHarmsNobody) {
       ASSERT_TRUE(leader.has_value());
       named_by_leader += cluster.process(*leader).status().lost_acknowledged.empty() ? 0 : 1;
     } else {
-      ++refused_to_start;
+      ++rejected_to_start;
     }
     Replacement replacement(cluster);
     replacement.Replace(victim);
     ASSERT_TRUE(cluster.RunUntil([&] { return !replacement.busy(); }, 10 * kSecond));
     cluster.HealAndCheck();
   }
-  EXPECT_GT(refused_to_start, 0);
+  EXPECT_GT(rejected_to_start, 0);
   EXPECT_GT(named_by_leader, 0);
 }
 
 // ---- Everything at once ----
 
-void PlayAll(std::uint64_t first, std::uint64_t count, std::uint64_t members) {
+void RunScenarios(std::uint64_t first, std::uint64_t count, std::uint64_t members) {
   for (std::uint64_t seed = first; seed < first + count; ++seed) {
     // An assertion aborts the process, so the way to repeat is said before.
     std::fprintf(stderr, "cairn-sim --seed %d --minutes 1 --members %d\n", static_cast<int>(seed),
                  static_cast<int>(members));
-    const Played played = Play({.seed = seed, .members = members, .duration = 60 * kSecond});
+    const ScenarioResult played = RunScenario({.seed = seed, .members = members, .duration = 60 * kSecond});
     EXPECT_GT(played.requests, 50U);
   }
 }
 
 // R110; after each storm R112.
-TEST(Simulation, ThreeTormentedMembersKeepTheirPromises) { PlayAll(1000, 20, 3); }
+TEST(Simulation, ThreeMembersKeepInvariantsUnderFaults) { RunScenarios(1000, 20, 3); }
 
-TEST(Simulation, FiveTormentedMembersKeepTheirPromises) { PlayAll(5000, 6, 5); }
+TEST(Simulation, FiveMembersKeepInvariantsUnderFaults) { RunScenarios(5000, 6, 5); }
 
 // A simulation that never meets the rare branches proves nothing about them.
 TEST(Simulation, ReachesTheRareBranches) {
-  PlayAll(300, 150, 3);
+  RunScenarios(300, 150, 3);
   std::map<std::string, std::uint64_t> hits;
   for (const Probe::Count& count : Probe::All()) hits[count.name] = count.hits;
   for (const char* name :
@@ -423,7 +423,7 @@ TEST(Simulation, ReachesTheRareBranches) {
   }
 }
 
-TEST(Shrink, FindsTheFewThatAFailureNeeds) {
+TEST(Shrink, FindsAMinimalFailingSet) {
   const std::set<std::uint64_t> guilty = {3, 17, 30};
   int tries = 0;
   const std::set<std::uint64_t> found = Shrink(40, [&](const std::set<std::uint64_t>& without) {
@@ -435,13 +435,13 @@ TEST(Shrink, FindsTheFewThatAFailureNeeds) {
 }
 
 // The same seed is the same run: without that a seed repeats nothing.
-TEST(Simulation, OneSeedIsOneRun) {
+TEST(Simulation, IsDeterministic) {
   const Scenario scenario{.seed = 99, .duration = 60 * kSecond};
-  EXPECT_EQ(Play(scenario).hash, Play(scenario).hash);
+  EXPECT_EQ(RunScenario(scenario).hash, RunScenario(scenario).hash);
 }
 
 TEST(SimulatedAuth, MatchesTheModelUnderFaults) {
-  EXPECT_GT(Play({.seed = 3, .duration = 180 * kSecond}).requests, 1000U);
+  EXPECT_GT(RunScenario({.seed = 3, .duration = 180 * kSecond}).requests, 1000U);
 }
 
 }  // namespace

@@ -46,8 +46,8 @@ class CrashLoop {
   }
 
  private:
-  raft::Recovery Recovered() {
-    absl::StatusOr<raft::Recovery> found = raft::Recover(*disk_);
+  raft::RecoveredLog Recovered() {
+    absl::StatusOr<raft::RecoveredLog> found = raft::Recover(*disk_);
     CAIRN_ASSERT(found.ok(), "crash loop: {}", MessageOf(found.status()));
     return *std::move(found);
   }
@@ -70,14 +70,14 @@ class CrashLoop {
     CAIRN_ASSERT(is_atomic,
                  "crash loop: the log up to {} is neither the durable one ({}) nor the attempted one ({})",
                  LastIdOf(opened->contents).index, LastIdOf(durable_).index, LastIdOf(attempted_).index);
-    if (opened->contents.cut_tail) CheckNoTornTail();
+    if (opened->contents.torn_tail) CheckNoTornTail();
     durable_ = attempted_ = std::move(opened->contents);
     log_ = std::move(opened->log);
     return absl::OkStatus();
   }
 
   void CheckNoTornTail() {
-    const raft::Recovery found = Recovered();
+    const raft::RecoveredLog found = Recovered();
     CAIRN_ASSERT(!found.clear_tail, "crash loop: a torn tail without a crash, at offset {}", found.end);
   }
 
@@ -139,7 +139,7 @@ class CrashLoop {
   void CheckDamageIsReported() {
     CAIRN_ASSERT(Open().ok() && Append(1).ok() && log_->PrepareSpares().ok(),
                  "crash loop: the log fails on a healthy disk");
-    const raft::Recovery found = Recovered();
+    const raft::RecoveredLog found = Recovered();
     if (found.end == found.segments.back().bytes) return;  // No space for a sync marker.
     const std::uint64_t at = found.end - 1 - rng_.Below(raft::FrameBytes(kLoopRecordBytes));
     disk_->FlipBit(raft::SegmentName(found.segments.back().generation), at, static_cast<int>(rng_.Below(8)));

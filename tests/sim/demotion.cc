@@ -8,7 +8,7 @@ namespace {
 
 using Kind = raft::MembershipStep::Kind;
 
-void Ask(SimProcess& leader, Kind kind, std::uint64_t member) {
+void ProposeRoleChange(SimProcess& leader, Kind kind, std::uint64_t member) {
   leader.ChangeMembership({.steps = {{.kind = kind, .id = raft::NodeId{member}}}, .context = ""},
                           [](const auto& /*result*/) {});
 }
@@ -21,7 +21,8 @@ void Demotion::Begin(std::uint64_t leader, const std::vector<std::uint64_t>& mem
   SimClock::Micros delay = 0;
   for (const std::uint64_t member : members) {
     cluster_.clock().After(delay, [this, leader, member] {
-      if (cluster_.member(leader).up()) Ask(cluster_.process(leader), Kind::kAddLearner, member);
+      if (cluster_.member(leader).up())
+        ProposeRoleChange(cluster_.process(leader), Kind::kAddLearner, member);
     });
     delay += cluster_.rng().Below(8'000);  // About as long as a commit takes.
   }
@@ -37,17 +38,18 @@ void Demotion::Step(std::uint64_t round) {
     if (!leader) return;
     // Behind the barrier, what an earlier leader has appended is committed or lost.
     cluster_.process(*leader).ReadBarrier([this, leader, round](const absl::Status& status) {
-      if (status.ok() && round == round_) GiveVote(*leader);
+      if (status.ok() && round == round_) Promote(*leader);
     });
   });
 }
 
-void Demotion::GiveVote(std::uint64_t leader) {
+void Demotion::Promote(std::uint64_t leader) {
   SimProcess& process = cluster_.process(leader);
   const raft::CoreState& state = raft::Inspect(process.replica().core());
   if (state.leader() == nullptr || state.configs.last_changed() > process.applied()) return;
   for (const std::uint64_t member : members_) {
-    if (!state.config().IsVoter(raft::NodeId{member})) return Ask(process, Kind::kAddVoter, member);
+    if (!state.config().IsVoter(raft::NodeId{member}))
+      return ProposeRoleChange(process, Kind::kAddVoter, member);
   }
   members_.clear();
   ++round_;

@@ -23,7 +23,7 @@ class Demotion {
 
  private:
   void Step(std::uint64_t round);
-  void GiveVote(std::uint64_t leader);
+  void Promote(std::uint64_t leader);
 
   Cluster& cluster_;
   std::vector<std::uint64_t> members_;

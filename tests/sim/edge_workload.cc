@@ -13,7 +13,7 @@
 namespace cairn::sim {
 
 void EdgeWorkload::Start() {
-  cluster_.lookout().After(cluster_.rng().Below(kSecond), [this] {
+  cluster_.triggers().After(cluster_.rng().Below(kSecond), [this] {
     Step();
     Start();
   });
@@ -33,7 +33,7 @@ void EdgeWorkload::Step() {
 void EdgeWorkload::Compact() {
   etcdserverpb::CompactionRequest request;
   const auto behind = static_cast<std::int64_t>(cluster_.rng().Below(20));
-  request.set_revision(std::max<std::int64_t>(1, cluster_.referee().store().revision() + 1 - behind));
+  request.set_revision(std::max<std::int64_t>(1, cluster_.oracle().store().revision() + 1 - behind));
   SendAfter(0, kv::EncodeCommand(kv::CommandKind::kCompact, request.SerializeAsString()));
 }
 
@@ -56,7 +56,7 @@ void EdgeWorkload::RejectableTxn() {
 void EdgeWorkload::ChangeAlarm() {
   using etcdserverpb::AlarmRequest;
   Rng& rng = cluster_.rng();
-  if (cluster_.referee().store().no_space()) return SendAfter(0, AlarmCommand(AlarmRequest::DEACTIVATE));
+  if (cluster_.oracle().store().no_space()) return SendAfter(0, AlarmCommand(AlarmRequest::DEACTIVATE));
   if (rng.Chance(3, 4)) {
     return SendAfter(0, AlarmCommand(rng.Chance(2, 3) ? AlarmRequest::ACTIVATE : AlarmRequest::DEACTIVATE,
                                      static_cast<etcdserverpb::AlarmType>(100)));
@@ -76,7 +76,7 @@ void EdgeWorkload::Pipeline() {
   for (std::uint64_t sent = 0; sent < 4; ++sent) {
     const Payload command = kv::EncodeInSession({.session = kv::SessionId{last_id_},
                                                  .sequence = sent + 1,
-                                                 .answered = sent / 2 * 2,
+                                                 .acknowledged = sent / 2 * 2,
                                                  .in_order = true},
                                                 kv::CommandKind::kPut, NewPut("k04").SerializeAsString());
     const SimClock::Micros due = (sent / 2 + 1) * 20 * kMillisecond;
@@ -100,7 +100,7 @@ void EdgeWorkload::RenewLate() {
 }
 
 void EdgeWorkload::SendAfter(SimClock::Micros delay, Payload command) {
-  cluster_.lookout().After(
+  cluster_.triggers().After(
       delay, [this, command = std::move(command)] { cluster_.Propose(cluster_.AnyMachine(), command); });
 }
 
@@ -112,7 +112,7 @@ etcdserverpb::PutRequest EdgeWorkload::NewPut(const std::string& key) {
 }
 
 etcdserverpb::RangeRequest EdgeWorkload::HistoricalRange() {
-  const ReferenceStore& store = cluster_.referee().store();
+  const ReferenceStore& store = cluster_.oracle().store();
   Rng& rng = cluster_.rng();
   const std::int64_t edge = rng.Chance(2, 3) ? store.compacted() : store.revision();
   etcdserverpb::RangeRequest range;

@@ -17,24 +17,24 @@ class KnowledgeInvariants {
   explicit KnowledgeInvariants(const raft::Core& started);
 
   // Call before the core receives the message.
-  void Heard(raft::NodeId from, const raft::Message& message);
+  void OnReceive(raft::NodeId from, const raft::Message& message);
   void OnOutput(const raft::Core& core, const raft::Output& output);
 
  private:
   // The highest values that a peer has acknowledged in its latest term.
-  struct Answers {
+  struct PeerAcks {
     raft::Term term{};
     raft::Index match{};
     raft::ReadRound round{};
-    raft::Index believed{};  // The match that the leader had at its last output.
+    raft::Index last_match{};  // The match that the leader had at its last output.
   };
 
   void CheckPeers(const raft::CoreState& state);
-  void CheckHandOver(const raft::CoreState& state, const raft::Output& output) const;
+  void CheckLeadershipTransfer(const raft::CoreState& state, const raft::Output& output) const;
 
-  std::map<raft::NodeId, Answers> answers_;
-  raft::Index vouched_;   // The highest index of this log that a leader has reported committed.
-  bool followed_ = true;  // At the last output.
+  std::map<raft::NodeId, PeerAcks> acks_;
+  raft::Index reported_commit_;  // The highest index of this log that a leader has reported committed.
+  bool was_follower_ = true;     // At the last output.
 };
 
 }  // namespace cairn::sim

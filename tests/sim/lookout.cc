@@ -15,24 +15,24 @@ bool ChangesMembers(const Output& output) {
       output.entries, [](const raft::Entry& entry) { return entry.kind == raft::EntryKind::kMembership; });
 }
 
-bool IsIn(Moment moment, const raft::CoreState& state, const Output& output) {
-  switch (moment) {
-    case Moment::kVotes:
+bool IsAtPoint(TriggerPoint point, const raft::CoreState& state, const Output& output) {
+  switch (point) {
+    case TriggerPoint::kVotes:
       return output.hard_state && output.hard_state->vote;
-    case Moment::kLeads:  // Its first entry is being written.
+    case TriggerPoint::kLeads:  // Its first entry is being written.
       return state.leader() != nullptr && !output.entries.empty() &&
              state.log.TermAt(Previous(output.entries.front().id.index)) != state.term;
-    case Moment::kTakesEntries:
+    case TriggerPoint::kAppendsEntries:
       return !output.entries.empty();
-    case Moment::kCommits:
+    case TriggerPoint::kCommits:
       return !output.committed.empty();
-    case Moment::kConfirmsReads:
+    case TriggerPoint::kConfirmsReads:
       return !output.reads.empty();
-    case Moment::kChangesMembers:
+    case TriggerPoint::kChangesMembers:
       return ChangesMembers(output);
-    case Moment::kSendsSnapshot:
+    case TriggerPoint::kSendsSnapshot:
       return !output.snapshots_needed.empty();
-    case Moment::kInstallsSnapshot:
+    case TriggerPoint::kInstallsSnapshot:
       return output.install.has_value();
     default:
       return false;  // Not the core's doing.
@@ -41,16 +41,17 @@ bool IsIn(Moment moment, const raft::CoreState& state, const Output& output) {
 
 }  // namespace
 
-void Lookout::OnOutput(raft::NodeId id, const raft::Core& core, const Output& output) {
+void FaultTriggers::OnOutput(raft::NodeId id, const raft::Core& core, const Output& output) {
   if (waiting_.empty()) return;
   const raft::CoreState& state = raft::Inspect(core);
-  for (std::size_t moment = 1; moment < kMoments; ++moment) {
-    if (IsIn(static_cast<Moment>(moment), state, output)) Saw(id, static_cast<Moment>(moment));
+  for (std::size_t point = 1; point < kTriggerPointCount; ++point) {
+    if (IsAtPoint(static_cast<TriggerPoint>(point), state, output))
+      Fire(id, static_cast<TriggerPoint>(point));
   }
 }
 
-void Lookout::Saw(raft::NodeId id, Moment moment) {
-  const auto seen = std::ranges::find(waiting_, moment, &Waiting::moment);
+void FaultTriggers::Fire(raft::NodeId id, TriggerPoint point) {
+  const auto seen = std::ranges::find(waiting_, point, &Waiting::point);
   if (seen == waiting_.end()) return;
   After(seen->delay, [id, then = std::move(seen->then)] { then(id); });
   waiting_.erase(seen);

@@ -11,11 +11,11 @@
 namespace cairn::sim {
 
 // A member's action that can trigger a fault. Its disk writes and messages lag by a few milliseconds.
-enum class Moment : std::uint8_t {
+enum class TriggerPoint : std::uint8_t {
   kAny,
   kVotes,
   kLeads,
-  kTakesEntries,
+  kAppendsEntries,
   kCommits,
   kConfirmsReads,
   kChangesMembers,
@@ -24,43 +24,43 @@ enum class Moment : std::uint8_t {
   kFlushes,
   kReleasesLog,
 };
-constexpr std::size_t kMoments = 11;
+constexpr std::size_t kTriggerPointCount = 11;
 
 // Runs callbacks when members reach a trigger point, so that faults hit narrow windows.
-class Lookout {
+class FaultTriggers {
  public:
-  using Then = std::function<void(raft::NodeId member)>;
+  using Callback = std::function<void(raft::NodeId member)>;
 
-  explicit Lookout(SimClock& clock) : clock_(clock) {}
+  explicit FaultTriggers(SimClock& clock) : clock_(clock) {}
 
   // Runs `then` once, `delay` after any member next reaches the point.
-  void WaitFor(Moment moment, SimClock::Micros delay, Then then) {
-    waiting_.push_back({.moment = moment, .delay = delay, .then = std::move(then)});
+  void WaitFor(TriggerPoint point, SimClock::Micros delay, Callback then) {
+    waiting_.push_back({.point = point, .delay = delay, .then = std::move(then)});
   }
   // Schedules an event that CancelAll() cancels.
   void After(SimClock::Micros delay, SimClock::Event event) {
-    clock_.After(delay, [this, storm = storm_, event = std::move(event)]() mutable {
-      if (storm == storm_) event();
+    clock_.After(delay, [this, epoch = epoch_, event = std::move(event)]() mutable {
+      if (epoch == epoch_) event();
     });
   }
-  void Forget() {
+  void CancelAll() {
     waiting_.clear();
-    ++storm_;
+    ++epoch_;
   }
 
   void OnOutput(raft::NodeId id, const raft::Core& core, const raft::Output& output);
-  void Saw(raft::NodeId id, Moment moment);
+  void Fire(raft::NodeId id, TriggerPoint point);
 
  private:
   struct Waiting {
-    Moment moment;
+    TriggerPoint point;
     SimClock::Micros delay;
-    Then then;
+    Callback then;
   };
 
   SimClock& clock_;
   std::vector<Waiting> waiting_;
-  std::uint64_t storm_ = 0;
+  std::uint64_t epoch_ = 0;
 };
 
 }  // namespace cairn::sim

@@ -66,7 +66,7 @@ std::string ReadAll(int descriptor) {
 }
 
 // A simulated minute takes a fraction of a second of a core, which a busy machine may not give for long.
-void EndIfItHangs(const Scenario& scenario) {
+void StartWatchdog(const Scenario& scenario) {
   const auto seconds = static_cast<unsigned>(30 + scenario.duration / kMinute * 5);
   const rlimit processor{.rlim_cur = seconds, .rlim_max = seconds};
   ::setrlimit(RLIMIT_CPU, &processor);
@@ -75,8 +75,8 @@ void EndIfItHangs(const Scenario& scenario) {
 
 [[noreturn]] void PlayInChild(const Scenario& scenario, Output output, int report) {
   if (output == Output::kHidden && std::freopen("/dev/null", "w", stderr) == nullptr) ::_exit(2);
-  EndIfItHangs(scenario);
-  const Played played = Play(scenario);
+  StartWatchdog(scenario);
+  const ScenarioResult played = RunScenario(scenario);
   std::string text =
       fmt::format("{} {} {} {}\n", played.hash, played.duration, played.requests, played.faults);
   for (const Probe::Count& probe : Probe::All()) text += fmt::format("{} {}\n", probe.name, probe.hits);
@@ -85,7 +85,7 @@ void EndIfItHangs(const Scenario& scenario) {
 }
 
 // In a process of its own, since a broken rule ends it. Nothing: a rule was broken.
-std::optional<Played> PlayApart(const Scenario& scenario, Output output, Probes& probes) {
+std::optional<ScenarioResult> RunInChild(const Scenario& scenario, Output output, Probes& probes) {
   int ends[2];
   if (::pipe(ends) != 0) return std::nullopt;
   std::fflush(nullptr);
@@ -100,7 +100,7 @@ std::optional<Played> PlayApart(const Scenario& scenario, Output output, Probes&
     fmt::print(stderr, "ended by signal {}\n", WTERMSIG(status));
   }
   if (!ended || !WIFEXITED(status) || WEXITSTATUS(status) != 0) return std::nullopt;
-  Played played;
+  ScenarioResult played;
   report >> played.hash >> played.duration >> played.requests >> played.faults;
   std::string name;
   for (std::uint64_t hits = 0; report >> name >> hits;) probes[name] += hits;
@@ -115,7 +115,7 @@ std::string CommandFor(const Scenario& scenario) {
   return command;
 }
 
-void TellFailure(const Scenario& scenario, bool shrink) {
+void ReportFailure(const Scenario& scenario, bool shrink) {
   fmt::print("FAILED: seed {}. Again with: {}\n", scenario.seed, CommandFor(scenario));
   if (!shrink) return;
   const std::vector<Fault> faults = FaultsOf(scenario);
@@ -126,13 +126,13 @@ void TellFailure(const Scenario& scenario, bool shrink) {
   const std::set<std::uint64_t> needed = Shrink(faults.size(), [&](const std::set<std::uint64_t>& without) {
     if (steady_clock::now() >= end) return false;
     fewer.without = without;
-    return !PlayApart(fewer, Output::kHidden, ignored);
+    return !RunInChild(fewer, Output::kHidden, ignored);
   });
   fewer.without.clear();
   fmt::print("Of {} faults these are enough for a failure:\n", faults.size());
   for (std::uint64_t number = 0; number < faults.size(); ++number) {
     if (needed.contains(number)) {
-      fmt::print("  {:>4}  {}\n", number, InWords(faults[number]));
+      fmt::print("  {:>4}  {}\n", number, ToText(faults[number]));
     } else {
       fewer.without.insert(number);
     }
@@ -160,7 +160,7 @@ std::set<std::string> KnownProbes() {
   return names;
 }
 
-void TellProbes(const Probes& probes) {
+void ReportProbes(const Probes& probes) {
   std::set<std::string> never = KnownProbes();
   const std::size_t known = never.size();
   for (const auto& [name, hits] : probes) {
@@ -185,9 +185,9 @@ int Run(const Options& options) {
                             .without = {options.without.begin(), options.without.end()},
                             .trace = options.trace};
     const double before = ProcessorSeconds();
-    const std::optional<Played> played = PlayApart(scenario, Output::kShown, probes);
+    const std::optional<ScenarioResult> played = RunInChild(scenario, Output::kShown, probes);
     if (!played) {
-      TellFailure(scenario, options.shrink);
+      ReportFailure(scenario, options.shrink);
       return 1;
     }
     const double seconds = static_cast<double>(played->duration) / 1e6;
@@ -199,7 +199,7 @@ int Run(const Options& options) {
         seconds / (ProcessorSeconds() - before));
     std::fflush(stdout);
   }
-  TellProbes(probes);
+  ReportProbes(probes);
   fmt::print("passed: {:.0f} simulated seconds ({:.3f} cluster-days), {} requests, in {:.1f} s\n", simulated,
              simulated / 86400, requests, elapsed());
   return 0;

@@ -13,11 +13,11 @@ namespace {
 
 // A lease may end so much too early, by the watch of somebody outside: clocks of members drift, and one that
 // jumps takes the cluster's time along by an election timeout at most (raft/replica/cluster_clock.h).
-constexpr SimClock::Micros kJumps = 1'000'000;
+constexpr SimClock::Micros kClockJumpAllowance = 1'000'000;
 constexpr SimClock::Micros kMicrosPerSecond = 1'000'000;
-SimClock::Micros LeastOf(std::int64_t ttl) {
+SimClock::Micros MinLeaseLifetime(std::int64_t ttl) {
   const SimClock::Micros whole = static_cast<SimClock::Micros>(ttl) * kMicrosPerSecond;
-  return whole - whole / 20 - kJumps;
+  return whole - whole / 20 - kClockJumpAllowance;
 }
 
 std::uint64_t Everything(const raft::Entry& entry) {
@@ -40,7 +40,7 @@ bool IsSame(const std::string& found, const std::string& expected) {
 }
 
 template <typename Message>
-std::string InWords(std::string_view bytes) {
+std::string ToText(std::string_view bytes) {
   Message message;
   if (!message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return "garbage";
   return message.ShortDebugString();
@@ -48,7 +48,7 @@ std::string InWords(std::string_view bytes) {
 
 }  // namespace
 
-void Referee::OnOutput(raft::NodeId id, const raft::Core& changed, const raft::Output& output) {
+void Oracle::OnOutput(raft::NodeId id, const raft::Core& changed, const raft::Output& output) {
   raft::MemberInvariants::CheckOutput(changed, output);
   members_[id].Check(changed);
   raft_.Check(changed, output, running_);
@@ -56,7 +56,7 @@ void Referee::OnOutput(raft::NodeId id, const raft::Core& changed, const raft::O
   knowledge_[id].OnOutput(changed, output);
 }
 
-void Referee::Started(raft::NodeId id, const raft::Core& core) {
+void Oracle::Started(raft::NodeId id, const raft::Core& core) {
   members_[id] = {};
   raft_.Restarted(id);
   storage_.Started(id, core);
@@ -64,13 +64,13 @@ void Referee::Started(raft::NodeId id, const raft::Core& core) {
   running_.push_back(&core);
 }
 
-void Referee::Stopped(raft::NodeId id, const raft::Core& core) {
+void Oracle::Stopped(raft::NodeId id, const raft::Core& core) {
   members_.erase(id);
   std::erase(running_, &core);
   storage_.Stopped(id, core);
 }
 
-void Referee::Applying(const raft::Entry& entry) {
+void Oracle::Applying(const raft::Entry& entry) {
   const std::uint64_t index = entry.id.index.value();
   const std::uint64_t everything = Everything(entry);
   if (index <= outcomes_.size()) {
@@ -84,7 +84,7 @@ void Referee::Applying(const raft::Entry& entry) {
                        .outcome = store_.Apply(entry),
                        .readable = store_.readable()});
   for (std::int64_t revision = before + 1; revision <= store_.revision(); ++revision) {
-    NoteValues(revision, index);
+    RecordValues(revision, index);
   }
   for (const std::int64_t lease : store_.expired()) {
     // Later deadlines do not count: the expiry may have been proposed before the renewal.
@@ -96,50 +96,51 @@ void Referee::Applying(const raft::Entry& entry) {
   }
 }
 
-void Referee::NoteValues(std::int64_t revision, std::uint64_t index) {
+void Oracle::RecordValues(std::int64_t revision, std::uint64_t index) {
   for (const ReferenceStore::Change& change : store_.ChangesAt(revision)) {
     const ReferenceStore::Version& version = store_.VersionsOf(*change.key)[change.version];
     if (version.version == 0) continue;
     // A transaction may write one value to several keys.
     const std::uint64_t first = written_.emplace(version.value, index).first->second;
     CAIRN_ASSERT(first == index, "{} was written by entry {} and by entry {}", version.value, first, index);
-    const auto denied = denied_.find(version.value);
-    CAIRN_ASSERT(denied == denied_.end(), "write {} took effect at {} although it was denied: {}",
+    const auto denied = rejected_.find(version.value);
+    CAIRN_ASSERT(denied == rejected_.end(), "write {} took effect at {} although it was denied: {}",
                  version.value, index, denied->second);
   }
 }
 
-void Referee::HasDigest(raft::NodeId id, std::uint64_t index, std::uint64_t digest) {
+void Oracle::CheckDigest(raft::NodeId id, std::uint64_t index, std::uint64_t digest) {
   std::optional<std::uint64_t>& known = outcomes_.at(index - 1).digest;
   if (!known) known = digest;
   CAIRN_ASSERT(*known == digest, "member {} differs from the others after entry {}", id, index);
 }
 
-void Referee::CheckState(raft::NodeId id, kv::Reader& reader) const {
+void Oracle::CheckState(raft::NodeId id, kv::Reader& reader) const {
   etcdserverpb::RangeRequest all;
   all.set_key(std::string(1, '\0'));
   all.set_range_end(std::string(1, '\0'));
-  const absl::StatusOr<kv::ReadAnswer> answer = reader.Range(all, {});
-  CAIRN_ASSERT(answer.ok(), "member {}: {}", id, MessageOf(answer.status()));
-  const std::string found = Joined(answer->body);
-  const std::string expected = store_.Range(all, answer->revision.value()).SerializeAsString();
-  CAIRN_ASSERT(found == expected, "member {} at revision {} has {}\nand should have {}", id, answer->revision,
-               InWords<etcdserverpb::RangeResponse>(found), InWords<etcdserverpb::RangeResponse>(expected));
+  const absl::StatusOr<kv::EncodedResponse> response = reader.Range(all, {});
+  CAIRN_ASSERT(response.ok(), "member {}: {}", id, MessageOf(response.status()));
+  const std::string found = Joined(response->body);
+  const std::string expected = store_.Range(all, response->revision.value()).SerializeAsString();
+  CAIRN_ASSERT(found == expected, "member {} at revision {} has {}\nand should have {}", id,
+               response->revision, ToText<etcdserverpb::RangeResponse>(found),
+               ToText<etcdserverpb::RangeResponse>(expected));
   ++counts_.states;
 }
 
-Referee::Write Referee::BeginWrite(const Payload& command, std::string value) const {
+Oracle::Write Oracle::BeginWrite(const Payload& command, std::string value) const {
   return {.payload = command.checksum(),
           .known = outcomes_.size(),
           .value = std::move(value),
           .start = clock_.now()};
 }
 
-Referee::Read Referee::BeginRead(etcdserverpb::RangeRequest request) const {
+Oracle::Read Oracle::BeginRead(etcdserverpb::RangeRequest request) const {
   return {.request = std::move(request), .known = store_.revision(), .committed = raft_.committed()};
 }
 
-void Referee::Written(const Write& write, raft::Index index, const raft::ApplyResult& result) {
+void Oracle::Written(const Write& write, raft::Index index, const raft::ApplyResult& result) {
   ++counts_.writes;
   CAIRN_ASSERT(index.value() > write.known, "a request took effect at {}; {} was applied before it began",
                index, write.known);
@@ -153,10 +154,10 @@ void Referee::Written(const Write& write, raft::Index index, const raft::ApplyRe
                found.revision, expected.revision);
   const std::string body = Joined(found.body);
   CAIRN_ASSERT(IsSame(body, expected.body), "at {}: {} instead of {}", index,
-               InWords<etcdserverpb::TxnResponse>(body), InWords<etcdserverpb::TxnResponse>(expected.body));
+               ToText<etcdserverpb::TxnResponse>(body), ToText<etcdserverpb::TxnResponse>(expected.body));
 }
 
-void Referee::NotWritten(const Write& write, const absl::Status& status) {
+void Oracle::NotWritten(const Write& write, const absl::Status& status) {
   ++counts_.failures;
   const auto error = raft::RaftErrorOf(status);
   CAIRN_ASSERT(error.has_value(), "{}", MessageOf(status));
@@ -173,11 +174,11 @@ void Referee::NotWritten(const Write& write, const absl::Status& status) {
   const auto written = written_.find(write.value);
   CAIRN_ASSERT(written == written_.end(), "write {} is denied although it took effect at {}: {}", write.value,
                written->second, MessageOf(status));
-  denied_.emplace(write.value, MessageOf(status));
+  rejected_.emplace(write.value, MessageOf(status));
 }
 
-void Referee::HasRead(const Read& read, raft::Index applied,
-                      const absl::StatusOr<kv::ReadAnswer>& answer) const {
+void Oracle::CheckRead(const Read& read, raft::Index applied,
+                       const absl::StatusOr<kv::EncodedResponse>& response) const {
   ++counts_.reads;
   CAIRN_ASSERT(applied >= read.committed,
                "a stale read of {}: after entry {}; {} was committed before it began", read.request.key(),
@@ -185,26 +186,26 @@ void Referee::HasRead(const Read& read, raft::Index applied,
   const ReferenceStore::Readable readable =
       applied.value() == 0 ? ReferenceStore::Readable{} : outcomes_.at(applied.value() - 1).readable;
   const absl::Status status = readable.Check(read.request.revision());
-  CAIRN_ASSERT(answer.status() == status, "a read of revision {}: {} instead of {}", read.request.revision(),
-               answer.status().ToString(), status.ToString());
-  if (!answer.ok()) return;
-  const std::int64_t revision = answer->revision.value();
+  CAIRN_ASSERT(response.status() == status, "a read of revision {}: {} instead of {}",
+               read.request.revision(), response.status().ToString(), status.ToString());
+  if (!response.ok()) return;
+  const std::int64_t revision = response->revision.value();
   CAIRN_ASSERT(revision >= read.known, "a stale read of {}: revision {}; {} was known before it began",
                read.request.key(), revision, read.known);
-  const std::string found = Joined(answer->body);
+  const std::string found = Joined(response->body);
   const std::string expected = store_.Range(read.request, revision).SerializeAsString();
   CAIRN_ASSERT(found == expected, "a read at revision {}: {} instead of {}", revision,
-               InWords<etcdserverpb::RangeResponse>(found), InWords<etcdserverpb::RangeResponse>(expected));
+               ToText<etcdserverpb::RangeResponse>(found), ToText<etcdserverpb::RangeResponse>(expected));
 }
 
-void Referee::Promised(std::int64_t lease, std::int64_t ttl, SimClock::Micros start) {
-  promised_until_[lease] = std::max(promised_until_[lease], start + LeastOf(ttl));
+void Oracle::OnLeaseExtended(std::int64_t lease, std::int64_t ttl, SimClock::Micros start) {
+  lease_valid_until_[lease] = std::max(lease_valid_until_[lease], start + MinLeaseLifetime(ttl));
   if (expired_at_.contains(lease)) CheckLease(lease);
 }
 
-void Referee::CheckLease(std::int64_t lease) const {
-  const auto promised = promised_until_.find(lease);
-  if (promised == promised_until_.end()) return;
+void Oracle::CheckLease(std::int64_t lease) const {
+  const auto promised = lease_valid_until_.find(lease);
+  if (promised == lease_valid_until_.end()) return;
   CAIRN_ASSERT(expired_at_.at(lease) >= promised->second,
                "lease {} ended at {} us, and was promised until {} at least", lease, expired_at_.at(lease),
                promised->second);

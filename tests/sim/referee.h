@@ -30,9 +30,9 @@ namespace cairn::sim {
 // Each response carries its position in the commit order: an entry index or a read revision. A history is
 // therefore linearizable if and only if each response is correct for its position, and no operation is
 // ordered before a change that was visible when it began. Both are checked as each response arrives.
-class Referee {
+class Oracle {
  public:
-  Referee(SimClock& clock, std::chrono::milliseconds election_timeout)
+  Oracle(SimClock& clock, std::chrono::milliseconds election_timeout)
       : clock_(clock), lease_grace_ms_(static_cast<std::uint64_t>(election_timeout.count())) {}
 
   // --- Member events ---
@@ -46,7 +46,7 @@ class Referee {
   // Call before a member applies the entry.
   void Applying(const raft::Entry& entry);
   // Asserts that all members have the same state digest after entry `index`.
-  void HasDigest(raft::NodeId id, std::uint64_t index, std::uint64_t digest);
+  void CheckDigest(raft::NodeId id, std::uint64_t index, std::uint64_t digest);
   // Compares a member's whole state with the reference store.
   void CheckState(raft::NodeId id, kv::Reader& reader) const;
 
@@ -70,10 +70,11 @@ class Referee {
   void Written(const Write& write, raft::Index index, const raft::ApplyResult& result);
   void NotWritten(const Write& write, const absl::Status& status);
   // `applied` is the applied index of the serving member.
-  void HasRead(const Read& read, raft::Index applied, const absl::StatusOr<kv::ReadAnswer>& answer) const;
+  void CheckRead(const Read& read, raft::Index applied,
+                 const absl::StatusOr<kv::EncodedResponse>& response) const;
 
   // Records that a lease was granted or renewed for `ttl` seconds, by a request sent at `start`.
-  void Promised(std::int64_t lease, std::int64_t ttl, SimClock::Micros start);
+  void OnLeaseExtended(std::int64_t lease, std::int64_t ttl, SimClock::Micros start);
 
   [[nodiscard]] const ReferenceStore& store() const { return store_; }
   [[nodiscard]] std::uint64_t applied() const { return outcomes_.size(); }
@@ -95,7 +96,7 @@ class Referee {
     ReferenceStore::Readable readable;         // After the entry.
     std::optional<std::uint64_t> digest = {};  // The first digest reported after the entry.
   };
-  void NoteValues(std::int64_t revision, std::uint64_t index);
+  void RecordValues(std::int64_t revision, std::uint64_t index);
   void CheckLease(std::int64_t lease) const;
 
   SimClock& clock_;
@@ -107,9 +108,9 @@ class Referee {
   std::map<raft::NodeId, KnowledgeInvariants> knowledge_;
   std::map<raft::NodeId, raft::MemberInvariants> members_;
   std::vector<const raft::Core*> running_;
-  std::map<std::string, std::uint64_t, std::less<>> written_;  // Log index, by value.
-  std::map<std::string, std::string, std::less<>> denied_;     // Rejection reason, by value.
-  std::map<std::int64_t, SimClock::Micros> promised_until_;    // By lease.
+  std::map<std::string, std::uint64_t, std::less<>> written_;   // Log index, by value.
+  std::map<std::string, std::string, std::less<>> rejected_;    // Rejection reason, by value.
+  std::map<std::int64_t, SimClock::Micros> lease_valid_until_;  // By lease.
   std::map<std::int64_t, SimClock::Micros> expired_at_;
   mutable Counts counts_;
 };

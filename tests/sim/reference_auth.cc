@@ -88,8 +88,8 @@ absl::Status ReferenceAuth::Identify(const kv::Principal& principal) const {
   return outdated ? kv::auth::InvalidToken() : absl::OkStatus();
 }
 
-bool ReferenceAuth::May(const std::string& user, authpb::Permission::Type type, const std::string& key,
-                        const std::string& range_end) const {
+bool ReferenceAuth::IsPermitted(const std::string& user, authpb::Permission::Type type,
+                                const std::string& key, const std::string& range_end) const {
   const auto& permissions = roles_.at(user);
   for (std::size_t i = 0; i + 1 < kPermissionBounds.size(); ++i) {
     const bool touched =

@@ -32,8 +32,8 @@ class ReferenceAuth {
 
   [[nodiscard]] absl::Status Identify(const kv::Principal& principal) const;
   // `type` is READ or WRITE.
-  [[nodiscard]] bool May(const std::string& user, authpb::Permission::Type type, const std::string& key,
-                         const std::string& range_end = "") const;
+  [[nodiscard]] bool IsPermitted(const std::string& user, authpb::Permission::Type type,
+                                 const std::string& key, const std::string& range_end = "") const;
 
  private:
   struct User {

@@ -66,7 +66,7 @@ Outcome ReferenceStore::Apply(const raft::Entry& entry) {
   open_ = false;
   expired_.clear();
   principal_ = {};
-  if (entry.kind != raft::EntryKind::kCommand) return Answer({});
+  if (entry.kind != raft::EntryKind::kCommand) return Success({});
   const absl::StatusOr<kv::Command> command = kv::DecodeCommand(entry.payload.bytes());
   CAIRN_ASSERT(command.ok(), "index={}", entry.id.index);
   return ApplyCommand(*command, entry.time.value());
@@ -85,7 +85,7 @@ Outcome ReferenceStore::ApplyCommand(const kv::Command& command, std::uint64_t t
     }
     case CommandKind::kRaiseClusterVersion:
       auth_.RaiseVersion();
-      return Answer({});
+      return Success({});
     case CommandKind::kAuthChange:
       return {.status = auth_.Apply(Parsed<kv::v1::AuthChange>(body)), .revision = revision()};
     case CommandKind::kPut: {
@@ -95,13 +95,13 @@ Outcome ReferenceStore::ApplyCommand(const kv::Command& command, std::uint64_t t
       }
       etcdserverpb::PutResponse response;
       Put(put, response);
-      return Answer(response.SerializeAsString());
+      return Success(response.SerializeAsString());
     }
     case CommandKind::kDeleteRange: {
       const auto request = Parsed<etcdserverpb::DeleteRangeRequest>(body);
       etcdserverpb::DeleteRangeResponse response;
       response.set_deleted(Delete(request.key(), request.range_end()));
-      return Answer(response.SerializeAsString());
+      return Success(response.SerializeAsString());
     }
     case CommandKind::kTxn:
       return Txn(Parsed<etcdserverpb::TxnRequest>(body));
@@ -122,8 +122,8 @@ Outcome ReferenceStore::ApplyCommand(const kv::Command& command, std::uint64_t t
     case CommandKind::kSessionOpen:
       return OpenSession(body, time);
     case CommandKind::kPublishMember:
-    case CommandKind::kReportFitness:
-      return Answer({});  // Of members the simulator knows by itself.
+    case CommandKind::kReportCorruptionState:
+      return Success({});  // Of members the simulator knows by itself.
     default:
       break;
   }
@@ -135,7 +135,7 @@ absl::Status ReferenceStore::Authorize(const kv::Command& command) const {
   const CommandKind kind = command.kind;
   if (!auth_.enabled() || kind == CommandKind::kAsUser || kind == CommandKind::kLeaseRenew ||
       kind == CommandKind::kLeaseExpire || kind == CommandKind::kPublishMember ||
-      kind == CommandKind::kReportFitness)
+      kind == CommandKind::kReportCorruptionState)
     return absl::OkStatus();
   if (absl::Status known = auth_.Identify(principal_); !known.ok()) return known;
   return principal_.user == "root" || Permits(command) ? absl::OkStatus() : kv::auth::PermissionDenied();
@@ -145,19 +145,19 @@ bool ReferenceStore::Permits(const kv::Command& command) const {
   using authpb::Permission;
   const std::string& user = principal_.user;
   const auto reads = [&](const auto& part) {
-    return auth_.May(user, Permission::READ, part.key(), part.range_end());
+    return auth_.IsPermitted(user, Permission::READ, part.key(), part.range_end());
   };
   const auto deletes = [&](const auto& part) {
-    return auth_.May(user, Permission::WRITE, part.key(), part.range_end());
+    return auth_.IsPermitted(user, Permission::WRITE, part.key(), part.range_end());
   };
   const auto uses_lease = [&](std::int64_t lease) {
     return lease == 0 || std::ranges::all_of(keys_, [&](const auto& key) {
-             return key.second.back().lease != lease || auth_.May(user, Permission::WRITE, key.first);
+             return key.second.back().lease != lease || auth_.IsPermitted(user, Permission::WRITE, key.first);
            });
   };
   const auto puts = [&](const etcdserverpb::PutRequest& put) {
-    return auth_.May(user, Permission::WRITE, put.key()) && uses_lease(put.lease()) &&
-           (!put.prev_kv() || auth_.May(user, Permission::READ, put.key()));
+    return auth_.IsPermitted(user, Permission::WRITE, put.key()) && uses_lease(put.lease()) &&
+           (!put.prev_kv() || auth_.IsPermitted(user, Permission::READ, put.key()));
   };
   const auto executes = [&](const etcdserverpb::RequestOp& op) {
     if (op.has_request_put()) return puts(op.request_put());
@@ -266,21 +266,21 @@ Outcome ReferenceStore::Txn(const etcdserverpb::TxnRequest& txn) {
   etcdserverpb::TxnResponse response;
   response.set_succeeded(succeeded);
   for (const etcdserverpb::RequestOp& op : ops) {
-    etcdserverpb::ResponseOp& answer = *response.add_responses();
+    etcdserverpb::ResponseOp& result = *response.add_responses();
     if (op.has_request_put()) {
-      Put(op.request_put(), *answer.mutable_response_put());
-      answer.mutable_response_put()->mutable_header()->set_revision(revision());
+      Put(op.request_put(), *result.mutable_response_put());
+      result.mutable_response_put()->mutable_header()->set_revision(revision());
     } else if (op.has_request_delete_range()) {
-      answer.mutable_response_delete_range()->set_deleted(
+      result.mutable_response_delete_range()->set_deleted(
           Delete(op.request_delete_range().key(), op.request_delete_range().range_end()));
-      answer.mutable_response_delete_range()->mutable_header()->set_revision(revision());
+      result.mutable_response_delete_range()->mutable_header()->set_revision(revision());
     } else {
       CAIRN_ASSERT(op.has_request_range(), "clients do not nest transactions");
-      *answer.mutable_response_range() = Range(op.request_range(), revision());
-      answer.mutable_response_range()->mutable_header()->set_revision(revision());
+      *result.mutable_response_range() = Range(op.request_range(), revision());
+      result.mutable_response_range()->mutable_header()->set_revision(revision());
     }
   }
-  return Answer(response.SerializeAsString());
+  return Success(response.SerializeAsString());
 }
 
 Outcome ReferenceStore::Grant(const etcdserverpb::LeaseGrantRequest& request, std::uint64_t time) {
@@ -293,13 +293,13 @@ Outcome ReferenceStore::Grant(const etcdserverpb::LeaseGrantRequest& request, st
   etcdserverpb::LeaseGrantResponse response;
   response.set_id(request.id());
   response.set_ttl(request.ttl());
-  return Answer(response.SerializeAsString());
+  return Success(response.SerializeAsString());
 }
 
 Outcome ReferenceStore::Revoke(std::int64_t id) {
   if (leases_.erase(id) == 0) return {.status = kv::errors::LeaseNotFound(), .revision = revision()};
   DeleteAttached(id);
-  return Answer({});
+  return Success({});
 }
 
 Outcome ReferenceStore::Renew(std::string_view body, std::uint64_t time) {
@@ -312,7 +312,7 @@ Outcome ReferenceStore::Renew(std::string_view body, std::uint64_t time) {
     lease->second.deadline =
         std::max(lease->second.deadline, time + static_cast<std::uint64_t>(lease->second.ttl) * 1000);
   }
-  return Answer(response.SerializeAsString());
+  return Success(response.SerializeAsString());
 }
 
 // Each in a revision of its own. With the few keys of the simulation there is never too much for one entry.
@@ -330,33 +330,33 @@ Outcome ReferenceStore::Expire(std::string_view body, std::uint64_t time) {
     const auto session = sessions_.find(id);
     if (session != sessions_.end() && session->second.deadline <= time) sessions_.erase(session);
   }
-  return Answer({});
+  return Success({});
 }
 
 // With the few small answers of the simulation no session is ever full.
 Outcome ReferenceStore::InSession(std::string_view body, std::uint64_t time) {
   const std::optional<kv::SessionCommand> in = kv::DecodeInSession(body);
   CAIRN_ASSERT(in.has_value(), "of {} bytes", body.size());
-  const auto found = sessions_.find(in->place.session.value());
+  const auto found = sessions_.find(in->position.session.value());
   if (found == sessions_.end() || (auth_.enabled() && found->second.owner != principal_.user))
     return {.status = kv::errors::SessionNotFound(), .revision = revision()};
   Session& session = found->second;
-  const std::uint64_t answered = std::max(session.answered, in->place.answered);
-  if (in->place.sequence <= answered) {
-    return {.status = kv::errors::SequenceIsOver(), .revision = revision()};
+  const std::uint64_t responded = std::max(session.responded, in->position.acknowledged);
+  if (in->position.sequence <= responded) {
+    return {.status = kv::errors::SequenceAcknowledged(), .revision = revision()};
   }
-  if (!session.answers.contains(in->place.sequence)) {
-    const std::uint64_t previous = in->place.sequence - 1;
-    if (in->place.in_order && previous != answered && !session.answers.contains(previous)) {
-      return {.status = kv::errors::SequenceIsEarly(), .revision = revision()};
+  if (!session.responses.contains(in->position.sequence)) {
+    const std::uint64_t previous = in->position.sequence - 1;
+    if (in->position.in_order && previous != responded && !session.responses.contains(previous)) {
+      return {.status = kv::errors::SequenceOutOfOrder(), .revision = revision()};
     }
-    session.answers.emplace(in->place.sequence, ApplyCommand(in->command, time));
-    session.answered = answered;
-    session.answers.erase(session.answers.begin(), session.answers.upper_bound(answered));
+    session.responses.emplace(in->position.sequence, ApplyCommand(in->command, time));
+    session.responded = responded;
+    session.responses.erase(session.responses.begin(), session.responses.upper_bound(responded));
   }
   const std::uint64_t life = static_cast<std::uint64_t>(session.ttl) * 1000;
   if (time + life >= session.deadline + life / 4) session.deadline = time + life;
-  return session.answers.at(in->place.sequence);
+  return session.responses.at(in->position.sequence);
 }
 
 Outcome ReferenceStore::OpenSession(std::string_view body, std::uint64_t time) {
@@ -370,7 +370,7 @@ Outcome ReferenceStore::OpenSession(std::string_view body, std::uint64_t time) {
   kv::v1::SessionOpened response;
   response.set_id(request.id());
   response.set_ttl(request.ttl());
-  return Answer(response.SerializeAsString());
+  return Success(response.SerializeAsString());
 }
 
 Outcome ReferenceStore::Compact(std::int64_t revision) {
@@ -379,7 +379,7 @@ Outcome ReferenceStore::Compact(std::int64_t revision) {
     return {.status = kv::errors::FutureRevision(), .revision = this->revision()};
   }
   compacted_ = revision;
-  return Answer({});
+  return Success({});
 }
 
 Outcome ReferenceStore::Alarm(const etcdserverpb::AlarmRequest& request) {
@@ -388,11 +388,11 @@ Outcome ReferenceStore::Alarm(const etcdserverpb::AlarmRequest& request) {
   if (request.action() == etcdserverpb::AlarmRequest::ACTIVATE) {
     alarms_.insert(request.alarm());
   } else if (alarms_.erase(request.alarm()) == 0) {
-    return Answer({});
+    return Success({});
   }
   etcdserverpb::AlarmResponse response;
   response.add_alarms()->set_alarm(request.alarm());
-  return Answer(response.SerializeAsString());
+  return Success(response.SerializeAsString());
 }
 
 etcdserverpb::RangeResponse ReferenceStore::Range(const etcdserverpb::RangeRequest& request,

@@ -47,8 +47,8 @@ class ReferenceStore {
   struct Session {
     std::int64_t ttl = 0;
     std::uint64_t deadline = 0;
-    std::uint64_t answered = 0;
-    std::map<std::uint64_t, Outcome> answers = {};
+    std::uint64_t responded = 0;
+    std::map<std::uint64_t, Outcome> responses = {};
     std::string owner = {};
   };
 
@@ -104,7 +104,7 @@ class ReferenceStore {
   void Add(const std::string& key, Version version);
   [[nodiscard]] bool Holds(const etcdserverpb::Compare& compare) const;
   [[nodiscard]] const Version* Live(const std::string& key) const;
-  [[nodiscard]] Outcome Answer(std::string body) const {
+  [[nodiscard]] Outcome Success(std::string body) const {
     return {.status = absl::OkStatus(), .revision = revision(), .body = std::move(body)};
   }
 

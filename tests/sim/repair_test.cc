@@ -53,12 +53,12 @@ class RepairTest : public ::testing::Test {
     cluster_->Run(rng.Below(20 * kMillisecond));
     const std::uint64_t second = rng.Between(1, members);
     if (rng.Chance(1, 4) && cluster_->member(second).up()) {
-      cluster_->Crash(second, Loss::kPower);
+      cluster_->Crash(second, CrashKind::kPower);
       cluster_->Start(second);
     }
     ASSERT_TRUE(Repairs()) << repairer().last_error();
     if (const auto leader = cluster_->Leader(); leader && rng.Chance(1, 4)) {
-      cluster_->Crash(*leader, Loss::kProcess);
+      cluster_->Crash(*leader, CrashKind::kProcess);
       cluster_->Run(100 * kMillisecond);
       cluster_->Start(*leader);
     }
@@ -98,7 +98,7 @@ TEST_F(RepairTest, CastsNoVoteWhileTheOnlyOtherCopyIsDown) {
   cluster_->Isolate(other_);
   const auto put = cluster_->Put(leader_, "key");
   ASSERT_TRUE(cluster_->RunUntil([&] { return put->status.ok(); }, kSecond));
-  cluster_->Crash(leader_, Loss::kProcess);
+  cluster_->Crash(leader_, CrashKind::kProcess);
   cluster_->net().Heal();
   DamageLog();
   ExpectStuck("no healthy majority");
@@ -121,7 +121,7 @@ TEST_F(RepairTest, NeverGuessesTheVote) {
 
 TEST_F(RepairTest, QuarantinedPeerDoesNotCount) {
   Start();
-  cluster_->process(other_).fitness().Lose(kv::Fault::kDamage, "a table");
+  cluster_->process(other_).corruption_state().MarkCorrupt(kv::CorruptionKind::kDamage, "a table");
   DamageLog();
   ExpectStuck("it is quarantined");
   ExpectLogKept();
@@ -225,7 +225,7 @@ TEST_F(RepairTest, SeededDamagesHeal) {
     total.by_entries += repairer().counts().by_entries;
     total.by_snapshot += repairer().counts().by_snapshot;
     total.crashes += repairer().counts().crashes;
-    requests += cluster_->referee().counts().writes + cluster_->referee().counts().reads;
+    requests += cluster_->oracle().counts().writes + cluster_->oracle().counts().reads;
   }
   fmt::print(
       "{} damages: {} repaired with entries, {} with a snapshot; {} crashes of repairs; {} responses "

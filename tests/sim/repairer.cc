@@ -12,7 +12,7 @@ namespace cairn::sim {
 
 void Repairer::Damage(std::uint64_t id, const std::function<void()>& damage) {
   CAIRN_ASSERT(!busy(), "member {} is still damaged", member_);
-  cluster_.Crash(id, Loss::kProcess);
+  cluster_.Crash(id, CrashKind::kProcess);
   cluster_.member(id).disk().Repair();  // A failed sync of the metadata file would be a second damage.
   damage();
   member_ = id;
@@ -30,7 +30,7 @@ void Repairer::DamageAtRandom(std::uint64_t id) {
 
 void Repairer::StartMember() {
   SimMember& member = cluster_.member(member_);
-  absl::Status status = cluster_.GivenUp(member_) ? absl::OkStatus() : member.Start();
+  absl::Status status = cluster_.IsRetired(member_) ? absl::OkStatus() : member.Start();
   if (status.ok()) {
     member_ = 0;
     return;
@@ -42,7 +42,7 @@ void Repairer::StartMember() {
   if (!status.ok()) return Restart(status);
   std::vector<std::string> urls;
   for (std::uint64_t id = 1; id <= cluster_.size(); ++id) {
-    if (id != member_ && !cluster_.GivenUp(id)) urls.push_back(fmt::format("http://m{}:2380", id));
+    if (id != member_ && !cluster_.IsRetired(id)) urls.push_back(fmt::format("http://m{}:2380", id));
   }
   search_ = std::make_unique<kv::repair::SourceSearch>(raft::NodeId{member_}, urls);
   Step({});
@@ -62,7 +62,7 @@ void Repairer::Step(const std::vector<kv::repair::Response>& responses) {
   if (!call.ok()) return Restart(call.status());
   if (!call->urls.empty()) return Send(*std::move(call));
   if (recovery_ == nullptr) {
-    recovery_ = std::make_unique<kv::repair::Recovery>(search_->source(), member.RepairTarget());
+    recovery_ = std::make_unique<kv::repair::RepairProcedure>(search_->source(), member.RepairTarget());
     return Step({});
   }
   ++(recovery_->snapshot_reason().ok() ? counts_.by_entries : counts_.by_snapshot);

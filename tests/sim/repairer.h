@@ -28,7 +28,7 @@ class Repairer {
   void DamageAtRandom(std::uint64_t id);
   // From the damage until the member runs again.
   [[nodiscard]] bool busy() const { return member_ != 0; }
-  [[nodiscard]] bool Holds(std::uint64_t id) const { return member_ == id; }
+  [[nodiscard]] bool IsRepairing(std::uint64_t id) const { return member_ == id; }
 
   void SetTamper(Tamper tamper) { tamper_ = std::move(tamper); }
   [[nodiscard]] const Counts& counts() const { return counts_; }
@@ -51,7 +51,7 @@ class Repairer {
   std::uint64_t member_ = 0;
   bool repaired_ = false;
   std::unique_ptr<kv::repair::SourceSearch> search_;
-  std::unique_ptr<kv::repair::Recovery> recovery_;
+  std::unique_ptr<kv::repair::RepairProcedure> recovery_;
   Tamper tamper_;
   Counts counts_;
   absl::Status last_error_;

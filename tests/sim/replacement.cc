@@ -14,8 +14,8 @@ namespace cairn::sim {
 using raft::NodeId;
 
 void Replacement::Replace(std::uint64_t old) {
-  cluster_.trace().Note(cluster_.clock().now(), Happening::kMembership, old, 2);
-  cluster_.GiveUp(old);
+  cluster_.trace().Add(cluster_.clock().now(), TraceEvent::kMembership, old, 2);
+  cluster_.Retire(old);
   Begin(old);
 }
 
@@ -26,14 +26,14 @@ void Replacement::Move(std::uint64_t old) {
 
 void Replacement::Begin(std::uint64_t old) {
   CAIRN_ASSERT(!old_, "one after the other: {} is being replaced", *old_);
-  expected_ = false;
+  reserved_ = false;
   old_ = old;
   fresh_ = cluster_.AddMachine();
-  at_once_ = cluster_.rng().Chance(1, 2);
-  PlanStep();
+  joint_ = cluster_.rng().Chance(1, 2);
+  ScheduleStep();
 }
 
-void Replacement::PlanStep() {
+void Replacement::ScheduleStep() {
   cluster_.clock().After(cluster_.rng().Between(100'000, 400'000), [this] {
     if (old_) Step();
   });
@@ -43,44 +43,44 @@ void Replacement::PlanStep() {
 // been lost. As MemberChanges does, a leader first hears what is committed: who was added, and is a voter by
 // now, would be made a learner by being added again.
 void Replacement::Step() {
-  PlanStep();
+  ScheduleStep();
   const auto leader = cluster_.Leader();
   if (!leader) return;
   cluster_.process(*leader).ReadBarrier([this, leader, fresh = fresh_](const absl::Status& status) {
-    if (status.ok() && fresh == fresh_ && old_) GoOn(*leader);
+    if (status.ok() && fresh == fresh_ && old_) Advance(*leader);
   });
 }
 
-void Replacement::GoOn(std::uint64_t leader) {
+void Replacement::Advance(std::uint64_t leader) {
   const std::shared_ptr<const kv::Members> members = cluster_.process(leader).database().members();
   const raft::GroupStatus status = cluster_.process(leader).status();
   const kv::ClusterView view{.members = *members, .raft = status};
   const bool votes = members->config.IsVoter(NodeId{fresh_});
   if (members->Find(NodeId{fresh_}) == nullptr) {
     kv::NewMember member{.id = NodeId{fresh_}, .peer_urls = {fmt::format("http://m{}:2380", fresh_)}};
-    if (at_once_) member.as = kv::NewMember::As::kLearner;
+    if (joint_) member.as = kv::NewMember::As::kLearner;
     absl::StatusOr<raft::MembershipChange> change = kv::PlanAdd(view, member, 1);
     // Beside one that never started there may be no further voter; one in its place there may.
-    if (!change.ok()) at_once_ = true;
-    Ask(leader, std::move(change));
+    if (!change.ok()) joint_ = true;
+    ProposeChange(leader, std::move(change));
   } else if (!votes && !cluster_.member(fresh_).up()) {
     cluster_.clock().After(0, [this] { cluster_.StartAll(); });
-  } else if (!votes && at_once_) {
-    Ask(leader, kv::PlanReplace(view, NodeId{*old_}, NodeId{fresh_}));
+  } else if (!votes && joint_) {
+    ProposeChange(leader, kv::PlanReplace(view, NodeId{*old_}, NodeId{fresh_}));
   } else if (votes && members->Find(NodeId{*old_}) != nullptr) {
-    Ask(leader, kv::PlanRemove(view, NodeId{*old_}));
+    ProposeChange(leader, kv::PlanRemove(view, NodeId{*old_}));
   } else if (votes) {
     // Not from inside the call of one that may be it.
-    cluster_.clock().After(0, [this, old = *old_] { cluster_.GiveUp(old); });
+    cluster_.clock().After(0, [this, old = *old_] { cluster_.Retire(old); });
     old_.reset();
     ++done_;
   }  // Otherwise it gets its vote by itself.
 }
 
-void Replacement::Ask(std::uint64_t leader, absl::StatusOr<raft::MembershipChange> change) {
+void Replacement::ProposeChange(std::uint64_t leader, absl::StatusOr<raft::MembershipChange> change) {
   if (!change.ok() || change->steps.empty()) return;  // Not yet.
-  cluster_.trace().Note(cluster_.clock().now(), Happening::kMembership, change->steps.front().id.value(),
-                        change->steps.front().kind == raft::MembershipStep::Kind::kRemove ? 1 : 0);
+  cluster_.trace().Add(cluster_.clock().now(), TraceEvent::kMembership, change->steps.front().id.value(),
+                       change->steps.front().kind == raft::MembershipStep::Kind::kRemove ? 1 : 0);
   cluster_.process(leader).ChangeMembership(*std::move(change), [](const auto& /*result*/) {});
 }
 

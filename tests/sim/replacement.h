@@ -22,22 +22,22 @@ class Replacement {
   // The machine works until its member is removed. REQUIRES: !busy().
   void Move(std::uint64_t old);
   // Becomes busy ahead of a later Replace(). REQUIRES: !busy().
-  void Expect() { expected_ = true; }
-  [[nodiscard]] bool busy() const { return old_.has_value() || expected_; }
+  void Reserve() { reserved_ = true; }
+  [[nodiscard]] bool busy() const { return old_.has_value() || reserved_; }
   [[nodiscard]] std::uint64_t done() const { return done_; }
 
  private:
   void Begin(std::uint64_t old);
-  void PlanStep();
+  void ScheduleStep();
   void Step();
-  void GoOn(std::uint64_t leader);
-  void Ask(std::uint64_t leader, absl::StatusOr<raft::MembershipChange> change);
+  void Advance(std::uint64_t leader);
+  void ProposeChange(std::uint64_t leader, absl::StatusOr<raft::MembershipChange> change);
 
   Cluster& cluster_;
-  bool expected_ = false;
+  bool reserved_ = false;
   std::optional<std::uint64_t> old_;
   std::uint64_t fresh_ = 0;
-  bool at_once_ = false;
+  bool joint_ = false;
   std::uint64_t done_ = 0;
 };
 

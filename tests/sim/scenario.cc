@@ -16,7 +16,7 @@
 namespace cairn::sim {
 namespace {
 
-constexpr SimClock::Micros kStorm = 45 * kSecond;
+constexpr SimClock::Micros kFaultPeriod = 45 * kSecond;
 constexpr SimClock::Micros kRound = 60 * kSecond;  // At most: a storm, and a calm that is over in time.
 constexpr int kClients = 4;
 constexpr int kWatchers = 3;
@@ -24,7 +24,7 @@ constexpr int kWatchers = 3;
 // What an assertion needs to tell how it came to that. Set while a scenario is played.
 Cluster* g_playing = nullptr;
 
-void TellOfMembers(Cluster& cluster) {
+void PrintMembers(Cluster& cluster) {
   for (std::uint64_t id = 1; id <= cluster.size(); ++id) {
     if (!cluster.member(id).up()) continue;
     const raft::CoreState& state = raft::Inspect(cluster.process(id).replica().core());
@@ -37,18 +37,18 @@ void TellOfMembers(Cluster& cluster) {
 }
 
 // The process is lost, so this may do what a handler otherwise must not.
-void TellTheEnd(int /*signal*/) {
+void PrintFailureContext(int /*signal*/) {
   if (g_playing == nullptr) return;
   Cluster& cluster = *std::exchange(g_playing, nullptr);
   std::fprintf(stderr, "The last that happened, in seconds of the simulation:\n%s",
                cluster.trace().Last(60).c_str());
-  TellOfMembers(cluster);
+  PrintMembers(cluster);
 }
 
 MemberOptions OptionsOf(std::uint64_t seed) {
   MemberOptions options = Cluster::SmallOptions();
   // With a small ring, watches catch up from the store.
-  if (seed % 4 < 2) options.watch.ring_bytes = options.watch.lonely_ring_bytes = 8 << 10;
+  if (seed % 4 < 2) options.watch.ring_bytes = options.watch.idle_ring_bytes = 8 << 10;
   // Most transactions then span several batches, and a flush can fall between them.
   if (seed % 5 < 2) options.database.batch_bytes = 128;
   if (seed % 4 == 0) options.replica.core.max_append_entries = 2;
@@ -62,12 +62,12 @@ MemberOptions OptionsOf(std::uint64_t seed) {
   return options;
 }
 
-void Calm(Cluster& cluster, const Storm& storm, std::uint64_t round) {
+void HealAndVerify(Cluster& cluster, const FaultSchedule& schedule, std::uint64_t round) {
   cluster.Heal();
-  CAIRN_ASSERT(cluster.RunUntil([&] { return !storm.changing_members(); }, 20 * kSecond),
+  CAIRN_ASSERT(cluster.RunUntil([&] { return !schedule.changing_members(); }, 20 * kSecond),
                "a change of members is not over 20 s after all faults ended");
   cluster.HealAndCheck();
-  cluster.trace().Note(cluster.clock().now(), Happening::kHealed, round);
+  cluster.trace().Add(cluster.clock().now(), TraceEvent::kHealed, round);
 }
 
 }  // namespace
@@ -77,45 +77,46 @@ std::vector<Fault> FaultsOf(const Scenario& scenario) {
   for (SimClock::Micros begin = 0; begin < scenario.duration; begin += kRound) {
     const std::uint64_t round = begin / kRound;
     const std::vector<Fault> more =
-        PlanFaults(scenario.seed * 1'000'003 + round, begin + kSecond, begin + kStorm);
+        PlanFaults(scenario.seed * 1'000'003 + round, begin + kSecond, begin + kFaultPeriod);
     faults.insert(faults.end(), more.begin(), more.end());
   }
   return faults;
 }
 
-Played Play(const Scenario& scenario) {
+ScenarioResult RunScenario(const Scenario& scenario) {
   Cluster cluster({.members = scenario.members, .seed = scenario.seed, .member = OptionsOf(scenario.seed)});
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(
       scenario.trace.empty() ? nullptr : std::fopen(scenario.trace.c_str(), "w"), &std::fclose);
   cluster.trace().WriteTo(file.get());
   g_playing = &cluster;
-  const auto before = std::signal(SIGABRT, &TellTheEnd);
-  Storm storm(cluster);
+  const auto before = std::signal(SIGABRT, &PrintFailureContext);
+  FaultSchedule schedule(cluster);
   EdgeWorkload edges(cluster);
   cluster.net().ReplayOldVotes();
   const std::vector<Fault> faults = FaultsOf(scenario);
-  Played played;
+  ScenarioResult played;
   cluster.StartAll();
   if (scenario.seed % 3 == 0) cluster.UseAuth();
   cluster.AddClients(kClients, kWatchers);
   std::size_t next = 0;
   for (SimClock::Micros begin = 0; begin < scenario.duration; begin += kRound) {
     // A calm that took longer has eaten the beginning of the storm.
-    for (; next < faults.size() && faults[next].begin < begin + kStorm; ++next) {
+    for (; next < faults.size() && faults[next].begin < begin + kFaultPeriod; ++next) {
       if (scenario.without.contains(next) || faults[next].begin < cluster.clock().now()) continue;
-      storm.Plan(next, faults[next]);
+      schedule.Schedule(next, faults[next]);
       ++played.faults;
     }
     cluster.StartClients();
     edges.Start();
-    if (cluster.clock().now() < begin + kStorm) cluster.Run(begin + kStorm - cluster.clock().now());
-    Calm(cluster, storm, begin / kRound);
+    if (cluster.clock().now() < begin + kFaultPeriod)
+      cluster.Run(begin + kFaultPeriod - cluster.clock().now());
+    HealAndVerify(cluster, schedule, begin / kRound);
   }
   std::signal(SIGABRT, before);
   g_playing = nullptr;
   played.hash = cluster.trace().hash();
   played.duration = cluster.clock().now();
-  played.requests = cluster.referee().counts().writes + cluster.referee().counts().reads;
+  played.requests = cluster.oracle().counts().writes + cluster.oracle().counts().reads;
   return played;
 }
 

@@ -19,7 +19,7 @@ struct Scenario {
   std::string trace = {};                // Path of the trace file; empty: none.
 };
 
-struct Played {
+struct ScenarioResult {
   std::uint64_t hash = 0;  // Trace hash; equal for every run of the scenario.
   SimClock::Micros duration = 0;
   std::uint64_t requests = 0;  // Requests that got a response.
@@ -31,6 +31,6 @@ struct Played {
 
 // Alternates periods of faults under load with healing, after which the cluster must recover within seconds.
 // A violated invariant prints the recent trace and aborts.
-Played Play(const Scenario& scenario);
+ScenarioResult RunScenario(const Scenario& scenario);
 
 }  // namespace cairn::sim

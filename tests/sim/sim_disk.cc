@@ -63,10 +63,10 @@ class SimDisk::SimFile final : public File {
     CAIRN_RETURN_IF_ERROR(Usable());
     std::string bytes;
     for (std::string_view piece : pieces) bytes += piece;
-    const auto [fate, status] = disk_.Begin(Kind::kWrite, name_, bytes.size());
-    if (fate == Fate::kFails) return status;
+    const auto [effect, status] = disk_.Begin(Kind::kWrite, name_, bytes.size());
+    if (effect == Effect::kFails) return status;
     if (std::exchange(disk_.misdirects_, false)) offset += disk_.page_bytes_;
-    CAIRN_RETURN_IF_ERROR(Room(offset + bytes.size()));
+    CAIRN_RETURN_IF_ERROR(FreeBytes(offset + bytes.size()));
     inode_->Add({.sequence = disk_.sequence_++, .offset = offset, .bytes = std::move(bytes), .resize = {}});
     return status;
   }
@@ -79,9 +79,9 @@ class SimDisk::SimFile final : public File {
 
   absl::Status Sync() override {
     CAIRN_RETURN_IF_ERROR(Usable());
-    const auto [fate, status] = disk_.Begin(Kind::kSync, name_);
-    if (fate == Fate::kCrashes || disk_.loses_syncs_) return status;
-    if (fate == Fate::kDone) {
+    const auto [effect, status] = disk_.Begin(Kind::kSync, name_);
+    if (effect == Effect::kCrashes || disk_.loses_syncs_) return status;
+    if (effect == Effect::kDone) {
       for (const PendingWrite& write : inode_->pending) ApplyWrite(inode_->durable, write);
     }
     inode_->pending.clear();
@@ -90,9 +90,9 @@ class SimDisk::SimFile final : public File {
 
   absl::Status Allocate(std::uint64_t size) override {
     CAIRN_RETURN_IF_ERROR(Usable());
-    const auto [fate, status] = disk_.Begin(Kind::kAllocate, name_);
-    if (fate == Fate::kFails) return status;
-    CAIRN_RETURN_IF_ERROR(Room(size));
+    const auto [effect, status] = disk_.Begin(Kind::kAllocate, name_);
+    if (effect == Effect::kFails) return status;
+    CAIRN_RETURN_IF_ERROR(FreeBytes(size));
     const std::uint64_t kept = std::max<std::uint64_t>(size, inode_->live.size());
     inode_->Add({.sequence = disk_.sequence_++, .offset = 0, .bytes = {}, .resize = kept});
     return status;
@@ -100,9 +100,9 @@ class SimDisk::SimFile final : public File {
 
   absl::Status Truncate(std::uint64_t size) override {
     CAIRN_RETURN_IF_ERROR(Usable());
-    const auto [fate, status] = disk_.Begin(Kind::kTruncate, name_);
-    if (fate == Fate::kFails) return status;
-    CAIRN_RETURN_IF_ERROR(Room(size));
+    const auto [effect, status] = disk_.Begin(Kind::kTruncate, name_);
+    if (effect == Effect::kFails) return status;
+    CAIRN_RETURN_IF_ERROR(FreeBytes(size));
     inode_->Add({.sequence = disk_.sequence_++, .offset = 0, .bytes = {}, .resize = size});
     return status;
   }
@@ -119,7 +119,7 @@ class SimDisk::SimFile final : public File {
     if (epoch_ != disk_.epoch_) return absl::AbortedError(name_ + ": opened by a process that is gone");
     return disk_.Alive();
   }
-  [[nodiscard]] absl::Status Room(std::uint64_t size) const {
+  [[nodiscard]] absl::Status FreeBytes(std::uint64_t size) const {
     const std::uint64_t growth = size > inode_->live.size() ? size - inode_->live.size() : 0;
     if (growth > 0 && disk_.UsedBytes() + growth > disk_.capacity_) {
       return absl::ResourceExhaustedError(name_ + ": No space left on device");
@@ -164,17 +164,17 @@ absl::Status SimDisk::Alive() const {
   return dead_ ? absl::AbortedError("the power is gone") : absl::OkStatus();
 }
 
-SimDisk::Verdict SimDisk::Begin(Kind kind, std::string_view name, std::uint64_t bytes) {
+SimDisk::Injection SimDisk::Begin(Kind kind, std::string_view name, std::uint64_t bytes) {
   const std::uint64_t number = begun_++;
   if (keep_operations_) operations_.push_back({.kind = kind, .name = std::string(name), .bytes = bytes});
   if (crash_at_ && number >= *crash_at_) {
     dead_ = true;
-    return {Fate::kCrashes, Alive()};
+    return {Effect::kCrashes, Alive()};
   }
   if (const auto failure = failures_.find(number); failure != failures_.end()) {
-    return {Fate::kFails, failure->second};
+    return {Effect::kFails, failure->second};
   }
-  return {Fate::kDone, absl::OkStatus()};
+  return {Effect::kDone, absl::OkStatus()};
 }
 
 std::uint64_t SimDisk::UsedBytes() const {
@@ -223,12 +223,12 @@ absl::StatusOr<std::unique_ptr<File>> SimDisk::Open(std::string_view name, OpenO
   }
   if (found == live_.end()) {
     if (!options.create) return absl::NotFoundError(fmt::format("{}: No such file or directory", name));
-    const auto [fate, status] = Begin(Kind::kCreate, name);
-    if (fate == Fate::kFails) return status;
+    const auto [effect, status] = Begin(Kind::kCreate, name);
+    if (effect == Effect::kFails) return status;
     const NameChange change{Kind::kCreate, std::string(name), "", std::make_shared<Inode>()};
     ApplyName(live_, change);
     unsynced_names_.push_back(change);
-    if (fate == Fate::kCrashes) return status;
+    if (effect == Effect::kCrashes) return status;
     found = live_.find(name);
   }
   return std::make_unique<SimFile>(*this, std::string(name), found->second);
@@ -237,8 +237,8 @@ absl::StatusOr<std::unique_ptr<File>> SimDisk::Open(std::string_view name, OpenO
 absl::Status SimDisk::Rename(std::string_view from, std::string_view to) {
   CAIRN_RETURN_IF_ERROR(Alive());
   if (!live_.contains(from)) return absl::NotFoundError(fmt::format("{}: No such file or directory", from));
-  const auto [fate, status] = Begin(Kind::kRename, from);
-  if (fate == Fate::kFails) return status;
+  const auto [effect, status] = Begin(Kind::kRename, from);
+  if (effect == Effect::kFails) return status;
   unsynced_names_.push_back({Kind::kRename, std::string(from), std::string(to), nullptr});
   ApplyName(live_, unsynced_names_.back());
   return status;
@@ -247,8 +247,8 @@ absl::Status SimDisk::Rename(std::string_view from, std::string_view to) {
 absl::Status SimDisk::Remove(std::string_view name) {
   CAIRN_RETURN_IF_ERROR(Alive());
   if (!live_.contains(name)) return absl::NotFoundError(fmt::format("{}: No such file or directory", name));
-  const auto [fate, status] = Begin(Kind::kRemove, name);
-  if (fate == Fate::kFails) return status;
+  const auto [effect, status] = Begin(Kind::kRemove, name);
+  if (effect == Effect::kFails) return status;
   unsynced_names_.push_back({Kind::kRemove, std::string(name), "", nullptr});
   ApplyName(live_, unsynced_names_.back());
   return status;
@@ -256,8 +256,8 @@ absl::Status SimDisk::Remove(std::string_view name) {
 
 absl::Status SimDisk::SyncDirectory() {
   CAIRN_RETURN_IF_ERROR(Alive());
-  const auto [fate, status] = Begin(Kind::kSyncDirectory, ".");
-  if (fate == Fate::kDone) {
+  const auto [effect, status] = Begin(Kind::kSyncDirectory, ".");
+  if (effect == Effect::kDone) {
     durable_ = live_;
     unsynced_names_.clear();
   }

@@ -79,7 +79,7 @@ class SimDisk final : public Disk {
   [[nodiscard]] const std::vector<Operation>& operations() const { return operations_; }
   [[nodiscard]] std::uint64_t operations_begun() const { return begun_; }
   // Stops recording operations(), to save memory in long simulations.
-  void ForgetOperations() { keep_operations_ = false; }
+  void StopRecordingOperations() { keep_operations_ = false; }
   [[nodiscard]] std::uint64_t unsynced_bytes() const;
   // The contents, including unsynced writes. REQUIRES: the file exists.
   [[nodiscard]] const std::string& Contents(std::string_view name) const;
@@ -102,12 +102,12 @@ class SimDisk final : public Disk {
   using Names = std::map<std::string, std::shared_ptr<Inode>, std::less<>>;
 
   // The injected result of an operation.
-  enum class Fate { kDone, kFails, kCrashes };
-  struct Verdict {
-    Fate fate;
+  enum class Effect { kDone, kFails, kCrashes };
+  struct Injection {
+    Effect effect;
     absl::Status status;
   };
-  Verdict Begin(Kind kind, std::string_view name, std::uint64_t bytes = 0);
+  Injection Begin(Kind kind, std::string_view name, std::uint64_t bytes = 0);
   [[nodiscard]] absl::Status Alive() const;
   void ApplyName(Names& names, const NameChange& change) const;
   void RestoreContents(const Survival& survival);

@@ -15,19 +15,19 @@
 namespace cairn::sim {
 
 // The scope of a crash: the process or the whole machine.
-enum class Loss : std::uint8_t { kProcess, kPower };
+enum class CrashKind : std::uint8_t { kProcess, kPower };
 
 // One simulated machine: its persistent state (log, store, start count) and, while up, its process.
 class SimMember {
  public:
-  // `genesis`: the members that the cluster began with. `world` outlives this.
-  SimMember(raft::NodeId id, const MemberOptions& options, kv::Members genesis, const World& world);
+  // `genesis`: the members that the cluster began with. `env` outlives this.
+  SimMember(raft::NodeId id, const MemberOptions& options, kv::Members genesis, const SimEnvironment& env);
   ~SimMember();
 
   // Fails if the stored data is unusable. REQUIRES: !up().
   absl::Status Start();
   // Kills the process. A power loss also drops or tears unsynced writes at random. REQUIRES: up().
-  void Crash(Loss loss);
+  void Crash(CrashKind loss);
   // REQUIRES, for these four: !up().
   void LosePower();
   void LoseStore();  // Its content is gone, and Start() reports that until StoreWasRepaired().
@@ -37,20 +37,18 @@ class SimMember {
   void UpgradeAtNextStart() { upgrades_ = true; }
 
   // Suspends the process, like SIGSTOP followed by SIGCONT.
-  void Pause(SimClock::Micros duration) { conditions_.paused_until = world_.clock.now() + duration; }
+  void Pause(SimClock::Micros duration) { conditions_.paused_until = env_.clock.now() + duration; }
   // Sets the maximum latency of log writes.
   void SetDiskDelay(SimClock::Micros max) { conditions_.disk_max = max; }
   // Blocks log writes; the rest of the process keeps running.
-  void StallDisk(SimClock::Micros duration) {
-    conditions_.disk_stalled_until = world_.clock.now() + duration;
-  }
+  void StallDisk(SimClock::Micros duration) { conditions_.disk_stalled_until = env_.clock.now() + duration; }
   // Delays entries that the applier has not yet received.
   void StallApplier(SimClock::Micros duration) {
-    conditions_.applier_stalled_until = world_.clock.now() + duration;
+    conditions_.applier_stalled_until = env_.clock.now() + duration;
   }
   // Makes the clock run fast by `ppm`.
   void SetDrift(std::int64_t ppm);
-  void LeapClock(SimClock::Micros forward) { conditions_.gained += static_cast<std::int64_t>(forward); }
+  void JumpClock(SimClock::Micros forward) { conditions_.clock_offset += static_cast<std::int64_t>(forward); }
   // Ends all the faults above. The clock keeps its offset.
   void Repair();
 
@@ -67,14 +65,14 @@ class SimMember {
   const raft::NodeId id_;
   const MemberOptions options_;
   const kv::Members genesis_;
-  const World& world_;
+  const SimEnvironment& env_;
   Conditions conditions_;
   raft::SimDisk disk_;
-  kv::MemoryHome home_;
+  kv::MemoryStoreDirectory store_directory_;
   std::uint64_t starts_ = 0;
   bool upgrades_ = false;
   bool store_lost_ = false;
-  bool complete_ = false;                // A log was created, so a missing one means data loss.
+  bool log_created_ = false;             // A log was created, so a missing one means data loss.
   std::shared_ptr<SimProcess> process_;  // Shared only with events of the clock, which hold it weakly.
 };
 

@@ -17,9 +17,9 @@ namespace cairn::sim {
 // core must tolerate. Forwarded proposals are never duplicated: the transport delivers them at most once.
 class SimNet {
  public:
-  struct Weather {
+  struct LinkQuality {
     std::uint64_t lost_per_mille = 0;
-    std::uint64_t doubled_per_mille = 0;
+    std::uint64_t duplicated_per_mille = 0;
     SimClock::Micros delay_min = 200;
     SimClock::Micros delay_max = 1000;
   };
@@ -28,12 +28,12 @@ class SimNet {
   SimNet(SimClock& clock, Rng& rng, Deliver deliver)
       : clock_(clock), rng_(rng), deliver_(std::move(deliver)) {}
 
-  void SetWeather(const Weather& weather) { weather_ = weather; }
+  void SetLinkQuality(const LinkQuality& quality) { quality_ = quality; }
   // From now on a candidate may receive duplicates of the votes of its previous election.
   void ReplayOldVotes() { replays_votes_ = true; }
   // Cuts one direction. Cuts nest: each needs its own Reconnect().
   void Cut(raft::NodeId from, raft::NodeId to) { cuts_.emplace(from, to); }
-  void Mend(raft::NodeId from, raft::NodeId to) {
+  void Reconnect(raft::NodeId from, raft::NodeId to) {
     if (const auto cut = cuts_.find({from, to}); cut != cuts_.end()) cuts_.erase(cut);
   }
   void CutBoth(raft::NodeId a, raft::NodeId b) {
@@ -51,7 +51,7 @@ class SimNet {
   // Sets the peers in `self`'s configuration. Two members are connected if either lists the other.
   void SetPeers(raft::NodeId self, std::set<raft::NodeId> peers) { peers_[self] = std::move(peers); }
   [[nodiscard]] bool Connected(raft::NodeId from, raft::NodeId to) const {
-    return !cuts_.contains({from, to}) && (Names(from, to) || Names(to, from));
+    return !cuts_.contains({from, to}) && (HasPeer(from, to) || HasPeer(to, from));
   }
 
   void Send(raft::NodeId from, raft::NodeId to, raft::PeerMessage message);
@@ -60,8 +60,8 @@ class SimNet {
   using Link = std::pair<raft::NodeId, raft::NodeId>;
 
   void RecordOrReplayVote(raft::NodeId from, raft::NodeId to, const raft::Message& message);
-  void Plan(raft::NodeId from, raft::NodeId to, raft::PeerMessage message);
-  [[nodiscard]] bool Names(raft::NodeId self, raft::NodeId peer) const {
+  void ScheduleDelivery(raft::NodeId from, raft::NodeId to, raft::PeerMessage message);
+  [[nodiscard]] bool HasPeer(raft::NodeId self, raft::NodeId peer) const {
     const auto found = peers_.find(self);
     return found != peers_.end() && found->second.contains(peer);
   }
@@ -73,7 +73,7 @@ class SimNet {
   SimClock& clock_;
   Rng& rng_;
   Deliver deliver_;
-  Weather weather_;
+  LinkQuality quality_;
   bool replays_votes_ = false;
   std::map<Link, raft::Message> last_votes_;
   std::multiset<Link> cuts_;

@@ -21,9 +21,9 @@ using std::chrono::steady_clock;
 constexpr SimClock::Micros kTick = 10'000;
 constexpr SimClock::Micros kServeEvery = 100'000;
 // A stalled thread looks again now and then: the fault may be repaired before its time.
-constexpr SimClock::Micros kLooksAgain = 10'000;
+constexpr SimClock::Micros kStallPollInterval = 10'000;
 // For a planned end.
-constexpr SimClock::Micros kPatience = 2'000'000;
+constexpr SimClock::Micros kShutdownTimeout = 2'000'000;
 // Entries between two looks at everything that the state has.
 constexpr std::uint64_t kCheckEvery = 500;
 
@@ -31,7 +31,7 @@ steady_clock::time_point TimePoint(SimClock::Micros micros) {
   return steady_clock::time_point(std::chrono::microseconds(micros));
 }
 
-kv::MemberInfo AboutItself(NodeId id) {
+kv::MemberInfo SelfInfo(NodeId id) {
   kv::MemberInfo self;
   self.id = id;
   self.name = fmt::format("m{}", id);
@@ -46,17 +46,17 @@ kv::MemberInfo AboutItself(NodeId id) {
 SimClock::Micros Conditions::LocalTime(SimClock::Micros now) const {
   const auto since = static_cast<std::int64_t>(now - drift_since);
   // An hour after the start of the machine: clocks do not begin at 0.
-  return static_cast<SimClock::Micros>(static_cast<std::int64_t>(now) + 3'600'000'000 + gained +
+  return static_cast<SimClock::Micros>(static_cast<std::int64_t>(now) + 3'600'000'000 + clock_offset +
                                        since / 1'000 * drift_ppm / 1'000);
 }
 
-SimProcess::SimProcess(NodeId id, std::uint64_t start, const MemberOptions& options, const World& world,
-                       const Conditions& conditions, std::unique_ptr<raft::SegmentedLog> log,
-                       std::unique_ptr<kv::KvDatabase> database)
+SimProcess::SimProcess(NodeId id, std::uint64_t start, const MemberOptions& options,
+                       const SimEnvironment& env, const Conditions& conditions,
+                       std::unique_ptr<raft::SegmentedLog> log, std::unique_ptr<kv::KvDatabase> database)
     : id_(id),
       start_(start),
       options_(options),
-      world_(world),
+      env_(env),
       conditions_(conditions),
       log_(std::move(log)),
       database_(std::move(database)),
@@ -64,19 +64,19 @@ SimProcess::SimProcess(NodeId id, std::uint64_t start, const MemberOptions& opti
       lease_expiry_(*this, [this] { return database_->leases(); },
                     {.election_timeout = options.replica.core.election_ticks * options.replica.tick}),
       publisher_(
-          *this, [this] { return database_->members(); }, AboutItself(id)),
+          *this, [this] { return database_->members(); }, SelfInfo(id)),
       repair_service_(
           {.cluster = raft::ClusterId{1},
            .self = id,
            .group = *this,
            .database = *database_,
-           .fitness = fitness_,
+           .corruption_state = corruption_state_,
            .seen_incarnation = [](NodeId peer) { return raft::Incarnation{peer.value()}; },
            .read_committed = [this](Index from, std::size_t max_bytes,
                                     auto done) { done(replica_->core().CommittedEntries(from, max_bytes)); },
            .chunk_bytes = 64 << 10}) {
-  kv::WatchOptions watch = options.watch;
-  watch.seed = world.rng.Next();
+  kv::HubOptions watch = options.watch;
+  watch.seed = env.rng.Next();
   // The hub adds up to a tenth, drawn in the order of its streams' addresses. Serve() gives it whole seconds,
   // so the interval is always 5 s and a seed repeats.
   watch.progress_interval = std::chrono::milliseconds(4500);
@@ -88,7 +88,7 @@ SimProcess::SimProcess(NodeId id, std::uint64_t start, const MemberOptions& opti
 }
 
 SimProcess::~SimProcess() {
-  if (replica_ != nullptr) world_.referee.Stopped(id_, replica_->core());
+  if (replica_ != nullptr) env_.oracle.Stopped(id_, replica_->core());
   streams_.clear();
   replica_.reset();
 }
@@ -98,9 +98,9 @@ void SimProcess::Begin(const raft::RestoredState& restored) {
   checked_at_ = reported_flush_.index.value();
   applied_ = restored.applied;
   raft::ReplicaOptions options = options_.replica;
-  options.lane_of = kv::LaneOfCommand;
+  options.priority_of = kv::PriorityOfCommand;
   options.core.self = id_;
-  options.core.seed = world_.rng.Next();
+  options.core.seed = env_.rng.Next();
   options.origin = id_.value() * 1'000'000 + start_;
   replica_ = std::make_unique<Replica>(
       options, restored,
@@ -110,8 +110,8 @@ void SimProcess::Begin(const raft::RestoredState& restored) {
                      .machine = database_->state_machine(),
                      .observe_output =
                          [this](const raft::Core& core, const raft::Output& output) {
-                           world_.referee.OnOutput(id_, core, output);
-                           world_.lookout.OnOutput(id_, core, output);
+                           env_.oracle.OnOutput(id_, core, output);
+                           env_.triggers.OnOutput(id_, core, output);
                          }},
       [](const raft::Membership& membership) {
         std::vector<Peer> peers;
@@ -121,23 +121,23 @@ void SimProcess::Begin(const raft::RestoredState& restored) {
         return peers;
       },
       metrics_);
-  world_.referee.Started(id_, replica_->core());
+  env_.oracle.Started(id_, replica_->core());
   // What an idle log does first: from then on damage to what it has is told from a write that was torn.
   if (absl::Status status = log_->PrepareSpares(); !status.ok()) return Exit(std::move(status));
-  After(world_.rng.Below(kTick), &SimProcess::Tick);
-  After(world_.rng.Below(kServeEvery), &SimProcess::Serve);
+  After(env_.rng.Below(kTick), &SimProcess::Tick);
+  After(env_.rng.Below(kServeEvery), &SimProcess::Serve);
 }
 
 void SimProcess::After(SimClock::Micros delay, Step step) {
-  world_.clock.After(delay, [process = weak_from_this(), step] {
+  env_.clock.After(delay, [process = weak_from_this(), step] {
     if (const auto alive = process.lock()) (*alive.*step)();
   });
 }
 
 void SimProcess::Exit(absl::Status why) {
   // Not from inside its own call.
-  world_.clock.After(0, [process = weak_from_this(), why = std::move(why)] {
-    if (const auto alive = process.lock()) alive->world_.on_exit(alive->id_, why);
+  env_.clock.After(0, [process = weak_from_this(), why = std::move(why)] {
+    if (const auto alive = process.lock()) alive->env_.on_exit(alive->id_, why);
   });
 }
 
@@ -145,24 +145,24 @@ void SimProcess::Exit(absl::Status why) {
 
 void SimProcess::Post(ReplicaEvent event) {
   inbox_.push_back(std::move(event));
-  PlanTurn();
+  ScheduleTurn();
 }
 
 void SimProcess::Stop() {
-  stop_by_ = now() + kPatience;
+  stop_by_ = now() + kShutdownTimeout;
   Post([](Replica& replica) { replica.BeginStop(); });
 }
 
-void SimProcess::PlanTurn() {
+void SimProcess::ScheduleTurn() {
   if (std::exchange(turn_planned_, true)) return;
   const SimClock::Micros wait =
-      conditions_.paused_until > now() ? std::min(conditions_.paused_until - now(), kLooksAgain) : 0;
-  After(wait + world_.rng.Between(5, 50), &SimProcess::PlannedTurn);
+      conditions_.paused_until > now() ? std::min(conditions_.paused_until - now(), kStallPollInterval) : 0;
+  After(wait + env_.rng.Between(5, 50), &SimProcess::RunScheduledTurn);
 }
 
-void SimProcess::PlannedTurn() {
+void SimProcess::RunScheduledTurn() {
   turn_planned_ = false;
-  if (conditions_.paused_until > now()) return PlanTurn();
+  if (conditions_.paused_until > now()) return ScheduleTurn();
   Turn();
 }
 
@@ -173,7 +173,7 @@ void SimProcess::Turn() {
   if (!replica_->failure().ok()) return Exit(replica_->failure());
   if (stop_by_ && (replica_->drained() || now() >= *stop_by_)) return Exit(absl::CancelledError("stopped"));
   if (replica_->core().is_leader() && replica_->core().term() != term) {
-    world_.trace.Note(now(), Happening::kLead, id_.value(), replica_->core().term().value());
+    env_.trace.Add(now(), TraceEvent::kLead, id_.value(), replica_->core().term().value());
   }
 }
 
@@ -203,42 +203,42 @@ void SimProcess::Serve() {
   const absl::Status published = publisher_.Step(time);
   CAIRN_ASSERT(published.ok(), "member {}: {}", id_, MessageOf(published));
   lease_expiry_.Step(time);
-  member_changes_.GiveVotes();
+  member_changes_.PromoteJoiningMembers();
   hub_->Tick(std::chrono::floor<std::chrono::seconds>(time));
 }
 
 // ---- The log ----
 
 void SimProcess::ReleaseUpTo(Index index) {
-  world_.lookout.Saw(id_, Moment::kReleasesLog);
+  env_.triggers.Fire(id_, TriggerPoint::kReleasesLog);
   AddLogTask(index);
 }
 
 void SimProcess::AddLogTask(LogTask task) {
   log_tasks_.push_back(std::move(task));
-  PlanLog();
+  ScheduleLog();
 }
 
 // Group commit: what waits when the disk becomes free is one write.
-void SimProcess::PlanLog() {
+void SimProcess::ScheduleLog() {
   if (log_tasks_.empty() || std::exchange(log_busy_, true)) return;
   const SimClock::Micros slowest = std::max(options_.disk_min, conditions_.disk_max);
-  After(world_.rng.Between(options_.disk_min, slowest), &SimProcess::FinishLog);
+  After(env_.rng.Between(options_.disk_min, slowest), &SimProcess::FinishLog);
 }
 
 void SimProcess::FinishLog() {
   if (const SimClock::Micros until = std::max(conditions_.disk_stalled_until, conditions_.paused_until);
       until > now()) {
-    return After(std::min(until - now(), kLooksAgain), &SimProcess::FinishLog);
+    return After(std::min(until - now(), kStallPollInterval), &SimProcess::FinishLog);
   }
   if (absl::Status status = DoLogTasks(); !status.ok()) {
     // What reached the disk is not known: nothing more is written (R50), and `log_busy_` stays.
-    CAIRN_ASSERT(log_->Mark() == status, "the log of member {} accepts a call after: {}", id_,
+    CAIRN_ASSERT(log_->MarkSynced() == status, "the log of member {} accepts a call after: {}", id_,
                  MessageOf(status));
     return Post([status = std::move(status)](Replica& replica) { replica.OnFatal(status); });
   }
   log_busy_ = false;
-  PlanLog();
+  ScheduleLog();
 }
 
 absl::Status SimProcess::DoLogTasks() {
@@ -247,7 +247,7 @@ absl::Status SimProcess::DoLogTasks() {
     if (group.empty()) return absl::OkStatus();
     const raft::WriteNumber last = group.back().number;
     CAIRN_RETURN_IF_ERROR(log_->Write(group));
-    world_.referee.storage().Written(id_, group);
+    env_.oracle.storage().Written(id_, group);
     group.clear();
     Post([last](Replica& replica) { replica.OnLogPersisted(last); });
     return absl::OkStatus();
@@ -260,7 +260,7 @@ absl::Status SimProcess::DoLogTasks() {
     CAIRN_RETURN_IF_ERROR(write_group());
     if (const auto* reset = std::get_if<ResetTask>(&task)) {
       CAIRN_RETURN_IF_ERROR(log_->Reset(reset->base));
-      world_.referee.storage().Reset(id_, reset->base);
+      env_.oracle.storage().Reset(id_, reset->base);
       Post([number = reset->number](Replica& replica) { replica.OnLogPersisted(number); });
     } else {
       CAIRN_RETURN_IF_ERROR(log_->ReleaseUpTo(std::get<Index>(task)));
@@ -270,35 +270,35 @@ absl::Status SimProcess::DoLogTasks() {
   return log_->PrepareSpares();
 }
 
-void SimProcess::WriteRest() { static_cast<void>(DoLogTasks()); }
+void SimProcess::WritePending() { static_cast<void>(DoLogTasks()); }
 
 // ---- The applier ----
 
 void SimProcess::StartFlush() {
-  world_.lookout.Saw(id_, Moment::kFlushes);
+  env_.triggers.Fire(id_, TriggerPoint::kFlushes);
   AddApplyTask(FlushTask{});
 }
 
 void SimProcess::AddApplyTask(ApplyTask task) {
   apply_tasks_.push_back(std::move(task));
-  PlanApply();
+  ScheduleApply();
 }
 
-void SimProcess::PlanApply() {
+void SimProcess::ScheduleApply() {
   if (apply_tasks_.empty() || std::exchange(apply_busy_, true)) return;
-  After(world_.rng.Below(options_.apply_max) + 1, &SimProcess::FinishApply);
+  After(env_.rng.Below(options_.apply_max) + 1, &SimProcess::FinishApply);
 }
 
 void SimProcess::FinishApply() {
   if (const SimClock::Micros until = std::max(conditions_.applier_stalled_until, conditions_.paused_until);
       until > now()) {
-    return After(std::min(until - now(), kLooksAgain), &SimProcess::FinishApply);
+    return After(std::min(until - now(), kStallPollInterval), &SimProcess::FinishApply);
   }
   if (absl::Status status = DoApplyTasks(); !status.ok()) {
     return Post([status = std::move(status)](Replica& replica) { replica.OnFatal(status); });
   }
   apply_busy_ = false;
-  PlanApply();
+  ScheduleApply();
 }
 
 absl::Status SimProcess::DoApplyTasks() {
@@ -310,9 +310,9 @@ absl::Status SimProcess::DoApplyTasks() {
       CAIRN_RETURN_IF_ERROR(database_->state_machine().Install(std::move(*sink)));
       applied_ = meta.last.index;
       ++snapshots_installed_;
-      world_.trace.Note(now(), Happening::kInstall, id_.value(), meta.last.index.value());
-      world_.referee.CheckState(id_, database_->reader());
-      world_.referee.HasDigest(id_, meta.last.index.value(), database_->digest().value);
+      env_.trace.Add(now(), TraceEvent::kInstall, id_.value(), meta.last.index.value());
+      env_.oracle.CheckState(id_, database_->reader());
+      env_.oracle.CheckDigest(id_, meta.last.index.value(), database_->digest().value);
       Post([meta](Replica& replica) { replica.OnInstalled(meta); });
     } else {
       database_->state_machine().StartFlush();
@@ -324,50 +324,50 @@ absl::Status SimProcess::DoApplyTasks() {
 absl::Status SimProcess::ApplyItems(std::vector<raft::ApplyItem>& items) {
   const Index last = items.back().entry.id.index;
   for (raft::ApplyItem& item : items) {
-    world_.referee.Applying(item.entry);
-    world_.trace.Note(now(), Happening::kApply, id_.value(), item.entry.id.index.value(),
-                      item.entry.payload.checksum());
+    env_.oracle.Applying(item.entry);
+    env_.trace.Add(now(), TraceEvent::kApply, id_.value(), item.entry.id.index.value(),
+                   item.entry.payload.checksum());
     if (!item.done) continue;
     item.done = [this, index = item.entry.id.index, done = std::move(item.done)](auto result) mutable {
-      answering_ = index;
+      responding_index_ = index;
       done(std::move(result));
     };
   }
   CAIRN_RETURN_IF_ERROR(database_->state_machine().Apply(items));
   applied_ = last;
-  TellDigests(items.front().entry.id.index.value(), last.value());
+  ReportDigests(items.front().entry.id.index.value(), last.value());
   if (last.value() >= checked_at_ + kCheckEvery) {
     checked_at_ = last.value();
-    world_.referee.CheckState(id_, database_->reader());
+    env_.oracle.CheckState(id_, database_->reader());
   }
   Post([last](Replica& replica) { replica.OnApplied(last); });
   return absl::OkStatus();
 }
 
-void SimProcess::TellDigests(std::uint64_t first, std::uint64_t last) {
+void SimProcess::ReportDigests(std::uint64_t first, std::uint64_t last) {
   for (std::uint64_t index = first; index <= last; ++index) {
     const std::optional<std::uint64_t> digest = database_->DigestAt(Index{index});
     CAIRN_ASSERT(digest.has_value(), "member {} has no digest after {}", id_, index);
-    world_.referee.HasDigest(id_, index, *digest);
+    env_.oracle.CheckDigest(id_, index, *digest);
   }
 }
 
 // ---- The streams ----
 
 void SimProcess::Send(NodeId to, raft::PeerMessage message) {
-  if (const auto* said = std::get_if<raft::Message>(&message)) world_.referee.storage().Sent(id_, to, *said);
+  if (const auto* output = std::get_if<raft::Message>(&message)) env_.oracle.storage().Sent(id_, to, *output);
   outbox_.emplace_back(to, std::move(message));
 }
 
 void SimProcess::Flush() {
-  for (auto& [to, message] : outbox_) world_.net.Send(id_, to, std::move(message));
+  for (auto& [to, message] : outbox_) env_.net.Send(id_, to, std::move(message));
   outbox_.clear();
 }
 
 void SimProcess::Receive(NodeId from, raft::PeerMessage message) {
   Post([this, from, kept = std::move(message)](Replica& replica) mutable {
-    if (const auto* said = std::get_if<raft::Message>(&kept))
-      world_.referee.knowledge(id_).Heard(from, *said);
+    if (const auto* output = std::get_if<raft::Message>(&kept))
+      env_.oracle.knowledge(id_).OnReceive(from, *output);
     std::vector<raft::PeerMessage> messages;
     messages.push_back(std::move(kept));
     replica.OnPeerMessages(from, std::move(messages));
@@ -376,8 +376,8 @@ void SimProcess::Receive(NodeId from, raft::PeerMessage message) {
 
 void SimProcess::Receive(NodeId from, raft::Term term, std::unique_ptr<raft::SnapshotSink> sink) {
   Post([this, from, term, kept = std::move(sink)](Replica& replica) mutable {
-    world_.referee.knowledge(id_).Heard(from,
-                                        {.term = term, .body = raft::InstallSnapshot{.meta = kept->meta()}});
+    env_.oracle.knowledge(id_).OnReceive(from,
+                                         {.term = term, .body = raft::InstallSnapshot{.meta = kept->meta()}});
     replica.OnSnapshotReceived(from, term, std::move(kept));
   });
 }
@@ -385,7 +385,7 @@ void SimProcess::Receive(NodeId from, raft::Term term, std::unique_ptr<raft::Sna
 void SimProcess::SetPeers(std::vector<Peer> peers) {
   std::set<NodeId> ids;
   for (const Peer& peer : peers) ids.insert(peer.id);
-  world_.net.SetPeers(id_, std::move(ids));
+  env_.net.SetPeers(id_, std::move(ids));
 }
 
 // ---- What stands above Raft ----

@@ -32,7 +32,7 @@ namespace cairn::sim {
 struct MemberOptions {
   raft::ReplicaOptions replica;
   kv::DatabaseOptions database;
-  kv::WatchOptions watch;
+  kv::HubOptions watch;
   std::uint64_t log_segment_bytes = 64 << 10;
   SimClock::Micros disk_min = 50;
   SimClock::Micros disk_max = 2000;
@@ -40,12 +40,12 @@ struct MemberOptions {
 };
 
 // The environment shared by all members.
-struct World {
+struct SimEnvironment {
   SimClock& clock;
   Rng& rng;
   SimNet& net;
-  Referee& referee;
-  Lookout& lookout;
+  Oracle& oracle;
+  FaultTriggers& triggers;
   Trace& trace;
   // Starts a snapshot transfer; OnSnapshotSent() reports the result.
   std::function<void(raft::NodeId from, raft::NodeId to, raft::Term term)> send_snapshot;
@@ -61,7 +61,7 @@ struct Conditions {
   SimClock::Micros paused_until = 0;
   std::int64_t drift_ppm = 0;  // Since `drift_since`.
   SimClock::Micros drift_since = 0;
-  std::int64_t gained = 0;  // Offset from earlier drift and from jumps.
+  std::int64_t clock_offset = 0;  // Offset from earlier drift and from jumps.
 
   // This machine's monotonic clock.
   [[nodiscard]] SimClock::Micros LocalTime(SimClock::Micros now) const;
@@ -78,7 +78,7 @@ class SimProcess final : public raft::Group,
   using ReplicaEvent = absl::AnyInvocable<void(raft::Replica&)>;
 
   // `start` counts the member's starts. The reference arguments outlive the process.
-  SimProcess(raft::NodeId id, std::uint64_t start, const MemberOptions& options, const World& world,
+  SimProcess(raft::NodeId id, std::uint64_t start, const MemberOptions& options, const SimEnvironment& env,
              const Conditions& conditions, std::unique_ptr<raft::SegmentedLog> log,
              std::unique_ptr<kv::KvDatabase> database);
   ~SimProcess() override;
@@ -89,8 +89,10 @@ class SimProcess final : public raft::Group,
   [[nodiscard]] const raft::ReplicaMetrics& metrics() const { return metrics_; }
   [[nodiscard]] kv::KvDatabase& database() const { return *database_; }
   [[nodiscard]] kv::repair::Service& repair_service() { return repair_service_; }
-  [[nodiscard]] kv::Fitness& fitness() { return fitness_; }  // Affects only the repair service.
-  [[nodiscard]] raft::Index answering() const { return answering_; }
+  [[nodiscard]] kv::CorruptionState& corruption_state() {
+    return corruption_state_;
+  }  // Affects only the repair service.
+  [[nodiscard]] raft::Index responding_index() const { return responding_index_; }
   // The index visible to reads.
   [[nodiscard]] raft::Index applied() const { return applied_; }
   [[nodiscard]] std::uint64_t snapshots_installed() const { return snapshots_installed_; }
@@ -106,8 +108,8 @@ class SimProcess final : public raft::Group,
   void Receive(raft::NodeId from, raft::PeerMessage message);
   void Receive(raft::NodeId from, raft::Term term, std::unique_ptr<raft::SnapshotSink> sink);
   // Attempts the pending log writes, so that a power loss can interrupt them.
-  void WriteRest();
-  [[nodiscard]] bool writes_wait() const { return !log_tasks_.empty(); }
+  void WritePending();
+  [[nodiscard]] bool has_pending_writes() const { return !log_tasks_.empty(); }
 
   // raft::Group.
   void Propose(Payload command, raft::ProposeDone done) override;
@@ -131,13 +133,13 @@ class SimProcess final : public raft::Group,
 
   // Runs `step` after a while, unless this process has ended by then.
   void After(SimClock::Micros delay, Step step);
-  [[nodiscard]] SimClock::Micros now() const { return world_.clock.now(); }
+  [[nodiscard]] SimClock::Micros now() const { return env_.clock.now(); }
   [[nodiscard]] SimClock::Micros local_now() const { return conditions_.LocalTime(now()); }
   void Exit(absl::Status why);
 
   // The replica's thread.
-  void PlanTurn();
-  void PlannedTurn();
+  void ScheduleTurn();
+  void RunScheduledTurn();
   void Turn();
   void Tick();
   // The main thread, every 100 ms.
@@ -150,7 +152,7 @@ class SimProcess final : public raft::Group,
   }
   void ReleaseUpTo(raft::Index index) override;
   void AddLogTask(LogTask task);
-  void PlanLog();
+  void ScheduleLog();
   void FinishLog();
   absl::Status DoLogTasks();
 
@@ -160,23 +162,23 @@ class SimProcess final : public raft::Group,
   void Discard(std::unique_ptr<raft::SnapshotSink>) override {}
   void StartFlush() override;
   void AddApplyTask(ApplyTask task);
-  void PlanApply();
+  void ScheduleApply();
   void FinishApply();
   absl::Status DoApplyTasks();
   absl::Status ApplyItems(std::vector<raft::ApplyItem>& items);
-  void TellDigests(std::uint64_t first, std::uint64_t last);
+  void ReportDigests(std::uint64_t first, std::uint64_t last);
 
   // The streams.
   void Send(raft::NodeId to, raft::PeerMessage message) override;
   void Flush() override;
-  void SendSnapshot(raft::NodeId to, raft::Term term) override { world_.send_snapshot(id_, to, term); }
+  void SendSnapshot(raft::NodeId to, raft::Term term) override { env_.send_snapshot(id_, to, term); }
   void CancelSnapshot(raft::NodeId /*to*/) override {}  // It arrives, or fails, within seconds.
   void SetPeers(std::vector<Peer> peers) override;
 
   const raft::NodeId id_;
   const std::uint64_t start_;
   const MemberOptions options_;
-  const World& world_;
+  const SimEnvironment& env_;
   const Conditions& conditions_;
 
   std::unique_ptr<raft::SegmentedLog> log_;
@@ -186,7 +188,7 @@ class SimProcess final : public raft::Group,
   kv::MemberChanges member_changes_;
   kv::LeaseExpiry lease_expiry_;
   node::Publisher publisher_;
-  kv::Fitness fitness_;
+  kv::CorruptionState corruption_state_;
   kv::repair::Service repair_service_;
   raft::ReplicaMetrics metrics_;
   std::unique_ptr<raft::Replica> replica_;
@@ -203,7 +205,7 @@ class SimProcess final : public raft::Group,
   bool log_busy_ = false;
   std::vector<ApplyTask> apply_tasks_;
   bool apply_busy_ = false;
-  raft::Index answering_;
+  raft::Index responding_index_;
   raft::Index applied_;
   std::uint64_t snapshots_installed_ = 0;
 };

@@ -9,11 +9,11 @@
 namespace cairn::sim {
 namespace {
 
-constexpr std::size_t kPiece = 8 << 10;
+constexpr std::size_t kChunkBytes = 8 << 10;
 
 }  // namespace
 
-struct SnapshotCarrier::Transfer {
+struct SimSnapshotTransport::Transfer {
   raft::NodeId from;
   raft::NodeId to;
   raft::Term term;
@@ -28,22 +28,26 @@ struct SnapshotCarrier::Transfer {
   std::uint64_t installs = 0;
 };
 
-void SnapshotCarrier::Send(raft::NodeId from, raft::NodeId to, raft::Term term) { Plan(from, to, term); }
+void SimSnapshotTransport::Send(raft::NodeId from, raft::NodeId to, raft::Term term) {
+  ScheduleTransfer(from, to, term);
+}
 
-void SnapshotCarrier::SendStray(raft::NodeId from, raft::NodeId to, raft::Term term, SimClock::Micros stall) {
-  const auto transfer = Plan(from, to, term);
+void SimSnapshotTransport::SendStray(raft::NodeId from, raft::NodeId to, raft::Term term,
+                                     SimClock::Micros stall) {
+  const auto transfer = ScheduleTransfer(from, to, term);
   transfer->stray = true;
   transfer->stall = stall;
 }
 
-void SnapshotCarrier::Answer(const Transfer& transfer, std::optional<raft::Index> index) {
+void SimSnapshotTransport::ReportResult(const Transfer& transfer, std::optional<raft::Index> index) {
   const auto process = transfer.source.lock();
   if (process == nullptr || transfer.stray) return;
   process->Post([to = transfer.to, index](raft::Replica& replica) { replica.OnSnapshotSent(to, index); });
 }
 
-std::shared_ptr<SnapshotCarrier::Transfer> SnapshotCarrier::Plan(raft::NodeId from, raft::NodeId to,
-                                                                 raft::Term term) {
+std::shared_ptr<SimSnapshotTransport::Transfer> SimSnapshotTransport::ScheduleTransfer(raft::NodeId from,
+                                                                                       raft::NodeId to,
+                                                                                       raft::Term term) {
   auto transfer = std::make_shared<Transfer>(Transfer{.from = from,
                                                       .to = to,
                                                       .term = term,
@@ -55,14 +59,14 @@ std::shared_ptr<SnapshotCarrier::Transfer> SnapshotCarrier::Plan(raft::NodeId fr
   return transfer;
 }
 
-void SnapshotCarrier::Begin(const std::shared_ptr<Transfer>& transfer) {
+void SimSnapshotTransport::Begin(const std::shared_ptr<Transfer>& transfer) {
   const auto source = transfer->source.lock();
   if (source == nullptr) return;
   const auto target = process_of_(transfer->to);
   transfer->target = target;
-  if (target == nullptr || Interrupted(*transfer)) return Answer(*transfer, std::nullopt);
-  if (!MayCome(*transfer)) return Answer(*transfer, std::nullopt);
-  coming_[transfer->to] = transfer;
+  if (target == nullptr || Interrupted(*transfer)) return ReportResult(*transfer, std::nullopt);
+  if (!Admit(*transfer)) return ReportResult(*transfer, std::nullopt);
+  incoming_[transfer->to] = transfer;
   auto image = source->database().state_machine().OpenSnapshot();
   CAIRN_ASSERT(image.ok(), "{}", MessageOf(image.status()));
   transfer->image = *std::move(image);
@@ -70,28 +74,28 @@ void SnapshotCarrier::Begin(const std::shared_ptr<Transfer>& transfer) {
                                                                  transfer->image->manifest());
   CAIRN_ASSERT(sink.ok(), "{}", MessageOf(sink.status()));
   transfer->sink = *std::move(sink);
-  GoOn(transfer);
+  SendChunk(transfer);
 }
 
 // As the transport's receiver has it: one at a time, and that of a later term ends the one before.
-bool SnapshotCarrier::MayCome(const Transfer& transfer) {
-  const std::shared_ptr<Transfer> other = coming_[transfer.to].lock();
+bool SimSnapshotTransport::Admit(const Transfer& transfer) {
+  const std::shared_ptr<Transfer> other = incoming_[transfer.to].lock();
   if (other == nullptr || other->sink == nullptr) return true;
   if (!other->stray && other->term >= transfer.term && !Interrupted(*other)) return false;
   other->sink.reset();
   return true;
 }
 
-bool SnapshotCarrier::Interrupted(const Transfer& transfer) const {
+bool SimSnapshotTransport::Interrupted(const Transfer& transfer) const {
   return transfer.source.expired() || transfer.target.expired() ||
          !net_.Connected(transfer.from, transfer.to) || !net_.Connected(transfer.to, transfer.from);
 }
 
-void SnapshotCarrier::GoOn(const std::shared_ptr<Transfer>& transfer) {
+void SimSnapshotTransport::SendChunk(const std::shared_ptr<Transfer>& transfer) {
   // One in a hundred pieces is lost with its stream.
   if (transfer->sink == nullptr || Interrupted(*transfer) || rng_.Chance(1, 100)) {
     transfer->sink.reset();
-    return Answer(*transfer, std::nullopt);
+    return ReportResult(*transfer, std::nullopt);
   }
   const raft::SnapshotSink::Position at = transfer->sink->next();
   // Only the install of an earlier snapshot may clear what has arrived.
@@ -100,24 +104,24 @@ void SnapshotCarrier::GoOn(const std::shared_ptr<Transfer>& transfer) {
                "member {} lost part of a snapshot while receiving it", transfer->to);
   if (at.file == transfer->image->files().size()) return End(transfer);
   std::string bytes;
-  absl::Status status = transfer->image->Read(at.file, at.offset, kPiece, bytes);
+  absl::Status status = transfer->image->Read(at.file, at.offset, kChunkBytes, bytes);
   status.Update(transfer->sink->Write(at, bytes));
   CAIRN_ASSERT(status.ok(), "{}", MessageOf(status));
   transfer->reached = transfer->sink->next();
   transfer->installs = installs;
   clock_.After(std::exchange(transfer->stall, 0) + rng_.Between(200, 3000),
-               [this, transfer] { GoOn(transfer); });
+               [this, transfer] { SendChunk(transfer); });
 }
 
-void SnapshotCarrier::End(const std::shared_ptr<Transfer>& transfer) {
+void SimSnapshotTransport::End(const std::shared_ptr<Transfer>& transfer) {
   const absl::Status finished = transfer->sink->Finish();
   CAIRN_ASSERT(finished.ok(), "{}", MessageOf(finished));
   if (rng_.Chance(7, 8)) {
     transfer->target.lock()->Receive(transfer->from, transfer->term, std::move(transfer->sink));
-    return Answer(*transfer, transfer->image->meta().last.index);
+    return ReportResult(*transfer, transfer->image->meta().last.index);
   }
   // The sender gives up while the receiver syncs the files: this one comes late, maybe with the next.
-  Answer(*transfer, std::nullopt);
+  ReportResult(*transfer, std::nullopt);
   clock_.After(rng_.Below(300'000), [transfer, sink = std::move(transfer->sink)]() mutable {
     if (const auto target = transfer->target.lock())
       target->Receive(transfer->from, transfer->term, std::move(sink));

@@ -16,12 +16,12 @@
 namespace cairn::sim {
 
 // Transfers real store snapshots in chunks. After a crash or a partition, the next attempt resumes.
-class SnapshotCarrier {
+class SimSnapshotTransport {
  public:
   // The process that is up on a member; null if there is none.
   using ProcessOf = std::function<std::shared_ptr<SimProcess>(raft::NodeId)>;
 
-  SnapshotCarrier(SimClock& clock, Rng& rng, SimNet& net, ProcessOf process_of)
+  SimSnapshotTransport(SimClock& clock, Rng& rng, SimNet& net, ProcessOf process_of)
       : clock_(clock), rng_(rng), net_(net), process_of_(std::move(process_of)) {}
 
   void Send(raft::NodeId from, raft::NodeId to, raft::Term term);
@@ -32,19 +32,19 @@ class SnapshotCarrier {
  private:
   struct Transfer;
 
-  std::shared_ptr<Transfer> Plan(raft::NodeId from, raft::NodeId to, raft::Term term);
-  static void Answer(const Transfer& transfer, std::optional<raft::Index> index);
+  std::shared_ptr<Transfer> ScheduleTransfer(raft::NodeId from, raft::NodeId to, raft::Term term);
+  static void ReportResult(const Transfer& transfer, std::optional<raft::Index> index);
   void Begin(const std::shared_ptr<Transfer>& transfer);
-  void GoOn(const std::shared_ptr<Transfer>& transfer);
+  void SendChunk(const std::shared_ptr<Transfer>& transfer);
   void End(const std::shared_ptr<Transfer>& transfer);
-  bool MayCome(const Transfer& transfer);
+  bool Admit(const Transfer& transfer);
   [[nodiscard]] bool Interrupted(const Transfer& transfer) const;
 
   SimClock& clock_;
   Rng& rng_;
   SimNet& net_;
   const ProcessOf process_of_;
-  std::map<raft::NodeId, std::weak_ptr<Transfer>> coming_;  // The latest transfer, by receiver.
+  std::map<raft::NodeId, std::weak_ptr<Transfer>> incoming_;  // The latest transfer, by receiver.
 };
 
 }  // namespace cairn::sim

@@ -16,13 +16,14 @@ using raft::Term;
 
 // Written apart from raft/core/quorum.h, which it judges.
 template <typename Agrees>
-bool MostAgree(const std::vector<NodeId>& voters, const Agrees& agrees) {
+bool HasMajority(const std::vector<NodeId>& voters, const Agrees& agrees) {
   return 2 * static_cast<std::size_t>(std::ranges::count_if(voters, agrees)) > voters.size();
 }
 
 template <typename Agrees>
-bool Decides(const raft::MemberConfig& config, const Agrees& agrees) {
-  return MostAgree(config.voters, agrees) && (config.outgoing.empty() || MostAgree(config.outgoing, agrees));
+bool HasQuorum(const raft::MemberConfig& config, const Agrees& agrees) {
+  return HasMajority(config.voters, agrees) &&
+         (config.outgoing.empty() || HasMajority(config.outgoing, agrees));
 }
 
 }  // namespace
@@ -76,8 +77,8 @@ void StorageInvariants::Stopped(NodeId id, const raft::Core& core) {
 void StorageInvariants::Started(NodeId id, const raft::Core& core) {
   const raft::CoreState& state = raft::Inspect(core);
   Disk& disk = disks_[id];
-  if (!distrusted_.contains(id)) CheckRestart(id, disk, state);
-  if (distrusted_.contains(id)) disk.acknowledged = {};
+  if (!faulty_disks_.contains(id)) CheckRestart(id, disk, state);
+  if (faulty_disks_.contains(id)) disk.acknowledged = {};
   disk.Store({.term = state.term, .vote = state.vote});
   Reset(id, state.log.base());
   for (Index index = Next(disk.base.index); index <= state.log.last().index; index = Next(index)) {
@@ -172,12 +173,12 @@ void StorageInvariants::OnOutput(NodeId id, const raft::Core& core, const raft::
   if (state.leader() == nullptr) return;
   if (state.term > elected_) {
     elected_ = state.term;
-    CAIRN_ASSERT(Decides(state.config(),
-                         [&](NodeId voter) {
-                           const auto& votes = disks_[voter].votes;
-                           const auto vote = votes.find(state.term);
-                           return vote != votes.end() && vote->second == id;
-                         }),
+    CAIRN_ASSERT(HasQuorum(state.config(),
+                           [&](NodeId voter) {
+                             const auto& votes = disks_[voter].votes;
+                             const auto vote = votes.find(state.term);
+                             return vote != votes.end() && vote->second == id;
+                           }),
                  "member {} leads in term {} without the stored votes of a majority", id, state.term);
   }
   const EntryId commit{.term = state.log.TermAt(state.log.commit()).value_or(Term{}),
@@ -185,12 +186,14 @@ void StorageInvariants::OnOutput(NodeId id, const raft::Core& core, const raft::
   if (commit.index <= committed_) return;
   committed_ = commit.index;
   // A disk that lies may have said that it has it.
-  const auto stored = [&](NodeId voter) { return distrusted_.contains(voter) || disks_[voter].Has(commit); };
+  const auto stored = [&](NodeId voter) {
+    return faulty_disks_.contains(voter) || disks_[voter].Has(commit);
+  };
   // A change of members that was appended since the last look was not in force when the others answered.
   const Index changed = state.configs.last_changed();
   const bool is_new = !output.entries.empty() && changed >= output.entries.front().id.index;
   CAIRN_ASSERT(
-      Decides(state.config(), stored) || (is_new && Decides(state.configs.At(Previous(changed)), stored)),
+      HasQuorum(state.config(), stored) || (is_new && HasQuorum(state.configs.At(Previous(changed)), stored)),
       "member {} commits entry {} of term {}, which is not on the disks of a majority", id, commit.index,
       commit.term);
 }

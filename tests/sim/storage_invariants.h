@@ -37,7 +37,7 @@ class StorageInvariants {
   void OnOutput(raft::NodeId id, const raft::Core& core, const raft::Output& output);
 
   // Exempts a member whose disk drops syncs or misdirects writes.
-  void Distrust(raft::NodeId id) { distrusted_.insert(id); }
+  void MarkDiskFaulty(raft::NodeId id) { faulty_disks_.insert(id); }
 
  private:
   struct Disk {
@@ -59,7 +59,7 @@ class StorageInvariants {
   void CheckRestart(raft::NodeId id, const Disk& disk, const raft::CoreState& state) const;
 
   std::map<raft::NodeId, Disk> disks_;
-  std::set<raft::NodeId> distrusted_;
+  std::set<raft::NodeId> faulty_disks_;
   std::map<std::pair<raft::Term, raft::NodeId>, raft::EntryId> candidates_;  // Their last log entries.
   raft::Term elected_;     // The newest term whose election was checked.
   raft::Index committed_;  // Commits are checked up to here.

@@ -148,7 +148,7 @@ void ToyMachine::ApplyOne(ApplyItem& item) {
     }
   }
   if (observer_) observer_(entry, change);
-  if (item.done) item.Answer(std::make_unique<PutResult>(change ? change->second.version : 0));
+  if (item.done) item.Respond(std::make_unique<PutResult>(change ? change->second.version : 0));
 }
 
 void ToyMachine::StartFlush() {

@@ -15,34 +15,34 @@ std::uint64_t Mix(std::uint64_t hash, std::uint64_t value) {
   return hash ^ (hash >> 29);
 }
 
-std::string InWords(Happening what, std::uint64_t a, std::uint64_t b, std::uint64_t c) {
+std::string ToText(TraceEvent what, std::uint64_t a, std::uint64_t b, std::uint64_t c) {
   switch (what) {
-    case Happening::kStart:
+    case TraceEvent::kStart:
       return fmt::format("member {} starts", a);
-    case Happening::kStop:
+    case TraceEvent::kStop:
       return fmt::format("member {} stops", a);
-    case Happening::kFailure:
+    case TraceEvent::kFailure:
       return fmt::format("member {} cannot go on (code {})", a, b);
-    case Happening::kMessage:
+    case TraceEvent::kMessage:
       return fmt::format("{} -> {}: message of kind {}", a, b, c);
-    case Happening::kLead:
+    case TraceEvent::kLead:
       return fmt::format("member {} leads in term {}", a, b);
-    case Happening::kApply:
+    case TraceEvent::kApply:
       return fmt::format("member {} applies {} (content {:016x})", a, b, c);
-    case Happening::kInstall:
+    case TraceEvent::kInstall:
       return fmt::format("member {} installs a snapshot at {}", a, b);
-    case Happening::kRequest:
+    case TraceEvent::kRequest:
       return fmt::format("client {} asks member {}: {}", a, c, b);
-    case Happening::kAnswer:
+    case TraceEvent::kResponse:
       return fmt::format("client {} is answered: revision {}, status {}", a, b, c);
-    case Happening::kWatchEvents:
+    case TraceEvent::kWatchEvents:
       return fmt::format("watcher {} hears {} events up to revision {}", a, c, b);
-    case Happening::kFault:
+    case TraceEvent::kFault:
       return fmt::format("fault {} {}: {}", a, c == 0 ? "begins" : "ends",
                          NameOf(static_cast<Fault::Kind>(b)));
-    case Happening::kMembership:
+    case TraceEvent::kMembership:
       return fmt::format("operator: {} member {}", b == 0 ? "adds" : b == 1 ? "removes" : "wipes", a);
-    case Happening::kHealed:
+    case TraceEvent::kHealed:
       return fmt::format("calm {} is over, all is well", a);
   }
   return {};
@@ -50,18 +50,18 @@ std::string InWords(Happening what, std::uint64_t a, std::uint64_t b, std::uint6
 
 }  // namespace
 
-void Trace::Note(SimClock::Micros time, Happening what, std::uint64_t a, std::uint64_t b, std::uint64_t c) {
+void Trace::Add(SimClock::Micros time, TraceEvent what, std::uint64_t a, std::uint64_t b, std::uint64_t c) {
   hash_ = Mix(Mix(Mix(Mix(hash_, time), static_cast<std::uint64_t>(what)), a), b ^ (c << 32 | c >> 32));
   ++count_;
   const Record record{.time = time, .what = what, .a = a, .b = b, .c = c};
   if (file_ != nullptr) std::fputs(Line(record).c_str(), file_);
-  if (what == Happening::kMessage) return;  // There are too many to say anything.
+  if (what == TraceEvent::kMessage) return;  // There are too many to say anything.
   last_[kept_++ % last_.size()] = record;
 }
 
 std::string Trace::Line(const Record& record) {
   return fmt::format("  {:>12.6f}  {}\n", static_cast<double>(record.time) / 1e6,
-                     InWords(record.what, record.a, record.b, record.c));
+                     ToText(record.what, record.a, record.b, record.c));
 }
 
 std::string Trace::Last(std::size_t lines) const {

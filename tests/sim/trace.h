@@ -11,7 +11,7 @@
 namespace cairn::sim {
 
 // Trace event types and their arguments. The values are hashed: append new ones at the end.
-enum class Happening : std::uint8_t {
+enum class TraceEvent : std::uint8_t {
   kStart,        // a member
   kStop,         // a member
   kFailure,      // a member with a fatal error
@@ -20,7 +20,7 @@ enum class Happening : std::uint8_t {
   kApply,        // a member, index, entry
   kInstall,      // a member, index
   kRequest,      // a client, kind, a member
-  kAnswer,       // a client, revision, status code
+  kResponse,     // a client, revision, status code
   kWatchEvents,  // a watcher, revision, events
   kFault,        // its number, kind, begin or end
   kMembership,   // requested change, member
@@ -30,7 +30,7 @@ enum class Happening : std::uint8_t {
 // Hashes all events, to check determinism, and keeps the latest for failure reports.
 class Trace {
  public:
-  void Note(SimClock::Micros time, Happening what, std::uint64_t a, std::uint64_t b = 0, std::uint64_t c = 0);
+  void Add(SimClock::Micros time, TraceEvent what, std::uint64_t a, std::uint64_t b = 0, std::uint64_t c = 0);
 
   [[nodiscard]] std::uint64_t hash() const { return hash_; }
   [[nodiscard]] std::uint64_t count() const { return count_; }
@@ -42,7 +42,7 @@ class Trace {
  private:
   struct Record {
     SimClock::Micros time;
-    Happening what;
+    TraceEvent what;
     std::uint64_t a, b, c;
   };
 

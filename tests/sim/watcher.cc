@@ -18,36 +18,37 @@ Watcher::Watcher(std::uint64_t number, Cluster& cluster) : number_(number), clus
   range_ = number == 1
                ? kv::KeyRange::FromRequest("k", "l")
                : kv::KeyRange::FromRequest(fmt::format("k{:02}", number), number % 2 == 0 ? "" : "k12");
-  MoveOn();
+  Reconnect();
 }
 
 void Watcher::MemberStopped(std::uint64_t id) {
-  if (at_ == id) MoveOn();
+  if (member_id_ == id) Reconnect();
 }
 
-void Watcher::MoveOn() {
-  if (at_ != 0 && cluster_.member(at_).up()) cluster_.process(at_).CloseWatch(stream_);
-  at_ = 0;
-  ++turn_;
-  cluster_.clock().After(cluster_.rng().Between(kMillisecond, 300 * kMillisecond), [this, turn = turn_] {
-    if (turn == turn_) Connect();
-  });
+void Watcher::Reconnect() {
+  if (member_id_ != 0 && cluster_.member(member_id_).up()) cluster_.process(member_id_).CloseWatch(stream_);
+  member_id_ = 0;
+  ++connection_;
+  cluster_.clock().After(cluster_.rng().Between(kMillisecond, 300 * kMillisecond),
+                         [this, turn = connection_] {
+                           if (turn == connection_) Connect();
+                         });
 }
 
 void Watcher::Connect() {
   const std::uint64_t id = cluster_.AnyMachine();
-  if (!cluster_.member(id).up()) return MoveOn();
-  at_ = id;
-  if (const std::int64_t compacted = cluster_.referee().store().compacted();
+  if (!cluster_.member(id).up()) return Reconnect();
+  member_id_ = id;
+  if (const std::int64_t compacted = cluster_.oracle().store().compacted();
       compacted > 1 && cluster_.rng().Chance(1, 3)) {
     // Replays the oldest history, or asks for one revision more than there is.
     next_ = std::min(next_, compacted - static_cast<std::int64_t>(cluster_.rng().Below(2)));
   }
-  stream_ = cluster_.process(id).OpenWatch([this, turn = turn_] {
+  stream_ = cluster_.process(id).OpenWatch([this, turn = connection_] {
     // Whoever wakes must not be called back. The hub keeps its streams by address and wakes them in that
     // order, which chance may not depend on: each watcher has a time of its own.
     cluster_.clock().After(100 + 10 * number_, [this, turn] {
-      if (turn != turn_) return;
+      if (turn != connection_) return;
       if (cluster_.rng().Chance(1, 16)) RequestProgress();  // Must not overtake the waiting events.
       Pump();
     });
@@ -62,8 +63,8 @@ void Watcher::Connect() {
   stream_.lock()->Handle(request);
   Pump();
   // The member may be cut off: nobody stays for ever.
-  cluster_.clock().After(cluster_.rng().Between(5 * kSecond, 20 * kSecond), [this, turn = turn_] {
-    if (turn == turn_) MoveOn();
+  cluster_.clock().After(cluster_.rng().Between(5 * kSecond, 20 * kSecond), [this, turn = connection_] {
+    if (turn == connection_) Reconnect();
   });
 }
 
@@ -74,8 +75,8 @@ void Watcher::RequestProgress() {
 }
 
 void Watcher::Pump() {
-  const std::uint64_t turn = turn_;
-  while (turn == turn_) {
+  const std::uint64_t turn = connection_;
+  while (turn == connection_) {
     const auto stream = stream_.lock();
     if (stream == nullptr) return;
     const std::optional<kv::EncodedMessage> message = stream->Take();
@@ -84,18 +85,18 @@ void Watcher::Pump() {
     for (const kv::Bytes& piece : *message) bytes += piece.view;
     etcdserverpb::WatchResponse response;
     CAIRN_ASSERT(response.ParseFromString(bytes), "a response of {} bytes", bytes.size());
-    Hear(response);
+    OnResponse(response);
   }
 }
 
-void Watcher::Hear(const etcdserverpb::WatchResponse& response) {
+void Watcher::OnResponse(const etcdserverpb::WatchResponse& response) {
   if (response.canceled()) {
     const std::int64_t compacted = response.compact_revision();
     CAIRN_ASSERT(compacted > 0, "watcher {} was cancelled: {}", number_, response.ShortDebugString());
-    CAIRN_ASSERT(next_ < compacted && compacted <= cluster_.referee().store().compacted(),
+    CAIRN_ASSERT(next_ < compacted && compacted <= cluster_.oracle().store().compacted(),
                  "watcher {} at {} was told that {} is compacted", number_, next_, compacted);
     next_ = compacted;  // What it has missed is gone.
-    return MoveOn();
+    return Reconnect();
   }
   if (response.created()) return;
   if (response.events_size() > 0) return CheckEvents(response);
@@ -105,7 +106,7 @@ void Watcher::Hear(const etcdserverpb::WatchResponse& response) {
 }
 
 void Watcher::CheckNothingBelow(std::int64_t revision) const {
-  const ReferenceStore& store = cluster_.referee().store();
+  const ReferenceStore& store = cluster_.oracle().store();
   CAIRN_ASSERT(revision <= store.revision() + 1, "watcher {}: {} is in the future", number_, revision);
   for (std::int64_t at = next_; at < revision; ++at) {
     for (const ReferenceStore::Change& change : store.ChangesAt(at)) {
@@ -116,7 +117,7 @@ void Watcher::CheckNothingBelow(std::int64_t revision) const {
 }
 
 void Watcher::CheckEvents(const etcdserverpb::WatchResponse& response) {
-  const ReferenceStore& store = cluster_.referee().store();
+  const ReferenceStore& store = cluster_.oracle().store();
   const std::int64_t last = response.events().rbegin()->kv().mod_revision();
   CAIRN_ASSERT(last >= next_ && last <= store.revision(), "watcher {} at {} hears of {}", number_, next_,
                last);
@@ -134,12 +135,12 @@ void Watcher::CheckEvents(const etcdserverpb::WatchResponse& response) {
                response.events_size() - heard);
   next_ = last + 1;
   events_ += static_cast<std::uint64_t>(heard);
-  cluster_.trace().Note(cluster_.clock().now(), Happening::kWatchEvents, number_,
-                        static_cast<std::uint64_t>(last), static_cast<std::uint64_t>(heard));
+  cluster_.trace().Add(cluster_.clock().now(), TraceEvent::kWatchEvents, number_,
+                       static_cast<std::uint64_t>(last), static_cast<std::uint64_t>(heard));
 }
 
 void Watcher::CheckEvent(const mvccpb::Event& event, const std::string& key, std::size_t version) const {
-  const ReferenceStore& store = cluster_.referee().store();
+  const ReferenceStore& store = cluster_.oracle().store();
   const ReferenceStore::Versions& versions = store.VersionsOf(key);
   const ReferenceStore::Version& expected = versions[version];
   const mvccpb::KeyValue& kv = event.kv();
@@ -157,8 +158,8 @@ void Watcher::CheckEvent(const mvccpb::Event& event, const std::string& key, std
                "watcher {}: the previous value is wrong in {}", number_, event.ShortDebugString());
 }
 
-bool Watcher::HasEverything() const {
-  const ReferenceStore& store = cluster_.referee().store();
+bool Watcher::CaughtUp() const {
+  const ReferenceStore& store = cluster_.oracle().store();
   for (std::int64_t at = next_; at <= store.revision(); ++at) {
     for (const ReferenceStore::Change& change : store.ChangesAt(at)) {
       if (range_.Contains(*change.key)) return false;

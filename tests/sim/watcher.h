@@ -23,16 +23,16 @@ class Watcher {
   [[nodiscard]] std::uint64_t number() const { return number_; }
   // The first revision not yet received.
   [[nodiscard]] std::int64_t next() const { return next_; }
-  [[nodiscard]] bool HasEverything() const;
+  [[nodiscard]] bool CaughtUp() const;
   [[nodiscard]] std::uint64_t events() const { return events_; }
 
  private:
   // Connects to another member after a while.
-  void MoveOn();
+  void Reconnect();
   void Connect();
   void RequestProgress();
   void Pump();
-  void Hear(const etcdserverpb::WatchResponse& response);
+  void OnResponse(const etcdserverpb::WatchResponse& response);
   void CheckEvents(const etcdserverpb::WatchResponse& response);
   void CheckEvent(const mvccpb::Event& event, const std::string& key, std::size_t version) const;
   // Asserts that no event below `revision` was missed.
@@ -41,8 +41,8 @@ class Watcher {
   const std::uint64_t number_;
   Cluster& cluster_;
   kv::KeyRange range_;
-  std::uint64_t at_ = 0;    // The member.
-  std::uint64_t turn_ = 0;  // Counts connections.
+  std::uint64_t member_id_ = 0;   // The member.
+  std::uint64_t connection_ = 0;  // Counts connections.
   std::weak_ptr<kv::WatchStream> stream_;
   std::int64_t next_ = 1;
   std::uint64_t events_ = 0;

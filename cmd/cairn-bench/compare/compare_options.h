@@ -14,8 +14,8 @@ struct CompareOptions {
   std::chrono::milliseconds duration{5000};  // Per load.
   // Duration multiplier for the puts of 256 clients. cairn flushes its index every 400,000 puts, so a short
   // load would include either a whole flush or none.
-  int longer_puts = 5;
-  int longer_pipeline = 12;  // The same for pipelined puts: a minute.
+  int put_duration_factor = 5;
+  int pipeline_duration_factor = 12;  // The same for pipelined puts: a minute.
   std::chrono::milliseconds warm_up{1000};
   std::int64_t key_space = 100'000;
   std::chrono::milliseconds sync_delay{0};  // Added to every sync of every server: a slow disk.

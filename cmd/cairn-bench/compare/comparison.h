@@ -14,13 +14,13 @@ namespace cairn::bench {
 
 // The results of `cairn-bench compare`.
 struct Comparison {
-  using Key = std::pair<Contender, Load>;
+  using Key = std::pair<BenchTarget, Load>;
 
   std::map<Key, std::vector<Measurement>> measurements;  // One for each round, or turn.
   bool in_memory = false;                                // The data directory was on tmpfs.
   bool secure = false;                                   // cairn and etcd used mutual TLS.
-  double others_cpu = 0;  // Peak CPU share of unrelated processes during a measurement.
-  absl::Status end;       // The error that ended the rounds early, or OK.
+  double external_cpu = 0;     // Peak CPU share of unrelated processes during a measurement.
+  absl::Status rounds_status;  // The error that ended the rounds early, or OK.
   std::vector<absl::Status> failed_trials;
   std::string etcd_version;
 };

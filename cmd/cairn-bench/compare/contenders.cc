@@ -20,18 +20,18 @@
 namespace cairn::bench {
 namespace {
 
-constexpr std::chrono::seconds kPatience{30};
+constexpr std::chrono::seconds kServerTimeout{30};
 
-constexpr std::array kOrder = {Contender::kEcho, Contender::kCairnAlone, Contender::kEtcdAlone,
-                               Contender::kCairn, Contender::kEtcd};
+constexpr std::array kOrder = {BenchTarget::kEcho, BenchTarget::kCairnSingle, BenchTarget::kEtcdSingle,
+                               BenchTarget::kCairn, BenchTarget::kEtcd};
 
 // Waits until a process listens at one of the endpoints. `ended` reports whether the server has exited.
 absl::Status WaitUntilListening(const std::vector<kv::client::Endpoint>& endpoints,
-                                absl::FunctionRef<std::optional<jepsen::ProcessEnd>()> ended) {
-  const auto deadline = Clock::now() + kPatience;
+                                absl::FunctionRef<std::optional<jepsen::ExitStatus>()> ended) {
+  const auto deadline = Clock::now() + kServerTimeout;
   while (FindListeners(endpoints).empty()) {
-    if (const std::optional<jepsen::ProcessEnd> end = ended()) {
-      return absl::InternalError(fmt::format("the server {}", end->words()));
+    if (const std::optional<jepsen::ExitStatus> end = ended()) {
+      return absl::InternalError(fmt::format("the server {}", end->description()));
     }
     if (Clock::now() > deadline) return absl::DeadlineExceededError("the server does not listen");
     if (!jepsen::Pause(std::chrono::milliseconds(5))) return absl::CancelledError("interrupted");
@@ -46,7 +46,7 @@ class Cluster final : public Servers {
                                                         const std::string& directory) {
     CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<jepsen::Cluster> cluster,
                            StartCluster(server, nodes, options, directory));
-    CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster->FindLeader(kPatience));
+    CAIRN_ASSIGN_OR_RETURN(const std::size_t leader, cluster->FindLeader(kServerTimeout));
     return std::make_unique<Cluster>(std::move(cluster), leader);
   }
 
@@ -59,15 +59,15 @@ class Cluster final : public Servers {
 
   absl::StatusOr<Clock::duration> Restart() override {
     jepsen::Node& node = cluster_->node(leader_);
-    const jepsen::ProcessEnd end = node.Stop(kPatience);
-    if (!end.orderly()) return absl::InternalError(fmt::format("the server {}", end.words()));
+    const jepsen::ExitStatus end = node.Stop(kServerTimeout);
+    if (!end.graceful()) return absl::InternalError(fmt::format("the server {}", end.description()));
     const auto began = Clock::now();
     CAIRN_RETURN_IF_ERROR(cluster_->Start(leader_));
     // A refused connection would add gRPC's reconnect backoff to the result.
-    CAIRN_RETURN_IF_ERROR(WaitUntilListening({endpoints_[0]}, [&node] { return node.EndedByItself(); }));
+    CAIRN_RETURN_IF_ERROR(WaitUntilListening({endpoints_[0]}, [&node] { return node.PollExit(); }));
     kv::client::CallOptions options;
-    options.timeout = kPatience;
-    options.dial_timeout = kPatience;
+    options.timeout = kServerTimeout;
+    options.dial_timeout = kServerTimeout;
     options.backoff = {.first = std::chrono::milliseconds(5), .last = std::chrono::milliseconds(5)};
     CAIRN_RETURN_IF_ERROR(cluster_->client().maintenance().Health(leader_, options));
     return Clock::now() - began;
@@ -88,7 +88,7 @@ class Echo final : public Servers {
     CAIRN_RETURN_IF_ERROR(echo->process_.Start());
     // FindListeners() cannot find the process until it listens.
     CAIRN_RETURN_IF_ERROR(
-        WaitUntilListening(echo->endpoints_, [&echo] { return echo->process_.EndedByItself(); }));
+        WaitUntilListening(echo->endpoints_, [&echo] { return echo->process_.PollExit(); }));
     return echo;
   }
 
@@ -114,43 +114,43 @@ class Echo final : public Servers {
 absl::StatusOr<std::string> VersionOf(const std::string& server, const std::string& directory) {
   jepsen::Process process({.command = {server, "--version"}, .log = directory + "/version"});
   CAIRN_RETURN_IF_ERROR(process.Start());
-  if (!process.Wait(kPatience).orderly()) return "unknown";
+  if (!process.Wait(kServerTimeout).graceful()) return "unknown";
   std::string line;
   std::getline(std::ifstream(process.log()), line);
   constexpr std::string_view kLabel = "etcd Version: ";
   return line.starts_with(kLabel) ? line.substr(kLabel.size()) : line;
 }
 
-std::span<const Contender> Contenders() { return kOrder; }
+std::span<const BenchTarget> BenchTargets() { return kOrder; }
 
-std::string_view NameOf(Contender contender) {
-  switch (contender) {
-    case Contender::kEcho:
+std::string_view NameOf(BenchTarget target) {
+  switch (target) {
+    case BenchTarget::kEcho:
       return "echo";
-    case Contender::kCairnAlone:
+    case BenchTarget::kCairnSingle:
       return "cairn, one node";
-    case Contender::kEtcdAlone:
+    case BenchTarget::kEtcdSingle:
       return "etcd, one node";
-    case Contender::kCairn:
+    case BenchTarget::kCairn:
       return "cairn, three nodes";
-    case Contender::kEtcd:
+    case BenchTarget::kEtcd:
       break;
   }
   return "etcd, three nodes";
 }
 
-absl::StatusOr<std::unique_ptr<Servers>> StartServers(Contender contender, const CompareOptions& options,
+absl::StatusOr<std::unique_ptr<Servers>> StartServers(BenchTarget target, const CompareOptions& options,
                                                       const std::string& directory) {
-  switch (contender) {
-    case Contender::kEcho:
+  switch (target) {
+    case BenchTarget::kEcho:
       return Echo::Start(directory);
-    case Contender::kCairnAlone:
+    case BenchTarget::kCairnSingle:
       return Cluster::Start(options.cairn, 1, options, directory);
-    case Contender::kEtcdAlone:
+    case BenchTarget::kEtcdSingle:
       return Cluster::Start(options.etcd, 1, options, directory);
-    case Contender::kCairn:
+    case BenchTarget::kCairn:
       return Cluster::Start(options.cairn, 3, options, directory);
-    case Contender::kEtcd:
+    case BenchTarget::kEtcd:
       break;
   }
   return Cluster::Start(options.etcd, 3, options, directory);
@@ -168,10 +168,10 @@ absl::StatusOr<std::unique_ptr<jepsen::Cluster>> StartCluster(const std::string&
                                       .secure = options.secure || options.tls};
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<jepsen::Cluster> cluster, jepsen::Cluster::Create(wanted));
   CAIRN_RETURN_IF_ERROR(cluster->StartAll());
-  CAIRN_RETURN_IF_ERROR(cluster->WaitAllServing(kPatience));
+  CAIRN_RETURN_IF_ERROR(cluster->WaitAllServing(kServerTimeout));
   if (options.secure) {
-    CAIRN_RETURN_IF_ERROR(EnableAuthForLoads(cluster->client(), kPatience));
-    CAIRN_RETURN_IF_ERROR(cluster->WaitAllServing(kPatience));  // Until every member has applied that.
+    CAIRN_RETURN_IF_ERROR(EnableAuthForLoads(cluster->client(), kServerTimeout));
+    CAIRN_RETURN_IF_ERROR(cluster->WaitAllServing(kServerTimeout));  // Until every member has applied that.
   }
   return cluster;
 }

@@ -15,11 +15,11 @@
 
 namespace cairn::bench {
 
-enum class Contender { kEcho, kCairnAlone, kEtcdAlone, kCairn, kEtcd };
+enum class BenchTarget { kEcho, kCairnSingle, kEtcdSingle, kCairn, kEtcd };
 
 // The systems under test, in measurement order.
-std::span<const Contender> Contenders();
-std::string_view NameOf(Contender contender);
+std::span<const BenchTarget> BenchTargets();
+std::string_view NameOf(BenchTarget target);
 
 // The first line of `server --version`; of etcd only the number. Leaves a file in `directory`.
 absl::StatusOr<std::string> VersionOf(const std::string& server, const std::string& directory);
@@ -37,7 +37,7 @@ class Servers {
 
 // Returns once all servers are serving. REQUIRES: `directory` exists and is empty. Main thread only: the
 // processes die with the thread that started them.
-absl::StatusOr<std::unique_ptr<Servers>> StartServers(Contender contender, const CompareOptions& options,
+absl::StatusOr<std::unique_ptr<Servers>> StartServers(BenchTarget target, const CompareOptions& options,
                                                       const std::string& directory);
 
 // Like StartServers(), but exposes the cluster. Only names, addresses and data paths differ from defaults.

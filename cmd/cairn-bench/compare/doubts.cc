@@ -13,19 +13,19 @@
 namespace cairn::bench {
 namespace {
 
-constexpr double kMostOthers = 0.1;
-constexpr double kMostSpread = 0.2;
+constexpr double kMaxExternalCpu = 0.1;
+constexpr double kMaxSpread = 0.2;
 
 // Describes the load whose rate varies most between rounds; empty if within the limit.
-std::string Disagreement(const Comparison& comparison) {
-  double worst = kMostSpread;
+std::string VarianceWarning(const Comparison& comparison) {
+  double worst = kMaxSpread;
   std::string text;
   for (const auto& [key, measurements] : comparison.measurements) {
     // These turns are so short that background maintenance alone makes them vary.
     if (key.second == Load::kPutInSession || key.second == Load::kPutWithoutSession) continue;
     std::vector<double> rates;
     for (const Measurement& measurement : measurements) rates.push_back(measurement.PerSecond());
-    const Rounds rounds = Summarize(rates);
+    const RoundStats rounds = Summarize(rates);
     if (rounds.Spread() <= worst) continue;
     worst = rounds.Spread();
     text = fmt::format(
@@ -47,50 +47,51 @@ std::vector<std::string> MostWarnings(const std::vector<Measurement>& rounds) {
 
 }  // namespace
 
-std::vector<std::string> DoubtsAbout(const Comparison& comparison) {
-  std::vector<std::string> doubts;
-  if (!comparison.end.ok()) {
-    doubts.push_back(fmt::format("there are fewer rounds than wanted: {}", MessageOf(comparison.end)));
+std::vector<std::string> ComparisonWarnings(const Comparison& comparison) {
+  std::vector<std::string> warnings;
+  if (!comparison.rounds_status.ok()) {
+    warnings.push_back(
+        fmt::format("there are fewer rounds than wanted: {}", MessageOf(comparison.rounds_status)));
   }
-  for (const absl::Status& status : comparison.failed_trials) doubts.emplace_back(MessageOf(status));
+  for (const absl::Status& status : comparison.failed_trials) warnings.emplace_back(MessageOf(status));
   if (comparison.secure) {
-    doubts.emplace_back(
+    warnings.emplace_back(
         "cairn and etcd used mutual TLS and authentication, but the echo baseline and the goals are those "
         "for plaintext");
   }
   if (comparison.in_memory) {
-    doubts.push_back(
+    warnings.push_back(
         "the data were in memory, where a write is durable at once: name a folder on a disk with --data");
   }
-  if (comparison.others_cpu > kMostOthers) {
-    doubts.push_back(fmt::format(
+  if (comparison.external_cpu > kMaxExternalCpu) {
+    warnings.push_back(fmt::format(
         "the machine was too noisy: other processes had up to {:.0f} % of its CPU. Ratios suffer less than "
         "rates; stop the others and try again",
-        comparison.others_cpu * 100));
+        comparison.external_cpu * 100));
   }
-  if (std::string text = Disagreement(comparison); !text.empty()) doubts.push_back(std::move(text));
+  if (std::string text = VarianceWarning(comparison); !text.empty()) warnings.push_back(std::move(text));
   std::map<std::string, std::vector<std::string>> warned;  // Affected loads, by warning.
   for (const auto& [key, measurements] : comparison.measurements) {
     std::int64_t errors = 0;
     for (const Measurement& measurement : measurements) errors += measurement.total.errors;
     if (errors > 0) {
-      doubts.push_back(
+      warnings.push_back(
           fmt::format("{}, {}: {} requests failed", NameOf(key.second), NameOf(key.first), errors));
     }
     for (const std::string& warning : MostWarnings(measurements)) {
       warned[warning].push_back(fmt::format("{}, {}", NameOf(key.second), NameOf(key.first)));
     }
     if (!ReachedRate(measurements)) {
-      doubts.push_back(
+      warnings.push_back(
           fmt::format("{}, {}: its latency is not compared, since it did not reach the request rate",
                       NameOf(key.second), NameOf(key.first)));
     }
   }
   for (const auto& [warning, loads] : warned) {
     const std::string others = loads.size() > 1 ? fmt::format(", and {} more", loads.size() - 1) : "";
-    doubts.push_back(fmt::format("{}{}: {}", loads.front(), others, warning));
+    warnings.push_back(fmt::format("{}{}: {}", loads.front(), others, warning));
   }
-  return doubts;
+  return warnings;
 }
 
 }  // namespace cairn::bench

@@ -26,23 +26,23 @@ bool IsLeftOver(const std::string& name) {
 
 }  // namespace
 
-Folder::Folder(std::string path) : path_(std::move(path)) {}
+ScopedDirectory::ScopedDirectory(std::string path) : path_(std::move(path)) {}
 
-Folder::Folder(Folder&& other) noexcept : path_(std::exchange(other.path_, {})) {}
+ScopedDirectory::ScopedDirectory(ScopedDirectory&& other) noexcept : path_(std::exchange(other.path_, {})) {}
 
-Folder::~Folder() {
+ScopedDirectory::~ScopedDirectory() {
   std::error_code error;
   if (!path_.empty()) fs::remove_all(path_, error);
 }
 
-absl::StatusOr<Folder> Folder::Make(const std::string& path) {
+absl::StatusOr<ScopedDirectory> ScopedDirectory::Make(const std::string& path) {
   std::error_code error;
   fs::create_directories(path, error);
   if (error) return absl::UnavailableError(fmt::format("cannot make {}: {}", path, error.message()));
-  return Folder(path);
+  return ScopedDirectory(path);
 }
 
-absl::StatusOr<Folder> Folder::MakeOwn(const std::string& directory) {
+absl::StatusOr<ScopedDirectory> ScopedDirectory::MakeForProcess(const std::string& directory) {
   std::error_code error;
   for (fs::directory_iterator entry(directory, error), end; !error && entry != end; entry.increment(error)) {
     std::error_code ignored;

@@ -7,20 +7,20 @@
 namespace cairn::bench {
 
 // A directory that is removed recursively on destruction.
-class Folder {
+class ScopedDirectory {
  public:
-  static absl::StatusOr<Folder> Make(const std::string& path);
+  static absl::StatusOr<ScopedDirectory> Make(const std::string& path);
   // Creates this process's subdirectory of `directory`, and removes those left by dead processes.
-  static absl::StatusOr<Folder> MakeOwn(const std::string& directory);
+  static absl::StatusOr<ScopedDirectory> MakeForProcess(const std::string& directory);
 
-  ~Folder();
-  Folder(Folder&& other) noexcept;
-  Folder& operator=(Folder&&) = delete;
+  ~ScopedDirectory();
+  ScopedDirectory(ScopedDirectory&& other) noexcept;
+  ScopedDirectory& operator=(ScopedDirectory&&) = delete;
 
   const std::string& path() const { return path_; }
 
  private:
-  explicit Folder(std::string path);
+  explicit ScopedDirectory(std::string path);
 
   std::string path_;  // Empty after a move.
 };

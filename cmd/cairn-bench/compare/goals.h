@@ -10,27 +10,27 @@
 
 namespace cairn::bench {
 
-enum class Figure { kRate, kP50, kP99, kP999, kServerCpu, kMemory };
+enum class Metric { kRate, kP50, kP99, kP999, kServerCpu, kMemory };
 
 // A performance goal for cairn, usually relative to a baseline.
 struct Goal {
   std::string_view name;
   std::string_view json_name = {};  // Overrides `name` in JSON, for compatibility.
-  Figure figure = Figure::kRate;
+  Metric metric = Metric::kRate;
   Comparison::Key ours;
   std::optional<Comparison::Key> theirs;  // Unset: the goal is absolute.
-  double least = 0;
+  double threshold = 0;
   double aim = 0;  // If below `threshold`, lower values are better.
 };
 
 std::span<const Goal> Goals();
 
 // The measured result for a goal.
-struct Standing {
+struct GoalResult {
   const Goal* goal = nullptr;  // Not null; static storage.
   double ours = 0;             // Median of the rounds, in requests/s, ms, CPU µs per request or MB.
   double theirs = 0;           // The same for the baseline; 0 without one.
-  Rounds ratio;
+  RoundStats ratio;
   bool reached = false;
 };
 
@@ -39,8 +39,8 @@ struct Standing {
 bool ReachedRate(const std::vector<Measurement>& rounds);
 
 // Evaluates every goal whose two sides were measured and are comparable.
-std::vector<Standing> Judge(const Comparison& comparison);
+std::vector<GoalResult> EvaluateGoals(const Comparison& comparison);
 
-double ValueOf(const Measurement& measurement, Figure figure);
+double ValueOf(const Measurement& measurement, Metric metric);
 
 }  // namespace cairn::bench

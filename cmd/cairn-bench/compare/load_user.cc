@@ -7,16 +7,16 @@
 namespace cairn::bench {
 namespace {
 
-absl::Status UnlessItExists(const absl::Status& status) {
+absl::Status IgnoreAlreadyExists(const absl::Status& status) {
   return MessageOf(status).ends_with("already exists") ? absl::OkStatus() : status;
 }
 
 // Idempotent.
 absl::Status SetUpAuth(kv::client::Auth& auth) {
-  CAIRN_RETURN_IF_ERROR(UnlessItExists(auth.UserAdd("root", std::nullopt).status()));
-  CAIRN_RETURN_IF_ERROR(UnlessItExists(auth.UserAdd(kLoadUser, kLoadPassword).status()));
+  CAIRN_RETURN_IF_ERROR(IgnoreAlreadyExists(auth.UserAdd("root", std::nullopt).status()));
+  CAIRN_RETURN_IF_ERROR(IgnoreAlreadyExists(auth.UserAdd(kLoadUser, kLoadPassword).status()));
   for (const char* name : {"root", kLoadUser}) {
-    CAIRN_RETURN_IF_ERROR(UnlessItExists(auth.RoleAdd(name).status()));
+    CAIRN_RETURN_IF_ERROR(IgnoreAlreadyExists(auth.RoleAdd(name).status()));
     CAIRN_RETURN_IF_ERROR(auth.UserGrantRole(name, name).status());
   }
   authpb::Permission all_keys;

@@ -10,19 +10,19 @@ namespace cairn::bench {
 namespace {
 
 constexpr std::array kEchoLoads = {Load::kPut, Load::kGet};  // It needs no prefill.
-constexpr std::array kFreshLoads = {Load::kTxn, Load::kPutLikeTxn};
-constexpr std::array kAloneLoads = {Load::kPut};
-constexpr std::array kClusterLoads = {Load::kPut,       Load::kPutAlone,  Load::kPutPaced,
-                                      Load::kGet,       Load::kRange,     Load::kGetSerializable,
+constexpr std::array kEmptyStoreLoads = {Load::kTxn, Load::kPutTxnBaseline};
+constexpr std::array kSingleMemberLoads = {Load::kPut};
+constexpr std::array kClusterLoads = {Load::kPut,       Load::kPutOneClient, Load::kPutPaced,
+                                      Load::kGet,       Load::kRange,        Load::kGetSerializable,
                                       Load::kWatchMany, Load::kWatchOften};
 
 // How a load differs from puts of 256 clients.
-struct Recipe {
+struct LoadSpec {
   Load load;
   std::string_view name;
   std::string_view operation = "put";
   int clients = 256;
-  Target target = Target::kAll;
+  EndpointFilter target = EndpointFilter::kAll;
   std::optional<double> rate = {};
   int watchers = 0;
   KeyOrder keys = KeyOrder::kUniform;
@@ -31,78 +31,80 @@ struct Recipe {
 
 using enum Load;
 
-constexpr std::array kRecipes = {
-    Recipe{.load = kTxn, .name = "Transactions of one put, 100 clients", .operation = "txn", .clients = 100},
-    Recipe{.load = kPutLikeTxn, .name = "Puts, 100 clients", .clients = 100},
-    Recipe{.load = kPut, .name = "Puts, 256 clients"},
+constexpr std::array kLoadSpecs = {
+    LoadSpec{
+        .load = kTxn, .name = "Transactions of one put, 100 clients", .operation = "txn", .clients = 100},
+    LoadSpec{.load = kPutTxnBaseline, .name = "Puts, 100 clients", .clients = 100},
+    LoadSpec{.load = kPut, .name = "Puts, 256 clients"},
     // Sent to the leader, so that the result does not depend on the election's outcome.
-    Recipe{.load = kPutAlone, .name = "Puts, one client", .clients = 1, .target = Target::kLeader},
-    Recipe{.load = kPutPaced, .name = "Puts at half of cairn’s highest rate"},
-    Recipe{.load = kGet, .name = "Linearizable gets, 256 clients", .operation = "get"},
-    Recipe{.load = kGetSerializable, .name = "Serializable gets, 256 clients", .operation = "get"},
-    Recipe{.load = kRange, .name = "Ranges of 1,000 keys, 16 clients", .operation = "range", .clients = 16},
-    Recipe{.load = kWatchMany,
-           .name = "Events of 10,000 watchers, 5 puts a second",
-           .rate = 5,
-           .watchers = 10'000},
-    Recipe{.load = kWatchOften,
-           .name = "Events of 100 watchers, 500 puts a second",
-           .rate = 500,
-           .watchers = 100},
-    Recipe{.load = kKubernetes, .name = "Kubernetes mix over TLS, 256 clients", .operation = "kubernetes"},
-    Recipe{.load = kPutInSession, .name = "Puts in sessions, 256 clients"},
-    Recipe{.load = kPutWithoutSession, .name = "Puts without sessions, in turns with those"},
-    Recipe{.load = kPipeline, .name = "Puts by 8 sessions, 100 in a message"},
-    Recipe{.load = kFillMany,
-           .name = "Puts of many new keys, 256 clients",
-           .key_space = &CompareOptions::many_keys},
-    Recipe{.load = kFirstRead, .name = "First read after a restart with many keys"},
-    Recipe{.load = kLeaderKilled, .name = "First write after the leader was killed"},
-    Recipe{.load = kLeaderFrozen, .name = "First write after the leader was frozen"},
-    Recipe{.load = kPutCalm, .name = "Puts at a quarter of the highest rate"},
-    Recipe{.load = kPutBesideChores, .name = "Those puts beside a compaction, a backup and a learner"},
-    Recipe{.load = kPutSmall, .name = "Puts into a small store"},
-    Recipe{.load = kPutSmallZipf, .name = "Puts into a small store, zipf", .keys = KeyOrder::kZipf},
-    Recipe{.load = kPutGrown, .name = "Puts into a grown store", .key_space = &CompareOptions::most_keys},
-    Recipe{.load = kPutGrownZipf,
-           .name = "Puts into a grown store, zipf",
-           .keys = KeyOrder::kZipf,
-           .key_space = &CompareOptions::most_keys},
+    LoadSpec{
+        .load = kPutOneClient, .name = "Puts, one client", .clients = 1, .target = EndpointFilter::kLeader},
+    LoadSpec{.load = kPutPaced, .name = "Puts at half of cairn’s highest rate"},
+    LoadSpec{.load = kGet, .name = "Linearizable gets, 256 clients", .operation = "get"},
+    LoadSpec{.load = kGetSerializable, .name = "Serializable gets, 256 clients", .operation = "get"},
+    LoadSpec{.load = kRange, .name = "Ranges of 1,000 keys, 16 clients", .operation = "range", .clients = 16},
+    LoadSpec{.load = kWatchMany,
+             .name = "Events of 10,000 watchers, 5 puts a second",
+             .rate = 5,
+             .watchers = 10'000},
+    LoadSpec{.load = kWatchOften,
+             .name = "Events of 100 watchers, 500 puts a second",
+             .rate = 500,
+             .watchers = 100},
+    LoadSpec{.load = kKubernetes, .name = "Kubernetes mix over TLS, 256 clients", .operation = "kubernetes"},
+    LoadSpec{.load = kPutInSession, .name = "Puts in sessions, 256 clients"},
+    LoadSpec{.load = kPutWithoutSession, .name = "Puts without sessions, in turns with those"},
+    LoadSpec{.load = kPipeline, .name = "Puts by 8 sessions, 100 in a message"},
+    LoadSpec{.load = kFillMany,
+             .name = "Puts of many new keys, 256 clients",
+             .key_space = &CompareOptions::many_keys},
+    LoadSpec{.load = kFirstRead, .name = "First read after a restart with many keys"},
+    LoadSpec{.load = kLeaderKilled, .name = "First write after the leader was killed"},
+    LoadSpec{.load = kLeaderFrozen, .name = "First write after the leader was frozen"},
+    LoadSpec{.load = kPutWithoutMaintenance, .name = "Puts at a quarter of the highest rate"},
+    LoadSpec{.load = kPutDuringMaintenance, .name = "Those puts beside a compaction, a backup and a learner"},
+    LoadSpec{.load = kPutSmall, .name = "Puts into a small store"},
+    LoadSpec{.load = kPutSmallZipf, .name = "Puts into a small store, zipf", .keys = KeyOrder::kZipf},
+    LoadSpec{.load = kPutGrown, .name = "Puts into a grown store", .key_space = &CompareOptions::most_keys},
+    LoadSpec{.load = kPutGrownZipf,
+             .name = "Puts into a grown store, zipf",
+             .keys = KeyOrder::kZipf,
+             .key_space = &CompareOptions::most_keys},
 };
 
-const Recipe& RecipeOf(Load load) {
-  const auto* const recipe = std::ranges::find(kRecipes, load, &Recipe::load);
-  CAIRN_ASSERT(recipe != kRecipes.end(), "load {} has no spec", static_cast<int>(load));
-  return *recipe;
+const LoadSpec& LoadSpecOf(Load load) {
+  const auto* const spec = std::ranges::find(kLoadSpecs, load, &LoadSpec::load);
+  CAIRN_ASSERT(spec != kLoadSpecs.end(), "load {} has no spec", static_cast<int>(load));
+  return *spec;
 }
 
 }  // namespace
 
-std::string_view NameOf(Load load) { return RecipeOf(load).name; }
+std::string_view NameOf(Load load) { return LoadSpecOf(load).name; }
 
-std::span<const Load> FreshLoadsOf(Contender contender) {
-  switch (contender) {
-    case Contender::kEcho:
+std::span<const Load> EmptyStoreLoadsOf(BenchTarget target) {
+  switch (target) {
+    case BenchTarget::kEcho:
       return kEchoLoads;
-    case Contender::kCairnAlone:
-    case Contender::kEtcdAlone:
+    case BenchTarget::kCairnSingle:
+    case BenchTarget::kEtcdSingle:
       return {};
-    case Contender::kCairn:
-    case Contender::kEtcd:
+    case BenchTarget::kCairn:
+    case BenchTarget::kEtcd:
       break;
   }
-  return kFreshLoads;
+  return kEmptyStoreLoads;
 }
 
-std::span<const Load> LoadsOf(Contender contender) {
-  switch (contender) {
-    case Contender::kEcho:
+std::span<const Load> LoadsOf(BenchTarget target) {
+  switch (target) {
+    case BenchTarget::kEcho:
       return {};
-    case Contender::kCairnAlone:
-    case Contender::kEtcdAlone:
-      return kAloneLoads;
-    case Contender::kCairn:
-    case Contender::kEtcd:
+    case BenchTarget::kCairnSingle:
+    case BenchTarget::kEtcdSingle:
+      return kSingleMemberLoads;
+    case BenchTarget::kCairn:
+    case BenchTarget::kEtcd:
       break;
   }
   return kClusterLoads;
@@ -115,22 +117,22 @@ LoadOptions Pipelined(LoadOptions puts) {
 }
 
 LoadOptions OptionsOf(Load load, const CompareOptions& options) {
-  const Recipe& recipe = RecipeOf(load);
-  const LoadOptions wanted{.operation = std::string(recipe.operation),
-                           .target = recipe.target,
-                           .clients = recipe.clients,
+  const LoadSpec& spec = LoadSpecOf(load);
+  const LoadOptions wanted{.operation = std::string(spec.operation),
+                           .target = spec.target,
+                           .clients = spec.clients,
                            .channels = 8,  // Three to the leader; three and two to the followers.
-                           .rate = recipe.rate,
+                           .rate = spec.rate,
                            .duration = options.duration,
                            .warm_up = options.warm_up,
                            .key_size = 32,
                            .value_size = 256,
-                           .key_space = options.*recipe.key_space,
-                           .keys = recipe.keys,
+                           .key_space = options.*spec.key_space,
+                           .keys = spec.keys,
                            .serializable = load == kGetSerializable,
                            .range_size = 1000,
                            .session = load == kPutInSession,
-                           .watchers = recipe.watchers};
+                           .watchers = spec.watchers};
   if (load == kKubernetes) return WithKubernetesDefaults(wanted);
   return load == kPipeline ? Pipelined(wanted) : wanted;
 }

@@ -12,9 +12,9 @@ namespace cairn::bench {
 
 enum class Load {
   kTxn,
-  kPutLikeTxn,  // With as many clients as kTxn.
+  kPutTxnBaseline,  // With as many clients as kTxn.
   kPut,
-  kPutAlone,
+  kPutOneClient,
   kPutPaced,  // At half of the rate that cairn reached with kPut.
   kGet,
   kGetSerializable,
@@ -31,8 +31,8 @@ enum class Load {
   kFirstRead,  // After kFillMany and a restart; timed from process start.
   kLeaderKilled,
   kLeaderFrozen,
-  kPutCalm,  // This and the next run at a quarter of the peak rate.
-  kPutBesideChores,
+  kPutWithoutMaintenance,  // This and the next run at a quarter of the peak rate.
+  kPutDuringMaintenance,
   kPutSmall,
   kPutSmallZipf,
   kPutGrown,  // CompareOptions::most_keys.
@@ -42,8 +42,8 @@ enum class Load {
 std::string_view NameOf(Load load);
 
 // The loads of a target: those that run on an empty store, and those that run after all keys are written.
-std::span<const Load> FreshLoadsOf(Contender contender);
-std::span<const Load> LoadsOf(Contender contender);
+std::span<const Load> EmptyStoreLoadsOf(BenchTarget target);
+std::span<const Load> LoadsOf(BenchTarget target);
 
 // Converts a put load to pipelined sessions.
 LoadOptions Pipelined(LoadOptions puts);

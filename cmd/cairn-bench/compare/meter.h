@@ -12,23 +12,23 @@
 namespace cairn::bench {
 
 // Runs loads against one target and records the results in a Comparison. Not thread-safe.
-class Meter {
+class LoadDriver {
  public:
   // `stage` labels the progress line: "round 1 of 3". `comparison` outlives this.
-  Meter(std::string stage, Contender contender, std::vector<kv::client::Endpoint> endpoints,
-        Comparison& comparison);
+  LoadDriver(std::string stage, BenchTarget target, std::vector<kv::client::Endpoint> endpoints,
+             Comparison& comparison);
 
   // Runs a load without recording it. Fails if no request succeeds.
-  absl::StatusOr<Measurement> Try(std::string_view what, LoadOptions options);
+  absl::StatusOr<Measurement> Run(std::string_view what, LoadOptions options);
   absl::Status Measure(Load load, LoadOptions options);
   // Writes each key of options.key_space once, or fails.
   absl::StatusOr<Measurement> Fill(LoadOptions options);
 
-  void Keep(Load load, Measurement measurement);
+  void Record(Load load, Measurement measurement);
 
  private:
   const std::string stage_;
-  const Contender contender_;
+  const BenchTarget target_;
   const std::vector<kv::client::Endpoint> endpoints_;
   Comparison& comparison_;
 };

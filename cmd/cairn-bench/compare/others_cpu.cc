@@ -41,19 +41,19 @@ double MachineSeconds() {
 
 }  // namespace
 
-OthersCpu::OthersCpu(std::vector<pid_t> part_of_it)
-    : part_of_it_(std::move(part_of_it)), began_(Clock::now()), before_(Seconds()) {}
+ExternalCpu::ExternalCpu(std::vector<pid_t> excluded)
+    : excluded_(std::move(excluded)), began_(Clock::now()), before_(Seconds()) {}
 
-double OthersCpu::Seconds() const {
+double ExternalCpu::Seconds() const {
   double seconds = MachineSeconds();
-  for (const pid_t process : part_of_it_) {
+  for (const pid_t process : excluded_) {
     const std::optional<ProcessUsage> usage = UsageOf(process);
     if (usage) seconds -= std::chrono::duration<double>(usage->cpu).count();
   }
   return seconds;
 }
 
-double OthersCpu::Share() const {
+double ExternalCpu::Share() const {
   const std::chrono::duration<double> time = Clock::now() - began_;
   const double capacity = time.count() * std::thread::hardware_concurrency();
   return std::clamp((Seconds() - before_) / capacity, 0.0, 1.0);

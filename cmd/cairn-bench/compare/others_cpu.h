@@ -9,10 +9,10 @@
 namespace cairn::bench {
 
 // Measures the CPU used since construction by processes unrelated to the benchmark.
-class OthersCpu {
+class ExternalCpu {
  public:
   // `excluded` lists the benchmark's processes, including this one.
-  explicit OthersCpu(std::vector<pid_t> part_of_it);
+  explicit ExternalCpu(std::vector<pid_t> excluded);
 
   // The fraction of all cores, from 0 to 1.
   double Share() const;
@@ -20,7 +20,7 @@ class OthersCpu {
  private:
   double Seconds() const;
 
-  const std::vector<pid_t> part_of_it_;
+  const std::vector<pid_t> excluded_;
   const Clock::time_point began_;
   const double before_;
 };

@@ -7,7 +7,7 @@
 
 namespace cairn::bench {
 
-Rounds Summarize(std::vector<double> values) {
+RoundStats Summarize(std::vector<double> values) {
   CAIRN_ASSERT(!values.empty(), "no rounds");
   std::ranges::sort(values);
   const std::size_t middle = values.size() / 2;
@@ -15,7 +15,7 @@ Rounds Summarize(std::vector<double> values) {
   return {.median = median, .lowest = values.front(), .highest = values.back()};
 }
 
-Rounds Ratio(const std::vector<double>& ours, const std::vector<double>& theirs) {
+RoundStats Ratio(const std::vector<double>& ours, const std::vector<double>& theirs) {
   CAIRN_ASSERT(ours.size() == theirs.size(), "ours={} theirs={}", ours.size(), theirs.size());
   std::vector<double> ratios;
   for (std::size_t i = 0; i < ours.size(); ++i) ratios.push_back(ours[i] / theirs[i]);

@@ -5,7 +5,7 @@
 namespace cairn::bench {
 
 // Statistics of one metric across rounds.
-struct Rounds {
+struct RoundStats {
   double median = 0;
   double lowest = 0;
   double highest = 0;
@@ -15,10 +15,10 @@ struct Rounds {
 };
 
 // REQUIRES: `values` is not empty.
-Rounds Summarize(std::vector<double> values);
+RoundStats Summarize(std::vector<double> values);
 
 // Summarizes per-round ratios. Unlike a ratio of medians, this cancels a temporary slowdown of the machine.
 // REQUIRES: equal, nonzero sizes; no 0 in `theirs`.
-Rounds Ratio(const std::vector<double>& ours, const std::vector<double>& theirs);
+RoundStats Ratio(const std::vector<double>& ours, const std::vector<double>& theirs);
 
 }  // namespace cairn::bench

@@ -39,7 +39,7 @@ void DropServerVariables() {
 }
 
 // The cairnd next to this executable.
-std::string OwnServer() {
+std::string DefaultCairndPath() {
   std::error_code error;
   return (std::filesystem::read_symlink("/proc/self/exe", error).parent_path() / "cairnd").string();
 }
@@ -49,8 +49,8 @@ void MakeQuick(CompareOptions& options) {
   options.rounds = 2;
   options.duration = std::chrono::milliseconds(800);
   options.warm_up = std::chrono::milliseconds(200);
-  options.longer_puts = 1;
-  options.longer_pipeline = 1;
+  options.put_duration_factor = 1;
+  options.pipeline_duration_factor = 1;
   options.kubernetes_rounds = 0;
   options.key_space = 10'000;
   options.session_turns = 0;
@@ -60,7 +60,7 @@ void MakeQuick(CompareOptions& options) {
 }
 
 // --quick first: options take effect in the order in which they are declared, so the others override it.
-void AddExtentFlags(CLI::App& app, CompareOptions& options) {
+void AddSizeFlags(CLI::App& app, CompareOptions& options) {
   const CLI::Range keys(std::int64_t{0}, std::int64_t{1'000'000'000});
   app.add_flag_callback(
       "--quick", [&options] { MakeQuick(options); },
@@ -105,29 +105,29 @@ absl::Status CheckPrograms(const CompareOptions& options) {
   return absl::OkStatus();
 }
 
-absl::Status CompareAndTell(const CompareOptions& options, const std::string& html, bool json) {
+absl::Status CompareAndReport(const CompareOptions& options, const std::string& html, bool json) {
   CAIRN_RETURN_IF_ERROR(CheckPrograms(options));
   CAIRN_ASSIGN_OR_RETURN(const Comparison comparison, Compare(options));
   const std::string text = CompareText(comparison);
   const nlohmann::ordered_json data = CompareData(comparison);
   fmt::print("{}", json ? JsonLine(data) : text);
-  if (html.empty()) return comparison.end;
+  if (html.empty()) return comparison.rounds_status;
   CAIRN_RETURN_IF_ERROR(WritePage(html, data, text));
   if (!json) fmt::print("\nThe curves are in {}\n", html);
-  return comparison.end;
+  return comparison.rounds_status;
 }
 
 }  // namespace
 
 int RunCompare(int argc, char** argv) {
-  CompareOptions options{.cairn = OwnServer()};
+  CompareOptions options{.cairn = DefaultCairndPath()};
   std::string html = "cairn-bench.html";
   bool json = false;
   CLI::App app(
       "Starts an echo baseline, cairn and etcd in turn on this machine, puts the same loads on\n"
       "each, and compares the results with cairn's goals.",
       "cairn-bench compare");
-  AddExtentFlags(app, options);
+  AddSizeFlags(app, options);
   app.add_option_function<int>(
          "--sync-delay", [&options](int millis) { options.sync_delay = std::chrono::milliseconds(millis); },
          "milliseconds that every sync of every server takes longer: a slow disk")
@@ -153,7 +153,7 @@ int RunCompare(int argc, char** argv) {
   signal(SIGINT, OnSignal);
   signal(SIGTERM, OnSignal);
   if (signal(SIGHUP, OnSignal) == SIG_IGN) signal(SIGHUP, SIG_IGN);  // Respects nohup.
-  const absl::Status status = CompareAndTell(options, html, json);
+  const absl::Status status = CompareAndReport(options, html, json);
   if (status.ok()) return kOk;
   fmt::print(stderr, "Error: {}\n", MessageOf(status));
   return kFailed;

@@ -29,7 +29,7 @@ bool IsInMemory(const std::string& path) {
 
 // Reverses the order in even rounds, to cancel any bias from running first or last.
 template <typename Item>
-std::vector<Item> InTurn(std::span<const Item> items, int round) {
+std::vector<Item> OrderForRound(std::span<const Item> items, int round) {
   std::vector<Item> order(items.begin(), items.end());
   if (round % 2 == 0) std::ranges::reverse(order);
   return order;
@@ -43,41 +43,41 @@ class Round {
       : number_(number), options_(options), directory_(std::move(directory)), comparison_(comparison) {}
 
   absl::Status Run() {
-    for (const Contender contender : InTurn(Contenders(), number_)) {
-      CAIRN_RETURN_IF_ERROR(MeasureContender(contender));
+    for (const BenchTarget target : OrderForRound(BenchTargets(), number_)) {
+      CAIRN_RETURN_IF_ERROR(MeasureTarget(target));
     }
     return absl::OkStatus();
   }
 
  private:
-  absl::Status MeasureContender(Contender contender) {
+  absl::Status MeasureTarget(BenchTarget target) {
     sync();  // The previous target's dirty pages must not slow this one.
-    CAIRN_ASSIGN_OR_RETURN(const Folder data, Folder::Make(directory_));
+    CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory data, ScopedDirectory::Make(directory_));
     CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers,
-                           StartServers(contender, options_, data.path()));
-    Meter meter(fmt::format("round {} of {}", number_, options_.rounds), contender, servers->endpoints(),
-                comparison_);
-    CAIRN_RETURN_IF_ERROR(MeasureLoads(FreshLoadsOf(contender), meter));
-    const std::span<const Load> loads = LoadsOf(contender);
+                           StartServers(target, options_, data.path()));
+    LoadDriver driver(fmt::format("round {} of {}", number_, options_.rounds), target, servers->endpoints(),
+                      comparison_);
+    CAIRN_RETURN_IF_ERROR(MeasureLoads(EmptyStoreLoadsOf(target), driver));
+    const std::span<const Load> loads = LoadsOf(target);
     if (loads.empty()) return absl::OkStatus();
-    CAIRN_RETURN_IF_ERROR(meter.Fill(OptionsOf(Load::kPut, options_)).status());
-    CAIRN_RETURN_IF_ERROR(MeasureLoads(loads, meter));
+    CAIRN_RETURN_IF_ERROR(driver.Fill(OptionsOf(Load::kPut, options_)).status());
+    CAIRN_RETURN_IF_ERROR(MeasureLoads(loads, driver));
     // Runs last: it writes as much as all other loads together, and they need a store as large as etcd's.
-    if (contender != Contender::kCairn) return absl::OkStatus();
+    if (target != BenchTarget::kCairn) return absl::OkStatus();
     LoadOptions pipelined = OptionsOf(Load::kPipeline, options_);
-    pipelined.duration *= options_.longer_pipeline;
-    return meter.Measure(Load::kPipeline, std::move(pipelined));
+    pipelined.duration *= options_.pipeline_duration_factor;
+    return driver.Measure(Load::kPipeline, std::move(pipelined));
   }
 
-  absl::Status MeasureLoads(std::span<const Load> loads, Meter& meter) {
-    for (const Load load : InTurn(loads, number_)) {
+  absl::Status MeasureLoads(std::span<const Load> loads, LoadDriver& driver) {
+    for (const Load load : OrderForRound(loads, number_)) {
       LoadOptions wanted = OptionsOf(load, options_);
-      if (load == Load::kPut) wanted.duration *= options_.longer_puts;
+      if (load == Load::kPut) wanted.duration *= options_.put_duration_factor;
       if (load == Load::kPutPaced) {
         // All targets use cairn's rate: from this round, or in reversed order from the previous one.
-        wanted.rate = ShareOfRate(comparison_.measurements.at({Contender::kCairn, Load::kPut}).back(), 0.5);
+        wanted.rate = ShareOfRate(comparison_.measurements.at({BenchTarget::kCairn, Load::kPut}).back(), 0.5);
       }
-      CAIRN_RETURN_IF_ERROR(meter.Measure(load, std::move(wanted)));
+      CAIRN_RETURN_IF_ERROR(driver.Measure(load, std::move(wanted)));
     }
     return absl::OkStatus();
   }
@@ -90,25 +90,25 @@ class Round {
 
 struct Trial {
   std::string_view what;
-  absl::Status (*run)(const TrialGround& ground);
+  absl::Status (*run)(const TrialContext& context);
 };
 
-constexpr std::array kTrials = {Trial{"the rounds of the Kubernetes mix", TryKubernetes},
-                                Trial{"puts in sessions", TrySessions},
-                                Trial{"memory and a restart", TryRestart},
-                                Trial{"failovers", TryFailover},
-                                Trial{"puts during maintenance", TryChores},
-                                Trial{"puts into a grown store", TryGrowth}};
+constexpr std::array kTrials = {Trial{"the rounds of the Kubernetes mix", RunKubernetesTrial},
+                                Trial{"puts in sessions", RunSessionTrial},
+                                Trial{"memory and a restart", RunRestartTrial},
+                                Trial{"failovers", RunFailoverTrial},
+                                Trial{"puts during maintenance", RunMaintenanceTrial},
+                                Trial{"puts into a grown store", RunGrowthTrial}};
 
 // A failed trial does not stop the others.
-void RunTrials(const TrialGround& ground) {
+void RunTrials(const TrialContext& context) {
   for (const Trial& trial : kTrials) {
     if (jepsen::interrupted) return;
     sync();
-    const absl::StatusOr<Folder> data = Folder::Make(ground.directory);
-    const absl::Status status = data.ok() ? trial.run(ground) : data.status();
+    const absl::StatusOr<ScopedDirectory> data = ScopedDirectory::Make(context.directory);
+    const absl::Status status = data.ok() ? trial.run(context) : data.status();
     if (status.ok()) continue;
-    ground.comparison.failed_trials.push_back(
+    context.comparison.failed_trials.push_back(
         Annotate(status, fmt::format("{} were not measured", trial.what)));
   }
 }
@@ -116,15 +116,15 @@ void RunTrials(const TrialGround& ground) {
 }  // namespace
 
 absl::StatusOr<Comparison> Compare(const CompareOptions& options) {
-  CAIRN_ASSIGN_OR_RETURN(const Folder folder, Folder::MakeOwn(options.data));
+  CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory folder, ScopedDirectory::MakeForProcess(options.data));
   Comparison comparison;
   CAIRN_ASSIGN_OR_RETURN(comparison.etcd_version, VersionOf(options.etcd, folder.path()));
   comparison.secure = options.secure;
   comparison.in_memory = IsInMemory(folder.path());
   for (int round = 1; round <= options.rounds; ++round) {
-    comparison.end = Round(round, options, folder.path() + "/servers", comparison).Run();
-    if (comparison.end.ok()) continue;
-    if (round == 1) return comparison.end;
+    comparison.rounds_status = Round(round, options, folder.path() + "/servers", comparison).Run();
+    if (comparison.rounds_status.ok()) continue;
+    if (round == 1) return comparison.rounds_status;
     // Drop the incomplete round: ratios need both sides.
     const auto whole = static_cast<std::size_t>(round - 1);
     for (auto& [key, measurements] : comparison.measurements) measurements.resize(whole);

@@ -10,30 +10,31 @@
 namespace cairn::bench {
 namespace {
 
-absl::Status FillAndRestart(Contender contender, const TrialGround& ground) {
-  CAIRN_ASSIGN_OR_RETURN(const Folder data, Folder::Make(ground.directory + "/node"));
+absl::Status FillAndRestart(BenchTarget target, const TrialContext& context) {
+  CAIRN_ASSIGN_OR_RETURN(const ScopedDirectory data, ScopedDirectory::Make(context.directory + "/node"));
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers,
-                         StartServers(contender, ground.options, data.path()));
-  Meter meter("restart", contender, servers->endpoints(), ground.comparison);
-  CAIRN_ASSIGN_OR_RETURN(Measurement filled, meter.Fill(OptionsOf(Load::kFillMany, ground.options)));
-  meter.Keep(Load::kFillMany, std::move(filled));
+                         StartServers(target, context.options, data.path()));
+  LoadDriver driver("restart", target, servers->endpoints(), context.comparison);
+  CAIRN_ASSIGN_OR_RETURN(Measurement filled, driver.Fill(OptionsOf(Load::kFillMany, context.options)));
+  driver.Record(Load::kFillMany, std::move(filled));
   CAIRN_ASSIGN_OR_RETURN(const Clock::duration first_read, servers->Restart());
   Measurement restarted = MeasurementOf({&first_read, 1});
   for (const pid_t process : FindListeners(servers->endpoints())) {
     const std::optional<ProcessUsage> usage = UsageOf(process);
     if (!usage) continue;
-    restarted.servers.push_back({.process = process, .name = NameOf(process), .own_bytes = usage->own_bytes});
+    restarted.servers.push_back(
+        {.process = process, .name = NameOf(process), .anonymous_bytes = usage->anonymous_bytes});
   }
-  meter.Keep(Load::kFirstRead, std::move(restarted));
+  driver.Record(Load::kFirstRead, std::move(restarted));
   return absl::OkStatus();
 }
 
 }  // namespace
 
-absl::Status TryRestart(const TrialGround& ground) {
-  if (ground.options.many_keys == 0) return absl::OkStatus();
-  CAIRN_RETURN_IF_ERROR(FillAndRestart(Contender::kCairnAlone, ground));
-  return FillAndRestart(Contender::kEtcdAlone, ground);
+absl::Status RunRestartTrial(const TrialContext& context) {
+  if (context.options.many_keys == 0) return absl::OkStatus();
+  CAIRN_RETURN_IF_ERROR(FillAndRestart(BenchTarget::kCairnSingle, context));
+  return FillAndRestart(BenchTarget::kEtcdSingle, context);
 }
 
 }  // namespace cairn::bench

@@ -16,21 +16,21 @@ constexpr std::chrono::milliseconds kShortestTurn{400};  // A load without any r
 
 // The difference is a few percent, less than a shared machine's speed varies within a minute. So the two
 // loads alternate in short turns, and adjacent turns are compared.
-absl::Status TrySessions(const TrialGround& ground) {
-  CompareOptions options = ground.options;
+absl::Status RunSessionTrial(const TrialContext& context) {
+  CompareOptions options = context.options;
   if (options.session_turns == 0) return absl::OkStatus();
   options.duration = std::max(options.duration / 4, kShortestTurn);
   options.warm_up /= 4;
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<Servers> servers,
-                         StartServers(Contender::kCairn, options, ground.directory));
-  Meter meter("sessions", Contender::kCairn, servers->endpoints(), ground.comparison);
-  CAIRN_RETURN_IF_ERROR(meter.Fill(Pipelined(OptionsOf(Load::kPut, options))).status());
+                         StartServers(BenchTarget::kCairn, options, context.directory));
+  LoadDriver driver("sessions", BenchTarget::kCairn, servers->endpoints(), context.comparison);
+  CAIRN_RETURN_IF_ERROR(driver.Fill(Pipelined(OptionsOf(Load::kPut, options))).status());
   std::array loads = {Load::kPutInSession, Load::kPutWithoutSession};
   for (int turn = 0; turn < options.session_turns; ++turn) {
     // Record both or neither: they are paired by index.
-    CAIRN_ASSIGN_OR_RETURN(Measurement first, meter.Try(NameOf(loads[0]), OptionsOf(loads[0], options)));
-    CAIRN_RETURN_IF_ERROR(meter.Measure(loads[1], OptionsOf(loads[1], options)));
-    meter.Keep(loads[0], std::move(first));
+    CAIRN_ASSIGN_OR_RETURN(Measurement first, driver.Run(NameOf(loads[0]), OptionsOf(loads[0], options)));
+    CAIRN_RETURN_IF_ERROR(driver.Measure(loads[1], OptionsOf(loads[1], options)));
+    driver.Record(loads[0], std::move(first));
     std::swap(loads[0], loads[1]);
   }
   return absl::OkStatus();

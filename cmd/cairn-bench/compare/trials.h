@@ -10,24 +10,24 @@
 
 namespace cairn::bench {
 
-struct TrialGround {
+struct TrialContext {
   const CompareOptions& options;
   std::string directory;  // An empty directory for the servers' data.
   Comparison& comparison;
 };
 
 // Alternates puts with and without sessions.
-absl::Status TrySessions(const TrialGround& ground);
+absl::Status RunSessionTrial(const TrialContext& context);
 // Runs the Kubernetes mix on three members of cairn and of etcd, with mutual TLS.
-absl::Status TryKubernetes(const TrialGround& ground);
+absl::Status RunKubernetesTrial(const TrialContext& context);
 
 // Measures memory and restart time of one member of cairn and of etcd, holding `many_keys`.
-absl::Status TryRestart(const TrialGround& ground);
+absl::Status RunRestartTrial(const TrialContext& context);
 // Compares puts into a store of `most_keys` with puts into a small one.
-absl::Status TryGrowth(const TrialGround& ground);
+absl::Status RunGrowthTrial(const TrialContext& context);
 // Measures failover time by repeatedly killing and freezing the leader.
-absl::Status TryFailover(const TrialGround& ground);
+absl::Status RunFailoverTrial(const TrialContext& context);
 // Compares puts with and without a concurrent compaction, backup and learner catch-up.
-absl::Status TryChores(const TrialGround& ground);
+absl::Status RunMaintenanceTrial(const TrialContext& context);
 
 }  // namespace cairn::bench

@@ -17,22 +17,22 @@ namespace {
 namespace pb = kv::client::pb;
 
 // Calls posted in advance, per thread and method.
-constexpr int kReady = 64;
+constexpr int kPostedCalls = 64;
 
-using Answer = grpc::ServerAsyncResponseWriter<grpc::ByteBuffer>;
+using Responder = grpc::ServerAsyncResponseWriter<grpc::ByteBuffer>;
 // The service's RequestPut or RequestRange.
-using Await = void (EchoServer::Service::*)(grpc::ServerContext*, grpc::ByteBuffer*, Answer*,
+using Await = void (EchoServer::Service::*)(grpc::ServerContext*, grpc::ByteBuffer*, Responder*,
                                             grpc::CompletionQueue*, grpc::ServerCompletionQueue*, void*);
 
 // A reusable slot that serves one call at a time.
-class Exchange {
+class CallSlot {
  public:
-  Exchange(EchoServer::Service& service, Await await, grpc::ServerCompletionQueue& queue,
-           const grpc::ByteBuffer& answer)
-      : service_(service), await_(await), queue_(queue), answer_(answer) {}
+  CallSlot(EchoServer::Service& service, Await await, grpc::ServerCompletionQueue& queue,
+           const grpc::ByteBuffer& response)
+      : service_(service), await_(await), queue_(queue), response_(response) {}
 
   void AwaitRequest() {
-    answered_ = false;
+    responded_ = false;
     responder_.reset();
     context_.emplace();
     responder_.emplace(&*context_);
@@ -41,13 +41,13 @@ class Exchange {
 
   // Handles a completion. Returns false on shutdown; no more completions follow.
   bool Proceed(bool ok) {
-    if (answered_) {
+    if (responded_) {
       AwaitRequest();
       return true;
     }
     if (!ok) return false;
-    answered_ = true;
-    responder_->Finish(answer_, grpc::Status::OK, this);
+    responded_ = true;
+    responder_->Finish(response_, grpc::Status::OK, this);
     return true;
   }
 
@@ -55,11 +55,11 @@ class Exchange {
   EchoServer::Service& service_;
   const Await await_;
   grpc::ServerCompletionQueue& queue_;
-  const grpc::ByteBuffer answer_;
-  bool answered_ = false;
+  const grpc::ByteBuffer response_;
+  bool responded_ = false;
   grpc::ByteBuffer request_;
   std::optional<grpc::ServerContext> context_;
-  std::optional<Answer> responder_;
+  std::optional<Responder> responder_;
 };
 
 grpc::ByteBuffer BytesOf(const google::protobuf::MessageLite& message) {
@@ -77,23 +77,23 @@ pb::ResponseHeader Header() {
   return header;
 }
 
-pb::PutResponse PutAnswer() {
-  pb::PutResponse answer;
-  *answer.mutable_header() = Header();
-  return answer;
+pb::PutResponse MakePutResponse() {
+  pb::PutResponse response;
+  *response.mutable_header() = Header();
+  return response;
 }
 
-pb::RangeResponse GetAnswer(std::size_t value_size) {
-  pb::RangeResponse answer;
-  *answer.mutable_header() = Header();
-  answer.set_count(1);
-  mvccpb::KeyValue& pair = *answer.add_kvs();
+pb::RangeResponse MakeGetResponse(std::size_t value_size) {
+  pb::RangeResponse response;
+  *response.mutable_header() = Header();
+  response.set_count(1);
+  mvccpb::KeyValue& pair = *response.add_kvs();
   pair.set_key(std::string(32, 'k'));
   pair.set_value(std::string(value_size, 'v'));
   pair.set_create_revision(1'000'000);
   pair.set_mod_revision(1'000'000);
   pair.set_version(1);
-  return answer;
+  return response;
 }
 
 }  // namespace
@@ -134,19 +134,19 @@ EchoServer::~EchoServer() {
 }
 
 void EchoServer::Serve(grpc::ServerCompletionQueue& queue) {
-  const grpc::ByteBuffer put = BytesOf(PutAnswer());
-  const grpc::ByteBuffer get = BytesOf(GetAnswer(value_size_));
-  std::deque<Exchange> exchanges;  // A deque keeps their addresses stable.
-  for (int i = 0; i < kReady; ++i) {
-    exchanges.emplace_back(service_, &Service::RequestPut, queue, put).AwaitRequest();
-    exchanges.emplace_back(service_, &Service::RequestRange, queue, get).AwaitRequest();
+  const grpc::ByteBuffer put = BytesOf(MakePutResponse());
+  const grpc::ByteBuffer get = BytesOf(MakeGetResponse(value_size_));
+  std::deque<CallSlot> slots;  // A deque keeps their addresses stable.
+  for (int i = 0; i < kPostedCalls; ++i) {
+    slots.emplace_back(service_, &Service::RequestPut, queue, put).AwaitRequest();
+    slots.emplace_back(service_, &Service::RequestRange, queue, get).AwaitRequest();
   }
   // Run until every slot has seen the shutdown: gRPC forbids posting a call to a queue that is shut down.
-  std::size_t open = exchanges.size();
+  std::size_t open = slots.size();
   void* tag = nullptr;
   bool ok = false;
   while (open > 0 && queue.Next(&tag, &ok)) {
-    if (!static_cast<Exchange*>(tag)->Proceed(ok)) --open;
+    if (!static_cast<CallSlot*>(tag)->Proceed(ok)) --open;
   }
 }
 

@@ -17,7 +17,7 @@ namespace pb = kv::client::pb;
 
 enum Step { kOpened, kWritten, kRead };
 
-constexpr std::chrono::milliseconds kNoteBusyEvery{250};
+constexpr std::chrono::milliseconds kUtilizationInterval{250};
 
 std::optional<Clock::time_point> StampOf(const std::string& value) {
   if (value.size() < kStampBytes) return std::nullopt;
@@ -36,7 +36,7 @@ pb::WatchRequest WatchAllKeys() {
 
 }  // namespace
 
-struct Audience::Stream {
+struct WatcherGroup::Stream {
   explicit Stream(std::size_t number)
       : opened{number, kOpened}, written{number, kWritten}, read{number, kRead} {}
 
@@ -49,41 +49,42 @@ struct Audience::Stream {
   pb::WatchResponse response;
 };
 
-void Audience::Stamp(std::string& value, Clock::time_point due) {
+void WatcherGroup::Stamp(std::string& value, Clock::time_point due) {
   CAIRN_ASSERT(value.size() >= kStampBytes, "a value of {} bytes", value.size());
   const Clock::rep stamp = due.time_since_epoch().count();
   std::memcpy(value.data(), &stamp, sizeof stamp);
 }
 
-Audience::Audience(const LoadOptions& options, const Phase& phase) : options_(options), phase_(phase) {}
+WatcherGroup::WatcherGroup(const LoadOptions& options, const Phase& phase)
+    : options_(options), phase_(phase) {}
 
-absl::StatusOr<std::unique_ptr<Audience>> Audience::Gather(
+absl::StatusOr<std::unique_ptr<WatcherGroup>> WatcherGroup::Create(
     const LoadOptions& options, std::span<const std::shared_ptr<grpc::Channel>> channels, const Phase& phase,
     LoadLogin* login) {
-  std::unique_ptr<Audience> audience(new Audience(options, phase));
-  auto& streams = audience->streams_;
+  std::unique_ptr<WatcherGroup> watcher_group(new WatcherGroup(options, phase));
+  auto& streams = watcher_group->streams_;
   for (std::size_t i = 0; i < static_cast<std::size_t>(options.watchers); ++i) {
     if (i < channels.size()) {
       Stream& stream = *streams.emplace_back(std::make_unique<Stream>(i));
       AttachToken(login, stream.context);
-      stream.call =
-          pb::Watch::NewStub(channels[i])->AsyncWatch(&stream.context, &audience->queue_, &stream.opened);
+      stream.call = pb::Watch::NewStub(channels[i])
+                        ->AsyncWatch(&stream.context, &watcher_group->queue_, &stream.opened);
     }
     ++streams[i % channels.size()]->to_create;
   }
-  Audience& self = *audience;
+  WatcherGroup& self = *watcher_group;
   self.thread_ = std::thread([&self] { self.Run(); });
   const absl::MutexLock lock(&self.mu_);
   CAIRN_RETURN_IF_ERROR(self.WaitFor(self.created_, options.watchers, "watches were created"));
-  return audience;
+  return watcher_group;
 }
 
-Audience::~Audience() {
+WatcherGroup::~WatcherGroup() {
   for (const std::unique_ptr<Stream>& stream : streams_) stream->context.TryCancel();
   thread_.join();
 }
 
-void Audience::Run() {
+void WatcherGroup::Run() {
   const pb::WatchRequest create = WatchAllKeys();
   void* tag = nullptr;
   bool ok = false;
@@ -107,41 +108,41 @@ void Audience::Run() {
   }
 }
 
-void Audience::OnRead(Stream& stream) {
+void WatcherGroup::OnRead(Stream& stream) {
   const pb::WatchResponse& response = stream.response;
   if (response.canceled()) {
     return Fail(
         absl::UnavailableError(fmt::format("the server cancelled a watch: {}", response.cancel_reason())));
   }
   const Clock::time_point now = Clock::now();
-  if (phase_.measuring()) NoteBusy(now);
+  if (phase_.measuring()) SampleUtilization(now);
   const absl::MutexLock lock(&mu_);
   if (response.created()) ++created_;
   if (!phase_.measuring()) return;
   for (const auto& event : response.events()) {
     const std::optional<Clock::time_point> start = StampOf(event.kv().value());
     if (!start || *start < phase_.began() || *start > now) continue;  // Warm-up, or another writer.
-    tally_.Answered(*start - phase_.began(), now - *start, /*found=*/true);
-    if (now >= phase_.end()) tally_.Late();
-    ++heard_;
+    stats_.RecordSuccess(*start - phase_.began(), now - *start, /*found=*/true);
+    if (now >= phase_.end()) stats_.RecordLate();
+    ++received_;
   }
 }
 
 // Samples periodically, because the thread cannot tell which event is the last.
-void Audience::NoteBusy(Clock::time_point now) {
-  if (now < noted_busy_ + kNoteBusyEvery) return;
-  noted_busy_ = now;
+void WatcherGroup::SampleUtilization(Clock::time_point now) {
+  if (now < sampled_at_ + kUtilizationInterval) return;
+  sampled_at_ = now;
   if (!busy_.began()) return busy_.Begin();
   busy_.End();
   busy_value_ = busy_.value();
 }
 
-void Audience::Fail(absl::Status status) {
+void WatcherGroup::Fail(absl::Status status) {
   const absl::MutexLock lock(&mu_);
   failure_.Update(std::move(status));
 }
 
-absl::Status Audience::WaitFor(const std::int64_t& count, std::int64_t wanted, std::string_view what) {
+absl::Status WatcherGroup::WaitFor(const std::int64_t& count, std::int64_t wanted, std::string_view what) {
   const auto over = [&]() ABSL_SHARED_LOCKS_REQUIRED(mu_) { return count >= wanted || !failure_.ok(); };
   while (true) {
     const std::int64_t before = count;
@@ -151,10 +152,10 @@ absl::Status Audience::WaitFor(const std::int64_t& count, std::int64_t wanted, s
   }
 }
 
-absl::StatusOr<Tally> Audience::Hear(std::int64_t puts) {
+absl::StatusOr<LoadStats> WatcherGroup::WaitForEvents(std::int64_t puts) {
   const absl::MutexLock lock(&mu_);
-  CAIRN_RETURN_IF_ERROR(WaitFor(heard_, puts * options_.watchers, "events came"));
-  return tally_;
+  CAIRN_RETURN_IF_ERROR(WaitFor(received_, puts * options_.watchers, "events came"));
+  return stats_;
 }
 
 }  // namespace cairn::bench

@@ -19,12 +19,12 @@ std::chrono::nanoseconds BusyTimeOfThisThread() {
 
 }  // namespace
 
-void BusyShare::Begin() {
+void ThreadUtilization::Begin() {
   began_ = Clock::now();
   busy_ = BusyTimeOfThisThread();
 }
 
-void BusyShare::End() {
+void ThreadUtilization::End() {
   if (!began()) return;
   const std::chrono::duration<double> time = Clock::now() - began_;
   const std::chrono::duration<double> busy = BusyTimeOfThisThread() - busy_;

@@ -8,7 +8,7 @@ namespace cairn::bench {
 
 // Measures the fraction of time that a thread is running or runnable. Only that thread calls Begin() and
 // End().
-class BusyShare {
+class ThreadUtilization {
  public:
   void Begin();
   void End();

@@ -12,9 +12,9 @@ constexpr int kPauseOver = -1;
 
 }  // namespace
 
-ClosedLoop::ClosedLoop(const Share& share) : LoadLoop(share) {
+ClosedLoop::ClosedLoop(const LoopConfig& config) : LoadLoop(config) {
   for (std::size_t i = 0; i < clients().size(); ++i) {
-    pauses_.push_back({.lengths = kv::client::Backoff(kPauses, share.options.seed + i),
+    pauses_.push_back({.backoff = kv::client::Backoff(kPauses, config.options.seed + i),
                        .over = {.client = i, .step = kPauseOver}});
   }
 }
@@ -22,7 +22,7 @@ ClosedLoop::ClosedLoop(const Share& share) : LoadLoop(share) {
 bool ClosedLoop::StartNext(Client& client) {
   const Clock::time_point now = Clock::now();
   const Phase::Admission admission = phase().Admit(now);
-  if (admission == Phase::Admission::kRefused) return false;
+  if (admission == Phase::Admission::kRejected) return false;
   Start(client, now, admission);
   return true;
 }
@@ -30,17 +30,17 @@ bool ClosedLoop::StartNext(Client& client) {
 bool ClosedLoop::BeginPause(Pause& pause) {
   if (phase().stopping()) return false;
   pause.alarm.emplace();
-  pause.alarm->Set(&queue(), std::chrono::system_clock::now() + pause.lengths.Next(), &pause.over);
+  pause.alarm->Set(&queue(), std::chrono::system_clock::now() + pause.backoff.Next(), &pause.over);
   return true;
 }
 
 bool ClosedLoop::OnEvent(const Event& event, bool ok) {
   Client& client = clients()[event.client];
   if (event.step == kPauseOver) return StartNext(client);
-  if (!Ends(event, ok)) return true;
+  if (!HandleEvent(event, ok)) return true;
   Pause& pause = pauses_[event.client];
   if (!client.operation->status().ok()) return BeginPause(pause);
-  pause.lengths.Reset();
+  pause.backoff.Reset();
   return StartNext(client);
 }
 
@@ -52,7 +52,7 @@ void ClosedLoop::Run() {
   while (running > 0 && queue().Next(&tag, &ok)) {
     if (!OnEvent(*static_cast<Event*>(tag), ok)) --running;
   }
-  busy_share().End();
+  utilization().End();
 }
 
 }  // namespace cairn::bench

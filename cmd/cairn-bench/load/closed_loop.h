@@ -15,13 +15,13 @@ namespace cairn::bench {
 // the live ones.
 class ClosedLoop final : public LoadLoop {
  public:
-  explicit ClosedLoop(const Share& share);
+  explicit ClosedLoop(const LoopConfig& config);
 
   void Run() override;
 
  private:
   struct Pause {
-    kv::client::Backoff lengths;
+    kv::client::Backoff backoff;
     Event over;
     std::optional<grpc::Alarm> alarm = {};
   };

@@ -9,7 +9,7 @@
 namespace cairn::bench {
 namespace {
 
-constexpr std::chrono::seconds kConnectPatience{5};
+constexpr std::chrono::seconds kConnectTimeout{5};
 
 // Minimizes client overhead. gRPC's retry support copies every request and costs a seventh of a call's
 // instructions; failed requests must be counted here, not retried.
@@ -39,7 +39,7 @@ absl::StatusOr<std::vector<std::shared_ptr<grpc::Channel>>> Connect(
     channels.push_back(MakeLeanChannel(endpoint));
     channels.back()->GetState(/*try_to_connect=*/true);
   }
-  const auto deadline = std::chrono::system_clock::now() + kConnectPatience;
+  const auto deadline = std::chrono::system_clock::now() + kConnectTimeout;
   for (std::size_t i = 0; i < channels.size(); ++i) {
     if (channels[i]->WaitForConnected(deadline)) continue;
     const kv::client::Endpoint& endpoint = endpoints[i % endpoints.size()];

@@ -20,22 +20,22 @@ class Zipf {
   std::int64_t Next(Rng& rng) const;
 
  private:
-  double Height(double x) const;
-  double Area(double x) const;  // Integral of the density from 1 to x; negative for x < 1.
-  double PlaceOf(double area) const;
+  double Density(double x) const;
+  double Integral(double x) const;  // Integral of the density from 1 to x; negative for x < 1.
+  double InverseIntegral(double area) const;
 
   const double count_;
   const double exponent_;
-  const double least_;  // Lower bound of sampled areas, chosen so that k = 1 is never rejected.
-  const double most_;
+  const double min_area_;  // Lower bound of sampled areas, chosen so that k = 1 is never rejected.
+  const double max_area_;
 };
 
 // Chooses key numbers from 0 to key_space - 1.
-class KeyChoice {
+class KeyChooser {
  public:
   // `sequence` counts sequential keys and outlives this. All threads share it, so that a slow thread leaves
   // no gaps.
-  KeyChoice(const LoadOptions& options, std::atomic<std::int64_t>& sequence);
+  KeyChooser(const LoadOptions& options, std::atomic<std::int64_t>& sequence);
 
   std::int64_t Next(Rng& rng);
 

@@ -4,21 +4,21 @@
 
 namespace cairn::bench {
 
-LoadLoop::LoadLoop(const Share& share)
-    : login_(share.login),
-      phase_(share.phase),
-      channels_(share.channels),
-      workload_(share.options, share.thread, share.sequence) {
-  const Kind& kind = KindOf(share.options.operation);
-  for (std::size_t i = 0; i < static_cast<std::size_t>(share.clients); ++i) {
-    clients_.push_back({.operation = kind.make({.options = share.options,
+LoadLoop::LoadLoop(const LoopConfig& config)
+    : login_(config.login),
+      phase_(config.phase),
+      channels_(config.channels),
+      workload_(config.options, config.thread, config.sequence) {
+  const OperationKind& kind = FindOperationKind(config.options.operation);
+  for (std::size_t i = 0; i < static_cast<std::size_t>(config.clients); ++i) {
+    clients_.push_back({.operation = kind.make({.options = config.options,
                                                 .channel = channels_[i % channels_.size()],
                                                 .queue = queue_,
                                                 .workload = workload_,
                                                 .client = i,
-                                                .thread = share.thread,
+                                                .thread = config.thread,
                                                 .login = login_,
-                                                .control_plane = share.control_plane}),
+                                                .control_plane = config.control_plane}),
                         .from = {}});
   }
 }
@@ -34,28 +34,28 @@ LoadLoop::~LoadLoop() {
 void LoadLoop::Start(Client& client, Clock::time_point from, Phase::Admission admission) {
   client.from = from;
   client.measured = admission == Phase::Admission::kMeasured;
-  client.operation->CountFrom(from);
+  client.operation->SetStartTime(from);
   client.operation->Start();
 }
 
-bool LoadLoop::Ends(const Event& event, bool ok) {
+bool LoadLoop::HandleEvent(const Event& event, bool ok) {
   Client& client = clients_[event.client];
-  const std::optional<Clock::time_point> answered = client.operation->OnEvent(event.step, ok);
-  if (!answered) return false;
+  const std::optional<Clock::time_point> completed_at = client.operation->OnEvent(event.step, ok);
+  if (!completed_at) return false;
   if (login_ != nullptr) login_->OnError(client.operation->status(), client.from);
   if (!client.measured) return true;
   if (!busy_.began()) busy_.Begin();
   const Clock::duration at = client.from - phase_.began();
-  const Clock::duration latency = *answered - client.from;
+  const Clock::duration latency = *completed_at - client.from;
   if (client.operation->status().ok()) {
     const std::int64_t count = client.operation->count();
     for (std::int64_t i = 0; i < count; ++i) {
-      tally_.Answered(at, latency, client.operation->found());
-      if (*answered >= phase_.end()) tally_.Late();
+      stats_.RecordSuccess(at, latency, client.operation->found());
+      if (*completed_at >= phase_.end()) stats_.RecordLate();
     }
-    phase_.answered.fetch_add(count, std::memory_order_relaxed);
+    phase_.succeeded.fetch_add(count, std::memory_order_relaxed);
   } else {
-    tally_.Failed(at, latency, client.operation->status().error_message());
+    stats_.RecordFailure(at, latency, client.operation->status().error_message());
     phase_.failed.fetch_add(1, std::memory_order_relaxed);
   }
   return true;

@@ -21,7 +21,7 @@ namespace cairn::bench {
 class ControlPlane;
 
 // One thread's part of a load.
-struct Share {
+struct LoopConfig {
   const LoadOptions& options;  // Outlives the loop; so do the next two.
   Phase& phase;
   std::atomic<std::int64_t>& sequence;  // Next sequential key; shared by all threads.
@@ -35,7 +35,7 @@ struct Share {
 // A group of clients and their completion queue, run by one thread. Subclasses schedule the requests.
 class LoadLoop {
  public:
-  explicit LoadLoop(const Share& share);
+  explicit LoadLoop(const LoopConfig& config);
   virtual ~LoadLoop();
 
   LoadLoop(const LoadLoop&) = delete;
@@ -45,7 +45,7 @@ class LoadLoop {
   virtual void Run() = 0;
 
   // Valid after Run().
-  const Tally& tally() const { return tally_; }
+  const LoadStats& stats() const { return stats_; }
   // Utilization of the loop's busiest thread.
   virtual double busy() const { return busy_.value(); }
 
@@ -59,13 +59,13 @@ class LoadLoop {
   // REQUIRES: the client is idle, and the request was admitted.
   void Start(Client& client, Clock::time_point from, Phase::Admission admission);
   // Returns whether the event completes the client's request, and if so records the result.
-  bool Ends(const Event& event, bool ok);
+  bool HandleEvent(const Event& event, bool ok);
 
   Phase& phase() { return phase_; }
   grpc::CompletionQueue& queue() { return queue_; }
   std::vector<Client>& clients() { return clients_; }
-  void MergeIntoTally(const Tally& other) { tally_.Merge(other); }
-  BusyShare& busy_share() { return busy_; }
+  void MergeStats(const LoadStats& other) { stats_.Merge(other); }
+  ThreadUtilization& utilization() { return busy_; }
 
  private:
   LoadLogin* const login_;
@@ -74,8 +74,8 @@ class LoadLoop {
   Workload workload_;
   grpc::CompletionQueue queue_;
   std::vector<Client> clients_;
-  Tally tally_;
-  BusyShare busy_;
+  LoadStats stats_;
+  ThreadUtilization busy_;
 };
 
 }  // namespace cairn::bench

@@ -16,7 +16,7 @@ LoadOptions WithKubernetesDefaults(LoadOptions options) {
   return options;
 }
 
-absl::StatusOr<LoadOptions> Complete(LoadOptions options) {
+absl::StatusOr<LoadOptions> ResolveOptions(LoadOptions options) {
   const std::size_t digits = fmt::formatted_size("{}", options.key_space);
   if (digits > options.key_size) {
     return absl::InvalidArgumentError(

@@ -18,7 +18,7 @@ namespace cairn::bench {
 inline constexpr std::size_t kStampBytes = sizeof(std::chrono::steady_clock::rep);
 
 // The members that receive requests.
-enum class Target {
+enum class EndpointFilter {
   kAll,  // Round-robin over all endpoints.
   kLeader,
   kFollower,  // Round-robin over the followers.
@@ -34,7 +34,7 @@ enum class KeyOrder {
 struct LoadOptions {
   std::string operation = "put";  // Its name in Kinds().
   std::vector<kv::client::Endpoint> endpoints = {};
-  Target target = Target::kAll;
+  EndpointFilter target = EndpointFilter::kAll;
   // Requests in flight; with a rate, their maximum.
   int clients = 64;
   int channels = 0;  // Connections; 0: clients / 16, at least one per endpoint, at most 16.
@@ -69,6 +69,6 @@ struct LoadOptions {
 LoadOptions WithKubernetesDefaults(LoadOptions options);
 
 // Fills in automatic values. InvalidArgument names an inconsistent option.
-absl::StatusOr<LoadOptions> Complete(LoadOptions options);
+absl::StatusOr<LoadOptions> ResolveOptions(LoadOptions options);
 
 }  // namespace cairn::bench

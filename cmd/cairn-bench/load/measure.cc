@@ -28,7 +28,7 @@ using Channels = std::vector<std::shared_ptr<grpc::Channel>>;
 using Usages = std::map<pid_t, ProcessUsage>;
 
 constexpr std::chrono::seconds kProgressStep{1};
-constexpr std::chrono::hours kLongestCount{1};
+constexpr std::chrono::hours kMaxRunTime{1};
 
 // Distributes clients and channels over the threads; each loop has at least one channel.
 std::vector<std::unique_ptr<LoadLoop>> MakeLoops(const LoadOptions& options, const Channels& channels,
@@ -36,7 +36,7 @@ std::vector<std::unique_ptr<LoadLoop>> MakeLoops(const LoadOptions& options, con
                                                  LoadLogin* login, ControlPlane* control_plane) {
   std::vector<std::unique_ptr<LoadLoop>> loops;
   for (int thread = 0; thread < options.threads; ++thread) {
-    Share share{
+    LoopConfig config{
         .options = options,
         .phase = phase,
         .sequence = sequence,
@@ -47,9 +47,9 @@ std::vector<std::unique_ptr<LoadLoop>> MakeLoops(const LoadOptions& options, con
         .control_plane = control_plane};
     for (std::size_t i = static_cast<std::size_t>(thread); i < channels.size();
          i += static_cast<std::size_t>(options.threads)) {
-      share.channels.push_back(channels[i]);
+      config.channels.push_back(channels[i]);
     }
-    loops.push_back(MakeLoop(share));
+    loops.push_back(MakeLoop(config));
   }
   return loops;
 }
@@ -77,7 +77,7 @@ void AddUsages(const Usages& before, const Usages& after, Measurement& measureme
                                      .name = NameOf(process),
                                      .cpu_seconds = cpu,
                                      .peak_bytes = usage.peak_bytes,
-                                     .own_bytes = usage.own_bytes});
+                                     .anonymous_bytes = usage.anonymous_bytes});
     }
   }
 }
@@ -85,10 +85,10 @@ void AddUsages(const Usages& before, const Usages& after, Measurement& measureme
 // Waits until the total is reached, or stops the phase when the duration ends.
 void WaitForEnd(const LoadOptions& options, Phase& phase, ProgressLine& progress) {
   const Clock::time_point end =
-      phase.began() + (options.total > 0 ? std::chrono::milliseconds(kLongestCount) : options.duration);
+      phase.began() + (options.total > 0 ? std::chrono::milliseconds(kMaxRunTime) : options.duration);
   while (!jepsen::interrupted && Clock::now() < end) {
     if (phase.WaitForStop(std::min<Clock::time_point>(Clock::now() + kProgressStep, end))) return;
-    progress.Show(Clock::now() - phase.began(), phase.answered, phase.failed);
+    progress.Show(Clock::now() - phase.began(), phase.succeeded, phase.failed);
   }
   if (jepsen::interrupted) return phase.Stop({});  // Nothing more is sent.
   phase.Stop();
@@ -110,20 +110,20 @@ void AwaitLogin(LoadLogin& login, const Channels& channels, const LoadOptions& o
 
 }  // namespace
 
-std::unique_ptr<LoadLoop> MakeLoop(const Share& share) {
-  if (share.options.rate) return std::make_unique<OpenLoop>(share);
-  return std::make_unique<ClosedLoop>(share);
+std::unique_ptr<LoadLoop> MakeLoop(const LoopConfig& config) {
+  if (config.options.rate) return std::make_unique<OpenLoop>(config);
+  return std::make_unique<ClosedLoop>(config);
 }
 
 double Measurement::PerSecond() const {
-  return seconds > 0 ? static_cast<double>(total.latencies.count() - tally.late()) / seconds : 0;
+  return seconds > 0 ? static_cast<double>(total.latencies.count() - stats.late()) / seconds : 0;
 }
 
 bool Measurement::ReachedRate() const {
-  constexpr double kNearly = 0.98;
+  constexpr double kMinRateFraction = 0.98;
   // At the end, each client may have a request in flight.
   const double requests = PerSecond() * seconds / std::max(options.watchers, 1);
-  return !options.rate || requests + options.clients >= kNearly * *options.rate * seconds;
+  return !options.rate || requests + options.clients >= kMinRateFraction * *options.rate * seconds;
 }
 
 double Measurement::CpuPerOperation(double of_seconds) const {
@@ -139,9 +139,9 @@ double Measurement::ServerCpuSeconds() const {
 
 absl::StatusOr<Measurement> Measure(const LoadOptions& wanted, ProgressLine& progress) {
   Measurement measurement;
-  CAIRN_ASSIGN_OR_RETURN(measurement.options, Complete(wanted));
+  CAIRN_ASSIGN_OR_RETURN(measurement.options, ResolveOptions(wanted));
   const LoadOptions& options = measurement.options;
-  CAIRN_ASSIGN_OR_RETURN(const std::vector<kv::client::Endpoint> endpoints, ResolveTarget(options));
+  CAIRN_ASSIGN_OR_RETURN(const std::vector<kv::client::Endpoint> endpoints, SelectEndpoints(options));
   CAIRN_ASSIGN_OR_RETURN(const Channels channels, Connect(endpoints, options.channels));
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<LoadLogin> login, LoadLogin::Open(options));
   if (login != nullptr) AwaitLogin(*login, channels, options);
@@ -149,9 +149,9 @@ absl::StatusOr<Measurement> Measure(const LoadOptions& wanted, ProgressLine& pro
   processes.push_back(getpid());
 
   Phase phase;
-  std::unique_ptr<Audience> audience;
+  std::unique_ptr<WatcherGroup> watcher_group;
   if (options.watchers > 0) {
-    CAIRN_ASSIGN_OR_RETURN(audience, Audience::Gather(options, channels, phase, login.get()));
+    CAIRN_ASSIGN_OR_RETURN(watcher_group, WatcherGroup::Create(options, channels, phase, login.get()));
   }
   std::unique_ptr<ControlPlane> control_plane;
   if (options.operation == "kubernetes") {
@@ -172,14 +172,14 @@ absl::StatusOr<Measurement> Measure(const LoadOptions& wanted, ProgressLine& pro
   if (jepsen::interrupted) return absl::CancelledError("interrupted");
 
   for (const std::unique_ptr<LoadLoop>& loop : loops) {
-    measurement.tally.Merge(loop->tally());
+    measurement.stats.Merge(loop->stats());
     measurement.busiest_thread = std::max(measurement.busiest_thread, loop->busy());
   }
-  if (audience != nullptr) {
-    CAIRN_ASSIGN_OR_RETURN(const Tally events, audience->Hear(phase.answered));
-    measurement.tally.ForgetAnswers();
-    measurement.tally.Merge(events);
-    measurement.busiest_thread = std::max(measurement.busiest_thread, audience->busy());
+  if (watcher_group != nullptr) {
+    CAIRN_ASSIGN_OR_RETURN(const LoadStats events, watcher_group->WaitForEvents(phase.succeeded));
+    measurement.stats.ClearSuccesses();
+    measurement.stats.Merge(events);
+    measurement.busiest_thread = std::max(measurement.busiest_thread, watcher_group->busy());
   }
   if (control_plane != nullptr) {
     // Else a server would gain by delaying its events.
@@ -187,9 +187,9 @@ absl::StatusOr<Measurement> Measure(const LoadOptions& wanted, ProgressLine& pro
     measurement.seconds = measurement.watch_lag_seconds = InSeconds(lag);
   }
   AddUsages(before, UsagesOf(processes), measurement);
-  measurement.total = measurement.tally.Total();
+  measurement.total = measurement.stats.Total();
   const bool timed = phase.end() != Clock::time_point::max();
-  measurement.seconds += InSeconds(timed ? phase.end() - phase.began() : measurement.tally.last_answer());
+  measurement.seconds += InSeconds(timed ? phase.end() - phase.began() : measurement.stats.last_response());
   return measurement;
 }
 

@@ -20,14 +20,14 @@ struct ServerUsage {
   pid_t process = 0;
   std::string name;
   double cpu_seconds = 0;
-  std::int64_t peak_bytes = 0;  // Since process start, as the kernel tracks it.
-  std::int64_t own_bytes = 0;   // At the end; as in ProcessUsage.
+  std::int64_t peak_bytes = 0;       // Since process start, as the kernel tracks it.
+  std::int64_t anonymous_bytes = 0;  // At the end; as in ProcessUsage.
 };
 
 struct Measurement {
   LoadOptions options;
-  Tally tally;
-  Stretch total;              // Sum of all intervals.
+  LoadStats stats;
+  IntervalStats total;        // Sum of all intervals.
   double seconds = 0;         // The duration; with --total, until the last response.
   double cpu_seconds = 0;     // CPU time of cairn-bench itself.
   double busiest_thread = 0;  // Highest utilization of a load thread, from 0 to 1.
@@ -45,7 +45,7 @@ struct Measurement {
 };
 
 // Returns an OpenLoop if the options set a rate, otherwise a ClosedLoop.
-std::unique_ptr<LoadLoop> MakeLoop(const Share& share);
+std::unique_ptr<LoadLoop> MakeLoop(const LoopConfig& config);
 
 // Resolves the options, runs the load and waits for it to finish.
 absl::StatusOr<Measurement> Measure(const LoadOptions& wanted, ProgressLine& progress);

@@ -13,13 +13,13 @@ constexpr int kEnd = -1;
 
 }  // namespace
 
-OpenLoop::OpenLoop(const Share& share)
-    : LoadLoop(share),
-      interval_(1e9 * share.options.threads / *share.options.rate),
-      patience_(share.options.timeout),
+OpenLoop::OpenLoop(const LoopConfig& config)
+    : LoadLoop(config),
+      interval_(1e9 * config.options.threads / *config.options.rate),
+      timeout_(config.options.timeout),
       // Staggers the threads.
-      start_(Clock::now() + std::chrono::nanoseconds(static_cast<std::int64_t>(interval_ * share.thread /
-                                                                               share.options.threads))) {
+      start_(Clock::now() + std::chrono::nanoseconds(static_cast<std::int64_t>(interval_ * config.thread /
+                                                                               config.options.threads))) {
   for (Client& client : clients()) idle_.push_back(&client);
 }
 
@@ -36,7 +36,7 @@ LoadLoop::Client& OpenLoop::TakeIdle() {
   return client;
 }
 
-void OpenLoop::GiveBack(Client& client) {
+void OpenLoop::ReturnIdle(Client& client) {
   const absl::MutexLock lock(&mu_);
   idle_.push_back(&client);
 }
@@ -47,7 +47,7 @@ void OpenLoop::WaitForAll() {
   const absl::MutexLock lock(&mu_, absl::Condition(&all_idle));
 }
 
-void OpenLoop::KeepPace() {
+void OpenLoop::RunPacer() {
   prctl(PR_SET_TIMERSLACK, 1000);  // Nanoseconds. The default delays wakeups by up to 50 us.
   for (std::int64_t request = 0;; ++request) {
     const Clock::time_point due = DueAt(request);
@@ -55,20 +55,20 @@ void OpenLoop::KeepPace() {
     phase().WaitForStop(due);
     Client& client = TakeIdle();
     const Phase::Admission admission = phase().Admit(due);
-    if (admission == Phase::Admission::kRefused) {
-      GiveBack(client);
+    if (admission == Phase::Admission::kRejected) {
+      ReturnIdle(client);
       break;
     }
     const bool measured = admission == Phase::Admission::kMeasured;
     if (measured && !pace_busy_.began()) pace_busy_.Begin();
     const Clock::time_point now = Clock::now();
-    if (now - due <= patience_) {
+    if (now - due <= timeout_) {
       Start(client, due, admission);
       continue;
     }
-    GiveBack(client);
+    ReturnIdle(client);
     if (!measured) continue;
-    unsent_.Unsent(due - phase().began(), now - due);
+    unsent_.RecordUnsent(due - phase().began(), now - due);
     phase().failed.fetch_add(1, std::memory_order_relaxed);
   }
   pace_busy_.End();
@@ -78,7 +78,7 @@ void OpenLoop::Run() {
   Event end{.step = kEnd};
   grpc::Alarm alarm;
   std::thread pace([&] {
-    KeepPace();
+    RunPacer();
     WaitForAll();
     alarm.Set(&queue(), std::chrono::system_clock::now(), &end);
   });
@@ -87,11 +87,11 @@ void OpenLoop::Run() {
   while (queue().Next(&tag, &ok)) {
     const Event& event = *static_cast<Event*>(tag);
     if (event.step == kEnd) break;
-    if (Ends(event, ok)) GiveBack(clients()[event.client]);
+    if (HandleEvent(event, ok)) ReturnIdle(clients()[event.client]);
   }
-  busy_share().End();
+  utilization().End();
   pace.join();
-  MergeIntoTally(unsent_);
+  MergeStats(unsent_);
 }
 
 double OpenLoop::busy() const { return std::max(LoadLoop::busy(), pace_busy_.value()); }

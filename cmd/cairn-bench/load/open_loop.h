@@ -15,7 +15,7 @@ namespace cairn::bench {
 // Requests queue while all clients are busy. One that has not started within its timeout fails.
 class OpenLoop final : public LoadLoop {
  public:
-  explicit OpenLoop(const Share& share);
+  explicit OpenLoop(const LoopConfig& config);
 
   // The calling thread handles responses and a second one starts requests: gRPC's timers have millisecond
   // resolution, which would dominate a fast server's latency.
@@ -24,21 +24,21 @@ class OpenLoop final : public LoadLoop {
   double busy() const override;
 
  private:
-  void KeepPace();
+  void RunPacer();
   // Waits for an idle client; bounded by the request timeout.
   Client& TakeIdle() ABSL_LOCKS_EXCLUDED(mu_);
-  void GiveBack(Client& client) ABSL_LOCKS_EXCLUDED(mu_);
+  void ReturnIdle(Client& client) ABSL_LOCKS_EXCLUDED(mu_);
   void WaitForAll() ABSL_LOCKS_EXCLUDED(mu_);
 
   Clock::time_point DueAt(std::int64_t request) const;
 
   const double interval_;  // Nanoseconds between requests of this loop.
-  const Clock::duration patience_;
+  const Clock::duration timeout_;
   const Clock::time_point start_;
   absl::Mutex mu_;
   std::deque<Client*> idle_ ABSL_GUARDED_BY(mu_);  // FIFO, so that all connections are used.
-  Tally unsent_;                                   // This and the next: pacing thread only.
-  BusyShare pace_busy_;
+  LoadStats unsent_;                               // This and the next: pacing thread only.
+  ThreadUtilization pace_busy_;
 };
 
 }  // namespace cairn::bench

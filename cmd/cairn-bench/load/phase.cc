@@ -23,13 +23,13 @@ bool Phase::WaitForStop(Clock::time_point until) const {
 }
 
 Phase::Admission Phase::Admit(Clock::time_point time) {
-  if (time >= end()) return Admission::kRefused;
+  if (time >= end()) return Admission::kRejected;
   const Clock::rep began = began_.load(std::memory_order_acquire);
   if (began == 0 || time.time_since_epoch().count() < began) return Admission::kWarmingUp;
   if (!bounded_.load(std::memory_order_relaxed)) return Admission::kMeasured;
   if (left_.fetch_sub(1, std::memory_order_relaxed) > 0) return Admission::kMeasured;
   Stop(Clock::time_point::max());
-  return Admission::kRefused;
+  return Admission::kRejected;
 }
 
 }  // namespace cairn::bench

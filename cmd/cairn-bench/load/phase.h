@@ -21,7 +21,7 @@ class Phase {
   // Returns false if the phase has not stopped by `until`.
   bool WaitForStop(Clock::time_point until) const;
 
-  enum class Admission { kRefused, kWarmingUp, kMeasured };
+  enum class Admission { kRejected, kWarmingUp, kMeasured };
   // Classifies a request that is due at `time`. A measured one counts towards the total.
   Admission Admit(Clock::time_point time);
 
@@ -33,7 +33,7 @@ class Phase {
   Clock::time_point end() const { return Clock::time_point(Clock::duration(end_.load())); }
 
   // Progress counters, updated by all threads.
-  std::atomic<std::int64_t> answered = 0;
+  std::atomic<std::int64_t> succeeded = 0;
   std::atomic<std::int64_t> failed = 0;
 
  private:

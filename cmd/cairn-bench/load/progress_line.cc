@@ -20,15 +20,16 @@ ProgressLine::~ProgressLine() {
   if (terminal_) fmt::print(stderr, "{}", kClearLine);
 }
 
-void ProgressLine::Show(Clock::duration at, std::int64_t answered, std::int64_t failed) {
+void ProgressLine::Show(Clock::duration at, std::int64_t succeeded, std::int64_t failed) {
   if (!terminal_) return;
   const std::chrono::duration<double> now = at;
   const std::chrono::duration<double> since = at - last_;
-  const double rate = since.count() > 0 ? static_cast<double>(answered - last_answered_) / since.count() : 0;
+  const double rate =
+      since.count() > 0 ? static_cast<double>(succeeded - last_succeeded_) / since.count() : 0;
   fmt::print(stderr, "{}{} {:.0f} s: {:.0f} a second, {} errors", kClearLine, title_, now.count(), rate,
              failed);
   last_ = at;
-  last_answered_ = answered;
+  last_succeeded_ = succeeded;
 }
 
 }  // namespace cairn::bench

@@ -17,13 +17,13 @@ class ProgressLine {
   ProgressLine& operator=(const ProgressLine&) = delete;
 
   // `at` is the time since measuring began. Shows the rate since the previous call.
-  void Show(Clock::duration at, std::int64_t answered, std::int64_t failed);
+  void Show(Clock::duration at, std::int64_t succeeded, std::int64_t failed);
 
  private:
   const std::string title_;
   const bool terminal_;
   Clock::duration last_{0};
-  std::int64_t last_answered_ = 0;
+  std::int64_t last_succeeded_ = 0;
 };
 
 }  // namespace cairn::bench

@@ -11,29 +11,29 @@ std::int64_t Nanoseconds(Clock::duration time) { return std::chrono::nanoseconds
 
 }  // namespace
 
-void Stretch::Merge(const Stretch& other) {
+void IntervalStats::Merge(const IntervalStats& other) {
   latencies.Merge(other.latencies);
   errors += other.errors;
 }
 
-void Tally::Answered(Clock::duration at, Clock::duration latency, bool found) {
+void LoadStats::RecordSuccess(Clock::duration at, Clock::duration latency, bool found) {
   series_.At(Nanoseconds(at)).latencies.Record(Nanoseconds(latency));
   not_found_ += found ? 0 : 1;
-  last_answer_ = std::max(last_answer_, at + latency);
+  last_response_ = std::max(last_response_, at + latency);
 }
 
-void Tally::Failed(Clock::duration at, Clock::duration latency, const std::string& text) {
+void LoadStats::RecordFailure(Clock::duration at, Clock::duration latency, const std::string& text) {
   ++series_.At(Nanoseconds(at)).errors;
   if (error_texts_.size() < kErrorTexts || error_texts_.contains(text)) ++error_texts_[text];
-  last_answer_ = std::max(last_answer_, at + latency);
+  last_response_ = std::max(last_response_, at + latency);
 }
 
-void Tally::Unsent(Clock::duration at, Clock::duration latency) {
+void LoadStats::RecordUnsent(Clock::duration at, Clock::duration latency) {
   ++unsent_;
-  Failed(at, latency, "not sent within its timeout: all clients were waiting");
+  RecordFailure(at, latency, "not sent within its timeout: all clients were waiting");
 }
 
-void Tally::Merge(const Tally& other) {
+void LoadStats::Merge(const LoadStats& other) {
   // Iterate backwards: the latest slice widens this series to match the other.
   const auto& slices = other.series_.values();
   for (std::size_t i = slices.size(); i > 0; --i) {
@@ -43,10 +43,10 @@ void Tally::Merge(const Tally& other) {
   not_found_ += other.not_found_;
   unsent_ += other.unsent_;
   late_ += other.late_;
-  last_answer_ = std::max(last_answer_, other.last_answer_);
+  last_response_ = std::max(last_response_, other.last_response_);
 }
 
-void Tally::ForgetAnswers() {
+void LoadStats::ClearSuccesses() {
   for (std::size_t i = 0; i < series_.values().size(); ++i) {
     series_.At(static_cast<std::int64_t>(i) * series_.width()).latencies = {};
   }
@@ -54,9 +54,9 @@ void Tally::ForgetAnswers() {
   late_ = 0;
 }
 
-Stretch Tally::Total() const {
-  Stretch total;
-  for (const Stretch& stretch : series_.values()) total.Merge(stretch);
+IntervalStats LoadStats::Total() const {
+  IntervalStats total;
+  for (const IntervalStats& interval : series_.values()) total.Merge(interval);
   return total;
 }
 

@@ -9,6 +9,6 @@
 namespace cairn::bench {
 
 // Returns the endpoints that --target selects. Fails if none matches.
-absl::StatusOr<std::vector<kv::client::Endpoint>> ResolveTarget(const LoadOptions& options);
+absl::StatusOr<std::vector<kv::client::Endpoint>> SelectEndpoints(const LoadOptions& options);
 
 }  // namespace cairn::bench

@@ -15,7 +15,7 @@ Workload::Workload(const LoadOptions& options, int thread, std::atomic<std::int6
     : key_space_(options.key_space),
       value_size_(options.value_size),
       rng_(options.seed + static_cast<std::uint64_t>(thread)),
-      choice_(options, sequence),
+      chooser_(options, sequence),
       digits_(fmt::formatted_size("{}", options.key_space)),
       key_(options.key_size, '0'),
       bytes_(options.value_size + kSlack, '\0') {
@@ -30,7 +30,7 @@ std::string_view Workload::KeyOf(std::int64_t number) {
   return key_;
 }
 
-std::string_view Workload::NextKey() { return KeyOf(choice_.Next(rng_)); }
+std::string_view Workload::NextKey() { return KeyOf(chooser_.Next(rng_)); }
 
 std::string_view Workload::NextValue() {
   return std::string_view(bytes_).substr(rng_.Below(kSlack), value_size_);
@@ -38,7 +38,7 @@ std::string_view Workload::NextValue() {
 
 KeyRange Workload::NextRange(std::int64_t size) {
   // Clamp the start so that the range is always full.
-  const std::int64_t first = std::min(choice_.Next(rng_), key_space_ - size);
+  const std::int64_t first = std::min(chooser_.Next(rng_), key_space_ - size);
   std::string first_key(KeyOf(first));
   return {.first = std::move(first_key), .end = std::string(KeyOf(first + size))};
 }

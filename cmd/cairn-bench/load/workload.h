@@ -19,7 +19,7 @@ struct KeyRange {
 // nothing from compression or a shared buffer.
 class Workload {
  public:
-  // `sequence`: see KeyChoice.
+  // `sequence`: see KeyChooser.
   Workload(const LoadOptions& options, int thread, std::atomic<std::int64_t>& sequence);
 
   // Valid until the next call.
@@ -35,7 +35,7 @@ class Workload {
   const std::int64_t key_space_;
   const std::size_t value_size_;
   Rng rng_;
-  KeyChoice choice_;
+  KeyChooser chooser_;
   const std::size_t digits_;  // Digits of the largest key number; the rest is zero padding.
   std::string key_;           // Reused; only the last digits change.
   std::string bytes_;         // Values are substrings of it.

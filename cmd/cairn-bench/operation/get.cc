@@ -8,7 +8,7 @@ namespace pb = kv::client::pb;
 
 class Get final : public Unary<pb::KV, pb::RangeRequest, pb::RangeResponse, &pb::KV::Stub::AsyncRange> {
  public:
-  explicit Get(const Place& place) : Unary(place) { request().set_serializable(place.options.serializable); }
+  explicit Get(const OperationEnv& env) : Unary(env) { request().set_serializable(env.options.serializable); }
 
   bool found() const override { return response().kvs_size() == 1; }
 
@@ -21,6 +21,6 @@ class Get final : public Unary<pb::KV, pb::RangeRequest, pb::RangeResponse, &pb:
 
 }  // namespace
 
-std::unique_ptr<Operation> MakeGet(const Place& place) { return std::make_unique<Get>(place); }
+std::unique_ptr<Operation> MakeGet(const OperationEnv& env) { return std::make_unique<Get>(env); }
 
 }  // namespace cairn::bench

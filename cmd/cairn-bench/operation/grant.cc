@@ -9,7 +9,7 @@ namespace pb = kv::client::pb;
 class Grant final : public Unary<pb::Lease, pb::LeaseGrantRequest, pb::LeaseGrantResponse,
                                  &pb::Lease::Stub::AsyncLeaseGrant> {
  public:
-  explicit Grant(const Place& place) : Unary(place) { request().set_ttl(place.options.lease_ttl.count()); }
+  explicit Grant(const OperationEnv& env) : Unary(env) { request().set_ttl(env.options.lease_ttl.count()); }
 
  private:
   void Fill(pb::LeaseGrantRequest& /*request*/) override {}  // The server chooses the id.
@@ -17,6 +17,6 @@ class Grant final : public Unary<pb::Lease, pb::LeaseGrantRequest, pb::LeaseGran
 
 }  // namespace
 
-std::unique_ptr<Operation> MakeGrant(const Place& place) { return std::make_unique<Grant>(place); }
+std::unique_ptr<Operation> MakeGrant(const OperationEnv& env) { return std::make_unique<Grant>(env); }
 
 }  // namespace cairn::bench

@@ -9,8 +9,8 @@ namespace pb = kv::client::pb;
 class KeepAlive final : public Streaming<pb::Lease, pb::LeaseKeepAliveRequest, pb::LeaseKeepAliveResponse,
                                          &pb::Lease::Stub::AsyncLeaseKeepAlive> {
  public:
-  explicit KeepAlive(const Place& place) : Streaming(place), stub_(pb::Lease::NewStub(place.channel)) {
-    grant_.set_ttl(place.options.lease_ttl.count());
+  explicit KeepAlive(const OperationEnv& env) : Streaming(env), stub_(pb::Lease::NewStub(env.channel)) {
+    grant_.set_ttl(env.options.lease_ttl.count());
   }
 
   bool found() const override { return response().ttl() > 0; }
@@ -25,17 +25,17 @@ class KeepAlive final : public Streaming<pb::Lease, pb::LeaseKeepAliveRequest, p
     call_->Finish(&granted_, &grant_status_, TagOf(kCalled));
   }
 
-  void Ask() override {
+  void SendRequest() override {
     Write(request_);
     Read();
   }
 
   void OnStep(int step) override {
-    if (step == kRead) Answered();
+    if (step == kRead) RecordResponseTime();
     if (step != kCalled) return;
     if (!grant_status_.ok()) return Fail(grant_status_);
     request_.set_id(granted_.id());
-    Ask();
+    SendRequest();
   }
 
   const std::unique_ptr<pb::Lease::Stub> stub_;
@@ -49,6 +49,6 @@ class KeepAlive final : public Streaming<pb::Lease, pb::LeaseKeepAliveRequest, p
 
 }  // namespace
 
-std::unique_ptr<Operation> MakeKeepAlive(const Place& place) { return std::make_unique<KeepAlive>(place); }
+std::unique_ptr<Operation> MakeKeepAlive(const OperationEnv& env) { return std::make_unique<KeepAlive>(env); }
 
 }  // namespace cairn::bench

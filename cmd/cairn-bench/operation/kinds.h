@@ -18,7 +18,7 @@ namespace cairn::bench {
 class ControlPlane;
 
 // The environment of one client's operation. The referenced objects outlive the operation.
-struct Place {
+struct OperationEnv {
   const LoadOptions& options;
   const std::shared_ptr<grpc::Channel>& channel;
   grpc::CompletionQueue& queue;
@@ -29,27 +29,27 @@ struct Place {
   ControlPlane* control_plane = nullptr;  // Kubernetes mix only.
 };
 
-std::unique_ptr<Operation> MakePut(const Place& place);
-std::unique_ptr<Operation> MakePutPipeline(const Place& place);
-std::unique_ptr<Operation> MakeGet(const Place& place);
-std::unique_ptr<Operation> MakeRange(const Place& place);
-std::unique_ptr<Operation> MakeTxn(const Place& place);
-std::unique_ptr<Operation> MakeMixed(const Place& place);
-std::unique_ptr<Operation> MakeWatch(const Place& place);
-std::unique_ptr<Operation> MakeGrant(const Place& place);
-std::unique_ptr<Operation> MakeKeepAlive(const Place& place);
-std::unique_ptr<Operation> MakeKubernetes(const Place& place);
+std::unique_ptr<Operation> MakePut(const OperationEnv& env);
+std::unique_ptr<Operation> MakePutPipeline(const OperationEnv& env);
+std::unique_ptr<Operation> MakeGet(const OperationEnv& env);
+std::unique_ptr<Operation> MakeRange(const OperationEnv& env);
+std::unique_ptr<Operation> MakeTxn(const OperationEnv& env);
+std::unique_ptr<Operation> MakeMixed(const OperationEnv& env);
+std::unique_ptr<Operation> MakeWatch(const OperationEnv& env);
+std::unique_ptr<Operation> MakeGrant(const OperationEnv& env);
+std::unique_ptr<Operation> MakeKeepAlive(const OperationEnv& env);
+std::unique_ptr<Operation> MakeKubernetes(const OperationEnv& env);
 
 // An operation's subcommand and factory.
-struct Kind {
+struct OperationKind {
   std::string_view name;
   std::string_view summary;
-  std::unique_ptr<Operation> (*make)(const Place& place);
+  std::unique_ptr<Operation> (*make)(const OperationEnv& env);
 };
 
-std::span<const Kind> Kinds();
+std::span<const OperationKind> OperationKinds();
 
 // REQUIRES: the operation exists.
-const Kind& KindOf(std::string_view name);
+const OperationKind& FindOperationKind(std::string_view name);
 
 }  // namespace cairn::bench

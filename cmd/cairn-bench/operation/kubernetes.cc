@@ -13,17 +13,17 @@ namespace pb = kv::client::pb;
 // conflicting write takes several calls, which share one deadline.
 class Kubernetes final : public Operation {
  public:
-  explicit Kubernetes(const Place& place)
-      : plane_(*place.control_plane),
+  explicit Kubernetes(const OperationEnv& env)
+      : plane_(*env.control_plane),
         objects_(plane_.objects()),
-        login_(place.login),
-        timeout_(place.options.timeout),
-        queue_(place.queue),
-        stub_(pb::KV::NewStub(place.channel)),
-        own_object_(objects_.permanent() + place.client * static_cast<std::size_t>(place.options.threads) +
-                    static_cast<std::size_t>(place.thread)),
-        rng_(place.options.seed + own_object_),
-        done_{.client = place.client} {}
+        login_(env.login),
+        timeout_(env.options.timeout),
+        queue_(env.queue),
+        stub_(pb::KV::NewStub(env.channel)),
+        own_object_(objects_.permanent() + env.client * static_cast<std::size_t>(env.options.threads) +
+                    static_cast<std::size_t>(env.thread)),
+        rng_(env.options.seed + own_object_),
+        done_{.client = env.client} {}
 
   void Start() override {
     const absl::MutexLock lock(&mu_);
@@ -193,6 +193,8 @@ class Kubernetes final : public Operation {
 
 }  // namespace
 
-std::unique_ptr<Operation> MakeKubernetes(const Place& place) { return std::make_unique<Kubernetes>(place); }
+std::unique_ptr<Operation> MakeKubernetes(const OperationEnv& env) {
+  return std::make_unique<Kubernetes>(env);
+}
 
 }  // namespace cairn::bench

@@ -9,12 +9,12 @@ namespace {
 // A get or a put, chosen at random: with a fixed pattern, clients in lockstep would all read at once.
 class Mixed final : public Operation {
  public:
-  explicit Mixed(const Place& place)
-      : reads_per_million_(static_cast<std::uint64_t>(std::llround(place.options.read_ratio * kMillion))),
-        rng_(place.options.seed + place.client * static_cast<std::size_t>(place.options.threads) +
-             static_cast<std::size_t>(place.thread)),
-        get_(MakeGet(place)),
-        put_(MakePut(place)),
+  explicit Mixed(const OperationEnv& env)
+      : reads_per_million_(static_cast<std::uint64_t>(std::llround(env.options.read_ratio * kMillion))),
+        rng_(env.options.seed + env.client * static_cast<std::size_t>(env.options.threads) +
+             static_cast<std::size_t>(env.thread)),
+        get_(MakeGet(env)),
+        put_(MakePut(env)),
         current_(get_.get()) {}
 
   void Start() override {
@@ -37,6 +37,6 @@ class Mixed final : public Operation {
 
 }  // namespace
 
-std::unique_ptr<Operation> MakeMixed(const Place& place) { return std::make_unique<Mixed>(place); }
+std::unique_ptr<Operation> MakeMixed(const OperationEnv& env) { return std::make_unique<Mixed>(env); }
 
 }  // namespace cairn::bench

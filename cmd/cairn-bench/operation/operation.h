@@ -27,7 +27,7 @@ class Operation {
   virtual ~Operation() = default;
 
   // Called before each Start() with the time from which latency is measured.
-  virtual void CountFrom(Clock::time_point /*from*/) {}
+  virtual void SetStartTime(Clock::time_point /*from*/) {}
 
   // Sends the next request. REQUIRES: the previous one has completed.
   virtual void Start() = 0;

@@ -11,27 +11,27 @@ namespace pb = kv::client::pb;
 
 class Put final : public Unary<pb::KV, pb::PutRequest, pb::PutResponse, &pb::KV::Stub::AsyncPut> {
  public:
-  explicit Put(const Place& place) : Unary(place), watched_(place.options.watchers > 0) {
-    if (place.options.session) OpenSession(place);
+  explicit Put(const OperationEnv& env) : Unary(env), watched_(env.options.watchers > 0) {
+    if (env.options.session) OpenSession(env);
   }
 
-  void CountFrom(Clock::time_point from) override { from_ = from; }
+  void SetStartTime(Clock::time_point from) override { from_ = from; }
 
  private:
   // Runs before the load starts; the puts then keep the session alive.
-  void OpenSession(const Place& place) {
+  void OpenSession(const OperationEnv& env) {
     grpc::ClientContext context;
-    AttachToken(place.login, context);
-    context.set_deadline(std::chrono::system_clock::now() + place.options.timeout);
+    AttachToken(env.login, context);
+    context.set_deadline(std::chrono::system_clock::now() + env.options.timeout);
     kv::client::v1::OpenSessionRequest request;
     kv::client::v1::OpenSessionResponse opened;
-    const auto stub = kv::client::v1::Session::NewStub(place.channel);
+    const auto stub = kv::client::v1::Session::NewStub(env.channel);
     // If this fails, every put fails and reports the reason.
     stub->Open(&context, request, &opened);
     session_ = opened.id();
   }
 
-  void Stamp(grpc::ClientContext& context) override {
+  void AddMetadata(grpc::ClientContext& context) override {
     if (!session_) return;
     context.AddMetadata("cairn-session", std::to_string(*session_));
     context.AddMetadata("cairn-sequence", std::to_string(++sequence_));
@@ -42,7 +42,7 @@ class Put final : public Unary<pb::KV, pb::PutRequest, pb::PutResponse, &pb::KV:
     const std::string_view value = workload().NextValue();
     request.set_key(key.data(), key.size());
     request.set_value(value.data(), value.size());
-    if (watched_) Audience::Stamp(*request.mutable_value(), from_);
+    if (watched_) WatcherGroup::Stamp(*request.mutable_value(), from_);
   }
 
   const bool watched_;
@@ -53,9 +53,9 @@ class Put final : public Unary<pb::KV, pb::PutRequest, pb::PutResponse, &pb::KV:
 
 }  // namespace
 
-std::unique_ptr<Operation> MakePut(const Place& place) {
-  if (place.options.pipeline > 0) return MakePutPipeline(place);
-  return std::make_unique<Put>(place);
+std::unique_ptr<Operation> MakePut(const OperationEnv& env) {
+  if (env.options.pipeline > 0) return MakePutPipeline(env);
+  return std::make_unique<Put>(env);
 }
 
 }  // namespace cairn::bench

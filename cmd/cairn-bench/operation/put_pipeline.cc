@@ -13,11 +13,11 @@ using SessionService = kv::client::v1::Session;
 class PutPipeline final : public Streaming<SessionService, PipelineRequest, PipelineResponse,
                                            &SessionService::Stub::AsyncPipeline> {
  public:
-  explicit PutPipeline(const Place& place)
-      : Streaming(place),
-        workload_(place.workload),
-        batch_(place.options.pipeline),
-        stub_(SessionService::NewStub(place.channel)) {}
+  explicit PutPipeline(const OperationEnv& env)
+      : Streaming(env),
+        workload_(env.workload),
+        batch_(env.options.pipeline),
+        stub_(SessionService::NewStub(env.channel)) {}
 
   std::int64_t count() const override { return batch_; }
 
@@ -42,8 +42,8 @@ class PutPipeline final : public Streaming<SessionService, PipelineRequest, Pipe
     call_->Finish(&opened_, &open_status_, TagOf(kCalled));
   }
 
-  void Ask() override {
-    answered_ = 0;
+  void SendRequest() override {
+    received_ = 0;
     request_.set_first(next_);
     request_.set_answered(next_ - 1);
     next_ += static_cast<std::uint64_t>(batch_);
@@ -56,17 +56,17 @@ class PutPipeline final : public Streaming<SessionService, PipelineRequest, Pipe
       if (!open_status_.ok()) return Fail(open_status_);
       request_.set_session(opened_.id());
       next_ = 1;
-      return Ask();
+      return SendRequest();
     }
     if (step != kRead) return;
-    answered_ += response().answers_size();
-    for (const auto& answer : response().answers()) {
-      if (answer.code() != 0) {
-        return Fail({static_cast<grpc::StatusCode>(answer.code()), answer.message()});
+    received_ += response().answers_size();
+    for (const auto& result : response().answers()) {
+      if (result.code() != 0) {
+        return Fail({static_cast<grpc::StatusCode>(result.code()), result.message()});
       }
     }
-    if (answered_ < batch_) return Read();
-    Answered();
+    if (received_ < batch_) return Read();
+    RecordResponseTime();
   }
 
   Workload& workload_;
@@ -78,13 +78,13 @@ class PutPipeline final : public Streaming<SessionService, PipelineRequest, Pipe
   std::unique_ptr<grpc::ClientAsyncResponseReader<OpenSessionResponse>> call_;
   PipelineRequest request_;
   std::uint64_t next_ = 1;     // Number of the next command.
-  std::int64_t answered_ = 0;  // Responses received for the current batch.
+  std::int64_t received_ = 0;  // Responses received for the current batch.
 };
 
 }  // namespace
 
-std::unique_ptr<Operation> MakePutPipeline(const Place& place) {
-  return std::make_unique<PutPipeline>(place);
+std::unique_ptr<Operation> MakePutPipeline(const OperationEnv& env) {
+  return std::make_unique<PutPipeline>(env);
 }
 
 }  // namespace cairn::bench

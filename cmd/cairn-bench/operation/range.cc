@@ -9,8 +9,8 @@ namespace pb = kv::client::pb;
 // Reads an exact key range. With a limit instead, the server would also count all keys to the range end.
 class Range final : public Unary<pb::KV, pb::RangeRequest, pb::RangeResponse, &pb::KV::Stub::AsyncRange> {
  public:
-  explicit Range(const Place& place) : Unary(place), size_(place.options.range_size) {
-    request().set_serializable(place.options.serializable);
+  explicit Range(const OperationEnv& env) : Unary(env), size_(env.options.range_size) {
+    request().set_serializable(env.options.serializable);
   }
 
   bool found() const override { return response().kvs_size() == size_; }
@@ -27,6 +27,6 @@ class Range final : public Unary<pb::KV, pb::RangeRequest, pb::RangeResponse, &p
 
 }  // namespace
 
-std::unique_ptr<Operation> MakeRange(const Place& place) { return std::make_unique<Range>(place); }
+std::unique_ptr<Operation> MakeRange(const OperationEnv& env) { return std::make_unique<Range>(env); }
 
 }  // namespace cairn::bench

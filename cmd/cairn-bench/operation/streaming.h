@@ -19,12 +19,12 @@ namespace cairn::bench {
 template <typename Service, typename Request, typename Response, auto kCall>
 class Streaming : public Operation {
  public:
-  explicit Streaming(const Place& place)
-      : login_(place.login),
-        queue_(place.queue),
-        client_(place.client),
-        timeout_(place.options.timeout),
-        stub_(Service::NewStub(place.channel)) {}
+  explicit Streaming(const OperationEnv& env)
+      : login_(env.login),
+        queue_(env.queue),
+        client_(env.client),
+        timeout_(env.options.timeout),
+        stub_(Service::NewStub(env.channel)) {}
 
   void Start() final {
     const absl::MutexLock lock(&mu_);
@@ -33,7 +33,7 @@ class Streaming : public Operation {
     expiry_->Set(&queue_, Deadline(), TagOf(kExpired));
     expires_ = true;
     Prepare();
-    if (stream_ != nullptr) return Ask();
+    if (stream_ != nullptr) return SendRequest();
     context_.emplace();
     AttachToken(login_, *context_);
     stream_ = (*stub_.*kCall)(&*context_, &queue_, TagOf(kOpened));
@@ -64,7 +64,7 @@ class Streaming : public Operation {
     }
     if (expires_ && pending_ == 1) expiry_->Cancel();  // Its event is the last.
     if (pending_ > 0) return std::nullopt;
-    if (!broken_) return answered_;
+    if (!broken_) return response_time_;
     stream_->Finish(&status_, TagOf(kClosed));
     return std::nullopt;
   }
@@ -77,8 +77,8 @@ class Streaming : public Operation {
   // Builds the next request; the stream may not be open yet.
   virtual void Prepare() {}
   // Called when a new stream is open. Override it for setup that precedes the request.
-  virtual void OnOpen() { Ask(); }
-  virtual void Ask() = 0;
+  virtual void OnOpen() { SendRequest(); }
+  virtual void SendRequest() = 0;
   // Handles the completion of Write(), Read() or a unary call of the subclass.
   virtual void OnStep(int step) = 0;
 
@@ -86,7 +86,7 @@ class Streaming : public Operation {
   void Write(const Request& request) { stream_->Write(request, TagOf(kWritten)); }
   void Read() { stream_->Read(&response_, TagOf(kRead)); }
   // Records the response time; more events of the request may follow.
-  void Answered() { answered_ = Clock::now(); }
+  void RecordResponseTime() { response_time_ = Clock::now(); }
   // Fails the request, and cancels the stream so that its pending operations complete.
   void Fail(const grpc::Status& status) {
     failure_ = status;
@@ -122,7 +122,7 @@ class Streaming : public Operation {
   bool broken_ = false;
   grpc::Status failure_;  // Set by Fail().
   grpc::Status status_;
-  Clock::time_point answered_;
+  Clock::time_point response_time_;
   std::optional<grpc::Alarm> expiry_;  // Timeout of the current request.
   bool expires_ = false;               // The alarm's completion is pending.
   Response response_;

@@ -9,8 +9,8 @@ namespace pb = kv::client::pb;
 // A transaction with one put. The comparison of --compare always holds, so both forms write the same.
 class Txn final : public Unary<pb::KV, pb::TxnRequest, pb::TxnResponse, &pb::KV::Stub::AsyncTxn> {
  public:
-  explicit Txn(const Place& place) : Unary(place), put_(*request().add_success()->mutable_request_put()) {
-    if (!place.options.compare) return;
+  explicit Txn(const OperationEnv& env) : Unary(env), put_(*request().add_success()->mutable_request_put()) {
+    if (!env.options.compare) return;
     compare_ = request().add_compare();
     compare_->set_target(pb::Compare::VERSION);
     compare_->set_result(pb::Compare::GREATER);
@@ -34,6 +34,6 @@ class Txn final : public Unary<pb::KV, pb::TxnRequest, pb::TxnResponse, &pb::KV:
 
 }  // namespace
 
-std::unique_ptr<Operation> MakeTxn(const Place& place) { return std::make_unique<Txn>(place); }
+std::unique_ptr<Operation> MakeTxn(const OperationEnv& env) { return std::make_unique<Txn>(env); }
 
 }  // namespace cairn::bench

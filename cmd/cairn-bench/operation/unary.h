@@ -16,22 +16,22 @@ namespace cairn::bench {
 template <typename Service, typename Request, typename Response, auto kCall>
 class Unary : public Operation {
  public:
-  explicit Unary(const Place& place)
-      : login_(place.login),
-        workload_(place.workload),
-        timeout_(place.options.timeout),
-        queue_(place.queue),
-        stub_(Service::NewStub(place.channel)),
-        answered_{.client = place.client} {}
+  explicit Unary(const OperationEnv& env)
+      : login_(env.login),
+        workload_(env.workload),
+        timeout_(env.options.timeout),
+        queue_(env.queue),
+        stub_(Service::NewStub(env.channel)),
+        done_{.client = env.client} {}
 
   void Start() final {
     Fill(request_);
     context_.emplace();
     AttachToken(login_, *context_);
     context_->set_deadline(std::chrono::system_clock::now() + timeout_);
-    Stamp(*context_);
+    AddMetadata(*context_);
     call_ = (*stub_.*kCall)(&*context_, request_, &queue_);
-    call_->Finish(&response_, &status_, &answered_);
+    call_->Finish(&response_, &status_, &done_);
   }
   std::optional<Clock::time_point> OnEvent(int /*step*/, bool /*ok*/) final { return Clock::now(); }
   const grpc::Status& status() const final { return status_; }
@@ -40,7 +40,7 @@ class Unary : public Operation {
   // Sets the fields that change between requests.
   virtual void Fill(Request& request) = 0;
 
-  virtual void Stamp(grpc::ClientContext& /*context*/) {}
+  virtual void AddMetadata(grpc::ClientContext& /*context*/) {}
 
   Workload& workload() { return workload_; }
   Request& request() { return request_; }  // For the fields that never change.
@@ -52,7 +52,7 @@ class Unary : public Operation {
   const std::chrono::milliseconds timeout_;
   grpc::CompletionQueue& queue_;
   const std::unique_ptr<typename Service::Stub> stub_;
-  Event answered_;
+  Event done_;
   Request request_;
   Response response_;
   grpc::Status status_;

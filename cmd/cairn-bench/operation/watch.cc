@@ -12,9 +12,9 @@ namespace pb = kv::client::pb;
 class Watch final
     : public Streaming<pb::Watch, pb::WatchRequest, pb::WatchResponse, &pb::Watch::Stub::AsyncWatch> {
  public:
-  explicit Watch(const Place& place)
-      : Streaming(place), workload_(place.workload), kv_(pb::KV::NewStub(place.channel)) {
-    put_.set_key(fmt::format("watched/{:016x}/{}/{}", place.options.seed, place.thread, place.client));
+  explicit Watch(const OperationEnv& env)
+      : Streaming(env), workload_(env.workload), kv_(pb::KV::NewStub(env.channel)) {
+    put_.set_key(fmt::format("watched/{:016x}/{}/{}", env.options.seed, env.thread, env.client));
     create_.mutable_create_request()->set_key(put_.key());
   }
 
@@ -29,7 +29,7 @@ class Watch final
     Read();
   }
 
-  void Ask() override {
+  void SendRequest() override {
     context_.emplace();
     AttachToken(login(), *context_);
     context_->set_deadline(Deadline());
@@ -46,9 +46,9 @@ class Watch final
       return Fail(
           {grpc::StatusCode::CANCELLED, reason.empty() ? "the server has cancelled the watch" : reason});
     }
-    if (response().created()) return Ask();
+    if (response().created()) return SendRequest();
     if (response().events().empty()) return Read();  // A progress notification.
-    Answered();
+    RecordResponseTime();
   }
 
   Workload& workload_;
@@ -63,6 +63,6 @@ class Watch final
 
 }  // namespace
 
-std::unique_ptr<Operation> MakeWatch(const Place& place) { return std::make_unique<Watch>(place); }
+std::unique_ptr<Operation> MakeWatch(const OperationEnv& env) { return std::make_unique<Watch>(env); }
 
 }  // namespace cairn::bench

@@ -40,20 +40,20 @@ Json LoadAsJson(const LoadOptions& options) {
   return json;
 }
 
-Json Series(const Tally::Series& series) {
+Json Series(const LoadStats::Series& series) {
   const double seconds = static_cast<double>(series.width()) / 1e9;
   Json json = Json::array();
   for (std::size_t i = 0; i < series.values().size(); ++i) {
-    const Stretch& stretch = series.values()[i];
-    const auto micros = [&stretch](double part) {
-      return Micros(static_cast<double>(stretch.latencies.Percentile(part)));
+    const IntervalStats& interval = series.values()[i];
+    const auto micros = [&interval](double quantile) {
+      return Micros(static_cast<double>(interval.latencies.Percentile(quantile)));
     };
     json.push_back({{"second", seconds * static_cast<double>(i)},
-                    {"operations", stretch.latencies.count()},
+                    {"operations", interval.latencies.count()},
                     {"p50_us", micros(0.5)},
                     {"p99_us", micros(0.99)},
                     {"max_us", micros(1)},
-                    {"errors", stretch.errors}});
+                    {"errors", interval.errors}});
   }
   return json;
 }
@@ -69,11 +69,11 @@ Json JsonReport(const Measurement& measurement) {
     json["watch_lag_seconds"] = measurement.watch_lag_seconds;
   json["per_second"] = measurement.PerSecond();
   json["errors"] = measurement.total.errors;
-  json["unsent"] = measurement.tally.unsent();
+  json["unsent"] = measurement.stats.unsent();
   json["mean_us"] = Micros(latencies.mean());
   for (const Percentile& percentile : kPercentiles) {
     json[fmt::format("{}_us", percentile.name)] =
-        Micros(static_cast<double>(latencies.Percentile(percentile.part)));
+        Micros(static_cast<double>(latencies.Percentile(percentile.quantile)));
   }
   json["max_us"] = Micros(static_cast<double>(latencies.max()));
   json["client_cpu_us_per_op"] = measurement.CpuPerOperation(measurement.cpu_seconds);
@@ -86,8 +86,8 @@ Json JsonReport(const Measurement& measurement) {
                                {"cpu_us_per_op", measurement.CpuPerOperation(server.cpu_seconds)},
                                {"peak_bytes", server.peak_bytes}});
   }
-  json["series"] = Series(measurement.tally.series());
-  json["error_texts"] = measurement.tally.error_texts();
+  json["series"] = Series(measurement.stats.series());
+  json["error_texts"] = measurement.stats.error_texts();
   json["warnings"] = WarningsOf(measurement);
   return json;
 }

@@ -13,38 +13,38 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-double MicrosAt(const Histogram& latencies, double part) {
-  return Micros(static_cast<double>(latencies.Percentile(part)));
+double MicrosAt(const Histogram& latencies, double quantile) {
+  return Micros(static_cast<double>(latencies.Percentile(quantile)));
 }
 
 // The latency CDF, with twenty points per nine (90 %, 99 %, ...), up to the second slowest request.
 Json Curve(const Histogram& latencies) {
   constexpr double kPerNine = 20;
-  constexpr double kMostNines = 5;
+  constexpr double kMaxNines = 5;
   const double nines =
-      std::min(kMostNines, std::log10(std::max<double>(1, static_cast<double>(latencies.count()))));
+      std::min(kMaxNines, std::log10(std::max<double>(1, static_cast<double>(latencies.count()))));
   Json curve = Json::array();
   for (double point = 0; point <= nines * kPerNine; ++point) {
-    const double part = 1 - std::pow(10, -point / kPerNine);
-    curve.push_back({MicrosAt(latencies, part), part});
+    const double quantile = 1 - std::pow(10, -point / kPerNine);
+    curve.push_back({MicrosAt(latencies, quantile), quantile});
   }
   return curve;
 }
 
 // A time series in the format of jepsen/report/time_chart.js.
-Json Level(const Tally::Series& series) {
+Json Level(const LoadStats::Series& series) {
   Json ok = Json::array();
   Json fail = Json::array();
   Json p50 = Json::array();
   Json p99 = Json::array();
   Json max = Json::array();
-  for (const Stretch& stretch : series.values()) {
-    const Histogram& latencies = stretch.latencies;
-    const auto micros = [&latencies](double part) {
-      return latencies.count() > 0 ? Json(MicrosAt(latencies, part)) : Json();
+  for (const IntervalStats& interval : series.values()) {
+    const Histogram& latencies = interval.latencies;
+    const auto micros = [&latencies](double quantile) {
+      return latencies.count() > 0 ? Json(MicrosAt(latencies, quantile)) : Json();
     };
     ok.push_back(latencies.count());
-    fail.push_back(stretch.errors);
+    fail.push_back(interval.errors);
     p50.push_back(micros(0.5));
     p99.push_back(micros(0.99));
     max.push_back(micros(1));
@@ -63,7 +63,8 @@ Json RunData(const NamedRun& run) {
   const Measurement& measurement = *run.measurement;
   const Histogram& latencies = measurement.total.latencies;
   Json percentiles = Json::array();
-  for (const double part : {0.5, 0.99, 0.999, 0.9999, 1.0}) percentiles.push_back(MicrosAt(latencies, part));
+  for (const double quantile : {0.5, 0.99, 0.999, 0.9999, 1.0})
+    percentiles.push_back(MicrosAt(latencies, quantile));
   return {{"name", run.name},
           {"per_second", measurement.PerSecond()},
           {"percentiles", percentiles},
@@ -73,7 +74,7 @@ Json RunData(const NamedRun& run) {
                              : Json(measurement.CpuPerOperation(measurement.ServerCpuSeconds()))},
           {"client_cpu", measurement.CpuPerOperation(measurement.cpu_seconds)},
           {"curve", Curve(latencies)},
-          {"levels", Json::array({Level(measurement.tally.series())})}};
+          {"levels", Json::array({Level(measurement.stats.series())})}};
 }
 
 }  // namespace
@@ -87,14 +88,14 @@ Json LoadData(const std::string& name, const std::vector<NamedRun>& runs) {
 }
 
 Json PageData(const Measurement& measurement) {
-  const std::string who = measurement.servers.empty() ? "the server" : measurement.servers.front().name;
+  const std::string label = measurement.servers.empty() ? "the server" : measurement.servers.front().name;
   return {{"headline",
            fmt::format("{}: {:.0f} operations/s, median latency {:.2f} ms", measurement.options.operation,
                        measurement.PerSecond(), MicrosAt(measurement.total.latencies, 0.5) / 1000)},
           {"ran", fmt::format("Measured for {:.1f} s by cairn-bench.", measurement.seconds)},
           {"warnings", WarningsOf(measurement)},
           {"goals", Json::array()},
-          {"loads", Json::array({LoadData("Latency", {{.name = who, .measurement = &measurement}})})}};
+          {"loads", Json::array({LoadData("Latency", {{.name = label, .measurement = &measurement}})})}};
 }
 
 }  // namespace cairn::bench

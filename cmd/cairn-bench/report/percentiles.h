@@ -6,7 +6,7 @@ namespace cairn::bench {
 
 struct Percentile {
   const char* name;
-  double part;
+  double quantile;
 };
 
 // The percentiles in the text and JSON reports.

@@ -51,8 +51,8 @@ std::string DescribeOperation(const LoadOptions& options) {
 
 constexpr double kMebibyte = 1 << 20;
 
-std::string UsageLine(std::string_view who, double cpu_per_operation, std::int64_t peak_bytes) {
-  return fmt::format("  {:<24} {:>8.1f} us CPU per operation, at most {:.0f} MiB of memory\n", who,
+std::string UsageLine(std::string_view label, double cpu_per_operation, std::int64_t peak_bytes) {
+  return fmt::format("  {:<24} {:>8.1f} us CPU per operation, at most {:.0f} MiB of memory\n", label,
                      cpu_per_operation, static_cast<double>(peak_bytes) / kMebibyte);
 }
 
@@ -76,7 +76,7 @@ std::string TextReport(const Measurement& measurement) {
   out += fmt::format("  latency mean    {:>12.1f} us\n", Micros(latencies.mean()));
   for (const Percentile& percentile : kPercentiles) {
     out += fmt::format("          {:<7} {:>12.1f} us\n", percentile.name,
-                       Micros(static_cast<double>(latencies.Percentile(percentile.part))));
+                       Micros(static_cast<double>(latencies.Percentile(percentile.quantile))));
   }
   out += fmt::format("          max     {:>12.1f} us\n\n", Micros(static_cast<double>(latencies.max())));
   for (const ServerUsage& server : measurement.servers) {
@@ -85,7 +85,7 @@ std::string TextReport(const Measurement& measurement) {
   }
   out += UsageLine("cairn-bench itself", measurement.CpuPerOperation(measurement.cpu_seconds),
                    measurement.peak_bytes);
-  for (const auto& [text, count] : measurement.tally.error_texts()) {
+  for (const auto& [text, count] : measurement.stats.error_texts()) {
     out += fmt::format("\n  Error, {} of them: {}\n", count, text);
   }
   for (const std::string& warning : WarningsOf(measurement))

@@ -28,10 +28,10 @@ std::vector<std::string> WarningsOf(const Measurement& measurement) {
     warnings.push_back(fmt::format("watches were {:.2f} s behind at the end, which counts as part of the run",
                                    measurement.watch_lag_seconds));
   }
-  if (measurement.tally.not_found() > 0) {
+  if (measurement.stats.not_found() > 0) {
     const bool reads = options.operation != "keep-alive" && options.operation != "txn";
     warnings.push_back(fmt::format(
-        "{} of {} responses lacked the requested data{}", measurement.tally.not_found(),
+        "{} of {} responses lacked the requested data{}", measurement.stats.not_found(),
         measurement.total.latencies.count(),
         reads ? fmt::format(
                     ": write the keys first, with 'cairn-bench put --keys sequential --total {}' and the "

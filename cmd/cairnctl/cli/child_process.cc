@@ -28,7 +28,7 @@ bool ProgramExists(const std::string& program) {
   });
 }
 
-std::string NotStarted(const std::string& program, const std::vector<std::string>& variables, int error) {
+std::string StartErrorText(const std::string& program, const std::vector<std::string>& variables, int error) {
   const bool exists = ProgramExists(program);
   if (!exists && program.find('/') == std::string::npos && (error == ENOENT || error == EACCES)) {
     return fmt::format("exec: {}: executable file not found in $PATH", Quoted(program));
@@ -45,7 +45,7 @@ std::string NotStarted(const std::string& program, const std::vector<std::string
   return text;
 }
 
-ChildEnd EndOf(int status) {
+ChildExit ToChildExit(int status) {
   if (WIFSIGNALED(status)) {
     const int signal = WTERMSIG(status);
     const char* known = sigdescr_np(signal);  // Null for unnamed signals.
@@ -63,7 +63,7 @@ absl::Status StartChild(jepsen::Process& child) {
   absl::Status status = child.Start();
   if (child.spawn_errno() == 0) return status;
   const jepsen::ProcessOptions& options = child.options();
-  return absl::UnknownError(NotStarted(options.command[0], options.environment, child.spawn_errno()));
+  return absl::UnknownError(StartErrorText(options.command[0], options.environment, child.spawn_errno()));
 }
 
 }  // namespace
@@ -74,14 +74,14 @@ absl::StatusOr<pid_t> StartDetached(const std::vector<std::string>& command, con
   return child.pid();
 }
 
-absl::StatusOr<ChildEnd> RunChild(const std::vector<std::string>& command,
-                                  const std::vector<std::string>& variables) {
+absl::StatusOr<ChildExit> RunChild(const std::vector<std::string>& command,
+                                   const std::vector<std::string>& variables) {
   jepsen::Process child(
       {.command = command, .environment = variables, .mode = jepsen::ProcessMode::kForeground});
   CAIRN_RETURN_IF_ERROR(StartChild(child));
-  const std::optional<jepsen::ProcessEnd> end = child.Join();
+  const std::optional<jepsen::ExitStatus> end = child.Join();
   if (!end) return absl::UnknownError("waiting for the process failed");
-  return EndOf(end->status);
+  return ToChildExit(end->status);
 }
 
 }  // namespace cairn::ctl

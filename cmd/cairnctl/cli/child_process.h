@@ -9,15 +9,15 @@
 namespace cairn::ctl {
 
 // A child's exit status, as etcdctl reports it.
-struct ChildEnd {
+struct ChildExit {
   int code = 0;      // The exit code, or 128 plus the number of the fatal signal.
   std::string text;  // Go's wording: "exit status 3" or "signal: killed". Empty for 0.
 };
 
 // Runs `command` with empty input and cairnctl's output, and waits for it. `variables` (NAME=value) override
 // inherited ones. A failure to start is reported in Go's wording. REQUIRES: `command` is not empty.
-absl::StatusOr<ChildEnd> RunChild(const std::vector<std::string>& command,
-                                  const std::vector<std::string>& variables);
+absl::StatusOr<ChildExit> RunChild(const std::vector<std::string>& command,
+                                   const std::vector<std::string>& variables);
 
 // Starts `command` in a new session, so that it outlives cairnctl and its terminal. Output is appended to
 // `log`. REQUIRES: `command` is not empty.

@@ -26,7 +26,7 @@ class Command {
   virtual const Usage& usage() const = 0;
   virtual void AddFlags(FlagSet& flags) = 0;
   // Returns the exit code. Reports errors through CommandContext::Fail().
-  virtual int Run(Session& session, const FlagSet::Parsed& parsed) = 0;
+  virtual int Run(CommandContext& context, const FlagSet::Parsed& parsed) = 0;
 };
 
 // Defined in commands/.

@@ -51,7 +51,7 @@ complete -o default -F __cairnctl cairnctl
 )";
 
 // The lookup tables of the script.
-class Tables {
+class CompletionTables {
  public:
   void AddFlags(const std::string& path, const FlagSet& set) {
     for (const FlagSet::Flag& flag : set.flags()) {
@@ -108,15 +108,15 @@ class CompletionCommand final : public Command {
   const Usage& usage() const override { return kCompletionUsage; }
   void AddFlags(FlagSet&) override {}
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (parsed.arguments.size() != 1 || parsed.arguments[0] != "bash") {
-      return session.Fail(BadArguments("completion command needs 1 argument: bash"));
+      return context.Fail(BadArguments("completion command needs 1 argument: bash"));
     }
-    Tables tables;
+    CompletionTables tables;
     GlobalOptions options;
     FlagSet global;
     options.AddTo(global);
-    tables.AddFlags(Tables::kGlobal, global);
+    tables.AddFlags(CompletionTables::kGlobal, global);
     for (const std::unique_ptr<Command>& command : AllCommands()) {
       FlagSet set;
       command->AddFlags(set);
@@ -125,7 +125,7 @@ class CompletionCommand final : public Command {
       tables.AddFlags(path, set);
     }
     tables.AddWord("completion", "bash");
-    return session.Out("# bash completion for cairnctl; made by `cairnctl completion bash`\n" +
+    return context.Out("# bash completion for cairnctl; made by `cairnctl completion bash`\n" +
                        tables.Text() + std::string(kScript));
   }
 };

@@ -16,13 +16,13 @@ void Destination::AddFlags(FlagSet& flags) {
            "as --insecure-transport, for the destination");
 }
 
-absl::StatusOr<std::unique_ptr<kv::client::Client>> Destination::Connect(Session& session,
+absl::StatusOr<std::unique_ptr<kv::client::Client>> Destination::Connect(CommandContext& context,
                                                                          const std::string& addresses) const {
   CAIRN_ASSIGN_OR_RETURN(const kv::client::TlsCredentials tls, tls_.Load());
   auto endpoints = kv::client::ParseEndpoints(addresses, tls);
   if (!endpoints.ok()) return BadArguments(std::string(MessageOf(endpoints.status())));
-  CAIRN_ASSIGN_OR_RETURN(const auto channel, session.DestinationOptions({user_, password_}));
-  for (kv::client::Endpoint& endpoint : *endpoints) endpoint.name += Session::kDestinationSuffix;
+  CAIRN_ASSIGN_OR_RETURN(const auto channel, context.DestinationOptions({user_, password_}));
+  for (kv::client::Endpoint& endpoint : *endpoints) endpoint.name += CommandContext::kDestinationSuffix;
   return std::make_unique<kv::client::Client>(*std::move(endpoints), channel);
 }
 

@@ -11,7 +11,7 @@ namespace cairn::ctl {
 class Destination {
  public:
   void AddFlags(FlagSet& flags);
-  absl::StatusOr<std::unique_ptr<kv::client::Client>> Connect(Session& session,
+  absl::StatusOr<std::unique_ptr<kv::client::Client>> Connect(CommandContext& context,
                                                               const std::string& addresses) const;
 
  private:

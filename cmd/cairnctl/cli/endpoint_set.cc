@@ -12,31 +12,32 @@
 
 namespace cairn::ctl {
 
-absl::StatusOr<std::unique_ptr<kv::client::Client>> EndpointClient(Session& session, bool whole_cluster) {
+absl::StatusOr<std::unique_ptr<kv::client::Client>> EndpointClient(CommandContext& context,
+                                                                   bool whole_cluster) {
   absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
-      kv::client::ParseEndpoints(session.options().endpoints, session.tls());
+      kv::client::ParseEndpoints(context.options().endpoints, context.tls());
   if (!endpoints.ok()) return endpoints.status();
   if (whole_cluster) {
     const absl::StatusOr<pb::MemberListResponse> members =
-        session.client().cluster().MemberList(session.call_options());
+        context.client().cluster().MemberList(context.call_options());
     if (!members.ok()) {
       return Annotate(members.status(), "failed to fetch endpoints from etcd cluster member list");
     }
-    endpoints = kv::client::ClientEndpoints(*members, session.tls());
+    endpoints = kv::client::ClientEndpoints(*members, context.tls());
     if (!endpoints.ok()) return endpoints.status();
     if (endpoints->empty()) return absl::NotFoundError("no member has published a client URL");
   }
-  return std::make_unique<kv::client::Client>(*std::move(endpoints), session.channel_options());
+  return std::make_unique<kv::client::Client>(*std::move(endpoints), context.channel_options());
 }
 
-EndpointSearch FindEndpoint(Session& session, bool (*wanted)(const pb::StatusResponse& status)) {
-  kv::client::Client& client = session.client();
+EndpointSearch FindEndpoint(CommandContext& context, bool (*wanted)(const pb::StatusResponse& status)) {
+  kv::client::Client& client = context.client();
   std::vector<std::size_t> left(client.endpoints().size());
   std::iota(left.begin(), left.end(), 0);
-  kv::client::CallOptions quick = session.call_options();
+  kv::client::CallOptions quick = context.call_options();
   quick.timeout = std::min(quick.timeout, std::chrono::milliseconds(500));
   EndpointSearch search;
-  const auto ask_those_left = [&](const kv::client::CallOptions& options) {
+  const auto query_remaining = [&](const kv::client::CallOptions& options) {
     search.failure = absl::OkStatus();
     for (const std::size_t endpoint : std::exchange(left, {})) {
       const absl::StatusOr<pb::StatusResponse> status = client.maintenance().Status(endpoint, options);
@@ -51,14 +52,14 @@ EndpointSearch FindEndpoint(Session& session, bool (*wanted)(const pb::StatusRes
       }
     }
   };
-  if (left.size() > 1) ask_those_left(quick);
-  if (!search.found.has_value()) ask_those_left(session.call_options());
+  if (left.size() > 1) query_remaining(quick);
+  if (!search.found.has_value()) query_remaining(context.call_options());
   return search;
 }
 
-void AskAll(kv::client::Client& client, const std::function<void(std::size_t endpoint)>& ask) {
+void ForEachEndpoint(kv::client::Client& client, const std::function<void(std::size_t endpoint)>& call) {
   std::vector<std::thread> threads;
-  for (std::size_t i = 0; i < client.endpoints().size(); ++i) threads.emplace_back(ask, i);
+  for (std::size_t i = 0; i < client.endpoints().size(); ++i) threads.emplace_back(call, i);
   for (std::thread& thread : threads) thread.join();
 }
 

@@ -12,7 +12,8 @@ namespace cairn::ctl {
 
 // Returns a client for --endpoints or, with `whole_cluster`, for the client URLs of all members.
 // REQUIRES: CommandContext::Prepare() returned OK.
-absl::StatusOr<std::unique_ptr<kv::client::Client>> EndpointClient(Session& session, bool whole_cluster);
+absl::StatusOr<std::unique_ptr<kv::client::Client>> EndpointClient(CommandContext& context,
+                                                                   bool whole_cluster);
 
 struct RespondingEndpoint {
   std::size_t endpoint = 0;
@@ -26,9 +27,9 @@ struct EndpointSearch {
 
 // Finds an endpoint whose status satisfies `wanted`. Slow endpoints are retried last.
 // REQUIRES: CommandContext::Prepare() returned OK.
-EndpointSearch FindEndpoint(Session& session, bool (*wanted)(const pb::StatusResponse& status));
+EndpointSearch FindEndpoint(CommandContext& context, bool (*wanted)(const pb::StatusResponse& status));
 
 // Runs `call` for all endpoints concurrently, so that an unreachable one does not delay the others.
-void AskAll(kv::client::Client& client, const std::function<void(std::size_t endpoint)>& ask);
+void ForEachEndpoint(kv::client::Client& client, const std::function<void(std::size_t endpoint)>& call);
 
 }  // namespace cairn::ctl

@@ -14,15 +14,15 @@ absl::Status WithCode(ExitCode code, absl::Status status) {
   return status;
 }
 
-absl::Status Refusal(ExitCode code, const std::string& message) {
+absl::Status UsageError(ExitCode code, const std::string& message) {
   return WithCode(code, absl::InvalidArgumentError(message));
 }
 
 }  // namespace
 
-absl::Status BadArguments(const std::string& message) { return Refusal(kBadArguments, message); }
-absl::Status BadFeature(const std::string& message) { return Refusal(kBadFeature, message); }
-absl::Status BadInput(const std::string& message) { return Refusal(kInvalidInput, message); }
+absl::Status BadArguments(const std::string& message) { return UsageError(kBadArguments, message); }
+absl::Status BadFeature(const std::string& message) { return UsageError(kBadFeature, message); }
+absl::Status BadInput(const std::string& message) { return UsageError(kInvalidInput, message); }
 absl::Status BadConnection(absl::Status status) { return WithCode(kBadConnection, std::move(status)); }
 
 ExitCode ExitCodeOf(const absl::Status& status) {

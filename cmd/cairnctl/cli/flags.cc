@@ -12,10 +12,11 @@
 namespace cairn::ctl {
 namespace {
 
-absl::Status Bad(const std::string& message) { return absl::InvalidArgumentError(message); }
+absl::Status FlagError(const std::string& message) { return absl::InvalidArgumentError(message); }
 
 absl::Status BadValue(const FlagSet::Flag& flag, std::string_view value, std::string_view expected) {
-  return Bad(fmt::format("invalid argument \"{}\" for \"--{}\": expected {}", value, flag.name, expected));
+  return FlagError(
+      fmt::format("invalid argument \"{}\" for \"--{}\": expected {}", value, flag.name, expected));
 }
 
 std::string DefaultText(const FlagSet::Target& target) {
@@ -52,7 +53,7 @@ absl::StatusOr<FlagSet::Flag*> FlagSet::FindShort(char name, std::string_view gr
   for (Flag& flag : flags_) {
     if (flag.short_name == name) return &flag;
   }
-  return Bad(fmt::format("unknown shorthand flag: '{}' in {}", name, group));
+  return FlagError(fmt::format("unknown shorthand flag: '{}' in {}", name, group));
 }
 
 absl::Status FlagSet::Assign(Flag& flag, std::string_view value) {
@@ -104,9 +105,9 @@ absl::StatusOr<FlagSet::Parsed> FlagSet::Parse(const std::vector<std::string>& a
     }
     CAIRN_ASSIGN_OR_RETURN(Flag* const flag,
                            scanner.is_shorthand() ? FindShort(argument[1], argument) : Find(scanner.name()));
-    if (flag == nullptr) return Bad(fmt::format("unknown flag: --{}", scanner.name()));
+    if (flag == nullptr) return FlagError(fmt::format("unknown flag: --{}", scanner.name()));
     const auto value = scanner.TakeValue(std::holds_alternative<bool*>(flag->target));
-    if (!value) return Bad(fmt::format("flag needs an argument: {}", argument));
+    if (!value) return FlagError(fmt::format("flag needs an argument: {}", argument));
     CAIRN_RETURN_IF_ERROR(Assign(*flag, *value));
   }
   parsed.before_dashes = parsed.arguments.size();

@@ -56,7 +56,7 @@ absl::Status SetFromEnvironment(FlagSet& flags, const Environment& environment) 
   return absl::OkStatus();
 }
 
-absl::Status Check(const GlobalOptions& options) {
+absl::Status ValidateOptions(const GlobalOptions& options) {
   if (!options.discovery_srv.empty()) {
     return BadFeature(
         "finding endpoints by DNS is not supported: leave out --discovery-srv and name the nodes with "

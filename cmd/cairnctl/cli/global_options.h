@@ -42,6 +42,6 @@ using Environment = std::function<std::optional<std::string>(const std::string& 
 absl::Status SetFromEnvironment(FlagSet& flags, const Environment& environment);
 
 // Rejects options that are unsupported and unsafe to ignore: DNS discovery.
-absl::Status Check(const GlobalOptions& options);
+absl::Status ValidateOptions(const GlobalOptions& options);
 
 }  // namespace cairn::ctl

@@ -20,21 +20,21 @@ sigset_t Signals() {
 
 }  // namespace
 
-Interrupt::Interrupt() {
+InterruptHandler::InterruptHandler() {
   const sigset_t set = Signals();
   const int error = pthread_sigmask(SIG_BLOCK, &set, nullptr);
   CAIRN_ASSERT(error == 0, "cannot block signals: error {}", error);
   thread_ = std::thread([this] { Run(); });
 }
 
-Interrupt::~Interrupt() {
+InterruptHandler::~InterruptHandler() {
   ending_ = true;
   // Wakes only that thread, which then exits.
   pthread_kill(thread_.native_handle(), SIGTERM);
   thread_.join();
 }
 
-void Interrupt::Run() {
+void InterruptHandler::Run() {
   const sigset_t set = Signals();
   while (!ending_) {
     int signal = 0;
@@ -44,7 +44,7 @@ void Interrupt::Run() {
   }
 }
 
-void Interrupt::WaitOr(const std::stop_token& other) const {
+void InterruptHandler::WaitOr(const std::stop_token& other) const {
   absl::Mutex mu;
   bool over = false;
   const auto end = [&] {

@@ -11,13 +11,13 @@ namespace cairn::ctl {
 //
 // Owns a thread that waits for the signals. REQUIRES: only one exists at a time, and it is created before
 // CommandContext::Prepare() or any other thread starts, so that all threads inherit the signal mask.
-class Interrupt {
+class InterruptHandler {
  public:
-  Interrupt();
-  ~Interrupt();
+  InterruptHandler();
+  ~InterruptHandler();
 
-  Interrupt(const Interrupt&) = delete;
-  Interrupt& operator=(const Interrupt&) = delete;
+  InterruptHandler(const InterruptHandler&) = delete;
+  InterruptHandler& operator=(const InterruptHandler&) = delete;
 
   std::stop_token token() const { return source_.get_token(); }
 

@@ -12,7 +12,7 @@
 
 namespace cairn::ctl {
 
-absl::Status Session::Prepare(bool value_only) {
+absl::Status CommandContext::Prepare(bool value_only) {
   if (value_only && options_.format != "simple") {
     return BadArguments("print-value-only is only for `--write-out=simple`");
   }
@@ -21,8 +21,8 @@ absl::Status Session::Prepare(bool value_only) {
   return PrepareClient();
 }
 
-absl::Status Session::PrepareClient() {
-  if (absl::Status status = Check(options_); !status.ok()) return status;
+absl::Status CommandContext::PrepareClient() {
+  if (absl::Status status = ValidateOptions(options_); !status.ok()) return status;
   if (MakePrinter({.format = options_.format}) == nullptr) return BadFeature("unsupported output format");
   CAIRN_ASSIGN_OR_RETURN(tls_, options_.tls.Load());
   absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
@@ -34,14 +34,14 @@ absl::Status Session::PrepareClient() {
   return absl::OkStatus();
 }
 
-kv::client::CallOptions Session::call_options() const {
+kv::client::CallOptions CommandContext::call_options() const {
   kv::client::CallOptions options;
   options.timeout = options_.command_timeout;
   options.dial_timeout = options_.dial_timeout;
   return options;
 }
 
-kv::client::ChannelOptions Session::channel_options() const {
+kv::client::ChannelOptions CommandContext::channel_options() const {
   return {.dial_timeout = options_.dial_timeout,
           .keepalive_time = options_.keepalive_time,
           .keepalive_timeout = options_.keepalive_timeout,
@@ -49,7 +49,8 @@ kv::client::ChannelOptions Session::channel_options() const {
           .password = credentials_.password};
 }
 
-absl::StatusOr<kv::client::ChannelOptions> Session::DestinationOptions(const Credentials& flags) const {
+absl::StatusOr<kv::client::ChannelOptions> CommandContext::DestinationOptions(
+    const Credentials& flags) const {
   CAIRN_ASSIGN_OR_RETURN(const Credentials credentials,
                          ResolveCredentials(flags, password_source_, "Password for the destination: "));
   kv::client::ChannelOptions options = channel_options();
@@ -58,7 +59,7 @@ absl::StatusOr<kv::client::ChannelOptions> Session::DestinationOptions(const Cre
   return options;
 }
 
-ExitCode Session::Out(std::string_view text) {
+ExitCode CommandContext::Out(std::string_view text) {
   int error = 0;
   {
     const absl::MutexLock lock(&mu_);
@@ -71,20 +72,20 @@ ExitCode Session::Out(std::string_view text) {
       fmt::format("cannot write to standard output: {}", std::generic_category().message(error))));
 }
 
-void Session::Err(std::string_view text) {
+void CommandContext::Err(std::string_view text) {
   const std::string printable = PrintableLines(text);
   const absl::MutexLock lock(&mu_);
   std::fwrite(printable.data(), 1, printable.size(), stderr);
 }
 
-ExitCode Session::Fail(const absl::Status& failure) {
+ExitCode CommandContext::Fail(const absl::Status& failure) {
   const absl::Status status =
       client_ != nullptr ? kv::client::WithTlsCause(client_->endpoints(), failure) : failure;
   // Continuation lines are indented, so that a line break in a name cannot fake another message.
   std::string text = fmt::format("Error: {}\n", absl::StrReplaceAll(status.message(), {{"\n", "\n    "}}));
   const std::string endpoint = kv::client::EndpointOf(status);
   std::string advice = kv::client::AdviceOf(status);
-  if (advice.empty()) advice = AdviceForRefusal(MessageOf(status));
+  if (advice.empty()) advice = AdviceForRejection(MessageOf(status));
   const bool at_destination = endpoint.ends_with(kDestinationSuffix);
   if (at_destination) {
     advice = absl::StrReplaceAll(advice, {{"--user", "--dest-user"},
@@ -106,7 +107,7 @@ ExitCode Session::Fail(const absl::Status& failure) {
   return ExitCodeOf(status);
 }
 
-std::string AdviceForRefusal(std::string_view message) {
+std::string AdviceForRejection(std::string_view message) {
   struct Entry {
     std::string_view part;
     const char* advice;

@@ -17,9 +17,9 @@ namespace cairn::ctl {
 
 // The options, output streams and client of one command. Out() and Err() are thread-safe, and concurrent
 // calls do not interleave.
-class Session {
+class CommandContext {
  public:
-  explicit Session(GlobalOptions options) : options_(std::move(options)) {}
+  explicit CommandContext(GlobalOptions options) : options_(std::move(options)) {}
 
   const GlobalOptions& options() const { return options_; }
 
@@ -60,6 +60,6 @@ class Session {
 };
 
 // Returns advice for one of etcd's error messages, or an empty string.
-std::string AdviceForRefusal(std::string_view message);
+std::string AdviceForRejection(std::string_view message);
 
 }  // namespace cairn::ctl

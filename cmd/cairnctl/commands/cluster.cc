@@ -60,21 +60,22 @@ class ClusterUpCommand final : public LauncherCommand {
     if (previous) CAIRN_RETURN_IF_ERROR(TakeOverFrom(*previous));
     CAIRN_RETURN_IF_ERROR(layout_.CheckAgainstData());
     if (previous && previous->data != layout_.data) {
-      Say(fmt::format("the previous cluster's data stays in {}; --data selects it", previous->data.string()));
+      PrintMessage(
+          fmt::format("the previous cluster's data stays in {}; --data selects it", previous->data.string()));
     }
 
     const LocalCluster cluster = ClusterOf(layout_);
     CAIRN_RETURN_IF_ERROR(cluster.Up());
     if (cluster.NeedsPassword()) {
-      Say("authentication is enabled; clients need --user");
+      PrintMessage("authentication is enabled; clients need --user");
     } else {
       ShowEndpointStatus(cluster);
     }
     if (wrapped()) return absl::OkStatus();
-    Say(fmt::format("data:        {}", layout_.data.string()));
-    Say(fmt::format("status page: {}/ui", layout_.Url(layout_.client_port(1))));
-    Say(fmt::format("to connect:  eval \"$({})\"", Hint("env")));
-    Say(fmt::format("to stop:     {}", Hint("down")));
+    PrintMessage(fmt::format("data:        {}", layout_.data.string()));
+    PrintMessage(fmt::format("status page: {}/ui", layout_.Url(layout_.client_port(1))));
+    PrintMessage(fmt::format("to connect:  eval \"$({})\"", Hint("env")));
+    PrintMessage(fmt::format("to stop:     {}", Hint("down")));
     return absl::OkStatus();
   }
 
@@ -116,16 +117,18 @@ class ClusterStatusCommand final : public LauncherCommand {
     int stopped = 0;
     for (int node = 1; node <= layout.nodes; ++node) {
       if (const auto pid = layout.Node(node).RunningPid()) {
-        Say(fmt::format("node {}: running, pid {}", node, *pid));
+        PrintMessage(fmt::format("node {}: running, pid {}", node, *pid));
       } else {
-        Say(fmt::format("node {}: stopped ('{}' starts it)", node, Hint(fmt::format("restart {}", node))));
+        PrintMessage(
+            fmt::format("node {}: stopped ('{}' starts it)", node, Hint(fmt::format("restart {}", node))));
         ++stopped;
       }
     }
     if (const auto pid = layout.Proxy().RunningPid()) {
-      Say(fmt::format("regions: {} ms apart, through the proxy with pid {}", kRegionRoundTripMs, *pid));
+      PrintMessage(
+          fmt::format("regions: {} ms apart, through the proxy with pid {}", kRegionRoundTripMs, *pid));
     } else if (layout.regions) {
-      Say(fmt::format("regions: the proxy is stopped ('{}' starts it)", Hint("up --regions")));
+      PrintMessage(fmt::format("regions: the proxy is stopped ('{}' starts it)", Hint("up --regions")));
     }
     ShowEndpointStatus(cluster);
     if (stopped == 0) return absl::OkStatus();
@@ -150,7 +153,7 @@ class ClusterDownCommand final : public LauncherCommand {
     CAIRN_RETURN_IF_ERROR(LockDirectory());
     CAIRN_ASSIGN_OR_RETURN(const std::optional<ClusterLayout> layout, StoredLayout());
     if (layout) CAIRN_RETURN_IF_ERROR(ClusterOf(*layout).Down());
-    Say(layout ? "stopped; the data is still in " + layout->data.string() : "nothing is running");
+    PrintMessage(layout ? "stopped; the data is still in " + layout->data.string() : "nothing is running");
     return absl::OkStatus();
   }
 };
@@ -203,8 +206,8 @@ class ClusterKillCommand final : public LauncherCommand {
     CAIRN_ASSIGN_OR_RETURN(const LocalCluster cluster, StoredCluster());
     CAIRN_ASSIGN_OR_RETURN(const int node, NodeArgument(cluster));
     CAIRN_RETURN_IF_ERROR(cluster.Kill(node));
-    Say(fmt::format("node {} killed (SIGKILL); '{}' brings it back", node,
-                    Hint(fmt::format("restart {}", node))));
+    PrintMessage(fmt::format("node {} killed (SIGKILL); '{}' brings it back", node,
+                             Hint(fmt::format("restart {}", node))));
     return absl::OkStatus();
   }
 };

@@ -20,7 +20,7 @@ class VersionCommand final : public Command {
   const Usage& usage() const override { return kVersionUsage; }
   void AddFlags(FlagSet&) override {}
 
-  int Run(Session& session, const FlagSet::Parsed&) override { return session.Out(VersionText()); }
+  int Run(CommandContext& context, const FlagSet::Parsed&) override { return context.Out(VersionText()); }
 };
 
 }  // namespace

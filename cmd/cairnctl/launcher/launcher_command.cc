@@ -68,20 +68,20 @@ void LauncherCommand::AddFlags(FlagSet& flags) {
       .Add("invoked-as", &invoked_as_, "for wrapper scripts: the command that hints name");
 }
 
-int LauncherCommand::Run(Session& session, const FlagSet::Parsed& parsed) {
+int LauncherCommand::Run(CommandContext& context, const FlagSet::Parsed& parsed) {
   UnsetMemberSettings();
-  session_ = &session;
+  context_ = &context;
   arguments_ = parsed.arguments;
   if (usage_.arguments.empty() && !arguments_.empty()) {
-    return session.Fail(BadArguments(fmt::format("{} takes no arguments", usage_.path)));
+    return context.Fail(BadArguments(fmt::format("{} takes no arguments", usage_.path)));
   }
-  if (MakePrinter({.format = session.options().format}) == nullptr) {
-    return session.Fail(BadFeature("unsupported output format"));
+  if (MakePrinter({.format = context.options().format}) == nullptr) {
+    return context.Fail(BadFeature("unsupported output format"));
   }
   const auto resolved = directory_flag_.empty() ? DefaultClusterDirectory() : ResolvedPath(directory_flag_);
-  if (!resolved.ok()) return session.Fail(resolved.status());
+  if (!resolved.ok()) return context.Fail(resolved.status());
   directory_ = *resolved;
-  if (const absl::Status status = Execute(); !status.ok()) return session.Fail(status);
+  if (const absl::Status status = Execute(); !status.ok()) return context.Fail(status);
   return exit_code_;
 }
 
@@ -103,7 +103,7 @@ absl::StatusOr<LocalCluster> LauncherCommand::StoredCluster() {
 }
 
 LocalCluster LauncherCommand::ClusterOf(const ClusterLayout& layout) {
-  return {layout, [this](const std::string& line) { Say(line); }};
+  return {layout, [this](const std::string& line) { PrintMessage(line); }};
 }
 
 absl::StatusOr<int> LauncherCommand::NodeArgument(const LocalCluster& cluster) const {
@@ -115,28 +115,28 @@ absl::StatusOr<int> LauncherCommand::NodeArgument(const LocalCluster& cluster) c
 }
 
 bool LauncherCommand::prints_text() const {
-  return session_->options().format == "simple" || session_->options().format == "table";
+  return context_->options().format == "simple" || context_->options().format == "table";
 }
 
 void LauncherCommand::Print(const std::string& line) {
-  if (exit_code_ == kSuccess) exit_code_ = session_->Out(line + "\n");
+  if (exit_code_ == kSuccess) exit_code_ = context_->Out(line + "\n");
 }
 
-void LauncherCommand::Say(const std::string& line) {
+void LauncherCommand::PrintMessage(const std::string& line) {
   if (prints_text()) return Print(line);
-  session_->Err(line + "\n");
+  context_->Err(line + "\n");
 }
 
 void LauncherCommand::ShowEndpointStatus(const LocalCluster& cluster) {
   const std::vector<int> running = cluster.RunningNodes();
   if (running.empty() || exit_code_ != kSuccess) return;
   GlobalOptions options = cluster.ClientOptions(running);
-  options.format = prints_text() ? "table" : session_->options().format;
-  if (!session_->options().user.empty() && cluster.NeedsPassword()) {
-    options.user = session_->options().user;
-    options.password = session_->options().password;
+  options.format = prints_text() ? "table" : context_->options().format;
+  if (!context_->options().user.empty() && cluster.NeedsPassword()) {
+    options.user = context_->options().user;
+    options.password = context_->options().password;
   }
-  Session local(options);
+  CommandContext local(options);
   exit_code_ = NewEndpointStatusCommand()->Run(local, {});
 }
 

@@ -23,7 +23,7 @@ class LauncherCommand : public Command {
 
   const Usage& usage() const final { return usage_; }
   void AddFlags(FlagSet& flags) override;
-  int Run(Session& session, const FlagSet::Parsed& parsed) final;
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) final;
 
  protected:
   virtual absl::Status Execute() = 0;
@@ -38,7 +38,7 @@ class LauncherCommand : public Command {
   // A failed write sets the exit code, but does not leave a cluster half started.
   void Print(const std::string& line);
   // Like Print(), but to standard error if the output format is machine-readable.
-  void Say(const std::string& line);
+  void PrintMessage(const std::string& line);
   void ShowEndpointStatus(const LocalCluster& cluster);
   // The command line that applies `verb` to this cluster.
   std::string Hint(std::string_view verb) const;
@@ -56,7 +56,7 @@ class LauncherCommand : public Command {
   std::string invoked_as_;
   std::filesystem::path directory_;
   std::vector<std::string> arguments_;
-  Session* session_ = nullptr;
+  CommandContext* context_ = nullptr;
   UniqueFd lock_;
   int exit_code_ = 0;
 };

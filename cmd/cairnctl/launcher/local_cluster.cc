@@ -97,9 +97,9 @@ GlobalOptions LocalCluster::ClientOptions(const std::vector<int>& nodes) const {
 
 bool LocalCluster::NeedsPassword() const {
   for (const int node : RunningNodes()) {
-    Session session(ClientOptions({node}));
-    if (!session.PrepareClient().ok()) return false;
-    const absl::Status status = session.client().maintenance().Status(0, session.call_options()).status();
+    CommandContext context(ClientOptions({node}));
+    if (!context.PrepareClient().ok()) return false;
+    const absl::Status status = context.client().maintenance().Status(0, context.call_options()).status();
     if (status.ok() || IsMissingLogin(status)) return !status.ok();
   }
   return false;
@@ -176,19 +176,19 @@ absl::Status LocalCluster::StartNode(int node) const {
 
 absl::Status LocalCluster::WaitUntilServing() const {
   for (int node = 1; node <= layout_.nodes; ++node) {
-    Session session(ClientOptions({node}));
-    CAIRN_RETURN_IF_ERROR(session.PrepareClient());
+    CommandContext context(ClientOptions({node}));
+    CAIRN_RETURN_IF_ERROR(context.PrepareClient());
     const auto read = [&] {
-      const absl::Status status = session.client().maintenance().Health(0, session.call_options());
+      const absl::Status status = context.client().maintenance().Health(0, context.call_options());
       return IsMissingLogin(status) ? absl::OkStatus() : status;
     };
     CAIRN_RETURN_IF_ERROR(Retry(fmt::format("node {} to serve reads", node), read));
   }
   if (!layout_.secure) return absl::OkStatus();
-  Session session(ClientOptions({1}));
-  CAIRN_RETURN_IF_ERROR(session.PrepareClient());
+  CommandContext context(ClientOptions({1}));
+  CAIRN_RETURN_IF_ERROR(context.PrepareClient());
   // A new cluster rejects auth changes until it has agreed on its cluster version.
-  const auto enable = [&] { return EnableCertificateLogin(session.client().auth(), session.call_options()); };
+  const auto enable = [&] { return EnableCertificateLogin(context.client().auth(), context.call_options()); };
   CAIRN_RETURN_IF_ERROR(Retry("authentication to be enabled", enable));
   report_(
       fmt::format("authentication is enabled; {}/root.crt identifies the user root, who may do everything",

@@ -140,7 +140,7 @@ std::string Decimal(std::int64_t value, std::int64_t unit) {
   return text + "." + fraction;
 }
 
-absl::Status NoNumber(std::string_view function, std::string_view text, std::errc error) {
+absl::Status StrconvError(std::string_view function, std::string_view text, std::errc error) {
   const char* why = error == std::errc::result_out_of_range ? "value out of range" : "invalid syntax";
   return absl::InvalidArgumentError(fmt::format("strconv.{}: parsing {}: {}", function, Quoted(text), why));
 }
@@ -206,7 +206,7 @@ absl::StatusOr<std::int64_t> ParseInt(std::string_view text, int base) {
   const char* end = digits.data() + digits.size();
   const auto [stop, error] = std::from_chars(digits.data(), end, value, base);
   if (error == std::errc() && stop == end) return value;
-  return NoNumber("ParseInt", text, error);
+  return StrconvError("ParseInt", text, error);
 }
 
 absl::StatusOr<std::uint64_t> ParseUint(std::string_view text, int base) {
@@ -214,7 +214,7 @@ absl::StatusOr<std::uint64_t> ParseUint(std::string_view text, int base) {
   const char* end = text.data() + text.size();
   const auto [stop, error] = std::from_chars(text.data(), end, value, base);
   if (error == std::errc() && stop == end) return value;
-  return NoNumber("ParseUint", text, error);
+  return StrconvError("ParseUint", text, error);
 }
 
 std::string GoDuration(std::int64_t nanoseconds) {

@@ -28,7 +28,7 @@ std::optional<PerfLoad> FindPerfLoad(std::string_view name) {
   return std::nullopt;
 }
 
-PerfVerdict JudgePerf(const PerfLoad& load, const PerfResult& result) {
+PerfVerdict EvaluatePerf(const PerfLoad& load, const PerfResult& result) {
   PerfVerdict verdict{.text = "", .passed = true};
   if (!result.errors.empty()) {
     verdict.passed = false;
@@ -38,21 +38,21 @@ PerfVerdict JudgePerf(const PerfLoad& load, const PerfResult& result) {
     }
   }
   // As in etcdctl, not every failure line begins with FAIL.
-  const auto judge = [&](bool fine, const std::string& pass, const std::string& fail) {
+  const auto check = [&](bool fine, const std::string& pass, const std::string& fail) {
     verdict.passed = verdict.passed && fine;
     verdict.text += (fine ? pass : fail) + "\n";
   };
   const double throughput =
       result.total_seconds > 0 ? static_cast<double>(result.seconds.size()) / result.total_seconds : 0;
   const auto shown = static_cast<std::int64_t>(throughput) + 1;
-  judge(throughput / load.writes_per_second > 0.9, fmt::format("PASS: Throughput is {} writes/s", shown),
+  check(throughput / load.writes_per_second > 0.9, fmt::format("PASS: Throughput is {} writes/s", shown),
         fmt::format("FAIL: Throughput too low: {} writes/s", shown));
   const auto slowest = std::max_element(result.seconds.begin(), result.seconds.end());
   const double longest = slowest == result.seconds.end() ? 0 : *slowest;
-  judge(longest <= 0.5, fmt::format("PASS: Slowest request took {:f}s", longest),
+  check(longest <= 0.5, fmt::format("PASS: Slowest request took {:f}s", longest),
         fmt::format("Slowest request took too long: {:f}s", longest));
   const double deviation = Deviation(result.seconds);
-  judge(deviation <= 0.1, fmt::format("PASS: Stddev is {:f}s", deviation),
+  check(deviation <= 0.1, fmt::format("PASS: Stddev is {:f}s", deviation),
         fmt::format("Stddev too high: {:f}s", deviation));
   verdict.text += verdict.passed ? "PASS\n" : "FAIL\n";
   return verdict;

@@ -29,6 +29,6 @@ struct PerfVerdict {
   std::string text;  // etcdctl's lines, the last of them PASS or FAIL.
   bool passed = false;
 };
-PerfVerdict JudgePerf(const PerfLoad& load, const PerfResult& result);
+PerfVerdict EvaluatePerf(const PerfLoad& load, const PerfResult& result);
 
 }  // namespace cairn::ctl

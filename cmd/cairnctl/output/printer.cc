@@ -2,7 +2,7 @@
 
 namespace cairn::ctl {
 
-std::string Printer::Answer(const pb::ResponseOp& op) const {
+std::string Printer::TxnOp(const pb::ResponseOp& op) const {
   if (op.has_response_range()) return Get(op.response_range());
   if (op.has_response_put()) return Put(op.response_put());
   if (op.has_response_delete_range()) return Del(op.response_delete_range());

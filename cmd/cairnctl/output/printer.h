@@ -42,7 +42,7 @@ struct EndpointHash {
 
 struct LeaseTime {
   pb::LeaseTimeToLiveResponse left;
-  bool keys_asked = false;  // Print the key list even if it is empty.
+  bool keys_requested = false;  // Print the key list even if it is empty.
 };
 
 // A summary of a backup file.
@@ -61,7 +61,7 @@ class Printer {
 
   virtual std::string Get(const pb::RangeResponse& response) const = 0;
   // Formats one chunk of a streamed range. Only the last chunk has a header.
-  virtual std::string GetPiece(const pb::RangeResponse& piece) const { return Get(piece); }
+  virtual std::string GetChunk(const pb::RangeResponse& chunk) const { return Get(chunk); }
   virtual std::string Put(const pb::PutResponse& response) const = 0;
   virtual std::string Del(const pb::DeleteRangeResponse& response) const = 0;
   virtual std::string Txn(const pb::TxnResponse& response) const = 0;
@@ -76,9 +76,9 @@ class Printer {
   virtual std::string MoveLeader(std::uint64_t leader, std::uint64_t target,
                                  const pb::MoveLeaderResponse& response) const = 0;
   virtual std::string MemberList(const pb::MemberListResponse& response) const = 0;
-  // Formats a membership change; `sentence` is its text in the simple format.
-  virtual std::string MemberChange(std::string_view sentence,
-                                   const google::protobuf::Message& answer) const = 0;
+  // Formats a membership change; `summary` is its text in the simple format.
+  virtual std::string MemberChange(std::string_view summary,
+                                   const google::protobuf::Message& response) const = 0;
   // Any response of the Auth service; `simple` is its text in the simple format.
   virtual std::string Auth(std::string_view simple, const pb::ResponseHeader& header,
                            const google::protobuf::Message& response) const = 0;
@@ -90,7 +90,7 @@ class Printer {
 
  protected:
   // Formats one response within a transaction.
-  std::string Answer(const pb::ResponseOp& op) const;
+  std::string TxnOp(const pb::ResponseOp& op) const;
 };
 
 struct PrinterOptions {

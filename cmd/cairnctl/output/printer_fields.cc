@@ -16,9 +16,9 @@ class FieldsPrinter final : public Printer {
     return Header(response.header()) + KeyValues(response) + Totals(response);
   }
 
-  std::string GetPiece(const pb::RangeResponse& piece) const override {
-    std::string out = KeyValues(piece);
-    if (piece.has_header()) out += Header(piece.header()) + Totals(piece);
+  std::string GetChunk(const pb::RangeResponse& chunk) const override {
+    std::string out = KeyValues(chunk);
+    if (chunk.has_header()) out += Header(chunk.header()) + Totals(chunk);
     return out;
   }
 
@@ -36,7 +36,7 @@ class FieldsPrinter final : public Printer {
 
   std::string Txn(const pb::TxnResponse& response) const override {
     std::string out = Header(response.header()) + fmt::format("\"Succeeded\" : {}\n", response.succeeded());
-    for (const pb::ResponseOp& op : response.responses()) out += Answer(op);
+    for (const pb::ResponseOp& op : response.responses()) out += TxnOp(op);
     return out;
   }
 
@@ -99,8 +99,8 @@ class FieldsPrinter final : public Printer {
                    const google::protobuf::Message& response) const override {
     return Header(header) + AuthFields(response);
   }
-  std::string MemberChange(std::string_view, const google::protobuf::Message& answer) const override {
-    return MemberList(MembersOf(answer));
+  std::string MemberChange(std::string_view, const google::protobuf::Message& response) const override {
+    return MemberList(MembersOf(response));
   }
 
   std::string Alarms(const pb::AlarmResponse& response) const override {

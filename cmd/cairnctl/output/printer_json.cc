@@ -47,8 +47,8 @@ class JsonPrinter final : public Printer {
                    const google::protobuf::Message& response) const override {
     return Line(response);
   }
-  std::string MemberChange(std::string_view, const google::protobuf::Message& answer) const override {
-    return Line(answer);
+  std::string MemberChange(std::string_view, const google::protobuf::Message& response) const override {
+    return Line(response);
   }
   std::string Alarms(const pb::AlarmResponse& response) const override { return Line(response); }
   std::string MoveLeader(std::uint64_t, std::uint64_t,

@@ -20,8 +20,8 @@ class ProtobufPrinter final : public Printer {
                    const google::protobuf::Message& response) const override {
     return response.SerializeAsString();
   }
-  std::string MemberChange(std::string_view, const google::protobuf::Message& answer) const override {
-    return answer.SerializeAsString();
+  std::string MemberChange(std::string_view, const google::protobuf::Message& response) const override {
+    return response.SerializeAsString();
   }
   std::string Alarms(const pb::AlarmResponse& response) const override {
     return response.SerializeAsString();

@@ -33,7 +33,7 @@ class SimplePrinter final : public Printer {
 
   std::string Txn(const pb::TxnResponse& response) const override {
     std::string out = response.succeeded() ? "SUCCESS\n" : "FAILURE\n";
-    for (const pb::ResponseOp& op : response.responses()) out += '\n' + Answer(op);
+    for (const pb::ResponseOp& op : response.responses()) out += '\n' + TxnOp(op);
     return out;
   }
 
@@ -63,7 +63,7 @@ class SimplePrinter final : public Printer {
     std::string out = fmt::format("lease {:016x} granted with TTL({}s), remaining({}s)", left.id(),
                                   left.grantedttl(), left.ttl());
     // --hex does not apply to these keys.
-    if (time.keys_asked) out += fmt::format(", attached keys([{}])", fmt::join(left.keys(), " "));
+    if (time.keys_requested) out += fmt::format(", attached keys([{}])", fmt::join(left.keys(), " "));
     return out + '\n';
   }
 
@@ -93,8 +93,8 @@ class SimplePrinter final : public Printer {
                    const google::protobuf::Message&) const override {
     return std::string(simple);
   }
-  std::string MemberChange(std::string_view sentence, const google::protobuf::Message&) const override {
-    return fmt::format("{}\n", Printable(sentence));
+  std::string MemberChange(std::string_view summary, const google::protobuf::Message&) const override {
+    return fmt::format("{}\n", Printable(summary));
   }
   // Matches Go's compact protobuf text: a space follows each field, and zero fields are omitted.
   std::string Alarms(const pb::AlarmResponse& response) const override {

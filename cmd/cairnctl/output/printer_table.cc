@@ -32,7 +32,7 @@ class TablePrinter final : public Printer {
   std::string Txn(const pb::TxnResponse& response) const override {
     std::string out = Draw({"succeeded", "revision"}, {response.succeeded() ? "true" : "false",
                                                        std::to_string(response.header().revision())});
-    for (const pb::ResponseOp& op : response.responses()) out += Answer(op);
+    for (const pb::ResponseOp& op : response.responses()) out += TxnOp(op);
     return out;
   }
   std::string Watch(const pb::WatchResponse& response) const override {
@@ -70,8 +70,8 @@ class TablePrinter final : public Printer {
     const std::optional<Rows> rows = AuthRows(response);
     return rows.has_value() ? DrawTable(*rows) : std::string(simple);
   }
-  std::string MemberChange(std::string_view, const google::protobuf::Message& answer) const override {
-    return MemberList(MembersOf(answer));
+  std::string MemberChange(std::string_view, const google::protobuf::Message& response) const override {
+    return MemberList(MembersOf(response));
   }
   std::string Alarms(const pb::AlarmResponse& response) const override {
     return DrawTable(AlarmRows(response));

@@ -69,7 +69,7 @@ Rows LeaseTimeRows(const LeaseTime& time) {
   Rows rows{.header = {"lease", "granted TTL", "TTL"},
             .rows = {{fmt::format("{:016x}", left.id()), std::to_string(left.grantedttl()),
                       std::to_string(left.ttl())}}};
-  if (time.keys_asked) {
+  if (time.keys_requested) {
     std::vector<std::string> keys;
     for (const std::string& key : left.keys()) keys.push_back(Cell(key));
     rows.header.emplace_back("keys");
@@ -86,15 +86,16 @@ Rows AlarmRows(const pb::AlarmResponse& response) {
   return rows;
 }
 
-pb::MemberListResponse MembersOf(const google::protobuf::Message& answer) {
-  const google::protobuf::Reflection& fields = *answer.GetReflection();
-  const google::protobuf::FieldDescriptor* const header = answer.GetDescriptor()->FindFieldByName("header");
-  const google::protobuf::FieldDescriptor* const members = answer.GetDescriptor()->FindFieldByName("members");
-  CAIRN_ASSERT(header != nullptr && members != nullptr, "{} names no members", answer.GetTypeName());
+pb::MemberListResponse MembersOf(const google::protobuf::Message& response) {
+  const google::protobuf::Reflection& fields = *response.GetReflection();
+  const google::protobuf::FieldDescriptor* const header = response.GetDescriptor()->FindFieldByName("header");
+  const google::protobuf::FieldDescriptor* const members =
+      response.GetDescriptor()->FindFieldByName("members");
+  CAIRN_ASSERT(header != nullptr && members != nullptr, "{} names no members", response.GetTypeName());
   pb::MemberListResponse result;
-  result.mutable_header()->CopyFrom(fields.GetMessage(answer, header));
-  for (int i = 0; i < fields.FieldSize(answer, members); ++i) {
-    result.add_members()->CopyFrom(fields.GetRepeatedMessage(answer, members, i));
+  result.mutable_header()->CopyFrom(fields.GetMessage(response, header));
+  for (int i = 0; i < fields.FieldSize(response, members); ++i) {
+    result.add_members()->CopyFrom(fields.GetRepeatedMessage(response, members, i));
   }
   return result;
 }

@@ -24,7 +24,7 @@ Rows HashRows(const std::vector<EndpointHash>& endpoints);
 Rows SnapshotRows(const SnapshotStatus& snapshot);
 
 // Extracts the member list from a membership response. REQUIRES: it has the fields `header` and `members`.
-pb::MemberListResponse MembersOf(const google::protobuf::Message& answer);
+pb::MemberListResponse MembersOf(const google::protobuf::Message& response);
 
 std::string Join(const std::vector<std::string>& parts, std::string_view separator);
 

@@ -54,8 +54,8 @@ std::vector<std::string> BreakLines(std::string_view text, std::size_t width) {
     for (std::size_t j = i; j < count; ++j) {
       length += Width(words[j]) + (j > i ? 1 : 0);
       if (length > width) break;
-      const std::size_t room = width - length;
-      const std::size_t total = j + 1 == count ? 0 : cost[j + 1] + room * room;
+      const std::size_t slack = width - length;
+      const std::size_t total = j + 1 == count ? 0 : cost[j + 1] + slack * slack;
       if (total < cost[i]) {
         cost[i] = total;
         next[i] = j + 1;

@@ -20,19 +20,19 @@ class Budget {
 
   // `used` is the search's memory in bytes. Cheap enough for every step: reads the clock once in 1024 calls.
   bool Exhausted(std::size_t used) {
-    if (used > bytes_) out_of_ = "memory";
-    if (++steps_ % 1024 == 0 && Clock::now() >= deadline_) out_of_ = "time";
-    return out_of_ != nullptr;
+    if (used > bytes_) exhausted_resource_ = "memory";
+    if (++steps_ % 1024 == 0 && Clock::now() >= deadline_) exhausted_resource_ = "time";
+    return exhausted_resource_ != nullptr;
   }
   bool OutOfTime() const { return Clock::now() >= deadline_; }
   // "time" or "memory"; null until exhausted.
-  const char* out_of() const { return out_of_; }
+  const char* exhausted_resource() const { return exhausted_resource_; }
 
  private:
   Clock::time_point deadline_;
   std::size_t bytes_;
   std::uint64_t steps_ = 0;
-  const char* out_of_ = nullptr;
+  const char* exhausted_resource_ = nullptr;
 };
 
 }  // namespace cairn::jepsen

@@ -8,13 +8,13 @@ namespace cairn::jepsen {
 HiddenWrites::HiddenWrites(std::span<const KeyOperation> operations)
     : operations_(operations), latest_(operations.size()) {
   Nanoseconds latest = KeyOperation::kNever;
-  for (std::size_t place = operations.size(); place-- > 0;) {
-    if (operations[place].known) {
-      latest = std::min(latest, operations[place].end);
+  for (std::size_t position = operations.size(); position-- > 0;) {
+    if (operations[position].known) {
+      latest = std::min(latest, operations[position].end);
     } else {
-      writes_.push_back(place);
+      writes_.push_back(position);
     }
-    latest_[place] = latest;
+    latest_[position] = latest;
   }
   std::sort(writes_.begin(), writes_.end(), [&](std::size_t a, std::size_t b) {
     return std::tie(operations_[a].value, operations_[a].start) <
@@ -49,7 +49,7 @@ std::vector<TextId> HiddenWrites::ChainTo(TextId value, TextId held) const {
 HiddenWrites::Result HiddenWrites::Serve(std::vector<Need> needs) {
   // Needs for any value go last, so that they do not consume writes that specific needs require.
   std::stable_sort(needs.begin(), needs.end(), [](const Need& a, const Need& b) {
-    return std::tuple(a.any != 0, a.place) < std::tuple(b.any != 0, b.place);
+    return std::tuple(a.any != 0, a.position) < std::tuple(b.any != 0, b.position);
   });
   for (const Need& need : needs) {
     const Outcome outcome =
@@ -62,7 +62,7 @@ HiddenWrites::Result HiddenWrites::Serve(std::vector<Need> needs) {
 // Whether the write can take effect at the need's position while the key holds `before`.
 bool HiddenWrites::CanServe(std::size_t which, const Need& need, TextId before) const {
   const KeyOperation& write = operations_[writes_[which]];
-  if (used_[which] || write.start > latest_[need.place]) return false;
+  if (used_[which] || write.start > latest_[need.position]) return false;
   return write.call != KeyCall::kCas || write.from == before;
 }
 
@@ -72,7 +72,7 @@ HiddenWrites::Outcome HiddenWrites::ServeValue(const Need& need) {
   bool any = false;
   for (std::size_t which = first; which < last; ++which) {
     const KeyOperation& write = operations_[writes_[which]];
-    if (write.start > latest_[need.place]) break;
+    if (write.start > latest_[need.position]) break;
     any = true;
     if (!CanServe(which, need, need.before)) continue;
     // Prefer a CAS, which fits fewer needs; otherwise take the write invoked last.

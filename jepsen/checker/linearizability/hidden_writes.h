@@ -19,7 +19,7 @@ class HiddenWrites {
  public:
   // Writes that must have taken effect just before the completed operation at `position`.
   struct Need {
-    std::size_t place = 0;
+    std::size_t position = 0;
     TextId value = kNoText;   // The written value; kNoText for a delete.
     TextId before = kNoText;  // The prior value; kOtherText if unknown.
     std::uint32_t any = 0;    // If nonzero: this many writes of any value but `except`, instead of `value`.

@@ -22,41 +22,42 @@ namespace {
 
 using Operations = std::span<const KeyOperation>;
 
-std::string StoryOf(const std::vector<KeyOperation>& operations, const Texts& texts) {
+std::string ExplainWitness(const std::vector<KeyOperation>& operations, const TextPool& texts) {
   if (operations.empty()) return "";
-  const std::size_t last = LastAnswered(operations);
-  const std::string answer = Describe(operations[last], texts);
+  const std::size_t last = LastCompleted(operations);
+  const std::string result = Describe(operations[last], texts);
   if (operations.size() == 1) {
-    return fmt::format("{}: no earlier or concurrent operations explain this result", answer);
+    return fmt::format("{}: no earlier or concurrent operations explain this result", result);
   }
   const KeyOperation& other = operations[last == 0 ? 1 : 0];
   const bool stale = operations[last].call == KeyCall::kGet && other.call != KeyCall::kAppend &&
                      other.value != operations[last].value && other.end < operations[last].start;
   if (operations.size() == 2 && stale) {
-    return fmt::format("{} began after {} completed, and no operation can have written {} in between", answer,
+    return fmt::format("{} began after {} completed, and no operation can have written {} in between", result,
                        Describe(other, texts), NameOf(operations[last].value, texts));
   }
-  return fmt::format("{}: no order of these {} operations explains this result", answer, operations.size());
+  return fmt::format("{}: no order of these {} operations explains this result", result, operations.size());
 }
 
-KeyVerdict CheckValues(Operations operations, TextId initial, const Texts& texts, Budget& budget,
-                       Budget::Clock::duration story) {
+KeyVerdict CheckValues(Operations operations, TextId initial, const TextPool& texts, Budget& budget,
+                       Budget::Clock::duration shrink_time) {
   std::vector<RegisterCall> calls;
   for (std::uint32_t i = 0; i < operations.size(); ++i) {
     const KeyOperation& operation = operations[i];
     calls.push_back({.start = operation.start,
                      .end = operation.end,
                      .step = StepOf(operation),
-                     .must = operation.known,
+                     .required = operation.known,
                      .operation = i});
   }
   const RegisterResult result = DecideRegister(calls, {initial}, budget);
-  KeyVerdict found{.answer = result.answer};
-  if (result.answer != Answer::kIllegal) return found;
-  for (const std::size_t place : SmallestIllegal(calls, {initial}, *result.stuck, budget.Within(story))) {
-    found.operations.push_back(operations[place]);
+  KeyVerdict found{.validity = result.validity};
+  if (result.validity != Validity::kInvalid) return found;
+  for (const std::size_t position :
+       ShrinkRegisterWitness(calls, {initial}, *result.stuck, budget.Within(shrink_time))) {
+    found.operations.push_back(operations[position]);
   }
-  found.story = StoryOf(found.operations, texts);
+  found.explanation = ExplainWitness(found.operations, texts);
   return found;
 }
 
@@ -75,12 +76,13 @@ std::vector<KeyOperation> KnownAt(Nanoseconds end, Operations operations) {
 }
 
 // Cuts the history at the completion of `stuck`, then drops the gets that the violation does not need.
-template <typename Judge>
-std::vector<KeyOperation> SmallestFor(Operations operations, std::size_t stuck, Judge judge, Budget budget) {
+template <typename SearchFn>
+std::vector<KeyOperation> ShrinkWitness(Operations operations, std::size_t stuck, SearchFn run_search,
+                                        Budget budget) {
   std::vector<KeyOperation> part = KnownAt(operations[stuck].end, operations);
   // RevisionSearch can also get stuck because of later completions.
   Budget first = budget.Within(std::chrono::seconds(1));
-  if (judge(part, first).first != Answer::kIllegal) part.assign(operations.begin(), operations.end());
+  if (run_search(part, first).first != Validity::kInvalid) part.assign(operations.begin(), operations.end());
   // Drops long runs of gets first, then shorter ones.
   for (std::size_t run = part.size(); run > 0; run /= 2) {
     for (std::size_t begin = 0; begin < part.size();) {
@@ -90,7 +92,7 @@ std::vector<KeyOperation> SmallestFor(Operations operations, std::size_t stuck, 
         if (i < begin || i >= begin + run || part[i].call != KeyCall::kGet) smaller.push_back(part[i]);
       }
       Budget own = budget.Within(std::chrono::milliseconds(50));
-      if (smaller.size() < part.size() && judge(smaller, own).first == Answer::kIllegal) {
+      if (smaller.size() < part.size() && run_search(smaller, own).first == Validity::kInvalid) {
         part = std::move(smaller);
       } else {
         begin += run;
@@ -101,76 +103,77 @@ std::vector<KeyOperation> SmallestFor(Operations operations, std::size_t stuck, 
 }
 
 // `run_search` returns the validity and, if invalid, the index at which it got stuck.
-template <typename Judge>
-KeyVerdict CheckBySearch(Operations operations, Judge judge, const Texts& texts, Budget& budget,
-                         Budget::Clock::duration story) {
-  const auto [answer, stuck] = judge(operations, budget);
-  KeyVerdict found{.answer = answer};
-  if (answer != Answer::kIllegal) return found;
-  found.operations = SmallestFor(operations, stuck, judge, budget.Within(story));
-  found.story = StoryOf(found.operations, texts);
+template <typename SearchFn>
+KeyVerdict CheckBySearch(Operations operations, SearchFn run_search, const TextPool& texts, Budget& budget,
+                         Budget::Clock::duration shrink_time) {
+  const auto [result, stuck] = run_search(operations, budget);
+  KeyVerdict found{.validity = result};
+  if (result != Validity::kInvalid) return found;
+  found.operations = ShrinkWitness(operations, stuck, run_search, budget.Within(shrink_time));
+  found.explanation = ExplainWitness(found.operations, texts);
   return found;
 }
 
 // `begin` builds the initial model state for a subhistory.
 template <typename Begin>
-KeyVerdict CheckModel(Operations operations, Begin begin, const Texts& texts, Budget& budget,
-                      Budget::Clock::duration story) {
-  const auto judge = [&begin](Operations part, Budget& own) {
+KeyVerdict CheckModel(Operations operations, Begin begin, const TextPool& texts, Budget& budget,
+                      Budget::Clock::duration shrink_time) {
+  const auto run_search = [&begin](Operations part, Budget& own) {
     ModelSearch<decltype(begin(part))> search(part);
-    const Answer answer = search.Run(begin(part), own);
-    return std::pair(answer, answer == Answer::kIllegal ? search.stuck() : 0);
+    const Validity result = search.Run(begin(part), own);
+    return std::pair(result, result == Validity::kInvalid ? search.stuck() : 0);
   };
-  return CheckBySearch(operations, judge, texts, budget, story);
+  return CheckBySearch(operations, run_search, texts, budget, shrink_time);
 }
 
-KeyVerdict CheckAlongRevisions(Operations operations, TextId initial, const Texts& texts, Budget& budget,
-                               Budget::Clock::duration story) {
-  const auto judge = [initial](Operations part, Budget& own) {
+KeyVerdict CheckAlongRevisions(Operations operations, TextId initial, const TextPool& texts, Budget& budget,
+                               Budget::Clock::duration shrink_time) {
+  const auto run_search = [initial](Operations part, Budget& own) {
     RevisionSearch search(part, initial);
-    const Answer answer = search.Run(own);
-    return std::pair(answer, answer == Answer::kIllegal ? search.stuck() : 0);
+    const Validity result = search.Run(own);
+    return std::pair(result, result == Validity::kInvalid ? search.stuck() : 0);
   };
-  return CheckBySearch(operations, judge, texts, budget, story);
+  return CheckBySearch(operations, run_search, texts, budget, shrink_time);
 }
 
-KeyVerdict CheckVersions(Operations operations, TextId initial, const Texts& texts, Budget& budget,
-                         Budget::Clock::duration story) {
-  const RevisionRuling ruling = WalkByRevision(operations, texts);
-  if (ruling.answer != Answer::kUndecided) return ToKeyVerdict(ruling, operations);
+KeyVerdict CheckVersions(Operations operations, TextId initial, const TextPool& texts, Budget& budget,
+                         Budget::Clock::duration shrink_time) {
+  const RevisionVerdict revision_verdict = WalkByRevision(operations, texts);
+  if (revision_verdict.validity != Validity::kUndecided) return ToKeyVerdict(revision_verdict, operations);
   const auto open = [](const KeyOperation& operation) { return operation.known && operation.revision == 0; };
   const auto begin = [initial](Operations) { return VersionedRegister{.value = initial}; };
   KeyVerdict found = std::none_of(operations.begin(), operations.end(), open)
-                         ? CheckAlongRevisions(operations, initial, texts, budget, story)
-                         : CheckModel(operations, begin, texts, budget, story);
-  if (found.answer == Answer::kLegal) return found;
+                         ? CheckAlongRevisions(operations, initial, texts, budget, shrink_time)
+                         : CheckModel(operations, begin, texts, budget, shrink_time);
+  if (found.validity == Validity::kValid) return found;
   // Checking only the values may decide where the full search could not, and gives a smaller witness.
   Budget rest = budget.Within(std::chrono::seconds(5));
-  KeyVerdict values = CheckValues(operations, initial, texts, rest, story);
-  return values.answer == Answer::kIllegal ? values : found;
+  KeyVerdict values = CheckValues(operations, initial, texts, rest, shrink_time);
+  return values.validity == Validity::kInvalid ? values : found;
 }
 
-KeyVerdict CheckTexts(Operations operations, TextId initial, const Texts& texts, Budget& budget,
-                      Budget::Clock::duration story) {
+KeyVerdict CheckTexts(Operations operations, TextId initial, const TextPool& texts, Budget& budget,
+                      Budget::Clock::duration shrink_time) {
   const auto begin = [&texts, initial](Operations part) { return AppendText(texts, initial, part); };
-  return CheckModel(operations, begin, texts, budget, story);
+  return CheckModel(operations, begin, texts, budget, shrink_time);
 }
 
 }  // namespace
 
-KeyVerdict ToKeyVerdict(const RevisionRuling& ruling, Operations operations) {
-  KeyVerdict found{.answer = ruling.answer, .story = ruling.story};
-  for (const std::size_t place : ruling.operations) found.operations.push_back(operations[place]);
+KeyVerdict ToKeyVerdict(const RevisionVerdict& revision_verdict, Operations operations) {
+  KeyVerdict found{.validity = revision_verdict.validity, .explanation = revision_verdict.explanation};
+  for (const std::size_t position : revision_verdict.operations)
+    found.operations.push_back(operations[position]);
   return found;
 }
 
-bool TellsRevisions(Operations operations) {
+bool HasRevisions(Operations operations) {
   return std::any_of(operations.begin(), operations.end(), [](const KeyOperation& operation) {
     return operation.revision != 0 || operation.mod_revision != 0 || operation.version > 0;
   });
 }
 
-std::size_t LastAnswered(const std::vector<KeyOperation>& operations) {
+std::size_t LastCompleted(const std::vector<KeyOperation>& operations) {
   const auto later = [](const KeyOperation& a, const KeyOperation& b) {
     return a.known && b.known ? a.end < b.end : b.known;
   };
@@ -178,13 +181,13 @@ std::size_t LastAnswered(const std::vector<KeyOperation>& operations) {
                                   operations.begin());
 }
 
-KeyVerdict CheckKey(Operations operations, TextId initial, const Texts& texts, Budget& budget,
-                    Budget::Clock::duration story) {
+KeyVerdict CheckKey(Operations operations, TextId initial, const TextPool& texts, Budget& budget,
+                    Budget::Clock::duration shrink_time) {
   if (initial != kNoText && texts.TextOf(initial).empty()) {
-    return CheckTexts(operations, initial, texts, budget, story);
+    return CheckTexts(operations, initial, texts, budget, shrink_time);
   }
-  if (TellsRevisions(operations)) return CheckVersions(operations, initial, texts, budget, story);
-  return CheckValues(operations, initial, texts, budget, story);
+  if (HasRevisions(operations)) return CheckVersions(operations, initial, texts, budget, shrink_time);
+  return CheckValues(operations, initial, texts, budget, shrink_time);
 }
 
 }  // namespace cairn::jepsen

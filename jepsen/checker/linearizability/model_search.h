@@ -30,13 +30,13 @@ class ModelSearch {
   // `operations` must outlive the search.
   explicit ModelSearch(std::span<const KeyOperation> operations);
 
-  Answer Run(State initial, Budget& budget);
+  Validity Run(State initial, Budget& budget);
 
   // After kInvalid: the index of the operation whose completion no order got past.
   std::size_t stuck() const { return *stuck_; }
 
  private:
-  using Memory = std::pair<std::uint64_t, std::uint64_t>;
+  using Fingerprint = std::pair<std::uint64_t, std::uint64_t>;
 
   static constexpr std::uint32_t kEnd = ~std::uint32_t{0};
 
@@ -51,20 +51,22 @@ class ModelSearch {
   // A backtracking point.
   struct Step {
     State state;
-    Memory done;
+    Fingerprint done;
     std::uint32_t candidate = 0;
-    bool sure = false;  // No alternative needs to be tried.
+    bool forced = false;  // No alternative needs to be tried.
   };
 
   void Link();
-  void TakeOut(std::uint32_t operation);
-  void PutBack(std::uint32_t operation);
+  void Lift(std::uint32_t operation);
+  void Unlift(std::uint32_t operation);
   bool Try(std::uint32_t candidate);
-  bool Look();
-  void Do(std::uint32_t candidate, State next, bool sure);
+  bool TryGet();
+  void Linearize(std::uint32_t candidate, State next, bool forced);
   bool Undo(std::uint32_t& candidate);
   bool Advance(std::uint32_t& candidate);
-  std::size_t bytes() const { return seen_.capacity() * (sizeof(Memory) + 1) + path_.size() * sizeof(Step); }
+  std::size_t bytes() const {
+    return seen_.capacity() * (sizeof(Fingerprint) + 1) + path_.size() * sizeof(Step);
+  }
 
   // Candidate numbers cover the events first, then the operations of unknown outcome.
   bool IsUnknown(std::uint32_t candidate) const { return candidate >= events_.size(); }
@@ -72,7 +74,9 @@ class ModelSearch {
     return IsUnknown(candidate) ? unknown_[candidate - events_.size()] : events_[candidate].operation;
   }
   bool SameAsEarlier(std::size_t unknown) const;
-  static Memory Joined(const Memory& a, const Memory& b) { return {a.first ^ b.first, a.second ^ b.second}; }
+  static Fingerprint Xor(const Fingerprint& a, const Fingerprint& b) {
+    return {a.first ^ b.first, a.second ^ b.second};
+  }
 
   std::span<const KeyOperation> operations_;
   std::vector<Event> events_;          // Element 0 is the list's sentinel.
@@ -80,12 +84,12 @@ class ModelSearch {
   std::vector<std::uint32_t> ends_;
   std::vector<std::uint32_t> unknown_;  // Operations, by start.
   std::vector<bool> done_;
-  std::vector<Memory> names_;  // By operation.
-  std::size_t missing_ = 0;    // Completed operations not yet linearized.
+  std::vector<Fingerprint> zobrist_keys_;  // By operation.
+  std::size_t missing_ = 0;                // Completed operations not yet linearized.
   std::vector<Step> path_;
   std::optional<State> state_;
-  Memory memory_ = {0, 0};
-  absl::flat_hash_set<Memory> seen_;
+  Fingerprint fingerprint_ = {0, 0};
+  absl::flat_hash_set<Fingerprint> seen_;
   std::optional<std::size_t> stuck_;
 };
 
@@ -95,10 +99,10 @@ ModelSearch<State>::ModelSearch(std::span<const KeyOperation> operations)
       begins_(operations.size()),
       ends_(operations.size()),
       done_(operations.size()),
-      names_(operations.size()) {
+      zobrist_keys_(operations.size()) {
   Rng rng(operations.size());
   for (std::uint32_t i = 0; i < operations.size(); ++i) {
-    names_[i] = {rng.Next(), rng.Next()};
+    zobrist_keys_[i] = {rng.Next(), rng.Next()};
     if (operations[i].known) {
       ++missing_;
     } else {
@@ -138,26 +142,26 @@ void ModelSearch<State>::Link() {
 }
 
 template <typename State>
-void ModelSearch<State>::TakeOut(std::uint32_t operation) {
+void ModelSearch<State>::Lift(std::uint32_t operation) {
   done_[operation] = true;
   if (!operations_[operation].known) return;
   --missing_;
-  for (const std::uint32_t place : {begins_[operation], ends_[operation]}) {
-    const Event& event = events_[place];
+  for (const std::uint32_t position : {begins_[operation], ends_[operation]}) {
+    const Event& event = events_[position];
     events_[event.before].after = event.after;
     if (event.after != kEnd) events_[event.after].before = event.before;
   }
 }
 
 template <typename State>
-void ModelSearch<State>::PutBack(std::uint32_t operation) {
+void ModelSearch<State>::Unlift(std::uint32_t operation) {
   done_[operation] = false;
   if (!operations_[operation].known) return;
   ++missing_;
-  for (const std::uint32_t place : {ends_[operation], begins_[operation]}) {
-    const Event& event = events_[place];
-    events_[event.before].after = place;
-    if (event.after != kEnd) events_[event.after].before = place;
+  for (const std::uint32_t position : {ends_[operation], begins_[operation]}) {
+    const Event& event = events_[position];
+    events_[event.before].after = position;
+    if (event.after != kEnd) events_[event.after].before = position;
   }
 }
 
@@ -168,15 +172,15 @@ bool ModelSearch<State>::Try(std::uint32_t candidate) {
   std::optional<State> next = state_->After(operations_[operation]);
   if (!next.has_value()) return false;
   const std::uint64_t hash = next->Hash();
-  const Memory done = Joined(memory_, names_[operation]);
+  const Fingerprint done = Xor(fingerprint_, zobrist_keys_[operation]);
   if (!seen_.insert({done.first ^ hash, done.second + hash}).second) return false;
-  Do(candidate, *std::move(next), /*sure=*/false);
+  Linearize(candidate, *std::move(next), /*forced=*/false);
   return true;
 }
 
 // Linearizes a pending get that matches the state and leaves it unchanged. Doing so at once is always safe.
 template <typename State>
-bool ModelSearch<State>::Look() {
+bool ModelSearch<State>::TryGet() {
   std::optional<std::uint64_t> hash;
   for (std::uint32_t event = events_[0].after; event != kEnd && events_[event].begin;
        event = events_[event].after) {
@@ -186,32 +190,33 @@ bool ModelSearch<State>::Look() {
     if (!next.has_value()) continue;
     if (!hash.has_value()) hash = state_->Hash();
     if (next->Hash() != *hash) continue;
-    Do(event, *std::move(next), /*sure=*/true);
+    Linearize(event, *std::move(next), /*forced=*/true);
     return true;
   }
   return false;
 }
 
 template <typename State>
-void ModelSearch<State>::Do(std::uint32_t candidate, State next, bool sure) {
+void ModelSearch<State>::Linearize(std::uint32_t candidate, State next, bool forced) {
   const std::uint32_t operation = OperationOf(candidate);
-  path_.push_back({.state = *std::move(state_), .done = memory_, .candidate = candidate, .sure = sure});
+  path_.push_back(
+      {.state = *std::move(state_), .done = fingerprint_, .candidate = candidate, .forced = forced});
   state_ = std::move(next);
-  memory_ = Joined(memory_, names_[operation]);
-  TakeOut(operation);
+  fingerprint_ = Xor(fingerprint_, zobrist_keys_[operation]);
+  Lift(operation);
 }
 
 // Backtracks to the last choice and stores it in `candidate`. Returns false if there is none.
 template <typename State>
 bool ModelSearch<State>::Undo(std::uint32_t& candidate) {
-  for (bool sure = true; sure; path_.pop_back()) {
+  for (bool forced = true; forced; path_.pop_back()) {
     if (path_.empty()) return false;
     Step& last = path_.back();
-    sure = last.sure;
+    forced = last.forced;
     candidate = last.candidate;
-    PutBack(OperationOf(candidate));
+    Unlift(OperationOf(candidate));
     state_ = std::move(last.state);
-    memory_ = last.done;
+    fingerprint_ = last.done;
   }
   return true;
 }
@@ -256,19 +261,19 @@ bool ModelSearch<State>::Advance(std::uint32_t& candidate) {
 }
 
 template <typename State>
-Answer ModelSearch<State>::Run(State initial, Budget& budget) {
+Validity ModelSearch<State>::Run(State initial, Budget& budget) {
   state_ = std::move(initial);
   std::uint32_t candidate = 0;
   while (missing_ > 0) {
-    if (budget.Exhausted(bytes())) return Answer::kUndecided;
-    if (candidate == 0 && Look()) continue;
+    if (budget.Exhausted(bytes())) return Validity::kUndecided;
+    if (candidate == 0 && TryGet()) continue;
     if (!Advance(candidate)) {
-      if (!Undo(candidate)) return Answer::kIllegal;
+      if (!Undo(candidate)) return Validity::kInvalid;
     } else if (Try(candidate)) {
       candidate = 0;
     }
   }
-  return Answer::kLegal;
+  return Validity::kValid;
 }
 
 }  // namespace cairn::jepsen

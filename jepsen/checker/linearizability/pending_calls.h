@@ -15,33 +15,33 @@ namespace cairn::jepsen {
 
 // A bitset of the slots of pending calls.
 template <std::size_t kWords>
-struct PlaceSet {
+struct SlotSet {
   std::array<std::uint64_t, kWords> words = {};
 
-  bool Has(std::uint32_t place) const { return (words[place / 64] >> (place % 64) & 1) != 0; }
-  void Add(std::uint32_t place) { words[place / 64] |= std::uint64_t{1} << (place % 64); }
-  void Remove(std::uint32_t place) { words[place / 64] &= ~(std::uint64_t{1} << (place % 64)); }
+  bool Has(std::uint32_t slot) const { return (words[slot / 64] >> (slot % 64) & 1) != 0; }
+  void Add(std::uint32_t slot) { words[slot / 64] |= std::uint64_t{1} << (slot % 64); }
+  void Remove(std::uint32_t slot) { words[slot / 64] &= ~(std::uint64_t{1} << (slot % 64)); }
 
-  std::int32_t CountIn(const PlaceSet& other) const {
+  std::int32_t CountIn(const SlotSet& other) const {
     std::int32_t count = 0;
     for (std::size_t i = 0; i < kWords; ++i) count += std::popcount(words[i] & other.words[i]);
     return count;
   }
   // Whether this set minus `other` is a subset of `allowed`.
-  bool ExceedsOnlyBy(const PlaceSet& allowed, const PlaceSet& other) const {
+  bool ExceedsOnlyBy(const SlotSet& allowed, const SlotSet& other) const {
     std::uint64_t rest = 0;
     for (std::size_t i = 0; i < kWords; ++i) rest |= words[i] & ~other.words[i] & ~allowed.words[i];
     return rest == 0;
   }
-  PlaceSet Plus(const PlaceSet& other) const {
-    PlaceSet result;
+  SlotSet Plus(const SlotSet& other) const {
+    SlotSet result;
     for (std::size_t i = 0; i < kWords; ++i) result.words[i] = words[i] | other.words[i];
     return result;
   }
 
-  bool operator==(const PlaceSet&) const = default;
+  bool operator==(const SlotSet&) const = default;
   template <typename H>
-  friend H AbslHashValue(H state, const PlaceSet& set) {
+  friend H AbslHashValue(H state, const SlotSet& set) {
     return H::combine(std::move(state), set.words);
   }
 };
@@ -50,27 +50,27 @@ struct PlaceSet {
 template <std::size_t kWords>
 class PendingCalls {
  public:
-  using Set = PlaceSet<kWords>;
+  using Set = SlotSet<kWords>;
 
   struct Pending {
     Step step = {};
-    bool must = true;
+    bool required = true;
     std::uint32_t call = 0;
     std::uint32_t begun = 0;  // Event index of the invocation.
     std::uint32_t ends = 0;   // Event index of the completion; the maximum if none.
-    std::uint32_t place = 0;
+    std::uint32_t slot = 0;
 
     // Equivalent calls are interchangeable, so the search uses the one that completes first.
-    bool Like(const Pending& other) const { return step == other.step && must == other.must; }
+    bool IsEquivalent(const Pending& other) const { return step == other.step && required == other.required; }
   };
 
   PendingCalls() {
-    for (std::uint32_t place = kWords * 64; place > 0; --place) free_.push_back(place - 1);
+    for (std::uint32_t slot = kWords * 64; slot > 0; --slot) free_.push_back(slot - 1);
   }
 
   // REQUIRES: fewer than kWords * 64 are pending.
   std::uint32_t Begin(Pending pending);
-  void End(std::uint32_t place);
+  void End(std::uint32_t slot);
 
   // Equivalent calls are adjacent, in completion order. Observers only read; transitions write conditionally.
   const std::vector<Pending>& observers() const { return observers_; }
@@ -104,47 +104,47 @@ class PendingCalls {
 
 template <std::size_t kWords>
 std::uint32_t PendingCalls<kWords>::Begin(Pending pending) {
-  pending.place = free_.back();
+  pending.slot = free_.back();
   free_.pop_back();
-  steps_[pending.place] = pending.step;
-  if (pending.step.observes()) observing_.Add(pending.place);
-  if (!pending.must) optional_.Add(pending.place);
-  if (pending.must && !pending.step.blind()) needing_.Add(pending.place);
+  steps_[pending.slot] = pending.step;
+  if (pending.step.observes()) observing_.Add(pending.slot);
+  if (!pending.required) optional_.Add(pending.slot);
+  if (pending.required && !pending.step.blind()) needing_.Add(pending.slot);
   std::vector<Pending>& list = ListOf(pending.step);
   const auto behind =
       std::upper_bound(list.begin(), list.end(), pending, [](const Pending& a, const Pending& b) {
-        return std::tie(a.step, a.must, a.ends) < std::tie(b.step, b.must, b.ends);
+        return std::tie(a.step, a.required, a.ends) < std::tie(b.step, b.required, b.ends);
       });
-  const std::uint32_t place = pending.place;
+  const std::uint32_t slot = pending.slot;
   list.insert(behind, pending);
-  return place;
+  return slot;
 }
 
 template <std::size_t kWords>
-void PendingCalls<kWords>::End(std::uint32_t place) {
-  std::vector<Pending>& list = ListOf(steps_[place]);
-  std::erase_if(list, [place](const Pending& pending) { return pending.place == place; });
-  observing_.Remove(place);
-  optional_.Remove(place);
-  needing_.Remove(place);
-  free_.push_back(place);
+void PendingCalls<kWords>::End(std::uint32_t slot) {
+  std::vector<Pending>& list = ListOf(steps_[slot]);
+  std::erase_if(list, [slot](const Pending& pending) { return pending.slot == slot; });
+  observing_.Remove(slot);
+  optional_.Remove(slot);
+  needing_.Remove(slot);
+  free_.push_back(slot);
 }
 
 template <std::size_t kWords>
-PlaceSet<kWords> PendingCalls<kWords>::BlindBefore(std::uint32_t event) const {
+SlotSet<kWords> PendingCalls<kWords>::BlindBefore(std::uint32_t event) const {
   Set set;
   for (const Pending& pending : blind_writes_) {
-    if (pending.begun < event) set.Add(pending.place);
+    if (pending.begun < event) set.Add(pending.slot);
   }
   return set;
 }
 
 template <std::size_t kWords>
-PlaceSet<kWords> PendingCalls<kWords>::BegunBefore(std::uint32_t event) const {
+SlotSet<kWords> PendingCalls<kWords>::BegunBefore(std::uint32_t event) const {
   Set set = BlindBefore(event);
   for (const std::vector<Pending>* const list : {&observers_, &transitions_}) {
     for (const Pending& pending : *list) {
-      if (pending.begun < event) set.Add(pending.place);
+      if (pending.begun < event) set.Add(pending.slot);
     }
   }
   return set;

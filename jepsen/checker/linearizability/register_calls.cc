@@ -13,17 +13,17 @@
 namespace cairn::jepsen {
 namespace {
 
-constexpr std::uint32_t kNothing = ~std::uint32_t{0};
+constexpr std::uint32_t kNoGoal = ~std::uint32_t{0};
 
 // docs/internals/checkers.md defines states, covered writes and hidden writes.
 template <std::size_t kWords>
 class RegisterSearch {
  public:
-  using Set = PlaceSet<kWords>;
+  using Set = SlotSet<kWords>;
   using Pending = typename PendingCalls<kWords>::Pending;
 
-  RegisterSearch(const std::vector<RegisterCall>& calls, std::size_t most, Budget& budget)
-      : calls_(calls), most_(most), budget_(budget) {}
+  RegisterSearch(const std::vector<RegisterCall>& calls, std::size_t max_states, Budget& budget)
+      : calls_(calls), max_states_(max_states), budget_(budget) {}
 
   RegisterResult Run(const std::vector<RegisterEvent>& events, const std::vector<TextId>& initial);
 
@@ -44,24 +44,24 @@ class RegisterSearch {
 
   void Expand(const State& state, const Pending& ending, std::uint32_t now);
   void HideWrite(const State& state, const Pending& ending);
-  void ShowWrite(const State& state, const Pending& ending, std::uint32_t now);
+  void LinearizeWrite(const State& state, const Pending& ending, std::uint32_t now);
   void Satisfy(const State& state, const Pending& ending, std::uint32_t now);
 
-  void Follow(Moment from, std::uint32_t until, std::uint32_t goal, std::vector<Moment>& moments);
+  void FollowTransitions(Moment from, std::uint32_t until, std::uint32_t goal, std::vector<Moment>& moments);
   void Observe(Moment& moment, std::uint32_t until) const;
-  bool IsWorse(const Moment& moment, const std::vector<Moment>& others) const;
+  bool IsDominated(const Moment& moment, const std::vector<Moment>& others) const;
   template <typename Use>
   void ForEachWrite(const Set& done, std::uint32_t until, const Pending& ending, Use use) const;
 
   void Add(TextId value, Set done, std::uint32_t covered);
-  void KeepBest();
+  void PruneDominated();
   void Narrow(std::size_t of_each_value);
   std::int32_t ScoreOf(const Set& done) const;
-  bool IsWorse(const State& state, const State& than) const;
+  bool IsDominated(const State& state, const State& than) const;
   std::size_t bytes() const { return (states_.size() + next_.size()) * sizeof(State) * 2; }
 
   const std::vector<RegisterCall>& calls_;
-  const std::size_t most_;
+  const std::size_t max_states_;
   Budget& budget_;
   bool narrowed_ = false;
   PendingCalls<kWords> pending_;
@@ -75,30 +75,34 @@ class RegisterSearch {
 template <std::size_t kWords>
 RegisterResult RegisterSearch<kWords>::Run(const std::vector<RegisterEvent>& events,
                                            const std::vector<TextId>& initial) {
-  std::vector<std::uint32_t> places(calls_.size());
+  std::vector<std::uint32_t> slots(calls_.size());
   for (const TextId value : initial) states_.push_back({.value = value});
   for (std::uint32_t now = 0; now < events.size(); ++now) {
     const RegisterEvent& event = events[now];
     const RegisterCall& call = calls_[event.call];
-    if (event.kind == RegisterEvent::Kind::kBegin) {
-      places[event.call] = pending_.Begin(
-          {.step = call.step, .must = call.must, .call = event.call, .begun = now, .ends = event.ends});
+    if (event.kind == RegisterEvent::Kind::kInvoke) {
+      slots[event.call] = pending_.Begin({.step = call.step,
+                                          .required = call.required,
+                                          .call = event.call,
+                                          .begun = now,
+                                          .ends = event.ends});
       continue;
     }
-    ending_ = places[event.call];
+    ending_ = slots[event.call];
     next_.clear();
     for (const State& state : states_) {
       if (event.kind == RegisterEvent::Kind::kExpire) {
         Add(state.value, state.done, state.covered);
       } else {
-        Expand(state, {.step = call.step, .must = call.must, .begun = event.begun, .place = ending_}, now);
+        Expand(state, {.step = call.step, .required = call.required, .begun = event.begun, .slot = ending_},
+               now);
       }
-      if (budget_.Exhausted(bytes())) return {.answer = Answer::kUndecided};
+      if (budget_.Exhausted(bytes())) return {.validity = Validity::kUndecided};
     }
     pending_.End(ending_);
-    KeepBest();
+    PruneDominated();
     if (states_.empty()) {
-      return {.answer = narrowed_ ? Answer::kUndecided : Answer::kIllegal, .stuck = event.call};
+      return {.validity = narrowed_ ? Validity::kUndecided : Validity::kInvalid, .stuck = event.call};
     }
   }
   return {};
@@ -107,14 +111,14 @@ RegisterResult RegisterSearch<kWords>::Run(const std::vector<RegisterEvent>& eve
 // Adds the successors of `state` in which `ending` is linearized or, if optional, skipped.
 template <std::size_t kWords>
 void RegisterSearch<kWords>::Expand(const State& state, const Pending& ending, std::uint32_t now) {
-  const bool done = state.done.Has(ending.place);
-  if (done || !ending.must || (ending.step.observes() && ending.step.Allows(state.value))) {
+  const bool done = state.done.Has(ending.slot);
+  if (done || !ending.required || (ending.step.observes() && ending.step.Allows(state.value))) {
     Add(state.value, state.done, state.covered);
-    if (done || ending.must) return;
+    if (done || ending.required) return;
   }
   if (ending.step.blind()) {
     HideWrite(state, ending);
-    ShowWrite(state, ending, now);
+    LinearizeWrite(state, ending, now);
   } else {
     Satisfy(state, ending, now);
   }
@@ -125,42 +129,42 @@ template <std::size_t kWords>
 void RegisterSearch<kWords>::HideWrite(const State& state, const Pending& ending) {
   if (ending.begun >= state.covered) return;
   Moment hidden{.value = ending.step.value, .done = state.done};
-  hidden.done.Add(ending.place);
-  Follow(hidden, state.covered, kNothing, chain_);
+  hidden.done.Add(ending.slot);
+  FollowTransitions(hidden, state.covered, kNoGoal, chain_);
   for (const Moment& moment : chain_) Add(state.value, moment.done, state.covered);
 }
 
 // Linearizes the write at its completion, so that its value remains.
 template <std::size_t kWords>
-void RegisterSearch<kWords>::ShowWrite(const State& state, const Pending& ending, std::uint32_t now) {
-  Follow({.value = state.value, .done = state.done}, now, kNothing, leaving_);
+void RegisterSearch<kWords>::LinearizeWrite(const State& state, const Pending& ending, std::uint32_t now) {
+  FollowTransitions({.value = state.value, .done = state.done}, now, kNoGoal, leaving_);
   for (const Moment& moment : leaving_) Add(ending.step.value, moment.done, now);
 }
 
 // Tries the three ways in which the register can reach the value that `ending` needs.
 template <std::size_t kWords>
 void RegisterSearch<kWords>::Satisfy(const State& state, const Pending& ending, std::uint32_t now) {
-  const std::uint32_t goal = ending.place;
+  const std::uint32_t goal = ending.slot;
   // By transitions from the current value.
-  Follow({.value = state.value, .done = state.done}, now, goal, chain_);
+  FollowTransitions({.value = state.value, .done = state.done}, now, goal, chain_);
   for (const Moment& moment : chain_) {
     if (moment.done.Has(goal)) Add(moment.value, moment.done, state.covered);
   }
   // By a write that was hidden before the last blind one.
   if (ending.begun < state.covered) {
     ForEachWrite(state.done, state.covered, ending, [&](Moment written) {
-      Follow(written, state.covered, kNothing, chain_);
+      FollowTransitions(written, state.covered, kNoGoal, chain_);
       for (const Moment& moment : chain_) {
         if (moment.done.Has(goal)) Add(state.value, moment.done, state.covered);
       }
     });
   }
   // By a write that takes effect now.
-  Follow({.value = state.value, .done = state.done}, now, kNothing, leaving_);
+  FollowTransitions({.value = state.value, .done = state.done}, now, kNoGoal, leaving_);
   for (const Moment& left : leaving_) {
     if (left.done.Has(goal)) continue;
     ForEachWrite(left.done, now, ending, [&](Moment written) {
-      Follow(written, now, goal, chain_);
+      FollowTransitions(written, now, goal, chain_);
       for (const Moment& moment : chain_) {
         if (moment.done.Has(goal)) Add(moment.value, moment.done, now);
       }
@@ -177,36 +181,37 @@ void RegisterSearch<kWords>::ForEachWrite(const Set& done, std::uint32_t until, 
   const bool chains = pending_.transitions().size() > (ending.step.observes() ? 0 : 1);
   const Pending* last = nullptr;
   for (const Pending& write : pending_.blind_writes()) {
-    if (write.begun >= until || done.Has(write.place)) continue;
-    if (last != nullptr && last->Like(write)) continue;
+    if (write.begun >= until || done.Has(write.slot)) continue;
+    if (last != nullptr && last->IsEquivalent(write)) continue;
     last = &write;
     if (!chains && !ending.step.Allows(write.step.value)) continue;
     Moment written{.value = write.step.value, .done = done};
-    written.done.Add(write.place);
+    written.done.Add(write.slot);
     use(written);
   }
 }
 
 // Collects the moments reachable without a blind write, by calls invoked before `until`. Stops at `goal`.
 template <std::size_t kWords>
-void RegisterSearch<kWords>::Follow(Moment from, std::uint32_t until, std::uint32_t goal,
-                                    std::vector<Moment>& moments) {
+void RegisterSearch<kWords>::FollowTransitions(Moment from, std::uint32_t until, std::uint32_t goal,
+                                               std::vector<Moment>& moments) {
   moments.clear();
   Observe(from, until);
   moments.push_back(from);
   for (std::size_t i = 0; i < moments.size(); ++i) {
-    if (goal != kNothing && moments[i].done.Has(goal)) continue;
+    if (goal != kNoGoal && moments[i].done.Has(goal)) continue;
     if (budget_.Exhausted(bytes() + moments.size() * sizeof(Moment))) return;
     const Pending* last = nullptr;
     for (const Pending& transition : pending_.transitions()) {
       const Moment& before = moments[i];
-      if (transition.begun >= until || before.done.Has(transition.place)) continue;
-      if (!transition.step.Allows(before.value) || (last != nullptr && last->Like(transition))) continue;
+      if (transition.begun >= until || before.done.Has(transition.slot)) continue;
+      if (!transition.step.Allows(before.value) || (last != nullptr && last->IsEquivalent(transition)))
+        continue;
       last = &transition;
       Moment after{.value = transition.step.value, .done = before.done};
-      after.done.Add(transition.place);
+      after.done.Add(transition.slot);
       Observe(after, until);
-      if (!IsWorse(after, moments)) moments.push_back(after);
+      if (!IsDominated(after, moments)) moments.push_back(after);
     }
   }
 }
@@ -215,13 +220,13 @@ void RegisterSearch<kWords>::Follow(Moment from, std::uint32_t until, std::uint3
 template <std::size_t kWords>
 void RegisterSearch<kWords>::Observe(Moment& moment, std::uint32_t until) const {
   for (const Pending& observer : pending_.observers()) {
-    if (observer.begun < until && observer.step.Allows(moment.value)) moment.done.Add(observer.place);
+    if (observer.begun < until && observer.step.Allows(moment.value)) moment.done.Add(observer.slot);
   }
 }
 
 // Whether another moment has the same value, with no more optional calls used and no fewer reads satisfied.
 template <std::size_t kWords>
-bool RegisterSearch<kWords>::IsWorse(const Moment& moment, const std::vector<Moment>& others) const {
+bool RegisterSearch<kWords>::IsDominated(const Moment& moment, const std::vector<Moment>& others) const {
   return std::any_of(others.begin(), others.end(), [&](const Moment& other) {
     return other.value == moment.value && other.done.ExceedsOnlyBy(pending_.observing(), moment.done) &&
            moment.done.ExceedsOnlyBy(pending_.optional(), other.done);
@@ -237,7 +242,7 @@ void RegisterSearch<kWords>::Add(TextId value, Set done, std::uint32_t covered) 
 
 // Removing the completed call from all sets can make states equal or dominated.
 template <std::size_t kWords>
-void RegisterSearch<kWords>::KeepBest() {
+void RegisterSearch<kWords>::PruneDominated() {
   constexpr std::size_t kCompared = 64;
   states_.clear();
   for (const auto& [key, covered] : next_) {
@@ -257,14 +262,14 @@ void RegisterSearch<kWords>::KeepBest() {
       first = kept;
       ++values;
     }
-    bool worse = false;
-    for (std::size_t i = first; i < kept && i < first + kCompared && !worse; ++i) {
-      worse = IsWorse(state, states_[i]);
+    bool dominated = false;
+    for (std::size_t i = first; i < kept && i < first + kCompared && !dominated; ++i) {
+      dominated = IsDominated(state, states_[i]);
     }
-    if (!worse) states_[kept++] = state;
+    if (!dominated) states_[kept++] = state;
   }
   states_.resize(kept);
-  if (kept > most_) Narrow(most_ / values + 1);
+  if (kept > max_states_) Narrow(max_states_ / values + 1);
 }
 
 // Keeps only the highest-scoring states of each value.
@@ -287,7 +292,7 @@ std::int32_t RegisterSearch<kWords>::ScoreOf(const Set& done) const {
 }
 
 template <std::size_t kWords>
-bool RegisterSearch<kWords>::IsWorse(const State& state, const State& than) const {
+bool RegisterSearch<kWords>::IsDominated(const State& state, const State& than) const {
   if (than.covered < state.covered || !than.done.ExceedsOnlyBy(pending_.observing(), state.done))
     return false;
   if (state.done.ExceedsOnlyBy(pending_.optional(), than.done)) return true;
@@ -297,21 +302,21 @@ bool RegisterSearch<kWords>::IsWorse(const State& state, const State& than) cons
 
 template <std::size_t kWords>
 RegisterResult SearchWith(const std::vector<RegisterCall>& calls, const std::vector<RegisterEvent>& events,
-                          const std::vector<TextId>& initial, std::size_t most, Budget& budget) {
-  return RegisterSearch<kWords>(calls, most, budget).Run(events, initial);
+                          const std::vector<TextId>& initial, std::size_t max_states, Budget& budget) {
+  return RegisterSearch<kWords>(calls, max_states, budget).Run(events, initial);
 }
 
 }  // namespace
 
 RegisterResult SearchRegister(const std::vector<RegisterCall>& calls, const std::vector<TextId>& initial,
-                              std::size_t most, Budget& budget) {
+                              std::size_t max_states, Budget& budget) {
   const std::vector<RegisterEvent> events = EventsOf(calls);
-  const std::size_t pending = MostPending(events);
-  if (pending <= 64) return SearchWith<1>(calls, events, initial, most, budget);
-  if (pending <= 128) return SearchWith<2>(calls, events, initial, most, budget);
-  if (pending <= 512) return SearchWith<8>(calls, events, initial, most, budget);
-  if (pending <= 4096) return SearchWith<64>(calls, events, initial, most, budget);
-  return {.answer = Answer::kUndecided};
+  const std::size_t pending = MaxPending(events);
+  if (pending <= 64) return SearchWith<1>(calls, events, initial, max_states, budget);
+  if (pending <= 128) return SearchWith<2>(calls, events, initial, max_states, budget);
+  if (pending <= 512) return SearchWith<8>(calls, events, initial, max_states, budget);
+  if (pending <= 4096) return SearchWith<64>(calls, events, initial, max_states, budget);
+  return {.validity = Validity::kUndecided};
 }
 
 }  // namespace cairn::jepsen

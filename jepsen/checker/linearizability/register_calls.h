@@ -14,7 +14,7 @@
 namespace cairn::jepsen {
 
 struct RegisterResult {
-  Answer answer = Answer::kLegal;
+  Validity validity = Validity::kValid;
   // The index of the call at whose completion no state was left. With kUndecided, states had been discarded.
   std::optional<std::size_t> stuck = {};
 };
@@ -27,7 +27,7 @@ struct RegisterResult {
 // Beyond `max_states`, the least promising states are discarded. Finding an order still proves validity, but
 // finding none is then kUndecided.
 RegisterResult SearchRegister(const std::vector<RegisterCall>& calls, const std::vector<TextId>& initial,
-                              std::size_t most, Budget& budget);
+                              std::size_t max_states, Budget& budget);
 
 // Repeats SearchRegister() with a growing state limit until it decides or exhausts the budget.
 RegisterResult DecideRegister(const std::vector<RegisterCall>& calls, const std::vector<TextId>& initial,

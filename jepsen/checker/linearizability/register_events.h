@@ -14,19 +14,19 @@ struct RegisterCall {
   Nanoseconds start = 0;
   Nanoseconds end = KeyOperation::kNever;  // The call takes effect before this, if at all.
   Step step = {};
-  bool must = true;             // False if the call may not have taken effect.
+  bool required = true;         // False if the call may not have taken effect.
   std::uint32_t operation = 0;  // Caller-defined ID.
 };
 
 // The invocation or completion of a call.
 struct RegisterEvent {
   enum class Kind : std::uint8_t {
-    kBegin,
-    kEnd,
+    kInvoke,
+    kComplete,
     kExpire,  // The call never completed, but no later operation can observe it.
   };
 
-  Kind kind = Kind::kBegin;
+  Kind kind = Kind::kInvoke;
   std::uint32_t call = 0;
   std::uint32_t begun = 0;  // For a completion: the index of its invocation.
   std::uint32_t ends = 0;   // For an invocation: the index of its completion, or the maximum.
@@ -36,6 +36,6 @@ struct RegisterEvent {
 std::vector<RegisterEvent> EventsOf(const std::vector<RegisterCall>& calls);
 
 // The maximum number of calls in flight.
-std::size_t MostPending(const std::vector<RegisterEvent>& events);
+std::size_t MaxPending(const std::vector<RegisterEvent>& events);
 
 }  // namespace cairn::jepsen

@@ -13,28 +13,28 @@ namespace cairn::jepsen {
 namespace {
 
 // Reads sort after the write of the same revision.
-auto Place(const KeyOperation& operation) { return std::tuple(operation.revision, !Writes(operation)); }
+auto Position(const KeyOperation& operation) { return std::tuple(operation.revision, !Writes(operation)); }
 
 }  // namespace
 
 bool Writes(const KeyOperation& operation) {
-  const bool refused = operation.known && !operation.applied;
-  return operation.call == KeyCall::kPut || (operation.call != KeyCall::kGet && !refused);
+  const bool rejected = operation.known && !operation.applied;
+  return operation.call == KeyCall::kPut || (operation.call != KeyCall::kGet && !rejected);
 }
 
 void SortByRevision(std::vector<KeyOperation>& operations, bool by_key) {
   std::sort(operations.begin(), operations.end(), [by_key](const KeyOperation& a, const KeyOperation& b) {
     if (by_key && a.key != b.key) return a.key < b.key;
-    return std::tuple(Place(a), a.start) < std::tuple(Place(b), b.start);
+    return std::tuple(Position(a), a.start) < std::tuple(Position(b), b.start);
   });
 }
 
-RevisionRuling CheckRevisionsAgainstTime(std::span<const KeyOperation> operations, const Texts& texts) {
+RevisionVerdict CheckRevisionsAgainstTime(std::span<const KeyOperation> operations, const TextPool& texts) {
   const auto contradiction = [&](std::size_t earlier, std::size_t later, std::string_view why) {
-    return RevisionRuling{.answer = Answer::kIllegal,
-                          .story = fmt::format("{} and {}: {}", Describe(operations[earlier], texts),
-                                               Describe(operations[later], texts), why),
-                          .operations = {earlier, later}};
+    return RevisionVerdict{.validity = Validity::kInvalid,
+                           .explanation = fmt::format("{} and {}: {}", Describe(operations[earlier], texts),
+                                                      Describe(operations[later], texts), why),
+                           .operations = {earlier, later}};
   };
   std::optional<std::size_t> last_to_start;  // Among earlier positions.
   std::size_t group = 0;                     // First operation with the same position.
@@ -44,7 +44,7 @@ RevisionRuling CheckRevisionsAgainstTime(std::span<const KeyOperation> operation
       group = i + 1;
       continue;
     }
-    if (i > group && Place(operations[group]) == Place(operation)) {
+    if (i > group && Position(operations[group]) == Position(operation)) {
       if (Writes(operation)) return contradiction(group, i, "two writes cannot have the same revision");
     } else {
       for (; group < i; ++group) {

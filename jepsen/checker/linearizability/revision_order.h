@@ -11,10 +11,10 @@
 namespace cairn::jepsen {
 
 // The result of a check based on response revisions.
-struct RevisionRuling {
+struct RevisionVerdict {
   // kUndecided if the revisions are insufficient.
-  Answer answer = Answer::kLegal;
-  std::string story = {};                    // Set if invalid.
+  Validity validity = Validity::kValid;
+  std::string explanation = {};              // Set if invalid.
   std::vector<std::size_t> operations = {};  // Indexes of the conflicting operations.
 };
 
@@ -26,6 +26,6 @@ void SortByRevision(std::vector<KeyOperation>& operations, bool by_key);
 
 // Checks that the store-wide revision order agrees with real time, and that no two writes share a revision.
 // Skips operations without a revision. REQUIRES: sorted by revision, not by key.
-RevisionRuling CheckRevisionsAgainstTime(std::span<const KeyOperation> operations, const Texts& texts);
+RevisionVerdict CheckRevisionsAgainstTime(std::span<const KeyOperation> operations, const TextPool& texts);
 
 }  // namespace cairn::jepsen

@@ -29,29 +29,29 @@ class RevisionSearch {
  public:
   RevisionSearch(std::span<const KeyOperation> operations, TextId initial);
 
-  Answer Run(Budget& budget);
+  Validity Run(Budget& budget);
 
   // After kInvalid: the index of the operation that no choice got past.
-  std::size_t stuck() const { return ordered_[furthest_].place; }
+  std::size_t stuck() const { return ordered_[furthest_].position; }
 
  private:
-  using Memory = std::pair<std::uint64_t, std::uint64_t>;
+  using Fingerprint = std::pair<std::uint64_t, std::uint64_t>;
 
   // An operation with a known revision.
   struct Ordered {
     KeyOperation operation;
-    std::size_t place = 0;
+    std::size_t position = 0;
     // Bounds on the invocation time and the revision of any write ordered before it.
     Nanoseconds latest = KeyOperation::kNever;
-    std::int64_t room = std::numeric_limits<std::int64_t>::max();
+    std::int64_t max_revision = std::numeric_limits<std::int64_t>::max();
   };
 
   // Writes of unknown outcome with the same effect.
-  struct Alike {
+  struct WriteGroup {
     KeyOperation operation;
     std::vector<Nanoseconds> starts;  // Sorted. The earliest is used first: it fits wherever others do.
     std::size_t used = 0;
-    Memory name;
+    Fingerprint zobrist_key;
   };
 
   // A backtracking point.
@@ -64,36 +64,36 @@ class RevisionSearch {
   // The candidates at each step: apply the next of ordered_, skip it, or apply a write from groups_.
   static constexpr std::size_t kNext = 0;
   static constexpr std::size_t kSkip = 1;
-  static constexpr std::size_t kFirstAlike = 2;
+  static constexpr std::size_t kFirstGroup = 2;
 
   // How the history uses one value.
-  struct Trace {
+  struct ValueUse {
     std::uint32_t writers = 0;
     std::int64_t revision = 0;  // Its mod revision according to a get; 0 if unknown.
-    bool asked_for = false;     // Read by a get, or expected by a CAS.
+    bool referenced = false;    // Read by a get, or expected by a CAS.
   };
-  using Traces = absl::flat_hash_map<TextId, Trace>;
+  using ValueUses = absl::flat_hash_map<TextId, ValueUse>;
 
-  static Traces TracesIn(std::span<const KeyOperation> operations, TextId initial);
-  static std::int64_t RevisionOf(const KeyOperation& operation, const Traces& traces);
+  static ValueUses ValueUsesIn(std::span<const KeyOperation> operations, TextId initial);
+  static std::int64_t RevisionOf(const KeyOperation& operation, const ValueUses& uses);
   void FindBounds();
-  void AddAlike(KeyOperation operation, const Traces& traces);
+  void AddToGroup(KeyOperation operation, const ValueUses& uses);
   // Searches ordered_[next, end) from the state `begin`.
-  Answer Search(const VersionedRegister& begin, std::size_t next, std::size_t end, Budget& budget);
-  bool Take(std::size_t candidate);
-  bool TakeAlike(Alike& alike, VersionedRegister& after);
-  bool Remember(const VersionedRegister& after, std::size_t next, const Memory& used);
+  Validity Search(const VersionedRegister& begin, std::size_t next, std::size_t end, Budget& budget);
+  bool Apply(std::size_t candidate);
+  bool ApplyFromGroup(WriteGroup& group, VersionedRegister& after);
+  bool MarkVisited(const VersionedRegister& after, std::size_t next, const Fingerprint& used);
   std::size_t Undo();
 
   VersionedRegister initial_;
   std::vector<Ordered> ordered_;
-  std::vector<Alike> alike_;
+  std::vector<WriteGroup> groups_;
 
   VersionedRegister state_;
   std::size_t next_ = 0;
-  Memory used_ = {0, 0};
+  Fingerprint used_ = {0, 0};
   std::vector<Choice> path_;
-  absl::flat_hash_set<Memory> seen_;
+  absl::flat_hash_set<Fingerprint> seen_;
   std::size_t furthest_ = 0;
 };
 

@@ -17,58 +17,58 @@ namespace cairn::jepsen {
 namespace {
 
 // Replays the operations in revision order and compares each response with the model state.
-class Walk {
+class RevisionWalk {
  public:
-  Walk(std::span<const KeyOperation> operations, const Texts& texts)
+  RevisionWalk(std::span<const KeyOperation> operations, const TextPool& texts)
       : operations_(operations), texts_(texts), hidden_(operations) {}
 
-  RevisionRuling Run();
+  RevisionVerdict Run();
 
  private:
-  enum class Next { kGoOn, kContradiction, kUnclear };
+  enum class Next { kContinue, kContradiction, kUnclear };
 
   // A put that may have overwritten hidden writes, which show only in later versions.
   struct Cover {
-    std::size_t place = 0;
-    TextId value = kNoText;    // The prior value.
-    std::int32_t version = 0;  // The prior version.
-    std::int64_t most = 0;     // Upper bound on the hidden writes.
+    std::size_t position = 0;
+    TextId value = kNoText;           // The prior value.
+    std::int32_t version = 0;         // The prior version.
+    std::int64_t free_revisions = 0;  // Upper bound on the hidden writes.
   };
 
-  Next Take(std::size_t place);
-  Next Write(std::size_t place);
-  Next Get(std::size_t place);
-  Next SeeSameWrite(std::size_t place);
-  Next SeeHiddenWrite(std::size_t place, const KeyOperation& get);
-  Next SeeNothing(std::size_t place);
-  Next SeeAnother(std::size_t place);
-  Next Contradict(std::string story, std::size_t place);
+  Next Apply(std::size_t position);
+  Next Write(std::size_t position);
+  Next Get(std::size_t position);
+  Next ObserveSameWrite(std::size_t position);
+  Next ObserveHiddenWrite(std::size_t position, const KeyOperation& get);
+  Next ObserveAbsence(std::size_t position);
+  Next ObserveFailedCas(std::size_t position);
+  Next ReportViolation(std::string explanation, std::size_t position);
 
-  bool ExplainFound(std::size_t place, std::int64_t between);
+  bool ExplainFound(std::size_t position, std::int64_t between);
   bool ExplainVersion(std::int32_t version);
   bool ExplainDelete(std::int32_t version);
-  std::optional<std::size_t> PlaceAfter(std::int64_t revision, std::size_t until, TextId value) const;
-  RevisionRuling ServeNeeds();
+  std::optional<std::size_t> PositionAfter(std::int64_t revision, std::size_t until, TextId value) const;
+  RevisionVerdict ServeNeeds();
 
   // Requires writes of a chain whose last value was observed (HiddenWrites::ChainTo).
-  void Need(std::size_t place, const std::vector<TextId>& chain, TextId before) {
+  void Need(std::size_t position, const std::vector<TextId>& chain, TextId before) {
     for (const TextId value : chain) {
-      needs_.push_back({.place = place, .value = value, .before = before, .seen = true});
+      needs_.push_back({.position = position, .value = value, .before = before, .seen = true});
       before = value;
     }
   }
-  void NeedDelete(std::size_t place, TextId before, bool seen) {
-    needs_.push_back({.place = place, .value = kNoText, .before = before, .seen = seen});
+  void NeedDelete(std::size_t position, TextId before, bool seen) {
+    needs_.push_back({.position = position, .value = kNoText, .before = before, .seen = seen});
   }
-  void NeedAny(std::size_t place, std::int64_t count, TextId before, TextId except = kNoText) {
+  void NeedAny(std::size_t position, std::int64_t count, TextId before, TextId except = kNoText) {
     if (count == 0) return;
     needs_.push_back(
-        {.place = place, .before = before, .any = static_cast<std::uint32_t>(count), .except = except});
+        {.position = position, .before = before, .any = static_cast<std::uint32_t>(count), .except = except});
   }
   std::string Name(TextId value) const { return NameOf(value, texts_); }
 
   std::span<const KeyOperation> operations_;
-  const Texts& texts_;
+  const TextPool& texts_;
   HiddenWrites hidden_;
 
   // The key's state, assuming no hidden writes beyond needs_.
@@ -78,122 +78,124 @@ class Walk {
   std::int64_t seen_ = 0;              // The highest revision at which that change was observed.
   std::int64_t reached_ = 0;           // The revision of the previous operation.
   std::size_t first_ = 0;              // The first position after the last change.
-  std::optional<std::size_t> teller_;  // The operation that wrote or observed this state.
+  std::optional<std::size_t> source_;  // The operation that wrote or observed this state.
   std::vector<Cover> covers_;          // Since the version was last observed.
   std::vector<HiddenWrites::Need> needs_;
-  RevisionRuling ruling_;
+  RevisionVerdict verdict_;
 };
 
-RevisionRuling Walk::Run() {
-  for (std::size_t place = 0; place < operations_.size(); ++place) {
-    if (!operations_[place].known) continue;
-    if (operations_[place].revision == 0) return {.answer = Answer::kUndecided};
-    const Next next = Take(place);
-    if (next == Next::kContradiction) return std::move(ruling_);
-    if (next == Next::kUnclear) return {.answer = Answer::kUndecided};
-    reached_ = operations_[place].revision;
+RevisionVerdict RevisionWalk::Run() {
+  for (std::size_t position = 0; position < operations_.size(); ++position) {
+    if (!operations_[position].known) continue;
+    if (operations_[position].revision == 0) return {.validity = Validity::kUndecided};
+    const Next next = Apply(position);
+    if (next == Next::kContradiction) return std::move(verdict_);
+    if (next == Next::kUnclear) return {.validity = Validity::kUndecided};
+    reached_ = operations_[position].revision;
   }
   return ServeNeeds();
 }
 
-Walk::Next Walk::Take(std::size_t place) {
-  const KeyOperation& operation = operations_[place];
-  if (operation.call == KeyCall::kGet) return Get(place);
-  if (Writes(operation)) return Write(place);
+RevisionWalk::Next RevisionWalk::Apply(std::size_t position) {
+  const KeyOperation& operation = operations_[position];
+  if (operation.call == KeyCall::kGet) return Get(position);
+  if (Writes(operation)) return Write(position);
   // A failed CAS or an empty delete observes the value, but not its version.
   if (value_ == kOtherText) return Next::kUnclear;
-  if (StepOf(operation).Allows(value_)) return Next::kGoOn;
-  return operation.call == KeyCall::kCas ? SeeAnother(place) : SeeNothing(place);
+  if (StepOf(operation).Allows(value_)) return Next::kContinue;
+  return operation.call == KeyCall::kCas ? ObserveFailedCas(position) : ObserveAbsence(position);
 }
 
-Walk::Next Walk::Write(std::size_t place) {
-  const KeyOperation& operation = operations_[place];
+RevisionWalk::Next RevisionWalk::Write(std::size_t position) {
+  const KeyOperation& operation = operations_[position];
   const std::int64_t between = operation.revision - reached_ - 1;  // Revisions that hidden writes may have.
   if (operation.call == KeyCall::kPut) {
-    covers_.push_back({.place = place, .value = value_, .version = version_, .most = between});
+    covers_.push_back(
+        {.position = position, .value = value_, .version = version_, .free_revisions = between});
   } else if (!StepOf(operation).Allows(value_)) {
-    if (!ExplainFound(place, between)) return Next::kUnclear;
+    if (!ExplainFound(position, between)) return Next::kUnclear;
   }
   value_ = operation.value;
   version_ = operation.call == KeyCall::kDelete ? 0 : version_ + 1;
   if (operation.call == KeyCall::kDelete) covers_.clear();
   changed_ = seen_ = operation.revision;
-  first_ = place + 1;
-  teller_ = place;
-  return Next::kGoOn;
+  first_ = position + 1;
+  source_ = position;
+  return Next::kContinue;
 }
 
 // Requires hidden writes of the value that a successful CAS or delete found.
-bool Walk::ExplainFound(std::size_t place, std::int64_t between) {
-  const KeyOperation& operation = operations_[place];
+bool RevisionWalk::ExplainFound(std::size_t position, std::int64_t between) {
+  const KeyOperation& operation = operations_[position];
   if (between == 0) return false;
   if (operation.call == KeyCall::kDelete) {
-    NeedAny(place, 1, value_);
+    NeedAny(position, 1, value_);
   } else if (operation.from == kNoText) {
-    NeedDelete(place, value_, /*seen=*/true);
+    NeedDelete(position, value_, /*seen=*/true);
     version_ = 0;
   } else {
     const std::vector<TextId> chain = hidden_.ChainTo(operation.from, value_);
     const auto length = static_cast<std::int32_t>(chain.size());
     if (length > between) return false;
-    Need(place, chain, value_);
+    Need(position, chain, value_);
     version_ += length;
   }
   return true;
 }
 
-Walk::Next Walk::Get(std::size_t place) {
-  const KeyOperation& get = operations_[place];
+RevisionWalk::Next RevisionWalk::Get(std::size_t position) {
+  const KeyOperation& get = operations_[position];
   if (get.value == kNoText) {
-    if (value_ != kNoText) return SeeNothing(place);
+    if (value_ != kNoText) return ObserveAbsence(position);
     seen_ = get.revision;
-    teller_ = place;
-    return Next::kGoOn;
+    source_ = position;
+    return Next::kContinue;
   }
-  if (get.mod_revision == 0 || get.version == KeyOperation::kNotTold) return Next::kUnclear;
+  if (get.mod_revision == 0 || get.version == KeyOperation::kNotReported) return Next::kUnclear;
   if (get.mod_revision > get.revision) {
-    return Contradict(fmt::format("{} saw what was written at revision {}, which the store had not reached",
-                                  Describe(get, texts_), get.mod_revision),
-                      place);
+    return ReportViolation(
+        fmt::format("{} saw what was written at revision {}, which the store had not reached",
+                    Describe(get, texts_), get.mod_revision),
+        position);
   }
-  if (value_ != kNoText && get.mod_revision == changed_) return SeeSameWrite(place);
+  if (value_ != kNoText && get.mod_revision == changed_) return ObserveSameWrite(position);
   if (get.mod_revision <= seen_) {
-    return Contradict(
+    return ReportViolation(
         fmt::format("{} saw what was written at revision {}, but the key held {} at revision {}",
                     Describe(get, texts_), get.mod_revision, Name(value_), seen_),
-        place);
+        position);
   }
-  return SeeHiddenWrite(place, get);
+  return ObserveHiddenWrite(position, get);
 }
 
-Walk::Next Walk::SeeSameWrite(std::size_t place) {
-  const KeyOperation& get = operations_[place];
+RevisionWalk::Next RevisionWalk::ObserveSameWrite(std::size_t position) {
+  const KeyOperation& get = operations_[position];
   if (get.value != value_) {
-    return Contradict(fmt::format("{}, but what was written at revision {} is {}", Describe(get, texts_),
-                                  get.mod_revision, Name(value_)),
-                      place);
+    return ReportViolation(fmt::format("{}, but what was written at revision {} is {}", Describe(get, texts_),
+                                       get.mod_revision, Name(value_)),
+                           position);
   }
-  if (get.version != version_ && operations_[*teller_].call == KeyCall::kGet) {
-    return Contradict(fmt::format("what was written at revision {} had version {} and then version {}",
-                                  get.mod_revision, version_, get.version),
-                      place);
+  if (get.version != version_ && operations_[*source_].call == KeyCall::kGet) {
+    return ReportViolation(fmt::format("what was written at revision {} had version {} and then version {}",
+                                       get.mod_revision, version_, get.version),
+                           position);
   }
   if (!ExplainVersion(get.version)) return Next::kUnclear;
   version_ = get.version;
   covers_.clear();
   seen_ = get.revision;
-  teller_ = place;
-  return Next::kGoOn;
+  source_ = position;
+  return Next::kContinue;
 }
 
 // Finds hidden writes, or a hidden delete, that explain the observed version.
-bool Walk::ExplainVersion(std::int32_t version) {
+bool RevisionWalk::ExplainVersion(std::int32_t version) {
   if (version < version_) return ExplainDelete(version);
   std::int64_t more = version - version_;
   const std::size_t before = needs_.size();
   for (auto cover = covers_.rbegin(); cover != covers_.rend() && more > 0; ++cover) {
-    const std::int64_t here = std::min(more, cover->most);
-    NeedAny(cover->place, here, cover->value);
+    const std::int64_t here = std::min(more, cover->free_revisions);
+    NeedAny(cover->position, here, cover->value);
     more -= here;
   }
   if (more > 0) needs_.erase(needs_.begin() + static_cast<std::ptrdiff_t>(before), needs_.end());
@@ -202,34 +204,36 @@ bool Walk::ExplainVersion(std::int32_t version) {
 
 // A delete resets the version. Hides one before the earliest cover that fits the observed version, which
 // minimizes the hidden writes after it.
-bool Walk::ExplainDelete(std::int32_t version) {
+bool RevisionWalk::ExplainDelete(std::int32_t version) {
   const Cover* best = nullptr;
   for (const Cover& cover : covers_) {
     const std::int32_t more = version - (version_ - cover.version);
-    if (more < 0 || cover.value == kNoText || cover.most < more + 1) continue;
+    if (more < 0 || cover.value == kNoText || cover.free_revisions < more + 1) continue;
     best = &cover;
     break;
   }
   if (best == nullptr) return false;
-  NeedDelete(best->place, best->value, /*seen=*/false);
-  NeedAny(best->place, version - (version_ - best->version), kNoText);
+  NeedDelete(best->position, best->value, /*seen=*/false);
+  NeedAny(best->position, version - (version_ - best->version), kNoText);
   return true;
 }
 
 // The first position before which a write at `revision` can be hidden. Returns nullopt if an operation
 // between there and `until` contradicts its `value`.
-std::optional<std::size_t> Walk::PlaceAfter(std::int64_t revision, std::size_t until, TextId value) const {
-  std::size_t place = until;
-  while (place > first_ && operations_[place - 1].known && operations_[place - 1].revision >= revision) {
-    --place;
-    if (!StepOf(operations_[place]).Allows(value)) return std::nullopt;
+std::optional<std::size_t> RevisionWalk::PositionAfter(std::int64_t revision, std::size_t until,
+                                                       TextId value) const {
+  std::size_t position = until;
+  while (position > first_ && operations_[position - 1].known &&
+         operations_[position - 1].revision >= revision) {
+    --position;
+    if (!StepOf(operations_[position]).Allows(value)) return std::nullopt;
   }
-  return place;
+  return position;
 }
 
 // No acknowledged write explains the get, so a write of unknown outcome must.
-Walk::Next Walk::SeeHiddenWrite(std::size_t place, const KeyOperation& get) {
-  const std::optional<std::size_t> before = PlaceAfter(get.mod_revision, place, get.value);
+RevisionWalk::Next RevisionWalk::ObserveHiddenWrite(std::size_t position, const KeyOperation& get) {
+  const std::optional<std::size_t> before = PositionAfter(get.mod_revision, position, get.value);
   if (!before.has_value()) return Next::kUnclear;
   const std::int64_t reached = *before > first_ ? operations_[*before - 1].revision : changed_;
   const std::vector<TextId> chain = hidden_.ChainTo(get.value, value_);
@@ -254,98 +258,99 @@ Walk::Next Walk::SeeHiddenWrite(std::size_t place, const KeyOperation& get) {
   version_ = get.version;
   changed_ = get.mod_revision;
   seen_ = get.revision;
-  first_ = place;
-  teller_ = place;
+  first_ = position;
+  source_ = position;
   covers_.clear();
-  return Next::kGoOn;
+  return Next::kContinue;
 }
 
 // The key is unexpectedly absent, so a delete of unknown outcome took effect.
-Walk::Next Walk::SeeNothing(std::size_t place) {
-  const std::int64_t revision = operations_[place].revision;
-  const std::optional<std::size_t> before = PlaceAfter(revision, place, kNoText);
+RevisionWalk::Next RevisionWalk::ObserveAbsence(std::size_t position) {
+  const std::int64_t revision = operations_[position].revision;
+  const std::optional<std::size_t> before = PositionAfter(revision, position, kNoText);
   if (!before.has_value() || revision == seen_) return Next::kUnclear;
   NeedDelete(*before, value_, /*seen=*/true);
   value_ = kNoText;
   version_ = 0;
   seen_ = revision;
-  first_ = place;
-  teller_ = place;
+  first_ = position;
+  source_ = position;
   covers_.clear();
-  return Next::kGoOn;
+  return Next::kContinue;
 }
 
 // A CAS failed although the model holds its expected value. Later operations may reveal the actual one.
-Walk::Next Walk::SeeAnother(std::size_t place) {
-  const KeyOperation& swap = operations_[place];
-  std::size_t later = place + 1;
+RevisionWalk::Next RevisionWalk::ObserveFailedCas(std::size_t position) {
+  const KeyOperation& swap = operations_[position];
+  std::size_t later = position + 1;
   while (later < operations_.size() && operations_[later].call == KeyCall::kCas &&
          !operations_[later].applied) {
     ++later;
   }
   if (later < operations_.size() && operations_[later].call == KeyCall::kGet) {
     const KeyOperation& get = operations_[later];
-    if (get.value == kNoText) return SeeNothing(place);
+    if (get.value == kNoText) return ObserveAbsence(position);
     const bool between = get.mod_revision > seen_ && get.mod_revision <= swap.revision;
-    if (!between || get.value == swap.from || get.version == KeyOperation::kNotTold) return Next::kUnclear;
-    const Next next = SeeHiddenWrite(place, get);
+    if (!between || get.value == swap.from || get.version == KeyOperation::kNotReported)
+      return Next::kUnclear;
+    const Next next = ObserveHiddenWrite(position, get);
     seen_ = swap.revision;
     return next;
   }
-  if (later != place + 1 || swap.revision == reached_) return Next::kUnclear;
+  if (later != position + 1 || swap.revision == reached_) return Next::kUnclear;
   if (later < operations_.size() && operations_[later].call == KeyCall::kCas) {
     const TextId found = operations_[later].from;
     if (found == value_ || found == kNoText) return Next::kUnclear;
     const std::vector<TextId> chain = hidden_.ChainTo(found, value_);
     const auto length = static_cast<std::int32_t>(chain.size());
     if (length > swap.revision - reached_) return Next::kUnclear;
-    Need(place, chain, value_);
+    Need(position, chain, value_);
     value_ = found;
     version_ += length;
   } else {
-    NeedAny(place, 1, value_, swap.from);
+    NeedAny(position, 1, value_, swap.from);
     value_ = kOtherText;
     ++version_;
   }
   changed_ = seen_ = swap.revision;
-  first_ = place + 1;
-  teller_ = place;
-  return Next::kGoOn;
+  first_ = position + 1;
+  source_ = position;
+  return Next::kContinue;
 }
 
-Walk::Next Walk::Contradict(std::string story, std::size_t place) {
-  ruling_ = {.answer = Answer::kIllegal, .story = std::move(story), .operations = {}};
-  if (teller_.has_value()) ruling_.operations.push_back(*teller_);
-  ruling_.operations.push_back(place);
+RevisionWalk::Next RevisionWalk::ReportViolation(std::string explanation, std::size_t position) {
+  verdict_ = {.validity = Validity::kInvalid, .explanation = std::move(explanation), .operations = {}};
+  if (source_.has_value()) verdict_.operations.push_back(*source_);
+  verdict_.operations.push_back(position);
   return Next::kContradiction;
 }
 
-RevisionRuling Walk::ServeNeeds() {
+RevisionVerdict RevisionWalk::ServeNeeds() {
   if (needs_.empty()) return {};
   const HiddenWrites::Result result = hidden_.Serve(std::move(needs_));
   if (result.outcome == HiddenWrites::Outcome::kServed) return {};
-  if (result.outcome == HiddenWrites::Outcome::kUnclear) return {.answer = Answer::kUndecided};
-  const KeyOperation& operation = operations_[result.need.place];
+  if (result.outcome == HiddenWrites::Outcome::kUnclear) return {.validity = Validity::kUndecided};
+  const KeyOperation& operation = operations_[result.need.position];
   const std::string value = Name(result.need.value);
-  RevisionRuling ruling{.answer = Answer::kIllegal};
-  ruling.story = fmt::format("before {} there must have been {}, and nobody can have {} by then",
-                             Describe(operation, texts_), value,
-                             result.need.value == kNoText ? "deleted the key" : "written " + value);
+  RevisionVerdict revision_verdict{.validity = Validity::kInvalid};
+  revision_verdict.explanation = fmt::format(
+      "before {} there must have been {}, and nobody can have {} by then", Describe(operation, texts_), value,
+      result.need.value == kNoText ? "deleted the key" : "written " + value);
   // The witness includes the last acknowledged write.
-  for (std::size_t place = result.need.place; place-- > 0;) {
-    if (operations_[place].known && Writes(operations_[place])) {
-      ruling.operations.push_back(place);
+  for (std::size_t position = result.need.position; position-- > 0;) {
+    if (operations_[position].known && Writes(operations_[position])) {
+      revision_verdict.operations.push_back(position);
       break;
     }
   }
-  ruling.operations.push_back(result.need.place);
-  return ruling;
+  revision_verdict.operations.push_back(result.need.position);
+  return revision_verdict;
 }
 
 }  // namespace
 
-RevisionRuling WalkByRevision(std::span<const KeyOperation> operations, const Texts& texts) {
-  return Walk(operations, texts).Run();
+RevisionVerdict WalkByRevision(std::span<const KeyOperation> operations, const TextPool& texts) {
+  return RevisionWalk(operations, texts).Run();
 }
 
 }  // namespace cairn::jepsen

@@ -10,6 +10,6 @@ namespace cairn::jepsen {
 // Verifies in one pass that revision order is a linearization. Revisions are not trusted: a mismatched value,
 // version or revision is a violation unless writes of unknown outcome explain it. REQUIRES: the operations
 // are on one key, sorted by revision, and passed CheckRevisionsAgainstTime().
-RevisionRuling WalkByRevision(std::span<const KeyOperation> operations, const Texts& texts);
+RevisionVerdict WalkByRevision(std::span<const KeyOperation> operations, const TextPool& texts);
 
 }  // namespace cairn::jepsen

@@ -17,9 +17,9 @@ struct Part {
   std::vector<TextId> initial;
 };
 
-bool IsIllegal(const Part& part, Budget& budget) {
+bool IsInvalid(const Part& part, Budget& budget) {
   Budget own = budget.Within(std::chrono::milliseconds(200));
-  return SearchRegister(part.calls, part.initial, kAll, own).answer == Answer::kIllegal;
+  return SearchRegister(part.calls, part.initial, kAll, own).validity == Validity::kInvalid;
 }
 
 // The calls invoked by `end`. Writes that complete later become optional.
@@ -32,7 +32,7 @@ Part UpTo(const std::vector<RegisterCall>& calls, const std::vector<TextId>& ini
     if (call.end > end) {
       if (call.step.observes()) continue;
       call.end = KeyOperation::kNever;
-      call.must = false;
+      call.required = false;
     }
     part.calls.push_back(call);
   }
@@ -47,7 +47,7 @@ Part From(const Part& whole, Nanoseconds begin) {
     if (call.end < begin) continue;
     if (call.start < begin) {
       if (call.step.observes()) continue;
-      call.must = false;
+      call.required = false;
     }
     part.calls.push_back(call);
     for (const TextId value : {call.step.expected, call.step.value}) part.initial.push_back(value);
@@ -58,27 +58,27 @@ Part From(const Part& whole, Nanoseconds begin) {
 }
 
 // Tries ever longer suffixes, of fewer than `most` calls.
-std::optional<Part> ShortestEnd(const Part& whole, std::size_t most, Budget& budget) {
+std::optional<Part> ShortestInvalidSuffix(const Part& whole, std::size_t most, Budget& budget) {
   std::vector<Nanoseconds> starts;
   for (const RegisterCall& call : whole.calls) starts.push_back(call.start);
   std::sort(starts.rbegin(), starts.rend());
   for (std::size_t back = 2; back < std::min(starts.size(), most) && !budget.OutOfTime(); back += back / 2) {
     Part part = From(whole, starts[back]);
-    if (IsIllegal(part, budget)) return part;
+    if (IsInvalid(part, budget)) return part;
   }
   return std::nullopt;
 }
 
 }  // namespace
 
-std::vector<std::size_t> SmallestIllegal(const std::vector<RegisterCall>& calls,
-                                         const std::vector<TextId>& initial, std::size_t stuck,
-                                         Budget budget) {
+std::vector<std::size_t> ShrinkRegisterWitness(const std::vector<RegisterCall>& calls,
+                                               const std::vector<TextId>& initial, std::size_t stuck,
+                                               Budget budget) {
   const Part whole = UpTo(calls, initial, calls[stuck].end);
-  Part part = ShortestEnd(whole, kAll, budget).value_or(whole);
+  Part part = ShortestInvalidSuffix(whole, kAll, budget).value_or(whole);
   for (std::size_t i = 0; i < part.calls.size();) {
     if (budget.OutOfTime()) break;
-    if (!part.calls[i].must) {
+    if (!part.calls[i].required) {
       ++i;
       continue;
     }
@@ -86,26 +86,26 @@ std::vector<std::size_t> SmallestIllegal(const std::vector<RegisterCall>& calls,
     if (smaller.calls[i].step.observes()) {
       smaller.calls.erase(smaller.calls.begin() + static_cast<std::ptrdiff_t>(i));
     } else {
-      smaller.calls[i].must = false;
+      smaller.calls[i].required = false;
     }
-    if (IsIllegal(smaller, budget)) {
+    if (IsInvalid(smaller, budget)) {
       part = std::move(smaller);
     } else {
       ++i;
     }
   }
-  std::vector<std::size_t> places;
+  std::vector<std::size_t> positions;
   for (const RegisterCall& call : part.calls) {
-    if (call.must) places.push_back(call.operation);
+    if (call.required) positions.push_back(call.operation);
   }
-  std::sort(places.begin(), places.end(),
+  std::sort(positions.begin(), positions.end(),
             [&](std::size_t a, std::size_t b) { return calls[a].start < calls[b].start; });
-  return places;
+  return positions;
 }
 
-bool IsIllegalBefore(const std::vector<RegisterCall>& calls, std::size_t stuck, Budget budget) {
+bool IsInvalidBefore(const std::vector<RegisterCall>& calls, std::size_t stuck, Budget budget) {
   constexpr std::size_t kCalls = 100;
-  return ShortestEnd(UpTo(calls, {}, calls[stuck].end), kCalls, budget).has_value();
+  return ShortestInvalidSuffix(UpTo(calls, {}, calls[stuck].end), kCalls, budget).has_value();
 }
 
 }  // namespace cairn::jepsen

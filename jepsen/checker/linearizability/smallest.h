@@ -13,11 +13,11 @@ namespace cairn::jepsen {
 // Drops a prefix, then single calls. After a dropped prefix the register may hold any value, and a dropped
 // write becomes optional, so an invalid witness implies an invalid history. REQUIRES: SearchRegister()
 // returned kInvalid at the call `stuck`.
-std::vector<std::size_t> SmallestIllegal(const std::vector<RegisterCall>& calls,
-                                         const std::vector<TextId>& initial, std::size_t stuck,
-                                         Budget budget);
+std::vector<std::size_t> ShrinkRegisterWitness(const std::vector<RegisterCall>& calls,
+                                               const std::vector<TextId>& initial, std::size_t stuck,
+                                               Budget budget);
 
 // Whether the last few dozen calls before the completion of `stuck` are invalid on their own.
-bool IsIllegalBefore(const std::vector<RegisterCall>& calls, std::size_t stuck, Budget budget);
+bool IsInvalidBefore(const std::vector<RegisterCall>& calls, std::size_t stuck, Budget budget);
 
 }  // namespace cairn::jepsen

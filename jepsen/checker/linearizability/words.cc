@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::size_t kLongest = 60;
 
-std::string DescribeCall(const KeyOperation& operation, const Texts& texts) {
+std::string DescribeCall(const KeyOperation& operation, const TextPool& texts) {
   const std::string key = operation.key == kNoText ? "" : texts.TextOf(operation.key);
   const std::string name = key.empty() ? "" : " " + NameOf(operation.key, texts);
   const std::string value = NameOf(operation.value, texts);
@@ -32,7 +32,7 @@ std::string DescribeCall(const KeyOperation& operation, const Texts& texts) {
 
 }  // namespace
 
-std::string NameOf(TextId value, const Texts& texts) {
+std::string NameOf(TextId value, const TextPool& texts) {
   if (value == kNoText) return "nothing";
   if (value == kOtherText) return "something else";
   std::string text = texts.TextOf(value);
@@ -42,7 +42,7 @@ std::string NameOf(TextId value, const Texts& texts) {
   return plain ? text : "\"" + text + "\"";
 }
 
-std::string Describe(const KeyOperation& operation, const Texts& texts) {
+std::string Describe(const KeyOperation& operation, const TextPool& texts) {
   const std::string revision =
       operation.revision == 0 ? "" : fmt::format(", at revision {}", operation.revision);
   return fmt::format("process {} ({}{})", operation.process, DescribeCall(operation, texts), revision);

@@ -34,12 +34,12 @@ class Tarjan {
     Enter(root);
     while (!path_.empty()) {
       Frame& frame = path_.back();
-      const auto links = graph_.From(frame.vertex);
-      if (frame.next == links.size()) {
+      const auto edges = graph_.From(frame.vertex);
+      if (frame.next == edges.size()) {
         Leave();
         continue;
       }
-      const std::uint32_t to = graph_.at(links[frame.next++]).to;
+      const std::uint32_t to = graph_.at(edges[frame.next++]).to;
       if (number_[to] == kUnseen) {
         Enter(to);
       } else if (component_[to] == kUnseen) {
@@ -83,25 +83,25 @@ class Tarjan {
 
 }  // namespace
 
-Adjacency::Adjacency(std::size_t vertices, std::span<const Dependency> dependencies, LinkSet kinds)
+Adjacency::Adjacency(std::size_t vertices, std::span<const Dependency> dependencies, EdgeKindSet kinds)
     : dependencies_(dependencies), begin_(vertices + 1) {
   for (const Dependency& dependency : dependencies) {
-    if (kinds.Has(dependency.link)) ++begin_[dependency.from + 1];
+    if (kinds.Has(dependency.kind)) ++begin_[dependency.from + 1];
   }
   for (std::size_t vertex = 0; vertex < vertices; ++vertex) begin_[vertex + 1] += begin_[vertex];
-  links_.resize(begin_.back());
+  edges_.resize(begin_.back());
   std::vector<std::uint32_t> next(begin_.begin(), begin_.end() - 1);
-  for (std::uint32_t link = 0; link < dependencies.size(); ++link) {
-    if (kinds.Has(dependencies[link].link)) links_[next[dependencies[link].from]++] = link;
+  for (std::uint32_t edge = 0; edge < dependencies.size(); ++edge) {
+    if (kinds.Has(dependencies[edge].kind)) edges_[next[dependencies[edge].from]++] = edge;
   }
 }
 
-std::vector<Dependency> LinksOnCycles(const Adjacency& graph) {
+std::vector<Dependency> EdgesOnCycles(const Adjacency& graph) {
   const std::vector<std::uint32_t> component = Tarjan(graph).Run();
   std::vector<Dependency> found;
   for (std::uint32_t vertex = 0; vertex < graph.vertices(); ++vertex) {
-    for (const std::uint32_t link : graph.From(vertex)) {
-      const Dependency& dependency = graph.at(link);
+    for (const std::uint32_t edge : graph.From(vertex)) {
+      const Dependency& dependency = graph.at(edge);
       if (component[dependency.to] == component[vertex]) found.push_back(dependency);
     }
   }

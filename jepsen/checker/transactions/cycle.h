@@ -11,7 +11,7 @@ namespace cairn::jepsen {
 // A dependency cycle between transactions.
 struct Cycle {
   // Consecutive edges, with helper vertices removed.
-  std::vector<Dependency> links;
+  std::vector<Dependency> edges;
 
   // The anomaly's name in Adya and Elle: G0, G1c, G-single or G2. The suffix "-realtime" marks a cycle with a
   // real-time edge, which violates only strict serializability.

@@ -4,15 +4,15 @@
 
 namespace cairn::jepsen {
 
-void DependencyGraph::Add(std::uint32_t from, std::uint32_t to, LinkKind link, std::uint32_t about) {
-  if (from != to) dependencies_.push_back({from, to, link, about});
+void DependencyGraph::Add(std::uint32_t from, std::uint32_t to, EdgeKind edge, std::uint32_t tag) {
+  if (from != to) dependencies_.push_back({from, to, edge, tag});
 }
 
 void DependencyGraph::AddAll(std::span<const std::uint32_t> from, std::span<const std::uint32_t> to,
-                             LinkKind link, std::uint32_t about) {
+                             EdgeKind edge, std::uint32_t tag) {
   if (from.size() < 2 || to.size() < 2) {
     for (const std::uint32_t one : from) {
-      for (const std::uint32_t other : to) Add(one, other, link, about);
+      for (const std::uint32_t other : to) Add(one, other, edge, tag);
     }
     return;
   }
@@ -27,17 +27,17 @@ void DependencyGraph::AddAll(std::span<const std::uint32_t> from, std::span<cons
   const auto from_on = static_cast<std::uint32_t>(vertices_ + count);
   vertices_ += 2 * count;
   for (std::uint32_t i = 0; i < count; ++i) {
-    Add(up_to + i, targets[i], LinkKind::kPass, about);
-    Add(from_on + i, targets[i], LinkKind::kPass, about);
-    if (i > 0) Add(up_to + i, up_to + i - 1, LinkKind::kPass, about);
-    if (i + 1 < count) Add(from_on + i, from_on + i + 1, LinkKind::kPass, about);
+    Add(up_to + i, targets[i], EdgeKind::kPass, tag);
+    Add(from_on + i, targets[i], EdgeKind::kPass, tag);
+    if (i > 0) Add(up_to + i, up_to + i - 1, EdgeKind::kPass, tag);
+    if (i + 1 < count) Add(from_on + i, from_on + i + 1, EdgeKind::kPass, tag);
   }
   for (const std::uint32_t one : from) {
     const auto at = std::lower_bound(targets.begin(), targets.end(), one);
     const auto i = static_cast<std::uint32_t>(at - targets.begin());
     const bool itself = at != targets.end() && *at == one;
-    if (i > 0) Add(one, up_to + i - 1, link, about);
-    if (i + (itself ? 1 : 0) < count) Add(one, from_on + i + (itself ? 1 : 0), link, about);
+    if (i > 0) Add(one, up_to + i - 1, edge, tag);
+    if (i + (itself ? 1 : 0) < count) Add(one, from_on + i + (itself ? 1 : 0), edge, tag);
   }
 }
 
@@ -51,16 +51,16 @@ void DependencyGraph::AddRealTime(std::span<const std::uint32_t> which, std::spa
   std::sort(by_end.begin(), by_end.end(),
             [&](std::uint32_t a, std::uint32_t b) { return spans[a].end < spans[b].end; });
   const auto first = static_cast<std::uint32_t>(vertices_);
-  for (std::size_t place = 0; place < by_end.size(); ++place) {
+  for (std::size_t position = 0; position < by_end.size(); ++position) {
     const std::uint32_t helper = NewHelper();
-    Add(which[by_end[place]], helper, LinkKind::kRealTime);
-    if (place > 0) Add(helper - 1, helper, LinkKind::kPass);
+    Add(which[by_end[position]], helper, EdgeKind::kRealTime);
+    if (position > 0) Add(helper - 1, helper, EdgeKind::kPass);
   }
   for (std::uint32_t i = 0; i < which.size(); ++i) {
     const auto after = std::partition_point(
         by_end.begin(), by_end.end(), [&](std::uint32_t other) { return spans[other].end < spans[i].start; });
     const auto ended = static_cast<std::uint32_t>(after - by_end.begin());
-    if (ended > 0) Add(first + ended - 1, which[i], LinkKind::kPass);
+    if (ended > 0) Add(first + ended - 1, which[i], EdgeKind::kPass);
   }
 }
 

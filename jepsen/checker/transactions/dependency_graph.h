@@ -8,7 +8,7 @@
 namespace cairn::jepsen {
 
 // The reason why transaction `from` must precede transaction `to`.
-enum class LinkKind : std::uint8_t {
+enum class EdgeKind : std::uint8_t {
   kWriteWrite,  // `to` wrote the next version of a key.
   kWriteRead,   // `to` read a version that `from` wrote.
   kReadWrite,   // `to` overwrote a version that `from` read: an anti-dependency.
@@ -16,12 +16,12 @@ enum class LinkKind : std::uint8_t {
   kPass,        // An edge out of a helper vertex.
 };
 
-class LinkSet {
+class EdgeKindSet {
  public:
-  constexpr LinkSet(std::initializer_list<LinkKind> links) {
-    for (const LinkKind link : links) bits_ |= 1U << static_cast<unsigned>(link);
+  constexpr EdgeKindSet(std::initializer_list<EdgeKind> edges) {
+    for (const EdgeKind edge : edges) bits_ |= 1U << static_cast<unsigned>(edge);
   }
-  constexpr bool Has(LinkKind link) const { return (bits_ >> static_cast<unsigned>(link) & 1U) != 0; }
+  constexpr bool Has(EdgeKind edge) const { return (bits_ >> static_cast<unsigned>(edge) & 1U) != 0; }
 
  private:
   unsigned bits_ = 0;
@@ -30,8 +30,8 @@ class LinkSet {
 struct Dependency {
   std::uint32_t from = 0;
   std::uint32_t to = 0;
-  LinkKind link = LinkKind::kPass;
-  std::uint32_t about = 0;  // Caller-defined.
+  EdgeKind kind = EdgeKind::kPass;
+  std::uint32_t tag = 0;  // Caller-defined.
 };
 
 // The dependency graph of transactions. A history is serializable exactly if its graph is acyclic.
@@ -43,10 +43,10 @@ class DependencyGraph {
   explicit DependencyGraph(std::size_t transactions) : transactions_(transactions), vertices_(transactions) {}
 
   // Ignores self-edges.
-  void Add(std::uint32_t from, std::uint32_t to, LinkKind link, std::uint32_t about = 0);
+  void Add(std::uint32_t from, std::uint32_t to, EdgeKind edge, std::uint32_t tag = 0);
   // Orders every transaction of `from` before every other transaction of `to`.
-  void AddAll(std::span<const std::uint32_t> from, std::span<const std::uint32_t> to, LinkKind link,
-              std::uint32_t about);
+  void AddAll(std::span<const std::uint32_t> from, std::span<const std::uint32_t> to, EdgeKind edge,
+              std::uint32_t tag);
 
   // A transaction's invocation and completion times. `ended` is false if it may still take effect.
   struct Span {

@@ -38,7 +38,7 @@ class Groups {
       if (operation.outcome == Outcome::kFail) continue;
       for (const Json& op : operation.fields.at("ops")) {
         accesses_[i].push_back(AccessOf(op, operation.outcome == Outcome::kOk));
-        Tie(accesses_[i].front().key, accesses_[i].back().key);
+        Union(accesses_[i].front().key, accesses_[i].back().key);
       }
     }
     std::vector<std::uint32_t> number(roots_.size());
@@ -54,7 +54,7 @@ class Groups {
   const RegisterAccesses& Of(std::size_t operation) const { return accesses_[operation]; }
 
  private:
-  RegisterAccess AccessOf(const Json& op, bool answered) {
+  RegisterAccess AccessOf(const Json& op, bool completed) {
     const auto [key, is_new] =
         keys_.try_emplace(op.at(1).get<std::string>(), static_cast<std::uint32_t>(roots_.size()));
     if (is_new) roots_.push_back(key->second);
@@ -62,34 +62,34 @@ class Groups {
     return {.writes = op.at(0).get<std::string>() == "write",
             .key = key->second,
             .value = value.is_null() ? kNoText : texts_.IdOf(value.get<std::string>()),
-            .answered = answered};
+            .completed = completed};
   }
 
   std::uint32_t RootOf(std::uint32_t key) {
     while (roots_[key] != key) key = roots_[key] = roots_[roots_[key]];
     return key;
   }
-  void Tie(std::uint32_t a, std::uint32_t b) { roots_[RootOf(a)] = RootOf(b); }
+  void Union(std::uint32_t a, std::uint32_t b) { roots_[RootOf(a)] = RootOf(b); }
 
   std::vector<RegisterAccesses> accesses_;  // By history index.
   absl::flat_hash_map<std::string, std::uint32_t> keys_;
   std::vector<std::uint32_t> roots_;  // Union-find parents, by register.
   std::map<std::uint32_t, Group> groups_;
-  Texts texts_;
+  TextPool texts_;
 };
 
 struct Found {
-  Answer answer = Answer::kLegal;
+  Validity validity = Validity::kValid;
   std::size_t stuck = 0;  // If invalid: the operation that no order got past.
 };
 
 Found Search(const History& history, const Groups& groups, const Group& group, Budget& budget) {
   auto transactions = std::make_shared<std::vector<RegisterAccesses>>();
   std::vector<KeyOperation> operations;
-  std::vector<std::size_t> places;  // History index of each operation.
-  for (const std::size_t place : group.operations) {
-    const Operation& operation = history.operations[place];
-    const RegisterAccesses& accesses = groups.Of(place);
+  std::vector<std::size_t> positions;  // History index of each operation.
+  for (const std::size_t position : group.operations) {
+    const Operation& operation = history.operations[position];
+    const RegisterAccesses& accesses = groups.Of(position);
     const bool known = operation.outcome == Outcome::kOk;
     const bool reads = std::none_of(accesses.begin(), accesses.end(),
                                     [](const RegisterAccess& access) { return access.writes; });
@@ -101,16 +101,16 @@ Found Search(const History& history, const Groups& groups, const Group& group, B
                           .call = reads ? KeyCall::kGet : KeyCall::kPut,
                           .known = known});
     transactions->push_back(accesses);
-    places.push_back(place);
+    positions.push_back(position);
   }
   ModelSearch<RegisterStore> search(operations);
-  const Answer answer = search.Run(RegisterStore(transactions, group.registers), budget);
-  return {.answer = answer, .stuck = answer == Answer::kIllegal ? places[search.stuck()] : 0};
+  const Validity validity = search.Run(RegisterStore(transactions, group.registers), budget);
+  return {.validity = validity, .stuck = validity == Validity::kInvalid ? positions[search.stuck()] : 0};
 }
 
 }  // namespace
 
-Verdict JudgeRegisterTransactions(const History& history) {
+Verdict CheckRegisterTransactions(const History& history) {
   Verdict verdict{.check = "strictly serializable registers"};
   try {
     const Groups groups(history);
@@ -118,22 +118,23 @@ Verdict JudgeRegisterTransactions(const History& history) {
     Budget budget(Budget::Clock::now() + limits.time, limits.bytes);
     for (const auto& [root, group] : groups.all()) {
       const Found found = Search(history, groups, group, budget);
-      if (found.answer == Answer::kLegal) continue;
-      verdict.answer = found.answer;
-      if (found.answer == Answer::kUndecided) {
-        verdict.reason = fmt::format("{} ran out", budget.out_of());
+      if (found.validity == Validity::kValid) continue;
+      verdict.validity = found.validity;
+      if (found.validity == Validity::kUndecided) {
+        verdict.reason = fmt::format("{} ran out", budget.exhausted_resource());
         continue;
       }
       const Operation& stuck = history.operations[found.stuck];
       verdict.reason = "no order of the transactions explains what they read";
-      verdict.story = fmt::format("process {} {}: no earlier or concurrent operations explain this result",
-                                  stuck.process, stuck.fields.at("ops").dump());
+      verdict.explanation =
+          fmt::format("process {} {}: no earlier or concurrent operations explain this result", stuck.process,
+                      stuck.fields.at("ops").dump());
       verdict.operations = {stuck};
       verdict.blame = {0};
       break;
     }
   } catch (const std::exception& error) {  // A JSON field is missing or has the wrong type.
-    verdict.answer = Answer::kUndecided;
+    verdict.validity = Validity::kUndecided;
     verdict.reason = fmt::format("the history does not match its workload: {}", error.what());
   }
   return verdict;

@@ -17,26 +17,26 @@ std::optional<Cycle> Versions::FindCycle(std::span<const Call> calls) {
   for (std::size_t begin = 0; begin < all.size();) {
     std::size_t end = begin;
     while (end < all.size() && all[end].key == all[begin].key) ++end;
-    LinkKey(all.subspan(begin, end - begin), graph);
+    AddKeyEdges(all.subspan(begin, end - begin), graph);
     begin = end;
   }
-  LinkTime(calls, graph);
+  AddRealTimeEdges(calls, graph);
   return jepsen::FindCycle(graph);
 }
 
-void Versions::LinkKey(std::span<const Access> accesses, DependencyGraph& graph) const {
+void Versions::AddKeyEdges(std::span<const Access> accesses, DependencyGraph& graph) const {
   std::vector<std::uint32_t> writers;  // Writers of the last version that has any.
   std::vector<std::uint32_t> readers;  // Readers of that version and later ones.
   for (std::size_t at = 0; at < accesses.size();) {
-    const auto about = static_cast<std::uint32_t>(&accesses[at] - accesses_.data());
+    const auto tag = static_cast<std::uint32_t>(&accesses[at] - accesses_.data());
     const std::int64_t version = accesses[at].version;
     std::vector<std::uint32_t> next;
     for (; at < accesses.size() && accesses[at].version == version && !accesses[at].read; ++at) {
       next.push_back(accesses[at].transaction);
     }
     if (!next.empty()) {
-      graph.AddAll(writers, next, LinkKind::kWriteWrite, about);
-      graph.AddAll(readers, next, LinkKind::kReadWrite, about);
+      graph.AddAll(writers, next, EdgeKind::kWriteWrite, tag);
+      graph.AddAll(readers, next, EdgeKind::kReadWrite, tag);
       writers = std::move(next);
       readers.clear();
     }
@@ -44,11 +44,11 @@ void Versions::LinkKey(std::span<const Access> accesses, DependencyGraph& graph)
     for (; at < accesses.size() && accesses[at].version == version; ++at) {
       readers.push_back(accesses[at].transaction);
     }
-    graph.AddAll(writers, std::span(readers).subspan(first_reader), LinkKind::kWriteRead, about);
+    graph.AddAll(writers, std::span(readers).subspan(first_reader), EdgeKind::kWriteRead, tag);
   }
 }
 
-void Versions::LinkTime(std::span<const Call> calls, DependencyGraph& graph) const {
+void Versions::AddRealTimeEdges(std::span<const Call> calls, DependencyGraph& graph) const {
   std::vector<std::uint32_t> which;
   which.reserve(accesses_.size());
   for (const Access& access : accesses_) which.push_back(access.transaction);
@@ -79,37 +79,37 @@ std::string Letter(std::size_t number) {
 
 }  // namespace
 
-Finding Explain(const Cycle& cycle, const Versions& versions, std::span<const Call> calls,
+Anomaly Explain(const Cycle& cycle, const Versions& versions, std::span<const Call> calls,
                 absl::FunctionRef<std::string(std::uint32_t transaction)> transaction,
                 absl::FunctionRef<std::string(std::uint32_t key)> key) {
-  Finding finding{.rule = std::string(cycle.Name())};
+  Anomaly anomaly{.rule = std::string(cycle.Name())};
   std::string who;
   std::string why;
-  for (std::size_t i = 0; i < cycle.links.size(); ++i) {
-    const Dependency& link = cycle.links[i];
+  for (std::size_t i = 0; i < cycle.edges.size(); ++i) {
+    const Dependency& edge = cycle.edges[i];
     const std::string from = Letter(i);
-    const std::string to = Letter((i + 1) % cycle.links.size());
-    who += fmt::format("{} = {} [{}]; ", from, Describe(calls[link.from]), transaction(link.from));
+    const std::string to = Letter((i + 1) % cycle.edges.size());
+    who += fmt::format("{} = {} [{}]; ", from, Describe(calls[edge.from]), transaction(edge.from));
     if (i > 0) why += ", ";
-    switch (link.link) {
-      case LinkKind::kWriteWrite:
-        why += fmt::format("{} wrote {} after {}", to, key(versions.KeyOf(link)), from);
+    switch (edge.kind) {
+      case EdgeKind::kWriteWrite:
+        why += fmt::format("{} wrote {} after {}", to, key(versions.KeyOf(edge)), from);
         break;
-      case LinkKind::kWriteRead:
-        why += fmt::format("{} read what {} wrote to {}", to, from, key(versions.KeyOf(link)));
+      case EdgeKind::kWriteRead:
+        why += fmt::format("{} read what {} wrote to {}", to, from, key(versions.KeyOf(edge)));
         break;
-      case LinkKind::kReadWrite:
-        why += fmt::format("{} did not see what {} wrote to {}", from, to, key(versions.KeyOf(link)));
+      case EdgeKind::kReadWrite:
+        why += fmt::format("{} did not see what {} wrote to {}", from, to, key(versions.KeyOf(edge)));
         break;
-      case LinkKind::kRealTime:
-      case LinkKind::kPass:
+      case EdgeKind::kRealTime:
+      case EdgeKind::kPass:
         why += fmt::format("{} had ended when {} began", from, to);
         break;
     }
-    finding.operations.push_back(calls[link.from].operation);
+    anomaly.operations.push_back(calls[edge.from].operation);
   }
-  finding.reason = fmt::format("{}: no serial order exists. {}{}", Meaning(finding.rule), who, why);
-  return finding;
+  anomaly.reason = fmt::format("{}: no serial order exists. {}{}", Meaning(anomaly.rule), who, why);
+  return anomaly;
 }
 
 }  // namespace cairn::jepsen

@@ -29,7 +29,7 @@ class Versions {
   std::optional<Cycle> FindCycle(std::span<const Call> calls);
 
   // The key that caused an edge. REQUIRES: FindCycle() returned the edge, and it is not kRealTime.
-  std::uint32_t KeyOf(const Dependency& link) const { return accesses_[link.about].key; }
+  std::uint32_t KeyOf(const Dependency& edge) const { return accesses_[edge.tag].key; }
 
  private:
   struct Access {
@@ -39,14 +39,14 @@ class Versions {
     bool read;
   };
 
-  void LinkKey(std::span<const Access> accesses, DependencyGraph& graph) const;
-  void LinkTime(std::span<const Call> calls, DependencyGraph& graph) const;
+  void AddKeyEdges(std::span<const Access> accesses, DependencyGraph& graph) const;
+  void AddRealTimeEdges(std::span<const Call> calls, DependencyGraph& graph) const;
 
   std::vector<Access> accesses_;
 };
 
 // Describes a cycle. `transaction` formats a transaction ("append x 4, read y [1]"), and `key` a key.
-Finding Explain(const Cycle& cycle, const Versions& versions, std::span<const Call> calls,
+Anomaly Explain(const Cycle& cycle, const Versions& versions, std::span<const Call> calls,
                 absl::FunctionRef<std::string(std::uint32_t transaction)> transaction,
                 absl::FunctionRef<std::string(std::uint32_t key)> key);
 

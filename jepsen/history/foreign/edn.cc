@@ -65,7 +65,7 @@ bool EdnReader::SkipSpace(std::size_t depth) {
 }
 
 bool EdnReader::Read(EdnValue& value, std::size_t depth) {
-  if (depth > kDeepest) return Fail("lists are nested too deeply");
+  if (depth > kMaxDepth) return Fail("lists are nested too deeply");
   if (!SkipSpace(depth)) return false;
   if (at_ == text_.size()) return Fail("the file ends in the middle of a value");
   const char c = text_[at_];

@@ -44,7 +44,7 @@ class EdnReader {
   std::string_view error() const { return error_; }
 
  private:
-  static constexpr std::size_t kDeepest = 100;
+  static constexpr std::size_t kMaxDepth = 100;
 
   bool Fail(std::string_view error) {
     error_ = error;

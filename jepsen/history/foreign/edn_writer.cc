@@ -42,18 +42,18 @@ bool IsRegister(std::string_view f) { return f == "get" || f == "put" || f == "c
 // Jepsen records a CAS that did not swap as :fail.
 std::string_view TypeOf(const Operation& operation) {
   if (operation.outcome == Outcome::kUnknown) return "info";
-  const bool refused = operation.f == "cas" && operation.fields.value("swapped", true) == false;
-  return operation.outcome == Outcome::kFail || refused ? "fail" : "ok";
+  const bool rejected = operation.f == "cas" && operation.fields.value("swapped", true) == false;
+  return operation.outcome == Outcome::kFail || rejected ? "fail" : "ok";
 }
 
 // Elle's notation: [[:append "x" 1] [:r "x" [1]]]. Reads are nil until the completion.
-std::string TransactionOf(const Json& ops, bool answered) {
+std::string TransactionOf(const Json& ops, bool completed) {
   std::string text;
   for (const Json& op : ops) {
     const bool reads = op[0] == "read";
     const std::string_view name = reads ? ":r" : op[0] == "append" ? ":append" : ":w";
     text += fmt::format("{}[{} {} {}]", text.empty() ? "" : " ", name, Edn(op[1]),
-                        reads && !answered ? "nil" : Edn(op[2]));
+                        reads && !completed ? "nil" : Edn(op[2]));
   }
   return "[" + text + "]";
 }

@@ -29,7 +29,7 @@ absl::StatusOr<Outcome> OutcomeOf(const std::string& type) {
 }
 
 // Splits [key value] into the event's key and value.
-void Untie(JepsenEvent& event) {
+void SplitTuple(JepsenEvent& event) {
   if (!event.value.IsPair()) return;
   event.key = TextOf(event.value.items[0]);
   EdnValue value = std::move(event.value.items[1]);
@@ -40,7 +40,7 @@ void Untie(JepsenEvent& event) {
 
 absl::StatusOr<std::optional<JepsenCall>> JepsenCalls::Add(JepsenEvent event) {
   time_ = std::max(time_ + 1, event.time);
-  if (shape_.has_tuples()) Untie(event);
+  if (shape_.has_tuples()) SplitTuple(event);
   CAIRN_ASSIGN_OR_RETURN(const std::uint32_t process, ProcessOf(event.process));
   const auto waiting = open_.find(process);
   if (event.type == "invoke") {
@@ -52,15 +52,15 @@ absl::StatusOr<std::optional<JepsenCall>> JepsenCalls::Add(JepsenEvent event) {
                       .start = time_,
                       .f = std::move(event.f),
                       .key = std::move(event.key),
-                      .asked = std::move(event.value)};
+                      .argument = std::move(event.value)};
     return std::nullopt;
   }
   CAIRN_ASSIGN_OR_RETURN(const Outcome outcome, OutcomeOf(event.type));
-  JepsenCall call{.process = process, .f = event.f, .key = std::move(event.key), .asked = event.value};
+  JepsenCall call{.process = process, .f = event.f, .key = std::move(event.key), .argument = event.value};
   if (waiting != open_.end()) {
     call = std::move(waiting->second);
     open_.erase(waiting);
-  } else if (!shape_.only_answers()) {
+  } else if (!shape_.only_completions()) {
     return absl::InvalidArgumentError(
         fmt::format("process {} has a response without an invocation", process));
   }
@@ -69,14 +69,14 @@ absl::StatusOr<std::optional<JepsenCall>> JepsenCalls::Add(JepsenEvent event) {
         fmt::format("process {} has a response to \"{}\", but invoked \"{}\"", process, event.f, call.f));
   }
   // Without invocations, all operations count as concurrent.
-  call.end = shape_.only_answers() ? shape_.answers() : time_;
+  call.end = shape_.only_completions() ? shape_.completions() : time_;
   call.outcome = outcome;
   call.error = event.error;
-  call.answered = std::move(event.value);
+  call.result = std::move(event.value);
   return call;
 }
 
-std::vector<JepsenCall> JepsenCalls::Open() && {
+std::vector<JepsenCall> JepsenCalls::TakePending() && {
   std::vector<JepsenCall> calls;
   for (auto& [process, call] : open_) calls.push_back(std::move(call));
   return calls;

@@ -23,8 +23,8 @@ struct JepsenCall {
   bool error = false;  // The completion carries an error.
   std::string f = {};
   std::string key = {};  // Empty in a single-key history.
-  EdnValue asked = {};
-  EdnValue answered = {};
+  EdnValue argument = {};
+  EdnValue result = {};
 };
 
 // Pairs invocations with completions. File order defines real-time order; timestamps are only for display.
@@ -38,7 +38,7 @@ class JepsenCalls {
   absl::StatusOr<std::optional<JepsenCall>> Add(JepsenEvent event);
 
   // The calls that never completed.
-  std::vector<JepsenCall> Open() &&;
+  std::vector<JepsenCall> TakePending() &&;
 
  private:
   JepsenShape shape_;

@@ -148,9 +148,9 @@ absl::Status ReadEdn(const std::string& path, absl::FunctionRef<absl::Status(Jep
 
 }  // namespace
 
-absl::Status ReadJepsenEvents(const std::string& path, Form form,
+absl::Status ReadJepsenEvents(const std::string& path, HistoryFormat format,
                               absl::FunctionRef<absl::Status(JepsenEvent event)> take) {
-  return form == Form::kJepsenLog ? ReadLog(path, take) : ReadEdn(path, take);
+  return format == HistoryFormat::kJepsenLog ? ReadLog(path, take) : ReadEdn(path, take);
 }
 
 }  // namespace cairn::jepsen

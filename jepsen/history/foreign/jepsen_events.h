@@ -17,7 +17,7 @@ namespace cairn::jepsen {
 // lines of other loggers are skipped.
 // kJepsenEdn: maps, {:process 3, :type :ok, :f :write, :value 4}, or vectors, [3 :ok :write 4], at the top
 // level or in one list.
-absl::Status ReadJepsenEvents(const std::string& path, Form form,
+absl::Status ReadJepsenEvents(const std::string& path, HistoryFormat format,
                               absl::FunctionRef<absl::Status(JepsenEvent event)> take);
 
 }  // namespace cairn::jepsen

@@ -18,7 +18,7 @@ using JepsenHistory = std::variant<KeyHistory, History>;
 
 // Reads a Jepsen log or EDN file (jepsen_events.h). `model` overrides the inferred model. Registers default
 // to kEtcdRegister in a log, and to kCasRegister in EDN.
-absl::StatusOr<JepsenHistory> ReadJepsen(const std::string& path, Form form,
+absl::StatusOr<JepsenHistory> ReadJepsen(const std::string& path, HistoryFormat format,
                                          std::optional<JepsenModel> model);
 
 }  // namespace cairn::jepsen

@@ -24,7 +24,7 @@ std::optional<KeyCall> CallOfFunction(std::string_view f) {
   return std::nullopt;
 }
 
-TextId IdOf(const EdnValue& value, Texts& texts) {
+TextId IdOf(const EdnValue& value, TextPool& texts) {
   if (value.kind == EdnValue::Kind::kNil) return kNoText;
   return texts.IdOf(TextOf(value));
 }
@@ -35,7 +35,7 @@ const EdnValue& WithoutVersion(const EdnValue& value, JepsenModel model) {
 }
 
 std::int32_t VersionIn(const EdnValue& value, JepsenModel model) {
-  std::int32_t version = KeyOperation::kNotTold;
+  std::int32_t version = KeyOperation::kNotReported;
   if (model != JepsenModel::kVersionedRegister || !value.IsPair()) return version;
   const std::string& text = value.items[0].text;
   std::from_chars(text.data(), text.data() + text.size(), version);
@@ -43,8 +43,8 @@ std::int32_t VersionIn(const EdnValue& value, JepsenModel model) {
 }
 
 // Converts the invocation, without the result.
-absl::StatusOr<KeyOperation> AskedBy(const JepsenCall& call, JepsenModel model, Texts& texts) {
-  const EdnValue& asked = WithoutVersion(call.asked, model);
+absl::StatusOr<KeyOperation> InvocationOf(const JepsenCall& call, JepsenModel model, TextPool& texts) {
+  const EdnValue& argument = WithoutVersion(call.argument, model);
   const std::optional<KeyCall> kind = CallOfFunction(call.f);
   if (!kind.has_value())
     return absl::InvalidArgumentError(fmt::format("\"{}\" is not a known operation", call.f));
@@ -55,11 +55,11 @@ absl::StatusOr<KeyOperation> AskedBy(const JepsenCall& call, JepsenModel model, 
     operation.from = texts.IdOf(takes ? kFree : kHeld);
     operation.value = texts.IdOf(takes ? kHeld : kFree);
   } else if (kind == KeyCall::kCas) {
-    if (!asked.IsPair()) return absl::InvalidArgumentError("a cas has to name two values");
-    operation.from = IdOf(asked.items[0], texts);
-    operation.value = IdOf(asked.items[1], texts);
+    if (!argument.IsPair()) return absl::InvalidArgumentError("a cas has to name two values");
+    operation.from = IdOf(argument.items[0], texts);
+    operation.value = IdOf(argument.items[1], texts);
   } else if (kind != KeyCall::kGet && call.f != "delete") {
-    operation.value = IdOf(asked, texts);
+    operation.value = IdOf(argument, texts);
     if (operation.value == kNoText && model == JepsenModel::kAppend) {
       return absl::InvalidArgumentError("it writes nothing");
     }
@@ -69,7 +69,7 @@ absl::StatusOr<KeyOperation> AskedBy(const JepsenCall& call, JepsenModel model, 
 
 }  // namespace
 
-bool IsOfKeys(JepsenModel model) {
+bool IsSingleKeyModel(JepsenModel model) {
   return model == JepsenModel::kEtcdRegister || model == JepsenModel::kCasRegister ||
          model == JepsenModel::kVersionedRegister || model == JepsenModel::kAppend ||
          model == JepsenModel::kMutex;
@@ -84,7 +84,7 @@ KeyHistory KeyHistoryOf(JepsenModel model) {
 }
 
 absl::Status Add(const JepsenCall& call, JepsenModel model, KeyHistory& history) {
-  CAIRN_ASSIGN_OR_RETURN(KeyOperation operation, AskedBy(call, model, history.texts));
+  CAIRN_ASSIGN_OR_RETURN(KeyOperation operation, InvocationOf(call, model, history.texts));
   const bool reads = operation.call == KeyCall::kGet;
   if (call.outcome == Outcome::kUnknown) {
     if (!reads) history.operations.push_back(operation);
@@ -93,15 +93,15 @@ absl::Status Add(const JepsenCall& call, JepsenModel model, KeyHistory& history)
   operation.end = *call.end;
   operation.known = true;
   operation.applied = !reads;
-  operation.version = VersionIn(call.answered, model);
+  operation.version = VersionIn(call.result, model);
   if (call.outcome == Outcome::kFail) {
     // A CAS that found another value fails with its pair; a rejected one fails with an error.
     const bool found_another = model == JepsenModel::kEtcdRegister && operation.call == KeyCall::kCas &&
-                               call.answered.IsPair() && !call.error;
+                               call.result.IsPair() && !call.error;
     if (!found_another) return absl::OkStatus();
     operation.applied = false;
   } else if (reads) {
-    operation.value = IdOf(WithoutVersion(call.answered, model), history.texts);
+    operation.value = IdOf(WithoutVersion(call.result, model), history.texts);
     if (operation.value == kNoText) {
       if (model == JepsenModel::kCasRegister || model == JepsenModel::kVersionedRegister)
         return absl::OkStatus();

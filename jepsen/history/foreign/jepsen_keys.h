@@ -9,7 +9,7 @@
 namespace cairn::jepsen {
 
 // Whether each call of the model accesses one key, so that it converts to a KeyOperation.
-bool IsOfKeys(JepsenModel model);
+bool IsSingleKeyModel(JepsenModel model);
 
 // An empty history with the model's initial value. REQUIRES: IsSingleKeyModel(model).
 KeyHistory KeyHistoryOf(JepsenModel model);

@@ -36,7 +36,7 @@ absl::StatusOr<Json> IntegersOf(const EdnValue& list) {
 // The elements enqueued or dequeued. A drain returns a list, and a dequeue from an empty queue nil.
 Json ElementsOf(const JepsenCall& call) {
   Json elements = Json::array();
-  const EdnValue& value = call.f == "enqueue" ? call.asked : call.answered;
+  const EdnValue& value = call.f == "enqueue" ? call.argument : call.result;
   if (call.f == "drain") {
     for (const EdnValue& element : value.items) elements.push_back(TextOf(element));
   } else if (value.kind != Kind::kNil) {
@@ -78,16 +78,16 @@ absl::Status JepsenRecords::Add(const JepsenCall& call) {
     operation.fields = {{"queue", call.key}, {"elements", ElementsOf(call)}};
   } else if (model_ == JepsenModel::kBank) {
     if (call.f == "read" && call.outcome == Outcome::kOk) {
-      CAIRN_ASSIGN_OR_RETURN(operation.fields["balances"], BalancesOf(call.answered));
+      CAIRN_ASSIGN_OR_RETURN(operation.fields["balances"], BalancesOf(call.result));
     }
   } else if (model_ != JepsenModel::kSet) {
     CAIRN_RETURN_IF_ERROR(AddTransaction(call, operation.fields));
   } else {
     operation.fields["set"] = call.key;
     if (call.f == "add") {
-      CAIRN_ASSIGN_OR_RETURN(operation.fields["element"], IntegerOf(call.asked));
+      CAIRN_ASSIGN_OR_RETURN(operation.fields["element"], IntegerOf(call.argument));
     } else if (call.outcome == Outcome::kOk) {
-      CAIRN_ASSIGN_OR_RETURN(operation.fields["elements"], IntegersOf(call.answered));
+      CAIRN_ASSIGN_OR_RETURN(operation.fields["elements"], IntegersOf(call.result));
     }
   }
   history_.operations.push_back(std::move(operation));
@@ -95,9 +95,9 @@ absl::Status JepsenRecords::Add(const JepsenCall& call) {
 }
 
 absl::Status JepsenRecords::AddTransaction(const JepsenCall& call, Json& fields) {
-  const bool answered = call.outcome == Outcome::kOk;
+  const bool completed = call.outcome == Outcome::kOk;
   Json& ops = fields["ops"] = Json::array();
-  for (const EdnValue& op : (answered ? call.answered : call.asked).items) {
+  for (const EdnValue& op : (completed ? call.result : call.argument).items) {
     if (op.kind != Kind::kList || op.items.size() != 3) {
       return absl::InvalidArgumentError(
           fmt::format("{} is not a transaction step: [:r key value]", ToEdn(op)));
@@ -115,9 +115,9 @@ absl::Status JepsenRecords::AddTransaction(const JepsenCall& call, Json& fields)
       return absl::InvalidArgumentError(fmt::format("\"{}\" is not a known transaction step", f));
     } else if (model_ == JepsenModel::kListAppend) {
       CAIRN_ASSIGN_OR_RETURN(const Json list, IntegersOf(value));
-      ops.push_back({"read", key, answered ? list : Json()});
+      ops.push_back({"read", key, completed ? list : Json()});
     } else if (model_ == JepsenModel::kRegisterTxns || value.kind != Kind::kNil) {
-      ops.push_back({"read", key, answered ? TextOrNull(value) : Json()});
+      ops.push_back({"read", key, completed ? TextOrNull(value) : Json()});
     }
   }
   return absl::OkStatus();

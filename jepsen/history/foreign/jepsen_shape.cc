@@ -36,31 +36,32 @@ std::optional<JepsenModel> JepsenModelNamed(std::string_view name) {
   return std::nullopt;
 }
 
-void JepsenShape::See(const JepsenEvent& event) {
+void JepsenShape::Observe(const JepsenEvent& event) {
   if (event.type != "invoke") {
-    ++answers_;
+    ++completions_;
     if (event.f == "read" && event.type == "ok") {
       const EdnValue& value = has_tuples() && event.value.IsPair() ? event.value.items[1] : event.value;
       reads_lists_ = reads_lists_ || value.kind == Kind::kList;
     }
   } else {
-    calls_ = true;
+    has_invocations_ = true;
     tuples_ = tuples_ && event.value.IsPair();
     // In a tuple the key precedes the argument: [k nil], or [k [from to]].
     if (tuples_ && event.f != "write" && event.f != "add") {
-      const EdnValue& asked = event.value.items[1];
-      versions_ = versions_ || (event.f == "read" && asked.IsPair() && asked.items[0].kind == Kind::kNil);
-      asks_a_key_ = asks_a_key_ || (event.f == "cas" ? asked.IsPair() : asked.kind == Kind::kNil);
+      const EdnValue& argument = event.value.items[1];
+      versions_ =
+          versions_ || (event.f == "read" && argument.IsPair() && argument.items[0].kind == Kind::kNil);
+      needs_key_ = needs_key_ || (event.f == "cas" ? argument.IsPair() : argument.kind == Kind::kNil);
     }
   }
   if (event.f == "txn") {
-    SeeTransaction(event.value);
+    ObserveTransaction(event.value);
   } else {
     f_.insert(event.f);
   }
 }
 
-void JepsenShape::SeeTransaction(const EdnValue& ops) {
+void JepsenShape::ObserveTransaction(const EdnValue& ops) {
   for (const EdnValue& op : ops.items) {
     f_.insert("txn " + (op.items.empty() ? ToEdn(op) : op.items[0].text));
   }

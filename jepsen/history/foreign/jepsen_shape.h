@@ -33,27 +33,27 @@ std::optional<JepsenModel> JepsenModelNamed(std::string_view name);
 // Infers the model and the value layout from all events of a history.
 class JepsenShape {
  public:
-  void See(const JepsenEvent& event);
+  void Observe(const JepsenEvent& event);
 
   // Returns InvalidArgument if no model fits.
   absl::StatusOr<JepsenModel> model() const;
   // Whether values are the [key value] tuples of jepsen.independent.
-  bool has_tuples() const { return tuples_ && (asks_a_key_ || versions_); }
+  bool has_tuples() const { return tuples_ && (needs_key_ || versions_); }
   // Whether the history lacks invocations.
-  bool only_answers() const { return answers_ > 0 && !calls_; }
-  std::int64_t answers() const { return answers_; }
+  bool only_completions() const { return completions_ > 0 && !has_invocations_; }
+  std::int64_t completions() const { return completions_; }
   bool is_empty() const { return f_.empty(); }
 
  private:
-  void SeeTransaction(const EdnValue& ops);
+  void ObserveTransaction(const EdnValue& ops);
 
   std::set<std::string> f_;  // All :f names; "txn r" and the like for transaction steps.
   bool reads_lists_ = false;
-  bool tuples_ = true;       // Every invocation's value is a pair.
-  bool asks_a_key_ = false;  // Some pair can only be a [key value] tuple.
-  bool versions_ = false;    // A read was invoked with [key [nil nil]].
-  bool calls_ = false;
-  std::int64_t answers_ = 0;
+  bool tuples_ = true;      // Every invocation's value is a pair.
+  bool needs_key_ = false;  // Some pair can only be a [key value] tuple.
+  bool versions_ = false;   // A read was invoked with [key [nil nil]].
+  bool has_invocations_ = false;
+  std::int64_t completions_ = 0;
 };
 
 }  // namespace cairn::jepsen

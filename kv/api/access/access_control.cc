@@ -11,15 +11,15 @@
 namespace cairn::kv::api {
 namespace {
 
-absl::Status CheckIn(const auth::State& state, const Caller& caller, Need need,
-                     const Requirement& requirement) {
-  if (!state.enabled || need == Need::kNothing) return absl::OkStatus();
+absl::Status CheckAgainstState(const auth::State& state, const Caller& caller, AccessLevel level,
+                               const Requirement& requirement) {
+  if (!state.enabled || level == AccessLevel::kNothing) return absl::OkStatus();
   CAIRN_RETURN_IF_ERROR(caller.error);
   CAIRN_ASSIGN_OR_RETURN(const auth::Rights rights, auth::Rights::Of(state, caller.principal));
-  if (need == Need::kUnlisted) return auth::PermissionDenied();
-  if (need == Need::kUser || rights.unrestricted()) return absl::OkStatus();
-  if (need == Need::kRoot && Sabotaged("auth-every-user-is-root")) return absl::OkStatus();
-  if (need == Need::kRoot || !requirement) return auth::PermissionDenied();
+  if (level == AccessLevel::kUnlisted) return auth::PermissionDenied();
+  if (level == AccessLevel::kUser || rights.unrestricted()) return absl::OkStatus();
+  if (level == AccessLevel::kRoot && Sabotaged("auth-every-user-is-root")) return absl::OkStatus();
+  if (level == AccessLevel::kRoot || !requirement) return auth::PermissionDenied();
   CAIRN_ASSIGN_OR_RETURN(const bool allowed, requirement(rights));
   return allowed || Sabotaged("auth-reads-are-not-checked") ? absl::OkStatus() : auth::PermissionDenied();
 }
@@ -69,11 +69,11 @@ Caller AccessControl::Identify(const grpc::ServerContext& context, std::string_v
   return {.principal = {.user = *std::move(client->common_name)}};
 }
 
-AccessControl::Admission AccessControl::Admit(MethodIndex method, const grpc::ServerContext& context,
-                                              std::string_view token) const {
+AccessControl::AuthResult AccessControl::Authenticate(MethodIndex method, const grpc::ServerContext& context,
+                                                      std::string_view token) const {
   const AccessRule& rule = RuleFor(method);
   if (!deps_.state) return {};
-  if (rule.need == Need::kNothing)
+  if (rule.level == AccessLevel::kNothing)
     return {.caller = {.needs_first_token =
                            Methods()[method].name == "Authenticate" && NeedsFirstToken(context)}};
   if (deps_.anonymous_member_list && Methods()[method].name == "MemberList") return {};
@@ -82,28 +82,30 @@ AccessControl::Admission AccessControl::Admit(MethodIndex method, const grpc::Se
   if (token.empty() && now->users.all().empty() && !rule.audited && !Methods()[method].is_served_as_stream())
     return {};
 
-  Admission admission{.caller = Identify(context, token)};
-  const Caller& caller = admission.caller;
-  const bool user_suffices = rule.need == Need::kPermission || rule.need == Need::kPerWatch;
-  const absl::Status status = CheckIn(*now, caller, user_suffices ? Need::kUser : rule.need, nullptr);
-  admission.may_be_stale = !status.ok() || caller.principal.login_revision > now->revision ||
-                           (!caller.error.ok() && deps_.tokens->MayBePending(token));
-  admission.login_pending = !status.ok() && deps_.tokens->MayBePending(token);
-  if (rule.need != Need::kPerWatch) admission.status = status;
-  return admission;
+  AuthResult result{.caller = Identify(context, token)};
+  const Caller& caller = result.caller;
+  const bool user_suffices = rule.level == AccessLevel::kPermission || rule.level == AccessLevel::kPerWatch;
+  const absl::Status status =
+      CheckAgainstState(*now, caller, user_suffices ? AccessLevel::kUser : rule.level, nullptr);
+  result.may_be_stale = !status.ok() || caller.principal.login_revision > now->revision ||
+                        (!caller.error.ok() && deps_.tokens->MayBePending(token));
+  result.login_pending = !status.ok() && deps_.tokens->MayBePending(token);
+  if (rule.level != AccessLevel::kPerWatch) result.status = status;
+  return result;
 }
 
-absl::Status AccessControl::AdmitHttp(std::string_view path, std::string_view authorization) {
+absl::Status AccessControl::AuthorizeHttp(std::string_view path, std::string_view authorization) {
   const AccessRule& rule = RuleFor(Surface::kHttp, path);
   const Caller caller =
       deps_.state && !authorization.empty() ? OwnerOf(WithoutBearer(authorization)) : Caller();
-  absl::Status status = Check(caller, rule.need);
+  absl::Status status = Check(caller, rule.level);
   Record(rule, caller, nullptr, status);
   return status;
 }
 
-absl::Status AccessControl::Check(const Caller& caller, Need need, const Requirement& requirement) const {
-  return CheckIn(*state(), caller, need, requirement);
+absl::Status AccessControl::Check(const Caller& caller, AccessLevel level,
+                                  const Requirement& requirement) const {
+  return CheckAgainstState(*state(), caller, level, requirement);
 }
 
 absl::StatusOr<bool> AccessControl::AllowsLease(const auth::Rights& rights, auth::Access access,

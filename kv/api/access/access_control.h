@@ -54,21 +54,21 @@ class AccessControl {
   }
   [[nodiscard]] TlsClients& tls_clients() { return tls_clients_; }
 
-  struct Admission {
+  struct AuthResult {
     Caller caller = {};
     absl::Status status = absl::OkStatus();
     // The result may come from this member lagging behind: ask again after a read barrier.
     bool may_be_stale = false;
     bool login_pending = false;  // The barrier is needed even if it must wait for a leader.
   };
-  [[nodiscard]] Admission Admit(MethodIndex method, const grpc::ServerContext& context,
-                                std::string_view token) const;
+  [[nodiscard]] AuthResult Authenticate(MethodIndex method, const grpc::ServerContext& context,
+                                        std::string_view token) const;
 
   // Authorizes an HTTP path outside the gateway, by token only. Records a denial.
-  absl::Status AdmitHttp(std::string_view path, std::string_view authorization);
+  absl::Status AuthorizeHttp(std::string_view path, std::string_view authorization);
 
   // kPermission and kPerWatch without a requirement are denied to all but root.
-  [[nodiscard]] absl::Status Check(const Caller& caller, Need need,
+  [[nodiscard]] absl::Status Check(const Caller& caller, AccessLevel level,
                                    const Requirement& requirement = nullptr) const;
   [[nodiscard]] absl::StatusOr<bool> AllowsLease(const auth::Rights& rights, auth::Access access,
                                                  LeaseId id) const;

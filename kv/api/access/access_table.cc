@@ -7,7 +7,7 @@ namespace cairn::kv::api {
 namespace access_table {
 namespace {
 
-using enum Need;
+using enum AccessLevel;
 using enum Surface;
 
 constexpr bool kAudited = true;

@@ -10,7 +10,7 @@ namespace cairn::kv::api {
 enum class Surface : std::uint8_t { kClientRpc, kPeerRpc, kHttp };
 
 // The access that a request needs while auth is enabled. access_table.cc lists it for every RPC and path.
-enum class Need : std::uint8_t {
+enum class AccessLevel : std::uint8_t {
   kUnlisted,  // Not in the table: denied even to root.
   kNothing,
   kUser,
@@ -24,7 +24,7 @@ enum class Need : std::uint8_t {
 struct AccessRule {
   Surface surface = Surface::kClientRpc;
   std::string_view path = {};  // A trailing slash makes it a prefix.
-  Need need = Need::kUnlisted;
+  AccessLevel level = AccessLevel::kUnlisted;
   bool audited = false;  // Recorded whatever its result. Denials always are.
 };
 

@@ -69,7 +69,7 @@ void HttpRoutes::Handle(const HttpRequest& request, HttpServer::Respond respond)
   const auto livez = NameBelow(path, "/livez/");
   const auto readyz = NameBelow(path, "/readyz/");
   std::optional<HttpResponse> page = StatusPageFile(path);
-  const bool known = RuleFor(Surface::kHttp, path).need == Need::kNothing &&
+  const bool known = RuleFor(Surface::kHttp, path).level == AccessLevel::kNothing &&
                      (page || !path.starts_with("/ui")) && (!livez || Contains(LivezChecks(), *livez)) &&
                      (!readyz || Contains(ReadyzChecks(), *readyz));
   if (!known) return respond(NotFound());
@@ -110,13 +110,14 @@ HttpResponse HttpRoutes::HealthResponse(const std::string& reason) {
   return response;
 }
 
-std::string HttpRoutes::Finding() const {
-  return backend_.deps.fitness == nullptr ? std::string() : backend_.deps.fitness->finding();
+std::string HttpRoutes::CorruptionCause() const {
+  return backend_.deps.corruption_state == nullptr ? std::string()
+                                                   : backend_.deps.corruption_state->finding();
 }
 
 void HttpRoutes::Health(const HttpRequest& request, HttpServer::Respond respond) {
-  if (std::string finding = Finding(); !finding.empty()) {
-    return respond(HealthResponse("DATA DAMAGED: " + finding));
+  if (std::string cause = CorruptionCause(); !cause.empty()) {
+    return respond(HealthResponse("DATA DAMAGED: " + cause));
   }
   if (std::string alarm = AlarmIn(*backend_.deps.alarms(), request.QueryValues("exclude")); !alarm.empty()) {
     return respond(HealthResponse(alarm));
@@ -139,8 +140,9 @@ std::string HttpRoutes::ReadOneKey() const {
   request.set_limit(1);
   request.set_keys_only(true);
   request.set_serializable(true);
-  const auto answer = backend_.deps.reader.Range(request, {.max_bytes = backend_.options.max_response_bytes});
-  return answer.ok() ? std::string() : std::string(MessageOf(answer.status()));
+  const auto response =
+      backend_.deps.reader.Range(request, {.max_bytes = backend_.options.max_response_bytes});
+  return response.ok() ? std::string() : std::string(MessageOf(response.status()));
 }
 
 void HttpRoutes::AfterReadBarrier(absl::AnyInvocable<void(std::string)> next) {
@@ -158,7 +160,7 @@ std::string HttpRoutes::RunCheck(const std::string& name) const {
     return backend_.IsLearner() ? "this member is a learner" : "";
   }
   // data_corruption
-  if (std::string finding = Finding(); !finding.empty()) return finding;
+  if (std::string cause = CorruptionCause(); !cause.empty()) return cause;
   return backend_.deps.alarms()->Has(AlarmType::kCorrupt) ? "alarm activated: CORRUPT" : "";
 }
 

@@ -33,7 +33,7 @@ void AddRpc(const Backend& backend, MetricFamilies& out) {
   for (MethodIndex i = 0; i < kMethods; ++i) {
     const MethodInfo& method = Methods()[i];
     methods.push_back(backend.metrics.Read(i));
-    labels.push_back({{"grpc_type", std::string(ShapeName(method.shape))},
+    labels.push_back({{"grpc_type", std::string(RpcTypeName(method.type))},
                       {"grpc_service", std::string(method.service)},
                       {"grpc_method", std::string(method.name)}});
   }
@@ -162,14 +162,14 @@ void AddServer(const Backend& backend, MetricFamilies& out) {
               SlowApplies(replica));
   out.Gauge("etcd_server_quota_backend_bytes",
             "The size quota; without one, the size that free disk space allows.",
-            static_cast<double>(QuotaToShow(backend)));
+            static_cast<double>(ReportedQuota(backend)));
   out.Begin("etcd_debugging_server_alarms", "1 for every active alarm.", MetricType::Gauge);
-  for (const Alarm& alarm : alarms->Shown()) {
+  for (const Alarm& alarm : alarms->Reported()) {
     out.AddGauge(1, {{"server_id", Hex(alarm.member)}, {"alarm_type", std::string(NameOf(alarm.type))}});
   }
-  const Fitness* fitness = backend.deps.fitness;
+  const CorruptionState* corruption_state = backend.deps.corruption_state;
   out.Gauge("cairn_data_damaged", "1 if this member has found its data corrupt and is quarantined.",
-            fitness != nullptr && fitness->lost() ? 1 : 0);
+            corruption_state != nullptr && corruption_state->is_corrupt() ? 1 : 0);
   out.Begin("cairn_disk_low", "1 for every member that is low on disk space.", MetricType::Gauge);
   for (const raft::NodeId id : alarms->low_on_disk) {
     out.AddGauge(1, {{"server_id", Hex(id.value())}});
@@ -183,7 +183,7 @@ void AddServer(const Backend& backend, MetricFamilies& out) {
   out.Counter("cairn_raft_proposals_forwarded_total", "Proposals forwarded to the leader.",
               replica.proposals_forwarded);
   out.Counter("cairn_raft_forwards_refused_total", "Forwarded proposals that the receiver refused.",
-              replica.forwards_refused);
+              replica.forwards_rejected);
   out.Counter("cairn_raft_peer_messages_dropped_total",
               "Peer messages dropped because the receive queue was full.", replica.peer_messages_dropped);
   out.Gauge("cairn_raft_followers_lost_entries",
@@ -332,7 +332,7 @@ void AddPeers(const Backend& backend, MetricFamilies& out) {
               stats.snapshots.send_failures);
   out.Counter("cairn_snapshots_received_total", "Snapshots received.", stats.snapshots.received);
   out.Counter("cairn_strangers_refused_total", "Peer streams refused because the sender is not a member.",
-              stats.strangers_refused);
+              stats.handshakes_rejected);
 }
 
 void AddProcess(const Backend& backend, MetricFamilies& out) {
@@ -349,20 +349,20 @@ void AddProcess(const Backend& backend, MetricFamilies& out) {
   out.Gauge("cairn_build_info", "Always 1; the label has cairn's version.", 1,
             {{"version", backend.options.build_version}});
   out.Gauge("cairn_requests_in_flight", "Unary requests in flight.",
-            static_cast<double>(backend.unanswered.value()));
+            static_cast<double>(backend.pending_calls.value()));
   out.Counter("cairn_calls_gone_total",
               "Unary calls and streamed ranges whose client cancelled or disconnected before the response.",
-              backend.metrics.gone());
+              backend.metrics.cancelled());
   out.Gauge("cairn_request_bytes_in_flight", "Bytes of unary requests in flight.",
             static_cast<double>(backend.request_bytes_in_flight.load(std::memory_order_relaxed)));
   out.Gauge("cairn_response_bytes_in_flight", "Memory of responses being built and sent.",
-            static_cast<double>(backend.answers.held()));
+            static_cast<double>(backend.response_memory.held()));
   out.Gauge("cairn_requests_waiting", "Unary requests that wait for others to finish.",
             static_cast<double>(backend.requests.waiting()));
   out.Gauge("cairn_spill_bytes", "Bytes of responses and waiting requests in temporary files.",
-            static_cast<double>(backend.answers.files().bytes()));
+            static_cast<double>(backend.response_memory.files().bytes()));
   out.Counter("cairn_spill_shortages_total", "Checks that found no space in memory or in temporary files.",
-              backend.answers.files().shortages());
+              backend.response_memory.files().shortages());
   out.Gauge("cairn_streams", "Open gRPC streams.",
             static_cast<double>(backend.streams.load(std::memory_order_relaxed)));
 }

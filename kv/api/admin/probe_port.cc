@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::size_t kMaxProbeConnections = 256;
 
-bool IsForProbes(std::string_view path) {
+bool IsProbePath(std::string_view path) {
   return path == "/metrics" || path == "/health" || path == "/livez" || path == "/readyz" ||
          path.starts_with("/livez/") || path.starts_with("/readyz/");
 }
@@ -22,7 +22,7 @@ ProbePort::ProbePort(Backend& backend)
     : routes_(backend),
       http_({.max_connections = std::min(backend.options.max_http_connections, kMaxProbeConnections)},
             [this](const HttpRequest& request, const HttpBody& /*body*/, HttpServer::Exchange exchange) {
-              if (!IsForProbes(request.path)) return exchange.Respond(HttpRoutes::NotFound());
+              if (!IsProbePath(request.path)) return exchange.Respond(HttpRoutes::NotFound());
               routes_.Handle(request, [exchange = std::move(exchange)](HttpResponse response) {
                 exchange.Respond(std::move(response));
               });

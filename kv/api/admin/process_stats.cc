@@ -60,7 +60,7 @@ std::uint64_t CountOpenDescriptors() {
 
 // Cached: with many connections, listing the descriptors on every scrape is too slow.
 std::uint64_t OpenDescriptors() {
-  constexpr std::chrono::seconds kOld{10};
+  constexpr std::chrono::seconds kCacheLifetime{10};
   struct Counted {
     absl::Mutex mu;
     std::uint64_t count ABSL_GUARDED_BY(mu) = 0;
@@ -69,7 +69,7 @@ std::uint64_t OpenDescriptors() {
   static Counted counted;
   const absl::MutexLock lock(&counted.mu);
   const auto now = std::chrono::steady_clock::now();
-  if (!counted.when || now - *counted.when >= kOld) {
+  if (!counted.when || now - *counted.when >= kCacheLifetime) {
     counted.count = CountOpenDescriptors();
     counted.when = now;
   }

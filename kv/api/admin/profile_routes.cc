@@ -50,7 +50,7 @@ bool ProfileRoutes::Serves(std::string_view path) const {
 void ProfileRoutes::Handle(const HttpRequest& request, const HttpServer::Exchange& exchange) {
   if (request.method != "GET")
     return exchange.Respond({.status = 405, .body = "Method Not Allowed\n", .headers = {{"Allow", "GET"}}});
-  const absl::Status permitted = backend_.access.AdmitHttp(kProfileRoot, request.Header("authorization"));
+  const absl::Status permitted = backend_.access.AuthorizeHttp(kProfileRoot, request.Header("authorization"));
   if (!permitted.ok()) {
     return exchange.Respond(
         ProfileError(absl::IsPermissionDenied(permitted) ? 403 : 401,
@@ -94,9 +94,9 @@ void ProfileRoutes::Start(const Kind& kind, std::atomic<bool>& running, const Ht
       return exchange.Respond(
           ProfileError(absl::IsUnimplemented(body.status()) ? 501 : 500, MessageOf(body.status())));
     }
-    const auto share = std::make_shared<AnswerShare>(backend_.answers);
-    if (!share->MaybeGrow(body->size())) {
-      backend_.answers.files().CountShortage();
+    const auto share = std::make_shared<ResponseReservation>(backend_.response_memory);
+    if (!share->TryGrow(body->size())) {
+      backend_.response_memory.files().CountShortage();
       return exchange.Respond(ProfileError(429, "too many responses are in flight"));
     }
     exchange.Respond(

@@ -4,11 +4,12 @@
 
 namespace cairn::kv::api {
 
-void Mailbox::Push(Mail& mail) {
-  Mail* seen = newest_.load(std::memory_order_relaxed);
+void CompletionQueue::Push(Completion& completion) {
+  Completion* seen = newest_.load(std::memory_order_relaxed);
   do {
-    mail.next_ = seen;
-  } while (!newest_.compare_exchange_weak(seen, &mail, std::memory_order_acq_rel, std::memory_order_relaxed));
+    completion.next_ = seen;
+  } while (!newest_.compare_exchange_weak(seen, &completion, std::memory_order_acq_rel,
+                                          std::memory_order_relaxed));
   // The thread that found the list empty owns the alarm until the poller has drained it. A past deadline
   // fires within this call, without the timer thread.
   if (seen == nullptr) {
@@ -16,25 +17,25 @@ void Mailbox::Push(Mail& mail) {
   }
 }
 
-void Mailbox::Complete(bool /*ok*/) {
-  Mail* seen = nullptr;
+void CompletionQueue::Complete(bool /*ok*/) {
+  Completion* seen = nullptr;
   do {
-    Deliver(newest_.exchange(&at_work_, std::memory_order_acq_rel));
-    seen = &at_work_;
+    Deliver(newest_.exchange(&draining_marker_, std::memory_order_acq_rel));
+    seen = &draining_marker_;
   } while (!newest_.compare_exchange_strong(seen, nullptr, std::memory_order_acq_rel));
 }
 
-void Mailbox::Deliver(Mail* mail) {
+void CompletionQueue::Deliver(Completion* completion) {
   // Reverses the list to deliver the oldest first.
-  Mail* in_order = nullptr;
-  while (mail != nullptr && mail != &at_work_) {
-    Mail* const older = std::exchange(mail->next_, in_order);
-    in_order = mail;
-    mail = older;
+  Completion* in_order = nullptr;
+  while (completion != nullptr && completion != &draining_marker_) {
+    Completion* const older = std::exchange(completion->next_, in_order);
+    in_order = completion;
+    completion = older;
   }
   while (in_order != nullptr) {
-    Mail* const next = std::exchange(in_order->next_, nullptr);
-    in_order->OnMail();  // May destroy `in_order`.
+    Completion* const next = std::exchange(in_order->next_, nullptr);
+    in_order->OnCompletion();  // May destroy `in_order`.
     in_order = next;
   }
 }

@@ -11,13 +11,14 @@ namespace cairn::kv::api {
 // being destroyed. Thread-safe.
 class Waker {
  public:
-  Waker(Mailbox& mailbox, Mail& mail) : mailbox_(mailbox), mail_(&mail) {}
+  Waker(CompletionQueue& completions, Completion& completion)
+      : completions_(completions), completion_(&completion) {}
 
   void Wake() {
     const absl::MutexLock lock(&mu_);
-    if (mail_ == nullptr || pending_) return;
+    if (completion_ == nullptr || pending_) return;
     pending_ = true;
-    mailbox_.Push(*mail_);
+    completions_.Push(*completion_);
   }
   // Call at the start of OnCompletion().
   void Delivered() {
@@ -28,14 +29,14 @@ class Waker {
   [[nodiscard]] bool DetachUnlessPending() {
     const absl::MutexLock lock(&mu_);
     if (pending_) return false;
-    mail_ = nullptr;
+    completion_ = nullptr;
     return true;
   }
 
  private:
-  Mailbox& mailbox_;
+  CompletionQueue& completions_;
   absl::Mutex mu_;
-  Mail* mail_ ABSL_GUARDED_BY(mu_);
+  Completion* completion_ ABSL_GUARDED_BY(mu_);
   bool pending_ ABSL_GUARDED_BY(mu_) = false;  // The completion is queued and must stay alive.
 };
 

@@ -35,7 +35,7 @@ void Worker::Loop() {
     {
       const absl::MutexLock lock(&mu_);
       ++idle_;
-      mu_.Await(absl::Condition(this, &Worker::SomethingToDo));
+      mu_.Await(absl::Condition(this, &Worker::HasJobOrStopping));
       --idle_;
       if (jobs_.empty()) return;
       job = std::move(jobs_.front());

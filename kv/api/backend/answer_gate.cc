@@ -4,24 +4,24 @@
 
 namespace cairn::kv::api {
 
-void AnswerGate::Close() {
+void ResponseGate::Close() {
   const absl::MutexLock lock(&mu_);
   closed_.store(true, std::memory_order_relaxed);
 }
 
-bool AnswerGate::Hold(HeldCall& call) {
+bool ResponseGate::Hold(HeldCall& call) {
   const absl::MutexLock lock(&mu_);
   if (!closed()) return false;
   held_.push_back(&call);
   return true;
 }
 
-std::vector<HeldCall*> AnswerGate::Take() {
+std::vector<HeldCall*> ResponseGate::Take() {
   const absl::MutexLock lock(&mu_);
   return std::exchange(held_, {});
 }
 
-std::vector<HeldCall*> AnswerGate::Open() {
+std::vector<HeldCall*> ResponseGate::Open() {
   const absl::MutexLock lock(&mu_);
   closed_.store(false, std::memory_order_relaxed);
   return std::exchange(held_, {});

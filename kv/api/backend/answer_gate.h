@@ -22,7 +22,7 @@ class HeldCall {
 // Holds responses back while a stopping server sends GOAWAY. A client that waits for a response sends
 // nothing, so no request is in transit when gRPC stops accepting calls, and its next one goes to another
 // member. An open gate costs a call one atomic load. Thread-safe.
-class AnswerGate {
+class ResponseGate {
  public:
   [[nodiscard]] bool closed() const { return closed_.load(std::memory_order_relaxed); }
 

@@ -9,11 +9,14 @@
 
 namespace cairn::kv::api {
 
-absl::Status Backend::CheckFitness(const MethodInfo& method) const {
-  if (deps.fitness == nullptr || method.by_unfit || !deps.fitness->lost()) return absl::OkStatus();
+absl::Status Backend::CheckQuarantine(const MethodInfo& method) const {
+  if (deps.corruption_state == nullptr || method.allowed_in_quarantine ||
+      !deps.corruption_state->is_corrupt())
+    return absl::OkStatus();
   if (Sabotaged("unfit-member-answers")) return absl::OkStatus();
   const bool others_have_it = !deps.members()->IsOnlyVoter(raft::NodeId{deps.identity.member_id});
-  if (others_have_it || deps.fitness->fault() != Fault::kDamage) return errors::Unfit();
+  if (others_have_it || deps.corruption_state->kind() != CorruptionKind::kDamage)
+    return errors::Quarantined();
   return method.reads ? absl::OkStatus() : errors::Corrupt();
 }
 

@@ -29,7 +29,7 @@ namespace cairn::kv::api {
 class Diagnostics;
 
 // Each backup pins a checkpoint and competes for the disk.
-inline constexpr int kBackupsMax = 2;
+inline constexpr int kMaxBackups = 2;
 
 // The state that all calls share: dependencies, limits, workers and counters. One per ApiServer; outlives its
 // calls. Thread-safe.
@@ -48,16 +48,17 @@ struct Backend {
 
   // Fails if corruption bars this member from serving the method. A sole voter with damaged files rejects
   // writes but serves reads, since the readable data is correct.
-  [[nodiscard]] absl::Status CheckFitness(const MethodInfo& method) const;
+  [[nodiscard]] absl::Status CheckQuarantine(const MethodInfo& method) const;
 
   [[nodiscard]] std::size_t ReaderCount() const;  // ApiOptions::readers, with 0 resolved.
 
   const ApiOptions options;
   ApiDependencies deps;
   // Used if the dependencies provide none.
-  AnswerMemory own_answers{options.max_response_bytes_in_flight, options.max_spill_bytes};
+  ResponseMemory own_response_memory{options.max_response_bytes_in_flight, options.max_spill_bytes};
   // Accounts for responses being built or sent.
-  AnswerMemory& answers = deps.answers != nullptr ? *deps.answers : own_answers;
+  ResponseMemory& response_memory =
+      deps.response_memory != nullptr ? *deps.response_memory : own_response_memory;
   ResponseHandoff handoff;
   AccessControl access{deps.auth};
   RpcMetrics metrics;
@@ -76,9 +77,9 @@ struct Backend {
   QueueIndexes queue_indexes;  // Searched only by the thread of `concurrency_worker`.
   // For the reads of Lock, Campaign and Observe, one per call at a time. Unbounded, because a rejected read
   // would cost a waiter its position.
-  Worker recipe_worker{std::numeric_limits<std::size_t>::max()};
+  Worker concurrency_worker{std::numeric_limits<std::size_t>::max()};
   std::atomic<int> backups{0};  // Backups in progress or being cleaned up.
-  Worker backup_worker{kBackupsMax};
+  Worker backup_worker{kMaxBackups};
   raft::DurationHistogram backup_durations;  // Completed backups only.
   raft::DurationHistogram defragmentations;
   // Uses a quarter of the processors.
@@ -93,13 +94,13 @@ struct Backend {
   // A request is counted in `pending_calls` before it reads `stopping`. So once this is set and the count
   // reaches zero, all further requests are rejected.
   std::atomic<bool> stopping{false};
-  AnswerGate gate;
-  CallCount unanswered;                // Unary requests without a response yet.
+  ResponseGate gate;
+  CallCount pending_calls;             // Unary requests without a response yet.
   CallCount live_calls;                // Calls that gRPC has not finished, streams included.
   std::atomic<std::size_t> leases{0};  // Number of leases at the last tick.
   std::atomic<std::size_t> streams{0};
   std::atomic<std::size_t> request_bytes_in_flight{0};  // Total size of pending requests.
-  RequestQueue requests{options, unanswered, request_bytes_in_flight, answers.files()};
+  RequestQueue requests{options, pending_calls, request_bytes_in_flight, response_memory.files()};
 
   Diagnostics* diagnostics = nullptr;  // The ApiServer's; null on the peer port.
 };

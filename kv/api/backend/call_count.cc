@@ -7,15 +7,15 @@ namespace cairn::kv::api {
 void CallCount::End() {
   if (count_.fetch_sub(1) != 1 || !awaited_.load()) return;
   const absl::MutexLock lock(&mu_);
-  none_left_ = true;
+  reached_zero_ = true;
 }
 
-bool CallCount::AwaitNone(std::chrono::steady_clock::time_point deadline) {
+bool CallCount::AwaitZero(std::chrono::steady_clock::time_point deadline) {
   const absl::MutexLock lock(&mu_);
-  none_left_ = false;
+  reached_zero_ = false;
   awaited_.store(true);
-  const absl::Duration patience = absl::FromChrono(deadline - std::chrono::steady_clock::now());
-  const bool none = count_.load() == 0 || mu_.AwaitWithTimeout(absl::Condition(&none_left_), patience);
+  const absl::Duration timeout = absl::FromChrono(deadline - std::chrono::steady_clock::now());
+  const bool none = count_.load() == 0 || mu_.AwaitWithTimeout(absl::Condition(&reached_zero_), timeout);
   awaited_.store(false);
   return none;
 }

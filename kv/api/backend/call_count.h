@@ -19,14 +19,14 @@ class CallCount {
   [[nodiscard]] std::size_t value() const { return count_.load(std::memory_order_relaxed); }
 
   // Returns true once the count has been zero at any moment, even if it rose again; false at `deadline`.
-  bool AwaitNone(std::chrono::steady_clock::time_point deadline);
+  bool AwaitZero(std::chrono::steady_clock::time_point deadline);
 
  private:
   // Sequentially consistent, like `awaited_`: either End() sees the waiter, or the waiter sees 0.
   std::atomic<std::size_t> count_{0};
   std::atomic<bool> awaited_{false};
   absl::Mutex mu_;
-  bool none_left_ ABSL_GUARDED_BY(mu_) = false;  // Since the last AwaitZero() began.
+  bool reached_zero_ ABSL_GUARDED_BY(mu_) = false;  // Since the last AwaitZero() began.
 };
 
 }  // namespace cairn::kv::api

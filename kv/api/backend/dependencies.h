@@ -52,7 +52,7 @@ struct ApiDependencies {
   // (KvDatabase::WhenCompacted). Empty: a physical compaction does not wait.
   std::function<void(Revision, absl::AnyInvocable<void(absl::Status)>)> when_compacted;
   // The response budget, shared with the state machine. Null: the server has its own.
-  AnswerMemory* answers = nullptr;
+  ResponseMemory* response_memory = nullptr;
   MemberChanges* member_changes = nullptr;  // Null: membership changes are rejected.
   // The encoded initial membership, for joining members. Peer port only.
   std::function<std::string()> genesis = nullptr;
@@ -60,7 +60,7 @@ struct ApiDependencies {
 
   // The state digest after an entry (0: the latest), or nullopt if unknown (KvDatabase::DigestAt).
   std::function<std::optional<StateDigest>(raft::Index)> digest = {};
-  const Fitness* fitness = nullptr;  // Null: the data is assumed intact.
+  const CorruptionState* corruption_state = nullptr;  // Null: the data is assumed intact.
 
   // Checkpoints the store for Maintenance.Snapshot. May block. Empty: backups are rejected.
   std::function<absl::StatusOr<std::unique_ptr<StoreImage>>()> make_image = {};

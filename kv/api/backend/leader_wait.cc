@@ -26,9 +26,9 @@ void LeaderWait::Park(const Limit& limit, Resume resume) {
     waiting_.emplace_back(limit, std::move(resume));
     return;
   }
-  absl::Status refusal = stopped_ ? errors::Stopped() : errors::TooManyRequests();
+  absl::Status rejection = stopped_ ? errors::Stopped() : errors::TooManyRequests();
   lock.Release();
-  resume(std::move(refusal));
+  resume(std::move(rejection));
 }
 
 void LeaderWait::Tick(std::chrono::steady_clock::time_point now) {
@@ -37,7 +37,7 @@ void LeaderWait::Tick(std::chrono::steady_clock::time_point now) {
   std::vector<std::pair<Limit, Resume>> waiting = std::exchange(waiting_, {});
   lock.Release();
   for (auto& [limit, resume] : waiting) {
-    if (now >= limit.deadline || (limit.gone != nullptr && *limit.gone)) {
+    if (now >= limit.deadline || (limit.cancelled != nullptr && *limit.cancelled)) {
       resume(raft::MakeRaftError(raft::RaftError::kTimeout, "no leader"));
     } else if (!stopped && group_.has_leader()) {
       resume(absl::OkStatus());

@@ -18,8 +18,8 @@ class LeaderWait {
  public:
   struct Limit {
     std::chrono::steady_clock::time_point deadline;
-    bool wait = true;                         // False: fail without a leader, as `hasleader` asks.
-    const std::atomic<bool>* gone = nullptr;  // Set when the client has cancelled.
+    bool wait = true;                              // False: fail without a leader, as `hasleader` asks.
+    const std::atomic<bool>* cancelled = nullptr;  // Set when the client has cancelled.
     // Until then, a request rejected for overload is resubmitted at every tick.
     std::chrono::steady_clock::time_point overload_deadline = {};
   };
@@ -29,7 +29,7 @@ class LeaderWait {
 
   explicit LeaderWait(raft::Group& group) : group_(group) {}
 
-  static bool Applies(const absl::Status& status) {
+  static bool IsNoLeader(const absl::Status& status) {
     return !status.ok() && raft::RaftErrorOf(status) == raft::RaftError::kNoLeader;
   }
   static bool IsOverload(const absl::Status& status) {
@@ -41,13 +41,13 @@ class LeaderWait {
   void Retry(const Limit& limit, Attempt attempt, absl::AnyInvocable<void(Result)> done) {
     attempt([this, limit, attempt, done = std::move(done)](Result result) mutable {
       if (IsOverload(StatusIn(result))) {
-        return Park({.deadline = limit.overload_deadline, .gone = limit.gone},
+        return Park({.deadline = limit.overload_deadline, .cancelled = limit.cancelled},
                     [this, limit, attempt = std::move(attempt), done = std::move(done),
                      overload = StatusIn(result)](const absl::Status& status) mutable {
                       status.ok() ? Retry(limit, std::move(attempt), std::move(done)) : done(overload);
                     });
       }
-      if (!limit.wait || !Applies(StatusIn(result))) return done(std::move(result));
+      if (!limit.wait || !IsNoLeader(StatusIn(result))) return done(std::move(result));
       Park(limit,
            [this, limit, attempt = std::move(attempt), done = std::move(done)](absl::Status status) mutable {
              status.ok() ? Retry(limit, std::move(attempt), std::move(done)) : done(std::move(status));

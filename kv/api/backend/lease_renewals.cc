@@ -20,12 +20,12 @@ namespace {
 constexpr std::size_t kMaxWaiting = 65536;
 constexpr std::size_t kMaxPerEntry = 4096;
 // How long renewals are batched behind an entry in flight; longer than an entry usually takes.
-constexpr std::chrono::milliseconds kGather{20};
+constexpr std::chrono::milliseconds kBatchWindow{20};
 // An entry lost with its leader is proposed again, since renewing twice is harmless. Each attempt has the
 // group's timeout.
 constexpr int kMaxAttempts = 3;
 
-bool MayTryAgain(const absl::Status& status, int attempt) {
+bool ShouldRetry(const absl::Status& status, int attempt) {
   const std::optional<raft::RaftError> error = raft::RaftErrorOf(status);
   return attempt < kMaxAttempts && (error == raft::RaftError::kLost || error == raft::RaftError::kUnknown);
 }
@@ -70,20 +70,20 @@ void LeaseRenewals::Propose(Batch batch, int attempt) {
   group_.Propose(EncodeCommand(CommandKind::kLeaseRenew, body.SerializeAsString()),
                  [this, batch = std::move(batch),
                   attempt](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) mutable {
-                   Settled(std::move(batch), attempt, std::move(result));
+                   OnProposalDone(std::move(batch), attempt, std::move(result));
                  });
 }
 
-void LeaseRenewals::Settled(Batch batch, int attempt,
-                            absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
-  if (MayTryAgain(result.status(), attempt)) {
+void LeaseRenewals::OnProposalDone(Batch batch, int attempt,
+                                   absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
+  if (ShouldRetry(result.status(), attempt)) {
     CAIRN_PROBE("lease_renewals_proposed_again");
     return Propose(std::move(batch), attempt + 1);
   }
   Batch next;
   {
     absl::MutexLock lock(&mu_);
-    --on_their_way_;
+    --entries_in_flight_;
     next = TakeNext(std::chrono::steady_clock::now());
   }
   // Proposed first, so that the next batch does not wait for the callbacks.
@@ -104,11 +104,11 @@ void LeaseRenewals::Settled(Batch batch, int attempt,
 }
 
 LeaseRenewals::Batch LeaseRenewals::TakeNext(std::chrono::steady_clock::time_point now) {
-  if (waiting_.empty() || (on_their_way_ > 0 && now - proposed_at_ < kGather)) return {};
+  if (waiting_.empty() || (entries_in_flight_ > 0 && now - proposed_at_ < kBatchWindow)) return {};
   const auto end = waiting_.begin() + static_cast<std::ptrdiff_t>(std::min(waiting_.size(), kMaxPerEntry));
   Batch next(std::make_move_iterator(waiting_.begin()), std::make_move_iterator(end));
   waiting_.erase(waiting_.begin(), end);
-  ++on_their_way_;
+  ++entries_in_flight_;
   proposed_at_ = now;
   return next;
 }

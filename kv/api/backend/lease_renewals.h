@@ -45,14 +45,14 @@ class LeaseRenewals {
 
   // `attempt` counts from 1.
   void Propose(Batch batch, int attempt);
-  void Settled(Batch batch, int attempt, absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result);
+  void OnProposalDone(Batch batch, int attempt, absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result);
   // Returns the batch to propose now, which may be empty.
   [[nodiscard]] Batch TakeNext(std::chrono::steady_clock::time_point now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   raft::Group& group_;
   absl::Mutex mu_;
   Batch waiting_ ABSL_GUARDED_BY(mu_);  // Invariant: empty if no entry is in flight.
-  int on_their_way_ ABSL_GUARDED_BY(mu_) = 0;
+  int entries_in_flight_ ABSL_GUARDED_BY(mu_) = 0;
   std::chrono::steady_clock::time_point proposed_at_ ABSL_GUARDED_BY(mu_);  // The latest proposal.
 };
 

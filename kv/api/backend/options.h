@@ -65,14 +65,14 @@ struct ApiOptions {
   std::size_t max_leases = 2'000'000;  // Checked ten times a second, so a burst of grants can exceed it.
 
   // Limit for a Range or read-only transaction; a larger response fails with ResourceExhausted.
-  std::size_t max_response_bytes = kMaxAnswerBytes;
+  std::size_t max_response_bytes = kMaxResponseBytes;
   // Budgets for all responses being built or sent: memory, then temporary files. Unused with
   // ApiDependencies::response_memory.
   std::size_t max_response_bytes_in_flight = std::size_t{512} << 20;
   std::uint64_t max_spill_bytes = SpillFiles::kDefaultMaxBytes;
   // A large response still unread after this time is cancelled if another needs its space. A chunk of a
   // stream that pins a view of the store is always cancelled.
-  std::chrono::milliseconds large_answer_deadline = std::chrono::seconds(60);
+  std::chrono::milliseconds large_response_deadline = std::chrono::seconds(60);
   // Unary requests being served, and their bytes; beyond either, requests wait (RequestQueue).
   std::size_t max_requests_in_flight = 16384;
   std::size_t max_request_bytes_in_flight = std::size_t{256} << 20;
@@ -81,7 +81,7 @@ struct ApiOptions {
   // default request timeout.
   std::chrono::milliseconds leader_timeout = std::chrono::seconds(7);
   // Timeout of a membership change; covers an election and a commit.
-  std::chrono::milliseconds membership_budget = std::chrono::seconds(7);
+  std::chrono::milliseconds membership_timeout = std::chrono::seconds(7);
   // Streams open at once; beyond this "too many requests".
   std::size_t max_streams = 1'000'000;
   // HTTP/2's limit on concurrent streams. A client that ignores it is disconnected.
@@ -98,7 +98,7 @@ struct ApiOptions {
 
   // How long Drain() holds responses before it sends GOAWAY, whatever its deadline. On a nearby network,
   // requests in transit arrive within this time; later ones fail as if the member had died.
-  std::chrono::milliseconds goodbye_pause{20};
+  std::chrono::milliseconds goaway_delay{20};
   std::chrono::milliseconds election_timeout{600};  // Interval of leader checks for `hasleader` streams.
 
   int pollers = 0;  // Threads that serve gRPC; 0: half of the processors, at least one.

@@ -20,19 +20,19 @@ RequestQueue::Queue& RequestQueue::QueueFor(std::size_t bytes) {
 }
 
 std::size_t RequestQueue::RequestsInFlight() const {
-  const std::size_t unanswered = unanswered_.value();
-  return unanswered - std::min(unanswered, waiting());
+  const std::size_t pending = pending_.value();
+  return pending - std::min(pending, waiting());
 }
 
 // Small requests may use the space that is kept for urgent ones, and one large request is always admitted:
 // neither kind can starve the other.
-bool RequestQueue::MaybeTake(std::size_t bytes, raft::Lane lane, std::size_t requests) {
-  if (requests > raft::BoundFor(lane, options_.max_requests_in_flight)) return false;
+bool RequestQueue::TryReserve(std::size_t bytes, raft::Priority priority, std::size_t requests) {
+  if (requests > raft::BoundFor(priority, options_.max_requests_in_flight)) return false;
   const bool large = bytes >= kLargeRequestBytes;
   const std::size_t all = bytes_in_flight_.fetch_add(bytes, std::memory_order_relaxed) + bytes;
-  std::size_t most = options_.max_request_bytes_in_flight;
-  if (!large) most = raft::BoundFor(lane, raft::BoundFor(raft::Lane::kUrgent, most));
-  if (all > most && (large ? large_in_flight_.load() > 0 : requests > 1)) {
+  std::size_t limit = options_.max_request_bytes_in_flight;
+  if (!large) limit = raft::BoundFor(priority, raft::BoundFor(raft::Priority::kUrgent, limit));
+  if (all > limit && (large ? large_in_flight_.load() > 0 : requests > 1)) {
     bytes_in_flight_.fetch_sub(bytes, std::memory_order_relaxed);
     return false;
   }
@@ -40,12 +40,12 @@ bool RequestQueue::MaybeTake(std::size_t bytes, raft::Lane lane, std::size_t req
   return true;
 }
 
-bool RequestQueue::MaybeEnter(std::size_t bytes, raft::Lane lane) {
-  if (lane == raft::Lane::kOrdinary && QueueFor(bytes).size.load() > 0) return false;
-  return MaybeTake(bytes, lane, RequestsInFlight());
+bool RequestQueue::TryEnter(std::size_t bytes, raft::Priority priority) {
+  if (priority == raft::Priority::kOrdinary && QueueFor(bytes).size.load() > 0) return false;
+  return TryReserve(bytes, priority, RequestsInFlight());
 }
 
-bool RequestQueue::Wait(ReceivedMessage& request, const std::atomic<bool>& gone, Wake wake) {
+bool RequestQueue::Wait(ReceivedMessage& request, const std::atomic<bool>& cancelled, Wake wake) {
   if (waiting() >= options_.max_waiting_requests) return false;
   const std::size_t bytes = request.bytes().size();
   const bool spill = bytes >= kSpilledRequestBytes &&
@@ -61,8 +61,10 @@ bool RequestQueue::Wait(ReceivedMessage& request, const std::atomic<bool>& gone,
   {
     const absl::MutexLock lock(&mu_);
     Queue& queue = QueueFor(bytes);
-    queue.waiters.push_back(
-        {.bytes = bytes, .memory_bytes = spill ? 0 : bytes, .gone = &gone, .wake = std::move(wake)});
+    queue.waiters.push_back({.bytes = bytes,
+                             .memory_bytes = spill ? 0 : bytes,
+                             .cancelled = &cancelled,
+                             .wake = std::move(wake)});
     ++queue.size;
   }
   AdmitWaiting();  // The last request in flight may have left meanwhile.
@@ -78,7 +80,7 @@ void RequestQueue::Leave(std::size_t bytes) {
 bool RequestQueue::MaybeAdmitFirst(Queue& queue) {
   if (queue.waiters.empty()) return false;
   Waiter& first = queue.waiters.front();
-  if (!MaybeTake(first.bytes, raft::Lane::kOrdinary, RequestsInFlight() + 1)) return false;
+  if (!TryReserve(first.bytes, raft::Priority::kOrdinary, RequestsInFlight() + 1)) return false;
   waiting_memory_bytes_ -= first.memory_bytes;
   --queue.size;
   first.wake(absl::OkStatus());
@@ -101,7 +103,7 @@ void RequestQueue::Tick() {
   for (Queue* const queue : {&small_, &large_}) {
     std::deque<Waiter> staying;
     for (Waiter& waiter : queue->waiters) {
-      if (!*waiter.gone) {
+      if (!*waiter.cancelled) {
         staying.push_back(std::move(waiter));
         continue;
       }

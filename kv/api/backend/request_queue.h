@@ -25,16 +25,16 @@ class RequestQueue {
   using Wake = absl::AnyInvocable<void(absl::Status)>;
 
   // `pending` counts every request, waiting or not, from before TryEnter() until just before Leave().
-  RequestQueue(const ApiOptions& options, const CallCount& unanswered,
-               std::atomic<std::size_t>& bytes_in_flight, SpillFiles& files)
-      : options_(options), unanswered_(unanswered), bytes_in_flight_(bytes_in_flight), files_(files) {}
+  RequestQueue(const ApiOptions& options, const CallCount& pending, std::atomic<std::size_t>& bytes_in_flight,
+               SpillFiles& files)
+      : options_(options), pending_(pending), bytes_in_flight_(bytes_in_flight), files_(files) {}
 
   // False: the request has to Wait().
-  [[nodiscard]] bool MaybeEnter(std::size_t bytes, raft::Lane lane);
+  [[nodiscard]] bool TryEnter(std::size_t bytes, raft::Priority priority);
   // Queues the request and moves it out of gRPC's buffers: to memory, or to a file once waiting requests
   // exceed the in-flight byte limit. Returns false, without calling `wake`, if there is no space. `cancelled`
   // must stay valid until `wake` is called.
-  [[nodiscard]] bool Wait(ReceivedMessage& request, const std::atomic<bool>& gone, Wake wake);
+  [[nodiscard]] bool Wait(ReceivedMessage& request, const std::atomic<bool>& cancelled, Wake wake);
   // Must be called for every admitted request.
   void Leave(std::size_t bytes);
 
@@ -46,7 +46,7 @@ class RequestQueue {
   struct Waiter {
     std::size_t bytes;
     std::size_t memory_bytes;
-    const std::atomic<bool>* gone;
+    const std::atomic<bool>* cancelled;
     Wake wake;
   };
   struct Queue {
@@ -55,13 +55,13 @@ class RequestQueue {
   };
 
   [[nodiscard]] Queue& QueueFor(std::size_t bytes);
-  [[nodiscard]] bool MaybeTake(std::size_t bytes, raft::Lane lane, std::size_t requests);
+  [[nodiscard]] bool TryReserve(std::size_t bytes, raft::Priority priority, std::size_t requests);
   [[nodiscard]] std::size_t RequestsInFlight() const;
   void AdmitWaiting();
   bool MaybeAdmitFirst(Queue& queue) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const ApiOptions& options_;
-  const CallCount& unanswered_;
+  const CallCount& pending_;
   std::atomic<std::size_t>& bytes_in_flight_;  // Streams count there too.
   SpillFiles& files_;
   std::atomic<std::size_t> large_in_flight_{0};

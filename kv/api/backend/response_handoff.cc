@@ -61,7 +61,7 @@ std::optional<ResponseHandoff::Response> ResponseHandoff::Take(const std::string
 
 std::optional<grpc::ByteBuffer> ResponseHandoff::MaybeKeep(const grpc::ServerContext& context,
                                                            const grpc::ByteBuffer& message,
-                                                           AnswerShare& share,
+                                                           ResponseReservation& share,
                                                            std::size_t placeholder_bytes) {
   const auto token = context.client_metadata().find(kMetadataKey);
   if (token == context.client_metadata().end()) return std::nullopt;

@@ -27,7 +27,7 @@ class ResponseHandoff {
 
   struct Response {
     grpc::ByteBuffer message;
-    AnswerShare share;
+    ResponseReservation share;
   };
 
   ResponseHandoff();
@@ -41,7 +41,7 @@ class ResponseHandoff {
   // For the server: if the call has an open token, keeps the response, with what `share` holds, and returns a
   // placeholder of at least `placeholder_bytes`. A stream needs a large one for its flow control.
   std::optional<grpc::ByteBuffer> MaybeKeep(const grpc::ServerContext& context,
-                                            const grpc::ByteBuffer& message, AnswerShare& share,
+                                            const grpc::ByteBuffer& message, ResponseReservation& share,
                                             std::size_t placeholder_bytes);
 
  private:

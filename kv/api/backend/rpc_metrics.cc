@@ -57,13 +57,13 @@ RpcMetrics::VersionSlot* RpcMetrics::FindVersion(std::string_view version) {
   return nullptr;
 }
 
-void RpcMetrics::CountClient(Shape shape, std::string_view version) {
+void RpcMetrics::CountClient(RpcType shape, std::string_view version) {
   VersionSlot* slot = nullptr;
   const bool plain = std::all_of(version.begin(), version.end(),
                                  [](char c) { return (c >= '0' && c <= '9') || c == '.' || c == '-'; });
   if (!version.empty() && version.size() <= VersionSlot{}.text.size() && plain) slot = FindVersion(version);
   if (slot == nullptr) slot = &unknown_version_;
-  Add(shape == Shape::kUnary ? slot->unary : slot->stream);
+  Add(shape == RpcType::kUnary ? slot->unary : slot->stream);
 }
 
 std::vector<RpcMetrics::ClientVersion> RpcMetrics::ReadClients() const {

@@ -40,9 +40,9 @@ class RpcMetrics {
     Add(bytes_sent_, bytes);
   }
   // Counts a request by its client's API version ("" if it sent none).
-  void CountClient(Shape shape, std::string_view version);
+  void CountClient(RpcType shape, std::string_view version);
   // Counts a call that its client cancelled before the response.
-  void CountGone() { Add(gone_); }
+  void CountCancelled() { Add(cancelled_); }
   void CountHealth(bool healthy) { Add(healthy ? health_successes_ : health_failures_); }
 
   struct PerMethod {
@@ -71,7 +71,7 @@ class RpcMetrics {
 
   [[nodiscard]] std::uint64_t bytes_received() const { return Get(bytes_received_); }
   [[nodiscard]] std::uint64_t bytes_sent() const { return Get(bytes_sent_); }
-  [[nodiscard]] std::uint64_t gone() const { return Get(gone_); }
+  [[nodiscard]] std::uint64_t cancelled() const { return Get(cancelled_); }
   [[nodiscard]] std::uint64_t health_successes() const { return Get(health_successes_); }
   [[nodiscard]] std::uint64_t health_failures() const { return Get(health_failures_); }
 
@@ -97,7 +97,7 @@ class RpcMetrics {
   std::array<std::array<ServedCounters, 2>, kMethods + 1> served_;  // By method and success.
   Counter bytes_received_{0};
   Counter bytes_sent_{0};
-  Counter gone_{0};
+  Counter cancelled_{0};
   Counter health_successes_{0};
   Counter health_failures_{0};
 

@@ -18,7 +18,7 @@
 namespace cairn::kv::api {
 namespace {
 
-constexpr std::chrono::milliseconds kLastGatewayAnswers{500};
+constexpr std::chrono::milliseconds kGatewayStopTimeout{500};
 
 void RespondError(const HttpServer::Exchange& exchange, const absl::Status& status) {
   exchange.Respond({.status = HttpStatusOf(status.code()),
@@ -64,7 +64,7 @@ std::unique_ptr<grpc::CompletionQueue> MakeUnpolledQueue() {
       grpc_completion_queue_create(grpc_completion_queue_factory_lookup(&attributes), &attributes, nullptr));
 }
 
-absl::Status RefusalOf(const HttpBody& body, const HttpRequest& request, const Backend& backend) {
+absl::Status CheckAdmission(const HttpBody& body, const HttpRequest& request, const Backend& backend) {
   if (backend.draining.load()) return errors::Stopped();
   if (!body.too_large) return absl::OkStatus();
   return MessageTooLarge(request.body_bytes, backend.options.receive_limit());
@@ -86,11 +86,11 @@ void Gateway::Handle(const HttpRequest& request, HttpBody body, const HttpServer
   if (request.method != "POST") {
     return exchange.Respond({.status = 405, .body = "Method Not Allowed\n", .headers = {{"Allow", "POST"}}});
   }
-  const absl::Status refusal = RefusalOf(body, request, backend_);
-  if (!refusal.ok()) return RespondError(exchange, refusal);
+  const absl::Status rejection = CheckAdmission(body, request, backend_);
+  if (!rejection.ok()) return RespondError(exchange, rejection);
   // All calls share one gRPC connection. Each also holds a descriptor.
-  if (calls_in_all_.fetch_add(1) >= static_cast<std::size_t>(backend_.options.max_calls_per_connection)) {
-    calls_in_all_.fetch_sub(1);
+  if (call_count_.fetch_add(1) >= static_cast<std::size_t>(backend_.options.max_calls_per_connection)) {
+    call_count_.fetch_sub(1);
     return RespondError(exchange, errors::TooManyRequests());
   }
   const GatewayCall::Id id = next_id_++;
@@ -103,10 +103,10 @@ void Gateway::Handle(const HttpRequest& request, HttpBody body, const HttpServer
     calls_.emplace(id, std::move(call)).first->second->Begin();
   });
   // After the push, so that the call exists when a disconnect cancels it.
-  exchange.TakeOver(Wake(id, &GatewayCall::Cancel));
+  exchange.TakeOver(MakeCallback(id, &GatewayCall::Cancel));
 }
 
-absl::AnyInvocable<void()> Gateway::Wake(GatewayCall::Id id, void (GatewayCall::*method)()) {
+absl::AnyInvocable<void()> Gateway::MakeCallback(GatewayCall::Id id, void (GatewayCall::*method)()) {
   return [this, id, method] {
     inbox_.Push([this, id, method] {
       const auto found = calls_.find(id);
@@ -115,29 +115,29 @@ absl::AnyInvocable<void()> Gateway::Wake(GatewayCall::Id id, void (GatewayCall::
   };
 }
 
-void Gateway::Over(GatewayCall::Id id) {
+void Gateway::DestroyCall(GatewayCall::Id id) {
   calls_.erase(id);
-  calls_in_all_.fetch_sub(1);
+  call_count_.fetch_sub(1);
 }
 
-void Gateway::AwaitTurn(GatewayCall::Id id) {
-  await_turn_.push_back(id);
-  if (!has_turn_) NextTurn();
+void Gateway::RequestReadSlot(GatewayCall::Id id) {
+  read_slot_waiters_.push_back(id);
+  if (!read_slot_holder_) ReleaseReadSlot();
 }
 
-void Gateway::NextTurn() {
-  has_turn_.reset();
-  if (await_turn_.empty()) return;
-  has_turn_ = await_turn_.front();
-  await_turn_.pop_front();
-  calls_.at(*has_turn_)->ReadAnswer();
+void Gateway::ReleaseReadSlot() {
+  read_slot_holder_.reset();
+  if (read_slot_waiters_.empty()) return;
+  read_slot_holder_ = read_slot_waiters_.front();
+  read_slot_waiters_.pop_front();
+  calls_.at(*read_slot_holder_)->ReadResponse();
 }
 
-bool Gateway::LeaveTurns(GatewayCall::Id id) { return std::erase(await_turn_, id) > 0; }
+bool Gateway::CancelReadSlotRequest(GatewayCall::Id id) { return std::erase(read_slot_waiters_, id) > 0; }
 
 void Gateway::Stop() {
   if (!thread_.joinable()) return;
-  inbox_.Push([this] { cancel_at_ = std::chrono::steady_clock::now() + kLastGatewayAnswers; });
+  inbox_.Push([this] { cancel_at_ = std::chrono::steady_clock::now() + kGatewayStopTimeout; });
   thread_.join();
 }
 
@@ -157,14 +157,14 @@ void Gateway::Run() {
       case grpc::CompletionQueue::TIMEOUT:
         break;
     }
-    if (cancel_at_) CheckEnd();
+    if (cancel_at_) ContinueShutdown();
   }
 }
 
-void Gateway::CheckEnd() {
-  if (over_) return;
+void Gateway::ContinueShutdown() {
+  if (shut_down_) return;
   if (calls_.empty()) {
-    over_ = true;
+    shut_down_ = true;
     inbox_.Close();
     queue_->Shutdown();
     return;
@@ -179,14 +179,14 @@ void Gateway::Inbox::Push(absl::AnyInvocable<void()> job) {
   const absl::MutexLock lock(&mu_);
   if (closed_) return;
   jobs_.push_back(std::move(job));
-  if (!std::exchange(in_mailbox_, true)) mailbox_.Push(*this);
+  if (!std::exchange(queued_, true)) completion_queue_.Push(*this);
 }
 
-void Gateway::Inbox::OnMail() {
+void Gateway::Inbox::OnCompletion() {
   std::vector<absl::AnyInvocable<void()>> jobs;
   {
     const absl::MutexLock lock(&mu_);
-    in_mailbox_ = false;
+    queued_ = false;
     jobs.swap(jobs_);
   }
   for (auto& job : jobs) job();

@@ -44,47 +44,47 @@ class Gateway final : public GatewayCall::Host {
   void Stop();
 
  private:
-  class Inbox final : private Mail {
+  class Inbox final : private Completion {
    public:
-    explicit Inbox(grpc::CompletionQueue& queue) : mailbox_(queue) {}
+    explicit Inbox(grpc::CompletionQueue& queue) : completion_queue_(queue) {}
     void Push(absl::AnyInvocable<void()> job);  // Any thread.
     void Close();
 
    private:
-    void OnMail() override;
+    void OnCompletion() override;
 
-    Mailbox mailbox_;
+    CompletionQueue completion_queue_;
     absl::Mutex mu_;
     std::vector<absl::AnyInvocable<void()>> jobs_ ABSL_GUARDED_BY(mu_);
-    bool in_mailbox_ ABSL_GUARDED_BY(mu_) = false;
+    bool queued_ ABSL_GUARDED_BY(mu_) = false;
     bool closed_ ABSL_GUARDED_BY(mu_) = false;
   };
 
   [[nodiscard]] Backend& backend() override { return backend_; }
   [[nodiscard]] grpc::CompletionQueue& queue() override { return *queue_; }
   [[nodiscard]] GatewayChannel& channel() override { return channel_; }
-  void Over(GatewayCall::Id id) override;
-  void AwaitTurn(GatewayCall::Id id) override;
-  void NextTurn() override;
-  [[nodiscard]] bool LeaveTurns(GatewayCall::Id id) override;
-  absl::AnyInvocable<void()> Wake(GatewayCall::Id id, void (GatewayCall::*method)()) override;
+  void DestroyCall(GatewayCall::Id id) override;
+  void RequestReadSlot(GatewayCall::Id id) override;
+  void ReleaseReadSlot() override;
+  [[nodiscard]] bool CancelReadSlotRequest(GatewayCall::Id id) override;
+  absl::AnyInvocable<void()> MakeCallback(GatewayCall::Id id, void (GatewayCall::*method)()) override;
 
   void Run();
-  void CheckEnd();
+  void ContinueShutdown();
 
   Backend& backend_;
   GatewayChannel channel_;
   const std::unique_ptr<grpc::CompletionQueue> queue_;
   Inbox inbox_{*queue_};
-  std::atomic<std::size_t> calls_in_all_{0};  // Includes calls still in the inbox.
-  GatewayCall::Id next_id_ = 1;               // Used on the HTTP server's thread only.
+  std::atomic<std::size_t> call_count_{0};  // Includes calls still in the inbox.
+  GatewayCall::Id next_id_ = 1;             // Used on the HTTP server's thread only.
 
   // Used on the gateway's thread only.
   std::unordered_map<GatewayCall::Id, std::unique_ptr<GatewayCall>> calls_;
-  std::optional<GatewayCall::Id> has_turn_;
-  std::deque<GatewayCall::Id> await_turn_;
+  std::optional<GatewayCall::Id> read_slot_holder_;
+  std::deque<GatewayCall::Id> read_slot_waiters_;
   std::optional<std::chrono::steady_clock::time_point> cancel_at_;  // Set by Stop().
-  bool over_ = false;
+  bool shut_down_ = false;
 
   std::thread thread_;
 };

@@ -18,7 +18,7 @@ HttpResponse JsonHead(int status) {
 }
 
 // Distinguishes the server's own errors from gRPC's transport errors.
-bool IsOfServer(const grpc::Status& status) { return status.error_message().starts_with("etcdserver: "); }
+bool IsServerError(const grpc::Status& status) { return status.error_message().starts_with("etcdserver: "); }
 
 }  // namespace
 
@@ -36,7 +36,7 @@ GatewayCall::GatewayCall(Host& gateway, Id id, Request request)
 GatewayCall::~GatewayCall() { backend_.handoff.Close(handoff_token_); }
 
 void GatewayCall::Begin() {
-  if (backend_.draining.load()) return Refuse(errors::Stopped());
+  if (backend_.draining.load()) return Reject(errors::Stopped());
   absl::StatusOr<std::optional<std::string_view>> json = values_.Next();
   absl::StatusOr<grpc::ByteBuffer> message = grpc::ByteBuffer(nullptr, 0);  // For an empty body.
   if (!json.ok()) {
@@ -46,22 +46,22 @@ void GatewayCall::Begin() {
   }
   // On a bidirectional stream, etcd's gateway reports a malformed first message as Unknown.
   if (!message.ok())
-    return Refuse(takes_many() ? absl::UnknownError(message.status().message()) : message.status());
-  if (!takes_many() || *json) first_ = *std::move(message);
-  if (!takes_many()) request_.body = {};
+    return Reject(is_bidi_stream() ? absl::UnknownError(message.status().message()) : message.status());
+  if (!is_bidi_stream() || *json) first_ = *std::move(message);
+  if (!is_bidi_stream()) request_.body = {};
   channel_ = gateway_.channel().Get();
-  if (channel_ == nullptr) return Refuse(errors::TooManyRequests());
+  if (channel_ == nullptr) return Reject(errors::TooManyRequests());
   stream_ = grpc::GenericStub(channel_).PrepareCall(&context_, Methods()[request_.method].Path(),
                                                     &gateway_.queue());
   ++tags_;
   stream_->StartCall(static_cast<raft::CompletionTag*>(&started_tag_));
 }
 
-void GatewayCall::Refuse(const absl::Status& status) {
+void GatewayCall::Reject(const absl::Status& status) {
   HttpResponse response = JsonHead(HttpStatusOf(status.code()));
   response.body = ErrorJson(status);
   request_.exchange.Respond(std::move(response));
-  gateway_.Over(id_);
+  gateway_.DestroyCall(id_);
 }
 
 void GatewayCall::OnStarted(bool ok) {
@@ -76,7 +76,7 @@ void GatewayCall::OnStarted(bool ok) {
   } else {
     Finish();
   }
-  Done();
+  ReleaseTag();
 }
 
 std::optional<grpc::ByteBuffer> GatewayCall::NextMessage() {
@@ -95,7 +95,7 @@ void GatewayCall::SendNext() {
     request_.body = {};
     values_ = JsonValues("");
     stream_->WritesDone(static_cast<raft::CompletionTag*>(&sent_tag_));
-  } else if (takes_many()) {
+  } else if (is_bidi_stream()) {
     stream_->Write(*message, static_cast<raft::CompletionTag*>(&sent_tag_));
   } else {
     stream_->WriteLast(*message, grpc::WriteOptions(), static_cast<raft::CompletionTag*>(&sent_tag_));
@@ -104,28 +104,28 @@ void GatewayCall::SendNext() {
 
 void GatewayCall::OnSent(bool ok) {
   // An empty body means that this is the completion of WritesDone().
-  if (ok && takes_many() && !request_.body.bytes.empty() && !finish_called_) SendNext();
-  Done();
+  if (ok && is_bidi_stream() && !request_.body.bytes.empty() && !finish_called_) SendNext();
+  ReleaseTag();
 }
 
 // The response is ready. Flow control keeps all but one window of it in the server until it is read.
-void GatewayCall::OnHead(bool /*ok*/) {
+void GatewayCall::OnInitialMetadata(bool /*ok*/) {
   if (cancelled_) {
     Finish();
   } else {
-    gateway_.AwaitTurn(id_);
+    gateway_.RequestReadSlot(id_);
   }
-  Done();
+  ReleaseTag();
 }
 
-void GatewayCall::ReadAnswer() {
-  has_turn_ = true;
+void GatewayCall::ReadResponse() {
+  has_read_slot_ = true;
   Read();
 }
 
-void GatewayCall::ReadOn() {
+void GatewayCall::OnChunkWritten() {
   if (reading_ || finish_called_) return;
-  if (large_) return SendPieceOfLarge();
+  if (large_) return SendLargeChunk();
   is_unary() ? Finish() : Read();
 }
 
@@ -138,25 +138,25 @@ void GatewayCall::Read() {
 void GatewayCall::OnRead(bool ok) {
   reading_ = false;
   if (ok && !cancelled_ && MaybeBeginLarge()) {
-    SendPieceOfLarge();
+    SendLargeChunk();
   } else if (ok && !cancelled_ && !is_unary()) {
-    SendPiece();
+    SendStreamMessage();
   } else {
     if (ok && !cancelled_) {
-      answer_.emplace();
-      broken_ = AppendAnswerJson(request_.method, std::exchange(incoming_, {}), *answer_);
+      response_json_.emplace();
+      conversion_status_ = AppendResponseJson(request_.method, std::exchange(incoming_, {}), *response_json_);
     }
     Finish();
   }
   incoming_.Clear();
-  if (std::exchange(has_turn_, false)) gateway_.NextTurn();
-  Done();
+  if (std::exchange(has_read_slot_, false)) gateway_.ReleaseReadSlot();
+  ReleaseTag();
 }
 
-void GatewayCall::SendPiece() {
+void GatewayCall::SendStreamMessage() {
   std::string line = "{\"result\":";
-  broken_ = AppendAnswerJson(request_.method, std::exchange(incoming_, {}), line);
-  if (!broken_.ok()) {
+  conversion_status_ = AppendResponseJson(request_.method, std::exchange(incoming_, {}), line);
+  if (!conversion_status_.ok()) {
     context_.TryCancel();
     return Finish();
   }
@@ -167,15 +167,15 @@ void GatewayCall::SendPiece() {
 bool GatewayCall::MaybeBeginLarge() {
   std::optional<ResponseHandoff::Response> response = backend_.handoff.Take(handoff_token_, incoming_);
   if (!response) return false;
-  large_.emplace(AnswerTypeOf(request_.method), response->message, kJsonPieceBytes);
+  large_.emplace(ResponseTypeOf(request_.method), response->message, kJsonPieceBytes);
   large_share_ = std::move(response->share);
   return true;
 }
 
-void GatewayCall::SendPieceOfLarge() {
+void GatewayCall::SendLargeChunk() {
   std::string json = !is_unary() && !large_->begun() ? "{\"result\":" : "";
-  broken_ = large_->AppendPiece(json);
-  if (!broken_.ok()) {
+  conversion_status_ = large_->AppendPiece(json);
+  if (!conversion_status_.ok()) {
     context_.TryCancel();
     return Finish();
   }
@@ -188,17 +188,18 @@ void GatewayCall::SendPieceOfLarge() {
 }
 
 void GatewayCall::Write(std::string json) {
-  BeginPieces();
-  std::shared_ptr<const void> held = Hold(json);
-  request_.exchange.Write(std::move(json), std::move(held), gateway_.Wake(id_, &GatewayCall::ReadOn));
+  BeginChunked();
+  std::shared_ptr<const void> held = ChargeBudget(json);
+  request_.exchange.Write(std::move(json), std::move(held),
+                          gateway_.MakeCallback(id_, &GatewayCall::OnChunkWritten));
 }
 
-void GatewayCall::BeginPieces() {
+void GatewayCall::BeginChunked() {
   if (!std::exchange(begun_, true)) request_.exchange.Begin(JsonHead(200));
 }
 
-std::shared_ptr<const void> GatewayCall::Hold(const std::string& json) {
-  auto share = std::make_shared<AnswerShare>(backend_.answers);
+std::shared_ptr<const void> GatewayCall::ChargeBudget(const std::string& json) {
+  auto share = std::make_shared<ResponseReservation>(backend_.response_memory);
   share->Set(json.size());
   return share;
 }
@@ -208,7 +209,7 @@ void GatewayCall::Cancel() {
   context_.TryCancel();
   // An operation in flight now fails and finishes the call. Between messages there is none.
   if (reading_ || finish_called_) return;
-  if (begun_ || gateway_.LeaveTurns(id_)) Finish();
+  if (begun_ || gateway_.CancelReadSlotRequest(id_)) Finish();
 }
 
 void GatewayCall::Finish() {
@@ -218,30 +219,30 @@ void GatewayCall::Finish() {
 }
 
 absl::Status GatewayCall::StatusForClient() {
-  if (!broken_.ok()) return broken_;
+  if (!conversion_status_.ok()) return conversion_status_;
   if (large_) return errors::Stopped();  // Cancelled in the middle of a message.
   if (status_.ok()) return absl::OkStatus();
   // A client's cancellation does not mean that the shared connection failed.
-  const bool of_connection = !cancelled_ && !IsOfServer(status_) &&
-                             (status_.error_code() == grpc::StatusCode::UNAVAILABLE ||
-                              status_.error_code() == grpc::StatusCode::CANCELLED);
-  if (of_connection) gateway_.channel().Drop(channel_);
+  const bool connection_error = !cancelled_ && !IsServerError(status_) &&
+                                (status_.error_code() == grpc::StatusCode::UNAVAILABLE ||
+                                 status_.error_code() == grpc::StatusCode::CANCELLED);
+  if (connection_error) gateway_.channel().Drop(channel_);
   // Shutdown closes the internal connection; report that instead of the transport error.
-  if (of_connection && backend_.draining.load()) return errors::Stopped();
+  if (connection_error && backend_.draining.load()) return errors::Stopped();
   return {static_cast<absl::StatusCode>(status_.error_code()), status_.error_message()};
 }
 
 void GatewayCall::OnFinished(bool /*ok*/) {
-  Answer(StatusForClient());
-  Done();
+  Respond(StatusForClient());
+  ReleaseTag();
 }
 
 // Has no effect if the client has disconnected.
-void GatewayCall::Answer(const absl::Status& status) {
-  if (is_unary() && status.ok() && answer_) {
+void GatewayCall::Respond(const absl::Status& status) {
+  if (is_unary() && status.ok() && response_json_) {
     HttpResponse response = JsonHead(200);
-    response.body = *std::exchange(answer_, std::nullopt);
-    response.keep = Hold(response.body);
+    response.body = *std::exchange(response_json_, std::nullopt);
+    response.keep = ChargeBudget(response.body);
     return request_.exchange.Respond(std::move(response));
   }
   if (!begun_ && !status.ok()) {
@@ -249,13 +250,13 @@ void GatewayCall::Answer(const absl::Status& status) {
     response.body = ErrorJson(status);
     return request_.exchange.Respond(std::move(response));
   }
-  BeginPieces();
+  BeginChunked();
   request_.exchange.End(status.ok() ? "" : StreamErrorJson(status));
 }
 
-void GatewayCall::Done() {
+void GatewayCall::ReleaseTag() {
   CAIRN_ASSERT(tags_ > 0, "a tag that was not counted");
-  if (--tags_ == 0 && finish_called_) gateway_.Over(id_);
+  if (--tags_ == 0 && finish_called_) gateway_.DestroyCall(id_);
 }
 
 }  // namespace cairn::kv::api

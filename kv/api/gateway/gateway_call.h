@@ -45,16 +45,16 @@ class GatewayCall {
     [[nodiscard]] virtual Backend& backend() = 0;
     [[nodiscard]] virtual grpc::CompletionQueue& queue() = 0;
     [[nodiscard]] virtual GatewayChannel& channel() = 0;
-    virtual void Over(Id id) = 0;
+    virtual void DestroyCall(Id id) = 0;
     // Calls ReadResponse() once no other unary response is being read. A response counts against no budget
     // between leaving the server and being converted, so only one may be in that state.
-    virtual void AwaitTurn(Id id) = 0;
-    virtual void NextTurn() = 0;  // Passes the slot to the next waiter.
+    virtual void RequestReadSlot(Id id) = 0;
+    virtual void ReleaseReadSlot() = 0;  // Passes the slot to the next waiter.
     // Returns whether the call was waiting.
-    [[nodiscard]] virtual bool LeaveTurns(Id id) = 0;
+    [[nodiscard]] virtual bool CancelReadSlotRequest(Id id) = 0;
     // Returns a callback, for any thread, that runs `method` on the gateway's thread if the call still
     // exists.
-    virtual absl::AnyInvocable<void()> Wake(Id id, void (GatewayCall::*method)()) = 0;
+    virtual absl::AnyInvocable<void()> MakeCallback(Id id, void (GatewayCall::*method)()) = 0;
   };
 
   GatewayCall(Host& gateway, Id id, Request request);
@@ -64,35 +64,37 @@ class GatewayCall {
 
   // These may destroy the call through Host::DestroyCall().
   void Begin();
-  void ReadAnswer();  // The call now holds the read slot.
-  void ReadOn();
+  void ReadResponse();  // The call now holds the read slot.
+  void OnChunkWritten();
   void Cancel();  // The client disconnected, or the server is stopping.
 
  private:
   void OnStarted(bool ok);
   void OnSent(bool ok);
-  void OnHead(bool ok);
+  void OnInitialMetadata(bool ok);
   void OnRead(bool ok);
   void OnFinished(bool ok);
 
-  [[nodiscard]] bool is_unary() const { return Methods()[request_.method].shape == Shape::kUnary; }
-  [[nodiscard]] bool takes_many() const { return Methods()[request_.method].shape == Shape::kBidiStream; }
-  void Refuse(const absl::Status& status);  // Before the RPC has begun.
+  [[nodiscard]] bool is_unary() const { return Methods()[request_.method].type == RpcType::kUnary; }
+  [[nodiscard]] bool is_bidi_stream() const {
+    return Methods()[request_.method].type == RpcType::kBidiStream;
+  }
+  void Reject(const absl::Status& status);  // Before the RPC has begun.
   // The next message of the body; nullopt at its end or on a parse error.
   std::optional<grpc::ByteBuffer> NextMessage();
   void SendNext();
   void Read();
   void Finish();
-  void Answer(const absl::Status& status);
-  void SendPiece();
+  void Respond(const absl::Status& status);
+  void SendStreamMessage();
   [[nodiscard]] bool MaybeBeginLarge();
-  void SendPieceOfLarge();
+  void SendLargeChunk();
   void Write(std::string json);
-  void BeginPieces();
+  void BeginChunked();
   [[nodiscard]] absl::Status StatusForClient();
   // Charges `json` to the response budget while the result lives.
-  [[nodiscard]] std::shared_ptr<const void> Hold(const std::string& json);
-  void Done();  // May destroy the call.
+  [[nodiscard]] std::shared_ptr<const void> ChargeBudget(const std::string& json);
+  void ReleaseTag();  // May destroy the call.
 
   Host& gateway_;
   Backend& backend_;
@@ -107,21 +109,21 @@ class GatewayCall {
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> stream_;
   grpc::ByteBuffer incoming_;
   grpc::Status status_;
-  std::optional<std::string> answer_;  // Unary RPCs only.
-  absl::Status broken_;
+  std::optional<std::string> response_json_;  // Unary RPCs only.
+  absl::Status conversion_status_;
   std::optional<JsonStream> large_;  // A message that is being sent in chunks.
-  AnswerShare large_share_;
+  ResponseReservation large_share_;
 
   int tags_ = 0;  // Outstanding completion tags.
   bool reading_ = false;
-  bool has_turn_ = false;
+  bool has_read_slot_ = false;
   bool begun_ = false;  // The head of a chunked response was sent.
   bool finish_called_ = false;
   bool cancelled_ = false;
 
   MemberTag<GatewayCall, &GatewayCall::OnStarted> started_tag_{this};
   MemberTag<GatewayCall, &GatewayCall::OnSent> sent_tag_{this};
-  MemberTag<GatewayCall, &GatewayCall::OnHead> head_tag_{this};
+  MemberTag<GatewayCall, &GatewayCall::OnInitialMetadata> head_tag_{this};
   MemberTag<GatewayCall, &GatewayCall::OnRead> read_tag_{this};
   MemberTag<GatewayCall, &GatewayCall::OnFinished> finished_tag_{this};
 };

@@ -38,9 +38,9 @@ void LinkDescriptors() {
 
 struct Types {
   const pb::Descriptor* request_type = nullptr;
-  const pb::Descriptor* answer_type = nullptr;
+  const pb::Descriptor* response_type = nullptr;
   std::string request;  // Type URLs.
-  std::string answer;
+  std::string response;
 };
 
 std::string UrlOf(const pb::Descriptor& message) {
@@ -59,9 +59,9 @@ const Types& TypesOf(MethodIndex method) {
       const pb::MethodDescriptor* found = service->FindMethodByName(std::string(info.name));
       CAIRN_ASSERT(found != nullptr, "{} is not in its .proto", info.Path());
       (*types)[i] = {.request_type = found->input_type(),
-                     .answer_type = found->output_type(),
+                     .response_type = found->output_type(),
                      .request = UrlOf(*found->input_type()),
-                     .answer = UrlOf(*found->output_type())};
+                     .response = UrlOf(*found->output_type())};
     }
     return types;
   }();
@@ -149,7 +149,7 @@ absl::StatusOr<grpc::ByteBuffer> RequestFromJson(MethodIndex method, std::string
   const Types& types = TypesOf(method);
   absl::StatusOr<std::string> bytes = Encode(types, json);
   if (!bytes.ok()) {  // Retry without unknown fields and line breaks in base64.
-    const absl::StatusOr<std::string> pruned = WithoutUnknownMembers(json, *types.request_type);
+    const absl::StatusOr<std::string> pruned = WithoutUnknownFields(json, *types.request_type);
     if (pruned.ok()) bytes = Encode(types, *pruned);
   }
   if (!bytes.ok()) return bytes.status();
@@ -157,11 +157,11 @@ absl::StatusOr<grpc::ByteBuffer> RequestFromJson(MethodIndex method, std::string
   return grpc::ByteBuffer(&slice, 1);
 }
 
-absl::Status AppendAnswerJson(MethodIndex method, grpc::ByteBuffer answer, std::string& out) {
+absl::Status AppendResponseJson(MethodIndex method, grpc::ByteBuffer response, std::string& out) {
   // Base64 adds a third, and large responses consist mostly of bytes fields.
-  out.reserve(out.size() + answer.Length() + answer.Length() / 2 + 256);
-  grpc::ProtoBufferReader in(&answer);
-  return Decode(TypesOf(method).answer, in, out);
+  out.reserve(out.size() + response.Length() + response.Length() / 2 + 256);
+  grpc::ProtoBufferReader in(&response);
+  return Decode(TypesOf(method).response, in, out);
 }
 
 absl::Status AppendMessageJson(const pb::Descriptor& type, std::string_view message, std::string& out) {
@@ -169,7 +169,7 @@ absl::Status AppendMessageJson(const pb::Descriptor& type, std::string_view mess
   return Decode(UrlOf(type), in, out);
 }
 
-const pb::Descriptor& AnswerTypeOf(MethodIndex method) { return *TypesOf(method).answer_type; }
+const pb::Descriptor& ResponseTypeOf(MethodIndex method) { return *TypesOf(method).response_type; }
 
 absl::StatusOr<std::optional<std::string_view>> JsonValues::Next() {
   while (!rest_.empty() && IsSpace(rest_.front())) rest_.remove_prefix(1);

@@ -21,12 +21,12 @@ namespace cairn::kv::api {
 absl::StatusOr<grpc::ByteBuffer> RequestFromJson(MethodIndex method, std::string_view json);
 
 // Appends the JSON of a response to `out`.
-absl::Status AppendAnswerJson(MethodIndex method, grpc::ByteBuffer answer, std::string& out);
+absl::Status AppendResponseJson(MethodIndex method, grpc::ByteBuffer response, std::string& out);
 
 // The same for any encoded message.
 absl::Status AppendMessageJson(const google::protobuf::Descriptor& type, std::string_view message,
                                std::string& out);
-const google::protobuf::Descriptor& AnswerTypeOf(MethodIndex method);
+const google::protobuf::Descriptor& ResponseTypeOf(MethodIndex method);
 
 // Splits a request body into its top-level JSON values.
 class JsonValues {

@@ -8,13 +8,13 @@ namespace {
 
 constexpr std::array<std::string_view, 3> kPrefixes = {"/v3/", "/v3beta/", "/v3alpha/"};
 
-struct Place {
+struct GatewayRoute {
   std::string_view path;
   std::string_view service;
   std::string_view name;
 };
 
-constexpr auto kPlaces = std::to_array<Place>({
+constexpr auto kGatewayRoutes = std::to_array<GatewayRoute>({
     {"kv/range", services::kKv, "Range"},
     {"kv/put", services::kKv, "Put"},
     {"kv/deleterange", services::kKv, "DeleteRange"},
@@ -85,7 +85,8 @@ bool IsGatewayPath(std::string_view path) { return BelowPrefix(path).has_value()
 std::optional<MethodIndex> FindGatewayMethod(std::string_view path) {
   static const auto* const by_path = [] {
     auto* map = new std::unordered_map<std::string_view, MethodIndex>;
-    for (const Place& place : kPlaces) map->emplace(place.path, MethodNamed(place.service, place.name));
+    for (const GatewayRoute& route : kGatewayRoutes)
+      map->emplace(route.path, MethodNamed(route.service, route.name));
     return map;
   }();
   const std::optional<std::string_view> below = BelowPrefix(path);

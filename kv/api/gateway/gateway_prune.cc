@@ -53,7 +53,7 @@ bool Prune(Json& json, const pb::Descriptor& message, int depth) {
 
 }  // namespace
 
-absl::StatusOr<std::string> WithoutUnknownMembers(std::string_view json, const pb::Descriptor& message) {
+absl::StatusOr<std::string> WithoutUnknownFields(std::string_view json, const pb::Descriptor& message) {
   Json parsed = Json::parse(json, nullptr, /*allow_exceptions=*/false);
   if (parsed.is_discarded()) return absl::InvalidArgumentError("not a JSON object");
   if (!Prune(parsed, message, 0)) {

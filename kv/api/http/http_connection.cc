@@ -56,7 +56,7 @@ void HttpConnection::Close() {
   socket_.close(ignored);
   timeout_.cancel();
   poll_.cancel();
-  if (on_gone_) std::exchange(on_gone_, nullptr)();
+  if (on_disconnect_) std::exchange(on_disconnect_, nullptr)();
 }
 
 // Waits for readiness instead of starting a read, so that an idle connection needs no buffer.
@@ -125,28 +125,28 @@ void HttpConnection::ReadHead() {
   }
   ++request_number_;
   response_ = {.head_only = parser_->is_head_method()};
-  if (result == HttpParser::Result::kBad) return Refuse(parser_->error_status());
+  if (result == HttpParser::Result::kBad) return Reject(parser_->error_status());
   StartRequest();
 }
 
 void HttpConnection::StartRequest() {
   const HttpServerOptions& options = shared_.options;
   const HttpRequest& request = parser_->request();
-  if (!options.access.AllowsHost(request)) return Refuse(421);
-  response_.http_1_1 = request.knows_chunks;
+  if (!options.access.AllowsHost(request)) return Reject(421);
+  response_.http_1_1 = request.http_1_1;
   response_.keep_alive = request.keep_alive;
   response_.allowed_origin = options.access.AllowedOrigin(request);
   const bool awaits_continue =
       request.expects_continue && (request.chunked || input_.size() < request.body_bytes);
   if (!options.keeps_body || !options.keeps_body(request)) {
-    if (request.chunked) return Refuse(411);
-    if (request.body_bytes > kMaxDiscardedBodyBytes) return Refuse(413);
+    if (request.chunked) return Reject(411);
+    if (request.body_bytes > kMaxDiscardedBodyBytes) return Reject(413);
     // The client may or may not send the body now, so the start of the next request is unknown.
     if (awaits_continue) response_.keep_alive = false;
     discard_bytes_ = request.body_bytes;
     return CallHandler();
   }
-  if (request.body_bytes > options.max_body_bytes) return RefuseBody();
+  if (request.body_bytes > options.max_body_bytes) return RejectBody();
   state_ = State::kReadingBody;
   SetTimeout(options.body_deadline);
   if (awaits_continue) {
@@ -157,8 +157,8 @@ void HttpConnection::StartRequest() {
 
 void HttpConnection::ReadBody() {
   const HttpParser::Result result = parser_->ParseBody(input_, body_.bytes, shared_.options.max_body_bytes);
-  if (result == HttpParser::Result::kBad) return Refuse(parser_->error_status());
-  if (result == HttpParser::Result::kBodyTooLarge) return RefuseBody();
+  if (result == HttpParser::Result::kBad) return Reject(parser_->error_status());
+  if (result == HttpParser::Result::kBodyTooLarge) return RejectBody();
   ReserveBody();
   if (result == HttpParser::Result::kDone) CallHandler();
 }
@@ -180,7 +180,7 @@ bool HttpConnection::MayReadMoreBody() {
   return shared_.body_over_budget.lock() == body_.reservation;
 }
 
-void HttpConnection::Refuse(int status) {
+void HttpConnection::Reject(int status) {
   response_.keep_alive = false;
   parser_.reset();
   std::ignore = std::exchange(body_, {});  // Assignment would keep the string's capacity.
@@ -188,7 +188,7 @@ void HttpConnection::Refuse(int status) {
   Respond({.status = status, .body = std::string(HttpReason(status)) + "\n", .headers = {}});
 }
 
-void HttpConnection::RefuseBody() {
+void HttpConnection::RejectBody() {
   response_.keep_alive = false;
   body_ = {.too_large = true, .bytes = ""};
   CallHandler();
@@ -202,11 +202,11 @@ void HttpConnection::CallHandler() {
   parser_.reset();
 }
 
-void HttpConnection::TakeOver(absl::AnyInvocable<void()> on_gone) {
+void HttpConnection::TakeOver(absl::AnyInvocable<void()> on_disconnect) {
   CAIRN_ASSERT(state_ == State::kHandling, "taken over outside the handler");
   CAIRN_ASSERT(!taken_over_, "taken over twice");
   taken_over_ = true;
-  on_gone_ = std::move(on_gone);
+  on_disconnect_ = std::move(on_disconnect);
   ClearTimeout();
   AwaitReadable();
 }
@@ -249,7 +249,7 @@ void HttpConnection::End(std::string last_piece) {
 
 void HttpConnection::StartFinishing() {
   state_ = State::kFinishing;
-  on_gone_ = nullptr;
+  on_disconnect_ = nullptr;
   on_written_ = nullptr;
   // The connection counts against the limit again.
   if (std::exchange(taken_over_, false) && shared_.table.IsFull()) response_.keep_alive = false;

@@ -48,7 +48,7 @@ class HttpConnection final : public HttpExchange::Sink,
   void Close() override;
 
   // As in HttpExchange.
-  void TakeOver(absl::AnyInvocable<void()> on_gone) override;
+  void TakeOver(absl::AnyInvocable<void()> on_disconnect) override;
   void Respond(HttpResponse response) override;
   void Begin(const HttpResponse& head) override;
   void Write(std::string piece, std::shared_ptr<const void> keep,
@@ -82,8 +82,8 @@ class HttpConnection final : public HttpExchange::Sink,
   [[nodiscard]] bool MayReadMoreBody();
   void PollAfter(std::chrono::milliseconds pause);
   // After either, the connection closes with the response. RejectBody() leaves the response to the handler.
-  void Refuse(int status);
-  void RefuseBody();
+  void Reject(int status);
+  void RejectBody();
   void CallHandler();
 
   void StartFinishing();
@@ -108,7 +108,7 @@ class HttpConnection final : public HttpExchange::Sink,
   State state_ = State::kReadingHead;
   std::uint64_t request_number_ = 0;
   bool taken_over_ = false;
-  absl::AnyInvocable<void()> on_gone_;
+  absl::AnyInvocable<void()> on_disconnect_;
 
   bool awaiting_readable_ = false;
   std::string input_;

@@ -14,10 +14,10 @@ void HttpExchange::Dispatch(absl::AnyInvocable<void(Sink&)> action) const {
   });
 }
 
-void HttpExchange::TakeOver(absl::AnyInvocable<void()> on_gone) const {
+void HttpExchange::TakeOver(absl::AnyInvocable<void()> on_disconnect) const {
   const std::shared_ptr<Sink> connection = connection_.lock();
   CAIRN_ASSERT(connection != nullptr, "taken over outside the handler");
-  connection->TakeOver(std::move(on_gone));
+  connection->TakeOver(std::move(on_disconnect));
 }
 
 void HttpExchange::Respond(HttpResponse response) const {

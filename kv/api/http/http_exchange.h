@@ -31,7 +31,7 @@ class HttpExchange {
   class Sink {
    public:
     virtual ~Sink() = default;
-    virtual void TakeOver(absl::AnyInvocable<void()> on_gone) = 0;
+    virtual void TakeOver(absl::AnyInvocable<void()> on_disconnect) = 0;
     virtual void Respond(HttpResponse response) = 0;
     virtual void Begin(const HttpResponse& head) = 0;
     virtual void Write(std::string piece, std::shared_ptr<const void> keep,
@@ -45,7 +45,7 @@ class HttpExchange {
 
   // Exempts a long-running request from the handler timeout and the connection limit. `on_disconnect` runs on
   // the server's thread if the client disconnects early. REQUIRES: called in the handler, before responding.
-  void TakeOver(absl::AnyInvocable<void()> on_gone) const;
+  void TakeOver(absl::AnyInvocable<void()> on_disconnect) const;
 
   void Respond(HttpResponse response) const;
   // Starts a chunked response; `head.body` is ignored.

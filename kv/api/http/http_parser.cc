@@ -61,7 +61,7 @@ class HttpParser::Beast final : public boost::beast::http::basic_parser<true> {
 
   void on_request_impl(boost::beast::http::verb, Text method, Text target, int version, ErrorCode&) override {
     request.method = std::string(method);
-    request.knows_chunks = version >= 11;
+    request.http_1_1 = version >= 11;
     ParseHttpTarget(target, request);
   }
   void on_field_impl(boost::beast::http::field, Text name, Text value, ErrorCode&) override {
@@ -138,7 +138,7 @@ HttpParser::Result HttpParser::ParseCompleteHead(const std::string& head) {
   if (encodings + CountHeaders(request, "content-length") > 1) return Fail(400);
   if (CountHeaders(request, "host") > 1) return Fail(400);
   if (request.Header("content-length").find(',') != std::string_view::npos) return Fail(400);
-  if (encodings > 0 && !request.knows_chunks) return Fail(400);
+  if (encodings > 0 && !request.http_1_1) return Fail(400);
   if (encodings > 0 && !boost::beast::iequals(request.Header("transfer-encoding"), "chunked"))
     return Fail(501);
 
@@ -146,7 +146,7 @@ HttpParser::Result HttpParser::ParseCompleteHead(const std::string& head) {
   request.chunked = beast_->chunked();
   request.body_bytes = beast_->content_length().value_or(0);
   request.expects_continue =
-      request.knows_chunks && boost::beast::iequals(request.Header("expect"), "100-continue");
+      request.http_1_1 && boost::beast::iequals(request.Header("expect"), "100-continue");
   return Result::kDone;
 }
 

@@ -18,7 +18,7 @@ struct HttpRequest {
   std::vector<std::pair<std::string, std::string>> query;    // In order, decoded.
   std::vector<std::pair<std::string, std::string>> headers;  // In order, names in lower case.
   bool keep_alive = true;
-  bool knows_chunks = true;       // False: HTTP/1.0, without chunked encoding.
+  bool http_1_1 = true;           // False: HTTP/1.0, without chunked encoding.
   bool expects_continue = false;  // Expect: 100-continue.
   bool chunked = false;           // Transfer-Encoding: chunked.
   std::size_t body_bytes = 0;     // Content-Length, unless chunked.

@@ -63,11 +63,13 @@ std::size_t ShutDownAll(const std::vector<std::uint16_t>& ports, int how) {
 
 }  // namespace
 
-void CutConnections(const std::vector<std::uint16_t>& ports) { ShutDownAll(ports, SHUT_RDWR); }
+void ShutDownConnections(const std::vector<std::uint16_t>& ports) { ShutDownAll(ports, SHUT_RDWR); }
 
-std::size_t FinishConnections(const std::vector<std::uint16_t>& ports) { return ShutDownAll(ports, SHUT_WR); }
+std::size_t HalfCloseConnections(const std::vector<std::uint16_t>& ports) {
+  return ShutDownAll(ports, SHUT_WR);
+}
 
-bool HaveUnconfirmed(const std::vector<std::uint16_t>& ports) {
+bool HaveUnackedBytes(const std::vector<std::uint16_t>& ports) {
   return CountConnections(ports, [](int fd) {
            int bytes = 0;
            return ::ioctl(fd, SIOCOUTQ, &bytes) == 0 && bytes > 0;

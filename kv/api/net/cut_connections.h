@@ -11,12 +11,12 @@ inline constexpr std::uint16_t kUnixSocketPort = 0;
 
 // Calls shutdown() on all connections that this process accepted on `ports`, so that reads and writes end at
 // once. Data in the kernel's buffers is still delivered. Listening sockets are not affected.
-void CutConnections(const std::vector<std::uint16_t>& ports);
+void ShutDownConnections(const std::vector<std::uint16_t>& ports);
 
 // Half-closes those connections, which can still receive. Returns their number.
-std::size_t FinishConnections(const std::vector<std::uint16_t>& ports);
+std::size_t HalfCloseConnections(const std::vector<std::uint16_t>& ports);
 
 // Whether one of those connections has sent data that the peer's kernel has not acknowledged.
-[[nodiscard]] bool HaveUnconfirmed(const std::vector<std::uint16_t>& ports);
+[[nodiscard]] bool HaveUnackedBytes(const std::vector<std::uint16_t>& ports);
 
 }  // namespace cairn::kv::api

@@ -111,7 +111,7 @@ void TlsConnection::CheckAddress() {
   X509* const leaf = SSL_get0_peer_certificate(session_.get());
   if (leaf == nullptr || !credentials_->policy().check_client_address) return Detect();
   const tls::AlternativeNames names = tls::AlternativeNamesOf(*leaf);
-  if (!names.has_hosts() || tls::NamesHost(*leaf, address_)) return Detect();
+  if (!names.has_hosts() || tls::IsValidForHost(*leaf, address_)) return Detect();
   if (!names.dns.empty()) {
     if (tls::MatchesHostsFile(names.dns, address_)) return Detect();
     // In parallel, since a name server may time out for one zone only.
@@ -252,7 +252,7 @@ void TlsConnection::Drain() {
 }
 
 void TlsConnection::Reject(std::string_view cause) {
-  listener_.tls->NoteFailure(peer_, cause);
+  listener_.tls->RecordFailure(peer_, cause);
   Linger();
 }
 

@@ -28,20 +28,21 @@ namespace {
 
 template <typename Message>
 void Respond(raft::UnaryRequest& request, const absl::Status& status, const Message& message) {
-  request.answer(api::ToGrpcStatus(api::ToEtcdError(status)),
-                 status.ok() ? api::EncodeMessage(message) : grpc::ByteBuffer());
+  request.respond(api::ToGrpcStatus(api::ToEtcdError(status)),
+                  status.ok() ? api::EncodeMessage(message) : grpc::ByteBuffer());
 }
 
-class StatusAndMembers final : public PeerServices {
+class PeerServicesImpl final : public PeerServices {
  public:
-  StatusAndMembers(ApiOptions options, ApiDependencies dependencies)
+  PeerServicesImpl(ApiOptions options, ApiDependencies dependencies)
       : backend_(std::move(options), std::move(dependencies)) {}
 
-  void Answer(raft::UnaryRequest request) override {
-    if (request.method == "/cairn.kv.v1.MemberChanges/Make") return Make(std::move(request));
-    const bool listed = api::RuleFor(api::Surface::kPeerRpc, request.method).need != api::Need::kUnlisted;
-    if (!listed) return RefuseUnknown(request);
-    if (Denied(request, {})) return;
+  void Serve(raft::UnaryRequest request) override {
+    if (request.method == "/cairn.kv.v1.MemberChanges/Make") return ChangeMembership(std::move(request));
+    const bool listed =
+        api::RuleFor(api::Surface::kPeerRpc, request.method).level != api::AccessLevel::kUnlisted;
+    if (!listed) return RejectUnknown(request);
+    if (RejectIfDenied(request, {})) return;
     if (request.method == "/etcdserverpb.Maintenance/Status") {
       return Respond(request, absl::OkStatus(), api::DescribeStatus(backend_));
     }
@@ -53,42 +54,43 @@ class StatusAndMembers final : public PeerServices {
       return Respond(request, backend_.deps.tracer->OnTraceEntries(api::Contiguous(request.message).bytes()),
                      v1::TraceEntriesResponse());
     }
-    RefuseUnknown(request);
+    RejectUnknown(request);
   }
 
  private:
-  static void RefuseUnknown(raft::UnaryRequest& request) {
-    request.answer({grpc::StatusCode::UNIMPLEMENTED, "not served on the peer port"}, {});
+  static void RejectUnknown(raft::UnaryRequest& request) {
+    request.respond({grpc::StatusCode::UNIMPLEMENTED, "not served on the peer port"}, {});
   }
 
-  bool Denied(raft::UnaryRequest& request, const api::Caller& caller) {
+  bool RejectIfDenied(raft::UnaryRequest& request, const api::Caller& caller) {
     const api::AccessRule& rule = api::RuleFor(api::Surface::kPeerRpc, request.method);
-    const absl::Status status = backend_.access.Check(caller, rule.need);
+    const absl::Status status = backend_.access.Check(caller, rule.level);
     backend_.access.Record(rule, caller, nullptr, status);
-    if (!status.ok()) request.answer(api::ToGrpcStatus(status), {});
+    if (!status.ok()) request.respond(api::ToGrpcStatus(status), {});
     return !status.ok();
   }
 
   void ListMembers(raft::UnaryRequest& request) const {
     if (backend_.IsLearner()) {
-      return request.answer(api::ToGrpcStatus(errors::NotSupportedForLearner()), {});
+      return request.respond(api::ToGrpcStatus(errors::NotSupportedForLearner()), {});
     }
     Respond(request, absl::OkStatus(), api::ListMembers(backend_));
   }
 
-  void Make(raft::UnaryRequest request) {
+  void ChangeMembership(raft::UnaryRequest request) {
     v1::MemberChange change;
     if (!Parse(request, change)) return;
-    if (Denied(request, {.principal = {.user = change.user(), .login_revision = change.login_revision()}}))
+    if (RejectIfDenied(request,
+                       {.principal = {.user = change.user(), .login_revision = change.login_revision()}}))
       return;
     const auto call = std::make_shared<raft::UnaryRequest>(std::move(request));
     const bool accepted = backend_.members_worker.Run([this, call, change = std::move(change)] {
-      const absl::Time latest = absl::Now() + absl::FromChrono(backend_.options.membership_budget);
+      const absl::Time latest = absl::Now() + absl::FromChrono(backend_.options.membership_timeout);
       const absl::StatusOr<v1::MemberChanged> changed =
-          backend_.deps.member_changes->Make(change, std::min(absl::FromChrono(call->deadline), latest));
+          backend_.deps.member_changes->Execute(change, std::min(absl::FromChrono(call->deadline), latest));
       Respond(*call, changed.status(), changed.ok() ? *changed : v1::MemberChanged());
     });
-    if (!accepted) call->answer(api::ToGrpcStatus(errors::TooManyRequests()), {});
+    if (!accepted) call->respond(api::ToGrpcStatus(errors::TooManyRequests()), {});
   }
 
   void Join(raft::UnaryRequest request) {
@@ -98,7 +100,7 @@ class StatusAndMembers final : public PeerServices {
     backend_.deps.group.ReadBarrier(
         [this, call = std::move(request), joining = std::move(joining)](absl::Status status) mutable {
           v1::JoinReply reply;
-          if (status.ok()) status = FindPlace(joining, reply);
+          if (status.ok()) status = FindJoiningMember(joining, reply);
           Respond(call, status, reply);
         });
   }
@@ -108,12 +110,12 @@ class StatusAndMembers final : public PeerServices {
     const api::ReceivedMessage received = api::Contiguous(request.message);
     const std::string_view bytes = received.bytes();
     if (message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return true;
-    request.answer({grpc::StatusCode::INTERNAL, "the request cannot be parsed"}, {});
+    request.respond({grpc::StatusCode::INTERNAL, "the request cannot be parsed"}, {});
     return false;
   }
 
   // Finds the member that was added with the request's peer URLs.
-  absl::Status FindPlace(const v1::JoinRequest& request, v1::JoinReply& reply) const {
+  absl::Status FindJoiningMember(const v1::JoinRequest& request, v1::JoinReply& reply) const {
     const std::multiset<std::string> urls(request.peer_urls().begin(), request.peer_urls().end());
     const std::shared_ptr<const Members> members = backend_.deps.members();
     const auto member = std::ranges::find_if(members->members, [&](const MemberInfo& info) {
@@ -147,7 +149,7 @@ class StatusAndMembers final : public PeerServices {
 }  // namespace
 
 std::unique_ptr<PeerServices> PeerServices::Create(ApiOptions options, ApiDependencies dependencies) {
-  return std::make_unique<StatusAndMembers>(std::move(options), std::move(dependencies));
+  return std::make_unique<PeerServicesImpl>(std::move(options), std::move(dependencies));
 }
 
 }  // namespace cairn::kv

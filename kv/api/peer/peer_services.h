@@ -16,7 +16,7 @@ class PeerServices {
 
   virtual ~PeerServices() = default;
   // Never blocks. Any thread.
-  virtual void Answer(raft::UnaryRequest request) = 0;
+  virtual void Serve(raft::UnaryRequest request) = 0;
 };
 
 }  // namespace cairn::kv

@@ -11,16 +11,16 @@ namespace {
 constexpr std::string_view kHealth = "grpc.health.v1.Health";
 
 constexpr std::array<MethodInfo, kMethods> kTable = {{
-    {.service = services::kKv, .name = "Range", .by_learners = true, .reads = true},
-    {.service = services::kKv, .name = "RangeStream", .shape = Shape::kServerStream, .reads = true},
+    {.service = services::kKv, .name = "Range", .allowed_on_learner = true, .reads = true},
+    {.service = services::kKv, .name = "RangeStream", .type = RpcType::kServerStream, .reads = true},
     {.service = services::kKv, .name = "Put", .in_session = true},
     {.service = services::kKv, .name = "DeleteRange", .in_session = true},
     {.service = services::kKv, .name = "Txn", .in_session = true},
     {.service = services::kKv, .name = "Compact", .in_session = true},
-    {"etcdserverpb.Watch", "Watch", Shape::kBidiStream},
+    {"etcdserverpb.Watch", "Watch", RpcType::kBidiStream},
     {.service = services::kLease, .name = "LeaseGrant", .in_session = true},
     {.service = services::kLease, .name = "LeaseRevoke", .in_session = true},
-    {services::kLease, "LeaseKeepAlive", Shape::kBidiStream},
+    {services::kLease, "LeaseKeepAlive", RpcType::kBidiStream},
     {.service = services::kLease, .name = "LeaseTimeToLive", .reads = true},
     {.service = services::kLease, .name = "LeaseLeases", .reads = true},
     {services::kCluster, "MemberAdd"},
@@ -31,17 +31,17 @@ constexpr std::array<MethodInfo, kMethods> kTable = {{
     {services::kMaintenance, "Alarm"},
     {.service = services::kMaintenance,
      .name = "Status",
-     .by_learners = true,
-     .by_unfit = true,
+     .allowed_on_learner = true,
+     .allowed_in_quarantine = true,
      .urgent = true},
     {services::kMaintenance, "Defragment"},
     {services::kMaintenance, "Hash"},
-    {.service = services::kMaintenance, .name = "HashKV", .by_unfit = true},
+    {.service = services::kMaintenance, .name = "HashKV", .allowed_in_quarantine = true},
     {.service = services::kMaintenance,
      .name = "Snapshot",
-     .shape = Shape::kServerStream,
-     .by_learners = true},
-    {.service = services::kMaintenance, .name = "MoveLeader", .by_unfit = true},
+     .type = RpcType::kServerStream,
+     .allowed_on_learner = true},
+    {.service = services::kMaintenance, .name = "MoveLeader", .allowed_in_quarantine = true},
     {services::kMaintenance, "Downgrade"},
     {services::kAuth, "AuthEnable"},
     {services::kAuth, "AuthDisable"},
@@ -65,26 +65,36 @@ constexpr std::array<MethodInfo, kMethods> kTable = {{
     {.service = services::kElection, .name = "Campaign", .waits = true},
     {services::kElection, "Proclaim"},
     {services::kElection, "Leader"},
-    {services::kElection, "Observe", Shape::kServerStream},
+    {services::kElection, "Observe", RpcType::kServerStream},
     {services::kElection, "Resign"},
-    {.service = kHealth, .name = "Check", .by_learners = true, .by_unfit = true, .urgent = true},
-    {.service = kHealth, .name = "Watch", .shape = Shape::kServerStream, .by_learners = true},
+    {.service = kHealth,
+     .name = "Check",
+     .allowed_on_learner = true,
+     .allowed_in_quarantine = true,
+     .urgent = true},
+    {.service = kHealth, .name = "Watch", .type = RpcType::kServerStream, .allowed_on_learner = true},
     {services::kMembers, "Replace"},
-    {.service = services::kMembers, .name = "Version", .by_learners = true, .by_unfit = true},
-    {.service = services::kIntegrity, .name = "Digest", .by_learners = true, .by_unfit = true},
+    {.service = services::kMembers,
+     .name = "Version",
+     .allowed_on_learner = true,
+     .allowed_in_quarantine = true},
+    {.service = services::kIntegrity,
+     .name = "Digest",
+     .allowed_on_learner = true,
+     .allowed_in_quarantine = true},
     {services::kSession, "Open"},
     {.service = services::kSession, .name = "KeepAlive", .urgent = true},
     {services::kSession, "Close"},
-    {services::kSession, "Pipeline", Shape::kBidiStream},
+    {services::kSession, "Pipeline", RpcType::kBidiStream},
     {.service = services::kDiagnosis,
      .name = "Diagnose",
-     .by_learners = true,
-     .by_unfit = true,
+     .allowed_on_learner = true,
+     .allowed_in_quarantine = true,
      .urgent = true},
     {.service = services::kDiagnosis,
      .name = "SlowRequests",
-     .by_learners = true,
-     .by_unfit = true,
+     .allowed_on_learner = true,
+     .allowed_in_quarantine = true,
      .urgent = true},
 }};
 static_assert(!kTable.back().name.empty(), "fewer methods than kMethods");
@@ -114,16 +124,16 @@ MethodIndex MethodNamed(std::string_view service, std::string_view name) {
   return static_cast<MethodIndex>(found - kTable.begin());
 }
 
-std::string_view ShapeName(Shape shape) {
-  switch (shape) {
-    case Shape::kUnary:
+std::string_view RpcTypeName(RpcType type) {
+  switch (type) {
+    case RpcType::kUnary:
       return "unary";
-    case Shape::kServerStream:
+    case RpcType::kServerStream:
       return "server_stream";
-    case Shape::kBidiStream:
+    case RpcType::kBidiStream:
       return "bidi_stream";
   }
-  CAIRN_ASSERT(false, "shape {}", static_cast<int>(shape));
+  CAIRN_ASSERT(false, "shape {}", static_cast<int>(type));
 }
 
 }  // namespace cairn::kv::api

@@ -9,7 +9,7 @@
 
 namespace cairn::kv::api {
 
-enum class Shape : std::uint8_t { kUnary, kServerStream, kBidiStream };
+enum class RpcType : std::uint8_t { kUnary, kServerStream, kBidiStream };
 
 // The service names on the wire.
 namespace services {
@@ -30,17 +30,17 @@ inline constexpr std::string_view kDiagnosis = "cairn.v1.Diagnosis";
 struct MethodInfo {
   std::string_view service;
   std::string_view name;
-  Shape shape = Shape::kUnary;
-  bool waits = false;        // Unary, but may wait indefinitely (QueueCall).
-  bool by_learners = false;  // For Range, only if serializable.
-  bool by_unfit = false;     // Operators need it to diagnose corruption.
-  bool reads = false;        // Changes no state.
-  bool in_session = false;   // A single command, which a session can deduplicate.
-  bool urgent = false;       // A health check or keepalive: admitted under overload.
+  RpcType type = RpcType::kUnary;
+  bool waits = false;                  // Unary, but may wait indefinitely (QueueCall).
+  bool allowed_on_learner = false;     // For Range, only if serializable.
+  bool allowed_in_quarantine = false;  // Operators need it to diagnose corruption.
+  bool reads = false;                  // Changes no state.
+  bool in_session = false;             // A single command, which a session can deduplicate.
+  bool urgent = false;                 // A health check or keepalive: admitted under overload.
 
   [[nodiscard]] std::string Path() const;  // "/service/name"
   // Whether a StreamDriver serves it, with a stream's limits and shutdown.
-  [[nodiscard]] bool is_served_as_stream() const { return shape != Shape::kUnary || waits; }
+  [[nodiscard]] bool is_served_as_stream() const { return type != RpcType::kUnary || waits; }
 };
 
 inline constexpr std::size_t kMethods = 60;
@@ -57,6 +57,6 @@ std::optional<MethodIndex> FindMethod(std::string_view path);
 // REQUIRES: it exists.
 MethodIndex MethodNamed(std::string_view service, std::string_view name);
 
-std::string_view ShapeName(Shape shape);  // As in etcd's metrics: "unary", "server_stream", "bidi_stream".
+std::string_view RpcTypeName(RpcType type);  // As in etcd's metrics: "unary", "server_stream", "bidi_stream".
 
 }  // namespace cairn::kv::api

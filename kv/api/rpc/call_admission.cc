@@ -34,23 +34,23 @@ absl::Status CallAdmission::Check(const grpc::ByteBuffer& request) {
 
   call_.metadata = ReadMetadata(call_.context);
   const bool valid_version = IsUtf8(call_.metadata.api_version);
-  backend.metrics.CountClient(Shape::kUnary, valid_version ? call_.metadata.api_version : "");
+  backend.metrics.CountClient(RpcType::kUnary, valid_version ? call_.metadata.api_version : "");
   if (!valid_version) return InvalidClientApiVersion();
   if (call_.metadata.require_leader && !backend.deps.group.has_leader()) return errors::NoLeader();
-  if (!call_.info().by_learners && backend.IsLearner()) return errors::NotSupportedForLearner();
-  CAIRN_RETURN_IF_ERROR(backend.CheckFitness(call_.info()));
+  if (!call_.info().allowed_on_learner && backend.IsLearner()) return errors::NotSupportedForLearner();
+  CAIRN_RETURN_IF_ERROR(backend.CheckQuarantine(call_.info()));
   const std::size_t limit = backend.options.receive_limit();
   if (call_.request_size > limit) return MessageTooLarge(call_.request_size, limit);
   if (call_.deadline <= steady_clock::now()) return DeadlinePassed();
-  CAIRN_ASSIGN_OR_RETURN(call_.session, call_.metadata.session.PlaceFor(call_.info()));
+  CAIRN_ASSIGN_OR_RETURN(call_.session, call_.metadata.session.SequenceFor(call_.info()));
   call_.request = Contiguous(request);
   return absl::OkStatus();
 }
 
 bool CallAdmission::TryEnter() {
   const auto priority =
-      IsUrgent(call_.info(), call_.request.bytes()) ? raft::Lane::kUrgent : raft::Lane::kOrdinary;
-  has_slot_ = call_.backend.requests.MaybeEnter(call_.request_size, priority);
+      IsUrgent(call_.info(), call_.request.bytes()) ? raft::Priority::kUrgent : raft::Priority::kOrdinary;
+  has_slot_ = call_.backend.requests.TryEnter(call_.request_size, priority);
   return has_slot_;
 }
 
@@ -64,11 +64,11 @@ Awaitable CallAdmission::WaitForSlot(CallWaiter& waiter) {
 }
 
 absl::Status CallAdmission::Recheck() const {
-  return call_.backend.stopping.load() ? errors::Stopped() : call_.backend.CheckFitness(call_.info());
+  return call_.backend.stopping.load() ? errors::Stopped() : call_.backend.CheckQuarantine(call_.info());
 }
 
 void CallAdmission::Leave() {
-  call_.backend.unanswered.End();
+  call_.backend.pending_calls.End();
   if (has_slot_) call_.backend.requests.Leave(call_.request_size);
 }
 

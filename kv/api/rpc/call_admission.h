@@ -7,7 +7,7 @@ namespace cairn::kv::api {
 // Decides whether this member serves a unary call, and holds the call's slot among the requests in flight.
 class CallAdmission {
  public:
-  explicit CallAdmission(CallState& call) : call_(call) { call.backend.unanswered.Begin(); }
+  explicit CallAdmission(CallState& call) : call_(call) { call.backend.pending_calls.Begin(); }
 
   // Validates the metadata, size and deadline, and stores them and the request in the CallState.
   absl::Status Check(const grpc::ByteBuffer& request);

@@ -16,7 +16,8 @@ class CallAuth {
   // Identifies the caller and checks the method's row of the access table. Returns nullopt if this member's
   // auth state may be stale: repeat it after a read barrier.
   std::optional<absl::Status> Authenticate(bool after_barrier) {
-    AccessControl::Admission result = access().Admit(call_.method, call_.context, call_.metadata.token);
+    AccessControl::AuthResult result =
+        access().Authenticate(call_.method, call_.context, call_.metadata.token);
     if (result.may_be_stale && !after_barrier &&
         (result.login_pending || call_.backend.deps.group.has_leader()))
       return std::nullopt;
@@ -26,13 +27,14 @@ class CallAuth {
   }
 
   absl::Status Authorize(Requirement requirement) {
-    return access().Check(caller_, RuleFor(call_.method).need, requirement_.emplace(std::move(requirement)));
+    return access().Check(caller_, RuleFor(call_.method).level, requirement_.emplace(std::move(requirement)));
   }
 
   // Repeats a read's check once its response is built, so that it reveals nothing written after a revocation.
   // If a handler should have called Authorize() and did not, all users but root are denied.
   absl::Status Reauthorize() {
-    if (call_.proposed_as_caller || (RuleFor(call_.method).need != Need::kPermission && !requirement_))
+    if (call_.proposed_as_caller ||
+        (RuleFor(call_.method).level != AccessLevel::kPermission && !requirement_))
       return absl::OkStatus();
     return Authorize(std::move(requirement_).value_or(nullptr));
   }

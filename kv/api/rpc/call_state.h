@@ -30,14 +30,14 @@ struct CallState {
   // Set by CallAdmission.
   std::chrono::steady_clock::time_point deadline = {};
   ClientMetadata metadata = {};
-  SessionPlace session = {};
+  SessionSequence session = {};
   ReceivedMessage request = {};
 
   std::atomic<bool> cancelled{false};
   bool proposed_as_caller = false;  // If so, the applier checks the caller's permissions.
   trace::Progress progress = {};
   std::unique_ptr<KvResult> result = nullptr;  // From the last proposal or worker job.
-  AnswerShare share;                           // Accounts for the response's memory until it is sent.
+  ResponseReservation share;                   // Accounts for the response's memory until it is sent.
 };
 
 }  // namespace cairn::kv::api

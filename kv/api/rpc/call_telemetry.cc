@@ -36,12 +36,12 @@ std::string_view FirstKeyOf(const MethodInfo& method, std::string_view request) 
 
 }  // namespace
 
-bool WantsCall(const Backend& backend, trace::Clock::duration duration) {
+bool ShouldTraceCall(const Backend& backend, trace::Clock::duration duration) {
   return backend.deps.tracer != nullptr && backend.deps.tracer->Wants(duration);
 }
 
-void RecordCall(Backend& backend, MethodIndex method, const grpc::ServerContext& context,
-                const Caller& caller, trace::Request request) {
+void TraceCall(Backend& backend, MethodIndex method, const grpc::ServerContext& context, const Caller& caller,
+               trace::Request request) {
   const MethodInfo& info = Methods()[method];
   request.service = info.service;
   request.method = info.name;
@@ -70,17 +70,17 @@ void CallTelemetry::RecordEnd(const CallAuth& auth, const absl::Status& status,
     const bool success = status.ok() || (call_.proposed_as_caller && call_.progress.index.has_value());
     metrics.Served(read_only_txn_ ? RpcMetrics::kReadOnlyTxn : call_.method, success, now - call_.began);
   }
-  if (!WantsCall(call_.backend, now - call_.began)) return;
-  RecordCall(call_.backend, call_.method, call_.context, auth.caller(),
-             {.traceparent = call_.metadata.traceparent,
-              .began = call_.began,
-              .ended = now,
-              .progress = call_.progress,
-              .code = status.code(),
-              .request_bytes = call_.request_size,
-              .response_bytes = response_bytes,
-              .key = first_key_.empty() ? FirstKeyOf(call_.info(), call_.request.bytes())
-                                        : std::string_view(first_key_)});
+  if (!ShouldTraceCall(call_.backend, now - call_.began)) return;
+  TraceCall(call_.backend, call_.method, call_.context, auth.caller(),
+            {.traceparent = call_.metadata.traceparent,
+             .began = call_.began,
+             .ended = now,
+             .progress = call_.progress,
+             .code = status.code(),
+             .request_bytes = call_.request_size,
+             .response_bytes = response_bytes,
+             .key = first_key_.empty() ? FirstKeyOf(call_.info(), call_.request.bytes())
+                                       : std::string_view(first_key_)});
 }
 
 }  // namespace cairn::kv::api

@@ -9,11 +9,11 @@
 namespace cairn::kv::api {
 
 // Whether to call TraceCall() for a call of this duration.
-bool WantsCall(const Backend& backend, trace::Clock::duration duration);
+bool ShouldTraceCall(const Backend& backend, trace::Clock::duration duration);
 
 // Passes a finished call to the tracer, adding the method and the caller.
-void RecordCall(Backend& backend, MethodIndex method, const grpc::ServerContext& context,
-                const Caller& caller, trace::Request request);
+void TraceCall(Backend& backend, MethodIndex method, const grpc::ServerContext& context, const Caller& caller,
+               trace::Request request);
 
 // Records the metrics and the trace of a unary call.
 class CallTelemetry {

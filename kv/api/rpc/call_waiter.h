@@ -12,7 +12,7 @@ namespace cairn::kv::api {
 
 // Suspends a unary call and resumes it on its poller. An operation may start, and even call Wake(), before
 // the call suspends, because the poller handles one event at a time.
-class CallWaiter final : private Mail {
+class CallWaiter final : private Completion {
  public:
   // An operation in flight. It must be awaited at once, and yields the operation's error or else that of
   // CallState::CheckCancelled().
@@ -31,7 +31,7 @@ class CallWaiter final : private Mail {
   };
 
   // With a `pacer`, a woken call queues there before it resumes.
-  CallWaiter(CallState& call, Mailbox& completions, PacedMail* pacer)
+  CallWaiter(CallState& call, CompletionQueue& completions, CompletionPacer* pacer)
       : call_(call), completions_(completions), pacer_(pacer) {}
 
   // Each Wait() needs exactly one Wake(), from any thread.
@@ -48,9 +48,9 @@ class CallWaiter final : private Mail {
   }
 
  private:
-  void OnMail() override {
+  void OnCompletion() override {
     CAIRN_ASSERT(suspended_ != nullptr, "woken without waiting");
-    if (call_.result != nullptr) call_.share.TakeOver(call_.result->share);
+    if (call_.result != nullptr) call_.share.MergeFrom(call_.result->reservation);
     if (pacer_ != nullptr && !std::exchange(in_pacer_, true)) return pacer_->Deliver(*this);
     in_pacer_ = false;
     if (call_.progress.confirmed && !call_.progress.resumed) call_.progress.resumed = trace::Clock::now();
@@ -58,8 +58,8 @@ class CallWaiter final : private Mail {
   }
 
   CallState& call_;
-  Mailbox& completions_;
-  PacedMail* const pacer_;
+  CompletionQueue& completions_;
+  CompletionPacer* const pacer_;
   bool in_pacer_ = false;
   std::coroutine_handle<> suspended_;
   absl::Status status_;

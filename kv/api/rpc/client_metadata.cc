@@ -20,29 +20,29 @@ bool Parse(std::string_view text, Number least, Number& number) {
 
 }  // namespace
 
-void SessionMetadata::Take(std::string_view name, std::string_view text) {
+void SessionMetadata::Set(std::string_view name, std::string_view text) {
   if (name == "cairn-session") session = text;
   if (name == "cairn-sequence") sequence = text;
-  if (name == "cairn-answered") answered = text;
+  if (name == "cairn-answered") acknowledged = text;
 }
 
-absl::StatusOr<SessionPlace> SessionMetadata::PlaceFor(const MethodInfo& method) const {
-  if ((session.empty() && sequence.empty()) || method.reads) return SessionPlace{};
+absl::StatusOr<SessionSequence> SessionMetadata::SequenceFor(const MethodInfo& method) const {
+  if ((session.empty() && sequence.empty()) || method.reads) return SessionSequence{};
   if (!method.in_session) {
     return absl::InvalidArgumentError(
         fmt::format("cairn: {} cannot be asked for in a session: leave cairn-session out", method.Path()));
   }
   std::int64_t id = 0;
-  SessionPlace place;
-  bool valid = Parse<std::int64_t>(session, 1, id) && Parse<std::uint64_t>(sequence, 1, place.sequence);
-  place.answered = place.sequence - 1;
-  if (!answered.empty()) valid = valid && Parse<std::uint64_t>(answered, 0, place.answered);
+  SessionSequence parsed;
+  bool valid = Parse<std::int64_t>(session, 1, id) && Parse<std::uint64_t>(sequence, 1, parsed.sequence);
+  parsed.acknowledged = parsed.sequence - 1;
+  if (!acknowledged.empty()) valid = valid && Parse<std::uint64_t>(acknowledged, 0, parsed.acknowledged);
   if (!valid) {
     return absl::InvalidArgumentError(
         "cairn: a request in a session has cairn-session and cairn-sequence, both decimal numbers above 0");
   }
-  place.session = SessionId{id};
-  return place;
+  parsed.session = SessionId{id};
+  return parsed;
 }
 
 ClientMetadata ReadMetadata(const grpc::ServerContext& context) {
@@ -54,7 +54,7 @@ ClientMetadata ReadMetadata(const grpc::ServerContext& context) {
     if (name == "client-api-version") metadata.api_version = text;
     if (name == "token" || (name == "authorization" && metadata.token.empty())) metadata.token = text;
     if (name == "traceparent") metadata.traceparent = text;
-    if (name.starts_with(kSessionMetadata)) metadata.session.Take(name, text);
+    if (name.starts_with(kSessionMetadata)) metadata.session.Set(name, text);
   }
   metadata.token = WithoutBearer(metadata.token);
   return metadata;

@@ -17,13 +17,13 @@ inline constexpr std::string_view kSessionMetadata = "cairn-";
 struct SessionMetadata {
   std::string_view session;
   std::string_view sequence;
-  std::string_view answered;
+  std::string_view acknowledged;
 
-  void Take(std::string_view name, std::string_view text);
+  void Set(std::string_view name, std::string_view text);
 
   // Parses the session ID and sequence; empty if none was sent or the method only reads. InvalidArgument if
   // they are malformed or the method cannot run in a session: ignoring them would break exactly-once.
-  [[nodiscard]] absl::StatusOr<SessionPlace> PlaceFor(const MethodInfo& method) const;
+  [[nodiscard]] absl::StatusOr<SessionSequence> SequenceFor(const MethodInfo& method) const;
 };
 
 // The metadata that a client sends with a call, as views into the call's context.

@@ -23,14 +23,14 @@ namespace {
 constexpr int kArmedGenericCalls = 16;  // Per poller.
 
 // How long clients get to read their last responses at shutdown; ample even on a busy machine.
-constexpr std::chrono::milliseconds kLastAnswers{1000};
-constexpr std::chrono::milliseconds kBetweenLooks{2};
+constexpr std::chrono::milliseconds kFinalResponsesTimeout{1000};
+constexpr std::chrono::milliseconds kShutdownPollInterval{2};
 
 // Half-closes the connections and waits for the clients to close. Closing a socket with unread input would
 // reset it, and the client could lose responses that it has not read yet.
 void AwaitCloses(const std::vector<std::uint16_t>& ports, std::chrono::steady_clock::time_point deadline) {
-  while (FinishConnections(ports) > 0 && std::chrono::steady_clock::now() < deadline) {
-    std::this_thread::sleep_for(kBetweenLooks);  // Only gRPC is notified of a close.
+  while (HalfCloseConnections(ports) > 0 && std::chrono::steady_clock::now() < deadline) {
+    std::this_thread::sleep_for(kShutdownPollInterval);  // Only gRPC is notified of a close.
   }
 }
 
@@ -40,7 +40,7 @@ std::uint64_t InodeOf(int fd) {
 }
 
 // How long a connection's last response may wait for the earlier ones.
-constexpr std::chrono::milliseconds kForTheOthers{200};
+constexpr std::chrono::milliseconds kLastResponseHoldTime{200};
 
 // Matches etcd's keepalive policy. gRPC's defaults (a ping per five minutes, or per two hours without a call)
 // would disconnect idle watches.
@@ -73,7 +73,9 @@ void KeepGrpcUp() {
 }  // namespace
 
 CqServer::CqServer(Backend& backend, Services services)
-    : backend_(backend), hot_service_(std::move(services.hot)), generic_service_(services.make_driver) {}
+    : backend_(backend),
+      registered_service_(std::move(services.registered)),
+      generic_service_(services.make_driver) {}
 
 absl::StatusOr<std::unique_ptr<CqServer>> CqServer::Start(Backend& backend, Services services) {
   auto server = std::unique_ptr<CqServer>(new CqServer(backend, std::move(services)));
@@ -100,14 +102,14 @@ absl::Status CqServer::Build() {
   // Later versions of gRPC cancel calls once 1,000 wait for a poller. The two limits above bound them.
   for (const char* name : {"grpc.server.max_pending_requests", "grpc.server.max_pending_requests_hard_limit"})
     builder.AddChannelArgument(name, 1 << 30);
-  builder.RegisterService(&hot_service_);
+  builder.RegisterService(&registered_service_);
   builder.RegisterAsyncGenericService(&generic_service_.calls);
   acceptor_ = builder.experimental().AddExternalConnectionAcceptor(
       grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
       grpc::InsecureServerCredentials());
   for (int i = 0; i < PollerCount(); ++i) {
     pollers_.push_back(std::make_unique<Poller>(backend_, builder.AddCompletionQueue()));
-    pools_.push_back(std::make_unique<HotCallPool>(*pollers_.back(), hot_service_));
+    pools_.push_back(std::make_unique<RegisteredCallPool>(*pollers_.back(), registered_service_));
   }
   server_ = builder.BuildAndStart();
   if (server_ == nullptr) return absl::InternalError("gRPC did not start; its log says why");
@@ -155,36 +157,36 @@ bool CqServer::HasConnections() {
 
 // A shutdown cancels every call that arrives after it, so clients first get the time to move to another
 // member. Responses are held back around the GOAWAY, so that a client's next request goes elsewhere.
-void CqServer::SayGoodbye(const std::vector<std::uint16_t>& ports,
+void CqServer::SendGoaway(const std::vector<std::uint16_t>& ports,
                           std::chrono::steady_clock::time_point deadline) {
   if (server_ == nullptr) return;
   backend_.gate.Close();
-  std::this_thread::sleep_for(backend_.options.goodbye_pause);
+  std::this_thread::sleep_for(backend_.options.goaway_delay);
   const bool sent_goaways = TrySendGoaways(server_->c_server());
   if (sent_goaways) {
-    LetAnswersGo(ports);
-    deadline = std::min(deadline, std::chrono::steady_clock::now() + kLastAnswers);
+    ReleaseHeldResponses(ports);
+    deadline = std::min(deadline, std::chrono::steady_clock::now() + kFinalResponsesTimeout);
     while (HasConnections() && std::chrono::steady_clock::now() < deadline)
-      std::this_thread::sleep_for(kBetweenLooks);
+      std::this_thread::sleep_for(kShutdownPollInterval);
   }
-  goodbye_ = grpc_completion_queue_create_for_next(nullptr);
-  grpc_server_shutdown_and_notify(server_->c_server(), goodbye_, this);
-  if (!sent_goaways) LetAnswersGo(ports);
+  shutdown_queue_ = grpc_completion_queue_create_for_next(nullptr);
+  grpc_server_shutdown_and_notify(server_->c_server(), shutdown_queue_, this);
+  if (!sent_goaways) ReleaseHeldResponses(ports);
 }
 
 // After GOAWAY, gRPC closes a connection as soon as its last response is written, when the kernel may not
 // have sent all of them. With unread input, the close resets the connection and drops the unsent data. So one
 // response per connection is held until the others are acknowledged.
-void CqServer::LetAnswersGo(const std::vector<std::uint16_t>& ports) {
-  const auto deadline = std::chrono::steady_clock::now() + kForTheOthers;
+void CqServer::ReleaseHeldResponses(const std::vector<std::uint16_t>& ports) {
+  const auto deadline = std::chrono::steady_clock::now() + kLastResponseHoldTime;
   std::map<std::string, HeldCall*> last;
   while (true) {
     for (HeldCall* call : backend_.gate.Take()) {
       if (!last.try_emplace(call->Peer(), call).second) call->Release();
     }
-    const bool others = backend_.unanswered.value() > last.size() || HaveUnconfirmed(ports);
+    const bool others = backend_.pending_calls.value() > last.size() || HaveUnackedBytes(ports);
     if (!others || std::chrono::steady_clock::now() >= deadline) break;
-    std::this_thread::sleep_for(kBetweenLooks);
+    std::this_thread::sleep_for(kShutdownPollInterval);
   }
   for (const auto& [peer, call] : last) call->Release();
   for (HeldCall* call : backend_.gate.Open()) call->Release();
@@ -197,23 +199,24 @@ void CqServer::LetAnswersGo(const std::vector<std::uint16_t>& ports) {
 void CqServer::Shutdown(Acceptor& listeners) {
   if (std::exchange(shut_down_, true)) return;
   if (server_ == nullptr) return;
-  const auto deadline = std::chrono::steady_clock::now() + kLastAnswers;
-  backend_.live_calls.AwaitNone(deadline);
+  const auto deadline = std::chrono::steady_clock::now() + kFinalResponsesTimeout;
+  backend_.live_calls.AwaitZero(deadline);
   // First: a relay may still hold responses for the sockets that are shut down next.
   const auto left = deadline - std::chrono::steady_clock::now();
   listeners.CloseTlsConnections(deadline);
   const std::vector<std::uint16_t>& ports = listeners.ports();
   AwaitCloses(ports, std::chrono::steady_clock::now() + left);
   grpc_server_cancel_all_calls(server_->c_server());
-  CutConnections(ports);
+  ShutDownConnections(ports);
   server_->Shutdown(std::chrono::system_clock::now());
-  if (goodbye_ == nullptr) return;
+  if (shutdown_queue_ == nullptr) return;
   // All connections are closed, so the event is ready.
-  const grpc_event said = grpc_completion_queue_next(goodbye_, gpr_inf_future(GPR_CLOCK_REALTIME), nullptr);
-  CAIRN_ASSERT(said.type == GRPC_OP_COMPLETE, "type={}", static_cast<int>(said.type));
-  grpc_completion_queue_shutdown(goodbye_);
-  grpc_completion_queue_next(goodbye_, gpr_inf_future(GPR_CLOCK_REALTIME), nullptr);
-  grpc_completion_queue_destroy(std::exchange(goodbye_, nullptr));
+  const grpc_event event =
+      grpc_completion_queue_next(shutdown_queue_, gpr_inf_future(GPR_CLOCK_REALTIME), nullptr);
+  CAIRN_ASSERT(event.type == GRPC_OP_COMPLETE, "type={}", static_cast<int>(event.type));
+  grpc_completion_queue_shutdown(shutdown_queue_);
+  grpc_completion_queue_next(shutdown_queue_, gpr_inf_future(GPR_CLOCK_REALTIME), nullptr);
+  grpc_completion_queue_destroy(std::exchange(shutdown_queue_, nullptr));
 }
 
 CqServer::~CqServer() {

@@ -25,7 +25,7 @@ namespace cairn::kv::api {
 class CqServer {
  public:
   struct Services {
-    std::vector<HotService::Entry> hot;
+    std::vector<RegisteredService::Entry> registered;
     GenericService::MakeDriver make_driver;
   };
 
@@ -44,7 +44,7 @@ class CqServer {
   void EndStreams();
 
   // Sends GOAWAY and stops accepting calls; pending ones complete. `ports` are the listening ports.
-  void SayGoodbye(const std::vector<std::uint16_t>& ports, std::chrono::steady_clock::time_point deadline);
+  void SendGoaway(const std::vector<std::uint16_t>& ports, std::chrono::steady_clock::time_point deadline);
 
   // Waits briefly for responses in flight, then closes all connections. REQUIRES: no concurrent or later
   // AddConnection().
@@ -54,17 +54,18 @@ class CqServer {
   CqServer(Backend& backend, Services services);
   absl::Status Build();
   bool HasConnections();
-  void LetAnswersGo(const std::vector<std::uint16_t>& ports);
+  void ReleaseHeldResponses(const std::vector<std::uint16_t>& ports);
   [[nodiscard]] int PollerCount() const;
 
   Backend& backend_;
-  HotService hot_service_;
+  RegisteredService registered_service_;
   GenericService generic_service_;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor_;
   std::vector<std::unique_ptr<Poller>> pollers_;
-  std::vector<std::unique_ptr<HotCallPool>> pools_;
-  std::unique_ptr<grpc::Server> server_;      // Destroyed before the queues it uses.
-  grpc_completion_queue* goodbye_ = nullptr;  // Set by SendGoaway(); signals that all connections are closed.
+  std::vector<std::unique_ptr<RegisteredCallPool>> pools_;
+  std::unique_ptr<grpc::Server> server_;  // Destroyed before the queues it uses.
+  grpc_completion_queue* shutdown_queue_ =
+      nullptr;  // Set by SendGoaway(); signals that all connections are closed.
   bool shut_down_ = false;
   absl::Mutex mu_;
   std::map<int, std::uint64_t> inodes_ ABSL_GUARDED_BY(mu_);  // Inodes of gRPC's sockets, by descriptor.

@@ -9,28 +9,28 @@ namespace cairn::kv::api {
 
 // Batches a poller's proposals and read barriers while it has events to handle, since each submission wakes
 // every thread on the way to the disk and the peers. Poller thread only.
-class GatheredRequests {
+class RaftBatcher {
  public:
   // Bounds the added latency: reading each request takes a few microseconds.
-  static constexpr std::size_t kMost = 64;
+  static constexpr std::size_t kMaxBatchSize = 64;
 
-  explicit GatheredRequests(raft::Group& group) : group_(group) {}
+  explicit RaftBatcher(raft::Group& group) : group_(group) {}
 
   void Propose(Payload command, raft::ProposeDone done) {
     waiting_.proposals.push_back({.command = std::move(command), .done = std::move(done)});
-    HandOverIfMany();
+    FlushIfFull();
   }
   void ReadBarrier(raft::ReadDone done) {
     waiting_.reads.push_back(std::move(done));
-    HandOverIfMany();
+    FlushIfFull();
   }
 
   [[nodiscard]] bool empty() const { return waiting_.proposals.empty() && waiting_.reads.empty(); }
-  void HandOver() { group_.Submit(std::exchange(waiting_, {})); }
+  void Flush() { group_.Submit(std::exchange(waiting_, {})); }
 
  private:
-  void HandOverIfMany() {
-    if (waiting_.proposals.size() + waiting_.reads.size() >= kMost) HandOver();
+  void FlushIfFull() {
+    if (waiting_.proposals.size() + waiting_.reads.size() >= kMaxBatchSize) Flush();
   }
 
   raft::Group& group_;

@@ -13,12 +13,12 @@ namespace cairn::kv::api {
 namespace {
 
 // Defers DestroyIfDone() to the outermost stack frame.
-class Inside {
+class ReentrancyGuard {
  public:
-  explicit Inside(int& depth) : depth_(depth) { ++depth_; }
-  ~Inside() { --depth_; }
-  Inside(const Inside&) = delete;
-  Inside& operator=(const Inside&) = delete;
+  explicit ReentrancyGuard(int& depth) : depth_(depth) { ++depth_; }
+  ~ReentrancyGuard() { --depth_; }
+  ReentrancyGuard(const ReentrancyGuard&) = delete;
+  ReentrancyGuard& operator=(const ReentrancyGuard&) = delete;
 
  private:
   int& depth_;
@@ -46,7 +46,7 @@ void GenericCall::OnArrived(bool ok) {
   if (!ok) {  // The server shuts down; no other event of this call will come.
     Poller& poller = poller_;
     delete this;
-    poller.CallWithdrawn();
+    poller.CallUnposted();
     return;
   }
   poller_.CallBegan();
@@ -55,10 +55,10 @@ void GenericCall::OnArrived(bool ok) {
   known_method_ = FindMethod(context_.method());
   method_ = known_method_.value_or(0);
   {
-    const Inside inside(inside_);
+    const ReentrancyGuard guard(reentrancy_depth_);
     Dispatch();
   }
-  EndIfOver();
+  DestroyIfDone();
 }
 
 void GenericCall::Dispatch() {
@@ -68,17 +68,17 @@ void GenericCall::Dispatch() {
     const std::size_t streams = backend().streams.fetch_add(1, std::memory_order_relaxed) + 1;
     backend().metrics.Started(method_);
     const ClientMetadata metadata = ReadMetadata(context_);
-    backend().metrics.CountClient(Methods()[method_].shape,
+    backend().metrics.CountClient(Methods()[method_].type,
                                   IsUtf8(metadata.api_version) ? metadata.api_version : "");
     require_leader_ = metadata.require_leader;
     if (backend().draining.load(std::memory_order_acquire)) return Finish(errors::Stopped());
     if (streams > backend().options.max_streams) return Finish(errors::TooManyRequests());
     if (!IsUtf8(metadata.api_version)) return Finish(InvalidClientApiVersion());
-    if (!Methods()[method_].by_learners && backend().IsLearner()) {
+    if (!Methods()[method_].allowed_on_learner && backend().IsLearner()) {
       return Finish(ForGoClient(errors::NotSupportedForLearner(), Methods()[method_], metadata.api_version));
     }
-    if (const absl::Status unfit = backend().CheckFitness(Methods()[method_]); !unfit.ok())
-      return Finish(unfit);
+    if (const absl::Status quarantined = backend().CheckQuarantine(Methods()[method_]); !quarantined.ok())
+      return Finish(quarantined);
     if (require_leader_ && !backend().deps.group.has_leader()) return Finish(errors::NoLeader());
     return Authenticate(false);
   }
@@ -92,14 +92,14 @@ void GenericCall::StartDriver() {
 }
 
 void GenericCall::Authenticate(bool after_barrier) {
-  AccessControl::Admission admission =
-      backend().access.Admit(method_, context_, ReadMetadata(context_).token);
+  AccessControl::AuthResult admission =
+      backend().access.Authenticate(method_, context_, ReadMetadata(context_).token);
   if (admission.may_be_stale && !after_barrier &&
       (admission.login_pending || backend().deps.group.has_leader())) {
     awaits_barrier_ = true;
     return poller_.raft().ReadBarrier([this](absl::Status status) {
       barrier_status_ = std::move(status);
-      poller_.mailbox().Push(*this);
+      poller_.completions().Push(*this);
     });
   }
   caller_ = std::move(admission.caller);
@@ -108,32 +108,32 @@ void GenericCall::Authenticate(bool after_barrier) {
   StartDriver();
 }
 
-void GenericCall::OnMail() {
+void GenericCall::OnCompletion() {
   awaits_barrier_ = false;
   if (!finish_called_ && !done_) {
-    const Inside inside(inside_);
+    const ReentrancyGuard guard(reentrancy_depth_);
     barrier_status_.ok() ? Authenticate(true) : Finish(ToEtcdError(barrier_status_));
   }
-  EndIfOver();
+  DestroyIfDone();
 }
 
 LeaderWait::Limit GenericCall::leader_limit() {
   const auto deadline = std::chrono::steady_clock::now() + backend().options.leader_timeout;
-  return {.deadline = deadline, .wait = !require_leader_, .gone = &done_, .overload_deadline = deadline};
+  return {.deadline = deadline, .wait = !require_leader_, .cancelled = &done_, .overload_deadline = deadline};
 }
 
 absl::Status GenericCall::Require(Requirement requirement) {
   requirement_ = std::move(requirement);
-  return backend().access.Check(caller_, RuleFor(method_).need, requirement_);
+  return backend().access.Check(caller_, RuleFor(method_).level, requirement_);
 }
 
 void GenericCall::RecordDenial(const absl::Status& status) {
   if (auth::IsDenial(status)) backend().access.Record(RuleFor(method_), caller_, &context_, status);
 }
 
-bool GenericCall::FinishedAsDenied() {
-  const Need need = RuleFor(method_).need;
-  if (!is_stream() || (need != Need::kPermission && need != Need::kRoot)) return false;
+bool GenericCall::FinishIfDenied() {
+  const AccessLevel need = RuleFor(method_).level;
+  if (!is_stream() || (need != AccessLevel::kPermission && need != AccessLevel::kRoot)) return false;
   const absl::Status status = backend().access.Check(caller_, need, requirement_);
   if (!status.ok()) Finish(status);
   return !status.ok();
@@ -141,10 +141,10 @@ bool GenericCall::FinishedAsDenied() {
 
 void GenericCall::OnAuthChanged() {
   if (finish_called_ || done_ || driver_ == nullptr) return;
-  const Inside inside(inside_);
+  const ReentrancyGuard guard(reentrancy_depth_);
   driver_->OnAuthChanged();
   if (!requirement_) return;
-  if (const absl::Status status = Require(requirement_); !status.ok()) End(status);
+  if (const absl::Status status = Require(requirement_); !status.ok()) Abort(status);
 }
 
 void GenericCall::Read() {
@@ -158,7 +158,7 @@ void GenericCall::OnReadDone(bool ok) {
   reading_ = false;
   if (!ok) half_closed_ = true;
   {
-    const Inside inside(inside_);
+    const ReentrancyGuard guard(reentrancy_depth_);
     if (!finish_called_ && !done_) {
       if (ok) {
         const std::size_t limit = backend().options.receive_limit();
@@ -174,22 +174,22 @@ void GenericCall::OnReadDone(bool ok) {
     }
     incoming_.Clear();
   }
-  EndIfOver();
+  DestroyIfDone();
 }
 
-void GenericCall::Write(const grpc::ByteBuffer& message, Leaves leaves) {
+void GenericCall::Write(const grpc::ByteBuffer& message, FlushMode flush) {
   CAIRN_ASSERT(!writing_ && !finish_called_, "writing={} finished={}", writing_, finish_called_);
-  if (done_ || FinishedAsDenied()) return;
+  if (done_ || FinishIfDenied()) return;
   writing_ = true;
   backend().metrics.Sent(method_, message.Length());
   grpc::WriteOptions options;
   // The first message is never buffered. It carries the initial metadata, so its write completes only once
   // sent (gRPC 1.51.1, chttp2_transport.cc), and the next write would never start.
   const bool first = !std::exchange(has_written_, true);
-  if (leaves == Leaves::kWithTheNext && !first) options.set_buffer_hint();
+  if (flush == FlushMode::kWithTheNext && !first) options.set_buffer_hint();
   std::optional<grpc::ByteBuffer> placeholder;
   if (message.Length() >= ResponseHandoff::kAlwaysBytes) {
-    AnswerShare none;
+    ResponseReservation none;
     placeholder = backend().handoff.MaybeKeep(context_, message, none, ResponseHandoff::kAlwaysBytes);
   }
   stream_.Write(placeholder ? *placeholder : message, options,
@@ -199,7 +199,7 @@ void GenericCall::Write(const grpc::ByteBuffer& message, Leaves leaves) {
 void GenericCall::OnWriteDone(bool ok) {
   writing_ = false;
   {
-    const Inside inside(inside_);
+    const ReentrancyGuard guard(reentrancy_depth_);
     if (finish_after_write_) {
       finishing_ = true;
       stream_.Finish(ToGrpcStatus(*std::exchange(finish_after_write_, std::nullopt)),
@@ -209,12 +209,12 @@ void GenericCall::OnWriteDone(bool ok) {
     }
     // If !ok, the client has disconnected and OnDone() follows.
   }
-  EndIfOver();
+  DestroyIfDone();
 }
 
 void GenericCall::WriteAndFinish(const grpc::ByteBuffer& message) {
   CAIRN_ASSERT(!writing_ && !finish_called_, "writing={} finished={}", writing_, finish_called_);
-  if (FinishedAsDenied()) return;
+  if (FinishIfDenied()) return;
   finish_called_ = true;
   finishing_ = true;
   if (is_stream()) {
@@ -244,48 +244,49 @@ void GenericCall::CountEnd(absl::StatusCode code) {
   counted_ = true;
   const auto now = std::chrono::steady_clock::now();
   backend().metrics.Handled(method_, code, now - began_);
-  if (!WantsCall(backend(), now - began_)) return;
-  RecordCall(backend(), method_, context_, caller_,
-             {.traceparent = ReadMetadata(context_).traceparent,
-              .began = began_,
-              .ended = now,
-              .code = code,
-              .may_be_slow = false});
+  if (!ShouldTraceCall(backend(), now - began_)) return;
+  TraceCall(backend(), method_, context_, caller_,
+            {.traceparent = ReadMetadata(context_).traceparent,
+             .began = began_,
+             .ended = now,
+             .code = code,
+             .may_be_slow = false});
 }
 
 void GenericCall::OnFinished(bool /*ok*/) {
   finishing_ = false;
-  EndIfOver();
+  DestroyIfDone();
 }
 
 void GenericCall::OnDone(bool /*ok*/) {
   done_ = true;
   {
-    const Inside inside(inside_);
-    if (driver_ && context_.IsCancelled()) driver_->OnGone();
+    const ReentrancyGuard guard(reentrancy_depth_);
+    if (driver_ && context_.IsCancelled()) driver_->OnCancelled();
   }
-  EndIfOver();
+  DestroyIfDone();
 }
 
 void GenericCall::OnLeaderLost() {
-  if (require_leader_) End(errors::NoLeader());
+  if (require_leader_) Abort(errors::NoLeader());
 }
 
 void GenericCall::OnCorruption() {
-  if (const absl::Status unfit = backend().CheckFitness(Methods()[method_]); !unfit.ok()) End(unfit);
+  if (const absl::Status quarantined = backend().CheckQuarantine(Methods()[method_]); !quarantined.ok())
+    Abort(quarantined);
 }
 
-void GenericCall::OnServerStopping() { End(errors::Stopped()); }
+void GenericCall::OnServerStopping() { Abort(errors::Stopped()); }
 
-void GenericCall::End(const absl::Status& reason) {
+void GenericCall::Abort(const absl::Status& reason) {
   if (finish_called_ || done_) return;
-  const Inside inside(inside_);
-  if (driver_ == nullptr || !driver_->EndsItself(reason)) Finish(reason);
+  const ReentrancyGuard guard(reentrancy_depth_);
+  if (driver_ == nullptr || !driver_->HandleAbort(reason)) Finish(reason);
 }
 
-void GenericCall::EndIfOver() {
-  if (inside_ > 0 || !done_ || reading_ || writing_ || finishing_ || awaits_barrier_) return;
-  if (driver_ && !driver_->Retire()) return;  // Checked last, since success is final.
+void GenericCall::DestroyIfDone() {
+  if (reentrancy_depth_ > 0 || !done_ || reading_ || writing_ || finishing_ || awaits_barrier_) return;
+  if (driver_ && !driver_->TryDetach()) return;  // Checked last, since success is final.
   if (is_stream()) {
     poller_.StreamEnded(*this);
     backend().streams.fetch_sub(1, std::memory_order_relaxed);

@@ -30,14 +30,14 @@ class StreamDriver {
   virtual void OnHalfClosed() {}  // The client sends no more; it still receives.
   virtual void OnWritten() {}     // The next Write() may start.
   // The client has cancelled or disconnected. The driver is destroyed once TryDetach() succeeds.
-  virtual void OnGone() {}
+  virtual void OnCancelled() {}
   virtual void OnAuthChanged() {}  // Users or roles have changed.
   // The server aborts the call, for example at shutdown or on losing a required leader. Returns true if the
   // driver will call Finish() itself soon; until then this may be called again.
-  [[nodiscard]] virtual bool EndsItself(const absl::Status& /*reason*/) { return false; }
+  [[nodiscard]] virtual bool HandleAbort(const absl::Status& /*reason*/) { return false; }
   // Returns whether the driver may be destroyed: false while a callback is pending. True is final. Checking
   // and detaching must be atomic, or another thread could wake a driver that is about to be destroyed.
-  [[nodiscard]] virtual bool Retire() { return true; }
+  [[nodiscard]] virtual bool TryDetach() { return true; }
 };
 
 // Serves all methods outside RegisteredService, with a driver for each call.
@@ -51,15 +51,15 @@ struct GenericService {
 
 // A call of GenericService: a stream or an infrequent unary call. The gRPC queue owns it, and it deletes
 // itself after its last event. A driver may have one Read() and one Write() in flight, and finishes once.
-class GenericCall final : private Mail, private StreamObserver {
+class GenericCall final : private Completion, private StreamObserver {
  public:
   // Posts a call that waits for a client.
   static void Arm(Poller& poller, GenericService& service);
 
   void Read();
   // With kWithTheNext a message shares a packet with the next one, which must follow.
-  enum class Leaves : std::uint8_t { kNow, kWithTheNext };
-  void Write(const grpc::ByteBuffer& message, Leaves leaves = Leaves::kNow);
+  enum class FlushMode : std::uint8_t { kNow, kWithTheNext };
+  void Write(const grpc::ByteBuffer& message, FlushMode flush = FlushMode::kNow);
   // Sends a last message and status OK.
   void WriteAndFinish(const grpc::ByteBuffer& message);
   // Takes effect after any write in flight.
@@ -78,11 +78,11 @@ class GenericCall final : private Mail, private StreamObserver {
   [[nodiscard]] MethodIndex method() const { return method_; }
   [[nodiscard]] grpc::ServerContext& context() { return context_; }
   [[nodiscard]] bool finished() const { return finish_called_; }
-  [[nodiscard]] bool gone() const { return done_; }
+  [[nodiscard]] bool done() const { return done_; }
   [[nodiscard]] bool reading() const { return reading_; }
   [[nodiscard]] bool half_closed() const { return half_closed_; }
   // Destroys the call and its driver if nothing is pending. Call it when TryDetach() may have become true.
-  void EndIfOver();
+  void DestroyIfDone();
 
  private:
   GenericCall(Poller& poller, GenericService& service);
@@ -99,11 +99,11 @@ class GenericCall final : private Mail, private StreamObserver {
   void OnDone(bool ok);
   void Dispatch();
   void Authenticate(bool after_barrier);
-  void OnMail() override;  // The read barrier of Authenticate() has ended.
+  void OnCompletion() override;  // The read barrier of Authenticate() has ended.
   void StartDriver();
   void CountEnd(absl::StatusCode code);  // Streams only.
-  [[nodiscard]] bool FinishedAsDenied();
-  void End(const absl::Status& reason);
+  [[nodiscard]] bool FinishIfDenied();
+  void Abort(const absl::Status& reason);
   [[nodiscard]] bool is_stream() const;
 
   Poller& poller_;
@@ -130,8 +130,8 @@ class GenericCall final : private Mail, private StreamObserver {
   bool finish_called_ = false;  // No read or write may follow.
   std::optional<absl::Status> finish_after_write_;
   std::atomic<bool> done_{false};
-  bool counted_ = false;  // In grpc_server_handled_total.
-  int inside_ = 0;        // While positive, the object must not be deleted.
+  bool counted_ = false;      // In grpc_server_handled_total.
+  int reentrancy_depth_ = 0;  // While positive, the object must not be deleted.
 
   MemberTag<GenericCall, &GenericCall::OnArrived> arrived_tag_{this};
   MemberTag<GenericCall, &GenericCall::OnReadDone> read_tag_{this};

@@ -4,7 +4,7 @@
 
 namespace cairn::kv::api {
 
-HotService::HotService(std::vector<Entry> entries) : entries_(std::move(entries)) {
+RegisteredService::RegisteredService(std::vector<Entry> entries) : entries_(std::move(entries)) {
   paths_.reserve(entries_.size());
   for (const Entry& entry : entries_) {
     paths_.push_back(Methods()[entry.method].Path());
@@ -14,24 +14,24 @@ HotService::HotService(std::vector<Entry> entries) : entries_(std::move(entries)
   }
 }
 
-void HotService::Request(std::size_t entry, grpc::ServerContext& context, grpc::ByteBuffer& request,
-                         grpc::ServerAsyncResponseWriter<grpc::ByteBuffer>& writer,
-                         grpc::ServerCompletionQueue& queue, void* tag) {
+void RegisteredService::Request(std::size_t entry, grpc::ServerContext& context, grpc::ByteBuffer& request,
+                                grpc::ServerAsyncResponseWriter<grpc::ByteBuffer>& writer,
+                                grpc::ServerCompletionQueue& queue, void* tag) {
   RequestAsyncUnary(static_cast<int>(entry), &context, &request, &writer, &queue, &queue, tag);
 }
 
-HotCallPool::~HotCallPool() = default;
+RegisteredCallPool::~RegisteredCallPool() = default;
 
-void HotCallPool::ArmAll() {
+void RegisteredCallPool::ArmAll() {
   for (std::size_t entry = 0; entry < service_.entries().size(); ++entry) {
     for (int i = 0; i < service_.entries()[entry].armed; ++i) Arm(entry);
   }
 }
 
-void HotCallPool::Arm(std::size_t entry) {
-  std::unique_ptr<HotCall> call;
+void RegisteredCallPool::Arm(std::size_t entry) {
+  std::unique_ptr<RegisteredCall> call;
   if (idle_.empty()) {
-    call = std::make_unique<HotCall>(poller_, service_, *this);
+    call = std::make_unique<RegisteredCall>(poller_, service_, *this);
   } else {
     call = std::move(idle_.back());
     idle_.pop_back();
@@ -39,11 +39,11 @@ void HotCallPool::Arm(std::size_t entry) {
   call.release()->Arm(entry);  // Now owned by the gRPC queue.
 }
 
-void HotCallPool::GiveBack(std::unique_ptr<HotCall> call) {
+void RegisteredCallPool::Recycle(std::unique_ptr<RegisteredCall> call) {
   if (idle_.size() < kMaxIdle) idle_.push_back(std::move(call));
 }
 
-void HotCall::Arm(std::size_t entry) {
+void RegisteredCall::Arm(std::size_t entry) {
   poller_.CallPosted();
   entry_ = entry;
   sent_ = false;
@@ -55,25 +55,25 @@ void HotCall::Arm(std::size_t entry) {
                    static_cast<raft::CompletionTag*>(&arrived_tag_));
 }
 
-void HotCall::OnArrived(bool ok) {
+void RegisteredCall::OnArrived(bool ok) {
   if (!ok) {  // The server shuts down; no other event of this call will come.
     writer_.reset();
     context_.reset();
-    poller_.CallWithdrawn();
-    pool_.GiveBack(std::unique_ptr<HotCall>(this));
+    poller_.CallUnposted();
+    pool_.Recycle(std::unique_ptr<RegisteredCall>(this));
     return;
   }
   poller_.CallBegan();
-  poller_.HotCallBegan();
+  poller_.RegisteredCallBegan();
   pool_.Arm(entry_);
-  const HotService::Entry& entry = service_.entries()[entry_];
-  PacedMail& pacer = Methods()[entry.method].reads ? poller_.reads() : poller_.writes();
+  const RegisteredService::Entry& entry = service_.entries()[entry_];
+  CompletionPacer& pacer = Methods()[entry.method].reads ? poller_.reads() : poller_.writes();
   call_.emplace(poller_, *this, &pacer, entry.method, entry.handler, *context_, request_);
   request_.Clear();
 }
 
-void HotCall::SendAndEnd(const grpc::ByteBuffer& response, const grpc::Status& status) {
-  if (response.Length() >= kLargeAnswer) poller_.LargeAnswerMoves(*context_);
+void RegisteredCall::SendAndEnd(const grpc::ByteBuffer& response, const grpc::Status& status) {
+  if (response.Length() >= kLargeResponse) poller_.TrackLargeResponse(*context_);
   // A shutdown orders the last responses around its GOAWAY, and must see them leave at once.
   const bool stopping = poller_.backend().gate.closed() || poller_.backend().stopping.load();
   if (status.ok() && response.Length() <= ResponseBatch::kMaxResponseBytes && !stopping) {
@@ -85,29 +85,29 @@ void HotCall::SendAndEnd(const grpc::ByteBuffer& response, const grpc::Status& s
   }
 }
 
-void HotCall::OnSent(bool /*ok*/) {
+void RegisteredCall::OnSent(bool /*ok*/) {
   sent_ = true;
-  GiveBackIfOver();
+  RecycleIfDone();
 }
 
-void HotCall::OnDone(bool /*ok*/) {
+void RegisteredCall::OnDone(bool /*ok*/) {
   done_ = true;
   if (context_->IsCancelled()) {
     call_->Cancel();
-    poller_.backend().metrics.CountGone();
+    poller_.backend().metrics.CountCancelled();
   }
-  GiveBackIfOver();
+  RecycleIfDone();
 }
 
-void HotCall::GiveBackIfOver() {
+void RegisteredCall::RecycleIfDone() {
   if (!sent_ || !done_) return;  // A cancelled call may still be waiting for Raft.
   call_.reset();
-  poller_.LargeAnswerOver(*context_);
+  poller_.UntrackResponse(*context_);
   writer_.reset();
   context_.reset();
-  poller_.HotCallEnded();
+  poller_.RegisteredCallEnded();
   poller_.CallEnded();
-  pool_.GiveBack(std::unique_ptr<HotCall>(this));
+  pool_.Recycle(std::unique_ptr<RegisteredCall>(this));
 }
 
 }  // namespace cairn::kv::api

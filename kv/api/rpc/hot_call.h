@@ -18,7 +18,7 @@ namespace cairn::kv::api {
 
 // The high-volume KV methods. Registering them makes gRPC deliver the request with the call, which saves a
 // queue event. Their messages stay raw bytes.
-class HotService final : public grpc::Service {
+class RegisteredService final : public grpc::Service {
  public:
   struct Entry {
     MethodIndex method;
@@ -26,7 +26,7 @@ class HotService final : public grpc::Service {
     int armed;  // Calls that wait for a request, per poller.
   };
 
-  explicit HotService(std::vector<Entry> entries);
+  explicit RegisteredService(std::vector<Entry> entries);
 
   [[nodiscard]] const std::vector<Entry>& entries() const { return entries_; }
   void Request(std::size_t entry, grpc::ServerContext& context, grpc::ByteBuffer& request,
@@ -38,30 +38,30 @@ class HotService final : public grpc::Service {
   std::vector<std::string> paths_;  // gRPC keeps pointers to them.
 };
 
-class HotCall;
+class RegisteredCall;
 
 // A poller's reusable calls. Used on the poller's thread, or before it starts.
-class HotCallPool {
+class RegisteredCallPool {
  public:
   static constexpr std::size_t kMaxIdle = 1024;
 
-  HotCallPool(Poller& poller, HotService& service) : poller_(poller), service_(service) {}
-  ~HotCallPool();
+  RegisteredCallPool(Poller& poller, RegisteredService& service) : poller_(poller), service_(service) {}
+  ~RegisteredCallPool();
 
   void ArmAll();                // Posts Entry::armed calls for each method.
   void Arm(std::size_t entry);  // Posts one call.
-  void GiveBack(std::unique_ptr<HotCall> call);
+  void Recycle(std::unique_ptr<RegisteredCall> call);
 
  private:
   Poller& poller_;
-  HotService& service_;
-  std::vector<std::unique_ptr<HotCall>> idle_;
+  RegisteredService& service_;
+  std::vector<std::unique_ptr<RegisteredCall>> idle_;
 };
 
 // A call of RegisteredService. The gRPC queue owns it until its last event, when it returns to the pool.
-class HotCall final : public UnaryTransport {
+class RegisteredCall final : public UnaryTransport {
  public:
-  HotCall(Poller& poller, HotService& service, HotCallPool& pool)
+  RegisteredCall(Poller& poller, RegisteredService& service, RegisteredCallPool& pool)
       : poller_(poller), service_(service), pool_(pool) {}
 
   void Arm(std::size_t entry);
@@ -71,11 +71,11 @@ class HotCall final : public UnaryTransport {
   void OnArrived(bool ok);
   void OnSent(bool ok);
   void OnDone(bool ok);
-  void GiveBackIfOver();
+  void RecycleIfDone();
 
   Poller& poller_;
-  HotService& service_;
-  HotCallPool& pool_;
+  RegisteredService& service_;
+  RegisteredCallPool& pool_;
   std::size_t entry_ = 0;
 
   std::optional<grpc::ServerContext> context_;
@@ -85,9 +85,9 @@ class HotCall final : public UnaryTransport {
   bool done_ = false;
 
   std::optional<UnaryCall> call_;
-  MemberTag<HotCall, &HotCall::OnArrived> arrived_tag_{this};
-  MemberTag<HotCall, &HotCall::OnSent> sent_tag_{this};
-  MemberTag<HotCall, &HotCall::OnDone> done_tag_{this};
+  MemberTag<RegisteredCall, &RegisteredCall::OnArrived> arrived_tag_{this};
+  MemberTag<RegisteredCall, &RegisteredCall::OnSent> sent_tag_{this};
+  MemberTag<RegisteredCall, &RegisteredCall::OnDone> done_tag_{this};
   BatchedResponse response_{sent_tag_};
 };
 

@@ -23,7 +23,7 @@ constexpr int kEventsBeforeRaft = 128;
 
 // The next batch of responses waits until all arrivals are read and counted against the limits, but for at
 // most this many events.
-constexpr int kEventsBeforeAnswers = 1024;
+constexpr int kEventsBeforeResponses = 1024;
 
 // How long a busy poller holds a response for others to join it. An idle one holds none.
 constexpr std::chrono::microseconds kMaxResponseDelay{500};
@@ -54,40 +54,40 @@ void Poller::Join() {
   if (thread_.joinable()) thread_.join();
 }
 
-void Poller::CallWithdrawn() {
+void Poller::CallUnposted() {
   CAIRN_ASSERT(posted_ > 0, "no call is posted");
   --posted_;
-  EndIfOver();
+  ShutdownIfIdle();
 }
 
 void Poller::CallEnded() {
   backend_.live_calls.End();
-  CallWithdrawn();
+  CallUnposted();
 }
 
-void Poller::EndIfOver() {
+void Poller::ShutdownIfIdle() {
   if (ending_ && posted_ == 0) queue_->Shutdown();
 }
 
-void Poller::LargeAnswerMoves(grpc::ServerContextBase& call) {
-  large_answers_.insert_or_assign(&call, LargeAnswer{.began = std::chrono::steady_clock::now()});
+void Poller::TrackLargeResponse(grpc::ServerContextBase& call) {
+  large_responses_.insert_or_assign(&call, LargeResponse{.began = std::chrono::steady_clock::now()});
 }
 
-void Poller::ChunkMoves(grpc::ServerContextBase& call) {
-  large_answers_.insert_or_assign(&call,
-                                  LargeAnswer{.began = std::chrono::steady_clock::now(), .is_chunk = true});
+void Poller::TrackChunk(grpc::ServerContextBase& call) {
+  large_responses_.insert_or_assign(
+      &call, LargeResponse{.began = std::chrono::steady_clock::now(), .is_chunk = true});
 }
 
-void Poller::GiveUpLargeAnswers(std::chrono::steady_clock::time_point now) {
-  const std::uint64_t shortages = backend_.answers.files().shortages();
+void Poller::CancelStalledResponses(std::chrono::steady_clock::time_point now) {
+  const std::uint64_t shortages = backend_.response_memory.files().shortages();
   const bool space_is_needed = std::exchange(shortages_, shortages) != shortages;
-  std::erase_if(large_answers_, [&](const auto& entry) {
-    const auto& [call, answer] = entry;
-    if (now - answer.began < backend_.options.large_answer_deadline) return false;
+  std::erase_if(large_responses_, [&](const auto& entry) {
+    const auto& [call, response] = entry;
+    if (now - response.began < backend_.options.large_response_deadline) return false;
     // Its records may keep a replaced store on disk, which no shortage shows.
     const bool abandoned =
-        now - answer.began >= kDeadlinesUntilAbandoned * backend_.options.large_answer_deadline;
-    if (!answer.is_chunk && !space_is_needed && !abandoned) return false;
+        now - response.began >= kDeadlinesUntilAbandoned * backend_.options.large_response_deadline;
+    if (!response.is_chunk && !space_is_needed && !abandoned) return false;
     call->TryCancel();  // The call then ends as if the client had cancelled.
     return true;
   });
@@ -96,36 +96,37 @@ void Poller::GiveUpLargeAnswers(std::chrono::steady_clock::time_point now) {
 void Poller::Run() {
   auto next_tick = std::chrono::steady_clock::now() + kTick;
   gpr_timespec deadline = NextTick();
-  raft::StandIn stand_in;
+  raft::InlineExecutor inline_executor;
   BatchScheduling scheduling;
   int events_before_raft = kEventsBeforeRaft;
-  int events_before_answers = kEventsBeforeAnswers;
+  int events_before_responses = kEventsBeforeResponses;
   std::chrono::steady_clock::time_point flush_by;
   for (;;) {
     void* tag = nullptr;
     bool ok = false;
     // Work for Raft from clients and peers is submitted together once the queue is empty.
-    const bool gathered = !raft_.empty() || stand_in.owes();
+    const bool has_raft_work = !raft_.empty() || inline_executor.has_scheduled_turn();
     const bool holding = !responses_.empty();
-    const bool busy = gathered || holding || !reads_.empty() || !writes_.empty();
+    const bool busy = has_raft_work || holding || !reads_.empty() || !writes_.empty();
     const auto next = queue_->AsyncNext(&tag, &ok, busy ? gpr_time_0(GPR_CLOCK_MONOTONIC) : deadline);
     if (next == grpc::CompletionQueue::SHUTDOWN) return;
     if (next == grpc::CompletionQueue::GOT_EVENT) static_cast<raft::CompletionTag*>(tag)->Complete(ok);
-    if (gathered && (next == grpc::CompletionQueue::TIMEOUT || --events_before_raft == 0)) {
+    if (has_raft_work && (next == grpc::CompletionQueue::TIMEOUT || --events_before_raft == 0)) {
       events_before_raft = kEventsBeforeRaft;
-      if (!raft_.empty()) raft_.HandOver();
-      stand_in.TakeTurn();
+      if (!raft_.empty()) raft_.Flush();
+      inline_executor.TakeTurn();
     }
-    if (next == grpc::CompletionQueue::TIMEOUT || --events_before_answers == 0) {
-      events_before_answers = kEventsBeforeAnswers;
-      reads_.BeginPortion();
-      writes_.BeginPortion();
+    if (next == grpc::CompletionQueue::TIMEOUT || --events_before_responses == 0) {
+      events_before_responses = kEventsBeforeResponses;
+      reads_.BeginBatch();
+      writes_.BeginBatch();
     }
     const auto now = std::chrono::steady_clock::now();
     if (!holding) flush_by = now + kMaxResponseDelay;
     // A wake-up delivers a whole batch of Raft's results, so no more are imminent.
-    if (next == grpc::CompletionQueue::TIMEOUT || mailbox_.Owns(tag) || now >= flush_by) responses_.Flush();
-    BatchScheduling::ReportInFlight(hot_calls_, now);
+    if (next == grpc::CompletionQueue::TIMEOUT || completions_.Owns(tag) || now >= flush_by)
+      responses_.Flush();
+    BatchScheduling::ReportInFlight(registered_calls_, now);
     scheduling.Update(now);
     if (now < next_tick) continue;
     Tick(now);
@@ -136,9 +137,9 @@ void Poller::Run() {
 
 void Poller::Tick(std::chrono::steady_clock::time_point now) {
   if (on_tick_) on_tick_(now);
-  GiveUpLargeAnswers(now);
+  CancelStalledResponses(now);
   ReauthorizeStreams();
-  if (backend_.deps.fitness != nullptr && backend_.deps.fitness->lost())
+  if (backend_.deps.corruption_state != nullptr && backend_.deps.corruption_state->is_corrupt())
     NotifyStreams(&StreamObserver::OnCorruption);
   if (now >= next_leader_check_) {
     next_leader_check_ = now + backend_.options.election_timeout;

@@ -41,14 +41,14 @@ void RaftSubmitter::OnConfirmed(absl::Status status) {
 }
 
 bool RaftSubmitter::ShouldRetry(const absl::Status& status) const {
-  return (LeaderWait::Applies(status) && !call_.metadata.require_leader) || LeaderWait::IsOverload(status);
+  return (LeaderWait::IsNoLeader(status) && !call_.metadata.require_leader) || LeaderWait::IsOverload(status);
 }
 
 LeaderWait::Limit RaftSubmitter::RetryLimit() const {
   const auto timeout = call_.backend.options.leader_timeout;
   return {.deadline = std::min(call_.deadline, call_.began + timeout),
           .wait = !call_.metadata.require_leader,
-          .gone = &call_.cancelled,
+          .cancelled = &call_.cancelled,
           .overload_deadline = std::min(call_.deadline, std::chrono::steady_clock::now() + timeout)};
 }
 

@@ -9,7 +9,7 @@ namespace cairn::kv::api {
 // overload are retried through LeaderWait.
 class RaftSubmitter {
  public:
-  RaftSubmitter(CallState& call, CallWaiter& waiter, GatheredRequests& batch)
+  RaftSubmitter(CallState& call, CallWaiter& waiter, RaftBatcher& batch)
       : call_(call), waiter_(waiter), batch_(batch) {}
 
   Awaitable Propose(Payload command);
@@ -23,7 +23,7 @@ class RaftSubmitter {
 
   CallState& call_;
   CallWaiter& waiter_;
-  GatheredRequests& batch_;
+  RaftBatcher& batch_;
   Payload in_flight_;  // Kept for a retry.
 };
 

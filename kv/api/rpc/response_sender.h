@@ -38,8 +38,8 @@ class ResponseSender final : private HeldCall {
   void Send(const absl::Status& status) {
     CAIRN_ASSERT(response_.Valid() || !status.ok(), "a handler returned OK without a response");
     std::optional<grpc::ByteBuffer> placeholder;
-    if (bytes() >= kLargeAnswer &&
-        (bytes() >= ResponseHandoff::kAlwaysBytes || file_bytes_ > 0 || call_.backend.answers.full())) {
+    if (bytes() >= kLargeResponse && (bytes() >= ResponseHandoff::kAlwaysBytes || file_bytes_ > 0 ||
+                                      call_.backend.response_memory.full())) {
       placeholder =
           call_.backend.handoff.MaybeKeep(call_.context, response_, call_.share, /*placeholder_bytes=*/1);
     }

@@ -4,14 +4,14 @@
 
 namespace cairn::kv::api {
 
-UnaryCall::UnaryCall(Poller& poller, UnaryTransport& transport, PacedMail* pacer, MethodIndex method,
+UnaryCall::UnaryCall(Poller& poller, UnaryTransport& transport, CompletionPacer* pacer, MethodIndex method,
                      Handler handler, const grpc::ServerContext& context, const grpc::ByteBuffer& request)
     : state_{.backend = poller.backend(),
              .method = method,
              .context = context,
              .request_size = request.Length(),
-             .share = AnswerShare(poller.backend().answers)},
-      waiter_(state_, poller.mailbox(), pacer),
+             .share = ResponseReservation(poller.backend().response_memory)},
+      waiter_(state_, poller.completions(), pacer),
       raft_(state_, waiter_, poller.raft()),
       sender_(state_, waiter_, transport),
       task_(Run(handler, request)) {
@@ -92,9 +92,9 @@ Awaitable UnaryCall::RunOn(Worker& worker, absl::FunctionRef<absl::StatusOr<KvRe
     absl::StatusOr<KvResult> value = job(backend());
     // The job of a cancelled call may have stopped halfway.
     if (!value.ok()) return waiter_.Wake(cancelled() ? RequestCanceled() : value.status());
-    if (!value->share.counted()) {
-      value->share = AnswerShare(backend().answers);
-      if (absl::Status status = value->share.Settle(value->body); !status.ok())
+    if (!value->reservation.counted()) {
+      value->reservation = ResponseReservation(backend().response_memory);
+      if (absl::Status status = value->reservation.Finalize(value->body); !status.ok())
         return waiter_.Wake(std::move(status));
     }
     waiter_.Wake(absl::OkStatus(), std::make_unique<KvResult>(*std::move(value)));
@@ -104,7 +104,7 @@ Awaitable UnaryCall::RunOn(Worker& worker, absl::FunctionRef<absl::StatusOr<KvRe
 
 absl::Status UnaryCall::Respond(Revision revision, const EncodedMessage& body) {
   // Corruption was found during the call. A write may have been applied elsewhere: its outcome is unknown.
-  if (!backend().CheckFitness(state_.info()).ok()) return errors::Stopped();
+  if (!backend().CheckQuarantine(state_.info()).ok()) return errors::Stopped();
   sender_.Set(EncodeResponse(backend().Header(revision), body), SizeOf(body) - MemoryBytesOf(body));
   return absl::OkStatus();
 }

@@ -34,8 +34,8 @@ class UnaryCall {
   // --- For the transport ---
 
   // Starts serving. `request` is not used after the constructor returns. `pacer` may be null.
-  UnaryCall(Poller& poller, UnaryTransport& transport, PacedMail* pacer, MethodIndex method, Handler handler,
-            const grpc::ServerContext& context, const grpc::ByteBuffer& request);
+  UnaryCall(Poller& poller, UnaryTransport& transport, CompletionPacer* pacer, MethodIndex method,
+            Handler handler, const grpc::ServerContext& context, const grpc::ByteBuffer& request);
   ~UnaryCall() { CAIRN_ASSERT(done(), "a call is destroyed while it waits"); }
   void Cancel() { state_.cancelled = true; }
   [[nodiscard]] bool done() const { return task_.done(); }  // The transport has the response.
@@ -83,7 +83,7 @@ class UnaryCall {
 
   // Reserves memory for a response of this size. A small one always fits.
   [[nodiscard]] bool TryReserve(std::size_t bytes) {
-    return bytes <= state_.share.bytes() || state_.share.MaybeGrow(bytes - state_.share.bytes());
+    return bytes <= state_.share.bytes() || state_.share.TryGrow(bytes - state_.share.bytes());
   }
   absl::Status Respond(Revision revision, const EncodedMessage& body);  // Adds this member's header.
   absl::Status Respond(const KvResult& result);                         // Likewise, or returns its error.

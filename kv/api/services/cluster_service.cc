@@ -35,14 +35,14 @@ void Describe(const MemberInfo& info, etcdserverpb::Member& member) {
 }
 
 template <class Response>
-Response Described(const Members& members) {
+Response BuildMemberList(const Members& members) {
   Response response;
   for (const MemberInfo& info : members.members) Describe(info, *response.add_members());
   return response;
 }
 
 template <class Response>
-void Forget(std::uint64_t id, Response& response) {
+void EraseMember(std::uint64_t id, Response& response) {
   auto& members = *response.mutable_members();
   members.erase(std::remove_if(members.begin(), members.end(),
                                [id](const etcdserverpb::Member& member) { return member.id() == id; }),
@@ -51,7 +51,7 @@ void Forget(std::uint64_t id, Response& response) {
 
 template <class Response>
 absl::Status RespondWithMembers(UnaryCall& call) {
-  auto response = Described<Response>(*call.backend().deps.members());
+  auto response = BuildMemberList<Response>(*call.backend().deps.members());
   FillHeader(call.backend(), kNoRevision, response);
   return call.Respond(response);
 }
@@ -69,14 +69,14 @@ Task Change(UnaryCall& call, v1::MemberChange change) {
   change.set_user(call.caller().principal.user);
   change.set_login_revision(call.caller().principal.login_revision);
   auto job = [change = std::move(change)](Backend& backend) -> absl::StatusOr<KvResult> {
-    const absl::Time deadline = absl::Now() + absl::FromChrono(backend.options.membership_budget);
+    const absl::Time deadline = absl::Now() + absl::FromChrono(backend.options.membership_timeout);
     CAIRN_ASSIGN_OR_RETURN(const v1::MemberChanged changed,
                            backend.deps.member_changes->Request(change, deadline));
     const std::shared_ptr<const Members> members = backend.deps.members();
-    auto response = Described<Response>(*members);
+    auto response = BuildMemberList<Response>(*members);
     // A member that removes itself never applies the change, and would still list itself.
-    if (change.has_remove()) Forget(change.remove().id(), response);
-    if (change.has_replace()) Forget(change.replace().old_member(), response);
+    if (change.has_remove()) EraseMember(change.remove().id(), response);
+    if (change.has_replace()) EraseMember(change.replace().old_member(), response);
     if constexpr (std::is_same_v<Response, etcdserverpb::MemberAddResponse>) {
       const MemberInfo* const added = members->Find(raft::NodeId{changed.added()});
       if (added != nullptr) Describe(*added, *response.mutable_member());
@@ -89,7 +89,7 @@ Task Change(UnaryCall& call, v1::MemberChange change) {
 }  // namespace
 
 etcdserverpb::MemberListResponse ListMembers(const Backend& backend) {
-  auto response = Described<etcdserverpb::MemberListResponse>(*backend.deps.members());
+  auto response = BuildMemberList<etcdserverpb::MemberListResponse>(*backend.deps.members());
   FillHeader(backend, kNoRevision, response);
   return response;
 }

@@ -146,7 +146,7 @@ void Diagnostics::Step(std::chrono::steady_clock::time_point now) {
 
 // Cached, since the status page asks every second. Deleting keys changes their number, and so the estimate.
 std::int64_t Diagnostics::LiveBytes() {
-  if (backend_.deps.fitness != nullptr && backend_.deps.fitness->lost()) return 0;
+  if (backend_.deps.corruption_state != nullptr && backend_.deps.corruption_state->is_corrupt()) return 0;
   const auto now = std::chrono::steady_clock::now();
   const std::uint64_t keys = backend_.deps.reader.sizes().keys;
   {
@@ -210,7 +210,7 @@ absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::CollectForPeer(const ra
     return MalformedRequest("DiagnoseRequest");
   const AccessRule& rule = RuleFor(Surface::kPeerRpc, call.method);
   const Caller caller{.principal = {.user = request.user(), .login_revision = request.login_revision()}};
-  const absl::Status permitted = backend_.access.Check(caller, rule.need);
+  const absl::Status permitted = backend_.access.Check(caller, rule.level);
   backend_.access.Record(rule, caller, nullptr, permitted);
   CAIRN_RETURN_IF_ERROR(permitted);
   CAIRN_ASSIGN_OR_RETURN(auto response, Collect(std::nullopt));
@@ -218,18 +218,18 @@ absl::StatusOr<cairn::v1::DiagnoseResponse> Diagnostics::CollectForPeer(const ra
   return response;
 }
 
-void Diagnostics::AnswerPeer(raft::UnaryRequest request) {
+void Diagnostics::ServePeer(raft::UnaryRequest request) {
   const auto call = std::make_shared<raft::UnaryRequest>(std::move(request));
   const auto job = [this, call] {
     const auto response = CollectForPeer(*call);
-    call->answer(ToGrpcStatus(response.status()),
-                 response.ok() ? EncodeMessage(*response) : grpc::ByteBuffer());
+    call->respond(ToGrpcStatus(response.status()),
+                  response.ok() ? EncodeMessage(*response) : grpc::ByteBuffer());
   };
   {
     const absl::MutexLock lock(&mu_);
     if (peer_worker_ != nullptr && peer_worker_->Run(job)) return;
   }
-  call->answer(ToGrpcStatus(backend_.draining.load() ? errors::Stopped() : errors::TooManyRequests()), {});
+  call->respond(ToGrpcStatus(backend_.draining.load() ? errors::Stopped() : errors::TooManyRequests()), {});
 }
 
 void Diagnostics::Stop() {

@@ -26,7 +26,7 @@ class Diagnostics {
   void Step(std::chrono::steady_clock::time_point now);
 
   static Task Serve(UnaryCall& call);
-  void AnswerPeer(raft::UnaryRequest request);  // Does not block.
+  void ServePeer(raft::UnaryRequest request);  // Does not block.
 
   // Waits for peers' calls in flight and rejects later ones. To be called before the transport stops.
   void Stop();

@@ -28,14 +28,14 @@ namespace {
 
 using MakeStream = std::unique_ptr<StreamDriver> (*)(GenericCall& call);
 
-struct Server {
+struct MethodHandler {
   std::string_view service = {};
   std::string_view name = {};
   UnaryCall::Handler unary = nullptr;
   MakeStream stream = nullptr;
 };
 
-constexpr auto kServers = std::to_array<Server>({
+constexpr auto kHandlers = std::to_array<MethodHandler>({
     {"etcdserverpb.KV", "RangeStream", nullptr, &MakeRangeStream},
     {"etcdserverpb.Watch", "Watch", nullptr, &MakeWatchStream},
     {"etcdserverpb.Lease", "LeaseGrant", &ServeLeaseGrant},
@@ -93,17 +93,18 @@ constexpr auto kServers = std::to_array<Server>({
     {"grpc.health.v1.Health", "Watch", nullptr, &MakeHealthWatch},
 });
 
-std::array<Server, kMethods> MakeServers() {
-  std::array<Server, kMethods> servers{};
-  for (const Server& server : kServers) servers[MethodNamed(server.service, server.name)] = server;
-  return servers;
+std::array<MethodHandler, kMethods> IndexHandlers() {
+  std::array<MethodHandler, kMethods> handlers{};
+  for (const MethodHandler& handler : kHandlers)
+    handlers[MethodNamed(handler.service, handler.name)] = handler;
+  return handlers;
 }
 
 // Reads the one message of a generic call and serves it as a UnaryCall.
 class UnaryDriver final : public StreamDriver, public UnaryTransport {
  public:
   UnaryDriver(GenericCall& call, UnaryCall::Handler handler) : call_(call), handler_(handler) {}
-  ~UnaryDriver() override { call_.poller().LargeAnswerOver(call_.context()); }
+  ~UnaryDriver() override { call_.poller().UntrackResponse(call_.context()); }
 
   void Start() override { call_.Read(); }
   void OnRead(const grpc::ByteBuffer& message) override {
@@ -111,15 +112,15 @@ class UnaryDriver final : public StreamDriver, public UnaryTransport {
                    message);
   }
   void OnHalfClosed() override { call_.Finish(RequestMissing()); }
-  void OnGone() override {
+  void OnCancelled() override {
     if (unary_) unary_->Cancel();
-    call_.backend().metrics.CountGone();
+    call_.backend().metrics.CountCancelled();
   }
-  [[nodiscard]] bool Retire() override { return !unary_ || unary_->done(); }
+  [[nodiscard]] bool TryDetach() override { return !unary_ || unary_->done(); }
 
  private:
   void SendAndEnd(const grpc::ByteBuffer& response, const grpc::Status& status) override {
-    if (response.Length() >= kLargeAnswer) call_.poller().LargeAnswerMoves(call_.context());
+    if (response.Length() >= kLargeResponse) call_.poller().TrackLargeResponse(call_.context());
     if (status.ok()) return call_.WriteAndFinish(response);
     call_.Finish(absl::Status(static_cast<absl::StatusCode>(status.error_code()), status.error_message()));
   }
@@ -131,20 +132,20 @@ class UnaryDriver final : public StreamDriver, public UnaryTransport {
 
 }  // namespace
 
-std::vector<HotService::Entry> HotMethods() {
+std::vector<RegisteredService::Entry> RegisteredMethods() {
   const auto entry = [](std::string_view name, UnaryCall::Handler handler, int armed) {
-    return HotService::Entry{MethodNamed("etcdserverpb.KV", name), handler, armed};
+    return RegisteredService::Entry{MethodNamed("etcdserverpb.KV", name), handler, armed};
   };
   return {entry("Range", &ServeRange, 64), entry("Put", &ServePut, 64), entry("Txn", &ServeTxn, 64),
           entry("DeleteRange", &ServeDeleteRange, 8), entry("Compact", &ServeCompact, 2)};
 }
 
 std::unique_ptr<StreamDriver> MakeDriver(GenericCall& call) {
-  static const std::array<Server, kMethods> servers = MakeServers();
-  const Server& server = servers[call.method()];
-  if (server.unary == nullptr && server.stream == nullptr) return nullptr;
-  if (Methods()[call.method()].is_served_as_stream()) return server.stream(call);
-  return std::make_unique<UnaryDriver>(call, server.unary);
+  static const std::array<MethodHandler, kMethods> handlers = IndexHandlers();
+  const MethodHandler& handler = handlers[call.method()];
+  if (handler.unary == nullptr && handler.stream == nullptr) return nullptr;
+  if (Methods()[call.method()].is_served_as_stream()) return handler.stream(call);
+  return std::make_unique<UnaryDriver>(call, handler.unary);
 }
 
 }  // namespace cairn::kv::api

@@ -11,7 +11,7 @@ namespace cairn::kv::api {
 // Maps each method to its handler.
 
 // The methods of RegisteredService.
-std::vector<HotService::Entry> HotMethods();
+std::vector<RegisteredService::Entry> RegisteredMethods();
 
 // The driver of a generic call whose method is known.
 std::unique_ptr<StreamDriver> MakeDriver(GenericCall& call);

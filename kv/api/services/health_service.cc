@@ -41,9 +41,9 @@ Task ServeHealthCheck(UnaryCall& call) {
   CAIRN_ASSIGN_OR_RETURN(const auto* request, call.Parse<HealthCheckRequest>());
   if (!request->service().empty()) return absl::NotFoundError("unknown service");
   HealthCheckResponse response;
-  const Fitness* fitness = call.backend().deps.fitness;
-  const bool fit = fitness == nullptr || !fitness->lost();
-  response.set_status(fit ? HealthCheckResponse::SERVING : HealthCheckResponse::NOT_SERVING);
+  const CorruptionState* corruption_state = call.backend().deps.corruption_state;
+  const bool healthy = corruption_state == nullptr || !corruption_state->is_corrupt();
+  response.set_status(healthy ? HealthCheckResponse::SERVING : HealthCheckResponse::NOT_SERVING);
   return call.Respond(response);
 }
 

@@ -22,27 +22,30 @@ using etcdserverpb::RangeRequest;
 using etcdserverpb::TxnRequest;
 
 // Larger reads run on a worker, so that they do not delay the poller's other calls and peer streams.
-constexpr ReadLimits kOnPoller = {.max_bytes = kLargeAnswer, .max_keys = 512, .in_memory = true};
+constexpr ReadLimits kPollerReadLimits = {.max_bytes = kLargeResponse, .max_keys = 512, .in_memory = true};
 
-absl::StatusOr<ReadAnswer> ReadFrom(Reader& reader, const RangeRequest& request, const ReadLimits& limits) {
+absl::StatusOr<EncodedResponse> ReadFrom(Reader& reader, const RangeRequest& request,
+                                         const ReadLimits& limits) {
   return reader.Range(request, limits);
 }
-absl::StatusOr<ReadAnswer> ReadFrom(Reader& reader, const TxnRequest& request, const ReadLimits& limits) {
+absl::StatusOr<EncodedResponse> ReadFrom(Reader& reader, const TxnRequest& request,
+                                         const ReadLimits& limits) {
   return reader.ReadOnlyTxn(request, limits);
 }
 
 // Runs on a worker. The result's status is an error if there was no space for the response.
 template <class Request>
-absl::StatusOr<KvResult> ReadWhole(Backend& backend, const Request& request, const std::atomic<bool>& gone) {
-  AnswerShare share(backend.answers);
-  absl::StatusOr<ReadAnswer> answer =
-      ReadFrom(backend.deps.reader, request,
-               {.max_bytes = backend.options.max_response_bytes, .abandoned = &gone, .share = &share});
-  if (!answer.ok() && share.failure().ok()) return answer.status();
-  KvResult result = answer.ok() ? ResultOf(*std::move(answer)) : KvResult();
-  result.status = share.Settle(result.body);
+absl::StatusOr<KvResult> ReadWhole(Backend& backend, const Request& request,
+                                   const std::atomic<bool>& cancelled) {
+  ResponseReservation share(backend.response_memory);
+  absl::StatusOr<EncodedResponse> response = ReadFrom(
+      backend.deps.reader, request,
+      {.max_bytes = backend.options.max_response_bytes, .cancelled = &cancelled, .reservation = &share});
+  if (!response.ok() && share.failure().ok()) return response.status();
+  KvResult result = response.ok() ? ResultOf(*std::move(response)) : KvResult();
+  result.status = share.Finalize(result.body);
   if (!result.status.ok()) result.body.clear();
-  result.share = std::move(share);
+  result.reservation = std::move(share);
   return result;
 }
 
@@ -63,7 +66,7 @@ Task ReadOnWorker(UnaryCall& call, const Request& request, Worker& worker) {
 // Responds with a read done on the poller. If the memory budget is full, repeats the read on a worker, where
 // the response can spill to a file.
 template <class Request>
-Task RespondWithRead(UnaryCall& call, const Request& request, const absl::StatusOr<ReadAnswer>& read,
+Task RespondWithRead(UnaryCall& call, const Request& request, const absl::StatusOr<EncodedResponse>& read,
                      Worker& worker) {
   if (!read.ok()) return read.status();
   if (!call.TryReserve(SizeOf(read->body))) return ReadOnWorker(call, request, worker);
@@ -76,14 +79,14 @@ Task ReadRange(UnaryCall& call, const RangeRequest& request) {
   Backend& backend = call.backend();
   // Reading one key is fast whatever the size of its value.
   const bool one_key = request.range_end().empty();
-  ReadLimits limits = kOnPoller;
+  ReadLimits limits = kPollerReadLimits;
   if (one_key) limits.max_bytes = backend.options.max_response_bytes;
-  const absl::StatusOr<ReadAnswer> answer = backend.deps.reader.Range(request, limits);
+  const absl::StatusOr<EncodedResponse> response = backend.deps.reader.Range(request, limits);
   Worker& worker = one_key ? backend.key_worker : backend.range_worker;
-  if (one_key ? answer.status() == errors::TooMuchForNow() : IsTooMuch(answer.status())) {
+  if (one_key ? response.status() == errors::WouldBlock() : ExceedsReadLimits(response.status())) {
     return ReadOnWorker(call, request, worker);
   }
-  return RespondWithRead(call, request, answer, worker);
+  return RespondWithRead(call, request, response, worker);
 }
 
 Task ReadTxn(UnaryCall& call, const TxnRequest& request) {
@@ -93,9 +96,10 @@ Task ReadTxn(UnaryCall& call, const TxnRequest& request) {
   };
   CAIRN_RETURN_IF_ERROR(call.Authorize(readable));
   Backend& backend = call.backend();
-  const absl::StatusOr<ReadAnswer> answer = backend.deps.reader.ReadOnlyTxn(request, kOnPoller);
-  if (IsTooMuch(answer.status())) return ReadOnWorker(call, request, backend.range_worker);
-  return RespondWithRead(call, request, answer, backend.range_worker);
+  const absl::StatusOr<EncodedResponse> response =
+      backend.deps.reader.ReadOnlyTxn(request, kPollerReadLimits);
+  if (ExceedsReadLimits(response.status())) return ReadOnWorker(call, request, backend.range_worker);
+  return RespondWithRead(call, request, response, backend.range_worker);
 }
 
 // etcd serves a compare-only transaction from local state. Here it is linearizable, since no range opts out.
@@ -112,17 +116,18 @@ bool IsSerializable(const TxnRequest& request) {
 
 // A write's response cannot be rejected once it is applied, so a write whose response may be large waits for
 // budget first.
-bool MayReturnMuch(const etcdserverpb::TxnRequest& txn) {  // NOLINT(misc-no-recursion): CheckTxn() bounds it.
-  const auto much = [](const etcdserverpb::RequestOp& op) {  // NOLINT(misc-no-recursion)
+bool MayHaveLargeResponse(
+    const etcdserverpb::TxnRequest& txn) {  // NOLINT(misc-no-recursion): CheckTxn() bounds it.
+  const auto large = [](const etcdserverpb::RequestOp& op) {  // NOLINT(misc-no-recursion)
     return op.has_request_range() || op.request_put().prev_kv() || op.request_delete_range().prev_kv() ||
-           (op.has_request_txn() && MayReturnMuch(op.request_txn()));
+           (op.has_request_txn() && MayHaveLargeResponse(op.request_txn()));
   };
-  return std::any_of(txn.success().begin(), txn.success().end(), much) ||
-         std::any_of(txn.failure().begin(), txn.failure().end(), much);
+  return std::any_of(txn.success().begin(), txn.success().end(), large) ||
+         std::any_of(txn.failure().begin(), txn.failure().end(), large);
 }
 
 Task WaitForResponseBudget(UnaryCall& call) {
-  if (call.backend().answers.HasRoom()) co_return absl::OkStatus();
+  if (call.backend().response_memory.HasSpace()) co_return absl::OkStatus();
   const auto wait = [&call](Backend& backend) -> absl::StatusOr<KvResult> {
     CAIRN_RETURN_IF_ERROR(AwaitResponseSpace(backend, call.cancelled()));
     return KvResult();
@@ -169,7 +174,7 @@ Task ServeTxn(UnaryCall& call) {
     co_return co_await ReadTxn(call, *request);
   }
   CAIRN_CO_RETURN_IF_ERROR(co_await CheckSpace(call, *request));
-  if (MayReturnMuch(*request)) CAIRN_CO_RETURN_IF_ERROR(co_await WaitForResponseBudget(call));
+  if (MayHaveLargeResponse(*request)) CAIRN_CO_RETURN_IF_ERROR(co_await WaitForResponseBudget(call));
   CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kTxn));
   co_return call.Respond(call.result());
 }

@@ -14,7 +14,7 @@ namespace cairn::kv::api {
 namespace {
 
 // Renewals per stream that are in flight or unread. A client renews all its leases on one stream.
-constexpr std::size_t kMaxUnansweredRenewals = 512;
+constexpr std::size_t kMaxPendingRenewals = 512;
 
 // Without a quorum etcd reports "no leader" here, which its clients expect.
 absl::Status ErrorOf(const absl::Status& status) {
@@ -31,7 +31,7 @@ struct Renewal {
 class KeepAliveDriver final : public StreamDriver,
                               private OrderedRequests<Renewal, absl::StatusOr<std::int64_t>> {
  public:
-  explicit KeepAliveDriver(GenericCall& call) : OrderedRequests(call.poller().mailbox()), call_(call) {}
+  explicit KeepAliveDriver(GenericCall& call) : OrderedRequests(call.poller().completions()), call_(call) {}
 
   void Start() override {
     // Each renewal is authorised by itself.
@@ -49,7 +49,7 @@ class KeepAliveDriver final : public StreamDriver,
     // As in etcd, the header has the revision before the renewal.
     const Renewal renewal{.id = request.id(), .revision = backend.deps.reader.current_revision()};
     const absl::Status permitted =
-        backend.access.Check(call_.caller(), Need::kPermission, [&](const auth::Rights& rights) {
+        backend.access.Check(call_.caller(), AccessLevel::kPermission, [&](const auth::Rights& rights) {
           return backend.access.AllowsLease(rights, auth::Access::kWrite, LeaseId{request.id()});
         });
     if (!permitted.ok()) return Add(renewal)(permitted);
@@ -57,7 +57,7 @@ class KeepAliveDriver final : public StreamDriver,
       backend.lease_renewals.Renew(id, std::move(done));
     };
     backend.leader_wait.Retry(call_.leader_limit(), renew, Add(renewal));
-    ReadOn();
+    MaybeRead();
   }
 
   void OnHalfClosed() override { Pump(); }
@@ -65,21 +65,21 @@ class KeepAliveDriver final : public StreamDriver,
   void OnWritten() override {
     writing_ = false;
     Pump();
-    ReadOn();
+    MaybeRead();
   }
 
-  [[nodiscard]] bool Retire() override { return settled(); }
+  [[nodiscard]] bool TryDetach() override { return idle(); }
 
  private:
   void OnResults() override {
     Pump();
-    ReadOn();
-    call_.EndIfOver();  // May destroy this.
+    MaybeRead();
+    call_.DestroyIfDone();  // May destroy this.
   }
 
   void Pump() {
-    if (writing_ || call_.finished() || call_.gone()) return;
-    if (unanswered().empty()) {
+    if (writing_ || call_.finished() || call_.done()) return;
+    if (pending().empty()) {
       // A client that has half-closed waits for the end of the stream.
       if (call_.half_closed()) call_.Finish(absl::OkStatus());
       return;
@@ -96,9 +96,9 @@ class KeepAliveDriver final : public StreamDriver,
     call_.Write(EncodeMessage(response));
   }
 
-  void ReadOn() {
-    if (call_.finished() || call_.gone() || call_.reading() || call_.half_closed()) return;
-    if (unanswered().size() < kMaxUnansweredRenewals) call_.Read();
+  void MaybeRead() {
+    if (call_.finished() || call_.done() || call_.reading() || call_.half_closed()) return;
+    if (pending().size() < kMaxPendingRenewals) call_.Read();
   }
 
   GenericCall& call_;

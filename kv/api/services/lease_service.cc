@@ -49,10 +49,12 @@ absl::StatusOr<KvResult> ReadTimeToLive(Backend& backend, const Caller& caller,
   response.set_id(request.id());
   response.set_ttl(-1);  // etcd's value for a missing lease.
   if (lease->has_value()) {
-    CAIRN_RETURN_IF_ERROR(backend.access.Check(caller, Need::kPermission, [&](const auth::Rights& rights) {
-      return std::ranges::all_of(
-          (*lease)->keys, [&](const std::string& key) { return rights.Allows(auth::Access::kRead, key); });
-    }));
+    CAIRN_RETURN_IF_ERROR(
+        backend.access.Check(caller, AccessLevel::kPermission, [&](const auth::Rights& rights) {
+          return std::ranges::all_of((*lease)->keys, [&](const std::string& key) {
+            return rights.Allows(auth::Access::kRead, key);
+          });
+        }));
     response.set_ttl((*lease)->remaining_ttl);
     response.set_grantedttl((*lease)->granted_ttl);
     for (std::string& key : (*lease)->keys) response.add_keys(std::move(key));
@@ -99,7 +101,7 @@ Task ServeLeaseTimeToLive(UnaryCall& call) {
   }
   const auto read = [&call, request](Backend& backend) {
     return ReadTimeToLive(backend, call.caller(), *request,
-                          {.max_bytes = backend.options.max_response_bytes, .abandoned = &call.cancelled()});
+                          {.max_bytes = backend.options.max_response_bytes, .cancelled = &call.cancelled()});
   };
   CAIRN_CO_RETURN_IF_ERROR(co_await call.RunOn(call.backend().range_worker, read));
   co_return call.Respond(call.result());
@@ -114,7 +116,7 @@ Task ServeLeaseLeases(UnaryCall& call) {
     etcdserverpb::LeaseLeasesResponse response;
     for (const LeaseId id : backend.deps.reader.Leases()) {
       CAIRN_RETURN_IF_ERROR(
-          backend.access.Check(caller, Need::kPermission, [&backend, id](const auth::Rights& rights) {
+          backend.access.Check(caller, AccessLevel::kPermission, [&backend, id](const auth::Rights& rights) {
             return backend.access.AllowsLease(rights, auth::Access::kRead, id);
           }));
       response.add_leases()->set_id(id.value());

@@ -29,7 +29,7 @@ absl::Status ListAlarms(UnaryCall& call, AlarmType wanted) {
   etcdserverpb::AlarmResponse response;
   FillHeader(call.backend(), call.backend().deps.reader.current_revision(), response);
   const std::shared_ptr<const Alarms> alarms = call.backend().deps.alarms();
-  for (const Alarm& alarm : alarms->Shown()) {
+  for (const Alarm& alarm : alarms->Reported()) {
     if (wanted != AlarmType::kNone && wanted != alarm.type) continue;
     etcdserverpb::AlarmMember& listed = *response.add_alarms();
     listed.set_memberid(alarm.member);
@@ -51,7 +51,7 @@ etcdserverpb::StatusResponse DescribeStatus(const Backend& backend) {
   const std::uint64_t allocated = std::max<std::uint64_t>({sizes.allocated, sizes.in_use, 1});
   response.set_dbsize(static_cast<std::int64_t>(allocated));
   response.set_dbsizeinuse(static_cast<std::int64_t>(std::max<std::uint64_t>(sizes.in_use, 1)));
-  response.set_dbsizequota(QuotaToShow(backend));
+  response.set_dbsizequota(ReportedQuota(backend));
   response.set_leader(raft.leader ? raft.leader->value() : 0);
   response.set_raftindex(raft.commit.value());
   response.set_raftterm(raft.term.value());
@@ -60,9 +60,9 @@ etcdserverpb::StatusResponse DescribeStatus(const Backend& backend) {
   response.mutable_downgradeinfo();
   if (!raft.leader) response.add_errors(std::string(MessageOf(errors::NoLeader())));
   const std::shared_ptr<const Alarms> alarms = backend.deps.alarms();
-  for (const Alarm& alarm : alarms->Shown()) response.add_errors(TextOf(alarm));
-  if (backend.deps.fitness != nullptr && backend.deps.fitness->lost()) {
-    response.add_errors(backend.deps.fitness->finding());
+  for (const Alarm& alarm : alarms->Reported()) response.add_errors(TextOf(alarm));
+  if (backend.deps.corruption_state != nullptr && backend.deps.corruption_state->is_corrupt()) {
+    response.add_errors(backend.deps.corruption_state->finding());
   }
   for (const raft::NodeId id : alarms->low_on_disk) {
     response.add_errors(fmt::format("memberID:{} low on disk space ", id));
@@ -104,9 +104,9 @@ Task ServeDefragment(UnaryCall& call) {
     backend.history_worker.Run([&backend] { Defragment(backend).IgnoreError(); });
     return RespondEmpty<etcdserverpb::DefragmentResponse>(call);
   }
-  auto job = [](Backend& theirs) -> absl::StatusOr<KvResult> {
-    CAIRN_RETURN_IF_ERROR(Defragment(theirs));
-    return ResultOf(etcdserverpb::DefragmentResponse(), theirs.deps.reader.current_revision());
+  auto job = [](Backend& worker_backend) -> absl::StatusOr<KvResult> {
+    CAIRN_RETURN_IF_ERROR(Defragment(worker_backend));
+    return ResultOf(etcdserverpb::DefragmentResponse(), worker_backend.deps.reader.current_revision());
   };
   return RespondFromWorker(call, backend.history_worker, job);
 }
@@ -149,7 +149,7 @@ Task ServeDigest(UnaryCall& call) {
     response.set_index(digest->index.value());
     response.set_digest(digest->value);
   }
-  if (deps.fitness != nullptr) response.set_finding(deps.fitness->finding());
+  if (deps.corruption_state != nullptr) response.set_finding(deps.corruption_state->finding());
   return call.Respond(response);
 }
 

@@ -157,7 +157,8 @@ void DescribeState(const Backend& backend, cairn::v1::MemberDetails& details) {
   details.set_quota_bytes(backend.options.quota_bytes);
   details.set_keys(deps.reader.sizes().keys);
   if (deps.disk_free) details.set_disk_free_bytes(deps.disk_free());
-  if (deps.fitness != nullptr) details.set_corruption(EscapeInvalidUtf8(deps.fitness->finding()));
+  if (deps.corruption_state != nullptr)
+    details.set_corruption(EscapeInvalidUtf8(deps.corruption_state->finding()));
   const raft::TransportStats transport =
       deps.transport_stats ? deps.transport_stats() : raft::TransportStats{};
   for (auto& link : *details.mutable_links()) {

@@ -11,16 +11,16 @@ namespace cairn::kv::api {
 namespace {
 
 // Merges Raft's error and the command's.
-absl::StatusOr<KvResult> Unwrap(absl::StatusOr<std::unique_ptr<raft::ApplyResult>> answer) {
-  if (!answer.ok()) return answer.status();
-  auto& result = static_cast<KvResult&>(**answer);
+absl::StatusOr<KvResult> Unwrap(absl::StatusOr<std::unique_ptr<raft::ApplyResult>> response) {
+  if (!response.ok()) return response.status();
+  auto& result = static_cast<KvResult&>(**response);
   if (!result.status.ok()) return result.status;
   return std::move(result);
 }
 
-absl::StatusOr<KvResult> Unwrap(absl::StatusOr<ReadAnswer> answer) {
-  if (!answer.ok()) return answer.status();
-  return ResultOf(*std::move(answer));
+absl::StatusOr<KvResult> Unwrap(absl::StatusOr<EncodedResponse> response) {
+  if (!response.ok()) return response.status();
+  return ResultOf(*std::move(response));
 }
 
 }  // namespace
@@ -39,7 +39,7 @@ Task AwaitInner(UnaryCall& call, Awaitable proposal) {
   co_return status;
 }
 
-void OwnRequest::Propose(CommandKind kind, const google::protobuf::MessageLite& request, Next next) {
+void InternalRequest::Propose(CommandKind kind, const google::protobuf::MessageLite& request, Next next) {
   Backend& backend = call_.backend();
   Payload command = EncodeCommand(kind, request.SerializeAsString());
   if (command.size() > backend.options.max_request_bytes) return next(errors::RequestTooLarge());
@@ -47,57 +47,58 @@ void OwnRequest::Propose(CommandKind kind, const google::protobuf::MessageLite& 
          std::move(next));
 }
 
-void OwnRequest::Undo(CommandKind kind, const google::protobuf::MessageLite& request, Next next) {
+void InternalRequest::ProposeAsRoot(CommandKind kind, const google::protobuf::MessageLite& request,
+                                    Next next) {
   Submit({.deadline = call_.leader_limit().deadline, .wait = call_.leader_limit().wait},
          call_.backend().access.AsRoot(EncodeCommand(kind, request.SerializeAsString())), std::move(next));
 }
 
-void OwnRequest::Submit(const LeaderWait::Limit& limit, Payload command, Next next) {
+void InternalRequest::Submit(const LeaderWait::Limit& limit, Payload command, Next next) {
   Begin(std::move(next));
   call_.backend().leader_wait.Propose(limit, std::move(command),
-                                      [this](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> answer) {
-                                        Answered(Unwrap(std::move(answer)));
+                                      [this](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> response) {
+                                        Complete(Unwrap(std::move(response)));
                                       });
 }
 
-void OwnRequest::ReadBarrier(Next next) {
+void InternalRequest::ReadBarrier(Next next) {
   Begin(std::move(next));
   call_.backend().leader_wait.ReadBarrier(call_.leader_limit(), [this](absl::Status status) {
-    if (status.ok()) return Answered(KvResult());
-    Answered(std::move(status));
+    if (status.ok()) return Complete(KvResult());
+    Complete(std::move(status));
   });
 }
 
-void OwnRequest::Read(ReadJob job, Next next) {
+void InternalRequest::Read(ReadJob job, Next next) {
   CAIRN_ASSERT(!pending(), "a driver waits for one request at a time");
   Backend& backend = call_.backend();
-  absl::StatusOr<ReadAnswer> answer = job(backend.deps.reader, kSmallRead);
-  if (!IsTooMuch(answer.status())) return next(Unwrap(std::move(answer)));
+  absl::StatusOr<EncodedResponse> response = job(backend.deps.reader, kSmallRead);
+  if (!ExceedsReadLimits(response.status())) return next(Unwrap(std::move(response)));
   Begin(std::move(next));
-  const bool accepted = backend.recipe_worker.Run([this, &backend, job = std::move(job)] {
-    if (backend.stopping.load()) return Answered(errors::Stopped());
-    Answered(Unwrap(job(backend.deps.reader,
-                        {.max_bytes = backend.options.max_response_bytes, .abandoned = &abandoned_})));
+  const bool accepted = backend.concurrency_worker.Run([this, &backend, job = std::move(job)] {
+    if (backend.stopping.load()) return Complete(errors::Stopped());
+    Complete(Unwrap(job(backend.deps.reader,
+                        {.max_bytes = backend.options.max_response_bytes, .cancelled = &abandoned_})));
   });
   CAIRN_ASSERT(accepted, "the worker's queue has no bound of its own");
 }
 
-void OwnRequest::Begin(Next next) {
+void InternalRequest::Begin(Next next) {
   CAIRN_ASSERT(!pending(), "a driver waits for one request at a time");
   next_ = std::move(next);
 }
 
-void OwnRequest::Answered(absl::StatusOr<KvResult> answer) {
-  answer_ = std::move(answer);
-  call_.poller().mailbox().Push(*this);
+void InternalRequest::Complete(absl::StatusOr<KvResult> response) {
+  response_ = std::move(response);
+  call_.poller().completions().Push(*this);
 }
 
-void OwnRequest::OnMail() {
+void InternalRequest::OnCompletion() {
   Next next = std::exchange(next_, nullptr);
   // Taken out first: `next` may begin another request.
-  absl::StatusOr<KvResult> answer = std::exchange(answer_, KvResult());
-  next(std::move(answer));
-  call_.EndIfOver();  // May destroy this.
+  absl::StatusOr<KvResult> response = std::exchange(response_, KvResult());
+  next(std::move(response));
+  call_.DestroyIfDone();  // May destroy this.
 }
 
 }  // namespace cairn::kv::api

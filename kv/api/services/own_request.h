@@ -31,14 +31,14 @@ template <class Message>
 absl::StatusOr<Message> DecodeBody(const EncodedMessage& body);
 // The same for a result that may be an error.
 template <class Message>
-absl::StatusOr<Message> DecodeAnswer(const absl::StatusOr<KvResult>& answer);
+absl::StatusOr<Message> DecodeResponse(const absl::StatusOr<KvResult>& response);
 
 // Limits of an internal read on a poller; larger reads run on a worker. These reads load few records, so they
 // may scan more keys than a client's Range.
-inline constexpr ReadLimits kSmallRead = {.max_bytes = kLargeAnswer, .max_keys = 2048};
+inline constexpr ReadLimits kSmallRead = {.max_bytes = kLargeResponse, .max_keys = 2048};
 
 // Called again on a worker if it exceeds the poller's limits.
-using ReadJob = std::function<absl::StatusOr<ReadAnswer>(Reader& reader, const ReadLimits& limits)>;
+using ReadJob = std::function<absl::StatusOr<EncodedResponse>(Reader& reader, const ReadLimits& limits)>;
 
 // Awaits an internal proposal of a unary call. Yields Raft's or the command's error as an InnerError().
 Task AwaitInner(UnaryCall& call, Awaitable proposal);
@@ -46,15 +46,15 @@ Task AwaitInner(UnaryCall& call, Awaitable proposal);
 // Runs a stream driver's internal requests, one at a time, on the poller's thread. `next` gets the error of
 // Raft, the store or the command, or else the result (empty after a read barrier). It may run before the
 // method returns. The driver must not detach while pending(); after `next`, the call may be destroyed.
-class OwnRequest final : private Mail {
+class InternalRequest final : private Completion {
  public:
-  using Next = absl::AnyInvocable<void(absl::StatusOr<KvResult> answer)>;
+  using Next = absl::AnyInvocable<void(absl::StatusOr<KvResult> response)>;
 
-  explicit OwnRequest(GenericCall& call) : call_(call) {}
+  explicit InternalRequest(GenericCall& call) : call_(call) {}
 
   void Propose(CommandKind kind, const google::protobuf::MessageLite& request, Next next);
   // For cleanup: a caller that has lost its permission must not leave a key that blocks other waiters.
-  void Undo(CommandKind kind, const google::protobuf::MessageLite& request, Next next);
+  void ProposeAsRoot(CommandKind kind, const google::protobuf::MessageLite& request, Next next);
   // Waits until a local read is linearizable.
   void ReadBarrier(Next next);
   // Reads local state.
@@ -67,12 +67,12 @@ class OwnRequest final : private Mail {
  private:
   void Submit(const LeaderWait::Limit& limit, Payload command, Next next);
   void Begin(Next next);
-  void Answered(absl::StatusOr<KvResult> answer);  // Any thread, once for each Begin().
-  void OnMail() override;
+  void Complete(absl::StatusOr<KvResult> response);  // Any thread, once for each Begin().
+  void OnCompletion() override;
 
   GenericCall& call_;
-  Next next_;                        // Null unless pending.
-  absl::StatusOr<KvResult> answer_;  // While pending, owned by the thread that calls Complete().
+  Next next_;                          // Null unless pending.
+  absl::StatusOr<KvResult> response_;  // While pending, owned by the thread that calls Complete().
   std::atomic<bool> abandoned_{false};
 };
 
@@ -85,9 +85,9 @@ absl::StatusOr<Message> DecodeBody(const EncodedMessage& body) {
 }
 
 template <class Message>
-absl::StatusOr<Message> DecodeAnswer(const absl::StatusOr<KvResult>& answer) {
-  if (!answer.ok()) return answer.status();
-  return DecodeBody<Message>(answer->body);
+absl::StatusOr<Message> DecodeResponse(const absl::StatusOr<KvResult>& response) {
+  if (!response.ok()) return response.status();
+  return DecodeBody<Message>(response->body);
 }
 
 }  // namespace cairn::kv::api

@@ -10,7 +10,7 @@ namespace cairn::kv::api {
 
 // Runs a bcrypt job for the call. Stores its result in `output` unless that is null.
 inline Awaitable RunPasswordJob(UnaryCall& call, auth::PasswordQueue::Job job, std::string* output) {
-  job.wanted = [&call] {
+  job.check_cancelled = [&call] {
     if (call.backend().stopping.load()) return errors::Stopped();
     return call.cancelled() ? RequestCanceled() : absl::OkStatus();
   };

@@ -32,9 +32,9 @@ using etcdserverpb::RangeRequest;
 constexpr std::size_t kChunkBytes = 1 << 20;
 
 // Bounds a worker job to tens of milliseconds, so that streams take turns.
-constexpr std::uint64_t kKeysOfAJob = 16 << 10;
+constexpr std::uint64_t kKeysPerJob = 16 << 10;
 
-constexpr std::chrono::milliseconds kNoRoomPause{10};
+constexpr std::chrono::milliseconds kBudgetPollInterval{10};
 
 // RangeStreamResponse{range_response = `message`}.
 EncodedMessage Wrap(EncodedMessage message) {
@@ -48,11 +48,11 @@ EncodedMessage Wrap(EncodedMessage message) {
 
 // Reads each chunk after the previous one is sent, so a client holds one chunk and a cursor. A worker job
 // ends with its chunk, so a slow client delays no other.
-class RangeStream final : public StreamDriver, private Mail {
+class RangeStream final : public StreamDriver, private Completion {
  public:
   explicit RangeStream(GenericCall& call) : call_(call) {}
   ~RangeStream() override {
-    ChunkHasLeft();
+    ReleaseChunk();
     call_.backend().request_bytes_in_flight.fetch_sub(request_bytes_, std::memory_order_relaxed);
   }
 
@@ -75,41 +75,41 @@ class RangeStream final : public StreamDriver, private Mail {
     waiting_ = true;
     backend.leader_wait.ReadBarrier(call_.leader_limit(), [this](absl::Status status) {
       wait_status_ = std::move(status);
-      call_.poller().mailbox().Push(*this);
+      call_.poller().completions().Push(*this);
     });
   }
 
   void OnHalfClosed() override { call_.Finish(RequestMissing()); }
   void OnWritten() override {
-    ChunkHasLeft();
+    ReleaseChunk();
     ReadOnWorker();
   }
-  void OnGone() override {
-    call_.backend().metrics.CountGone();
-    ChunkHasLeft();
+  void OnCancelled() override {
+    call_.backend().metrics.CountCancelled();
+    ReleaseChunk();
     Abandon();
   }
   // Releases the cursor without waiting for the client to read the final status.
-  [[nodiscard]] bool EndsItself(const absl::Status& /*reason*/) override {
+  [[nodiscard]] bool HandleAbort(const absl::Status& /*reason*/) override {
     Abandon();
     return false;
   }
-  [[nodiscard]] bool Retire() override { return !waiting_; }
+  [[nodiscard]] bool TryDetach() override { return !waiting_; }
 
  private:
-  void OnMail() override {
+  void OnCompletion() override {
     Resume();
-    call_.EndIfOver();  // May destroy this.
+    call_.DestroyIfDone();  // May destroy this.
   }
   void OnAlarm(bool /*ok*/) {
     Resume();
-    call_.EndIfOver();  // May destroy this.
+    call_.DestroyIfDone();  // May destroy this.
   }
 
   void Resume() {
     waiting_ = false;
-    if (call_.finished() || call_.gone()) {
-      if (std::exchange(piece_, std::nullopt)) ChunkHasLeft();
+    if (call_.finished() || call_.done()) {
+      if (std::exchange(piece_, std::nullopt)) ReleaseChunk();
       return Abandon();
     }
     if (!wait_status_.ok()) return call_.Finish(ToEtcdError(wait_status_));
@@ -124,14 +124,14 @@ class RangeStream final : public StreamDriver, private Mail {
     waiting_ = true;
     const bool accepted = call_.backend().stream_worker.Run([this] {
       piece_ = ReadPiece();
-      call_.poller().mailbox().Push(*this);
+      call_.poller().completions().Push(*this);
     });
     CAIRN_ASSERT(accepted, "the worker's queue has no bound of its own");
   }
 
-  void WaitForRoom() {
+  void WaitForBudget() {
     waiting_ = true;
-    const auto pause = gpr_time_from_millis(kNoRoomPause.count(), GPR_TIMESPAN);
+    const auto pause = gpr_time_from_millis(kBudgetPollInterval.count(), GPR_TIMESPAN);
     alarm_.Set(&call_.poller().queue(), gpr_time_add(gpr_now(GPR_CLOCK_MONOTONIC), pause),
                static_cast<raft::CompletionTag*>(&alarm_tag_));
   }
@@ -142,18 +142,19 @@ class RangeStream final : public StreamDriver, private Mail {
     if (backend.stopping.load()) return errors::Stopped();
     if (abandoned_) return RequestCanceled();
     // A chunk that is being collected cannot go to a file, so the memory has a second limit.
-    AnswerMemory& memory = backend.answers;
-    no_room_ = share_.bytes() == 0 && (memory.held() / 4 >= memory.capacity() || !memory.HasRoom());
-    if (no_room_) return RangePiece{};
+    ResponseMemory& memory = backend.response_memory;
+    over_budget_ = share_.bytes() == 0 && (memory.held() / 4 >= memory.capacity() || !memory.HasSpace());
+    if (over_budget_) return RangePiece{};
     if (cursor_ == nullptr) {
-      auto opened = backend.deps.reader.OpenRange(*request_, {.abandoned = &abandoned_});
-      no_room_ = opened.status() == errors::TooManyRequests();  // Other streams have the memory for sorting.
-      if (no_room_) return RangePiece{};
+      auto opened = backend.deps.reader.OpenRange(*request_, {.cancelled = &abandoned_});
+      over_budget_ =
+          opened.status() == errors::TooManyRequests();  // Other streams have the memory for sorting.
+      if (over_budget_) return RangePiece{};
       CAIRN_ASSIGN_OR_RETURN(cursor_, std::move(opened));
     }
-    CAIRN_ASSIGN_OR_RETURN(RangePiece piece, cursor_->Next({.bytes = kChunkBytes, .keys = kKeysOfAJob}));
+    CAIRN_ASSIGN_OR_RETURN(RangePiece piece, cursor_->Next({.bytes = kChunkBytes, .keys = kKeysPerJob}));
     // A chunk that finds no space on disk after all stays in memory, and the next one waits.
-    if (SizeOf(piece.body) >= kLargeAnswer && memory.full()) memory.files().Spill(piece.body).IgnoreError();
+    if (SizeOf(piece.body) >= kLargeResponse && memory.full()) memory.files().Spill(piece.body).IgnoreError();
     // Data collected between jobs reserves a full chunk, so that the chunk can always be completed.
     share_.Set(piece.collected > 0 ? std::max(piece.collected, kChunkBytes) : MemoryBytesOf(piece.body));
     return piece;
@@ -164,10 +165,10 @@ class RangeStream final : public StreamDriver, private Mail {
       cursor_.reset();
       return call_.Finish(ToEtcdError(piece.status()));
     }
-    if (no_room_) return WaitForRoom();
+    if (over_budget_) return WaitForBudget();
     if (piece->body.empty() && !piece->last) return ReadOnWorker();
     // Only the client's time counts towards the deadline, not the server's.
-    call_.poller().ChunkMoves(call_.context());
+    call_.poller().TrackChunk(call_.context());
     if (!piece->last) return call_.Write(EncodePieces(Wrap(std::move(piece->body))));
     const Revision revision = cursor_->revision();
     cursor_.reset();  // Without waiting for the client to read.
@@ -177,8 +178,8 @@ class RangeStream final : public StreamDriver, private Mail {
   }
 
   // Called when the chunk has been sent or never will be.
-  void ChunkHasLeft() {
-    call_.poller().LargeAnswerOver(call_.context());
+  void ReleaseChunk() {
+    call_.poller().UntrackResponse(call_.context());
     if (waiting_) return;  // Already released; the worker now accounts for the next chunk.
     share_.Set(0);
   }
@@ -198,8 +199,8 @@ class RangeStream final : public StreamDriver, private Mail {
   absl::Status wait_status_;
   std::unique_ptr<RangeCursor> cursor_;
   std::optional<absl::StatusOr<RangePiece>> piece_;
-  bool no_room_ = false;                        // Why `piece_` is empty.
-  AnswerShare share_{call_.backend().answers};  // Accounts for the chunk until it is sent.
+  bool over_budget_ = false;                                    // Why `piece_` is empty.
+  ResponseReservation share_{call_.backend().response_memory};  // Accounts for the chunk until it is sent.
   grpc::Alarm alarm_;
   MemberTag<RangeStream, &RangeStream::OnAlarm> alarm_tag_{this};
 };

@@ -16,15 +16,15 @@ namespace {
 constexpr std::chrono::milliseconds kSpacePollInterval{20};
 
 // While a call waits here, unread responses are cancelled within large_response_deadline.
-absl::Status AwaitSpace(Backend& backend, const std::atomic<bool>& gone, absl::FunctionRef<bool()> ready,
+absl::Status AwaitSpace(Backend& backend, const std::atomic<bool>& cancelled, absl::FunctionRef<bool()> ready,
                         const absl::Status& on_timeout) {
-  const auto deadline = std::chrono::steady_clock::now() + backend.options.large_answer_deadline +
+  const auto deadline = std::chrono::steady_clock::now() + backend.options.large_response_deadline +
                         backend.options.leader_timeout;
   while (!ready()) {
     if (backend.draining.load()) return errors::Stopped();
-    if (gone) return RequestCanceled();
+    if (cancelled) return RequestCanceled();
     if (std::chrono::steady_clock::now() >= deadline) return on_timeout;
-    backend.answers.files().CountShortage();
+    backend.response_memory.files().CountShortage();
     std::this_thread::sleep_for(kSpacePollInterval);
   }
   return absl::OkStatus();
@@ -32,10 +32,12 @@ absl::Status AwaitSpace(Backend& backend, const std::atomic<bool>& gone, absl::F
 
 }  // namespace
 
-absl::StatusOr<KvResult> ReadWhenThereIsSpace(Backend& backend, const std::atomic<bool>& gone,
+absl::StatusOr<KvResult> ReadWhenThereIsSpace(Backend& backend, const std::atomic<bool>& cancelled,
                                               absl::FunctionRef<absl::StatusOr<KvResult>()> read) {
-  const auto used = [&answers = backend.answers] { return answers.held() + answers.files().bytes(); };
-  const std::uint64_t negligible = backend.answers.capacity() / 8;
+  const auto used = [&responses = backend.response_memory] {
+    return responses.held() + responses.files().bytes();
+  };
+  const std::uint64_t negligible = backend.response_memory.capacity() / 8;
   while (true) {
     const std::uint64_t before = used();
     CAIRN_ASSIGN_OR_RETURN(KvResult result, read());
@@ -43,13 +45,14 @@ absl::StatusOr<KvResult> ReadWhenThereIsSpace(Backend& backend, const std::atomi
     const std::uint64_t others = std::max<std::uint64_t>(before, used());
     if (others <= negligible) return result.status;
     CAIRN_RETURN_IF_ERROR(
-        AwaitSpace(backend, gone, [&] { return used() + negligible <= others; }, result.status));
+        AwaitSpace(backend, cancelled, [&] { return used() + negligible <= others; }, result.status));
   }
 }
 
-absl::Status AwaitResponseSpace(Backend& backend, const std::atomic<bool>& gone) {
+absl::Status AwaitResponseSpace(Backend& backend, const std::atomic<bool>& cancelled) {
   return AwaitSpace(
-      backend, gone, [&backend] { return backend.answers.HasRoom(); }, errors::TooManyRequests());
+      backend, cancelled, [&backend] { return backend.response_memory.HasSpace(); },
+      errors::TooManyRequests());
 }
 
 }  // namespace cairn::kv::api

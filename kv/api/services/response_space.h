@@ -15,10 +15,10 @@ namespace cairn::kv::api {
 
 // Retries `read`, as other responses free space, until its result has an OK status. Returns that status if
 // there are no other responses or they do not drain.
-absl::StatusOr<KvResult> ReadWhenThereIsSpace(Backend& backend, const std::atomic<bool>& gone,
+absl::StatusOr<KvResult> ReadWhenThereIsSpace(Backend& backend, const std::atomic<bool>& cancelled,
                                               absl::FunctionRef<absl::StatusOr<KvResult>()> read);
 
 // Waits until a large response can be started; "too many requests" on timeout.
-absl::Status AwaitResponseSpace(Backend& backend, const std::atomic<bool>& gone);
+absl::Status AwaitResponseSpace(Backend& backend, const std::atomic<bool>& cancelled);
 
 }  // namespace cairn::kv::api

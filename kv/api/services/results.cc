@@ -6,10 +6,10 @@
 
 namespace cairn::kv::api {
 
-KvResult ResultOf(ReadAnswer answer) {
+KvResult ResultOf(EncodedResponse response) {
   KvResult result;
-  result.revision = answer.revision;
-  result.body = std::move(answer.body);
+  result.revision = response.revision;
+  result.body = std::move(response.body);
   return result;
 }
 
@@ -20,8 +20,8 @@ KvResult ResultOf(const google::protobuf::MessageLite& headless, Revision revisi
   return result;
 }
 
-bool IsTooMuch(const absl::Status& status) {
-  return status == errors::TooMuchForNow() || absl::IsResourceExhausted(status);
+bool ExceedsReadLimits(const absl::Status& status) {
+  return status == errors::WouldBlock() || absl::IsResourceExhausted(status);
 }
 
 Task RespondFromWorker(UnaryCall& call, Worker& worker,

@@ -10,12 +10,12 @@
 // Converts the results of reads, on a poller or a worker, into responses.
 namespace cairn::kv::api {
 
-KvResult ResultOf(ReadAnswer answer);
+KvResult ResultOf(EncodedResponse response);
 // `headless` is a response without its header.
 KvResult ResultOf(const google::protobuf::MessageLite& headless, Revision revision);
 
 // Whether a read exceeded its limits and must be repeated on a worker.
-bool IsTooMuch(const absl::Status& status);
+bool ExceedsReadLimits(const absl::Status& status);
 
 // Runs `job` on `worker` and responds with its result.
 Task RespondFromWorker(UnaryCall& call, Worker& worker,

@@ -37,17 +37,17 @@ using etcdserverpb::RequestOp;
 using etcdserverpb::ResponseOp;
 
 // Per stream. Beyond these limits reading pauses, and flow control blocks the client.
-constexpr std::size_t kMaxUnansweredCommands = 4096;
-constexpr std::size_t kMaxUnansweredBytes = std::size_t{4} << 20;
+constexpr std::size_t kMaxPendingCommands = 4096;
+constexpr std::size_t kMaxPendingBytes = std::size_t{4} << 20;
 // A message is proposed as a whole, while the poller serves nothing else.
 constexpr std::size_t kMaxCommandsInMessage = 4096;
 // Approximate memory of a command and its result, apart from the payload.
-constexpr std::size_t kBytesBesideCommand = 512;
+constexpr std::size_t kCommandOverheadBytes = 512;
 // A response message ends with the result that reaches this size.
 constexpr std::size_t kResponseBytes = std::size_t{256} << 10;
 
 // Numbers of the fields of PipelineResponse and PipelineAnswer.
-constexpr std::uint32_t kAnswers = 2;
+constexpr std::uint32_t kResultsField = 2;
 constexpr std::uint32_t kRevision = 1;
 constexpr std::uint32_t kCode = 2;
 constexpr std::uint32_t kMessage = 3;
@@ -105,24 +105,24 @@ absl::StatusOr<Encoded> Encode(const RequestOp& op, const Backend& backend) {
 }
 
 // OK if the result is final, so that a retry would get the same one.
-absl::Status WhyInDoubt(const Result& result) {
+absl::Status CheckOutcomeKnown(const Result& result) {
   if (!result.ok()) return ToEtcdError(result.status());
   const absl::Status& status = static_cast<const KvResult&>(**result).status;
-  return errors::IsOfSession(status) || auth::NeedsLogin(status) ? status : absl::OkStatus();
+  return errors::IsSessionError(status) || auth::NeedsLogin(status) ? status : absl::OkStatus();
 }
 
-MessageWriter AnswerOf(const KvResult& result, std::uint32_t field) {
-  MessageWriter answer;
-  answer.Int(kRevision, result.revision.value());
-  answer.Int(kCode, static_cast<std::int64_t>(result.status.code()));
+MessageWriter EncodeCommandResult(const KvResult& result, std::uint32_t field) {
+  MessageWriter encoded;
+  encoded.Int(kRevision, result.revision.value());
+  encoded.Int(kCode, static_cast<std::int64_t>(result.status.code()));
   if (!result.status.ok()) {
-    answer.Message(kMessage, MessageOf(result.status));
-    return answer;
+    encoded.Message(kMessage, MessageOf(result.status));
+    return encoded;
   }
   MessageWriter response;
   response.Message(field, result.body);
-  answer.Message(kResponse, std::move(response));
-  return answer;
+  encoded.Message(kResponse, std::move(response));
+  return encoded;
 }
 
 // Proposes commands as they arrive and responds in sequence order. An unknown outcome ends the stream: the
@@ -130,9 +130,9 @@ MessageWriter AnswerOf(const KvResult& result, std::uint32_t field) {
 class PipelineDriver final : public StreamDriver, private OrderedRequests<Proposed, Result> {
  public:
   explicit PipelineDriver(GenericCall& call)
-      : OrderedRequests(call.poller().mailbox()), call_(call), results_(call.backend().answers) {}
+      : OrderedRequests(call.poller().completions()), call_(call), results_(call.backend().response_memory) {}
   ~PipelineDriver() override {
-    call_.poller().LargeAnswerOver(call_.context());
+    call_.poller().UntrackResponse(call_.context());
     call_.backend().request_bytes_in_flight.fetch_sub(bytes_, std::memory_order_relaxed);
   }
 
@@ -149,75 +149,78 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
       return call_.Finish(MalformedRequest("PipelineRequest"));
     }
     if (request.session() != 0) session_ = SessionId{request.session()};
-    SessionPlace place{
-        .session = session_, .sequence = request.first(), .answered = request.answered(), .in_order = true};
-    if (unanswered().empty()) next_ = place.sequence;
-    if (session_ == SessionId{0} || place.sequence == 0 || place.sequence != next_) {
+    SessionSequence position{.session = session_,
+                             .sequence = request.first(),
+                             .acknowledged = request.answered(),
+                             .in_order = true};
+    if (pending().empty()) next_ = position.sequence;
+    if (session_ == SessionId{0} || position.sequence == 0 || position.sequence != next_) {
       end_ = absl::InvalidArgumentError(
           "cairn: a pipeline names its session, and its commands have numbers from 1 on without gaps");
     }
     for (auto op = request.commands().begin(); end_.ok() && op != request.commands().end(); ++op) {
-      end_ = Propose(place, *op, op + 1 == request.commands().end() ? std::optional(began) : std::nullopt);
-      ++place.sequence;
+      end_ = Propose(position, *op, op + 1 == request.commands().end() ? std::optional(began) : std::nullopt);
+      ++position.sequence;
     }
-    next_ = place.sequence;
+    next_ = position.sequence;
     Pump();
-    ReadOn();
+    MaybeRead();
   }
 
   void OnHalfClosed() override { Pump(); }
 
   void OnWritten() override {
     writing_ = false;
-    call_.poller().LargeAnswerOver(call_.context());
+    call_.poller().UntrackResponse(call_.context());
     Pump();
-    ReadOn();
+    MaybeRead();
   }
 
-  [[nodiscard]] bool Retire() override { return settled(); }
+  [[nodiscard]] bool TryDetach() override { return idle(); }
 
  private:
-  absl::Status Propose(const SessionPlace& place, const RequestOp& op, std::optional<trace::Time> began) {
+  absl::Status Propose(const SessionSequence& position, const RequestOp& op,
+                       std::optional<trace::Time> began) {
     Backend& backend = call_.backend();
     absl::StatusOr<Encoded> encoded = Encode(op, backend);
     if (!encoded.ok()) return encoded.status();
     if (encoded->request.size() > backend.options.max_request_bytes) return errors::RequestTooLarge();
-    const std::size_t bytes = encoded->request.size() + kBytesBesideCommand;
+    const std::size_t bytes = encoded->request.size() + kCommandOverheadBytes;
     const std::size_t all = backend.request_bytes_in_flight.fetch_add(bytes, std::memory_order_relaxed);
     bytes_ += bytes;
     if (all > backend.options.max_request_bytes_in_flight) return errors::TooManyRequests();
     RaiseIfFull(backend, call_.caller(), op);
     call_.poller().raft().Propose(
         backend.access.AsUser(call_.caller().principal,
-                              EncodeInSession(place, encoded->kind, encoded->request)),
+                              EncodeInSession(position, encoded->kind, encoded->request)),
         Add({.bytes = bytes, .field = encoded->field, .began = began}));
     return absl::OkStatus();
   }
 
   // Bounds the results kept for clients that do not read. A result over budget is treated as lost.
-  void OnArrival(Unanswered& one) override {
-    if (one.request.began) Trace(one.request, *one.result);
-    if (!one.result->ok()) return;
-    auto& result = static_cast<KvResult&>(***one.result);
+  void OnArrival(Pending& entry) override {
+    if (entry.request.began) Trace(entry.request, *entry.result);
+    if (!entry.result->ok()) return;
+    auto& result = static_cast<KvResult&>(***entry.result);
     const std::size_t bytes = MemoryBytesOf(result.body);
     if (bytes == 0) return;
-    result.share.Set(0);
-    if (results_.MaybeGrow(bytes)) {
-      one.request.result_bytes = bytes;
+    result.reservation.Set(0);
+    if (results_.TryGrow(bytes)) {
+      entry.request.result_bytes = bytes;
     } else {
-      call_.backend().answers.files().CountShortage();
-      one.result = errors::TooManyRequests();
+      call_.backend().response_memory.files().CountShortage();
+      entry.result = errors::TooManyRequests();
     }
   }
 
   void Trace(const Proposed& command, const Result& result) {
     const trace::Time now = trace::Clock::now();
-    if (!WantsCall(call_.backend(), now - *command.began)) return;
+    if (!ShouldTraceCall(call_.backend(), now - *command.began)) return;
     trace::Request request{.traceparent = ReadMetadata(call_.context()).traceparent,
                            .began = *command.began,
                            .ended = now,
                            .progress = {.proposed = true},
-                           .request_bytes = command.bytes - kBytesBesideCommand};
+                           .request_bytes = command.bytes - kCommandOverheadBytes};
     if (result.ok()) {
       const auto& applied = static_cast<const KvResult&>(**result);
       request.progress.index = applied.log_index;
@@ -226,43 +229,43 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     } else {
       request.code = ToEtcdError(result.status()).code();
     }
-    RecordCall(call_.backend(), call_.method(), call_.context(), call_.caller(), request);
+    TraceCall(call_.backend(), call_.method(), call_.context(), call_.caller(), request);
   }
 
   void OnResults() override {
     Pump();
-    ReadOn();
-    call_.EndIfOver();  // May destroy this.
+    MaybeRead();
+    call_.DestroyIfDone();  // May destroy this.
   }
 
   void Pump() {
-    if (writing_ || call_.finished() || call_.gone()) return;
-    MessageWriter answers;
+    if (writing_ || call_.finished() || call_.done()) return;
+    MessageWriter responses;
     Revision revision;
-    while (!unanswered().empty() && front().result && answers.bytes() < kResponseBytes) {
-      absl::Status in_doubt = WhyInDoubt(*front().result);
+    while (!pending().empty() && front().result && responses.bytes() < kResponseBytes) {
+      absl::Status in_doubt = CheckOutcomeKnown(*front().result);
       if (!in_doubt.ok()) {
-        if (answers.bytes() > 0) break;  // Known outcomes are sent first.
+        if (responses.bytes() > 0) break;  // Known outcomes are sent first.
         return call_.Finish(in_doubt);
       }
       auto& result = static_cast<KvResult&>(***front().result);
       call_.RecordDenial(result.status);
       revision = std::max(revision, result.revision);
-      answers.Message(kAnswers, AnswerOf(result, front().request.field));
-      Forget();
+      responses.Message(kResultsField, EncodeCommandResult(result, front().request.field));
+      ReleaseFront();
     }
-    if (answers.bytes() > 0) {
+    if (responses.bytes() > 0) {
       writing_ = true;
       // Tracked however small, because the results behind it hold memory.
-      call_.poller().ChunkMoves(call_.context());
-      return call_.Write(EncodeResponse(call_.backend().Header(revision), std::move(answers).Finish()));
+      call_.poller().TrackChunk(call_.context());
+      return call_.Write(EncodeResponse(call_.backend().Header(revision), std::move(responses).Finish()));
     }
-    if (!unanswered().empty()) return;
+    if (!pending().empty()) return;
     // A client that has half-closed waits for the end of the stream.
     if (!end_.ok() || call_.half_closed()) call_.Finish(end_);
   }
 
-  void Forget() {
+  void ReleaseFront() {
     const std::size_t bytes = front().request.bytes;
     bytes_ -= bytes;
     call_.backend().request_bytes_in_flight.fetch_sub(bytes, std::memory_order_relaxed);
@@ -270,17 +273,16 @@ class PipelineDriver final : public StreamDriver, private OrderedRequests<Propos
     Pop();
   }
 
-  void ReadOn() {
-    if (call_.finished() || call_.gone() || call_.reading() || call_.half_closed() || !end_.ok()) return;
-    if (unanswered().size() < kMaxUnansweredCommands && bytes_ + results_.bytes() < kMaxUnansweredBytes)
-      call_.Read();
+  void MaybeRead() {
+    if (call_.finished() || call_.done() || call_.reading() || call_.half_closed() || !end_.ok()) return;
+    if (pending().size() < kMaxPendingCommands && bytes_ + results_.bytes() < kMaxPendingBytes) call_.Read();
   }
 
   GenericCall& call_;
   SessionId session_;
-  std::uint64_t next_ = 0;  // The expected sequence number, while commands are pending.
-  std::size_t bytes_ = 0;   // Size of pending commands; in request_bytes_in_flight.
-  AnswerShare results_;     // Accounts for results not yet written.
+  std::uint64_t next_ = 0;       // The expected sequence number, while commands are pending.
+  std::size_t bytes_ = 0;        // Size of pending commands; in request_bytes_in_flight.
+  ResponseReservation results_;  // Accounts for results not yet written.
   bool writing_ = false;
   absl::Status end_;  // If not OK, reading stops and the stream ends with this after the last response.
 };

@@ -11,7 +11,7 @@
 namespace cairn::kv::api {
 namespace {
 
-constexpr std::int64_t kUsualTtlSeconds = 60;
+constexpr std::int64_t kDefaultSessionTtlSeconds = 60;
 
 }  // namespace
 
@@ -21,7 +21,7 @@ Task ServeSessionOpen(UnaryCall& call) {
   // The random ID and this member's minimum TTL are resolved before proposing, as for a lease.
   kv::v1::OpenSession open;
   open.set_id(RandomLeaseId().value());
-  open.set_ttl(request->ttl() <= 0 ? kUsualTtlSeconds
+  open.set_ttl(request->ttl() <= 0 ? kDefaultSessionTtlSeconds
                                    : std::max(request->ttl(), call.backend().options.min_lease_ttl_seconds));
   const std::string body = open.SerializeAsString();
   CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kSessionOpen, body));

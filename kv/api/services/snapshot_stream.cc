@@ -33,12 +33,12 @@ constexpr int kBackupPollMillis = 50;
 
 // The worker reads one piece ahead, so a client holds at most two pieces. It also pins the checkpoint until
 // the stream ends or times out.
-class SnapshotStream final : public StreamDriver, private Mail {
+class SnapshotStream final : public StreamDriver, private Completion {
  public:
   explicit SnapshotStream(GenericCall& call) : call_(call) {}
 
   ~SnapshotStream() override {
-    call_.poller().LargeAnswerOver(call_.context());
+    call_.poller().UntrackResponse(call_.context());
     if (!counted_) return;
     // Closing a source deletes a directory tree; the backup counts until that is done.
     OnWorker([&backend = call_.backend(), source = std::move(source_)]() mutable {
@@ -60,15 +60,15 @@ class SnapshotStream final : public StreamDriver, private Mail {
 
   void OnHalfClosed() override { call_.Finish(RequestMissing()); }
   void OnWritten() override { SendNext(); }
-  void OnGone() override {
-    call_.backend().metrics.CountGone();
+  void OnCancelled() override {
+    call_.backend().metrics.CountCancelled();
     abandoned_ = true;
   }
-  [[nodiscard]] bool EndsItself(const absl::Status& /*reason*/) override {
+  [[nodiscard]] bool HandleAbort(const absl::Status& /*reason*/) override {
     abandoned_ = true;
     return false;
   }
-  [[nodiscard]] bool Retire() override { return !reading_ && !queued_; }
+  [[nodiscard]] bool TryDetach() override { return !reading_ && !queued_; }
 
  private:
   // The output of one job, owned by the worker until OnCompletion().
@@ -78,7 +78,7 @@ class SnapshotStream final : public StreamDriver, private Mail {
   };
 
   void BeginOrWait() {
-    counted_ = call_.backend().backups.fetch_add(1) < kBackupsMax;
+    counted_ = call_.backend().backups.fetch_add(1) < kMaxBackups;
     if (counted_) return ReadAhead();
     call_.backend().backups.fetch_sub(1);
     queued_ = true;
@@ -89,26 +89,26 @@ class SnapshotStream final : public StreamDriver, private Mail {
 
   void OnAlarm(bool /*ok*/) {
     queued_ = false;
-    if (!call_.finished() && !call_.gone()) BeginOrWait();
-    call_.EndIfOver();  // May destroy this.
+    if (!call_.finished() && !call_.done()) BeginOrWait();
+    call_.DestroyIfDone();  // May destroy this.
   }
 
-  void OnMail() override {
+  void OnCompletion() override {
     reading_ = false;
-    if (!call_.finished() && !call_.gone() && idle_) SendNext();
-    call_.EndIfOver();  // May destroy this.
+    if (!call_.finished() && !call_.done() && idle_) SendNext();
+    call_.DestroyIfDone();  // May destroy this.
   }
 
   void OnWorker(absl::AnyInvocable<void()> job) {
     const bool taken = call_.backend().backup_worker.Run(std::move(job));
-    CAIRN_ASSERT(taken, "a backup has one job at a time, and there are {} at most", kBackupsMax);
+    CAIRN_ASSERT(taken, "a backup has one job at a time, and there are {} at most", kMaxBackups);
   }
 
   void ReadAhead() {
     reading_ = true;
     OnWorker([this] {
       next_ = ReadPiece();
-      call_.poller().mailbox().Push(*this);
+      call_.poller().completions().Push(*this);
     });
   }
 
@@ -135,24 +135,24 @@ class SnapshotStream final : public StreamDriver, private Mail {
   // Sends one message of the current piece. At its end, switches to the next piece and reads ahead.
   void SendNext() {
     idle_ = false;
-    if (sent_ == present_.bytes.size()) {
+    if (sent_ == current_.bytes.size()) {
       if (reading_ || !next_) {
         idle_ = true;                                     // OnCompletion() continues.
-        call_.poller().LargeAnswerOver(call_.context());  // This wait is not the client's fault.
+        call_.poller().UntrackResponse(call_.context());  // This wait is not the client's fault.
         return;
       }
       absl::StatusOr<Piece> next = *std::exchange(next_, std::nullopt);
       if (!next.ok()) return call_.Finish(ToEtcdError(next.status()));
-      present_ = *std::move(next);
+      current_ = *std::move(next);
       sent_ = 0;
-      if (!present_.last) ReadAhead();
+      if (!current_.last) ReadAhead();
     }
-    call_.poller().ChunkMoves(call_.context());
+    call_.poller().TrackChunk(call_.context());
     etcdserverpb::SnapshotResponse message;
     message.set_version(call_.backend().options.etcd_version);
-    message.set_blob(present_.bytes.substr(sent_, kBlobBytes));
+    message.set_blob(current_.bytes.substr(sent_, kBlobBytes));
     sent_ += message.blob().size();
-    if (present_.last) return call_.WriteAndFinish(EncodeMessage(message));
+    if (current_.last) return call_.WriteAndFinish(EncodeMessage(message));
     remaining_ -= message.blob().size();
     message.set_remaining_bytes(remaining_);
     call_.Write(EncodeMessage(message));
@@ -164,7 +164,7 @@ class SnapshotStream final : public StreamDriver, private Mail {
   MemberTag<SnapshotStream, &SnapshotStream::OnAlarm> alarm_tag_{this};
   bool counted_ = false;                // In Backend::backups.
   std::atomic<bool> abandoned_{false};  // The call was cancelled or aborted.
-  Piece present_;                       // Being sent.
+  Piece current_;                       // Being sent.
   std::size_t sent_ = 0;                // Bytes sent of `current_`.
   bool idle_ = true;                    // Waiting for the next piece.
   std::uint64_t remaining_ = 0;         // Not yet sent. The worker sets it, before the first piece.

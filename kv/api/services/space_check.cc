@@ -24,21 +24,22 @@ bool MayWrite(const auth::Rights& rights, const etcdserverpb::TxnRequest& txn) {
 // Asks the quota once: it reserves the cost of a request that fits.
 template <class Request>
 bool ExceedsQuota(const Backend& backend, const Caller& caller, const Request& request, std::uint64_t cost) {
-  if (cost == 0 || backend.deps.quota == nullptr || backend.deps.quota->HasRoomFor(cost)) return false;
+  if (cost == 0 || backend.deps.quota == nullptr || backend.deps.quota->TryReserve(cost)) return false;
   const auto permitted = [&request](const auth::Rights& rights) { return MayWrite(rights, request); };
-  return backend.access.Check(caller, Need::kPermission, permitted).ok();
+  return backend.access.Check(caller, AccessLevel::kPermission, permitted).ok();
 }
 
 void RaiseNoSpace(const Backend& backend) {
   const ApiDependencies& deps = backend.deps;
-  if (deps.quota->alarm_is_on()) return;
-  deps.group.Propose(backend.access.AsRoot(EncodeCommand(CommandKind::kAlarm, deps.quota->Raise())),
-                     [](const auto& /*done*/) {});
+  if (deps.quota->alarm_is_active()) return;
+  deps.group.Propose(
+      backend.access.AsRoot(EncodeCommand(CommandKind::kAlarm, deps.quota->EncodeAlarmRequest())),
+      [](const auto& /*done*/) {});
 }
 
 // Waits for the alarm, so that a client that gets the error finds the alarm on every member.
 Task RaiseNoSpaceAndReject(UnaryCall& call) {
-  const std::string alarm = call.backend().deps.quota->Raise();
+  const std::string alarm = call.backend().deps.quota->EncodeAlarmRequest();
   CAIRN_CO_RETURN_IF_ERROR(co_await call.Propose(CommandKind::kAlarm, alarm, ProposeAs::kServer));
   CAIRN_CO_RETURN_IF_ERROR(call.CheckCancelled());
   co_return errors::NoSpace();
@@ -57,7 +58,7 @@ Task CheckCost(UnaryCall& call, std::uint64_t cost, absl::FunctionRef<bool()> ex
   const std::shared_ptr<const Alarms> alarms = deps.alarms();
   if (!alarms->low_on_disk.empty() && alarms->DisksAreLow(deps.members()->config)) return errors::NoSpace();
   if (!exceeds_quota()) return absl::OkStatus();
-  if (deps.quota->alarm_is_on()) return errors::NoSpace();
+  if (deps.quota->alarm_is_active()) return errors::NoSpace();
   return RaiseNoSpaceAndReject(call);
 }
 
@@ -71,7 +72,7 @@ Task CheckCostOf(UnaryCall& call, const Request& request) {
 
 Task CheckSpace(UnaryCall& call, std::uint64_t cost) {
   Quota* const quota = call.backend().deps.quota;
-  return CheckCost(call, cost, [&] { return quota != nullptr && !quota->HasRoomFor(cost); });
+  return CheckCost(call, cost, [&] { return quota != nullptr && !quota->TryReserve(cost); });
 }
 
 Task CheckSpace(UnaryCall& call, const etcdserverpb::PutRequest& put) { return CheckCostOf(call, put); }
@@ -87,7 +88,7 @@ void RaiseIfFull(const Backend& backend, const Caller& caller, const etcdserverp
     RaiseNoSpace(backend);
 }
 
-std::int64_t QuotaToShow(const Backend& backend) {
+std::int64_t ReportedQuota(const Backend& backend) {
   if (backend.options.quota_bytes > 0) return backend.options.quota_bytes;
   const std::uint64_t free = backend.deps.disk_free ? backend.deps.disk_free() : 0;
   return static_cast<std::int64_t>(backend.deps.reader.sizes().allocated + free);

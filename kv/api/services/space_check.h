@@ -20,6 +20,6 @@ void RaiseIfFull(const Backend& backend, const Caller& caller, const etcdserverp
 
 // The quota reported to clients. Without one, the size that the store could reach on this disk, so that quota
 // alerts warn of a full disk.
-std::int64_t QuotaToShow(const Backend& backend);
+std::int64_t ReportedQuota(const Backend& backend);
 
 }  // namespace cairn::kv::api

@@ -20,13 +20,14 @@ namespace cairn::kv::api {
 namespace {
 
 // Reading pauses beyond this many, which bounds the responses owed to a client that does not read.
-constexpr std::size_t kMaxUnansweredRequests = 1024;
+constexpr std::size_t kMaxPendingRequests = 1024;
 
-class WatchDriver final : public StreamDriver, private Mail {
+class WatchDriver final : public StreamDriver, private Completion {
  public:
   explicit WatchDriver(GenericCall& call)
-      : call_(call), waker_(std::make_shared<Waker>(call.poller().mailbox(), static_cast<Mail&>(*this))) {}
-  ~WatchDriver() override { NothingIsOnItsWay(); }
+      : call_(call),
+        waker_(std::make_shared<Waker>(call.poller().completions(), static_cast<Completion&>(*this))) {}
+  ~WatchDriver() override { UntrackResponse(); }
 
   void Start() override {
     stream_ = call_.backend().deps.hub.OpenStream([waker = waker_] { waker->Wake(); });
@@ -46,20 +47,20 @@ class WatchDriver final : public StreamDriver, private Mail {
     }
     stream_->Handle(*request);
     if (!writing_) Pump();
-    ReadOn();
+    MaybeRead();
   }
 
   void OnWritten() override {
     writing_ = false;
-    NothingIsOnItsWay();
+    UntrackResponse();
     Pump();
-    ReadOn();
+    MaybeRead();
   }
 
   // OnHalfClosed() does nothing: a half-closed client still receives events.
 
-  void OnGone() override {
-    NothingIsOnItsWay();
+  void OnCancelled() override {
+    UntrackResponse();
     next_.reset();
     stream_.reset();
   }
@@ -70,11 +71,11 @@ class WatchDriver final : public StreamDriver, private Mail {
     if (!writing_) Pump();
   }
 
-  [[nodiscard]] bool Retire() override { return waker_->DetachUnlessPending(); }
+  [[nodiscard]] bool TryDetach() override { return waker_->DetachUnlessPending(); }
 
  private:
   [[nodiscard]] bool NeedsLogin() {
-    return auth::NeedsLogin(call_.backend().access.Check(call_.caller(), Need::kUser));
+    return auth::NeedsLogin(call_.backend().access.Check(call_.caller(), AccessLevel::kUser));
   }
 
   // An auth change has invalidated the stream's credentials, but the client may have valid ones. A cancelled
@@ -91,7 +92,7 @@ class WatchDriver final : public StreamDriver, private Mail {
   // Clients compare the reason with the text of a Go error.
   absl::Status Authorize(const KeyRange& range) {
     absl::Status status = call_.backend().access.Check(
-        call_.caller(), Need::kPerWatch,
+        call_.caller(), AccessLevel::kPerWatch,
         [&range](const auth::Rights& rights) { return rights.Allows(auth::Access::kRead, range); });
     if (status.ok()) {
       had_user_ = true;
@@ -107,11 +108,11 @@ class WatchDriver final : public StreamDriver, private Mail {
                         MessageOf(status))};
   }
 
-  void OnMail() override {
+  void OnCompletion() override {
     waker_->Delivered();
     if (!writing_) Pump();
-    ReadOn();
-    call_.EndIfOver();  // May destroy this.
+    MaybeRead();
+    call_.DestroyIfDone();  // May destroy this.
   }
 
   // Sends the next response, if any; otherwise the hub wakes the driver later. Looks one response ahead, so
@@ -129,8 +130,8 @@ class WatchDriver final : public StreamDriver, private Mail {
     writing_ = true;
     // A client that does not read must not hold the budget for large responses (WatchOptions) indefinitely. A
     // small response costs no more than its watch.
-    if (IsLarge(message) || (next_ && IsLarge(*next_))) call_.poller().LargeAnswerMoves(call_.context());
-    call_.Write(message, next_ ? GenericCall::Leaves::kWithTheNext : GenericCall::Leaves::kNow);
+    if (IsLarge(message) || (next_ && IsLarge(*next_))) call_.poller().TrackLargeResponse(call_.context());
+    call_.Write(message, next_ ? GenericCall::FlushMode::kWithTheNext : GenericCall::FlushMode::kNow);
   }
 
   [[nodiscard]] std::optional<grpc::ByteBuffer> Take() {
@@ -142,12 +143,12 @@ class WatchDriver final : public StreamDriver, private Mail {
     return message.Length() > call_.backend().options.receive_limit();
   }
 
-  void NothingIsOnItsWay() { call_.poller().LargeAnswerOver(call_.context()); }
+  void UntrackResponse() { call_.poller().UntrackResponse(call_.context()); }
 
   // Responses may be pending even if Take() returns none: it may be scanning between two fragments.
-  void ReadOn() {
+  void MaybeRead() {
     if (stream_ == nullptr || call_.reading() || call_.half_closed()) return;
-    if (stream_->answers_waiting() < kMaxUnansweredRequests) call_.Read();
+    if (stream_->responses_waiting() < kMaxPendingRequests) call_.Read();
   }
 
   GenericCall& call_;

@@ -67,7 +67,7 @@ absl::StatusOr<ReadSet> JobQueue::Read(const std::vector<pb::RequestOp>& ranges)
 }
 
 absl::Status JobQueue::Append(int list, const std::string& id, const GuardedWrite& write,
-                              const std::string& refusal) {
+                              const std::string& rejection) {
   const std::string tail_key = keys_.Tail(list);
   std::vector<pb::RequestOp> reads = {GetOp(tail_key)};
   for (const pb::Compare& guard : write.guards) {
@@ -76,7 +76,7 @@ absl::Status JobQueue::Append(int list, const std::string& id, const GuardedWrit
   return RetryConflicts(options_.call, [&]() -> absl::StatusOr<bool> {
     CAIRN_ASSIGN_OR_RETURN(const ReadSet found, Read(reads));
     for (const pb::Compare& guard : write.guards) {
-      if (found.At(guard.key()).mod_revision() != guard.mod_revision()) return absl::AbortedError(refusal);
+      if (found.At(guard.key()).mod_revision() != guard.mod_revision()) return absl::AbortedError(rejection);
     }
     CAIRN_ASSIGN_OR_RETURN(const std::int64_t tail, found.Number(tail_key));
     GuardedWrite all = write;

@@ -8,13 +8,14 @@
 
 namespace cairn::kv::repair {
 
-absl::StatusOr<Call> Recovery::Step(std::span<const Response> responses) {
+absl::StatusOr<Call> RepairProcedure::Step(std::span<const Response> responses) {
   absl::StatusOr<Call> call = fetch_ == nullptr ? BeginWithEntries() : fetch_->Step(responses);
   const bool transient = absl::IsUnavailable(call.status()) || absl::IsDeadlineExceeded(call.status());
   if (!call.ok() && !transient && snapshot_reason_.ok()) {
     CAIRN_PROBE("repair_needs_snapshot");
     snapshot_reason_ = call.status();
-    fetch_ = std::make_unique<SnapshotFetch>(source_, target_.home, target_.store_options, reached_);
+    fetch_ =
+        std::make_unique<SnapshotFetch>(source_, target_.store_directory, target_.store_options, reached_);
     call = fetch_->Step({});
   }
   if (!call.ok() || !call->urls.empty()) return call;
@@ -23,7 +24,7 @@ absl::StatusOr<Call> Recovery::Step(std::span<const Response> responses) {
   return call;
 }
 
-absl::StatusOr<Call> Recovery::BeginWithEntries() {
+absl::StatusOr<Call> RepairProcedure::BeginWithEntries() {
   if (!target_.open_store) return absl::DataLossError("the store is corrupt");
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<KvDatabase> database, target_.open_store());
   fetch_ = std::make_unique<EntryFetch>(source_, std::move(database), reached_);

@@ -11,7 +11,7 @@ namespace cairn::kv::repair {
 
 // The files of a member that is not running.
 struct Target {
-  StoreHome& home;
+  StoreDirectory& store_directory;
   StoreOptions store_options;
   raft::Disk& log;
   // Null if the store is damaged or diverged.
@@ -21,9 +21,9 @@ struct Target {
 // Brings the store up to the fence, with log entries if possible and else with a snapshot, and then rebuilds
 // a damaged log. It may be interrupted at any point. docs/adr/0026-self-repair.md says why this is safe.
 // REQUIRES: the member has taken no part in Raft since before the search for `source` began.
-class Recovery final : public Procedure {
+class RepairProcedure final : public Procedure {
  public:
-  Recovery(Source source, Target target) : source_(std::move(source)), target_(std::move(target)) {}
+  RepairProcedure(Source source, Target target) : source_(std::move(source)), target_(std::move(target)) {}
 
   absl::StatusOr<Call> Step(std::span<const Response> responses) override;
 

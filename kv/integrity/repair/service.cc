@@ -17,7 +17,7 @@ namespace cairn::kv::repair {
 void Service::Serve(const v1::RepairRequest& request, Done done) {
   if (request.cluster() != deps_.cluster.value())
     return done(absl::PermissionDeniedError("it belongs to another cluster"));
-  if (deps_.fitness.lost() && !Sabotaged("repair-from-a-quarantined-member"))
+  if (deps_.corruption_state.is_corrupt() && !Sabotaged("repair-from-a-quarantined-member"))
     return done(absl::UnavailableError("it is quarantined"));
   if (deps_.database.members()->WasRemoved(raft::NodeId{request.member()})) {
     v1::RepairResponse response = NewResponse();
@@ -78,7 +78,7 @@ void Service::Fence(std::uint64_t member, Done done) {
   v1::ReportFitness report;
   report.set_member_id(member);
   report.set_lost(true);
-  deps_.group.Propose(EncodeCommand(CommandKind::kReportFitness, report.SerializeAsString()),
+  deps_.group.Propose(EncodeCommand(CommandKind::kReportCorruptionState, report.SerializeAsString()),
                       [this, done = std::move(done)](
                           const absl::StatusOr<std::unique_ptr<raft::ApplyResult>>& result) mutable {
                         if (!result.ok()) return done(result.status());

@@ -25,7 +25,7 @@ class Service {
     raft::NodeId self;
     raft::Group& group;
     KvDatabase& database;
-    const Fitness& fitness;
+    const CorruptionState& corruption_state;
     // For a member that has not published its incarnation yet.
     std::function<std::optional<raft::Incarnation>(raft::NodeId)> seen_incarnation;
     std::function<void(raft::Index from, std::size_t max_bytes, EntriesDone)> read_committed;

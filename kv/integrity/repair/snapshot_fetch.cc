@@ -35,7 +35,7 @@ absl::Status SnapshotFetch::Receive(const v1::RepairResponse& response) {
   }
   if (incoming_ != nullptr) return incoming_->Write(incoming_->next(), response.data());
   CAIRN_ASSIGN_OR_RETURN(const ImageManifest manifest, ImageManifest::Decode(response.data()));
-  CAIRN_ASSIGN_OR_RETURN(incoming_, home_.Receive(manifest));
+  CAIRN_ASSIGN_OR_RETURN(incoming_, store_directory_.Receive(manifest));
   manifest_checksum_ = response.data_checksum();
   files_ = manifest.files.size();
   return absl::OkStatus();

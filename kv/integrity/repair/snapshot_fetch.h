@@ -12,8 +12,11 @@ namespace cairn::kv::repair {
 class SnapshotFetch final : public Procedure {
  public:
   // `reached` is set on success.
-  SnapshotFetch(Source source, StoreHome& home, StoreOptions options, raft::EntryId& reached)
-      : source_(std::move(source)), home_(home), options_(std::move(options)), reached_(reached) {}
+  SnapshotFetch(Source source, StoreDirectory& store_directory, StoreOptions options, raft::EntryId& reached)
+      : source_(std::move(source)),
+        store_directory_(store_directory),
+        options_(std::move(options)),
+        reached_(reached) {}
 
   absl::StatusOr<Call> Step(std::span<const Response> responses) override;
 
@@ -23,7 +26,7 @@ class SnapshotFetch final : public Procedure {
   [[nodiscard]] absl::StatusOr<raft::EntryId> Verify(OpenedStore store) const;
 
   const Source source_;
-  StoreHome& home_;
+  StoreDirectory& store_directory_;
   const StoreOptions options_;
   raft::EntryId& reached_;
   std::uint64_t manifest_checksum_ = 0;

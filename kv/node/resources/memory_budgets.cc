@@ -32,10 +32,10 @@ void MemoryBudgets::Fit(kv::DatabaseOptions& options) const {
   Lower(options.store.count_cache_bytes, 2);
   Lower(options.store.count_log_bytes, 1);
   Lower(options.store.sort_bytes, 32);  // One sorted stream takes 16.
-  Lower(options.feed_bytes, 4);         // As WatchOptions::ring_bytes.
+  Lower(options.feed_bytes, 4);         // As HubOptions::ring_bytes.
 }
 
-void MemoryBudgets::Fit(kv::WatchOptions& options) const {
+void MemoryBudgets::Fit(kv::HubOptions& options) const {
   Lower(options.ring_bytes, 4);
   Lower(options.previous_bytes, 2);
   Lower(options.response_memory_bytes, 4);

@@ -15,7 +15,7 @@ namespace cairn::node {
 // Lowers the default sizes of caches and budgets to fit the memory limit; docs/sizing.md has the table.
 //
 // Members differ in memory, so nothing here may decide the result of an applied command
-// (DatabaseOptions::session_answer_bytes) or the size of what a peer may send
+// (DatabaseOptions::max_session_response_bytes) or the size of what a peer may send
 // (TransportOptions::max_message_bytes).
 class MemoryBudgets {
  public:
@@ -25,7 +25,7 @@ class MemoryBudgets {
 
   void Fit(kv::ApiOptions& options) const;
   void Fit(kv::DatabaseOptions& options) const;
-  void Fit(kv::WatchOptions& options) const;
+  void Fit(kv::HubOptions& options) const;
   void Fit(raft::ReplicaOptions& options) const;
   void Fit(raft::TransportOptions& options) const;
 

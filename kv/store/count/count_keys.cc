@@ -63,7 +63,7 @@ class KeyCounter {
 
   absl::Status Charge(std::int64_t steps) {
     budget_.Charge(static_cast<std::uint64_t>(steps / kStepsPerKey));
-    return budget_.MaybeTakeOne() ? absl::OkStatus() : errors::TooMuchForNow();
+    return budget_.TryConsume() ? absl::OkStatus() : errors::WouldBlock();
   }
 
   // The result has boundaries at both ends of `range`, the first with rank 0.

@@ -97,22 +97,24 @@ class DiskImage final : public StoreImage {
 
 }  // namespace
 
-std::string DiskHome::NewName(const char* prefix) { return fmt::format("{}{:06}", prefix, ++last_number_); }
+std::string DiskStoreDirectory::NewName(const char* prefix) {
+  return fmt::format("{}{:06}", prefix, ++last_number_);
+}
 
-absl::Status DiskHome::PointTo(const std::string& name) {
+absl::Status DiskStoreDirectory::SetCurrent(const std::string& name) {
   CAIRN_RETURN_IF_ERROR(files::Replace(directory_, kCurrent, name + "\n"));
   if (damaged_.empty()) return absl::OkStatus();
   return files::Rename(directory_ + "/" + std::exchange(damaged_, {}), directory_ + "/" + kDamagedStore);
 }
 
-void DiskHome::ReserveNumberOf(std::string_view name) {
+void DiskStoreDirectory::ReserveNumberOf(std::string_view name) {
   const std::string_view digits = name.substr(name.find('-') + 1);
   std::uint64_t number = 0;
   std::from_chars(digits.data(), digits.data() + digits.size(), number);
   last_number_ = std::max(last_number_.load(), number);
 }
 
-absl::Status DiskHome::OpenForRepair() {
+absl::Status DiskStoreDirectory::OpenForRepair() {
   CAIRN_RETURN_IF_ERROR(files::MakeDirectory(directory_));
   const std::string current = StoreNamedBy(files::ReadAll(directory_ + "/" + kCurrent));
   std::set<std::string> stores;
@@ -134,7 +136,7 @@ absl::Status DiskHome::OpenForRepair() {
   return absl::OkStatus();
 }
 
-absl::StatusOr<OpenedStore> DiskHome::OpenCurrent() {
+absl::StatusOr<OpenedStore> DiskStoreDirectory::OpenCurrent() {
   CAIRN_RETURN_IF_ERROR(files::MakeDirectory(directory_));
   absl::StatusOr<std::string> current = files::ReadAll(directory_ + "/" + kCurrent);
   if (!current.ok() && !absl::IsNotFound(current.status())) return current.status();
@@ -168,13 +170,13 @@ absl::StatusOr<OpenedStore> DiskHome::OpenCurrent() {
     // A crash may have interrupted the creation of a store; it holds no acknowledged data.
     name = NewName(kStorePrefix);
     CAIRN_RETURN_IF_ERROR(files::MakeDirectory(directory_ + "/" + name));
-    CAIRN_RETURN_IF_ERROR(PointTo(name));
+    CAIRN_RETURN_IF_ERROR(SetCurrent(name));
   }
   for (const std::string& leftover : leftovers) files::RemoveTree(directory_ + "/" + leftover);
   return OpenStore(name);
 }
 
-absl::StatusOr<std::string> DiskHome::CurrentIn(const std::string& directory) {
+absl::StatusOr<std::string> DiskStoreDirectory::CurrentIn(const std::string& directory) {
   const absl::StatusOr<std::string> current = files::ReadAll(directory + "/" + kCurrent);
   if (!current.ok() && !absl::IsNotFound(current.status())) return current.status();
   const std::string name = StoreNamedBy(current);
@@ -182,7 +184,7 @@ absl::StatusOr<std::string> DiskHome::CurrentIn(const std::string& directory) {
   return absl::DataLossError(fmt::format("{}/{} does not name a store", directory, kCurrent));
 }
 
-absl::StatusOr<OpenedStore> DiskHome::OpenStore(const std::string& name) const {
+absl::StatusOr<OpenedStore> DiskStoreDirectory::OpenStore(const std::string& name) const {
   const std::string path = directory_ + "/" + name;
   CAIRN_RETURN_IF_ERROR(files::Observe("open", path));
   CAIRN_ASSIGN_OR_RETURN(std::shared_ptr<OrderedKv> kv, OpenRocksKv(path, options_));
@@ -192,7 +194,7 @@ absl::StatusOr<OpenedStore> DiskHome::OpenStore(const std::string& name) const {
                      .scratch = directory_ + "/" + kOutgoingPrefix + "sort-"};
 }
 
-absl::StatusOr<std::unique_ptr<StoreImage>> DiskHome::MakeImage(const OpenedStore& store) {
+absl::StatusOr<std::unique_ptr<StoreImage>> DiskStoreDirectory::MakeImage(const OpenedStore& store) {
   absl::StatusOr<std::string> identity = files::ReadAll(directory_ + "/" + store.name + "/IDENTITY");
   if (absl::IsNotFound(identity.status()))
     return ReportImageDamage(options_, absl::DataLossError(identity.status().message()));
@@ -208,12 +210,12 @@ absl::StatusOr<std::unique_ptr<StoreImage>> DiskHome::MakeImage(const OpenedStor
   return std::make_unique<DiskImage>(copy, std::move(origin), *std::move(files), options_);
 }
 
-absl::StatusOr<std::unique_ptr<IncomingStore>> DiskHome::Receive(const ImageManifest& manifest) {
+absl::StatusOr<std::unique_ptr<IncomingStore>> DiskStoreDirectory::Receive(const ImageManifest& manifest) {
   if (!damaged_.empty()) files::RemoveTree(directory_ + "/" + kDamagedStore);
   return IncomingFiles::Begin(*this, manifest, options_.receive_reserve_bytes);
 }
 
-void DiskHome::ForgetIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) {
+void DiskStoreDirectory::DiscardIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) {
   const std::string incoming = directory_ + "/" + IncomingFiles::kIncoming;
   if (!files::Size(incoming).ok()) return;
   const absl::StatusOr<std::string> stored = files::ReadAll(incoming + "/" + IncomingFiles::kManifest);

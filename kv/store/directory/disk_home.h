@@ -18,9 +18,9 @@ namespace cairn::kv {
 // Opening removes temporary files and the stores that CURRENT does not name. incoming/ stays until
 // DiscardIncoming(), so that a transfer can resume. If a store exists but CURRENT names none, opening fails
 // with DataLoss and removes nothing. Thread-safe.
-class DiskHome final : public StoreHome, public IncomingTarget {
+class DiskStoreDirectory final : public StoreDirectory, public IncomingTarget {
  public:
-  DiskHome(std::string directory, const StoreOptions& options)
+  DiskStoreDirectory(std::string directory, const StoreOptions& options)
       : directory_(std::move(directory)), options_(options) {}
 
   // Returns the path of the current store, or DataLoss if there is none. Read-only.
@@ -30,7 +30,7 @@ class DiskHome final : public StoreHome, public IncomingTarget {
   absl::StatusOr<std::unique_ptr<StoreImage>> MakeImage(const OpenedStore& store) override;
   absl::StatusOr<std::unique_ptr<IncomingStore>> Receive(const ImageManifest& manifest) override;
 
-  void ForgetIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) override;
+  void DiscardIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) override;
 
   // Replaces OpenCurrent() when the store may be unreadable. The next received store becomes current, and the
   // old one is kept as damaged/. Not thread-safe.
@@ -39,7 +39,7 @@ class DiskHome final : public StoreHome, public IncomingTarget {
   [[nodiscard]] const std::string& directory() const override { return directory_; }
   [[nodiscard]] absl::StatusOr<OpenedStore> OpenStore(const std::string& name) const override;
   [[nodiscard]] std::string NewName(const char* prefix) override;
-  absl::Status PointTo(const std::string& name) override;
+  absl::Status SetCurrent(const std::string& name) override;
 
  private:
   void ReserveNumberOf(std::string_view name);

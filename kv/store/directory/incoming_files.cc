@@ -17,20 +17,20 @@ namespace {
 constexpr const char* kPart = ".part";
 
 // Strictly below: a file that ends exactly at a sync point may not have been synced yet.
-std::uint64_t MarkBelow(std::uint64_t bytes) {
+std::uint64_t SyncPointBelow(std::uint64_t bytes) {
   return bytes == 0 ? 0 : (bytes - 1) / IncomingFiles::kSyncBytes * IncomingFiles::kSyncBytes;
 }
 
 }  // namespace
 
-IncomingFiles::IncomingFiles(IncomingTarget& home, ImageManifest manifest)
-    : home_(home), manifest_(std::move(manifest)), directory_(home.directory() + "/" + kIncoming) {}
+IncomingFiles::IncomingFiles(IncomingTarget& target, ImageManifest manifest)
+    : target_(target), manifest_(std::move(manifest)), directory_(target.directory() + "/" + kIncoming) {}
 
 std::string IncomingFiles::PathOf(std::size_t file) const {
   return directory_ + "/" + manifest_.files[file].name;
 }
 
-absl::StatusOr<std::unique_ptr<IncomingStore>> IncomingFiles::Begin(IncomingTarget& home,
+absl::StatusOr<std::unique_ptr<IncomingStore>> IncomingFiles::Begin(IncomingTarget& target,
                                                                     const ImageManifest& manifest,
                                                                     std::uint64_t reserve_bytes) {
   for (const StoreImage::FileInfo& file : manifest.files) {
@@ -38,13 +38,13 @@ absl::StatusOr<std::unique_ptr<IncomingStore>> IncomingFiles::Begin(IncomingTarg
       return absl::InvalidArgumentError(fmt::format("the manifest names a file {}", file.name));
     }
   }
-  std::unique_ptr<IncomingFiles> incoming(new IncomingFiles(home, manifest));
+  std::unique_ptr<IncomingFiles> incoming(new IncomingFiles(target, manifest));
   CAIRN_RETURN_IF_ERROR(files::MakeDirectory(incoming->directory_));
   CAIRN_RETURN_IF_ERROR(incoming->KeepCommonFiles());
   CAIRN_RETURN_IF_ERROR(incoming->FindPosition());
-  if (absl::Status room = incoming->CheckRoom(reserve_bytes); !room.ok()) {
+  if (absl::Status space = incoming->CheckFreeSpace(reserve_bytes); !space.ok()) {
     files::RemoveTree(incoming->directory_);  // Frees the scarce space.
-    return room;
+    return space;
   }
   CAIRN_RETURN_IF_ERROR(incoming->CompleteFiles());
   return incoming;
@@ -84,13 +84,13 @@ absl::Status IncomingFiles::FindPosition() {
     const std::string part = PathOf(next_.file) + kPart;
     const absl::StatusOr<std::uint64_t> size = files::Size(part);
     if (!size.ok()) return absl::OkStatus();
-    next_.offset = MarkBelow(*size);
+    next_.offset = SyncPointBelow(*size);
     return files::Truncate(part, next_.offset);
   }
   return absl::OkStatus();
 }
 
-absl::Status IncomingFiles::CheckRoom(std::uint64_t reserve_bytes) const {
+absl::Status IncomingFiles::CheckFreeSpace(std::uint64_t reserve_bytes) const {
   CAIRN_ASSIGN_OR_RETURN(const std::uint64_t free, files::FreeBytes(directory_));
   std::uint64_t missing = 0;
   bool fits = true;
@@ -103,7 +103,7 @@ absl::Status IncomingFiles::CheckRoom(std::uint64_t reserve_bytes) const {
   return absl::FailedPreconditionError(fmt::format(
       "a snapshot of {} files and {} bytes in reserve do not fit into the {} bytes that are left at "
       "{}: free disk space there",
-      manifest_.files.size(), reserve_bytes, free, home_.directory()));
+      manifest_.files.size(), reserve_bytes, free, target_.directory()));
 }
 
 absl::Status IncomingFiles::SyncPart(std::uint64_t durable) {
@@ -121,7 +121,7 @@ absl::Status IncomingFiles::CompleteFiles() {
   while (next_.file < manifest_.files.size() && next_.offset == manifest_.files[next_.file].size) {
     const std::string part = PathOf(next_.file) + kPart;
     CAIRN_RETURN_IF_ERROR(files::Append(part, {}));
-    CAIRN_RETURN_IF_ERROR(SyncPart(MarkBelow(next_.offset)));
+    CAIRN_RETURN_IF_ERROR(SyncPart(SyncPointBelow(next_.offset)));
     CAIRN_RETURN_IF_ERROR(files::Rename(part, PathOf(next_.file)));
     next_ = {.file = next_.file + 1, .offset = 0};
   }
@@ -138,15 +138,15 @@ absl::Status IncomingFiles::Write(Position at, std::string_view bytes) {
   const std::string part = PathOf(next_.file) + kPart;
   while (!bytes.empty()) {
     // Never writes past a sync point without syncing.
-    const std::uint64_t room = kSyncBytes - next_.offset % kSyncBytes;
-    const std::string_view piece = bytes.substr(0, room);
+    const std::uint64_t remaining = kSyncBytes - next_.offset % kSyncBytes;
+    const std::string_view piece = bytes.substr(0, remaining);
     if (absl::Status appended = files::Append(part, piece); !appended.ok()) {
       CAIRN_RETURN_IF_ERROR(files::Truncate(part, next_.offset));  // Undoes a partial write.
       return appended;
     }
     next_.offset += piece.size();
     bytes.remove_prefix(piece.size());
-    if (next_.offset % kSyncBytes == 0) CAIRN_RETURN_IF_ERROR(SyncPart(MarkBelow(next_.offset)));
+    if (next_.offset % kSyncBytes == 0) CAIRN_RETURN_IF_ERROR(SyncPart(SyncPointBelow(next_.offset)));
   }
   return CompleteFiles();
 }
@@ -158,11 +158,11 @@ absl::StatusOr<OpenedStore> IncomingFiles::Open() {
   }
   files::RemoveTree(directory_ + "/" + kManifest);
   CAIRN_RETURN_IF_ERROR(files::Sync(directory_));
-  opened_ = home_.NewName("store-");
-  const std::string path = home_.directory() + "/" + opened_;
+  opened_ = target_.NewName("store-");
+  const std::string path = target_.directory() + "/" + opened_;
   CAIRN_RETURN_IF_ERROR(files::Rename(directory_, path));
-  const absl::Status synced = files::Sync(home_.directory());
-  absl::StatusOr<OpenedStore> store = synced.ok() ? home_.OpenStore(opened_) : synced;
+  const absl::Status synced = files::Sync(target_.directory());
+  absl::StatusOr<OpenedStore> store = synced.ok() ? target_.OpenStore(opened_) : synced;
   // No transfer can resume from the renamed directory, so each attempt would leak one.
   if (!store.ok()) files::RemoveTree(path);
   return store;
@@ -170,7 +170,7 @@ absl::StatusOr<OpenedStore> IncomingFiles::Open() {
 
 absl::Status IncomingFiles::MakeCurrent() {
   CAIRN_ASSERT(!opened_.empty(), "made current before it was opened");
-  return home_.PointTo(opened_);
+  return target_.SetCurrent(opened_);
 }
 
 }  // namespace cairn::kv

@@ -18,7 +18,7 @@ class IncomingTarget {
   [[nodiscard]] virtual absl::StatusOr<OpenedStore> OpenStore(const std::string& name) const = 0;
   [[nodiscard]] virtual std::string NewName(const char* prefix) = 0;
   // Replaces CURRENT. Durable when OK is returned; after an error CURRENT may name either store.
-  virtual absl::Status PointTo(const std::string& name) = 0;
+  virtual absl::Status SetCurrent(const std::string& name) = 0;
 };
 
 // Receives a snapshot's files into a directory. The incomplete file has the suffix ".part" and is synced at
@@ -32,7 +32,7 @@ class IncomingFiles final : public IncomingStore {
   // Starts or resumes a transfer. The same image resumes where it stopped; another image of the same origin
   // reuses the common prefix of tables. If the rest would not leave `reserve_bytes` free, removes the
   // received files and returns FailedPrecondition.
-  static absl::StatusOr<std::unique_ptr<IncomingStore>> Begin(IncomingTarget& home,
+  static absl::StatusOr<std::unique_ptr<IncomingStore>> Begin(IncomingTarget& target,
                                                               const ImageManifest& manifest,
                                                               std::uint64_t reserve_bytes);
 
@@ -42,17 +42,17 @@ class IncomingFiles final : public IncomingStore {
   absl::Status MakeCurrent() override;
 
  private:
-  IncomingFiles(IncomingTarget& home, ImageManifest manifest);
+  IncomingFiles(IncomingTarget& target, ImageManifest manifest);
 
   absl::Status KeepCommonFiles();
   absl::Status FindPosition();
-  absl::Status CheckRoom(std::uint64_t reserve_bytes) const;
+  absl::Status CheckFreeSpace(std::uint64_t reserve_bytes) const;
   absl::Status CompleteFiles();
   // Syncs the incomplete file. On failure, truncates it to `durable` bytes.
   absl::Status SyncPart(std::uint64_t durable);
   [[nodiscard]] std::string PathOf(std::size_t file) const;
 
-  IncomingTarget& home_;
+  IncomingTarget& target_;
   const ImageManifest manifest_;
   const std::string directory_;
   Position next_;       // Invariant: earlier bytes are written, and durable up to the last sync point.

@@ -113,19 +113,19 @@ ImageManifest ManifestOf(const StoreImage& image, const raft::EntryId& applied) 
 }
 
 absl::StatusOr<std::unique_ptr<raft::SnapshotSource>> MakeSnapshotSource(
-    StoreHome& home, const std::shared_ptr<Generation>& generation) {
-  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<StoreImage> image, home.MakeImage(generation->store()));
+    StoreDirectory& store_directory, const std::shared_ptr<Generation>& generation) {
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<StoreImage> image, store_directory.MakeImage(generation->store()));
   CAIRN_ASSIGN_OR_RETURN(const ImageState state, ReadImageState(*image));
   return std::make_unique<Source>(std::move(image), SnapshotMetaOf(state.state, state.members));
 }
 
-absl::StatusOr<std::unique_ptr<raft::SnapshotSink>> MakeSnapshotSink(StoreHome& home,
+absl::StatusOr<std::unique_ptr<raft::SnapshotSink>> MakeSnapshotSink(StoreDirectory& store_directory,
                                                                      const StoreOptions& options,
                                                                      const raft::SnapshotMeta& meta,
                                                                      std::string_view manifest,
                                                                      std::shared_ptr<const void> held) {
   CAIRN_ASSIGN_OR_RETURN(const ImageManifest decoded, ImageManifest::Decode(manifest));
-  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<IncomingStore> incoming, home.Receive(decoded));
+  CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<IncomingStore> incoming, store_directory.Receive(decoded));
   return std::make_unique<Sink>(options, meta, std::move(incoming), std::move(held));
 }
 

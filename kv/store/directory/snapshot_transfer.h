@@ -26,10 +26,10 @@ ImageManifest ManifestOf(const StoreImage& image, const raft::EntryId& applied);
 
 // Takes an image that includes all published entries. Its log position is read from the image itself.
 absl::StatusOr<std::unique_ptr<raft::SnapshotSource>> MakeSnapshotSource(
-    StoreHome& home, const std::shared_ptr<Generation>& generation);
+    StoreDirectory& store_directory, const std::shared_ptr<Generation>& generation);
 
 // The sink keeps `held` alive.
-absl::StatusOr<std::unique_ptr<raft::SnapshotSink>> MakeSnapshotSink(StoreHome& home,
+absl::StatusOr<std::unique_ptr<raft::SnapshotSink>> MakeSnapshotSink(StoreDirectory& store_directory,
                                                                      const StoreOptions& options,
                                                                      const raft::SnapshotMeta& meta,
                                                                      std::string_view manifest,

@@ -24,8 +24,8 @@ std::vector<std::string> AllTables(const std::string& directory) {
 
 }  // namespace
 
-absl::StatusOr<StoreCheck> CheckStore(const std::string& home) {
-  CAIRN_ASSIGN_OR_RETURN(const std::string directory, DiskHome::CurrentIn(home));
+absl::StatusOr<StoreCheck> CheckStore(const std::string& store_directory) {
+  CAIRN_ASSIGN_OR_RETURN(const std::string directory, DiskStoreDirectory::CurrentIn(store_directory));
   StoreCheck check;
   std::vector<std::string> tables;
   const absl::StatusOr<std::unique_ptr<OrderedKv>> kv = OpenRocksKvReadOnly(directory, {});

@@ -15,6 +15,6 @@ struct StoreCheck {
 
 // Verifies all checksums of the current store in a DiskStoreDirectory that no process is using. Read-only. An
 // error means that the check could not run.
-absl::StatusOr<StoreCheck> CheckStore(const std::string& home);
+absl::StatusOr<StoreCheck> CheckStore(const std::string& store_directory);
 
 }  // namespace cairn::kv

@@ -68,9 +68,9 @@ struct ImageManifest {
   static absl::StatusOr<ImageManifest> Decode(std::string_view bytes);
 };
 
-class StoreHome {
+class StoreDirectory {
  public:
-  virtual ~StoreHome() = default;
+  virtual ~StoreDirectory() = default;
   // Opens the current store, creating it if there is none, and removes the leftovers of crashes.
   virtual absl::StatusOr<OpenedStore> OpenCurrent() = 0;
   // Any thread.
@@ -80,7 +80,7 @@ class StoreHome {
   virtual absl::StatusOr<std::unique_ptr<IncomingStore>> Receive(const ImageManifest& manifest) = 0;
   // Removes the files of an interrupted transfer if its position is `obsolete`. Best effort. REQUIRES: no
   // transfer is in flight.
-  virtual void ForgetIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) = 0;
+  virtual void DiscardIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) = 0;
 };
 
 }  // namespace cairn::kv

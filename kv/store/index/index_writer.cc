@@ -40,7 +40,7 @@ absl::Status WriteKey(OrderedKv& kv, BulkWrite& rows, KeyTable::Iterator& it) {
 
 // A key that changed more than once in one table is likely to be used again soon. A bulk load of new keys
 // therefore leaves no hot keys in memory.
-bool IsPopular(KeyTable::Iterator it) {
+bool IsHotKey(KeyTable::Iterator it) {
   const std::string_view key = it.key();
   it.Next();
   return it.Valid() && it.key() == key;
@@ -48,16 +48,16 @@ bool IsPopular(KeyTable::Iterator it) {
 
 }  // namespace
 
-absl::Status WriteOldestBehind(KeyIndex& index, OrderedKv& kv) {
+absl::Status WriteOldestFrozenTable(KeyIndex& index, OrderedKv& kv) {
   const std::optional<KeyIndex::Frozen> frozen = index.OldestFrozen();
   if (!frozen) return absl::OkStatus();
   const std::unique_ptr<BulkWrite> rows = kv.NewBulkWrite();
   KeyTable::Iterator it(*frozen->table);
-  std::shared_ptr<KeyTable> popular;
+  std::shared_ptr<KeyTable> hot_keys;
   for (it.SeekToFirst(); it.Valid();) {
-    if (IsPopular(it)) {
-      if (popular == nullptr) popular = std::make_shared<KeyTable>(frozen->table->bytes());
-      popular->Insert(it.key(), it.info());
+    if (IsHotKey(it)) {
+      if (hot_keys == nullptr) hot_keys = std::make_shared<KeyTable>(frozen->table->bytes());
+      hot_keys->Insert(it.key(), it.info());
     }
     CAIRN_RETURN_IF_ERROR(WriteKey(kv, *rows, it));
   }
@@ -67,11 +67,11 @@ absl::Status WriteOldestBehind(KeyIndex& index, OrderedKv& kv) {
   batch->Put(Family::kMeta, schema::kWatermarkRow, schema::EncodeRevision(frozen->last));
   CAIRN_RETURN_IF_ERROR(kv.Write(*batch));
   // Dropped last, so that a reader always finds each version in memory, on disk or both.
-  index.DropOldestFrozen(std::move(popular));
+  index.DropOldestFrozen(std::move(hot_keys));
   return absl::OkStatus();
 }
 
-absl::Status TakeBack(OrderedKv& kv, WriteBatch& batch, std::string_view key, RevisionId at) {
+absl::Status RollBackVersions(OrderedKv& kv, WriteBatch& batch, std::string_view key, RevisionId at) {
   const std::string latest_row = schema::LatestKey(key);
   CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> latest,
                          schema::LatestVersion(kv, nullptr, latest_row));

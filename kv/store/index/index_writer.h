@@ -17,10 +17,10 @@ class WriteBatch;
 //
 // The column family `index` has each key's newest version and `versions` the older ones. The write that adds
 // a version also moves its predecessor.
-absl::Status WriteOldestBehind(KeyIndex& index, OrderedKv& kv);
+absl::Status WriteOldestFrozenTable(KeyIndex& index, OrderedKv& kv);
 
 // Adds writes to `batch` that remove the versions of `key` above `at` from the on-disk index and restore the
 // newest remaining one. Rolls back a partly written request; idempotent.
-absl::Status TakeBack(OrderedKv& kv, WriteBatch& batch, std::string_view key, RevisionId at);
+absl::Status RollBackVersions(OrderedKv& kv, WriteBatch& batch, std::string_view key, RevisionId at);
 
 }  // namespace cairn::kv

@@ -16,7 +16,7 @@ void KeyIndex::Publish() {
   auto tables = std::make_shared<Tables>();
   tables->unwritten.push_back(active_);
   for (auto it = frozen_.rbegin(); it != frozen_.rend(); ++it) tables->unwritten.push_back(it->table);
-  tables->popular = popular_;
+  tables->hot_keys = hot_keys_;
   tables_ = std::move(tables);
 }
 
@@ -41,16 +41,17 @@ void KeyIndex::Freeze(Revision last) {
   Publish();
 }
 
-void KeyIndex::WaitForRoom(std::size_t max) const {
-  const auto has_room = [this, max]()
-                            ABSL_SHARED_LOCKS_REQUIRED(mu_) { return given_up_ || frozen_.size() <= max; };
+void KeyIndex::WaitForCapacity(std::size_t max) const {
+  const auto has_space = [this, max]() ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return write_failed_ || frozen_.size() <= max;
+  };
   absl::MutexLock lock(&mu_);
-  mu_.Await(absl::Condition(&has_room));
+  mu_.Await(absl::Condition(&has_space));
 }
 
-void KeyIndex::GiveUpWriting() {
+void KeyIndex::MarkWriteFailed() {
   absl::MutexLock lock(&mu_);
-  given_up_ = true;
+  write_failed_ = true;
 }
 
 std::optional<KeyIndex::Frozen> KeyIndex::OldestFrozen() const {
@@ -59,14 +60,14 @@ std::optional<KeyIndex::Frozen> KeyIndex::OldestFrozen() const {
   return frozen_.front();
 }
 
-void KeyIndex::DropOldestFrozen(std::shared_ptr<const KeyTable> popular) {
+void KeyIndex::DropOldestFrozen(std::shared_ptr<const KeyTable> hot_keys) {
   std::shared_ptr<const KeyTable> dropped;  // Freed outside the lock, as are the old hot keys.
   absl::MutexLock lock(&mu_);
   CAIRN_ASSERT(!frozen_.empty(), "no frozen table to drop");
   dropped = frozen_.front().table;
   frozen_.erase(frozen_.begin());
   // Replaced atomically with the drop: the dropped table may supersede the old hot keys.
-  popular_.swap(popular);
+  hot_keys_.swap(hot_keys);
   Publish();
 }
 

@@ -24,7 +24,7 @@ class KeyIndex {
   struct Tables {
     std::vector<std::shared_ptr<const KeyTable>> unwritten;  // Newest first.
     // Caches the newest on-disk version of frequently written keys. May be null.
-    std::shared_ptr<const KeyTable> popular;
+    std::shared_ptr<const KeyTable> hot_keys;
   };
 
   struct Frozen {
@@ -52,22 +52,22 @@ class KeyIndex {
   // REQUIRES: `last` is complete; nothing above the revision after it has been inserted.
   void Freeze(Revision last);
   // Blocks until at most `max` tables are frozen or the write-behind has failed.
-  void WaitForRoom(std::size_t max) const;
+  void WaitForCapacity(std::size_t max) const;
   // Records that the write-behind has failed permanently. Any thread.
-  void GiveUpWriting();
+  void MarkWriteFailed();
 
   // The worker only.
   [[nodiscard]] std::optional<Frozen> OldestFrozen() const;
   // `hot_keys` is null or has the newest versions of some of the dropped table's keys.
-  void DropOldestFrozen(std::shared_ptr<const KeyTable> popular);
+  void DropOldestFrozen(std::shared_ptr<const KeyTable> hot_keys);
 
  private:
   const std::size_t table_bytes_;
   mutable absl::Mutex mu_;
   std::shared_ptr<KeyTable> active_;  // The applier replaces it under `mu_` and reads it without.
   std::vector<Frozen> frozen_ ABSL_GUARDED_BY(mu_);  // Oldest first.
-  std::shared_ptr<const KeyTable> popular_ ABSL_GUARDED_BY(mu_);
-  bool given_up_ ABSL_GUARDED_BY(mu_) = false;
+  std::shared_ptr<const KeyTable> hot_keys_ ABSL_GUARDED_BY(mu_);
+  bool write_failed_ ABSL_GUARDED_BY(mu_) = false;
   std::shared_ptr<const Tables> tables_ ABSL_GUARDED_BY(mu_);
 
   void Publish() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

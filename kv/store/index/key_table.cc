@@ -16,7 +16,7 @@ namespace {
 constexpr std::size_t kBlockBytes = std::size_t{256} << 10;
 constexpr std::size_t kBytesPerBucket = 96;  // Less than the size of one key's entry.
 constexpr std::size_t kCacheLine = 64;
-constexpr std::size_t kMostBuckets = std::size_t{1} << 17;
+constexpr std::size_t kMaxBuckets = std::size_t{1} << 17;
 
 // With std::string_view, Abseil would hash twice, first with std::hash.
 std::size_t HashOfKey(std::string_view key) {
@@ -25,7 +25,7 @@ std::size_t HashOfKey(std::string_view key) {
 
 // Steps all walks round-robin until `step` has returned false for each.
 template <typename Walk, typename Step>
-void InTurns(std::vector<Walk>& walks, Step step) {
+void Interleave(std::vector<Walk>& walks, Step step) {
   while (!walks.empty()) {
     std::size_t going = 0;
     for (Walk& walk : walks) {
@@ -77,7 +77,7 @@ struct KeyTable::Version {
 struct KeyTable::Entry {
   std::atomic<const Version*> newest;
   const Version* predecessor;  // Not in the list of versions; may be null. Does not change.
-  Entry* in_bucket;            // Immutable.
+  Entry* next_in_bucket;       // Immutable.
   std::uint32_t tag;           // High hash bits; avoids most key comparisons.
   std::uint32_t key_size;
   std::uint64_t height;
@@ -109,7 +109,7 @@ struct KeyTable::Entry {
 KeyTable::KeyTable(std::size_t expected_bytes)
     : head_(NewEntry({}, 0, kHeightMax)),
       buckets_(
-          std::bit_floor(std::min(std::max(expected_bytes, kBlockBytes) / kBytesPerBucket, kMostBuckets))) {
+          std::bit_floor(std::min(std::max(expected_bytes, kBlockBytes) / kBytesPerBucket, kMaxBuckets))) {
   bytes_ = 0;  // Excludes the head, so that an empty table is never full.
 }
 
@@ -137,7 +137,7 @@ KeyTable::Entry* KeyTable::NewEntry(std::string_view key, std::size_t hash, int 
   char* place = Allocate(sizeof(Entry) + links * sizeof(Entry::Link) + key.size());
   Entry* entry = new (place) Entry{.newest = nullptr,
                                    .predecessor = nullptr,
-                                   .in_bucket = nullptr,
+                                   .next_in_bucket = nullptr,
                                    .tag = Entry::TagOf(hash),
                                    .key_size = static_cast<std::uint32_t>(key.size()),
                                    .height = links};
@@ -180,7 +180,7 @@ int KeyTable::RandomHeight() {
 
 KeyTable::Entry* KeyTable::Find(std::string_view key, std::size_t hash) const {
   Entry* entry = buckets_[BucketOf(hash)].load(std::memory_order_acquire);
-  while (entry != nullptr && !entry->Is(key, hash)) entry = entry->in_bucket;
+  while (entry != nullptr && !entry->Is(key, hash)) entry = entry->next_in_bucket;
   return entry;
 }
 
@@ -227,7 +227,7 @@ void KeyTable::AddEntry(std::string_view key, std::size_t hash, const VersionInf
   entry->newest.store(NewVersion(info, nullptr), std::memory_order_relaxed);
   if (replaced) entry->predecessor = NewVersion(*replaced, nullptr);
   std::atomic<Entry*>& bucket = buckets_[BucketOf(hash)];
-  entry->in_bucket = bucket.load(std::memory_order_relaxed);
+  entry->next_in_bucket = bucket.load(std::memory_order_relaxed);
   for (int level = 0; level < height; ++level) {
     entry->links()[level].store(before[level]->next(level), std::memory_order_relaxed);
     // Release: a reader that sees the entry also sees its fields and links.
@@ -244,7 +244,7 @@ std::optional<VersionInfo> KeyTable::Newest(std::string_view key, RevisionId at)
   return found->info();
 }
 
-void KeyTable::Sift(std::vector<std::string_view>& keys) const {
+void KeyTable::FilterAbsent(std::vector<std::string_view>& keys) const {
   struct Probe {
     std::string_view key;
     std::size_t hash;
@@ -261,7 +261,7 @@ void KeyTable::Sift(std::vector<std::string_view>& keys) const {
     probe.entry = buckets_[BucketOf(probe.hash)].load(std::memory_order_acquire);
     Entry::Prefetch(probe.entry);
   }
-  InTurns(probes, [&keys](Probe& probe) {
+  Interleave(probes, [&keys](Probe& probe) {
     if (probe.entry == nullptr) {
       keys.push_back(probe.key);
       return false;
@@ -272,13 +272,13 @@ void KeyTable::Sift(std::vector<std::string_view>& keys) const {
       __builtin_prefetch(&newest->jump);
       return false;
     }
-    probe.entry = probe.entry->in_bucket;
+    probe.entry = probe.entry->next_in_bucket;
     Entry::Prefetch(probe.entry);
     return true;
   });
 }
 
-void KeyTable::PrefetchPlaces(std::span<const std::string_view> keys) const {
+void KeyTable::PrefetchInsertPositions(std::span<const std::string_view> keys) const {
   struct Descent {
     std::string_view key;
     const Entry* before;
@@ -288,7 +288,7 @@ void KeyTable::PrefetchPlaces(std::span<const std::string_view> keys) const {
   descents.reserve(keys.size());
   const int top = height_.load(std::memory_order_relaxed) - 1;
   for (const std::string_view key : keys) descents.push_back({.key = key, .before = head_, .level = top});
-  InTurns(descents, [](Descent& descent) {
+  Interleave(descents, [](Descent& descent) {
     const Entry* const next = descent.before->next(descent.level);
     if (next != nullptr && next->key() < descent.key) {
       descent.before = next;

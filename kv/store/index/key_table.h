@@ -51,9 +51,9 @@ class KeyTable {
   // cache misses overlap.
   //
   // Leaves only the keys that are absent from the table in `keys`, in any order.
-  void Sift(std::vector<std::string_view>& keys) const;
+  void FilterAbsent(std::vector<std::string_view>& keys) const;
   // For keys that are not in the table.
-  void PrefetchPlaces(std::span<const std::string_view> keys) const;
+  void PrefetchInsertPositions(std::span<const std::string_view> keys) const;
 
   // The number of versions.
   [[nodiscard]] std::size_t size() const { return size_.load(std::memory_order_relaxed); }

@@ -22,7 +22,7 @@ bool HasFilter(const RangeRequest& request) {
 
 }  // namespace
 
-bool Passes(const RangeRequest& request, const VersionInfo& info) {
+bool PassesFilters(const RangeRequest& request, const VersionInfo& info) {
   const auto within = [](Revision revision, std::int64_t min, std::int64_t max) {
     return (min == 0 || revision.value() >= min) && (max == 0 || revision.value() <= max);
   };
@@ -48,8 +48,8 @@ absl::StatusOr<KeyValueView> KeyValueOf(const FoundRecord& record, RevisionId id
 }
 
 absl::StatusOr<SortKey> SortKeyOf(const View& view, const RangeRequest& request, const VersionInfo& info,
-                                  std::uint64_t place) {
-  SortKey key{.place = place, .id = info.id};
+                                  std::uint64_t position) {
+  SortKey key{.position = position, .id = info.id};
   switch (request.sort_target()) {
     case RangeRequest::VERSION:
       key.number = info.version;
@@ -67,7 +67,7 @@ absl::StatusOr<SortKey> SortKeyOf(const View& view, const RangeRequest& request,
       break;
     }
     default:
-      key.number = static_cast<std::int64_t>(place);
+      key.number = static_cast<std::int64_t>(position);
   }
   return key;
 }

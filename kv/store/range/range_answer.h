@@ -19,7 +19,7 @@ namespace cairn::kv {
 enum RangeField : std::uint32_t { kRangeKvs = 2, kRangeMore = 3, kRangeCount = 4 };
 
 // Whether the key passes the request's create and mod revision filters.
-bool Passes(const etcdserverpb::RangeRequest& request, const VersionInfo& info);
+bool PassesFilters(const etcdserverpb::RangeRequest& request, const VersionInfo& info);
 
 // Whether the response is in ascending key order.
 bool IsInKeyOrder(const etcdserverpb::RangeRequest& request);
@@ -35,7 +35,7 @@ absl::StatusOr<KeyValueView> KeyValueOf(const FoundRecord& record, RevisionId id
 
 // Builds a key's sort key. `position` is its rank in the range.
 absl::StatusOr<SortKey> SortKeyOf(const View& view, const etcdserverpb::RangeRequest& request,
-                                  const VersionInfo& info, std::uint64_t place);
+                                  const VersionInfo& info, std::uint64_t position);
 // Options for sorting in `bytes` of memory and a temporary file next to the store.
 SortedRuns::Options SortOptionsOf(const Generation& generation, const etcdserverpb::RangeRequest& request,
                                   std::size_t bytes);

@@ -30,12 +30,12 @@ namespace {
 using etcdserverpb::RangeRequest;
 
 // Descending key order needs only this fraction of StreamLimits::sort_bytes.
-constexpr std::size_t kDescendingShare = 4;
+constexpr std::size_t kDescendingDivisor = 4;
 
 // The initial number of keys in a block of DescendingCursor. It grows for very large ranges.
 constexpr std::size_t kBlockKeys = 4096;
 
-absl::Status TooMuchToSort(std::size_t sort_bytes) {
+absl::Status TooLargeToSort(std::size_t sort_bytes) {
   return absl::ResourceExhaustedError(
       fmt::format("etcdserver: the range is too large to be sorted with {} bytes: ask for it in the order of "
                   "keys, with a limit, or in parts",
@@ -43,18 +43,18 @@ absl::Status TooMuchToSort(std::size_t sort_bytes) {
 }
 
 // A scoped reservation of SortMemory.
-class SortShare {
+class SortReservation {
  public:
-  SortShare(std::shared_ptr<SortMemory> memory, std::size_t bytes)
-      : memory_(std::move(memory)), bytes_(memory_->MaybeTake(bytes) ? bytes : 0) {}
-  ~SortShare() { memory_->GiveBack(bytes_); }
-  SortShare(const SortShare&) = delete;
-  SortShare& operator=(const SortShare&) = delete;
+  SortReservation(std::shared_ptr<SortMemory> memory, std::size_t bytes)
+      : memory_(std::move(memory)), bytes_(memory_->TryReserve(bytes) ? bytes : 0) {}
+  ~SortReservation() { memory_->Release(bytes_); }
+  SortReservation(const SortReservation&) = delete;
+  SortReservation& operator=(const SortReservation&) = delete;
 
   [[nodiscard]] std::size_t bytes() const { return bytes_; }  // 0 if the reservation failed.
   void ShrinkTo(std::size_t bytes) {
     if (bytes >= bytes_) return;
-    memory_->GiveBack(bytes_ - bytes);
+    memory_->Release(bytes_ - bytes);
     bytes_ = bytes;
   }
 
@@ -73,7 +73,7 @@ class CursorBase : public RangeCursor {
         limit_(LimitOf(request)),
         range_(KeyRange::FromRequest(request.key(), request.range_end())),
         generation_(std::move(generation)),
-        budget_(0, limits.abandoned) {}
+        budget_(0, limits.cancelled) {}
 
   absl::Status Begin() {
     CAIRN_ASSIGN_OR_RETURN(View view, View::Take(generation_()));
@@ -85,7 +85,7 @@ class CursorBase : public RangeCursor {
     pin_bytes_ = view.generation()->options().pin_bytes;
     out_ = MessageWriter(pin_bytes_);
     view_.emplace(std::move(view));
-    view_->LetGoOfRecords();
+    view_->UnpinRecordCache();
     return absl::OkStatus();
   }
 
@@ -98,8 +98,8 @@ class CursorBase : public RangeCursor {
       CAIRN_RETURN_IF_ERROR(RenewView());
     }
     // A slow client must not pin the record cache between pieces.
-    view_->LookAtRecords();
-    const absl::Cleanup let_go = [this] { view_->LetGoOfRecords(); };
+    view_->PinRecordCache();
+    const absl::Cleanup unpin = [this] { view_->UnpinRecordCache(); };
     CAIRN_ASSIGN_OR_RETURN(const Progress progress, Advance());
     if (progress == Progress::kPaused) return RangePiece{.collected = out_.bytes()};
     if (progress == Progress::kFull) {
@@ -128,8 +128,8 @@ class CursorBase : public RangeCursor {
       walk_->Resume();
     }
     for (; walk_->Valid(); walk_->Next()) {
-      CAIRN_ASSIGN_OR_RETURN(const bool go_on, take(walk_->key(), walk_->info()));
-      if (go_on) continue;
+      CAIRN_ASSIGN_OR_RETURN(const bool proceed, take(walk_->key(), walk_->info()));
+      if (proceed) continue;
       walk_.reset();
       return Progress::kFull;
     }
@@ -138,7 +138,7 @@ class CursorBase : public RangeCursor {
       walk_.reset();
       return Progress::kDone;
     }
-    if (status == errors::TooMuchForNow() && !budget_.IsAbandoned()) return Progress::kPaused;
+    if (status == errors::WouldBlock() && !budget_.IsCancelled()) return Progress::kPaused;
     return status;
   }
 
@@ -149,14 +149,14 @@ class CursorBase : public RangeCursor {
   }
   // As above, given only the record's ID.
   absl::StatusOr<bool> MaybeAppend(RevisionId id) {
-    if (budget_.IsAbandoned()) return errors::TooMuchForNow();
+    if (budget_.IsCancelled()) return errors::WouldBlock();
     CAIRN_ASSIGN_OR_RETURN(FoundRecord record, view_->RecordOf({.id = id}));
     if (request_.keys_only()) {
       CAIRN_ASSIGN_OR_RETURN(KeyValueView kv, KeyValueOf(record, id));
       kv.value = {};
       return MaybeAppend(kv);
     }
-    if (!HasRoomFor(record.bytes().size())) return false;
+    if (!FitsInPiece(record.bytes().size())) return false;
     AppendRecord(out_, std::move(record), *view_);
     return true;
   }
@@ -165,7 +165,7 @@ class CursorBase : public RangeCursor {
   KeyBudget& budget() { return budget_; }
   void CountOne() { ++count_; }
   // Large values also take time, during which other requests wait for this thread.
-  void PayFor(std::string_view value) { budget_.Charge(value.size() / KeyBudget::kBytesOfAKey); }
+  void ChargeValue(std::string_view value) { budget_.Charge(value.size() / KeyBudget::kValueBytesPerKey); }
 
   const RangeRequest& request_;
   const std::uint64_t limit_;  // 0 means no limit.
@@ -174,11 +174,11 @@ class CursorBase : public RangeCursor {
 
  private:
   bool MaybeAppend(const KeyValueView& kv) {
-    if (!HasRoomFor(KeyValueSize(kv))) return false;
+    if (!FitsInPiece(KeyValueSize(kv))) return false;
     AppendKeyValue(out_, kv);
     return true;
   }
-  [[nodiscard]] bool HasRoomFor(std::size_t size) const {
+  [[nodiscard]] bool FitsInPiece(std::size_t size) const {
     const std::size_t field = 1 + wire::VarintSize(size) + size;
     return out_.bytes() == 0 || out_.bytes() + field <= piece_bytes_;
   }
@@ -208,14 +208,14 @@ class CursorBase : public RangeCursor {
 };
 
 // Streams in ascending key order. Also serves count_only requests.
-class InKeyOrder final : public CursorBase {
+class KeyOrderCursor final : public CursorBase {
  public:
   using CursorBase::CursorBase;
 
  private:
   absl::StatusOr<Progress> Advance() override {
     return Walk([this](std::string_view key, const VersionInfo& info) -> absl::StatusOr<bool> {
-      if (!request_.count_only() && Passes(request_, info)) {
+      if (!request_.count_only() && PassesFilters(request_, info)) {
         if (limit_ > 0 && taken_ == limit_) {
           more_ = true;  // The scan continues, because `count` covers the whole range.
         } else {
@@ -237,13 +237,13 @@ class InKeyOrder final : public CursorBase {
 
 // Streams in descending key order, although the index only iterates forwards. A first scan counts the keys
 // and records block boundaries. The blocks are then read last to first, and each is sent in reverse.
-class Descending final : public CursorBase {
+class DescendingCursor final : public CursorBase {
  public:
-  Descending(Generations generation, const RangeRequest& request, const StreamLimits& limits,
-             std::unique_ptr<SortShare> share)
+  DescendingCursor(Generations generation, const RangeRequest& request, const StreamLimits& limits,
+                   std::unique_ptr<SortReservation> reservation)
       : CursorBase(std::move(generation), request, limits),
-        share_(std::move(share)),
-        block_keys_(std::clamp<std::size_t>(Half() / sizeof(RevisionId) / 4, 1, kBlockKeys)) {}
+        reservation_(std::move(reservation)),
+        block_keys_(std::clamp<std::size_t>(HalfBudget() / sizeof(RevisionId) / 4, 1, kBlockKeys)) {}
 
  private:
   absl::StatusOr<Progress> Advance() override {
@@ -256,7 +256,7 @@ class Descending final : public CursorBase {
       more_ = limit_ > 0 && seen_ > limit_;
       left_ = more_ ? limit_ : seen_;
       // Releases unused memory, since the client may be slow.
-      share_->ShrinkTo(begin_bytes_ + std::min<std::uint64_t>(block_keys_, seen_) * sizeof(RevisionId));
+      reservation_->ShrinkTo(begin_bytes_ + std::min<std::uint64_t>(block_keys_, seen_) * sizeof(RevisionId));
     }
     while (left_ > 0) {
       if (!block_is_read_) {
@@ -274,13 +274,13 @@ class Descending final : public CursorBase {
 
   absl::StatusOr<bool> Count(std::string_view key, const VersionInfo& info) {
     CountOne();
-    if (!Passes(request_, info)) return true;
+    if (!PassesFilters(request_, info)) return true;
     if (seen_++ % block_keys_ != 0) return true;
     begin_bytes_ += BytesOf(begins_.emplace_back(key));
-    while (begin_bytes_ > Half() && begins_.size() > 1) {
+    while (begin_bytes_ > HalfBudget() && begins_.size() > 1) {
       CAIRN_PROBE("range_cursor_descends_in_larger_blocks");
       block_keys_ *= 2;
-      if (block_keys_ * sizeof(RevisionId) > Half()) return TooMuchToSort(share_->bytes());
+      if (block_keys_ * sizeof(RevisionId) > HalfBudget()) return TooLargeToSort(reservation_->bytes());
       DropEverySecond();
     }
     return true;
@@ -304,7 +304,7 @@ class Descending final : public CursorBase {
     CAIRN_ASSIGN_OR_RETURN(
         const Progress progress,
         Walk([this](std::string_view /*key*/, const VersionInfo& info) -> absl::StatusOr<bool> {
-          if (Passes(request_, info)) block_.push_back(info.id);
+          if (PassesFilters(request_, info)) block_.push_back(info.id);
           return true;
         }));
     if (progress != Progress::kDone) return progress;
@@ -319,9 +319,9 @@ class Descending final : public CursorBase {
 
   static std::size_t BytesOf(const std::string& begin) { return sizeof(begin) + begin.size(); }
   // Block boundaries and the current block each get half of the reservation.
-  [[nodiscard]] std::size_t Half() const { return share_->bytes() / 2; }
+  [[nodiscard]] std::size_t HalfBudget() const { return reservation_->bytes() / 2; }
 
-  const std::unique_ptr<SortShare> share_;
+  const std::unique_ptr<SortReservation> reservation_;
   std::size_t block_keys_;
   bool counted_ = false;
   std::uint64_t seen_ = 0;           // Keys that pass the filters.
@@ -333,14 +333,14 @@ class Descending final : public CursorBase {
 };
 
 // Streams in any other order: one scan collects the sort keys, then the records are read in sorted order.
-class Sorted final : public CursorBase {
+class SortingCursor final : public CursorBase {
  public:
-  Sorted(const Generations& generation, const RangeRequest& request, const StreamLimits& limits,
-         std::unique_ptr<SortShare> share)
+  SortingCursor(const Generations& generation, const RangeRequest& request, const StreamLimits& limits,
+                std::unique_ptr<SortReservation> reservation)
       : CursorBase(generation, request, limits),
-        share_(std::move(share)),
+        reservation_(std::move(reservation)),
         sorts_all_(SortsAll(request)),
-        runs_(SortOptionsOf(*generation(), request, share_->bytes())) {}
+        runs_(SortOptionsOf(*generation(), request, reservation_->bytes())) {}
 
  private:
   enum class Phase : std::uint8_t { kCollecting, kSorting, kSending };
@@ -356,10 +356,10 @@ class Sorted final : public CursorBase {
     }
     if (phase_ == Phase::kSorting) {
       CAIRN_ASSIGN_OR_RETURN(const bool sorted, runs_.Finish(budget()));
-      if (!sorted && budget().IsAbandoned()) return errors::TooMuchForNow();
+      if (!sorted && budget().IsCancelled()) return errors::WouldBlock();
       if (!sorted) return Progress::kPaused;
       phase_ = Phase::kSending;
-      share_->ShrinkTo(runs_.bytes());  // The client may be slow.
+      reservation_->ShrinkTo(runs_.bytes());  // The client may be slow.
     }
     for (const SortKey* key = runs_.front(); key != nullptr && (limit_ == 0 || sent_ < limit_);
          key = runs_.front()) {
@@ -373,16 +373,16 @@ class Sorted final : public CursorBase {
 
   absl::StatusOr<bool> Collect(const VersionInfo& info) {
     CountOne();
-    if (!Passes(request_, info)) return true;
+    if (!PassesFilters(request_, info)) return true;
     if (!sorts_all_ && seen_ > limit_) return true;  // Counted, but not sorted.
     ++seen_;
     CAIRN_ASSIGN_OR_RETURN(SortKey key, SortKeyOf(view(), request_, info, seen_));
-    PayFor(key.value);
+    ChargeValue(key.value);
     CAIRN_RETURN_IF_ERROR(runs_.Add(std::move(key)));
     return true;
   }
 
-  const std::unique_ptr<SortShare> share_;
+  const std::unique_ptr<SortReservation> reservation_;
   const bool sorts_all_;
   SortedRuns runs_;
   Phase phase_ = Phase::kCollecting;
@@ -391,7 +391,7 @@ class Sorted final : public CursorBase {
 };
 
 template <typename Cursor, typename... Arguments>
-absl::StatusOr<std::unique_ptr<RangeCursor>> Begun(Arguments&&... arguments) {
+absl::StatusOr<std::unique_ptr<RangeCursor>> MakeCursor(Arguments&&... arguments) {
   auto cursor = std::make_unique<Cursor>(std::forward<Arguments>(arguments)...);
   CAIRN_RETURN_IF_ERROR(cursor->Begin());
   return cursor;
@@ -399,7 +399,7 @@ absl::StatusOr<std::unique_ptr<RangeCursor>> Begun(Arguments&&... arguments) {
 
 }  // namespace
 
-bool SortMemory::MaybeTake(std::size_t bytes) {
+bool SortMemory::TryReserve(std::size_t bytes) {
   std::size_t left = left_.load(std::memory_order_relaxed);
   do {
     if (left < bytes) return false;
@@ -411,14 +411,15 @@ absl::StatusOr<std::unique_ptr<RangeCursor>> OpenRangeCursor(
     std::function<std::shared_ptr<Generation>()> generation, std::shared_ptr<SortMemory> memory,
     const RangeRequest& request, const StreamLimits& limits) {
   if (request.count_only() || IsInKeyOrder(request)) {
-    return Begun<InKeyOrder>(std::move(generation), request, limits);
+    return MakeCursor<KeyOrderCursor>(std::move(generation), request, limits);
   }
   const bool by_key = request.sort_target() == RangeRequest::KEY;
-  auto share = std::make_unique<SortShare>(std::move(memory),
-                                           by_key ? limits.sort_bytes / kDescendingShare : limits.sort_bytes);
-  if (share->bytes() == 0) return errors::TooManyRequests();
-  if (by_key) return Begun<Descending>(std::move(generation), request, limits, std::move(share));
-  return Begun<Sorted>(std::move(generation), request, limits, std::move(share));
+  auto reservation = std::make_unique<SortReservation>(
+      std::move(memory), by_key ? limits.sort_bytes / kDescendingDivisor : limits.sort_bytes);
+  if (reservation->bytes() == 0) return errors::TooManyRequests();
+  if (by_key)
+    return MakeCursor<DescendingCursor>(std::move(generation), request, limits, std::move(reservation));
+  return MakeCursor<SortingCursor>(std::move(generation), request, limits, std::move(reservation));
 }
 
 }  // namespace cairn::kv

@@ -17,8 +17,8 @@ class SortMemory {
  public:
   explicit SortMemory(std::size_t bytes) : left_(bytes) {}
 
-  bool MaybeTake(std::size_t bytes);
-  void GiveBack(std::size_t bytes) { left_.fetch_add(bytes, std::memory_order_relaxed); }
+  bool TryReserve(std::size_t bytes);
+  void Release(std::size_t bytes) { left_.fetch_add(bytes, std::memory_order_relaxed); }
 
  private:
   std::atomic<std::size_t> left_;

@@ -26,29 +26,29 @@ class RangeIterator::TableSource final : public Source {
   TableSource(const KeyTable& table, const KeyRange& range, RevisionId at, KeyBudget& budget)
       : it_(table), range_(range), at_(at), budget_(budget) {
     it_.Seek(range.begin, at);
-    Settle();
+    SkipToVisible();
   }
   [[nodiscard]] bool Valid() const override { return valid_; }
   [[nodiscard]] std::string_view key() const override { return it_.key(); }
   [[nodiscard]] const VersionInfo& info() const override { return info_; }
   void NextKey() override {
     it_.NextKey();
-    Settle();
+    SkipToVisible();
   }
   void Resume() override {
     if (status_.ok()) return;  // An exhausted budget is the only possible error.
     status_ = absl::OkStatus();
-    Settle();
+    SkipToVisible();
   }
   [[nodiscard]] absl::Status status() const override { return status_; }
 
  private:
   // Advances to the next version at or below `at_`.
-  void Settle() {
+  void SkipToVisible() {
     valid_ = false;
     while (it_.Valid() && (range_.unbounded || it_.key() < range_.end)) {
-      if (!budget_.MaybeTakeOne()) {
-        status_ = errors::TooMuchForNow();
+      if (!budget_.TryConsume()) {
+        status_ = errors::WouldBlock();
         return;
       }
       info_ = it_.info();
@@ -78,30 +78,30 @@ class RangeIterator::FamilySource final : public Source {
     const std::string from = bounds.lower;
     cursor_ = kv_.NewCursor(Family::kIndex, std::move(bounds), snapshot_);
     cursor_->Seek(from);
-    Settle();
+    SkipToVisible();
   }
   [[nodiscard]] bool Valid() const override { return valid_; }
   [[nodiscard]] std::string_view key() const override { return key_; }
   [[nodiscard]] const VersionInfo& info() const override { return info_; }
   void NextKey() override {
     cursor_->Next();
-    Settle();
+    SkipToVisible();
   }
   void Resume() override {
     if (!std::exchange(spent_, false)) return;
     status_ = absl::OkStatus();
-    Settle();
+    SkipToVisible();
   }
   [[nodiscard]] absl::Status status() const override { return status_; }
 
  private:
   // Skips keys that have no version at or below `at_`.
-  void Settle() {
+  void SkipToVisible() {
     valid_ = false;
     for (; cursor_->Valid(); cursor_->Next()) {
-      if (!budget_.MaybeTakeOne()) {
+      if (!budget_.TryConsume()) {
         spent_ = true;
-        status_ = errors::TooMuchForNow();
+        status_ = errors::WouldBlock();
         return;
       }
       status_ = ReadKey();

@@ -28,9 +28,9 @@ constexpr std::uint32_t kHeaderRevision = 3;  // Field number in ResponseHeader.
 
 // Record reads are deferred until this many keys are collected, so that a scan that exhausts a small key
 // budget has wasted no reads.
-constexpr std::size_t kRecordsAtOnce = 1024;
+constexpr std::size_t kMaxDeferredRecords = 1024;
 
-constexpr std::size_t kRecordsTogether = 64;
+constexpr std::size_t kRecordsPerRead = 64;
 
 // Memory of a sort that uses a file.
 constexpr std::size_t kFileSortBytes = 8 << 20;
@@ -43,7 +43,7 @@ absl::Status TooLarge(std::size_t max_bytes) {
 
 // The buffer space that the records need, including tags and lengths. Records of at least `pin_bytes` are
 // only referenced.
-std::size_t TextBytesOf(std::span<const std::optional<FoundRecord>> records, std::size_t pin_bytes) {
+std::size_t CopiedBytesOf(std::span<const std::optional<FoundRecord>> records, std::size_t pin_bytes) {
   std::size_t bytes = 0;
   for (const std::optional<FoundRecord>& record : records) {
     if (record) bytes += 4 + (record->bytes().size() < pin_bytes ? record->bytes().size() : 0);
@@ -61,7 +61,7 @@ class RangeQuery {
         at_(at),
         max_bytes_(limits.max_bytes),
         budget_(limits.budget),
-        share_(limits.share),
+        reservation_(limits.reservation),
         replicated_(limits.replicated),
         out_(out),
         limit_(LimitOf(request)) {}
@@ -97,7 +97,7 @@ class RangeQuery {
   absl::Status ForEach(Take&& take) {
     KeyRange range = KeyRange::FromRequest(request_.key(), request_.range_end());
     if (request_.range_end().empty()) {
-      if (!budget_.MaybeTakeOne()) return errors::TooMuchForNow();
+      if (!budget_.TryConsume()) return errors::WouldBlock();
       CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> info, view_.Lookup(range.begin, at_));
       if (!info) return absl::OkStatus();
       ++count_;
@@ -126,7 +126,7 @@ class RangeQuery {
     std::uint64_t taken = 0;
     std::vector<VersionInfo> wanted;
     CAIRN_RETURN_IF_ERROR(ForEach([&](std::string_view key, const VersionInfo& info) {
-      if (!Passes(request_, info)) return absl::OkStatus();
+      if (!PassesFilters(request_, info)) return absl::OkStatus();
       if (limit_ > 0 && taken == limit_) {
         more_ = true;
         return absl::OkStatus();
@@ -134,7 +134,7 @@ class RangeQuery {
       ++taken;
       if (request_.keys_only() || request_.range_end().empty()) return Append(key, info);
       wanted.push_back(info);
-      return wanted.size() < kRecordsAtOnce ? absl::OkStatus() : AppendAll(wanted);
+      return wanted.size() < kMaxDeferredRecords ? absl::OkStatus() : AppendAll(wanted);
     }));
     return AppendAll(wanted);
   }
@@ -142,12 +142,12 @@ class RangeQuery {
   absl::Status AppendAll(std::vector<VersionInfo>& wanted) {
     std::span<const VersionInfo> left = wanted;
     while (!left.empty()) {
-      if (budget_.IsAbandoned()) return errors::TooMuchForNow();
-      const std::span<const VersionInfo> some = left.first(std::min(kRecordsTogether, left.size()));
+      if (budget_.IsCancelled()) return errors::WouldBlock();
+      const std::span<const VersionInfo> some = left.first(std::min(kRecordsPerRead, left.size()));
       left = left.subspan(some.size());
       CAIRN_ASSIGN_OR_RETURN(std::vector<std::optional<FoundRecord>> records, view_.RecordsOf(some));
       if (some.data() == wanted.data())
-        out_.Expect(TextBytesOf(records, out_.pin_bytes()) / some.size() * wanted.size());
+        out_.Reserve(CopiedBytesOf(records, out_.pin_bytes()) / some.size() * wanted.size());
       for (std::size_t i = 0; i < some.size(); ++i) {
         CAIRN_RETURN_IF_ERROR(records[i] ? AppendFound(*std::move(records[i])) : Append({}, some[i]));
       }
@@ -166,14 +166,14 @@ class RangeQuery {
   // Accounts for the bytes appended since the message had size `before`.
   absl::Status Account(std::size_t before) {
     if (out_.bytes() > max_bytes_) return TooLarge(max_bytes_);
-    share_.Add(out_, out_.bytes() - before);
-    return replicated_ != nullptr ? absl::OkStatus() : share_.failure();
+    reservation_.Add(out_, out_.bytes() - before);
+    return replicated_ != nullptr ? absl::OkStatus() : reservation_.failure();
   }
 
   absl::Status RunSorted() {
     bool fits = true;
     absl::Status status = SortInMemory(fits);
-    if (fits || !share_.counted()) return status;
+    if (fits || !reservation_.counted()) return status;
     count_ = 0;
     return SortInFile();
   }
@@ -182,14 +182,14 @@ class RangeQuery {
   absl::Status SortInMemory(bool& fits) {
     // The size of a Candidate is part of what ReplicatedSort measures, and must not change.
     const std::size_t most = replicated_ != nullptr ? replicated_->bytes : max_bytes_;
-    AnswerShare sorting = replicated_ != nullptr ? AnswerShare() : share_.Another();
+    ResponseReservation sorting = replicated_ != nullptr ? ResponseReservation() : reservation_.NewSibling();
     const bool sorts_all = SortsAll(request_);
     const auto before = [this](const Candidate& a, const Candidate& b) { return Before(a, b); };
     std::vector<Candidate> best;  // With a limit, a heap whose front sorts last.
     std::uint64_t seen = 0;
     std::size_t bytes = 0;
     CAIRN_RETURN_IF_ERROR(ForEach([&](std::string_view key, const VersionInfo& info) -> absl::Status {
-      if (!Passes(request_, info)) return absl::OkStatus();
+      if (!PassesFilters(request_, info)) return absl::OkStatus();
       if (!sorts_all && seen > limit_) return absl::OkStatus();
       ++seen;
       Candidate candidate{.key = std::string(key), .info = info, .value = {}};
@@ -204,7 +204,7 @@ class RangeQuery {
         best.pop_back();
       }
       bytes += candidate.bytes();
-      fits = bytes <= most && sorting.MaybeGrow(candidate.bytes());
+      fits = bytes <= most && sorting.TryGrow(candidate.bytes());
       if (!fits) {
         if (replicated_ != nullptr) replicated_->exceeded = true;
         return TooLarge(most);
@@ -216,7 +216,7 @@ class RangeQuery {
     std::sort(best.begin(), best.end(), before);
     more_ = limit_ > 0 && seen > limit_;
     for (const Candidate& candidate : best) {
-      if (budget_.IsAbandoned()) return errors::TooMuchForNow();
+      if (budget_.IsCancelled()) return errors::WouldBlock();
       CAIRN_RETURN_IF_ERROR(Append(candidate.key, candidate.info));
     }
     return absl::OkStatus();
@@ -227,16 +227,16 @@ class RangeQuery {
     SortedRuns runs(SortOptionsOf(*view_.generation(), request_, kFileSortBytes));
     std::uint64_t seen = 0;
     CAIRN_RETURN_IF_ERROR(ForEach([&](std::string_view /*key*/, const VersionInfo& info) -> absl::Status {
-      if (!Passes(request_, info) || (!sorts_all && seen > limit_)) return absl::OkStatus();
+      if (!PassesFilters(request_, info) || (!sorts_all && seen > limit_)) return absl::OkStatus();
       CAIRN_ASSIGN_OR_RETURN(SortKey key, SortKeyOf(view_, request_, info, ++seen));
       return CheckSortFile(runs.Add(std::move(key)));
     }));
     more_ = limit_ > 0 && seen > limit_;
     const absl::StatusOr<bool> sorted = runs.Finish(budget_);
     CAIRN_RETURN_IF_ERROR(CheckSortFile(sorted.status()));
-    if (!*sorted) return errors::TooMuchForNow();
+    if (!*sorted) return errors::WouldBlock();
     for (std::uint64_t left = more_ ? limit_ : seen; left > 0; --left) {
-      if (budget_.IsAbandoned()) return errors::TooMuchForNow();
+      if (budget_.IsCancelled()) return errors::WouldBlock();
       CAIRN_RETURN_IF_ERROR(AppendById(runs.front()->id));
       CAIRN_RETURN_IF_ERROR(CheckSortFile(runs.PopFront()));
     }
@@ -246,9 +246,9 @@ class RangeQuery {
   // A temporary file error fails only the response: the applier must not treat it as a store error.
   absl::Status CheckSortFile(const absl::Status& status) {
     if (status.ok()) return status;
-    share_.Fail(absl::ResourceExhaustedError(fmt::format(
+    reservation_.Fail(absl::ResourceExhaustedError(fmt::format(
         "etcdserver: the range can be sorted neither in memory nor on disk: {}", MessageOf(status))));
-    return share_.failure();
+    return reservation_.failure();
   }
 
   absl::Status AppendById(RevisionId id) {
@@ -303,7 +303,7 @@ class RangeQuery {
   const RevisionId at_;
   const std::size_t max_bytes_;
   KeyBudget& budget_;
-  AnswerShare& share_;
+  ResponseReservation& reservation_;
   ReplicatedSort* const replicated_;
   MessageWriter& out_;
   const std::uint64_t limit_;  // 0 means no limit.

@@ -28,7 +28,7 @@ struct ReplicatedSort {
 struct RangeLimits {
   std::size_t max_bytes;  // Limits the response, and also the sort if the reservation is not counted.
   KeyBudget& budget;
-  AnswerShare& share;  // Accounts for the response. A sort that exceeds its memory uses a file.
+  ResponseReservation& reservation;  // Accounts for the response. A sort that exceeds its memory uses a file.
   ReplicatedSort* replicated = nullptr;
 };
 

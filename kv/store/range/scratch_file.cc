@@ -40,7 +40,7 @@ absl::StatusOr<std::unique_ptr<ScratchFile>> ScratchFile::Open(const std::string
   return std::unique_ptr<ScratchFile>(new ScratchFile(descriptor, path, reserve));
 }
 
-absl::Status ScratchFile::CheckRoomFor(std::size_t bytes) const {
+absl::Status ScratchFile::CheckFreeSpace(std::size_t bytes) const {
   if (path_.empty()) return absl::OkStatus();
   struct statvfs disk{};
   if (::fstatvfs(descriptor(), &disk) != 0) return ScratchFailed("measure the free space for", path_);
@@ -51,7 +51,7 @@ absl::Status ScratchFile::CheckRoomFor(std::size_t bytes) const {
 }
 
 absl::Status ScratchFile::Append(std::string_view bytes) {
-  CAIRN_RETURN_IF_ERROR(CheckRoomFor(bytes.size()));
+  CAIRN_RETURN_IF_ERROR(CheckFreeSpace(bytes.size()));
   while (!bytes.empty()) {
     const ssize_t put = ::pwrite(descriptor(), bytes.data(), bytes.size(), static_cast<off_t>(size_));
     if (put < 0 && errno == EINTR) continue;
@@ -66,7 +66,7 @@ absl::Status ScratchFile::ReadAt(std::uint64_t offset, std::size_t length, std::
   return files::ReadAt(descriptor(), offset, length, out) ? absl::OkStatus() : ScratchFailed("read", path_);
 }
 
-void ScratchFile::Forget(std::uint64_t end) {
+void ScratchFile::DiscardPrefix(std::uint64_t end) {
   std::ignore =
       ::fallocate(descriptor(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(end));
 }

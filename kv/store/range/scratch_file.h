@@ -23,12 +23,12 @@ class ScratchFile {
 
   [[nodiscard]] std::uint64_t size() const { return size_; }
   [[nodiscard]] int descriptor() const { return descriptor_.get(); }
-  absl::Status CheckRoomFor(std::size_t bytes) const;
+  absl::Status CheckFreeSpace(std::size_t bytes) const;
   absl::Status Append(std::string_view bytes);
   // Reads fewer bytes only at the end of the file.
   absl::Status ReadAt(std::uint64_t offset, std::size_t length, std::string& out) const;
   // Frees the disk space before `end`, if the file system can punch holes.
-  void Forget(std::uint64_t end);
+  void DiscardPrefix(std::uint64_t end);
 
  private:
   ScratchFile(int descriptor, std::string path, std::uint64_t reserve)

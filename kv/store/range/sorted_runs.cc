@@ -17,7 +17,7 @@ constexpr std::size_t kBufferBytes = 16 << 10;
 // A key's header in the file, in native layout, because only this process reads it.
 struct RunHead {
   std::int64_t number;
-  std::uint64_t place;
+  std::uint64_t position;
   std::int64_t main;
   std::int64_t sub;
   std::uint64_t value_bytes;
@@ -29,7 +29,7 @@ bool SortedRuns::Before::operator()(const SortKey& a, const SortKey& b) const {
   const bool descending = direction == SortDirection::kDescending;
   if (a.number != b.number) return (a.number < b.number) != descending;
   if (const int order = a.value.compare(b.value); order != 0) return (order < 0) != descending;
-  return a.place < b.place;
+  return a.position < b.position;
 }
 
 // Reads one run sequentially.
@@ -41,12 +41,12 @@ class SortedRuns::RunReader {
   // Advances to the next key. Returns false at the end.
   absl::StatusOr<bool> Next() {
     if (read_ == buffer_.size() && run_.begin == run_.end) return false;
-    CAIRN_RETURN_IF_ERROR(Need(sizeof(RunHead)));
+    CAIRN_RETURN_IF_ERROR(EnsureBuffered(sizeof(RunHead)));
     RunHead head;
     std::memcpy(&head, buffer_.data() + read_, sizeof(head));
-    CAIRN_RETURN_IF_ERROR(Need(sizeof(RunHead) + head.value_bytes));
+    CAIRN_RETURN_IF_ERROR(EnsureBuffered(sizeof(RunHead) + head.value_bytes));
     key_.number = head.number;
-    key_.place = head.place;
+    key_.position = head.position;
     key_.id = {.main = Revision{head.main}, .sub = head.sub};
     key_.value.assign(buffer_, read_ + sizeof(RunHead), head.value_bytes);
     read_ += sizeof(RunHead) + head.value_bytes;
@@ -57,7 +57,7 @@ class SortedRuns::RunReader {
 
  private:
   // Ensures that the buffer has `bytes` unread bytes.
-  absl::Status Need(std::size_t bytes) {
+  absl::Status EnsureBuffered(std::size_t bytes) {
     if (buffer_.size() - read_ >= bytes) return absl::OkStatus();
     const std::uint64_t from = run_.begin - (buffer_.size() - read_);
     const std::size_t length = std::min<std::uint64_t>(std::max(bytes, buffer_bytes_), run_.end - from);
@@ -84,8 +84,8 @@ class SortedRuns::Merge {
   absl::Status Begin() {
     std::vector<RunReader> begun;
     for (RunReader& reader : readers_) {
-      CAIRN_ASSIGN_OR_RETURN(const bool there, reader.Next());
-      if (there) begun.push_back(std::move(reader));
+      CAIRN_ASSIGN_OR_RETURN(const bool has_key, reader.Next());
+      if (has_key) begun.push_back(std::move(reader));
     }
     readers_ = std::move(begun);
     std::make_heap(readers_.begin(), readers_.end(), After{before_});
@@ -94,8 +94,8 @@ class SortedRuns::Merge {
   [[nodiscard]] const SortKey* front() const { return readers_.empty() ? nullptr : &readers_.front().key(); }
   absl::Status PopFront() {
     std::pop_heap(readers_.begin(), readers_.end(), After{before_});
-    CAIRN_ASSIGN_OR_RETURN(const bool there, readers_.back().Next());
-    if (there) {
+    CAIRN_ASSIGN_OR_RETURN(const bool has_key, readers_.back().Next());
+    if (has_key) {
       std::push_heap(readers_.begin(), readers_.end(), After{before_});
     } else {
       readers_.pop_back();
@@ -139,13 +139,13 @@ absl::Status SortedRuns::Spill() {
   }
   std::sort_heap(keys_.begin(), keys_.end(), before_);
   for (const SortKey& key : keys_) CAIRN_RETURN_IF_ERROR(Write(key));
-  if (options_.limit > 0) LowerBound();
+  if (options_.limit > 0) TightenBound();
   keys_.clear();
   keys_bytes_ = 0;
   return EndRun();
 }
 
-void SortedRuns::LowerBound() {
+void SortedRuns::TightenBound() {
   const std::size_t half = (keys_.size() + 1) / 2;
   const SortKey& middle = keys_[half - 1];
   if (!next_bound_ || before_(*next_bound_, middle)) next_bound_ = middle;
@@ -158,7 +158,7 @@ void SortedRuns::LowerBound() {
 
 absl::Status SortedRuns::Write(const SortKey& key) {
   const RunHead head{.number = key.number,
-                     .place = key.place,
+                     .position = key.position,
                      .main = key.id.main.value(),
                      .sub = key.id.sub,
                      .value_bytes = key.value.size()};
@@ -199,8 +199,8 @@ absl::StatusOr<bool> SortedRuns::Finish(KeyBudget& budget) {
     CAIRN_PROBE("sorted_runs_merge_into_a_run");
     for (const SortKey* key = merge_->front();
          key != nullptr && (options_.limit == 0 || in_run_ < options_.limit); key = merge_->front()) {
-      if (!budget.MaybeTakeOne()) return false;
-      budget.Charge(key->bytes() / KeyBudget::kBytesOfAKey);
+      if (!budget.TryConsume()) return false;
+      budget.Charge(key->bytes() / KeyBudget::kValueBytesPerKey);
       CAIRN_RETURN_IF_ERROR(Write(*key));
       CAIRN_RETURN_IF_ERROR(merge_->PopFront());
       ++in_run_;
@@ -208,7 +208,7 @@ absl::StatusOr<bool> SortedRuns::Finish(KeyBudget& budget) {
     in_run_ = 0;
     merge_.reset();
     CAIRN_RETURN_IF_ERROR(EndRun());
-    file_->Forget(runs_[merged_ - 1].end);
+    file_->DiscardPrefix(runs_[merged_ - 1].end);
   }
 }
 

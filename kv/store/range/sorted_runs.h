@@ -20,8 +20,8 @@ namespace cairn::kv {
 // The sort key of one key in a range.
 struct SortKey {
   std::int64_t number = 0;
-  std::string value = {};   // Replaces `number` when sorting by value.
-  std::uint64_t place = 0;  // Rank in key order; breaks ties.
+  std::string value = {};      // Replaces `number` when sorting by value.
+  std::uint64_t position = 0;  // Rank in key order; breaks ties.
   RevisionId id = {};
 
   [[nodiscard]] std::size_t bytes() const { return sizeof(SortKey) + value.size(); }
@@ -74,7 +74,7 @@ class SortedRuns {
 
   absl::Status Spill();
   // Updates `bound_` after `keys_` was spilled. REQUIRES: there is a limit.
-  void LowerBound();
+  void TightenBound();
   absl::Status Write(const SortKey& key);
   // Completes the run being written.
   absl::Status EndRun();

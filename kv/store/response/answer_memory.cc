@@ -4,7 +4,7 @@
 
 namespace cairn::kv {
 
-void AnswerShare::Spill(MessageWriter& out) {
+void ResponseReservation::Spill(MessageWriter& out) {
   const std::size_t moved = out.memory_bytes();
   absl::Status status =
       out.Relocate([this](EncodedMessage& pieces) { return memory_->files_.Spill(pieces); });
@@ -15,16 +15,16 @@ void AnswerShare::Spill(MessageWriter& out) {
   Fail(std::move(status));
 }
 
-absl::Status AnswerShare::Settle(EncodedMessage& message) {
+absl::Status ResponseReservation::Finalize(EncodedMessage& message) {
   if (memory_ == nullptr || !failure_.ok()) return failure_;
   Set(MemoryBytesOf(message));
-  if (bytes_ < kLargeAnswer || !memory_->full()) return absl::OkStatus();
+  if (bytes_ < kLargeResponse || !memory_->full()) return absl::OkStatus();
   failure_ = memory_->files_.Spill(message);
   Set(0);
   return failure_;
 }
 
-void AnswerShare::Fail(absl::Status status) {
+void ResponseReservation::Fail(absl::Status status) {
   failure_ = std::move(status);
   Set(0);
 }

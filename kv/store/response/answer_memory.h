@@ -15,28 +15,28 @@ namespace cairn::kv {
 
 // Responses of at least this size spill to a file when memory is full. The limit on concurrent requests
 // bounds the total of smaller ones.
-inline constexpr std::size_t kLargeAnswer = 64 << 10;
+inline constexpr std::size_t kLargeResponse = 64 << 10;
 
 // gRPC's limit for a message, less space for the header.
-inline constexpr std::size_t kMaxAnswerBytes = (std::size_t{2} << 30) - 128;
+inline constexpr std::size_t kMaxResponseBytes = (std::size_t{2} << 30) - 128;
 
 // The memory budget for all of a member's responses, from being built until they are sent. Thread-safe.
-class AnswerMemory {
+class ResponseMemory {
  public:
   // Full at `bytes`. Each response that is being built may exceed that by kSpillBytes.
-  explicit AnswerMemory(std::size_t bytes, std::uint64_t file_bytes = SpillFiles::kDefaultMaxBytes)
+  explicit ResponseMemory(std::size_t bytes, std::uint64_t file_bytes = SpillFiles::kDefaultMaxBytes)
       : bytes_(bytes), files_(file_bytes) {}
 
   [[nodiscard]] SpillFiles& files() { return files_; }
   // Whether a large response can be started, in memory or in a file.
-  [[nodiscard]] bool HasRoom() { return !full() || files_.HasRoom(); }
+  [[nodiscard]] bool HasSpace() { return !full() || files_.HasSpace(); }
 
   [[nodiscard]] std::size_t capacity() const { return bytes_; }
   [[nodiscard]] std::size_t held() const { return held_.load(std::memory_order_relaxed); }
   [[nodiscard]] bool full() const { return held() >= bytes_; }
 
  private:
-  friend class AnswerShare;
+  friend class ResponseReservation;
 
   const std::size_t bytes_;
   std::atomic<std::size_t> held_{0};
@@ -45,18 +45,18 @@ class AnswerMemory {
 
 // One response's part of a ResponseMemory, which must outlive it. It grows with the response, moves with it
 // and is released on destruction. Not thread-safe.
-class AnswerShare {
+class ResponseReservation {
  public:
-  AnswerShare() = default;  // Unlimited and not counted.
-  explicit AnswerShare(AnswerMemory& memory) : memory_(&memory) {}
-  ~AnswerShare() { Set(0); }
+  ResponseReservation() = default;  // Unlimited and not counted.
+  explicit ResponseReservation(ResponseMemory& memory) : memory_(&memory) {}
+  ~ResponseReservation() { Set(0); }
 
-  AnswerShare(AnswerShare&& other) noexcept
+  ResponseReservation(ResponseReservation&& other) noexcept
       : memory_(other.memory_),
         bytes_(std::exchange(other.bytes_, 0)),
         spilling_(other.spilling_),
         failure_(other.failure_) {}
-  AnswerShare& operator=(AnswerShare&& other) noexcept {
+  ResponseReservation& operator=(ResponseReservation&& other) noexcept {
     if (this == &other) return *this;
     Set(0);
     memory_ = other.memory_;
@@ -67,7 +67,9 @@ class AnswerShare {
   }
 
   // An empty reservation in the same ResponseMemory.
-  [[nodiscard]] AnswerShare Another() const { return counted() ? AnswerShare(*memory_) : AnswerShare(); }
+  [[nodiscard]] ResponseReservation NewSibling() const {
+    return counted() ? ResponseReservation(*memory_) : ResponseReservation();
+  }
   [[nodiscard]] bool counted() const { return memory_ != nullptr; }
 
   // Counts `bytes` appended to `out`, which may be part of a response. If memory is full, `out` spills to
@@ -80,15 +82,15 @@ class AnswerShare {
   }
   // Sets the reservation to the size of the complete response, and spills it if it is large and memory is
   // full. Returns failure().
-  absl::Status Settle(EncodedMessage& message);
+  absl::Status Finalize(EncodedMessage& message);
   // Records that there is no space to complete the response.
   void Fail(absl::Status status);
   [[nodiscard]] const absl::Status& failure() const { return failure_; }
 
   // Returns false, without effect, if the response would be large and memory is full.
-  [[nodiscard]] bool MaybeGrow(std::size_t bytes) {
+  [[nodiscard]] bool TryGrow(std::size_t bytes) {
     if (memory_ == nullptr) return true;
-    if (bytes_ + bytes >= kLargeAnswer && memory_->full()) return false;
+    if (bytes_ + bytes >= kLargeResponse && memory_->full()) return false;
     Set(bytes_ + bytes);
     return true;
   }
@@ -98,7 +100,7 @@ class AnswerShare {
     Set(bytes_ - bytes);
   }
   // Takes over the bytes of `other`. REQUIRES: it is empty or in the same ResponseMemory.
-  void TakeOver(AnswerShare& other) {
+  void MergeFrom(ResponseReservation& other) {
     CAIRN_ASSERT(other.bytes_ == 0 || other.memory_ == memory_, "the reservation belongs to another budget");
     bytes_ += std::exchange(other.bytes_, 0);
   }
@@ -114,7 +116,7 @@ class AnswerShare {
  private:
   void Spill(MessageWriter& out);
 
-  AnswerMemory* memory_ = nullptr;
+  ResponseMemory* memory_ = nullptr;
   std::size_t bytes_ = 0;  // Invariant: included in `memory_->held_`, or 0 if not counted.
   bool spilling_ = false;  // The rest spills too, leaving the memory to smaller responses.
   absl::Status failure_;

@@ -83,7 +83,7 @@ class SpillFiles::Mappings : public std::enable_shared_from_this<Mappings> {
     const std::uint64_t reserve_bytes = reserve_bytes_;
     lock.Release();
     CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<ScratchFile> file, ScratchFile::Open(path, reserve_bytes));
-    CAIRN_RETURN_IF_ERROR(file->CheckRoomFor(bytes));
+    CAIRN_RETURN_IF_ERROR(file->CheckFreeSpace(bytes));
     return file;
   }
 
@@ -195,10 +195,10 @@ absl::Status SpillFiles::Spill(EncodedMessage& message) {
   return absl::OkStatus();
 }
 
-bool SpillFiles::HasRoom() {
-  const bool has_room = mappings_->Open(kSpillBytes).ok();
-  if (!has_room) CountShortage();
-  return has_room;
+bool SpillFiles::HasSpace() {
+  const bool has_space = mappings_->Open(kSpillBytes).ok();
+  if (!has_space) CountShortage();
+  return has_space;
 }
 
 std::uint64_t SpillFiles::bytes() const { return mappings_->bytes(); }

@@ -37,7 +37,7 @@ class SpillFiles {
   // counts as a shortage, the message is unchanged.
   absl::Status Spill(EncodedMessage& message);
   // Whether kSpillBytes could be spilled now. False counts as a shortage.
-  [[nodiscard]] bool HasRoom();
+  [[nodiscard]] bool HasSpace();
 
   [[nodiscard]] std::uint64_t bytes() const;  // The total size of the files.
 

@@ -16,6 +16,6 @@ namespace cairn::kv {
 //
 // `on_damage`, which may be empty, gets the errors that are data loss.
 std::shared_ptr<rocksdb::EventListener> MakeBackgroundErrorHandler(
-    std::shared_ptr<const CompactionDebt> debt, std::function<void(const absl::Status&)> on_damage);
+    std::shared_ptr<const CompactionBacklog> backlog, std::function<void(const absl::Status&)> on_damage);
 
 }  // namespace cairn::kv

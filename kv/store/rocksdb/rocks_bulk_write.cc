@@ -72,14 +72,14 @@ class FamilyFiles {
   FamilyFiles& operator=(const FamilyFiles&) = delete;
 
   absl::Status Put(std::string_view key, std::string_view value) {
-    if (!room_) CAIRN_RETURN_IF_ERROR(BeginFile(key));
+    if (!remaining_bytes_) CAIRN_RETURN_IF_ERROR(BeginFile(key));
     CAIRN_RETURN_IF_ERROR(ToStatus(writer_.Put(key, value), "writing a table"));
-    *room_ -= std::min(*room_, key.size() + value.size());
-    return *room_ == 0 ? EndFile() : absl::OkStatus();
+    *remaining_bytes_ -= std::min(*remaining_bytes_, key.size() + value.size());
+    return *remaining_bytes_ == 0 ? EndFile() : absl::OkStatus();
   }
 
   absl::StatusOr<rocksdb::IngestExternalFileArg> Close() {
-    if (room_) CAIRN_RETURN_IF_ERROR(EndFile());
+    if (remaining_bytes_) CAIRN_RETURN_IF_ERROR(EndFile());
     rocksdb::IngestExternalFileArg closed;
     closed.column_family = family_;
     closed.external_files = paths_;
@@ -92,7 +92,7 @@ class FamilyFiles {
 
   // To choose a file's level, RocksDB seeks its first key in existing tables while holding a lock that all
   // readers need. This loads those blocks into the cache first.
-  void WarmPlaces() {
+  void WarmBlockCache() {
     for (const std::string& key : first_keys_) {
       const std::string after = key + '\0';
       const rocksdb::Slice upper(after);
@@ -106,12 +106,12 @@ class FamilyFiles {
   absl::Status BeginFile(std::string_view first_key) {
     paths_.push_back(db_.GetName() + "/" + NewBulkName());
     first_keys_.emplace_back(first_key);
-    room_ = std::min<std::size_t>(options_.write_buffer_size, options_.target_file_size_base);
+    remaining_bytes_ = std::min<std::size_t>(options_.write_buffer_size, options_.target_file_size_base);
     return ToStatus(writer_.Open(paths_.back()), "beginning a table");
   }
 
   absl::Status EndFile() {
-    room_.reset();
+    remaining_bytes_.reset();
     return ToStatus(writer_.Finish(), "ending a table");
   }
 
@@ -120,28 +120,28 @@ class FamilyFiles {
   const rocksdb::Options options_;
   rocksdb::SstFileWriter writer_;
   std::vector<std::string> paths_;
-  std::vector<std::string> first_keys_;  // One for each path.
-  std::optional<std::size_t> room_;      // Space left in the open file; nullopt if none is open.
+  std::vector<std::string> first_keys_;         // One for each path.
+  std::optional<std::size_t> remaining_bytes_;  // Space left in the open file; nullopt if none is open.
 };
 
 class RocksBulkWrite final : public BulkWrite {
  public:
   RocksBulkWrite(OrderedKv& kv, rocksdb::DB& db, std::span<rocksdb::ColumnFamilyHandle* const> families,
-                 std::size_t least_bytes)
-      : kv_(kv), db_(db), families_(families), least_bytes_(least_bytes) {}
+                 std::size_t min_ingest_bytes)
+      : kv_(kv), db_(db), families_(families), min_ingest_bytes_(min_ingest_bytes) {}
 
   absl::Status Put(Family family, std::string_view key, std::string_view value) override {
     if (!files_.empty()) return PutInFile(family, key, value);
-    few_.push_back({.family = family, .key = std::string(key), .value = std::string(value)});
-    few_bytes_ += key.size() + value.size();
-    if (few_bytes_ < least_bytes_) return absl::OkStatus();
-    for (const Row& row : std::exchange(few_, {})) {
+    buffered_.push_back({.family = family, .key = std::string(key), .value = std::string(value)});
+    buffered_bytes_ += key.size() + value.size();
+    if (buffered_bytes_ < min_ingest_bytes_) return absl::OkStatus();
+    for (const Row& row : std::exchange(buffered_, {})) {
       CAIRN_RETURN_IF_ERROR(PutInFile(row.family, row.key, row.value));
     }
     return absl::OkStatus();
   }
 
-  absl::Status Finish() override { return files_.empty() ? WriteFew() : Ingest(); }
+  absl::Status Finish() override { return files_.empty() ? WriteAsBatch() : Ingest(); }
 
  private:
   struct Row {
@@ -155,9 +155,9 @@ class RocksBulkWrite final : public BulkWrite {
     return place->second.Put(key, value);
   }
 
-  absl::Status WriteFew() {
+  absl::Status WriteAsBatch() {
     const std::unique_ptr<WriteBatch> batch = kv_.NewBatch();
-    for (const Row& row : few_) batch->Put(row.family, row.key, row.value);
+    for (const Row& row : buffered_) batch->Put(row.family, row.key, row.value);
     return kv_.Write(*batch);
   }
 
@@ -168,7 +168,7 @@ class RocksBulkWrite final : public BulkWrite {
     }
     // Ingested files are durable immediately, so earlier writes must be flushed first.
     CAIRN_RETURN_IF_ERROR(kv_.FlushAll());
-    for (auto& [family, files] : files_) files.WarmPlaces();
+    for (auto& [family, files] : files_) files.WarmBlockCache();
     // Without a live snapshot, files of new keys get sequence number 0 and would appear in a snapshot taken
     // during the ingestion.
     const rocksdb::ManagedSnapshot keeps_order(&db_);
@@ -178,9 +178,9 @@ class RocksBulkWrite final : public BulkWrite {
   OrderedKv& kv_;
   rocksdb::DB& db_;
   const std::span<rocksdb::ColumnFamilyHandle* const> families_;
-  const std::size_t least_bytes_;
-  std::vector<Row> few_;  // Rows held until `min_ingest_bytes_` is reached.
-  std::size_t few_bytes_ = 0;
+  const std::size_t min_ingest_bytes_;
+  std::vector<Row> buffered_;  // Rows held until `min_ingest_bytes_` is reached.
+  std::size_t buffered_bytes_ = 0;
   std::map<Family, FamilyFiles> files_;
 };
 
@@ -192,8 +192,8 @@ std::unique_ptr<rocksdb::Env> NewEnvForBulkWrites(const std::shared_ptr<rocksdb:
 
 std::unique_ptr<BulkWrite> MakeRocksBulkWrite(OrderedKv& kv, rocksdb::DB& db,
                                               std::span<rocksdb::ColumnFamilyHandle* const> families,
-                                              std::size_t least_bytes) {
-  return std::make_unique<RocksBulkWrite>(kv, db, families, least_bytes);
+                                              std::size_t min_ingest_bytes) {
+  return std::make_unique<RocksBulkWrite>(kv, db, families, min_ingest_bytes);
 }
 
 absl::Status RemoveBulkFiles(const std::string& directory) {

@@ -21,7 +21,7 @@ std::unique_ptr<rocksdb::Env> NewEnvForBulkWrites(const std::shared_ptr<rocksdb:
 // outlive the result.
 std::unique_ptr<BulkWrite> MakeRocksBulkWrite(OrderedKv& kv, rocksdb::DB& db,
                                               std::span<rocksdb::ColumnFamilyHandle* const> families,
-                                              std::size_t least_bytes);
+                                              std::size_t min_ingest_bytes);
 
 // Removes the files of a bulk write that a crash interrupted. Call before the first write: they may be hard
 // links to live tables and must not be overwritten.

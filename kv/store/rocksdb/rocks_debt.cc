@@ -25,15 +25,15 @@ bool IsHalfWayToAStall(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
 
 }  // namespace
 
-void CompactionDebt::Watch(std::vector<rocksdb::ColumnFamilyHandle*> families) {
+void CompactionBacklog::Watch(std::vector<rocksdb::ColumnFamilyHandle*> families) {
   absl::MutexLock lock(&mu_);
   families_ = std::move(families);
 }
 
-void CompactionDebt::Measure(rocksdb::DB& db) {
-  const auto owes = [&db](rocksdb::ColumnFamilyHandle* family) { return IsHalfWayToAStall(db, family); };
+void CompactionBacklog::Measure(rocksdb::DB& db) {
+  const auto lags = [&db](rocksdb::ColumnFamilyHandle* family) { return IsHalfWayToAStall(db, family); };
   absl::MutexLock lock(&mu_);
-  high_.store(std::ranges::any_of(families_, owes), std::memory_order_relaxed);
+  high_.store(std::ranges::any_of(families_, lags), std::memory_order_relaxed);
 }
 
 }  // namespace cairn::kv

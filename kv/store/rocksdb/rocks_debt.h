@@ -12,7 +12,7 @@ namespace cairn::kv {
 
 // Reports when RocksDB's compaction backlog is halfway to a write stall. It is measured on RocksDB's threads
 // after each job, because the query takes a lock that may be held across I/O. Thread-safe.
-class CompactionDebt final : public rocksdb::EventListener {
+class CompactionBacklog final : public rocksdb::EventListener {
  public:
   // Sets the column families to measure. They must stay valid until the next call.
   void Watch(std::vector<rocksdb::ColumnFamilyHandle*> families);

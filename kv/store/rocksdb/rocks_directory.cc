@@ -47,16 +47,17 @@ absl::StatusOr<bool> IsInitialized(rocksdb::Env& env, const std::string& directo
 }
 
 absl::Status CheckManifest(rocksdb::Env& env, const std::string& directory) {
-  const std::string doing = fmt::format("opening {}", directory);
+  const std::string operation = fmt::format("opening {}", directory);
   std::string current;
-  CAIRN_RETURN_IF_ERROR(ToStatus(rocksdb::ReadFileToString(&env, directory + "/CURRENT", &current), doing));
+  CAIRN_RETURN_IF_ERROR(
+      ToStatus(rocksdb::ReadFileToString(&env, directory + "/CURRENT", &current), operation));
   if (!NamesManifest(current)) {
     return absl::DataLossError(fmt::format("{}/CURRENT does not name a MANIFEST", directory));
   }
   current.pop_back();
   const std::string path = directory + "/" + current;
   std::string manifest;
-  CAIRN_RETURN_IF_ERROR(ToStatus(rocksdb::ReadFileToString(&env, path, &manifest), doing));
+  CAIRN_RETURN_IF_ERROR(ToStatus(rocksdb::ReadFileToString(&env, path, &manifest), operation));
   const std::optional<std::size_t> hole = FindManifestHole(manifest);
   if (!hole || Sabotaged("skip-zeroed-manifest-records")) return absl::OkStatus();
   return absl::DataLossError(fmt::format("{} offset {}: records are overwritten with zeros", path, *hole));

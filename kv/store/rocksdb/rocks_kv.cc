@@ -36,8 +36,8 @@ constexpr std::array<const char*, kFamilies> kNames = {"revisions", "index", "le
                                                        "session",   "meta",  "default"};
 
 // RocksDB's internal MultiGet batch size.
-constexpr std::size_t kTogether = 32;
-constexpr std::size_t kBytesTogether = 256 << 10;
+constexpr std::size_t kMultiGetKeys = 32;
+constexpr std::size_t kMultiGetBytes = 256 << 10;
 
 rocksdb::Slice ToSlice(std::string_view bytes) { return {bytes.data(), bytes.size()}; }
 std::string_view ToView(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
@@ -88,7 +88,7 @@ rocksdb::ReadOptions RangeRead(const KvSnapshot* snapshot, const rocksdb::Slice*
   return options;
 }
 
-rocksdb::WriteOptions WithoutLog() {
+rocksdb::WriteOptions WithoutWal() {
   rocksdb::WriteOptions options;
   options.disableWAL = true;
   return options;
@@ -140,7 +140,7 @@ class RocksValue final : public PinnedValue {
 using OnDamage = std::function<void(const absl::Status&)>;
 
 // Returns `status`, after passing it to `on_damage` if it is DataLoss.
-absl::Status Told(const OnDamage& on_damage, absl::Status status) {
+absl::Status ReportIfDamaged(const OnDamage& on_damage, absl::Status status) {
   if (on_damage && absl::IsDataLoss(status)) on_damage(status);
   return status;
 }
@@ -165,7 +165,7 @@ class RocksCursor final : public Cursor {
   [[nodiscard]] std::string_view key() const override { return ToView(it_->key()); }
   [[nodiscard]] std::string_view value() const override { return ToView(it_->value()); }
   [[nodiscard]] absl::Status status() const override {
-    return Told(on_damage_, ToStatus(it_->status(), "reading a range"));
+    return ReportIfDamaged(on_damage_, ToStatus(it_->status(), "reading a range"));
   }
 
  private:
@@ -185,10 +185,10 @@ class RocksKv final : public OrderedKv {
         hooks_(std::move(hooks)),
         on_damage_(options.on_damage),
         ingest_bytes_(options.ingest_bytes) {
-    hooks_.debt->Watch(families_);
+    hooks_.backlog->Watch(families_);
   }
   ~RocksKv() override {
-    hooks_.debt->Watch({});
+    hooks_.backlog->Watch({});
     for (rocksdb::ColumnFamilyHandle* family : families_) {
       if (!db_->DestroyColumnFamilyHandle(family).ok()) continue;  // It fails only for a null handle.
     }
@@ -206,7 +206,7 @@ class RocksKv final : public OrderedKv {
     auto& ours = static_cast<RocksBatch&>(batch);
     if (!ours.last_deleted().empty()) hooks_.front->MoveTo(ours.last_deleted());
     const auto admitted = hooks_.gate->AdmitWrite();
-    CAIRN_RETURN_IF_ERROR(ToStatus(db_->Write(WithoutLog(), &ours.batch()), "writing a batch"));
+    CAIRN_RETURN_IF_ERROR(ToStatus(db_->Write(WithoutWal(), &ours.batch()), "writing a batch"));
     written_.fetch_add(bytes, std::memory_order_relaxed);
     return absl::OkStatus();
   }
@@ -220,19 +220,19 @@ class RocksKv final : public OrderedKv {
     auto value = std::make_unique<RocksValue>();
     const rocksdb::Status status = db_->Get(PointRead(snapshot), Handle(family), ToSlice(key), &value->slice);
     if (status.IsNotFound()) return std::unique_ptr<PinnedValue>();
-    CAIRN_RETURN_IF_ERROR(Told(on_damage_, ToStatus(status, "reading a key")));
+    CAIRN_RETURN_IF_ERROR(ReportIfDamaged(on_damage_, ToStatus(status, "reading a key")));
     // Before RocksDB 9.1, a cache-only read returns an empty value if the file is not open.
     if (value->slice.empty() && RocksSnapshot::IsInMemory(snapshot) &&
         !Sabotaged("trust-an-empty-value-from-memory")) {
-      return errors::TooMuchForNow();
+      return errors::WouldBlock();
     }
     return value;
   }
 
-  absl::StatusOr<std::vector<std::unique_ptr<PinnedValue>>> GetAll(Family family,
-                                                                   std::span<const std::string> keys,
-                                                                   const KvSnapshot* snapshot,
-                                                                   CacheUse cache) override {
+  absl::StatusOr<std::vector<std::unique_ptr<PinnedValue>>> MultiGet(Family family,
+                                                                     std::span<const std::string> keys,
+                                                                     const KvSnapshot* snapshot,
+                                                                     CacheUse cache) override {
     std::vector<std::unique_ptr<PinnedValue>> found;
     found.reserve(keys.size());
     if (RocksSnapshot::IsInMemory(snapshot)) {
@@ -242,21 +242,22 @@ class RocksKv final : public OrderedKv {
       }
       return found;
     }
-    for (std::size_t from = 0; from < keys.size(); from += kTogether) {
-      const std::span<const std::string> some = keys.subspan(from, std::min(kTogether, keys.size() - from));
-      std::array<rocksdb::Slice, kTogether> slices;
-      std::array<rocksdb::PinnableSlice, kTogether> values;
-      std::array<rocksdb::Status, kTogether> statuses;
+    for (std::size_t from = 0; from < keys.size(); from += kMultiGetKeys) {
+      const std::span<const std::string> some =
+          keys.subspan(from, std::min(kMultiGetKeys, keys.size() - from));
+      std::array<rocksdb::Slice, kMultiGetKeys> slices;
+      std::array<rocksdb::PinnableSlice, kMultiGetKeys> values;
+      std::array<rocksdb::Status, kMultiGetKeys> statuses;
       std::ranges::transform(some, slices.begin(), ToSlice);
       rocksdb::ReadOptions options = PointRead(snapshot);
       options.fill_cache = cache == CacheUse::kFill;
-      options.value_size_soft_limit = kBytesTogether;
+      options.value_size_soft_limit = kMultiGetBytes;
       db_->MultiGet(options, Handle(family), some.size(), slices.data(), values.data(), statuses.data(),
                     /*sorted_input=*/true);
       for (std::size_t i = 0; i < some.size(); ++i) {
         found.emplace_back();
         if (statuses[i].IsNotFound() || statuses[i].IsAborted()) continue;  // Aborted: beyond the soft limit.
-        CAIRN_RETURN_IF_ERROR(Told(on_damage_, ToStatus(statuses[i], "reading keys")));
+        CAIRN_RETURN_IF_ERROR(ReportIfDamaged(on_damage_, ToStatus(statuses[i], "reading keys")));
         auto value = std::make_unique<RocksValue>();
         value->slice = std::move(values[i]);
         found.back() = std::move(value);
@@ -296,8 +297,8 @@ class RocksKv final : public OrderedKv {
     // The checkpoint uses the flush above or a later one. Its own flush could tear a batch (see FlushGate).
     constexpr std::uint64_t kNeverFlush = std::numeric_limits<std::uint64_t>::max();
     const std::uint64_t flush_from = Sabotaged("checkpoint-flushes-by-itself") ? 0 : kNeverFlush;
-    return Told(on_damage_,
-                ToStatus(checkpoint->CreateCheckpoint(directory, flush_from), "making a checkpoint"));
+    return ReportIfDamaged(
+        on_damage_, ToStatus(checkpoint->CreateCheckpoint(directory, flush_from), "making a checkpoint"));
   }
 
   absl::Status CompactAll(std::atomic<bool>& cancelled) override {
@@ -305,7 +306,7 @@ class RocksKv final : public OrderedKv {
     options.exclusive_manual_compaction = false;  // Flushes and automatic compactions continue.
     options.canceled = &cancelled;
     options.allow_write_stall = true;  // Else it may wait for other compactions while the gate is closed.
-    const auto fill = [this] { return db_->Delete(WithoutLog(), Handle(Family::kMeta), "no such row"); };
+    const auto fill = [this] { return db_->Delete(WithoutWal(), Handle(Family::kMeta), "no such row"); };
     for (rocksdb::ColumnFamilyHandle* family : families_) {
       if (cancelled.load()) return absl::OkStatus();
       // kForceOptimized would stop at the first part that contains only its own output files.
@@ -340,7 +341,7 @@ class RocksKv final : public OrderedKv {
     return written_.load() - flushed;
   }
 
-  [[nodiscard]] bool upkeep_lags() const override { return hooks_.debt->high(); }
+  [[nodiscard]] bool has_compaction_backlog() const override { return hooks_.backlog->high(); }
 
   [[nodiscard]] std::uint64_t bytes_on_disk() const override {
     std::uint64_t sum = 0;
@@ -389,11 +390,11 @@ absl::Status CheckBeforeOpening(const std::string& directory, const StoreOptions
   CAIRN_ASSIGN_OR_RETURN(const bool initialized, IsInitialized(RocksEnv(), directory));
   if (!initialized) return absl::OkStatus();
   // The files of a store that another process uses come and go, which would look like damage.
-  const std::string doing = fmt::format("locking {}", directory);
+  const std::string operation = fmt::format("locking {}", directory);
   rocksdb::FileLock* lock = nullptr;
-  CAIRN_RETURN_IF_ERROR(ToStatus(RocksEnv().LockFile(directory + "/LOCK", &lock), doing));
+  CAIRN_RETURN_IF_ERROR(ToStatus(RocksEnv().LockFile(directory + "/LOCK", &lock), operation));
   absl::Status status = OpenRocksKvReadOnly(directory, options).status();
-  status.Update(ToStatus(RocksEnv().UnlockFile(lock), doing));
+  status.Update(ToStatus(RocksEnv().UnlockFile(lock), operation));
   return status;
 }
 

@@ -19,29 +19,29 @@ bool IsRoutineWarning(std::string_view text) {
 
 class RocksLog final : public rocksdb::Logger {
  public:
-  explicit RocksLog(std::function<void(std::string_view)> on_remark)
-      : rocksdb::Logger(rocksdb::WARN_LEVEL), on_remark_(std::move(on_remark)) {}
+  explicit RocksLog(std::function<void(std::string_view)> on_warning)
+      : rocksdb::Logger(rocksdb::WARN_LEVEL), on_warning_(std::move(on_warning)) {}
 
   using rocksdb::Logger::Logv;
   void Logv(const rocksdb::InfoLogLevel level, const char* format, va_list values) override {
-    if (level < GetInfoLogLevel() || !on_remark_) return;  // Also drops the startup dump of options.
-    std::array<char, 1024> line{};                         // Longer lines are truncated.
+    if (level < GetInfoLogLevel() || !on_warning_) return;  // Also drops the startup dump of options.
+    std::array<char, 1024> line{};                          // Longer lines are truncated.
     const int length = std::vsnprintf(line.data(), line.size(), format, values);
     if (length <= 0) return;
-    std::string_view remark(line.data(),
-                            std::min<std::size_t>(static_cast<std::size_t>(length), line.size() - 1));
-    while (remark.ends_with('\n')) remark.remove_suffix(1);
-    if (!IsRoutineWarning(remark)) on_remark_(remark);
+    std::string_view warning(line.data(),
+                             std::min<std::size_t>(static_cast<std::size_t>(length), line.size() - 1));
+    while (warning.ends_with('\n')) warning.remove_suffix(1);
+    if (!IsRoutineWarning(warning)) on_warning_(warning);
   }
 
  private:
-  const std::function<void(std::string_view)> on_remark_;
+  const std::function<void(std::string_view)> on_warning_;
 };
 
 }  // namespace
 
-std::shared_ptr<rocksdb::Logger> MakeRocksLog(std::function<void(std::string_view remark)> on_remark) {
-  return std::make_shared<RocksLog>(std::move(on_remark));
+std::shared_ptr<rocksdb::Logger> MakeRocksLog(std::function<void(std::string_view warning)> on_warning) {
+  return std::make_shared<RocksLog>(std::move(on_warning));
 }
 
 }  // namespace cairn::kv

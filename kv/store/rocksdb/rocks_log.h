@@ -12,6 +12,6 @@ namespace cairn::kv {
 // full disk.
 //
 // `on_warning`, if set, receives each warning and error on any thread and must not block.
-std::shared_ptr<rocksdb::Logger> MakeRocksLog(std::function<void(std::string_view remark)> on_remark);
+std::shared_ptr<rocksdb::Logger> MakeRocksLog(std::function<void(std::string_view warning)> on_warning);
 
 }  // namespace cairn::kv

@@ -101,9 +101,9 @@ rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const RocksHooks
   result.create_if_missing = true;
   result.create_missing_column_families = true;
   result.atomic_flush = true;
-  result.listeners = {hooks.gate, hooks.debt};
+  result.listeners = {hooks.gate, hooks.backlog};
   if (!Sabotaged("leave-background-errors-to-rocksdb")) {
-    result.listeners.push_back(MakeBackgroundErrorHandler(hooks.debt, options.on_damage));
+    result.listeners.push_back(MakeBackgroundErrorHandler(hooks.backlog, options.on_damage));
     result.max_bgerror_resume_count = 0;
   }
   result.allow_concurrent_memtable_write = false;  // Only skip list memtables support it.
@@ -116,7 +116,7 @@ rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const RocksHooks
   result.bytes_per_sync = 1 << 20;              // Avoids one long sync at the end of a large file.
   // Preallocation reserves a memtable's size per file, and freeing the excess delays the Raft log's syncs.
   result.allow_fallocate = false;
-  result.info_log = MakeRocksLog(options.on_remark);
+  result.info_log = MakeRocksLog(options.on_warning);
   result.max_manifest_file_size = 16 << 20;
   result.stats_dump_period_sec = 0;
   result.stats_persist_period_sec = 0;

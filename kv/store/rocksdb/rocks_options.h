@@ -18,7 +18,7 @@ namespace cairn::kv {
 struct RocksHooks {
   std::shared_ptr<FlushGate> gate = std::make_shared<FlushGate>();
   std::shared_ptr<DeletionFront> front = std::make_shared<DeletionFront>();
-  std::shared_ptr<CompactionDebt> debt = std::make_shared<CompactionDebt>();
+  std::shared_ptr<CompactionBacklog> backlog = std::make_shared<CompactionBacklog>();
 };
 
 // The Env shared by all stores of the process.

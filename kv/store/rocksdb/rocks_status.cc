@@ -11,14 +11,14 @@
 namespace cairn::kv {
 
 // RocksDB's codes do not separate damage from other failures, so this has to look at its messages.
-absl::Status ToError(const rocksdb::Status& status, std::string_view doing) {
-  if (status.IsIncomplete()) return errors::TooMuchForNow();  // Only from cache-only reads.
+absl::Status ToError(const rocksdb::Status& status, std::string_view operation) {
+  if (status.IsIncomplete()) return errors::WouldBlock();  // Only from cache-only reads.
   const std::string cause = status.ToString();
   const auto mentions = [&cause](std::initializer_list<std::string_view> parts) {
     return std::ranges::any_of(parts,
                                [&](std::string_view part) { return cause.find(part) != std::string::npos; });
   };
-  const std::string text = fmt::format("RocksDB, {}: {}", doing, cause);
+  const std::string text = fmt::format("RocksDB, {}: {}", operation, cause);
   if (status.IsNoSpace()) return absl::ResourceExhaustedError(text);
   if (status.IsCorruption()) {
     // Any failure to get the size of a table is reported as corruption.

@@ -16,7 +16,7 @@ std::string EncodeAlarms(const Alarms& alarms) {
     raised.set_type(static_cast<std::int32_t>(alarm.type));
   }
   for (const raft::NodeId id : alarms.low_on_disk) row.add_low_on_disk(id.value());
-  for (const raft::NodeId id : alarms.unfit) row.add_unfit(id.value());
+  for (const raft::NodeId id : alarms.quarantined) row.add_unfit(id.value());
   return row.SerializeAsString();
 }
 
@@ -32,8 +32,8 @@ absl::StatusOr<Alarms> DecodeAlarms(std::string_view value) {
   std::ranges::sort(alarms.raised);
   for (const std::uint64_t id : row.low_on_disk()) alarms.low_on_disk.emplace_back(id);
   std::ranges::sort(alarms.low_on_disk);
-  for (const std::uint64_t id : row.unfit()) alarms.unfit.emplace_back(id);
-  std::ranges::sort(alarms.unfit);
+  for (const std::uint64_t id : row.unfit()) alarms.quarantined.emplace_back(id);
+  std::ranges::sort(alarms.quarantined);
   return alarms;
 }
 

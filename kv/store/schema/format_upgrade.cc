@@ -22,7 +22,7 @@ constexpr Revision kFirstFormatWithVersions{3};
 // Moves old versions from `index` to `versions`. Leaves the last writes in `batch`.
 absl::Status MoveOlderVersions(OrderedKv& kv, WriteBatch& batch) {
   const auto cursor =
-      kv.NewCursor(Family::kIndex, {.lower = "", .upper = std::nullopt, .cache = CacheUse::kPassBy});
+      kv.NewCursor(Family::kIndex, {.lower = "", .upper = std::nullopt, .cache = CacheUse::kBypass});
   std::string scratch;
   for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
     CAIRN_ASSIGN_OR_RETURN(const std::string_view key, schema::UserKeyOf(cursor->key(), scratch));

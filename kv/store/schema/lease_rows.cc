@@ -11,8 +11,8 @@ constexpr char kLease = 'l';
 constexpr char kAttached = 'k';
 constexpr std::size_t kHeadBytes = 9;  // The row kind and the lease ID.
 
-std::string RowHead(char sort, LeaseId id) {
-  std::string row(1, sort);
+std::string RowHead(char kind, LeaseId id) {
+  std::string row(1, kind);
   const auto bits = static_cast<std::uint64_t>(id.value());
   for (int shift = 56; shift >= 0; shift -= 8) row.push_back(static_cast<char>(bits >> shift));
   return row;
@@ -41,11 +41,11 @@ std::string EncodeLease(const Lease& lease) {
   return out;
 }
 
-absl::StatusOr<NamedLease> DecodeLease(std::string_view row, std::string_view value) {
+absl::StatusOr<DecodedLease> DecodeLease(std::string_view row, std::string_view value) {
   if (row.size() != kHeadBytes || row.front() != kLease) return DamagedLease(row, value);
   std::uint64_t bits = 0;
   for (const char byte : row.substr(1)) bits = bits << 8 | static_cast<std::uint8_t>(byte);
-  NamedLease named{.id = LeaseId{static_cast<std::int64_t>(bits)}, .lease = {}};
+  DecodedLease named{.id = LeaseId{static_cast<std::int64_t>(bits)}, .lease = {}};
   wire::Reader reader(value);
   while (reader.Next()) {
     if (reader.type() != wire::Type::kVarint) return DamagedLease(row, value);

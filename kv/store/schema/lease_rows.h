@@ -19,11 +19,11 @@ namespace cairn::kv::schema {
 std::string LeaseRow(LeaseId id);
 std::string EncodeLease(const Lease& lease);
 
-struct NamedLease {
+struct DecodedLease {
   LeaseId id;
   Lease lease;
 };
-absl::StatusOr<NamedLease> DecodeLease(std::string_view row, std::string_view value);
+absl::StatusOr<DecodedLease> DecodeLease(std::string_view row, std::string_view value);
 // The bounds of all lease rows.
 CursorBounds LeaseRows();
 

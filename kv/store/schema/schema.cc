@@ -58,9 +58,9 @@ void AppendEscaped(std::string& out, std::string_view user_key) {
   out.append(user_key);
 }
 
-std::string EscapedKey(std::string_view user_key, std::string_view end, std::size_t room) {
+std::string EscapedKey(std::string_view user_key, std::string_view end, std::size_t extra_bytes) {
   std::string out;
-  out.reserve(user_key.size() + end.size() + room);
+  out.reserve(user_key.size() + end.size() + extra_bytes);
   AppendEscaped(out, user_key);
   out.append(end);
   return out;

@@ -9,14 +9,14 @@ namespace cairn::kv::schema {
 namespace {
 
 constexpr char kSession = 's';
-constexpr char kAnswers = 'a';
+constexpr char kResponses = 'a';
 constexpr char kJournal = 'j';
 constexpr std::size_t kNumberBytes = 8;
 
 // The repeated fields of a response row. They differ from a response's own, for IsLegacyResponseRow().
 constexpr std::uint32_t kSequence = 6;
-constexpr std::uint32_t kAnswer = 7;
-constexpr std::uint32_t kOfSession = 8;  // In the journal.
+constexpr std::uint32_t kResponse = 7;
+constexpr std::uint32_t kSessionIdField = 8;  // In the journal.
 
 void AppendNumber(std::string& row, std::uint64_t number) {
   for (int shift = 56; shift >= 0; shift -= 8) row.push_back(static_cast<char>(number >> shift));
@@ -28,8 +28,8 @@ std::uint64_t NumberAt(std::string_view row, std::size_t at) {
   return number;
 }
 
-CursorBounds AllOf(char sort) {
-  return {.lower = std::string(1, sort), .upper = std::string(1, static_cast<char>(sort + 1))};
+CursorBounds AllOf(char kind) {
+  return {.lower = std::string(1, kind), .upper = std::string(1, static_cast<char>(kind + 1))};
 }
 
 absl::Status DamagedSession(std::string_view what, std::string_view row) {
@@ -44,7 +44,7 @@ std::string SessionRow(SessionId id) {
   return row;
 }
 
-std::string EncodeSession(const Session& session) {
+std::string EncodeSession(const SessionState& session) {
   std::string out;
   wire::AppendInt(out, 1, session.ttl_seconds);
   wire::AppendInt(out, 2, static_cast<std::int64_t>(session.deadline.value()));
@@ -52,10 +52,10 @@ std::string EncodeSession(const Session& session) {
   return out;
 }
 
-absl::StatusOr<NamedSession> DecodeSession(std::string_view row, std::string_view value) {
+absl::StatusOr<DecodedSession> DecodeSession(std::string_view row, std::string_view value) {
   if (row.size() != 1 + kNumberBytes || row.front() != kSession)
     return DamagedSession("the row of a session", row);
-  NamedSession named{.id = SessionId{static_cast<std::int64_t>(NumberAt(row, 1))}, .session = {}};
+  DecodedSession named{.id = SessionId{static_cast<std::int64_t>(NumberAt(row, 1))}, .session = {}};
   wire::Reader reader(value);
   while (reader.Next()) {
     if (reader.type() != wire::Type::kVarint) return DamagedSession("a session", value);
@@ -71,58 +71,58 @@ absl::StatusOr<NamedSession> DecodeSession(std::string_view row, std::string_vie
 
 CursorBounds SessionRows() { return AllOf(kSession); }
 
-std::string AnswersRow(SessionId id, std::uint64_t number) {
+std::string ResponsesRow(SessionId id, std::uint64_t number) {
   std::string row;
   row.reserve(1 + 2 * kNumberBytes);
-  row.push_back(kAnswers);
+  row.push_back(kResponses);
   AppendNumber(row, static_cast<std::uint64_t>(id.value()));
   AppendNumber(row, number);
   return row;
 }
 
-void AppendAnswer(std::string& row, std::uint64_t sequence, std::string_view answer) {
+void AppendResponse(std::string& row, std::uint64_t sequence, std::string_view response) {
   wire::AppendInt(row, kSequence, static_cast<std::int64_t>(sequence));
-  wire::AppendBytes(row, kAnswer, answer);
+  wire::AppendBytes(row, kResponse, response);
 }
 
-bool IsOneAnswer(std::string_view value) {
+bool IsLegacyResponseRow(std::string_view value) {
   wire::Reader reader(value);
   return reader.Next() && reader.field() < kSequence;
 }
 
-absl::StatusOr<std::vector<NumberedAnswer>> DecodeAnswers(std::string_view value) {
-  std::vector<NumberedAnswer> answers;
+absl::StatusOr<std::vector<NumberedResponse>> DecodeResponses(std::string_view value) {
+  std::vector<NumberedResponse> responses;
   wire::Reader reader(value);
   while (reader.Next()) {
     const bool is_number = reader.field() == kSequence && reader.type() == wire::Type::kVarint;
-    const bool is_answer = reader.field() == kAnswer && reader.type() == wire::Type::kBytes;
-    const bool is_session = reader.field() == kOfSession && reader.type() == wire::Type::kVarint;
+    const bool is_response = reader.field() == kResponse && reader.type() == wire::Type::kBytes;
+    const bool is_session = reader.field() == kSessionIdField && reader.type() == wire::Type::kVarint;
     if (is_number) {
-      answers.push_back({.sequence = reader.varint()});
-    } else if (is_answer && !answers.empty()) {
-      answers.back().answer = reader.bytes();
-    } else if (is_session && !answers.empty()) {
-      answers.back().session = SessionId{static_cast<std::int64_t>(reader.varint())};
+      responses.push_back({.sequence = reader.varint()});
+    } else if (is_response && !responses.empty()) {
+      responses.back().response = reader.bytes();
+    } else if (is_session && !responses.empty()) {
+      responses.back().session = SessionId{static_cast<std::int64_t>(reader.varint())};
     } else {
       return DamagedSession("a row of cached responses", value);
     }
   }
-  if (!reader.ok() || answers.empty()) return DamagedSession("a row of cached responses", value);
-  return answers;
+  if (!reader.ok() || responses.empty()) return DamagedSession("a row of cached responses", value);
+  return responses;
 }
 
-std::string EncodeAnswer(const RememberedAnswer& answer) {
+std::string EncodeResponse(const CachedResponse& response) {
   std::string out;
-  wire::AppendInt(out, 1, static_cast<std::int64_t>(answer.answered));
-  wire::AppendInt(out, 2, answer.revision.value());
-  wire::AppendInt(out, 3, static_cast<std::int64_t>(answer.status.code()));
-  wire::AppendBytes(out, 4, MessageOf(answer.status));
-  wire::AppendBytes(out, 5, answer.body);
+  wire::AppendInt(out, 1, static_cast<std::int64_t>(response.acknowledged));
+  wire::AppendInt(out, 2, response.revision.value());
+  wire::AppendInt(out, 3, static_cast<std::int64_t>(response.status.code()));
+  wire::AppendBytes(out, 4, MessageOf(response.status));
+  wire::AppendBytes(out, 5, response.body);
   return out;
 }
 
-absl::StatusOr<RememberedAnswer> DecodeAnswer(std::string_view value) {
-  RememberedAnswer answer;
+absl::StatusOr<CachedResponse> DecodeResponse(std::string_view value) {
+  CachedResponse response;
   auto code = absl::StatusCode::kOk;
   std::string_view message;
   wire::Reader reader(value);
@@ -131,26 +131,26 @@ absl::StatusOr<RememberedAnswer> DecodeAnswer(std::string_view value) {
     if (reader.type() != (is_bytes ? wire::Type::kBytes : wire::Type::kVarint)) {
       return DamagedSession("a cached response", value);
     }
-    if (reader.field() == 1) answer.answered = reader.varint();
-    if (reader.field() == 2) answer.revision = Revision{static_cast<std::int64_t>(reader.varint())};
+    if (reader.field() == 1) response.acknowledged = reader.varint();
+    if (reader.field() == 2) response.revision = Revision{static_cast<std::int64_t>(reader.varint())};
     if (reader.field() == 3) code = static_cast<absl::StatusCode>(reader.varint());
     if (reader.field() == 4) message = reader.bytes();
-    if (reader.field() == 5) answer.body = std::string(reader.bytes());
+    if (reader.field() == 5) response.body = std::string(reader.bytes());
   }
-  if (!reader.ok() || answer.revision < kFirstRevision) return DamagedSession("a cached response", value);
-  answer.status = absl::Status(code, std::string(message));
-  return answer;
+  if (!reader.ok() || response.revision < kFirstRevision) return DamagedSession("a cached response", value);
+  response.status = absl::Status(code, std::string(message));
+  return response;
 }
 
-absl::StatusOr<AnswersPlace> DecodeAnswersRow(std::string_view row) {
-  if (row.size() != 1 + 2 * kNumberBytes || row.front() != kAnswers) {
+absl::StatusOr<ResponseRowId> DecodeResponsesRow(std::string_view row) {
+  if (row.size() != 1 + 2 * kNumberBytes || row.front() != kResponses) {
     return DamagedSession("the key of a row of cached responses", row);
   }
-  return AnswersPlace{.session = SessionId{static_cast<std::int64_t>(NumberAt(row, 1))},
-                      .number = NumberAt(row, 1 + kNumberBytes)};
+  return ResponseRowId{.session = SessionId{static_cast<std::int64_t>(NumberAt(row, 1))},
+                       .number = NumberAt(row, 1 + kNumberBytes)};
 }
 
-CursorBounds AnswersRows() { return AllOf(kAnswers); }
+CursorBounds ResponsesRows() { return AllOf(kResponses); }
 
 std::string JournalRow(std::uint64_t number) {
   std::string row(1, kJournal);
@@ -158,9 +158,9 @@ std::string JournalRow(std::uint64_t number) {
   return row;
 }
 
-void AppendAnswerOf(std::string& row, SessionId id, std::uint64_t sequence, std::string_view answer) {
-  AppendAnswer(row, sequence, answer);
-  wire::AppendInt(row, kOfSession, id.value());
+void AppendJournalEntry(std::string& row, SessionId id, std::uint64_t sequence, std::string_view response) {
+  AppendResponse(row, sequence, response);
+  wire::AppendInt(row, kSessionIdField, id.value());
 }
 
 CursorBounds JournalRows() { return AllOf(kJournal); }

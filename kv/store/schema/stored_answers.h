@@ -23,20 +23,20 @@ namespace cairn::kv {
 // still cached move to per-session rows.
 //
 // Applier only.
-class StoredAnswers {
+class StoredResponses {
  public:
   // `sessions` outlives this.
-  StoredAnswers(SessionBook& sessions, std::size_t most_journal_bytes)
-      : sessions_(sessions), most_journal_bytes_(most_journal_bytes) {}
+  StoredResponses(SessionTable& sessions, std::size_t max_journal_bytes)
+      : sessions_(sessions), max_journal_bytes_(max_journal_bytes) {}
 
   // Loads the responses into the table, and converts rows of format 1. Returns DataLoss if a row is damaged
   // or has no session. REQUIRES: this is the first call, and the table has the store's sessions.
   absl::Status Load(OrderedKv& kv);
 
   // Journals an encoded response that is being added to the table.
-  void Add(SessionId id, std::uint64_t sequence, std::string_view answer);
+  void Add(SessionId id, std::uint64_t sequence, std::string_view response);
   // Call before removing the session from the table, with the batch of the next PutInto().
-  void EndSession(SessionId id, WriteBatch& batch);
+  void RemoveSession(SessionId id, WriteBatch& batch);
 
   // Bytes added since the last batch.
   [[nodiscard]] std::size_t pending_bytes() const { return pending_.size(); }
@@ -47,20 +47,21 @@ class StoredAnswers {
   using Request = std::pair<SessionId, std::uint64_t>;
 
   absl::Status LoadRows(OrderedKv& kv);
-  absl::Status LoadRow(const schema::AnswersPlace& place, std::string_view value);
+  absl::Status LoadRow(const schema::ResponseRowId& row_id, std::string_view value);
   absl::Status LoadJournal(OrderedKv& kv);
-  absl::Status LoadAnswer(SessionId id, const schema::NumberedAnswer& stored);
+  absl::Status LoadResponse(SessionId id, const schema::NumberedResponse& stored);
 
-  void Settle(WriteBatch& batch);
+  void DrainJournal(WriteBatch& batch);
   // Writes the still-cached responses to `requests`, which belong to `session`, as one row.
-  void PutRow(const Session& session, std::span<const Request> requests, bool may_gather, WriteBatch& batch);
+  void PutRow(const SessionState& session, std::span<const Request> requests, bool may_consolidate,
+              WriteBatch& batch);
   // Replaces all of the session's rows with one.
-  void Gather(SessionId id, const Session& session, WriteBatch& batch);
+  void ConsolidateRows(SessionId id, const SessionState& session, WriteBatch& batch);
 
-  SessionBook& sessions_;
-  const std::size_t most_journal_bytes_;
+  SessionTable& sessions_;
+  const std::size_t max_journal_bytes_;
   std::string pending_;             // The journal's next row.
-  std::vector<Request> unsettled_;  // The requests in `pending_` and in the journal.
+  std::vector<Request> journaled_;  // The requests in `pending_` and in the journal.
   std::uint64_t journal_rows_ = 0;  // Invariant: rows are numbered from 0 without gaps.
   std::size_t journal_bytes_ = 0;
   bool session_ended_ = false;  // Since the last batch.

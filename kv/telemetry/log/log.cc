@@ -55,7 +55,7 @@ void Log(spdlog::level::level_enum level, std::string_view message, std::initial
   spdlog::logger& logger = *spdlog::default_logger_raw();
   if (!logger.should_log(level)) return;
   const bool json = line_format.load(std::memory_order_relaxed) == LogFormat::kJson;
-  const std::string line = json ? MembersAsJson(message, fields) : LineAsText(message, fields);
+  const std::string line = json ? FieldsAsJson(message, fields) : LineAsText(message, fields);
   logger.log(level, spdlog::string_view_t(line.data(), line.size()));
 }
 
@@ -99,7 +99,7 @@ std::string LineAsText(std::string_view message, std::initializer_list<LogField>
   return line;
 }
 
-std::string MembersAsJson(std::string_view message, std::initializer_list<LogField> fields) {
+std::string FieldsAsJson(std::string_view message, std::initializer_list<LogField> fields) {
   std::string members = "\"msg\":" + kv::JsonString(message);
   for (const LogField& field : fields)
     members += fmt::format(",{}:{}", kv::JsonString(field.key), kv::JsonString(field.value));

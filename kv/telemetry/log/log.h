@@ -31,6 +31,6 @@ void LogError(std::string_view message, std::initializer_list<LogField> fields =
 
 // Format a line without its time and level. Pure; exposed for tests.
 std::string LineAsText(std::string_view message, std::initializer_list<LogField> fields);
-std::string MembersAsJson(std::string_view message, std::initializer_list<LogField> fields);
+std::string FieldsAsJson(std::string_view message, std::initializer_list<LogField> fields);
 
 }  // namespace cairn::node

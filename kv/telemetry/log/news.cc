@@ -6,7 +6,7 @@
 
 namespace cairn::node {
 
-void News::Tell(const raft::GroupStatus& status, std::uint64_t snapshots) {
+void EventLogger::LogChanges(const raft::GroupStatus& status, std::uint64_t snapshots) {
   if (status.disk_stalled != disk_stalled_) {
     disk_stalled_ = status.disk_stalled;
     if (disk_stalled_) {
@@ -32,7 +32,7 @@ void News::Tell(const raft::GroupStatus& status, std::uint64_t snapshots) {
     LogInfo("a snapshot has replaced the state", {{"applied", fmt::to_string(status.applied)}});
   }
   for (const raft::NodeId member : status.lost_acknowledged) {
-    if (!told_of_lost_.insert(member).second) continue;
+    if (!logged_lost_.insert(member).second) continue;
     LogError(
         "a member's log lacks entries that it had acknowledged: its disk ignores fsync, or an old copy was "
         "put back; "

@@ -39,16 +39,16 @@ class Admission {
     std::uint64_t tick = 0;
     std::optional<NodeId> leader;
     Term term;
-    LogRoom room;                 // The byte limit applies to ordinary proposals only.
+    LogBudget budget;             // The byte limit applies to ordinary proposals only.
     bool too_far_behind = false;  // The applier or disk lags.
   };
 
-  // `budget_ticks` is the request timeout.
-  Admission(const Parts& parts, std::uint64_t budget_ticks) : parts_(parts), budget_ticks_(budget_ticks) {}
+  // `timeout_ticks` is the request timeout.
+  Admission(const Parts& parts, std::uint64_t timeout_ticks) : parts_(parts), timeout_ticks_(timeout_ticks) {}
 
   void Forwarded(NodeId from, ForwardedProposals batch, std::uint64_t tick);
   // Requeues proposals that this member forwarded and the receiver rejected. They are in no log.
-  void Refused(const ForwardRefused& refused, bool by_our_leader, std::uint64_t tick);
+  void Rejected(const ForwardRejected& rejected, bool by_our_leader, std::uint64_t tick);
   // Ends any backoff caused by the previous leader.
   void NewLeader() { paused_until_ = 0; }
 
@@ -57,22 +57,22 @@ class Admission {
 
  private:
   struct Queue {
-    Forwards forwards;
+    ForwardQueue forwards;
     bool own_first = true;  // Local proposals get the budget before forwarded ones.
   };
 
   // These deduct the entries that they append from `budget`.
-  void AdmitLane(Lane lane, const Turn& turn, LogRoom& room);
-  void AdmitForwarded(Lane lane, const Turn& turn, LogRoom& room);
-  void AdmitOwn(Lane lane, const Turn& turn, LogRoom& room);
-  void ProposeToOwnLog(std::size_t passed, std::size_t most, const Turn& turn, LogRoom& room);
+  void AdmitPriority(Priority priority, const Turn& turn, LogBudget& budget);
+  void AdmitForwarded(Priority priority, const Turn& turn, LogBudget& budget);
+  void AdmitOwn(Priority priority, const Turn& turn, LogBudget& budget);
+  void ProposeToOwnLog(std::size_t skip, std::size_t most, const Turn& turn, LogBudget& budget);
   void ForwardTo(NodeId leader, Term term);
 
-  Queue& queue(Lane lane) { return lane == Lane::kUrgent ? urgent_ : ordinary_; }
+  Queue& queue(Priority priority) { return priority == Priority::kUrgent ? urgent_ : ordinary_; }
   [[nodiscard]] std::size_t Sendable() const { return parts_.own.Sendable(parts_.options.max_sent_bytes); }
 
   const Parts parts_;
-  const std::uint64_t budget_ticks_;
+  const std::uint64_t timeout_ticks_;
   Queue urgent_;
   Queue ordinary_;
   std::uint64_t paused_until_ = 0;  // Tick of the next attempt after the leader rejected proposals.

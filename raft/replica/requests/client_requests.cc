@@ -18,33 +18,34 @@ void ClientRequests::Tick(std::uint64_t tick, std::uint64_t election_ticks, std:
   if (tick % kReadExpiryTicks == 0) reads.Expire(tick);
   reads.Retry();
   if (tick >= election_ticks) {
-    metrics.slow_read_indexes.fetch_add(reads.UnansweredOf(tick - election_ticks), std::memory_order_relaxed);
+    metrics.slow_read_indexes.fetch_add(reads.PendingRoundsStartedAt(tick - election_ticks),
+                                        std::memory_order_relaxed);
   }
   transfers.Expire(tick);
 }
 
-void ClientRequests::GiveUpWithoutLeader() {
-  proposals.GiveUpWithoutLeader();
-  reads.GiveUpWithoutLeader();
+void ClientRequests::FailWithoutLeader() {
+  proposals.FailWithoutLeader();
+  reads.FailWithoutLeader();
 }
 
 void ClientRequests::FailAll(const absl::Status& reason) {
   proposals.FailAll(RaftError::kStopped, MessageOf(reason));
   reads.FailAll(RaftError::kStopped, MessageOf(reason));
   transfers.FailAll(RaftError::kStopped, MessageOf(reason));
-  for (auto& [change, done] : std::exchange(changes, {})) proposals.Refuse(std::move(done), reason);
+  for (auto& [change, done] : std::exchange(changes, {})) proposals.Reject(std::move(done), reason);
 }
 
-void ClientRequests::DeliverAnswers(ReplicaMetrics& metrics) {
-  for (auto& [done, status] : proposals.TakeAnswers()) {
+void ClientRequests::DeliverResponses(ReplicaMetrics& metrics) {
+  for (auto& [done, status] : proposals.TakeResponses()) {
     metrics.proposals_failed.fetch_add(1, std::memory_order_relaxed);
     std::move(done)(std::move(status));
   }
-  for (auto& [done, status] : reads.TakeAnswers()) {
+  for (auto& [done, status] : reads.TakeResponses()) {
     if (!status.ok()) metrics.reads_failed.fetch_add(1, std::memory_order_relaxed);
     std::move(done)(std::move(status));
   }
-  for (auto& [done, status] : transfers.TakeAnswers()) std::move(done)(std::move(status));
+  for (auto& [done, status] : transfers.TakeResponses()) std::move(done)(std::move(status));
 }
 
 }  // namespace cairn::raft

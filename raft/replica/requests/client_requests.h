@@ -32,11 +32,11 @@ struct ClientRequests {
   void Tick(std::uint64_t tick, std::uint64_t election_ticks, std::optional<NodeId> leader,
             ReplicaMetrics& metrics);
   // Call when there has been no leader for too long.
-  void GiveUpWithoutLeader();
+  void FailWithoutLeader();
   // Fails every request with `reason`, a kStopped error.
   void FailAll(const absl::Status& reason);
   // Runs the callbacks of completed requests. They may submit new requests.
-  void DeliverAnswers(ReplicaMetrics& metrics);
+  void DeliverResponses(ReplicaMetrics& metrics);
 
   [[nodiscard]] bool empty() const {
     return proposals.count() == 0 && reads.count() == 0 && transfers.empty() && changes.empty();
@@ -44,7 +44,7 @@ struct ClientRequests {
 
   PendingProposals proposals;
   PendingReads reads;
-  Transfers transfers;
+  PendingTransfers transfers;
   std::vector<Change> changes;  // Arrived since the last turn.
 };
 

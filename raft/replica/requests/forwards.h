@@ -12,11 +12,11 @@
 namespace cairn::raft {
 
 // Queues the proposals that other members forwarded to this one. Not thread-safe; owned by Admission.
-class Forwards {
+class ForwardQueue {
  public:
-  struct Refusal {
+  struct Rejection {
     NodeId to;
-    ForwardRefused refused;
+    ForwardRejected rejected;
   };
 
   void Add(NodeId from, ForwardedProposals batch, std::uint64_t tick);
@@ -29,11 +29,11 @@ class Forwards {
   // Proposes the batches of the term in which `core` leads, and deducts them from `budget`; the excess stays
   // queued. Batches older than the tick `rejected_before` are rejected as overload. Rejected proposals are in
   // no log, and the caller must send the returned rejections.
-  [[nodiscard]] std::vector<Refusal> ProposeTo(Core& core, ClusterTime now, std::uint64_t refused_before,
-                                               LogRoom& room);
+  [[nodiscard]] std::vector<Rejection> ProposeTo(Core& core, ClusterTime now, std::uint64_t rejected_before,
+                                                 LogBudget& budget);
 
  private:
-  struct Arrived {
+  struct QueuedBatch {
     NodeId from;
     ForwardedProposals batch;
     std::uint64_t tick = 0;
@@ -41,11 +41,11 @@ class Forwards {
   };
 
   // Returns how many remaining proposals fit into `budget`, and deducts them.
-  static std::size_t Fit(const Arrived& arrived, LogRoom& room);
+  static std::size_t Fit(const QueuedBatch& arrived, LogBudget& budget);
   // Consumes the next `count` proposals.
-  std::vector<Proposal> Take(std::size_t count, Arrived& arrived);
+  std::vector<Proposal> Take(std::size_t count, QueuedBatch& arrived);
 
-  std::vector<Arrived> arrived_;
+  std::vector<QueuedBatch> arrived_;
   std::size_t bytes_ = 0;
 };
 

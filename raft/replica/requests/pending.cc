@@ -21,18 +21,18 @@ constexpr std::size_t kWindowPerPending = 4;
 
 }  // namespace
 
-void PendingProposals::Add(Payload payload, ProposeDone done, std::uint64_t deadline, Lane lane) {
-  GiveUpStuckFront();
-  const bool full = count_ >= BoundFor(lane, limits_.count) ||
-                    (count_ > 0 && bytes_ + payload.size() > BoundFor(lane, limits_.bytes));
+void PendingProposals::Add(Payload payload, ProposeDone done, std::uint64_t deadline, Priority priority) {
+  EvictStuckFront();
+  const bool full = count_ >= BoundFor(priority, limits_.count) ||
+                    (count_ > 0 && bytes_ + payload.size() > BoundFor(priority, limits_.bytes));
   if (full) {
     CAIRN_PROBE("replica_pending_overloaded");
-    Refuse(std::move(done), MakeRaftError(RaftError::kOverloaded, "too many proposals are waiting"));
+    Reject(std::move(done), MakeRaftError(RaftError::kOverloaded, "too many proposals are waiting"));
     return;
   }
   Slot slot;
   slot.state = Slot::State::kQueued;
-  slot.lane = lane;
+  slot.priority = priority;
   slot.bytes = payload.size();
   slot.deadline = deadline;
   slot.payload = std::move(payload);
@@ -44,13 +44,13 @@ void PendingProposals::Add(Payload payload, ProposeDone done, std::uint64_t dead
 }
 
 void PendingProposals::Enqueue(std::uint64_t sequence) {
-  const auto rank = [this](std::uint64_t of) { return std::pair(At(of).lane != Lane::kUrgent, of); };
+  const auto rank = [this](std::uint64_t of) { return std::pair(At(of).priority != Priority::kUrgent, of); };
   if (queue_.empty() || rank(queue_.back()) < rank(sequence)) return queue_.push_back(sequence);
   queue_.insert(std::ranges::lower_bound(queue_, rank(sequence), {}, rank), sequence);
 }
 
 std::size_t PendingProposals::urgent_queued() const {
-  const auto urgent = [this](std::uint64_t sequence) { return At(sequence).lane == Lane::kUrgent; };
+  const auto urgent = [this](std::uint64_t sequence) { return At(sequence).priority == Priority::kUrgent; };
   return static_cast<std::size_t>(std::ranges::partition_point(queue_, urgent) - queue_.begin());
 }
 
@@ -64,16 +64,16 @@ void PendingProposals::AddSent(Term term, ProposeDone done, std::uint64_t deadli
   slots_.push_back(std::move(slot));
 }
 
-void PendingProposals::Refuse(ProposeDone done, absl::Status status) {
-  answers_.push_back({std::move(done), std::move(status)});
+void PendingProposals::Reject(ProposeDone done, absl::Status status) {
+  responses_.push_back({std::move(done), std::move(status)});
 }
 
 std::vector<Proposal> PendingProposals::Queued(std::size_t max_bytes, std::size_t max_count,
-                                               std::size_t passed) const {
+                                               std::size_t skip) const {
   std::vector<Proposal> proposals;
   std::size_t bytes = 0;
-  for (std::size_t place = passed; place < queue_.size(); ++place) {
-    const std::uint64_t sequence = queue_[place];
+  for (std::size_t position = skip; position < queue_.size(); ++position) {
+    const std::uint64_t sequence = queue_[position];
     const Slot& slot = At(sequence);
     if (proposals.size() == max_count) break;
     if (!proposals.empty() && bytes + slot.bytes > max_bytes) break;
@@ -84,9 +84,9 @@ std::vector<Proposal> PendingProposals::Queued(std::size_t max_bytes, std::size_
 }
 
 void PendingProposals::Sent(std::size_t count, Term term, std::optional<NodeId> forwarded_to,
-                            std::size_t passed) {
-  CAIRN_ASSERT(passed + count <= queue_.size(), "passed={} sent={} queued={}", passed, count, queue_.size());
-  const auto begin = queue_.begin() + static_cast<std::ptrdiff_t>(passed);
+                            std::size_t skip) {
+  CAIRN_ASSERT(skip + count <= queue_.size(), "passed={} sent={} queued={}", skip, count, queue_.size());
+  const auto begin = queue_.begin() + static_cast<std::ptrdiff_t>(skip);
   const auto end = begin + static_cast<std::ptrdiff_t>(count);
   for (auto it = begin; it != end; ++it) {
     Slot& slot = At(*it);
@@ -109,24 +109,24 @@ ForwardedProposals PendingProposals::Forward(std::size_t max_bytes, Term term, N
   return batch;
 }
 
-bool PendingProposals::Refused(ProposalId id, Term term, RefusedFor reason) {
+bool PendingProposals::Rejected(ProposalId id, Term term, RejectedFor reason) {
   if (id.origin != origin_ || !Holds(id.sequence)) return false;
   Slot& slot = At(id.sequence);
   // A peer can reject only a proposal that is currently forwarded in that term.
   if (slot.state != Slot::State::kSent || !slot.forwarded_to || slot.term != term) return false;
   const bool again =
-      reason != RefusedFor::kLoad || slot.lane == Lane::kUrgent || ++slot.overloads < kMaxOverloads;
+      reason != RejectedFor::kLoad || slot.priority == Priority::kUrgent || ++slot.overloads < kMaxOverloads;
   if (!again) {
     Fail(slot, RaftError::kOverloaded, "the leader is overloaded");
   } else {
     CAIRN_PROBE("replica_forward_retried");
-    QueueAgain(id.sequence);
+    Requeue(id.sequence);
   }
   DropFreeFront();
   return again;
 }
 
-void PendingProposals::QueueAgain(std::uint64_t sequence) {
+void PendingProposals::Requeue(std::uint64_t sequence) {
   Slot& slot = At(sequence);
   sent_bytes_ -= slot.bytes;
   slot.forwarded_to.reset();
@@ -134,17 +134,17 @@ void PendingProposals::QueueAgain(std::uint64_t sequence) {
   Enqueue(sequence);
 }
 
-void PendingProposals::RefuseForLoad(std::size_t count, std::string_view detail) {
-  RefuseQueued(std::min(urgent_queued(), count), count, RaftError::kOverloaded, detail);
+void PendingProposals::RejectForLoad(std::size_t count, std::string_view detail) {
+  RejectQueued(std::min(urgent_queued(), count), count, RaftError::kOverloaded, detail);
 }
 
-void PendingProposals::RefuseDueBy(std::uint64_t tick) {
+void PendingProposals::RejectExpiringBy(std::uint64_t tick) {
   std::size_t end = urgent_queued();
   while (end < queue_.size() && At(queue_[end]).deadline <= tick) ++end;
-  RefuseForLoad(end, "it has waited too long to be committed in time");
+  RejectForLoad(end, "it has waited too long to be committed in time");
 }
 
-void PendingProposals::RefuseQueued(std::size_t from, std::size_t to, RaftError error,
+void PendingProposals::RejectQueued(std::size_t from, std::size_t to, RaftError error,
                                     std::string_view detail) {
   CAIRN_ASSERT(to <= queue_.size(), "rejected up to={} queued={}", to, queue_.size());
   for (std::size_t i = from; i < to; ++i) Fail(At(queue_[i]), error, detail);
@@ -182,7 +182,7 @@ void PendingProposals::SettleTermsBefore(Term term) {
     if (slot.forwarded_to) {
       // Treat it as rejected: in a leadership transfer, the commit can overtake the old leader's rejection.
       CAIRN_PROBE("replica_lost_forward_retried");
-      QueueAgain(sequence);
+      Requeue(sequence);
     } else {
       Fail(slot, RaftError::kLost, "the leader changed before the entry was replicated");
     }
@@ -198,7 +198,7 @@ void PendingProposals::Skipped(const EntryId& last) {
 
 void PendingProposals::ConnectionLost(NodeId peer, std::uint64_t deadline) {
   for (std::uint64_t at = first_; Sabotaged("send-again-what-may-be-in-the-log") && Holds(at); ++at) {
-    if (At(at).forwarded_to == peer) Refused({origin_, at}, At(at).term, RefusedFor::kNotLeading);
+    if (At(at).forwarded_to == peer) Rejected({origin_, at}, At(at).term, RejectedFor::kNotLeading);
   }
   std::optional<Term> term;
   for (const Slot& slot : slots_) {
@@ -209,8 +209,8 @@ void PendingProposals::ConnectionLost(NodeId peer, std::uint64_t deadline) {
       {.peer = peer, .deadline = deadline, .before = first_ + slots_.size(), .term = *term});
 }
 
-void PendingProposals::GiveUpWithoutLeader() {
-  RefuseQueued(0, queue_.size(), RaftError::kNoLeader, "no leader");
+void PendingProposals::FailWithoutLeader() {
+  RejectQueued(0, queue_.size(), RaftError::kNoLeader, "no leader");
   FailSentIf([](std::uint64_t, const Slot&) { return true; }, RaftError::kUnknown, "the leader was lost");
 }
 
@@ -251,7 +251,9 @@ void PendingProposals::FailAll(RaftError error, std::string_view detail) {
   DropFreeFront();
 }
 
-std::vector<PendingProposals::Answer> PendingProposals::TakeAnswers() { return std::exchange(answers_, {}); }
+std::vector<PendingProposals::Response> PendingProposals::TakeResponses() {
+  return std::exchange(responses_, {});
+}
 
 bool PendingProposals::Holds(std::uint64_t sequence) const {
   return sequence >= first_ && sequence - first_ < slots_.size();
@@ -268,7 +270,7 @@ ProposeDone PendingProposals::Free(Slot& slot) {
 }
 
 void PendingProposals::Fail(Slot& slot, RaftError error, std::string_view detail) {
-  answers_.push_back({Free(slot), MakeRaftError(error, detail)});
+  responses_.push_back({Free(slot), MakeRaftError(error, detail)});
 }
 
 template <typename Predicate>
@@ -281,14 +283,15 @@ void PendingProposals::FailSentIf(Predicate matches, RaftError error, std::strin
   DropFreeFront();
 }
 
-void PendingProposals::GiveUpStuckFront() {
+void PendingProposals::EvictStuckFront() {
   // One lost forward must not block the window until it times out.
   while (slots_.size() >= kWindowPerPending * limits_.count) {
     CAIRN_PROBE("replica_stuck_proposal_given_up");
     if (slots_.front().state == Slot::State::kQueued) {
       // The oldest proposal is the first of its priority.
-      const std::size_t place = slots_.front().lane == Lane::kUrgent ? 0 : urgent_queued();
-      RefuseQueued(place, place + 1, RaftError::kOverloaded, "no leader takes it, and many wait behind it");
+      const std::size_t position = slots_.front().priority == Priority::kUrgent ? 0 : urgent_queued();
+      RejectQueued(position, position + 1, RaftError::kOverloaded,
+                   "no leader takes it, and many wait behind it");
     } else {
       Fail(slots_.front(), RaftError::kUnknown, "it got no response while many later proposals did");
       DropFreeFront();

@@ -34,7 +34,7 @@ class PendingProposals {
     std::size_t count = 0;
     std::size_t bytes = 0;
   };
-  struct Answer {
+  struct Response {
     ProposeDone done;
     absl::Status status;
   };
@@ -43,7 +43,8 @@ class PendingProposals {
 
   // Queues the proposal, or fails it with kOverloaded. May evict a stuck proposal that many later ones have
   // overtaken (kUnknown if it was sent). `deadline` is in ticks. REQUIRES: deadlines never decrease.
-  void Add(Payload payload, ProposeDone done, std::uint64_t deadline, Lane lane = Lane::kOrdinary);
+  void Add(Payload payload, ProposeDone done, std::uint64_t deadline,
+           Priority priority = Priority::kOrdinary);
 
   // The id that AddSent() will use.
   [[nodiscard]] ProposalId next_id() const { return {.origin = origin_, .sequence = first_ + slots_.size()}; }
@@ -52,14 +53,14 @@ class PendingProposals {
   void AddSent(Term term, ProposeDone done, std::uint64_t deadline);
 
   // Fails a proposal without queueing it.
-  void Refuse(ProposeDone done, absl::Status status);
+  void Reject(ProposeDone done, absl::Status status);
 
   // Returns queued proposals after the first `skip`: urgent ones first, otherwise in arrival order. Stops at
   // `max_count` or `max_bytes`, but the first always fits. They stay queued until Sent().
   // REQUIRES: max_count > 0, and at least `skip` proposals are queued.
   [[nodiscard]] std::vector<Proposal> Queued(std::size_t max_bytes,
                                              std::size_t max_count = std::numeric_limits<std::size_t>::max(),
-                                             std::size_t passed = 0) const;
+                                             std::size_t skip = 0) const;
 
   // How many queued proposals may be sent: all while under `window` bytes are in flight, else the urgent.
   [[nodiscard]] std::size_t Sendable(std::size_t window) const {
@@ -68,7 +69,7 @@ class PendingProposals {
 
   // Marks `count` queued proposals after the first `skip` as sent to the leader of `term`. `forwarded_to` is
   // empty if that is this member.
-  void Sent(std::size_t count, Term term, std::optional<NodeId> forwarded_to, std::size_t passed = 0);
+  void Sent(std::size_t count, Term term, std::optional<NodeId> forwarded_to, std::size_t skip = 0);
 
   // Builds a batch of one priority for `leader`, limited like Queued(), and marks it as sent.
   [[nodiscard]] ForwardedProposals Forward(std::size_t max_bytes, Term term, NodeId leader);
@@ -76,14 +77,14 @@ class PendingProposals {
   // Handles the rejection of a proposal forwarded in `term`, and returns whether it was requeued. It is in no
   // log, so resending is safe. An ordinary proposal fails with kOverloaded after too many rejections for
   // load. A late rejection from an earlier term is ignored.
-  enum class RefusedFor : std::uint8_t { kNotLeading, kLoad };
-  bool Refused(ProposalId id, Term term, RefusedFor reason);
+  enum class RejectedFor : std::uint8_t { kNotLeading, kLoad };
+  bool Rejected(ProposalId id, Term term, RejectedFor reason);
 
   // Fails the ordinary proposals among the first `count` queued with kOverloaded.
-  void RefuseForLoad(std::size_t count, std::string_view detail);
+  void RejectForLoad(std::size_t count, std::string_view detail);
 
   // Fails the queued ordinary proposals whose deadline is at most `tick` with kOverloaded.
-  void RefuseDueBy(std::uint64_t tick);
+  void RejectExpiringBy(std::uint64_t tick);
 
   // Call for every committed entry, in order. Returns the callback of its local proposal, if any. The entry
   // is not trusted: if it names a proposal not sent in its term, that fails with kUnknown and counts in
@@ -97,13 +98,13 @@ class PendingProposals {
   void ConnectionLost(NodeId peer, std::uint64_t deadline);
 
   // Fails queued proposals with kNoLeader and sent ones with kUnknown.
-  void GiveUpWithoutLeader();
+  void FailWithoutLeader();
 
   // Fails expired proposals: queued ones with `why_queued`, sent ones with kTimeout.
   void Expire(std::uint64_t tick, RaftError why_queued);
   void FailAll(RaftError error, std::string_view detail);
 
-  [[nodiscard]] std::vector<Answer> TakeAnswers();
+  [[nodiscard]] std::vector<Response> TakeResponses();
 
   [[nodiscard]] std::size_t count() const { return count_; }
   [[nodiscard]] std::size_t urgent_queued() const;
@@ -114,7 +115,7 @@ class PendingProposals {
   // Legal combinations: kFree: nothing else is set. kQueued: `done`. kSent: `done`, `term`.
   struct Slot {
     enum class State : std::uint8_t { kFree, kQueued, kSent } state = State::kFree;
-    Lane lane = Lane::kOrdinary;
+    Priority priority = Priority::kOrdinary;
     Term term;                           // The term in which it was sent.
     std::optional<NodeId> forwarded_to;  // Empty if it was appended locally.
     std::uint8_t overloads = 0;          // Rejections for load so far.
@@ -135,11 +136,11 @@ class PendingProposals {
   [[nodiscard]] bool Holds(std::uint64_t sequence) const;
   void Enqueue(std::uint64_t sequence);
   // REQUIRES: the proposal was forwarded, and that attempt can never commit.
-  void QueueAgain(std::uint64_t sequence);
+  void Requeue(std::uint64_t sequence);
   // Call when an entry of `term` commits: pending attempts of earlier terms never will.
   void SettleTermsBefore(Term term);
   // Fails the proposals at queue positions [from, to).
-  void RefuseQueued(std::size_t from, std::size_t to, RaftError error, std::string_view detail);
+  void RejectQueued(std::size_t from, std::size_t to, RaftError error, std::string_view detail);
   ProposeDone Free(Slot& slot);
   void Fail(Slot& slot, RaftError error, std::string_view detail);
   // `matches` is given (sequence, slot).
@@ -147,7 +148,7 @@ class PendingProposals {
   void FailSentIf(Predicate matches, RaftError error, std::string_view detail);
   void DropFreeFront();
   // Fails the oldest proposal while the window is full.
-  void GiveUpStuckFront();
+  void EvictStuckFront();
 
   const std::uint64_t origin_;
   const Limits limits_;
@@ -163,7 +164,7 @@ class PendingProposals {
   std::uint64_t contradictions_ = 0;
   Term last_committed_term_;
   std::vector<LostConnection> lost_connections_;
-  std::vector<Answer> answers_;
+  std::vector<Response> responses_;
 };
 
 }  // namespace cairn::raft

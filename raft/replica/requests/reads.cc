@@ -12,21 +12,21 @@ namespace cairn::raft {
 
 void PendingReads::Add(ReadDone done, std::uint64_t deadline) {
   if (count_ >= limit_) {
-    Refuse(std::move(done), MakeRaftError(RaftError::kOverloaded, "too many reads are waiting"));
+    Reject(std::move(done), MakeRaftError(RaftError::kOverloaded, "too many reads are waiting"));
     return;
   }
   ++count_;
   waiting_.push_back({.done = std::move(done), .deadline = deadline});
 }
 
-void PendingReads::Refuse(ReadDone done, absl::Status status) {
-  answers_.push_back({std::move(done), std::move(status)});
+void PendingReads::Reject(ReadDone done, absl::Status status) {
+  responses_.push_back({std::move(done), std::move(status)});
 }
 
 std::optional<ReadToken> PendingReads::StartRound(std::uint64_t tick) {
   if (waiting_.empty()) return std::nullopt;
   last_token_ = Next(last_token_);
-  rounds_.emplace(last_token_, Round{.asked = tick, .reads = std::exchange(waiting_, {})});
+  rounds_.emplace(last_token_, Round{.started_at = tick, .reads = std::exchange(waiting_, {})});
   return last_token_;
 }
 
@@ -38,7 +38,7 @@ void PendingReads::Ready(const ReadReady& ready, Index applied) {
   if (!ready.confirmed) {
     std::move(round.reads.begin(), round.reads.end(), std::back_inserter(unconfirmed_));
   } else if (ready.index <= applied || Sabotaged("read-before-it-is-applied")) {
-    Answered(round.reads, absl::OkStatus());
+    Complete(round.reads, absl::OkStatus());
   } else {
     confirmed_.emplace(ready.index, std::move(round));
   }
@@ -46,7 +46,7 @@ void PendingReads::Ready(const ReadReady& ready, Index applied) {
 
 void PendingReads::Applied(Index applied) {
   const auto end = confirmed_.upper_bound(applied);
-  for (auto it = confirmed_.begin(); it != end; ++it) Answered(it->second.reads, absl::OkStatus());
+  for (auto it = confirmed_.begin(); it != end; ++it) Complete(it->second.reads, absl::OkStatus());
   confirmed_.erase(confirmed_.begin(), end);
 }
 
@@ -55,11 +55,11 @@ void PendingReads::Retry() {
   unconfirmed_.clear();
 }
 
-std::size_t PendingReads::UnansweredOf(std::uint64_t tick) const {
+std::size_t PendingReads::PendingRoundsStartedAt(std::uint64_t tick) const {
   std::size_t count = 0;
   for (const auto& [token, round] : rounds_) {
-    if (round.asked > tick) break;  // Tokens rise with time.
-    if (round.asked == tick) ++count;
+    if (round.started_at > tick) break;  // Tokens rise with time.
+    if (round.started_at == tick) ++count;
   }
   if (count > 0) CAIRN_PROBE("replica_read_round_slow");
   return count;
@@ -72,36 +72,36 @@ void PendingReads::Expire(std::uint64_t tick) {
   for (auto& [token, round] : rounds_) ExpireIn(round.reads, tick);
   for (auto& [index, round] : confirmed_) ExpireIn(round.reads, tick);
   // While the applier is stalled, each turn may add a round, and only this removes the old ones.
-  const auto nobody_waits = [](const auto& round) { return round.second.reads.empty(); };
-  std::erase_if(rounds_, nobody_waits);
-  std::erase_if(confirmed_, nobody_waits);
+  const auto is_empty = [](const auto& round) { return round.second.reads.empty(); };
+  std::erase_if(rounds_, is_empty);
+  std::erase_if(confirmed_, is_empty);
 }
 
-void PendingReads::GiveUpWithoutLeader() {
+void PendingReads::FailWithoutLeader() {
   const absl::Status status = MakeRaftError(RaftError::kNoLeader, "no leader");
-  Answered(waiting_, status);
-  Answered(unconfirmed_, status);
-  for (auto& [token, round] : rounds_) Answered(round.reads, status);
+  Complete(waiting_, status);
+  Complete(unconfirmed_, status);
+  for (auto& [token, round] : rounds_) Complete(round.reads, status);
   rounds_.clear();
 }
 
 void PendingReads::FailAll(RaftError error, std::string_view detail) {
   const absl::Status status = MakeRaftError(error, detail);
-  Answered(waiting_, status);
-  Answered(unconfirmed_, status);
-  for (auto& [token, round] : rounds_) Answered(round.reads, status);
+  Complete(waiting_, status);
+  Complete(unconfirmed_, status);
+  for (auto& [token, round] : rounds_) Complete(round.reads, status);
   rounds_.clear();
-  for (auto& [index, round] : confirmed_) Answered(round.reads, status);
+  for (auto& [index, round] : confirmed_) Complete(round.reads, status);
   confirmed_.clear();
   CAIRN_ASSERT(count_ == 0, "reads left={}", count_);
 }
 
-std::vector<PendingReads::Answer> PendingReads::TakeAnswers() { return std::exchange(answers_, {}); }
+std::vector<PendingReads::Response> PendingReads::TakeResponses() { return std::exchange(responses_, {}); }
 
-void PendingReads::Answered(std::vector<Read>& reads, const absl::Status& status) {
+void PendingReads::Complete(std::vector<Read>& reads, const absl::Status& status) {
   CAIRN_ASSERT(count_ >= reads.size(), "count={} completed={}", count_, reads.size());
   count_ -= reads.size();
-  for (Read& read : reads) answers_.push_back({std::move(read.done), status});
+  for (Read& read : reads) responses_.push_back({std::move(read.done), status});
   reads.clear();
 }
 
@@ -110,7 +110,7 @@ void PendingReads::ExpireIn(std::vector<Read>& reads, std::uint64_t tick) {
                                              [&](const Read& read) { return read.deadline > tick; });
   std::vector<Read> late(std::make_move_iterator(expired), std::make_move_iterator(reads.end()));
   reads.erase(expired, reads.end());
-  Answered(late, MakeRaftError(RaftError::kTimeout, "the read was not confirmed and applied in time"));
+  Complete(late, MakeRaftError(RaftError::kTimeout, "the read was not confirmed and applied in time"));
 }
 
 }  // namespace cairn::raft

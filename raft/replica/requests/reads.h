@@ -21,7 +21,7 @@ namespace cairn::raft {
 // Responses accumulate until TakeResponses(); no callback runs in here. Not thread-safe.
 class PendingReads {
  public:
-  struct Answer {
+  struct Response {
     ReadDone done;
     absl::Status status;
   };
@@ -30,7 +30,7 @@ class PendingReads {
 
   // Queues the read, or fails it with kOverloaded. `deadline` is in ticks.
   void Add(ReadDone done, std::uint64_t deadline);
-  void Refuse(ReadDone done, absl::Status status);
+  void Reject(ReadDone done, absl::Status status);
 
   // Starts a round for all waiting reads and returns its token; nullopt if none waits.
   [[nodiscard]] std::optional<ReadToken> StartRound(std::uint64_t tick);
@@ -44,17 +44,17 @@ class PendingReads {
   void Retry();
 
   // Counts the rounds started at `tick` that the core has not resolved.
-  [[nodiscard]] std::size_t UnansweredOf(std::uint64_t tick) const;
+  [[nodiscard]] std::size_t PendingRoundsStartedAt(std::uint64_t tick) const;
 
   // Fails expired reads with kTimeout.
   void Expire(std::uint64_t tick);
 
   // Fails all reads that are not confirmed with kNoLeader.
-  void GiveUpWithoutLeader();
+  void FailWithoutLeader();
 
   void FailAll(RaftError error, std::string_view detail);
 
-  [[nodiscard]] std::vector<Answer> TakeAnswers();
+  [[nodiscard]] std::vector<Response> TakeResponses();
 
   [[nodiscard]] std::size_t count() const { return count_; }
   [[nodiscard]] bool has_waiting() const { return !waiting_.empty(); }
@@ -66,11 +66,11 @@ class PendingReads {
     std::uint64_t deadline;
   };
   struct Round {
-    std::uint64_t asked;  // In ticks.
+    std::uint64_t started_at;  // In ticks.
     std::vector<Read> reads;
   };
 
-  void Answered(std::vector<Read>& reads, const absl::Status& status);
+  void Complete(std::vector<Read>& reads, const absl::Status& status);
   void ExpireIn(std::vector<Read>& reads, std::uint64_t tick);
 
   const std::size_t limit_;
@@ -80,7 +80,7 @@ class PendingReads {
   std::map<ReadToken, Round> rounds_;      // In flight. None is empty.
   std::multimap<Index, Round> confirmed_;  // Waiting for this index to be applied. None is empty.
   ReadToken last_token_;
-  std::vector<Answer> answers_;
+  std::vector<Response> responses_;
 };
 
 }  // namespace cairn::raft

@@ -14,30 +14,30 @@
 namespace cairn::raft {
 
 // Tracks leadership transfer requests until the target leads or they time out. Not thread-safe.
-class Transfers {
+class PendingTransfers {
  public:
   using Done = absl::AnyInvocable<void(absl::Status)>;
-  using Answer = std::pair<Done, absl::Status>;
+  using Response = std::pair<Done, absl::Status>;
 
   void Add(NodeId to, std::uint64_t deadline, Done done) {
     waiting_.push_back({.to = to, .deadline = deadline, .done = std::move(done)});
   }
-  void Refuse(Done done, absl::Status status) { answers_.emplace_back(std::move(done), std::move(status)); }
+  void Reject(Done done, absl::Status status) { responses_.emplace_back(std::move(done), std::move(status)); }
 
   void LeaderIs(NodeId leader) {
-    AnswerIf([&](const Waiting& waiting) { return waiting.to == leader; }, absl::OkStatus());
+    RespondIf([&](const Waiting& waiting) { return waiting.to == leader; }, absl::OkStatus());
   }
   void Expire(std::uint64_t tick) {
     if (waiting_.empty()) return;  // Building the error would cost more than the rest of a tick.
-    AnswerIf([&](const Waiting& waiting) { return waiting.deadline <= tick; },
-             MakeRaftError(RaftError::kTimeout, "the leader transfer took too long"));
+    RespondIf([&](const Waiting& waiting) { return waiting.deadline <= tick; },
+              MakeRaftError(RaftError::kTimeout, "the leader transfer took too long"));
   }
   void FailAll(RaftError error, std::string_view detail) {
-    AnswerIf([](const Waiting&) { return true; }, MakeRaftError(error, detail));
+    RespondIf([](const Waiting&) { return true; }, MakeRaftError(error, detail));
   }
 
   [[nodiscard]] bool empty() const { return waiting_.empty(); }
-  [[nodiscard]] std::vector<Answer> TakeAnswers() { return std::exchange(answers_, {}); }
+  [[nodiscard]] std::vector<Response> TakeResponses() { return std::exchange(responses_, {}); }
 
  private:
   struct Waiting {
@@ -47,11 +47,11 @@ class Transfers {
   };
 
   template <typename Predicate>
-  void AnswerIf(Predicate matches, const absl::Status& status) {
+  void RespondIf(Predicate matches, const absl::Status& status) {
     std::vector<Waiting> others;
     for (Waiting& waiting : waiting_) {
       if (matches(waiting)) {
-        answers_.emplace_back(std::move(waiting.done), status);
+        responses_.emplace_back(std::move(waiting.done), status);
       } else {
         others.push_back(std::move(waiting));
       }
@@ -60,7 +60,7 @@ class Transfers {
   }
 
   std::vector<Waiting> waiting_;
-  std::vector<Answer> answers_;
+  std::vector<Response> responses_;
 };
 
 }  // namespace cairn::raft

@@ -22,9 +22,9 @@ std::size_t SizeOf(const std::vector<ApplyItem>& items) {
   return size;
 }
 
-void AnswerStopped(std::vector<ApplyItem>& items) {
+void FailStopped(std::vector<ApplyItem>& items) {
   for (ApplyItem& item : items) {
-    if (item.done) item.Answer(MakeRaftError(RaftError::kStopped, "this member has failed"));
+    if (item.done) item.Respond(MakeRaftError(RaftError::kStopped, "this member has failed"));
   }
 }
 
@@ -72,7 +72,7 @@ void ApplyWorker::Loop() {
   std::vector<Task> tasks;
   while (Take(tasks)) {
     if (failure_.ok()) {
-      failure_ = Annotate(Do(tasks), "applying");
+      failure_ = Annotate(RunTasks(tasks), "applying");
       if (!failure_.ok()) events_->OnFatal(failure_);
     }
     // A no-op unless applying failed. The thread then keeps running, so that later requests do not hang.
@@ -92,13 +92,13 @@ bool ApplyWorker::Take(std::vector<Task>& tasks) {
   return !tasks.empty();
 }
 
-absl::Status ApplyWorker::Do(std::vector<Task>& tasks) {
+absl::Status ApplyWorker::RunTasks(std::vector<Task>& tasks) {
   std::vector<ApplyItem> batch;
   std::size_t bytes = 0;
   const auto apply_batch = [&]() -> absl::Status {
     if (batch.empty()) return absl::OkStatus();
     absl::Status status = ApplyBatch(batch);
-    AnswerStopped(batch);  // A no-op unless applying failed.
+    FailStopped(batch);  // A no-op unless applying failed.
     batch.clear();
     bytes = 0;
     return status;
@@ -147,7 +147,7 @@ absl::Status ApplyWorker::ApplyBatch(std::vector<ApplyItem>& items) {
 
 void ApplyWorker::Abandon(std::vector<Task>& tasks) {
   for (Task& task : tasks) {
-    if (auto* items = std::get_if<std::vector<ApplyItem>>(&task)) AnswerStopped(*items);
+    if (auto* items = std::get_if<std::vector<ApplyItem>>(&task)) FailStopped(*items);
   }
 }
 

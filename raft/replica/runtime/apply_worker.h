@@ -42,7 +42,7 @@ class ApplyWorker final : public ApplyPort {
   void Add(Task task);
   void Loop();
   bool Take(std::vector<Task>& tasks);
-  absl::Status Do(std::vector<Task>& tasks);
+  absl::Status RunTasks(std::vector<Task>& tasks);
   absl::Status ApplyBatch(std::vector<ApplyItem>& items);
   // Fails the pending items in `tasks` with kStopped.
   void Abandon(std::vector<Task>& tasks);

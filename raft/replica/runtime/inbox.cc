@@ -27,22 +27,22 @@ bool Inbox::AddRequests(Requests& requests) {
   if (closed_) return false;
   for (Requests::Proposal& proposal : requests.proposals) {
     const std::size_t size = proposal.command.size();
-    const Lane lane = limits_.lane_of(proposal.command.bytes());
+    const Priority priority = limits_.priority_of(proposal.command.bytes());
     const bool fits =
-        batch_.proposals.size() < BoundFor(lane, limits_.requests) &&
-        (batch_.proposals.empty() || proposal_bytes_ + size <= BoundFor(lane, limits_.proposal_bytes));
+        batch_.proposals.size() < BoundFor(priority, limits_.requests) &&
+        (batch_.proposals.empty() || proposal_bytes_ + size <= BoundFor(priority, limits_.proposal_bytes));
     if (fits) {
       proposal_bytes_ += size;
       batch_.proposals.push_back(std::move(proposal));
     } else {
-      batch_.proposals_refused.push_back(std::move(proposal.done));
+      batch_.proposals_rejected.push_back(std::move(proposal.done));
     }
   }
   for (ReadDone& read : requests.reads) {
-    auto& place = batch_.reads.size() < limits_.requests ? batch_.reads : batch_.reads_refused;
+    auto& place = batch_.reads.size() < limits_.requests ? batch_.reads : batch_.reads_rejected;
     place.push_back(std::move(read));
   }
-  Announce(std::move(lock));
+  NotifyConsumer(std::move(lock));
   return true;
 }
 
@@ -50,7 +50,7 @@ bool Inbox::Add(Event&& event) {
   std::unique_lock lock(mutex_);
   if (closed_) return false;
   batch_.events.push_back(std::move(event));
-  Announce(std::move(lock));
+  NotifyConsumer(std::move(lock));
   return true;
 }
 
@@ -61,7 +61,7 @@ bool Inbox::AddPeerMessages(NodeId from, std::vector<PeerMessage>& messages) {
   if (closed_ || (peer_bytes_ > 0 && peer_bytes_ + size > limits_.peer_bytes)) return false;
   peer_bytes_ += size;
   batch_.events.push_back(event::PeerMessages{.from = from, .messages = std::move(messages)});
-  Announce(std::move(lock));
+  NotifyConsumer(std::move(lock));
   return true;
 }
 
@@ -74,21 +74,21 @@ Inbox::Batch Inbox::Take(std::chrono::steady_clock::time_point deadline) {
     if (timed_out) break;
   }
   // No new inline turn can start now, so a tick is delayed by at most one turn.
-  arrived_.wait(lock, [this] { return !stood_in_; });
+  arrived_.wait(lock, [this] { return !inline_turn_; });
   return TakeAll();
 }
 
 std::optional<Inbox::Batch> Inbox::MaybeBeginTurn() {
   const std::lock_guard lock(mutex_);
-  if (!asleep_ || stood_in_ || batch_.empty()) return std::nullopt;
-  stood_in_ = true;
+  if (!asleep_ || inline_turn_ || batch_.empty()) return std::nullopt;
+  inline_turn_ = true;
   return TakeAll();
 }
 
 // Input that arrived during the turn is left to the consumer, since the calling thread has its own work.
 void Inbox::EndTurn() {
   std::unique_lock lock(mutex_);
-  stood_in_ = false;
+  inline_turn_ = false;
   if (!asleep_ || !batch_.empty()) Wake(std::move(lock));
 }
 
@@ -104,9 +104,9 @@ Inbox::Batch Inbox::TakeAll() {
   return std::exchange(batch_, {});
 }
 
-void Inbox::Announce(std::unique_lock<std::mutex> lock) {
-  if (!asleep_ || stood_in_) return;
-  if (turns_ == nullptr || !StandIn::Owe(*turns_)) Wake(std::move(lock));
+void Inbox::NotifyConsumer(std::unique_lock<std::mutex> lock) {
+  if (!asleep_ || inline_turn_) return;
+  if (runner_ == nullptr || !InlineExecutor::TrySchedule(*runner_)) Wake(std::move(lock));
 }
 
 // Notifies after unlocking, or the consumer might run at once and block on the mutex.

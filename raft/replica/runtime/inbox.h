@@ -68,7 +68,7 @@ struct ReadCommitted {
 };
 struct PeersChanged {};
 struct BeginStop {
-  bool hand_over = false;
+  bool transfer_leadership = false;
   std::chrono::steady_clock::time_point deadline;
 };
 }  // namespace event
@@ -91,23 +91,23 @@ class Inbox {
     std::size_t proposal_bytes = 0;
     std::size_t requests = 0;  // Proposals and reads, each.
     std::size_t peer_bytes = 0;
-    LaneOf lane_of = AllOrdinary;
+    PriorityOf priority_of = AllOrdinary;
   };
   struct Batch {
     std::vector<Requests::Proposal> proposals;
     std::vector<ReadDone> reads;
-    std::vector<Event> events;                   // In order of arrival.
-    std::vector<ProposeDone> proposals_refused;  // Over the limit; to be failed with kOverloaded.
-    std::vector<ReadDone> reads_refused;
+    std::vector<Event> events;                    // In order of arrival.
+    std::vector<ProposeDone> proposals_rejected;  // Over the limit; to be failed with kOverloaded.
+    std::vector<ReadDone> reads_rejected;
 
     [[nodiscard]] bool empty() const {
-      return proposals.empty() && reads.empty() && events.empty() && proposals_refused.empty() &&
-             reads_refused.empty();
+      return proposals.empty() && reads.empty() && events.empty() && proposals_rejected.empty() &&
+             reads_rejected.empty();
     }
   };
 
   // `runner` runs inline turns and must outlive the inbox. Null disables inline execution.
-  explicit Inbox(const Limits& limits, Turns* turns = nullptr) : limits_(limits), turns_(turns) {}
+  explicit Inbox(const Limits& limits, TurnRunner* runner = nullptr) : limits_(limits), runner_(runner) {}
 
   // Any thread. These return false, leaving the arguments intact, if the inbox is closed.
   bool AddRequests(Requests& requests);
@@ -127,12 +127,12 @@ class Inbox {
   void Close();
 
  private:
-  void Announce(std::unique_lock<std::mutex> lock);
+  void NotifyConsumer(std::unique_lock<std::mutex> lock);
   void Wake(std::unique_lock<std::mutex> lock);
   Batch TakeAll();
 
   const Limits limits_;
-  Turns* const turns_;
+  TurnRunner* const runner_;
   // Not absl::Mutex: its timed waits use the wall clock, so setting the clock back would stop the ticks.
   std::mutex mutex_;  // Guards all that follows.
   std::condition_variable arrived_;
@@ -140,7 +140,7 @@ class Inbox {
   std::size_t proposal_bytes_ = 0;
   std::size_t peer_bytes_ = 0;
   bool asleep_ = false;  // The consumer waits in Take() and has not been woken.
-  bool stood_in_ = false;
+  bool inline_turn_ = false;
   bool closed_ = false;
 };
 

@@ -80,10 +80,10 @@ void LogWorker::Loop() {
   while (true) {
     const Wake wake = Take(tasks);
     if (wake == Wake::kStop) {
-      log_->Mark().IgnoreError();  // All writes are durable even without the sync marker.
+      log_->MarkSynced().IgnoreError();  // All writes are durable even without the sync marker.
       return;
     }
-    const absl::Status status = wake == Wake::kTasks ? Do(tasks) : Prepare();
+    const absl::Status status = wake == Wake::kTasks ? RunTasks(tasks) : Prepare();
     tasks.clear();
     if (!status.ok()) {
       // The disk's contents are unknown after an error, so nothing more may be written or acknowledged.
@@ -120,7 +120,7 @@ absl::Status LogWorker::Prepare() {
   return absl::OkStatus();
 }
 
-absl::Status LogWorker::Do(std::vector<Task>& tasks) {
+absl::Status LogWorker::RunTasks(std::vector<Task>& tasks) {
   std::vector<LogWrite> group;
   std::size_t group_bytes = 0;
   const auto write_group = [&] {

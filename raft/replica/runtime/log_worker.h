@@ -51,7 +51,7 @@ class LogWorker final : public LogPort {
   // Why the thread woke up.
   enum class Wake { kTasks, kIdle, kStop };
   Wake Take(std::vector<Task>& tasks);
-  absl::Status Do(std::vector<Task>& tasks);
+  absl::Status RunTasks(std::vector<Task>& tasks);
   absl::Status WriteGroup(std::span<const LogWrite> group, std::size_t bytes);
   absl::Status Prepare();
 

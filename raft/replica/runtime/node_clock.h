@@ -13,13 +13,13 @@ class NodeClock {
   virtual ~NodeClock() = default;
   virtual Time Now() const = 0;
   // Converts `time` to the machine's clock, assuming the current rate.
-  virtual Time OnMachine(Time time) const = 0;
+  virtual Time ToMachineTime(Time time) const = 0;
 };
 
 class MachineClock final : public NodeClock {
  public:
   Time Now() const override { return std::chrono::steady_clock::now(); }
-  Time OnMachine(Time time) const override { return time; }
+  Time ToMachineTime(Time time) const override { return time; }
 };
 
 }  // namespace cairn::raft

@@ -44,7 +44,7 @@ GroupStatus InitialStatus(const ReplicaOptions& options, const RestoredState& re
 
 }  // namespace
 
-struct ReplicaRuntime::State final : Turns {
+struct ReplicaRuntime::State final : TurnRunner {
   State(const ReplicaOptions& replica_options, RestoredState restored_state,
         std::unique_ptr<SegmentedLog> log, StateMachine& state_machine, PeersOf peers_of_members,
         FatalCallback fatal, std::shared_ptr<const NodeClock> node_clock)
@@ -55,7 +55,7 @@ struct ReplicaRuntime::State final : Turns {
         inbox({.proposal_bytes = options.max_pending_bytes,
                .requests = options.max_pending_proposals,
                .peer_bytes = options.max_inbox_peer_bytes,
-               .lane_of = options.lane_of},
+               .priority_of = options.priority_of},
               this),
         log_worker(std::move(log), metrics),
         apply_worker(machine, metrics),
@@ -88,15 +88,15 @@ struct ReplicaRuntime::State final : Turns {
   void Deliver(event::BeginStop& e);
   void Tick();
   // kOnLeaderChange publishes only if the term or leader changed. Other fields may lag by a tick.
-  enum class Publishing : std::uint8_t { kIfNews, kAlways };
+  enum class Publishing : std::uint8_t { kOnLeaderChange, kAlways };
   void Publish(Publishing when);
-  void TellFailure();
+  void ReportFailure();
   [[nodiscard]] bool Finished(NodeClock::Time now) const;
   // Fails the requests left in a closed inbox.
-  void Refuse(Inbox::Batch batch);
+  void Reject(Inbox::Batch batch);
   // Any thread. Rejects the proposals in `messages`, so that their sender knows they are in no log and can
   // retry them.
-  void RefuseForwards(NodeId from, const std::vector<PeerMessage>& messages);
+  void RejectForwards(NodeId from, const std::vector<PeerMessage>& messages);
 
   const ReplicaOptions options;
   const std::shared_ptr<const NodeClock> clock;
@@ -132,20 +132,20 @@ struct ReplicaRuntime::State final : Turns {
 // ---- The replica's thread ----
 
 void ReplicaRuntime::State::Loop() {
-  TickPlan plan(clock->Now(), options.tick);
+  TickSchedule plan(clock->Now(), options.tick);
   while (true) {
-    Deliver(inbox.Take(clock->OnMachine(plan.next())));
+    Deliver(inbox.Take(clock->ToMachineTime(plan.next())));
     const NodeClock::Time now = clock->Now();
     const bool tick = plan.TakeDue(now);
     if (tick) Tick();
     replica->Run(ToMonotonic(now));
-    Publish(tick ? Publishing::kAlways : Publishing::kIfNews);
-    TellFailure();
+    Publish(tick ? Publishing::kAlways : Publishing::kOnLeaderChange);
+    ReportFailure();
     if (Finished(now)) break;
   }
   inbox.Close();
   replica->Abandon();
-  Refuse(inbox.Take({}));
+  Reject(inbox.Take({}));
   Publish(Publishing::kAlways);
 }
 
@@ -155,7 +155,7 @@ void ReplicaRuntime::State::MaybeTakeTurn() {
   if (!batch) return;
   Deliver(*std::move(batch));
   replica->Run(ToMonotonic(clock->Now()));
-  Publish(Publishing::kIfNews);
+  Publish(Publishing::kOnLeaderChange);
   inbox.EndTurn();
 }
 
@@ -167,13 +167,13 @@ void ReplicaRuntime::State::Deliver(Inbox::Batch batch) {
     replica->Propose(std::move(proposal.command), std::move(proposal.done));
   }
   for (ReadDone& done : batch.reads) replica->ReadBarrier(std::move(done));
-  for (ProposeDone& done : batch.proposals_refused) done(Overloaded());
-  for (ReadDone& done : batch.reads_refused) done(Overloaded());
+  for (ProposeDone& done : batch.proposals_rejected) done(Overloaded());
+  for (ReadDone& done : batch.reads_rejected) done(Overloaded());
 }
 
 void ReplicaRuntime::State::Deliver(event::BeginStop& e) {
   stop_by = e.deadline;
-  if (e.hand_over) replica->BeginStop();
+  if (e.transfer_leadership) replica->BeginStop();
 }
 
 void ReplicaRuntime::State::Tick() {
@@ -188,7 +188,7 @@ void ReplicaRuntime::State::Tick() {
 
 void ReplicaRuntime::State::Publish(Publishing when) {
   const Core& core = replica->core();
-  if (when == Publishing::kIfNews && core.term() == published_term.load(std::memory_order_relaxed) &&
+  if (when == Publishing::kOnLeaderChange && core.term() == published_term.load(std::memory_order_relaxed) &&
       core.leader() == published_leader)
     return;
   published_term.store(core.term(), std::memory_order_relaxed);
@@ -200,7 +200,7 @@ void ReplicaRuntime::State::Publish(Publishing when) {
   published = std::move(status);
 }
 
-void ReplicaRuntime::State::TellFailure() {
+void ReplicaRuntime::State::ReportFailure() {
   if (replica->failure().ok() || !on_fatal) return;
   FatalCallback callback = std::exchange(on_fatal, nullptr);
   callback(replica->failure());
@@ -210,28 +210,28 @@ bool ReplicaRuntime::State::Finished(NodeClock::Time now) const {
   return stop_by && (replica->drained() || now >= *stop_by);
 }
 
-void ReplicaRuntime::State::Refuse(Inbox::Batch batch) {
+void ReplicaRuntime::State::Reject(Inbox::Batch batch) {
   for (Requests::Proposal& proposal : batch.proposals) proposal.done(Stopped());
   for (ReadDone& done : batch.reads) done(Stopped());
-  for (ProposeDone& done : batch.proposals_refused) done(Stopped());
-  for (ReadDone& done : batch.reads_refused) done(Stopped());
+  for (ProposeDone& done : batch.proposals_rejected) done(Stopped());
+  for (ReadDone& done : batch.reads_rejected) done(Stopped());
   for (Event& event : batch.events) {
     if (auto* transfer = std::get_if<event::TransferLeadership>(&event)) transfer->done(Stopped());
     if (auto* change = std::get_if<event::ChangeMembership>(&event)) change->done(Stopped());
     if (auto* read = std::get_if<event::ReadCommitted>(&event)) read->done({});
-    if (auto* peer = std::get_if<event::PeerMessages>(&event)) RefuseForwards(peer->from, peer->messages);
+    if (auto* peer = std::get_if<event::PeerMessages>(&event)) RejectForwards(peer->from, peer->messages);
   }
 }
 
-void ReplicaRuntime::State::RefuseForwards(NodeId from, const std::vector<PeerMessage>& messages) {
+void ReplicaRuntime::State::RejectForwards(NodeId from, const std::vector<PeerMessage>& messages) {
   PeerPort* const to = peers.load();
   if (to == nullptr) return;
   for (const PeerMessage& message : messages) {
     const auto* forwarded = std::get_if<ForwardedProposals>(&message);
     if (forwarded == nullptr) continue;
-    ForwardRefused refused{.term = forwarded->term, .proposals = {}, .overloaded = !stopped.load()};
-    for (const auto& [id, payload] : forwarded->proposals) refused.proposals.push_back(id);
-    to->Send(from, std::move(refused));
+    ForwardRejected rejected{.term = forwarded->term, .proposals = {}, .overloaded = !stopped.load()};
+    for (const auto& [id, payload] : forwarded->proposals) rejected.proposals.push_back(id);
+    to->Send(from, std::move(rejected));
   }
   to->Flush();
 }
@@ -244,7 +244,9 @@ ReplicaRuntime::ReplicaRuntime(const ReplicaOptions& options, RestoredState rest
     : state_(std::make_unique<State>(options, std::move(restored), std::move(log), machine,
                                      std::move(peers_of), std::move(on_fatal), std::move(clock))) {}
 
-ReplicaRuntime::~ReplicaRuntime() { Stop({.hand_over = false, .patience = std::chrono::milliseconds(0)}); }
+ReplicaRuntime::~ReplicaRuntime() {
+  Stop({.transfer_leadership = false, .timeout = std::chrono::milliseconds(0)});
+}
 
 void ReplicaRuntime::Start(PeerPort& peers) {
   State& state = *state_;
@@ -268,12 +270,12 @@ void ReplicaRuntime::Stop(StopOptions options) {
   if (state.stopped.exchange(true)) return;
   if (!state.thread.joinable()) {
     state.inbox.Close();
-    state.Refuse(state.inbox.Take({}));
+    state.Reject(state.inbox.Take({}));
     return;
   }
-  const auto patience = options.hand_over ? options.patience : std::chrono::milliseconds(0);
-  state.inbox.Add(
-      event::BeginStop{.hand_over = options.hand_over, .deadline = state.clock->Now() + patience});
+  const auto timeout = options.transfer_leadership ? options.timeout : std::chrono::milliseconds(0);
+  state.inbox.Add(event::BeginStop{.transfer_leadership = options.transfer_leadership,
+                                   .deadline = state.clock->Now() + timeout});
   state.thread.join();
   // Drain both workers: committed entries must be applied, and submitted writes persisted.
   const absl::Status applied = state.apply_worker.Stop();
@@ -344,12 +346,12 @@ void ReplicaRuntime::ReadCommitted(Index from, std::size_t max_bytes,
 // ---- Port events ----
 
 void ReplicaRuntime::OnLogPersisted(WriteNumber number) {
-  StandIn stand_in;
+  InlineExecutor executor;
   state_->inbox.Add(event::LogPersisted{.number = number});
 }
 
 void ReplicaRuntime::OnApplied(Index index) {
-  StandIn stand_in;
+  InlineExecutor executor;
   state_->inbox.Add(event::Applied{.index = index});
 }
 
@@ -362,7 +364,7 @@ void ReplicaRuntime::OnFlushed(EntryId flushed) { state_->inbox.Add(event::Flush
 void ReplicaRuntime::OnPeerMessages(NodeId from, std::vector<PeerMessage> messages) {
   if (!state_->inbox.AddPeerMessages(from, messages)) {
     state_->metrics.peer_messages_dropped.fetch_add(messages.size(), std::memory_order_relaxed);
-    state_->RefuseForwards(from, messages);
+    state_->RejectForwards(from, messages);
   }
 }
 

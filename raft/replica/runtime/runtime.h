@@ -39,9 +39,9 @@ class ReplicaRuntime final : public Group, public ReplicaEvents {
 
   struct StopOptions {
     // Transfer leadership to the most up-to-date follower first, and drain the requests in flight.
-    bool hand_over = true;
+    bool transfer_leadership = true;
     // Limits the transfer and drain. Remaining requests fail with kStopped.
-    std::chrono::milliseconds patience{2000};
+    std::chrono::milliseconds timeout{2000};
   };
 
   // `restored` comes from Reconcile(). `machine` must outlive the runtime.

@@ -8,31 +8,31 @@ namespace cairn::raft {
 namespace {
 
 // Thread-local, because an argument would have to pass through gRPC's completions and the transport.
-thread_local StandIn* t_stand_in = nullptr;
+thread_local InlineExecutor* t_executor = nullptr;
 
 }  // namespace
 
-StandIn::StandIn() {
-  CAIRN_ASSERT(t_stand_in == nullptr, "this thread already has an inline executor");
-  t_stand_in = this;
+InlineExecutor::InlineExecutor() {
+  CAIRN_ASSERT(t_executor == nullptr, "this thread already has an inline executor");
+  t_executor = this;
 }
 
-StandIn::~StandIn() {
+InlineExecutor::~InlineExecutor() {
   TakeTurn();
-  t_stand_in = nullptr;
+  t_executor = nullptr;
 }
 
-bool StandIn::Owe(Turns& turns) {
-  StandIn* const self = t_stand_in;
+bool InlineExecutor::TrySchedule(TurnRunner& runner) {
+  InlineExecutor* const self = t_executor;
   if (self == nullptr || self->in_turn_) return false;
-  if (self->owed_ == nullptr) self->owed_ = &turns;
-  return self->owed_ == &turns;
+  if (self->scheduled_ == nullptr) self->scheduled_ = &runner;
+  return self->scheduled_ == &runner;
 }
 
-void StandIn::TakeTurn() {
-  if (owed_ == nullptr) return;
+void InlineExecutor::TakeTurn() {
+  if (scheduled_ == nullptr) return;
   in_turn_ = true;
-  std::exchange(owed_, nullptr)->MaybeTakeTurn();
+  std::exchange(scheduled_, nullptr)->MaybeTakeTurn();
   in_turn_ = false;
 }
 

@@ -7,11 +7,11 @@ namespace cairn::raft {
 // Schedules the replica's ticks. After a stall (a paused process or a long turn), one tick replaces all
 // missed ones: a member that could not receive messages must not time out its peers. Reads no clock; not
 // thread-safe.
-class TickPlan {
+class TickSchedule {
  public:
   using Time = std::chrono::steady_clock::time_point;
 
-  TickPlan(Time now, std::chrono::milliseconds tick) : tick_(tick), next_(now + tick) {}
+  TickSchedule(Time now, std::chrono::milliseconds tick) : tick_(tick), next_(now + tick) {}
 
   [[nodiscard]] Time next() const { return next_; }
 

@@ -11,7 +11,7 @@ namespace cairn::raft {
 namespace {
 
 // With a shared queue, the longest delay before a new call is noticed.
-constexpr std::chrono::milliseconds kLookForArrivals{5};
+constexpr std::chrono::milliseconds kArrivalPollInterval{5};
 
 }  // namespace
 
@@ -20,12 +20,12 @@ CompletionLoop::CompletionLoop(std::string name) : name_(std::move(name)) {}
 CompletionLoop::~CompletionLoop() { Stop(); }
 
 void CompletionLoop::Start(std::unique_ptr<grpc::CompletionQueue> queue, Arrivals arrivals,
-                           grpc::CompletionQueue* busy) {
+                           grpc::CompletionQueue* shared_queue) {
   // Only the periodic check for arrivals notices a timer that another thread has set.
-  CAIRN_ASSERT(busy == nullptr || arrivals == Arrivals::kYes,
+  CAIRN_ASSERT(shared_queue == nullptr || arrivals == Arrivals::kYes,
                "a loop with a shared queue must poll for arrivals");
   queue_ = std::move(queue);
-  busy_ = busy;
+  shared_queue_ = shared_queue;
   arrivals_ = arrivals;
   {
     const std::lock_guard lock(mutex_);
@@ -58,16 +58,16 @@ void CompletionLoop::Post(Task task) {
 }
 
 void CompletionLoop::WakeUp() {
-  if (resting_) return changed_.notify_all();
-  if (awake_) return;
-  awake_ = true;
+  if (parked_) return changed_.notify_all();
+  if (alarm_pending_) return;
+  alarm_pending_ = true;
   alarm_.Set(queue_.get(), gpr_time_0(GPR_CLOCK_MONOTONIC), static_cast<CompletionTag*>(&wake_));
 }
 
 void CompletionLoop::Wake::Complete(bool /*ok*/) {
   {
     const std::lock_guard lock(loop.mutex_);
-    loop.awake_ = false;
+    loop.alarm_pending_ = false;
   }
   loop.RunTasks();
 }
@@ -130,7 +130,7 @@ void CompletionLoop::Release() {
 void CompletionLoop::BeginIo() {
   const std::lock_guard lock(mutex_);
   ++io_;
-  if (resting_) changed_.notify_all();
+  if (parked_) changed_.notify_all();
 }
 
 void CompletionLoop::EndIo() {
@@ -139,24 +139,24 @@ void CompletionLoop::EndIo() {
   CAIRN_ASSERT(io_ >= 0, "io={}", io_);
 }
 
-bool CompletionLoop::MayRest() const {
-  if (!running_ || awake_) return false;
-  return busy_ != nullptr || (io_ == 0 && arrivals_ == Arrivals::kNo);
+bool CompletionLoop::MayPark() const {
+  if (!running_ || alarm_pending_) return false;
+  return shared_queue_ != nullptr || (io_ == 0 && arrivals_ == Arrivals::kNo);
 }
 
-bool CompletionLoop::Rest() {
+bool CompletionLoop::Park() {
   Clock::time_point until = NextTimer();
-  if (arrivals_ == Arrivals::kYes) until = std::min(until, Clock::now() + kLookForArrivals);
+  if (arrivals_ == Arrivals::kYes) until = std::min(until, Clock::now() + kArrivalPollInterval);
   std::unique_lock lock(mutex_);
-  if (!MayRest()) return false;
-  resting_ = true;
-  const auto disturbed = [this] { return !MayRest() || !tasks_.empty(); };
+  if (!MayPark()) return false;
+  parked_ = true;
+  const auto has_work = [this] { return !MayPark() || !tasks_.empty(); };
   if (until == Clock::time_point::max()) {
-    changed_.wait(lock, disturbed);
+    changed_.wait(lock, has_work);
   } else {
-    changed_.wait_until(lock, until, disturbed);
+    changed_.wait_until(lock, until, has_work);
   }
-  resting_ = false;
+  parked_ = false;
   return true;
 }
 
@@ -169,15 +169,15 @@ grpc::CompletionQueue::NextStatus CompletionLoop::CompleteNext(gpr_timespec dead
 }
 
 void CompletionLoop::Run() {
-  bool looking = false;  // Handling events that arrived while parked.
+  bool draining = false;  // Handling events that arrived while parked.
   while (true) {
-    if (!looking && Rest()) {
-      looking = true;
+    if (!draining && Park()) {
+      draining = true;
       RunTasks();
     }
-    const auto next = CompleteNext(looking ? gpr_time_0(GPR_CLOCK_MONOTONIC) : NextDeadline());
+    const auto next = CompleteNext(draining ? gpr_time_0(GPR_CLOCK_MONOTONIC) : NextDeadline());
     if (next == grpc::CompletionQueue::SHUTDOWN) return;
-    looking = looking && next == grpc::CompletionQueue::GOT_EVENT;
+    draining = draining && next == grpc::CompletionQueue::GOT_EVENT;
     RunDueTimers();
   }
 }

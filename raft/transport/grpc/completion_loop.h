@@ -46,7 +46,7 @@ class CompletionLoop {
   // periodically, and timers may be a few milliseconds late.
   enum class Arrivals : bool { kNo, kYes };
   void Start(std::unique_ptr<grpc::CompletionQueue> queue, Arrivals arrivals,
-             grpc::CompletionQueue* busy = nullptr);
+             grpc::CompletionQueue* shared_queue = nullptr);
 
   // Waits for all holds and posted tasks, joins the thread and drops remaining timers. Cancel the holders
   // first. Idempotent.
@@ -70,7 +70,9 @@ class CompletionLoop {
   void EndIo();
 
   // The queue for new operations. REQUIRES: started.
-  [[nodiscard]] grpc::CompletionQueue* queue() const { return busy_ == nullptr ? queue_.get() : busy_; }
+  [[nodiscard]] grpc::CompletionQueue* queue() const {
+    return shared_queue_ == nullptr ? queue_.get() : shared_queue_;
+  }
 
  private:
   // The alarm that wakes the thread for posted tasks.
@@ -82,8 +84,8 @@ class CompletionLoop {
 
   void Run();
   // Sleeps outside gRPC until there is work. Returns false at once if the queue must be polled.
-  bool Rest();
-  [[nodiscard]] bool MayRest() const;  // REQUIRES: mutex_ is held.
+  bool Park();
+  [[nodiscard]] bool MayPark() const;  // REQUIRES: mutex_ is held.
   // Completes one operation, unless the deadline passes or the queue is shut down.
   grpc::CompletionQueue::NextStatus CompleteNext(gpr_timespec deadline);
   void RunTasks();
@@ -95,7 +97,7 @@ class CompletionLoop {
 
   const std::string name_;
   std::unique_ptr<grpc::CompletionQueue> queue_;
-  grpc::CompletionQueue* busy_ = nullptr;
+  grpc::CompletionQueue* shared_queue_ = nullptr;
   Arrivals arrivals_ = Arrivals::kNo;
   std::thread thread_;
 
@@ -109,9 +111,9 @@ class CompletionLoop {
   std::vector<Task> tasks_;
   int holds_ = 0;
   int io_ = 0;
-  bool running_ = false;  // Between Start() and the closing of the queue.
-  bool awake_ = false;    // The alarm is pending.
-  bool resting_ = false;  // The thread is in Park().
+  bool running_ = false;        // Between Start() and the closing of the queue.
+  bool alarm_pending_ = false;  // The alarm is pending.
+  bool parked_ = false;         // The thread is in Park().
   Wake wake_{*this};
   grpc::Alarm alarm_;
 };

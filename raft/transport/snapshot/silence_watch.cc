@@ -5,33 +5,33 @@
 namespace cairn::raft {
 namespace {
 
-constexpr int kLooks = 2;
+constexpr int kChecksPerTimeout = 2;
 
 }  // namespace
 
-void SilenceWatch::Start(std::chrono::milliseconds limit, CompletionLoop::Task on_silence) {
+void IdleTimer::Start(std::chrono::milliseconds limit, CompletionLoop::Task on_idle) {
   Stop();
-  between_looks_ = limit / kLooks;
-  on_silence_ = std::move(on_silence);
-  heard_ = true;
-  quiet_looks_ = 0;
-  LookLater();
+  check_interval_ = limit / kChecksPerTimeout;
+  on_idle_ = std::move(on_idle);
+  active_ = true;
+  idle_checks_ = 0;
+  ScheduleCheck();
 }
 
-void SilenceWatch::Stop() {
+void IdleTimer::Stop() {
   if (timer_) loop_.Cancel(*std::exchange(timer_, std::nullopt));
-  on_silence_ = nullptr;
+  on_idle_ = nullptr;
 }
 
-void SilenceWatch::LookLater() {
-  timer_ = loop_.After(between_looks_, [this] { Look(); });
+void IdleTimer::ScheduleCheck() {
+  timer_ = loop_.After(check_interval_, [this] { Check(); });
 }
 
-void SilenceWatch::Look() {
+void IdleTimer::Check() {
   timer_.reset();
-  quiet_looks_ = std::exchange(heard_, false) ? 0 : quiet_looks_ + 1;
-  if (quiet_looks_ < kLooks) return LookLater();
-  std::exchange(on_silence_, nullptr)();
+  idle_checks_ = std::exchange(active_, false) ? 0 : idle_checks_ + 1;
+  if (idle_checks_ < kChecksPerTimeout) return ScheduleCheck();
+  std::exchange(on_idle_, nullptr)();
 }
 
 }  // namespace cairn::raft

@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t kMaxStreams = 32;
 
 // Limits streams that await a hello. A new one evicts the oldest, as in peers.cc.
-constexpr std::size_t kMaxStrangeSenders = 16;
+constexpr std::size_t kMaxUnidentifiedSenders = 16;
 
 // Limits the first message, whose sender is not yet identified. A manifest is only a list of files.
 constexpr std::size_t kMaxBeginBytes = 1 << 20;
@@ -55,13 +55,13 @@ class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable
 
   void OnRead(const grpc::ByteBuffer& message) override {
     if (!begun_ && message.Length() > kMaxBeginBytes) {
-      return Refuse(
+      return Reject(
           absl::FailedPreconditionError("the first message is too long for a snapshot's beginning"));
     }
     absl::StatusOr<SnapshotPart> part = DecodeSnapshotPart(message);
     const absl::Status handled = part.ok() ? Handle(*part) : part.status();
-    if (!handled.ok()) Refuse(handled);
-    watch_.Heard();  // After handling, so that local work does not count as idle time.
+    if (!handled.ok()) Reject(handled);
+    idle_timer_.Touch();  // After handling, so that local work does not count as idle time.
   }
 
   absl::Status Handle(SnapshotPart& part) {
@@ -82,31 +82,31 @@ class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable
     begun_ = true;
     absl::StatusOr<std::shared_ptr<PeerLink>> link = receiver_.peers_.Admit(begin.hello);
     if (!link.ok()) {
-      receiver_.peers_.TellOfStranger(std::string(MessageOf(link.status())));
+      receiver_.peers_.ReportRejectedStream(std::string(MessageOf(link.status())));
       return link.status();
     }
-    receiver_.OnIntroduced(shared_from_this());
+    receiver_.OnIdentified(shared_from_this());
     from_ = begin.hello.member;
     term_ = begin.term;
-    watch_.Start(receiver_.environment_.options.snapshot_silence, [this] { CutOff(); });
-    if (!receiver_.TakePlace(shared_from_this())) {
+    idle_timer_.Start(receiver_.environment_.options.snapshot_idle_timeout, [this] { OnIdleTimeout(); });
+    if (!receiver_.MakeCurrent(shared_from_this())) {
       return absl::AbortedError("a snapshot of a later term is coming in");
     }
     if (!receiver_.environment_.hooks.receive_snapshot) {
       return absl::FailedPreconditionError("this node takes no snapshots");
     }
     CAIRN_ASSIGN_OR_RETURN(sink_, receiver_.environment_.hooks.receive_snapshot(begin.meta, begin.manifest));
-    receiver_.TellOfBegin(from_, begin.meta.last.index);
+    receiver_.LogBegin(from_, begin.meta.last.index);
     Write(SnapshotResume{.from = sink_->next()});
     stream_->Read();
     return absl::OkStatus();
   }
 
   // The sender has vanished, and its sink would block the next transfer; or it does not read the response.
-  void CutOff() {
+  void OnIdleTimeout() {
     CAIRN_PROBE("snapshot_sender_silent");
     if (!received_) {
-      receiver_.environment_.Tell(
+      receiver_.environment_.Log(
           Environment::Severity::kWarning,
           fmt::format("a snapshot from member {:x} was aborted: the sender went idle", from_));
     }
@@ -133,7 +133,7 @@ class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable
     CAIRN_RETURN_IF_ERROR(sink_->Finish());
     received_ = true;
     receiver_.counters_.received.fetch_add(1, std::memory_order_relaxed);
-    receiver_.environment_.Tell(
+    receiver_.environment_.Log(
         Environment::Severity::kInfo,
         fmt::format("received the snapshot at index {} from member {:x}", sink_->meta().last.index, from_));
     receiver_.environment_.events->OnSnapshotReceived(from_, term_, std::move(sink_));
@@ -141,7 +141,7 @@ class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable
     return absl::OkStatus();
   }
 
-  void Refuse(const absl::Status& why) {
+  void Reject(const absl::Status& why) {
     const auto code =
         static_cast<grpc::StatusCode>(why.code());  // gRPC's codes and Abseil's are the same numbers.
     stream_->Finish(grpc::Status(code, std::string(MessageOf(why))));
@@ -158,16 +158,16 @@ class SnapshotReceiver::Incoming final : public StreamEvents, public std::enable
 
   void OnEnded(const grpc::Status& /*status*/) override {
     if (timer_) receiver_.loop_.Cancel(*std::exchange(timer_, std::nullopt));
-    watch_.Stop();
+    idle_timer_.Stop();
     if (begun_ && !received_) receiver_.counters_.failures.fetch_add(1, std::memory_order_relaxed);
     sink_.reset();
-    receiver_.OnOver(shared_from_this());
+    receiver_.OnClosed(shared_from_this());
   }
 
   SnapshotReceiver& receiver_;
   std::shared_ptr<ByteStream> stream_;
   std::optional<CompletionLoop::Timer> timer_;  // Cancels a stream that does not begin in time.
-  SilenceWatch watch_{receiver_.loop_};         // Cancels a stream that stalls later.
+  IdleTimer idle_timer_{receiver_.loop_};       // Cancels a stream that stalls later.
   bool begun_ = false;
   bool received_ = false;
   NodeId from_;
@@ -186,21 +186,21 @@ void SnapshotReceiver::AcceptNext() {
 
 void SnapshotReceiver::OnAccepted(const std::shared_ptr<Incoming>& incoming) {
   streams_.insert(incoming);
-  strangers_in_.push_back(incoming);
+  unidentified_.push_back(incoming);
   if (closed_ || streams_.size() > kMaxStreams) incoming->Cancel();
-  if (strangers_in_.size() > kMaxStrangeSenders) {
+  if (unidentified_.size() > kMaxUnidentifiedSenders) {
     CAIRN_PROBE("snapshot_stranger_pushed_out");
-    strangers_in_.front()->Cancel();
-    strangers_in_.pop_front();
+    unidentified_.front()->Cancel();
+    unidentified_.pop_front();
   }
   AcceptNext();
 }
 
-void SnapshotReceiver::OnIntroduced(const std::shared_ptr<Incoming>& incoming) {
-  std::erase(strangers_in_, incoming);
+void SnapshotReceiver::OnIdentified(const std::shared_ptr<Incoming>& incoming) {
+  std::erase(unidentified_, incoming);
 }
 
-bool SnapshotReceiver::TakePlace(const std::shared_ptr<Incoming>& incoming) {
+bool SnapshotReceiver::MakeCurrent(const std::shared_ptr<Incoming>& incoming) {
   if (current_ != nullptr) {
     if (current_->term() > incoming->term()) return false;
     current_->Abandon();
@@ -209,15 +209,15 @@ bool SnapshotReceiver::TakePlace(const std::shared_ptr<Incoming>& incoming) {
   return true;
 }
 
-void SnapshotReceiver::TellOfBegin(NodeId from, Index index) {
-  if (std::exchange(told_of_, std::pair(from, index)) == std::pair(from, index)) return;
-  environment_.Tell(Environment::Severity::kInfo,
-                    fmt::format("receiving the snapshot at index {} from member {:x}", index, from));
+void SnapshotReceiver::LogBegin(NodeId from, Index index) {
+  if (std::exchange(last_logged_, std::pair(from, index)) == std::pair(from, index)) return;
+  environment_.Log(Environment::Severity::kInfo,
+                   fmt::format("receiving the snapshot at index {} from member {:x}", index, from));
 }
 
-void SnapshotReceiver::OnOver(const std::shared_ptr<Incoming>& incoming) {
+void SnapshotReceiver::OnClosed(const std::shared_ptr<Incoming>& incoming) {
   streams_.erase(incoming);
-  std::erase(strangers_in_, incoming);
+  std::erase(unidentified_, incoming);
   if (current_ == incoming) current_.reset();
 }
 

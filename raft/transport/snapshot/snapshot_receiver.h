@@ -39,12 +39,12 @@ class SnapshotReceiver {
 
   void AcceptNext();
   void OnAccepted(const std::shared_ptr<Incoming>& incoming);
-  void OnIntroduced(const std::shared_ptr<Incoming>& incoming);
-  void OnOver(const std::shared_ptr<Incoming>& incoming);
+  void OnIdentified(const std::shared_ptr<Incoming>& incoming);
+  void OnClosed(const std::shared_ptr<Incoming>& incoming);
   // Makes `incoming` the current stream, unless that has a later term.
-  bool TakePlace(const std::shared_ptr<Incoming>& incoming);
+  bool MakeCurrent(const std::shared_ptr<Incoming>& incoming);
   // Logs once per snapshot, not again on resumption.
-  void TellOfBegin(NodeId from, Index index);
+  void LogBegin(NodeId from, Index index);
 
   const Environment& environment_;
   CompletionLoop& loop_;
@@ -53,9 +53,9 @@ class SnapshotReceiver {
   AcceptedStream::Request request_;
   bool closed_ = false;
   std::set<std::shared_ptr<Incoming>> streams_;
-  std::deque<std::shared_ptr<Incoming>> strangers_in_;  // Awaiting a hello, oldest first.
+  std::deque<std::shared_ptr<Incoming>> unidentified_;  // Awaiting a hello, oldest first.
   std::shared_ptr<Incoming> current_;                   // The stream with the sink, or null.
-  std::pair<NodeId, Index> told_of_;
+  std::pair<NodeId, Index> last_logged_;
 };
 
 }  // namespace cairn::raft

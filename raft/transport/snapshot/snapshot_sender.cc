@@ -16,7 +16,7 @@ namespace {
 constexpr char kSendMethod[] = "/cairn.raft.wire.Snapshots/Send";
 
 // The minimum, however low the rate limit.
-constexpr std::uint64_t kChunksPerSilence = 4;
+constexpr std::uint64_t kChunksPerIdleTimeout = 4;
 
 bool IsFurther(const SnapshotSink::Position& one, const SnapshotSink::Position& other) {
   return std::tie(one.file, one.offset) > std::tie(other.file, other.offset);
@@ -32,9 +32,9 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
   [[nodiscard]] NodeId to() const { return to_; }
 
   void Start() {
-    if (!sender_.environment_.hooks.open_snapshot) return GiveUp("this member has no snapshots");
+    if (!sender_.environment_.hooks.open_snapshot) return Fail("this member has no snapshots");
     absl::StatusOr<std::unique_ptr<SnapshotSource>> source = sender_.environment_.hooks.open_snapshot();
-    if (!source.ok()) return GiveUp(MessageOf(source.status()));
+    if (!source.ok()) return Fail(MessageOf(source.status()));
     source_ = *std::move(source);
     Attempt();
   }
@@ -43,15 +43,15 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
   void Abandon() { End(); }
 
   // Fails the transfer, unless it has ended or the receiver has confirmed it.
-  void CallOff() {
-    if (over_ || stage_ == Stage::kReceived) return;
-    GiveUp("cancelled");
+  void Abort() {
+    if (ended_ || stage_ == Stage::kReceived) return;
+    Fail("cancelled");
   }
 
  private:
   // One stream. A separate object, because the end of one attempt may come after the next has begun.
-  struct Attempted final : StreamEvents {
-    explicit Attempted(std::shared_ptr<Transfer> owner) : transfer(std::move(owner)) {}
+  struct AttemptEvents final : StreamEvents {
+    explicit AttemptEvents(std::shared_ptr<Transfer> owner) : transfer(std::move(owner)) {}
     void OnOpened() override { transfer->OnOpened(); }
     void OnRead(const grpc::ByteBuffer& message) override { transfer->OnRead(message); }
     void OnWritten() override { transfer->OnWritten(); }
@@ -60,33 +60,34 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
   };
 
   void Attempt() {
-    if (over_) return;
+    if (ended_) return;
     const std::vector<std::string> targets = sender_.peers_.Targets(to_);
-    if (targets.empty()) return GiveUp("it is not a peer any more, or has no address");
+    if (targets.empty()) return Fail("it is not a peer any more, or has no address");
     const std::string& target = targets[static_cast<std::size_t>(attempts_made_++) % targets.size()];
-    stage_ = Stage::kAsking;
+    stage_ = Stage::kAwaitingResume;
     delayed_ = false;
     empty_sent_ = false;
-    silent_ = false;
+    timed_out_ = false;
     --attempts_left_;
-    stream_ = DialledStream::Start(sender_.loop_, DialPeer(target, sender_.environment_.options), kSendMethod,
-                                   DialledStream::Wait::kNo, std::make_shared<Attempted>(shared_from_this()));
-    WatchFor(sender_.environment_.options.snapshot_silence);
+    stream_ =
+        DialledStream::Start(sender_.loop_, DialPeer(target, sender_.environment_.options), kSendMethod,
+                             DialledStream::Wait::kNo, std::make_shared<AttemptEvents>(shared_from_this()));
+    StartIdleTimer(sender_.environment_.options.snapshot_idle_timeout);
   }
 
   // Restarts the current attempt's idle timeout.
-  void WatchFor(std::chrono::milliseconds limit) {
-    watch_.Start(limit, [this] {
+  void StartIdleTimer(std::chrono::milliseconds limit) {
+    idle_timer_.Start(limit, [this] {
       CAIRN_PROBE("snapshot_receiver_silent");
-      silent_ = true;
+      timed_out_ = true;
       stream_->Cancel();
     });
   }
 
   void OnOpened() {
-    if (over_) return;
-    watch_.Heard();
-    Write(SnapshotBegin{.hello = Introduce(sender_.environment_.self, to_),
+    if (ended_) return;
+    idle_timer_.Touch();
+    Write(SnapshotBegin{.hello = MakeHello(sender_.environment_.self, to_),
                         .term = term_,
                         .meta = source_->meta(),
                         .manifest = source_->manifest()});
@@ -94,10 +95,10 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
   }
 
   void OnRead(const grpc::ByteBuffer& message) {
-    if (over_) return;
-    watch_.Heard();
+    if (ended_) return;
+    idle_timer_.Touch();
     absl::StatusOr<SnapshotPart> part = DecodeSnapshotPart(message);
-    if (part.ok() && std::holds_alternative<SnapshotResume>(*part) && stage_ == Stage::kAsking) {
+    if (part.ok() && std::holds_alternative<SnapshotResume>(*part) && stage_ == Stage::kAwaitingResume) {
       at_ = std::get<SnapshotResume>(*part).from;
       if (Sabotaged("snapshot-begins-anew-after-break")) at_ = {};
       if (IsInside(at_)) {
@@ -109,7 +110,7 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
         if (at_ != SnapshotSink::Position{})
           sender_.counters_.resumes.fetch_add(1, std::memory_order_relaxed);
         stage_ = Stage::kSending;
-        if (!std::exchange(told_of_begin_, true)) Tell("sending");
+        if (!std::exchange(begin_logged_, true)) Log("sending");
         stream_->Read();
         return SendNext();
       }
@@ -127,18 +128,18 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
   }
 
   void OnWritten() {
-    watch_.Heard();
+    idle_timer_.Touch();
     SendNext();
   }
 
   // Sends the next chunk or the end. Called once the receiver's position is known, and after each write.
   void SendNext() {
-    if (over_ || delayed_ || stage_ != Stage::kSending) return;
+    if (ended_ || delayed_ || stage_ != Stage::kSending) return;
     SkipFinishedFiles();
     if (at_.file == source_->files().size()) {
       if (!stream_->ClaimWrite()) return;
       stage_ = Stage::kEnded;
-      WatchFor(sender_.environment_.options.snapshot_finish_timeout);
+      StartIdleTimer(sender_.environment_.options.snapshot_finish_timeout);
       return stream_->Write(EncodeSnapshotPart(SnapshotEnd{}), ByteStream::Last::kYes);
     }
     const std::uint64_t left = source_->files()[at_.file].size - at_.offset;
@@ -147,9 +148,9 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
     if (wait.count() == 0) return SendChunk(length);
     delayed_ = true;
     sender_.loop_.After(wait, [self = shared_from_this(), length, attempt = attempts_made_] {
-      if (self->over_ || self->attempts_made_ != attempt) return;
+      if (self->ended_ || self->attempts_made_ != attempt) return;
       self->delayed_ = false;
-      self->watch_.Heard();  // Throttling is not the receiver's idle time.
+      self->idle_timer_.Touch();  // Throttling is not the receiver's idle time.
       if (self->stage_ == Stage::kSending) self->SendChunk(length);
     });
   }
@@ -164,13 +165,13 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
   }
 
   void SendChunk(std::size_t length) {
-    if (over_ || stream_ == nullptr || !stream_->ClaimWrite()) return;
+    if (ended_ || stream_ == nullptr || !stream_->ClaimWrite()) return;
     std::string bytes;
     const absl::Status read = source_->Read(at_.file, at_.offset, length, bytes);
     if (!read.ok() || bytes.size() != length) {
       // A claimed write must be used. This message is invalid from a sender, and ends the stream.
       stream_->Write(EncodeSnapshotPart(SnapshotReceived{}), ByteStream::Last::kYes);
-      return GiveUp(read.ok() ? "a file is shorter than it was" : MessageOf(read));
+      return Fail(read.ok() ? "a file is shorter than it was" : MessageOf(read));
     }
     const SnapshotChunk chunk{.at = at_, .bytes = Payload::FromString(std::move(bytes))};
     at_.offset += length;
@@ -185,17 +186,17 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
 
   void OnEnded(const grpc::Status& status) {
     stream_.reset();
-    watch_.Stop();
-    if (over_) return;
+    idle_timer_.Stop();
+    if (ended_) return;
     if (stage_ == Stage::kReceived) {
-      over_ = true;
-      Tell("sent");
+      ended_ = true;
+      Log("sent");
       sender_.counters_.sent.fetch_add(1, std::memory_order_relaxed);
       return sender_.OnDone(*this, source_->meta().last.index);
     }
-    last_error_ = silent_ ? "the receiver went idle" : Printable(status.error_message());
-    if (status.error_code() == grpc::StatusCode::FAILED_PRECONDITION) return GiveUp(last_error_);
-    if (attempts_left_ <= 0) return GiveUp(last_error_);
+    last_error_ = timed_out_ ? "the receiver went idle" : Printable(status.error_message());
+    if (status.error_code() == grpc::StatusCode::FAILED_PRECONDITION) return Fail(last_error_);
+    if (attempts_left_ <= 0) return Fail(last_error_);
     CAIRN_PROBE("snapshot_attempt_repeated");
     sender_.loop_.After(sender_.environment_.options.snapshot_retry_pause,
                         [self = shared_from_this()] { self->Attempt(); });
@@ -203,42 +204,42 @@ class SnapshotSender::Transfer final : public std::enable_shared_from_this<Trans
 
   // Stops sending and releases the checkpoint, which may be large.
   void End() {
-    over_ = true;
-    watch_.Stop();
+    ended_ = true;
+    idle_timer_.Stop();
     if (stream_ != nullptr) stream_->Cancel();
     source_.reset();
   }
 
   // Logs the start or end of the whole transfer.
-  void Tell(std::string_view what) {
-    sender_.environment_.Tell(
+  void Log(std::string_view what) {
+    sender_.environment_.Log(
         Environment::Severity::kInfo,
         fmt::format("{} member {:x} the snapshot at index {}", what, to_, source_->meta().last.index));
   }
 
-  void GiveUp(std::string_view why) {
+  void Fail(std::string_view why) {
     End();
-    sender_.environment_.Tell(Environment::Severity::kWarning,
-                              fmt::format("gave up sending a snapshot to member {:x}: {}", to_, why));
+    sender_.environment_.Log(Environment::Severity::kWarning,
+                             fmt::format("gave up sending a snapshot to member {:x}: {}", to_, why));
     sender_.counters_.failures.fetch_add(1, std::memory_order_relaxed);
     sender_.OnDone(*this, std::nullopt);
   }
 
-  enum class Stage : std::uint8_t { kAsking, kSending, kEnded, kReceived };
+  enum class Stage : std::uint8_t { kAwaitingResume, kSending, kEnded, kReceived };
 
   SnapshotSender& sender_;
   const NodeId to_;
   const Term term_;
   std::unique_ptr<SnapshotSource> source_;  // Null before Start() and after End().
   std::shared_ptr<ByteStream> stream_;
-  SilenceWatch watch_{sender_.loop_};  // Runs while stream_ is open.
-  Stage stage_ = Stage::kAsking;       // Progress of the current attempt.
-  SnapshotSink::Position at_;          // The next position to send.
-  bool empty_sent_ = false;            // The empty file at at_ has been sent.
-  bool delayed_ = false;               // The throttle holds the next chunk.
-  bool silent_ = false;                // idle_timer_ cancelled stream_.
-  bool over_ = false;                  // The transfer has ended; later events are ignored.
-  bool told_of_begin_ = false;
+  IdleTimer idle_timer_{sender_.loop_};   // Runs while stream_ is open.
+  Stage stage_ = Stage::kAwaitingResume;  // Progress of the current attempt.
+  SnapshotSink::Position at_;             // The next position to send.
+  bool empty_sent_ = false;               // The empty file at at_ has been sent.
+  bool delayed_ = false;                  // The throttle holds the next chunk.
+  bool timed_out_ = false;                // idle_timer_ cancelled stream_.
+  bool ended_ = false;                    // The transfer has ended; later events are ignored.
+  bool begin_logged_ = false;
   int attempts_made_ = 0;
   SnapshotSink::Position furthest_;                                     // The receiver's highest position.
   int attempts_left_ = sender_.environment_.options.snapshot_attempts;  // Reset on progress.
@@ -261,17 +262,17 @@ void SnapshotSender::Enqueue(Waiting next) {
 }
 
 void SnapshotSender::Cancel(NodeId to) {
-  loop_.Post([this, to] { CallOff(to); });
+  loop_.Post([this, to] { Abort(to); });
 }
 
-void SnapshotSender::CallOff(NodeId to) {
+void SnapshotSender::Abort(NodeId to) {
   if (closed_) return;
   if (std::erase_if(waiting_, [&](const Waiting& waiting) { return waiting.to == to; }) > 0) {
     return environment_.events->OnSnapshotSent(to, std::nullopt);
   }
   if (const auto found = running_.find(to); found != running_.end()) {
     const std::shared_ptr<Transfer> transfer = found->second;  // OnDone() erases it from running_.
-    transfer->CallOff();
+    transfer->Abort();
   }
 }
 
@@ -298,17 +299,17 @@ std::chrono::milliseconds SnapshotSender::Throttle(std::size_t bytes) {
   const std::uint64_t rate = environment_.options.snapshot_bytes_per_second;
   if (rate == 0) return {};
   const auto now = CompletionLoop::Clock::now();
-  const auto start = std::max(now, free_from_);
-  free_from_ = start + std::chrono::microseconds(bytes * 1'000'000 / rate);
+  const auto start = std::max(now, next_send_at_);
+  next_send_at_ = start + std::chrono::microseconds(bytes * 1'000'000 / rate);
   return std::chrono::ceil<std::chrono::milliseconds>(start - now);
 }
 
 std::size_t SnapshotSender::MaxChunkBytes() const {
   const TransportOptions& options = environment_.options;
   if (options.snapshot_bytes_per_second == 0) return options.snapshot_chunk_bytes;
-  const std::uint64_t per_silence =
-      options.snapshot_bytes_per_second * static_cast<std::uint64_t>(options.snapshot_silence.count()) / 1000;
-  const std::uint64_t allowed = per_silence / (kChunksPerSilence * options.max_outgoing_snapshots);
+  const std::uint64_t per_timeout = options.snapshot_bytes_per_second *
+                                    static_cast<std::uint64_t>(options.snapshot_idle_timeout.count()) / 1000;
+  const std::uint64_t allowed = per_timeout / (kChunksPerIdleTimeout * options.max_outgoing_snapshots);
   return std::clamp<std::uint64_t>(allowed, 1, options.snapshot_chunk_bytes);
 }
 

@@ -48,7 +48,7 @@ class SnapshotSender {
   };
 
   void Enqueue(Waiting next);
-  void CallOff(NodeId to);
+  void Abort(NodeId to);
   void StartNext();
   void OnDone(Transfer& transfer, std::optional<Index> index);
   // Returns the delay before the next `bytes` may be sent.
@@ -64,7 +64,7 @@ class SnapshotSender {
   bool closed_ = false;
   std::deque<Waiting> waiting_;
   std::map<NodeId, std::shared_ptr<Transfer>> running_;
-  CompletionLoop::Clock::time_point free_from_;  // Earliest send time under the rate limit.
+  CompletionLoop::Clock::time_point next_send_at_;  // Earliest send time under the rate limit.
 };
 
 }  // namespace cairn::raft

@@ -40,9 +40,9 @@ class Machine {
 
   // The same in a session, which has had all earlier answers.
   std::vector<raft::ApplyItem> NextPutsInSession(std::size_t count) {
-    const std::uint64_t answered = last_;
+    const std::uint64_t responded = last_;
     return Next(count, [&](const std::string& put) {
-      return EncodeInSession({.session = kSession, .sequence = last_ + 1, .answered = answered},
+      return EncodeInSession({.session = kSession, .sequence = last_ + 1, .acknowledged = responded},
                              CommandKind::kPut, put);
     });
   }
@@ -61,7 +61,7 @@ class Machine {
     CAIRN_ASSERT(status.ok(), "{}", MessageOf(status));
   }
 
-  ReadAnswer Range(const etcdserverpb::RangeRequest& request) {
+  EncodedResponse Range(const etcdserverpb::RangeRequest& request) {
     return database_->reader().Range(request, {}).value();
   }
 

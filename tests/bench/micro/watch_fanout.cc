@@ -33,7 +33,7 @@ void TellHundredWatchers(benchmark::State& state) {
   FakeStore store;
   for (benchmark::IterationCount i = 0; i < state.max_iterations; ++i)
     store.Put("p/a", std::string(256, 'x'));
-  const std::vector<std::shared_ptr<const RevisionEvents>> revisions = store.Everything();
+  const std::vector<std::shared_ptr<const RevisionEvents>> revisions = store.AllRevisions();
   std::size_t fed = 0;
   for (auto _ : state) {
     bench::Measured([&] {

@@ -69,27 +69,27 @@ TEST(Check, TheExitCodeIsTheVerdict) {
   EXPECT_EQ(CheckContent(Lines({kPut}), {"--time-limit", "no"}).code, kUndecided);
 }
 
-TEST(Check, WhatCannotBeReadIsNamedWithLineAndReason) {
-  const auto refusal = [](const std::string& content) {
+TEST(Check, ParseErrorsNameTheLineAndCause) {
+  const auto rejection = [](const std::string& content) {
     const Outcome outcome = CheckContent(content);
     EXPECT_EQ(outcome.code, kUndecided) << content;
     EXPECT_EQ(outcome.out, "");
     return outcome.err;
   };
-  EXPECT_THAT(refusal(""), HasSubstr("is empty"));
-  EXPECT_THAT(refusal("hello\n"), HasSubstr("line 1: unknown history format"));
-  EXPECT_THAT(refusal("{\"process\":1}\n"), HasSubstr("line 1: \"cairn_history\" is missing"));
-  EXPECT_THAT(refusal(Lines({kPut, kPut.substr(0, 40)})), HasSubstr("line 3: "));
-  EXPECT_THAT(refusal(Lines({R"({"process":0,"f":"jump","start":0,"end":5,"outcome":"ok","key":"a"})"})),
+  EXPECT_THAT(rejection(""), HasSubstr("is empty"));
+  EXPECT_THAT(rejection("hello\n"), HasSubstr("line 1: unknown history format"));
+  EXPECT_THAT(rejection("{\"process\":1}\n"), HasSubstr("line 1: \"cairn_history\" is missing"));
+  EXPECT_THAT(rejection(Lines({kPut, kPut.substr(0, 40)})), HasSubstr("line 3: "));
+  EXPECT_THAT(rejection(Lines({R"({"process":0,"f":"jump","start":0,"end":5,"outcome":"ok","key":"a"})"})),
               HasSubstr("line 2: \"f\" is none of"));
-  EXPECT_THAT(refusal(Lines({R"({"process":0,"f":"get","start":9,"end":5,"outcome":"ok","key":"a"})"})),
+  EXPECT_THAT(rejection(Lines({R"({"process":0,"f":"get","start":9,"end":5,"outcome":"ok","key":"a"})"})),
               HasSubstr("ends before it starts"));
-  EXPECT_THAT(refusal(Lines({R"({"process":0,"f":"put","start":1,"end":9223372036854775807,)"
-                             R"("outcome":"ok","key":"a","value":"v"})"})),
+  EXPECT_THAT(rejection(Lines({R"({"process":0,"f":"put","start":1,"end":9223372036854775807,)"
+                               R"("outcome":"ok","key":"a","value":"v"})"})),
               HasSubstr("\"end\" is too large"));
-  EXPECT_THAT(refusal("[{:process 0, :type :invoke, :f :read}\n{:process 0"),
+  EXPECT_THAT(rejection("[{:process 0, :type :invoke, :f :read}\n{:process 0"),
               HasSubstr("line 2: the file ends"));
-  EXPECT_THAT(refusal("{:process 1, :type :invoke, :f :read}\n{:process 0, :type :ok, :f :read, :value 1}"),
+  EXPECT_THAT(rejection("{:process 1, :type :invoke, :f :read}\n{:process 0, :type :ok, :f :read, :value 1}"),
               HasSubstr("line 2: process 0 has a response without an invocation"));
   EXPECT_EQ(Execute(Check, {"/no/such/file"}).code, kUndecided);
 }
@@ -99,7 +99,7 @@ std::string LogLine(const std::string& process, const std::string& type, const s
   return "INFO  jepsen.util - " + process + "\t:" + type + "\t:" + f + "\t" + value + "\n";
 }
 
-TEST(Check, ALogOfJepsensIsAnEtcdRegister) {
+TEST(Check, AJepsenLogDefaultsToTheEtcdRegisterModel) {
   const std::string write = LogLine("0", "invoke", "write", "1") + LogLine("0", "ok", "write", "1");
   // It begins with nothing, and the nemesis may say what it likes.
   EXPECT_EQ(CheckContent(LogLine("0", "invoke", "read", "nil") + LogLine("0", "ok", "read", "nil") +
@@ -183,7 +183,7 @@ TEST(Check, ControlCharactersAreEscaped) {
   }
 }
 
-TEST(Check, CallsWithoutAReturnMayHaveHappened) {
+TEST(Check, IncompleteOperationsMayTakeEffect) {
   const std::string open = LogLine("0", "invoke", "write", "1");
   const std::string read = LogLine("1", "invoke", "read", "nil");
   EXPECT_EQ(CheckContent(open + read + LogLine("1", "ok", "read", "1")).code, kPassed);
@@ -191,7 +191,7 @@ TEST(Check, CallsWithoutAReturnMayHaveHappened) {
   EXPECT_EQ(CheckContent(read + LogLine("1", "ok", "read", "1") + open).code, kFailed);
 }
 
-TEST(Check, ARegisterInEdnBeginsWithZeroUnlessToldOtherwise) {
+TEST(Check, AnEdnRegisterStartsAtZeroByDefault) {
   const std::string read =
       "; a comment\n[{:type :invoke, :process 1, :f :read, :value nil}\n {:type :ok, :process 1, :f :read, "
       ":value ";
@@ -202,7 +202,7 @@ TEST(Check, ARegisterInEdnBeginsWithZeroUnlessToldOtherwise) {
   EXPECT_EQ(CheckContent("[]").code, kPassed);
 }
 
-TEST(Check, AppendsJoinToTheEnd) {
+TEST(Check, AppendsConcatenate) {
   const auto both = [](const std::string& f, const std::string& key, const std::string& value) {
     const std::string begin = "{:process 0, :type :";
     return begin + "invoke, :f :" + f + ", :key \"" + key + "\", :value nil}\n" + begin + "ok, :f :" + f +
@@ -214,7 +214,7 @@ TEST(Check, AppendsJoinToTheEnd) {
   EXPECT_EQ(CheckContent(append + both("get", "1", "xx")).code, kFailed);
 }
 
-TEST(Convert, WhatWasConvertedGetsTheSameVerdict) {
+TEST(Convert, PreservesTheVerdict) {
   for (const bool right : {true, false}) {
     const std::string lost =
         R"({"process":3,"f":"put","start":1,"end":null,"outcome":"unknown","key":"a","value":"5"})";
@@ -227,7 +227,7 @@ TEST(Convert, WhatWasConvertedGetsTheSameVerdict) {
   }
 }
 
-TEST(Convert, OfAMixedHistoryOneWorkloadIsNamed) {
+TEST(Convert, AMixedHistoryNeedsAWorkloadName) {
   const std::string mixed =
       "{\"cairn_history\":1,\"workload\":\"mixed\",\"nodes\":3,\"seed\":7}\n"
       R"({"process":0,"f":"put","start":0,"end":2,"outcome":"ok","workload":"register","key":"a","value":"1"})"
@@ -235,16 +235,16 @@ TEST(Convert, OfAMixedHistoryOneWorkloadIsNamed) {
       R"({"process":1,"f":"txn","start":0,"end":2,"outcome":"ok","workload":"list-append","ops":[["append","x",1]]})"
       "\n";
   const std::string path = Path(mixed);
-  const Outcome refused = Execute(Convert, {path});
-  EXPECT_EQ(refused.code, kUndecided);
-  EXPECT_THAT(refused.err, HasSubstr("--workload: list-append, register"));
+  const Outcome rejected = Execute(Convert, {path});
+  EXPECT_EQ(rejected.code, kUndecided);
+  EXPECT_THAT(rejected.err, HasSubstr("--workload: list-append, register"));
   const Outcome converted = Execute(Convert, {path, "--workload", "register"});
   EXPECT_EQ(converted.code, kPassed) << converted.err;
   EXPECT_THAT(converted.out, HasSubstr(":f :write"));
   EXPECT_THAT(converted.out, Not(HasSubstr(":txn")));
 }
 
-TEST(Convert, TransactionsAreThoseOfElle) {
+TEST(Convert, TransactionsUseEllesNotation) {
   const std::string append =
       "{\"cairn_history\":1,\"workload\":\"list-append\",\"nodes\":3,\"seed\":7}\n"
       R"({"process":0,"f":"txn","start":0,"end":2,"outcome":"ok","ops":[["append","x",1],["read","y",[]]]})"

@@ -16,7 +16,7 @@ using ::testing::ExitedWithCode;
 
 // In a process of their own each: signals and their handlers are the process's.
 
-TEST(StopSignalDeathTest, TheFirstSignalIsWaitedForAndEndsNothing) {
+TEST(StopSignalDeathTest, TheFirstSignalWakesWaitWithoutExiting) {
   EXPECT_EXIT(
       {
         const auto stop = StopSignal::Create();
@@ -42,7 +42,7 @@ TEST(StopSignalDeathTest, BeforeAnythingIsCaughtASignalEndsTheProcess) {
 }
 
 // The threads of a node are made before signals are caught.
-TEST(StopSignalDeathTest, ThreadsThatWereThereBeforeEndNothing) {
+TEST(StopSignalDeathTest, ASignalOnAnEarlierThreadDoesNotExit) {
   EXPECT_EXIT(
       {
         const auto stop = StopSignal::Create();

@@ -12,10 +12,10 @@ namespace {
 
 using std::chrono::milliseconds;
 
-class HandClock final : public raft::NodeClock {
+class ManualClock final : public raft::NodeClock {
  public:
   Time Now() const override { return now; }
-  Time OnMachine(Time time) const override { return time; }
+  Time ToMachineTime(Time time) const override { return time; }
 
   Time now{std::chrono::hours(1)};
 };
@@ -36,11 +36,11 @@ class TestClockTest : public testing::Test {
 
   const kv::test::TempDirectory directory_;
   const std::string path_ = directory_.path() + "/clock";
-  const std::shared_ptr<HandClock> machine_ = std::make_shared<HandClock>();
+  const std::shared_ptr<ManualClock> machine_ = std::make_shared<ManualClock>();
   const TestClock clock_{path_, machine_};
 };
 
-TEST_F(TestClockTest, RunsTrueWithoutAFile) {
+TEST_F(TestClockTest, FollowsRealTimeWithoutAFile) {
   EXPECT_EQ(clock_.Now(), machine_->Now());
   EXPECT_EQ(Gain(milliseconds(500)), milliseconds(500));
 }
@@ -53,7 +53,7 @@ TEST_F(TestClockTest, JumpsOnceForEachChangeOfTheFile) {
   EXPECT_EQ(Gain(milliseconds(20)), milliseconds(2020));
 }
 
-TEST_F(TestClockTest, DriftsFromWhereItIs) {
+TEST_F(TestClockTest, DriftsFromItsCurrentReading) {
   Write(0, 2000);
   EXPECT_EQ(Gain(milliseconds(20)), milliseconds(20));  // The file is read at the end of this.
   EXPECT_EQ(Gain(milliseconds(100)), milliseconds(200));
@@ -62,11 +62,11 @@ TEST_F(TestClockTest, DriftsFromWhereItIs) {
   EXPECT_EQ(Gain(milliseconds(100)), milliseconds(50));
 }
 
-TEST_F(TestClockTest, SaysWhenTheMachineWillBeThere) {
+TEST_F(TestClockTest, ConvertsItsTimeToMachineTime) {
   Write(1000, 500);
   Gain(milliseconds(20));
   // A tick of ten milliseconds takes twenty of the machine's.
-  EXPECT_EQ(clock_.OnMachine(clock_.Now() + milliseconds(10)), machine_->now + milliseconds(20));
+  EXPECT_EQ(clock_.ToMachineTime(clock_.Now() + milliseconds(10)), machine_->now + milliseconds(20));
 }
 
 }  // namespace

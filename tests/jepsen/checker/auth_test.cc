@@ -11,10 +11,10 @@ namespace {
 using enum AuthOperation::Kind;
 
 // After a grant from 0 to 10 and a revocation from 100 to 110.
-Judgement Checked(std::vector<AuthOperation> history, bool excuse_watches = false) {
+Analysis Checked(std::vector<AuthOperation> history, bool tolerate_watches = false) {
   history.push_back({.call = Ok(0, 0, 10), .kind = kGrant});
   history.push_back({.call = Ok(0, 100, 110), .kind = kRevoke});
-  return CheckAuth(history, excuse_watches);
+  return CheckAuth(history, tolerate_watches);
 }
 
 TEST(Auth, AnAccessAfterARevocationIsFound) {
@@ -34,8 +34,8 @@ TEST(Auth, OnlyAGrantThatMayBeInEffectExplainsAnAccess) {
   EXPECT_THAT(Checked({get, {.call = Unknown(2, 50), .kind = kGrant}}), IsLegal());
   EXPECT_THAT(Checked({get, {.call = Ok(2, 90, 105), .kind = kGrant}}), IsLegal());
   EXPECT_THAT(Checked({get, {.call = Ok(2, 125, 140), .kind = kGrant}}), IsLegal());
-  EXPECT_FALSE(Checked({get, {.call = Unknown(2, 131), .kind = kGrant}}).legal());
-  EXPECT_FALSE(Checked({get, {.call = Failed(2, 111, 115), .kind = kGrant}}).legal());
+  EXPECT_FALSE(Checked({get, {.call = Unknown(2, 131), .kind = kGrant}}).valid());
+  EXPECT_FALSE(Checked({get, {.call = Failed(2, 111, 115), .kind = kGrant}}).valid());
 }
 
 TEST(Auth, ADenialDespiteAGrantIsFound) {
@@ -70,15 +70,15 @@ TEST(Auth, APasswordChangeEndsTheOldPasswordAndItsTokens) {
               Breaks("wrongly denied", "current password"));
 }
 
-TEST(Auth, AnEventIsJudgedByWhenItWasWritten) {
+TEST(Auth, AnEventIsCheckedAtItsWriteTime) {
   const AuthOperation event{.call = Ok(1, 200, 200), .kind = kEvent, .saw = "7"};
   AuthOperation put{.call = Ok(2, 105, 130), .kind = kPut, .as_root = true, .value = "7"};
   EXPECT_THAT(Checked({put, event}), IsLegal());
   put.call.start = 120;
   EXPECT_THAT(Checked({put, event}), Breaks("event without permission", "revocation"));
-  const Judgement of_etcd = Checked({put, event}, /*excuse_watches=*/true);
+  const Analysis of_etcd = Checked({put, event}, /*tolerate_watches=*/true);
   EXPECT_THAT(of_etcd, IsLegal());
-  EXPECT_EQ(of_etcd.excused().size(), 1U);
+  EXPECT_EQ(of_etcd.tolerated().size(), 1U);
 }
 
 TEST(Auth, TheWitnessOfARecordedHistoryHasTheChangeAndTheAccess) {
@@ -91,7 +91,7 @@ TEST(Auth, TheWitnessOfARecordedHistoryHasTheChangeAndTheAccess) {
                                   .outcome = Outcome::kOk,
                                   .fields = {{"user", "u1"}, {"generation", 0}}});
   }
-  const Verdict verdict = JudgeAuth(history);
+  const Verdict verdict = CheckAuthHistory(history);
   EXPECT_EQ(verdict.reason, "access without permission");
   ASSERT_EQ(verdict.operations.size(), 2U);
   EXPECT_EQ(verdict.operations[0].f, "auth-revoke");

@@ -33,7 +33,7 @@ History TwoTransfers() {
           Read(Ok(3, 30, 40, 4), Both(5, 15, 2, 4))};
 }
 
-TEST(Bank, TransfersOneAfterTheOtherAreLegal) { EXPECT_THAT(CheckBank(TwoTransfers()), IsLegal()); }
+TEST(Bank, SequentialTransfersAreValid) { EXPECT_THAT(CheckBank(TwoTransfers()), IsLegal()); }
 
 TEST(Bank, ATransferOfUnknownOutcomeMayShowOrNot) {
   History history = {Open(), Transfer(Unknown(1, 10), 1, 4, Both(10, 10, 0, 2)),
@@ -45,33 +45,33 @@ TEST(Bank, ATransferOfUnknownOutcomeMayShowOrNot) {
   EXPECT_THAT(CheckBank(history), Breaks("G-single-realtime", "had ended when"));
 }
 
-TEST(Bank, MoneyIsNeitherMadeNorLost) {
+TEST(Bank, TheTotalIsConstant) {
   EXPECT_THAT(CheckBank(History{Open(), Transfer(Ok(1, 10, 20, 3), 1, 4, Both(10, 10, 0, 2)),
                                 Read(Ok(3, 15, 25, 3), {{0, 6, 1, 3}, {1, 10, 0, 2}})}),
-              testing::Truly([](const Judgement& judgement) {
-                return judgement.counts().contains("total") && judgement.counts().contains("G-single");
+              testing::Truly([](const Analysis& analysis) {
+                return analysis.counts().contains("total") && analysis.counts().contains("G-single");
               }));
 }
 
-TEST(Bank, NobodyOverdraws) {
+TEST(Bank, FindsANegativeBalance) {
   EXPECT_THAT(CheckBank(History{Open(), Transfer(Ok(1, 10, 20, 3), 1, 14, Both(10, 10, 0, 2)),
                                 Read(Ok(3, 15, 25, 3), Both(-4, 24, 1, 3))}),
               Breaks("below zero", "account 0 has -4"));
 }
 
-TEST(Bank, ABalanceIsWhatItsTransferLeft) {
+TEST(Bank, ABalanceMatchesItsTransfer) {
   History history = TwoTransfers();
   history.back().seen = Both(4, 16, 2, 4);
   EXPECT_THAT(CheckBank(history), Breaks("balance", "transfer 2 left 5 in account 0, where 4 was seen"));
 }
 
-TEST(Bank, TwoTransfersFromTheSameStateLoseOne) {
+TEST(Bank, FindsALostUpdate) {
   EXPECT_THAT(CheckBank(History{Open(), Transfer(Ok(1, 10, 20, 3), 1, 4, Both(10, 10, 0, 2)),
                                 Transfer(Ok(2, 10, 20, 4), 2, 1, Both(10, 10, 0, 2))}),
               Breaks("G-single", "did not see what"));
 }
 
-TEST(Bank, AnOldReadIsFound) {
+TEST(Bank, FindsAStaleRead) {
   History history = TwoTransfers();
   history.back().seen = Both(6, 14, 1, 3);
   EXPECT_THAT(CheckBank(history), IsLegal());  // It overlaps with the second transfer.
@@ -79,7 +79,7 @@ TEST(Bank, AnOldReadIsFound) {
   EXPECT_THAT(CheckBank(history), Breaks("G-single-realtime", "had ended when"));
 }
 
-TEST(Bank, RefusedAndUnknownTransfersDoNotShow) {
+TEST(Bank, RejectedAndUnknownTransfersDoNotShow) {
   EXPECT_THAT(CheckBank(History{Open(), Transfer(Failed(1, 10, 20), 1, 4, Both(10, 10, 0, 2)),
                                 Read(Ok(3, 15, 25, 3), Both(6, 14, 1, 3))}),
               Breaks("G1a", "transfer 1 failed"));
@@ -87,7 +87,7 @@ TEST(Bank, RefusedAndUnknownTransfersDoNotShow) {
               Breaks("unknown transfer", "transfer 7 was never invoked"));
 }
 
-TEST(Bank, RevisionsAreThoseThatTheWritersWereAnswered) {
+TEST(Bank, RevisionsMatchTheWriteResponses) {
   History history = TwoTransfers();
   history.back().seen = Both(5, 15, 2, 5);
   EXPECT_THAT(CheckBank(history),

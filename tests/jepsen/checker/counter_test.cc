@@ -38,7 +38,7 @@ TEST(Counters, ALaterNumberIsHigher) {
               Breaks("order", "read c 0"));
 }
 
-TEST(Counters, ANumberThatNobodyCanHaveTakenWasSkipped) {
+TEST(Counters, FindsASkippedNumber) {
   EXPECT_THAT(CheckCounters(History{Take(Ok(1, 0, 10), 2)}),
               Breaks("number skipped", "nobody can have taken 1"));
   EXPECT_THAT(CheckCounters(History{Take(Ok(1, 0, 10), 2), Take(Unknown(2, 11))}),
@@ -88,7 +88,7 @@ TEST(Counters, AgreesWithEveryOrderOfRandomHistories) {
     }
     const bool right = HasOrder(history);
     legal += right ? 1 : 0;
-    ASSERT_EQ(CheckCounters(history).legal(), right) << "round " << round;
+    ASSERT_EQ(CheckCounters(history).valid(), right) << "round " << round;
   }
   EXPECT_GT(legal, 100);
   EXPECT_LT(legal, 3900);

@@ -11,24 +11,24 @@
 
 namespace cairn::jepsen {
 
-inline void PrintTo(const Judgement& judgement, std::ostream* out) {
-  if (judgement.legal()) *out << "legal";
-  for (const Finding& finding : judgement.findings())
-    *out << "\n  " << finding.rule << ": " << finding.reason;
+inline void PrintTo(const Analysis& analysis, std::ostream* out) {
+  if (analysis.valid()) *out << "legal";
+  for (const Anomaly& anomaly : analysis.anomalies())
+    *out << "\n  " << anomaly.rule << ": " << anomaly.reason;
 }
 
-inline std::vector<std::string> Rules(const Judgement& judgement) {
+inline std::vector<std::string> Rules(const Analysis& analysis) {
   std::vector<std::string> rules;
-  for (const auto& [rule, count] : judgement.counts()) rules.push_back(rule);
+  for (const auto& [rule, count] : analysis.counts()) rules.push_back(rule);
   return rules;
 }
 
-MATCHER(IsLegal, "is legal") { return arg.legal(); }
+MATCHER(IsLegal, "is legal") { return arg.valid(); }
 
 // Matches if `rule` is the only rule violated and the first reason contains `words`.
 MATCHER_P2(Breaks, rule, words, "") {
   return Rules(arg) == std::vector<std::string>{rule} &&
-         arg.findings().front().reason.find(words) != std::string::npos;
+         arg.anomalies().front().reason.find(words) != std::string::npos;
 }
 
 // An operation of process `process` from `start` to `end`.

@@ -22,7 +22,7 @@ namespace cairn::jepsen {
 namespace {
 
 absl::StatusOr<KeyHistory> Read(const std::string& path, const std::string& model) {
-  CAIRN_ASSIGN_OR_RETURN(const Form form, FormOf(path));
+  CAIRN_ASSIGN_OR_RETURN(const HistoryFormat form, DetectFormat(path));
   CAIRN_ASSIGN_OR_RETURN(JepsenHistory history, ReadJepsen(path, form, JepsenModelNamed(model)));
   return std::get<KeyHistory>(std::move(history));
 }
@@ -45,9 +45,9 @@ TEST(KnownVerdicts, AreReached) {
     const auto start = std::chrono::steady_clock::now();
     const Verdict verdict = CheckLinearizable(*history, {});
     const std::chrono::duration<double, std::milli> took = std::chrono::steady_clock::now() - start;
-    EXPECT_EQ(verdict.answer, expected == "ok" ? Answer::kLegal : Answer::kIllegal)
-        << file << ": " << verdict.story;
-    fmt::print("{}\t{:.3f} ms\t{}\n", file, took.count(), verdict.story);
+    EXPECT_EQ(verdict.validity, expected == "ok" ? Validity::kValid : Validity::kInvalid)
+        << file << ": " << verdict.explanation;
+    fmt::print("{}\t{:.3f} ms\t{}\n", file, took.count(), verdict.explanation);
     ++count;
   }
   EXPECT_GT(count, 0) << "nothing in " << folder << "/verdicts.tsv";

@@ -17,37 +17,37 @@ LeaseOperation Do(Kind kind, std::int64_t start, std::int64_t end, bool alive = 
   return {.call = Ok(1, start * kSecond, end * kSecond),
           .kind = kind,
           .lease = 7,
-          .key = kind == Kind::kAttach || kind == Kind::kLook ? std::move(key) : "",
+          .key = kind == Kind::kAttach || kind == Kind::kRead ? std::move(key) : "",
           .alive = alive,
           .ttl = 5 * kSecond};
 }
 
-History Lived() {
-  return {Do(Kind::kGrant, 0, 1), Do(Kind::kAttach, 1, 2), Do(Kind::kRenew, 3, 4), Do(Kind::kLook, 7, 7)};
+History RenewedLease() {
+  return {Do(Kind::kGrant, 0, 1), Do(Kind::kAttach, 1, 2), Do(Kind::kRenew, 3, 4), Do(Kind::kRead, 7, 7)};
 }
 
 TEST(Leases, LiveAsLongAsTheyAreRenewedAndThenEnd) {
-  History history = Lived();
-  history.push_back(Do(Kind::kLook, 8, 9, false));
+  History history = RenewedLease();
+  history.push_back(Do(Kind::kRead, 8, 9, false));
   history.push_back(Do(Kind::kRenew, 10, 11, false));
   EXPECT_THAT(CheckLeases(history), IsLegal());
 }
 
-TEST(Leases, AServerMayBeKnownToLoseRenewalsToFaultsButNeverAGrant) {
+TEST(Leases, AKnownBugToleratesLostRenewalsButNotGrants) {
   constexpr LeaseRules kKnown{.faults_lose_renewals = true};
-  History history = Lived();
-  history.back() = Do(Kind::kLook, 6, 7, false);
+  History history = RenewedLease();
+  history.back() = Do(Kind::kRead, 6, 7, false);
   EXPECT_THAT(CheckLeases(history, kKnown), IsLegal());
-  EXPECT_EQ(CheckLeases(history, kKnown).excused().size(), 1U);
+  EXPECT_EQ(CheckLeases(history, kKnown).tolerated().size(), 1U);
   history.back().healthy_since = -10 * kSecond;
   EXPECT_THAT(CheckLeases(history, kKnown), Breaks("expired early", "until 8.000 s"));
-  history.back() = Do(Kind::kLook, 4, 4, false);
+  history.back() = Do(Kind::kRead, 4, 4, false);
   EXPECT_THAT(CheckLeases(history, kKnown), Breaks("expired early", "until 8.000 s"));
 }
 
-TEST(Leases, DoNotEndBeforeTheirTime) {
-  History history = Lived();
-  history.push_back(Do(Kind::kLook, 6, 7, false));
+TEST(Leases, DoNotExpireEarly) {
+  History history = RenewedLease();
+  history.push_back(Do(Kind::kRead, 6, 7, false));
   EXPECT_THAT(CheckLeases(history), Breaks("expired early", "its TTL lasted until 8.000 s"));
   // Unless a clock ran fast meanwhile. What it had gained before does not count.
   history.back().clocks_at_end = 5 * kSecond;
@@ -57,35 +57,35 @@ TEST(Leases, DoNotEndBeforeTheirTime) {
 }
 
 TEST(Leases, AreEndedByARevocationThatMayHaveHappened) {
-  History history = Lived();
-  history.push_back(Do(Kind::kLook, 6, 7, false));
+  History history = RenewedLease();
+  history.push_back(Do(Kind::kRead, 6, 7, false));
   history.push_back({.call = Unknown(2, 5 * kSecond), .kind = Kind::kRevoke, .lease = 7});
   EXPECT_THAT(CheckLeases(history), IsLegal());
 }
 
-TEST(Leases, AKeyThatWasNeverThereProvesNothing) {
-  History history = Lived();
-  history.push_back(Do(Kind::kLook, 5, 6, false, "other"));
+TEST(Leases, AnUnattachedKeyDoesNotProveExpiry) {
+  History history = RenewedLease();
+  history.push_back(Do(Kind::kRead, 5, 6, false, "other"));
   EXPECT_THAT(CheckLeases(history), IsLegal());
 }
 
 TEST(Leases, DoNotComeBack) {
-  History history = Lived();
+  History history = RenewedLease();
   history.push_back(Do(Kind::kRenew, 9, 10, false));
   history.push_back(Do(Kind::kAttach, 11, 12, true, "k2"));
   EXPECT_THAT(CheckLeases(history), Breaks("alive again", "given a key"));
 }
 
 TEST(Leases, AreGoneOnceRevoked) {
-  History history = Lived();
+  History history = RenewedLease();
   history.push_back(Do(Kind::kRevoke, 7, 8));
-  history.push_back(Do(Kind::kLook, 9, 10));
+  history.push_back(Do(Kind::kRead, 9, 10));
   EXPECT_THAT(CheckLeases(history), Breaks("alive again", "lease 7 was revoked"));
 }
 
-TEST(Leases, EndInAClusterThatIsWhole) {
-  History history = Lived();
-  history.push_back(Do(Kind::kLook, 40, 41));
+TEST(Leases, ExpireInAHealthyCluster) {
+  History history = RenewedLease();
+  history.push_back(Do(Kind::kRead, 40, 41));
   EXPECT_THAT(CheckLeases(history), IsLegal());  // There may have been no leader.
   history.back().healthy_since = 20 * kSecond;
   EXPECT_THAT(CheckLeases(history), Breaks("never expired", "it should have expired by 35.000 s"));

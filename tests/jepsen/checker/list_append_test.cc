@@ -24,7 +24,7 @@ ListOp Read(std::string key, List list = {}) {
 // All at the same time, so that the clock says nothing.
 Call AnyTime(std::int64_t process) { return Ok(process, 0, 100); }
 
-TEST(ListAppend, TransactionsInSomeOrderAreLegal) {
+TEST(ListAppend, SerializableTransactionsAreValid) {
   EXPECT_THAT(CheckListAppend(std::vector<ListTransaction>{
                   {AnyTime(1), {Append("x", 1), Read("y", {})}},
                   {AnyTime(2), {Read("x", {1}), Append("y", 1), Append("x", 2)}},
@@ -33,7 +33,7 @@ TEST(ListAppend, TransactionsInSomeOrderAreLegal) {
               IsLegal());
 }
 
-TEST(ListAppend, WhatIsUnknownMayHaveHappenedLaterOrNever) {
+TEST(ListAppend, AnUnknownOutcomeTakesEffectLaterOrNever) {
   EXPECT_THAT(CheckListAppend(std::vector<ListTransaction>{
                   {Unknown(1, 0), {Append("x", 1), Append("y", 1)}},
                   {Unknown(2, 0), {Append("x", 2)}},
@@ -43,7 +43,7 @@ TEST(ListAppend, WhatIsUnknownMayHaveHappenedLaterOrNever) {
               IsLegal());
 }
 
-TEST(ListAppend, WhatIsUnknownHappenedAsAWhole) {
+TEST(ListAppend, AnUnknownOutcomeIsAtomic) {
   EXPECT_THAT(CheckListAppend(std::vector<ListTransaction>{
                   {Unknown(1, 0), {Append("x", 1), Append("y", 1)}},
                   {Ok(3, 20, 21), {Read("x", {1}), Read("y", {})}},
@@ -61,7 +61,7 @@ TEST(ListAppend, G0) {
               Breaks("G0", "write cycle"));
 }
 
-TEST(ListAppend, G1aIsAReadOfWhatWasRefused) {
+TEST(ListAppend, G1aIsAnAbortedRead) {
   EXPECT_THAT(CheckListAppend(std::vector<ListTransaction>{
                   {Failed(1, 0, 5), {Append("x", 1)}},
                   {AnyTime(2), {Read("x", {1})}},
@@ -69,15 +69,15 @@ TEST(ListAppend, G1aIsAReadOfWhatWasRefused) {
               Breaks("G1a", "1 was appended to x by a transaction that was refused"));
 }
 
-TEST(ListAppend, G1bIsAReadOfWhatWasNotFinal) {
+TEST(ListAppend, G1bIsAnIntermediateRead) {
   EXPECT_THAT(CheckListAppend(std::vector<ListTransaction>{
                   {AnyTime(1), {Append("x", 1), Append("x", 2)}},
                   {AnyTime(2), {Read("x", {1})}},
               }),
-              testing::Truly([](const Judgement& judgement) { return judgement.counts().contains("G1b"); }));
+              testing::Truly([](const Analysis& analysis) { return analysis.counts().contains("G1b"); }));
 }
 
-TEST(ListAppend, G1cIsACircleOfReads) {
+TEST(ListAppend, G1cIsCircularInformationFlow) {
   EXPECT_THAT(CheckListAppend(std::vector<ListTransaction>{
                   {AnyTime(1), {Append("x", 1), Read("y", {1})}},
                   {AnyTime(2), {Append("y", 1), Read("x", {1})}},
@@ -85,7 +85,7 @@ TEST(ListAppend, G1cIsACircleOfReads) {
               Breaks("G1c", "circular information flow"));
 }
 
-TEST(ListAppend, GSingleIsAReadOfHalfATransaction) {
+TEST(ListAppend, GSingleIsReadSkew) {
   EXPECT_THAT(CheckListAppend(std::vector<ListTransaction>{
                   {AnyTime(1), {Append("x", 1), Append("y", 1)}},
                   {AnyTime(2), {Read("x", {1}), Read("y", {})}},
@@ -102,7 +102,7 @@ TEST(ListAppend, G2IsWriteSkew) {
               Breaks("G2", "anti-dependency cycle"));
 }
 
-TEST(ListAppend, AnAppendThatNobodyEverSawIsALostUpdate) {
+TEST(ListAppend, AnUnobservedAppendIsALostUpdate) {
   EXPECT_THAT(CheckListAppend(std::vector<ListTransaction>{
                   {AnyTime(1), {Read("x", {}), Append("x", 1)}},
                   {AnyTime(2), {Read("x", {}), Append("x", 2)}},
@@ -110,7 +110,7 @@ TEST(ListAppend, AnAppendThatNobodyEverSawIsALostUpdate) {
               Breaks("G2", "x"));
 }
 
-TEST(ListAppend, AReadOfAnOldStateNeedsTheClockToBeSeen) {
+TEST(ListAppend, AStaleReadIsARealTimeAnomaly) {
   const std::vector<ListTransaction> history = {
       {Ok(1, 0, 5), {Append("x", 1)}},
       {Ok(2, 6, 9), {Read("x", {})}},
@@ -118,7 +118,7 @@ TEST(ListAppend, AReadOfAnOldStateNeedsTheClockToBeSeen) {
   EXPECT_THAT(CheckListAppend(history), Breaks("G-single-realtime", "had ended when"));
 }
 
-TEST(ListAppend, OneWrittenAfterAnotherHadEndedComesAfterIt) {
+TEST(ListAppend, AppendsFollowRealTimeOrder) {
   EXPECT_THAT(CheckListAppend(std::vector<ListTransaction>{
                   {Ok(1, 0, 5), {Append("x", 1)}},
                   {Ok(2, 6, 9), {Append("x", 2)}},
@@ -135,7 +135,7 @@ TEST(ListAppend, ATransactionSeesItsOwnAppends) {
           {AnyTime(1), {Append("x", 1)}},
           {AnyTime(2), {Read("x", {}), Read("x", {1})}},
       }),
-      testing::Truly([](const Judgement& judgement) { return judgement.counts().contains("internal"); }));
+      testing::Truly([](const Analysis& analysis) { return analysis.counts().contains("internal"); }));
 }
 
 TEST(ListAppend, ListsOnlyGrow) {
@@ -145,12 +145,11 @@ TEST(ListAppend, ListsOnlyGrow) {
                   {AnyTime(3), {Read("x", {1, 2})}},
                   {AnyTime(4), {Read("x", {2})}},
               }),
-              testing::Truly([](const Judgement& judgement) {
-                return judgement.counts().contains("incompatible order");
-              }));
+              testing::Truly(
+                  [](const Analysis& analysis) { return analysis.counts().contains("incompatible order"); }));
 }
 
-TEST(ListAppend, ElementsComeFromSomebodyAndOnce) {
+TEST(ListAppend, FindsUnknownAndDuplicateElements) {
   EXPECT_THAT(CheckListAppend(std::vector<ListTransaction>{{AnyTime(1), {Read("x", {9})}}}),
               Breaks("unknown element", "nobody appended 9 to x"));
   EXPECT_THAT(CheckListAppend(std::vector<ListTransaction>{{AnyTime(1), {Append("x", 1)}},
@@ -244,14 +243,14 @@ TEST(ListAppend, AgreesWithEveryOrderOfRandomHistories) {
     }
     const bool right = HasOrder(history);
     broken += right ? 0 : 1;
-    ASSERT_EQ(CheckListAppend(history).legal(), right) << "round " << round;
+    ASSERT_EQ(CheckListAppend(history).valid(), right) << "round " << round;
   }
   EXPECT_GT(broken, 1000);
 }
 
 // A correct store with many clients. Then each of its transactions in turn reads a state that is older than
 // it may be.
-TEST(ListAppend, FindsOneOldReadInALongHistory) {
+TEST(ListAppend, FindsOneStaleReadInALongHistory) {
   std::vector<ListTransaction> history;
   std::vector<List> lists(10);
   for (std::int64_t i = 0; i < 20'000; ++i) {
@@ -269,7 +268,7 @@ TEST(ListAppend, FindsOneOldReadInALongHistory) {
   List& list = history[15'555].ops[0].list;
   ASSERT_GT(list.size(), 5U);
   list.resize(list.size() - 5);
-  EXPECT_FALSE(CheckListAppend(history).legal());
+  EXPECT_FALSE(CheckListAppend(history).valid());
 }
 
 }  // namespace

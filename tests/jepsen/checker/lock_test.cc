@@ -21,7 +21,7 @@ LockOperation Write(Call call, std::int64_t token, std::int64_t saw) {
   return {.call = call, .kind = Kind::kWrite, .lock = "l", .token = token, .saw = saw};
 }
 
-TEST(Locks, OneHolderAfterTheOther) {
+TEST(Locks, SequentialHoldersAreValid) {
   const History history = {Acquire(Ok(1, 0, 5), 10), Write(Ok(1, 6, 7, 11), 10, 3),
                            Release(Ok(1, 8, 9), 10, 8), Acquire(Ok(2, 1, 10), 12),
                            Write(Ok(2, 11, 12, 13), 12, 11)};
@@ -36,21 +36,21 @@ TEST(Locks, TokensGrowFromHolderToHolder) {
               Breaks("duplicate token", "with token 10"));
 }
 
-TEST(Locks, TwoHoldersAreOnlyForgivenToThoseWhoAreFenced) {
+TEST(Locks, HoldersMayOverlapOnlyWithFencing) {
   const History history = {Acquire(Ok(1, 0, 5), 10), Release(Ok(1, 20, 21), 10, 18),
                            Acquire(Ok(2, 0, 15), 12)};
   EXPECT_THAT(CheckLocks(history, false), Breaks("two holders", "was valid until"));
   EXPECT_THAT(CheckLocks(history, true), IsLegal());
 }
 
-TEST(Locks, AHolderWhoseLeaseEndedDoesNotBelieveAnyMore) {
+TEST(Locks, AHoldEndsWithItsLease) {
   EXPECT_THAT(
       CheckLocks(History{Acquire(Ok(1, 0, 5), 10), Release(Ok(1, 20, 21), 10, 14), Acquire(Ok(2, 0, 15), 12)},
                  false),
       IsLegal());
 }
 
-TEST(Locks, WhoReplacesWhatHeHasNotSeenLosesAnUpdate) {
+TEST(Locks, FindsALostUpdate) {
   EXPECT_THAT(CheckLocks(History{Write(Ok(1, 0, 9, 11), 10, 3), Write(Ok(2, 0, 9, 13), 12, 3)}, true),
               Breaks("lost update", "having read what was there at revision 3"));
   // Of unknown writes nothing is asked.
@@ -58,7 +58,7 @@ TEST(Locks, WhoReplacesWhatHeHasNotSeenLosesAnUpdate) {
               IsLegal());
 }
 
-TEST(Locks, AHolderFromBeforeIsRefused) {
+TEST(Locks, AWriteWithAStaleTokenMustFail) {
   EXPECT_THAT(CheckLocks(History{Write(Ok(2, 0, 9, 11), 12, 3), Write(Ok(1, 0, 9, 13), 10, 11)}, true),
               Breaks("fencing", "a write with token 10 was accepted after one with token 12"));
 }

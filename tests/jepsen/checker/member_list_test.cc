@@ -30,7 +30,7 @@ MemberOperation List(Call call, const std::vector<std::int64_t>& numbers) {
   return list;
 }
 
-TEST(MemberList, EachMemberComesAndGoesOnce) {
+TEST(MemberList, EachMemberIsAddedAndRemovedOnce) {
   EXPECT_THAT(CheckMembers(History{List(Ok(1, 0, 1), {}), Add(Ok(1, 2, 4), 1), List(Ok(2, 3, 5), {}),
                                    List(Ok(2, 6, 7), {1}), Add(Failed(3, 0, 9), 2), Add(Unknown(4, 0), 3),
                                    Remove(Ok(1, 10, 14), 1), List(Ok(2, 11, 12), {3}),
@@ -38,12 +38,12 @@ TEST(MemberList, EachMemberComesAndGoesOnce) {
               IsLegal());
 }
 
-TEST(MemberList, WhoWasAddedIsListed) {
+TEST(MemberList, AnAddedMemberIsListed) {
   EXPECT_THAT(CheckMembers(History{Add(Ok(1, 0, 1), 1), List(Ok(2, 2, 3), {})}),
               Breaks("G-single-realtime", "did not see what"));
 }
 
-TEST(MemberList, WhoWasRemovedDoesNotComeBack) {
+TEST(MemberList, ARemovedMemberDoesNotReturn) {
   EXPECT_THAT(CheckMembers(History{Add(Ok(1, 0, 1), 1), Remove(Ok(1, 2, 3), 1), List(Ok(2, 4, 5), {1})}),
               Breaks("G-single-realtime", "had ended when"));
   // Nobody was told that it was removed, but somebody has seen it.
@@ -55,12 +55,12 @@ TEST(MemberList, WhoWasRemovedDoesNotComeBack) {
   EXPECT_THAT(CheckMembers(back), Breaks("G-single-realtime", "member 1"));
 }
 
-TEST(MemberList, WhoIsThereCanBeRemoved) {
+TEST(MemberList, ARemovalFindsAnExistingMember) {
   EXPECT_THAT(CheckMembers(History{Add(Ok(1, 0, 1), 1), Remove(Ok(1, 2, 3), 1, false)}),
               Breaks("G-single-realtime", "finds no 1"));
 }
 
-TEST(MemberList, OneRemovesIt) {
+TEST(MemberList, OnlyOneRemovalSucceeds) {
   EXPECT_THAT(CheckMembers(History{Add(Ok(1, 0, 1), 1), Remove(Ok(1, 2, 9), 1), Remove(Ok(2, 2, 9), 1)}),
               Breaks("removed twice", "two removals"));
 }
@@ -71,13 +71,13 @@ TEST(MemberList, TwoReadersSeeMembersComeInTheSameOrder) {
               Breaks("G2", "anti-dependency cycle"));
 }
 
-TEST(MemberList, OnlyWhoWasAddedIsListed) {
+TEST(MemberList, OnlyAddedMembersAreListed) {
   EXPECT_THAT(CheckMembers(History{List(Ok(1, 0, 1), {1})}), Breaks("unknown member", "nobody added 1"));
   EXPECT_THAT(CheckMembers(History{Add(Failed(1, 0, 1), 1), List(Ok(2, 2, 3), {1})}),
               Breaks("refused member", "had been refused"));
 }
 
-TEST(MemberList, AMemberHasOneIdForItself) {
+TEST(MemberList, IdsAreStableAndUnique) {
   MemberOperation list = List(Ok(2, 2, 3), {1});
   list.listed[0].id = 7;
   EXPECT_THAT(CheckMembers(History{Add(Ok(1, 0, 1), 1), list}), Breaks("another id", "was 65 and now is 7"));
@@ -86,21 +86,21 @@ TEST(MemberList, AMemberHasOneIdForItself) {
   EXPECT_THAT(CheckMembers(History{Add(Ok(1, 0, 1), 1), add}), Breaks("duplicate ID", "1 and 2 are both"));
 }
 
-TEST(MemberList, WhoNeverRanGetsNoVote) {
+TEST(MemberList, AnUnstartedLearnerIsNotPromoted) {
   const MemberOperation promote = {.call = Ok(2, 2, 3), .kind = Kind::kPromote, .member = 1};
   EXPECT_THAT(CheckMembers(History{Add(Ok(1, 0, 1), 1), promote}),
               Breaks("unstarted member promoted", "1 was never started"));
   MemberOperation list = List(Ok(2, 2, 3), {1});
-  list.listed[0].votes = true;
+  list.listed[0].is_voter = true;
   EXPECT_THAT(CheckMembers(History{Add(Ok(1, 0, 1), 1), list}),
               Breaks("unstarted member promoted", "1 was never started"));
 }
 
-TEST(MemberList, OldListsAreExcusedWhereTheyAreKnown) {
-  const Judgement judgement = CheckMembers(History{Add(Ok(1, 0, 1), 1), List(Ok(2, 2, 3), {})},
-                                           /*stale_lists_are_known=*/true);
-  EXPECT_THAT(judgement, IsLegal());
-  EXPECT_EQ(judgement.excused().size(), 1U);
+TEST(MemberList, StaleListsAreToleratedAsAKnownBug) {
+  const Analysis analysis = CheckMembers(History{Add(Ok(1, 0, 1), 1), List(Ok(2, 2, 3), {})},
+                                         /*stale_lists_are_known=*/true);
+  EXPECT_THAT(analysis, IsLegal());
+  EXPECT_EQ(analysis.tolerated().size(), 1U);
 }
 
 // Tries every order of all operations, and leaves out any of the unknown ones.
@@ -137,7 +137,7 @@ bool HasOrder(const History& history) {
 }
 
 // A list that lacks `number`, and may have missed it before it came or after it had gone.
-bool SaysNothing(const History& history, const MemberOperation& list, std::int64_t number) {
+bool IsAmbiguous(const History& history, const MemberOperation& list, std::int64_t number) {
   if (std::ranges::find(list.listed, number, &ListedMember::number) != list.listed.end()) return false;
   const auto begins = [&](Kind kind) {
     return std::ranges::any_of(history, [&](const MemberOperation& operation) {
@@ -168,15 +168,15 @@ TEST(MemberList, AgreesWithEveryOrderOfRandomHistories) {
       history.push_back(List(call(process, true), numbers));
     }
     const bool right = HasOrder(history);
-    const Judgement judgement = CheckMembers(history);
+    const Analysis analysis = CheckMembers(history);
     legal += right ? 1 : 0;
-    broken += judgement.legal() ? 0 : 1;
-    if (judgement.legal() == right) continue;
+    broken += analysis.valid() ? 0 : 1;
+    if (analysis.valid() == right) continue;
     ASSERT_FALSE(right) << "round " << round;
     ASSERT_TRUE(std::ranges::any_of(history,
                                     [&](const MemberOperation& list) {
                                       return list.kind == Kind::kList &&
-                                             (SaysNothing(history, list, 1) || SaysNothing(history, list, 2));
+                                             (IsAmbiguous(history, list, 1) || IsAmbiguous(history, list, 2));
                                     }))
         << "round " << round;
   }

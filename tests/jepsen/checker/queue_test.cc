@@ -22,13 +22,13 @@ QueueOperation Drain(Call call, std::vector<std::string> elements = {}) {
   return {.call = call, .queue = "q", .kind = Kind::kDrain, .elements = std::move(elements)};
 }
 
-TEST(Queues, GiveWhatWasPutInInAnyOrder) {
+TEST(Queues, DequeueInAnyOrder) {
   EXPECT_THAT(CheckQueues(History{Put(Ok(1, 0, 1), "a"), Put(Ok(1, 2, 3), "b"), Put(Unknown(2, 2), "c"),
                                   Take(Ok(3, 0, 5), {"b"}), Take(Ok(3, 6, 7), {"c"}), Take(Ok(3, 8, 9))}),
               IsLegal());
 }
 
-TEST(Queues, GiveNothingTwiceAndNothingThatNobodyPutIn) {
+TEST(Queues, FindsDuplicateAndUnknownElements) {
   EXPECT_THAT(CheckQueues(History{Put(Ok(1, 0, 1), "a"), Take(Ok(2, 2, 3), {"a"}), Take(Ok(2, 4, 5), {"a"})}),
               Breaks("duplicate dequeue", "dequeued a"));
   EXPECT_THAT(CheckQueues(History{Put(Ok(1, 0, 1), "a"), Put(Ok(1, 2, 3), "a"), Take(Ok(2, 2, 3), {"a"}),
@@ -38,12 +38,12 @@ TEST(Queues, GiveNothingTwiceAndNothingThatNobodyPutIn) {
               Breaks("unknown element", "never enqueued"));
 }
 
-TEST(Queues, GiveNothingBeforeItWasPutIn) {
+TEST(Queues, FindsADequeueBeforeItsEnqueue) {
   EXPECT_THAT(CheckQueues(History{Take(Ok(2, 0, 1), {"a"}), Put(Ok(1, 2, 3), "a")}),
               Breaks("order", "dequeued a before"));
 }
 
-TEST(Queues, LoseNothing) {
+TEST(Queues, FindsALostElement) {
   const QueueOperation put = Put(Ok(1, 0, 1), "a");
   EXPECT_THAT(CheckQueues(History{put}), IsLegal());
   EXPECT_THAT(CheckQueues(History{put, Drain(Ok(2, 2, 3))}), Breaks("lost element", "enqueued a"));

@@ -18,12 +18,12 @@ SetOperation Read(Call call, std::vector<std::int64_t> elements) {
   return {.call = call, .set = "s", .is_read = true, .elements = std::move(elements)};
 }
 
-TEST(Sets, WhatWasAddedIsReadFromThenOn) {
-  const Judgement judgement =
+TEST(Sets, LaterReadsContainAnAddedElement) {
+  const Analysis analysis =
       CheckSets(History{Add(Ok(1, 0, 10), 1), Read(Ok(2, 5, 15), {1}), Add(Unknown(3, 0), 2),
                         Read(Ok(2, 20, 30), {1}), Read(Ok(2, 40, 50), {2, 1}), Add(Failed(1, 0, 9), 3)});
-  EXPECT_THAT(judgement, IsLegal());
-  EXPECT_TRUE(judgement.notes().empty());
+  EXPECT_THAT(analysis, IsLegal());
+  EXPECT_TRUE(analysis.notes().empty());
 }
 
 TEST(Sets, ALostElementIsNeverSeenAgain) {
@@ -31,7 +31,7 @@ TEST(Sets, ALostElementIsNeverSeenAgain) {
               Breaks("lost element", "1 was in s at 0.000 s (added by process 1"));
 }
 
-TEST(Sets, WhatSomebodyReadIsThereThoughItsAddIsUnknown) {
+TEST(Sets, AReadConfirmsAnAddOfUnknownOutcome) {
   EXPECT_THAT(CheckSets(History{Add(Unknown(1, 0), 1), Read(Ok(2, 5, 6), {1}), Read(Ok(3, 7, 8), {})}),
               Breaks("lost element", "read by process 2"));
 }
@@ -41,7 +41,7 @@ TEST(Sets, AStaleReadMissesWhatLaterOnesHave) {
               Breaks("stale read", "and later reads have it again"));
 }
 
-TEST(Sets, ElementsAreThoseThatWereAddedAndEachOnce) {
+TEST(Sets, FindsUnknownAndDuplicateElements) {
   EXPECT_THAT(CheckSets(History{Read(Ok(2, 5, 6), {1})}), Breaks("unknown element", "which nobody added"));
   EXPECT_THAT(CheckSets(History{Add(Failed(1, 0, 1), 1), Read(Ok(2, 5, 6), {1})}),
               Breaks("refused element", "whose add had been refused"));
@@ -57,17 +57,17 @@ TEST(Sets, TwoReadersSeeElementsComeInTheSameOrder) {
               Breaks("order", "each have an element that the other one misses"));
 }
 
-TEST(Sets, AnElementThatCameAfterAnotherIsNotSeenAlone) {
+TEST(Sets, AddsFollowRealTimeOrder) {
   // No read began after the add of 1 had ended, yet who sees 2 cannot miss 1.
   EXPECT_THAT(CheckSets(History{Add(Ok(1, 0, 10), 1), Read(Ok(3, 5, 30), {2}), Add(Ok(2, 15, 20), 2)}),
               Breaks("order", "had ended before"));
 }
 
-TEST(Sets, OfWhatNoReadCouldShowNothingIsKnown) {
-  const Judgement judgement = CheckSets(History{Read(Ok(2, 0, 1), {}), Add(Ok(1, 2, 3), 1)});
-  EXPECT_THAT(judgement, IsLegal());
-  ASSERT_EQ(judgement.notes().size(), 1U);
-  EXPECT_THAT(judgement.notes()[0], testing::StartsWith("1 elements were added after the last read"));
+TEST(Sets, AddsAfterTheLastReadAreUnchecked) {
+  const Analysis analysis = CheckSets(History{Read(Ok(2, 0, 1), {}), Add(Ok(1, 2, 3), 1)});
+  EXPECT_THAT(analysis, IsLegal());
+  ASSERT_EQ(analysis.notes().size(), 1U);
+  EXPECT_THAT(analysis.notes()[0], testing::StartsWith("1 elements were added after the last read"));
 }
 
 // Tries every order of all operations, and leaves out any of the unknown ones.
@@ -120,7 +120,7 @@ TEST(Sets, AgreesWithEveryOrderOfRandomHistories) {
     }
     const bool right = HasOrder(history);
     legal += right ? 1 : 0;
-    ASSERT_EQ(CheckSets(history).legal(), right) << "round " << round;
+    ASSERT_EQ(CheckSets(history).valid(), right) << "round " << round;
   }
   EXPECT_GT(legal, 100);
   EXPECT_LT(legal, 2900);

@@ -9,22 +9,23 @@
 namespace cairn::jepsen {
 namespace {
 
-TEST(TimeOrder, AllowsWhatOverlaps) {
-  EXPECT_TRUE(
-      FindAgainstTime({{.place = 2, .start = 0, .latest = 10}, {.place = 1, .start = 10, .latest = 20}})
-          .empty());
+TEST(TimeOrder, AllowsConcurrentOperations) {
+  EXPECT_TRUE(FindRealTimeViolations(
+                  {{.position = 2, .start = 0, .latest = 10}, {.position = 1, .start = 10, .latest = 20}})
+                  .empty());
 }
 
-TEST(TimeOrder, FindsWhatEndedBeforeAnEarlierOneBegan) {
-  const auto found = FindAgainstTime({{.place = 2, .start = 0, .latest = 9, .operation = 7},
-                                      {.place = 1, .start = 10, .latest = 20, .operation = 8}});
+TEST(TimeOrder, FindsARealTimeViolation) {
+  const auto found = FindRealTimeViolations({{.position = 2, .start = 0, .latest = 9, .operation = 7},
+                                             {.position = 1, .start = 10, .latest = 20, .operation = 8}});
   ASSERT_EQ(found.size(), 1U);
   EXPECT_EQ(found[0].first, 8U);
   EXPECT_EQ(found[0].second, 7U);
 }
 
-TEST(TimeOrder, OfTheSamePlaceEitherMayBeFirst) {
-  EXPECT_TRUE(FindAgainstTime({{.place = 1, .start = 0, .latest = 1}, {.place = 1, .start = 5, .latest = 6}})
+TEST(TimeOrder, EqualPositionsAreUnordered) {
+  EXPECT_TRUE(FindRealTimeViolations(
+                  {{.position = 1, .start = 0, .latest = 1}, {.position = 1, .start = 5, .latest = 6}})
                   .empty());
 }
 
@@ -32,17 +33,18 @@ TEST(TimeOrder, OfTheSamePlaceEitherMayBeFirst) {
 TEST(TimeOrder, AgreesWithEveryPairOfRandomOperations) {
   std::mt19937 random(7);
   for (int round = 0; round < 2000; ++round) {
-    std::vector<Placed> placed;
+    std::vector<OrderedOperation> placed;
     for (std::size_t i = 0; i < 5; ++i) {
       const std::int64_t start = random() % 10;
       placed.push_back({static_cast<std::int64_t>(random() % 4), start,
                         start + static_cast<std::int64_t>(random() % 5), i});
     }
-    const bool wrong = std::any_of(placed.begin(), placed.end(), [&](const Placed& a) {
-      return std::any_of(placed.begin(), placed.end(),
-                         [&](const Placed& b) { return a.place < b.place && b.latest < a.start; });
+    const bool wrong = std::any_of(placed.begin(), placed.end(), [&](const OrderedOperation& a) {
+      return std::any_of(placed.begin(), placed.end(), [&](const OrderedOperation& b) {
+        return a.position < b.position && b.latest < a.start;
+      });
     });
-    ASSERT_EQ(!FindAgainstTime(placed).empty(), wrong) << "round " << round;
+    ASSERT_EQ(!FindRealTimeViolations(placed).empty(), wrong) << "round " << round;
   }
 }
 

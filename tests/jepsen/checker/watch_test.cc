@@ -48,17 +48,17 @@ class WatchTest : public testing::Test {
   WatchEvent& Event(std::size_t response, std::size_t event = 0) {
     return responses()[response].events[event];
   }
-  Judgement Check() const { return CheckWatches(history_); }
+  Analysis Check() const { return CheckWatches(history_); }
 
   WatchHistory history_;
 };
 
-TEST_F(WatchTest, TheWholeTruthInOrderIsLegal) {
+TEST_F(WatchTest, AllEventsInOrderAreValid) {
   Progress(6, 8);
   EXPECT_THAT(Check(), IsLegal());
 }
 
-TEST_F(WatchTest, ALaterWatchBeginsWhereItSays) {
+TEST_F(WatchTest, AWatchBeginsAtItsStartRevision) {
   watch().from = 5;
   responses().erase(responses().begin(), responses().begin() + 3);
   EXPECT_THAT(Check(), IsLegal());
@@ -74,30 +74,30 @@ TEST_F(WatchTest, RevisionsDoNotGoBack) {
 }
 
 // Issues 18089 and 19179 of etcd, and only there: of the store that has them nothing else is excused.
-TEST_F(WatchTest, AServerKnownForItMayHideADeletionThatWasCompactedTo) {
+TEST_F(WatchTest, AKnownBugToleratesAMissedDeleteAtTheCompactRevision) {
   responses().erase(responses().begin() + 3);
   history_.compactions.push_back({.call = Ok(2, 51, 52, 7), .revision = 5});
   EXPECT_THAT(Check(), Breaks("complete", "the deletion of a at revision 5 did not come"));
   history_.compaction_hides_deletions = true;
   EXPECT_THAT(Check(), IsLegal());
-  EXPECT_EQ(Check().excused().size(), 1U);
+  EXPECT_EQ(Check().tolerated().size(), 1U);
   history_.compactions.front().revision = 4;
   EXPECT_THAT(Check(), Breaks("complete", "the deletion of a at revision 5 did not come"));
 }
 
 // Issue 15220 of etcd.
-TEST_F(WatchTest, AServerKnownForItMayReportProgressTooEarly) {
+TEST_F(WatchTest, AKnownBugToleratesEarlyProgress) {
   Progress(3, 6);
   EXPECT_THAT(Check(), Breaks("bookmarks", "after progress to revision 6 was reported"));
   history_.progress_ahead_of_events = true;
   EXPECT_THAT(Check(), IsLegal());
-  EXPECT_EQ(Check().excused().size(), 1U);
+  EXPECT_EQ(Check().tolerated().size(), 1U);
   // What came before another event is still missed.
   responses().erase(responses().begin() + 4);
   EXPECT_THAT(Check(), Breaks("complete", "the deletion of a at revision 5 did not come"));
 }
 
-TEST_F(WatchTest, GoingBackToWhatCameBeforeIsSaidSo) {
+TEST_F(WatchTest, AReplayedEventIsReportedAsSuch) {
   responses().push_back(responses()[1]);
   EXPECT_THAT(Check(), Breaks("ordered", "and had come before"));
 }
@@ -108,7 +108,7 @@ TEST_F(WatchTest, NoEventComesTwice) {
   EXPECT_THAT(Check(), Breaks("unique", "the put of b at revision 7 came twice"));
 }
 
-TEST_F(WatchTest, ARevisionComesAsAWhole) {
+TEST_F(WatchTest, ARevisionIsDeliveredAtomically) {
   const WatchEvent last = Event(2, 1);
   responses()[2].events.pop_back();
   EXPECT_THAT(Check(), Breaks("atomic", "the put of b at revision 4 did not come with the other events"));
@@ -123,16 +123,16 @@ TEST_F(WatchTest, NoEventIsLeftOut) {
               Breaks("complete", "the deletion of a at revision 5 did not come, and one of revision 6 did"));
 }
 
-TEST_F(WatchTest, TheLastEventsComeIfThereIsTime) {
+TEST_F(WatchTest, TheLastEventsMustArriveBeforeTheTimeout) {
   responses().pop_back();
   EXPECT_THAT(Check(), IsLegal());  // It may have been on its way.
-  watch().has_to_reach = 7;
+  watch().required_revision = 7;
   EXPECT_THAT(Check(), Breaks("complete", "never came, although the cluster was healthy"));
 }
 
 // Issue 18089 of etcd: a watch from a revision that deletes, after a compaction at it, was not told of the
 // deletion.
-TEST_F(WatchTest, ADeletionAtTheCompactedRevisionIsTold) {
+TEST_F(WatchTest, ADeleteAtTheCompactRevisionIsDelivered) {
   history_.compactions.push_back({.call = Ok(1, 80, 81), .revision = 5});
   watch().from = 5;
   responses().erase(responses().begin(), responses().begin() + 4);
@@ -142,7 +142,7 @@ TEST_F(WatchTest, ADeletionAtTheCompactedRevisionIsTold) {
 }
 
 // Issue 20221 of etcd: a watch of a future revision was shown old events.
-TEST_F(WatchTest, AWatchOfTheFutureSeesNothingOld) {
+TEST_F(WatchTest, AFutureWatchGetsNoEarlierEvents) {
   watch().from = 6;
   responses().erase(responses().begin(), responses().begin() + 3);
   EXPECT_THAT(Check(),
@@ -180,7 +180,7 @@ TEST_F(WatchTest, ANewKeyHasNoPreviousValue) {
   EXPECT_THAT(Check(), Breaks("previous value", "instead of nothing"));
 }
 
-TEST_F(WatchTest, CreationIsToldApartFromChange) {
+TEST_F(WatchTest, CreatesAreDistinguishedFromUpdates) {
   Event(5).state.create_revision = 7;
   EXPECT_THAT(Check(), Breaks("is-create", "is reported as that of a new key"));
   Event(5).state.create_revision = 3;
@@ -188,7 +188,7 @@ TEST_F(WatchTest, CreationIsToldApartFromChange) {
   EXPECT_THAT(Check(), Breaks("is-create", "is reported as that of an old key"));
 }
 
-TEST_F(WatchTest, OnlyWhatWasAskedForComes) {
+TEST_F(WatchTest, EventsMatchTheRangeAndFilters) {
   watch().deletes = false;
   EXPECT_THAT(Check(), Breaks("filters", "the deletion of a at revision 5, outside its range or filter"));
   responses().erase(responses().begin() + 3);
@@ -197,30 +197,30 @@ TEST_F(WatchTest, OnlyWhatWasAskedForComes) {
   EXPECT_THAT(Check(), Breaks("filters", "the put of b at revision 3"));
 }
 
-TEST_F(WatchTest, EventsAreWhatWasWritten) {
+TEST_F(WatchTest, EventsHaveTheWrittenValue) {
   Event(5).state.value = "b8";
   EXPECT_THAT(Check(), Breaks("content", "b was set to b8 at revision 7, and it was set to b7"));
 }
 
-TEST_F(WatchTest, EventsAreWhereTheirWritersPutThem) {
+TEST_F(WatchTest, EventsHaveTheRevisionOfTheirWrite) {
   history_.writes.back().call.revision = 8;
-  watch().has_to_reach = 0;
+  watch().required_revision = 0;
   EXPECT_THAT(Check(), Breaks("content", "the write returned revision 8"));
 }
 
-TEST_F(WatchTest, OfARefusedWriteThereIsNoEvent) {
+TEST_F(WatchTest, AFailedWriteHasNoEvent) {
   history_.writes.back().call.outcome = Outcome::kFail;
   EXPECT_THAT(Check(), Breaks("content", "that write had been refused"));
 }
 
-TEST_F(WatchTest, AnUnknownWriteMayBeToldOrNot) {
+TEST_F(WatchTest, AWriteOfUnknownOutcomeMayHaveAnEvent) {
   for (WatchedWrite& write : history_.writes) write.call.outcome = Outcome::kUnknown;
   EXPECT_THAT(Check(), IsLegal());
   history_.writes.push_back({.call = Unknown(3, 40), .changes = {{"a", "a5"}}});
   EXPECT_THAT(Check(), IsLegal());
 }
 
-TEST_F(WatchTest, AVersionThatNobodyWasToldOfIsMissing) {
+TEST_F(WatchTest, AVersionGapRevealsAMissingEvent) {
   // Nobody knows that b4 was written, but b7 is the third version.
   history_.writes[2].call.outcome = Outcome::kUnknown;
   responses()[2].events.pop_back();

@@ -7,27 +7,27 @@ namespace {
 
 using std::chrono::seconds;
 
-TEST(ClockGain, IsOpenWhileAClockIsWrongAndSettledAfterwards) {
+TEST(ClockGain, BoundsDifferOnlyDuringAFault) {
   const ClockGain::Time start{};
   ClockGain gain;
   gain.Begin(3000, start);
-  EXPECT_EQ(gain.Least(), seconds(0));
-  EXPECT_EQ(gain.Most(start + seconds(4)), seconds(1 + 8));
+  EXPECT_EQ(gain.LowerBound(), seconds(0));
+  EXPECT_EQ(gain.UpperBound(start + seconds(4)), seconds(1 + 8));
   gain.End(start + seconds(5));
-  EXPECT_EQ(gain.Least(), seconds(1 + 10));
-  EXPECT_EQ(gain.Most(start + seconds(99)), seconds(1 + 10));
+  EXPECT_EQ(gain.LowerBound(), seconds(1 + 10));
+  EXPECT_EQ(gain.UpperBound(start + seconds(99)), seconds(1 + 10));
 }
 
-TEST(ClockGain, OfAJumpIsNoMoreThanTheClusterLetsPass) {
+TEST(ClockGain, AJumpGainsAtMostAnElectionTimeout) {
   ClockGain gain;
   gain.Begin(1000, {});
-  EXPECT_EQ(gain.Most(ClockGain::Time() + seconds(9)), seconds(1));
+  EXPECT_EQ(gain.UpperBound(ClockGain::Time() + seconds(9)), seconds(1));
 }
 
-TEST(ClockGain, OfASlowClockTakesNothingAway) {
+TEST(ClockGain, ASlowClockDoesNotReduceTheGain) {
   ClockGain gain;
   gain.Begin(300, {});
-  EXPECT_EQ(gain.Most(ClockGain::Time() + seconds(9)), seconds(1));
+  EXPECT_EQ(gain.UpperBound(ClockGain::Time() + seconds(9)), seconds(1));
 }
 
 }  // namespace

@@ -32,7 +32,7 @@ class DamageTest : public testing::Test {
   Rng rng_{1};
 };
 
-TEST_F(DamageTest, APowerLossLeavesOfEachSectorTheOldOrTheNew) {
+TEST_F(DamageTest, APowerLossLeavesEachSectorOldOrNew) {
   const std::string synced(100 * kSector, 's');
   Write("log", synced + std::string(100 * kSector, 'o'));
   std::filesystem::create_hard_link(data_ + "/log", data_ + "/its-other-name");  // As tables have.
@@ -40,7 +40,7 @@ TEST_F(DamageTest, APowerLossLeavesOfEachSectorTheOldOrTheNew) {
   ASSERT_TRUE(writes.ok());
   Write("log", synced + std::string(100 * kSector, 'n'));
   Write("new", std::string(100 * kSector, 'n'));
-  const absl::StatusOr<std::size_t> lost = (*writes)->Lose(rng_);
+  const absl::StatusOr<std::size_t> lost = (*writes)->DropSectors(rng_);
   ASSERT_TRUE(lost.ok());
   EXPECT_GT(*lost, 50U);
 
@@ -58,7 +58,7 @@ TEST_F(DamageTest, APowerLossLeavesOfEachSectorTheOldOrTheNew) {
   EXPECT_NE(Read("new").find('\0'), std::string::npos);
 }
 
-TEST_F(DamageTest, BitsAreFlippedWhereSomethingIsWritten) {
+TEST_F(DamageTest, BitFlipsHitWrittenData) {
   const std::string written =
       std::string(50 * kSector, '\0') + std::string(kSector, 'x') + std::string(50 * kSector, '\0');
   Write("a.log", written);

@@ -9,16 +9,16 @@ using std::chrono::milliseconds;
 
 const Link::Time kNow{std::chrono::hours(1)};
 
-TEST(Link, IsThereAtOnceWithoutRules) {
+TEST(Link, HasNoDelayWithoutRules) {
   Link link;
   Rng rng(1);
   EXPECT_EQ(link.ArrivalOf(1 << 20, kNow, rng), kNow);
 }
 
-TEST(Link, ANarrowOneIsBusyWithWhatWasSentBefore) {
+TEST(Link, ARateLimitQueuesData) {
   Link link;
   Rng rng(1);
-  link.Follow({.bytes_per_second = 10'000});
+  link.set_rules({.bytes_per_second = 10'000});
   EXPECT_EQ(link.ArrivalOf(1000, kNow, rng), kNow + milliseconds(100));
   EXPECT_EQ(link.ArrivalOf(1000, kNow, rng), kNow + milliseconds(200));
   EXPECT_EQ(link.ArrivalOf(1000, kNow + milliseconds(500), rng), kNow + milliseconds(600));
@@ -27,7 +27,7 @@ TEST(Link, ANarrowOneIsBusyWithWhatWasSentBefore) {
 TEST(Link, DelayAndJitterHaveBounds) {
   Link link;
   Rng rng(1);
-  link.Follow({.delay = milliseconds(10), .jitter = milliseconds(5)});
+  link.set_rules({.delay = milliseconds(10), .jitter = milliseconds(5)});
   for (int i = 0; i < 100; ++i) {
     const Link::Time arrival = link.ArrivalOf(1, kNow, rng);
     EXPECT_GE(arrival, kNow + milliseconds(10));
@@ -38,7 +38,7 @@ TEST(Link, DelayAndJitterHaveBounds) {
 TEST(Link, ALostPacketComesLater) {
   Link link;
   Rng rng(1);
-  link.Follow({.lost_per_thousand = 100});
+  link.set_rules({.lost_per_thousand = 100});
   int late = 0;
   for (int i = 0; i < 1000; ++i) late += link.ArrivalOf(1, kNow, rng) > kNow ? 1 : 0;
   EXPECT_GT(late, 50);

@@ -37,8 +37,8 @@ class Socket {
     ASSERT_EQ(send(descriptor_, text.data(), text.size(), 0), ssize_t(text.size()));
   }
   // What comes within the time: "" at the end of the stream, "nothing", or "reset".
-  std::string Receive(milliseconds patience) const {
-    const timeval time{.tv_sec = 0, .tv_usec = patience.count() * 1000};
+  std::string Receive(milliseconds timeout) const {
+    const timeval time{.tv_sec = 0, .tv_usec = timeout.count() * 1000};
     setsockopt(descriptor_, SOL_SOCKET, SO_RCVTIMEO, &time, sizeof(time));
     std::array<char, 100> buffer{};
     const ssize_t got = recv(descriptor_, buffer.data(), buffer.size(), 0);
@@ -87,7 +87,7 @@ class NetworkTest : public testing::Test {
 constexpr milliseconds kSoon{900};
 constexpr milliseconds kNotNow{100};
 
-TEST_F(NetworkTest, CarriesBothDirectionsAndTheEnd) {
+TEST_F(NetworkTest, ForwardsDataAndEofBothWays) {
   Listen();
   auto dialer = std::make_unique<Socket>(Dial());
   const Socket target(Accept());
@@ -99,12 +99,12 @@ TEST_F(NetworkTest, CarriesBothDirectionsAndTheEnd) {
   EXPECT_EQ(target.Receive(kSoon), "");
 }
 
-TEST_F(NetworkTest, NobodyBehindItMeansAReset) {
+TEST_F(NetworkTest, ResetsIfTheTargetIsNotListening) {
   const Socket dialer(Dial());
   EXPECT_EQ(dialer.Receive(kSoon), "reset");
 }
 
-TEST_F(NetworkTest, ACutLinkHoldsItsDirectionAloneUntilItHeals) {
+TEST_F(NetworkTest, ACutBlocksOneDirectionUntilHealed) {
   Listen();
   const Socket dialer(Dial());
   const Socket target(Accept());
@@ -120,7 +120,7 @@ TEST_F(NetworkTest, ACutLinkHoldsItsDirectionAloneUntilItHeals) {
 }
 
 // As gRPC dials.
-TEST_F(NetworkTest, KnowsADialerWithAnIpv6Socket) {
+TEST_F(NetworkTest, IdentifiesADialerWithAnIpv6Socket) {
   Listen();
   network_.SetLink(0, 1, {.cut = true});
   const Socket dialer(socket(AF_INET6, SOCK_STREAM, 0));

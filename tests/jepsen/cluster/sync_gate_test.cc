@@ -36,15 +36,15 @@ class SyncGateTest : public testing::Test {
     process_.reset();
   }
 
-  std::string Said() const {
+  std::string Reported() const {
     std::ifstream log(log_);
     return {std::istreambuf_iterator<char>(log), {}};
   }
   // Until it has said `word` after what it has said so far.
   bool WaitFor(char word) const {
-    const std::size_t seen = Said().size();
+    const std::size_t seen = Reported().size();
     const auto end = std::chrono::steady_clock::now() + milliseconds(20'000);
-    while (Said().find(word, seen) == std::string::npos) {
+    while (Reported().find(word, seen) == std::string::npos) {
       if (std::chrono::steady_clock::now() > end) return false;
       std::this_thread::sleep_for(milliseconds(5));
     }
@@ -58,13 +58,13 @@ class SyncGateTest : public testing::Test {
   std::unique_ptr<Process> process_;
 };
 
-TEST_F(SyncGateTest, LetsPassHoldsAndFails) {
+TEST_F(SyncGateTest, PassesBlocksAndFailsSyncs) {
   EXPECT_TRUE(WaitFor('.'));
   gate_.Close();
   std::this_thread::sleep_for(milliseconds(200));  // What had passed before comes to its end.
-  const std::string said = Said();
+  const std::string output = Reported();
   std::this_thread::sleep_for(milliseconds(200));
-  EXPECT_EQ(Said(), said);
+  EXPECT_EQ(Reported(), output);
   gate_.Open();
   EXPECT_TRUE(WaitFor('.'));
   gate_.Fail();

@@ -15,7 +15,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-TEST(HistoryWriter, WhatManyThreadsWriteIsReadBackWhole) {
+TEST(HistoryWriter, ConcurrentWritesAreReadBack) {
   constexpr std::uint32_t kThreads = 4;
   constexpr Nanoseconds kEach = 5000;
   const std::string path = ::testing::TempDir() + "/many_threads.jsonl";
@@ -43,7 +43,7 @@ TEST(HistoryWriter, WhatManyThreadsWriteIsReadBackWhole) {
   EXPECT_EQ(sums, std::vector<Nanoseconds>(kThreads, kEach * (kEach - 1) / 2));
 }
 
-TEST(HistoryWriter, AFullDiskIsToldAtTheEnd) {
+TEST(HistoryWriter, CloseReportsAFullDisk) {
   absl::StatusOr<std::unique_ptr<HistoryWriter>> writer =
       HistoryWriter::Create("/dev/full", {.workload = "bank"});
   ASSERT_TRUE(writer.ok()) << writer.status();
@@ -51,7 +51,7 @@ TEST(HistoryWriter, AFullDiskIsToldAtTheEnd) {
   EXPECT_THAT(std::string(MessageOf((*writer)->Close())), HasSubstr("cannot write /dev/full: "));
 }
 
-TEST(ReadHistory, WhatCannotBeReadIsNamedByItsLine) {
+TEST(ReadHistory, ErrorsNameTheLine) {
   const std::string path = ::testing::TempDir() + "/cut.jsonl";
   std::ofstream(path) << ToJson(Header{.workload = "register"}) << "\n"
                       << ToJson(Operation{.f = "get"}) << "\n{\"process\":1,\"f\":";

@@ -10,7 +10,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-TEST(Operation, IsReadAsItWasWritten) {
+TEST(Operation, RoundTrips) {
   const Operation put{.process = 3,
                       .f = "put",
                       .start = 100,
@@ -28,7 +28,7 @@ TEST(Operation, IsReadAsItWasWritten) {
   EXPECT_EQ(read->fields, put.fields);
 }
 
-TEST(Operation, OneThatNeverEndedHasNoEndAndAnUnknownOutcome) {
+TEST(Operation, AnIncompleteOperationHasNoEndAndAnUnknownOutcome) {
   const absl::StatusOr<Operation> read =
       ParseOperation(R"({"process":0,"f":"get","start":5,"end":null,"outcome":"unknown","key":"a"})");
   ASSERT_TRUE(read.ok()) << read.status();
@@ -37,32 +37,32 @@ TEST(Operation, OneThatNeverEndedHasNoEndAndAnUnknownOutcome) {
   EXPECT_EQ(read->error, "");
 }
 
-TEST(Operation, WhatIsRefusedNamesTheField) {
-  const auto refusal = [](std::string_view line) {
+TEST(Operation, ErrorsNameTheField) {
+  const auto rejection = [](std::string_view line) {
     return std::string(MessageOf(ParseOperation(line).status()));
   };
-  EXPECT_THAT(refusal(R"({"process":1,"f":"get","start":5,"end")"), HasSubstr("expected a JSON object"));
-  EXPECT_THAT(refusal(R"({"f":"get","start":5,"end":6,"outcome":"ok"})"),
+  EXPECT_THAT(rejection(R"({"process":1,"f":"get","start":5,"end")"), HasSubstr("expected a JSON object"));
+  EXPECT_THAT(rejection(R"({"f":"get","start":5,"end":6,"outcome":"ok"})"),
               HasSubstr("\"process\" is missing"));
-  EXPECT_THAT(refusal(R"({"process":-1,"f":"get","start":5,"end":6,"outcome":"ok"})"),
+  EXPECT_THAT(rejection(R"({"process":-1,"f":"get","start":5,"end":6,"outcome":"ok"})"),
               HasSubstr("\"process\" is -1"));
-  EXPECT_THAT(refusal(R"({"process":1,"f":"get","start":5,"end":4,"outcome":"ok"})"),
+  EXPECT_THAT(rejection(R"({"process":1,"f":"get","start":5,"end":4,"outcome":"ok"})"),
               HasSubstr("before it starts"));
-  EXPECT_THAT(refusal(R"({"process":1,"f":"get","start":5,"end":6,"outcome":"yes"})"),
+  EXPECT_THAT(rejection(R"({"process":1,"f":"get","start":5,"end":6,"outcome":"yes"})"),
               HasSubstr("\"outcome\""));
-  EXPECT_THAT(refusal(R"({"process":1,"f":"get","start":5,"outcome":"ok"})"), HasSubstr("has no end"));
+  EXPECT_THAT(rejection(R"({"process":1,"f":"get","start":5,"outcome":"ok"})"), HasSubstr("has no end"));
 }
 
-TEST(Header, NamesTheKnownMistakesOfTheServers) {
+TEST(Header, ListsKnownBugs) {
   const absl::StatusOr<Header> header =
-      ParseHeader(ToJson(Header{.workload = "watch", .known_mistakes = {"forgets"}}));
+      ParseHeader(ToJson(Header{.workload = "watch", .known_bugs = {"forgets"}}));
   ASSERT_TRUE(header.ok()) << header.status();
-  EXPECT_EQ(header->known_mistakes, std::vector<std::string>{"forgets"});
+  EXPECT_EQ(header->known_bugs, std::vector<std::string>{"forgets"});
   EXPECT_THAT(std::string(MessageOf(ParseHeader(R"({"cairn_history":1,"known_mistakes":[7]})").status())),
               HasSubstr("known_mistakes"));
 }
 
-TEST(Header, AFormatFromTheFutureIsRefused) {
+TEST(Header, RejectsANewerFormat) {
   const absl::StatusOr<Header> header =
       ParseHeader(ToJson(Header{.workload = "register", .nodes = 3, .seed = 7}));
   ASSERT_TRUE(header.ok()) << header.status();

@@ -7,7 +7,7 @@
 namespace cairn::jepsen::report {
 namespace {
 
-TEST(ErrorTexts, ThoseThatDifferInNumbersAreOne) {
+TEST(ErrorTexts, GroupsMessagesThatDifferOnlyInNumbers) {
   ErrorTexts errors;
   errors.Add("no leader", 30);
   errors.Add("revision 17 is compacted; oldest readable is 400", 20);
@@ -20,15 +20,15 @@ TEST(ErrorTexts, ThoseThatDifferInNumbersAreOne) {
   EXPECT_EQ(sorted[1].text, "no leader");
 }
 
-TEST(ErrorTexts, AreBoundedAndLoseNone) {
+TEST(ErrorTexts, CountsOverflowAsOtherErrors) {
   ErrorTexts errors;
   std::string text;
-  for (std::size_t i = 0; i < 10 * ErrorTexts::kMost; ++i) errors.Add(text += 'x', 0);
+  for (std::size_t i = 0; i < 10 * ErrorTexts::kMaxDistinct; ++i) errors.Add(text += 'x', 0);
   std::int64_t times = 0;
   for (const ErrorText& error : errors.Sorted()) times += error.times;
-  EXPECT_EQ(errors.Sorted().size(), ErrorTexts::kMost + 1);
+  EXPECT_EQ(errors.Sorted().size(), ErrorTexts::kMaxDistinct + 1);
   EXPECT_EQ(errors.Sorted().front().text, "other errors");
-  EXPECT_EQ(times, 10 * static_cast<std::int64_t>(ErrorTexts::kMost));
+  EXPECT_EQ(times, 10 * static_cast<std::int64_t>(ErrorTexts::kMaxDistinct));
 }
 
 }  // namespace

@@ -16,7 +16,7 @@ std::size_t Count(std::string_view text, std::string_view part) {
 constexpr std::string_view kHostile =
     "</script></title></pre><!--<script>alert(1)</script>{{data}}<img src=x onerror=alert(2)>\xff\"'&";
 
-TEST(HtmlPage, NothingThatItShowsBecomesMarkup) {
+TEST(HtmlPage, EscapesAllContent) {
   const std::string harmless = HtmlPage(kPageFiles, "title", "text", {{"key", "value"}});
   const std::string hostile =
       HtmlPage(kPageFiles, kHostile, kHostile, {{"key", std::string(kHostile)}, {std::string(kHostile), 1}});
@@ -25,7 +25,7 @@ TEST(HtmlPage, NothingThatItShowsBecomesMarkup) {
   }
 }
 
-TEST(HtmlPage, ItsDataAreWhatWasHandedIn) {
+TEST(HtmlPage, EmbeddedDataRoundTrips) {
   const nlohmann::ordered_json data = {{"key", "</script> \xe2\x80\xa8 {{title}}"}};
   const std::string page = HtmlPage(kPageFiles, "title", "text", data);
   constexpr std::string_view kBegin = R"(<script type="application/json" id="data">)";
@@ -34,7 +34,7 @@ TEST(HtmlPage, ItsDataAreWhatWasHandedIn) {
   EXPECT_EQ(nlohmann::ordered_json::parse(embedded), data);
 }
 
-TEST(HtmlPage, LoadsNothing) {
+TEST(HtmlPage, LoadsNoExternalResources) {
   const std::string page = HtmlPage(kPageFiles, "title", "text", nlohmann::ordered_json::object());
   EXPECT_EQ(Count(page, "default-src 'none'"), 1U);
   EXPECT_EQ(Count(page, "sha256-"), 2U);

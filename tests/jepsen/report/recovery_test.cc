@@ -16,60 +16,60 @@ Fault From(Nanoseconds start, std::optional<Nanoseconds> end) {
 }
 
 // Writes that take a millisecond each, acknowledged at these milliseconds.
-void Acknowledge(Recovery& recovery, std::initializer_list<Nanoseconds> times) {
-  for (const Nanoseconds time : times) recovery.AddAcknowledged((time - 1) * kMs, time * kMs);
+void Acknowledge(OutageTracker& tracker, std::initializer_list<Nanoseconds> times) {
+  for (const Nanoseconds time : times) tracker.AddAcknowledged((time - 1) * kMs, time * kMs);
 }
 
-TEST(Recovery, TheNextWriteBeganAfterTheFault) {
+TEST(OutageTracker, TheNextWriteBeganAfterTheFault) {
   const std::vector<Fault> faults = {From(100, 200)};
-  Recovery recovery(faults);
-  recovery.AddAcknowledged(99 * kMs, 101 * kMs);  // Its answer was on the way already.
-  recovery.AddAcknowledged(110 * kMs, 350 * kMs);
-  recovery.AddAcknowledged(120 * kMs, 340 * kMs);
-  EXPECT_EQ(recovery.Standstills()[0].next_write, 240 * kMs);
+  OutageTracker tracker(faults);
+  tracker.AddAcknowledged(99 * kMs, 101 * kMs);  // Its answer was on the way already.
+  tracker.AddAcknowledged(110 * kMs, 350 * kMs);
+  tracker.AddAcknowledged(120 * kMs, 340 * kMs);
+  EXPECT_EQ(tracker.Outages()[0].next_write, 240 * kMs);
 }
 
-TEST(Recovery, AWriteAfterALaterFaultIsAfterAnEarlierOneToo) {
+TEST(OutageTracker, AWriteAfterALaterFaultIsAfterAnEarlierOneToo) {
   const std::vector<Fault> faults = {From(100, 110), From(200, 210), From(300, 310)};
-  Recovery recovery(faults);
-  Acknowledge(recovery, {50, 250});
-  const std::vector<Standstill> standstills = recovery.Standstills();
-  EXPECT_EQ(standstills[0].next_write, 150 * kMs);
-  EXPECT_EQ(standstills[1].next_write, 50 * kMs);
-  EXPECT_EQ(standstills[2].next_write, std::nullopt) << "no write came again";
-  EXPECT_EQ(standstills[2].longest_gap, std::nullopt);
+  OutageTracker tracker(faults);
+  Acknowledge(tracker, {50, 250});
+  const std::vector<Outage> outages = tracker.Outages();
+  EXPECT_EQ(outages[0].next_write, 150 * kMs);
+  EXPECT_EQ(outages[1].next_write, 50 * kMs);
+  EXPECT_EQ(outages[2].next_write, std::nullopt) << "no write came again";
+  EXPECT_EQ(outages[2].longest_gap, std::nullopt);
 }
 
-TEST(Recovery, TheLongestGapMayComeLaterThanTheFirstWrite) {
+TEST(OutageTracker, TheLongestGapMayComeLaterThanTheFirstWrite) {
   const std::vector<Fault> faults = {From(100, 1000)};
-  Recovery recovery(faults);
-  Acknowledge(recovery, {90, 105, 110, 700, 705, 1100, 1500, 2001, 9000});
-  EXPECT_EQ(recovery.Standstills()[0].longest_gap, 590 * kMs);
+  OutageTracker tracker(faults);
+  Acknowledge(tracker, {90, 105, 110, 700, 705, 1100, 1500, 2001, 9000});
+  EXPECT_EQ(tracker.Outages()[0].longest_gap, 590 * kMs);
 }
 
-TEST(Recovery, AGapThatBeganBeforeTheFaultCountsFromTheFault) {
+TEST(OutageTracker, AGapThatBeganBeforeTheFaultCountsFromTheFault) {
   const std::vector<Fault> faults = {From(100, 200)};
-  Recovery recovery(faults);
-  Acknowledge(recovery, {10, 150, 160, 2000, 2001});
+  OutageTracker tracker(faults);
+  Acknowledge(tracker, {10, 150, 160, 2000, 2001});
   // 160 to 2000 began within a second of the end; what comes later has nothing to do with the fault.
-  EXPECT_EQ(recovery.Standstills()[0].longest_gap, 1840 * kMs);
+  EXPECT_EQ(tracker.Outages()[0].longest_gap, 1840 * kMs);
 
-  Recovery brief(faults);
+  OutageTracker brief(faults);
   Acknowledge(brief, {10, 150, 160, 170, 1201, 9000});
-  EXPECT_EQ(brief.Standstills()[0].longest_gap, 1031 * kMs);
+  EXPECT_EQ(brief.Outages()[0].longest_gap, 1031 * kMs);
 }
 
-TEST(Recovery, DoesNotDependOnTheOrderOfTheWrites) {
+TEST(OutageTracker, DoesNotDependOnTheOrderOfTheWrites) {
   const std::vector<Fault> faults = {From(100, 200), From(400, std::nullopt)};
-  Recovery sorted(faults);
-  Recovery mixed(faults);
+  OutageTracker sorted(faults);
+  OutageTracker mixed(faults);
   Acknowledge(sorted, {50, 101, 180, 390, 470, 480, 900});
   Acknowledge(mixed, {900, 390, 101, 480, 50, 470, 180});
   for (std::size_t i = 0; i < faults.size(); ++i) {
-    EXPECT_EQ(sorted.Standstills()[i].next_write, mixed.Standstills()[i].next_write);
-    EXPECT_EQ(sorted.Standstills()[i].longest_gap, mixed.Standstills()[i].longest_gap);
+    EXPECT_EQ(sorted.Outages()[i].next_write, mixed.Outages()[i].next_write);
+    EXPECT_EQ(sorted.Outages()[i].longest_gap, mixed.Outages()[i].longest_gap);
   }
-  EXPECT_EQ(sorted.Standstills()[1].longest_gap, 420 * kMs) << "this one lasted to the end of the run";
+  EXPECT_EQ(sorted.Outages()[1].longest_gap, 420 * kMs) << "this one lasted to the end of the run";
 }
 
 }  // namespace

@@ -14,14 +14,14 @@ struct Sum {
   void Merge(const Sum& other) { value += other.value; }
 };
 
-std::vector<int> ValuesOf(const Slices<Sum>& slices) {
+std::vector<int> ValuesOf(const TimeSlices<Sum>& slices) {
   std::vector<int> values;
   for (const Sum& sum : slices.values()) values.push_back(sum.value);
   return values;
 }
 
-TEST(Slices, AreTwiceAsWideWhenThereWouldBeTooMany) {
-  Slices<Sum> slices(/*width=*/10, /*most=*/4);
+TEST(TimeSlices, AreTwiceAsWideWhenThereWouldBeTooMany) {
+  TimeSlices<Sum> slices(/*width=*/10, /*most=*/4);
   for (const Nanoseconds time : {0, 9, 10, 39}) ++slices.At(time).value;
   EXPECT_EQ(ValuesOf(slices), (std::vector{2, 1, 0, 1}));
 
@@ -30,9 +30,9 @@ TEST(Slices, AreTwiceAsWideWhenThereWouldBeTooMany) {
   EXPECT_EQ(ValuesOf(slices), (std::vector{3, 1, 1}));
 }
 
-TEST(Slices, AreTheSameInWhateverOrderTimesArrive) {
-  Slices<Sum> rising(1, 8);
-  Slices<Sum> falling(1, 8);
+TEST(TimeSlices, AreTheSameInWhateverOrderTimesArrive) {
+  TimeSlices<Sum> rising(1, 8);
+  TimeSlices<Sum> falling(1, 8);
   for (int time = 0; time < 1000; ++time) {
     ++rising.At(time).value;
     ++falling.At(999 - time).value;
@@ -43,15 +43,15 @@ TEST(Slices, AreTheSameInWhateverOrderTimesArrive) {
   EXPECT_EQ(std::accumulate(values.begin(), values.end(), 0), 1000);
 }
 
-TEST(Slices, CoarserOnesKeepTheCountsAndThePercentiles) {
-  Slices<Tally> fine(1000, 64);
-  Tally all;
+TEST(TimeSlices, CoarserOnesKeepTheCountsAndThePercentiles) {
+  TimeSlices<OutcomeStats> fine(1000, 64);
+  OutcomeStats all;
   for (int i = 0; i < 50; ++i) {
     fine.At(i * 1000).Add(Outcome::kOk, i);
     all.Add(Outcome::kOk, i);
   }
   fine.At(0).Add(Outcome::kFail, 1'000'000);
-  const Slices<Tally> coarse = fine.Coarser(64);
+  const TimeSlices<OutcomeStats> coarse = fine.Coarser(64);
   ASSERT_EQ(coarse.values().size(), 1U);
   EXPECT_EQ(coarse.values()[0].Count(Outcome::kOk), 50);
   EXPECT_EQ(coarse.values()[0].Count(Outcome::kFail), 1);

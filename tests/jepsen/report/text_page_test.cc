@@ -26,7 +26,7 @@ TEST(TextPage, NoLineEndsInSpaces) {
   EXPECT_EQ(page.text(), "  a\n\n");
 }
 
-TEST(TextPage, CountsLettersNotBytes) {
+TEST(TextPage, CountsCodePointsNotBytes) {
   TextPage page;
   std::string blocks;
   for (std::size_t i = 0; i < TextPage::kColumns; ++i) blocks += "█";
@@ -42,7 +42,7 @@ TEST(TextPage, ACommandOfSeveralLinesCanBeCopied) {
   EXPECT_EQ(page.text(), "  " + word + " \\\n      " + word + "\n");
 }
 
-TEST(TextPage, CommandsNoTerminal) {
+TEST(TextPage, EscapesControlCharacters) {
   TextPage page;
   page.Add(
       "a\x1b]0;title\x07\nb\xc2\x9b"

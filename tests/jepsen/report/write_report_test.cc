@@ -47,7 +47,7 @@ TEST(WriteReport, CountsEventsAsOperationsAndNamesBoth) {
   EXPECT_THAT(WrittenSummary(files), HasSubstr("3 operations (2 requests, 1 event)"));
 }
 
-TEST(WriteReport, TellsAFailureInWords) {
+TEST(WriteReport, ExplainsAFailure) {
   const RunFiles files;
   files.Write("history.jsonl", History(100));
   files.Write("faults.jsonl", R"({"fault":"pause","node":2,"start":50000000,"end":60000000})"
@@ -83,7 +83,7 @@ TEST(WriteReport, ReadsSavedFormsAndEscapesControlCharacters) {
   EXPECT_THAT(files.Read("report.html"), HasSubstr(R"("a\\u001b")"));
 }
 
-TEST(WriteReport, SaysThatALineWasNotCounted) {
+TEST(WriteReport, ReportsMalformedLines) {
   const RunFiles files;
   files.Write("history.jsonl", History(2) + R"({"process":1,"f":"get","start":1,"end":2,"outcome":"OK"})");
   EXPECT_THAT(WrittenSummary(files), HasSubstr("not counted: 1"));
@@ -108,7 +108,7 @@ TEST(WriteReport, ThePageDoesNotGrowWithTheHistory) {
   EXPECT_LT(files.Read("report.html").size(), 250'000U);
 }
 
-TEST(WriteReport, WhatIsNoVerdictIsRefusedWithItsPlace) {
+TEST(WriteReport, RejectsAnInvalidVerdictWithItsLocation) {
   const RunFiles files;
   files.Write("history.jsonl", History(1));
   files.Write("verdict.json", R"({"verdict":"fail","checks":[{"name":"a","verdict":"maybe"}]})");

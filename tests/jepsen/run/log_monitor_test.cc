@@ -32,7 +32,7 @@ TEST_F(LogMonitorTest, ATermHasOneLeader) {
   EXPECT_EQ(Append("info leading leader=a term=1\n").message(), "n1: a won term 1 twice");
 }
 
-TEST_F(LogMonitorTest, OnlyInjectedDamageIsExcused) {
+TEST_F(LogMonitorTest, OnlyInjectedDamageIsTolerated) {
   const std::string report = "error the data of this member is corrupt\n";
   monitor_.set_damage_expected(true);
   EXPECT_TRUE(Append(report).ok());

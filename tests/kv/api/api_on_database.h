@@ -35,7 +35,7 @@ class ApiOnDatabase : public testing::Test {
     members.config.voters = {raft::NodeId{1}};
     members.members.resize(1);
     members.members[0].id = raft::NodeId{1};
-    database_ = KvDatabase::OpenInMemory(home_, {}, members).value();
+    database_ = KvDatabase::OpenInMemory(store_directory_, {}, members).value();
     const MemberIdentity identity = {.cluster_id = 9, .member_id = 1, .raft_term = [] { return 1; }};
     hub_ = Hub::Create(database_->reader(), identity, {});
     database_->SetFeed(hub_.get());
@@ -58,7 +58,7 @@ class ApiOnDatabase : public testing::Test {
                                 [this](raft::Index index) {
                                   return index == raft::Index{0} ? database_->digest() : DigestAfter(index);
                                 },
-                            .fitness = &fitness_,
+                            .corruption_state = &corruption_state_,
                             .make_image = [this] { return database_->MakeImage(); },
                             .defragment = [this] { return database_->Defragment(); },
                             .disk_free = {},
@@ -97,8 +97,8 @@ class ApiOnDatabase : public testing::Test {
     items.push_back(std::move(item));
     const absl::Status applied = database_->state_machine().Apply(items);
     EXPECT_TRUE(applied.ok()) << applied;
-    if (answers_to_lose_ > 0) {
-      --answers_to_lose_;
+    if (responses_to_lose_ > 0) {
+      --responses_to_lose_;
       if (after_loss_) after_loss_();
       return raft::MakeRaftError(raft::RaftError::kUnknown, "the leader changed");
     }
@@ -207,11 +207,11 @@ class ApiOnDatabase : public testing::Test {
 
   std::uint64_t index_ = 0;
   std::atomic<std::uint64_t> time_ms_{0};  // The cluster time of the next entries.
-  std::atomic<int> answers_to_lose_{0};    // The results of this many commands are dropped.
+  std::atomic<int> responses_to_lose_{0};  // The results of this many commands are dropped.
   std::function<void()> after_loss_;       // On the group's thread; set before.
-  Fitness fitness_;
+  CorruptionState corruption_state_;
   std::shared_ptr<const Members> others_;  // A larger cluster's members. Null: a single member.
-  MemoryHome home_;
+  MemoryStoreDirectory store_directory_;
   std::unique_ptr<KvDatabase> database_;
   std::unique_ptr<Hub> hub_;
   std::unique_ptr<FakeGroup> group_;

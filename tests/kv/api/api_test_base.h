@@ -90,8 +90,8 @@ class ApiTest : public testing::Test {
   }
 
   // Drains and shuts down, without stopping the group in between.
-  void Stop(std::chrono::steady_clock::duration patience = std::chrono::seconds(10)) {
-    server_->Drain(std::chrono::steady_clock::now() + patience);
+  void Stop(std::chrono::steady_clock::duration timeout = std::chrono::seconds(10)) {
+    server_->Drain(std::chrono::steady_clock::now() + timeout);
     server_->Shutdown();
   }
 

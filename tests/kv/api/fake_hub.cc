@@ -38,7 +38,7 @@ class FakeHub::Stream final : public WatchStream {
       response.set_created(true);
       response.set_watch_id(next_id_++);
       const absl::MutexLock lock(&queue_->mu);
-      queue_->answers.push_back(response.SerializeAsString());
+      queue_->control_responses.push_back(response.SerializeAsString());
     }
     const absl::MutexLock lock(&hub_.mu_);
     ++hub_.handled_;
@@ -46,7 +46,8 @@ class FakeHub::Stream final : public WatchStream {
 
   std::optional<EncodedMessage> Take() override {
     const absl::MutexLock lock(&queue_->mu);
-    std::deque<std::string>& from = queue_->answers.empty() ? queue_->responses : queue_->answers;
+    std::deque<std::string>& from =
+        queue_->control_responses.empty() ? queue_->responses : queue_->control_responses;
     if (queue_->held || from.empty()) {
       queue_->waiting = true;
       return std::nullopt;
@@ -59,9 +60,9 @@ class FakeHub::Stream final : public WatchStream {
   void SetAuthorizer(Authorizer /*authorizer*/) override {}
   void Reauthorize() override {}
 
-  [[nodiscard]] std::size_t answers_waiting() const override {
+  [[nodiscard]] std::size_t responses_waiting() const override {
     const absl::MutexLock lock(&queue_->mu);
-    return queue_->answers.size();
+    return queue_->control_responses.size();
   }
 
  private:

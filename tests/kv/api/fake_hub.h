@@ -42,7 +42,7 @@ class FakeHub final : public Hub {
   // Shared by Emit() and a stream.
   struct Queue {
     absl::Mutex mu;
-    std::deque<std::string> answers ABSL_GUARDED_BY(mu);  // Responses to requests; sent first.
+    std::deque<std::string> control_responses ABSL_GUARDED_BY(mu);  // Responses to requests; sent first.
     std::deque<std::string> responses ABSL_GUARDED_BY(mu);
     bool held ABSL_GUARDED_BY(mu) = false;
     bool waiting ABSL_GUARDED_BY(mu) = false;  // Take() returned nothing, with no wake-up since.

@@ -53,13 +53,13 @@ void FakeStore::ReleaseReads() { HoldReads(0); }
 absl::Status FakeStore::Hold(const ReadLimits& limits) {
   const absl::MutexLock lock(&reads_mu_);
   if (keys_of_a_read_ == 0) return absl::OkStatus();
-  if (keys_of_a_read_ > limits.max_keys) return errors::TooMuchForNow();
-  if (limits.share != nullptr) limits.share->Set(big_value_);
+  if (keys_of_a_read_ > limits.max_keys) return errors::WouldBlock();
+  if (limits.reservation != nullptr) limits.reservation->Set(big_value_);
   ++held_reads_;
   const auto released = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(reads_mu_) { return keys_of_a_read_ == 0; };
   reads_mu_.Await(absl::Condition(&released));
   --held_reads_;
-  if (limits.abandoned != nullptr && *limits.abandoned) ++abandoned_reads;
+  if (limits.cancelled != nullptr && *limits.cancelled) ++abandoned_reads;
   return absl::OkStatus();
 }
 
@@ -110,10 +110,10 @@ absl::StatusOr<std::unique_ptr<raft::ApplyResult>> FakeStore::Apply(const Payloa
   return result;
 }
 
-absl::StatusOr<ReadAnswer> FakeStore::Range(const etcdserverpb::RangeRequest& request,
-                                            const ReadLimits& limits) {
+absl::StatusOr<EncodedResponse> FakeStore::Range(const etcdserverpb::RangeRequest& request,
+                                                 const ReadLimits& limits) {
   ++ranges;
-  if (cold_ && limits.in_memory) return errors::TooMuchForNow();
+  if (cold_ && limits.in_memory) return errors::WouldBlock();
   if (!request.range_end().empty()) CAIRN_RETURN_IF_ERROR(Hold(limits));
   const absl::MutexLock lock(&mu_);
   if (const std::size_t bytes = big_value_) {
@@ -121,7 +121,7 @@ absl::StatusOr<ReadAnswer> FakeStore::Range(const etcdserverpb::RangeRequest& re
     etcdserverpb::RangeResponse one;
     one.add_kvs()->set_value(std::string(bytes, 'v'));
     one.set_count(1);
-    return ReadAnswer{.revision = Revision{revision_}, .body = Encoded(one)};
+    return EncodedResponse{.revision = Revision{revision_}, .body = Encoded(one)};
   }
   const KeyRange range = KeyRange::FromRequest(request.key(), request.range_end());
   etcdserverpb::RangeResponse response;
@@ -129,14 +129,14 @@ absl::StatusOr<ReadAnswer> FakeStore::Range(const etcdserverpb::RangeRequest& re
     if (range.Contains(key)) *response.add_kvs() = kv;
   }
   response.set_count(response.kvs_size());
-  return ReadAnswer{.revision = Revision{revision_}, .body = Encoded(response)};
+  return EncodedResponse{.revision = Revision{revision_}, .body = Encoded(response)};
 }
 
 // What was there when it was opened, in the order of keys.
 class FakeStore::Cursor final : public RangeCursor {
  public:
   Cursor(FakeStore& store, const etcdserverpb::RangeRequest& request, const StreamLimits& limits)
-      : store_(store), holds_(!request.range_end().empty()), abandoned_(limits.abandoned) {
+      : store_(store), holds_(!request.range_end().empty()), abandoned_(limits.cancelled) {
     const KeyRange range = KeyRange::FromRequest(request.key(), request.range_end());
     const absl::MutexLock lock(&store_.mu_);
     ++store_.cursors_;
@@ -159,7 +159,7 @@ class FakeStore::Cursor final : public RangeCursor {
   absl::StatusOr<RangePiece> Next(const PieceLimits& limits) override {
     if (!std::exchange(has_looked_, true)) return RangePiece{.collected = store_.collected};
     if (holds_) {
-      CAIRN_RETURN_IF_ERROR(store_.Hold({.abandoned = abandoned_}));
+      CAIRN_RETURN_IF_ERROR(store_.Hold({.cancelled = abandoned_}));
     }
     {
       const absl::MutexLock lock(&store_.mu_);
@@ -196,13 +196,13 @@ absl::StatusOr<std::unique_ptr<RangeCursor>> FakeStore::OpenRange(const etcdserv
   return std::make_unique<Cursor>(*this, request, limits);
 }
 
-absl::StatusOr<ReadAnswer> FakeStore::ReadOnlyTxn(const etcdserverpb::TxnRequest& /*request*/,
-                                                  const ReadLimits& limits) {
+absl::StatusOr<EncodedResponse> FakeStore::ReadOnlyTxn(const etcdserverpb::TxnRequest& /*request*/,
+                                                       const ReadLimits& limits) {
   ++read_only_txns;
   CAIRN_RETURN_IF_ERROR(Hold(limits));
   etcdserverpb::TxnResponse response;
   response.set_succeeded(true);
-  return ReadAnswer{.revision = current_revision(), .body = Encoded(response)};
+  return EncodedResponse{.revision = current_revision(), .body = Encoded(response)};
 }
 
 absl::StatusOr<HistoryChunk> FakeStore::ReadHistory(RevisionId /*from*/, const KeyRange* /*range*/,

@@ -42,12 +42,12 @@ class FakeStore final : public Reader {
 
   [[nodiscard]] Revision current_revision() const override;
   [[nodiscard]] Revision compacted_revision() const override { return Revision{compacted_.load()}; }
-  absl::StatusOr<ReadAnswer> Range(const etcdserverpb::RangeRequest& request,
-                                   const ReadLimits& limits) override;
+  absl::StatusOr<EncodedResponse> Range(const etcdserverpb::RangeRequest& request,
+                                        const ReadLimits& limits) override;
   absl::StatusOr<std::unique_ptr<RangeCursor>> OpenRange(const etcdserverpb::RangeRequest& request,
                                                          const StreamLimits& limits) override;
-  absl::StatusOr<ReadAnswer> ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
-                                         const ReadLimits& limits) override;
+  absl::StatusOr<EncodedResponse> ReadOnlyTxn(const etcdserverpb::TxnRequest& request,
+                                              const ReadLimits& limits) override;
   absl::StatusOr<HistoryChunk> ReadHistory(RevisionId from, const KeyRange* range,
                                            const HistoryLimits& limits) override;
   absl::StatusOr<std::optional<Payload>> RecordBefore(Revision revision, RevisionId replaced) override;

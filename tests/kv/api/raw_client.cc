@@ -47,7 +47,7 @@ std::string RawClient::ReadUntil(std::string_view wanted) {
   return seen_;
 }
 
-bool RawClient::Take(std::size_t bytes) {
+bool RawClient::Discard(std::size_t bytes) {
   while (seen_.size() < bytes && ReadSome()) {
   }
   const bool enough = seen_.size() >= bytes;
@@ -145,13 +145,13 @@ std::string HttpPost(std::uint16_t port, const std::string& target, const std::s
   return client.ReadUntil("never comes: read to the end");
 }
 
-std::string BodyOf(const std::string& answer) {
-  const std::size_t end = answer.find("\r\n\r\n");
-  return end == std::string::npos ? std::string() : answer.substr(end + 4);
+std::string BodyOf(const std::string& response) {
+  const std::size_t end = response.find("\r\n\r\n");
+  return end == std::string::npos ? std::string() : response.substr(end + 4);
 }
 
-int StatusOf(const std::string& answer) {
-  return answer.starts_with("HTTP/1.1 ") ? std::atoi(answer.substr(9, 3).c_str()) : 0;
+int StatusOf(const std::string& response) {
+  return response.starts_with("HTTP/1.1 ") ? std::atoi(response.substr(9, 3).c_str()) : 0;
 }
 
 }  // namespace cairn::kv::api

@@ -20,9 +20,9 @@ class RawClient {
   void Send(std::string_view bytes);
   // Reads until `wanted` appears, the peer closes, or the time is over; returns everything read so far.
   std::string ReadUntil(std::string_view wanted);
-  void Forget() { seen_.clear(); }
+  void ClearReceived() { seen_.clear(); }
   // Reads so many bytes, and forgets them. False if the peer closed before, or the time is over.
-  bool Take(std::size_t bytes);
+  bool Discard(std::size_t bytes);
   // Whether the peer closed the connection in time.
   bool AwaitClose();
   void HalfClose();
@@ -54,7 +54,7 @@ std::string HttpGet(std::uint16_t port, const std::string& target, const std::st
 std::string HttpPost(std::uint16_t port, const std::string& target, const std::string& body,
                      const std::string& headers = "");
 // The body and the status of such a response.
-std::string BodyOf(const std::string& answer);
-int StatusOf(const std::string& answer);
+std::string BodyOf(const std::string& response);
+int StatusOf(const std::string& response);
 
 }  // namespace cairn::kv::api

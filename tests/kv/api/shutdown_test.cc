@@ -119,7 +119,7 @@ TEST_F(Shutdown, LetsRequestsInFlightFinish) {
 }
 
 // A node drains, stops its replica, which answers what is left, and only then closes the connections.
-TEST_F(Shutdown, WhatRaftAnswersAtItsEndIsStillSent) {
+TEST_F(Shutdown, SendsTheResultsOfAStoppingGroup) {
   Start();
   group_.Hold();
   std::thread client(
@@ -133,7 +133,7 @@ TEST_F(Shutdown, WhatRaftAnswersAtItsEndIsStillSent) {
 }
 
 // The node gives up waiting for the removal, which may take minutes, before it drains.
-TEST_F(Shutdown, ACompactionWhoseRemovalIsGivenUpDelaysNothing) {
+TEST_F(Shutdown, AnAbortedPhysicalCompactionDoesNotDelayIt) {
   absl::Mutex mu;
   absl::AnyInvocable<void(absl::Status)> removed;
   when_compacted_ = [&](Revision /*revision*/, absl::AnyInvocable<void(absl::Status)> done) {
@@ -164,7 +164,7 @@ TEST_F(Shutdown, ACompactionWhoseRemovalIsGivenUpDelaysNothing) {
 }
 
 // A client that was asleep when goodbye was said, and asks before it has read that, gets an error of gRPC's.
-TEST_F(Shutdown, WhatComesAfterDrainIsNotDone) {
+TEST_F(Shutdown, RejectsRequestsAfterDrain) {
   Start();
   ASSERT_TRUE(Put("k", "v").ok());  // The connection is there.
   server_->Drain(Clock::now());
@@ -182,35 +182,35 @@ TEST_F(Shutdown, WhatComesAfterDrainIsNotDone) {
 // Whoever waits for an answer when the server says goodbye gets the answer, and goes elsewhere with the next
 // request: clients that are never idle see no error. Not one of them is between an answer and the next
 // request when gRPC stops taking calls, or that request would be cancelled.
-TEST_F(Shutdown, ClientsThatAreNeverIdleAreAnsweredToTheEnd) {
+TEST_F(Shutdown, BusyClientsSeeNoError) {
   constexpr int kRounds = 2;
-  options_.goodbye_pause = std::chrono::seconds(2);  // In which every client gets its next request to us.
+  options_.goaway_delay = std::chrono::seconds(2);  // In which every client gets its next request to us.
   for (int round = 0; round < kRounds; ++round) {
     options_.listen[0].port = 0;
     Start();
     constexpr int kClients = 16;
-    std::atomic<int> answered{0};
+    std::atomic<int> responded{0};
     std::vector<std::thread> clients;
     for (int i = 0; i < kClients; ++i) {
-      clients.emplace_back([this, &answered] {
+      clients.emplace_back([this, &responded] {
         grpc::Status status;
         bool first = true;
         while ((status = Put("k", "v")).ok()) {
-          if (std::exchange(first, false)) ++answered;
+          if (std::exchange(first, false)) ++responded;
         }
         // Nobody is elsewhere.
         EXPECT_TRUE(status.error_message().starts_with("failed to connect")) << status.error_message();
       });
     }
-    EXPECT_TRUE(Eventually([&answered] { return answered >= kClients; }));
+    EXPECT_TRUE(Eventually([&responded] { return responded >= kClients; }));
     Stop();
     for (std::thread& client : clients) client.join();
   }
 }
 
 // Its answer is being held back: the call must stay until it is let go.
-TEST_F(Shutdown, AClientThatLeavesDuringTheGoodbyeHarmsNothing) {
-  options_.goodbye_pause = std::chrono::seconds(2);
+TEST_F(Shutdown, SurvivesADisconnectWhileResponsesAreHeld) {
+  options_.goaway_delay = std::chrono::seconds(2);
   Start();
   ASSERT_TRUE(Put("k", "v").ok());  // The connection is there.
   std::thread stopping([this] { Stop(); });
@@ -226,7 +226,7 @@ TEST_F(Shutdown, AClientThatLeavesDuringTheGoodbyeHarmsNothing) {
   stopping.join();
 }
 
-TEST_F(Shutdown, ProbesHearThatTheServerStops) {
+TEST_F(Shutdown, ProbesReportIt) {
   Start();
   RawClient probe(port_);
   probe.Send("GET /readyz HTTP/1.1\r\nHost: test\r\n\r\n");
@@ -266,7 +266,7 @@ TEST_F(Shutdown, AClientWhoseSocketIsFullDelaysLittle) {
   EXPECT_LT(Clock::now() - begin, std::chrono::seconds(5));
 }
 
-TEST_F(Shutdown, CutsWhatIsLeftAtTheDeadline) {
+TEST_F(Shutdown, ClosesRemainingCallsAtTheDeadline) {
   Start();
   group_.Hold();
   std::thread client([this] { EXPECT_FALSE(Put("k", "v").ok()); });
@@ -290,7 +290,7 @@ TEST_F(Shutdown, ClosesTheSocketsAndTheSilentConnections) {
   EXPECT_TRUE(Put("k", "v").ok());
 }
 
-TEST_F(Shutdown, AnAddressThatIsTakenIsRefusedBeforeAnythingRuns) {
+TEST_F(Shutdown, AnAddressThatIsTakenIsRejectedBeforeAnythingRuns) {
   Start();
   options_.listen[0].port = port_;
   const auto second = ApiServer::Start(options_, Dependencies());

@@ -24,10 +24,10 @@ class AlarmsApplied : public testing::Test {
     request.set_action(action);
     request.set_memberid(member);
     request.set_alarm(type);
-    const auto answered = member_->Do<etcdserverpb::AlarmResponse>(CommandKind::kAlarm, request);
-    if (!answered.ok()) return answered.text();
+    const auto responded = member_->Do<etcdserverpb::AlarmResponse>(CommandKind::kAlarm, request);
+    if (!responded.ok()) return responded.text();
     std::string named;
-    for (const etcdserverpb::AlarmMember& alarm : answered.body.alarms()) {
+    for (const etcdserverpb::AlarmMember& alarm : responded.body.alarms()) {
       named += fmt::format("{} {}", alarm.memberid(), etcdserverpb::AlarmType_Name(alarm.alarm()));
     }
     return named;
@@ -46,10 +46,10 @@ class AlarmsApplied : public testing::Test {
   }
 
   // The answers to one request of each kind that could be forbidden.
-  struct Answers {
+  struct Responses {
     absl::Status put, txn_with_put, grant, revoke, erase, txn_without_put, compact, renew;
   };
-  Answers AskAll() {
+  Responses AskAll() {
     etcdserverpb::TxnRequest with_put;
     with_put.add_failure()->mutable_request_put()->set_key("x");  // A branch that is not taken.
     etcdserverpb::TxnRequest without_put;
@@ -66,12 +66,12 @@ class AlarmsApplied : public testing::Test {
   }
 
   void ExpectThatOnlyGrowthIsForbidden() {
-    const Answers answers = AskAll();
-    EXPECT_EQ(answers.put, errors::NoSpace());
-    EXPECT_EQ(answers.txn_with_put, errors::NoSpace());
-    EXPECT_EQ(answers.grant, errors::NoSpace());
+    const Responses responses = AskAll();
+    EXPECT_EQ(responses.put, errors::NoSpace());
+    EXPECT_EQ(responses.txn_with_put, errors::NoSpace());
+    EXPECT_EQ(responses.grant, errors::NoSpace());
     for (const absl::Status& status :
-         {answers.revoke, answers.erase, answers.txn_without_put, answers.compact, answers.renew}) {
+         {responses.revoke, responses.erase, responses.txn_without_put, responses.compact, responses.renew}) {
       EXPECT_TRUE(status.ok()) << status;
     }
   }
@@ -86,12 +86,12 @@ class AlarmsApplied : public testing::Test {
     member_->Put("b", "1");
   }
 
-  MemoryHome home_;
-  std::unique_ptr<MemberUnderTest> member_ = std::make_unique<MemberUnderTest>(home_);
+  MemoryStoreDirectory store_directory_;
+  std::unique_ptr<MemberUnderTest> member_ = std::make_unique<MemberUnderTest>(store_directory_);
   std::int64_t lease_ = 0;
 };
 
-TEST_F(AlarmsApplied, AreOnFromRaisingToDisarming) {
+TEST_F(AlarmsApplied, StayRaisedUntilDisarmed) {
   EXPECT_EQ(Disarm(7, NOSPACE), "") << "none is on, and that is no error";
   EXPECT_EQ(Raise(7, NOSPACE), "7 NOSPACE");
   EXPECT_EQ(Raise(7, NOSPACE), "7 NOSPACE") << "again, and it is on once";
@@ -121,52 +121,52 @@ TEST_F(AlarmsApplied, NoSpaceCountsThePutsOfNestedTransactions) {
 TEST_F(AlarmsApplied, CorruptForbidsEveryChange) {
   Raise(7, NOSPACE);
   Raise(7, CORRUPT);
-  const Answers answers = AskAll();
-  for (const absl::Status& status : {answers.put, answers.txn_with_put, answers.grant, answers.revoke,
-                                     answers.erase, answers.txn_without_put, answers.compact}) {
+  const Responses responses = AskAll();
+  for (const absl::Status& status : {responses.put, responses.txn_with_put, responses.grant, responses.revoke,
+                                     responses.erase, responses.txn_without_put, responses.compact}) {
     EXPECT_EQ(status, errors::Corrupt());
   }
-  EXPECT_TRUE(answers.renew.ok()) << answers.renew;
+  EXPECT_TRUE(responses.renew.ok()) << responses.renew;
 }
 
-TEST_F(AlarmsApplied, CorruptHoldsBackTheEndOfLeases) {
+TEST_F(AlarmsApplied, CorruptSuspendsLeaseExpiry) {
   Raise(7, CORRUPT);
   member_->SetTime(ClusterTime{60'000});
   EXPECT_TRUE(member_->Expire({1, 2}).ok());
-  EXPECT_TRUE(member_->database().leases().held);
+  EXPECT_TRUE(member_->database().leases().expiry_suspended);
   EXPECT_EQ(Keys(member_->Get("leased").body), "leased");
   Disarm(7, CORRUPT);
-  EXPECT_FALSE(member_->database().leases().held);
+  EXPECT_FALSE(member_->database().leases().expiry_suspended);
   EXPECT_TRUE(member_->Expire({1, 2}).ok());
   EXPECT_EQ(Keys(member_->Get("leased").body), "");
 }
 
 // The decision is made by the place in the log, not by what a member knew when it was asked.
-TEST_F(AlarmsApplied, WhatIsBehindTheAlarmInOneBatchIsRefused) {
+TEST_F(AlarmsApplied, RejectLaterCommandsOfTheSameBatch) {
   AlarmRequest raise;
   raise.set_action(AlarmRequest::ACTIVATE);
   raise.set_alarm(NOSPACE);
   etcdserverpb::PutRequest put;
   put.set_key("k");
   std::vector<raft::ApplyItem> items(3);
-  std::vector<absl::Status> answers(3);
+  std::vector<absl::Status> responses(3);
   for (std::size_t i = 0; i < items.size(); ++i) {
     items[i].entry = member_->NextEntry(raft::EntryKind::kCommand,
                                         i == 1 ? EncodeCommand(CommandKind::kAlarm, raise.SerializeAsString())
                                                : EncodeCommand(CommandKind::kPut, put.SerializeAsString()));
     items[i].entry.id.index = raft::Index{items[i].entry.id.index.value() + i};
-    items[i].done = [&answer = answers[i]](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> got) {
-      answer = static_cast<KvResult&>(**got).status;
+    items[i].done = [&response = responses[i]](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> got) {
+      response = static_cast<KvResult&>(**got).status;
     };
   }
   ASSERT_TRUE(member_->machine().Apply(items).ok());
-  EXPECT_TRUE(answers[0].ok()) << answers[0];
-  EXPECT_TRUE(answers[1].ok()) << answers[1];
-  EXPECT_EQ(answers[2], errors::NoSpace());
+  EXPECT_TRUE(responses[0].ok()) << responses[0];
+  EXPECT_TRUE(responses[1].ok()) << responses[1];
+  EXPECT_EQ(responses[2], errors::NoSpace());
 }
 
 // The only voter: its disk is the majority's.
-TEST_F(AlarmsApplied, LowDisksForbidGrowthUntilTheyAreNoMore) {
+TEST_F(AlarmsApplied, LowDisksForbidGrowthUntilSpaceIsFreed) {
   const auto report = [this](std::uint64_t member, bool low) {
     v1::ReportDisk request;
     request.set_member_id(member);
@@ -185,12 +185,12 @@ TEST_F(AlarmsApplied, LowDisksForbidGrowthUntilTheyAreNoMore) {
 TEST_F(AlarmsApplied, SurviveARestart) {
   Raise(7, NOSPACE);
   ASSERT_TRUE(member_->database().Close().ok());
-  member_ = std::make_unique<MemberUnderTest>(home_);
+  member_ = std::make_unique<MemberUnderTest>(store_directory_);
   EXPECT_EQ(On(), "memberID:7 alarm:NOSPACE ");
   EXPECT_EQ(member_->Put("a", "2").status, errors::NoSpace());
 }
 
-TEST_F(AlarmsApplied, ThatClientsInventAreBounded) {
+TEST_F(AlarmsApplied, AreLimitedInNumber) {
   for (std::uint64_t member = 1; member <= 1024; ++member) Raise(member, NOSPACE);
   EXPECT_EQ(Raise(5000, NOSPACE), "too many alarms are on: disarm some");
   EXPECT_EQ(Raise(5, NOSPACE), "5 NOSPACE");
@@ -198,7 +198,7 @@ TEST_F(AlarmsApplied, ThatClientsInventAreBounded) {
   EXPECT_EQ(Raise(5000, NOSPACE), "5000 NOSPACE");
 }
 
-TEST_F(AlarmsApplied, ThatNobodyKnowsStopNoMember) {
+TEST_F(AlarmsApplied, UnknownOnesAreNotFatal) {
   EXPECT_EQ(member_->Apply(EncodeCommand(CommandKind::kAlarm, "\xff"))->status.code(),
             absl::StatusCode::kInvalidArgument);
   Raise(7, static_cast<etcdserverpb::AlarmType>(99));

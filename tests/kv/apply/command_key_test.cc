@@ -22,9 +22,9 @@ etcdserverpb::PutRequest PutOfKey(const std::string& key) {
   return put;
 }
 
-TEST(CommandKey, IsThatOfAPut) { EXPECT_EQ(KeyOfRequest(CommandKind::kPut, PutOfKey("put")), "put"); }
+TEST(CommandKey, IsTheKeyOfAPut) { EXPECT_EQ(KeyOfRequest(CommandKind::kPut, PutOfKey("put")), "put"); }
 
-TEST(CommandKey, IsWhatATransactionPutsFirstAndNotWhatGuardsIt) {
+TEST(CommandKey, IsTheFirstPutOfATxnAndNotItsCompare) {
   etcdserverpb::TxnRequest txn;
   txn.add_compare()->set_key("lock");
   EXPECT_EQ(KeyOfRequest(CommandKind::kTxn, txn), "");
@@ -33,7 +33,7 @@ TEST(CommandKey, IsWhatATransactionPutsFirstAndNotWhatGuardsIt) {
   EXPECT_EQ(KeyOfRequest(CommandKind::kTxn, txn), "first");
 }
 
-TEST(CommandKey, IsFoundInASessionAndNotInWhatIsCutShort) {
+TEST(CommandKey, IsFoundInAnEnvelopeUnlessTruncated) {
   const Payload command = EncodeInSession({.session = SessionId{7}, .sequence = 1}, CommandKind::kPut,
                                           PutOfKey("put").SerializeAsString());
   const std::size_t end_of_key = command.bytes().find("put") + 3;

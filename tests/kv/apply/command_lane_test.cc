@@ -11,22 +11,23 @@ namespace {
 
 using enum CommandKind;
 
-TEST(CommandLane, RenewalsExpiryAndAlarmsAreUrgent) {
+TEST(CommandPriority, RenewalsExpiryAndAlarmsAreUrgent) {
   for (const CommandKind kind : {kLeaseRenew, kLeaseExpire, kSessionRenew, kAlarm, kReportDisk}) {
-    EXPECT_EQ(LaneOfCommand(EncodeCommand(kind, "").bytes()), raft::Lane::kUrgent);
+    EXPECT_EQ(PriorityOfCommand(EncodeCommand(kind, "").bytes()), raft::Priority::kUrgent);
   }
 }
 
-TEST(CommandLane, AnAlarmThatAClientHasPaddedIsOrdinary) {
-  EXPECT_EQ(LaneOfCommand(EncodeCommand(kAlarm, std::string(1000, 'x')).bytes()), raft::Lane::kOrdinary);
+TEST(CommandPriority, AnAlarmThatAClientHasPaddedIsOrdinary) {
+  EXPECT_EQ(PriorityOfCommand(EncodeCommand(kAlarm, std::string(1000, 'x')).bytes()),
+            raft::Priority::kOrdinary);
 }
 
 // Those of a pipeline must not pass each other.
-TEST(CommandLane, WritesAndWhatIsNoCommandAreOrdinary) {
+TEST(CommandPriority, WritesAndMalformedCommandsAreOrdinary) {
   for (const CommandKind kind : {kPut, kDeleteRange, kTxn, kInSession, kLeaseGrant}) {
-    EXPECT_EQ(LaneOfCommand(EncodeCommand(kind, "").bytes()), raft::Lane::kOrdinary);
+    EXPECT_EQ(PriorityOfCommand(EncodeCommand(kind, "").bytes()), raft::Priority::kOrdinary);
   }
-  EXPECT_EQ(LaneOfCommand(""), raft::Lane::kOrdinary);
+  EXPECT_EQ(PriorityOfCommand(""), raft::Priority::kOrdinary);
 }
 
 }  // namespace

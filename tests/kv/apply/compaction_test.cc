@@ -29,13 +29,13 @@ etcdserverpb::TxnRequest PutAndDelete(const std::string& key) {
 
 class Compaction : public testing::Test {
  protected:
-  MemoryHome home_;
-  MemberUnderTest member_{home_};
+  MemoryStoreDirectory store_directory_;
+  MemberUnderTest member_{store_directory_};
 
   // Records that are physically there.
   std::vector<std::string> Records() {
     std::vector<std::string> out;
-    const auto cursor = home_.current().NewCursor(Family::kRevisions, {}, nullptr);
+    const auto cursor = store_directory_.current().NewCursor(Family::kRevisions, {}, nullptr);
     for (cursor->Seek(""); cursor->Valid(); cursor->Next()) {
       const RevisionId id = *schema::DecodeRevisionKey(cursor->key());
       out.push_back(fmt::format("{}.{}", id.main, id.sub));
@@ -45,14 +45,14 @@ class Compaction : public testing::Test {
   std::size_t IndexRows() {
     std::size_t rows = 0;
     for (const Family family : {Family::kIndex, Family::kVersions}) {
-      const auto cursor = home_.current().NewCursor(family, {}, nullptr);
+      const auto cursor = store_directory_.current().NewCursor(family, {}, nullptr);
       for (cursor->Seek(""); cursor->Valid(); cursor->Next()) ++rows;
     }
     return rows;
   }
 };
 
-TEST_F(Compaction, RefusesRevisionsAtOrBelowTheLastAndBeyondTheCurrent) {
+TEST_F(Compaction, RejectsRevisionsAtOrBelowTheLastAndBeyondTheCurrent) {
   member_.Put("a", "1");
   EXPECT_EQ(member_.Compact(3).status, errors::FutureRevision());
   EXPECT_EQ(member_.Compact(-1).status, errors::Compacted());
@@ -63,12 +63,12 @@ TEST_F(Compaction, RefusesRevisionsAtOrBelowTheLastAndBeyondTheCurrent) {
 }
 
 // RocksDB's cursors still meet them.
-TEST_F(Compaction, RecordsThatWereRemovedAsARunAreNotInTheHash) {
+TEST_F(Compaction, RangeDeletedRecordsAreNotHashed) {
   const TempDirectory directory;
   DatabaseOptions options = SmallOptions();
   options.store.compaction_run = 2;
-  DiskHome home(directory.path(), options.store);
-  MemberUnderTest on_disk(home, options);
+  DiskStoreDirectory store_directory(directory.path(), options.store);
+  MemberUnderTest on_disk(store_directory, options);
   for (MemberUnderTest* member : {&member_, &on_disk}) {
     member->Put("stays", "v");
     for (int i = 0; i < 10; ++i) member->Put("a", std::to_string(i));
@@ -84,7 +84,7 @@ TEST_F(Compaction, ZeroAndOneAreAcceptedOnAStoreThatWasNeverCompacted) {
   EXPECT_EQ(member_.reader().compacted_revision(), Revision{1});
 }
 
-TEST_F(Compaction, ReadsBelowTheMarkFailAndAtTheMarkSucceed) {
+TEST_F(Compaction, ReadsFailOnlyBelowTheCompactRevision) {
   for (int i = 0; i < 4; ++i) member_.Put("a", std::to_string(i));
   ASSERT_TRUE(member_.Compact(4).ok());
   EXPECT_EQ(member_.Get("a", 3).status, errors::Compacted());
@@ -98,7 +98,7 @@ TEST_F(Compaction, ReadsBelowTheMarkFailAndAtTheMarkSucceed) {
   EXPECT_EQ(member_.reader().HashKv(Revision{9}).status(), errors::FutureRevision());
 }
 
-TEST_F(Compaction, KeepsTheNewestVersionOfLiveKeysAndTheDeletionAtTheMark) {
+TEST_F(Compaction, KeepsLiveVersionsAndTombstonesAtTheCompactRevision) {
   member_.Put("a", "1");  // 2, superseded
   member_.Put("a", "2");  // 3, kept
   member_.Put("b", "1");  // 4, deleted below the mark
@@ -121,7 +121,7 @@ TEST_F(Compaction, KeepsTheNewestVersionOfLiveKeysAndTheDeletionAtTheMark) {
 }
 
 // etcd issue 19179.
-TEST_F(Compaction, AWatcherFromTheMarkSeesAllOfThatRevision) {
+TEST_F(Compaction, AWatcherSeesAllChangesOfTheCompactRevision) {
   member_.Put("a", "1");  // 2
   ASSERT_TRUE(member_.Txn(PutAndDelete("a")).ok());
   ASSERT_TRUE(member_.Compact(3).ok());
@@ -146,13 +146,13 @@ TEST_F(Compaction, TheRevisionDoesNotFallWhenTheHeadIsCompactedAway) {
   ASSERT_TRUE(member_.Compact(5).ok());
   ASSERT_TRUE(member_.Compact(5).status == errors::Compacted());
   ASSERT_TRUE(member_.database().Close().ok());
-  MemberUnderTest again(home_);
+  MemberUnderTest again(store_directory_);
   EXPECT_EQ(again.reader().current_revision(), Revision{5});
   EXPECT_EQ(again.reader().compacted_revision(), Revision{5});
   EXPECT_EQ(again.Put("c", "1").revision, Revision{6});
 }
 
-TEST_F(Compaction, WhoWaitsForTheRemovalIsToldWhenItIsDone) {
+TEST_F(Compaction, NotifiesWaitersWhenDone) {
   member_.Put("a", "1");
   member_.Put("a", "2");
   ASSERT_TRUE(member_.Compact(3).ok());
@@ -161,12 +161,12 @@ TEST_F(Compaction, WhoWaitsForTheRemovalIsToldWhenItIsDone) {
   EXPECT_TRUE(told);
 }
 
-TEST_F(Compaction, WhoWaitsForARemovalThatFailsIsToldTheError) {
+TEST_F(Compaction, PassesAFailureToWaiters) {
   member_.Put("a", "1");
   member_.Put("a", "2");
-  const auto batch = home_.current().NewBatch();
+  const auto batch = store_directory_.current().NewBatch();
   batch->Put(Family::kRevisions, schema::RevisionKey({.main = Revision{2}, .sub = 0}), "damaged");
-  ASSERT_TRUE(home_.current().Write(*batch).ok());
+  ASSERT_TRUE(store_directory_.current().Write(*batch).ok());
   absl::Status before;
   member_.database().WhenCompacted(Revision{3},
                                    [&before](absl::Status status) { before = std::move(status); });
@@ -177,22 +177,22 @@ TEST_F(Compaction, WhoWaitsForARemovalThatFailsIsToldTheError) {
   EXPECT_EQ(after, before);
 }
 
-TEST_F(Compaction, GivingUpTellsThoseWhoWaitAndThoseWhoComeLater) {
+TEST_F(Compaction, CancellingFailsCurrentAndFutureWaiters) {
   member_.Put("a", "1");
   ASSERT_TRUE(member_.Compact(2).ok());
   std::vector<absl::Status> told;
   const auto tell = [&told](absl::Status status) { told.push_back(std::move(status)); };
   member_.database().WhenCompacted(Revision{9}, tell);
   EXPECT_TRUE(told.empty());
-  member_.database().GiveUpWaiting(errors::Stopped());
-  member_.database().GiveUpWaiting(errors::NoSpace());
+  member_.database().CancelWaiters(errors::Stopped());
+  member_.database().CancelWaiters(errors::NoSpace());
   member_.database().WhenCompacted(Revision{9}, tell);
   EXPECT_EQ(told, (std::vector<absl::Status>{errors::Stopped(), errors::Stopped()}));
   member_.database().WhenCompacted(Revision{2}, tell);
   EXPECT_EQ(told.back(), absl::OkStatus()) << "what is done is done";
 }
 
-TEST(CompactionOnRocksDb, WhoWaitsForTheRemovalIsToldOrCancelled) {
+TEST(CompactionOnRocksDb, WaitersAreNotifiedOrCancelled) {
   const TempDirectory temporary;
   const std::string& directory = temporary.path();
   absl::Notification done;
@@ -232,10 +232,10 @@ class SteppedCompaction : public testing::Test {
     worker_ = worker.get();
     machine_.reset();
     store_.reset();
-    store_ = *Store::Open(home_, std::move(worker), options_, OneMember());
+    store_ = *Store::Open(store_directory_, std::move(worker), options_, OneMember());
     machine_ = std::make_unique<KvStateMachine>(
         *store_,
-        KvStateMachine::Options{.batch_bytes = 1 << 20, .answer_bytes = 1 << 20, .pin_bytes = 1 << 10});
+        KvStateMachine::Options{.batch_bytes = 1 << 20, .max_response_bytes = 1 << 20, .pin_bytes = 1 << 10});
   }
   void Apply(CommandKind kind, const google::protobuf::Message& request) {
     std::vector<raft::ApplyItem> items(1);
@@ -269,12 +269,12 @@ class SteppedCompaction : public testing::Test {
   }
   std::size_t Records() {
     std::size_t n = 0;
-    const auto cursor = home_.current().NewCursor(Family::kRevisions, {}, nullptr);
+    const auto cursor = store_directory_.current().NewCursor(Family::kRevisions, {}, nullptr);
     for (cursor->Seek(""); cursor->Valid(); cursor->Next()) ++n;
     return n;
   }
 
-  MemoryHome home_;
+  MemoryStoreDirectory store_directory_;
   StoreOptions options_;
   ManualWorker* worker_ = nullptr;
   std::unique_ptr<Store> store_;
@@ -325,7 +325,7 @@ TEST_F(SteppedCompaction, TheHashDoesNotDependOnHowMuchHasBeenRemoved) {
   EXPECT_EQ(Records(), 4U);
 }
 
-TEST_F(SteppedCompaction, TheHashCountsAllThatStaysAtTheMark) {
+TEST_F(SteppedCompaction, TheHashIncludesAllChangesAtTheCompactRevision) {
   Open();
   Fill();
   Apply(CommandKind::kTxn, PutAndDelete("k1"));
@@ -335,7 +335,7 @@ TEST_F(SteppedCompaction, TheHashCountsAllThatStaysAtTheMark) {
   EXPECT_EQ(Records(), 4U) << "of two keys, and two changes of the third";
 }
 
-TEST_F(SteppedCompaction, AStepEndsAfterSomeBytesToo) {
+TEST_F(SteppedCompaction, AStepHasAByteLimit) {
   options_.compaction_step = 1000;
   options_.compaction_step_bytes = 100'000;
   Open();
@@ -358,15 +358,15 @@ TEST_F(SteppedCompaction, AStepEndsAfterSomeBytesToo) {
 
 TEST_F(SteppedCompaction, AnInterruptedRemovalIsFinishedAfterARestart) {
   for (int steps = 1; steps < 20; ++steps) {
-    home_ = MemoryHome();
+    store_directory_ = MemoryStoreDirectory();
     Open();
     Fill();
     Compact(25);
     for (int i = 0; i < steps; ++i) worker_->RunOne();
-    home_.current().FlushAfterWrite(home_.current().writes() + 1);
+    store_directory_.current().FlushAfterWrite(store_directory_.current().writes() + 1);
     worker_->RunOne();
     if (steps % 2 == 0) {
-      ASSERT_TRUE(home_.current().FlushAll().ok());
+      ASSERT_TRUE(store_directory_.current().FlushAll().ok());
     }
     Open();  // What was not flushed is gone.
     if (machine_->recovered().last.index.value() < 31) {
@@ -386,7 +386,7 @@ TEST_F(SteppedCompaction, ALargeStepIsManyWritesAndACrashMayComeBetweenAnyTwo) {
   options_ = {};
   std::uint64_t writes = 1;
   for (std::uint64_t kept = 1; kept <= writes; ++kept) {
-    home_ = MemoryHome();
+    store_directory_ = MemoryStoreDirectory();
     Open();
     etcdserverpb::PutRequest put;
     for (int i = 0; i < kPuts; ++i) {
@@ -394,10 +394,10 @@ TEST_F(SteppedCompaction, ALargeStepIsManyWritesAndACrashMayComeBetweenAnyTwo) {
       Apply(CommandKind::kPut, put);
     }
     Compact(kPuts + 1);
-    const std::uint64_t before = home_.current().writes();
-    home_.current().FlushAfterWrite(before + kept);
+    const std::uint64_t before = store_directory_.current().writes();
+    store_directory_.current().FlushAfterWrite(before + kept);
     worker_->RunAll();
-    writes = home_.current().writes() - before;
+    writes = store_directory_.current().writes() - before;
     Open();
     worker_->RunAll();
     EXPECT_EQ(Records(), 3U) << "with " << kept << " of " << writes << " writes";
@@ -405,7 +405,7 @@ TEST_F(SteppedCompaction, ALargeStepIsManyWritesAndACrashMayComeBetweenAnyTwo) {
   EXPECT_GT(writes, 10U);
 }
 
-TEST_F(SteppedCompaction, RecordsFromBeforeTheWindowGoAtItsEndToo) {
+TEST_F(SteppedCompaction, RecordsBeforeTheWindowAreDeletedAtItsEnd) {
   options_.compaction_window = 1000;
   Open();
   Fill();
@@ -420,19 +420,19 @@ TEST_F(SteppedCompaction, RecordsFromBeforeTheWindowGoAtItsEndToo) {
   EXPECT_EQ(Records(), 3U);
 }
 
-TEST_F(SteppedCompaction, UpkeepLagsFromASecondMarkUntilTheFirstIsReached) {
+TEST_F(SteppedCompaction, ASecondCompactionIsABacklogUntilTheFirstFinishes) {
   Open();
   Fill();
   Compact(10);
   for (int i = 0; i < 3; ++i) worker_->RunOne();
-  EXPECT_FALSE(machine_->upkeep_lags());
+  EXPECT_FALSE(machine_->has_compaction_backlog());
   Compact(31);
   do {
-    EXPECT_EQ(machine_->upkeep_lags(), store_->generation()->compactor().done() < Revision{10});
+    EXPECT_EQ(machine_->has_compaction_backlog(), store_->generation()->compactor().done() < Revision{10});
   } while (worker_->RunOne());
 }
 
-TEST_F(SteppedCompaction, ASecondMarkDuringTheFirstRemovalIsReachedToo) {
+TEST_F(SteppedCompaction, ACompactionRequestedDuringAnotherCompletes) {
   Open();
   Fill();
   Compact(10);

@@ -18,10 +18,10 @@ namespace {
 
 // Everything a client can learn from an entry: code, text, revision and bytes. And the state's digest after
 // it.
-struct Answers {
+struct Responses {
   std::map<raft::Index, std::string> results;
   std::map<raft::Index, std::uint64_t> digests;
-  friend bool operator==(const Answers&, const Answers&) = default;
+  friend bool operator==(const Responses&, const Responses&) = default;
 };
 
 std::string Describe(const KvResult& result) {
@@ -32,7 +32,7 @@ std::string Describe(const KvResult& result) {
 // Applies `entries` in batches of the sizes `next_size` gives.
 template <typename NextSize>
 void ApplyAll(MemberUnderTest& member, const std::vector<raft::Entry>& entries, NextSize&& next_size,
-              Answers& answers) {
+              Responses& responses) {
   auto begin = std::find_if(
       entries.begin(), entries.end(),
       [applied = member.applied()](const raft::Entry& entry) { return entry.id.index > applied; });
@@ -41,11 +41,12 @@ void ApplyAll(MemberUnderTest& member, const std::vector<raft::Entry>& entries, 
     for (std::size_t n = next_size(); n > 0 && begin != entries.end(); --n, ++begin) {
       raft::ApplyItem item;
       item.entry = *begin;
-      item.done = [&answers,
+      item.done = [&responses,
                    index = begin->id.index](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> got) {
-        const std::string answer = Describe(static_cast<KvResult&>(**got));
-        const auto [it, fresh] = answers.results.emplace(index, answer);
-        EXPECT_EQ(it->second, answer) << "entry " << index << " was answered differently when applied again";
+        const std::string response = Describe(static_cast<KvResult&>(**got));
+        const auto [it, fresh] = responses.results.emplace(index, response);
+        EXPECT_EQ(it->second, response)
+            << "entry " << index << " was answered differently when applied again";
       };
       items.push_back(std::move(item));
     }
@@ -54,7 +55,7 @@ void ApplyAll(MemberUnderTest& member, const std::vector<raft::Entry>& entries, 
     for (const raft::ApplyItem& item : items) {
       const raft::Index index = item.entry.id.index;
       const std::uint64_t digest = member.database().DigestAt(index).value();
-      const auto [it, fresh] = answers.digests.emplace(index, digest);
+      const auto [it, fresh] = responses.digests.emplace(index, digest);
       EXPECT_EQ(it->second, digest) << "entry " << index << " led to another state when applied again";
     }
   }
@@ -75,49 +76,49 @@ class Determinism : public testing::TestWithParam<std::uint64_t> {
  protected:
   std::vector<raft::Entry> entries_ = RandomRequests(GetParam()).Entries(400);
 
-  std::pair<Answers, std::string> OneByOne() {
-    MemoryHome home;
-    MemberUnderTest member(home);
-    Answers answers;
-    ApplyAll(member, entries_, [] { return 1; }, answers);
-    return {answers, StateOf(member)};
+  std::pair<Responses, std::string> OneByOne() {
+    MemoryStoreDirectory store_directory;
+    MemberUnderTest member(store_directory);
+    Responses responses;
+    ApplyAll(member, entries_, [] { return 1; }, responses);
+    return {responses, StateOf(member)};
   }
 };
 
 // R107, with the three below.
-TEST_P(Determinism, BatchBordersDoNotShow) {
-  const auto [answers, state] = OneByOne();
+TEST_P(Determinism, BatchBoundariesDoNotAffectResults) {
+  const auto [responses, state] = OneByOne();
   Rng rng(GetParam());
   for (const int sizes : {7, 400, 0}) {
-    MemoryHome home;
-    MemberUnderTest member(home);
-    Answers others;
+    MemoryStoreDirectory store_directory;
+    MemberUnderTest member(store_directory);
+    Responses others;
     ApplyAll(member, entries_, [&] { return sizes != 0 ? sizes : rng.Between(1, 30); }, others);
-    EXPECT_EQ(others, answers) << "batches of " << sizes;
+    EXPECT_EQ(others, responses) << "batches of " << sizes;
     EXPECT_EQ(StateOf(member), state) << "batches of " << sizes;
   }
 }
 
-TEST_P(Determinism, SplittingRequestsAndWritingTheIndexBehindDoNotShow) {
-  const auto [answers, state] = OneByOne();
+TEST_P(Determinism, SplitsAndWriteBehindDoNotAffectResults) {
+  const auto [responses, state] = OneByOne();
   DatabaseOptions options = SmallOptions();
   options.batch_bytes = 1;            // Every change is a batch of its own.
   options.store.key_index_bytes = 1;  // The index is frozen after every commit.
   options.store.compaction_step = 3;
   options.store.compaction_window = 7;
   options.store.compaction_run = 2;
-  MemoryHome home;
-  MemberUnderTest member(home, options);
-  Answers others;
+  MemoryStoreDirectory store_directory;
+  MemberUnderTest member(store_directory, options);
+  Responses others;
   ApplyAll(member, entries_, [] { return 5; }, others);
-  EXPECT_EQ(others, answers);
+  EXPECT_EQ(others, responses);
   EXPECT_EQ(StateOf(member), state);
 }
 
-TEST_P(Determinism, AnswersOnlyForThoseWhoWaitAndTheSameState) {
-  const auto [answers, state] = OneByOne();
-  MemoryHome home;
-  MemberUnderTest member(home);
+TEST_P(Determinism, StateIsTheSameWithoutWaitingClients) {
+  const auto [responses, state] = OneByOne();
+  MemoryStoreDirectory store_directory;
+  MemberUnderTest member(store_directory);
   std::vector<raft::ApplyItem> items(entries_.size());
   for (std::size_t i = 0; i < items.size(); ++i) items[i].entry = entries_[i];
   ASSERT_TRUE(member.machine().Apply(items).ok());
@@ -126,8 +127,8 @@ TEST_P(Determinism, AnswersOnlyForThoseWhoWaitAndTheSameState) {
 
 // The store may be flushed after any write and lose any later one. Splitting every change into a batch of its
 // own puts such points in the middle of requests, too.
-TEST_P(Determinism, AfterACrashAtAnyPointTheLogLeadsToTheSameStateAndAnswers) {
-  const auto [answers, state] = OneByOne();
+TEST_P(Determinism, AfterACrashAtAnyPointTheLogLeadsToTheSameStateAndResponses) {
+  const auto [responses, state] = OneByOne();
   Rng rng(GetParam() + 1);
   DatabaseOptions options = SmallOptions();
   options.batch_bytes = 1;
@@ -135,18 +136,18 @@ TEST_P(Determinism, AfterACrashAtAnyPointTheLogLeadsToTheSameStateAndAnswers) {
   options.store.compaction_step = 5;
   options.store.compaction_window = 10;
   options.store.compaction_run = 3;
-  MemoryHome home;
+  MemoryStoreDirectory store_directory;
   std::uint64_t last_writes = 0;
   int crashes = 0;
-  Answers others;
+  Responses others;
   std::uint64_t durable = 0;
   std::uint64_t in_vain = 0;  // Lives in a row that made nothing durable: the next request needs more writes.
   for (;; ++crashes) {
-    MemberUnderTest member(home, options);
+    MemberUnderTest member(store_directory, options);
     in_vain = std::exchange(durable, member.applied().value()) == member.applied().value() ? in_vain + 1 : 0;
     ASSERT_LT(in_vain, 1000U) << "never gets beyond entry " << durable;
-    const std::uint64_t flush_write = home.current().writes() + rng.Between(1, 9 + in_vain);
-    home.current().FlushAfterWrite(flush_write);
+    const std::uint64_t flush_write = store_directory.current().writes() + rng.Between(1, 9 + in_vain);
+    store_directory.current().FlushAfterWrite(flush_write);
     const std::size_t stop =
         std::min<std::size_t>(member.applied().value() + rng.Between(1, 25), entries_.size());
     const std::vector<raft::Entry> some(entries_.begin(),
@@ -156,18 +157,18 @@ TEST_P(Determinism, AfterACrashAtAnyPointTheLogLeadsToTheSameStateAndAnswers) {
       EXPECT_EQ(StateOf(member), state);
       break;
     }
-    last_writes = home.current().writes();
+    last_writes = store_directory.current().writes();
   }
-  EXPECT_EQ(others, answers);
+  EXPECT_EQ(others, responses);
   EXPECT_GT(last_writes, 0U);
 }
 
 TEST_P(Determinism, RocksDbAndMemoryGiveTheSameThroughRestarts) {
-  const auto [answers, state] = OneByOne();
+  const auto [responses, state] = OneByOne();
   const TempDirectory temporary;
   const std::string& directory = temporary.path();
   Rng rng(GetParam() + 2);
-  Answers others;
+  Responses others;
   DatabaseOptions options = SmallOptions();
   options.store.key_index_bytes = 1;
   options.store.ingest_bytes = GetParam() % 2 == 0 ? 0 : 200;  // Every table, or some.
@@ -187,7 +188,7 @@ TEST_P(Determinism, RocksDbAndMemoryGiveTheSameThroughRestarts) {
       ASSERT_TRUE(member.database().Close().ok());
     }
   }
-  EXPECT_EQ(others, answers);
+  EXPECT_EQ(others, responses);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, Determinism, testing::Range<std::uint64_t>(1, 7));

@@ -45,30 +45,30 @@ void ForgetDigests(MemoryKv& kv) {
   ASSERT_TRUE(kv.FlushAll().ok());
 }
 
-TEST(StateDigest, AStoreOfBeforeThereWereDigestsHasTheSameOnes) {
+TEST(StateDigest, IsRecomputedForALegacyStore) {
   const std::vector<raft::Entry> entries = RandomRequests(11).Entries(400);
-  MemoryHome home;
-  MemberUnderTest always(home);
+  MemoryStoreDirectory store_directory;
+  MemberUnderTest always(store_directory);
   ApplyEntries(always, entries, 0, entries.size());
 
-  MemoryHome old_home;
+  MemoryStoreDirectory old_directory;
   DatabaseOptions options = SmallOptions();
   options.store.key_index_bytes = 1;  // So that versions are in the index family.
   {
-    MemberUnderTest old(old_home, options);
+    MemberUnderTest old(old_directory, options);
     ApplyEntries(old, entries, 0, 250);
     ASSERT_TRUE(old.database().Close().ok());
   }
-  ForgetDigests(old_home.current());
-  MemberUnderTest now(old_home, options);
+  ForgetDigests(old_directory.current());
+  MemberUnderTest now(old_directory, options);
   EXPECT_EQ(now.database().digest().value, always.database().DigestAt(raft::Index{250}));
   ApplyEntries(now, entries, 250, entries.size());
   EXPECT_EQ(now.database().digest(), always.database().digest());
 }
 
 TEST(StateDigest, IsKnownForEachOfTheLastEntriesAndNoOther) {
-  MemoryHome home;
-  MemberUnderTest member(home);
+  MemoryStoreDirectory store_directory;
+  MemberUnderTest member(store_directory);
   std::vector<std::uint64_t> digests = {member.database().digest().value};
   for (int i = 0; i < 5; ++i) {
     member.Put("k", "the same");
@@ -88,8 +88,8 @@ TEST(StateDigest, IsKnownForEachOfTheLastEntriesAndNoOther) {
 // Each of them changes one thing and nothing else of what a digest could show by accident.
 TEST(StateDigest, DiffersWhereTheStatesDo) {
   const auto digest_after = [](const std::function<void(MemberUnderTest&)>& change) {
-    MemoryHome home;
-    MemberUnderTest member(home);
+    MemoryStoreDirectory store_directory;
+    MemberUnderTest member(store_directory);
     member.SetTime(ClusterTime{5000});
     member.Grant(1, 60);
     member.Grant(2, 60);

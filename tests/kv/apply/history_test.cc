@@ -45,15 +45,15 @@ class History : public testing::Test {
     return chunk.ok() ? *std::move(chunk) : HistoryChunk{};
   }
 
-  MemoryHome home_;
-  MemberUnderTest member_{home_};
+  MemoryStoreDirectory store_directory_;
+  MemberUnderTest member_{store_directory_};
 };
 
 using Lines = std::vector<std::string>;
 constexpr std::size_t kMuch = 1 << 20;
 
 // As etcd, which reads the revision before.
-TEST_F(History, WhatARevisionFoundIsNotWhatItMadeItself) {
+TEST_F(History, PrevKvSkipsVersionsOfTheSameRevision) {
   const auto before = [this](RevisionId replaced) -> std::string {
     const auto record = member_.reader().RecordBefore(Revision{6}, replaced);
     if (!record.ok()) return std::string(record.status().message());
@@ -87,7 +87,7 @@ TEST_F(History, EverythingFromARevisionOn) {
   EXPECT_EQ(chunk.next, (RevisionId{.main = Revision{6}}));
 }
 
-TEST_F(History, AChunkEndsBetweenRevisionsUnlessToldOtherwise) {
+TEST_F(History, AChunkEndsBetweenRevisionsByDefault) {
   const HistoryChunk chunk = Read({.main = Revision{2}}, nullptr, {.revisions = 10, .bytes = 200});
   EXPECT_EQ(Describe(chunk), (Lines{"2.0-0", "3.0-99"}));
   EXPECT_EQ(chunk.next, (RevisionId{.main = Revision{4}}));
@@ -113,7 +113,7 @@ TEST_F(History, ALargeRevisionIsReadInParts) {
   EXPECT_EQ(from, (RevisionId{.main = Revision{4}}));
 }
 
-TEST_F(History, WhatDoesNotMatchCountsAndIsNotBrought) {
+TEST_F(History, FilteredChangesCountTowardsTheLimit) {
   const KeyRange rare = KeyRange::FromRequest("z", "");
   const HistoryLimits limits{.revisions = 10, .bytes = 2000, .revision_bytes = 2000};
   RevisionId from{.main = Revision{2}};

@@ -24,7 +24,7 @@ constexpr int kSomeKeys = 10'000;
 constexpr std::size_t kTableBytes = 600 << 10;  // A table grows by blocks of 256 KiB.
 
 // Runs every task at once; before, it looks at the key index and lets the test look at what it likes.
-class LookingWorker final : public Worker {
+class ObservingWorker final : public Worker {
  public:
   void Post(Urgency urgency, Task task) override {
     if (look) look();
@@ -66,10 +66,10 @@ class Member {
  public:
   enum class Split : std::uint8_t { kNever, kOften };
 
-  Member(MemoryHome& home, Split split, int keys) : keys_(keys) {
+  Member(MemoryStoreDirectory& store_directory, Split split, int keys) : keys_(keys) {
     StoreOptions options;
     KvStateMachine::Options machine{.batch_bytes = std::size_t{1} << 40,
-                                    .answer_bytes = 1 << 20,
+                                    .max_response_bytes = 1 << 20,
                                     .pin_bytes = 1 << 20,
                                     .feed_bytes = std::size_t{1} << 40};
     options.key_index_bytes = std::size_t{1} << 40;
@@ -79,26 +79,26 @@ class Member {
       machine.feed_bytes = 100'000;
       options.key_index_bytes = keys == kManyKeys ? kTableBytes : 1;  // 1: with every batch.
     }
-    auto owned = std::make_unique<LookingWorker>();
+    auto owned = std::make_unique<ObservingWorker>();
     worker = owned.get();
-    store = *Store::Open(home, std::move(owned), options, OneMember());
+    store = *Store::Open(store_directory, std::move(owned), options, OneMember());
     worker->generation = store->generation().get();
     machine_ = std::make_unique<KvStateMachine>(*store, machine);
     machine_->SetFeed(&feed);
   }
 
   std::string Apply(CommandKind kind, const google::protobuf::Message& request) {
-    std::string answer;
+    std::string response;
     std::vector<raft::ApplyItem> items(1);
     items[0].entry.id = {.term = raft::Term{1}, .index = Next(applied())};
     items[0].entry.kind = raft::EntryKind::kCommand;
     items[0].entry.payload = EncodeCommand(kind, request.SerializeAsString());
-    items[0].done = [&answer](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> got) {
+    items[0].done = [&response](absl::StatusOr<std::unique_ptr<raft::ApplyResult>> got) {
       const auto& result = static_cast<const KvResult&>(**got);
-      answer = fmt::format("{} {} {}", result.status.ToString(), result.revision, Flatten(result.body));
+      response = fmt::format("{} {} {}", result.status.ToString(), result.revision, Flatten(result.body));
     };
     EXPECT_TRUE(machine_->Apply(items).ok());
-    return answer;
+    return response;
   }
   [[nodiscard]] raft::Index applied() const { return machine_->recovered().last.index; }
 
@@ -147,7 +147,7 @@ class Member {
                        Checksum(now.body.SerializeAsString()));
   }
 
-  LookingWorker* worker = nullptr;
+  ObservingWorker* worker = nullptr;
   CountingFeed feed;
   std::unique_ptr<Store> store;
 
@@ -163,19 +163,19 @@ class Member {
   std::unique_ptr<KvStateMachine> machine_;
 };
 
-TEST(HugeRequest, KeepsNeitherItsEventsNorItsVersionsInMemoryAndIsAnsweredTheSame) {
-  MemoryHome whole_home;
-  Member whole(whole_home, Member::Split::kNever, kManyKeys);
+TEST(HugeRequest, UsesBoundedMemoryAndGivesTheSameResponse) {
+  MemoryStoreDirectory whole_directory;
+  Member whole(whole_directory, Member::Split::kNever, kManyKeys);
   whole.Fill();
-  const std::string whole_answer = whole.DeleteAll();
+  const std::string whole_response = whole.DeleteAll();
   ASSERT_EQ(whole.feed.log.find("in"), std::string::npos);
 
-  MemoryHome home;
-  Member split(home, Member::Split::kOften, kManyKeys);
+  MemoryStoreDirectory store_directory;
+  Member split(store_directory, Member::Split::kOften, kManyKeys);
   split.Fill();
   split.feed.log.clear();
   split.worker->frozen_tables = 0;
-  EXPECT_EQ(split.DeleteAll(), whole_answer);
+  EXPECT_EQ(split.DeleteAll(), whole_response);
   EXPECT_EQ(split.feed.log, std::string("24:0 in k00000001-k00059999\0 ", 29)) << "the feed is to read it";
   EXPECT_GE(split.worker->frozen_tables, 5);
   EXPECT_LE(split.worker->frozen_bytes_max, kTableBytes + (512 << 10));
@@ -186,14 +186,14 @@ TEST(HugeRequest, KeepsNeitherItsEventsNorItsVersionsInMemoryAndIsAnsweredTheSam
 // Numbers of ReplaceAll()'s writes. Each of its batches is followed by many of the index; this has the batch,
 // where the index family is behind, and in turn the write before it, where that is level, or the one after.
 std::vector<std::uint64_t> WritesAroundBatches() {
-  MemoryHome home;
-  Member member(home, Member::Split::kOften, kSomeKeys);
+  MemoryStoreDirectory store_directory;
+  Member member(store_directory, Member::Split::kOften, kSomeKeys);
   member.Fill();
-  const std::uint64_t before = home.current().writes();
+  const std::uint64_t before = store_directory.current().writes();
   std::vector<std::uint64_t> writes;
   bool level = false;
   member.worker->look = [&] {
-    const std::uint64_t batch = home.current().writes() - before;
+    const std::uint64_t batch = store_directory.current().writes() - before;
     writes.push_back(batch);
     writes.push_back(level ? batch - 1 : batch + 1);
     level = !level;
@@ -204,48 +204,48 @@ std::vector<std::uint64_t> WritesAroundBatches() {
 }
 
 TEST(HugeRequest, ACrashInTheMiddleLeavesNothingOfItAndItIsAppliedAgain) {
-  MemoryHome whole_home;
-  Member whole(whole_home, Member::Split::kNever, kSomeKeys);
+  MemoryStoreDirectory whole_directory;
+  Member whole(whole_directory, Member::Split::kNever, kSomeKeys);
   whole.Fill();
   const raft::Index filled = whole.applied();
   const std::string state_before = whole.State();
-  const std::string answer = whole.ReplaceAll();
+  const std::string response = whole.ReplaceAll();
   const std::string state_after = whole.State();
 
   int in_the_middle = 0;
   for (const std::uint64_t writes : WritesAroundBatches()) {
     SCOPED_TRACE(fmt::format("flushed after write {}", writes));
-    MemoryHome home;
+    MemoryStoreDirectory store_directory;
     {
-      Member member(home, Member::Split::kOften, kSomeKeys);
+      Member member(store_directory, Member::Split::kOften, kSomeKeys);
       member.Fill();
       ASSERT_EQ(member.State(), state_before);
-      const std::uint64_t before = home.current().writes();
-      home.current().FlushAfterWrite(before + writes);
-      ASSERT_EQ(member.ReplaceAll(), answer);
+      const std::uint64_t before = store_directory.current().writes();
+      store_directory.current().FlushAfterWrite(before + writes);
+      ASSERT_EQ(member.ReplaceAll(), response);
     }
     // Not closed: what was written after the flush is gone.
-    Member member(home, Member::Split::kOften, kSomeKeys);
+    Member member(store_directory, Member::Split::kOften, kSomeKeys);
     if (member.applied() != filled) {  // What came after its last batch was the index alone.
       EXPECT_EQ(member.State(), state_after);
       continue;
     }
     ++in_the_middle;
     EXPECT_EQ(member.State(), state_before);
-    EXPECT_EQ(member.ReplaceAll(), answer);
+    EXPECT_EQ(member.ReplaceAll(), response);
     EXPECT_EQ(member.State(), state_after);
-    member.store->FreezeIndex(Freeze::kAnyway);
+    member.store->FreezeIndex(Freeze::kAlways);
     ASSERT_TRUE(member.store->generation()->index().Empty());
     EXPECT_EQ(member.State(), state_after) << "all of it from the index family";
   }
   EXPECT_GE(in_the_middle, 5) << "it was hardly split";
 }
 
-TEST(HugeRequest, ALeaseHasItsKeysOfBeforeUntilItIsThrough) {
+TEST(HugeRequest, LeaseAttachmentsChangeOnlyOnCompletion) {
   constexpr std::size_t kKeys =
       20'000;  // Several tables of the key index: the worker looks when one is full.
-  MemoryHome home;
-  Member member(home, Member::Split::kOften, kSomeKeys);
+  MemoryStoreDirectory store_directory;
+  Member member(store_directory, Member::Split::kOften, kSomeKeys);
   etcdserverpb::LeaseGrantRequest grant;
   grant.set_id(1);
   grant.set_ttl(60);
@@ -275,16 +275,16 @@ TEST(HugeRequest, ALeaseHasItsKeysOfBeforeUntilItIsThrough) {
 }
 
 TEST(HugeRequest, ARestartReadsItIntoTablesOfTheUsualSize) {
-  MemoryHome home;
+  MemoryStoreDirectory store_directory;
   std::string state;
   {
-    Member whole(home, Member::Split::kNever, kManyKeys);
+    Member whole(store_directory, Member::Split::kNever, kManyKeys);
     whole.Fill();
     whole.DeleteAll();
     state = whole.State();
     ASSERT_TRUE(whole.store->Close().ok());
   }
-  Member again(home, Member::Split::kOften, kManyKeys);
+  Member again(store_directory, Member::Split::kOften, kManyKeys);
   EXPECT_LE(again.store->generation()->index().active_bytes(), kTableBytes + (512 << 10));
   EXPECT_EQ(again.State(), state);
 }

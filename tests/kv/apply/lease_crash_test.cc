@@ -40,8 +40,8 @@ std::string KeysAndLeasesOf(MemberUnderTest& member) {
 // Crashes after every write of `request`, and applies it again.
 template <typename Request>
 void CrashEverywhere(Request&& request) {
-  MemoryHome whole_home;
-  MemberUnderTest whole(whole_home);
+  MemoryStoreDirectory whole_directory;
+  MemberUnderTest whole(whole_directory);
   Fill(whole);
   const raft::Index filled = whole.applied();
   const std::string before = KeysAndLeasesOf(whole);
@@ -52,16 +52,16 @@ void CrashEverywhere(Request&& request) {
   int in_the_middle = 0;
   for (std::uint64_t writes = 1; writes < made; ++writes) {
     SCOPED_TRACE(fmt::format("flushed after write {}", writes));
-    MemoryHome home;
+    MemoryStoreDirectory store_directory;
     {
-      MemberUnderTest member(home, SplitOften());
+      MemberUnderTest member(store_directory, SplitOften());
       Fill(member);
-      const std::uint64_t start = home.current().writes();
-      home.current().FlushAfterWrite(start + writes);
+      const std::uint64_t start = store_directory.current().writes();
+      store_directory.current().FlushAfterWrite(start + writes);
       request(member);
-      made = home.current().writes() - start;
+      made = store_directory.current().writes() - start;
     }
-    MemberUnderTest member(home, SplitOften());
+    MemberUnderTest member(store_directory, SplitOften());
     member.SetTime(ClusterTime{5000});
     if (member.applied() != filled) {  // What came after its last batch was the index alone.
       EXPECT_EQ(KeysAndLeasesOf(member), after);

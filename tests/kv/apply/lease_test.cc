@@ -30,11 +30,11 @@ class Leases : public testing::Test {
   }
   Revision revision() { return member_.reader().current_revision(); }
 
-  MemoryHome home_;
-  MemberUnderTest member_{home_};
+  MemoryStoreDirectory store_directory_;
+  MemberUnderTest member_{store_directory_};
 };
 
-TEST_F(Leases, AreGrantedOnceAndForTheirTime) {
+TEST_F(Leases, AreGrantedOnceWithTheirTtl) {
   member_.SetTime(ClusterTime{1000});
   const auto granted = member_.Grant(7, 60);
   EXPECT_TRUE(granted.ok());
@@ -46,13 +46,13 @@ TEST_F(Leases, AreGrantedOnceAndForTheirTime) {
   EXPECT_EQ(LeasesOf(member_), "-7: 5 s until 6000, 4 left, []; 7: 60 s until 61000, 59 left, []");
 }
 
-TEST_F(Leases, OfMoreThanTheLongestTimeAreRefused) {
+TEST_F(Leases, AnExcessiveTtlIsRejected) {
   EXPECT_EQ(member_.Grant(7, kMaxLeaseTtlSeconds + 1).status, errors::LeaseTtlTooLarge());
   EXPECT_TRUE(member_.Grant(7, kMaxLeaseTtlSeconds).ok());
   EXPECT_EQ(Remaining(7), kMaxLeaseTtlSeconds - 1);
 }
 
-TEST_F(Leases, WithoutAnIdOrATimeAreNobodysAndStopNoMember) {
+TEST_F(Leases, AMissingIdOrTtlIsRejectedAndNotFatal) {
   EXPECT_EQ(member_.Grant(0, 5).status.code(), absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(member_.Grant(7, 0).status.code(), absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(member_.Apply(EncodeCommand(CommandKind::kLeaseRenew, "\xff"))->status.code(),
@@ -98,7 +98,7 @@ TEST_F(Leases, OfATransactionAreAttachedAndDetachedInItsOrder) {
   EXPECT_EQ(KeysOf(1), "[b]");
 }
 
-TEST_F(Leases, TakeTheirKeysWithThemInOneRevision) {
+TEST_F(Leases, RevocationDeletesKeysInOneRevision) {
   member_.Grant(1, 60);
   for (const char* key : {"c", "a", "b"}) member_.PutWithLease(key, 1);
   member_.Put("d", "stays");
@@ -117,7 +117,7 @@ TEST_F(Leases, TakeTheirKeysWithThemInOneRevision) {
   EXPECT_EQ(order, "abc");
 }
 
-TEST_F(Leases, LeaveTheKeysThatLeftThem) {
+TEST_F(Leases, RevocationKeepsDetachedKeys) {
   member_.Grant(1, 60);
   member_.Grant(2, 60);
   for (const char* key : {"a", "b", "c"}) member_.PutWithLease(key, 1);
@@ -173,7 +173,7 @@ TEST_F(Leases, AreRenewedFromTheTimeOfTheEntryOn) {
 }
 
 // R104: what ends a lease is an entry, and its time.
-TEST_F(Leases, AreNotEndedBeforeTheirDeadline) {
+TEST_F(Leases, DoNotExpireBeforeTheirDeadline) {
   member_.SetTime(ClusterTime{1000});
   member_.Grant(1, 10);
   member_.PutWithLease("a", 1);
@@ -188,7 +188,7 @@ TEST_F(Leases, AreNotEndedBeforeTheirDeadline) {
 }
 
 // R105: the end was proposed by who did not know of the renewal.
-TEST_F(Leases, ThatWereRenewedMeanwhileLiveOn) {
+TEST_F(Leases, ARenewalOverridesAProposedExpiry) {
   member_.SetTime(ClusterTime{1000});
   member_.Grant(1, 10);
   member_.SetTime(ClusterTime{12'000});
@@ -200,7 +200,7 @@ TEST_F(Leases, ThatWereRenewedMeanwhileLiveOn) {
   EXPECT_EQ(KeysOf(1), "none");
 }
 
-TEST_F(Leases, ThatEndTogetherHaveARevisionEach) {
+TEST_F(Leases, EachExpiryHasItsOwnRevision) {
   for (std::int64_t id = 1; id <= 3; ++id) {
     member_.Grant(id, 1);
     if (id != 2) member_.PutWithLease(fmt::format("k{}", id), id);
@@ -235,7 +235,7 @@ TEST_F(Leases, AreCounted) {
   EXPECT_EQ(member_.reader().sizes().leases, 1U);
 }
 
-TEST_F(Leases, ThatAreTooMuchForOneEntryAreLeftForTheNext) {
+TEST_F(Leases, ExpiryBeyondTheBudgetWaitsForTheNextEntry) {
   const std::string large(100 << 10, 'k');
   for (std::int64_t id = 1; id <= 4; ++id) {
     member_.Grant(id, 1);
@@ -248,7 +248,7 @@ TEST_F(Leases, ThatAreTooMuchForOneEntryAreLeftForTheNext) {
   EXPECT_EQ(LeasesOf(member_), "");
 }
 
-TEST_F(Leases, OfATooLargeListOfKeysAreShownWithout) {
+TEST_F(Leases, WithTooManyKeysAreReadableWithoutKeys) {
   member_.Grant(1, 60);
   member_.PutWithLease("a", 1);
   const auto found = member_.reader().FindLease(LeaseId{1}, Reader::LeaseKeys::kAll, {.max_bytes = 1});
@@ -256,12 +256,12 @@ TEST_F(Leases, OfATooLargeListOfKeysAreShownWithout) {
   EXPECT_TRUE(member_.reader().FindLease(LeaseId{1}, Reader::LeaseKeys::kNone, {.max_bytes = 1}).ok());
 }
 
-TEST_F(Leases, WhoseReaderHasGoneAreNotWalked) {
+TEST_F(Leases, ACancelledReadStopsScanningKeys) {
   member_.Grant(1, 60);
   member_.PutWithLease("a", 1);
   const std::atomic<bool> gone{true};
-  const auto found = member_.reader().FindLease(LeaseId{1}, Reader::LeaseKeys::kAll, {.abandoned = &gone});
-  EXPECT_EQ(found.status(), errors::TooMuchForNow());
+  const auto found = member_.reader().FindLease(LeaseId{1}, Reader::LeaseKeys::kAll, {.cancelled = &gone});
+  EXPECT_EQ(found.status(), errors::WouldBlock());
 }
 
 TEST_F(Leases, AndTheirKeysOutliveARestart) {
@@ -271,12 +271,12 @@ TEST_F(Leases, AndTheirKeysOutliveARestart) {
   member_.PutWithLease(std::string("a\0\xff", 3), 1);
   const std::string before = LeasesOf(member_);
   ASSERT_TRUE(member_.database().Close().ok());
-  MemberUnderTest again(home_);
+  MemberUnderTest again(store_directory_);
   EXPECT_EQ(LeasesOf(again), before);
 }
 
 // R69 and R110.
-TEST_F(Leases, OfASnapshotReplaceThoseThatWereThere) {
+TEST_F(Leases, AreReplacedByASnapshot) {
   member_.SetTime(ClusterTime{1000});
   member_.Grant(1, 10);
   member_.PutWithLease("a", 1);
@@ -284,8 +284,8 @@ TEST_F(Leases, OfASnapshotReplaceThoseThatWereThere) {
   auto source = member_.machine().OpenSnapshot();
   ASSERT_TRUE(source.ok()) << source.status();
 
-  MemoryHome other_home;
-  MemberUnderTest other(other_home);
+  MemoryStoreDirectory other_directory;
+  MemberUnderTest other(other_directory);
   other.Grant(2, 10);
   auto sink = other.machine().ReceiveSnapshot((*source)->meta(), (*source)->manifest());
   ASSERT_TRUE(sink.ok()) << sink.status();

@@ -34,7 +34,7 @@ inline Members OneMember() {
 
 // A response as a client sees it, without member-specific header fields.
 template <typename Response>
-struct Answered {
+struct DecodedResult {
   absl::Status status;
   Revision revision;
   Response body;
@@ -54,8 +54,8 @@ inline DatabaseOptions SmallOptions() {
 class MemberUnderTest {
  public:
   // In memory, without threads; `store_directory` keeps the flushed state.
-  explicit MemberUnderTest(StoreHome& home, const DatabaseOptions& options = SmallOptions())
-      : database_(*KvDatabase::OpenInMemory(home, options, OneMember())) {}
+  explicit MemberUnderTest(StoreDirectory& store_directory, const DatabaseOptions& options = SmallOptions())
+      : database_(*KvDatabase::OpenInMemory(store_directory, options, OneMember())) {}
   // On RocksDB.
   explicit MemberUnderTest(const std::string& directory, const DatabaseOptions& options = SmallOptions())
       : database_(*KvDatabase::Open(directory, options, OneMember())) {}
@@ -93,112 +93,113 @@ class MemberUnderTest {
   }
 
   template <typename Response, typename Request>
-  Answered<Response> Do(CommandKind kind, const Request& request) {
+  DecodedResult<Response> Do(CommandKind kind, const Request& request) {
     return DoCommand<Response>(EncodeCommand(kind, request.SerializeAsString()));
   }
   template <typename Response, typename Request>
-  Answered<Response> DoInSession(const SessionPlace& place, CommandKind kind, const Request& request) {
+  DecodedResult<Response> DoInSession(const SessionSequence& place, CommandKind kind,
+                                      const Request& request) {
     return DoCommand<Response>(EncodeInSession(place, kind, request.SerializeAsString()));
   }
   template <typename Response>
-  Answered<Response> DoCommand(Payload command) {
+  DecodedResult<Response> DoCommand(Payload command) {
     const std::unique_ptr<KvResult> result = Apply(std::move(command));
-    Answered<Response> answered{.status = result->status, .revision = result->revision, .body = {}};
-    EXPECT_TRUE(answered.body.ParseFromString(Flatten(result->body)));
-    return answered;
+    DecodedResult<Response> responded{.status = result->status, .revision = result->revision, .body = {}};
+    EXPECT_TRUE(responded.body.ParseFromString(Flatten(result->body)));
+    return responded;
   }
 
-  Answered<etcdserverpb::PutResponse> Put(const etcdserverpb::PutRequest& request) {
+  DecodedResult<etcdserverpb::PutResponse> Put(const etcdserverpb::PutRequest& request) {
     return Do<etcdserverpb::PutResponse>(CommandKind::kPut, request);
   }
-  Answered<etcdserverpb::PutResponse> Put(std::string_view key, std::string_view value) {
+  DecodedResult<etcdserverpb::PutResponse> Put(std::string_view key, std::string_view value) {
     etcdserverpb::PutRequest request;
     request.set_key(std::string(key));
     request.set_value(std::string(value));
     return Put(request);
   }
-  Answered<etcdserverpb::DeleteRangeResponse> Delete(std::string_view key, std::string_view end = {},
-                                                     bool prev_kv = false) {
+  DecodedResult<etcdserverpb::DeleteRangeResponse> Delete(std::string_view key, std::string_view end = {},
+                                                          bool prev_kv = false) {
     etcdserverpb::DeleteRangeRequest request;
     request.set_key(std::string(key));
     request.set_range_end(std::string(end));
     request.set_prev_kv(prev_kv);
     return Do<etcdserverpb::DeleteRangeResponse>(CommandKind::kDeleteRange, request);
   }
-  Answered<etcdserverpb::TxnResponse> Txn(const etcdserverpb::TxnRequest& request) {
+  DecodedResult<etcdserverpb::TxnResponse> Txn(const etcdserverpb::TxnRequest& request) {
     return Do<etcdserverpb::TxnResponse>(CommandKind::kTxn, request);
   }
-  Answered<etcdserverpb::CompactionResponse> Compact(std::int64_t revision) {
+  DecodedResult<etcdserverpb::CompactionResponse> Compact(std::int64_t revision) {
     etcdserverpb::CompactionRequest request;
     request.set_revision(revision);
     return Do<etcdserverpb::CompactionResponse>(CommandKind::kCompact, request);
   }
 
-  Answered<etcdserverpb::LeaseGrantResponse> Grant(std::int64_t id, std::int64_t ttl) {
+  DecodedResult<etcdserverpb::LeaseGrantResponse> Grant(std::int64_t id, std::int64_t ttl) {
     etcdserverpb::LeaseGrantRequest request;
     request.set_id(id);
     request.set_ttl(ttl);
     return Do<etcdserverpb::LeaseGrantResponse>(CommandKind::kLeaseGrant, request);
   }
-  Answered<etcdserverpb::LeaseRevokeResponse> Revoke(std::int64_t id) {
+  DecodedResult<etcdserverpb::LeaseRevokeResponse> Revoke(std::int64_t id) {
     etcdserverpb::LeaseRevokeRequest request;
     request.set_id(id);
     return Do<etcdserverpb::LeaseRevokeResponse>(CommandKind::kLeaseRevoke, request);
   }
-  Answered<v1::LeasesRenewed> Renew(const std::vector<std::int64_t>& ids) {
+  DecodedResult<v1::LeasesRenewed> Renew(const std::vector<std::int64_t>& ids) {
     v1::RenewLeases request;
     request.mutable_ids()->Assign(ids.begin(), ids.end());
     return Do<v1::LeasesRenewed>(CommandKind::kLeaseRenew, request);
   }
-  Answered<v1::ExpireLeases> Expire(const std::vector<std::int64_t>& ids) {  // Empty response.
+  DecodedResult<v1::ExpireLeases> Expire(const std::vector<std::int64_t>& ids) {  // Empty response.
     v1::ExpireLeases request;
     request.mutable_ids()->Assign(ids.begin(), ids.end());
     return Do<v1::ExpireLeases>(CommandKind::kLeaseExpire, request);
   }
-  Answered<v1::SessionOpened> OpenSession(std::int64_t id, std::int64_t ttl) {
+  DecodedResult<v1::SessionOpened> OpenSession(std::int64_t id, std::int64_t ttl) {
     v1::OpenSession request;
     request.set_id(id);
     request.set_ttl(ttl);
     return Do<v1::SessionOpened>(CommandKind::kSessionOpen, request);
   }
-  Answered<v1::SessionOpened> RenewSession(std::int64_t id) {
+  DecodedResult<v1::SessionOpened> RenewSession(std::int64_t id) {
     v1::RenewSession request;
     request.set_id(id);
     return Do<v1::SessionOpened>(CommandKind::kSessionRenew, request);
   }
-  Answered<v1::CloseSession> CloseSession(std::int64_t id) {  // Empty response.
+  DecodedResult<v1::CloseSession> CloseSession(std::int64_t id) {  // Empty response.
     v1::CloseSession request;
     request.set_id(id);
     return Do<v1::CloseSession>(CommandKind::kSessionClose, request);
   }
-  Answered<v1::ExpireLeases> ExpireSessions(const std::vector<std::int64_t>& ids) {  // Empty response.
+  DecodedResult<v1::ExpireLeases> ExpireSessions(const std::vector<std::int64_t>& ids) {  // Empty response.
     v1::ExpireLeases request;
     request.mutable_sessions()->Assign(ids.begin(), ids.end());
     return Do<v1::ExpireLeases>(CommandKind::kLeaseExpire, request);
   }
-  Answered<etcdserverpb::PutResponse> PutWithLease(std::string_view key, std::int64_t lease) {
+  DecodedResult<etcdserverpb::PutResponse> PutWithLease(std::string_view key, std::int64_t lease) {
     etcdserverpb::PutRequest request;
     request.set_key(std::string(key));
     request.set_lease(lease);
     return Put(request);
   }
 
-  Answered<etcdserverpb::RangeResponse> Range(const etcdserverpb::RangeRequest& request,
-                                              const ReadLimits& limits = {.max_bytes = 1 << 30}) {
+  DecodedResult<etcdserverpb::RangeResponse> Range(const etcdserverpb::RangeRequest& request,
+                                                   const ReadLimits& limits = {.max_bytes = 1 << 30}) {
     return Read<etcdserverpb::RangeResponse>(reader().Range(request, limits));
   }
-  Answered<etcdserverpb::RangeResponse> Get(std::string_view key, std::int64_t revision = 0) {
+  DecodedResult<etcdserverpb::RangeResponse> Get(std::string_view key, std::int64_t revision = 0) {
     etcdserverpb::RangeRequest request;
     request.set_key(std::string(key));
     request.set_revision(revision);
     return Range(request);
   }
   template <typename Response>
-  static Answered<Response> Read(absl::StatusOr<ReadAnswer> got) {
+  static DecodedResult<Response> Read(absl::StatusOr<EncodedResponse> got) {
     if (!got.ok()) return {.status = got.status(), .revision = {}, .body = {}};
-    Answered<Response> answered{.status = absl::OkStatus(), .revision = got->revision, .body = {}};
-    EXPECT_TRUE(answered.body.ParseFromString(Flatten(got->body)));
-    return answered;
+    DecodedResult<Response> responded{.status = absl::OkStatus(), .revision = got->revision, .body = {}};
+    EXPECT_TRUE(responded.body.ParseFromString(Flatten(got->body)));
+    return responded;
   }
 
  private:
@@ -211,7 +212,7 @@ inline std::string LeasesOf(MemberUnderTest& member) {
   std::string out;
   const LeaseState leases = member.database().leases();
   for (const LeaseId id : member.reader().Leases()) {
-    const std::optional<Lease> lease = leases.book->Find(id);
+    const std::optional<Lease> lease = leases.leases->Find(id);
     const auto found = member.reader().FindLease(id, Reader::LeaseKeys::kAll, {});
     if (!lease || !found.ok() || !found->has_value()) return "inconsistent";
     out += fmt::format("{}{}: {} s until {}, {} left, [{}]", out.empty() ? "" : "; ", id, lease->ttl_seconds,

@@ -42,12 +42,12 @@ class MembershipApplied : public testing::Test {
     return *members_->Find(NodeId{id});
   }
 
-  MemoryHome home_;
-  test::MemberUnderTest member_{home_};
+  MemoryStoreDirectory store_directory_;
+  test::MemberUnderTest member_{store_directory_};
   std::shared_ptr<const Members> members_;
 };
 
-TEST_F(MembershipApplied, WhoIsToVoteIsNoLearnerToClients) {
+TEST_F(MembershipApplied, AJoiningVoterIsNotReportedAsALearner) {
   AddJoining();
   EXPECT_TRUE(Info(2).joining);
   EXPECT_FALSE(Info(2).learner);
@@ -56,7 +56,7 @@ TEST_F(MembershipApplied, WhoIsToVoteIsNoLearnerToClients) {
   EXPECT_EQ(Info(2).peer_urls, std::vector<std::string>{"http://two:2380"});
 }
 
-TEST_F(MembershipApplied, WhoWasRemovedIsRememberedForEver) {
+TEST_F(MembershipApplied, RemovedMembersStayRecorded) {
   AddJoining();
   Change({.voters = {NodeId{1}}, .outgoing = {}, .learners = {}, .learners_next = {}});
   Change({.voters = {NodeId{1}}, .outgoing = {}, .learners = {NodeId{3}}, .learners_next = {}});
@@ -64,12 +64,12 @@ TEST_F(MembershipApplied, WhoWasRemovedIsRememberedForEver) {
   EXPECT_FALSE(member_.database().members()->WasRemoved(NodeId{3}));
 
   ASSERT_TRUE(member_.database().Close().ok());
-  test::MemberUnderTest again(home_);
+  test::MemberUnderTest again(store_directory_);
   EXPECT_TRUE(again.database().members()->WasRemoved(NodeId{2}));
 }
 
 // In a joint configuration both halves are members.
-TEST_F(MembershipApplied, NobodyIsRemovedBeforeAJointConfigurationIsLeft) {
+TEST_F(MembershipApplied, RemovalWaitsForTheEndOfTheJointConfiguration) {
   AddJoining();
   Change({.voters = {NodeId{2}}, .outgoing = {NodeId{1}}, .learners = {}, .learners_next = {}});
   EXPECT_FALSE(member_.database().members()->WasRemoved(NodeId{1}));
@@ -83,7 +83,7 @@ TEST_F(MembershipApplied, TheFirstMembersStayKnown) {
   EXPECT_EQ(first, test::OneMember());
   AddJoining();
   ASSERT_TRUE(member_.database().Close().ok());
-  EXPECT_EQ(test::MemberUnderTest(home_).database().genesis(), first);
+  EXPECT_EQ(test::MemberUnderTest(store_directory_).database().genesis(), first);
 }
 
 TEST_F(MembershipApplied, AnAddressBelongsToOneMember) {
@@ -97,7 +97,7 @@ TEST_F(MembershipApplied, AnAddressBelongsToOneMember) {
 }
 
 // A node that was started with its old flags does not undo what the cluster was told.
-TEST_F(MembershipApplied, WhatAMemberPublishesMovesNoAddress) {
+TEST_F(MembershipApplied, PublishingDoesNotChangePeerUrls) {
   ASSERT_TRUE(Update(1, "http://new:2380").ok());
   v1::PublishMember publication;
   publication.set_member_id(1);

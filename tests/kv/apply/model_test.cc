@@ -49,7 +49,7 @@ class NaiveStore {
     return out;
   }
   // Any request with a range of keys, as of `revision`.
-  [[nodiscard]] std::string Answer(const etcdserverpb::RangeRequest& request, std::int64_t revision) const {
+  [[nodiscard]] std::string Respond(const etcdserverpb::RangeRequest& request, std::int64_t revision) const {
     using etcdserverpb::RangeRequest;
     std::vector<mvccpb::KeyValue> rows;
     const KeyRange range = KeyRange::FromRequest(request.key(), request.range_end());
@@ -109,8 +109,8 @@ TEST_P(StoreModel, HoldsForEveryRevisionThroughCompactionsAndRestarts) {
   options.store.compaction_window = 9;
   options.store.compaction_run = 3;
   options.store.key_index_bytes = GetParam() % 2 == 0 ? 1 : 1 << 20;
-  MemoryHome home;
-  auto member = std::make_unique<MemberUnderTest>(home, options);
+  MemoryStoreDirectory store_directory;
+  auto member = std::make_unique<MemberUnderTest>(store_directory, options);
   NaiveStore model;
   std::int64_t compacted = 0;
   for (int step = 0; step < 600; ++step) {
@@ -118,9 +118,9 @@ TEST_P(StoreModel, HoldsForEveryRevisionThroughCompactionsAndRestarts) {
     if (dice < 45) {
       etcdserverpb::PutRequest put = random.Put();
       put.set_lease(0);
-      const auto answered = member->Put(put);
+      const auto responded = member->Put(put);
       if ((put.ignore_value() || put.ignore_lease()) && !model.Has(put.key())) {
-        EXPECT_EQ(answered.status, errors::KeyNotFound());
+        EXPECT_EQ(responded.status, errors::KeyNotFound());
       } else {
         model.Put(put);
       }
@@ -133,7 +133,7 @@ TEST_P(StoreModel, HoldsForEveryRevisionThroughCompactionsAndRestarts) {
       ASSERT_TRUE(member->Compact(compacted).ok());
     } else if (dice < 64) {
       ASSERT_TRUE(member->database().Close().ok());
-      member = std::make_unique<MemberUnderTest>(home, options);
+      member = std::make_unique<MemberUnderTest>(store_directory, options);
     } else if (dice < 82) {
       etcdserverpb::RangeRequest request = random.Range();
       const std::int64_t oldest = std::max<std::int64_t>(compacted, 1);
@@ -143,7 +143,7 @@ TEST_P(StoreModel, HoldsForEveryRevisionThroughCompactionsAndRestarts) {
       const auto got = member->Range(request);
       ASSERT_TRUE(got.ok()) << got.status;
       EXPECT_EQ(got.body.ShortDebugString(),
-                model.Answer(request, request.revision() == 0 ? model.current() : at))
+                model.Respond(request, request.revision() == 0 ? model.current() : at))
           << "seed " << GetParam() << " step " << step << " request " << request.ShortDebugString();
     } else {
       etcdserverpb::RangeRequest request;

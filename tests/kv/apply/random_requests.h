@@ -142,10 +142,10 @@ class RandomRequests {
     if (rng_.Chance(1, 2)) return EncodeCommand(kind, request);
     const std::uint64_t newest = ++sequences_ / 3 + 1;
     const std::uint64_t back = rng_.Below(4);
-    const SessionPlace place{.session = SessionId{Session()},
-                             .sequence = newest - std::min(newest, back),
-                             .answered = newest - std::min(newest, back + rng_.Below(8)),
-                             .in_order = rng_.Chance(1, 4)};
+    const SessionSequence place{.session = SessionId{Session()},
+                                .sequence = newest - std::min(newest, back),
+                                .acknowledged = newest - std::min(newest, back + rng_.Below(8)),
+                                .in_order = rng_.Chance(1, 4)};
     return EncodeInSession(place, kind, request);
   }
 

@@ -58,7 +58,7 @@ class RangeCounts : public testing::Test {
   }
 
   static void CheckPairs(const etcdserverpb::TxnRequest& txn,
-                         const Answered<etcdserverpb::TxnResponse>& got) {
+                         const DecodedResult<etcdserverpb::TxnResponse>& got) {
     ASSERT_TRUE(got.ok()) << got.status;
     for (int i = 0; i < txn.success_size(); ++i) {
       if (!txn.success(i).has_request_range()) continue;
@@ -122,8 +122,8 @@ class RangeCounts : public testing::Test {
 
   // The snapshot has changes that this member never applied.
   void InstallSnapshot(Rng& rng) {
-    MemoryHome home;
-    MemberUnderTest leader(home);
+    MemoryStoreDirectory store_directory;
+    MemberUnderTest leader(store_directory);
     Transfer(*member_, leader);
     for (int i = 0; i < 10; ++i) leader.Put(Key(rng.Below(kKeySpace)), "v");
     Transfer(leader, *member_);
@@ -144,7 +144,7 @@ class RangeCounts : public testing::Test {
   }
 
   TempDirectory directory_;
-  MemoryHome home_;
+  MemoryStoreDirectory store_directory_;
   std::unique_ptr<MemberUnderTest> member_;
 };
 
@@ -152,9 +152,9 @@ TEST_F(RangeCounts, EqualTheWalkThroughRestartsCompactionsAndSnapshots) {
   for (std::uint64_t seed = 0; seed < 30 && !HasFailure(); ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     Rng rng(seed);
-    MemoryHome home;
+    MemoryStoreDirectory store_directory;
     for (int start = 0; start < 3; ++start) {
-      member_ = std::make_unique<MemberUnderTest>(home, TinySpans(seed));
+      member_ = std::make_unique<MemberUnderTest>(store_directory, TinySpans(seed));
       for (int step = 0; step < 60 && !HasFailure(); ++step) {
         RandomRead(rng);
         RandomWrite(rng);
@@ -187,7 +187,7 @@ TEST_F(RangeCounts, EqualTheWalkBesideWritesAndDefragmentation) {
 }
 
 TEST_F(RangeCounts, OnlyTheFirstPageWalksTheRange) {
-  member_ = std::make_unique<MemberUnderTest>(home_);
+  member_ = std::make_unique<MemberUnderTest>(store_directory_);
   Fill(0, 5000);
   EXPECT_EQ(CountFrom(0, 0, 4000), -1);
   EXPECT_EQ(CountFrom(0, 0, 6000), 5000);
@@ -201,7 +201,7 @@ TEST_F(RangeCounts, OnlyTheFirstPageWalksTheRange) {
 TEST_F(RangeCounts, ARevisionOlderThanTheChangeLogIsWalkedOnce) {
   DatabaseOptions options = SmallOptions();
   options.store.count_log_bytes = 1 << 10;
-  member_ = std::make_unique<MemberUnderTest>(home_, options);
+  member_ = std::make_unique<MemberUnderTest>(store_directory_, options);
   Fill(0, 3000);
   EXPECT_EQ(CountFrom(0, 0, 4000), 3000);
   EXPECT_EQ(CountFrom(0, 2001, 1000), -1) << "the log exceeds its bound";
@@ -210,7 +210,7 @@ TEST_F(RangeCounts, ARevisionOlderThanTheChangeLogIsWalkedOnce) {
 }
 
 TEST_F(RangeCounts, ASpanThatHasGrownIsWalkedOnce) {
-  member_ = std::make_unique<MemberUnderTest>(home_);
+  member_ = std::make_unique<MemberUnderTest>(store_directory_);
   Fill(0, 1000);
   EXPECT_EQ(CountFrom(0, 0, 2000), 1000);
   Fill(1000, 4000);
@@ -223,7 +223,7 @@ TEST_F(RangeCounts, AFullCacheWidensSpansAndEvictsTheOldestTable) {
   options.store.count_span_keys = 1;
   options.store.count_log_bytes = 0;
   options.store.count_cache_bytes = 16 << 10;
-  member_ = std::make_unique<MemberUnderTest>(home_, options);
+  member_ = std::make_unique<MemberUnderTest>(store_directory_, options);
   Fill(0, 1100);
   for (std::int64_t keys = 1000; keys <= 1020; ++keys) EXPECT_EQ(CountFrom(0, keys + 1, 2000), keys);
   EXPECT_EQ(CountFrom(100, 1021, 200), 920);

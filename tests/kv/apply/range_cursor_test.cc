@@ -35,14 +35,14 @@ struct Streamed {
   }
 };
 
-struct HowToStream {
+struct StreamSettings {
   PieceLimits piece = {};
   StreamLimits limits = {};
   std::function<void()> between = [] {};  // Called before each piece.
 };
 
 // The whole answer, put together.
-Streamed Stream(Reader& reader, const RangeRequest& request, const HowToStream& how = {}) {
+Streamed Stream(Reader& reader, const RangeRequest& request, const StreamSettings& how = {}) {
   Streamed streamed;
   auto cursor = reader.OpenRange(request, how.limits);
   if (!cursor.ok()) {
@@ -82,8 +82,8 @@ class RangeCursors : public testing::Test {
   }
   static std::string Key(int i) { return fmt::format("k{:04}", i); }
 
-  MemoryHome home_;
-  MemberUnderTest member_{home_};
+  MemoryStoreDirectory store_directory_;
+  MemberUnderTest member_{store_directory_};
 };
 
 TEST_F(RangeCursors, AnEmptyRangeIsOneLastPiece) {
@@ -97,7 +97,7 @@ TEST_F(RangeCursors, AnEmptyRangeIsOneLastPiece) {
   }
 }
 
-TEST_F(RangeCursors, RevisionsThatCannotBeReadAreRefusedAtOnce) {
+TEST_F(RangeCursors, RevisionsThatCannotBeReadAreRejectedAtOnce) {
   for (int i = 0; i < 3; ++i) member_.Put("k", "v");
   ASSERT_TRUE(member_.Compact(3).ok());
   RangeRequest request = All();
@@ -111,7 +111,7 @@ TEST_F(RangeCursors, RevisionsThatCannotBeReadAreRefusedAtOnce) {
   EXPECT_EQ(Stream(member_.reader(), request).body.kvs(0).mod_revision(), 4);
 }
 
-TEST_F(RangeCursors, PiecesAreAsLargeAsAllowedOrOneKeyAndTheNumbersComeLast) {
+TEST_F(RangeCursors, PiecesRespectTheLimitAndTheCountComesLast) {
   for (int i = 0; i < 200; ++i) member_.Put(Key(i), std::string(1000, 'v'));
   member_.Put(Key(100), std::string(50'000, 'v'));
   for (const auto order : {RangeRequest::ASCEND, RangeRequest::DESCEND}) {
@@ -132,7 +132,7 @@ TEST_F(RangeCursors, PiecesAreAsLargeAsAllowedOrOneKeyAndTheNumbersComeLast) {
   EXPECT_EQ(first.count(), 0);
 }
 
-TEST_F(RangeCursors, LooksAtNoMoreKeysAtATimeThanItMay) {
+TEST_F(RangeCursors, RespectTheKeyBudget) {
   Fill(100);
   RangeRequest rare = All();
   rare.set_max_create_revision(2);
@@ -149,7 +149,7 @@ TEST_F(RangeCursors, LooksAtNoMoreKeysAtATimeThanItMay) {
   EXPECT_EQ(Stream(member_.reader(), All(), {.piece = {.keys = 1}}).body.count(), 100);
 }
 
-TEST_F(RangeCursors, DescendsInBlocksThatGrowWithTheRangeUntilThereIsTooMuch) {
+TEST_F(RangeCursors, DescendingBlocksGrowUpToTheMemoryLimit) {
   Fill(300);
   const RangeRequest request = AllBy(RangeRequest::KEY, RangeRequest::DESCEND);
   Streamed got = Stream(member_.reader(), request, {.piece = {.keys = 7}, .limits = {.sort_bytes = 4096}});
@@ -165,7 +165,7 @@ TEST_F(RangeCursors, DescendsInBlocksThatGrowWithTheRangeUntilThereIsTooMuch) {
 
 TEST_F(RangeCursors, SortsWhatDoesNotFitIntoMemoryInAFile) {
   Fill(300);
-  const HowToStream tight = {.piece = {.bytes = 1000, .keys = 50}, .limits = {.sort_bytes = 1024}};
+  const StreamSettings tight = {.piece = {.bytes = 1000, .keys = 50}, .limits = {.sort_bytes = 1024}};
   for (const auto target :
        {RangeRequest::VERSION, RangeRequest::CREATE, RangeRequest::MOD, RangeRequest::VALUE}) {
     for (const auto order : {RangeRequest::NONE, RangeRequest::ASCEND, RangeRequest::DESCEND}) {
@@ -195,7 +195,7 @@ TEST_F(RangeCursors, LargeValuesThatAreSortedByNeedNotFitTogether) {
   }
 }
 
-TEST_F(RangeCursors, AllThatSortShareABound) {
+TEST_F(RangeCursors, SortsShareOneMemoryBudget) {
   Fill(3);
   const RangeRequest by_value = AllBy(RangeRequest::VALUE, RangeRequest::ASCEND);
   const StreamLimits half = {.sort_bytes = 128 << 20};
@@ -208,7 +208,7 @@ TEST_F(RangeCursors, AllThatSortShareABound) {
   EXPECT_TRUE(member_.reader().OpenRange(by_value, {}).ok());
 }
 
-TEST_F(RangeCursors, WhoHasSortedKeepsNoMoreThanItNeeds) {
+TEST_F(RangeCursors, AFinishedSortReleasesUnusedMemory) {
   Fill(30);
   for (const RangeRequest& request :
        {AllBy(RangeRequest::KEY, RangeRequest::DESCEND), AllBy(RangeRequest::VALUE, RangeRequest::ASCEND)}) {
@@ -222,7 +222,7 @@ TEST_F(RangeCursors, WhoHasSortedKeepsNoMoreThanItNeeds) {
   }
 }
 
-TEST_F(RangeCursors, SaysWhatItHasCollected) {
+TEST_F(RangeCursors, ReportBufferedBytes) {
   Fill(10);
   const RangeRequest all = All();
   const auto cursor = member_.reader().OpenRange(all, {});
@@ -233,19 +233,19 @@ TEST_F(RangeCursors, SaysWhatItHasCollected) {
   EXPECT_EQ((*cursor)->Next({})->collected, 0U);
 }
 
-TEST_F(RangeCursors, AnAbandonedOneReadsNoFurther) {
+TEST_F(RangeCursors, StopWhenCancelled) {
   Fill(100);
   for (const RangeRequest& request : {All(), AllBy(RangeRequest::KEY, RangeRequest::DESCEND),
                                       AllBy(RangeRequest::VALUE, RangeRequest::ASCEND)}) {
     std::atomic<bool> abandoned{false};
-    const auto cursor = member_.reader().OpenRange(request, {.abandoned = &abandoned});
+    const auto cursor = member_.reader().OpenRange(request, {.cancelled = &abandoned});
     ASSERT_TRUE((*cursor)->Next({.bytes = 100}).ok());
     abandoned = true;
-    EXPECT_EQ((*cursor)->Next({.bytes = 100}).status(), errors::TooMuchForNow());
+    EXPECT_EQ((*cursor)->Next({.bytes = 100}).status(), errors::WouldBlock());
   }
 }
 
-TEST_F(RangeCursors, NeitherDeletionNorCompactionCutsIt) {
+TEST_F(RangeCursors, SurviveDeletionAndCompaction) {
   Fill(100);
   for (const RangeRequest& request : {All(), AllBy(RangeRequest::KEY, RangeRequest::DESCEND),
                                       AllBy(RangeRequest::MOD, RangeRequest::ASCEND)}) {
@@ -313,7 +313,7 @@ class RangeCursorModel : public testing::TestWithParam<std::uint64_t> {
       request.set_revision(rng.Chance(1, 2) ? 0 : static_cast<std::int64_t>(rng.Between(oldest, newest)));
       const auto expected = member.Range(request);
       ASSERT_TRUE(expected.ok()) << expected.status;
-      HowToStream how;
+      StreamSettings how;
       how.piece = {.bytes = 1 + rng.Below(200), .keys = 1 + rng.Below(6)};
       how.limits.sort_bytes = rng.Chance(1, 2) ? 1024 : 1 << 20;
       if (rng.Chance(2, 3)) how.between = change;
@@ -326,13 +326,13 @@ class RangeCursorModel : public testing::TestWithParam<std::uint64_t> {
   }
 };
 
-TEST_P(RangeCursorModel, PiecesPutTogetherAreTheRangeOfTheMomentItBegan) {
-  MemoryHome home;
-  MemberUnderTest member(home, Options());
+TEST_P(RangeCursorModel, PiecesEqualTheRangeAtTheStartRevision) {
+  MemoryStoreDirectory store_directory;
+  MemberUnderTest member(store_directory, Options());
   Run(member, 300);
 }
 
-TEST_P(RangeCursorModel, OnDiskToo) {
+TEST_P(RangeCursorModel, PiecesEqualTheRangeOnRocksDb) {
   const TempDirectory directory;
   MemberUnderTest member(directory.path(), Options());
   Run(member, 60);

@@ -17,8 +17,8 @@ std::string Zero() { return std::string(1, '\0'); }
 
 class Ranges : public testing::Test {
  protected:
-  MemoryHome home_;
-  MemberUnderTest member_{home_};
+  MemoryStoreDirectory store_directory_;
+  MemberUnderTest member_{store_directory_};
 
   // Five keys whose orders by key, value, version, creation and modification all differ.
   void FiveKeys() {
@@ -33,7 +33,7 @@ class Ranges : public testing::Test {
   }
 };
 
-TEST_F(Ranges, AMissingKeyIsAnEmptyAnswerAndNoError) {
+TEST_F(Ranges, AMissingKeyIsAnEmptyResponseAndNoError) {
   const auto got = member_.Get("nothing");
   EXPECT_TRUE(got.ok());
   EXPECT_EQ(got.body.count(), 0);
@@ -112,7 +112,7 @@ TEST_F(Ranges, AnOldRevisionGivesOldValuesUnderTheCurrentHeader) {
   EXPECT_EQ(member_.Get("a", 4).body.count(), 0);
 }
 
-TEST_F(Ranges, ARevisionBeyondTheCurrentOneIsRefused) {
+TEST_F(Ranges, ARevisionBeyondTheCurrentOneIsRejected) {
   EXPECT_EQ(member_.Get("a", 2).status, errors::FutureRevision());
 }
 
@@ -153,7 +153,7 @@ TEST_F(Ranges, CountOnlyIgnoresTheLimitAndReturnsNoKeys) {
   EXPECT_FALSE(got.body.more());
 }
 
-TEST_F(Ranges, CountIsSetInAnOrdinaryAnswer) {
+TEST_F(Ranges, CountIsSetInAnOrdinaryResponse) {
   FiveKeys();
   EXPECT_EQ(member_.Get("a").body.count(), 1);
 }
@@ -244,7 +244,7 @@ TEST_F(Ranges, CountIsNotAffectedByFilters) {
   EXPECT_EQ(got.body.count(), 5);
 }
 
-TEST_F(Ranges, AnAnswerBeyondTheLimitOfBytesIsRefusedWithASentence) {
+TEST_F(Ranges, AnOversizedResponseIsRejectedWithAMessage) {
   for (int i = 0; i < 20; ++i) member_.Put("k" + std::to_string(i), std::string(1000, 'x'));
   const auto got = member_.Range(All(), {.max_bytes = 10'000});
   EXPECT_EQ(got.status.code(), absl::StatusCode::kResourceExhausted);
@@ -278,17 +278,17 @@ class CountedReads : public Ranges {
   }
 };
 
-TEST_F(CountedReads, HoldWhatTheyHaveCollectedAndNothingElse) {
-  AnswerMemory memory(1 << 20);
+TEST_F(CountedReads, ReserveOnlyTheirResponse) {
+  ResponseMemory memory(1 << 20);
   {
-    AnswerShare share(memory);
-    ASSERT_TRUE(member_.Range(All(), {.share = &share}).ok());
+    ResponseReservation share(memory);
+    ASSERT_TRUE(member_.Range(All(), {.reservation = &share}).ok());
     const std::size_t once = memory.held();
     EXPECT_GE(once, 100'000U);
     EXPECT_LT(once, 110'000U);
-    ASSERT_TRUE(member_.Range(ByValue(), {.share = &share}).ok());
+    ASSERT_TRUE(member_.Range(ByValue(), {.reservation = &share}).ok());
     EXPECT_EQ(memory.held(), 2 * once) << "what was sorted is given back";
-    ASSERT_TRUE(member_.reader().ReadOnlyTxn(Twice(), {.share = &share}).ok());
+    ASSERT_TRUE(member_.reader().ReadOnlyTxn(Twice(), {.reservation = &share}).ok());
     EXPECT_EQ(memory.held(), 4 * once);
   }
   EXPECT_EQ(memory.held(), 0U);
@@ -297,7 +297,7 @@ TEST_F(CountedReads, HoldWhatTheyHaveCollectedAndNothingElse) {
 TEST_F(CountedReads, ASortWithoutMemoryGivesTheSameResponse) {
   for (int i = 0; i < 3000; ++i)
     member_.Put(fmt::format("m{}", i * 7919 % 1009), std::to_string(i * 31 % 17));
-  AnswerMemory full(0);
+  ResponseMemory full(0);
   for (int shape = 0; shape < 5 * 3 * 8; ++shape) {
     RangeRequest request = All();
     request.set_sort_target(static_cast<RangeRequest::SortTarget>(shape % 5));
@@ -305,55 +305,56 @@ TEST_F(CountedReads, ASortWithoutMemoryGivesTheSameResponse) {
     request.set_keys_only((shape / 15 & 1) != 0);
     request.set_limit((shape / 15 & 2) != 0 ? 900 : 0);
     request.set_min_create_revision((shape / 15 & 4) != 0 ? 50 : 0);
-    AnswerShare share(full);
-    const auto got = member_.Range(request, {.share = &share});
+    ResponseReservation share(full);
+    const auto got = member_.Range(request, {.reservation = &share});
     ASSERT_TRUE(got.ok()) << got.text();
     ASSERT_TRUE(got.body.SerializeAsString() == member_.Range(request).body.SerializeAsString()) << shape;
   }
 }
 
-TEST_F(CountedReads, BeyondTheMemoryGoToFilesOrFail) {
+TEST_F(CountedReads, SpillOrFailWhenMemoryIsFull) {
   for (int i = 0; i < 30; ++i)
     member_.Put(fmt::format("m{:02}", i), std::string(100'000, static_cast<char>(i)));
   etcdserverpb::TxnRequest txn;  // Each range is too small for a file of its own.
   for (int i = 0; i < 5; ++i) *txn.add_success()->mutable_request_range() = i % 2 == 0 ? All() : ByValue();
-  AnswerMemory memory(150'000);
-  AnswerShare share(memory);
-  const absl::StatusOr<ReadAnswer> got = member_.reader().ReadOnlyTxn(txn, {.share = &share});
+  ResponseMemory memory(150'000);
+  ResponseReservation share(memory);
+  const absl::StatusOr<EncodedResponse> got = member_.reader().ReadOnlyTxn(txn, {.reservation = &share});
   ASSERT_TRUE(got.ok()) << got.status();
   EXPECT_LT(MemoryBytesOf(got->body), kSpillBytes);
   EXPECT_LT(memory.held(), kSpillBytes);
   EXPECT_TRUE(Flatten(got->body) == Flatten(member_.reader().ReadOnlyTxn(txn, {})->body));
 
-  AnswerMemory no_disk(150'000, /*file_bytes=*/0);
-  AnswerShare failing(no_disk);
-  EXPECT_TRUE(absl::IsResourceExhausted(member_.reader().ReadOnlyTxn(txn, {.share = &failing}).status()));
+  ResponseMemory no_disk(150'000, /*file_bytes=*/0);
+  ResponseReservation failing(no_disk);
+  EXPECT_TRUE(
+      absl::IsResourceExhausted(member_.reader().ReadOnlyTxn(txn, {.reservation = &failing}).status()));
   EXPECT_EQ(no_disk.held(), 0U);
 }
 
-TEST_F(CountedReads, SmallOnesAreAnsweredWhateverIsHeld) {
-  AnswerMemory memory(150'000);
-  AnswerShare other(memory);
+TEST_F(CountedReads, SmallOnesSucceedWhenMemoryIsFull) {
+  ResponseMemory memory(150'000);
+  ResponseReservation other(memory);
   other.Set(200'000);
-  AnswerShare share(memory);
+  ResponseReservation share(memory);
   RangeRequest few = All();
   few.set_limit(50);
-  EXPECT_TRUE(member_.Range(few, {.share = &share}).ok());
+  EXPECT_TRUE(member_.Range(few, {.reservation = &share}).ok());
 }
 
-TEST_F(Ranges, AReadThatLooksAtMoreKeysThanItMayIsTooMuchForNow) {
+TEST_F(Ranges, ExceedingTheKeyBudgetReturnsWouldBlock) {
   for (int i = 0; i < 100; ++i) member_.Put(fmt::format("k{:02}", i), "v");
   EXPECT_TRUE(member_.Range(All(), {.max_keys = 100}).ok());
-  EXPECT_EQ(member_.Range(All(), {.max_keys = 99}).status, errors::TooMuchForNow());
+  EXPECT_EQ(member_.Range(All(), {.max_keys = 99}).status, errors::WouldBlock());
   RangeRequest first = All();
   first.set_limit(1);
-  EXPECT_EQ(member_.Range(first, {.max_keys = 99}).status, errors::TooMuchForNow()) << "it counts them all";
+  EXPECT_EQ(member_.Range(first, {.max_keys = 99}).status, errors::WouldBlock()) << "it counts them all";
   RangeRequest count = All();
   count.set_count_only(true);
-  EXPECT_EQ(member_.Range(count, {.max_keys = 99}).status, errors::TooMuchForNow());
+  EXPECT_EQ(member_.Range(count, {.max_keys = 99}).status, errors::WouldBlock());
   RangeRequest filtered = All();
   filtered.set_min_mod_revision(101);
-  EXPECT_EQ(member_.Range(filtered, {.max_keys = 99}).status, errors::TooMuchForNow());
+  EXPECT_EQ(member_.Range(filtered, {.max_keys = 99}).status, errors::WouldBlock());
   RangeRequest one;
   one.set_key("k50");
   EXPECT_TRUE(member_.Range(one, {.max_keys = 1}).ok());
@@ -363,15 +364,15 @@ TEST_F(Ranges, DeletedKeysAndThoseOfLaterRevisionsCountToo) {
   for (int i = 0; i < 100; ++i) member_.Put(fmt::format("k{:02}", i), "v");
   member_.Delete("k", "l");
   EXPECT_EQ(member_.Range(All()).body.count(), 0);
-  EXPECT_EQ(member_.Range(All(), {.max_keys = 99}).status, errors::TooMuchForNow());
+  EXPECT_EQ(member_.Range(All(), {.max_keys = 99}).status, errors::WouldBlock());
   RangeRequest before = All();
   before.set_revision(1);
-  EXPECT_EQ(member_.Range(before, {.max_keys = 99}).status, errors::TooMuchForNow());
+  EXPECT_EQ(member_.Range(before, {.max_keys = 99}).status, errors::WouldBlock());
   // The same from the index family, to which a compaction has everything written.
   ASSERT_TRUE(member_.Compact(2).ok());
-  EXPECT_EQ(member_.Range(All(), {.max_keys = 99}).status, errors::TooMuchForNow());
+  EXPECT_EQ(member_.Range(All(), {.max_keys = 99}).status, errors::WouldBlock());
   before.set_revision(2);
-  EXPECT_EQ(member_.Range(before, {.max_keys = 99}).status, errors::TooMuchForNow());
+  EXPECT_EQ(member_.Range(before, {.max_keys = 99}).status, errors::WouldBlock());
   EXPECT_EQ(member_.Range(before, {.max_keys = 100}).body.count(), 1);
 }
 
@@ -385,20 +386,20 @@ TEST_F(Ranges, AllRangesAndComparisonsOfAReadOnlyTxnSpendOneBudget) {
   *txn.add_success()->mutable_request_range() = All();
   txn.add_success()->mutable_request_range()->set_key("k5");
   EXPECT_TRUE(member_.reader().ReadOnlyTxn(txn, {.max_keys = 21}).ok());
-  EXPECT_EQ(member_.reader().ReadOnlyTxn(txn, {.max_keys = 20}).status(), errors::TooMuchForNow());
-  EXPECT_EQ(member_.reader().ReadOnlyTxn(txn, {.max_keys = 9}).status(), errors::TooMuchForNow());
+  EXPECT_EQ(member_.reader().ReadOnlyTxn(txn, {.max_keys = 20}).status(), errors::WouldBlock());
+  EXPECT_EQ(member_.reader().ReadOnlyTxn(txn, {.max_keys = 9}).status(), errors::WouldBlock());
 }
 
-TEST_F(Ranges, AnAbandonedReadLooksAtNoFurtherKey) {
+TEST_F(Ranges, ACancelledReadStopsScanning) {
   member_.Put("k", "v");
   std::atomic<bool> abandoned{false};
   etcdserverpb::TxnRequest txn;
   *txn.add_success()->mutable_request_range() = All();
-  EXPECT_TRUE(member_.Range(All(), {.abandoned = &abandoned}).ok());
-  EXPECT_TRUE(member_.reader().ReadOnlyTxn(txn, {.abandoned = &abandoned}).ok());
+  EXPECT_TRUE(member_.Range(All(), {.cancelled = &abandoned}).ok());
+  EXPECT_TRUE(member_.reader().ReadOnlyTxn(txn, {.cancelled = &abandoned}).ok());
   abandoned = true;
-  EXPECT_EQ(member_.Range(All(), {.abandoned = &abandoned}).status, errors::TooMuchForNow());
-  EXPECT_EQ(member_.reader().ReadOnlyTxn(txn, {.abandoned = &abandoned}).status(), errors::TooMuchForNow());
+  EXPECT_EQ(member_.Range(All(), {.cancelled = &abandoned}).status, errors::WouldBlock());
+  EXPECT_EQ(member_.reader().ReadOnlyTxn(txn, {.cancelled = &abandoned}).status(), errors::WouldBlock());
 }
 
 TEST_F(Ranges, LargeValuesAreReferencedAndSmallOnesCopied) {
@@ -433,7 +434,7 @@ TEST_F(Ranges, AReadOnlyTxnComparesAndReadsAtOneMoment) {
   EXPECT_TRUE(got.body.responses(1).has_response_range());
 }
 
-TEST_F(Ranges, AReadOnlyTxnRefusesRevisionsOnTheBranchItTakesOnly) {
+TEST_F(Ranges, AReadOnlyTxnRejectsRevisionsOnTheBranchItTakesOnly) {
   etcdserverpb::TxnRequest txn;
   txn.add_failure()->mutable_request_range()->set_key("a");
   txn.mutable_failure(0)->mutable_request_range()->set_revision(100);

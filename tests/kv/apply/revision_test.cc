@@ -12,8 +12,8 @@ namespace {
 
 class Requests : public testing::Test {
  protected:
-  MemoryHome home_;
-  MemberUnderTest member_{home_};
+  MemoryStoreDirectory store_directory_;
+  MemberUnderTest member_{store_directory_};
 
   static etcdserverpb::PutRequest PutOf(std::string key, std::string value) {
     etcdserverpb::PutRequest put;
@@ -39,7 +39,7 @@ TEST_F(Requests, APutOfTheSameValueIsANewVersion) {
   EXPECT_EQ(got.body.kvs(0).mod_revision(), 3);
 }
 
-TEST_F(Requests, DeleteThenPutBeginsANewLife) {
+TEST_F(Requests, DeleteThenPutRecreatesTheKey) {
   member_.Put("a", "1");
   member_.Put("a", "2");
   member_.Delete("a");
@@ -73,7 +73,7 @@ TEST_F(Requests, IgnoreValueKeepsTheValueAndRaisesVersionAndRevision) {
   EXPECT_EQ(got.body.kvs(0).version(), 2);
 }
 
-TEST_F(Requests, IgnoreValueOrLeaseOnAMissingKeyIsRefusedAndChangesNothing) {
+TEST_F(Requests, IgnoreValueOrLeaseOnAMissingKeyIsRejectedAndChangesNothing) {
   etcdserverpb::PutRequest put = PutOf("a", "");
   put.set_ignore_value(true);
   EXPECT_EQ(member_.Put(put).status, errors::KeyNotFound());
@@ -83,7 +83,7 @@ TEST_F(Requests, IgnoreValueOrLeaseOnAMissingKeyIsRefusedAndChangesNothing) {
   EXPECT_EQ(member_.reader().current_revision(), Revision{1});
 }
 
-TEST_F(Requests, AnUnknownLeaseIsRefusedBeforeAMissingKeyAndWritesNothing) {
+TEST_F(Requests, AnUnknownLeaseIsRejectedBeforeAMissingKeyAndWritesNothing) {
   etcdserverpb::PutRequest put = PutOf("a", "");
   put.set_lease(7);
   put.set_ignore_value(true);
@@ -92,7 +92,7 @@ TEST_F(Requests, AnUnknownLeaseIsRefusedBeforeAMissingKeyAndWritesNothing) {
 }
 
 // R108: no input stops a member that another member would take.
-TEST_F(Requests, ApplyRefusesWhatTheGateShouldHave) {
+TEST_F(Requests, ApplyRepeatsTheValidation) {
   EXPECT_EQ(member_.Put("", "x").status, errors::EmptyKey());
   EXPECT_EQ(member_.Delete("").status, errors::EmptyKey());
   etcdserverpb::PutRequest put = PutOf("a", "x");
@@ -153,23 +153,23 @@ TEST_F(Requests, TheEmptyEntryMovesOnlyTheAppliedIndex) {
   EXPECT_EQ(member_.reader().current_revision(), Revision{1});
 }
 
-TEST_F(Requests, AnUnknownCommandStopsTheNodeWithASentenceAndKeepsWhatCameBefore) {
+TEST_F(Requests, AnUnknownCommandIsFatalAndKeepsEarlierEntries) {
   std::vector<raft::ApplyItem> items(2);
   items[0].entry = member_.NextEntry(raft::EntryKind::kCommand,
                                      EncodeCommand(CommandKind::kPut, PutOf("a", "1").SerializeAsString()));
-  bool answered = false;
-  items[0].done = [&answered](auto) { answered = true; };
+  bool responded = false;
+  items[0].done = [&responded](auto) { responded = true; };
   items[1].entry = items[0].entry;
   items[1].entry.id.index = Next(items[0].entry.id.index);
   items[1].entry.payload = EncodeCommand(static_cast<CommandKind>(99), "x");
   const absl::Status status = member_.machine().Apply(items);
   EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_NE(MessageOf(status).find("kind 99"), std::string_view::npos) << status;
-  EXPECT_TRUE(answered);
+  EXPECT_TRUE(responded);
   EXPECT_EQ(member_.Get("a").body.count(), 1);
 }
 
-TEST_F(Requests, AnUnknownVersionOfACommandStopsTheNode) {
+TEST_F(Requests, AnUnknownCommandVersionIsFatal) {
   std::string payload(EncodeCommand(CommandKind::kPut, PutOf("a", "1").SerializeAsString()).bytes());
   payload[1] = 2;
   std::vector<raft::ApplyItem> items(1);

@@ -28,23 +28,26 @@ PutRequest PutOf(std::string key, std::string value) {
 
 class Sessions : public testing::Test {
  protected:
-  explicit Sessions(const DatabaseOptions& options = SmallOptions()) : member_(home_, options) {}
+  explicit Sessions(const DatabaseOptions& options = SmallOptions()) : member_(store_directory_, options) {}
 
-  Answered<PutResponse> Put(MemberUnderTest& member, std::uint64_t sequence, std::uint64_t answered,
-                            const std::string& value = "v") {
-    return member.DoInSession<PutResponse>({SessionId{7}, sequence, answered}, CommandKind::kPut,
+  DecodedResult<PutResponse> Put(MemberUnderTest& member, std::uint64_t sequence, std::uint64_t acknowledged,
+                                 const std::string& value = "v") {
+    return member.DoInSession<PutResponse>({SessionId{7}, sequence, acknowledged}, CommandKind::kPut,
                                            PutOf("k", value));
   }
-  Answered<PutResponse> Put(std::uint64_t sequence, std::uint64_t answered, const std::string& value = "v") {
-    return Put(member_, sequence, answered, value);
+  DecodedResult<PutResponse> Put(std::uint64_t sequence, std::uint64_t acknowledged,
+                                 const std::string& value = "v") {
+    return Put(member_, sequence, acknowledged, value);
   }
   static std::int64_t VersionOf(MemberUnderTest& member) { return member.Get("k").body.kvs(0).version(); }
-  const Session* Find(std::int64_t id) { return member_.database().leases().sessions->Find(SessionId{id}); }
+  const SessionState* Find(std::int64_t id) {
+    return member_.database().leases().sessions->Find(SessionId{id});
+  }
 
   // Of sessions and their answers in the store.
   int Rows() {
     const auto rows =
-        home_.current().NewCursor(Family::kSession, {.lower = "", .upper = std::nullopt}, nullptr);
+        store_directory_.current().NewCursor(Family::kSession, {.lower = "", .upper = std::nullopt}, nullptr);
     int count = 0;
     for (rows->Seek(""); rows->Valid(); rows->Next()) ++count;
     return count;
@@ -52,29 +55,29 @@ class Sessions : public testing::Test {
 
   std::size_t BytesOfRows() {
     const auto rows =
-        home_.current().NewCursor(Family::kSession, {.lower = "", .upper = std::nullopt}, nullptr);
+        store_directory_.current().NewCursor(Family::kSession, {.lower = "", .upper = std::nullopt}, nullptr);
     std::size_t bytes = 0;
     for (rows->Seek(""); rows->Valid(); rows->Next()) bytes += rows->value().size();
     return bytes;
   }
 
-  MemoryHome home_;
+  MemoryStoreDirectory store_directory_;
   MemberUnderTest member_;
 };
 
 // For what is said of a session's own rows: each batch is settled at once.
-class SettledSessions : public Sessions {
+class DrainedSessions : public Sessions {
  protected:
-  SettledSessions() : Sessions(WithoutJournal()) {}
+  DrainedSessions() : Sessions(WithoutJournal()) {}
 
   static DatabaseOptions WithoutJournal() {
     DatabaseOptions options = SmallOptions();
-    options.store.answer_journal_bytes = 0;
+    options.store.response_journal_bytes = 0;
     return options;
   }
 };
 
-TEST_F(Sessions, AnswerARequestThatComesAgainAsTheFirstTime) {
+TEST_F(Sessions, ARetryGetsTheCachedResponse) {
   const auto opened = member_.OpenSession(7, 60);
   ASSERT_TRUE(opened.ok()) << opened.status;
   EXPECT_EQ(opened.body.id(), 7);
@@ -91,42 +94,42 @@ TEST_F(Sessions, AnswerARequestThatComesAgainAsTheFirstTime) {
   EXPECT_EQ(member_.Get("k").body.kvs(0).value(), "somebody else's");
 }
 
-TEST_F(Sessions, RememberMistakesToo) {
+TEST_F(Sessions, CacheErrorsToo) {
   member_.OpenSession(7, 60);
   PutRequest put = PutOf("k", "v");
   put.set_lease(5);
-  const SessionPlace place{.session = SessionId{7}, .sequence = 1};
+  const SessionSequence place{.session = SessionId{7}, .sequence = 1};
   EXPECT_EQ(member_.DoInSession<PutResponse>(place, CommandKind::kPut, put).status, errors::LeaseNotFound());
   member_.Grant(5, 60);
   EXPECT_EQ(member_.DoInSession<PutResponse>(place, CommandKind::kPut, put).status, errors::LeaseNotFound())
       << "the client may have been told so the first time";
 }
 
-TEST_F(Sessions, RefuseWhatTheClientSaidItHasNoUseFor) {
+TEST_F(Sessions, RejectAcknowledgedSequenceNumbers) {
   member_.OpenSession(7, 60);
   Put(1, 0);
   Put(2, 0);
   Put(4, 2);
-  EXPECT_EQ(Put(1, 0).status, errors::SequenceIsOver());
-  EXPECT_EQ(Put(2, 2).status, errors::SequenceIsOver());
+  EXPECT_EQ(Put(1, 0).status, errors::SequenceAcknowledged());
+  EXPECT_EQ(Put(2, 2).status, errors::SequenceAcknowledged());
   EXPECT_EQ(VersionOf(member_), 3);
   EXPECT_TRUE(Put(3, 0).ok()) << "it had not come before, and nobody has given it up";
-  EXPECT_EQ(Put(6, 6).status, errors::SequenceIsOver()) << "given up before it came";
+  EXPECT_EQ(Put(6, 6).status, errors::SequenceAcknowledged()) << "given up before it came";
   EXPECT_EQ(VersionOf(member_), 4);
-  EXPECT_EQ(Find(7)->answers.size(), 2U);
+  EXPECT_EQ(Find(7)->responses.size(), 2U);
 }
 
-TEST_F(Sessions, ApplyWhatIsToBeInOrderBehindWhatIsBeforeIt) {
+TEST_F(Sessions, AnOrderedRequestRequiresItsPredecessor) {
   member_.OpenSession(7, 60);
   const auto put = [this](std::uint64_t sequence, const std::string& value) {
     return member_
         .DoInSession<PutResponse>({SessionId{7}, sequence, 0, true}, CommandKind::kPut, PutOf("k", value))
         .status;
   };
-  EXPECT_EQ(put(2, "two"), errors::SequenceIsEarly());
+  EXPECT_EQ(put(2, "two"), errors::SequenceOutOfOrder());
   EXPECT_TRUE(put(1, "one").ok());
   EXPECT_TRUE(put(2, "two").ok());
-  EXPECT_EQ(put(4, "four"), errors::SequenceIsEarly());
+  EXPECT_EQ(put(4, "four"), errors::SequenceOutOfOrder());
   EXPECT_TRUE(put(3, "three").ok());
   EXPECT_TRUE(put(4, "four").ok());
   EXPECT_TRUE(put(1, "one").ok()) << "remembered";
@@ -134,7 +137,7 @@ TEST_F(Sessions, ApplyWhatIsToBeInOrderBehindWhatIsBeforeIt) {
   EXPECT_EQ(VersionOf(member_), 4);
 }
 
-TEST_F(Sessions, ThatAreNotThereApplyNothing) {
+TEST_F(Sessions, AnUnknownSessionAppliesNothing) {
   EXPECT_EQ(Put(1, 0).status, errors::SessionNotFound());
   member_.OpenSession(7, 60);
   EXPECT_EQ(member_.OpenSession(7, 60).status, errors::SessionExists());
@@ -145,7 +148,7 @@ TEST_F(Sessions, ThatAreNotThereApplyNothing) {
   EXPECT_EQ(member_.Get("k").body.count(), 0);
 }
 
-TEST_F(Sessions, MakeNoSenseOfOtherThingsAndStopNoMember) {
+TEST_F(Sessions, MalformedCommandsAreNotFatal) {
   member_.OpenSession(7, 60);
   EXPECT_EQ(member_.OpenSession(0, 60).status.code(), absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(member_.OpenSession(8, 0).status.code(), absl::StatusCode::kInvalidArgument);
@@ -156,7 +159,7 @@ TEST_F(Sessions, MakeNoSenseOfOtherThingsAndStopNoMember) {
             absl::StatusCode::kInvalidArgument);
 }
 
-TEST_F(Sessions, EndByTheirTimeUnlessSomebodyUsesThem) {
+TEST_F(Sessions, ExpireUnlessUsed) {
   member_.SetTime(ClusterTime{1000});
   member_.OpenSession(7, 10);
   EXPECT_EQ(Find(7)->deadline, ClusterTime{11'000});
@@ -177,7 +180,7 @@ TEST_F(Sessions, EndByTheirTimeUnlessSomebodyUsesThem) {
   EXPECT_EQ(Put(1, 0).status, errors::SessionNotFound());
 }
 
-TEST_F(Sessions, RememberNoMoreThanTheirShare) {
+TEST_F(Sessions, RespectTheCacheBudget) {
   member_.OpenSession(7, 60);
   const std::string large(30'000, 'x');
   std::uint64_t sequence = 0;
@@ -189,7 +192,7 @@ TEST_F(Sessions, RememberNoMoreThanTheirShare) {
   EXPECT_TRUE(Put(sequence + 1, 3, large).ok()) << "three have arrived";
 }
 
-TEST_F(Sessions, OfALargeAnswerRememberThatItTookEffect) {
+TEST_F(Sessions, CacheOnlyTheOutcomeOfALargeResponse) {
   member_.OpenSession(7, 60);
   Put(1, 0, std::string(40'000, 'x'));
   const auto first = Put(2, 0);
@@ -202,9 +205,9 @@ TEST_F(Sessions, OfALargeAnswerRememberThatItTookEffect) {
   EXPECT_EQ(VersionOf(member_), 2);
 }
 
-TEST_F(Sessions, CacheTheSameWhereNobodyWaits) {
-  MemoryHome other_home;
-  MemberUnderTest follower(other_home);
+TEST_F(Sessions, CacheTheSameWithoutAWaitingClient) {
+  MemoryStoreDirectory other_directory;
+  MemberUnderTest follower(other_directory);
   member_.OpenSession(7, 60);
   follower.OpenSession(7, 60);
   // The previous values cross the size of the largest cached response.
@@ -222,15 +225,15 @@ TEST_F(Sessions, CacheTheSameWhereNobodyWaits) {
 
 // One member sends the response from files, one has no space for it, and on one nobody waits.
 TEST_F(Sessions, CacheTheSameWhateverSpaceAMemberHas) {
-  AnswerMemory with_files(0);
-  AnswerMemory without_files(0, /*file_bytes=*/0);
-  const auto options_with = [](AnswerMemory* memory) {
+  ResponseMemory with_files(0);
+  ResponseMemory without_files(0, /*file_bytes=*/0);
+  const auto options_with = [](ResponseMemory* memory) {
     DatabaseOptions options = SmallOptions();
-    options.session_answer_bytes = 8'000'000;
-    options.answers = memory;
+    options.max_session_response_bytes = 8'000'000;
+    options.response_memory = memory;
     return options;
   };
-  MemoryHome homes[3];
+  MemoryStoreDirectory homes[3];
   MemberUnderTest sender(homes[0], options_with(&with_files));
   MemberUnderTest cramped(homes[1], options_with(&without_files));
   MemberUnderTest follower(homes[2], options_with(nullptr));
@@ -283,9 +286,9 @@ TEST_F(Sessions, SurviveRestartsAndLeaveNothingBehind) {
   Put(3, 1, "three");
   const std::uint64_t digest = member_.database().digest().value;
   ASSERT_TRUE(member_.database().Close().ok());
-  MemberUnderTest restarted(home_);
+  MemberUnderTest restarted(store_directory_);
   EXPECT_EQ(restarted.database().digest().value, digest);
-  EXPECT_EQ(Put(restarted, 1, 0).status, errors::SequenceIsOver());
+  EXPECT_EQ(Put(restarted, 1, 0).status, errors::SequenceAcknowledged());
   EXPECT_EQ(Put(restarted, 2, 0).body.prev_kv().value(), "one");
   EXPECT_EQ(VersionOf(restarted), 3);
   restarted.CloseSession(7);
@@ -293,7 +296,7 @@ TEST_F(Sessions, SurviveRestartsAndLeaveNothingBehind) {
   EXPECT_EQ(Rows(), 0);
 }
 
-TEST_F(SettledSessions, TakeOneRowForOneRequestAfterTheOther) {
+TEST_F(DrainedSessions, SequentialRequestsReuseOneRow) {
   member_.OpenSession(7, 60);
   for (std::uint64_t sequence = 1; sequence <= 100; ++sequence) Put(sequence, sequence - 1);
   EXPECT_EQ(Rows(), 2) << "the session and its last answer";
@@ -301,8 +304,8 @@ TEST_F(SettledSessions, TakeOneRowForOneRequestAfterTheOther) {
   EXPECT_EQ(Rows(), 11);
   Put(111, 110);
   ASSERT_TRUE(member_.database().Close().ok());
-  MemberUnderTest restarted(home_, WithoutJournal());
-  EXPECT_EQ(Put(restarted, 110, 0).status, errors::SequenceIsOver()) << "its row is still there";
+  MemberUnderTest restarted(store_directory_, WithoutJournal());
+  EXPECT_EQ(Put(restarted, 110, 0).status, errors::SequenceAcknowledged()) << "its row is still there";
   EXPECT_TRUE(Put(restarted, 111, 0).ok());
   EXPECT_EQ(VersionOf(restarted), 111);
   for (std::uint64_t sequence = 112; sequence <= 130; ++sequence) Put(restarted, sequence, sequence - 1);
@@ -310,7 +313,7 @@ TEST_F(SettledSessions, TakeOneRowForOneRequestAfterTheOther) {
 }
 
 // Each batch has a large answer, which the client lets go at once, and a small one that it never does.
-TEST_F(SettledSessions, KeepLittleThatIsForgottenOnTheDisk) {
+TEST_F(DrainedSessions, BoundEvictedResponsesOnDisk) {
   member_.OpenSession(7, 60);
   const std::string value(std::size_t{8} << 10, 'v');
   constexpr std::uint64_t kFar = 1'000'000;
@@ -328,8 +331,8 @@ TEST_F(SettledSessions, KeepLittleThatIsForgottenOnTheDisk) {
     ASSERT_LT(BytesOfRows(), std::size_t{64} << 10) << "round " << round;
   }
   ASSERT_TRUE(member_.database().Close().ok());
-  MemberUnderTest restarted(home_, WithoutJournal());
-  EXPECT_EQ(Put(restarted, 99, 0).status, errors::SequenceIsOver());
+  MemberUnderTest restarted(store_directory_, WithoutJournal());
+  EXPECT_EQ(Put(restarted, 99, 0).status, errors::SequenceAcknowledged());
   EXPECT_EQ(Put(restarted, 100, 0).body.prev_kv().value(), value);
   EXPECT_EQ(Put(restarted, kFar + 1, 0).body.prev_kv().version(), 0);
   EXPECT_EQ(Put(restarted, kFar + 50, 0).body.prev_kv().version(), 49);
@@ -337,7 +340,7 @@ TEST_F(SettledSessions, KeepLittleThatIsForgottenOnTheDisk) {
   EXPECT_EQ(Rows(), 0);
 }
 
-TEST_F(Sessions, BegunAnewInTheSameBatchHaveNoAnswerOfTheOldOne) {
+TEST_F(Sessions, ReopeningInTheSameBatchStartsWithAnEmptyCache) {
   std::vector<raft::ApplyItem> items;
   const auto add = [&](Payload command) {
     raft::ApplyItem& item = items.emplace_back();
@@ -361,34 +364,35 @@ TEST_F(Sessions, BegunAnewInTheSameBatchHaveNoAnswerOfTheOldOne) {
   add(put(1, "one, anew"));
   ASSERT_TRUE(member_.machine().Apply(items).ok());
   ASSERT_TRUE(member_.database().Close().ok());
-  MemberUnderTest restarted(home_);
+  MemberUnderTest restarted(store_directory_);
   EXPECT_EQ(Put(restarted, 1, 0).body.prev_kv().value(), "two");
   EXPECT_EQ(Put(restarted, 2, 0).body.prev_kv().value(), "one, anew") << "never asked in this session";
 }
 
-TEST_F(SettledSessions, OfBeforeRowsHeldSeveralAnswersAreRead) {
+TEST_F(DrainedSessions, ReadLegacyResponseRows) {
   member_.OpenSession(7, 60);
   Put(1, 0, "one");
   Put(2, 0, "two");
   Put(3, 0, "three");
   std::uint64_t digest = member_.database().digest().value;
   ASSERT_TRUE(member_.database().Close().ok());
-  const std::unique_ptr<WriteBatch> batch = home_.current().NewBatch();
+  const std::unique_ptr<WriteBatch> batch = store_directory_.current().NewBatch();
   for (std::uint64_t row = 0; row < 3; ++row) {
-    const auto value = home_.current().Get(Family::kSession, schema::AnswersRow(SessionId{7}, row), nullptr);
-    const auto answers = schema::DecodeAnswers((*value)->bytes());
-    batch->Delete(Family::kSession, schema::AnswersRow(SessionId{7}, row));
-    batch->Put(Family::kSession, schema::AnswersRow(SessionId{7}, answers->front().sequence),
-               answers->front().answer);
+    const auto value =
+        store_directory_.current().Get(Family::kSession, schema::ResponsesRow(SessionId{7}, row), nullptr);
+    const auto responses = schema::DecodeResponses((*value)->bytes());
+    batch->Delete(Family::kSession, schema::ResponsesRow(SessionId{7}, row));
+    batch->Put(Family::kSession, schema::ResponsesRow(SessionId{7}, responses->front().sequence),
+               responses->front().response);
   }
   batch->Put(Family::kMeta, schema::kFormatRow, schema::EncodeRevision(Revision{1}));
-  ASSERT_TRUE(home_.current().Write(*batch).ok());
-  ASSERT_TRUE(home_.current().FlushAll().ok());
+  ASSERT_TRUE(store_directory_.current().Write(*batch).ok());
+  ASSERT_TRUE(store_directory_.current().FlushAll().ok());
   for (int start = 0; start < 2; ++start) {
-    MemberUnderTest restarted(home_, WithoutJournal());
+    MemberUnderTest restarted(store_directory_, WithoutJournal());
     EXPECT_EQ(restarted.database().digest().value, digest);
     EXPECT_EQ(Rows(), 2);
-    EXPECT_EQ((*home_.current().Get(Family::kMeta, schema::kFormatRow, nullptr))->bytes(),
+    EXPECT_EQ((*store_directory_.current().Get(Family::kMeta, schema::kFormatRow, nullptr))->bytes(),
               schema::EncodeRevision(Revision{schema::kFormat}))
         << "an older program must not take the new rows for damage";
     EXPECT_EQ(Put(restarted, 3, 0).body.prev_kv().value(), "two");

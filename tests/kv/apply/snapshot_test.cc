@@ -59,7 +59,7 @@ class Snapshots : public testing::TestWithParam<bool> {
   }
 
   TempDirectory directory_;
-  MemoryHome homes_[2];
+  MemoryStoreDirectory homes_[2];
 };
 
 // R68, R69: what was put after the snapshot's index is not in it; the membership of that index is.
@@ -79,7 +79,7 @@ TEST_P(Snapshots, AReceiverTakesOverTheWholeStateAndKeepsItAcrossARestart) {
   ASSERT_TRUE(sink.ok()) << sink.status();
   ASSERT_TRUE(Send(**source, **sink, 1000));
   ASSERT_TRUE((*sink)->Finish().ok());
-  const auto old_answer = follower->reader().Range(All(), {.max_bytes = 1 << 20});
+  const auto old_response = follower->reader().Range(All(), {.max_bytes = 1 << 20});
   ASSERT_TRUE(follower->machine().Install(*std::move(sink)).ok());
   EXPECT_EQ(feed.log, "2 replaced:201/100 ");
   EXPECT_EQ(follower->applied(), raft::Index{201});
@@ -91,7 +91,8 @@ TEST_P(Snapshots, AReceiverTakesOverTheWholeStateAndKeepsItAcrossARestart) {
   EXPECT_EQ(
       follower->database().digest(),
       (StateDigest{.index = raft::Index{201}, .value = *leader->database().DigestAt(raft::Index{201})}));
-  EXPECT_EQ(Flatten(old_answer->body).find("own") != std::string::npos, true) << "old answers stay readable";
+  EXPECT_EQ(Flatten(old_response->body).find("own") != std::string::npos, true)
+      << "old answers stay readable";
   follower->Put("after", "1");
   EXPECT_EQ(follower->Get("after").body.count(), 1);
   ASSERT_TRUE(follower->database().Close().ok());
@@ -100,7 +101,7 @@ TEST_P(Snapshots, AReceiverTakesOverTheWholeStateAndKeepsItAcrossARestart) {
   EXPECT_EQ(follower->Range(All()).body.count(), 51);
 }
 
-TEST_P(Snapshots, ABrokenTransferGoesOnWhereItEndedAfterARestartToo) {
+TEST_P(Snapshots, AnInterruptedTransferResumesEvenAfterARestart) {
   auto leader = Open(0);
   // Larger than the receiver's distance between syncs, and not compressible.
   Rng rng(1);
@@ -185,7 +186,7 @@ TEST(SnapshotsOnDisk, ANewerImageOfTheSameStoreReusesTheTablesThatArrived) {
   EXPECT_EQ(Keys(follower.Range(All()).body), "a b");
 }
 
-TEST(SnapshotsOnDisk, ClosingASourceRemovesTheCopyAndAReplacedStoreGoes) {
+TEST(SnapshotsOnDisk, ClosedSourcesAndReplacedStoresAreRemoved) {
   const TempDirectory directory;
   const std::string& root = directory.path();
   {
@@ -209,15 +210,15 @@ TEST(SnapshotsOnDisk, ClosingASourceRemovesTheCopyAndAReplacedStoreGoes) {
   EXPECT_EQ(Keys(again.Range(All()).body), "a");
 }
 
-TEST(SnapshotsOnDisk, ABrokenTransferGoesOnceTheMemberHasCaughtUpByItself) {
+TEST(SnapshotsOnDisk, AnInterruptedTransferIsDiscardedAfterCatchingUp) {
   const TempDirectory directory;
-  DiskHome leader_home(directory.path() + "/0", SmallOptions().store);
-  MemberUnderTest leader(leader_home);
+  DiskStoreDirectory leader_directory(directory.path() + "/0", SmallOptions().store);
+  MemberUnderTest leader(leader_directory);
   for (int i = 0; i < 3; ++i) leader.Put("k", std::string(100'000, 'x'));
   auto source = *leader.machine().OpenSnapshot();
-  DiskHome home(directory.path() + "/1", SmallOptions().store);
+  DiskStoreDirectory store_directory(directory.path() + "/1", SmallOptions().store);
   const std::string incoming = directory.path() + "/1/incoming";
-  MemberUnderTest follower(home);
+  MemberUnderTest follower(store_directory);
   auto sink = *follower.machine().ReceiveSnapshot(source->meta(), source->manifest());
   ASSERT_FALSE(Send(*source, *sink, 100, 100));
   follower.Put("k", "1");
@@ -259,9 +260,9 @@ TEST(SnapshotsOnDisk, AfterAFailureToMakeItCurrentBothStoresAreKept) {
 }
 
 TEST(Members, ArePublishedRecordedAndKept) {
-  MemoryHome home;
+  MemoryStoreDirectory store_directory;
   {
-    MemberUnderTest member(home);
+    MemberUnderTest member(store_directory);
     v1::PublishMember publish;
     publish.set_member_id(1);
     publish.set_name("one");
@@ -290,7 +291,7 @@ TEST(Members, ArePublishedRecordedAndKept) {
     ASSERT_TRUE(member.machine().Apply(items).ok());
     ASSERT_TRUE(member.database().Close().ok());
   }
-  MemberUnderTest again(home);
+  MemberUnderTest again(store_directory);
   const auto members = again.database().members();
   ASSERT_EQ(members->members.size(), 2U);
   EXPECT_EQ(members->members[0].name, "one");
@@ -300,9 +301,9 @@ TEST(Members, ArePublishedRecordedAndKept) {
   EXPECT_EQ(again.machine().recovered().config.learners, std::vector<raft::NodeId>{raft::NodeId{2}});
 }
 
-TEST(Flushing, MovesTheMarkUpToWhichTheLogMayGo) {
-  MemoryHome home;
-  MemberUnderTest member(home);
+TEST(Flushing, AdvancesTheFlushedIndex) {
+  MemoryStoreDirectory store_directory;
+  MemberUnderTest member(store_directory);
   member.Put("a", "1");
   EXPECT_EQ(member.machine().flushed().index, raft::Index{0});
   EXPECT_GT(member.machine().unflushed_bytes(), 0U);
@@ -347,7 +348,7 @@ TEST(Concurrency, ReadersSeeWholeRevisionsWhileTheApplierWritesAndCompacts) {
   for (std::thread& reader : readers) reader.join();
 }
 
-TEST(Concurrency, ReadersGoOnBesideRequestsThatAreSplitRightAfterACompaction) {
+TEST(Concurrency, ReadersRunDuringSplitRequestsAfterACompaction) {
   const TempDirectory directory;
   DatabaseOptions options = SmallOptions();
   options.batch_bytes = 300;

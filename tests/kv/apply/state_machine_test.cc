@@ -11,20 +11,20 @@
 namespace cairn::kv::test {
 namespace {
 
-TEST(StateMachine, TheAnswersOfASpanLeaveBeforeTheyAreTooManyBytes) {
+TEST(StateMachine, BoundsTheSizeOfPendingResponses) {
   constexpr int kTxns = 100;
-  constexpr std::int64_t kAnswerBytes = 1 << 20;
-  MemoryHome home;
+  constexpr std::int64_t kResponseBytes = 1 << 20;
+  MemoryStoreDirectory store_directory;
   DatabaseOptions options = SmallOptions();
-  options.answer_bytes = 2 * kAnswerBytes;
-  MemberUnderTest member(home, options);
-  member.Put("large", std::string(kAnswerBytes, 'l'));
+  options.max_response_bytes = 2 * kResponseBytes;
+  MemberUnderTest member(store_directory, options);
+  member.Put("large", std::string(kResponseBytes, 'l'));
   etcdserverpb::TxnRequest txn;
   txn.add_success()->mutable_request_put()->set_key("small");
   txn.add_success()->mutable_request_range()->set_key("large");
 
   std::vector<raft::ApplyItem> items(kTxns);
-  std::int64_t answered = 0;
+  std::int64_t responded = 0;
   std::int64_t waiting_max = 0;
   const Revision before = member.reader().current_revision();
   raft::Entry entry =
@@ -37,13 +37,13 @@ TEST(StateMachine, TheAnswersOfASpanLeaveBeforeTheyAreTooManyBytes) {
       EXPECT_TRUE(result.status.ok()) << result.status;
       // Every transaction makes a revision, so what is visible and not answered is what waits.
       const std::int64_t applied = member.reader().current_revision().value() - before.value();
-      waiting_max = std::max(waiting_max, applied - answered);
-      ++answered;
+      waiting_max = std::max(waiting_max, applied - responded);
+      ++responded;
     };
     entry.id.index = Next(entry.id.index);
   }
   ASSERT_TRUE(member.machine().Apply(items).ok());
-  EXPECT_EQ(answered, kTxns);
+  EXPECT_EQ(responded, kTxns);
   EXPECT_LE(waiting_max, 17);
   EXPECT_GE(waiting_max, 8) << "a batch is worth its write";
 }

@@ -54,8 +54,8 @@ Compare Value(std::string key, Compare::CompareResult result, std::string operan
 
 class Txns : public testing::Test {
  protected:
-  MemoryHome home_;
-  MemberUnderTest member_{home_};
+  MemoryStoreDirectory store_directory_;
+  MemberUnderTest member_{store_directory_};
 
   bool Holds(const Compare& compare) {
     TxnRequest txn;
@@ -146,7 +146,7 @@ TEST_F(Txns, ARangeCompareNeedsEveryKeyAndAnEmptyRangeIsAMissingKey) {
   EXPECT_FALSE(Holds(compare));
 }
 
-TEST_F(Txns, RangesSeeEarlierWritesOfTheTxnAndHeadersSayWhere) {
+TEST_F(Txns, RangesAndTheirHeadersReflectEarlierWrites) {
   member_.Put("a", "old");
   TxnRequest txn;
   *txn.add_success() = GetOp("a");
@@ -165,7 +165,7 @@ TEST_F(Txns, RangesSeeEarlierWritesOfTheTxnAndHeadersSayWhere) {
   EXPECT_EQ(got.body.responses(1).response_put().header().member_id(), 0U);
 }
 
-TEST_F(Txns, ADeletionThatChangesNothingFirstSaysTheOldRevision) {
+TEST_F(Txns, ALeadingNoOpDeletionReportsTheOldRevision) {
   TxnRequest txn;
   *txn.add_success() = DeleteOp("nothing");
   *txn.add_success() = PutOp("a", "1");
@@ -195,7 +195,7 @@ TEST_F(Txns, ANestedHeaderIsPresentAndEmpty) {
 }
 
 TEST_F(Txns, AFailureOnTheExecutedBranchUndoesEverything) {
-  const auto refused = [this](const RequestOp& bad) {
+  const auto rejected = [this](const RequestOp& bad) {
     TxnRequest txn;
     *txn.add_success() = PutOp("first", "1");
     *txn.add_success() = bad;
@@ -205,19 +205,19 @@ TEST_F(Txns, AFailureOnTheExecutedBranchUndoesEverything) {
   };
   RequestOp put = PutOp("b", "");
   put.mutable_request_put()->set_lease(5);
-  EXPECT_EQ(refused(put), errors::LeaseNotFound());
+  EXPECT_EQ(rejected(put), errors::LeaseNotFound());
   put = PutOp("b", "");
   put.mutable_request_put()->set_ignore_value(true);
-  EXPECT_EQ(refused(put), errors::KeyNotFound());
-  EXPECT_EQ(refused(GetOp("b", 100)), errors::FutureRevision());
-  EXPECT_EQ(refused(GetOp("b", -2)), errors::Compacted()) << "negative numbers are not special here";
+  EXPECT_EQ(rejected(put), errors::KeyNotFound());
+  EXPECT_EQ(rejected(GetOp("b", 100)), errors::FutureRevision());
+  EXPECT_EQ(rejected(GetOp("b", -2)), errors::Compacted()) << "negative numbers are not special here";
   RequestOp nested;
   *nested.mutable_request_txn()->add_success() = GetOp("b", 100);
-  EXPECT_EQ(refused(nested), errors::FutureRevision());
+  EXPECT_EQ(rejected(nested), errors::FutureRevision());
   EXPECT_EQ(member_.reader().current_revision(), Revision{1});
 }
 
-TEST_F(Txns, OfTwoMistakesOfAPutATxnNamesTheMissingKeyAndAPutTheUnknownLease) {
+TEST_F(Txns, ATxnReportsAMissingKeyFirstAndAPutAnUnknownLease) {
   TxnRequest txn;
   *txn.add_success() = PutOp("missing", "");
   txn.mutable_success(0)->mutable_request_put()->set_ignore_value(true);
@@ -271,11 +271,11 @@ TEST_F(Txns, APutInANestedTxnMayBeDeletedByALaterSibling) {
   EXPECT_EQ(chunk->revisions[0]->events[1].previous, (RevisionId{.main = Revision{2}, .sub = 0}));
 }
 
-TEST_F(Txns, AnAnswerThatIsTooLargeSaysThatTheRequestTookEffect) {
-  MemoryHome home;
+TEST_F(Txns, AResponseThatIsTooLargeSaysThatTheRequestTookEffect) {
+  MemoryStoreDirectory store_directory;
   DatabaseOptions options = SmallOptions();
-  options.answer_bytes = 1000;
-  MemberUnderTest member(home, options);
+  options.max_response_bytes = 1000;
+  MemberUnderTest member(store_directory, options);
   member.Put("a", std::string(2000, 'x'));
   TxnRequest txn;
   *txn.add_success() = GetOp("a");
@@ -289,11 +289,11 @@ TEST_F(Txns, AnAnswerThatIsTooLargeSaysThatTheRequestTookEffect) {
 }
 
 TEST_F(Txns, AResponseLargerThanTheMemoryIsWhole) {
-  MemoryHome home;
-  AnswerMemory memory(150'000);
+  MemoryStoreDirectory store_directory;
+  ResponseMemory memory(150'000);
   DatabaseOptions options = SmallOptions();
-  options.answers = &memory;
-  MemberUnderTest member(home, options);
+  options.response_memory = &memory;
+  MemberUnderTest member(store_directory, options);
   const auto value_of = [](int i) { return std::string(500'000, static_cast<char>('a' + i)); };
   for (int i = 0; i < 20; ++i) member.Put(std::string(1, static_cast<char>('a' + i)), value_of(i));
   TxnRequest txn;
@@ -319,12 +319,12 @@ TEST_F(Txns, AResponseLargerThanTheMemoryIsWhole) {
 }
 
 // Several that were admitted while there was room may each bring a large answer.
-TEST_F(Txns, ALargeAnswerWithoutRoomSaysThatTheRequestTookEffect) {
-  MemoryHome home;
-  AnswerMemory memory(250'000, /*file_bytes=*/0);
+TEST_F(Txns, ALargeResponseWithoutSpaceReportsThatTheRequestTookEffect) {
+  MemoryStoreDirectory store_directory;
+  ResponseMemory memory(250'000, /*file_bytes=*/0);
   DatabaseOptions options = SmallOptions();
-  options.answers = &memory;
-  MemberUnderTest member(home, options);
+  options.response_memory = &memory;
+  MemberUnderTest member(store_directory, options);
   for (const char* key : {"a", "b", "c"}) member.Put(key, std::string(100'000, 'x'));
   TxnRequest read_and_put;
   *read_and_put.add_success() = GetOp("a");
@@ -335,15 +335,15 @@ TEST_F(Txns, ALargeAnswerWithoutRoomSaysThatTheRequestTookEffect) {
   const auto other = member.Apply(EncodeCommand(CommandKind::kTxn, read_and_put.SerializeAsString()));
   ASSERT_TRUE(other->status.ok());
 
-  const auto refused = member.Txn(read_and_put);
-  EXPECT_EQ(refused.status.code(), absl::StatusCode::kUnavailable);
-  EXPECT_NE(refused.text().find("took effect at revision 7"), std::string::npos) << refused.text();
+  const auto rejected = member.Txn(read_and_put);
+  EXPECT_EQ(rejected.status.code(), absl::StatusCode::kUnavailable);
+  EXPECT_NE(rejected.text().find("took effect at revision 7"), std::string::npos) << rejected.text();
   EXPECT_EQ(member.Get("d").body.kvs(0).version(), 3);
   EXPECT_EQ(member.Delete("b", {}, /*prev_kv=*/true).status.code(), absl::StatusCode::kUnavailable);
   EXPECT_EQ(member.Get("b").body.count(), 0);
   EXPECT_TRUE(member.Delete("d", {}, /*prev_kv=*/true).ok()) << "a small answer is always given";
-  held->share.Set(0);
-  other->share.Set(0);
+  held->reservation.Set(0);
+  other->reservation.Set(0);
   EXPECT_TRUE(member.Delete("c", {}, /*prev_kv=*/true).ok());
   EXPECT_EQ(memory.held(), 0U);
 }

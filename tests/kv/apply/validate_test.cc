@@ -23,7 +23,7 @@ void AddDelete(google::protobuf::RepeatedPtrField<RequestOp>& ops, std::string k
   request.set_range_end(std::move(end));
 }
 
-TEST(Validate, EmptyKeysAreRefusedEverywhere) {
+TEST(Validate, EmptyKeysAreRejectedEverywhere) {
   EXPECT_EQ(CheckRange({}), errors::EmptyKey());
   EXPECT_EQ(CheckPut({}), errors::EmptyKey());
   EXPECT_EQ(CheckDeleteRange({}), errors::EmptyKey());
@@ -35,7 +35,7 @@ TEST(Validate, EmptyKeysAreRefusedEverywhere) {
   EXPECT_EQ(CheckTxn(txn, 128), errors::EmptyKey());
 }
 
-TEST(Validate, UnknownSortNumbersAreRefused) {
+TEST(Validate, UnknownSortNumbersAreRejected) {
   etcdserverpb::RangeRequest request;
   request.set_key("a");
   request.set_sort_order(static_cast<etcdserverpb::RangeRequest::SortOrder>(3));
@@ -140,7 +140,7 @@ TEST(Validate, BothBranchesOfANestedTxnMayPutTheSameKey) {
   EXPECT_EQ(CheckTxn(txn, 128), errors::DuplicateKey()) << "but not a sibling";
 }
 
-TEST(Validate, NestedPutsMeetTheDeletionsOfTheParentAndOfEarlierSiblings) {
+TEST(Validate, NestedPutsConflictWithDeletionsOfParentAndEarlierSiblings) {
   TxnRequest parent;
   AddPut(*parent.add_success()->mutable_request_txn()->mutable_success(), "a");
   AddDelete(*parent.mutable_success(), "a");
@@ -166,7 +166,7 @@ TEST(Validate, OnlyPlainRangesMakeATxnReadOnly) {
   EXPECT_FALSE(IsReadOnly(txn));
 }
 
-TEST(KeyIntervals, UnitesWhatOverlapsAndTouches) {
+TEST(KeyIntervals, MergesOverlappingAndAdjacentRanges) {
   KeyIntervals intervals;
   intervals.Add("b", "d");
   intervals.Add("f", "h");

@@ -23,7 +23,7 @@ class AuthPasswordQueue : public ::testing::Test {
     queue_->Submit(
         {.account = account,
          .cost = cost,
-         .wanted = [this] { return wanted_ ? absl::OkStatus() : absl::CancelledError("gone"); },
+         .check_cancelled = [this] { return wanted_ ? absl::OkStatus() : absl::CancelledError("gone"); },
          .run = [held, release = release_, began = began_]() -> absl::StatusOr<std::string> {
            const int place = ++*began;
            began->notify_all();
@@ -55,7 +55,7 @@ TEST_F(AuthPasswordQueue, AnExpensiveHashBlocksNeitherOtherAccountsNorShutdown) 
   release_->Notify();
 }
 
-TEST_F(AuthPasswordQueue, AFloodOnOneAccountTakesNeitherThePlaceNorTheTurnOfAnother) {
+TEST_F(AuthPasswordQueue, AFloodOnOneAccountDoesNotStarveAnother) {
   std::vector<Result> flood;
   flood.push_back(Submit("flood", 10, true));
   began_->wait(0);

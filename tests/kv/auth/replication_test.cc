@@ -29,8 +29,8 @@ class AuthReplication : public testing::Test {
   }
   void SetUp() override { member_->SetTime(ClusterTime{1}); }
 
-  MemoryHome home_;
-  std::optional<test::MemberUnderTest> member_{std::in_place, home_};
+  MemoryStoreDirectory store_directory_;
+  std::optional<test::MemberUnderTest> member_{std::in_place, store_directory_};
 };
 
 TEST_F(AuthReplication, NeedsTheClusterVersion) {
@@ -41,16 +41,16 @@ TEST_F(AuthReplication, NeedsTheClusterVersion) {
   EXPECT_EQ(member_->database().cluster_version(), kFirstClusterVersion);
 }
 
-TEST_F(AuthReplication, IsInTheDigestAndOnAfterACrashBeforeAnyReplay) {
+TEST_F(AuthReplication, IsInTheDigestAndStaysEnabledAfterACrash) {
   Enable();
   const StateDigest before = member_->database().digest();
-  member_.emplace(home_);
+  member_.emplace(store_directory_);
   EXPECT_TRUE(member_->database().auth()->enabled);
   EXPECT_EQ(member_->database().digest(), before);
 }
 
 // As from a member that has not applied the enabling yet.
-TEST_F(AuthReplication, ACommandWithoutAUserIsRefusedInLogOrder) {
+TEST_F(AuthReplication, ACommandWithoutAUserIsRejectedInLogOrder) {
   Enable();
   using enum CommandKind;
   for (const CommandKind kind :

@@ -54,7 +54,7 @@ class ScheduledBackups : public testing::Test, files::Observer {
   [[nodiscard]] absl::Status Verify(const std::string& name) const {
     CAIRN_ASSIGN_OR_RETURN(auto input, OpenBackupFile(directory_.path() + "/" + name));
     CAIRN_ASSIGN_OR_RETURN(const auto reader, BackupReader::Open(std::move(input), BackupDigest::kRequired));
-    return reader->ReadToTheEnd();
+    return reader->VerifyRemaining();
   }
 
   absl::Status RunOnce() {

@@ -27,10 +27,10 @@ std::string Small() {
 
 absl::Status ReadAll(std::string bytes, BackupDigest digest = BackupDigest::kRequired) {
   const auto reader = Read(std::move(bytes), digest);
-  return reader.ok() ? (*reader)->ReadToTheEnd() : reader.status();
+  return reader.ok() ? (*reader)->VerifyRemaining() : reader.status();
 }
 
-TEST(Backup, IsLaidOutAsTheGoldenFileSays) {
+TEST(Backup, MatchesTheGoldenFile) {
   const std::string path = CAIRN_SOURCE_DIR "/tests/kv/backup/golden/backup.hex";
   const std::string dump = Dump(Small());
   if (std::getenv("CAIRN_REWRITE_GOLDEN") != nullptr) {  // NOLINT(concurrency-mt-unsafe): one thread.
@@ -42,7 +42,7 @@ TEST(Backup, IsLaidOutAsTheGoldenFileSays) {
          "still read";
 }
 
-TEST(Backup, SaysWhatIsInIt) {
+TEST(Backup, HeaderDescribesTheContents) {
   const auto reader = Read(Small());
   ASSERT_TRUE(reader.ok()) << reader.status();
   const BackupInfo& info = (*reader)->info();
@@ -56,7 +56,7 @@ TEST(Backup, SaysWhatIsInIt) {
   EXPECT_EQ(Small().size() % 512, 32U) << "or etcdctl refuses to save it";
 }
 
-TEST(Backup, FilesOfEverySizeComeBack) {
+TEST(Backup, FilesOfEverySizeRoundTrip) {
   FakeImage::Content files;
   for (const std::size_t size : {std::size_t{0}, std::size_t{1}, kBackupBlockBytes - 1, kBackupBlockBytes,
                                  kBackupBlockBytes + 1, 2 * kBackupBlockBytes, std::size_t{0}}) {
@@ -77,7 +77,7 @@ TEST(Backup, FilesOfEverySizeComeBack) {
   for (std::size_t i = 0; i < files.size(); ++i) EXPECT_EQ(found[i], files[i].second) << i;
 }
 
-TEST(Backup, NoDamagedByteIsPassedOver) {
+TEST(Backup, DetectsEveryDamagedByte) {
   const std::string whole = Small();
   ASSERT_TRUE(ReadAll(whole).ok()) << ReadAll(whole);
   for (std::size_t i = 0; i < whole.size(); ++i) {
@@ -95,7 +95,7 @@ TEST(Backup, NoDamagedByteIsPassedOver) {
   }
 }
 
-TEST(Backup, OneThatWasCutOrHasMoreIsRefusedBeforeItIsRead) {
+TEST(Backup, RejectsAWrongLengthOnOpen) {
   const std::string whole = Small();
   for (std::size_t size = 0; size < whole.size(); ++size) {
     EXPECT_TRUE(IsCorruption(Read(whole.substr(0, size)).status())) << size;
@@ -103,11 +103,11 @@ TEST(Backup, OneThatWasCutOrHasMoreIsRefusedBeforeItIsRead) {
   EXPECT_TRUE(IsCorruption(Read(whole + "x").status()));
 }
 
-TEST(Backup, BlocksInAnotherOrderAreDamage) {
+TEST(Backup, DetectsReorderedBlocks) {
   std::string first(kBackupBlockBytes, 'a');
   const std::string whole = Make(std::make_unique<FakeImage>(
       FakeImage::Content{{"1.sst", first + std::string(kBackupBlockBytes, 'b')}}));
-  const std::size_t head = *BackupHeadBytes(whole.substr(0, kBackupPreludeBytes));
+  const std::size_t head = *BackupHeaderBytes(whole.substr(0, kBackupPreludeBytes));
   constexpr std::size_t kBlock = kBackupBlockBytes + kBackupChecksumBytes;
   const std::string swapped = whole.substr(0, head) + whole.substr(head + kBlock, kBlock) +
                               whole.substr(head, kBlock) +
@@ -117,7 +117,7 @@ TEST(Backup, BlocksInAnotherOrderAreDamage) {
   EXPECT_NE(MessageOf(status).find("belong to 1.sst"), std::string::npos) << status;
 }
 
-TEST(Backup, TheDigestAtItsEndMayBeDoneWithout) {
+TEST(Backup, TheTrailingDigestCanBeOptional) {
   std::string bytes = Small();
   bytes.resize(bytes.size() - Sha256::kBytes);
   const absl::Status status = ReadAll(bytes);
@@ -125,7 +125,7 @@ TEST(Backup, TheDigestAtItsEndMayBeDoneWithout) {
   EXPECT_TRUE(ReadAll(bytes, BackupDigest::kOptional).ok());
 }
 
-TEST(Backup, WhatIsNoneIsCalledByItsName) {
+TEST(Backup, NamesOtherFileTypesInItsError) {
   const auto message = [](std::string bytes) {
     return std::string(MessageOf(Read(std::move(bytes)).status()));
   };

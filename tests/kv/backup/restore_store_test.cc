@@ -45,18 +45,18 @@ class Restore : public testing::Test {
       old.Put("k", "1");
       EXPECT_TRUE(old.database().Close().ok());
     }
-    DiskHome home(Path("old"), {});
-    const OpenedStore store = *home.OpenCurrent();
+    DiskStoreDirectory store_directory(Path("old"), {});
+    const OpenedStore store = *store_directory.OpenCurrent();
     const auto batch = store.kv->NewBatch();
     more(*batch);
     EXPECT_TRUE(store.kv->Write(*batch).ok());
-    return Make(*home.MakeImage(store));
+    return Make(*store_directory.MakeImage(store));
   }
 
   TempDirectory directory_;
 };
 
-TEST_F(Restore, KeysAndLeasesAreWhatTheyWereAndTimeDoesNotGoBack) {
+TEST_F(Restore, PreservesKeysLeasesAndClusterTime) {
   std::string backup;
   std::string before;
   std::string leases;
@@ -93,12 +93,12 @@ TEST_F(Restore, KeysAndLeasesAreWhatTheyWereAndTimeDoesNotGoBack) {
   EXPECT_EQ(another.database().digest().value, fresh.database().DigestAt(raft::Index{23}));
 }
 
-TEST_F(Restore, WhatMetaSaysOfTheOldClusterGoes) {
+TEST_F(Restore, DropsTheOldClustersMetadata) {
   const std::string backup =
       BackupWith([](WriteBatch& batch) { batch.Put(Family::kMeta, "of a later version", "x"); });
   ASSERT_TRUE(Run(backup, "new", 1000).ok());
-  DiskHome home(Path("new"), {});
-  const OpenedStore store = *home.OpenCurrent();
+  DiskStoreDirectory store_directory(Path("new"), {});
+  const OpenedStore store = *store_directory.OpenCurrent();
   EXPECT_EQ(*store.kv->Get(Family::kMeta, "of a later version"), nullptr);
 }
 
@@ -138,7 +138,7 @@ TEST_F(Restore, AllMembersBeginWithTheSameHash) {
 
 // A request of many changes is written in several batches, and the revision with the last one. An image may
 // be taken in between; raised, the revision would cover what was never finished.
-TEST_F(Restore, WhatWasUnderWayDoesNotComeToLife) {
+TEST_F(Restore, RollsBackAPartlyAppliedRequest) {
   const std::string backup = BackupWith([](WriteBatch& batch) {
     std::string record;
     AppendKeyValue(record, {.key = "k",
@@ -155,7 +155,7 @@ TEST_F(Restore, WhatWasUnderWayDoesNotComeToLife) {
   EXPECT_EQ(fresh.Get("k").body.kvs(0).value(), "1");
 }
 
-TEST_F(Restore, ADamagedOneLeavesNoStore) {
+TEST_F(Restore, ADamagedBackupLeavesNoStore) {
   std::string backup;
   {
     MemberUnderTest old(Path("old"));

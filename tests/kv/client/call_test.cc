@@ -16,8 +16,8 @@ const Attempt kUnreachable{.status = {grpc::StatusCode::UNAVAILABLE, "cannot con
 const Attempt kBroken{.status = {grpc::StatusCode::UNAVAILABLE, "Socket closed"}, .sent = true};
 const Attempt kSilent{.status = {grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline Exceeded"}, .sent = true};
 const Attempt kNoLeader{.status = {grpc::StatusCode::UNAVAILABLE, "etcdserver: no leader"}, .sent = true};
-const Attempt kRefused{.status = {grpc::StatusCode::INVALID_ARGUMENT, "etcdserver: key is not provided"},
-                       .sent = true};
+const Attempt kRejected{.status = {grpc::StatusCode::INVALID_ARGUMENT, "etcdserver: key is not provided"},
+                        .sent = true};
 
 const Attempt kLearner{
     .status = {grpc::StatusCode::FAILED_PRECONDITION, "etcdserver: rpc not supported for learner"},
@@ -66,13 +66,13 @@ class Script final : public CallPorts {
   SteadyTime now_ = SteadyTime() + std::chrono::hours(1);
 };
 
-TEST(RunCall, AnswersFromTheFirstEndpointThatWorks) {
+TEST(RunCall, UsesTheFirstWorkingEndpoint) {
   Script script(3, {kOk});
   EXPECT_TRUE(script.Run(CallKind::kWrite).ok());
   EXPECT_EQ(script.asked, (std::vector<std::size_t>{0}));
 }
 
-TEST(RunCall, AReadGoesOnToTheNextEndpointAtOnce) {
+TEST(RunCall, AReadFailsOverAtOnce) {
   Script script(3, {kBroken, kUnreachable, kOk});
   EXPECT_TRUE(script.Run(CallKind::kRead).ok());
   EXPECT_EQ(script.asked, (std::vector<std::size_t>{0, 1, 2}));
@@ -80,7 +80,7 @@ TEST(RunCall, AReadGoesOnToTheNextEndpointAtOnce) {
   EXPECT_EQ(script.unhealthy, (std::vector<std::size_t>{0, 1}));
 }
 
-TEST(RunCall, ALearnerIsNotAskedTwiceWhenThereIsNobodyElse) {
+TEST(RunCall, ALoneLearnerIsNotRetried) {
   Script several(2, {kLearner, kOk});
   EXPECT_TRUE(several.Run(CallKind::kWrite).ok());
   EXPECT_EQ(several.asked, (std::vector<std::size_t>{0, 1}));
@@ -89,7 +89,7 @@ TEST(RunCall, ALearnerIsNotAskedTwiceWhenThereIsNobodyElse) {
   EXPECT_EQ(alone.asked, (std::vector<std::size_t>{0}));
 }
 
-TEST(RunCall, AWriteWhoseConnectionBrokeIsNotSentAgainAndSaysSo) {
+TEST(RunCall, AWriteOnABrokenConnectionIsUnknownAndNotRetried) {
   Script script(3, {kBroken, kOk});
   const absl::Status status = script.Run(CallKind::kWrite);
   EXPECT_EQ(script.asked.size(), 1U);
@@ -99,20 +99,20 @@ TEST(RunCall, AWriteWhoseConnectionBrokeIsNotSentAgainAndSaysSo) {
   EXPECT_NE(AdviceOf(status).find("may or may not"), std::string::npos);
 }
 
-TEST(RunCall, AWriteGoesOnWhereNothingWasSent) {
+TEST(RunCall, AnUnsentWriteFailsOver) {
   Script script(3, {kUnreachable, kNoLeader, kOk});
   EXPECT_TRUE(script.Run(CallKind::kWrite).ok());
   EXPECT_EQ(script.asked, (std::vector<std::size_t>{0, 1, 2}));
 }
 
-TEST(RunCall, WhatDoesNoHarmTwiceGoesOnAtTheNextEndpoint) {
+TEST(RunCall, AnIdempotentCallFailsOver) {
   Script script(3, {kBroken, kSilent, kOk});
   EXPECT_TRUE(script.Run(CallKind::kRepeatable, {.attempt_timeout = milliseconds(800)}).ok());
   EXPECT_EQ(script.asked, (std::vector<std::size_t>{0, 1, 2}));
   EXPECT_EQ(script.times[1], milliseconds(800));
 }
 
-TEST(RunCall, WhatMayHaveHappenedInAnyAttemptIsSaid) {
+TEST(RunCall, ReportsAnUnknownOutcomeOfAnyAttempt) {
   Script script(2, {kBroken, kUnreachable});
   const CallOptions options{.timeout = milliseconds(500)};
   EXPECT_EQ(OutcomeOf(script.Run(CallKind::kRepeatable, options)), Outcome::kUnknown);
@@ -120,10 +120,10 @@ TEST(RunCall, WhatMayHaveHappenedInAnyAttemptIsSaid) {
   EXPECT_EQ(OutcomeOf(read.Run(CallKind::kRead, options)), Outcome::kNotApplied);
 }
 
-TEST(RunCall, InASessionTheLastWordCountsForAllAttempts) {
-  Script refused(3, {kBroken, kRefused});
-  EXPECT_EQ(OutcomeOf(refused.Run(CallKind::kInSession)), Outcome::kNotApplied);
-  EXPECT_EQ(refused.asked.size(), 2U);
+TEST(RunCall, InASessionTheLastResultCoversAllAttempts) {
+  Script rejected(3, {kBroken, kRejected});
+  EXPECT_EQ(OutcomeOf(rejected.Run(CallKind::kInSession)), Outcome::kNotApplied);
+  EXPECT_EQ(rejected.asked.size(), 2U);
   const Attempt lost{.status = {grpc::StatusCode::NOT_FOUND, "cairn: there is no such session"},
                      .sent = true};
   Script forgotten(3, {kBroken, lost});
@@ -150,7 +150,7 @@ TEST(RunCall, WhenNothingCanBeReachedItGivesUpAfterTheDialTimeout) {
   EXPECT_LT(script.Now() - start, milliseconds(700));
 }
 
-TEST(RunCall, AFrozenNodeDoesNotEatTheWholeBudgetOfARead) {
+TEST(RunCall, AFrozenMemberDoesNotUseAReadsWholeTimeout) {
   Script script(2, {kSilent, kOk});
   EXPECT_TRUE(
       script.Run(CallKind::kRead, {.timeout = milliseconds(5000), .attempt_timeout = milliseconds(800)})
@@ -192,8 +192,8 @@ TEST(RunCall, TheDialTimeoutSkipsNoEndpoint) {
   EXPECT_EQ(dead.asked.size(), 6U);
 }
 
-TEST(RunCall, ARefusalIsFinalAndKeepsTheServersWords) {
-  Script script(3, {kRefused});
+TEST(RunCall, ARejectionIsFinalAndKeepsItsMessage) {
+  Script script(3, {kRejected});
   const absl::Status status = script.Run(CallKind::kRead);
   EXPECT_TRUE(absl::IsInvalidArgument(status));
   EXPECT_EQ(MessageOf(status), "etcdserver: key is not provided");

@@ -114,7 +114,7 @@ pb::RangeRequest AllKeys() {
   return request;
 }
 
-TEST(Client, StreamsARangeFromANodeThatAnswers) {
+TEST(Client, StreamsARangeFromAResponsiveMember) {
   FakeCluster cluster(2);
   cluster.PutMany({"a", "b", "c"}, "v");
   cluster.FailWith(0, {grpc::StatusCode::UNAVAILABLE, "etcdserver: no leader"});
@@ -127,7 +127,7 @@ TEST(Client, StreamsARangeFromANodeThatAnswers) {
   EXPECT_EQ(pieces.count, 3);
 }
 
-TEST(Client, AStreamedRangeThatBreaksOffIsNotBegunAnew) {
+TEST(Client, ABrokenRangeStreamIsNotRestarted) {
   FakeCluster cluster(2);
   cluster.PutMany({"a", "b", "c"}, "v");
   cluster.BreakRangesAfter(2);
@@ -143,7 +143,7 @@ TEST(Client, AStreamedRangeThatBreaksOffIsNotBegunAnew) {
   EXPECT_EQ(cluster.calls(1), 0);
 }
 
-TEST(Client, AStreamedRangeEndsWithTheErrorOfItsTaker) {
+TEST(Client, ARangeStreamEndsWithItsCallbacksError) {
   FakeCluster cluster(2);
   cluster.PutMany({"a", "b", "c"}, "v");
   Client client(cluster.endpoints());

@@ -24,20 +24,20 @@ class Observer {
           end_ = view_.Observe(
               [this](const pb::RangeResponse& leader) {
                 const absl::MutexLock lock(&mu_);
-                said_.push_back(leader.kvs(0).value());
+                received_.push_back(leader.kvs(0).value());
                 return absl::OkStatus();
               },
               {.cancel = cancel_.get_token()});
         }) {}
 
   // Everything so far, once the last of it is `last`.
-  std::vector<std::string> SaidUntil(const std::string& last) {
+  std::vector<std::string> ReceivedUntil(const std::string& last) {
     const absl::MutexLock lock(&mu_);
     const auto there = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-      return !said_.empty() && said_.back() == last;
+      return !received_.empty() && received_.back() == last;
     };
-    EXPECT_TRUE(mu_.AwaitWithTimeout(absl::Condition(&there), absl::Seconds(20))) << said_.size();
-    return said_;
+    EXPECT_TRUE(mu_.AwaitWithTimeout(absl::Condition(&there), absl::Seconds(20))) << received_.size();
+    return received_;
   }
 
   absl::Status Stop() {
@@ -50,12 +50,12 @@ class Observer {
   ElectionView view_;
   std::stop_source cancel_;
   absl::Mutex mu_;
-  std::vector<std::string> said_ ABSL_GUARDED_BY(mu_);
+  std::vector<std::string> received_ ABSL_GUARDED_BY(mu_);
   absl::Status end_;
   std::thread thread_;
 };
 
-TEST_F(ElectionTest, IsWonByTheFirstToStand) {
+TEST_F(ElectionTest, TheFirstCandidateWins) {
   const auto session = Open();
   Election election(*session, "e");
   const ElectionView view(client, "e");
@@ -105,13 +105,13 @@ TEST_F(ElectionTest, OnlyTheLeaderProclaims) {
   EXPECT_EQ(ElectionView(client, "e").Leader()->kvs(0).value(), "two");
   // It was voted out and does not know.
   cluster.Delete(election.key());
-  const absl::Status refused = election.Proclaim("three");
-  EXPECT_TRUE(absl::IsFailedPrecondition(refused));
-  EXPECT_EQ(MessageOf(refused), "election: not leader");
+  const absl::Status rejected = election.Proclaim("three");
+  EXPECT_TRUE(absl::IsFailedPrecondition(rejected));
+  EXPECT_EQ(MessageOf(rejected), "election: not leader");
   EXPECT_EQ(cluster.KeysFrom("e/"), Keys{});
 }
 
-TEST_F(ElectionTest, StandingAgainSaysTheNewValue) {
+TEST_F(ElectionTest, CampaigningAgainPublishesTheNewValue) {
   const auto session = Open();
   Election election(*session, "e");
   ASSERT_TRUE(election.Campaign("one").ok());
@@ -127,17 +127,17 @@ TEST_F(ElectionTest, IsObservedFromBeforeTheFirstLeaderOn) {
   Observer observer(client, "e");
   ASSERT_TRUE(cluster.WaitForWatches(1));
   ASSERT_TRUE(election.Campaign("a").ok());
-  EXPECT_EQ(observer.SaidUntil("a"), Keys{"a"});
+  EXPECT_EQ(observer.ReceivedUntil("a"), Keys{"a"});
   ASSERT_TRUE(election.Proclaim("b").ok());
-  EXPECT_EQ(observer.SaidUntil("b"), (Keys{"a", "b"}));
+  EXPECT_EQ(observer.ReceivedUntil("b"), (Keys{"a", "b"}));
   // The next one stands while the first still leads: that is nobody's business yet.
   cluster.Put("e/1", "c");
   ASSERT_TRUE(election.Resign().ok());
-  EXPECT_EQ(observer.SaidUntil("c"), (Keys{"a", "b", "c"}));
+  EXPECT_EQ(observer.ReceivedUntil("c"), (Keys{"a", "b", "c"}));
   EXPECT_TRUE(absl::IsCancelled(observer.Stop()));
 }
 
-TEST_F(ElectionTest, AnObservationEndsWithTheErrorOfWhoIsTold) {
+TEST_F(ElectionTest, ObserveEndsWithItsCallbacksError) {
   cluster.Put("e/1", "a");
   const absl::Status end = ElectionView(client, "e").Observe([](const pb::RangeResponse&) {
     return absl::AbortedError("enough");

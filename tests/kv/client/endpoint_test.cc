@@ -19,7 +19,7 @@ TEST(Endpoint, KeepsTheNameAndFindsTheTarget) {
   EXPECT_EQ(ParseEndpoint("unix:///run/cairn")->target, "unix:/run/cairn");
 }
 
-TEST(Endpoint, RefusesWhatCannotBeDialled) {
+TEST(Endpoint, RejectsWhatCannotBeDialled) {
   for (const char* text : {"", "host", ":2379", "host:", "host:0", "host:65536", "host:12x", "http://host",
                            "a/b:1", "unix://"}) {
     EXPECT_FALSE(ParseEndpoint(text).ok()) << text;

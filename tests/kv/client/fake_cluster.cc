@@ -23,7 +23,7 @@ struct FakeCluster::State {
   int range_pieces_until_break = 0;  // 0: never.
   std::vector<std::int64_t> watch_starts;
   std::map<std::int64_t, std::int64_t> leases;  // Their TTLs, by id.
-  int transaction_answers_to_lose = 0;
+  int transaction_responses_to_lose = 0;
   std::vector<Renewal> renewals;
   std::string password;
   std::string token;  // Empty: authentication is off.
@@ -127,8 +127,8 @@ class FakeCluster::Node {
       const absl::MutexLock lock(&node_.state_.mu);
       node_.state_.store.Txn(*request, *response);
       node_.FillHeader(response->mutable_header());
-      if (node_.state_.transaction_answers_to_lose == 0) return grpc::Status::OK;
-      --node_.state_.transaction_answers_to_lose;
+      if (node_.state_.transaction_responses_to_lose == 0) return grpc::Status::OK;
+      --node_.state_.transaction_responses_to_lose;
       return {grpc::StatusCode::UNAVAILABLE, "the answer was lost on purpose"};
     }
 
@@ -292,11 +292,11 @@ class FakeCluster::Node {
     if (!stream.Read(&request)) return grpc::Status::OK;
     if (grpc::Status status = Enter(context); !status.ok()) {
       if (status.error_code() != grpc::StatusCode::UNAUTHENTICATED) return status;
-      pb::WatchResponse refused;
-      refused.set_created(true);
-      refused.set_canceled(true);
-      refused.set_cancel_reason("rpc error: code = Unauthenticated desc = " + status.error_message());
-      stream.Write(refused);
+      pb::WatchResponse rejected;
+      rejected.set_created(true);
+      rejected.set_canceled(true);
+      rejected.set_cancel_reason("rpc error: code = Unauthenticated desc = " + status.error_message());
+      stream.Write(rejected);
       stream.Read(&request);  // The stream outlives the watch.
       return grpc::Status::OK;
     }
@@ -452,9 +452,9 @@ pb::TxnResponse FakeCluster::Txn(const pb::TxnRequest& request) {
   return response;
 }
 
-void FakeCluster::LoseTransactionAnswers(int count) {
+void FakeCluster::LoseTransactionResponses(int count) {
   const absl::MutexLock lock(&state_->mu);
-  state_->transaction_answers_to_lose = count;
+  state_->transaction_responses_to_lose = count;
 }
 
 void FakeCluster::BreakRangesAfter(int pieces) {

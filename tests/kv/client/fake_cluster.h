@@ -56,7 +56,7 @@ class FakeCluster {
   // Runs a transaction directly. The response has no header.
   pb::TxnResponse Txn(const pb::TxnRequest& request);
   // The next `count` transactions are applied, but return a connection error.
-  void LoseTransactionAnswers(int count);
+  void LoseTransactionResponses(int count);
   // Streamed ranges break after so many pieces, of one key each; 0: they do not.
   void BreakRangesAfter(int pieces);
   // Rejects watches that start below `revision`.

@@ -73,15 +73,15 @@ class FakeStore {
     response.set_succeeded(succeeded);
     std::vector<mvccpb::Event> events;
     for (const pb::RequestOp& op : succeeded ? request.success() : request.failure()) {
-      pb::ResponseOp& answer = *response.add_responses();
-      if (op.has_request_range()) Range(op.request_range(), *answer.mutable_response_range());
+      pb::ResponseOp& result = *response.add_responses();
+      if (op.has_request_range()) Range(op.request_range(), *result.mutable_response_range());
       if (op.has_request_put()) {
         const pb::PutRequest& put = op.request_put();
         events.push_back(PutOne(put.key(), put.value(), put.lease()));
-        answer.mutable_response_put();
+        result.mutable_response_put();
       }
       if (op.has_request_delete_range()) {
-        answer.mutable_response_delete_range()->set_deleted(
+        result.mutable_response_delete_range()->set_deleted(
             DeleteOne(op.request_delete_range().key(), events) ? 1 : 0);
       }
     }

@@ -14,7 +14,7 @@ TEST(HealthMemory, BeginsWithTheFirstAndGoesRound) {
   EXPECT_EQ(HealthMemory(3, 1).Order(kStart), (Order{1, 2, 0}));
 }
 
-TEST(HealthMemory, StaysWithTheOneThatAnswered) {
+TEST(HealthMemory, StaysWithTheOneThatServed) {
   HealthMemory memory(3);
   memory.Succeeded(2);
   EXPECT_EQ(memory.Order(kStart), (Order{2, 0, 1}));
@@ -38,7 +38,7 @@ TEST(HealthMemory, WhenAllFailedTheOneWhoseTimeIsUpFirstComesFirst) {
   EXPECT_EQ(memory.Order(After(40)), (Order{1, 2, 0}));
 }
 
-TEST(HealthMemory, ForgivesAtOnceWhenItAnswersAgain) {
+TEST(HealthMemory, ASuccessResetsTheBackoff) {
   HealthMemory memory(2);
   for (int i = 0; i < 20; ++i) memory.Failed(0, kStart);
   memory.Succeeded(0);

@@ -11,8 +11,8 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 // A lease of 9 s: asked every 3 s.
-KeepAliveSchedule NineSeconds(milliseconds answer_timeout = milliseconds(1000)) {
-  return KeepAliveSchedule(kStart, seconds(9), answer_timeout);
+KeepAliveSchedule NineSeconds(milliseconds response_timeout = milliseconds(1000)) {
+  return KeepAliveSchedule(kStart, seconds(9), response_timeout);
 }
 
 TEST(KeepAliveSchedule, AsksAtOnceAndThenEveryThirdOfTheTtl) {
@@ -26,7 +26,7 @@ TEST(KeepAliveSchedule, AsksAtOnceAndThenEveryThirdOfTheTtl) {
   EXPECT_EQ(schedule.next_request(), After(13'150));
 }
 
-TEST(KeepAliveSchedule, AsksForNothingWhileAnAnswerIsAwaited) {
+TEST(KeepAliveSchedule, SendsOneRequestAtATime) {
   KeepAliveSchedule schedule = NineSeconds();
   EXPECT_FALSE(schedule.asked());
   schedule.OnSent(kStart);
@@ -34,14 +34,14 @@ TEST(KeepAliveSchedule, AsksForNothingWhileAnAnswerIsAwaited) {
   EXPECT_EQ(schedule.next_request(), SteadyTime::max());
 }
 
-TEST(KeepAliveSchedule, ShortLeasesAreNotAskedForWithoutPause) {
+TEST(KeepAliveSchedule, ShortLeasesKeepTheMinimumInterval) {
   KeepAliveSchedule schedule(kStart, seconds(1), seconds(3));
   schedule.OnSent(kStart);
   schedule.OnAnswer(seconds(1));
   EXPECT_EQ(schedule.next_request(), After(500));
 }
 
-TEST(KeepAliveSchedule, TheTimeOfALeaseCountsFromTheSendingOfTheRequestThatWasAnswered) {
+TEST(KeepAliveSchedule, TheTtlCountsFromTheSendTime) {
   KeepAliveSchedule schedule = NineSeconds();
   EXPECT_EQ(schedule.deadline(), After(9000));
   schedule.OnSent(After(1000));
@@ -52,7 +52,7 @@ TEST(KeepAliveSchedule, TheTimeOfALeaseCountsFromTheSendingOfTheRequestThatWasAn
   EXPECT_TRUE(schedule.IsOver(After(10'000)));
 }
 
-TEST(KeepAliveSchedule, ARequestWithoutAnAnswerProlongsNothing) {
+TEST(KeepAliveSchedule, APendingRequestDoesNotExtendTheDeadline) {
   KeepAliveSchedule schedule = NineSeconds();
   schedule.OnSent(After(1000));
   schedule.OnStreamEnd();
@@ -60,7 +60,7 @@ TEST(KeepAliveSchedule, ARequestWithoutAnAnswerProlongsNothing) {
   EXPECT_EQ(schedule.deadline(), After(9000));
 }
 
-TEST(KeepAliveSchedule, AnAnswerCorrectsWhatWasThoughtOfTheLease) {
+TEST(KeepAliveSchedule, AResponseCorrectsTheEstimatedTtl) {
   KeepAliveSchedule schedule(kStart, seconds(60), seconds(3));
   schedule.OnSent(kStart);
   schedule.OnAnswer(seconds(6));
@@ -68,7 +68,7 @@ TEST(KeepAliveSchedule, AnAnswerCorrectsWhatWasThoughtOfTheLease) {
   EXPECT_EQ(schedule.next_request(), After(2000));
 }
 
-TEST(KeepAliveSchedule, ANodeGetsItsTimeToAnswerButNotMoreThanAThirdOfTheTtl) {
+TEST(KeepAliveSchedule, TheResponseTimeoutIsAtMostAThirdOfTheTtl) {
   KeepAliveSchedule patient = NineSeconds(seconds(60));
   EXPECT_EQ(patient.answer_due(), SteadyTime::max());
   patient.OnSent(After(10));
@@ -78,7 +78,7 @@ TEST(KeepAliveSchedule, ANodeGetsItsTimeToAnswerButNotMoreThanAThirdOfTheTtl) {
   EXPECT_EQ(hasty.answer_due(), After(210));
 }
 
-TEST(KeepAliveSchedule, WhatWasNotAnsweredIsAskedAgainAtOnce) {
+TEST(KeepAliveSchedule, ALostRequestIsResentAtOnce) {
   KeepAliveSchedule schedule = NineSeconds();
   schedule.OnSent(After(100));
   schedule.OnAnswer(seconds(9));
@@ -88,7 +88,7 @@ TEST(KeepAliveSchedule, WhatWasNotAnsweredIsAskedAgainAtOnce) {
   EXPECT_LE(schedule.next_request(), After(3100));
 }
 
-TEST(KeepAliveSchedule, AfterAnIdleStreamBrokeItIsAskedEarlierThanItsTime) {
+TEST(KeepAliveSchedule, RenewsEarlyAfterAnIdleStreamBreaks) {
   KeepAliveSchedule schedule = NineSeconds();
   schedule.OnStreamEnd();
   EXPECT_EQ(schedule.next_request(), kStart);

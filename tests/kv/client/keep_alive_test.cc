@@ -40,10 +40,10 @@ class Owner {
   }
 
   // Waits until so many answers came altogether, or, with a member, one of that member.
-  void WaitForAnswers(std::size_t count) {
+  void WaitForResponses(std::size_t count) {
     WaitFor([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return members_.size() >= count; });
   }
-  void WaitForAnswerOf(std::uint64_t member) {
+  void WaitForResponseOf(std::uint64_t member) {
     WaitFor([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
       return std::find(members_.begin(), members_.end(), member) != members_.end();
     });
@@ -54,7 +54,7 @@ class Owner {
     return end_.value_or(absl::UnknownError("it did not end"));
   }
 
-  std::size_t answers() const {
+  std::size_t responses() const {
     const absl::MutexLock lock(&mu_);
     return members_.size();
   }
@@ -89,7 +89,7 @@ TEST(KeepAlive, RenewsTheLeaseAgainAndAgainOnOneStream) {
   cluster.AddLease(kLease, 2);
   Owner owner;
   const auto keep_alive = client.KeepLeaseAlive(Options(), owner.callbacks());
-  owner.WaitForAnswers(3);
+  owner.WaitForResponses(3);
   keep_alive->Stop();
   for (const Renewal& renewal : cluster.renewals()) {
     EXPECT_EQ(renewal.lease, kLease);
@@ -103,7 +103,7 @@ TEST(KeepAlive, StopEndsItWithOkAndNothingComesAfterwards) {
   cluster.AddLease(kLease, 2);
   Owner owner;
   const auto keep_alive = client.KeepLeaseAlive(Options(), owner.callbacks());
-  owner.WaitForAnswers(1);
+  owner.WaitForResponses(1);
   keep_alive->Stop();
   ASSERT_TRUE(owner.end().has_value());
   EXPECT_TRUE(owner.end()->ok());
@@ -144,7 +144,7 @@ TEST(KeepAlive, DoesWithoutCallbacks) {
   keep_alive->Stop();
 }
 
-TEST(KeepAlive, GoesOnElsewhereWhenItsNodeDies) {
+TEST(KeepAlive, FailsOverWhenItsMemberDies) {
   FakeCluster cluster(3);
   Client client(cluster.endpoints());
   cluster.AddLease(kLease, 3);
@@ -152,13 +152,13 @@ TEST(KeepAlive, GoesOnElsewhereWhenItsNodeDies) {
   KeepAliveOptions options = Options();
   options.first = 1;
   const auto keep_alive = client.KeepLeaseAlive(options, owner.callbacks());
-  owner.WaitForAnswerOf(2);  // Members count from 1.
+  owner.WaitForResponseOf(2);  // Members count from 1.
   cluster.Kill(1);
-  owner.WaitForAnswerOf(3);
+  owner.WaitForResponseOf(3);
   EXPECT_FALSE(owner.end().has_value());
 }
 
-TEST(KeepAlive, LeavesANodeThatIsSilentOrRefuses) {
+TEST(KeepAlive, FailsOverOnATimeoutOrRejection) {
   FakeCluster cluster(3);
   Client client(cluster.endpoints());
   cluster.AddLease(kLease, 3);
@@ -168,7 +168,7 @@ TEST(KeepAlive, LeavesANodeThatIsSilentOrRefuses) {
   KeepAliveOptions options = Options();
   options.answer_timeout = milliseconds(100);
   const auto keep_alive = client.KeepLeaseAlive(options, owner.callbacks());
-  owner.WaitForAnswerOf(3);
+  owner.WaitForResponseOf(3);
   cluster.Thaw(0);
 }
 
@@ -178,10 +178,10 @@ TEST(KeepAlive, WaitsForItsOnlyNodeToComeBack) {
   cluster.AddLease(kLease, 20);
   Owner owner;
   const auto keep_alive = client.KeepLeaseAlive(Options(milliseconds(20'000)), owner.callbacks());
-  owner.WaitForAnswers(1);
+  owner.WaitForResponses(1);
   cluster.Kill(0);
   cluster.Restart(0);
-  owner.WaitForAnswers(2);
+  owner.WaitForResponses(2);
   EXPECT_FALSE(owner.end().has_value());
 }
 
@@ -191,7 +191,7 @@ TEST(KeepAlive, EndsWhenTheLeaseIsGone) {
   cluster.AddLease(kLease, 2);
   Owner owner;
   const auto keep_alive = client.KeepLeaseAlive(Options(), owner.callbacks());
-  owner.WaitForAnswers(1);
+  owner.WaitForResponses(1);
   cluster.RemoveLease(kLease);
   const absl::Status end = owner.WaitForEnd();
   EXPECT_TRUE(absl::IsNotFound(end));
@@ -199,13 +199,13 @@ TEST(KeepAlive, EndsWhenTheLeaseIsGone) {
   EXPECT_EQ(EndpointOf(end), cluster.endpoints()[0].name);
 }
 
-TEST(KeepAlive, EndsWhenTheTimeOfTheLeaseRanOutWithoutAnAnswer) {
+TEST(KeepAlive, EndsWhenTheTtlPassesWithoutAResponse) {
   FakeCluster cluster(2);
   Client client(cluster.endpoints());
   cluster.AddLease(kLease, 1);
   Owner owner;
   const auto keep_alive = client.KeepLeaseAlive(Options(milliseconds(60'000)), owner.callbacks());
-  owner.WaitForAnswers(1);
+  owner.WaitForResponses(1);
   cluster.Kill(0);
   cluster.Kill(1);
   const absl::Status end = owner.WaitForEnd();
@@ -215,7 +215,7 @@ TEST(KeepAlive, EndsWhenTheTimeOfTheLeaseRanOutWithoutAnAnswer) {
   EXPECT_FALSE(AdviceOf(end).empty());
 }
 
-TEST(KeepAlive, ALeaseThatWasNeverRenewedEndsWithTheTimeItWasThoughtToHave) {
+TEST(KeepAlive, WithoutARenewalEndsAtTheEstimatedTtl) {
   FakeCluster cluster(1);
   Client client(cluster.endpoints());
   cluster.AddLease(kLease, 60);
@@ -225,7 +225,7 @@ TEST(KeepAlive, ALeaseThatWasNeverRenewedEndsWithTheTimeItWasThoughtToHave) {
   const auto keep_alive = client.KeepLeaseAlive(Options(milliseconds(200)), owner.callbacks());
   EXPECT_TRUE(absl::IsUnavailable(owner.WaitForEnd()));
   EXPECT_GE(std::chrono::steady_clock::now() - start, milliseconds(200));
-  EXPECT_EQ(owner.answers(), 0U);
+  EXPECT_EQ(owner.responses(), 0U);
   cluster.Thaw(0);
 }
 

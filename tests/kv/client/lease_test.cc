@@ -26,7 +26,7 @@ TEST(Lease, GrantsWithAnIdOfItsOwnOrOfTheServers) {
   EXPECT_EQ(OutcomeOf(again), Outcome::kNotApplied);
 }
 
-TEST(Lease, SaysWhatIsLeftOfItAndWhichKeysItHas) {
+TEST(Lease, ReportsRemainingTtlAndKeys) {
   FakeCluster cluster(1);
   Client client(cluster.endpoints());
   cluster.AddLease(7, 30);
@@ -54,7 +54,7 @@ TEST(Lease, ListsAndRevokes) {
   EXPECT_EQ(client.lease().List()->leases_size(), 1);
 }
 
-TEST(Lease, AGrantWithoutAnIdIsAskedForElsewhereAndOneWithAnIdIsNot) {
+TEST(Lease, OnlyAGrantWithoutAnIdIsRetried) {
   FakeCluster cluster(2);
   Client client(cluster.endpoints());
   testing::ConnectAll(client.endpoints());
@@ -100,7 +100,7 @@ TEST(Lease, KeepAliveOnceRenewsItAndEndsItsStream) {
   EXPECT_TRUE(cluster.renewals()[0].wanted_leader);
 }
 
-TEST(Lease, KeepAliveOnceOfNoLeaseIsToldLikeARefusal) {
+TEST(Lease, KeepAliveOnceOfAMissingLeaseIsNotFound) {
   FakeCluster cluster(2);
   Client client(cluster.endpoints());
   testing::ConnectAll(client.endpoints());

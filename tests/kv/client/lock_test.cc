@@ -27,7 +27,7 @@ struct LockTest : testing::QueueFixture {
   };
 };
 
-TEST_F(LockTest, IsHeldAtOnceWhenNobodyWantsIt) {
+TEST_F(LockTest, IsAcquiredAtOnceWhenUncontended) {
   const auto session = Open();
   Lock lock(*session, "l");
   ASSERT_TRUE(lock.Acquire().ok());
@@ -49,7 +49,7 @@ TEST_F(LockTest, IsTheSameForTheSameSession) {
   EXPECT_EQ(first.token(), second.token());
 }
 
-TEST_F(LockTest, IsGivenOnInTheOrderInWhichItWasAskedFor) {
+TEST_F(LockTest, IsGrantedInRequestOrder) {
   // Given: two were there before, one of them with a key as etcdctl puts it.
   const auto ours = Open();
   const auto theirs = Open();
@@ -74,7 +74,7 @@ TEST_F(LockTest, IsGivenOnInTheOrderInWhichItWasAskedFor) {
   EXPECT_EQ(cluster.watch_starts().size(), 2U);
 }
 
-TEST_F(LockTest, HasATokenThatIsHigherThanThatOfTheHolderBefore) {
+TEST_F(LockTest, FencingTokensIncrease) {
   const auto first_session = Open();
   const auto second_session = Open();
   Lock first(*first_session, "l");
@@ -121,7 +121,7 @@ TEST_F(LockTest, IsNotWaitedForWithoutALease) {
   EXPECT_EQ(cluster.KeysFrom("l/"), Keys{"l/1"});
 }
 
-TEST_F(LockTest, IsNotHeldByWhomSomebodyThrewOutOfTheQueue) {
+TEST_F(LockTest, AWaiterWhoseKeyIsDeletedFails) {
   const auto session = Open();
   cluster.Put("l/1", "");
   Lock lock(*session, "l");
@@ -132,16 +132,16 @@ TEST_F(LockTest, IsNotHeldByWhomSomebodyThrewOutOfTheQueue) {
   EXPECT_TRUE(absl::IsAborted(waiter.Join()));
 }
 
-TEST_F(LockTest, FindsThePlaceThatItTookWithoutBeingTold) {
+TEST_F(LockTest, FindsItsKeyAfterALostResponse) {
   const auto session = Open();
   Lock lock(*session, "l");
-  cluster.LoseTransactionAnswers(1);
+  cluster.LoseTransactionResponses(1);
   const absl::Status status = lock.Acquire();
   ASSERT_TRUE(status.ok()) << MessageOf(status);
   EXPECT_EQ(lock.token(), cluster.revision());
 }
 
-TEST_F(LockTest, IsGivenOnThoughTheHistoryOfItIsGone) {
+TEST_F(LockTest, IsGrantedDespiteACompaction) {
   const auto session = Open();
   cluster.Put("l/1", "");
   Lock lock(*session, "l");

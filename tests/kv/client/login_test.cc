@@ -136,7 +136,7 @@ TEST_F(Logins, KeepAliveRefreshesItsTokenAndEndsWhenDenied) {
   EXPECT_EQ(cluster.logins(), 2);
 }
 
-TEST(AuthRefusals, SayNothingAboutEarlierAttempts) {
+TEST(AuthRejections, DoNotResolveEarlierAttempts) {
   const std::vector<Attempt> attempts = {
       {.status = {grpc::StatusCode::PERMISSION_DENIED, "etcdserver: permission denied"}},
       {.status = {grpc::StatusCode::UNAUTHENTICATED, "etcdserver: invalid auth token"}},

@@ -5,96 +5,100 @@
 namespace cairn::kv::client {
 namespace {
 
-Attempt Said(grpc::StatusCode code, const std::string& message) {
+Attempt Reported(grpc::StatusCode code, const std::string& message) {
   return {.status = {code, message}, .sent = true};
 }
 const Attempt kNotSent{.status = {grpc::StatusCode::UNAVAILABLE, "cannot connect"}, .sent = false};
 
-TEST(Judge, AReadMayBeAskedElsewhereWhenTheNodeIsUnavailableOrSilent) {
-  EXPECT_EQ(Judge(CallKind::kRead, Said(grpc::StatusCode::UNAVAILABLE, "Socket closed")),
+TEST(Judge, AReadFailsOverWhenUnavailableOrTimedOut) {
+  EXPECT_EQ(Judge(CallKind::kRead, Reported(grpc::StatusCode::UNAVAILABLE, "Socket closed")),
             Verdict::kTryElsewhere);
-  EXPECT_EQ(Judge(CallKind::kRead, Said(grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline Exceeded")),
+  EXPECT_EQ(Judge(CallKind::kRead, Reported(grpc::StatusCode::DEADLINE_EXCEEDED, "Deadline Exceeded")),
             Verdict::kTryElsewhere);
   EXPECT_EQ(Judge(CallKind::kRead, kNotSent), Verdict::kTryElsewhere);
 }
 
 TEST(Judge, AWriteThatMayHaveBeenAppliedIsNeverSentAgain) {
-  EXPECT_EQ(Judge(CallKind::kWrite, Said(grpc::StatusCode::UNAVAILABLE, "Socket closed")), Verdict::kGiveUp);
-  EXPECT_EQ(Judge(CallKind::kWrite, Said(grpc::StatusCode::UNAVAILABLE, "etcdserver: request timed out")),
+  EXPECT_EQ(Judge(CallKind::kWrite, Reported(grpc::StatusCode::UNAVAILABLE, "Socket closed")),
             Verdict::kGiveUp);
-  EXPECT_EQ(Judge(CallKind::kWrite, Said(grpc::StatusCode::UNAVAILABLE, "etcdserver: leader changed")),
+  EXPECT_EQ(Judge(CallKind::kWrite, Reported(grpc::StatusCode::UNAVAILABLE, "etcdserver: request timed out")),
             Verdict::kGiveUp);
-  EXPECT_EQ(Judge(CallKind::kWrite, Said(grpc::StatusCode::DEADLINE_EXCEEDED, "")), Verdict::kGiveUp);
+  EXPECT_EQ(Judge(CallKind::kWrite, Reported(grpc::StatusCode::UNAVAILABLE, "etcdserver: leader changed")),
+            Verdict::kGiveUp);
+  EXPECT_EQ(Judge(CallKind::kWrite, Reported(grpc::StatusCode::DEADLINE_EXCEEDED, "")), Verdict::kGiveUp);
 }
 
 TEST(Judge, AWriteThatCertainlyWasNotProposedIsTriedElsewhere) {
   EXPECT_EQ(Judge(CallKind::kWrite, kNotSent), Verdict::kTryElsewhere);
-  EXPECT_EQ(Judge(CallKind::kWrite, Said(grpc::StatusCode::UNAVAILABLE, "etcdserver: no leader")),
+  EXPECT_EQ(Judge(CallKind::kWrite, Reported(grpc::StatusCode::UNAVAILABLE, "etcdserver: no leader")),
             Verdict::kTryElsewhere);
-  EXPECT_EQ(Judge(CallKind::kWrite, Said(grpc::StatusCode::UNKNOWN, "etcdserver: too many requests")),
+  EXPECT_EQ(Judge(CallKind::kWrite, Reported(grpc::StatusCode::UNKNOWN, "etcdserver: too many requests")),
             Verdict::kTryElsewhere);
-  EXPECT_EQ(Judge(CallKind::kWrite, Said(grpc::StatusCode::UNAVAILABLE,
-                                         "failed to connect to all addresses; last error: refused")),
+  EXPECT_EQ(Judge(CallKind::kWrite, Reported(grpc::StatusCode::UNAVAILABLE,
+                                             "failed to connect to all addresses; last error: refused")),
             Verdict::kTryElsewhere);
 }
 
 TEST(Judge, ALearnerIsLeftForTheOthers) {
-  const Attempt refused =
-      Said(grpc::StatusCode::FAILED_PRECONDITION, "etcdserver: rpc not supported for learner");
-  EXPECT_EQ(Judge(CallKind::kRead, refused), Verdict::kTryOthers);
-  EXPECT_EQ(Judge(CallKind::kWrite, refused), Verdict::kTryOthers);
-  EXPECT_EQ(OutcomeOf(refused), Outcome::kNotApplied);
-  EXPECT_TRUE(IsEndpointFailure(refused));
+  const Attempt rejected =
+      Reported(grpc::StatusCode::FAILED_PRECONDITION, "etcdserver: rpc not supported for learner");
+  EXPECT_EQ(Judge(CallKind::kRead, rejected), Verdict::kTryOthers);
+  EXPECT_EQ(Judge(CallKind::kWrite, rejected), Verdict::kTryOthers);
+  EXPECT_EQ(OutcomeOf(rejected), Outcome::kNotApplied);
+  EXPECT_TRUE(IsEndpointFailure(rejected));
 }
 
-TEST(Judge, WhatDoesNoHarmTwiceIsAskedAgainLikeARead) {
-  for (const Attempt& attempt : {Said(grpc::StatusCode::UNAVAILABLE, "Socket closed"),
-                                 Said(grpc::StatusCode::UNAVAILABLE, "etcdserver: request timed out"),
-                                 Said(grpc::StatusCode::DEADLINE_EXCEEDED, ""), kNotSent}) {
+TEST(Judge, AnIdempotentCallIsRetriedLikeARead) {
+  for (const Attempt& attempt : {Reported(grpc::StatusCode::UNAVAILABLE, "Socket closed"),
+                                 Reported(grpc::StatusCode::UNAVAILABLE, "etcdserver: request timed out"),
+                                 Reported(grpc::StatusCode::DEADLINE_EXCEEDED, ""), kNotSent}) {
     EXPECT_EQ(Judge(CallKind::kRepeatable, attempt), Verdict::kTryElsewhere);
   }
-  EXPECT_EQ(Judge(CallKind::kRepeatable, Said(grpc::StatusCode::NOT_FOUND, "etcdserver: x")),
+  EXPECT_EQ(Judge(CallKind::kRepeatable, Reported(grpc::StatusCode::NOT_FOUND, "etcdserver: x")),
             Verdict::kGiveUp);
 }
 
-TEST(Judge, AWriteInASessionIsAskedAgainUntilItIsKnownWhatBecameOfIt) {
+TEST(Judge, AWriteInASessionIsRetriedUntilItsOutcomeIsKnown) {
   for (const Attempt& attempt :
-       {Said(grpc::StatusCode::UNAVAILABLE, "Socket closed"), Said(grpc::StatusCode::DEADLINE_EXCEEDED, ""),
-        Said(grpc::StatusCode::RESOURCE_EXHAUSTED, "cairn: too many answers are remembered"), kNotSent}) {
+       {Reported(grpc::StatusCode::UNAVAILABLE, "Socket closed"),
+        Reported(grpc::StatusCode::DEADLINE_EXCEEDED, ""),
+        Reported(grpc::StatusCode::RESOURCE_EXHAUSTED, "cairn: too many answers are remembered"), kNotSent}) {
     EXPECT_EQ(Judge(CallKind::kInSession, attempt), Verdict::kTryElsewhere);
   }
-  const Attempt without_answer = Said(grpc::StatusCode::UNAVAILABLE,
-                                      "etcdserver: the request took effect at revision 3, but its answer");
-  EXPECT_EQ(Judge(CallKind::kInSession, without_answer), Verdict::kGiveUp) << "there will never be one";
+  const Attempt without_response = Reported(
+      grpc::StatusCode::UNAVAILABLE, "etcdserver: the request took effect at revision 3, but its answer");
+  EXPECT_EQ(Judge(CallKind::kInSession, without_response), Verdict::kGiveUp) << "there will never be one";
 }
 
-TEST(Judge, WhatASessionSaysOfItselfLeavesEarlierAttemptsOpen) {
-  EXPECT_TRUE(IsRefusedForGood(Said(grpc::StatusCode::INVALID_ARGUMENT, "etcdserver: key not found")));
-  for (const Attempt& attempt : {Said(grpc::StatusCode::NOT_FOUND, "cairn: there is no such session"),
-                                 Said(grpc::StatusCode::UNAVAILABLE, "Socket closed"),
-                                 Said(grpc::StatusCode::UNAVAILABLE, "etcdserver: no leader"), kNotSent}) {
+TEST(Judge, ASessionErrorDoesNotResolveEarlierAttempts) {
+  EXPECT_TRUE(IsRefusedForGood(Reported(grpc::StatusCode::INVALID_ARGUMENT, "etcdserver: key not found")));
+  for (const Attempt& attempt :
+       {Reported(grpc::StatusCode::NOT_FOUND, "cairn: there is no such session"),
+        Reported(grpc::StatusCode::UNAVAILABLE, "Socket closed"),
+        Reported(grpc::StatusCode::UNAVAILABLE, "etcdserver: no leader"), kNotSent}) {
     EXPECT_FALSE(IsRefusedForGood(attempt)) << attempt.status.error_message();
   }
 }
 
-TEST(Judge, RefusalsAreFinal) {
+TEST(Judge, RejectionsAreFinal) {
   for (const grpc::StatusCode code :
        {grpc::StatusCode::INVALID_ARGUMENT, grpc::StatusCode::OUT_OF_RANGE, grpc::StatusCode::NOT_FOUND,
         grpc::StatusCode::FAILED_PRECONDITION, grpc::StatusCode::RESOURCE_EXHAUSTED,
         grpc::StatusCode::UNIMPLEMENTED}) {
-    EXPECT_EQ(Judge(CallKind::kRead, Said(code, "etcdserver: x")), Verdict::kGiveUp) << code;
-    EXPECT_EQ(Judge(CallKind::kWrite, Said(code, "etcdserver: x")), Verdict::kGiveUp) << code;
-    EXPECT_EQ(OutcomeOf(Said(code, "etcdserver: x")), Outcome::kNotApplied) << code;
+    EXPECT_EQ(Judge(CallKind::kRead, Reported(code, "etcdserver: x")), Verdict::kGiveUp) << code;
+    EXPECT_EQ(Judge(CallKind::kWrite, Reported(code, "etcdserver: x")), Verdict::kGiveUp) << code;
+    EXPECT_EQ(OutcomeOf(Reported(code, "etcdserver: x")), Outcome::kNotApplied) << code;
   }
 }
 
 TEST(Outcome, IsUnknownForWhateverMayStillHappen) {
-  EXPECT_EQ(OutcomeOf(Said(grpc::StatusCode::UNAVAILABLE, "Socket closed")), Outcome::kUnknown);
-  EXPECT_EQ(OutcomeOf(Said(grpc::StatusCode::DEADLINE_EXCEEDED, "")), Outcome::kUnknown);
-  EXPECT_EQ(OutcomeOf(Said(grpc::StatusCode::CANCELLED, "")), Outcome::kUnknown);
-  EXPECT_EQ(OutcomeOf(Said(grpc::StatusCode::UNKNOWN, "who knows")), Outcome::kUnknown);
+  EXPECT_EQ(OutcomeOf(Reported(grpc::StatusCode::UNAVAILABLE, "Socket closed")), Outcome::kUnknown);
+  EXPECT_EQ(OutcomeOf(Reported(grpc::StatusCode::DEADLINE_EXCEEDED, "")), Outcome::kUnknown);
+  EXPECT_EQ(OutcomeOf(Reported(grpc::StatusCode::CANCELLED, "")), Outcome::kUnknown);
+  EXPECT_EQ(OutcomeOf(Reported(grpc::StatusCode::UNKNOWN, "who knows")), Outcome::kUnknown);
   EXPECT_EQ(OutcomeOf(kNotSent), Outcome::kNotApplied);
-  EXPECT_EQ(OutcomeOf(Said(grpc::StatusCode::UNAVAILABLE, "etcdserver: no leader")), Outcome::kNotApplied);
+  EXPECT_EQ(OutcomeOf(Reported(grpc::StatusCode::UNAVAILABLE, "etcdserver: no leader")),
+            Outcome::kNotApplied);
 }
 
 TEST(Backoff, GrowsToItsLimitAndVariesByAQuarter) {

@@ -28,7 +28,7 @@ TEST(Rotation, GoesThroughTheOthersAtOnceAndPausesWhenAllHaveFailed) {
   EXPECT_GT(rotation.open_at(), kStart);
 }
 
-TEST(Rotation, IsMorePatientAfterEachRoundUpToALimit) {
+TEST(Rotation, TheConnectTimeoutGrowsEachRoundUpToALimit) {
   Rotation rotation(2, 0, kStart, 7);
   const milliseconds first = rotation.patience();
   rotation.Failed(kStart);

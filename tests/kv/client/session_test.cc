@@ -37,7 +37,7 @@ TEST(Session, KeepsItsLeaseAliveAndRevokesItWhenClosed) {
   EXPECT_TRUE((*session)->Close().ok()) << "the second time it does nothing";
 }
 
-TEST(Session, TellsThatItsLeaseWasTakenBack) {
+TEST(Session, ReportsARevokedLease) {
   FakeCluster cluster(1);
   Client client(cluster.endpoints());
   const auto session = Session::Open(client, {.ttl = seconds(2)});
@@ -48,7 +48,7 @@ TEST(Session, TellsThatItsLeaseWasTakenBack) {
   EXPECT_TRUE((*session)->Close().ok()) << "it is gone, as was wanted";
 }
 
-TEST(Session, TellsThatNobodyRenewedItInTime) {
+TEST(Session, ReportsAMissedRenewal) {
   FakeCluster cluster(1);
   Client client(cluster.endpoints());
   const auto session = Session::Open(client, {.ttl = seconds(1)});
@@ -58,7 +58,7 @@ TEST(Session, TellsThatNobodyRenewedItInTime) {
   EXPECT_TRUE(absl::IsUnavailable((*session)->status())) << MessageOf((*session)->status());
 }
 
-TEST(Session, LeavesItsLeaseToItselfWhenItIsNotClosed) {
+TEST(Session, LeavesItsLeaseToExpireUnlessClosed) {
   FakeCluster cluster(1);
   Client client(cluster.endpoints());
   {
@@ -67,7 +67,7 @@ TEST(Session, LeavesItsLeaseToItselfWhenItIsNotClosed) {
   EXPECT_EQ(client.lease().List()->leases_size(), 1);
 }
 
-TEST(Session, IsNotThereWithoutALease) {
+TEST(Session, OpenFailsWithoutALease) {
   FakeCluster cluster(1);
   Client client(cluster.endpoints());
   cluster.FailWith(0, {grpc::StatusCode::RESOURCE_EXHAUSTED, "etcdserver: mvcc: database space exceeded"});

@@ -27,7 +27,7 @@ class ClientTls : public ::testing::Test {
     return tls::IssueCertificate({.common_name = "CA", .use = Use::kAuthority}, nullptr).value();
   }
 
-  static std::string Refusal(const TlsOptions& options) {
+  static std::string Rejection(const TlsOptions& options) {
     const absl::Status status = LoadTls(options).status();
     EXPECT_TRUE(absl::IsInvalidArgument(status));
     return std::string(MessageOf(status));
@@ -109,16 +109,16 @@ TEST_F(ClientTls, NamesTheFileThatCannotBeUsed) {
     for (const auto file : {&TlsOptions::ca_file, &TlsOptions::cert_file, &TlsOptions::key_file}) {
       TlsOptions options = options_;
       options.*file = path;
-      EXPECT_THAT(Refusal(options), HasSubstr(path + ": "));
+      EXPECT_THAT(Rejection(options), HasSubstr(path + ": "));
     }
   }
 }
 
 TEST_F(ClientTls, NeedsACertificateWithItsOwnKey) {
-  EXPECT_THAT(Refusal({.cert_file = options_.cert_file}), HasSubstr("together"));
-  EXPECT_THAT(Refusal({.key_file = options_.key_file}), HasSubstr("together"));
+  EXPECT_THAT(Rejection({.cert_file = options_.cert_file}), HasSubstr("together"));
+  EXPECT_THAT(Rejection({.key_file = options_.key_file}), HasSubstr("together"));
   Write("client.key", ca_.key);
-  EXPECT_THAT(Refusal(options_), HasSubstr("client.key: the key does not match"));
+  EXPECT_THAT(Rejection(options_), HasSubstr("client.key: the key does not match"));
 }
 
 }  // namespace

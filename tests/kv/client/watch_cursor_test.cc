@@ -24,7 +24,7 @@ std::vector<std::int64_t> Revisions(const absl::StatusOr<std::optional<pb::Watch
 
 using List = std::vector<std::int64_t>;
 
-TEST(WatchCursor, GoesOnBehindTheLastEventNotBehindTheHeader) {
+TEST(WatchCursor, ResumesAfterTheLastEventNotTheHeader) {
   WatchCursor cursor(5);
   EXPECT_EQ(Revisions(cursor.OnResponse(Events(100, {5, 6, 6}))), (List{5, 6, 6}));
   EXPECT_EQ(cursor.resume_revision(), 7);
@@ -45,7 +45,7 @@ TEST(WatchCursor, ProgressMovesTheStartOfTheNextStream) {
   EXPECT_EQ(cursor.resume_revision(), 21);
 }
 
-TEST(WatchCursor, ProgressAheadOfEventsUnderWayLosesNothing) {
+TEST(WatchCursor, ProgressAheadOfEventsInFlightLosesNothing) {
   WatchCursor cursor(5);
   EXPECT_TRUE(cursor.OnResponse(Events(20, {})).ok());
   EXPECT_EQ(Revisions(cursor.OnResponse(Events(20, {20}))), (List{20}));

@@ -64,7 +64,7 @@ TEST(Watcher, DeliversHistoryAndThenWhatIsNew) {
   EXPECT_EQ(TakeUntil(*watcher, 3), Count(3, 3));
 }
 
-TEST(Watcher, NothingInTimeIsNotTheEnd) {
+TEST(Watcher, ATimeoutDoesNotEndTheWatch) {
   FakeCluster cluster(1);
   Client client(cluster.endpoints());
   const auto watcher = client.Watch(From(2));
@@ -73,7 +73,7 @@ TEST(Watcher, NothingInTimeIsNotTheEnd) {
   EXPECT_EQ(TakeUntil(*watcher, 2), Count(2, 2));
 }
 
-TEST(Watcher, GoesOnElsewhereWithEveryEventExactlyOnce) {
+TEST(Watcher, FailsOverWithEveryEventExactlyOnce) {
   FakeCluster cluster(3);
   Client client(cluster.endpoints());
   const auto watcher = client.Watch(From(2));
@@ -159,7 +159,7 @@ TEST(Watcher, CompactedHistoryEndsItAndSaysWhereToBegin) {
   EXPECT_TRUE(absl::IsOutOfRange(watcher->Next(kLongSilence).status()));
 }
 
-TEST(Watcher, ARefusalByTheServerEndsIt) {
+TEST(Watcher, ARejectionByTheServerEndsIt) {
   FakeCluster cluster(1);
   Client client(cluster.endpoints());
   cluster.FailWith(0, {grpc::StatusCode::PERMISSION_DENIED, "etcdserver: permission denied"});
@@ -179,7 +179,7 @@ TEST(Watcher, LeavesANodeThatDoesNotConfirm) {
   cluster.Thaw(0);
 }
 
-TEST(Watcher, SaysWhenNothingCouldBeReachedFromTheBeginning) {
+TEST(Watcher, FailsIfItNeverConnects) {
   std::vector<Endpoint> nobody;
   {
     FakeCluster cluster(1);

@@ -11,7 +11,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-TEST(SessionNumbers, WhatIsAnsweredEndsBeforeTheOldestThatIsNot) {
+TEST(SessionNumbers, AcknowledgesOnlyBelowTheOldestPendingNumber) {
   SessionNumbers numbers(7);
   EXPECT_EQ(numbers.answered(), 0U);
   const std::uint64_t first = numbers.Take();
@@ -57,7 +57,7 @@ TEST(WriteSession, IsOpenedAgainWhenTheClusterHasForgottenIt) {
   EXPECT_EQ(opened, 2);
 }
 
-TEST(WriteSession, IsDoneWithoutWhereThereAreNone) {
+TEST(WriteSession, IsSkippedIfTheClusterHasNoSessions) {
   WriteSession session;
   int asked = 0;
   const auto unknown = [&]() -> absl::StatusOr<std::int64_t> {

@@ -151,7 +151,7 @@ TEST(ConfigFile, WarnsOfUnknownAndRepeatedKeys) {
                                    "line 3: ignoring the unknown setting data_dir"));
 }
 
-TEST(ConfigFile, NamesWhatItCannotRead) {
+TEST(ConfigFile, ErrorsNameTheCause) {
   for (const auto& [text, cause] :
        FileFlags{{"ETCD_NAME=a\n", "line 1: expected lines"},
                  {"name: 'a\ndata-dir: d\n", "invalid YAML"},

@@ -84,7 +84,7 @@ const FlagSpec* InTable(std::string_view name) {
   return found == table.end() ? nullptr : &*found;
 }
 
-std::string Refusal(const std::vector<std::string>& arguments, const Variables& environment = {}) {
+std::string FlagError(const std::vector<std::string>& arguments, const Variables& environment = {}) {
   const auto flags = Parse(arguments, environment);
   EXPECT_FALSE(flags.ok());
   EXPECT_TRUE(absl::IsInvalidArgument(flags.status()));
@@ -110,11 +110,11 @@ TEST(Flags, AValueMayLookLikeAFlagOrHaveAnEqualsSign) {
 TEST(Flags, SwitchesNeedNoValueAndTakeOneOnlyWithAnEqualsSign) {
   EXPECT_TRUE(Parse({"--version"})->Switch("version"));
   EXPECT_FALSE(Parse({"--version=false"})->Switch("version"));
-  EXPECT_THAT(Refusal({"--version", "false"}), HasSubstr("'false' is not a flag"));
-  EXPECT_THAT(Refusal({"--version=perhaps"}), HasSubstr("not true or false"));
+  EXPECT_THAT(FlagError({"--version", "false"}), HasSubstr("'false' is not a flag"));
+  EXPECT_THAT(FlagError({"--version=perhaps"}), HasSubstr("not true or false"));
 }
 
-TEST(Flags, EnvironmentGivesWhatTheCommandLineDoesNot) {
+TEST(Flags, EnvironmentFillsInUnsetFlags) {
   const auto flags = Parse({"--name", "line"}, {{"ETCD_NAME", "environment"}, {"ETCD_DATA_DIR", "/d"}});
 
   EXPECT_EQ(flags->Text("name", ""), "line");
@@ -122,7 +122,7 @@ TEST(Flags, EnvironmentGivesWhatTheCommandLineDoesNot) {
   EXPECT_THAT(flags->notices(), ElementsAre("the environment variable ETCD_NAME is overridden by --name"));
 }
 
-TEST(Flags, VariablesOfOthersAreLeftAlone) {
+TEST(Flags, UnrelatedVariablesAreIgnored) {
   const auto flags = Parse({}, {{"HOME", "/"}, {"ETCDCTL_API", "3"}, {"ETCD_UNKNOWN", "1"}});
 
   ASSERT_TRUE(flags.ok());
@@ -138,19 +138,19 @@ TEST(Flags, AnEmptyVariableCountsAsAbsent) {
   EXPECT_THAT(flags->notices(), ElementsAre());
 }
 
-TEST(Flags, UnknownOnesAreRefusedWithTheNearestName) {
-  EXPECT_THAT(Refusal({"--data-dri", "x"}), HasSubstr("did you mean --data-dir?"));
-  EXPECT_THAT(Refusal({"--initial-clutser=x"}), HasSubstr("did you mean --initial-cluster?"));
-  EXPECT_THAT(Refusal({"--snapshotcount=1"}), HasSubstr("did you mean --snapshot-count?"));
+TEST(Flags, UnknownOnesAreRejectedWithTheNearestName) {
+  EXPECT_THAT(FlagError({"--data-dri", "x"}), HasSubstr("did you mean --data-dir?"));
+  EXPECT_THAT(FlagError({"--initial-clutser=x"}), HasSubstr("did you mean --initial-cluster?"));
+  EXPECT_THAT(FlagError({"--snapshotcount=1"}), HasSubstr("did you mean --snapshot-count?"));
 }
 
-TEST(Flags, StrayWordsAndMissingValuesAreRefused) {
-  EXPECT_THAT(Refusal({"serve"}), HasSubstr("'serve' is not a flag"));
-  EXPECT_THAT(Refusal({"-"}), HasSubstr("is not a flag"));
-  EXPECT_THAT(Refusal({"--name"}), HasSubstr("--name needs a value"));
+TEST(Flags, StrayWordsAndMissingValuesAreRejected) {
+  EXPECT_THAT(FlagError({"serve"}), HasSubstr("'serve' is not a flag"));
+  EXPECT_THAT(FlagError({"-"}), HasSubstr("is not a flag"));
+  EXPECT_THAT(FlagError({"--name"}), HasSubstr("--name needs a value"));
 }
 
-TEST(Flags, ThoseThatMeanNothingHereAreNamedOnce) {
+TEST(Flags, IgnoredFlagsAreReportedOnce) {
   const auto flags = Parse({"--enable-v2", "--unsafe-no-fsync", "--max-wals", "7", "--enable-v2"});
 
   ASSERT_TRUE(flags.ok());
@@ -160,14 +160,14 @@ TEST(Flags, ThoseThatMeanNothingHereAreNamedOnce) {
                           "--max-wals is accepted for etcd compatibility and has no effect"));
 }
 
-TEST(Flags, AnOlderNameMeansWhatTheNewOneMeans) {
+TEST(Flags, AnAliasSetsItsTarget) {
   const auto flags = Parse({"--log-output", "stdout"});
   ASSERT_TRUE(flags.ok());
   EXPECT_EQ(flags->Text("log-outputs", ""), "stdout");
   EXPECT_FALSE(flags->Has("log-output"));
   EXPECT_THAT(flags->notices(), ElementsAre());
   EXPECT_EQ(Parse({}, {{"ETCD_LOG_OUTPUT", "stdout"}})->Text("log-outputs", ""), "stdout");
-  EXPECT_THAT(Refusal({"--experimental-watch-progress-notify-interval=often"}),
+  EXPECT_THAT(FlagError({"--experimental-watch-progress-notify-interval=often"}),
               HasSubstr("--experimental-watch-progress-notify-interval is 'often', which is not a duration"));
 }
 
@@ -184,7 +184,7 @@ TEST(Flags, TheCommandLineTurnsOffASwitchOfEitherName) {
   }
 }
 
-TEST(Flags, AnOlderNameYieldsToTheNewOneOfTheSameSourceAndTheEnvironmentToBoth) {
+TEST(Flags, TargetOverridesAliasAndCommandLineOverridesEnvironment) {
   for (const std::vector<std::string>& order :
        {std::vector<std::string>{"--log-output=old", "--log-outputs=new"},
         {"--log-outputs=new", "--log-output=old"}}) {
@@ -200,7 +200,7 @@ TEST(Flags, AnOlderNameYieldsToTheNewOneOfTheSameSourceAndTheEnvironmentToBoth) 
 
 TEST(Flags, RetiredNamesAreNotSuggested) {
   EXPECT_NE(NearestFlag("vvv"), "vv");
-  EXPECT_THAT(Refusal({"--forcing"}), Not(HasSubstr("--force?")));
+  EXPECT_THAT(FlagError({"--forcing"}), Not(HasSubstr("--force?")));
 }
 
 TEST(Flags, NumbersAndDurationsAreChecked) {
@@ -210,7 +210,7 @@ TEST(Flags, NumbersAndDurationsAreChecked) {
   for (const char* text : {"0x400", "0o2000", "0b10000000000", "+1024", "1_024"})
     EXPECT_EQ(ParseNumber(text), 1024);
   for (const char* text : {"5x", "", "1.5", "99999999999999999999"}) {
-    EXPECT_THAT(Refusal({std::string("--snapshot-count=") + text}), HasSubstr("not a whole number"));
+    EXPECT_THAT(FlagError({std::string("--snapshot-count=") + text}), HasSubstr("not a whole number"));
   }
   const auto milliseconds = [](const std::string& text) {
     return Parse({"--watch-progress-notify-interval=" + text})
@@ -223,7 +223,7 @@ TEST(Flags, NumbersAndDurationsAreChecked) {
   EXPECT_EQ(milliseconds("0"), 0);
   EXPECT_EQ(milliseconds("5us"), 1);
   for (const char* text : {"5", "-1s", "m", "1y", "", "inf", "nans", "1e99h"}) {
-    EXPECT_THAT(Refusal({std::string("--watch-progress-notify-interval=") + text}),
+    EXPECT_THAT(FlagError({std::string("--watch-progress-notify-interval=") + text}),
                 HasSubstr("not a duration"));
   }
 }
@@ -237,7 +237,7 @@ TEST(Flags, ALeadingZeroIsDecimalWithAWarning) {
               ElementsAre("--snapshot-count is 0100, read as decimal; etcd reads it as octal, 64"));
 }
 
-TEST(Flags, WhatHasNoEffectIsNamed) {
+TEST(Flags, IneffectiveSettingsAreReported) {
   EXPECT_THAT(Parse({"--name", "--client-cert-auth"})->warnings(),
               ElementsAre("--client-cert-auth is taken as the value of --name, not as a flag"));
   EXPECT_THAT(Parse({"--cors=a", "--cors=b"})->notices(),
@@ -255,7 +255,7 @@ TEST(FlagTable, NamesAndVariablesAreUnique) {
 TEST(FlagTable, KnowsEveryFlagOfEtcdByItsForm) {
   for (const std::string& name : Words(kEtcdValued)) {
     ASSERT_NE(InTable(name), nullptr) << name;
-    EXPECT_FALSE(InTable(name)->stands_alone()) << name;
+    EXPECT_FALSE(InTable(name)->value_optional()) << name;
   }
   for (const std::string& name : Words(kEtcdSwitches)) {
     ASSERT_NE(InTable(name), nullptr) << name;
@@ -263,7 +263,7 @@ TEST(FlagTable, KnowsEveryFlagOfEtcdByItsForm) {
   }
 }
 
-TEST(FlagTable, TakesWhatEtcdIgnoresWithAndWithoutAValue) {
+TEST(FlagTable, AcceptsRetiredFlagsWithAndWithoutAValue) {
   for (const std::string& name : Words(kEtcdRetired)) {
     for (const std::string& form : {fmt::format("--{}", name), fmt::format("-{}=anything", name)}) {
       const auto flags = Parse({form, "--name", "n1"});
@@ -275,14 +275,14 @@ TEST(FlagTable, TakesWhatEtcdIgnoresWithAndWithoutAValue) {
   }
 }
 
-TEST(FlagTable, AnOlderNameStandsForAFlagOfTheSameSyntax) {
+TEST(FlagTable, AnAliasHasTheSyntaxOfItsTarget) {
   int older = 0;
   for (const FlagSpec& flag : FlagTable()) {
-    if (flag.kind != FlagKind::kOlderName) continue;
+    if (flag.kind != FlagKind::kAlias) continue;
     ++older;
     ASSERT_NE(InTable(flag.help), nullptr) << flag.name;
-    EXPECT_NE(InTable(flag.help)->kind, FlagKind::kOlderName) << flag.name;
-    EXPECT_EQ(InTable(flag.help)->stands_alone(), flag.stands_alone()) << flag.name;
+    EXPECT_NE(InTable(flag.help)->kind, FlagKind::kAlias) << flag.name;
+    EXPECT_EQ(InTable(flag.help)->value_optional(), flag.value_optional()) << flag.name;
   }
   EXPECT_EQ(older, 11);
 }
@@ -290,14 +290,14 @@ TEST(FlagTable, AnOlderNameStandsForAFlagOfTheSameSyntax) {
 TEST(FlagTable, HelpNamesEveryFlagThatIsAccepted) {
   const std::string help = HelpText();
   for (const FlagSpec& flag : FlagTable()) {
-    const bool refused = flag.kind == FlagKind::kRefused;
+    const bool rejected = flag.kind == FlagKind::kRejected;
     EXPECT_EQ(help.find("--" + std::string(flag.name)) != std::string::npos,
-              !refused || flag.name == "discovery" || flag.name == "discovery-srv")
+              !rejected || flag.name == "discovery" || flag.name == "discovery-srv")
         << flag.name;
   }
 }
 
-TEST(FlagTable, TakesWhatJepsenStartsEtcdWith) {
+TEST(FlagTable, AcceptsJepsensEtcdFlags) {
   const auto flags = Parse({"--enable-v2",
                             "--log-outputs",
                             "stderr",

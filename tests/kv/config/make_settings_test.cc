@@ -18,7 +18,7 @@ absl::StatusOr<Settings> Make(const std::vector<std::string>& arguments) {
   return MakeSettings(*flags);
 }
 
-std::string RefusedSettings(const std::vector<std::string>& arguments) {
+std::string SettingsError(const std::vector<std::string>& arguments) {
   const auto settings = Make(arguments);
   EXPECT_FALSE(settings.ok());
   return settings.ok() ? "" : std::string(MessageOf(settings.status()));
@@ -52,12 +52,12 @@ TEST(Settings, ListsAreReadWholeOrRejected) {
   for (const std::string bad :
        {"--listen-client-urls=unix://a http://b:1", "--listen-client-urls=http://a:1;http://b:1",
         "--initial-cluster=default=unix://a\nother=unix://b"}) {
-    EXPECT_THAT(RefusedSettings({bad}), HasSubstr("separate URLs with commas"));
+    EXPECT_THAT(SettingsError({bad}), HasSubstr("separate URLs with commas"));
   }
-  EXPECT_THAT(RefusedSettings({"--advertise-client-urls=http://a b:1"}), HasSubstr("the host has a space"));
+  EXPECT_THAT(SettingsError({"--advertise-client-urls=http://a b:1"}), HasSubstr("the host has a space"));
   for (const std::string json :
        {R"({"maxsize": 1} {"maxbackups": 2})", R"(,{"maxsize": 1})", R"({"maxsize": [1]})"}) {
-    EXPECT_THAT(RefusedSettings({"--enable-log-rotation", "--log-rotation-config-json=" + json}),
+    EXPECT_THAT(SettingsError({"--enable-log-rotation", "--log-rotation-config-json=" + json}),
                 HasSubstr("should look like"));
   }
 }
@@ -69,7 +69,7 @@ TEST(Settings, AWarningDurationOfZeroIsTheDefault) {
   EXPECT_EQ(settings->trace.slow_execution.count(), 1);
 }
 
-TEST(Settings, HttpIsOpenUnlessItIsToldOtherwise) {
+TEST(Settings, HttpIsUnrestrictedByDefault) {
   auto settings = Make({"--cors=", "--host-whitelist", "", "--listen-metrics-urls="});
   ASSERT_TRUE(settings.ok());
   EXPECT_THAT(settings->http_hosts, ElementsAre("*"));
@@ -84,7 +84,7 @@ TEST(Settings, HttpIsOpenUnlessItIsToldOtherwise) {
   EXPECT_THAT(settings->http_origins, ElementsAre("http://a:1", "http://b"));
   EXPECT_EQ(settings->listen_metrics_urls.at(0).port, 2381);
   EXPECT_FALSE(settings->gateway);
-  EXPECT_THAT(RefusedSettings({"--listen-metrics-urls=here"}), HasSubstr("--listen-metrics-urls"));
+  EXPECT_THAT(SettingsError({"--listen-metrics-urls=here"}), HasSubstr("--listen-metrics-urls"));
 }
 
 TEST(Settings, MemoryLimitTakesTheUsualUnits) {
@@ -95,9 +95,9 @@ TEST(Settings, MemoryLimitTakesTheUsualUnits) {
   EXPECT_EQ(Make({"--memory-limit=0"})->memory_limit, 0U);
   EXPECT_EQ(Make({"--memory-limit="})->memory_limit, std::nullopt);
   for (const char* text : {"-1", "GiB", "1,5G", "50%", "1Gx", "nan", "inf", "1e30", "0x20000000", " "})
-    EXPECT_THAT(RefusedSettings({"--memory-limit", text}), HasSubstr("not a size such as")) << text;
+    EXPECT_THAT(SettingsError({"--memory-limit", text}), HasSubstr("not a size such as")) << text;
   for (const char* text : {"512", "0.5", "255MiB"})
-    EXPECT_THAT(RefusedSettings({"--memory-limit", text}), HasSubstr("at least 256MiB")) << text;
+    EXPECT_THAT(SettingsError({"--memory-limit", text}), HasSubstr("at least 256MiB")) << text;
 }
 
 TEST(Settings, BackupsNeedADirectoryOutsideOfTheData) {
@@ -107,15 +107,15 @@ TEST(Settings, BackupsNeedADirectoryOutsideOfTheData) {
   ASSERT_TRUE(settings.ok());
   EXPECT_EQ(settings->backup->interval, std::chrono::minutes(5));
   EXPECT_EQ(settings->backup->retention, 3U);
-  EXPECT_THAT(RefusedSettings({"--backup-interval=1h"}), HasSubstr("needs --backup-dir"));
-  EXPECT_THAT(RefusedSettings({"--backup-dir=b", "--backup-interval=0"}), HasSubstr("at least 1s"));
-  EXPECT_THAT(RefusedSettings({"--backup-dir=b", "--backup-retention=0"}), HasSubstr("at least 1"));
-  EXPECT_THAT(RefusedSettings({"--backup-dir=s3://b"}), HasSubstr("not a URL"));
-  EXPECT_THAT(RefusedSettings({"--backup-dir=./d/b", "--data-dir=d/"}), HasSubstr("outside of d/"));
-  EXPECT_THAT(RefusedSettings({"--backup-dir=w", "--wal-dir=w"}), HasSubstr("outside of w"));
+  EXPECT_THAT(SettingsError({"--backup-interval=1h"}), HasSubstr("needs --backup-dir"));
+  EXPECT_THAT(SettingsError({"--backup-dir=b", "--backup-interval=0"}), HasSubstr("at least 1s"));
+  EXPECT_THAT(SettingsError({"--backup-dir=b", "--backup-retention=0"}), HasSubstr("at least 1"));
+  EXPECT_THAT(SettingsError({"--backup-dir=s3://b"}), HasSubstr("not a URL"));
+  EXPECT_THAT(SettingsError({"--backup-dir=./d/b", "--data-dir=d/"}), HasSubstr("outside of d/"));
+  EXPECT_THAT(SettingsError({"--backup-dir=w", "--wal-dir=w"}), HasSubstr("outside of w"));
 }
 
-TEST(Settings, WithoutFlagsOneNodeOnItsOwn) {
+TEST(Settings, DefaultsToASingleMember) {
   const auto settings = Make({});
 
   ASSERT_TRUE(settings.ok());
@@ -135,7 +135,7 @@ TEST(Settings, DataDirectoryIsNamedAfterTheMember) {
   EXPECT_EQ(Make({"--wal-dir", "/w"})->log_directory, "/w");
 }
 
-TEST(Settings, WhatIsListenedOnIsAdvertisedUnlessNobodyCouldUseIt) {
+TEST(Settings, AdvertisesListenUrlsUnlessUnreachable) {
   EXPECT_THAT(Make({"--listen-client-urls", "http://10.0.0.1:1,http://10.0.0.2:2"})->advertise_client_urls,
               ElementsAre("http://10.0.0.1:1", "http://10.0.0.2:2"));
   EXPECT_THAT(Make({"--listen-peer-urls", "http://[::]:2380"})->advertise_peer_urls,
@@ -147,9 +147,9 @@ TEST(Settings, WhatIsListenedOnIsAdvertisedUnlessNobodyCouldUseIt) {
 }
 
 TEST(Settings, OwnEntryOfTheClusterMustBeThereAndAgree) {
-  EXPECT_THAT(RefusedSettings({"--name", "a", "--initial-cluster", "b=http://h:1"}),
+  EXPECT_THAT(SettingsError({"--name", "a", "--initial-cluster", "b=http://h:1"}),
               HasSubstr("has no entry for this member, 'a'"));
-  EXPECT_THAT(RefusedSettings({"--name", "a", "--initial-cluster", "a=http://h:1"}),
+  EXPECT_THAT(SettingsError({"--name", "a", "--initial-cluster", "a=http://h:1"}),
               HasSubstr("make them equal"));
   EXPECT_TRUE(Make({"--name", "a", "--initial-cluster", "a=http://h:2,a=http://h:1",
                     "--initial-advertise-peer-urls", "http://h:1,http://h:2"})
@@ -169,35 +169,34 @@ TEST(Settings, AMemberWithDataIgnoresTheFlagsOfAFirstStart) {
 }
 
 TEST(Settings, ClusterEntriesMustBeWellFormed) {
-  EXPECT_THAT(RefusedSettings({"--initial-cluster", "default"}),
+  EXPECT_THAT(SettingsError({"--initial-cluster", "default"}),
               HasSubstr("should look like name=http://host:port"));
   // As etcdctl prints a member that was added and has not started.
   const std::string others = "=http://h:1,=http://h:2,default=http://127.0.0.1:2380";
-  EXPECT_THAT(RefusedSettings({"--initial-cluster", others}), HasSubstr("each of the first members has one"));
+  EXPECT_THAT(SettingsError({"--initial-cluster", others}), HasSubstr("each of the first members has one"));
   EXPECT_EQ(
       Make({"--initial-cluster", others, "--initial-cluster-state", "existing"})->initial_cluster[0].urls,
       (std::vector<std::string>{"http://h:1", "http://h:2"}));
-  EXPECT_THAT(RefusedSettings({"--initial-cluster", "a=http://h:1,b=http://h:1"}),
+  EXPECT_THAT(SettingsError({"--initial-cluster", "a=http://h:1,b=http://h:1"}),
               HasSubstr("to both a and b"));
-  EXPECT_THAT(RefusedSettings({"--initial-cluster-state", "old"}), HasSubstr("either new or existing"));
+  EXPECT_THAT(SettingsError({"--initial-cluster-state", "old"}), HasSubstr("either new or existing"));
 }
 
 TEST(Settings, UrlsMustBeUsable) {
-  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "ftp://h:1"}), HasSubstr("the scheme must be"));
-  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "h:1"}), HasSubstr("http://host:port"));
-  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://h"}), HasSubstr("port is missing"));
-  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://[::1]"}), HasSubstr("port is missing"));
-  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://::1:2379"}), HasSubstr("brackets"));
-  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://h:70000"}),
+  EXPECT_THAT(SettingsError({"--listen-client-urls", "ftp://h:1"}), HasSubstr("the scheme must be"));
+  EXPECT_THAT(SettingsError({"--listen-client-urls", "h:1"}), HasSubstr("http://host:port"));
+  EXPECT_THAT(SettingsError({"--listen-client-urls", "http://h"}), HasSubstr("port is missing"));
+  EXPECT_THAT(SettingsError({"--listen-client-urls", "http://[::1]"}), HasSubstr("port is missing"));
+  EXPECT_THAT(SettingsError({"--listen-client-urls", "http://::1:2379"}), HasSubstr("brackets"));
+  EXPECT_THAT(SettingsError({"--listen-client-urls", "http://h:70000"}),
               HasSubstr("not a number up to 65535"));
-  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://h:"}), HasSubstr("not a number"));
-  EXPECT_THAT(RefusedSettings({"--listen-client-urls", "http://h:1/path"}),
-              HasSubstr("must not have a path"));
-  EXPECT_THAT(RefusedSettings({"--listen-client-urls", ","}), HasSubstr("--listen-client-urls"));
+  EXPECT_THAT(SettingsError({"--listen-client-urls", "http://h:"}), HasSubstr("not a number"));
+  EXPECT_THAT(SettingsError({"--listen-client-urls", "http://h:1/path"}), HasSubstr("must not have a path"));
+  EXPECT_THAT(SettingsError({"--listen-client-urls", ","}), HasSubstr("--listen-client-urls"));
   EXPECT_EQ(Make({"--listen-client-urls", "http://[::1]:5"})->listen_client_urls[0].host, "::1");
 }
 
-TEST(Settings, TimesMustFitTogether) {
+TEST(Settings, ValidatesHeartbeatAndElectionTimeout) {
   const auto settings = Make({"--heartbeat-interval", "100", "--election-timeout", "1000"});
   ASSERT_TRUE(settings.ok());
   EXPECT_EQ(settings->heartbeat_interval.count(), 100);
@@ -206,15 +205,15 @@ TEST(Settings, TimesMustFitTogether) {
   EXPECT_EQ(Make({"--heartbeat-interval", "125"})->heartbeat_interval.count(), 120);
   EXPECT_EQ(Make({"--election-timeout", "999"})->election_timeout.count(), 1000);
   EXPECT_EQ(Make({"--heartbeat-interval=1", "--election-timeout=5"})->election_timeout.count(), 50);
-  EXPECT_THAT(RefusedSettings({"--election-timeout", "200"}), HasSubstr("at least five times"));
-  EXPECT_THAT(RefusedSettings({"--heartbeat-interval", "0"}), HasSubstr("between 1 and"));
-  EXPECT_THAT(RefusedSettings({"--election-timeout", "60000"}), HasSubstr("up to 50000"));
+  EXPECT_THAT(SettingsError({"--election-timeout", "200"}), HasSubstr("at least five times"));
+  EXPECT_THAT(SettingsError({"--heartbeat-interval", "0"}), HasSubstr("between 1 and"));
+  EXPECT_THAT(SettingsError({"--election-timeout", "60000"}), HasSubstr("up to 50000"));
 }
 
-TEST(Settings, LimitsMustMakeSense) {
+TEST(Settings, ValidatesLimits) {
   EXPECT_EQ(Make({"--snapshot-count", "0"})->snapshot_count, 10000U);
-  EXPECT_THAT(RefusedSettings({"--snapshot-catchup-entries=-1"}), HasSubstr("0 or more"));
-  EXPECT_THAT(RefusedSettings({"--max-txn-ops", "-1"}), HasSubstr("0 or more"));
+  EXPECT_THAT(SettingsError({"--snapshot-catchup-entries=-1"}), HasSubstr("0 or more"));
+  EXPECT_THAT(SettingsError({"--max-txn-ops", "-1"}), HasSubstr("0 or more"));
   EXPECT_EQ(Make({"--max-request-bytes", "99999999999"})->max_request_bytes, 100U << 20);
   EXPECT_EQ(Make({"--max-request-bytes", "1"})->max_request_bytes, 1U);
   EXPECT_EQ(Make({"--experimental-watch-progress-notify-interval", "2s"})->watch_progress_interval.count(),
@@ -222,18 +221,18 @@ TEST(Settings, LimitsMustMakeSense) {
   EXPECT_EQ(Make({"--watch-progress-notify-interval", "1ms"})->watch_progress_interval.count(), 100);
 }
 
-TEST(Settings, AQuotaIsOnlyThereIfItIsAskedFor) {
+TEST(Settings, HasNoQuotaByDefault) {
   EXPECT_EQ(Make({})->quota_bytes, 0);
   EXPECT_EQ(Make({"--quota-backend-bytes", "0"})->quota_bytes, 0);
   EXPECT_EQ(Make({"--quota-backend-bytes", "-1"})->quota_bytes, 0);
   EXPECT_EQ(Make({"--quota-backend-bytes", "1000000"})->quota_bytes, 1'000'000);
 }
 
-TEST(Settings, MarksOfTheDiskFollowItsSizeUnlessTheyAreGiven) {
+TEST(Settings, DiskThresholdsDefaultToAShareOfTheDisk) {
   EXPECT_EQ(Make({})->disk_low_bytes, std::nullopt);
   EXPECT_EQ(Make({"--disk-low-bytes", "0"})->disk_low_bytes, 0U);
   EXPECT_EQ(Make({"--disk-reserve-bytes", "5"})->disk_reserve_bytes, 5U);
-  EXPECT_THAT(RefusedSettings({"--disk-low-bytes", "-1"}), HasSubstr("not be below 0"));
+  EXPECT_THAT(SettingsError({"--disk-low-bytes", "-1"}), HasSubstr("not be below 0"));
 }
 
 TEST(Settings, HistoryIsKeptForATimeOrForANumberOfRevisions) {
@@ -250,10 +249,9 @@ TEST(Settings, HistoryIsKeptForATimeOrForANumberOfRevisions) {
             kv::Retention(kv::KeepRevisions{1000}));
   EXPECT_EQ(retention({"--auto-compaction-mode", "revision", "--auto-compaction-retention", "0"}),
             kv::Retention(kv::KeepAll()));
-  EXPECT_THAT(RefusedSettings({"--auto-compaction-mode", "hourly"}),
-              HasSubstr("either periodic or revision"));
-  EXPECT_THAT(RefusedSettings({"--auto-compaction-retention", "-1"}), HasSubstr("hours or a duration"));
-  EXPECT_THAT(RefusedSettings({"--auto-compaction-mode=revision", "--auto-compaction-retention=many"}),
+  EXPECT_THAT(SettingsError({"--auto-compaction-mode", "hourly"}), HasSubstr("either periodic or revision"));
+  EXPECT_THAT(SettingsError({"--auto-compaction-retention", "-1"}), HasSubstr("hours or a duration"));
+  EXPECT_THAT(SettingsError({"--auto-compaction-mode=revision", "--auto-compaction-retention=many"}),
               HasSubstr("a number of revisions"));
 }
 
@@ -265,7 +263,7 @@ TEST(Settings, LogFlagsOfEtcdAreUnderstood) {
   EXPECT_EQ(Make({"--log-level", "warn"})->log.level, LogLevel::kWarning);
   EXPECT_THAT(Make({"--log-outputs", "default,stdout,/tmp/x"})->log.outputs,
               ElementsAre("stderr", "stdout", "/tmp/x"));
-  EXPECT_THAT(RefusedSettings({"--log-level", "loud"}), HasSubstr("one of debug"));
+  EXPECT_THAT(SettingsError({"--log-level", "loud"}), HasSubstr("one of debug"));
   EXPECT_THAT(Make({"--log-outputs", "default,stderr,file:///x,"})->log.outputs, ElementsAre("stderr", "/x"));
 }
 

@@ -11,7 +11,7 @@ absl::StatusOr<Settings> SettingsOfLine(const std::string& line) {
   return MakeSettings(ParseFlags(arguments, {}).value());
 }
 
-TEST(TlsSettings, AFlagThatCannotBeEnforcedIsRefused) {
+TEST(TlsSettings, AFlagThatCannotBeEnforcedIsRejected) {
   const std::string client = "--listen-client-urls=https://h:1 --cert-file=c --key-file=k ";
   const std::string peer = "--listen-peer-urls=https://h:2 --peer-cert-file=c --peer-key-file=k ";
   const std::vector<std::pair<std::string, std::string>> cases = {

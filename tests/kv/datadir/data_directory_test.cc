@@ -25,7 +25,7 @@ class DataDirectoryTest : public ::testing::Test {
   }
   ~DataDirectoryTest() override { fs::remove_all(root_); }
 
-  DataDirectory::Wanted Wanted() const {
+  DataDirectory::Options DefaultOptions() const {
     return {
         .path = Path(),
         .log_path = Path() + "/log",
@@ -34,15 +34,15 @@ class DataDirectoryTest : public ::testing::Test {
   }
   std::string Path() const { return root_ + "/node"; }
 
-  std::string Refusal(const DataDirectory::Wanted& wanted) const {
+  std::string Rejection(const DataDirectory::Options& wanted) const {
     const auto opened = DataDirectory::Open(wanted);
     EXPECT_FALSE(opened.ok());
     return opened.ok() ? "" : std::string(MessageOf(opened.status()));
   }
 
   // What a first start leaves behind.
-  void MakeWhole() const {
-    const auto directory = DataDirectory::Open(Wanted());
+  void CreateComplete() const {
+    const auto directory = DataDirectory::Open(DefaultOptions());
     ASSERT_TRUE(directory.ok()) << directory.status();
     Put("log/segment");
     Put("store/table");
@@ -65,12 +65,12 @@ class DataDirectoryTest : public ::testing::Test {
 
 TEST_F(DataDirectoryTest, MadeOnceThenRecognised) {
   {
-    const auto first = DataDirectory::Open(Wanted());
+    const auto first = DataDirectory::Open(DefaultOptions());
     ASSERT_TRUE(first.ok()) << first.status();
     EXPECT_TRUE((*first)->is_new());
   }
-  MakeWhole();
-  DataDirectory::Wanted again = Wanted();
+  CreateComplete();
+  DataDirectory::Options again = DefaultOptions();
   again.identity.incarnation = raft::Incarnation{99};
 
   const auto second = DataDirectory::Open(again);
@@ -80,81 +80,81 @@ TEST_F(DataDirectoryTest, MadeOnceThenRecognised) {
 }
 
 TEST_F(DataDirectoryTest, IdentityFileHasItsFormat) {
-  MakeWhole();
+  CreateComplete();
 
   EXPECT_EQ(Read("identity"),
             "format 1\ncluster 0000000000000001\nmember 0000000000000002\nincarnation 0000000000000003\n"
             "state complete\nlog 0000000000000003\nchecksum 3a24404f3078039a\n");
 }
 
-TEST_F(DataDirectoryTest, RefusedWhileAnotherProcessUsesIt) {
-  const auto first = DataDirectory::Open(Wanted());
+TEST_F(DataDirectoryTest, RejectedWhileAnotherProcessUsesIt) {
+  const auto first = DataDirectory::Open(DefaultOptions());
   ASSERT_TRUE(first.ok());
 
-  EXPECT_THAT(Refusal(Wanted()), HasSubstr("in use by another cairnd"));
+  EXPECT_THAT(Rejection(DefaultOptions()), HasSubstr("in use by another cairnd"));
 }
 
 TEST_F(DataDirectoryTest, AChangeOfClusterSurvivesACrashBetweenItsTwoFiles) {
-  MakeWhole();
+  CreateComplete();
   const std::string before = Read("log/identity");
-  ASSERT_TRUE((*DataDirectory::Open(Wanted()))->ChangeCluster(raft::ClusterId{9}).ok());
+  ASSERT_TRUE((*DataDirectory::Open(DefaultOptions()))->ChangeCluster(raft::ClusterId{9}).ok());
   Put("log/identity", before);
 
-  const auto reopened = DataDirectory::Open(Wanted());
+  const auto reopened = DataDirectory::Open(DefaultOptions());
   ASSERT_TRUE(reopened.ok()) << reopened.status();
   EXPECT_EQ((*reopened)->identity().cluster, raft::ClusterId{9});
   EXPECT_EQ(Read("log/identity"), Read("identity"));
 }
 
 // R55. tests/integration/durability_test.py has the directories that are complete.
-TEST_F(DataDirectoryTest, AnInterruptedFirstStartIsRefusedForAnotherMemberOrCluster) {
-  ASSERT_TRUE(DataDirectory::Open(Wanted()).ok());
-  DataDirectory::Wanted other_member = Wanted();
+TEST_F(DataDirectoryTest, AnInterruptedFirstStartIsRejectedForAnotherMemberOrCluster) {
+  ASSERT_TRUE(DataDirectory::Open(DefaultOptions()).ok());
+  DataDirectory::Options other_member = DefaultOptions();
   other_member.identity.member = raft::NodeId{7};
-  DataDirectory::Wanted other_cluster = Wanted();
+  DataDirectory::Options other_cluster = DefaultOptions();
   other_cluster.identity.cluster = raft::ClusterId{8};
 
-  EXPECT_THAT(Refusal(other_member),
+  EXPECT_THAT(Rejection(other_member),
               HasSubstr("belongs to member 0000000000000002 of cluster 0000000000000001"));
-  EXPECT_THAT(Refusal(other_cluster), HasSubstr("another --data-dir"));
+  EXPECT_THAT(Rejection(other_cluster), HasSubstr("another --data-dir"));
 }
 
-TEST_F(DataDirectoryTest, RefusedForANewerFormatWhateverElseIsInIt) {
-  MakeWhole();
+TEST_F(DataDirectoryTest, RejectedForANewerFormatWhateverElseIsInIt) {
+  CreateComplete();
   Put("identity", "format 2\nsomething else\n");
 
-  EXPECT_THAT(Refusal(Wanted()), HasSubstr("start a newer cairnd"));
+  EXPECT_THAT(Rejection(DefaultOptions()), HasSubstr("start a newer cairnd"));
 }
 
 TEST_F(DataDirectoryTest, DamageOfTheIdentityIsSeenInEveryByte) {
-  MakeWhole();
+  CreateComplete();
   const std::string whole = Read("identity");
   for (std::size_t i = 0; i < whole.size(); ++i) {
     std::string damaged = whole;
     damaged[i] = static_cast<char>(damaged[i] ^ 1);
     Put("identity", damaged);
-    EXPECT_FALSE(DataDirectory::Open(Wanted()).ok()) << "byte " << i;
+    EXPECT_FALSE(DataDirectory::Open(DefaultOptions()).ok()) << "byte " << i;
     Put("identity", whole.substr(0, i));
-    EXPECT_FALSE(DataDirectory::Open(Wanted()).ok()) << "cut at " << i;
+    EXPECT_FALSE(DataDirectory::Open(DefaultOptions()).ok()) << "cut at " << i;
   }
 }
 
-TEST_F(DataDirectoryTest, RefusedWhenItsDataIsGone) {
+TEST_F(DataDirectoryTest, RejectedWhenItsDataIsGone) {
   for (const std::string part : {"log", "store"}) {
-    MakeWhole();
+    CreateComplete();
     fs::remove_all(Path() + "/" + part);
 
-    EXPECT_THAT(Refusal(Wanted()), HasSubstr(part + " is missing or empty"));
+    EXPECT_THAT(Rejection(DefaultOptions()), HasSubstr(part + " is missing or empty"));
     fs::remove_all(Path());
   }
 }
 
-TEST_F(DataDirectoryTest, AFirstStartThatWasCutShortMayBeRepeated) {
+TEST_F(DataDirectoryTest, AnInterruptedFirstStartCanBeRepeated) {
   {
-    ASSERT_TRUE(DataDirectory::Open(Wanted()).ok());
+    ASSERT_TRUE(DataDirectory::Open(DefaultOptions()).ok());
   }
   Put("log/half");
-  DataDirectory::Wanted again = Wanted();
+  DataDirectory::Options again = DefaultOptions();
   again.identity.incarnation = raft::Incarnation{99};
 
   const auto second = DataDirectory::Open(again);
@@ -163,71 +163,71 @@ TEST_F(DataDirectoryTest, AFirstStartThatWasCutShortMayBeRepeated) {
   EXPECT_EQ((*second)->identity().incarnation, raft::Incarnation{3});
 }
 
-TEST_F(DataDirectoryTest, RefusedWhenThereIsDataButNoIdentity) {
+TEST_F(DataDirectoryTest, RejectedWhenThereIsDataButNoIdentity) {
   Put("store/table");
 
-  EXPECT_THAT(Refusal(Wanted()), HasSubstr("no identity file"));
+  EXPECT_THAT(Rejection(DefaultOptions()), HasSubstr("no identity file"));
   EXPECT_FALSE(fs::exists(Path() + "/identity"));
 }
 
-TEST_F(DataDirectoryTest, RefusedForADirectoryOfEtcd) {
+TEST_F(DataDirectoryTest, RejectedForADirectoryOfEtcd) {
   Put("member/snap/db");
 
-  EXPECT_THAT(Refusal(Wanted()), HasSubstr("looks like a data directory of etcd"));
+  EXPECT_THAT(Rejection(DefaultOptions()), HasSubstr("looks like a data directory of etcd"));
 }
 
 // --initial-cluster-state existing: the cluster says who this is, once; after that the directory does.
-TEST_F(DataDirectoryTest, WhoJoinsIsToldWhoItIs) {
+TEST_F(DataDirectoryTest, AJoiningMemberFetchesItsIdentity) {
   int asked = 0;
-  DataDirectory::Wanted joining = Wanted();
+  DataDirectory::Options joining = DefaultOptions();
   joining.identity.member = raft::NodeId{666};  // What the flags would say.
-  joining.ask = [&]() -> absl::StatusOr<Identity> {
+  joining.fetch_identity = [&]() -> absl::StatusOr<Identity> {
     if (++asked == 1) return absl::UnavailableError("nobody answers");
-    return Wanted().identity;
+    return DefaultOptions().identity;
   };
-  EXPECT_THAT(Refusal(joining), HasSubstr("nobody answers"));
+  EXPECT_THAT(Rejection(joining), HasSubstr("nobody answers"));
   EXPECT_FALSE(fs::exists(Path() + "/identity"));
   {
     const auto joined = DataDirectory::Open(joining);
     ASSERT_TRUE(joined.ok()) << joined.status();
-    EXPECT_EQ((*joined)->identity(), Wanted().identity);
+    EXPECT_EQ((*joined)->identity(), DefaultOptions().identity);
   }
   EXPECT_TRUE(DataDirectory::Open(joining).ok());  // Cut short before it was whole: asked again.
   EXPECT_EQ(asked, 3);
-  MakeWhole();
+  CreateComplete();
   EXPECT_TRUE(DataDirectory::Open(joining).ok());
   EXPECT_EQ(asked, 3);
 }
 
-TEST_F(DataDirectoryTest, OfWhoWantsToJoinNobodyIsAskedInVain) {
+TEST_F(DataDirectoryTest, AJoiningMemberFetchesItsIdentityOnlyWhenNeeded) {
   Put("store/table");
-  DataDirectory::Wanted joining = Wanted();
-  joining.ask = []() -> absl::StatusOr<Identity> {
+  DataDirectory::Options joining = DefaultOptions();
+  joining.fetch_identity = []() -> absl::StatusOr<Identity> {
     ADD_FAILURE() << "asked";
     return absl::UnavailableError("");
   };
-  EXPECT_THAT(Refusal(joining), HasSubstr("no identity file"));
+  EXPECT_THAT(Rejection(joining), HasSubstr("no identity file"));
 }
 
 // --- A log elsewhere (--wal-dir) ---
 
-TEST_F(DataDirectoryTest, ALogThatAnotherProcessUsesIsRefused) {
-  const auto first = DataDirectory::Open(Wanted());
+TEST_F(DataDirectoryTest, ALogThatAnotherProcessUsesIsRejected) {
+  const auto first = DataDirectory::Open(DefaultOptions());
   ASSERT_TRUE(first.ok()) << first.status();
-  DataDirectory::Wanted other = Wanted();
+  DataDirectory::Options other = DefaultOptions();
   other.path = root_ + "/other";
   fs::remove(Path() + "/log/identity");  // As one that has only just been locked.
 
-  EXPECT_THAT(Refusal(other),
+  EXPECT_THAT(Rejection(other),
               HasSubstr("log is in use by another cairnd; stop that one, or give this one a --wal-dir"));
   EXPECT_FALSE(fs::exists(other.path + "/identity"));
 }
 
-TEST_F(DataDirectoryTest, ALogOfAnotherDirectoryIsRefused) {
-  MakeWhole();
-  DataDirectory::Wanted other = Wanted();
+TEST_F(DataDirectoryTest, ALogOfAnotherDirectoryIsRejected) {
+  CreateComplete();
+  DataDirectory::Options other = DefaultOptions();
   other.path = root_ + "/other";
-  EXPECT_THAT(Refusal(other), HasSubstr("log has data in it"));
+  EXPECT_THAT(Rejection(other), HasSubstr("log has data in it"));
   other.log_path = root_ + "/other-log";
   other.identity.incarnation = raft::Incarnation{4};
   {
@@ -237,34 +237,34 @@ TEST_F(DataDirectoryTest, ALogOfAnotherDirectoryIsRefused) {
     std::ofstream(other.log_path + "/segment") << "x";
     ASSERT_TRUE((*directory)->MarkComplete().ok());
   }
-  other.log_path = Wanted().log_path;
+  other.log_path = DefaultOptions().log_path;
 
-  EXPECT_THAT(Refusal(other),
+  EXPECT_THAT(Rejection(other),
               HasSubstr("log of member 0000000000000002 of cluster 0000000000000001 with another"));
 }
 
-TEST_F(DataDirectoryTest, ALogOfNobodyKnownIsRefused) {
-  MakeWhole();
+TEST_F(DataDirectoryTest, ALogWithoutAnIdentityIsRejected) {
+  CreateComplete();
   fs::rename(Path() + "/log", root_ + "/log");
   fs::remove(root_ + "/log/identity");
-  DataDirectory::Wanted wanted = Wanted();
+  DataDirectory::Options wanted = DefaultOptions();
   wanted.log_path = root_ + "/log";
 
-  EXPECT_THAT(Refusal(wanted), HasSubstr("log has no identity file"));
+  EXPECT_THAT(Rejection(wanted), HasSubstr("log has no identity file"));
 }
 
-TEST_F(DataDirectoryTest, ALogInItsPlaceGetsTheIdentityThatItNeverHad) {
-  MakeWhole();
+TEST_F(DataDirectoryTest, ALegacyLogAtTheDefaultPathGetsAnIdentity) {
+  CreateComplete();
   fs::remove(Path() + "/log/identity");
 
-  EXPECT_TRUE(DataDirectory::Open(Wanted()).ok());
+  EXPECT_TRUE(DataDirectory::Open(DefaultOptions()).ok());
   EXPECT_TRUE(fs::exists(Path() + "/log/identity"));
 }
 
 // A first start was killed, the next one was given another --wal-dir, and the member has lived with that.
 TEST_F(DataDirectoryTest, ALogThatAnAbortedFirstStartLeftIsNotTakenAgain) {
-  ASSERT_TRUE(DataDirectory::Open(Wanted()).ok());
-  DataDirectory::Wanted elsewhere = Wanted();
+  ASSERT_TRUE(DataDirectory::Open(DefaultOptions()).ok());
+  DataDirectory::Options elsewhere = DefaultOptions();
   elsewhere.log_path = root_ + "/elsewhere";
   elsewhere.identity.incarnation = raft::Incarnation{99};  // Drawn at each start.
   {
@@ -276,12 +276,12 @@ TEST_F(DataDirectoryTest, ALogThatAnAbortedFirstStartLeftIsNotTakenAgain) {
   Put("log/segment");
   std::ofstream(elsewhere.log_path + "/segment") << "x";
 
-  EXPECT_THAT(Refusal(Wanted()), HasSubstr("log is a log that a first start of this member began"));
+  EXPECT_THAT(Rejection(DefaultOptions()), HasSubstr("log is a log that a first start of this member began"));
   EXPECT_TRUE(DataDirectory::Open(elsewhere).ok());
 }
 
 // As all were before logs were told apart.
-TEST_F(DataDirectoryTest, DirectoriesThatNameNoLogStillBelongTogether) {
+TEST_F(DataDirectoryTest, IdentitiesWithoutALogFieldStillMatch) {
   const std::string identity =
       "format 1\ncluster 0000000000000001\nmember 0000000000000002\n"
       "incarnation 0000000000000003\nstate complete\nchecksum 90073bb2c276bd34\n";
@@ -290,35 +290,35 @@ TEST_F(DataDirectoryTest, DirectoriesThatNameNoLogStillBelongTogether) {
   Put("log/segment");
   Put("store/table");
 
-  EXPECT_TRUE(DataDirectory::Open(Wanted()).ok());
+  EXPECT_TRUE(DataDirectory::Open(DefaultOptions()).ok());
 }
 
-TEST_F(DataDirectoryTest, TheDataDirectoryItselfIsNoPlaceForTheLog) {
+TEST_F(DataDirectoryTest, TheLogDirectoryMustDifferFromTheDataDirectory) {
   fs::create_directories(Path());
-  DataDirectory::Wanted wanted = Wanted();
+  DataDirectory::Options wanted = DefaultOptions();
   wanted.log_path = Path();
 
-  EXPECT_THAT(Refusal(wanted), HasSubstr("the data directory itself"));
+  EXPECT_THAT(Rejection(wanted), HasSubstr("the data directory itself"));
 }
 
 // A disk that fills up between two steps, a kill: what a failed first start leaves must not be in the way.
-TEST_F(DataDirectoryTest, WhatAFailedClaimLeavesIsNoData) {
+TEST_F(DataDirectoryTest, LeftoversOfAFailedOpenDoNotCountAsData) {
   Put("log/LOCK");
   Put("log/identity.new");
 
-  EXPECT_TRUE(DataDirectory::Open(Wanted()).ok());
+  EXPECT_TRUE(DataDirectory::Open(DefaultOptions()).ok());
 }
 
-TEST_F(DataDirectoryTest, RefusedWhenItCannotBeMadeOrUsed) {
+TEST_F(DataDirectoryTest, RejectedWhenItCannotBeMadeOrUsed) {
   std::ofstream(root_ + "/file") << "x";
-  DataDirectory::Wanted wanted = Wanted();
+  DataDirectory::Options wanted = DefaultOptions();
   wanted.path = root_ + "/file/node";
-  EXPECT_THAT(Refusal(wanted), HasSubstr("cannot make"));
+  EXPECT_THAT(Rejection(wanted), HasSubstr("cannot make"));
 
   if (geteuid() == 0) GTEST_SKIP() << "nothing is forbidden to root";
   fs::create_directories(Path());
   fs::permissions(Path(), fs::perms::none);
-  EXPECT_THAT(Refusal(Wanted()), HasSubstr("must belong to the user that runs cairnd"));
+  EXPECT_THAT(Rejection(DefaultOptions()), HasSubstr("must belong to the user that runs cairnd"));
   fs::permissions(Path(), fs::perms::owner_all);
 }
 

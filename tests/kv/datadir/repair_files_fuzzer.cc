@@ -16,7 +16,7 @@ namespace {
 
 void ReadAsLogMetadata(const std::string& input) {
   std::string record = "cairnmd1" + input;
-  if (record.size() >= 48) raft::Seal(record.data(), 48);
+  if (record.size() >= 48) raft::StoreHeaderChecksum(record.data(), 48);
   raft::SimDisk disk;
   disk.Put(raft::kLogMetadataFile, record);
   CAIRN_ASSERT(raft::ReadLogMetadata(disk).value().has_value() == (record.size() >= 48), "{} bytes",
@@ -26,7 +26,7 @@ void ReadAsLogMetadata(const std::string& input) {
 void ReadAsRepairFiles(const std::string& input) {
   std::string name = (std::filesystem::temp_directory_path() / "cairn-fuzz-XXXXXX").string();
   const std::string directory = mkdtemp(name.data());
-  ReplaceSealed(*raft::PosixDisk::Open(directory).value(), "repairs", "format 1\n" + input + "\n")
+  ReplaceChecksummed(*raft::PosixDisk::Open(directory).value(), "repairs", "format 1\n" + input + "\n")
       .IgnoreError();
   std::filesystem::create_symlink("repairs", directory + "/members");
   const RepairHistory history = ReadRepairHistory(directory);

@@ -61,7 +61,7 @@ class RestoredDirectory : public testing::Test {
   std::string backup_;
 };
 
-TEST_F(RestoredDirectory, IsThatOfAMemberWhichHasRunBefore) {
+TEST_F(RestoredDirectory, OpensAsAnExistingMember) {
   const Settings settings = SettingsOf("a");
   const auto restored = Restore(settings);
   ASSERT_TRUE(restored.ok()) << restored.status();
@@ -80,7 +80,7 @@ TEST_F(RestoredDirectory, IsThatOfAMemberWhichHasRunBefore) {
   EXPECT_EQ(state->base.config.voters.size(), 2U);
 }
 
-TEST_F(RestoredDirectory, MembersAreOfOneClusterIfTheyBeginWithTheSame) {
+TEST_F(RestoredDirectory, EqualInputsGiveTheSameClusterId) {
   const raft::ClusterId by_flags = MakeBootstrap(SettingsOf("a")).cluster;
   const auto a = Restore(SettingsOf("a"));
   const auto b = Restore(SettingsOf("b"));
@@ -93,7 +93,7 @@ TEST_F(RestoredDirectory, MembersAreOfOneClusterIfTheyBeginWithTheSame) {
   EXPECT_NE(Restore(SettingsOf("b"), 2000)->identity.cluster, a->identity.cluster) << "their stores differ";
 }
 
-TEST_F(RestoredDirectory, OneThatBeginsAloneIsOfAClusterThatThereHasNeverBeen) {
+TEST_F(RestoredDirectory, ASingleMemberGetsAUniqueClusterId) {
   Settings settings = SettingsOf("a");
   settings.initial_cluster.pop_back();
   const auto first = Restore(settings);
@@ -106,7 +106,7 @@ TEST_F(RestoredDirectory, OneThatBeginsAloneIsOfAClusterThatThereHasNeverBeen) {
   EXPECT_TRUE(Open(settings).ok());
 }
 
-TEST_F(RestoredDirectory, TakesNobodysPlace) {
+TEST_F(RestoredDirectory, NeverOverwritesExistingData) {
   const Settings settings = SettingsOf("a");
   const auto message = [&] { return std::string(MessageOf(Restore(settings).status())); };
   fs::create_directories(settings.data_directory);  // Empty: made for it.
@@ -118,7 +118,7 @@ TEST_F(RestoredDirectory, TakesNobodysPlace) {
   EXPECT_THAT(message(), HasSubstr("exists and is not empty; give another --data-dir"));
 }
 
-TEST_F(RestoredDirectory, OneThatWasNotFinishedIsNoMemberAndMakesWay) {
+TEST_F(RestoredDirectory, AnInterruptedRestoreIsRejectedAndCanBeRepeated) {
   const Settings settings = SettingsOf("a");
   std::string whole = backup_;
   backup_.back() = static_cast<char>(backup_.back() ^ 1);

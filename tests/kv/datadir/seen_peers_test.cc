@@ -49,9 +49,9 @@ class SeenPeersTest : public ::testing::Test {
   std::string directory_;
 };
 
-TEST_F(SeenPeersTest, KnowsNobodyAtFirst) { EXPECT_EQ(Open()->IncarnationOf(NodeId{1}), std::nullopt); }
+TEST_F(SeenPeersTest, StartsEmpty) { EXPECT_EQ(Open()->IncarnationOf(NodeId{1}), std::nullopt); }
 
-TEST_F(SeenPeersTest, RemembersInTheNextLife) {
+TEST_F(SeenPeersTest, SurvivesARestart) {
   {
     const auto seen = Open();
     ASSERT_TRUE(seen->Record(NodeId{1}, Incarnation{10}).ok());
@@ -71,7 +71,7 @@ TEST_F(SeenPeersTest, TheFileHasItsFormat) {
   EXPECT_FALSE(fs::exists(File() + ".new"));
 }
 
-TEST_F(SeenPeersTest, TheFirstOneStays) {
+TEST_F(SeenPeersTest, KeepsTheFirstIncarnation) {
   const auto seen = Open();
   ASSERT_TRUE(seen->Record(NodeId{1}, Incarnation{10}).ok());
   EXPECT_TRUE(seen->Record(NodeId{1}, Incarnation{10}).ok());
@@ -80,7 +80,7 @@ TEST_F(SeenPeersTest, TheFirstOneStays) {
   EXPECT_EQ(Open()->IncarnationOf(NodeId{1}), Incarnation{10});
 }
 
-TEST_F(SeenPeersTest, WhatTheMembershipSaysCountsMore) {
+TEST_F(SeenPeersTest, TheMembershipOverridesTheHandshake) {
   const auto seen = Open();
   ASSERT_TRUE(seen->Record(NodeId{1}, Incarnation{10}).ok());
   EXPECT_TRUE(seen->Replace(NodeId{1}, Incarnation{11}).ok());
@@ -90,7 +90,7 @@ TEST_F(SeenPeersTest, WhatTheMembershipSaysCountsMore) {
   EXPECT_EQ(Open()->IncarnationOf(NodeId{2}), Incarnation{20});
 }
 
-TEST_F(SeenPeersTest, WhatCannotBeWrittenIsNotRemembered) {
+TEST_F(SeenPeersTest, AFailedWriteRecordsNothing) {
   const auto seen = Open();
   fs::create_directory(File() + ".new");  // In the way of the file.
   EXPECT_FALSE(seen->Record(NodeId{1}, Incarnation{10}).ok());
@@ -112,13 +112,13 @@ TEST_F(SeenPeersTest, DamageIsFoundInEveryByte) {
   EXPECT_TRUE(OpenWith(whole).ok());
 }
 
-TEST_F(SeenPeersTest, ANewerFormatIsRefused) {
-  const absl::Status refused = OpenWith("format 2\nsomething else\n");
-  EXPECT_TRUE(absl::IsFailedPrecondition(refused)) << refused;
-  EXPECT_THAT(std::string(MessageOf(refused)), HasSubstr("start a newer cairnd"));
+TEST_F(SeenPeersTest, ANewerFormatIsRejected) {
+  const absl::Status rejected = OpenWith("format 2\nsomething else\n");
+  EXPECT_TRUE(absl::IsFailedPrecondition(rejected)) << rejected;
+  EXPECT_THAT(std::string(MessageOf(rejected)), HasSubstr("start a newer cairnd"));
 }
 
-TEST_F(SeenPeersTest, ALineOfAnotherKindIsRefused) {
+TEST_F(SeenPeersTest, ALineOfAnotherKindIsRejected) {
   std::string text = "format 1\nguest 0000000000000001\n";
   std::ostringstream seal;
   seal << std::hex << std::setw(16) << std::setfill('0') << Checksum(text);

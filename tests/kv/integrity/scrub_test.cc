@@ -17,7 +17,7 @@
 namespace cairn::kv::test {
 namespace {
 
-TEST(Scrub, LooksAtAllFilesInEachRoundAndTellsWhatIsDamaged) {
+TEST(Scrub, ChecksAllFilesEachRoundAndReportsDamage) {
   const TempDirectory directory;
   const std::vector<std::string> paths = {directory.path() + "/whole", directory.path() + "/damaged"};
   for (const std::string& path : paths) std::ofstream(path) << "x";
@@ -30,7 +30,7 @@ TEST(Scrub, LooksAtAllFilesInEachRoundAndTellsWhatIsDamaged) {
                               return path == paths[1] ? Corruption(path, 5, "a bit") : absl::OkStatus();
                             }};
   {
-    const Scrub scrub({files}, {.between_rounds = std::chrono::milliseconds(0)},
+    const Scrub scrub({files}, {.round_interval = std::chrono::milliseconds(0)},
                       [&](const absl::Status& damage) {
                         EXPECT_EQ(MessageOf(damage), paths[1] + ": damaged at offset 5: a bit");
                         ++told;
@@ -40,7 +40,7 @@ TEST(Scrub, LooksAtAllFilesInEachRoundAndTellsWhatIsDamaged) {
   EXPECT_GE(told, 3) << "once in each round";
 }
 
-TEST(Scrub, WhatPassesIsNoDamage) {
+TEST(Scrub, IgnoresTransientErrors) {
   const TempDirectory directory;
   const std::vector<std::string> paths = {directory.path() + "/gone", directory.path() + "/busy"};
   std::ofstream(paths[1]) << "x";
@@ -52,7 +52,7 @@ TEST(Scrub, WhatPassesIsNoDamage) {
                               if (++looks == 2) second_round.Notify();
                               return absl::UnavailableError("too many open files");
                             }};
-  const Scrub scrub({files}, {.between_rounds = std::chrono::milliseconds(0)},
+  const Scrub scrub({files}, {.round_interval = std::chrono::milliseconds(0)},
                     [](const absl::Status& damage) { ADD_FAILURE() << damage; });
   second_round.WaitForNotification();
 }
@@ -67,7 +67,7 @@ bool ComesFromDisk(const std::string& path) {
   return after.ru_inblock > before.ru_inblock;
 }
 
-TEST(Scrub, ReadsTheDiskAndNotWhatTheKernelRemembersOfIt) {
+TEST(Scrub, BypassesThePageCache) {
   const TempDirectory directory;
   const std::string path = directory.path() + "/cached";
   std::ofstream(path) << std::string(8 << 20, 'x');
@@ -89,7 +89,7 @@ TEST(Scrub, ReadsTheDiskAndNotWhatTheKernelRemembersOfIt) {
   looked.WaitForNotification();
 }
 
-TEST(Scrub, EndsWhileItRests) {
+TEST(Scrub, StopsWhileSleeping) {
   const TempDirectory directory;
   const std::string path = directory.path() + "/large";
   std::ofstream(path) << "x";

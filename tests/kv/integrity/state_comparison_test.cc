@@ -43,9 +43,9 @@ Payload PutCommand(const std::string& key, const std::string& value) {
 }
 
 // What a member proposes is in the log at once; the first member leads.
-class LogEnd final : public raft::Group {
+class SharedLogGroup final : public raft::Group {
  public:
-  LogEnd(raft::NodeId self, std::vector<Payload>& log) : self_(self), log_(log) {}
+  SharedLogGroup(raft::NodeId self, std::vector<Payload>& log) : self_(self), log_(log) {}
   void Propose(Payload command, raft::ProposeDone done) override {
     log_.push_back(std::move(command));
     done(std::make_unique<KvResult>());
@@ -68,10 +68,10 @@ class LogEnd final : public raft::Group {
 };
 
 struct Member {
-  Member(std::uint64_t number, std::vector<Payload>& log) : id(number), court(id), group(id, log) {
+  Member(std::uint64_t number, std::vector<Payload>& log) : id(number), detector(id), group(id, log) {
     DatabaseOptions options;
-    options.court = &court;
-    database = *KvDatabase::OpenInMemory(home, options, AllMembers());
+    options.detector = &detector;
+    database = *KvDatabase::OpenInMemory(store_directory, options, AllMembers());
   }
 
   void Apply(const Payload& command) {
@@ -85,15 +85,15 @@ struct Member {
   }
 
   const raft::NodeId id;
-  MemoryHome home;
-  DigestCourt court;
-  LogEnd group;
-  Fitness fitness;
+  MemoryStoreDirectory store_directory;
+  DivergenceDetector detector;
+  SharedLogGroup group;
+  CorruptionState corruption_state;
   std::unique_ptr<KvDatabase> database;
   StateComparison comparison{
       group,
-      court,
-      fitness,
+      detector,
+      corruption_state,
       {.digest = [this] { return database->digest(); }, .alarms = [this] { return database->alarms(); }},
       {.self = id}};
 };
@@ -113,10 +113,10 @@ class StateComparisonTest : public testing::Test {
       for (std::size_t i = applied; i < log_.size(); ++i) member->Apply(log_[i]);
     }
   }
-  // What `liar` applies in place of what is in the log has the same form, and another value.
-  void PutBut(std::size_t liar, const std::string& other_value) {
+  // What `diverged` applies in place of what is in the log has the same form, and another value.
+  void PutWithDivergence(std::size_t diverged, const std::string& other_value) {
     CatchUp();
-    members_[liar]->Apply(PutCommand("k", other_value));
+    members_[diverged]->Apply(PutCommand("k", other_value));
     log_.push_back(PutCommand("k", "right"));
     CatchUp();
   }
@@ -127,12 +127,12 @@ class StateComparisonTest : public testing::Test {
     }
     return present;
   }
-  [[nodiscard]] std::string Unfit() const {
-    std::string unfit;
+  [[nodiscard]] std::string Quarantined() const {
+    std::string quarantined;
     for (const auto& member : members_) {
-      if (member->fitness.lost()) unfit += fmt::format("{} ", member->id);
+      if (member->corruption_state.is_corrupt()) quarantined += fmt::format("{} ", member->id);
     }
-    return unfit;
+    return quarantined;
   }
   [[nodiscard]] const Alarms& alarms() const { return *members_[0]->database->alarms(); }
 
@@ -154,28 +154,28 @@ TEST_F(StateComparisonTest, EqualMembersCostOneEntryForEachIntervalWithWrites) {
   EXPECT_LE(entries, 5U + 6U);
   Run(seconds(20));
   EXPECT_EQ(log_.size(), entries) << "nothing was written";
-  EXPECT_EQ(Unfit(), "");
+  EXPECT_EQ(Quarantined(), "");
   EXPECT_EQ(alarms(), Alarms{});
 }
 
-TEST_F(StateComparisonTest, AFollowerInTheMinorityIsUnfitAndTheOthersGoOn) {
-  PutBut(2, "wrong");
+TEST_F(StateComparisonTest, OnlyTheFollowerInTheMinorityIsMarkedCorrupt) {
+  PutWithDivergence(2, "wrong");
   Run(seconds(2));
-  EXPECT_EQ(Unfit(), "3 ");
-  EXPECT_EQ(alarms().unfit, std::vector{raft::NodeId{3}});
+  EXPECT_EQ(Quarantined(), "3 ");
+  EXPECT_EQ(alarms().quarantined, std::vector{raft::NodeId{3}});
   EXPECT_FALSE(alarms().Has(AlarmType::kCorrupt)) << "that would stop the writes of all";
   const std::size_t entries = log_.size();
   Run(seconds(20));
   EXPECT_EQ(log_.size(), entries) << "all has been said";
 }
 
-TEST_F(StateComparisonTest, ALeaderInTheMinorityIsUnfit) {
-  PutBut(0, "wrong");
+TEST_F(StateComparisonTest, ALeaderInTheMinorityIsMarkedCorrupt) {
+  PutWithDivergence(0, "wrong");
   Run(seconds(2));
-  EXPECT_EQ(Unfit(), "1 ");
+  EXPECT_EQ(Quarantined(), "1 ");
 }
 
-TEST_F(StateComparisonTest, WithoutAMajorityTheAlarmIsRaisedAndNobodyStops) {
+TEST_F(StateComparisonTest, WithoutAMajorityRaisesTheAlarmAndQuarantinesNoMember) {
   CatchUp();
   members_[0]->Apply(PutCommand("k", "one"));
   members_[1]->Apply(PutCommand("k", "two"));
@@ -185,23 +185,23 @@ TEST_F(StateComparisonTest, WithoutAMajorityTheAlarmIsRaisedAndNobodyStops) {
   EXPECT_FALSE(alarms().Has(AlarmType::kCorrupt)) << "who is away may decide";
   Run(seconds(4));
   EXPECT_TRUE(alarms().Has(AlarmType::kCorrupt));
-  EXPECT_EQ(Unfit(), "");
+  EXPECT_EQ(Quarantined(), "");
 }
 
-TEST_F(StateComparisonTest, WhoWasAwayDecides) {
+TEST_F(StateComparisonTest, AReturningMemberBreaksTheTie) {
   away_ = 2;
-  PutBut(1, "wrong");
+  PutWithDivergence(1, "wrong");
   Run(seconds(2));
-  EXPECT_EQ(Unfit(), "") << "one against one";
+  EXPECT_EQ(Quarantined(), "") << "one against one";
   away_.reset();
   CatchUp();
   Run(seconds(2));
-  EXPECT_EQ(Unfit(), "2 ");
+  EXPECT_EQ(Quarantined(), "2 ");
   EXPECT_FALSE(alarms().Has(AlarmType::kCorrupt));
 }
 
 // What one member proposes, and when.
-class OneComparison : public testing::Test {
+class SingleMemberComparison : public testing::Test {
  protected:
   // Steps for some time, ten times a second; what it proposes is answered at once.
   std::vector<CommandKind> During(milliseconds time) {
@@ -210,7 +210,7 @@ class OneComparison : public testing::Test {
       comparison_.Step(now_);
       while (!group_.proposals.empty()) {
         proposed.push_back(DecodeCommand(group_.proposals.front().first.bytes())->kind);
-        group_.Answer(std::make_unique<KvResult>());
+        group_.Respond(std::make_unique<KvResult>());
       }
       if (writes_) digest_.index = raft::Index{digest_.index.value() + 10};
     }
@@ -218,25 +218,25 @@ class OneComparison : public testing::Test {
   }
   // The second of three members says that it has something else.
   void Disagree(std::uint64_t index) {
-    court_.Hear({.member = raft::NodeId{2}, .index = raft::Index{index}, .digest = 8}, std::nullopt,
-                AllMembers().config);
-    court_.Hear({.member = raft::NodeId{1}, .index = raft::Index{index}, .digest = 7}, std::nullopt,
-                AllMembers().config);
+    detector_.OnReport({.member = raft::NodeId{2}, .index = raft::Index{index}, .digest = 8}, std::nullopt,
+                       AllMembers().config);
+    detector_.OnReport({.member = raft::NodeId{1}, .index = raft::Index{index}, .digest = 7}, std::nullopt,
+                       AllMembers().config);
   }
   void Decide(std::uint64_t index) {
-    court_.Hear({.member = raft::NodeId{3}, .index = raft::Index{index}, .digest = 7}, std::nullopt,
-                AllMembers().config);
+    detector_.OnReport({.member = raft::NodeId{3}, .index = raft::Index{index}, .digest = 7}, std::nullopt,
+                       AllMembers().config);
   }
 
   ScriptedGroup group_;
-  DigestCourt court_{raft::NodeId{1}};
-  Fitness fitness_;
+  DivergenceDetector detector_{raft::NodeId{1}};
+  CorruptionState corruption_state_;
   StateDigest digest_{.index = raft::Index{100}, .value = 7};
   bool writes_ = false;
   Alarms alarms_;
   StateComparison comparison_{group_,
-                              court_,
-                              fitness_,
+                              detector_,
+                              corruption_state_,
                               {.digest = [this] { return digest_; },
                                .alarms = [this] { return std::make_shared<const Alarms>(alarms_); }},
                               {.self = raft::NodeId{1}}};
@@ -245,7 +245,7 @@ class OneComparison : public testing::Test {
 
 using Kinds = std::vector<CommandKind>;
 
-TEST_F(OneComparison, WaitsForTheAnswerToWhatItProposed) {
+TEST_F(SingleMemberComparison, HasOneProposalInFlight) {
   for (int i = 0; i < 50; ++i) {
     digest_.index = raft::Index{100U + 10U * static_cast<unsigned>(i)};
     comparison_.Step(now_ + seconds(i));
@@ -253,31 +253,31 @@ TEST_F(OneComparison, WaitsForTheAnswerToWhatItProposed) {
   EXPECT_EQ(group_.proposals.size(), 1U);
 }
 
-TEST_F(OneComparison, ReportsOnceInAnInterval) {
+TEST_F(SingleMemberComparison, ReportsOnceInAnInterval) {
   writes_ = true;
   EXPECT_EQ(During(seconds(3)), Kinds(3, CommandKind::kReportDigest));
 }
 
-TEST_F(OneComparison, AnUnfitLeaderReportsNoDigests) {
+TEST_F(SingleMemberComparison, ACorruptLeaderReportsNoDigests) {
   writes_ = true;
-  fitness_.Lose(Fault::kDamage, "a table");
-  alarms_.unfit = {raft::NodeId{1}};
+  corruption_state_.MarkCorrupt(CorruptionKind::kDamage, "a table");
+  alarms_.quarantined = {raft::NodeId{1}};
   EXPECT_EQ(During(seconds(3)), Kinds());
 }
 
-TEST_F(OneComparison, SaysSoWhenItIsFitAgain) {
-  alarms_.unfit = {raft::NodeId{1}};
-  EXPECT_EQ(During(milliseconds(100)), Kinds{CommandKind::kReportFitness});
+TEST_F(SingleMemberComparison, ReportsThatItIsNoLongerCorrupt) {
+  alarms_.quarantined = {raft::NodeId{1}};
+  EXPECT_EQ(During(milliseconds(100)), Kinds{CommandKind::kReportCorruptionState});
 }
 
-TEST_F(OneComparison, AsksAnewWhileThereIsNoMajority) {
+TEST_F(SingleMemberComparison, StartsNewRoundsWhileThereIsNoMajority) {
   writes_ = true;
   Disagree(100);
   EXPECT_EQ(During(seconds(3)), Kinds(3, CommandKind::kReportDigest))
       << "whoever was away may have forgotten";
 }
 
-TEST_F(OneComparison, RaisesTheAlarmOnce) {
+TEST_F(SingleMemberComparison, RaisesTheAlarmOnce) {
   Disagree(100);
   During(seconds(5));
   EXPECT_EQ(During(milliseconds(100)), Kinds{CommandKind::kAlarm});
@@ -285,7 +285,7 @@ TEST_F(OneComparison, RaisesTheAlarmOnce) {
   EXPECT_EQ(During(seconds(9)), Kinds());
 }
 
-TEST_F(OneComparison, EachDisputeHasItsTime) {
+TEST_F(SingleMemberComparison, EachMismatchGetsItsOwnTimeout) {
   Disagree(100);
   During(seconds(4));
   Decide(100);

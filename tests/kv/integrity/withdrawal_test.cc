@@ -13,50 +13,51 @@ namespace {
 
 using std::chrono::seconds;
 
-class WithdrawalTest : public testing::Test {
+class QuarantineTest : public testing::Test {
  protected:
   const kv::test::TempDirectory directory_;
   kv::test::ScriptedGroup group_;
-  kv::Fitness fitness_;
+  kv::CorruptionState corruption_state_;
   bool alone_ = false;
-  Withdrawal withdrawal_{
-      fitness_, group_, {.directory = directory_.path(), .patience = seconds(2), .is_alone = [this] {
-                           return alone_;
-                         }}};
+  Quarantine quarantine_{corruption_state_,
+                         group_,
+                         {.directory = directory_.path(),
+                          .transfer_interval = seconds(2),
+                          .is_only_voter = [this] { return alone_; }}};
   std::chrono::steady_clock::time_point now_{seconds(100)};
 };
 
-TEST_F(WithdrawalTest, DoesNothingWhileTheDataIsRight) {
-  EXPECT_TRUE(withdrawal_.IsFit(now_));
-  withdrawal_.Remember();
+TEST_F(QuarantineTest, DoesNothingWhileTheDataIsIntact) {
+  EXPECT_TRUE(quarantine_.CheckIntact(now_));
+  quarantine_.PersistFinding();
   EXPECT_EQ(group_.transfers, 0);
   EXPECT_EQ(ReadFinding(directory_.path())->text, "");
 }
 
-TEST_F(WithdrawalTest, RemembersWhatWasFound) {
-  fitness_.Lose(kv::Fault::kDivergence, "it differs");
-  EXPECT_FALSE(withdrawal_.IsFit(now_));
+TEST_F(QuarantineTest, PersistsTheFinding) {
+  corruption_state_.MarkCorrupt(kv::CorruptionKind::kDivergence, "it differs");
+  EXPECT_FALSE(quarantine_.CheckIntact(now_));
   EXPECT_EQ(ReadFinding(directory_.path())->text, "it differs");
-  EXPECT_EQ(ReadFinding(directory_.path())->fault, kv::Fault::kDivergence);
+  EXPECT_EQ(ReadFinding(directory_.path())->kind, kv::CorruptionKind::kDivergence);
 }
 
-TEST_F(WithdrawalTest, HandsLeadershipOverWheneverItHasIt) {
-  fitness_.Lose(kv::Fault::kDamage, "a table");
+TEST_F(QuarantineTest, TransfersLeadershipWheneverItLeads) {
+  corruption_state_.MarkCorrupt(kv::CorruptionKind::kDamage, "a table");
   group_.leads = false;
-  withdrawal_.IsFit(now_);
+  quarantine_.CheckIntact(now_);
   EXPECT_EQ(group_.transfers, 0) << "it has none";
   group_.leads = true;
-  withdrawal_.IsFit(now_);
-  withdrawal_.IsFit(now_ + seconds(1));
+  quarantine_.CheckIntact(now_);
+  quarantine_.CheckIntact(now_ + seconds(1));
   EXPECT_EQ(group_.transfers, 1) << "the first try may still succeed";
-  withdrawal_.IsFit(now_ + seconds(2));
+  quarantine_.CheckIntact(now_ + seconds(2));
   EXPECT_EQ(group_.transfers, 2);
 }
 
-TEST_F(WithdrawalTest, LeadsOnWhereNobodyElseCould) {
+TEST_F(QuarantineTest, TheOnlyVoterKeepsLeadership) {
   alone_ = true;
-  fitness_.Lose(kv::Fault::kDamage, "a table");
-  EXPECT_FALSE(withdrawal_.IsFit(now_));
+  corruption_state_.MarkCorrupt(kv::CorruptionKind::kDamage, "a table");
+  EXPECT_FALSE(quarantine_.CheckIntact(now_));
   EXPECT_EQ(group_.transfers, 0);
 }
 

@@ -34,31 +34,33 @@ class Expiry : public testing::Test {
   }
 
   // Answers it; if applied, the leases named are gone.
-  void Answer(absl::Status status) {
+  void Respond(absl::Status status) {
     auto [command, done] = std::move(group_.proposals.front());
     group_.proposals.pop_front();
     if (!status.ok()) return done(std::move(status));
     v1::ExpireLeases body;
     const auto decoded = DecodeCommand(command.bytes());
     ASSERT_TRUE(body.ParseFromArray(decoded->body.data(), static_cast<int>(decoded->body.size())));
-    for (const std::int64_t id : body.ids()) book_->Remove(LeaseId{id});
+    for (const std::int64_t id : body.ids()) table_->Remove(LeaseId{id});
     for (const std::int64_t id : body.sessions()) sessions_->Remove(SessionId{id});
     done(std::make_unique<raft::ApplyResult>());
   }
 
   void Add(std::int64_t id, std::uint64_t deadline) {
-    book_->Add(LeaseId{id}, {.ttl_seconds = 1, .deadline = ClusterTime{deadline}});
+    table_->Add(LeaseId{id}, {.ttl_seconds = 1, .deadline = ClusterTime{deadline}});
   }
 
   const std::chrono::steady_clock::time_point start_{std::chrono::seconds(1000)};
   ScriptedGroup group_;
-  std::shared_ptr<LeaseBook> book_ = std::make_shared<LeaseBook>();
-  std::shared_ptr<SessionBook> sessions_ = std::make_shared<SessionBook>();
+  std::shared_ptr<LeaseTable> table_ = std::make_shared<LeaseTable>();
+  std::shared_ptr<SessionTable> sessions_ = std::make_shared<SessionTable>();
   ClusterTime time_{10'000};
   bool held_ = false;
   std::unique_ptr<LeaseExpiry> expiry_ = std::make_unique<LeaseExpiry>(
       group_,
-      [this] { return LeaseState{.book = book_, .sessions = sessions_, .time = time_, .held = held_}; },
+      [this] {
+        return LeaseState{.leases = table_, .sessions = sessions_, .time = time_, .expiry_suspended = held_};
+      },
       LeaseExpiryOptions{.election_timeout = milliseconds(400), .leases_per_entry = 2});
 };
 
@@ -71,7 +73,7 @@ TEST_F(Expiry, ProposesAnElectionTimeoutAfterTheDeadlineAndNotBefore) {
   EXPECT_EQ(Proposed(), "[7]");
 }
 
-TEST_F(Expiry, IsTheLeadersAffair) {
+TEST_F(Expiry, RunsOnlyOnTheLeader) {
   Add(7, 1);
   group_.leads = false;
   Step(0);
@@ -82,7 +84,7 @@ TEST_F(Expiry, IsTheLeadersAffair) {
   EXPECT_EQ(Proposed(), "[7]");
 }
 
-TEST_F(Expiry, EndsNothingWhileLeasesAreHeld) {
+TEST_F(Expiry, ExpiresNothingWhileSuspended) {
   Add(7, 1);
   held_ = true;
   Step(0);
@@ -92,30 +94,30 @@ TEST_F(Expiry, EndsNothingWhileLeasesAreHeld) {
   EXPECT_EQ(Proposed(), "[7]");
 }
 
-TEST_F(Expiry, GoesOnByItselfWhileMoreIsDueWithOneEntryAtATime) {
+TEST_F(Expiry, ChainsProposalsWithOneInFlight) {
   for (std::int64_t id = 1; id <= 5; ++id) Add(id, static_cast<std::uint64_t>(id));
   Step(0);
   Step(1);
   EXPECT_EQ(Proposed(), "[1 2]");
-  Answer(absl::OkStatus());
+  Respond(absl::OkStatus());
   EXPECT_EQ(Proposed(), "[3 4]");
-  Answer(absl::OkStatus());
+  Respond(absl::OkStatus());
   EXPECT_EQ(Proposed(), "[5]");
-  Answer(absl::OkStatus());
+  Respond(absl::OkStatus());
   EXPECT_EQ(Proposed(), "none");
 }
 
-TEST_F(Expiry, ProposesAgainAtTheNextStepWhatFailed) {
+TEST_F(Expiry, RetriesAtTheNextStep) {
   Add(7, 1);
   Step(0);
-  Answer(raft::MakeRaftError(raft::RaftError::kLost, "the leader changed"));
+  Respond(raft::MakeRaftError(raft::RaftError::kLost, "the leader changed"));
   EXPECT_EQ(Proposed(), "none");
   Step(1);
   EXPECT_EQ(Proposed(), "[7]");
 }
 
 // Design 4.1: without entries cluster time stands still, and with it every deadline.
-TEST_F(Expiry, CarriesTheTimeOnWhileThereAreLeases) {
+TEST_F(Expiry, AdvancesClusterTimeWhileLeasesExist) {
   Step(0);
   Step(5000);
   EXPECT_EQ(Proposed(), "none") << "there is no lease";
@@ -124,7 +126,7 @@ TEST_F(Expiry, CarriesTheTimeOnWhileThereAreLeases) {
   EXPECT_EQ(Proposed(), "none") << "nobody knows yet how long the time has stood still";
   Step(5101);
   EXPECT_EQ(Proposed(), "[]");
-  Answer(absl::OkStatus());
+  Respond(absl::OkStatus());
   time_ = ClusterTime{10'300};
   Step(5200);
   Step(5299);
@@ -137,22 +139,22 @@ TEST_F(Expiry, CarriesTheTimeOnWhileThereAreLeases) {
   EXPECT_EQ(Proposed(), "[]");
 }
 
-TEST_F(Expiry, EndsSessionsAsItEndsLeasesAndCarriesTheTimeOnForThem) {
+TEST_F(Expiry, TreatsSessionsLikeLeases) {
   sessions_->Add(SessionId{5}, {.ttl_seconds = 1, .deadline = ClusterTime{10'000}});
   Step(0);
   Step(100);
   EXPECT_EQ(Proposed(), "[]") << "it is over, but not by an election timeout";
-  Answer(absl::OkStatus());
+  Respond(absl::OkStatus());
   time_ = ClusterTime{10'400};
   Step(101);
   EXPECT_EQ(Proposed(), "[] and sessions [5]");
 }
 
-TEST_F(Expiry, MayGoWhileAnEntryIsOnItsWay) {
+TEST_F(Expiry, CanBeDestroyedWithAProposalInFlight) {
   for (std::int64_t id = 1; id <= 3; ++id) Add(id, 1);
   Step(0);
   expiry_.reset();
-  Answer(absl::OkStatus());
+  Respond(absl::OkStatus());
   EXPECT_EQ(Proposed(), "none");
 }
 

@@ -73,7 +73,7 @@ class Plan : public testing::Test {
 
 // The quorum stays what it is until the new member has the log: a voter with nothing would stop a cluster of
 // one.
-TEST_F(Plan, AVoterBeginsAsALearnerThatIsToVote) {
+TEST_F(Plan, AVoterIsAddedAsAJoiningLearner) {
   Voters(1);
   const auto change = PlanAdd(view(), Newcomer(NewMember::As::kVoter), kAnyNumber);
   ASSERT_TRUE(change.ok()) << change.status();
@@ -85,7 +85,7 @@ TEST_F(Plan, AVoterBeginsAsALearnerThatIsToVote) {
   EXPECT_EQ(directory.members(0).peer_urls(0), "http://new:2380");
 }
 
-TEST_F(Plan, AVoterNeedsStartedOnesAndAFreeUrl) {
+TEST_F(Plan, AddingAVoterNeedsAStartedQuorumAndAnUnusedUrl) {
   Voters(3);
   EXPECT_TRUE(AddingVoter().ok());
   Member(2).name = "";
@@ -110,7 +110,7 @@ TEST_F(Plan, LearnersMayBeLimited) {
   EXPECT_TRUE(PlanAdd(view(), Newcomer(NewMember::As::kVoter), 1).ok());
 }
 
-TEST_F(Plan, RemovingLeavesAQuorumThatAnswers) {
+TEST_F(Plan, RemovalMustLeaveAnActiveQuorum) {
   Voters(3);
   EXPECT_TRUE(Removing(1).ok());  // The leader, too.
   Follower(2).active = false;
@@ -126,7 +126,7 @@ TEST_F(Plan, TheOnlyMemberStays) {
 }
 
 // Clients see two voters. The first may go as soon as the second votes, so the refusal is one that passes.
-TEST_F(Plan, TheOnlyOneThatVotesStaysUntilAnotherDoes) {
+TEST_F(Plan, TheOnlyVoterCannotBeRemoved) {
   Voters(1);
   Joining(2);
   EXPECT_EQ(Removing(1), errors::Unhealthy());
@@ -167,7 +167,7 @@ TEST_F(Plan, ALearnerInSyncHasNineTenthsOfAShortLog) {
   EXPECT_EQ(Promoting(2), errors::LearnerNotReady());
 }
 
-TEST_F(Plan, OneVoterTakesThePlaceOfAnotherInOneChange) {
+TEST_F(Plan, ReplacesAVoterInOneChange) {
   Voters(3);
   Learner(4);
   Follower(2).active = false;
@@ -181,14 +181,14 @@ TEST_F(Plan, OneVoterTakesThePlaceOfAnotherInOneChange) {
   EXPECT_EQ(PlanReplace(view(), NodeId{7}, NodeId{4}).status(), errors::MemberNotFound());
 }
 
-TEST_F(Plan, WhoHasNoVoteHandsNoneOver) {
+TEST_F(Plan, ALearnerCannotBeReplaced) {
   Voters(3);
   Learner(4);
   Learner(5);
   EXPECT_EQ(PlanReplace(view(), NodeId{4}, NodeId{5}).status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
-TEST_F(Plan, AReplacementThatIsMadeIsMade) {
+TEST_F(Plan, ReplacementIsIdempotent) {
   Voters(3);
   members_.removed = {NodeId{7}};
   const auto change = PlanReplace(view(), NodeId{7}, NodeId{3});
@@ -199,30 +199,30 @@ TEST_F(Plan, AReplacementThatIsMadeIsMade) {
 TEST_F(Plan, AJoiningMemberVotesOnceItHasStartedAndCaughtUp) {
   Voters(1);
   MemberInfo& joining = Joining(2);
-  EXPECT_EQ(PlanVote(view()).steps,
+  EXPECT_EQ(PlanAutoPromote(view()).steps,
             (std::vector<raft::MembershipStep>{{.kind = Kind::kAddVoter, .id = NodeId{2}}}));
   joining.name = "";
-  EXPECT_TRUE(PlanVote(view()).steps.empty());
+  EXPECT_TRUE(PlanAutoPromote(view()).steps.empty());
   joining.name = "n2";
   Follower(2).match = raft::Index{10};
-  EXPECT_TRUE(PlanVote(view()).steps.empty());
+  EXPECT_TRUE(PlanAutoPromote(view()).steps.empty());
 }
 
-TEST_F(Plan, ALearnerThatIsToStayOneGetsNoVote) {
+TEST_F(Plan, AnExplicitLearnerIsNotAutoPromoted) {
   Voters(1);
   Learner(2);
-  EXPECT_TRUE(PlanVote(view()).steps.empty());
+  EXPECT_TRUE(PlanAutoPromote(view()).steps.empty());
 }
 
 // Two of three answer; with a fourth voter that answers three of four do, so it may vote. If another one
 // falls silent, its vote would not help, and the change could not be committed.
-TEST_F(Plan, NobodyGetsAVoteThatCouldNotBeCommitted) {
+TEST_F(Plan, AutoPromotionNeedsAnActiveQuorum) {
   Voters(3);
   Joining(4);
   Follower(2).active = false;
-  EXPECT_FALSE(PlanVote(view()).steps.empty());
+  EXPECT_FALSE(PlanAutoPromote(view()).steps.empty());
   Follower(3).active = false;
-  EXPECT_TRUE(PlanVote(view()).steps.empty());
+  EXPECT_TRUE(PlanAutoPromote(view()).steps.empty());
 }
 
 }  // namespace

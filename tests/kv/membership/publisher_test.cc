@@ -26,7 +26,7 @@ class FakeGroup final : public raft::Group {
   void TransferLeadership(std::optional<raft::NodeId>, absl::AnyInvocable<void(absl::Status)>) override {}
   void ChangeMembership(raft::MembershipChange, raft::ProposeDone) override {}
 
-  void Answer(absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
+  void Respond(absl::StatusOr<std::unique_ptr<raft::ApplyResult>> result) {
     waiting.back()(std::move(result));
     waiting.pop_back();
   }
@@ -60,7 +60,7 @@ class PublisherTest : public ::testing::Test {
   steady_clock::time_point now_;
 };
 
-TEST_F(PublisherTest, ProposesWhatThisMemberIsAndIsDoneWhenItIsApplied) {
+TEST_F(PublisherTest, ProposesItsAttributesAndIsDoneOnceApplied) {
   ASSERT_TRUE(publisher_->Step(now_).ok());
   ASSERT_EQ(group_.commands.size(), 1U);
   const auto command = kv::DecodeCommand(group_.commands[0].bytes());
@@ -75,12 +75,12 @@ TEST_F(PublisherTest, ProposesWhatThisMemberIsAndIsDoneWhenItIsApplied) {
   EXPECT_EQ(body.peer_urls(0), "http://h:2");
 
   members_->members[0] = self_;
-  group_.Answer(Result(absl::OkStatus()));
+  group_.Respond(Result(absl::OkStatus()));
   ASSERT_TRUE(publisher_->Step(now_).ok());
   EXPECT_TRUE(publisher_->done());
 }
 
-TEST_F(PublisherTest, SaysNothingWhenTheClusterKnowsAlready) {
+TEST_F(PublisherTest, ProposesNothingIfAlreadyPublished) {
   members_->members[0] = self_;
   ASSERT_TRUE(publisher_->Step(now_).ok());
 
@@ -93,24 +93,24 @@ TEST_F(PublisherTest, TriesAgainAfterAPauseUntilItIsApplied) {
   ASSERT_TRUE(publisher_->Step(now_ + milliseconds(2000)).ok());
   EXPECT_EQ(group_.commands.size(), 1U) << "while one is on its way, no second one";
 
-  group_.Answer(raft::MakeRaftError(raft::RaftError::kNoLeader, "nobody leads"));
+  group_.Respond(raft::MakeRaftError(raft::RaftError::kNoLeader, "nobody leads"));
   ASSERT_TRUE(publisher_->Step(now_ + milliseconds(100)).ok());
   EXPECT_EQ(group_.commands.size(), 1U);
   ASSERT_TRUE(publisher_->Step(now_ + milliseconds(2000)).ok());
   EXPECT_EQ(group_.commands.size(), 2U);
 }
 
-TEST_F(PublisherTest, ARefusalByTheClusterIsFinal) {
+TEST_F(PublisherTest, ARejectionByTheClusterIsFinal) {
   ASSERT_TRUE(publisher_->Step(now_).ok());
-  group_.Answer(Result(absl::FailedPreconditionError("member 5 has lost its data")));
+  group_.Respond(Result(absl::FailedPreconditionError("member 5 has lost its data")));
 
   EXPECT_TRUE(absl::IsFailedPrecondition(publisher_->Step(now_)));
 }
 
-TEST_F(PublisherTest, AnAnswerMayComeAfterItsEnd) {
+TEST_F(PublisherTest, ACallbackMayOutliveThePublisher) {
   ASSERT_TRUE(publisher_->Step(now_).ok());
   publisher_.reset();
-  group_.Answer(raft::MakeRaftError(raft::RaftError::kStopped, "stopped"));
+  group_.Respond(raft::MakeRaftError(raft::RaftError::kStopped, "stopped"));
 }
 
 }  // namespace

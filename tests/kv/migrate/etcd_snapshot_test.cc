@@ -27,7 +27,7 @@ TEST(Bolt, TreesOfEverySizeAreReadBack) {
   }
 }
 
-TEST(Bolt, ACycleIsRefused) {
+TEST(Bolt, ACycleIsRejected) {
   std::string file = WriteBolt(EtcdContents(100));
   MemoryFile input(file);
   const std::string root = bolt::Reader::Open(input)->buckets().at("key").substr(0, 8);
@@ -35,13 +35,13 @@ TEST(Bolt, ACycleIsRefused) {
   EXPECT_THAT(ErrorOfSnapshot(file), HasSubstr("do not form a tree"));
 }
 
-TEST(Bolt, ALoweredElementCountIsRefused) {
+TEST(Bolt, ALoweredElementCountIsRejected) {
   std::string file = WriteBolt(EtcdContents(5));
   --file[3 * kTestPageBytes + 10];
   EXPECT_THAT(ErrorOfSnapshot(file), HasSubstr("wrong position"));
 }
 
-TEST(EtcdSnapshot, EveryChangedByteAndEveryTruncationIsRefused) {
+TEST(EtcdSnapshot, EveryChangedByteAndEveryTruncationIsRejected) {
   std::string file = WriteBolt(EtcdContents(5));
   Sha256 digest;
   digest.Add(file);
@@ -58,7 +58,7 @@ TEST(EtcdSnapshot, EveryChangedByteAndEveryTruncationIsRefused) {
   }
 }
 
-TEST(EtcdSnapshot, AMissingRevisionIsRefusedUnlessCompacted) {
+TEST(EtcdSnapshot, AMissingRevisionIsRejectedUnlessCompacted) {
   BoltContents contents = EtcdContents(5);
   contents["key"].erase(etcd::EncodeRevision({.main = Revision{3}}));
   EXPECT_THAT(ErrorOfSnapshot(WriteBolt(contents)), HasSubstr("lacks revision 3"));

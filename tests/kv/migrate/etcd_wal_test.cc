@@ -39,7 +39,7 @@ TEST(EtcdWal, EntriesWithoutAMissingEffectAreAccepted) {
   EXPECT_TRUE(IsComplete(AppliedLog().Entry(6, kWalPut).Entry(6, kWalLogin).bytes()));
 }
 
-TEST(EtcdWal, UnappliedChangesAreRefused) {
+TEST(EtcdWal, UnappliedChangesAreRejected) {
   EXPECT_FALSE(IsComplete(AppliedLog().Entry(6, kWalPut).Entry(7, kWalLogin).bytes()));
   EXPECT_FALSE(IsComplete(AppliedLog().Entry(6, kWalUserAdd).bytes()));
   EXPECT_FALSE(IsComplete(AppliedLog().Entry(6, kWalCompact, 4).bytes()));

@@ -28,7 +28,7 @@ class Migration : public testing::Test {
   [[nodiscard]] std::string Path(const std::string& name) const { return directory_.path() + "/" + name; }
 
   [[nodiscard]] std::shared_ptr<Generation> Open(const std::string& name) const {
-    return Generation::Open(DiskHome(Path(name), {}).OpenCurrent().value(), {}, nullptr).value();
+    return Generation::Open(DiskStoreDirectory(Path(name), {}).OpenCurrent().value(), {}, nullptr).value();
   }
 
   RestoredContents Import(const BoltContents& contents, const std::string& name,
@@ -146,8 +146,10 @@ TEST_F(Migration, OnlyUsersAndRolesRaiseTheClusterVersion) {
 
 TEST_F(Migration, AnInterruptedExportLeavesNothing) {
   Import(EtcdContents(3), "store");
-  DiskHome home(Path("store"), {});
-  ASSERT_TRUE(files::Append(Path("backup"), Make(home.MakeImage(home.OpenCurrent().value()).value())).ok());
+  DiskStoreDirectory store_directory(Path("store"), {});
+  ASSERT_TRUE(files::Append(Path("backup"),
+                            Make(store_directory.MakeImage(store_directory.OpenCurrent().value()).value()))
+                  .ok());
   std::filesystem::create_directory(Path("out"));
   for (const std::string_view last : {"unpacking", "writing", "computing"}) {
     int calls = 0;

@@ -18,7 +18,7 @@ bool DisksAreLow(const std::vector<std::uint64_t>& low, const std::vector<std::u
   return Alarms{.low_on_disk = Ids(low)}.DisksAreLow(config);
 }
 
-TEST(Alarms, DisksAreLowWhenNoMajorityOfTheVotersHasRoom) {
+TEST(Alarms, DisksAreLowUnlessAMajorityOfVotersHasSpace) {
   EXPECT_FALSE(DisksAreLow({}, {1}));
   EXPECT_TRUE(DisksAreLow({1}, {1}));
   EXPECT_TRUE(DisksAreLow({1}, {1, 2})) << "both are needed";
@@ -28,12 +28,12 @@ TEST(Alarms, DisksAreLowWhenNoMajorityOfTheVotersHasRoom) {
   EXPECT_FALSE(DisksAreLow({1, 2}, {1, 2, 3, 4, 5}));
 }
 
-TEST(Alarms, DisksOfLearnersAndStrangersDoNotCount) {
+TEST(Alarms, DisksOfLearnersAndNonMembersDoNotCount) {
   EXPECT_FALSE(DisksAreLow({7, 8, 9}, {1, 2, 3}));
   EXPECT_FALSE(DisksAreLow({1, 9}, {1, 2, 3}));
 }
 
-TEST(Alarms, WhileMembersChangeBothMajoritiesNeedRoom) {
+TEST(Alarms, AJointConfigurationNeedsSpaceInBothMajorities) {
   EXPECT_TRUE(DisksAreLow({1, 2}, {3, 4, 5}, {1, 2, 3}));
   EXPECT_FALSE(DisksAreLow({1, 4}, {3, 4, 5}, {1, 2, 3}));
 }

@@ -70,7 +70,7 @@ TEST(KeyValue, DecodingGarbageNeverReadsOutsideAndAgreesWithProtobufWhenItSuccee
   }
 }
 
-TEST(KeyValue, ATagThatIsLongerThanItNeedsToBeIsTakenAsFarAsProtobufTakesIt) {
+TEST(KeyValue, OverlongTagsAreHandledLikeProtobuf) {
   for (std::size_t bytes = 1; bytes <= 8; ++bytes) {
     std::string encoded(1, '\x20');  // The version, field 4.
     for (std::size_t i = 1; i < bytes; ++i) {
@@ -87,7 +87,7 @@ TEST(KeyValue, ATagThatIsLongerThanItNeedsToBeIsTakenAsFarAsProtobufTakesIt) {
   }
 }
 
-TEST(KeyValue, ALengthThatIsLongerThanItNeedsToBeIsTakenAsFarAsProtobufTakesIt) {
+TEST(KeyValue, OverlongLengthsAreHandledLikeProtobuf) {
   for (std::size_t bytes = 1; bytes <= 10; ++bytes) {
     const std::string encoded = '\x0a' + std::string(bytes - 1, '\x80') + '\0';  // An empty key.
     mvccpb::KeyValue message;
@@ -95,7 +95,7 @@ TEST(KeyValue, ALengthThatIsLongerThanItNeedsToBeIsTakenAsFarAsProtobufTakesIt) 
   }
 }
 
-TEST(KeyValue, EveryTruncationIsRefusedOrShorter) {
+TEST(KeyValue, EveryTruncationIsRejectedOrShorter) {
   std::string encoded;
   AppendKeyValue(encoded, {.key = "key", .value = "value", .create = Revision{1}, .mod = Revision{300}});
   for (std::size_t cut = 0; cut < encoded.size(); ++cut) {
@@ -151,7 +151,7 @@ TEST(MessageWriter, MeasuresExactlyWhatItDoesNotKeep) {
   }
 }
 
-TEST(MessageWriter, ManySmallPiecesAreNotOneLargeText) {
+TEST(MessageWriter, ManySmallFieldsUseSeveralBuffers) {
   etcdserverpb::RangeResponse expected;
   MessageWriter out;
   for (int i = 0; i < 5000; ++i) {

@@ -28,10 +28,10 @@ class AutoCompactionTest : public testing::Test {
     EXPECT_TRUE(request.ParseFromArray(command->body.data(), static_cast<int>(command->body.size())));
     return request.revision();
   }
-  void Answer(const absl::Status& status) {
+  void Respond(const absl::Status& status) {
     auto result = std::make_unique<KvResult>();
     result->status = status;
-    group_.Answer(std::move(result));
+    group_.Respond(std::move(result));
   }
   // One step for each second up to `second`; the revision is ten times the second.
   void StepTo(int second) {
@@ -48,26 +48,26 @@ class AutoCompactionTest : public testing::Test {
   AutoCompaction compaction_{group_, [this] { return current_; }, KeepFor{seconds(100)}, start_};
 };
 
-TEST_F(AutoCompactionTest, ProposesOnceAndGoesOnWhenThatIsDone) {
+TEST_F(AutoCompactionTest, HasOneProposalInFlight) {
   StepTo(99);
   EXPECT_EQ(Proposed(), std::nullopt);
   StepTo(190);
   EXPECT_EQ(Proposed(), 0) << "one, though nobody answers";
-  Answer(absl::OkStatus());
+  Respond(absl::OkStatus());
   StepTo(200);
   EXPECT_EQ(Proposed(), 900);
 }
 
-TEST_F(AutoCompactionTest, WhatIsCompactedAlreadyIsDone) {
+TEST_F(AutoCompactionTest, AnAlreadyCompactedRevisionCountsAsSuccess) {
   StepTo(100);
-  Answer(errors::Compacted());
+  Respond(errors::Compacted());
   StepTo(199);
   EXPECT_EQ(Proposed(), std::nullopt);
 }
 
-TEST_F(AutoCompactionTest, AProposalThatWasLostIsMadeAgain) {
+TEST_F(AutoCompactionTest, RetriesALostProposal) {
   StepTo(100);
-  group_.Answer(raft::MakeRaftError(raft::RaftError::kNoLeader, "none"));
+  group_.Respond(raft::MakeRaftError(raft::RaftError::kNoLeader, "none"));
   StepTo(110);
   EXPECT_EQ(Proposed(), 0);
 }

@@ -39,24 +39,24 @@ class Timeline {
   CompactionSchedule schedule_;
 };
 
-TEST(CompactionSchedule, KeepsAllIfItIsTold) { EXPECT_EQ(Timeline(KeepAll()).To(hours(100)), ""); }
+TEST(CompactionSchedule, NeverCompactsWhenDisabled) { EXPECT_EQ(Timeline(KeepAll()).To(hours(100)), ""); }
 
-TEST(CompactionSchedule, KeepsAnHourAndCompactsOnceInIt) {
+TEST(CompactionSchedule, AnHourOfRetentionCompactsHourly) {
   // In minutes: at 60 what is older than 60, at 120 what was current at 54, since it is noted every six
   // minutes.
   EXPECT_EQ(Timeline(KeepFor{hours(1)}).To(hours(4)), "3600: 0, 7200: 3240, 10800: 6840, 14400: 10440");
 }
 
-TEST(CompactionSchedule, OfALongerTimeCompactsEveryHourToo) {
+TEST(CompactionSchedule, LongerRetentionAlsoCompactsHourly) {
   EXPECT_EQ(Timeline(KeepFor{hours(3)}).To(hours(5)), "10800: 0, 14400: 3240, 18000: 6840");
 }
 
-TEST(CompactionSchedule, OfAShortTimeCompactsAsOften) {
+TEST(CompactionSchedule, ShortRetentionCompactsOncePerPeriod) {
   EXPECT_EQ(Timeline(KeepFor{seconds(10)}).To(seconds(35)), "10: 0, 20: 9, 30: 19");
 }
 
 // Whatever the period: nothing younger goes, and nothing stays that is much older.
-TEST(CompactionSchedule, NeverTakesWhatIsYoungerThanThePeriod) {
+TEST(CompactionSchedule, KeepsHistoryYoungerThanThePeriod) {
   for (const std::int64_t period : {1, 7, 60, 100, 3601, 5000, 36'000}) {
     CompactionSchedule schedule(KeepFor{seconds(period)}, CompactionSchedule::Time());
     std::int64_t compacted = 0;
@@ -74,7 +74,7 @@ TEST(CompactionSchedule, NeverTakesWhatIsYoungerThanThePeriod) {
   }
 }
 
-TEST(CompactionSchedule, DoesNothingWhereNothingHappened) {
+TEST(CompactionSchedule, DoesNotCompactWithoutNewRevisions) {
   CompactionSchedule schedule(KeepFor{seconds(10)}, CompactionSchedule::Time());
   int compactions = 0;
   for (int second = 0; second < 100; ++second) {
@@ -86,13 +86,13 @@ TEST(CompactionSchedule, DoesNothingWhereNothingHappened) {
   EXPECT_EQ(compactions, 1);
 }
 
-TEST(CompactionSchedule, TriesAgainAtTheNextLook) {
+TEST(CompactionSchedule, RetriesAtTheNextSample) {
   Timeline run(KeepFor{hours(1)});
   EXPECT_EQ(run.To(minutes(61), /*leads=*/true, /*succeeds=*/false), "3600: 0");
   EXPECT_EQ(run.To(minutes(67)), "3960: 0");
 }
 
-TEST(CompactionSchedule, ANewLeaderKnowsWhatWasCurrentBeforeItLed) {
+TEST(CompactionSchedule, ANewLeaderUsesItsEarlierSamples) {
   Timeline run(KeepFor{hours(1)});
   EXPECT_EQ(run.To(minutes(150), /*leads=*/false), "");
   EXPECT_EQ(run.To(minutes(157)), "9360: 5400") << "at the next look, and all but the last 66 minutes";

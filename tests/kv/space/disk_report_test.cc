@@ -13,7 +13,7 @@
 namespace cairn::kv::test {
 namespace {
 
-class DiskReportTest : public testing::Test {
+class DiskReporterTest : public testing::Test {
  protected:
   // What is on its way; "nothing".
   [[nodiscard]] std::string Proposed() const {
@@ -29,26 +29,26 @@ class DiskReportTest : public testing::Test {
 
   ScriptedGroup group_;
   std::shared_ptr<const Alarms> alarms_ = std::make_shared<const Alarms>();
-  DiskReport report_{group_, raft::NodeId{7}, [this] { return alarms_; }};
+  DiskReporter report_{group_, raft::NodeId{7}, [this] { return alarms_; }};
 };
 
-TEST_F(DiskReportTest, SaysWhatTheClusterDoesNotKnow) {
+TEST_F(DiskReporterTest, ReportsWhenTheReplicatedStateDiffers) {
   report_.Step(false);
   EXPECT_EQ(Proposed(), "nothing");
   report_.Step(true);
   report_.Step(true);
   EXPECT_EQ(Proposed(), "low");
   alarms_ = std::make_shared<const Alarms>(Alarms{.low_on_disk = {raft::NodeId{7}}});
-  group_.Answer(std::make_unique<KvResult>());
+  group_.Respond(std::make_unique<KvResult>());
   report_.Step(true);
   EXPECT_EQ(Proposed(), "nothing");
   report_.Step(false);
   EXPECT_EQ(Proposed(), "room");
 }
 
-TEST_F(DiskReportTest, SaysItAgainIfItWasLost) {
+TEST_F(DiskReporterTest, RetriesALostReport) {
   report_.Step(true);
-  group_.Answer(raft::MakeRaftError(raft::RaftError::kNoLeader, "none"));
+  group_.Respond(raft::MakeRaftError(raft::RaftError::kNoLeader, "none"));
   EXPECT_EQ(Proposed(), "nothing");
   report_.Step(true);
   EXPECT_EQ(Proposed(), "low");

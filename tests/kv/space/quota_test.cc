@@ -30,27 +30,27 @@ class QuotaTest : public testing::Test {
   std::shared_ptr<const Alarms> alarms_ = std::make_shared<const Alarms>();
 };
 
-TEST_F(QuotaTest, WithoutOneThereIsAlwaysRoom) {
+TEST_F(QuotaTest, AdmitsEverythingWithoutAQuota) {
   Quota quota = Make(0);
   size_ = std::uint64_t{1} << 60;
   quota.Step();
-  EXPECT_TRUE(quota.HasRoomFor(std::uint64_t{1} << 60));
+  EXPECT_TRUE(quota.TryReserve(std::uint64_t{1} << 60));
   EXPECT_TRUE(group_.proposals.empty());
 }
 
-TEST_F(QuotaTest, CountsWhatItAdmitsUntilTheNextLook) {
+TEST_F(QuotaTest, CountsAdmittedRequestsUntilTheNextStep) {
   Quota quota = Make(1000);
   size_ = 500;
   quota.Step();
-  EXPECT_TRUE(quota.HasRoomFor(300));
-  EXPECT_FALSE(quota.HasRoomFor(300));
-  EXPECT_TRUE(quota.HasRoomFor(200)) << "to the last byte";
-  EXPECT_FALSE(quota.HasRoomFor(1));
+  EXPECT_TRUE(quota.TryReserve(300));
+  EXPECT_FALSE(quota.TryReserve(300));
+  EXPECT_TRUE(quota.TryReserve(200)) << "to the last byte";
+  EXPECT_FALSE(quota.TryReserve(1));
   quota.Step();
-  EXPECT_TRUE(quota.HasRoomFor(300)) << "it took less room than was reckoned";
+  EXPECT_TRUE(quota.TryReserve(300)) << "it took less room than was reckoned";
 }
 
-TEST_F(QuotaTest, AStoreThatHasOutgrownItRaisesTheAlarmOfItsMember) {
+TEST_F(QuotaTest, AStoreOverTheQuotaRaisesItsMembersAlarm) {
   Quota quota = Make(1000);
   size_ = 1000;
   quota.Step();
@@ -68,14 +68,14 @@ TEST_F(QuotaTest, AStoreThatHasOutgrownItRaisesTheAlarmOfItsMember) {
   EXPECT_EQ(request.alarm(), etcdserverpb::NOSPACE);
 }
 
-TEST_F(QuotaTest, TheAlarmIsRaisedAgainWhereItIsNotOn) {
+TEST_F(QuotaTest, RaisesTheAlarmAgainIfItIsInactive) {
   Quota quota = Make(1000);
   size_ = 2000;
   quota.Step();
-  group_.Answer(raft::MakeRaftError(raft::RaftError::kNoLeader, "none"));
+  group_.Respond(raft::MakeRaftError(raft::RaftError::kNoLeader, "none"));
   quota.Step();
   ASSERT_EQ(group_.proposals.size(), 1U) << "the first was lost";
-  group_.Answer(std::make_unique<KvResult>());
+  group_.Respond(std::make_unique<KvResult>());
   SetAlarms({{.member = 7, .type = AlarmType::kNoSpace}});
   quota.Step();
   EXPECT_TRUE(group_.proposals.empty());

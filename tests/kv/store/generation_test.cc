@@ -31,7 +31,7 @@ TEST(Generation, ARetiredOneIsClosedAndRemovedByTheWorkerAndNotByItsLastReader) 
   bool removed = false;
   std::shared_ptr<Generation> generation = OpenGeneration(removed);
   ManualWorker worker;
-  generation->CloseElsewhere([&worker](absl::AnyInvocable<void()> close) {
+  generation->SetCloseExecutor([&worker](absl::AnyInvocable<void()> close) {
     worker.Post(Worker::Urgency::kWhenIdle, std::move(close));
   });
   std::optional<View> view = *View::Take(generation);
@@ -43,10 +43,10 @@ TEST(Generation, ARetiredOneIsClosedAndRemovedByTheWorkerAndNotByItsLastReader) 
   EXPECT_TRUE(removed);
 }
 
-TEST(Generation, ARetiredOneGoesAtOnceWhenThereIsNoWorkerAnyMore) {
+TEST(Generation, ARetiredOneIsRemovedInlineWithoutAWorker) {
   bool removed = false;
   std::shared_ptr<Generation> generation = OpenGeneration(removed);
-  generation->CloseElsewhere([](const absl::AnyInvocable<void()>&) {});
+  generation->SetCloseExecutor([](const absl::AnyInvocable<void()>&) {});
   generation->Retire();
   generation.reset();
   EXPECT_TRUE(removed);
@@ -65,7 +65,7 @@ TEST(Generation, AStreamedReadHoldsNoRecordsInMemoryBetweenItsPieces) {
   for (const char* key : {"a", "b", "c"}) ASSERT_TRUE(writer.Put(key, "1", LeaseId{0}, std::nullopt).ok());
   writer.EndEntry({.term = raft::Term{1}, .index = raft::Index{1}}, ClusterTime{1});
   ASSERT_TRUE(writer.Commit().ok());
-  const auto records = generation->records().Look();
+  const auto records = generation->records().Pin();
   const auto holders = [&records] { return records.use_count(); };
   const auto others = holders();
 

@@ -118,9 +118,9 @@ TEST_P(OrderedKvModel, RocksDbAndMemoryAgree) {
       const KvSnapshot* const old = snapshots.empty() ? nullptr : snapshots.front().first.get();
       const KvSnapshot* const same = snapshots.empty() ? nullptr : snapshots.front().second.get();
       const std::vector<std::string> keys(several.begin(), several.end());
-      const CacheUse cache = rng.Chance(1, 2) ? CacheUse::kFill : CacheUse::kPassBy;
-      EXPECT_EQ(Values(rocks->GetAll(family, keys, old, cache)),
-                Values(memory->GetAll(family, keys, same, cache)));
+      const CacheUse cache = rng.Chance(1, 2) ? CacheUse::kFill : CacheUse::kBypass;
+      EXPECT_EQ(Values(rocks->MultiGet(family, keys, old, cache)),
+                Values(memory->MultiGet(family, keys, same, cache)));
       CursorBounds bounds{.lower = RandomKey(rng), .upper = std::nullopt};
       if (rng.Chance(1, 2)) bounds.upper = bounds.lower + RandomKey(rng);
       const auto a = rocks->NewCursor(family, bounds);
@@ -204,31 +204,31 @@ TEST(RocksKv, ASnapshotInMemoryDoesNotWaitForTheDisk) {
 
   const auto in_memory = kv->NewSnapshotInMemory();
   const std::vector<std::string> keys = {"k"};
-  EXPECT_EQ(kv->Get(Family::kRevisions, "k", in_memory.get()).status(), errors::TooMuchForNow());
-  EXPECT_EQ(kv->GetAll(Family::kRevisions, keys, in_memory.get()).status(), errors::TooMuchForNow());
+  EXPECT_EQ(kv->Get(Family::kRevisions, "k", in_memory.get()).status(), errors::WouldBlock());
+  EXPECT_EQ(kv->MultiGet(Family::kRevisions, keys, in_memory.get()).status(), errors::WouldBlock());
   const auto cursor = kv->NewCursor(Family::kRevisions, {}, in_memory.get());
   cursor->Seek("");
   EXPECT_FALSE(cursor->Valid());
-  EXPECT_EQ(cursor->status(), errors::TooMuchForNow());
+  EXPECT_EQ(cursor->status(), errors::WouldBlock());
 
   EXPECT_EQ(Value(kv->Get(Family::kRevisions, "k", kv->NewSnapshot().get())), "v");
   EXPECT_EQ(Value(kv->Get(Family::kRevisions, "k", in_memory.get())), "v");
 }
 
-TEST(RocksKv, GetAllLeavesOutWhatComesBehindLargeValues) {
+TEST(RocksKv, MultiGetSkipsKeysAfterLargeValues) {
   const test::TempDirectory directory;
   const auto kv = *OpenRocksKv(directory.path() + "/db", StoreOptions());
   const auto batch = kv->NewBatch();
   const std::vector<std::string> keys = {"a", "b", "c", "d"};
   for (const std::string& key : keys) batch->Put(Family::kRevisions, key, std::string(200 << 10, 'v'));
   ASSERT_TRUE(kv->Write(*batch).ok());
-  const auto values = *kv->GetAll(Family::kRevisions, keys, nullptr);
+  const auto values = *kv->MultiGet(Family::kRevisions, keys, nullptr);
   ASSERT_EQ(values.size(), keys.size());
   EXPECT_NE(values.front(), nullptr);
   EXPECT_EQ(values.back(), nullptr);
 }
 
-TEST(MemoryKv, LoadRefusesEveryDamagedLength) {
+TEST(MemoryKv, LoadRejectsEveryDamagedLength) {
   MemoryKv kv;
   const auto batch = kv.NewBatch();
   batch->Put(Family::kMeta, "key", "value");

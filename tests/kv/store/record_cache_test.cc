@@ -20,10 +20,10 @@ std::string RowOf(RevisionId id) { return fmt::format("{:0>100}.{:0>200}", id.ma
 
 TEST(RecordCache, FindsARowByItsWholeId) {
   RecordCache cache(kSmall);
-  EXPECT_EQ(cache.Look()->Find(Id(5)), "");
+  EXPECT_EQ(cache.Pin()->Find(Id(5)), "");
   cache.Insert(Id(5), "five");
   cache.Insert(Id(5, 1), "five and one");
-  const auto contents = cache.Look();
+  const auto contents = cache.Pin();
   EXPECT_EQ(contents->Find(Id(5)), "five");
   EXPECT_EQ(contents->Find(Id(5, 1)), "five and one");
   EXPECT_EQ(contents->Find(Id(5, 2)), "");
@@ -34,15 +34,15 @@ TEST(RecordCache, LeavesLargeRowsOut) {
   RecordCache cache(kSmall);
   cache.Insert(Id(1), std::string(RecordCache::kMaxRow, 'x'));
   cache.Insert(Id(2), std::string(RecordCache::kMaxRow + 1, 'x'));
-  EXPECT_EQ(cache.Look()->Find(Id(1)).size(), RecordCache::kMaxRow);
-  EXPECT_EQ(cache.Look()->Find(Id(2)), "");
+  EXPECT_EQ(cache.Pin()->Find(Id(1)).size(), RecordCache::kMaxRow);
+  EXPECT_EQ(cache.Pin()->Find(Id(2)), "");
 }
 
-TEST(RecordCache, ForgetsTheOldestAndNeverGivesAnotherRow) {
+TEST(RecordCache, EvictsTheOldestAndNeverReturnsAWrongRow) {
   RecordCache cache(kSmall);
   constexpr std::int64_t kRows = 100'000;  // Many times what there is room for.
   for (std::int64_t i = 1; i <= kRows; ++i) cache.Insert(Id(i, i % 3), RowOf(Id(i, i % 3)));
-  const auto contents = cache.Look();
+  const auto contents = cache.Pin();
   std::size_t found = 0;
   for (std::int64_t i = 1; i <= kRows; ++i) {
     const std::string_view row = contents->Find(Id(i, i % 3));
@@ -57,13 +57,13 @@ TEST(RecordCache, ForgetsTheOldestAndNeverGivesAnotherRow) {
   for (std::int64_t i = kRows - 100; i <= kRows; ++i) EXPECT_NE(contents->Find(Id(i, i % 3)), "");
 }
 
-TEST(RecordCache, WhatAReaderHasStaysWhenItIsForgotten) {
+TEST(RecordCache, PinnedRowsSurviveEviction) {
   RecordCache cache(kSmall);
   cache.Insert(Id(1), RowOf(Id(1)));
-  const auto contents = cache.Look();
+  const auto contents = cache.Pin();
   const std::string_view row = contents->Find(Id(1));
   for (std::int64_t i = 2; i <= 10'000; ++i) cache.Insert(Id(i), RowOf(Id(i)));
-  EXPECT_EQ(cache.Look()->Find(Id(1)), "");
+  EXPECT_EQ(cache.Pin()->Find(Id(1)), "");
   EXPECT_EQ(row, RowOf(Id(1)));
   // The place is another row's by now, which these contents do not know.
   EXPECT_EQ(contents->Find(Id(10'000)), "");
@@ -79,7 +79,7 @@ TEST(RecordCache, IsReadWhileItIsWritten) {
     readers.emplace_back([&] {
       for (std::int64_t last = 0; last < kRows;) {
         last = written.load();
-        const auto contents = cache.Look();
+        const auto contents = cache.Pin();
         for (std::int64_t i = std::max<std::int64_t>(last - 50, 1); i <= last; ++i) {
           const std::string_view row = contents->Find(Id(i));
           if (!row.empty() && row != RowOf(Id(i))) wrong = true;

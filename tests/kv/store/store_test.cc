@@ -23,29 +23,29 @@ class StoreWithTwoFrozenTables : public testing::Test {
     members.members = {MemberInfo{.id = raft::NodeId{1}}};
     auto worker = std::make_unique<ManualWorker>();
     worker_ = worker.get();
-    store_ = *Store::Open(home_, std::move(worker), {}, members);
+    store_ = *Store::Open(store_directory_, std::move(worker), {}, members);
     Writer writer(store_->generation(), {});
     std::uint64_t index = 0;
     for (const std::string_view key : {"first", "second"}) {
       ASSERT_TRUE(writer.Put(key, "value", LeaseId{0}, std::nullopt).ok());
       writer.EndEntry({.term = raft::Term{1}, .index = raft::Index{++index}}, ClusterTime{1});
       ASSERT_TRUE(writer.Commit().ok());
-      store_->FreezeIndex(Freeze::kAnyway);
+      store_->FreezeIndex(Freeze::kAlways);
     }
   }
 
   // Nothing: there is no such row.
   void SetIndexRow(std::string_view key, std::optional<std::string_view> value) {
-    const std::unique_ptr<WriteBatch> batch = home_.current().NewBatch();
+    const std::unique_ptr<WriteBatch> batch = store_directory_.current().NewBatch();
     if (value) {
       batch->Put(Family::kIndex, schema::LatestKey(key), *value);
     } else {
       batch->Delete(Family::kIndex, schema::LatestKey(key));
     }
-    ASSERT_TRUE(home_.current().Write(*batch).ok());
+    ASSERT_TRUE(store_directory_.current().Write(*batch).ok());
   }
 
-  MemoryHome home_;
+  MemoryStoreDirectory store_directory_;
   ManualWorker* worker_ = nullptr;
   std::unique_ptr<Store> store_;
 };
@@ -64,9 +64,9 @@ TEST_F(StoreWithTwoFrozenTables, WritesNothingBehindOnceThatHasFailed) {
   ASSERT_TRUE(absl::IsDataLoss(store_->background_status())) << store_->background_status();
   SetIndexRow("first", std::nullopt);
 
-  const std::uint64_t writes = home_.current().writes();
+  const std::uint64_t writes = store_directory_.current().writes();
   ASSERT_TRUE(worker_->RunOne());
-  EXPECT_EQ(home_.current().writes(), writes);
+  EXPECT_EQ(store_directory_.current().writes(), writes);
 }
 
 }  // namespace

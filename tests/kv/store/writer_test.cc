@@ -26,7 +26,7 @@ std::shared_ptr<Generation> OpenGeneration(std::shared_ptr<MemoryKv> kv) {
 
 raft::EntryId Entry(std::uint64_t index) { return {.term = raft::Term{1}, .index = raft::Index{index}}; }
 
-TEST(Writer, AReaderBesideASplitRequestFindsTheCompactionThatCameBeforeIt) {
+TEST(Writer, ASplitRequestPublishesAnEarlierCompaction) {
   const std::shared_ptr<Generation> generation = OpenGeneration(std::make_shared<MemoryKv>());
   Writer writer(generation, {.batch_bytes = 1});
   ASSERT_TRUE(writer.Put("a", "1", LeaseId{0}, std::nullopt).ok());
@@ -53,7 +53,7 @@ TEST(Writer, AReaderBesideASplitRequestFindsTheCompactionThatCameBeforeIt) {
   EXPECT_EQ(generation->current(), Revision{3});
 }
 
-TEST(Writer, TheFeedHearsOfEveryRevisionOnceThoughARequestWasSplit) {
+TEST(Writer, TheFeedGetsEachRevisionOnceDespiteSplits) {
   const std::shared_ptr<Generation> generation = OpenGeneration(std::make_shared<MemoryKv>());
   Writer writer(generation, {.batch_bytes = 1});
   ASSERT_TRUE(writer.Put("a", "1", LeaseId{0}, std::nullopt).ok());
@@ -73,7 +73,7 @@ TEST(Writer, TheFeedHearsOfEveryRevisionOnceThoughARequestWasSplit) {
 }
 
 // Attached are the keys whose live version names the lease, and no others: also of a request that never was.
-TEST(Writer, AnUnfinishedRequestLeavesNoKeyAttachedThatIsNot) {
+TEST(Writer, RollbackRemovesStaleLeaseAttachments) {
   const auto kv = std::make_shared<MemoryKv>();
   const auto rows = [&kv] {
     std::string keys;
@@ -108,7 +108,7 @@ TEST(Writer, AnUnfinishedRequestLeavesNoKeyAttachedThatIsNot) {
 }
 
 // "a" has two versions and "b" one, all written behind and none in memory.
-class WriterLookingAhead : public testing::Test {
+class WriterPrefetch : public testing::Test {
  protected:
   void SetUp() override {
     for (const char* key : {"a", "a", "b"}) {
@@ -124,7 +124,7 @@ class WriterLookingAhead : public testing::Test {
   void WriteBehind() {
     ASSERT_TRUE(writer_.Commit().ok());
     generation_->index().Freeze(generation_->current());
-    ASSERT_TRUE(WriteOldestBehind(generation_->index(), generation_->kv()).ok());
+    ASSERT_TRUE(WriteOldestFrozenTable(generation_->index(), generation_->kv()).ok());
     writer_.RefreshView();
   }
   void DamageRow(std::string_view key) {
@@ -141,8 +141,8 @@ class WriterLookingAhead : public testing::Test {
   Writer writer_{generation_, {}};
 };
 
-TEST_F(WriterLookingAhead, ReadsEachRowOnceAndAnswersAsWithout) {
-  writer_.LookAhead({"c", "a", "c", "a"});
+TEST_F(WriterPrefetch, ReadsEachRowOnceWithTheSameResults) {
+  writer_.PrefetchKeys({"c", "a", "c", "a"});
   DamageRow("a");
   DamageRow("c");
 
@@ -152,8 +152,8 @@ TEST_F(WriterLookingAhead, ReadsEachRowOnceAndAnswersAsWithout) {
   EXPECT_EQ(VersionOf("c"), 0);
 }
 
-TEST_F(WriterLookingAhead, HidesNoLaterVersion) {
-  writer_.LookAhead({"a", "c"});
+TEST_F(WriterPrefetch, HidesNoLaterVersion) {
+  writer_.PrefetchKeys({"a", "c"});
   Put("a");
   Put("c");
   EXPECT_EQ(VersionOf("a"), 3);
@@ -165,10 +165,10 @@ TEST_F(WriterLookingAhead, HidesNoLaterVersion) {
   EXPECT_EQ(VersionOf("c"), 1);
 }
 
-TEST_F(WriterLookingAhead, LeavesDamageToWhoeverNeedsThatRow) {
+TEST_F(WriterPrefetch, LeavesErrorsToTheLookup) {
   DamageRow("a");
 
-  writer_.LookAhead({"a", "b"});
+  writer_.PrefetchKeys({"a", "b"});
 
   EXPECT_EQ(writer_.view().Lookup("a", writer_.now()).status().code(), absl::StatusCode::kDataLoss);
   EXPECT_EQ(VersionOf("b"), 1);
@@ -177,7 +177,7 @@ TEST_F(WriterLookingAhead, LeavesDamageToWhoeverNeedsThatRow) {
 TEST(WriterDeathTest, AnEntryWithAnEndedLeaseIsNotSplitAnyMore) {
   Writer writer(OpenGeneration(std::make_shared<MemoryKv>()), {.batch_bytes = 1});
   writer.GrantLease(LeaseId{1}, {.ttl_seconds = 9, .deadline = ClusterTime{9000}});
-  writer.EndLease(LeaseId{1});
+  writer.RemoveLease(LeaseId{1});
   EXPECT_DEATH(writer.SplitIfLarge().IgnoreError(), "cannot be split any more");
 }
 

@@ -18,7 +18,7 @@ class TlsSource : public testing::Test, public TestPki {
     return Source::Open("peer", policy, [this](const Failure& failure) { reported_.push_back(failure); });
   }
   std::string Dial(const KeyPair& server, const std::string& host = "127.0.0.1",
-                   Check check = Check::kHandshake) {
+                   VerifyMode check = VerifyMode::kHandshake) {
     return Open().value()->current()->VerifyServer(server.certificate, host, check).ToString();
   }
 
@@ -35,7 +35,7 @@ TEST_F(TlsSource, AServerMustNameTheHostThatWasDialled) {
 TEST_F(TlsSource, AServerMustBeTrusted) {
   EXPECT_THAT(Dial(TestPki().Issue("foreign")), HasSubstr("issuer"));
   EXPECT_THAT(Dial(Issue("a", "127.0.0.1", -1)), HasSubstr("expired"));
-  EXPECT_EQ(Dial(Issue("a", "127.0.0.1", -1), "127.0.0.1", Check::kOpenConnection), "OK");
+  EXPECT_EQ(Dial(Issue("a", "127.0.0.1", -1), "127.0.0.1", VerifyMode::kOpenConnection), "OK");
   const CertificateRequest client{
       .common_name = "a", .use = CertificateRequest::Use::kClient, .hosts = {"127.0.0.1"}};
   EXPECT_THAT(Dial(*IssueCertificate(client, &authority)), HasSubstr("purpose"));
@@ -60,7 +60,7 @@ TEST_F(TlsSource, OnlyAllowedNamesPass) {
   EXPECT_THAT(Dial(Issue("one.test")), HasSubstr("allowed names"));
 }
 
-TEST_F(TlsSource, ACutCertificateIsSkippedAndCounted) {
+TEST_F(TlsSource, ATruncatedCertificateIsSkippedAndCounted) {
   const std::string second = NewAuthority().certificate;
   for (std::size_t size = 1; size + 1 < second.size(); ++size) {
     const std::string cut = authority.certificate + second.substr(0, size);
@@ -161,8 +161,8 @@ TEST_F(TlsSource, AnEmptyOrMissingFileIsAnErrorThatNamesIt) {
 TEST_F(TlsSource, ReportsAreRateLimitedAndAllFailuresCounted) {
   const std::shared_ptr<Source> source = Open().value();
   const auto now = std::chrono::steady_clock::now();
-  for (int i = 0; i < 100; ++i) source->NoteFailure("peer", "cause", now);
-  source->NoteFailure("peer", "cause", now + Source::kReportWindow);
+  for (int i = 0; i < 100; ++i) source->RecordFailure("peer", "cause", now);
+  source->RecordFailure("peer", "cause", now + Source::kReportWindow);
   ASSERT_EQ(reported_.size(), 11U);
   EXPECT_EQ(reported_.back().suppressed, 90U);
   EXPECT_EQ(source->failures(), 101U);

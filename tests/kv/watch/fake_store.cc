@@ -155,21 +155,21 @@ absl::StatusOr<std::optional<Payload>> FakeStore::RecordBefore(Revision revision
   return std::optional<Payload>(found->second);
 }
 
-absl::StatusOr<ReadAnswer> FakeStore::Range(const etcdserverpb::RangeRequest&, const ReadLimits&) {
+absl::StatusOr<EncodedResponse> FakeStore::Range(const etcdserverpb::RangeRequest&, const ReadLimits&) {
   return absl::UnimplementedError("not part of the watch");
 }
 absl::StatusOr<std::unique_ptr<RangeCursor>> FakeStore::OpenRange(const etcdserverpb::RangeRequest&,
                                                                   const StreamLimits&) {
   return absl::UnimplementedError("not part of the watch");
 }
-absl::StatusOr<ReadAnswer> FakeStore::ReadOnlyTxn(const etcdserverpb::TxnRequest&, const ReadLimits&) {
+absl::StatusOr<EncodedResponse> FakeStore::ReadOnlyTxn(const etcdserverpb::TxnRequest&, const ReadLimits&) {
   return absl::UnimplementedError("not part of the watch");
 }
 absl::StatusOr<Reader::Hash> FakeStore::HashKv(Revision) {
   return absl::UnimplementedError("not part of the watch");
 }
 
-std::vector<std::shared_ptr<const RevisionEvents>> FakeStore::Everything() const {
+std::vector<std::shared_ptr<const RevisionEvents>> FakeStore::AllRevisions() const {
   absl::MutexLock lock(&mu_);
   return revisions_;
 }

@@ -48,10 +48,10 @@ class FakeStore final : public Reader {
                                            const HistoryLimits& limits) override;
   absl::StatusOr<std::optional<Payload>> RecordBefore(Revision revision, RevisionId replaced) override;
 
-  absl::StatusOr<ReadAnswer> Range(const etcdserverpb::RangeRequest&, const ReadLimits&) override;
+  absl::StatusOr<EncodedResponse> Range(const etcdserverpb::RangeRequest&, const ReadLimits&) override;
   absl::StatusOr<std::unique_ptr<RangeCursor>> OpenRange(const etcdserverpb::RangeRequest&,
                                                          const StreamLimits&) override;
-  absl::StatusOr<ReadAnswer> ReadOnlyTxn(const etcdserverpb::TxnRequest&, const ReadLimits&) override;
+  absl::StatusOr<EncodedResponse> ReadOnlyTxn(const etcdserverpb::TxnRequest&, const ReadLimits&) override;
   absl::StatusOr<Hash> HashKv(Revision) override;
   absl::StatusOr<std::optional<LeaseStatus>> FindLease(LeaseId, LeaseKeys, const ReadLimits&) override {
     return std::nullopt;
@@ -60,7 +60,7 @@ class FakeStore final : public Reader {
   Sizes sizes() const override { return {}; }
 
   // Every revision ever committed, compacted ones too.
-  std::vector<std::shared_ptr<const RevisionEvents>> Everything() const;
+  std::vector<std::shared_ptr<const RevisionEvents>> AllRevisions() const;
 
   std::atomic<int> history_reads{0};
   std::atomic<std::size_t> history_events{0};        // Returned by those reads.

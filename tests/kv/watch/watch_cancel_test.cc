@@ -6,7 +6,7 @@ namespace {
 
 class WatchCancel : public WatchTest {};
 
-TEST_F(WatchCancel, AnswersWithTheIdAndTheCurrentHeader) {
+TEST_F(WatchCancel, RespondsWithTheIdAndTheCurrentHeader) {
   client.Created({.key = "a"});
   store.Put("b", "1");
   client.Cancel(0);
@@ -36,14 +36,14 @@ TEST_F(WatchCancel, NothingWithThatIdFollowsEvenIfEventsWereReady) {
   EXPECT_THAT(client.TakeAll(), ElementsAre("2: canceled", "2: PUT a=1", "3: PUT a=2"));
 }
 
-TEST_F(WatchCancel, UnknownIdIsMetWithSilence) {
+TEST_F(WatchCancel, UnknownIdGetsNoResponse) {
   client.Created({.key = "a"});
   client.Cancel(5);
 
   EXPECT_THAT(client.TakeAll(), IsEmpty());
 }
 
-TEST_F(WatchCancel, TwiceIsAnsweredOnce) {
+TEST_F(WatchCancel, TwiceGetsOneResponse) {
   client.Created({.key = "a"});
   client.Cancel(0);
   client.Cancel(0);
@@ -51,7 +51,7 @@ TEST_F(WatchCancel, TwiceIsAnsweredOnce) {
   EXPECT_THAT(client.TakeAll(), ElementsAre("1: canceled"));
 }
 
-TEST_F(WatchCancel, AfterACompactionCancelIsAnsweredOnceMore) {
+TEST_F(WatchCancel, GetsAResponseAfterACompactionCancel) {
   store.Put("a", "1");
   store.Put("a", "2");
   store.Compact(Revision{3});
@@ -114,7 +114,7 @@ TEST_F(WatchWake, CalledOnceForATakeThatReturnedNothing) {
   EXPECT_EQ(client.wakes(), before + 1);
 }
 
-TEST_F(WatchWake, NotCalledWhileTheTransportHasNotAskedInVain) {
+TEST_F(WatchWake, NotCalledUntilTakeReturnsNothing) {
   client.Created({.key = "a"});
   const int before = client.wakes();
   store.Put("a", "1");
@@ -132,7 +132,7 @@ TEST_F(WatchWake, NotCalledForWhatIsNotWatched) {
   EXPECT_EQ(client.wakes(), before);
 }
 
-TEST_F(WatchWake, CalledForAnAnswer) {
+TEST_F(WatchWake, CalledForANotice) {
   client.Created({.key = "a"});
   EXPECT_FALSE(client.Take());
   const int before = client.wakes();

@@ -6,7 +6,7 @@ namespace {
 
 class WatchCreate : public WatchTest {};
 
-TEST_F(WatchCreate, AnswersOncePerRequestInRequestOrderBeforeAnyEvent) {
+TEST_F(WatchCreate, RespondsOncePerRequestInOrderBeforeAnyEvent) {
   store.Put("a", "1");
   client.Create({.key = "a", .start_revision = 2});
   client.Create({.key = "b"});
@@ -16,7 +16,7 @@ TEST_F(WatchCreate, AnswersOncePerRequestInRequestOrderBeforeAnyEvent) {
               ElementsAre("2: created", "2: created", "2: created", "2: PUT a=1", "2: PUT a=1"));
 }
 
-TEST_F(WatchCreate, HeaderNamesTheAnsweringMember) {
+TEST_F(WatchCreate, HeaderIdentifiesTheMember) {
   const auto response = client.Created({.key = "a"});
 
   EXPECT_EQ(response.header().cluster_id(), 77U);
@@ -46,41 +46,41 @@ TEST_F(WatchCreate, IdsAreCountedPerStream) {
   EXPECT_EQ(other.Created({.key = "a"}).watch_id(), 0);
 }
 
-TEST_F(WatchCreate, DuplicateIdIsRefusedAndTheExistingWatchUnharmed) {
+TEST_F(WatchCreate, DuplicateIdIsRejectedAndTheExistingWatchUnharmed) {
   client.Created({.key = "a", .watch_id = 7});
   client.Create({.key = "b", .watch_id = 7});
 
-  const auto refusal = client.Take();
-  EXPECT_EQ(refusal->watch_id(), -1);
-  EXPECT_EQ(Describe(*refusal),
+  const auto rejection = client.Take();
+  EXPECT_EQ(rejection->watch_id(), -1);
+  EXPECT_EQ(Describe(*rejection),
             "1: created canceled \"mvcc: duplicate watch ID provided on the WatchStream\"");
   store.Put("a", "1");
   store.Put("b", "1");
   EXPECT_THAT(client.TakeAll(), ElementsAre("2: PUT a=1"));
 }
 
-TEST_F(WatchCreate, EmptyRangeIsRefused) {
+TEST_F(WatchCreate, EmptyRangeIsRejected) {
   for (const char* range_end : {"b", "a"}) {
     client.Create({.key = "b", .range_end = range_end});
-    const auto refusal = client.Take();
-    EXPECT_EQ(refusal->watch_id(), -1);
-    EXPECT_EQ(Describe(*refusal), "1: created canceled \"mvcc: watcher range is empty\"");
+    const auto rejection = client.Take();
+    EXPECT_EQ(rejection->watch_id(), -1);
+    EXPECT_EQ(Describe(*rejection), "1: created canceled \"mvcc: watcher range is empty\"");
   }
 }
 
-TEST_F(WatchCreate, NegativeStartIsRefused) {
+TEST_F(WatchCreate, NegativeStartIsRejected) {
   client.Create({.key = "a", .start_revision = -1});
 
-  const auto refusal = client.Take();
-  EXPECT_EQ(refusal->watch_id(), -1);
-  EXPECT_EQ(Describe(*refusal),
+  const auto rejection = client.Take();
+  EXPECT_EQ(rejection->watch_id(), -1);
+  EXPECT_EQ(Describe(*rejection),
             "1: created canceled \"etcdserver: mvcc: required revision has been compacted\"");
 }
 
 class WatchCaps : public WatchTest {
  protected:
-  static WatchOptions Small() {
-    WatchOptions options;
+  static HubOptions Small() {
+    HubOptions options;
     options.watch_bytes = 4000;
     options.max_key_bytes = 2000;
     return options;
@@ -88,7 +88,7 @@ class WatchCaps : public WatchTest {
   WatchCaps() : WatchTest(Small()) {}
 };
 
-TEST_F(WatchCaps, WatchesThatTakeTooMuchTogetherAreRefusedAndTheOthersGoOn) {
+TEST_F(WatchCaps, OnlyWatchesBeyondTheBudgetAreRejected) {
   client.Created({.key = "a", .range_end = std::string(1500, 'b')});
   TestClient other(*hub);
   other.Created({.key = "a"});
@@ -107,7 +107,7 @@ TEST_F(WatchCaps, WatchesThatTakeTooMuchTogetherAreRefusedAndTheOthersGoOn) {
   EXPECT_EQ(hub->counts().watch_bytes, 0U);
 }
 
-TEST_F(WatchCaps, KeysLargerThanARequestMayBeAreRefused) {
+TEST_F(WatchCaps, OversizedKeysAreRejected) {
   client.Create({.key = std::string(1500, 'a'), .range_end = std::string(1500, 'b')});
 
   EXPECT_EQ(Describe(*client.Take()), "1: created canceled \"etcdserver: request is too large\"");
@@ -164,7 +164,7 @@ TEST_F(WatchCreate, StartAtTheCompactionDeliversItsTombstoneToo) {
   EXPECT_THAT(client.TakeAll(), ElementsAre("3: DELETE a"));
 }
 
-TEST_F(WatchCreate, StartWhereOnlyTheReaderIsAlreadyDeliversNothingAcknowledgedBefore) {
+TEST_F(WatchCreate, ALaggingFeedDeliversNoEarlierWrite) {
   store.HoldFeed();
   store.Put("a", "1");
   EXPECT_EQ(client.Created({.key = "a"}).header().revision(), 2);
@@ -186,7 +186,7 @@ TEST_F(WatchCreate, StartBetweenTheFeedAndTheReaderIsDeliveredOnce) {
 }
 
 TEST_F(WatchCreate, HistoryReadAheadOfTheFeedIsNotRepeatedByIt) {
-  WatchOptions no_ring;
+  HubOptions no_ring;
   no_ring.ring_bytes = 0;
   auto small = Hub::Create(store, TestIdentity(), no_ring);
   store.SetFeed(small.get());
@@ -243,7 +243,7 @@ TEST_F(WatchCreate, RangeEndIsExclusive) {
 
 TEST(WatchCreateFirst, ChangesBeforeTheFirstStreamAreReadFromTheHistory) {
   FakeStore store;
-  const std::unique_ptr<Hub> hub = Hub::Create(store, TestIdentity(), {.lonely_ring_bytes = 10'000});
+  const std::unique_ptr<Hub> hub = Hub::Create(store, TestIdentity(), {.idle_ring_bytes = 10'000});
   store.SetFeed(hub.get());
   store.Put("a", "1");
   store.Put("a", "2");

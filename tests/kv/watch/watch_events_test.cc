@@ -22,7 +22,7 @@ TEST_F(WatchEvents, AllMatchingChangesOfARevisionAreInOneResponseInOrder) {
   EXPECT_THAT(client.TakeAll(), ElementsAre("2: PUT b=1 PUT a=3 DELETE b"));
 }
 
-TEST_F(WatchEvents, RevisionsThatTouchNothingWatchedAreNotTold) {
+TEST_F(WatchEvents, UnwatchedRevisionsAreNotSent) {
   client.Created({.key = "a"});
   store.Put("b", "1");
 
@@ -161,8 +161,8 @@ TEST_F(WatchEvents, BackPressureMergesWholeRevisions) {
 
 class WatchFragments : public WatchTest {
  protected:
-  static WatchOptions Small() {
-    WatchOptions options;
+  static HubOptions Small() {
+    HubOptions options;
     options.fragment_bytes = 1000;
     return options;
   }
@@ -174,7 +174,7 @@ class WatchFragments : public WatchTest {
   }
 };
 
-TEST_F(WatchFragments, PiecesAreContiguousWithOneHeaderAndTheLastIsMarked) {
+TEST_F(WatchFragments, AreContiguousShareAHeaderAndFlagAllButTheLast) {
   client.Created({.key = "k", .range_end = "l", .fragment = true});
   client.Created({.key = "k0"});
   CommitLarge();
@@ -194,7 +194,7 @@ TEST_F(WatchFragments, PiecesAreContiguousWithOneHeaderAndTheLastIsMarked) {
   EXPECT_EQ(events, 10);
 }
 
-TEST_F(WatchFragments, AnswersToRequestsDoNotComeBetweenPieces) {
+TEST_F(WatchFragments, NoticesDoNotInterruptFragments) {
   client.Created({.key = "k", .range_end = "l", .fragment = true});
   CommitLarge();
   EXPECT_TRUE(client.Take()->fragment());
@@ -207,7 +207,7 @@ TEST_F(WatchFragments, AnswersToRequestsDoNotComeBetweenPieces) {
   EXPECT_FALSE(client.Take());
 }
 
-TEST_F(WatchFragments, WithoutAskingOneResponseHoweverLarge) {
+TEST_F(WatchFragments, AreNotUsedUnlessRequested) {
   client.Created({.key = "k", .range_end = "l"});
   CommitLarge();
 
@@ -230,7 +230,7 @@ TEST_F(WatchEvents, LargeRecordsAreReferencedAndSmallOnesCopied) {
   const auto message = client.stream().Take();
   ASSERT_TRUE(message);
   ASSERT_EQ(message->size(), 3U);  // What comes before the large record, the record, what comes after.
-  const Payload& record = store.Everything().back()->events[0].record;
+  const Payload& record = store.AllRevisions().back()->events[0].record;
   EXPECT_EQ((*message)[1].view.data(), record.bytes().data());
   etcdserverpb::WatchResponse response;
   ASSERT_TRUE(response.ParseFromString(Flatten(*message)));

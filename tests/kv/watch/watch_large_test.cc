@@ -10,15 +10,15 @@ const std::string kEverything("\0", 1);
 
 class WatchLarge : public WatchTest {
  protected:
-  static WatchOptions Small() {
-    WatchOptions options;
+  static HubOptions Small() {
+    HubOptions options;
     options.fragment_bytes = 100'000;
     options.response_bytes = 1'000'000;
     options.large_responses_bytes = 4 << 20;
     options.catch_up_bytes = 50'000;
     return options;
   }
-  explicit WatchLarge(const WatchOptions& options = Small()) : WatchTest(options) {}
+  explicit WatchLarge(const HubOptions& options = Small()) : WatchTest(options) {}
 
   // One revision that changes `count` keys.
   Revision PutAll(int count, std::size_t value_bytes) {
@@ -61,8 +61,8 @@ class WatchLarge : public WatchTest {
 // Without a ring everything is read from the history.
 class WatchLargeFromHistory : public WatchLarge {
  protected:
-  static WatchOptions NoRing() {
-    WatchOptions options = Small();
+  static HubOptions NoRing() {
+    HubOptions options = Small();
     options.ring_bytes = 0;
     options.previous_bytes = 0;
     return options;
@@ -70,7 +70,7 @@ class WatchLargeFromHistory : public WatchLarge {
   WatchLargeFromHistory() : WatchLarge(NoRing()) {}
 };
 
-TEST_F(WatchLarge, APieceReadsOnlyItsOwnPreviousRecords) {
+TEST_F(WatchLarge, AFragmentReadsOnlyItsOwnPreviousRecords) {
   PutAll(1000, 10'000);
   client.Created({.key = "k", .range_end = "l", .prev_kv = true, .fragment = true});
   DeleteAll(1000);
@@ -83,20 +83,20 @@ TEST_F(WatchLarge, APieceReadsOnlyItsOwnPreviousRecords) {
   EXPECT_EQ(EventsOf(TakePieces()), 991);
 }
 
-TEST_F(WatchLargeFromHistory, BetweenTwoPiecesNothingIsHeld) {
+TEST_F(WatchLargeFromHistory, NothingIsHeldBetweenFragments) {
   PutAll(1000, 1000);
-  const long before = store.Everything().back()->events[0].record.owner().use_count();
+  const long before = store.AllRevisions().back()->events[0].record.owner().use_count();
   client.Created({.key = "k", .range_end = "l", .start_revision = 2, .fragment = true});
   EXPECT_TRUE(client.Take()->fragment());
 
-  const auto all = store.Everything();
+  const auto all = store.AllRevisions();
   for (const Event& event : all.back()->events) {
     ASSERT_EQ(event.record.owner().use_count(), before) << event.key;
   }
   EXPECT_LE(store.history_events, 200U);
 }
 
-TEST_F(WatchLargeFromHistory, PiecesAreReadOneAfterTheOther) {
+TEST_F(WatchLargeFromHistory, FragmentsAreReadOneAtATime) {
   const Revision large = PutAll(1000, 1000);
   store.Put("k1", "after");
   client.Created({.key = "k", .range_end = "l", .start_revision = 2, .fragment = true});
@@ -109,7 +109,7 @@ TEST_F(WatchLargeFromHistory, PiecesAreReadOneAfterTheOther) {
   EXPECT_THAT(client.TakeAll(), ElementsAre("3: PUT k1=after"));
 }
 
-TEST_F(WatchLargeFromHistory, AnswersThatWaitBetweenPiecesAreCounted) {
+TEST_F(WatchLargeFromHistory, NoticesQueuedBetweenFragmentsAreCounted) {
   std::vector<Change> changes;
   for (int i = 0; i < 150; ++i) changes.push_back({fmt::format("k{:06}", i), std::string(1000, 'x')});
   for (int i = 0; i < 200; ++i) changes.push_back({fmt::format("m{:06}", i), std::string(1000, 'x')});
@@ -117,16 +117,16 @@ TEST_F(WatchLargeFromHistory, AnswersThatWaitBetweenPiecesAreCounted) {
   client.Created({.key = "k", .range_end = "l", .start_revision = 2, .fragment = true});
   EXPECT_TRUE(client.Take()->fragment());
   client.Create({.key = "z"});
-  EXPECT_EQ(client.stream().answers_waiting(), 1U);
+  EXPECT_EQ(client.stream().responses_waiting(), 1U);
   EXPECT_FALSE(client.stream().Take());  // The next piece is not full yet.
-  EXPECT_EQ(client.stream().answers_waiting(), 1U);
+  EXPECT_EQ(client.stream().responses_waiting(), 1U);
 
   EXPECT_FALSE(client.Take()->fragment());
   EXPECT_EQ(Describe(*client.Take()), "2: created");
-  EXPECT_EQ(client.stream().answers_waiting(), 0U);
+  EXPECT_EQ(client.stream().responses_waiting(), 0U);
 }
 
-TEST_F(WatchLarge, PiecesWhoseRevisionLeavesTheRingGoOnFromTheHistory) {
+TEST_F(WatchLarge, FragmentsContinueFromTheHistoryAfterEviction) {
   client.Created({.key = "k", .range_end = "l", .fragment = true});
   PutAll(1000, 1000);
   const auto first = client.Take();
@@ -143,7 +143,7 @@ TEST_F(WatchLarge, PiecesWhoseRevisionLeavesTheRingGoOnFromTheHistory) {
   EXPECT_THAT(client.TakeAll(), IsEmpty());
 }
 
-TEST_F(WatchLarge, CancelledBetweenPiecesTheRestIsNotSent) {
+TEST_F(WatchLarge, CancelDropsTheRemainingFragments) {
   client.Created({.key = "k", .range_end = "l", .fragment = true});
   PutAll(1000, 1000);
   EXPECT_TRUE(client.Take()->fragment());
@@ -153,7 +153,7 @@ TEST_F(WatchLarge, CancelledBetweenPiecesTheRestIsNotSent) {
   EXPECT_THAT(client.TakeAll(), ElementsAre("2: created", "2: canceled"));
 }
 
-TEST_F(WatchLargeFromHistory, CompactionBetweenPiecesCancels) {
+TEST_F(WatchLargeFromHistory, CompactionBetweenFragmentsCancels) {
   client.Created({.key = "k", .range_end = "l", .fragment = true});
   PutAll(1000, 1000);
   store.Put("k1", "after");
@@ -163,7 +163,7 @@ TEST_F(WatchLargeFromHistory, CompactionBetweenPiecesCancels) {
   EXPECT_THAT(client.TakeAll(), ElementsAre("0: canceled compacted=3"));
 }
 
-TEST_F(WatchLarge, ProgressRequestedBetweenPiecesIsAnsweredAfterTheLast) {
+TEST_F(WatchLarge, ProgressWaitsForTheLastFragment) {
   client.Created({.key = "k", .range_end = "l", .fragment = true});
   client.Created({.key = "k000001"});
   PutAll(1000, 1000);
@@ -191,7 +191,7 @@ TEST_F(WatchLargeFromHistory, ARareKeyPassesALargeRevisionInBoundedReads) {
   EXPECT_LE(store.largest_history_read, Small().fragment_bytes + 1000);
 }
 
-TEST_F(WatchLargeFromHistory, OthersOfTheStreamTakeTurnsWithWhoPassesALargeRevision) {
+TEST_F(WatchLargeFromHistory, ScanningALargeRevisionDoesNotStarveOtherWatches) {
   PutAll(100'000, 10);
   client.Created({.key = "rare", .start_revision = 2});
   client.Created({.key = "live"});
@@ -217,7 +217,7 @@ TEST_F(WatchLargeFromHistory, AWholeResponseIsPutTogetherOverSeveralReads) {
   EXPECT_EQ(Describe(*client.Take()), "4: PUT k=after");
 }
 
-TEST_F(WatchLargeFromHistory, AnswersDoNotWaitForAWholeResponse) {
+TEST_F(WatchLargeFromHistory, NoticesDoNotWaitForAnUnfragmentedResponse) {
   PutAll(500, 1000);
   client.Created({.key = "k", .range_end = "l", .start_revision = 2});
   EXPECT_FALSE(client.stream().Take());  // It has begun.
@@ -247,7 +247,7 @@ TEST_F(WatchLarge, AResponseThatWouldBeTooLargeEndsTheWatchWithAReason) {
   EXPECT_EQ(hub->counts().large_response_bytes, 0U);
 }
 
-TEST_F(WatchLargeFromHistory, WhatComesBeforeAResponseThatIsTooLargeIsSent) {
+TEST_F(WatchLargeFromHistory, RevisionsBeforeAnOversizedOneAreSent) {
   store.Put("k", "1");
   store.Put("k", "2");
   PutAll(1000, 1000);
@@ -262,8 +262,8 @@ class WatchLargeShortOfMemory : public WatchLarge {
  protected:
   explicit WatchLargeShortOfMemory(std::uint64_t file_bytes = SpillFiles::kDefaultMaxBytes)
       : files_(file_bytes) {
-    WatchOptions options = Small();
-    options.response_bytes = kMaxAnswerBytes;
+    HubOptions options = Small();
+    options.response_bytes = kMaxResponseBytes;
     options.large_responses_bytes = 1 << 20;
     options.files = &files_;
     narrow_ = Hub::Create(store, TestIdentity(), options);

@@ -56,8 +56,8 @@ class RandomRun {
     std::int64_t fragment_of = 0;
   };
 
-  static WatchOptions Options(std::uint64_t seed) {
-    WatchOptions options;
+  static HubOptions Options(std::uint64_t seed) {
+    HubOptions options;
     options.ring_bytes = seed % 3 == 0 ? 0 : 1000 * (seed % 20);
     options.previous_bytes = 500 * (seed % 5);
     options.catch_up_revisions = 1 + seed % 30;
@@ -257,7 +257,7 @@ class RandomRun {
   std::vector<EventTuple> Expected(const WatchModel& watch, std::int64_t from, std::int64_t to) {
     const KeyRange range = KeyRange::FromRequest(watch.spec.key, watch.spec.range_end);
     std::vector<EventTuple> expected;
-    const auto all = store_.Everything();
+    const auto all = store_.AllRevisions();
     for (std::int64_t at = std::max<std::int64_t>(from, 2); at <= to; ++at) {
       if (at - 2 >= static_cast<std::int64_t>(all.size())) break;
       for (const Event& event : all[static_cast<std::size_t>(at - 2)]->events) {
@@ -279,7 +279,7 @@ class RandomRun {
   int step_ = 0;
 };
 
-TEST(WatchModel, EveryWatchIsToldEveryRevisionOnceInOrderAndWhole) {
+TEST(WatchModel, EveryWatchGetsEveryRevisionOnceInOrderAndWhole) {
   int delivered = 0;
   int cancelled = 0;
   for (std::uint64_t seed = 1; seed <= 1000; ++seed) {

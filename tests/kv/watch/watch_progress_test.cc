@@ -9,8 +9,8 @@ using std::chrono::steady_clock;
 
 class WatchProgress : public WatchTest {
  protected:
-  static WatchOptions SmallRing() {
-    WatchOptions options;
+  static HubOptions SmallRing() {
+    HubOptions options;
     options.ring_bytes = 4096;
     options.progress_interval = milliseconds(1000);
     return options;
@@ -26,7 +26,7 @@ class WatchProgress : public WatchTest {
   steady_clock::time_point now_;
 };
 
-TEST_F(WatchProgress, RequestIsAnsweredWithoutAWatchIdAtTheCurrentRevision) {
+TEST_F(WatchProgress, ResponseHasTheCurrentRevisionAndNoWatchId) {
   client.Created({.key = "a"});
   store.Put("b", "1");
   client.RequestProgress();
@@ -38,7 +38,7 @@ TEST_F(WatchProgress, RequestIsAnsweredWithoutAWatchIdAtTheCurrentRevision) {
   EXPECT_FALSE(client.Take());
 }
 
-TEST_F(WatchProgress, RequestIsAnsweredAfterAllEventsUpToItsRevision) {
+TEST_F(WatchProgress, ResponseFollowsAllEventsUpToItsRevision) {
   client.Created({.key = "a"});
   client.Created({.key = "a", .range_end = "c"});
   store.Put("a", "1");
@@ -54,20 +54,20 @@ TEST_F(WatchProgress, RequestIsAnsweredAfterAllEventsUpToItsRevision) {
   EXPECT_EQ(std::count(all.begin(), all.end(), "4: PUT a=3"), 2);
 }
 
-TEST_F(WatchProgress, RequestIsAnsweredWhileWritersGoOn) {
+TEST_F(WatchProgress, RequestCompletesDuringWrites) {
   client.Created({.key = "a"});
   store.Put("a", "0");
   client.RequestProgress();
-  bool answered = false;
-  for (int i = 0; i < 10 && !answered; ++i) {
+  bool responded = false;
+  for (int i = 0; i < 10 && !responded; ++i) {
     store.Put("a", "x");  // The stream always has something else to send.
-    answered = client.Take()->watch_id() == -1;
+    responded = client.Take()->watch_id() == -1;
   }
 
-  EXPECT_TRUE(answered);
+  EXPECT_TRUE(responded);
 }
 
-TEST_F(WatchProgress, RequestDuringCatchUpIsNeverAnswered) {
+TEST_F(WatchProgress, RequestDuringCatchUpIsDropped) {
   for (int i = 0; i < 100; ++i) store.Put("a", "x");
   client.Created({.key = "a", .start_revision = 2});
   client.RequestProgress();
@@ -75,7 +75,7 @@ TEST_F(WatchProgress, RequestDuringCatchUpIsNeverAnswered) {
   while (const auto response = client.Take()) EXPECT_EQ(response->watch_id(), 0);
 }
 
-TEST_F(WatchProgress, RequestWithAFutureWatchIsNotAnswered) {
+TEST_F(WatchProgress, RequestWithAFutureWatchIsDropped) {
   client.Created({.key = "a", .start_revision = 10});
   client.RequestProgress();
   EXPECT_THAT(client.TakeAll(), IsEmpty());
@@ -88,7 +88,7 @@ TEST_F(WatchProgress, RequestWithAFutureWatchIsNotAnswered) {
   EXPECT_THAT(client.TakeAll(), ElementsAre("10:"));
 }
 
-TEST_F(WatchProgress, RequestWithoutWatchesIsNotAnswered) {
+TEST_F(WatchProgress, RequestWithoutWatchesIsDropped) {
   client.RequestProgress();
 
   EXPECT_THAT(client.TakeAll(), IsEmpty());
@@ -108,7 +108,7 @@ TEST_F(WatchProgress, RequestCoversWhatWasReadableWhenItCame) {
   EXPECT_THAT(client.TakeAll(), ElementsAre("2:"));
 }
 
-TEST_F(WatchProgress, RequestsThatCannotBeAnsweredYetAreAnsweredTogether) {
+TEST_F(WatchProgress, PostponedRequestsShareAResponse) {
   client.Created({.key = "a"});
   store.Put("a", "1");
   for (int i = 0; i < 1000; ++i) client.RequestProgress();
@@ -129,7 +129,7 @@ TEST_F(WatchProgress, ASecondRequestCoversWhatWasReadableWhenItCame) {
   EXPECT_THAT(client.TakeAll(), ElementsAre("3:"));
 }
 
-TEST_F(WatchProgress, RequestIsAnsweredWhenTheWatchItWaitedForIsCancelled) {
+TEST_F(WatchProgress, RequestCompletesWhenItsBlockerIsCancelled) {
   client.Created({.key = "a"});
   client.Created({.key = "b"});
   store.Put("a", "1");
@@ -139,7 +139,7 @@ TEST_F(WatchProgress, RequestIsAnsweredWhenTheWatchItWaitedForIsCancelled) {
   EXPECT_THAT(client.TakeAll(), ElementsAre("2: canceled", "2:"));
 }
 
-TEST_F(WatchProgress, NotificationsComeAtTheIntervalToThoseWhoAskedAndKeepUp) {
+TEST_F(WatchProgress, UpToDateSubscribersAreNotifiedPeriodically) {
   client.Created({.key = "a", .progress_notify = true});
   client.Created({.key = "a"});
   store.Put("b", "1");
@@ -170,7 +170,7 @@ TEST_F(WatchProgress, NotificationIsSkippedAfterAnEvent) {
   EXPECT_THAT(client.TakeAll(), ElementsAre("2:"));
 }
 
-TEST_F(WatchProgress, NotificationGivesWayToAnEventThatComesBeforeItIsTaken) {
+TEST_F(WatchProgress, AnEventReplacesAQueuedNotification) {
   client.Created({.key = "a", .progress_notify = true});
   hub->Tick(now_);
   PassInterval();

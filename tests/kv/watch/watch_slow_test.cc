@@ -6,8 +6,8 @@ namespace {
 
 class WatchSlow : public WatchTest {
  protected:
-  static WatchOptions Small() {
-    WatchOptions options;
+  static HubOptions Small() {
+    HubOptions options;
     options.ring_bytes = 10 * 512;
     options.previous_bytes = 4096;
     options.catch_up_revisions = 20;
@@ -29,7 +29,7 @@ class WatchSlow : public WatchTest {
   }
 };
 
-TEST_F(WatchSlow, WhatHasLeftTheRingIsReadFromTheHistory) {
+TEST_F(WatchSlow, EvictedRevisionsAreReadFromTheHistory) {
   client.Created({.key = "a"});
   PutMany(500);
 
@@ -61,7 +61,7 @@ TEST_F(WatchSlow, RejoinsTheFeedAfterCatchingUp) {
 }
 
 TEST_F(WatchSlow, MoreHitsThanAreRememberedAreFoundInTheRing) {
-  WatchOptions large;
+  HubOptions large;
   large.ring_bytes = 64 << 20;
   auto roomy = Hub::Create(store, TestIdentity(), large);
   store.SetFeed(roomy.get());
@@ -78,7 +78,7 @@ TEST_F(WatchSlow, MoreHitsThanAreRememberedAreFoundInTheRing) {
 }
 
 TEST_F(WatchSlow, HitsOfManyRangesAreBoundedTogether) {
-  WatchOptions options;
+  HubOptions options;
   options.hits = 2000;
   auto roomy = Hub::Create(store, TestIdentity(), options);
   store.SetFeed(roomy.get());
@@ -119,7 +119,7 @@ TEST_F(WatchSlow, HeaderOfAChunkPromisesNoMoreThanItContains) {
 }
 
 TEST_F(WatchSlow, HeaderOfTheLastChunkPromisesWhatWasReadAheadOfTheFeed) {
-  WatchOptions no_ring;
+  HubOptions no_ring;
   no_ring.ring_bytes = 0;
   auto small = Hub::Create(store, TestIdentity(), no_ring);
   store.SetFeed(small.get());
@@ -133,7 +133,7 @@ TEST_F(WatchSlow, HeaderOfTheLastChunkPromisesWhatWasReadAheadOfTheFeed) {
 }
 
 TEST_F(WatchSlow, ChunksFromTheRingAreBoundedLikeThoseFromTheHistory) {
-  WatchOptions options = Small();
+  HubOptions options = Small();
   options.ring_bytes = 1 << 20;
   auto roomy = Hub::Create(store, TestIdentity(), options);
   store.SetFeed(roomy.get());
@@ -148,7 +148,7 @@ TEST_F(WatchSlow, ChunksFromTheRingAreBoundedLikeThoseFromTheHistory) {
 }
 
 TEST_F(WatchSlow, ChunksAreBoundedInBytes) {
-  WatchOptions options = Small();
+  HubOptions options = Small();
   options.catch_up_bytes = 1000;
   auto narrow = Hub::Create(store, TestIdentity(), options);
   store.SetFeed(narrow.get());
@@ -228,7 +228,7 @@ TEST_F(WatchSlow, SnapshotDeliversTheMissedRevisions) {
   ExpectRevisions(2, 5);
 }
 
-TEST_F(WatchSlow, SnapshotWakesWhoeverMayHaveMissedSomething) {
+TEST_F(WatchSlow, SnapshotWakesWaitingWatchers) {
   client.Created({.key = "a"});
   EXPECT_FALSE(client.Take());
   const int before = client.wakes();
@@ -294,7 +294,7 @@ TEST_F(WatchSlow, RevisionFedWithoutItsEventsIsReadFromTheHistory) {
   ExpectRevisions(2, 4);
 }
 
-TEST_F(WatchSlow, RevisionFedWithoutItsEventsConcernsOnlyWhoMayMatch) {
+TEST_F(WatchSlow, RevisionFedWithoutItsEventsAffectsOnlyOverlappingRanges) {
   store.LimitFed(2);
   client.Created({.key = "a"});
   client.Created({.key = "x", .range_end = std::string("\0", 1)});
@@ -331,13 +331,13 @@ TEST_F(WatchSlow, MemoryDoesNotGrowWithAWatcherThatNeverTakes) {
 
   // What the hub keeps is the ring; that nothing else holds on to a revision shows in its reference count.
   long held = 0;
-  for (const auto& revision : store.Everything()) held += revision.use_count() > 2 ? 1 : 0;
+  for (const auto& revision : store.AllRevisions()) held += revision.use_count() > 2 ? 1 : 0;
   EXPECT_LE(held, 10);
   EXPECT_EQ(hub->counts().slow_watchers, 1U);
 }
 
 TEST_F(WatchSlow, TakeThatFindsNothingStopsAndAsksToBeCalledAgain) {
-  WatchOptions options = Small();
+  HubOptions options = Small();
   auto many = Hub::Create(store, TestIdentity(), options);
   store.SetFeed(many.get());
   TestClient reader(*many);

@@ -24,7 +24,7 @@ inline std::string PrefixEnd(std::string prefix) {
 // A store, a hub that it feeds, and one stream.
 class WatchTest : public ::testing::Test {
  protected:
-  explicit WatchTest(const WatchOptions& options = {})
+  explicit WatchTest(const HubOptions& options = {})
       : hub(Hub::Create(store, TestIdentity(), options)), client(*hub) {
     store.SetFeed(hub.get());
   }

@@ -59,10 +59,10 @@ class ThreadedClient {
   std::thread thread_;
 };
 
-TEST(WatchThreads, EveryClientSeesEveryRevisionWhileAllGoOn) {
+TEST(WatchThreads, EveryClientSeesEveryRevisionUnderConcurrency) {
   constexpr std::int64_t kRevisions = 3000;
   FakeStore store;
-  WatchOptions options;
+  HubOptions options;
   options.ring_bytes = 64 << 10;
   options.progress_interval = std::chrono::milliseconds(1);
   const std::unique_ptr<Hub> hub = Hub::Create(store, TestIdentity(), options);

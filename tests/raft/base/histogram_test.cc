@@ -21,7 +21,7 @@ TEST(Histogram, SmallValuesAreExact) {
   EXPECT_DOUBLE_EQ(histogram.mean(), 25.5);
 }
 
-TEST(Histogram, IsWithinItsPromiseOverManyMagnitudes) {
+TEST(Histogram, StaysWithinItsErrorBound) {
   Histogram histogram;
   std::vector<std::int64_t> values;
   Rng rng(1);
@@ -55,7 +55,7 @@ TEST(Histogram, MergingIsTheSameAsRecordingTogether) {
   EXPECT_EQ(one.Percentile(0.9), both.Percentile(0.9));
 }
 
-TEST(Histogram, WhatIsTooLongCountsAsTheLongest) {
+TEST(Histogram, ClampsLargeValues) {
   Histogram histogram;
   histogram.Record(std::int64_t{1} << 60);
   EXPECT_EQ(histogram.count(), 1);

@@ -96,7 +96,7 @@ TEST(Core, ANewLeaderContinuesFromTheTimeThatHeartbeatsCarried) {
   EXPECT_EQ(core.TakeOutput().entries.front().time, ClusterTime{900});
 }
 
-TEST(Core, AFollowerRefusesAnAppendInWhichTimeFalls) {
+TEST(Core, AFollowerRejectsAnAppendInWhichTimeFalls) {
   Core core = MakeCore(PlainOptions(), Voters({1, 2, 3}));
   Entry first{.id = {.term = Term{1}, .index = Index{1}},
               .kind = EntryKind::kEmpty,
@@ -116,7 +116,7 @@ TEST(Core, AFollowerRefusesAnAppendInWhichTimeFalls) {
   EXPECT_EQ(core.status().last.index, Index{1});
 }
 
-TEST(Core, AVoteThatNeedsNoWriteLeavesAtOnce) {
+TEST(Core, AVoteThatNeedsNoWriteIsSentAtOnce) {
   Core core = MakeCore(PlainOptions(), Voters({1, 2, 3}));
   core.Step(NodeId{2}, {.term = Term{1}, .body = VoteRequest{}});
   const Output first = core.TakeOutput();
@@ -171,7 +171,7 @@ TEST(Core, EachElectionDrawsItsTimeoutAnew) {
 }
 
 // R27: whoever cannot write cannot vote, not even for itself.
-TEST(Core, AStalledStorageEndsALeadAndKeepsFromCampaigning) {
+TEST(Core, StalledStorageEndsLeadershipAndPreventsCampaigns) {
   Core core = MakeCore(PlainOptions(), Voters({1, 2, 3}));
   MakeLeader(core);
   core.StorageStalled();
@@ -180,13 +180,13 @@ TEST(Core, AStalledStorageEndsALeadAndKeepsFromCampaigning) {
   for (int tick = 0; tick < 300; ++tick) core.Tick();
   core.Step(NodeId{2}, {.term = Term{1}, .body = TimeoutNow{}});
   EXPECT_EQ(core.term(), Term{1});
-  core.StorageAnswers();
+  core.StorageResumed();
   for (int tick = 0; tick < 60; ++tick) core.Tick();
   EXPECT_GT(core.term(), Term{1});
 }
 
 // A promise would end in an election that has to wait for this disk.
-TEST(Core, AStalledStorageKeepsFromPromisingAVote) {
+TEST(Core, StalledStorageRejectsPreVotes) {
   Core core = MakeCore(PlainOptions(), Voters({1, 2, 3}));
   const auto promised = [&core] {
     core.Step(NodeId{2}, {.term = Term{1}, .body = VoteRequest{.pre_vote = true, .last_log = {}}});
@@ -194,12 +194,12 @@ TEST(Core, AStalledStorageKeepsFromPromisingAVote) {
   };
   core.StorageStalled();
   EXPECT_FALSE(promised());
-  core.StorageAnswers();
+  core.StorageResumed();
   EXPECT_TRUE(promised());
 }
 
 // Raft §5.2: the candidate gets the time that it takes to win.
-TEST(Core, WhoeverVotesWaitsAnew) {
+TEST(Core, GrantingAVoteRestartsTheElectionTimer) {
   Core core = MakeCore(PlainOptions(), Voters({1, 2, 3}));
   for (int tick = 0; tick < 5; ++tick) core.Tick();
   core.Step(NodeId{2}, {.term = Term{1}, .body = VoteRequest{}});
@@ -207,7 +207,7 @@ TEST(Core, WhoeverVotesWaitsAnew) {
   EXPECT_EQ(Inspect(core).timer.elapsed(), 0);
 }
 
-TEST(Core, APromiseToVoteCountsForTheElectionItWasAskedFor) {
+TEST(Core, APreVoteCountsOnlyForItsTerm) {
   Core core = MakeCore({.self = NodeId{1}}, Voters({1, 2, 3}));
   core.Step(NodeId{2}, {.term = Term{4}, .body = HeartbeatRequest{}});
   for (int i = 0; i < 60 && core.status().role != RoleName::kPreCandidate; ++i) core.Tick();
@@ -218,7 +218,7 @@ TEST(Core, APromiseToVoteCountsForTheElectionItWasAskedFor) {
 }
 
 // R78: it votes until the change is over, and would have to step down then.
-TEST(Core, AVoterOnItsWayOutIsHandedNoLead) {
+TEST(Core, AnOutgoingVoterIsNoTransferTarget) {
   Core core = MakeCore(PlainOptions(), Voters({1, 2, 3}));
   MakeLeader(core);
   const MembershipChange change{.steps = {{.kind = MembershipStep::Kind::kAddVoter, .id = NodeId{4}},
@@ -231,7 +231,7 @@ TEST(Core, AVoterOnItsWayOutIsHandedNoLead) {
 }
 
 // The state was ahead of the log when the power went, and what the log says of votes is of an older term.
-TEST(Core, AVoteOfAnOlderTermThanTheLogsIsVoid) {
+TEST(Core, AVoteOlderThanTheLogsLastTermIsDiscarded) {
   const Entry entry{.id = {.term = Term{3}, .index = Index{1}},
                     .kind = EntryKind::kEmpty,
                     .time = {},
@@ -261,7 +261,7 @@ TEST(Core, TheSameInputsGiveTheSameOutputs) {
 
 // R32, directly: a correct leader's back-off hardly ever sends an append that agrees and ends before a stale
 // tail, so neither the traces nor the random test notice when this rule is broken.
-TEST(Core, CommitIsCappedByTheLastEntryThatAnAppendVouchesFor) {
+TEST(Core, CommitIsCappedByTheLastVerifiedEntry) {
   const auto entry = [](std::uint64_t index, std::uint64_t term) {
     return Entry{.id = {.term = Term{term}, .index = Index{index}},
                  .kind = EntryKind::kEmpty,
@@ -364,7 +364,7 @@ TEST(Core, GarbageIsIgnoredNeverAsserted) {
 }
 
 // A term that has no next one would end every later election in an assertion.
-TEST(Core, TheLastTermThereIsIsNotTaken) {
+TEST(Core, ATermNearOverflowIsIgnored) {
   Core core =
       MakeCore({.self = NodeId{1}, .seed = 1, .heartbeat_ticks = 1, .election_ticks = 3, .pre_vote = false},
                Voters({1, 2, 3}));

@@ -14,7 +14,7 @@ TEST(ElectionTimer, DrawsEveryTimeoutAboutEquallyOften) {
   ElectionTimer timer(30, rng);
   std::map<int, int> seen;
   for (int i = 0; i < 30'000; ++i) {
-    timer.Redraw(rng);
+    timer.RestartRandomized(rng);
     ASSERT_GE(timer.timeout(), 30);
     ASSERT_LT(timer.timeout(), 60);
     ++seen[timer.timeout()];
@@ -23,13 +23,13 @@ TEST(ElectionTimer, DrawsEveryTimeoutAboutEquallyOften) {
   for (const auto& [timeout, count] : seen) EXPECT_NEAR(count, 1000, 200) << timeout;
 }
 
-TEST(ElectionTimer, NobodyTimesOutWithinTheMinimum) {
+TEST(ElectionTimer, NeverExpiresBeforeTheMinimum) {
   Rng rng(4);
   ElectionTimer timer(10, rng);
   for (int i = 0; i < 9; ++i) EXPECT_FALSE(timer.Tick());
-  EXPECT_TRUE(timer.within_minimum());
+  EXPECT_TRUE(timer.within_min_timeout());
   timer.Tick();
-  EXPECT_FALSE(timer.within_minimum());
+  EXPECT_FALSE(timer.within_min_timeout());
 }
 
 }  // namespace

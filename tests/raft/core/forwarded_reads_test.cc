@@ -5,7 +5,7 @@
 namespace cairn::raft {
 namespace {
 
-TEST(ForwardedReads, OneBatchIsUnderWayAndRepeatedUnderItsToken) {
+TEST(ForwardedReads, OneBatchIsInFlightAndRepeatedUnderItsToken) {
   ForwardedReads reads(ReadToken{100}, 10);
   reads.Add(ReadToken{1});
   const auto batch = reads.StartBatch();
@@ -19,12 +19,12 @@ TEST(ForwardedReads, OneBatchIsUnderWayAndRepeatedUnderItsToken) {
   EXPECT_NE(reads.StartBatch(), batch);
 }
 
-TEST(ForwardedReads, AnAnswerToAnotherLifesQuestionFinishesNothing) {
+TEST(ForwardedReads, AReplyFromBeforeARestartIsIgnored) {
   ForwardedReads reads(ReadToken{100}, 10);
   reads.Add(ReadToken{1});
   reads.StartBatch();
   EXPECT_TRUE(reads.Finish(ReadToken{7}).empty());
-  EXPECT_EQ(reads.under_way().size(), 1u);
+  EXPECT_EQ(reads.in_flight().size(), 1u);
 }
 
 }  // namespace

@@ -48,7 +48,7 @@ TEST(LogView, FindsTheLastEntryOfATermByBisection) {
   EXPECT_EQ(log.LastAtOrBelow(Index{7}, Term{0}), EntryId{});
 }
 
-TEST(LogView, WritesEachEntryOnceAndAgainAfterACut) {
+TEST(LogView, WritesEachEntryOnceAndAgainAfterTruncation) {
   LogView log = MakeLog({1, 1});
   EXPECT_TRUE(log.TakeUnwritten().empty());  // Restored from the disk.
   log.Append(MakeEntry(3, 1));
@@ -93,12 +93,12 @@ TEST(LogView, RestartsAfterASnapshot) {
   EXPECT_TRUE(log.TakeUnwritten().empty());
 }
 
-TEST(LogViewDeathTest, RefusesToTruncateCommittedEntries) {
+TEST(LogViewDeathTest, RejectsToTruncateCommittedEntries) {
   LogView log = MakeLog({1, 1, 1}, 2);
   EXPECT_DEATH(log.Truncate(Index{2}), "truncating committed entries: from=2 commit=2");
 }
 
-TEST(LogViewDeathTest, RefusesGapsFallingTermsAndFallingTime) {
+TEST(LogViewDeathTest, RejectsGapsFallingTermsAndFallingTime) {
   LogView log = MakeLog({2});
   EXPECT_DEATH(log.Append(MakeEntry(3, 2)), "index=3 last=1");
   EXPECT_DEATH(log.Append(MakeEntry(2, 1)), "term=1 last=2");

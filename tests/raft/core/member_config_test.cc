@@ -50,7 +50,7 @@ TEST(MemberConfig, ADemotedVoterBecomesALearnerWhenTheJointConfigurationIsLeft) 
   EXPECT_FALSE(left.IsVoter(NodeId{3}));
 }
 
-TEST(MemberConfig, RefusesWhatChangesNothingOrBreaksTheCluster) {
+TEST(MemberConfig, RejectsWhatChangesNothingOrBreaksTheCluster) {
   MemberConfig config = Voters({1, 2});
   config.learners = Ids({3});
   const auto code = [&](const MembershipChange& change) {
@@ -106,7 +106,7 @@ TEST(MemberConfig, JointChangesReachWhatSingleOnesReach) {
   EXPECT_GT(joint_changes, 100);
 }
 
-TEST(MembershipCodec, BringsConfigurationAndContextBack) {
+TEST(MembershipCodec, RoundTrips) {
   Membership membership;
   membership.config = {
       .voters = Ids({2, 3, 4}), .outgoing = Ids({1, 2, 3}), .learners = Ids({7}), .learners_next = Ids({1})};
@@ -116,7 +116,7 @@ TEST(MembershipCodec, BringsConfigurationAndContextBack) {
   EXPECT_EQ(*decoded, membership);
 }
 
-TEST(MembershipCodec, RefusesEveryShorterAndEveryDamagedForm) {
+TEST(MembershipCodec, RejectsEveryShorterAndEveryDamagedForm) {
   Membership membership;
   membership.config = {.voters = Ids({1, 2, 3}), .outgoing = {}, .learners = Ids({5}), .learners_next = {}};
   const std::string bytes = EncodeMembership(membership);
@@ -134,7 +134,7 @@ TEST(MembershipCodec, RefusesEveryShorterAndEveryDamagedForm) {
   }
 }
 
-TEST(MembershipCodec, RefusesListsThatContradictEachOther) {
+TEST(MembershipCodec, RejectsListsThatContradictEachOther) {
   // A learner that is a voter: encoded by hand, since EncodeMembership() would not.
   MemberConfig config = Voters({1});
   config.learners = Ids({2});

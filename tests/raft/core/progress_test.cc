@@ -46,7 +46,7 @@ TEST(Inflight, TheRingGrowsAndWraps) {
   }
 }
 
-TEST(Progress, OneProbeIsUnderWayAtATime) {
+TEST(Progress, OneProbeIsInFlightAtATime) {
   Progress peer(Index{5}, SmallWindow());
   EXPECT_TRUE(peer.CanSend());
   peer.OnSent(1, 10, Index{0});
@@ -72,7 +72,7 @@ TEST(Progress, PipelinesUntilTheWindowIsFull) {
   EXPECT_TRUE(peer.CanSend());
 }
 
-TEST(Progress, OldAnswersAreNoNews) {
+TEST(Progress, StaleRepliesAreIgnored) {
   Progress peer = Replicating(Index{4});
   EXPECT_FALSE(peer.OnAccepted(Index{3}, Index{0}));
   EXPECT_EQ(peer.match(), Index{4});
@@ -81,7 +81,7 @@ TEST(Progress, OldAnswersAreNoNews) {
 }
 
 // What a peer has acknowledged counts towards commits: it cannot have less because an old answer came late.
-TEST(Progress, ALateAnswerToAProbeTakesNothingBack) {
+TEST(Progress, ALateProbeReplyDoesNotLowerMatch) {
   Progress peer = Replicating(Index{4});
   peer.OnUnreachable();
   ASSERT_EQ(peer.state(), Progress::State::kProbe);
@@ -112,7 +112,7 @@ TEST(Progress, NothingIsSentDuringASnapshot) {
 }
 
 // Rounds of reads are heartbeats, too, and come as often as clients read.
-TEST(Progress, OneHeartbeatOfTheClockResumesOnce) {
+TEST(Progress, APeriodicHeartbeatResumesOnce) {
   Progress probed(Index{5}, SmallWindow());
   probed.OnHeartbeatSent();
   probed.OnSent(1, 10, Index{0});
@@ -136,7 +136,7 @@ TEST(Progress, OneHeartbeatOfTheClockResumesOnce) {
 }
 
 // R49: it said that it was on its disk.
-TEST(Progress, APeerThatRefusesWhatItAcknowledgedIsProbedOnceAHeartbeat) {
+TEST(Progress, APeerThatLostEntriesIsProbedOncePerHeartbeat) {
   Progress peer = Replicating(Index{4});
   peer.OnSent(1, 10, Index{0});
   EXPECT_TRUE(peer.OnRejected(Index{5}, Index{2}));
@@ -144,7 +144,7 @@ TEST(Progress, APeerThatRefusesWhatItAcknowledgedIsProbedOnceAHeartbeat) {
   peer.OnSent(1, 10, Index{0});
   EXPECT_FALSE(peer.OnRejected(Index{4}, Index{2}));
   EXPECT_FALSE(peer.CanSend());
-  EXPECT_TRUE(peer.refuses_acknowledged());
+  EXPECT_TRUE(peer.lost_acknowledged());
   EXPECT_EQ(peer.match(), Index{4});
 
   peer.OnHeartbeatSent();
@@ -152,7 +152,7 @@ TEST(Progress, APeerThatRefusesWhatItAcknowledgedIsProbedOnceAHeartbeat) {
   EXPECT_TRUE(peer.CanSend());
   peer.OnSent(1, 10, Index{0});
   EXPECT_TRUE(peer.OnAccepted(Index{5}, Index{0}));  // Somebody gave it back to it.
-  EXPECT_FALSE(peer.refuses_acknowledged());
+  EXPECT_FALSE(peer.lost_acknowledged());
 }
 
 TEST(Progress, ASnapshotEndsWhenItArrivesOrIsOvertaken) {

@@ -28,7 +28,7 @@ TEST(Quorum, IsTheMajorityOfOddAndEvenSets) {
   EXPECT_EQ(Reached(four, {{1, 7}, {2, 3}, {3, 5}, {4, 9}}), 5u);
 }
 
-TEST(Quorum, OfNobodyIsNeverReached) {
+TEST(Quorum, IsNeverReachedWithoutVoters) {
   EXPECT_EQ(Reached({}, {{1, 7}}), 0u);
   EXPECT_EQ(CountVotes({}, {{NodeId{1}, true}}), VoteOutcome::kLost);
 }

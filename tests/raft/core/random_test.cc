@@ -231,7 +231,7 @@ class RandomRun {
     } else if (rng_.Chance(1, 20)) {
       cluster_.core(id).StorageStalled();
     } else if (rng_.Chance(1, 4)) {
-      cluster_.core(id).StorageAnswers();
+      cluster_.core(id).StorageResumed();
     } else {
       cluster_.core(id).StreamBroken(AnyNode());
     }
@@ -296,12 +296,12 @@ class RandomRun {
     cluster_.HealAll();
     for (const NodeId id : ids_) {
       if (!Up(id)) cluster_.Restart(id, rng_.Next());
-      cluster_.core(id).StorageAnswers();
+      cluster_.core(id).StorageResumed();
     }
     for (int round = 0; round < 400; ++round) {
       cluster_.Settle();
       if (cluster_.Disagreement().empty()) break;
-      StopStrangers();
+      StopNonMembers();
       for (const NodeId id : ids_) {
         if (Up(id)) cluster_.Tick(id);
       }
@@ -315,7 +315,7 @@ class RandomRun {
     const ProposeResult result = cluster_.core(leader).Propose({&proposal, 1}, ClusterTime{++now_});
     cluster_.Collect(leader);
     cluster_.Settle();
-    CAIRN_ASSERT(result.accepted == 1, "the healed leader refuses: {}", static_cast<int>(result.refusal));
+    CAIRN_ASSERT(result.accepted == 1, "the healed leader refuses: {}", static_cast<int>(result.rejection));
     CAIRN_ASSERT(committed() > before, "the healed cluster commits nothing: {}", before);
     // Long enough for a follower to ask again for reads whose request was lost.
     for (int tick = 0; tick < 4; ++tick) {
@@ -333,7 +333,7 @@ class RandomRun {
 
   // Without pre-vote and check-quorum a removed member that runs on disturbs the others for ever (R26); an
   // operator stops it.
-  void StopStrangers() {
+  void StopNonMembers() {
     const auto leader = cluster_.Leader();
     if (!leader) return;
     const CoreState& state = Inspect(cluster_.core(*leader));
@@ -365,7 +365,7 @@ std::uint64_t FromEnvironment(const char* name, std::uint64_t otherwise) {
 
 class RandomTest : public testing::TestWithParam<Shape> {};
 
-TEST_P(RandomTest, KeepsRaftsPromisesAndAgreesAfterHealing) {
+TEST_P(RandomTest, IsSafeAndConvergesAfterHealing) {
   const std::uint64_t steps = FromEnvironment("CAIRN_STEPS", 1'000'000);
   const std::uint64_t only = FromEnvironment("CAIRN_SEED", 0);
   std::signal(SIGABRT, PrintRepeatCommand);

@@ -23,7 +23,7 @@ TEST(ReadQueue, ReadsThatComeDuringARoundShareTheNext) {
   EXPECT_EQ(second.reads.size(), 2u);
 }
 
-TEST(ReadQueue, AnAnswerToAnEarlierRoundConfirmsNothing) {
+TEST(ReadQueue, AReplyToAnEarlierRoundConfirmsNothing) {
   ReadQueue reads(10);
   reads.Add(Local(1));
   reads.StartRound(Index{5});
@@ -32,7 +32,7 @@ TEST(ReadQueue, AnAnswerToAnEarlierRoundConfirmsNothing) {
   reads.Add(Local(2));
   reads.StartRound(Index{6});
   EXPECT_TRUE(reads.Confirm(old_round).reads.empty());
-  EXPECT_TRUE(reads.round_under_way());
+  EXPECT_TRUE(reads.round_in_flight());
 }
 
 TEST(ReadQueue, IsBoundedAndGivesEverythingBack) {

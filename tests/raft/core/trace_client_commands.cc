@@ -10,8 +10,8 @@
 namespace cairn::raft {
 namespace {
 
-constexpr const char* kRefusals[] = {"", "it does not lead", "it hands the lead over",
-                                     "too much is uncommitted"};
+constexpr const char* kRejections[] = {"", "it does not lead", "it hands the lead over",
+                                       "too much is uncommitted"};
 
 void Tick(TraceCluster& trace, NodeId id, std::uint64_t count) {
   for (std::uint64_t i = 0; i < count; ++i) {
@@ -41,9 +41,9 @@ void Propose(TraceCluster& trace, const TraceArguments& arguments) {
     add(std::string(arguments.Number("bytes", 1), 'x'));
   trace.now = ClusterTime{arguments.Number("time", trace.now.value())};
   const ProposeResult result = trace.cluster().core(id).Propose(batch, trace.now);
-  if (result.refusal != ProposeRefusal::kNone) {
-    trace.Say("{}: takes {} of {}: {}", id, result.accepted, batch.size(),
-              kRefusals[static_cast<std::size_t>(result.refusal)]);
+  if (result.rejection != ProposeRejection::kNone) {
+    trace.Print("{}: takes {} of {}: {}", id, result.accepted, batch.size(),
+                kRejections[static_cast<std::size_t>(result.rejection)]);
   }
   trace.After(id);
 }
@@ -61,14 +61,14 @@ void Change(TraceCluster& trace, const TraceArguments& arguments) {
   add("remove", MembershipStep::Kind::kRemove);
   const absl::Status status = trace.cluster().core(id).ChangeMembership(
       {.origin = 1, .sequence = ++trace.proposals}, change, trace.now);
-  if (!status.ok()) trace.Say("{}: refuses: {}", id, MessageOf(status));
+  if (!status.ok()) trace.Print("{}: refuses: {}", id, MessageOf(status));
   trace.After(id);
 }
 
 void TransferLead(TraceCluster& trace, const TraceArguments& arguments) {
   const NodeId id = arguments.Node(0);
   const absl::Status status = trace.cluster().core(id).TransferLeadership(NodeId{arguments.Number("to", 0)});
-  if (!status.ok()) trace.Say("{}: refuses: {}", id, MessageOf(status));
+  if (!status.ok()) trace.Print("{}: refuses: {}", id, MessageOf(status));
   trace.After(id);
 }
 
@@ -86,7 +86,7 @@ bool RunClientCommand(TraceCluster& trace, const std::string& command, const Tra
     // Until a leader's next heartbeat has left.
     const CoreState& state = Inspect(cluster.core(id));
     if (state.leader() == nullptr) {
-      trace.Say("{}: does not lead", id);
+      trace.Print("{}: does not lead", id);
     } else {
       Tick(trace, id,
            static_cast<std::uint64_t>(state.options.heartbeat_ticks - state.leader()->heartbeat_ticks));

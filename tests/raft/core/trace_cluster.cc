@@ -54,12 +54,13 @@ std::vector<std::uint64_t> TraceArguments::Numbers(std::string_view name) const 
   return numbers;
 }
 
-TraceCluster::TraceCluster() : cluster_([this](NodeId id, const Output& output) { SayEvents(id, output); }) {
+TraceCluster::TraceCluster()
+    : cluster_([this](NodeId id, const Output& output) { PrintEvents(id, output); }) {
   options.heartbeat_ticks = 2;
   options.election_ticks = 10;
 }
 
-void TraceCluster::SayEvents(NodeId id, const Output& output) {
+void TraceCluster::PrintEvents(NodeId id, const Output& output) {
   const Core& core = cluster_.core(id);
   const CoreStatus status = core.status();
   const bool is_first = !seen_.contains(id);
@@ -69,37 +70,37 @@ void TraceCluster::SayEvents(NodeId id, const Output& output) {
 
   if (const std::string role = DescribeRole(status); role != seen.role) {
     seen.role = role;
-    Say("{}: {}", id, role);
+    Print("{}: {}", id, role);
   }
   if (output.hard_state && output.hard_state->vote && *output.hard_state->vote != id) {
-    Say("{}: votes for {} in term {}{}", id, *output.hard_state->vote, output.hard_state->term, waiting);
+    Print("{}: votes for {} in term {}{}", id, *output.hard_state->vote, output.hard_state->term, waiting);
   }
   if (!output.entries.empty()) {
     const Index first = output.entries.front().id.index;
     std::string text;
     for (const Entry& entry : output.entries) text += fmt::format(" {}", Describe(entry.id));
-    Say("{}: {}{}{}", id, first <= seen.written && !is_first ? "replaces the log's end by" : "appends", text,
-        waiting);
+    Print("{}: {}{}{}", id, first <= seen.written && !is_first ? "replaces the log's end by" : "appends",
+          text, waiting);
   }
   seen.written = status.last.index;
   if (!(status.config == seen.config)) {
     seen.config = status.config;
-    Say("{}: now has {}", id, Describe(status.config));
+    Print("{}: now has {}", id, Describe(status.config));
   }
   if (status.commit != seen.commit) {
-    if (!is_first) Say("{}: commits up to {}", id, status.commit);
+    if (!is_first) Print("{}: commits up to {}", id, status.commit);
     seen.commit = status.commit;
   }
   for (const ReadReady& read : output.reads) {
     if (read.confirmed) {
-      Say("{}: read {} confirmed at {}", id, read.token, read.index);
+      Print("{}: read {} confirmed at {}", id, read.token, read.index);
     } else {
-      Say("{}: read {} not confirmed", id, read.token);
+      Print("{}: read {} not confirmed", id, read.token);
     }
   }
   for (const SnapshotNeeded& needed : output.snapshots_needed)
-    Say("{}: has to send {} a snapshot", id, needed.to);
-  if (output.install) Say("{}: installs snapshot {}{}", id, Describe(output.install->last), waiting);
+    Print("{}: has to send {} a snapshot", id, needed.to);
+  if (output.install) Print("{}: installs snapshot {}{}", id, Describe(output.install->last), waiting);
 }
 
 void TraceCluster::After(NodeId id) {

@@ -38,7 +38,7 @@ class TraceCluster {
   [[nodiscard]] TestCluster& cluster() { return cluster_; }
 
   template <typename... Arguments>
-  void Say(fmt::format_string<Arguments...> format, Arguments&&... arguments) {
+  void Print(fmt::format_string<Arguments...> format, Arguments&&... arguments) {
     output_ += fmt::format(format, std::forward<Arguments>(arguments)...);
     output_ += '\n';
   }
@@ -61,14 +61,14 @@ class TraceCluster {
   // Both ends of "1->2" (one way) or "1-2"; empty if it is neither.
   static std::optional<std::pair<NodeId, NodeId>> LinkOf(std::string_view text);
 
-  std::map<std::string, std::vector<Envelope>> pockets;  // Messages held back, by name.
-  CoreOptions options;                                   // From the `cluster` command.
+  std::map<std::string, std::vector<Envelope>> held_messages;  // Messages held back, by name.
+  CoreOptions options;                                         // From the `cluster` command.
   ClusterTime now{1};
   std::uint64_t proposals = 0;
-  std::uint64_t lives = 0;  // Seeds each restart anew.
+  std::uint64_t restarts = 0;  // Seeds each restart anew.
 
  private:
-  void SayEvents(NodeId id, const Output& output);
+  void PrintEvents(NodeId id, const Output& output);
 
   struct Seen {
     std::string role;

@@ -56,7 +56,7 @@ void MakeCluster(TraceCluster& trace, const TraceArguments& arguments) {
 
 void Restart(TraceCluster& trace, NodeId id) {
   trace.ForgetStatus(id);
-  trace.cluster().Restart(id, 1000 + ++trace.lives);
+  trace.cluster().Restart(id, 1000 + ++trace.restarts);
   trace.DoAutomaticWork();
 }
 
@@ -95,21 +95,21 @@ void Show(TraceCluster& trace, const TraceArguments& arguments) {
   for (const NodeId id : ids) {
     TestMember& member = trace.cluster().member(id);
     if (member.up()) {
-      trace.Say("{}", DescribeMember(member.core()));
+      trace.Print("{}", DescribeMember(member.core()));
     } else {
-      trace.Say("{}: down, on disk term {}, last {}", id, member.durable_hard_state().term,
-                Describe(member.durable_last()));
+      trace.Print("{}: down, on disk term {}, last {}", id, member.durable_hard_state().term,
+                  Describe(member.durable_last()));
     }
   }
 }
 
 // vote N: what it has promised, which show does not tell.
-void SayVote(TraceCluster& trace, NodeId id) {
+void PrintVote(TraceCluster& trace, NodeId id) {
   const CoreState& state = Inspect(trace.cluster().core(id));
   if (state.vote) {
-    trace.Say("{}: has voted for {} in term {}", id, *state.vote, state.term);
+    trace.Print("{}: has voted for {} in term {}", id, *state.vote, state.term);
   } else {
-    trace.Say("{}: has no vote in term {}", id, state.term);
+    trace.Print("{}: has no vote in term {}", id, state.term);
   }
 }
 
@@ -147,9 +147,9 @@ void Stable(TraceCluster& trace, const TraceArguments& arguments) {
   }
   trace.TakeOutput();
   trace.Append(before);
-  if (!committed) return trace.Say("error: no stable leader\n{}", cluster.Describe());
-  trace.Say("{} leads in term {} and commits, stable after {} ticks; a time-out is {}", lead->first,
-            lead->second, since + 1, timeout);
+  if (!committed) return trace.Print("error: no stable leader\n{}", cluster.Describe());
+  trace.Print("{} leads in term {} and commits, stable after {} ticks; a time-out is {}", lead->first,
+              lead->second, since + 1, timeout);
 }
 
 // The last command of every trace: all faults end, and within a bounded time one leader commits a proposal
@@ -158,7 +158,7 @@ void Agree(TraceCluster& trace) {
   TestCluster& cluster = trace.cluster();
   trace.TakeOutput();
   cluster.HealAll();
-  trace.pockets.clear();
+  trace.held_messages.clear();
   for (const NodeId id : cluster.ids()) {
     trace.SetManualDisk(id, false);
     if (!cluster.member(id).up()) Restart(trace, id);
@@ -184,9 +184,9 @@ void Agree(TraceCluster& trace) {
   // How it came to agree is told by the lines above; here only that it did.
   trace.TakeOutput();
   const std::string disagreement = proposed ? cluster.Disagreement() : "no proposal was accepted";
-  if (!disagreement.empty()) return trace.Say("no agreement: {}\n{}", disagreement, cluster.Describe());
+  if (!disagreement.empty()) return trace.Print("no agreement: {}\n{}", disagreement, cluster.Describe());
   const CoreStatus status = cluster.core(*cluster.Leader()).status();
-  trace.Say("all of {} agree, {} entries", Describe(status.config), status.commit);
+  trace.Print("all of {} agree, {} entries", Describe(status.config), status.commit);
 }
 
 }  // namespace
@@ -202,7 +202,7 @@ bool RunClusterCommand(TraceCluster& trace, const std::string& command, const Tr
   } else if (command == "show") {
     Show(trace, arguments);
   } else if (command == "vote") {
-    SayVote(trace, id);
+    PrintVote(trace, id);
   } else if (command == "stable") {
     Stable(trace, arguments);
   } else if (command == "agree") {

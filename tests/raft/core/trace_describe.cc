@@ -99,7 +99,7 @@ std::string DescribeMember(const Core& core) {
   for (const PeerStatus& peer : status.peers) {
     text += fmt::format("\n   peer {}: {}, match {}, next {}{}", peer.id,
                         kPeerStates[static_cast<std::size_t>(peer.state)], peer.match, peer.next,
-                        peer.refuses_acknowledged ? ", refuses what it acknowledged" : "");
+                        peer.lost_acknowledged ? ", refuses what it acknowledged" : "");
   }
   return text;
 }

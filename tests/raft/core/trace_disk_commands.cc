@@ -18,7 +18,7 @@ bool RunDiskCommand(TraceCluster& trace, const std::string& command, const Trace
     // apply N [entries=K]
     cluster.Apply(id, arguments.Number("entries", cluster.member(id).unapplied()));
     trace.DoAutomaticWork();
-    trace.Say("{}: has applied up to {}", id, cluster.core(id).status().applied);
+    trace.Print("{}: has applied up to {}", id, cluster.core(id).status().applied);
   } else if (command == "flush") {
     cluster.member(id).Flush();
   } else if (command == "crash") {
@@ -28,9 +28,9 @@ bool RunDiskCommand(TraceCluster& trace, const std::string& command, const Trace
     cluster.Crash(id, all ? cluster.member(id).unsynced() : arguments.Number("kept", 0));
   } else if (command == "restart") {
     trace.ForgetStatus(id);
-    cluster.Restart(id, 1000 + ++trace.lives);
+    cluster.Restart(id, 1000 + ++trace.restarts);
     trace.DoAutomaticWork();
-    trace.Say("{}", DescribeMember(cluster.core(id)));
+    trace.Print("{}", DescribeMember(cluster.core(id)));
   } else {
     return false;
   }

@@ -25,7 +25,7 @@ std::vector<Envelope> Take(TraceCluster& trace, const TraceArguments& arguments)
 // deliver LINK [count=N]
 void Deliver(TraceCluster& trace, const TraceArguments& arguments) {
   for (Envelope& envelope : Take(trace, arguments)) {
-    trace.Say("{}", Describe(envelope));
+    trace.Print("{}", Describe(envelope));
     trace.cluster().Deliver(std::move(envelope));
     trace.DoAutomaticWork();
   }
@@ -73,7 +73,7 @@ bool RunNetworkCommand(TraceCluster& trace, const std::string& command, const Tr
   if (command == "deliver") {
     Deliver(trace, arguments);
   } else if (command == "drop") {
-    for (const Envelope& envelope : Take(trace, arguments)) trace.Say("lost: {}", Describe(envelope));
+    for (const Envelope& envelope : Take(trace, arguments)) trace.Print("lost: {}", Describe(envelope));
   } else if (command == "duplicate") {
     std::vector<Envelope> copies;
     std::copy_if(network.begin(), network.end(), std::back_inserter(copies), [&](const Envelope& envelope) {
@@ -85,14 +85,14 @@ bool RunNetworkCommand(TraceCluster& trace, const std::string& command, const Tr
     network.insert(network.end(), taken.rbegin(), taken.rend());
   } else if (command == "hold") {
     // hold LINK as=NAME: kept back until `release NAME`.
-    auto& pocket = trace.pockets[arguments.named.at("as")];
+    auto& pocket = trace.held_messages[arguments.named.at("as")];
     for (Envelope& envelope : Take(trace, arguments)) pocket.push_back(std::move(envelope));
   } else if (command == "release") {
-    std::vector<Envelope> pocket = std::move(trace.pockets[arguments.Word(0)]);
+    std::vector<Envelope> pocket = std::move(trace.held_messages[arguments.Word(0)]);
     network.insert(network.begin(), pocket.begin(), pocket.end());
-    trace.pockets.erase(arguments.Word(0));
+    trace.held_messages.erase(arguments.Word(0));
   } else if (command == "flight") {
-    for (const Envelope& envelope : network) trace.Say("{}", Describe(envelope));
+    for (const Envelope& envelope : network) trace.Print("{}", Describe(envelope));
   } else if (command == "settle") {
     Settle(trace);
   } else if (command == "cut") {

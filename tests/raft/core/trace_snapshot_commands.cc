@@ -16,10 +16,10 @@ void EndTransfer(TraceCluster& trace, const TraceArguments& arguments) {
   const auto at = std::find_if(transits.begin(), transits.end(), [&](const SnapshotTransit& transit) {
     return link && transit.from == link->first && transit.to == link->second;
   });
-  if (at == transits.end()) return trace.Say("no snapshot is on its way");
+  if (at == transits.end()) return trace.Print("no snapshot is on its way");
   const SnapshotTransit transit = std::move(*at);
   transits.erase(at);
-  trace.Say("{}->{}: snapshot {}", transit.from, transit.to, Describe(transit.meta.last));
+  trace.Print("{}->{}: snapshot {}", transit.from, transit.to, Describe(transit.meta.last));
   if (arguments.Word(1) == "unreported") return;
   cluster.FinishSnapshot(transit, arguments.Word(1) != "fails");
   trace.DoAutomaticWork();

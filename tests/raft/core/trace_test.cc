@@ -48,13 +48,13 @@ std::string RunCommand(TraceCluster& trace, const std::string& line) {
       RunClusterCommand(trace, command, arguments) || RunNetworkCommand(trace, command, arguments) ||
       RunDiskCommand(trace, command, arguments) || RunClientCommand(trace, command, arguments) ||
       RunSnapshotCommand(trace, command, arguments);
-  if (!known) trace.Say("error: no command '{}'", command);
+  if (!known) trace.Print("error: no command '{}'", command);
   return trace.TakeOutput();
 }
 
 class TraceTest : public testing::TestWithParam<std::string> {};
 
-TEST_P(TraceTest, Tells) {
+TEST_P(TraceTest, MatchesExpectedOutput) {
   std::vector<TraceBlock> blocks = ParseTrace(ReadFile(GetParam()));
   ASSERT_FALSE(blocks.empty());
   // Every safety test is a liveness test as well.
@@ -95,11 +95,11 @@ std::set<int> NamedInSources() {
   return named;
 }
 
-TEST(TraceCoverage, KnowsR10FromR100) {
+TEST(TraceCoverage, MatchesWholeScenarioNumbers) {
   EXPECT_EQ(NumbersIn("R100, R07: and R1, XR55"), (std::set<int>{7, 100}));
 }
 
-TEST(TraceCoverage, EveryScenarioIsToldByATraceOrNamedByATestOrExcused) {
+TEST(TraceCoverage, EveryScenarioIsCitedOrListedAsUncited) {
   std::set<int> cited;
   for (const std::string& file : TraceFiles()) cited.merge(NumbersIn(ReadFile(file)));
   // The last section lists the uncited scenarios.
@@ -116,7 +116,7 @@ TEST(TraceCoverage, EveryScenarioIsToldByATraceOrNamedByATestOrExcused) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Traces, TraceTest, testing::ValuesIn(TraceFiles()),
+INSTANTIATE_TEST_SUITE_P(ValueUses, TraceTest, testing::ValuesIn(TraceFiles()),
                          [](const testing::TestParamInfo<std::string>& info) {
                            std::string name = std::filesystem::path(info.param).stem().string();
                            std::replace(name.begin(), name.end(), '-', '_');

@@ -20,7 +20,7 @@ TEST(WriteTracker, IsDurableUpToTheLastCompletedWrite) {
   EXPECT_TRUE(writes.idle());
 }
 
-TEST(WriteTracker, OneAnswerVouchesForAllWritesBefore) {
+TEST(WriteTracker, ACompletionCoversAllEarlierWrites) {
   WriteTracker writes(Index{0});
   writes.Begin(Index{5});
   writes.Begin(Index{5});  // Term and vote only.
@@ -28,10 +28,10 @@ TEST(WriteTracker, OneAnswerVouchesForAllWritesBefore) {
   EXPECT_EQ(writes.durable(), Index{9});
 }
 
-TEST(WriteTracker, ACutVoidsWhatEarlierWritesSayAboutIt) {
+TEST(WriteTracker, TruncationShortensWritesInFlight) {
   WriteTracker writes(Index{0});
   const WriteNumber old_write = writes.Begin(Index{5});
-  writes.Void(Index{3});
+  writes.InvalidateFrom(Index{3});
   const WriteNumber new_write = writes.Begin(Index{6});
   writes.Persisted(old_write);
   EXPECT_EQ(writes.durable(), Index{2});
@@ -39,17 +39,17 @@ TEST(WriteTracker, ACutVoidsWhatEarlierWritesSayAboutIt) {
   EXPECT_EQ(writes.durable(), Index{6});
 }
 
-TEST(WriteTracker, ACutTakesBackWhatWasDurable) {
+TEST(WriteTracker, TruncationLowersTheDurableIndex) {
   WriteTracker writes(Index{5});
-  writes.Void(Index{4});
+  writes.InvalidateFrom(Index{4});
   EXPECT_EQ(writes.durable(), Index{3});
 }
 
-TEST(WriteTracker, LateAndRepeatedAnswersDoNoHarm) {
+TEST(WriteTracker, LateAndRepeatedCompletionsAreIgnored) {
   WriteTracker writes(Index{0});
   const WriteNumber first = writes.Begin(Index{2});
   writes.Persisted(writes.Begin(Index{4}));
-  writes.Void(Index{2});
+  writes.InvalidateFrom(Index{2});
   writes.Persisted(first);
   writes.Persisted(first);
   EXPECT_EQ(writes.durable(), Index{1});
@@ -64,17 +64,17 @@ TEST(WriteTracker, ASnapshotOutdatesAllWrites) {
   EXPECT_EQ(writes.durable(), Index{9});
 }
 
-TEST(ConfigHistory, TheLastInTheLogIsInForceAndACutFallsBack) {
+TEST(ConfigHistory, TheLatestAppliesAndTruncationRestoresThePrevious) {
   ConfigHistory history(Index{0}, Voters({1}));
   history.Add(Index{4}, Voters({1, 2}));
   history.Add(Index{7}, Voters({1, 2, 3}));
-  EXPECT_EQ(history.in_force(), Voters({1, 2, 3}));
+  EXPECT_EQ(history.current(), Voters({1, 2, 3}));
   EXPECT_EQ(history.At(Index{6}), Voters({1, 2}));
   EXPECT_FALSE(history.Truncate(Index{8}));
   EXPECT_TRUE(history.Truncate(Index{7}));
-  EXPECT_EQ(history.in_force(), Voters({1, 2}));
+  EXPECT_EQ(history.current(), Voters({1, 2}));
   EXPECT_TRUE(history.Truncate(Index{2}));
-  EXPECT_EQ(history.in_force(), Voters({1}));
+  EXPECT_EQ(history.current(), Voters({1}));
 }
 
 TEST(ConfigHistory, AChangeIsInForceFromItsOwnEntryOn) {
@@ -95,7 +95,7 @@ TEST(ConfigHistory, CompactionKeepsWhatIsInForceThere) {
   history.CompactTo(Index{5});
   EXPECT_EQ(history.At(Index{5}), Voters({1, 2}));
   EXPECT_TRUE(history.Truncate(Index{6}));
-  EXPECT_EQ(history.in_force(), Voters({1, 2}));
+  EXPECT_EQ(history.current(), Voters({1, 2}));
 }
 
 }  // namespace

@@ -51,7 +51,7 @@ std::vector<Outcome> Outcomes() {
   return outcomes;
 }
 
-void Strike(SimDisk& disk, const Outcome& outcome) {
+void InjectCrash(SimDisk& disk, const Outcome& outcome) {
   if (outcome.power_lost) {
     disk.LosePower(outcome.survival);
   } else {
@@ -60,15 +60,15 @@ void Strike(SimDisk& disk, const Outcome& outcome) {
 }
 
 // What the owner of a log may rely on: `acknowledged`, and what it was about to be told.
-struct Life {
+struct ScriptRun {
   LogModel acknowledged;
   LogModel in_flight;  // With the step that was not answered; equal to `acknowledged` if all were.
   absl::Status status;
   bool opened = false;
 };
 
-Life RunScript(SimDisk& disk, const LogModel& model, const std::vector<LogStep>& script) {
-  Life life{.acknowledged = model, .in_flight = model, .status = {}, .opened = true};
+ScriptRun RunScript(SimDisk& disk, const LogModel& model, const std::vector<LogStep>& script) {
+  ScriptRun life{.acknowledged = model, .in_flight = model, .status = {}, .opened = true};
   absl::StatusOr<SegmentedLog::Opened> opened = SegmentedLog::Open(disk, kOptions);
   life.status = opened.status();
   life.opened = opened.ok();
@@ -81,7 +81,7 @@ Life RunScript(SimDisk& disk, const LogModel& model, const std::vector<LogStep>&
 }
 
 // The state that was recovered, if it is a legal one.
-absl::StatusOr<LogModel> RecoverLegal(SimDisk& disk, const Life& life) {
+absl::StatusOr<LogModel> RecoverLegal(SimDisk& disk, const ScriptRun& life) {
   CAIRN_ASSIGN_OR_RETURN(const SegmentedLog::Opened opened, SegmentedLog::Open(disk, kOptions));
   const std::string without = Difference(life.acknowledged, opened.contents);
   if (without.empty()) return life.acknowledged;
@@ -99,22 +99,22 @@ std::uint64_t OperationsOf(const std::vector<LogStep>& script) {
 }  // namespace
 
 std::string CrashAtEveryOperation() {
-  const std::vector<LogStep> script = EverydayScript();
+  const std::vector<LogStep> script = TypicalScript();
   const std::uint64_t operations = OperationsOf(script);
   if (operations < 60) return "the run without a crash went wrong";
   for (std::uint64_t crash = 0; crash < operations; ++crash) {
     SimDisk crashed;
     crashed.CrashAt(crash);
-    const Life first = RunScript(crashed, {}, script);
+    const ScriptRun first = RunScript(crashed, {}, script);
     for (const Outcome& outcome : Outcomes()) {
       const std::string place = fmt::format("crash at operation {}, {}: ", crash, outcome.name);
       const std::unique_ptr<SimDisk> disk = crashed.Clone();
-      Strike(*disk, outcome);
+      InjectCrash(*disk, outcome);
       absl::StatusOr<LogModel> recovered = RecoverLegal(*disk, first);
       if (!recovered.ok()) return place + recovered.status().ToString();
 
       disk->KillProcess();
-      const Life second = RunScript(*disk, *recovered, Continuation(*recovered));
+      const ScriptRun second = RunScript(*disk, *recovered, Continuation(*recovered));
       if (!second.status.ok()) return place + "going on: " + second.status.ToString();
       disk->LosePower({});
       recovered = RecoverLegal(*disk, second);
@@ -127,7 +127,7 @@ std::string CrashAtEveryOperation() {
 namespace {
 
 // `struck` is what the end of a first life left; a second one is ended at each of its operations.
-std::string CrashAgain(const SimDisk& struck, const Life& first, std::span<const Outcome> outcomes) {
+std::string CrashAgain(const SimDisk& struck, const ScriptRun& first, std::span<const Outcome> outcomes) {
   // The legal state is settled by a recovery on a copy; the crashing one may not decide otherwise.
   const absl::StatusOr<LogModel> settled = RecoverLegal(*struck.Clone(), first);
   if (!settled.ok()) return settled.status().ToString();
@@ -136,14 +136,15 @@ std::string CrashAgain(const SimDisk& struck, const Life& first, std::span<const
       const std::string place = fmt::format("then at {}, {}: ", crash, outcome.name);
       const std::unique_ptr<SimDisk> disk = struck.Clone();
       disk->CrashAt(disk->operations().size() + crash);
-      const Life second = RunScript(*disk, *settled, Continuation(*settled));
-      Strike(*disk, outcome);
+      const ScriptRun second = RunScript(*disk, *settled, Continuation(*settled));
+      InjectCrash(*disk, outcome);
       // A log that was not opened has shown nothing to anybody: what was in flight may still go either way.
       absl::StatusOr<LogModel> recovered = RecoverLegal(*disk, second.opened ? second : first);
       if (!recovered.ok()) return place + recovered.status().ToString();
       disk->LosePower({});
       // What an opened log showed is durable, though nothing was written to it since.
-      const Life third{.acknowledged = *recovered, .in_flight = *recovered, .status = {}, .opened = true};
+      const ScriptRun third{
+          .acknowledged = *recovered, .in_flight = *recovered, .status = {}, .opened = true};
       recovered = RecoverLegal(*disk, third);
       if (!recovered.ok()) return place + "shown, and lost: " + recovered.status().ToString();
     }
@@ -156,15 +157,15 @@ std::string CrashAgain(const SimDisk& struck, const Life& first, std::span<const
 // Pairs that matter, not all pairs: a process killed and then the power lost is how a recovery builds on what
 // was never synced; the others take turns.
 std::string CrashInRecoveryAfterAKill() {
-  const std::vector<LogStep> script = EverydayScript();
+  const std::vector<LogStep> script = TypicalScript();
   const std::uint64_t operations = OperationsOf(script);
   const std::vector<Outcome> outcomes = Outcomes();
   const std::vector<Outcome> names_or_writes_lost = {outcomes[1], outcomes[3], outcomes[4]};
   for (std::uint64_t crash = 0; crash < operations; ++crash) {
     SimDisk killed;
     killed.CrashAt(crash);
-    const Life first = RunScript(killed, {}, script);
-    Strike(killed, outcomes[0]);
+    const ScriptRun first = RunScript(killed, {}, script);
+    InjectCrash(killed, outcomes[0]);
     const std::string found = CrashAgain(killed, first, names_or_writes_lost);
     if (!found.empty()) return fmt::format("killed at operation {}, {}", crash, found);
   }
@@ -172,15 +173,15 @@ std::string CrashInRecoveryAfterAKill() {
 }
 
 std::string CrashInRecoveryAfterAnyCrash() {
-  const std::vector<LogStep> script = EverydayScript();
+  const std::vector<LogStep> script = TypicalScript();
   const std::uint64_t operations = OperationsOf(script);
   const std::vector<Outcome> outcomes = Outcomes();
   for (std::uint64_t crash = 0; crash < operations; ++crash) {
     SimDisk crashed;
     crashed.CrashAt(crash);
-    const Life first = RunScript(crashed, {}, script);
+    const ScriptRun first = RunScript(crashed, {}, script);
     const Outcome& other = outcomes[crash % outcomes.size()];
-    Strike(crashed, other);
+    InjectCrash(crashed, other);
     const std::string found =
         CrashAgain(crashed, first, std::span(outcomes).subspan(crash % (outcomes.size() - 1), 2));
     if (!found.empty()) return fmt::format("crash at operation {}, {}, {}", crash, other.name, found);
@@ -192,7 +193,7 @@ namespace {
 
 // After an error and the end of the process, each operation of the next recovery fails as well, once. What
 // the one after that shows has to be legal, and stays.
-std::string FailInRecovery(const SimDisk& failed, const Life& life) {
+std::string FailInRecovery(const SimDisk& failed, const ScriptRun& life) {
   for (std::uint64_t failing = 0; failing < 12; ++failing) {
     const std::string place = fmt::format("then at {}: ", failing);
     const std::unique_ptr<SimDisk> disk = failed.Clone();
@@ -203,7 +204,7 @@ std::string FailInRecovery(const SimDisk& failed, const Life& life) {
     absl::StatusOr<LogModel> recovered = RecoverLegal(*disk, life);
     if (!recovered.ok()) return place + recovered.status().ToString();
     disk->LosePower({});
-    const Life shown{.acknowledged = *recovered, .in_flight = *recovered, .status = {}, .opened = true};
+    const ScriptRun shown{.acknowledged = *recovered, .in_flight = *recovered, .status = {}, .opened = true};
     recovered = RecoverLegal(*disk, shown);
     if (!recovered.ok()) return place + "shown, and lost: " + recovered.status().ToString();
   }
@@ -213,13 +214,13 @@ std::string FailInRecovery(const SimDisk& failed, const Life& life) {
 }  // namespace
 
 std::string FailAtEveryOperation() {
-  const std::vector<LogStep> script = EverydayScript();
+  const std::vector<LogStep> script = TypicalScript();
   const std::uint64_t operations = OperationsOf(script);
   for (std::uint64_t failing = 0; failing < operations; ++failing) {
     SimDisk failed;
     failed.FailAt(failing, absl::UnknownError("fdatasync: Input/output error"));
     absl::StatusOr<SegmentedLog::Opened> opened = SegmentedLog::Open(failed, kOptions);
-    Life life{.acknowledged = {}, .in_flight = {}, .status = opened.status(), .opened = opened.ok()};
+    ScriptRun life{.acknowledged = {}, .in_flight = {}, .status = opened.status(), .opened = opened.ok()};
     for (const LogStep& step : script) {
       if (!opened.ok()) break;
       const absl::Status status = Perform(*opened->log, step);
@@ -234,13 +235,14 @@ std::string FailAtEveryOperation() {
     if (life.status.ok()) return fmt::format("the error at operation {} was swallowed", failing);
     for (const Outcome& outcome : Outcomes()) {
       const std::unique_ptr<SimDisk> disk = failed.Clone();
-      Strike(*disk, outcome);
+      InjectCrash(*disk, outcome);
       const std::string place = fmt::format("error at operation {}, {}: ", failing, outcome.name);
       absl::StatusOr<LogModel> recovered = RecoverLegal(*disk, life);
       if (!recovered.ok()) return place + recovered.status().ToString();
       // What the failed sync left in the cache alone was perhaps shown. Then it has to stay.
       disk->LosePower({});
-      const Life shown{.acknowledged = *recovered, .in_flight = *recovered, .status = {}, .opened = true};
+      const ScriptRun shown{
+          .acknowledged = *recovered, .in_flight = *recovered, .status = {}, .opened = true};
       recovered = RecoverLegal(*disk, shown);
       if (!recovered.ok()) return place + "shown, and lost: " + recovered.status().ToString();
     }
@@ -251,11 +253,11 @@ std::string FailAtEveryOperation() {
 }
 
 std::string FillTheDisk() {
-  const std::vector<LogStep> script = EverydayScript();
+  const std::vector<LogStep> script = TypicalScript();
   for (std::uint64_t capacity = 0; capacity <= 8 * kScriptSegmentBytes; capacity += 2048) {
     SimDisk disk;
     disk.SetCapacity(capacity);
-    const Life life = RunScript(disk, {}, script);
+    const ScriptRun life = RunScript(disk, {}, script);
     if (!life.status.ok() && !absl::IsResourceExhausted(life.status)) return life.status.ToString();
     disk.LosePower({});
     disk.SetCapacity(std::uint64_t{1} << 30);

@@ -77,7 +77,7 @@ std::vector<Frame> FramesOf(std::string_view file) {
   std::uint64_t number = segment.first_batch.value();
   for (; at < file.size(); ++number) {
     const absl::StatusOr<FrameHeader> header = DecodeFrameHeader(file.substr(at));
-    if (!header.ok() || header->kind == FrameHeader::Kind::kMark) break;
+    if (!header.ok() || header->kind == FrameHeader::Kind::kSyncMarker) break;
     if (header->generation != segment.generation) break;
     frames.push_back({at, at + FrameBytes(header->body_bytes), number, true});
     at = frames.back().end;
@@ -104,8 +104,8 @@ struct Verdict {
   bool says_so = false;  // cut_tail is set.
 };
 
-Verdict Judge(const SmallLog& log, const std::string& file, std::uint64_t begin, std::uint64_t end,
-              bool marked) {
+Verdict ExpectedVerdict(const SmallLog& log, const std::string& file, std::uint64_t begin, std::uint64_t end,
+                        bool marked) {
   const Verdict harmless{.kept_batches = log.batches()};
   if (!GenerationOf(file)) return harmless;
   if (begin < kSegmentHeaderBytes) return {.rot = true, .rot_from = 0, .rot_to = 1};
@@ -125,7 +125,7 @@ Verdict Judge(const SmallLog& log, const std::string& file, std::uint64_t begin,
 
 // Empty if recovery answers what it has to.
 std::string Disagreement(SmallLog& log, const std::string& file, const Verdict& verdict) {
-  const absl::StatusOr<Recovery> recovery = Recover(log.disk);
+  const absl::StatusOr<RecoveredLog> recovery = Recover(log.disk);
   if (verdict.rot) {
     if (recovery.ok()) return "rot was not reported";
     std::string message(MessageOf(recovery.status()));
@@ -138,11 +138,11 @@ std::string Disagreement(SmallLog& log, const std::string& file, const Verdict& 
   if (!recovery.ok()) return recovery.status().ToString();
   std::string difference = Difference(log.After(verdict.kept_batches), recovery->contents);
   if (!difference.empty()) return difference;
-  std::string said = recovery->contents.cut_tail.value_or("");
-  if (!verdict.says_so) return said;
+  std::string output = recovery->contents.torn_tail.value_or("");
+  if (!verdict.says_so) return output;
   const bool names_place =
-      said.starts_with(file) && said.find(fmt::format("at offset {}", recovery->end)) != said.npos;
-  return names_place ? "" : fmt::format("cut without naming the place: '{}'", said);
+      output.starts_with(file) && output.find(fmt::format("at offset {}", recovery->end)) != output.npos;
+  return names_place ? "" : fmt::format("cut without naming the place: '{}'", output);
 }
 
 }  // namespace
@@ -154,7 +154,7 @@ std::string FlipEveryBit(bool marked) {
     const std::uint64_t size = log.disk.Contents(file).size();
     const std::uint64_t used = GenerationOf(file) ? FramesOf(log.disk.Contents(file)).back().end : 0;
     for (std::uint64_t offset = 0; offset < size; ++offset) {
-      const Verdict verdict = Judge(log, file, offset, offset + 1, marked);
+      const Verdict verdict = ExpectedVerdict(log, file, offset, offset + 1, marked);
       // Every bit of what is in use behind the header page; elsewhere one bit of each byte, another each
       // time.
       const bool all = offset >= kSegmentHeaderBytes && offset < used;
@@ -179,7 +179,7 @@ std::string NoiseInEverySector(bool marked) {
     const std::string intact = log.disk.Contents(file);
     for (std::uint64_t offset = 0; offset < intact.size(); offset += kSector / 8) {
       const std::uint64_t end = std::min<std::uint64_t>(offset + kSector, intact.size());
-      const Verdict verdict = Judge(log, file, offset, end, marked);
+      const Verdict verdict = ExpectedVerdict(log, file, offset, end, marked);
       std::string noise = intact;
       for (std::uint64_t i = offset; i < end; ++i) noise[i] = static_cast<char>(~noise[i]);
       log.disk.Put(file, noise);
@@ -225,7 +225,7 @@ std::string TearAfter(const std::vector<LogStep>& script) {
     if (length + kFrameAlignment < frame && whole) return place + "a part was taken for the whole";
     const std::string difference = whole ? "" : Difference(model, opened->contents);
     if (!difference.empty()) return place + difference;
-    if (!whole && opened->contents.cut_tail.has_value() != (length > 0))
+    if (!whole && opened->contents.torn_tail.has_value() != (length > 0))
       return place + "cut without saying so";
 
     LogModel next = whole ? with_torn : model;
@@ -270,7 +270,7 @@ std::string TearByPage(const std::function<LogStep(std::uint64_t)>& batch) {
       if (attempt > 1 && Difference(with_last, opened->contents).empty()) break;
       const std::string difference = Difference({}, opened->contents);
       if (!difference.empty()) return fmt::format("seed {} attempt {}: {}", seed, attempt, difference);
-      cut += opened->contents.cut_tail.has_value() ? 1 : 0;
+      cut += opened->contents.torn_tail.has_value() ? 1 : 0;
       disk.CrashAt(disk.operations().size() + 1);
       if (Perform(*opened->log, batch(attempt)).ok()) return "acknowledged without a sync";
       disk.LosePower({.writes = Survival::Writes::kPages, .seed = seed + attempt * 1000});
@@ -329,18 +329,18 @@ std::string OldFramesInARecycledSegment() {
   const absl::StatusOr<std::string> moved = OldFrameAtTheEnd(log.disk.Contents(last));
   if (!moved.ok()) return moved.status().ToString();
   log.disk.Put(last, *moved);
-  const absl::StatusOr<Recovery> recovery = Recover(log.disk);
+  const absl::StatusOr<RecoveredLog> recovery = Recover(log.disk);
   if (!recovery.ok()) return recovery.status().ToString();
   return Difference(log.After(log.batches()), recovery->contents);
 }
 
-std::string LoseTheMark() {
+std::string LoseSyncMarker() {
   SmallLog log;
   if (const absl::Status status = Fill(log, /*marked=*/true); !status.ok()) return status.ToString();
   log.disk.LosePower({});  // The mark is not synced.
   const std::string last = SegmentsOf(log.disk).back();
   log.disk.FlipBit(last, FramesOf(log.disk.Contents(last)).back().begin - 100, 3);
-  const absl::StatusOr<Recovery> recovery = Recover(log.disk);
+  const absl::StatusOr<RecoveredLog> recovery = Recover(log.disk);
   if (!recovery.ok()) return recovery.status().ToString();
   return Difference(log.After(log.batches() - 1), recovery->contents);
 }

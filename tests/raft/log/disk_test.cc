@@ -100,7 +100,7 @@ TEST_P(DiskContract, NamesAreMadeRenamedAndRemoved) {
   EXPECT_GT(disk_->FreeBytes().value(), 0U);
 }
 
-TEST(PosixDisk, ErrorsCarryThePathAndTheSystemsWords) {
+TEST(PosixDisk, ErrorsIncludeThePathAndErrnoText) {
   const TemporaryDirectory directory;
   const std::string path = directory.path() / "log";
   const std::unique_ptr<PosixDisk> disk = PosixDisk::Open(path + "/").value();
@@ -111,7 +111,7 @@ TEST(PosixDisk, ErrorsCarryThePathAndTheSystemsWords) {
               ::testing::AllOf(HasSubstr(path + "/file"), HasSubstr("File exists")));
 }
 
-TEST(PosixDisk, MakesWhatIsMissingOnTheWay) {
+TEST(PosixDisk, CreatesMissingParents) {
   const TemporaryDirectory root;
   const std::string deep = (root.path() / "a" / "b" / "c").string();
   EXPECT_TRUE(PosixDisk::Open(deep + "/").ok());
@@ -123,7 +123,7 @@ TEST(PosixDisk, MakesWhatIsMissingOnTheWay) {
 }
 
 // A file size limit is a write that fails half-way, which needs neither root nor a full disk.
-TEST(PosixDisk, AWriteThatIsTakenInPartFails) {
+TEST(PosixDisk, AnIncompleteWriteFails) {
   const TemporaryDirectory directory;
   const std::unique_ptr<PosixDisk> disk = PosixDisk::Open(directory.path().string()).value();
   const std::unique_ptr<File> file = disk->Open("a", {.create = true}).value();

@@ -103,7 +103,7 @@ TEST(LogFormat, GoldenFileIsWrittenAndRead) {
 }
 
 // Without a salt, what stands behind its mark may be a client's value; so it gets no more batches either.
-TEST(LogFormat, ASegmentOfFormat1IsReadUpToItsMarkAndLeft) {
+TEST(LogFormat, AFormat1SegmentIsReadUpToItsSyncMarkerAndSealed) {
   LogModel model;
   for (const LogStep& step : GoldenScript()) model.Apply(step);
   SimDisk disk;
@@ -117,10 +117,10 @@ TEST(LogFormat, ASegmentOfFormat1IsReadUpToItsMarkAndLeft) {
   EXPECT_EQ(AppendAndReopen(disk, kGolden, *std::move(opened)), "");
 }
 
-TEST(LogFormat, SegmentHeadersComeBackAsTheyWent) {
+TEST(LogFormat, SegmentHeadersRoundTrip) {
   const SegmentHeader header{.generation = Generation{7},
                              .salt = Salt{0x5a17},
-                             .starts_anew = true,
+                             .resets_log = true,
                              .first_batch = BatchNumber{99},
                              .before = {Term{3}, Index{12}},
                              .previous_end = 8128,
@@ -131,7 +131,7 @@ TEST(LogFormat, SegmentHeadersComeBackAsTheyWent) {
   EXPECT_EQ(DecodeSegmentHeader(bytes).value(), header);
 }
 
-TEST(LogFormat, ASegmentHeaderThatCountsRoundToZeroIsRefused) {
+TEST(LogFormat, OverflowingHeaderCountersAreRejected) {
   SegmentHeader good;
   good.generation = Generation{1};
   good.first_batch = BatchNumber{1};

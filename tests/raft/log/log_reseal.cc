@@ -36,7 +36,7 @@ std::uint64_t ResealRecords(std::string& file, std::size_t at, std::size_t end, 
       if (payload_bytes > end - at - header_bytes) break;
       Put(file, at + 56, Checksum(std::string_view(file).substr(at + header_bytes, payload_bytes)));
     }
-    chain = ChainChecksum(chain, Seal(file.data() + at, header_bytes));
+    chain = ChainChecksum(chain, StoreHeaderChecksum(file.data() + at, header_bytes));
     at += header_bytes + RoundUp(payload_bytes, kRecordAlignment);
   }
   return chain;
@@ -48,7 +48,7 @@ void ResealSegment(std::string& file) {
   if (file.size() < kSegmentHeaderBytes) return;
   Put(file, 16, std::uint64_t{1});
   Put(file, 80, std::uint64_t{file.size()});
-  Seal(file.data(), kSegmentHeaderBytes);
+  StoreHeaderChecksum(file.data(), kSegmentHeaderBytes);
   std::size_t at = kSegmentHeaderBytes;
   while (file.size() - at >= kFrameHeaderBytes) {
     if (file[at] == '\0') return;  // The zeroes at the end are to stay.
@@ -59,7 +59,7 @@ void ResealSegment(std::string& file) {
     Put(file, at + 40,
         ResealRecords(file, at + kFrameHeaderBytes, at + kFrameHeaderBytes + body_bytes, records));
     Put(file, at + 32, records);
-    Seal(file.data() + at, kFrameHeaderBytes);
+    StoreHeaderChecksum(file.data() + at, kFrameHeaderBytes);
     at += FrameBytes(body_bytes);
   }
 }

@@ -97,7 +97,7 @@ std::string AppendAndReopen(Disk& disk, const LogOptions& options, SegmentedLog:
   return again.ok() ? Difference(model, again->contents) : again.status().ToString();
 }
 
-std::vector<LogStep> EverydayScript() {
+std::vector<LogStep> TypicalScript() {
   std::vector<LogStep> script;
   const auto write = [&](auto... writes) { script.emplace_back(WriteStep{std::move(writes)...}); };
 

@@ -60,7 +60,7 @@ std::string AppendAndReopen(Disk& disk, const LogOptions& options, SegmentedLog:
 // Appends, rewrites, hard states, releases and resets, over several segments of `kScriptSegmentBytes`, with
 // batches from one small record to larger than a segment.
 inline constexpr std::uint64_t kScriptSegmentBytes = 12288;
-std::vector<LogStep> EverydayScript();
+std::vector<LogStep> TypicalScript();
 // A script to run after recovering `model`. It starts a new segment.
 std::vector<LogStep> Continuation(const LogModel& model);
 

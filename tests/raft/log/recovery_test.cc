@@ -24,21 +24,21 @@ namespace {
 using ::testing::HasSubstr;
 
 // R51, R47: the power goes at each operation; the log is one of the two that are legal.
-TEST(LogCrash, EveryOperationMayBeTheLast) { EXPECT_EQ(CrashAtEveryOperation(), ""); }
-TEST(LogCrash, RecoveryAndWhatFollowsMayCrashToo) { EXPECT_EQ(CrashInRecoveryAfterAKill(), ""); }
-TEST(LogCrash, TheSameAfterACrashOfAnyKind) { EXPECT_EQ(CrashInRecoveryAfterAnyCrash(), ""); }
+TEST(LogCrash, RecoversFromACrashAtEveryOperation) { EXPECT_EQ(CrashAtEveryOperation(), ""); }
+TEST(LogCrash, RecoversFromACrashDuringRecoveryAfterAKill) { EXPECT_EQ(CrashInRecoveryAfterAKill(), ""); }
+TEST(LogCrash, RecoversFromACrashDuringRecoveryAfterAnyCrash) {
+  EXPECT_EQ(CrashInRecoveryAfterAnyCrash(), "");
+}
 TEST(LogCrash, AfterAnErrorNothingIsAcknowledgedAndNothingIsLost) { EXPECT_EQ(FailAtEveryOperation(), ""); }
 // R53, the log's part.
 TEST(LogCrash, AFullDiskLosesNothing) { EXPECT_EQ(FillTheDisk(), ""); }
 
 // R54, R48: the log's part; damage with good records behind it is an error, a torn tail is cut.
-TEST(LogDamage, EveryFlippedBitIsReportedOrInTheTailThatIsCut) { EXPECT_EQ(FlipEveryBit(false), ""); }
-TEST(LogDamage, EveryFlippedBitBeforeAMarkIsReported) { EXPECT_EQ(FlipEveryBit(true), ""); }
-TEST(LogDamage, EverySectorOfNoiseIsReportedOrInTheTailThatIsCut) {
-  EXPECT_EQ(NoiseInEverySector(false), "");
-}
-TEST(LogDamage, EverySectorOfNoiseBeforeAMarkIsReported) { EXPECT_EQ(NoiseInEverySector(true), ""); }
-TEST(LogDamage, AMarkThatWasLostLeavesTheLastBatchInDoubt) { EXPECT_EQ(LoseTheMark(), ""); }
+TEST(LogDamage, EveryFlippedBitIsReportedOrInTheTornTail) { EXPECT_EQ(FlipEveryBit(false), ""); }
+TEST(LogDamage, EveryFlippedBitBeforeASyncMarkerIsReported) { EXPECT_EQ(FlipEveryBit(true), ""); }
+TEST(LogDamage, EverySectorOfNoiseIsReportedOrInTheTornTail) { EXPECT_EQ(NoiseInEverySector(false), ""); }
+TEST(LogDamage, EverySectorOfNoiseBeforeASyncMarkerIsReported) { EXPECT_EQ(NoiseInEverySector(true), ""); }
+TEST(LogDamage, WithoutASyncMarkerDamageLooksLikeATornTail) { EXPECT_EQ(LoseSyncMarker(), ""); }
 
 TEST(LogRecovery, TornTailsOfEveryLengthAreCut) { EXPECT_EQ(TearAtEveryLength(), ""); }
 TEST(LogRecovery, PagesInAnyOrderAreATornTailAndACutBatchStaysCut) {
@@ -61,7 +61,7 @@ std::vector<std::string> WriteSegments(SimDisk& disk) {
   return names;
 }
 
-TEST(LogRecovery, AMissingSegmentIsRot) {
+TEST(LogRecovery, AMissingSegmentIsCorruption) {
   SimDisk disk;
   const std::vector<std::string> segments = WriteSegments(disk);
   ASSERT_TRUE(disk.Remove(segments[1]).ok());
@@ -70,7 +70,7 @@ TEST(LogRecovery, AMissingSegmentIsRot) {
   EXPECT_THAT(std::string(MessageOf(status)), HasSubstr(segments[1] + ", is missing"));
 }
 
-TEST(LogRecovery, ASegmentUnderAnotherNameIsRot) {
+TEST(LogRecovery, ARenamedSegmentIsCorruption) {
   SimDisk disk;
   const std::vector<std::string> segments = WriteSegments(disk);
   disk.Put(segments[2], disk.Contents(segments[1]));
@@ -79,7 +79,7 @@ TEST(LogRecovery, ASegmentUnderAnotherNameIsRot) {
   EXPECT_THAT(std::string(MessageOf(status)), HasSubstr(segments[2]));
 }
 
-TEST(LogRecovery, ASealedSegmentThatWasCutIsRot) {
+TEST(LogRecovery, ATruncatedSealedSegmentIsCorruption) {
   SimDisk disk;
   const std::vector<std::string> segments = WriteSegments(disk);
   disk.Put(segments[1], disk.Contents(segments[1]).substr(0, 5000));
@@ -88,7 +88,7 @@ TEST(LogRecovery, ASealedSegmentThatWasCutIsRot) {
   EXPECT_THAT(std::string(MessageOf(status)), HasSubstr("offset 5000"));
 }
 
-TEST(LogRecovery, SoIsOneWhoseHeaderDoesNotSayItsSize) {
+TEST(LogRecovery, ATruncatedSealedSegmentWithoutASizeIsCorruption) {
   SimDisk disk;
   const std::string name = WriteSegments(disk)[1];
   SegmentHeader header = DecodeSegmentHeader(disk.Contents(name)).value();
@@ -97,7 +97,7 @@ TEST(LogRecovery, SoIsOneWhoseHeaderDoesNotSayItsSize) {
   EXPECT_THAT(std::string(MessageOf(Recover(disk).status())), HasSubstr("offset 5000: the file is cut"));
 }
 
-TEST(LogRecovery, ALastSegmentThatWasCutIsRot) {
+TEST(LogRecovery, ATruncatedLastSegmentIsCorruption) {
   SimDisk disk;
   const std::string last = WriteSegments(disk).back();
   const std::string whole = disk.Contents(last);
@@ -109,7 +109,7 @@ TEST(LogRecovery, ALastSegmentThatWasCutIsRot) {
   }
 }
 
-TEST(LogRecovery, RotChangesNothingOnDisk) {
+TEST(LogRecovery, CorruptionLeavesTheFilesUnchanged) {
   SimDisk disk;
   const std::vector<std::string> segments = WriteSegments(disk);
   disk.FlipBit(segments[0], kSegmentHeaderBytes + 70, 1);
@@ -118,7 +118,7 @@ TEST(LogRecovery, RotChangesNothingOnDisk) {
   EXPECT_EQ(disk.operations().size(), operations);
 }
 
-TEST(SealedSegments, AreCheckedOneByOneBesideTheLog) {
+TEST(SealedSegments, AreCheckedWhileTheLogIsOpen) {
   SimDisk disk;
   const std::vector<std::string> segments = WriteSegments(disk);
   EXPECT_EQ(*SealedSegments(disk), std::vector({segments[0], segments[1]}));
@@ -130,7 +130,7 @@ TEST(SealedSegments, AreCheckedOneByOneBesideTheLog) {
   EXPECT_THAT(std::string(MessageOf(status)), HasSubstr(segments[1] + ": damaged at offset"));
 }
 
-TEST(SealedSegments, OneOfBeforeTheLogBeganAnewCountsForNothing) {
+TEST(SealedSegments, ObsoleteOnesAreIgnored) {
   SimDisk disk;
   const std::vector<std::string> segments = WriteSegments(disk);
   const std::string& last = segments.back();
@@ -162,7 +162,7 @@ void WriteBatches(SegmentedLog& log, std::uint64_t count) {
   }
 }
 
-TEST(OpenSegment, IsDamagedExactlyWhereARestartWouldSaySo) {
+TEST(OpenSegment, CheckAgreesWithRecovery) {
   SimDisk disk;
   const SegmentedLog::Opened opened = SegmentedLog::Open(disk, kSmall).value();
   WriteBatches(*opened.log, 3);
@@ -198,7 +198,7 @@ TEST(OpenSegment, IsWholeWhileItIsWritten) {
 }
 
 // The disk has lost the write of the second batch, so the mark that it was to overwrite still stands.
-TEST(LogDamage, AMarkWithLaterFramesBehindItIsRot) {
+TEST(LogDamage, FramesAfterASyncMarkerAreCorruption) {
   for (const bool idle : {false, true}) {
     SimDisk disk;
     const SegmentedLog::Opened opened = SegmentedLog::Open(disk, kSmall).value();
@@ -226,9 +226,10 @@ Entry EntryThatLooksLikeFrames(std::uint64_t index) {
   std::string value;
   for (std::uint64_t generation = 1; generation <= 4; ++generation) {
     std::string mark(kFrameHeaderBytes + kRecordAlignment, '\0');
-    EncodeFrameHeader(
-        {.kind = FrameHeader::Kind::kMark, .generation = Generation{generation}, .batch = BatchNumber{1000}},
-        mark.data());
+    EncodeFrameHeader({.kind = FrameHeader::Kind::kSyncMarker,
+                       .generation = Generation{generation},
+                       .batch = BatchNumber{1000}},
+                      mark.data());
     for (std::uint64_t i = 0; i < kFrameAlignment / kRecordAlignment; ++i) value += mark;
   }
   Entry entry = MakeEntry(index, 1, 0);
@@ -236,7 +237,7 @@ Entry EntryThatLooksLikeFrames(std::uint64_t index) {
   return entry;
 }
 
-TEST(LogRecovery, AValueOfTheFilesEarlierLifeIsNoFrame) {
+TEST(LogRecovery, AnOldValueInARecycledFileIsNoFrame) {
   SimDisk disk;
   const SegmentedLog::Opened opened = SegmentedLog::Open(disk, kSmall).value();
   ASSERT_EQ(Write(*opened.log, EntryThatLooksLikeFrames(1)), absl::OkStatus());
@@ -254,9 +255,9 @@ TEST(LogRecovery, AValueInATornBatchIsNoFrame) {
   const SegmentedLog::Opened opened = SegmentedLog::Open(disk, kSmall).value();
   ASSERT_EQ(Write(*opened.log, EntryThatLooksLikeFrames(1)), absl::OkStatus());
   disk.FlipBit(SegmentName(Generation{1}), kSegmentHeaderBytes, 0);
-  const absl::StatusOr<Recovery> recovery = Recover(disk);
+  const absl::StatusOr<RecoveredLog> recovery = Recover(disk);
   ASSERT_EQ(recovery.status(), absl::OkStatus());
-  EXPECT_TRUE(recovery->contents.cut_tail.has_value());
+  EXPECT_TRUE(recovery->contents.torn_tail.has_value());
 }
 
 TEST(LogRecovery, TwoLogsHaveDifferentSalts) {
@@ -268,12 +269,12 @@ TEST(LogRecovery, TwoLogsHaveDifferentSalts) {
   EXPECT_NE(salt_of_a_new_log(), salt_of_a_new_log());
 }
 
-TEST(LogRecovery, ANewerFormatIsRefusedAndNotTakenForRot) {
+TEST(LogRecovery, ANewerFormatIsRejectedButIsNotCorruption) {
   SimDisk disk;
   ASSERT_TRUE(SegmentedLog::Open(disk, kSmall).ok());
   std::string file = disk.Contents(SegmentName(Generation{1}));
   file[8] = static_cast<char>(kFormatVersion + 1);
-  Seal(file.data(), kSegmentHeaderBytes);
+  StoreHeaderChecksum(file.data(), kSegmentHeaderBytes);
   disk.Put(SegmentName(Generation{1}), file);
   const absl::Status status = SegmentedLog::Open(disk, kSmall).status();
   EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;

@@ -34,6 +34,6 @@ std::string PagesOfAnotherBatch();
 // A recycled file has an intact old frame at the next batch's offset.
 std::string OldFramesInARecycledSegment();
 // A known limit: if a power loss drops the sync marker, damage to the last batch looks like a torn tail.
-std::string LoseTheMark();
+std::string LoseSyncMarker();
 
 }  // namespace cairn::raft

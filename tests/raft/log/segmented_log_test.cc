@@ -51,27 +51,27 @@ TEST_P(LogOnDisk, ANewLogIsEmpty) {
     EXPECT_EQ(opened.contents.hard_state, HardState{});
     EXPECT_EQ(opened.contents.base, EntryId{});
     EXPECT_TRUE(opened.contents.entries.empty());
-    EXPECT_FALSE(opened.contents.cut_tail.has_value());
+    EXPECT_FALSE(opened.contents.torn_tail.has_value());
   }
 }
 
 TEST_P(LogOnDisk, EveryStepIsThereAfterAReopen) {
   LogModel model;
-  for (const LogStep& step : EverydayScript()) {
+  for (const LogStep& step : TypicalScript()) {
     const SegmentedLog::Opened opened = OpenLog(*disk_, kScriptOptions);
     ASSERT_EQ(Difference(model, opened.contents), "");
-    EXPECT_FALSE(opened.contents.cut_tail.has_value());
+    EXPECT_FALSE(opened.contents.torn_tail.has_value());
     ASSERT_TRUE(Perform(*opened.log, step).ok());
     model.Apply(step);
   }
   EXPECT_EQ(Difference(model, OpenLog(*disk_, kScriptOptions).contents), "");
 }
 
-TEST_P(LogOnDisk, OneLifeHoldsTheSameAsMany) {
+TEST_P(LogOnDisk, ContentsDoNotDependOnReopens) {
   LogModel model;
   {
     const SegmentedLog::Opened opened = OpenLog(*disk_, kScriptOptions);
-    for (const LogStep& step : EverydayScript()) {
+    for (const LogStep& step : TypicalScript()) {
       ASSERT_TRUE(Perform(*opened.log, step).ok());
       model.Apply(step);
     }
@@ -81,7 +81,7 @@ TEST_P(LogOnDisk, OneLifeHoldsTheSameAsMany) {
 
 TEST_P(LogOnDisk, BytesOnDiskAreThoseOfItsFiles) {
   const SegmentedLog::Opened opened = OpenLog(*disk_, kScriptOptions);
-  for (const LogStep& step : EverydayScript()) {
+  for (const LogStep& step : TypicalScript()) {
     ASSERT_TRUE(Perform(*opened.log, step).ok());
     std::uint64_t bytes = 0;
     const std::vector<std::string> names = disk_->List().value();
@@ -196,7 +196,7 @@ TEST(SegmentedLog, UnderSteadyLoadNoFileIsMadeOrRemoved) {
   EXPECT_EQ(opened.log->bytes_on_disk(), 3 * kSmall.segment_bytes);
 }
 
-TEST(SegmentedLog, ADiskWithoutRoomForASpareStillTakesWrites) {
+TEST(SegmentedLog, AcceptsWritesWithoutSpaceForASpare) {
   SimDisk disk;
   const SegmentedLog::Opened opened = OpenLog(disk, kSmall);
   disk.SetCapacity(8192 + 4096);
@@ -205,7 +205,7 @@ TEST(SegmentedLog, ADiskWithoutRoomForASpareStillTakesWrites) {
   EXPECT_EQ(disk.List().value().size(), 1U);
 }
 
-TEST(SegmentedLog, ADiskWithoutRoomForTheNameOfASpareStillTakesWrites) {
+TEST(SegmentedLog, AcceptsWritesIfASpareCannotBeCreated) {
   SimDisk disk;
   const SegmentedLog::Opened opened = OpenLog(disk, kSmall);
   ASSERT_TRUE(Append(*opened.log, 1, 1, 3000).ok());
@@ -222,7 +222,7 @@ TEST(SegmentedLog, ADiskWithoutRoomForTheNameOfASpareStillTakesWrites) {
 }
 
 // Not even by the attempt to open it: the next one would find that and be content.
-TEST(SegmentedLog, OneThatMustExistIsNotBegun) {
+TEST(SegmentedLog, MustExistPreventsCreation) {
   SimDisk disk;
   constexpr LogOptions kMustExist{.segment_bytes = 8192, .spare_segments = 1, .must_exist = true};
   for (int opening = 0; opening < 2; ++opening) {
@@ -267,7 +267,7 @@ TEST(SegmentedLog, ASyncThatFailedOncePoisonsTheLog) {
   EXPECT_EQ(OpenLog(disk, kSmall).contents.entries.size(), 1U);
 }
 
-TEST(SegmentedLog, ReleaseAfterARewriteKeepsWhatIsInForce) {
+TEST(SegmentedLog, ReleaseAfterARewriteKeepsLiveEntries) {
   SimDisk disk;
   LogModel model;
   const std::vector<LogStep> script = {
@@ -293,7 +293,7 @@ TEST(SegmentedLog, ReleaseAfterARewriteKeepsWhatIsInForce) {
   EXPECT_EQ(contents.base, (EntryId{Term{1}, Index{1}}));
 }
 
-TEST(SegmentedLogDeathTest, AGapIsOurOwnMistake) {
+TEST(SegmentedLogDeathTest, AGapFailsAnAssertion) {
   SimDisk disk;
   const SegmentedLog::Opened opened = OpenLog(disk, kSmall);
   EXPECT_DEATH((void)Append(*opened.log, 2, 1, 10), "gap: index=2 last=0");

@@ -5,7 +5,7 @@
 namespace cairn::raft {
 namespace {
 
-TEST(ClusterClock, GoesOnFromTheClustersTimeAtThePaceOfTheOwnClock) {
+TEST(ClusterClock, ContinuesClusterTimeAtTheLocalRate) {
   ClusterClock clock(300);
   clock.Applied(ClusterTime{5000});
   clock.StartLeading(ClusterTime{5000}, MonotonicTime{70});

@@ -15,7 +15,7 @@ Envelope Vote(NodeId to) {
   return {.from = NodeId{1}, .to = to, .message = {.term = Term{1}, .body = VoteReply{}}};
 }
 
-TEST(LogQueue, HoldsWhatVouchesForAWriteUntilThatWriteIsDurable) {
+TEST(LogQueue, HoldsMessagesUntilTheirWriteIsDurable) {
   RecordingLog port;
   LogQueue queue(port);
   queue.Write(WriteNumber{1}, HardState{.term = Term{1}, .vote = {}}, {}, 1);
@@ -31,7 +31,7 @@ TEST(LogQueue, HoldsWhatVouchesForAWriteUntilThatWriteIsDurable) {
   EXPECT_THAT(queue.HoldUntil(WriteNumber{1}, {Vote(NodeId{4})}), SizeIs(1));
 }
 
-TEST(LogQueue, AResetBetweenWritesIsNoWriteOfTheCores) {
+TEST(LogQueue, AResetIsNotReportedAsACoreWrite) {
   RecordingLog port;
   LogQueue queue(port);
   const SnapshotMeta meta{.last = {.term = Term{1}, .index = Index{9}}, .config = {}, .time = {}};
@@ -66,7 +66,7 @@ TEST(LogQueue, KnowsHowMuchWaitsAndSinceWhen) {
   EXPECT_EQ(queue.waits_since(), std::nullopt);
 }
 
-TEST(LogQueue, WhatWaitsBehindOthersDoesNotCountUntilItsTurn) {
+TEST(LogQueue, QueueingTimeDoesNotCountAsAStall) {
   RecordingLog port;
   LogQueue queue(port);
   queue.Write(WriteNumber{1}, HardState{.term = Term{1}, .vote = {}}, {}, 5);

@@ -11,7 +11,7 @@ ReplicaOptions OneReplica::SmallOptions() {
   options.core.election_ticks = 10;
   options.cluster = ClusterId{77};
   options.origin = 4711;
-  options.request_budget = std::chrono::milliseconds(1000);  // 100 ticks, and 20 more.
+  options.request_timeout = std::chrono::milliseconds(1000);  // 100 ticks, and 20 more.
   return options;
 }
 
@@ -104,7 +104,7 @@ void OneReplica::Apply() {
     std::vector<ApplyItem>& batch = apply.batches[applied_batches];
     const Index last = batch.back().entry.id.index;
     for (ApplyItem& item : batch) {
-      if (item.done) item.Answer(std::make_unique<TestResult>(item.entry.id.index));
+      if (item.done) item.Respond(std::make_unique<TestResult>(item.entry.id.index));
     }
     replica.OnApplied(last);
   }

@@ -82,7 +82,7 @@ struct TestMachine final : StateMachine {
   void StartFlush() override {}
   EntryId flushed() const override { return flushed_id; }
   std::uint64_t unflushed_bytes() const override { return unflushed; }
-  bool upkeep_lags() const override { return lags; }
+  bool has_compaction_backlog() const override { return lags; }
   absl::StatusOr<std::unique_ptr<SnapshotSource>> OpenSnapshot() override {
     return absl::UnimplementedError("no snapshots here");
   }
@@ -181,7 +181,7 @@ std::vector<Body> OneReplica::Sent(NodeId to) const {
   std::vector<Body> found;
   for (const auto& [receiver, message] : peers.sent) {
     if (receiver != to) continue;
-    if constexpr (std::is_same_v<Body, ForwardedProposals> || std::is_same_v<Body, ForwardRefused>) {
+    if constexpr (std::is_same_v<Body, ForwardedProposals> || std::is_same_v<Body, ForwardRejected>) {
       if (const auto* body = std::get_if<Body>(&message)) found.push_back(*body);
     } else if (const auto* raft_message = std::get_if<Message>(&message)) {
       if (const auto* body = std::get_if<Body>(&raft_message->body)) found.push_back(*body);

@@ -18,7 +18,7 @@ class OutgoingSnapshotsTest : public ::testing::Test {
  protected:
   OutgoingSnapshotsTest() {
     for (std::uint64_t index = 1; index <= 40; ++index) log_.Committed(CommandEntry(Term{5}, Index{index}));
-    sender_.Wanted(kTo, Term{5}, Index{20}, 1);
+    sender_.Request(kTo, Term{5}, Index{20}, 1);
   }
 
   static PeerStatus Peer(PeerStatus::State state, Index match) {
@@ -27,16 +27,16 @@ class OutgoingSnapshotsTest : public ::testing::Test {
             .match = match,
             .next = Next(match),
             .recently_active = true,
-            .refuses_acknowledged = false};
+            .lost_acknowledged = false};
   }
 
   RecordingPeers peers_;
   ReplicaMetrics metrics_;
-  LogKeeper log_{OneReplica::SmallOptions(), OneReplica::Fresh({NodeId{1}, kTo, NodeId{3}})};
+  LogRetention log_{OneReplica::SmallOptions(), OneReplica::Fresh({NodeId{1}, kTo, NodeId{3}})};
   OutgoingSnapshots sender_{peers_, log_, metrics_, 10};
 };
 
-TEST_F(OutgoingSnapshotsTest, StoppingCancelsOnceAndWaitsForTheAnswer) {
+TEST_F(OutgoingSnapshotsTest, StoppingCancelsOnceAndWaitsForTheResponse) {
   sender_.Stop();
   sender_.Stop();
   EXPECT_THAT(peers_.cancelled, ElementsAre(kTo));
@@ -46,7 +46,7 @@ TEST_F(OutgoingSnapshotsTest, StoppingCancelsOnceAndWaitsForTheAnswer) {
   EXPECT_TRUE(sender_.idle());
 }
 
-TEST_F(OutgoingSnapshotsTest, StoppingForgetsWhatIsNotUnderWay) {
+TEST_F(OutgoingSnapshotsTest, StoppingForgetsWhatIsNotInFlight) {
   sender_.Ended(kTo, OutgoingSnapshots::Outcome::kReceived, 5);
   EXPECT_FALSE(sender_.idle());  // Catching up.
   sender_.Stop();
@@ -54,16 +54,16 @@ TEST_F(OutgoingSnapshotsTest, StoppingForgetsWhatIsNotUnderWay) {
   EXPECT_TRUE(sender_.idle());
 }
 
-TEST_F(OutgoingSnapshotsTest, ANewLeadDoesNotBeginBeforeTheOldAnswer) {
+TEST_F(OutgoingSnapshotsTest, ANewTermWaitsForTheOldTransfer) {
   sender_.Stop();
-  sender_.Wanted(kTo, Term{7}, Index{30}, 10);
+  sender_.Request(kTo, Term{7}, Index{30}, 10);
   sender_.Tick({Peer(PeerStatus::State::kSnapshot, Index{0})}, Term{7}, Index{30}, 11);
   EXPECT_THAT(peers_.snapshots, ElementsAre(kTo));
   EXPECT_THAT(log_.pins(), IsEmpty());
 
   sender_.Ended(kTo, OutgoingSnapshots::Outcome::kFailed,
                 12);  // Of the old lead: neither a failure of this one's nor its pin's end.
-  sender_.Wanted(kTo, Term{7}, Index{30}, 13);
+  sender_.Request(kTo, Term{7}, Index{30}, 13);
   EXPECT_THAT(peers_.snapshots, ElementsAre(kTo, kTo));
   EXPECT_THAT(log_.pins(), ElementsAre(std::pair(kTo, Index{30})));
 }
@@ -76,7 +76,7 @@ TEST_F(OutgoingSnapshotsTest, ToAMemberThatIsRemovedIsCancelledOnce) {
   EXPECT_FALSE(sender_.idle());
 
   // Added again meanwhile.
-  sender_.Wanted(kTo, Term{5}, Index{30}, 4);
+  sender_.Request(kTo, Term{5}, Index{30}, 4);
   sender_.Tick({Peer(PeerStatus::State::kSnapshot, Index{0})}, Term{5}, Index{30}, 5);
   EXPECT_THAT(peers_.snapshots, ElementsAre(kTo));
   sender_.Ended(kTo, OutgoingSnapshots::Outcome::kReceived, 6);
@@ -102,24 +102,24 @@ TEST_F(OutgoingSnapshotsTest, TheLogIsKeptUntilTheReceiverHasWhatIsFlushed) {
   EXPECT_TRUE(sender_.idle());
 }
 
-TEST_F(OutgoingSnapshotsTest, AReceiverIsFarBehindAtHalfOfWhatMayBeKeptForIt) {
+TEST_F(OutgoingSnapshotsTest, AReceiverLagsAtHalfThePinLimit) {
   ReplicaOptions options = OneReplica::SmallOptions();
   options.max_lag_bytes = 1;
   options.max_pinned_bytes = 10'000;
-  LogKeeper log(options, OneReplica::Fresh({NodeId{1}, kTo}));
+  LogRetention log(options, OneReplica::Fresh({NodeId{1}, kTo}));
   for (std::uint64_t index = 1; index <= 10; ++index) {
     log.Committed(CommandEntry(Term{5}, Index{index}, {}, std::string(1000, 'x')));
   }
   log.Pin(kTo, Index{6});
-  EXPECT_FALSE(log.WatchFollowers({Peer(PeerStatus::State::kSnapshot, Index{0})}));
+  EXPECT_FALSE(log.UpdateFollowerLag({Peer(PeerStatus::State::kSnapshot, Index{0})}));
   log.Pin(kTo, Index{5});
-  EXPECT_TRUE(log.WatchFollowers({Peer(PeerStatus::State::kSnapshot, Index{0})}));
+  EXPECT_TRUE(log.UpdateFollowerLag({Peer(PeerStatus::State::kSnapshot, Index{0})}));
 }
 
 TEST_F(OutgoingSnapshotsTest, AFailedOneIsRepeatedAfterAPause) {
   sender_.Ended(kTo, OutgoingSnapshots::Outcome::kFailed, 2);
   EXPECT_THAT(log_.pins(), IsEmpty());  // Nobody waits for the log behind it.
-  sender_.Wanted(kTo, Term{5}, Index{30}, 3);
+  sender_.Request(kTo, Term{5}, Index{30}, 3);
   EXPECT_THAT(peers_.snapshots, ElementsAre(kTo));
   sender_.Tick({Peer(PeerStatus::State::kProbe, Index{0})}, Term{5}, Index{30}, 11);
   EXPECT_THAT(peers_.snapshots, ElementsAre(kTo));

@@ -67,7 +67,7 @@ TEST_F(ReconcileTest, WhatIsAppliedAlreadyStaysForFollowersThatAreBehind) {
   EXPECT_EQ(core.status().commit, Index{2});
 }
 
-TEST_F(ReconcileTest, AStateAheadOfTheLogIsWhereTheLogGoesOn) {
+TEST_F(ReconcileTest, TheLogRestartsAfterAStateThatIsAhead) {
   Write({1, 1}, {.term = Term{2}, .vote = NodeId{1}});
   auto restored = Reconcile(std::move(contents_), State(2, 5), *log_);
   ASSERT_TRUE(restored.ok());
@@ -83,7 +83,7 @@ TEST_F(ReconcileTest, AStateAheadOfTheLogIsWhereTheLogGoesOn) {
   EXPECT_EQ(contents_.hard_state, (HardState{.term = Term{2}, .vote = NodeId{1}}));
 }
 
-TEST_F(ReconcileTest, AnOlderVersionOfWhatTheStateHasIsReplaced) {
+TEST_F(ReconcileTest, AConflictingOlderEntryIsDiscarded) {
   Write({1, 1, 1, 1}, {.term = Term{3}, .vote = {}});
   const auto restored = Reconcile(std::move(contents_), State(3, 2), *log_);
   ASSERT_TRUE(restored.ok());
@@ -98,7 +98,7 @@ TEST_F(ReconcileTest, ATermThatWasNotWrittenYetIsTakenUpWithoutAVote) {
   EXPECT_EQ(restored->hard_state, (HardState{.term = Term{4}, .vote = std::nullopt}));
 }
 
-TEST_F(ReconcileTest, ALogThatBeginsAfterTheStateIsRefusedWithASentence) {
+TEST_F(ReconcileTest, ALogThatBeginsAfterTheStateIsRejected) {
   ASSERT_TRUE(log_->Reset({.term = Term{2}, .index = Index{50}}).ok());
   Open();
   const auto restored = Reconcile(std::move(contents_), State(1, 20), *log_);

@@ -14,7 +14,7 @@ using testing::IsEmpty;
 using testing::Not;
 using testing::SizeIs;
 
-ReplicaOptions LittleRoom() {
+ReplicaOptions SmallBudget() {
   ReplicaOptions options = OneReplica::SmallOptions();
   options.max_unpersisted_bytes = 200;
   return options;
@@ -52,8 +52,8 @@ TEST(Replica, ANewAcknowledgementLeavesAtOnceAndARepeatedOneWithTheNextTick) {
   EXPECT_EQ(node.peers.flushes, 1);
 }
 
-TEST(Replica, AFollowerWhoseDiskIsFarBehindTakesNoEntriesButHearsTheLeader) {
-  OneReplica node(LittleRoom());
+TEST(Replica, AFollowerWithALaggingDiskDropsEntriesButNotHeartbeats) {
+  OneReplica node(SmallBudget());
   node.Follow(Term{1});
   const auto append = [&](std::uint64_t index) {
     node.DeliverInTerm(
@@ -77,8 +77,8 @@ TEST(Replica, AFollowerWhoseDiskIsFarBehindTakesNoEntriesButHearsTheLeader) {
 }
 
 // The others commit without its disk, so what the core has uncommitted says nothing.
-TEST(Replica, ALeaderWhoseDiskIsFarBehindRefusesItsOwnAndForwardedProposals) {
-  OneReplica node(LittleRoom());
+TEST(Replica, ALeaderWhoseDiskIsFarBehindRejectsItsOwnAndForwardedProposals) {
+  OneReplica node(SmallBudget());
   node.Lead();
   const auto first = node.Propose(std::string(150, 'x'));
   node.Turn();
@@ -87,13 +87,13 @@ TEST(Replica, ALeaderWhoseDiskIsFarBehindRefusesItsOwnAndForwardedProposals) {
   node.Apply();
   ASSERT_TRUE(first->status.ok()) << first->status;
 
-  const auto refused = node.Propose("b");
+  const auto rejected = node.Propose("b");
   node.Deliver(kOther,
                ForwardedProposals{.term = node.term(),
                                   .proposals = {{{.origin = 9, .sequence = 1}, Payload::FromString("c")}}});
-  EXPECT_EQ(refused->error(), RaftError::kOverloaded);
-  ASSERT_THAT(node.Sent<ForwardRefused>(kOther), SizeIs(1));
-  EXPECT_TRUE(node.Sent<ForwardRefused>(kOther)[0].overloaded);
+  EXPECT_EQ(rejected->error(), RaftError::kOverloaded);
+  ASSERT_THAT(node.Sent<ForwardRejected>(kOther), SizeIs(1));
+  EXPECT_TRUE(node.Sent<ForwardRejected>(kOther)[0].overloaded);
 
   node.Persist();
   const auto taken = node.Propose("d");
@@ -104,7 +104,7 @@ TEST(Replica, ALeaderWhoseDiskIsFarBehindRefusesItsOwnAndForwardedProposals) {
 
 // ---- A disk that hangs ----
 
-TEST(Replica, ALeaderWhoseDiskHangsHandsOverToTheBestFollower) {
+TEST(Replica, ALeaderWithAStalledDiskTransfersLeadership) {
   OneReplica node;
   node.Lead();
   node.Propose("a");
@@ -120,7 +120,7 @@ TEST(Replica, ALeaderWhoseDiskHangsHandsOverToTheBestFollower) {
   EXPECT_TRUE(node.replica.core().is_leader());
 }
 
-TEST(Replica, ALeaderWhoseDiskHangsAndWhomNobodySucceedsResignsAndDoesNotCampaignUntilItAnswers) {
+TEST(Replica, AStalledLeaderStepsDownAfterAFailedTransferAndDoesNotCampaign) {
   OneReplica node;
   node.Lead();
   const auto put = node.Propose("a");
@@ -161,7 +161,7 @@ TEST(Replica, ALeaderWithALongQueueThatMovesGoesOnLeading) {
   EXPECT_THAT(node.Sent<TimeoutNow>(kOther), IsEmpty());
 }
 
-TEST(Replica, AFollowerWhoseDiskHangsDoesNotCampaignAndItsAnswersDoNotPileUp) {
+TEST(Replica, AFollowerWhoseDiskHangsDoesNotCampaignAndItsResponsesDoNotPileUp) {
   OneReplica node;
   node.Follow(Term{1});
   node.DeliverInTerm(

@@ -30,7 +30,7 @@ TEST(Replica, ASnapshotThatIsOnlyAMessageIsDroppedAndCounted) {
 }
 
 // The leader may write anything into an entry, also our name and a number of ours.
-TEST(Replica, AnEntryThatClaimsToBeOursAndWasNotSentSoIsCountedAndAnsweredUnknown) {
+TEST(Replica, AContradictingEntryIsCountedAndFailsItsProposalAsUnknown) {
   OneReplica node;
   const auto queued = node.Propose("a");  // Waits for a leader.
   const ProposalId ours{.origin = node.options.origin, .sequence = 1};
@@ -44,7 +44,7 @@ TEST(Replica, AnEntryThatClaimsToBeOursAndWasNotSentSoIsCountedAndAnsweredUnknow
                                             .time = {}}}});
   node.Turn();  // Hears of the leader, and forwards.
   ASSERT_THAT(node.Sent<ForwardedProposals>(kPeer), SizeIs(1));
-  node.Deliver(kPeer, ForwardRefused{.term = Term{1}, .proposals = {ours}, .overloaded = false});
+  node.Deliver(kPeer, ForwardRejected{.term = Term{1}, .proposals = {ours}, .overloaded = false});
   node.DeliverInTerm(kPeer, Term{1}, HeartbeatRequest{.commit = Index{2}, .round = {}, .time = {}});
 
   EXPECT_EQ(queued->calls, 1);
@@ -87,9 +87,9 @@ class HostileRun {
         node_.Turn();
         return FinishInstalls();
       case 8:
-        return node_.Deliver(from, ForwardRefused{.term = SomeTerm(),
-                                                  .proposals = {SomeProposal(), SomeProposal()},
-                                                  .overloaded = rng_.Chance(1, 2)});
+        return node_.Deliver(from, ForwardRejected{.term = SomeTerm(),
+                                                   .proposals = {SomeProposal(), SomeProposal()},
+                                                   .overloaded = rng_.Chance(1, 2)});
       case 9:
         return node_.Deliver(from,
                              ForwardedProposals{.term = SomeTerm(),
@@ -171,7 +171,7 @@ class HostileRun {
   std::size_t installed_ = 0;
 };
 
-TEST(Replica, NothingThatAPeerSaysIsAssertedAndEveryClientIsAnsweredOnce) {
+TEST(Replica, ArbitraryPeerMessagesNeverAssertAndEachRequestCompletesOnce) {
   for (std::uint64_t seed = 1; seed <= 300; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     HostileRun run(seed);

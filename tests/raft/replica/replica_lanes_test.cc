@@ -16,10 +16,10 @@ using testing::SizeIs;
 using testing::UnorderedElementsAre;
 
 // What begins with "!" is urgent.
-ReplicaOptions WithLanes() {
+ReplicaOptions WithPriorities() {
   ReplicaOptions options = OneReplica::SmallOptions();
-  options.lane_of = [](std::string_view command) {
-    return command.starts_with('!') ? Lane::kUrgent : Lane::kOrdinary;
+  options.priority_of = [](std::string_view command) {
+    return command.starts_with('!') ? Priority::kUrgent : Priority::kOrdinary;
   };
   return options;
 }
@@ -70,8 +70,8 @@ void SlowDown(OneReplica& node) {
   node.log.writes.clear();
 }
 
-TEST(ReplicaLanes, UrgentOnesHaveABoundedReserveAndGoFirstInAMessageOfTheirOwn) {
-  ReplicaOptions options = WithLanes();
+TEST(ReplicaPriorities, UrgentOnesHaveABoundedReserveAndGoFirstInAMessageOfTheirOwn) {
+  ReplicaOptions options = WithPriorities();
   options.max_pending_proposals = 4;
   OneReplica node(options);
   node.Follow(Term{1});
@@ -86,8 +86,8 @@ TEST(ReplicaLanes, UrgentOnesHaveABoundedReserveAndGoFirstInAMessageOfTheirOwn) 
   EXPECT_THAT(Forwarded(node), ElementsAre("!1", "abcd"));
 }
 
-TEST(ReplicaLanes, AnUrgentOnePassesThoseThatWaitForCommitsOnLeaderAndFollower) {
-  ReplicaOptions options = WithLanes();
+TEST(ReplicaPriorities, AnUrgentOnePassesThoseThatWaitForCommitsOnLeaderAndFollower) {
+  ReplicaOptions options = WithPriorities();
   options.max_sent_bytes = 1;
   OneReplica leader(options);
   OneReplica follower(options);
@@ -107,9 +107,9 @@ TEST(ReplicaLanes, AnUrgentOnePassesThoseThatWaitForCommitsOnLeaderAndFollower) 
   EXPECT_THAT(Logged(leader), ElementsAre("a", "!", "b"));
 }
 
-TEST(ReplicaLanes, AnOrdinaryOneIsNotSentWithTheLastThirdOfItsTime) {
-  ReplicaOptions options = WithLanes();
-  options.request_budget = 90 * options.tick - 2 * options.core.election_ticks * options.tick;  // In all 90.
+TEST(ReplicaPriorities, AnOrdinaryOneIsNotSentWithTheLastThirdOfItsTime) {
+  ReplicaOptions options = WithPriorities();
+  options.request_timeout = 90 * options.tick - 2 * options.core.election_ticks * options.tick;  // In all 90.
   options.max_sent_bytes = 1;
   OneReplica node(options);
   const auto wait = [&node](int ticks) {
@@ -133,17 +133,17 @@ TEST(ReplicaLanes, AnOrdinaryOneIsNotSentWithTheLastThirdOfItsTime) {
   EXPECT_THAT(Forwarded(node), ElementsAre("a"));
 }
 
-TEST(ReplicaLanes, WaitingForALeaderIsNotCalledOverload) {
-  ReplicaOptions options = WithLanes();
-  options.request_budget = options.tick;
+TEST(ReplicaPriorities, WaitingForALeaderIsNotCalledOverload) {
+  ReplicaOptions options = WithPriorities();
+  options.request_timeout = options.tick;
   OneReplica node(options);
   const auto outcome = node.Propose("a");
   node.Tick(2 * options.core.election_ticks + 1);
   EXPECT_EQ(outcome->error(), RaftError::kNoLeader);
 }
 
-TEST(ReplicaLanes, ALeaderThatIsFarBehindKeepsUrgentOnesUntilThereIsRoom) {
-  ReplicaOptions options = WithLanes();
+TEST(ReplicaPriorities, ALaggingLeaderKeepsUrgentProposalsQueued) {
+  ReplicaOptions options = WithPriorities();
   options.max_unapplied_bytes = 1000;
   OneReplica node(options);
   node.Lead();
@@ -160,8 +160,8 @@ TEST(ReplicaLanes, ALeaderThatIsFarBehindKeepsUrgentOnesUntilThereIsRoom) {
   EXPECT_THAT(Logged(node), UnorderedElementsAre("!own", "!forwarded"));
 }
 
-TEST(ReplicaLanes, ScarceRoomInTheLogGoesToUrgentOnes) {
-  OneReplica node(WithLanes());
+TEST(ReplicaPriorities, AScarceLogBudgetGoesToUrgentProposals) {
+  OneReplica node(WithPriorities());
   SlowDown(node);
   node.Propose("own");
   ForwardTo(node, "forwarded");
@@ -172,8 +172,8 @@ TEST(ReplicaLanes, ScarceRoomInTheLogGoesToUrgentOnes) {
   EXPECT_THAT(Logged(node), UnorderedElementsAre("!own", "!forwarded"));
 }
 
-TEST(ReplicaLanes, AFloodOfUrgentOnesLeavesAQuarterOfTheRoomToTheOthers) {
-  OneReplica node(WithLanes());
+TEST(ReplicaPriorities, UrgentProposalsLeaveAQuarterOfTheBudget) {
+  OneReplica node(WithPriorities());
   SlowDown(node);
   node.Propose("own");
   for (int i = 0; i < 10; ++i) node.Propose("!");
@@ -187,33 +187,33 @@ TEST(ReplicaLanes, AFloodOfUrgentOnesLeavesAQuarterOfTheRoomToTheOthers) {
   EXPECT_THAT(Logged(node), ElementsAre("!", "!", "!", "own"));
 }
 
-TEST(ReplicaLanes, AFollowerDoesNotGiveUpOnAnUrgentOneThatIsRefusedForLoad) {
-  OneReplica node(WithLanes());
+TEST(ReplicaPriorities, AFollowerDoesNotGiveUpOnAnUrgentOneThatIsRejectedForLoad) {
+  OneReplica node(WithPriorities());
   node.Follow(Term{1});
   const auto ordinary = node.Propose("a");
   const auto urgent = node.Propose("!");
   node.Turn();
   const std::vector<ProposalId> both = {{node.options.origin, 1}, {node.options.origin, 2}};
   while (ordinary->calls == 0) {
-    node.Deliver(kPeer, ForwardRefused{.term = Term{1}, .proposals = both, .overloaded = true});
+    node.Deliver(kPeer, ForwardRejected{.term = Term{1}, .proposals = both, .overloaded = true});
     node.DeliverInTerm(kPeer, Term{1}, HeartbeatRequest{});
     node.Tick();
   }
   EXPECT_EQ(urgent->calls, 0);
 }
 
-TEST(ReplicaLanes, WhatFollowersSendToALeaderWhoseApplierHangsIsBounded) {
-  for (const char lane : {'x', '!'}) {
-    ReplicaOptions options = WithLanes();
+TEST(ReplicaPriorities, ForwardsToALeaderWithAStalledApplierAreBounded) {
+  for (const char priority : {'x', '!'}) {
+    ReplicaOptions options = WithPriorities();
     options.max_unapplied_bytes = 1000;
     OneReplica node(options);
     SlowDown(node);
-    ForwardTo(node, std::string(600, lane));
-    EXPECT_THAT(node.Sent<ForwardRefused>(kOther), IsEmpty());
-    ForwardTo(node, std::string(600, lane));
-    EXPECT_THAT(node.Sent<ForwardRefused>(kOther), SizeIs(2));
-    ForwardTo(node, std::string(600, lane));
-    EXPECT_THAT(node.Sent<ForwardRefused>(kOther), SizeIs(2));
+    ForwardTo(node, std::string(600, priority));
+    EXPECT_THAT(node.Sent<ForwardRejected>(kOther), IsEmpty());
+    ForwardTo(node, std::string(600, priority));
+    EXPECT_THAT(node.Sent<ForwardRejected>(kOther), SizeIs(2));
+    ForwardTo(node, std::string(600, priority));
+    EXPECT_THAT(node.Sent<ForwardRejected>(kOther), SizeIs(2));
   }
 }
 

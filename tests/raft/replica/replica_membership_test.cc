@@ -40,7 +40,7 @@ TEST(Replica, ANewMemberIsConnectedWhenItsEntryIsInTheLogAndARemovedOneDroppedWh
 
 // The second change is asked for in the turn that sees the first one committed: its entry is in the log
 // before the first one's is handed to the applier.
-TEST(Replica, ACommittedChangeDisconnectsNobodyWhomTheNextOneNeeds) {
+TEST(Replica, ACommittedChangeKeepsThePeersOfTheNext) {
   OneReplica node;
   node.Lead();
   node.Change({.steps = {{.kind = MembershipStep::Kind::kAddLearner, .id = NodeId{4}}}, .context = "c"});
@@ -93,14 +93,14 @@ TEST(Replica, AnIncarnationThatBecameKnownReachesTheTransportWithoutAChangeOfMem
   EXPECT_THAT(node.peers.peers[1].incarnation, std::nullopt);
 }
 
-TEST(Replica, AMembershipChangeIsRefusedByAFollower) {
+TEST(Replica, AMembershipChangeIsRejectedByAFollower) {
   OneReplica node;
   node.Follow(Term{1});
-  const auto refused =
+  const auto rejected =
       node.Change({.steps = {{.kind = MembershipStep::Kind::kRemove, .id = kOther}}, .context = ""});
   node.Turn();
-  EXPECT_TRUE(absl::IsFailedPrecondition(refused->status)) << refused->status;
-  EXPECT_EQ(refused->calls, 1);
+  EXPECT_TRUE(absl::IsFailedPrecondition(rejected->status)) << rejected->status;
+  EXPECT_EQ(rejected->calls, 1);
 }
 
 }  // namespace

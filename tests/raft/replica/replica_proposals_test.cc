@@ -12,7 +12,7 @@ using testing::SizeIs;
 
 // ---- Forwarding ----
 
-TEST(Replica, AFollowerForwardsOnceAndAnswersWhenItAppliesTheEntry) {
+TEST(Replica, AFollowerForwardsOnceAndRespondsAfterApplying) {
   OneReplica node;
   node.Follow(Term{1});
   const auto first = node.Propose("a");
@@ -26,7 +26,7 @@ TEST(Replica, AFollowerForwardsOnceAndAnswersWhenItAppliesTheEntry) {
   ASSERT_THAT(forwarded[0].proposals, SizeIs(2));
 }
 
-TEST(Replica, AForwardedProposalIsAnsweredByItsEntry) {
+TEST(Replica, AForwardedProposalCompletesWithItsEntry) {
   OneReplica node;
   node.Follow(Term{1});
   const auto outcome = node.Propose("a");
@@ -41,7 +41,7 @@ TEST(Replica, AForwardedProposalIsAnsweredByItsEntry) {
   EXPECT_TRUE(outcome->status.ok()) << outcome->status;
 }
 
-TEST(Replica, ALeaderTakesWhatIsForwardedInItsTermAndRefusesWhatNamesAnother) {
+TEST(Replica, ALeaderAcceptsOnlyForwardsOfItsTerm) {
   OneReplica node;
   node.Lead();
   node.log.writes.clear();
@@ -56,20 +56,20 @@ TEST(Replica, ALeaderTakesWhatIsForwardedInItsTermAndRefusesWhatNamesAnother) {
                ForwardedProposals{.term = Term{node.term().value() - 1},
                                   .proposals = {{{.origin = 9, .sequence = 2}, Payload::FromString("b")}}});
   EXPECT_THAT(node.log.writes, SizeIs(1));
-  const auto refused = node.Sent<ForwardRefused>(kOther);
-  ASSERT_THAT(refused, SizeIs(1));
-  EXPECT_THAT(refused[0].proposals, ElementsAre(ProposalId{.origin = 9, .sequence = 2}));
-  EXPECT_FALSE(refused[0].overloaded);
+  const auto rejected = node.Sent<ForwardRejected>(kOther);
+  ASSERT_THAT(rejected, SizeIs(1));
+  EXPECT_THAT(rejected[0].proposals, ElementsAre(ProposalId{.origin = 9, .sequence = 2}));
+  EXPECT_FALSE(rejected[0].overloaded);
 }
 
-TEST(Replica, ARefusedForwardIsInNoLogAndGoesToTheNextLeader) {
+TEST(Replica, ARejectedForwardIsInNoLogAndGoesToTheNextLeader) {
   OneReplica node;
   node.Follow(Term{1});
   const auto outcome = node.Propose("a");
   node.Turn();
   const ProposalId id = node.Sent<ForwardedProposals>(kPeer).at(0).proposals.at(0).first;
 
-  node.Deliver(kPeer, ForwardRefused{.term = Term{1}, .proposals = {id}, .overloaded = false});
+  node.Deliver(kPeer, ForwardRejected{.term = Term{1}, .proposals = {id}, .overloaded = false});
   EXPECT_EQ(outcome->calls, 0);
   node.Follow(Term{2}, {}, {}, kOther);
   const auto again = node.Sent<ForwardedProposals>(kOther);
@@ -78,18 +78,18 @@ TEST(Replica, ARefusedForwardIsInNoLogAndGoesToTheNextLeader) {
   EXPECT_EQ(again[0].proposals.at(0).first, id);
 }
 
-TEST(Replica, ALateRefusalOfAnEarlierSendingDoesNotSendAThirdTime) {
+TEST(Replica, ALateRejectionOfAnEarlierSendingDoesNotSendAThirdTime) {
   OneReplica node;
   node.Follow(Term{1});
   const auto outcome = node.Propose("a");
   node.Turn();
   const ProposalId id = node.Sent<ForwardedProposals>(kPeer).at(0).proposals.at(0).first;
-  const ForwardRefused refusal{.term = Term{1}, .proposals = {id}, .overloaded = false};
-  node.Deliver(kPeer, refusal);
+  const ForwardRejected rejection{.term = Term{1}, .proposals = {id}, .overloaded = false};
+  node.Deliver(kPeer, rejection);
   node.Follow(Term{2}, {}, {}, kOther);
   ASSERT_THAT(node.Sent<ForwardedProposals>(kOther), SizeIs(1));
 
-  node.Deliver(kPeer, refusal);
+  node.Deliver(kPeer, rejection);
   node.Tick(9);
   EXPECT_THAT(node.Sent<ForwardedProposals>(kOther), SizeIs(1));
   EXPECT_EQ(outcome->calls, 0);
@@ -104,7 +104,7 @@ TEST(Replica, AnOverloadedLeaderIsTriedForAWhileAndThenPassedOnToTheClient) {
   for (std::size_t times = 1; times <= 20; ++times) {
     ASSERT_THAT(node.Sent<ForwardedProposals>(kPeer), SizeIs(times));
     EXPECT_EQ(outcome->calls, 0);
-    node.Deliver(kPeer, ForwardRefused{.term = Term{1}, .proposals = {id}, .overloaded = true});
+    node.Deliver(kPeer, ForwardRejected{.term = Term{1}, .proposals = {id}, .overloaded = true});
     node.DeliverInTerm(kPeer, Term{1}, HeartbeatRequest{});
     node.Tick(4);
   }
@@ -129,7 +129,7 @@ TEST(Replica, AForwardOfAnEarlierTermIsSentAgainOnceALaterTermCommits) {
   EXPECT_THAT(node.Sent<ForwardedProposals>(kOther), SizeIs(1));
 
   // The refusal that was overtaken.
-  node.Deliver(kPeer, ForwardRefused{.term = Term{1}, .proposals = {id}, .overloaded = false});
+  node.Deliver(kPeer, ForwardRejected{.term = Term{1}, .proposals = {id}, .overloaded = false});
   node.Tick(5);
   const auto again = node.Sent<ForwardedProposals>(kOther);
   ASSERT_THAT(again, SizeIs(1));
@@ -175,7 +175,7 @@ TEST(Replica, TheOldLeadersOwnProposalsAreLostWhenTheNewTermCommits) {
   EXPECT_EQ(outcome->error(), RaftError::kLost);
 }
 
-TEST(Replica, WhatASnapshotSkippedIsUnknown) {
+TEST(Replica, AProposalCoveredByASnapshotIsUnknown) {
   OneReplica node;
   node.Follow(Term{1});
   const auto outcome = node.Propose("a");
@@ -213,11 +213,11 @@ TEST(Replica, ALostConnectionMakesForwardsUnknownAfterAWhileAndNotBefore) {
   EXPECT_EQ(arrived->calls, 1);
 }
 
-TEST(Replica, ARefusalOfNothingHoldsUpNoLeader) {
+TEST(Replica, AnUnmatchedRejectionDoesNotPauseProposals) {
   OneReplica node;
   node.Lead();
   node.log.writes.clear();
-  node.Deliver(kOther, ForwardRefused{.term = node.term(), .proposals = {}, .overloaded = true});
+  node.Deliver(kOther, ForwardRejected{.term = node.term(), .proposals = {}, .overloaded = true});
   node.Propose("a");
   node.Turn();
   EXPECT_THAT(node.log.writes, SizeIs(1));
@@ -251,7 +251,7 @@ TEST(Replica, ProposalsWaitForAnElectionAndAreSentToItsWinner) {
   EXPECT_THAT(node.Sent<ReadIndexRequest>(kPeer), SizeIs(1));
 }
 
-TEST(Replica, WithoutALeaderForLongRequestsAreRefusedAtOnce) {
+TEST(Replica, WithoutALeaderForLongRequestsAreRejectedAtOnce) {
   OneReplica node;
   const auto held = node.Propose("a");
   const auto held_read = node.Read();
@@ -276,7 +276,7 @@ TEST(Replica, WhatWasInFlightWhenTheLeaderVanishedIsUnknownAfterTheHold) {
   EXPECT_EQ(outcome->error(), RaftError::kUnknown);
 }
 
-TEST(Replica, BeyondTheBoundsNothingHappensAndTheClientHearsIt) {
+TEST(Replica, RequestsOverTheLimitsAreRejectedWithoutEffect) {
   ReplicaOptions options = OneReplica::SmallOptions();
   options.max_pending_proposals = 3;
   options.max_pending_bytes = 10;
@@ -303,7 +303,7 @@ TEST(Replica, BeyondTheBoundsNothingHappensAndTheClientHearsIt) {
   EXPECT_THAT(node.Sent<ForwardedProposals>(kPeer).at(0).proposals, SizeIs(3));
 }
 
-TEST(Replica, ALeaderWhoseApplierIsFarBehindRefusesMore) {
+TEST(Replica, ALeaderWhoseApplierIsFarBehindRejectsMore) {
   ReplicaOptions options = OneReplica::SmallOptions();
   options.max_unapplied_entries = 5;
   OneReplica node(options);
@@ -313,9 +313,9 @@ TEST(Replica, ALeaderWhoseApplierIsFarBehindRefusesMore) {
   node.AcknowledgeAll();
   node.Persist();
 
-  const auto refused = node.Propose("b");
+  const auto rejected = node.Propose("b");
   node.Turn();
-  EXPECT_EQ(refused->error(), RaftError::kOverloaded);
+  EXPECT_EQ(rejected->error(), RaftError::kOverloaded);
   node.Apply();
   const auto taken = node.Propose("c");
   node.Turn();
@@ -342,7 +342,7 @@ TEST(Replica, ALongQueueBecomesSeveralWritesOfTheLeadersLog) {
 }
 
 // By bytes, and wherever a proposal comes from: the applier does not care.
-TEST(Replica, ALeaderWhoseApplierIsFarBehindRefusesForwardedOnesAndWhatWaitedInTheQueue) {
+TEST(Replica, ALeaderWhoseApplierIsFarBehindRejectsForwardedOnesAndWhatWaitedInTheQueue) {
   ReplicaOptions options = OneReplica::SmallOptions();
   options.max_unapplied_bytes = 10;
   OneReplica node(options);
@@ -361,8 +361,8 @@ TEST(Replica, ALeaderWhoseApplierIsFarBehindRefusesForwardedOnesAndWhatWaitedInT
   node.Deliver(kOther,
                ForwardedProposals{.term = node.term(),
                                   .proposals = {{{.origin = 9, .sequence = 1}, Payload::FromString("d")}}});
-  ASSERT_THAT(node.Sent<ForwardRefused>(kOther), SizeIs(1));
-  EXPECT_TRUE(node.Sent<ForwardRefused>(kOther)[0].overloaded);
+  ASSERT_THAT(node.Sent<ForwardRejected>(kOther), SizeIs(1));
+  EXPECT_TRUE(node.Sent<ForwardRejected>(kOther)[0].overloaded);
   for (int i = 0; i < 12; ++i) {  // The transfer is given up; the queue would go on.
     node.DeliverInTerm(kPeer, node.term(), HeartbeatReply{});
     node.Tick();
@@ -376,7 +376,7 @@ TEST(Replica, ALeaderWhoseApplierIsFarBehindRefusesForwardedOnesAndWhatWaitedInT
   EXPECT_EQ(node.last(), Index{3});
 }
 
-TEST(Replica, AFollowerWhoseApplierIsFarBehindTakesNoEntriesButHearsTheLeader) {
+TEST(Replica, AFollowerWithALaggingApplierDropsEntriesButNotHeartbeats) {
   ReplicaOptions options = OneReplica::SmallOptions();
   options.max_unapplied_bytes = 10;
   OneReplica node(options);

@@ -51,7 +51,7 @@ TEST(Replica, AFollowersReadAsksTheLeaderOnceAndWaitsForItsOwnApplier) {
   EXPECT_EQ(first->calls + second->calls, 2);
 }
 
-TEST(Replica, AReadThatIsNotConfirmedIsAskedForAgain) {
+TEST(Replica, AnUnconfirmedReadIsRetried) {
   OneReplica node;
   node.Follow(Term{1});
   node.peers.sent.clear();

@@ -50,7 +50,7 @@ TEST(Replica, ProposalsOfOneTurnAreOneWriteOneAppendAndOneApply) {
   }
 }
 
-TEST(Replica, TheLeaderSendsBesideItsOwnDiskWriteAndAcknowledgesNothingItself) {
+TEST(Replica, TheLeaderSendsInParallelWithItsDiskWrite) {
   OneReplica node;
   node.Lead();
   node.peers.sent.clear();
@@ -104,7 +104,7 @@ TEST(Replica, ReadsOfOneTurnShareOneRound) {
 // ---- Exactly once ----
 
 // A time-out says that the proposal may still take effect; and then it does.
-TEST(Replica, AnAnswerThatComesAfterTheTimeOutIsNotGivenTwice) {
+TEST(Replica, ALateResultDoesNotCompleteARequestTwice) {
   OneReplica node;
   node.Lead();
   const auto outcome = node.Propose("a");
@@ -139,7 +139,7 @@ TEST(Replica, ACallbackMayAskAgain) {
 // ---- What others see ----
 
 // It said that it was on its disk.
-TEST(Replica, TheLeaderNamesWhoLostWhatItHadAcknowledged) {
+TEST(Replica, TheLeaderReportsFollowersThatLostAcknowledgedEntries) {
   OneReplica node;
   node.Lead();
   node.AcknowledgeAll(kPeer);
@@ -159,7 +159,7 @@ TEST(Replica, TheLeaderNamesWhoLostWhatItHadAcknowledged) {
 
 // ---- Failure and stopping ----
 
-TEST(Replica, AfterALogErrorNothingIsSentAndEverybodyIsAnswered) {
+TEST(Replica, AfterALogErrorNothingIsSentAndAllRequestsFail) {
   OneReplica node;
   node.Lead();
   const auto put = node.Propose("a");
@@ -183,7 +183,7 @@ TEST(Replica, AfterALogErrorNothingIsSentAndEverybodyIsAnswered) {
   EXPECT_FALSE(node.replica.failure().ok());
 }
 
-TEST(Replica, AStoppingLeaderHandsOverToTheMostUpToDateFollowerAndFinishesWhatItHas) {
+TEST(Replica, AStoppingLeaderTransfersToTheBestFollowerAndDrains) {
   OneReplica node;
   node.Lead();
   const auto outcome = node.Propose("a");
@@ -192,9 +192,9 @@ TEST(Replica, AStoppingLeaderHandsOverToTheMostUpToDateFollowerAndFinishesWhatIt
   node.peers.sent.clear();
 
   node.replica.BeginStop();
-  const auto refused = node.Propose("b");
+  const auto rejected = node.Propose("b");
   node.Turn();
-  EXPECT_EQ(refused->error(), RaftError::kStopped);
+  EXPECT_EQ(rejected->error(), RaftError::kStopped);
   EXPECT_THAT(node.Sent<TimeoutNow>(kOther), SizeIs(1));
   EXPECT_FALSE(node.replica.drained());
 
@@ -205,7 +205,7 @@ TEST(Replica, AStoppingLeaderHandsOverToTheMostUpToDateFollowerAndFinishesWhatIt
   EXPECT_TRUE(node.replica.drained());
 }
 
-TEST(Replica, NobodyIsHandedTheLeadWhoIsNotHeardFromAnyMore) {
+TEST(Replica, AnInactiveFollowerIsNoTransferTarget) {
   OneReplica node;
   node.Lead();
   node.Propose("a");
@@ -233,7 +233,7 @@ TEST(Replica, ASingleNodeStopsWithoutASuccessor) {
   EXPECT_TRUE(node.replica.drained());
 }
 
-TEST(Replica, WhileLeadershipIsHandedOverProposalsWaitForTheNewLeader) {
+TEST(Replica, ProposalsWaitDuringALeadershipTransfer) {
   OneReplica node;
   node.Lead();
   node.AcknowledgeAll(kOther);
@@ -279,7 +279,7 @@ TEST(Replica, ASuccessorIsFoundAtAnyMoment) {
 }
 
 // Nothing is carried over from a follower; whoever asked is told to go to the leader, as etcd does.
-TEST(Replica, TransfersAreRefusedWhereTheyMakeNoSense) {
+TEST(Replica, InvalidTransfersAreRejected) {
   OneReplica node;
   node.Follow(Term{1});
   const auto from_follower = node.Transfer(kPeer);
@@ -337,7 +337,7 @@ TEST(Replica, TimeWaitsForTheApplierOfTheLeader) {
 // for two seconds, and renews its lease all the same.
 TEST(Replica, TimeKeepsItsPaceBehindASteadyOverload) {
   ReplicaOptions options = OneReplica::SmallOptions();
-  options.request_budget = std::chrono::minutes(1);
+  options.request_timeout = std::chrono::minutes(1);
   OneReplica node(options);
   node.Lead();
   std::function<void()> ask = [&] {
@@ -357,7 +357,7 @@ TEST(Replica, TimeKeepsItsPaceBehindASteadyOverload) {
       }
       for (int i = 0; i < 5 && !waiting.empty(); ++i) {
         last = waiting.front().entry;
-        if (waiting.front().done) waiting.front().Answer(std::make_unique<TestResult>(last.id.index));
+        if (waiting.front().done) waiting.front().Respond(std::make_unique<TestResult>(last.id.index));
         waiting.pop_front();
       }
       node.replica.OnApplied(last.id.index);

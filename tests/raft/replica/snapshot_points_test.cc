@@ -87,9 +87,9 @@ TEST(SnapshotPoints, ASlowFlushHoldsProposalsBackUntilItEnds) {
   TickAsLeader(node, 1);
   Commit(node, 3, std::string(3000, 'x'));
 
-  const auto refused = node.Propose("a");
+  const auto rejected = node.Propose("a");
   node.Turn();
-  EXPECT_EQ(refused->error(), RaftError::kOverloaded);
+  EXPECT_EQ(rejected->error(), RaftError::kOverloaded);
 
   Flushed(node, Index{3});
   const auto taken = node.Propose("b");
@@ -172,7 +172,7 @@ TEST(SnapshotSending, AnAbortedOneUnpinsAndTheNextTryWaits) {
   EXPECT_THAT(node.peers.snapshots, SizeIs(2));
 }
 
-TEST(SnapshotSending, EndsWithTheLead) {
+TEST(SnapshotSending, EndsWhenLeadershipIsLost) {
   OneReplica node(SnapshotOptions());
   SendSnapshotToOther(node);
   node.DeliverInTerm(kPeer, Term{9}, HeartbeatRequest{});
@@ -217,7 +217,7 @@ TEST(SnapshotInstall, TheStateFirstTheLogSecondTheAcknowledgementAfterBoth) {
 }
 
 // Letting one go is work, and not the replica's.
-TEST(SnapshotInstall, OneThatTheCoreRefusesIsLeftToTheApplier) {
+TEST(SnapshotInstall, OneThatTheCoreRejectsIsLeftToTheApplier) {
   OneReplica node;
   node.Follow(Term{1}, {CommandEntry(Term{1}, Index{1}), CommandEntry(Term{1}, Index{2})}, Index{2});
   bool dropped = false;

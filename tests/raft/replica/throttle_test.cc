@@ -13,24 +13,24 @@
 namespace cairn::raft {
 namespace {
 
-TEST(Throttle, WhatWasTakenBeyondTheCreditIsOwedUntilItIsLetGo) {
+TEST(Throttle, ADeficitCarriesOverUntilThrottlingEnds) {
   Throttle throttle(100);
   throttle.Tick(true);
-  throttle.Took(350);
+  throttle.Consume(350);
   throttle.Tick(true);
   throttle.Tick(true);
-  EXPECT_TRUE(throttle.Room(99).empty());
+  EXPECT_TRUE(throttle.Budget(99).empty());
   throttle.Tick(true);
-  EXPECT_EQ(throttle.Room(99).bytes, 50U);
-  throttle.Took(350);
+  EXPECT_EQ(throttle.Budget(99).bytes, 50U);
+  throttle.Consume(350);
   throttle.Tick(false);
-  EXPECT_EQ(throttle.Room(99).bytes, LogRoom().bytes);
+  EXPECT_EQ(throttle.Budget(99).bytes, LogBudget().bytes);
 }
 
-TEST(Throttle, APauseLetsNoFloodIn) {
+TEST(Throttle, TheBurstAfterAPauseIsBounded) {
   Throttle throttle(100);
   for (int tick = 0; tick < 1000; ++tick) throttle.Tick(true);
-  EXPECT_EQ(throttle.Room(99).bytes, 1000U);
+  EXPECT_EQ(throttle.Budget(99).bytes, 1000U);
 }
 
 // A leader whose entries kPeer acknowledges, and kOther does not.
@@ -40,8 +40,8 @@ class ReplicaThrottle : public ::testing::Test {
 
   static ReplicaOptions OneCommandATick() {
     ReplicaOptions options = OneReplica::SmallOptions();
-    options.lane_of = [](std::string_view command) {
-      return command == "!" ? Lane::kUrgent : Lane::kOrdinary;
+    options.priority_of = [](std::string_view command) {
+      return command == "!" ? Priority::kUrgent : Priority::kOrdinary;
     };
     options.max_lag_bytes = 20 * kCommandBytes;
     options.throttled_bytes_per_second = 100 * kCommandBytes;
@@ -57,10 +57,10 @@ class ReplicaThrottle : public ::testing::Test {
   }
 
   // Ten commands come in each tick. Returns how many the log has taken.
-  std::uint64_t Flood(int ticks, bool other_answers = true) {
+  std::uint64_t Flood(int ticks, bool other_responses = true) {
     const Index before = node_.last();
     for (int tick = 0; tick < ticks; ++tick) {
-      if (other_answers) node_.DeliverInTerm(kOther, node_.term(), HeartbeatReply{});
+      if (other_responses) node_.DeliverInTerm(kOther, node_.term(), HeartbeatReply{});
       for (int i = 0; i < 10; ++i) node_.Propose(std::string(kCommandBytes, 'x'));
       node_.Tick();
       node_.AcknowledgeAll(kPeer);
@@ -120,12 +120,12 @@ TEST_F(ReplicaThrottle, UrgentCommandsPass) {
   EXPECT_EQ(node_.last(), Next(before));
 }
 
-TEST_F(ReplicaThrottle, OneThatIsSilentSlowsNobody) {
-  Flood(25, /*other_answers=*/false);
-  EXPECT_EQ(Flood(5, /*other_answers=*/false), 50U);
+TEST_F(ReplicaThrottle, AnInactiveFollowerDoesNotThrottle) {
+  Flood(25, /*other_responses=*/false);
+  EXPECT_EQ(Flood(5, /*other_responses=*/false), 50U);
 }
 
-TEST_F(ReplicaThrottle, TheLogIsKeptForItUpToABoundAndThenItSlowsNobody) {
+TEST_F(ReplicaThrottle, RetentionAndThrottlingEndAtABound) {
   Flood(5);
   Flush();
   EXPECT_THAT(node_.log.releases, ::testing::ElementsAre(Index{1}));
@@ -147,7 +147,7 @@ TEST_F(ReplicaThrottle, TheLogIsKeptForOneThatIsALittleBehindAndGoesWhenItHasCau
   EXPECT_EQ(node_.log.releases.back(), Previous(node_.last()));
 }
 
-TEST_F(ReplicaThrottle, WritesAreSlowedWhileTheUpkeepOfTheStateLags) {
+TEST_F(ReplicaThrottle, ACompactionBacklogThrottlesWrites) {
   node_.machine.lags = true;
   KeepUp();
   Forward(10);
@@ -173,18 +173,18 @@ TEST_F(ReplicaThrottle, OwnAndForwardedCommandsTakeTurnsAndUrgentOnesLetNoMoreIn
   EXPECT_EQ(Logged(), "ofofof");
 }
 
-TEST_F(ReplicaThrottle, ForwardedCommandsAreRefusedWhileTheirSendersStillWait) {
+TEST_F(ReplicaThrottle, ForwardedCommandsAreRejectedWhileTheirSendersStillWait) {
   node_.machine.lags = true;
   KeepUp();
   Forward(100);
   for (int tick = 0; tick < 20; ++tick) KeepUp();  // A sixth of their time.
-  EXPECT_THAT(node_.Sent<ForwardRefused>(kPeer), ::testing::IsEmpty());
+  EXPECT_THAT(node_.Sent<ForwardRejected>(kPeer), ::testing::IsEmpty());
   Forward(1);
   KeepUp();
-  const std::vector<ForwardRefused> refused = node_.Sent<ForwardRefused>(kPeer);
-  ASSERT_EQ(refused.size(), 1U);
-  EXPECT_TRUE(refused[0].overloaded);
-  EXPECT_EQ(refused[0].proposals.size() + Logged().size(), 101U) << "the one that came last is taken";
+  const std::vector<ForwardRejected> rejected = node_.Sent<ForwardRejected>(kPeer);
+  ASSERT_EQ(rejected.size(), 1U);
+  EXPECT_TRUE(rejected[0].overloaded);
+  EXPECT_EQ(rejected[0].proposals.size() + Logged().size(), 101U) << "the one that came last is taken";
 }
 
 }  // namespace

@@ -41,11 +41,11 @@ PeerMessage AppendOf(std::vector<Payload> payloads) {
   return Message{.term = Term{3}, .body = std::move(append)};
 }
 
-TEST(Codec, EveryKindOfMessageComesBackAsItWas) {
+TEST(Codec, EveryMessageKindRoundTrips) {
   Rng rng(1);
   for (int round = 0; round < 50; ++round) {
     for (const PeerMessage& message : OneOfEachKind(rng)) {
-      const Frame frame{.hello = {}, .refused = {}, .messages = {message}, .ping = {}, .pong = {}};
+      const Frame frame{.hello = {}, .rejected = {}, .messages = {message}, .ping = {}, .pong = {}};
       const auto decoded = DecodeFrame(EncodeFrame(frame));
       ASSERT_TRUE(decoded.ok()) << decoded.status() << "\n" << Describe(frame);
       EXPECT_EQ(Describe(*decoded), Describe(frame));
@@ -73,7 +73,7 @@ TEST(Codec, PayloadBytesAreTheOriginalOnes) {
   std::vector<Payload> payloads;
   for (const std::size_t size : {0u, 5u, 1023u, 1024u, 9u, 100000u, 3u, 4u})
     payloads.push_back(RandomPayload(rng, size));
-  const Frame frame{.hello = {}, .refused = {}, .messages = {AppendOf(payloads)}, .ping = {}, .pong = {}};
+  const Frame frame{.hello = {}, .rejected = {}, .messages = {AppendOf(payloads)}, .ping = {}, .pong = {}};
   const auto decoded = DecodeFrame(Cut(Flatten(EncodeFrame(frame)), 8192));
   ASSERT_TRUE(decoded.ok()) << decoded.status();
   const auto& append = std::get<AppendRequest>(std::get<Message>(decoded->messages.at(0)).body);
@@ -81,11 +81,11 @@ TEST(Codec, PayloadBytesAreTheOriginalOnes) {
   for (std::size_t i = 0; i < payloads.size(); ++i) EXPECT_EQ(append.entries[i].payload, payloads[i]) << i;
 }
 
-TEST(Codec, LargePayloadsAreSentFromWhereTheyAre) {
+TEST(Codec, LargePayloadsAreSentWithoutCopying) {
   Rng rng(4);
   const Payload large = RandomPayload(rng, kReferencedPayloadBytes);
   const grpc::ByteBuffer buffer =
-      EncodeFrame({.hello = {}, .refused = {}, .messages = {AppendOf({large})}, .ping = {}, .pong = {}});
+      EncodeFrame({.hello = {}, .rejected = {}, .messages = {AppendOf({large})}, .ping = {}, .pong = {}});
   std::vector<grpc::Slice> slices;
   ASSERT_TRUE(buffer.Dump(&slices).ok());
   ASSERT_EQ(slices.size(), 2u);
@@ -97,7 +97,7 @@ TEST(Codec, AFrameInFlightKeepsItsPayloadsAlive) {
   Payload large = RandomPayload(rng, 4096);
   const std::weak_ptr<const void> watch = large.owner();
   grpc::ByteBuffer buffer =
-      EncodeFrame({.hello = {}, .refused = {}, .messages = {AppendOf({large})}, .ping = {}, .pong = {}});
+      EncodeFrame({.hello = {}, .rejected = {}, .messages = {AppendOf({large})}, .ping = {}, .pong = {}});
   large = Payload();
   EXPECT_FALSE(watch.expired());
   buffer.Clear();
@@ -108,7 +108,7 @@ TEST(Codec, LargeFramesAreNotCopiedOnArrival) {
   Rng rng(6);
   auto bytes = std::make_shared<const std::string>(
       Flatten(EncodeFrame({.hello = {},
-                           .refused = {},
+                           .rejected = {},
                            .messages = {AppendOf({RandomPayload(rng, 50000)})},
                            .ping = {},
                            .pong = {}})));
@@ -128,7 +128,7 @@ TEST(Codec, LargeFramesAreNotCopiedOnArrival) {
 
 TEST(Codec, NeighbouringEntriesTakeFewBytes) {
   std::vector<Payload> payloads(1000);
-  const Frame frame{.hello = {}, .refused = {}, .messages = {AppendOf(payloads)}, .ping = {}, .pong = {}};
+  const Frame frame{.hello = {}, .rejected = {}, .messages = {AppendOf(payloads)}, .ping = {}, .pong = {}};
   // One byte for each of term, kind, time, origin, sequence and length, and eight of checksum.
   EXPECT_LT(Flatten(EncodeFrame(frame)).size(), 14u * 1000 + 150);
 }
@@ -137,7 +137,7 @@ TEST(Codec, TheEstimateIsNotBelowTheSize) {
   Rng rng(7);
   for (int round = 0; round < 200; ++round) {
     for (const PeerMessage& message : OneOfEachKind(rng)) {
-      const Frame frame{.hello = {}, .refused = {}, .messages = {message}, .ping = {}, .pong = {}};
+      const Frame frame{.hello = {}, .rejected = {}, .messages = {message}, .ping = {}, .pong = {}};
       EXPECT_LE(Flatten(EncodeFrame(frame)).size(), EstimateBytes(message) + kFramePrefixBytes)
           << Describe(frame);
     }
@@ -147,7 +147,7 @@ TEST(Codec, TheEstimateIsNotBelowTheSize) {
 TEST(Codec, EveryFlippedBitIsFound) {
   Rng rng(8);
   const Frame frame{.hello = Hello{},
-                    .refused = {},
+                    .rejected = {},
                     .messages = {AppendOf({RandomPayload(rng, 40), Payload(), RandomPayload(rng, 1030)})},
                     .ping = 7,
                     .pong = {}};
@@ -165,7 +165,7 @@ TEST(Codec, EveryFlippedBitIsFound) {
 TEST(Codec, EveryTruncationAndEveryExtraByteIsFound) {
   Rng rng(9);
   const std::string bytes = Flatten(EncodeFrame({.hello = {},
-                                                 .refused = {},
+                                                 .rejected = {},
                                                  .messages = {AppendOf({RandomPayload(rng, 300)})},
                                                  .ping = {},
                                                  .pong = {}}));
@@ -175,7 +175,7 @@ TEST(Codec, EveryTruncationAndEveryExtraByteIsFound) {
   EXPECT_FALSE(DecodeCopy(bytes + "x").ok());
 }
 
-TEST(Codec, BytesOfAnotherStreamAreRefused) {
+TEST(Codec, BytesOfAnotherStreamAreRejected) {
   Rng rng(10);
   std::string bytes = Flatten(EncodeFrame(RandomFrame(rng)));
   bytes[2] = 'S';  // The snapshot stream's mark.
@@ -183,8 +183,8 @@ TEST(Codec, BytesOfAnotherStreamAreRefused) {
 }
 
 // Sense is checked behind the checksum, too: a peer with a bug must not crash us.
-TEST(Codec, HeadersThatMakeNoSenseAreRefused) {
-  const auto refused = [](const auto& spoil) {
+TEST(Codec, HeadersThatMakeNoSenseAreRejected) {
+  const auto rejected = [](const auto& spoil) {
     wire::FrameHeader header;
     wire::Entries& entries = *header.add_messages()->mutable_append_request()->mutable_entries();
     for (int i = 0; i < 2; ++i) {
@@ -202,24 +202,24 @@ TEST(Codec, HeadersThatMakeNoSenseAreRefused) {
   };
   using M = wire::PeerMessage;
   using E = wire::Entries;
-  EXPECT_FALSE(refused([](M&, E&) {}));
-  EXPECT_TRUE(refused([](M&, E& e) { e.add_term_steps(0); }));
-  EXPECT_TRUE(refused([](M&, E& e) { e.add_kinds(0); }));
-  EXPECT_TRUE(refused([](M&, E& e) { e.add_time_steps(0); }));
-  EXPECT_TRUE(refused([](M&, E& e) { e.mutable_proposals()->add_origin_of(0); }));
-  EXPECT_TRUE(refused([](M&, E& e) { e.mutable_proposals()->add_sequence_steps(0); }));
-  EXPECT_TRUE(refused([](M&, E& e) { e.mutable_payloads()->add_lengths(0); }));
-  EXPECT_TRUE(refused([](M&, E& e) { e.mutable_payloads()->clear_checksums(); }));
-  EXPECT_TRUE(refused([](M&, E& e) { e.set_kinds(1, 3); }));
-  EXPECT_TRUE(refused([](M&, E& e) { e.mutable_proposals()->set_origin_of(1, 1); }));
-  EXPECT_TRUE(refused([](M&, E& e) { e.mutable_payloads()->set_lengths(1, ~std::uint64_t{0}); }));
-  EXPECT_TRUE(refused(
+  EXPECT_FALSE(rejected([](M&, E&) {}));
+  EXPECT_TRUE(rejected([](M&, E& e) { e.add_term_steps(0); }));
+  EXPECT_TRUE(rejected([](M&, E& e) { e.add_kinds(0); }));
+  EXPECT_TRUE(rejected([](M&, E& e) { e.add_time_steps(0); }));
+  EXPECT_TRUE(rejected([](M&, E& e) { e.mutable_proposals()->add_origin_of(0); }));
+  EXPECT_TRUE(rejected([](M&, E& e) { e.mutable_proposals()->add_sequence_steps(0); }));
+  EXPECT_TRUE(rejected([](M&, E& e) { e.mutable_payloads()->add_lengths(0); }));
+  EXPECT_TRUE(rejected([](M&, E& e) { e.mutable_payloads()->clear_checksums(); }));
+  EXPECT_TRUE(rejected([](M&, E& e) { e.set_kinds(1, 3); }));
+  EXPECT_TRUE(rejected([](M&, E& e) { e.mutable_proposals()->set_origin_of(1, 1); }));
+  EXPECT_TRUE(rejected([](M&, E& e) { e.mutable_payloads()->set_lengths(1, ~std::uint64_t{0}); }));
+  EXPECT_TRUE(rejected(
       [](M& m, E&) { m.mutable_append_request()->mutable_previous()->set_index(~std::uint64_t{0} - 1); }));
-  EXPECT_TRUE(refused([](M& m, E&) { m.clear_body(); }));
+  EXPECT_TRUE(rejected([](M& m, E&) { m.clear_body(); }));
 }
 
 // It would have the receiver install a state that it was never sent. Field 11 of a message was that once.
-TEST(Codec, NobodyCanTellAPeerToInstallASnapshot) {
+TEST(Codec, InstallSnapshotIsNotAWireMessage) {
   const std::string message("\x08\x05\x5a\x04\x0a\x02\x08\x01", 8);  // In term 5: {last {term 1}}.
   const std::string header = std::string("\x1a\x08") + message;
   EXPECT_FALSE(DecodeCopy(WrapHeader(FrameMagic::kExchange, header, "")).ok());

@@ -44,7 +44,7 @@ TEST_F(FlowControl, AMessageThatFillsTheWindowBetweenTwoReadsArrives) {
   Send(12 << 20);
   // Not needed to pass: it lets the window fill, which nothing reports.
   absl::SleepFor(absl::Milliseconds(200));
-  receiver_.recorder.LetGo();
+  receiver_.recorder.Release();
   EXPECT_TRUE(AllArrive());
 }
 
@@ -63,7 +63,7 @@ std::uint32_t FirstWindowUpdate(int fd) {
 TEST_F(FlowControl, ANewConnectionHasAWindowOfMegabytes) {
   const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   const absl::Cleanup close = [fd] { ::close(fd); };
-  const timeval timeout = absl::ToTimeval(testing::kPatience);
+  const timeval timeout = absl::ToTimeval(testing::kTimeout);
   ASSERT_EQ(::setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)), 0);
   const sockaddr_in address{AF_INET, htons(receiver_.port()), {htonl(INADDR_LOOPBACK)}, {}};
   ASSERT_EQ(::connect(fd, reinterpret_cast<const sockaddr*>(&address), sizeof(address)), 0);

@@ -84,7 +84,7 @@ Frame GoldenFrame() {
                              .member = NodeId{2},
                              .receiver = NodeId{3},
                              .incarnation = Incarnation{4}},
-              .refused = "no",
+              .rejected = "no",
               .messages = {},
               .ping = 11,
               .pong = Frame::Pong{.ping = 12, .kept = 13}};
@@ -106,7 +106,7 @@ Frame GoldenFrame() {
       message(ReadIndexReply{.token = ReadToken{3}, .confirmed = true, .index = Index{6}}),
       message(TimeoutNow{}),
       ForwardedProposals{.term = Term{4}, .proposals = {{proposal, Payload::FromString("del k")}}},
-      ForwardRefused{.term = Term{4}, .proposals = {proposal}, .overloaded = true}};
+      ForwardRejected{.term = Term{4}, .proposals = {proposal}, .overloaded = true}};
   return frame;
 }
 

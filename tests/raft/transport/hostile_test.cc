@@ -116,33 +116,34 @@ TEST_F(Hostile, GarbageOnThePort) {
   ExpectUnharmed();
 }
 
-TEST_F(Hostile, GarbageInsteadOfAnIntroduction) {
+TEST_F(Hostile, GarbageInsteadOfAHello) {
   Rng rng(2);
   for (int i = 0; i < 30; ++i) {
     RawCall call(b_.port(), testing::kExchangeMethod);
     call.Write(RandomBytes(rng, rng.Below(100)));
     EXPECT_EQ(EndOf(call).error_code(), grpc::StatusCode::FAILED_PRECONDITION);
   }
-  EXPECT_EQ(b_.transport->stats().strangers_refused, 30u);
+  EXPECT_EQ(b_.transport->stats().handshakes_rejected, 30u);
   ExpectUnharmed();
 }
 
-TEST_F(Hostile, AnIntroductionThatIsTooLong) {
+TEST_F(Hostile, AnOversizedHello) {
   RawCall call(b_.port(), testing::kExchangeMethod);
-  Frame frame{.hello = GoodHello(), .refused = {}, .messages = {Numbered(1, 100000)}, .ping = {}, .pong = {}};
+  Frame frame{
+      .hello = GoodHello(), .rejected = {}, .messages = {Numbered(1, 100000)}, .ping = {}, .pong = {}};
   call.Write(EncodeFrame(frame));
   EXPECT_EQ(EndOf(call).error_code(), grpc::StatusCode::FAILED_PRECONDITION);
   ExpectUnharmed();
 }
 
-TEST_F(Hostile, MessagesWithoutAnIntroduction) {
+TEST_F(Hostile, MessagesWithoutAHello) {
   RawCall call(b_.port(), testing::kExchangeMethod);
-  call.Write(EncodeFrame({.hello = {}, .refused = {}, .messages = {Numbered(1)}, .ping = {}, .pong = {}}));
+  call.Write(EncodeFrame({.hello = {}, .rejected = {}, .messages = {Numbered(1)}, .ping = {}, .pong = {}}));
   EXPECT_EQ(EndOf(call).error_code(), grpc::StatusCode::FAILED_PRECONDITION);
   ExpectUnharmed();
 }
 
-TEST_F(Hostile, SilenceIsCutOff) {
+TEST_F(Hostile, AnIdleHandshakeTimesOut) {
   TestMember c(3);
   c.options.hello_timeout = std::chrono::milliseconds(50);
   ASSERT_TRUE(c.Start().ok());
@@ -153,15 +154,15 @@ TEST_F(Hostile, SilenceIsCutOff) {
 }
 
 // However many there are that say nothing, a member gets in, and they do not add up.
-class Crowd : public ::testing::TestWithParam<const char*> {};
-TEST_P(Crowd, OfManyThatSayNothingOnlySixteenStay) {
+class ConnectionFlood : public ::testing::TestWithParam<const char*> {};
+TEST_P(ConnectionFlood, KeepsAtMostSixteenUnidentifiedStreams) {
   TestMember a(1);
   TestMember c(3);
   c.options.hello_timeout = std::chrono::seconds(60);  // So that it is not what ends them.
   const testing::SnapshotContent content = testing::RandomContent({10});
-  testing::SnapshotShelf shelf;
+  testing::SnapshotStaging staging;
   a.hooks.open_snapshot = testing::Opens(content);
-  c.hooks.receive_snapshot = shelf.Receives();
+  c.hooks.receive_snapshot = staging.Receives();
   ASSERT_TRUE(a.Start().ok());
   ASSERT_TRUE(c.Start().ok());
   std::vector<std::unique_ptr<RawCall>> calls;
@@ -178,12 +179,12 @@ TEST_P(Crowd, OfManyThatSayNothingOnlySixteenStay) {
   EXPECT_TRUE(a.recorder.WaitFor([](const Seen& seen) { return seen.sent.size() == 1; }));
   EXPECT_EQ(a.recorder.With([](const Seen& seen) { return seen.sent.at(0).second; }), Index{1234});
 }
-INSTANTIATE_TEST_SUITE_P(Methods, Crowd,
+INSTANTIATE_TEST_SUITE_P(Methods, ConnectionFlood,
                          ::testing::Values(testing::kExchangeMethod, testing::kSnapshotMethod));
 
-TEST_F(Hostile, CompressedCallsAreRefused) {
+TEST_F(Hostile, CompressedCallsAreRejected) {
   RawCall call(b_.port(), testing::kExchangeMethod, GRPC_COMPRESS_GZIP);
-  call.Write(EncodeFrame({.hello = GoodHello(), .refused = {}, .messages = {}, .ping = {}, .pong = {}}));
+  call.Write(EncodeFrame({.hello = GoodHello(), .rejected = {}, .messages = {}, .ping = {}, .pong = {}}));
   EXPECT_EQ(EndOf(call).error_code(), grpc::StatusCode::UNIMPLEMENTED);
   ExpectUnharmed();
 }
@@ -202,7 +203,7 @@ TEST_F(Hostile, AHigherIdThatDials) {
   hello.member = b_.id();
   hello.receiver = a_.id();
   hello.incarnation = b_.options.incarnation;
-  call.Write(EncodeFrame({.hello = hello, .refused = {}, .messages = {}, .ping = {}, .pong = {}}));
+  call.Write(EncodeFrame({.hello = hello, .rejected = {}, .messages = {}, .ping = {}, .pong = {}}));
   const grpc::Status status = EndOf(call);
   EXPECT_EQ(status.error_code(), grpc::StatusCode::FAILED_PRECONDITION);
   EXPECT_NE(status.error_message().find("the lower id dials"), std::string::npos);
@@ -210,7 +211,7 @@ TEST_F(Hostile, AHigherIdThatDials) {
 }
 
 // A peer whose frames arrive damaged: nothing of the frame is delivered, and the stream is made anew.
-TEST(Damage, OnAnAgreedStreamBreaksItAndDeliversNothing) {
+TEST(Damage, BreaksAnEstablishedStreamAndDeliversNothing) {
   TestMember b(2);
   ASSERT_TRUE(b.Start().ok());
   b.transport->SetPeers({{.id = NodeId{1}, .urls = {}, .incarnation = {}}});
@@ -218,15 +219,15 @@ TEST(Damage, OnAnAgreedStreamBreaksItAndDeliversNothing) {
   const Hello hello{
       .cluster = b.options.cluster, .member = NodeId{1}, .receiver = b.id(), .incarnation = Incarnation{1}};
   ASSERT_TRUE(
-      call.Write(EncodeFrame({.hello = hello, .refused = {}, .messages = {}, .ping = {}, .pong = {}})));
-  const auto answer = call.Read();
-  ASSERT_TRUE(answer);
-  EXPECT_EQ(DecodeFrame(*answer)->hello->member, b.id());
+      call.Write(EncodeFrame({.hello = hello, .rejected = {}, .messages = {}, .ping = {}, .pong = {}})));
+  const auto response = call.Read();
+  ASSERT_TRUE(response);
+  EXPECT_EQ(DecodeFrame(*response)->hello->member, b.id());
   ASSERT_TRUE(call.Write(
-      EncodeFrame({.hello = {}, .refused = {}, .messages = {Numbered(1, 2000)}, .ping = {}, .pong = {}})));
+      EncodeFrame({.hello = {}, .rejected = {}, .messages = {Numbered(1, 2000)}, .ping = {}, .pong = {}})));
   ASSERT_TRUE(b.recorder.WaitFor([](const Seen& seen) { return seen.messages.size() == 1; }));
   std::string damaged = Flatten(EncodeFrame(
-      {.hello = {}, .refused = {}, .messages = {Numbered(2), Numbered(3, 2000)}, .ping = {}, .pong = {}}));
+      {.hello = {}, .rejected = {}, .messages = {Numbered(2), Numbered(3, 2000)}, .ping = {}, .pong = {}}));
   damaged.back() = static_cast<char>(damaged.back() ^ 1);
   call.Write(damaged);
   while (call.Read()) {
@@ -257,19 +258,19 @@ class BetweenHelloAndConfirmation : public ::testing::Test {
                       .receiver = b_.id(),
                       .incarnation = Incarnation{1}};
     ASSERT_TRUE(
-        call.Write(EncodeFrame({.hello = hello, .refused = {}, .messages = {}, .ping = {}, .pong = {}})));
-    const auto answer = call.Read();
-    ASSERT_TRUE(answer);
-    ASSERT_TRUE(DecodeFrame(*answer)->hello);
+        call.Write(EncodeFrame({.hello = hello, .rejected = {}, .messages = {}, .ping = {}, .pong = {}})));
+    const auto response = call.Read();
+    ASSERT_TRUE(response);
+    ASSERT_TRUE(DecodeFrame(*response)->hello);
   }
 
-  static bool Say(RawCall& call, std::uint64_t number) {
+  static bool SendFrame(RawCall& call, std::uint64_t number) {
     return call.Write(
-        EncodeFrame({.hello = {}, .refused = {}, .messages = {Numbered(number)}, .ping = {}, .pong = {}}));
+        EncodeFrame({.hello = {}, .rejected = {}, .messages = {Numbered(number)}, .ping = {}, .pong = {}}));
   }
 
   void ExpectTurnedAway(RawCall& call, std::string_view why) {
-    Say(call, 1);
+    SendFrame(call, 1);
     while (call.Read()) {
     }
     const grpc::Status status = call.Finish();
@@ -298,7 +299,7 @@ TEST_F(BetweenHelloAndConfirmation, AnIncarnationThatIsNotTheRightOneStaysOut) {
 }
 
 // It may refuse us at any time, and need not end the call then: we do.
-TEST(Hostility, OfAPeerThatRefusesAnAgreedStreamAndStays) {
+TEST(MisbehavingPeer, RejectsAnEstablishedStreamAndKeepsItOpen) {
   testing::RawServer b;
   TestMember a(1);
   ASSERT_TRUE(a.Start().ok());
@@ -307,10 +308,10 @@ TEST(Hostility, OfAPeerThatRefusesAnAgreedStreamAndStays) {
   ASSERT_TRUE(b.Read());
   const Hello hello{
       .cluster = a.options.cluster, .member = NodeId{2}, .receiver = a.id(), .incarnation = Incarnation{2}};
-  ASSERT_TRUE(b.Write(EncodeFrame({.hello = hello, .refused = {}, .messages = {}, .ping = {}, .pong = {}})));
+  ASSERT_TRUE(b.Write(EncodeFrame({.hello = hello, .rejected = {}, .messages = {}, .ping = {}, .pong = {}})));
   ASSERT_TRUE(b.Read());
   ASSERT_TRUE(
-      b.Write(EncodeFrame({.hello = {}, .refused = "no more", .messages = {}, .ping = {}, .pong = {}})));
+      b.Write(EncodeFrame({.hello = {}, .rejected = "no more", .messages = {}, .ping = {}, .pong = {}})));
   EXPECT_TRUE(b.Accept());  // It dials anew.
   EXPECT_EQ(a.recorder.With([](const Seen& seen) { return seen.NoticesWith("no more"); }), 1);
 }
@@ -330,61 +331,61 @@ std::string Ask(const TestMember& b, const std::string& method, const std::strin
   const grpc::Slice slice(question);
   const auto call = stub.PrepareUnaryCall(&context, method, grpc::ByteBuffer(&slice, 1), &queue);
   call->StartCall();
-  grpc::ByteBuffer answer;
+  grpc::ByteBuffer response;
   grpc::Status status;
-  call->Finish(&answer, &status, nullptr);
+  call->Finish(&response, &status, nullptr);
   void* tag = nullptr;
   bool ok = false;
   queue.Next(&tag, &ok);
   if (!status.ok()) return status.error_message();
   grpc::Slice bytes;
-  return answer.DumpToSingleSlice(&bytes).ok() ? std::string(bytes.begin(), bytes.end()) : "";
+  return response.DumpToSingleSlice(&bytes).ok() ? std::string(bytes.begin(), bytes.end()) : "";
 }
 
-TEST(PeerPort, AnswersUnaryCallsBesideTheStreams) {
+TEST(PeerPort, ServesUnaryCallsAlongsideStreams) {
   TestMember a(1);
   TestMember b(2);
-  std::thread answering;
-  b.options.answer_unary = [&answering](UnaryRequest request) {
+  std::thread responding;
+  b.options.handle_unary = [&responding](UnaryRequest request) {
     if (request.method != "/test/Echo") {
-      return request.answer({grpc::StatusCode::NOT_FOUND, "no " + request.method}, {});
+      return request.respond({grpc::StatusCode::NOT_FOUND, "no " + request.method}, {});
     }
-    answering = std::thread([request = std::move(request)]() mutable {  // Any thread may answer.
-      request.answer(grpc::Status::OK, request.message);
+    responding = std::thread([request = std::move(request)]() mutable {  // Any thread may answer.
+      request.respond(grpc::Status::OK, request.message);
     });
   };
   Connect({&a, &b});
   EXPECT_EQ(Ask(b, "/test/Echo", "hello"), "hello");
-  answering.join();
+  responding.join();
   EXPECT_EQ(Ask(b, "/test/Other", "hello"), "no /test/Other");
 }
 
 TEST(PeerPort, TakesABoundedNumberOfUnaryCalls) {
   TestMember a(1);
   TestMember b(2);
-  absl::Notification refused;
-  std::vector<std::jthread> answering;
-  b.options.answer_unary = [&](UnaryRequest request) {
-    answering.emplace_back([&refused, request = std::move(request)]() mutable {
-      refused.WaitForNotificationWithTimeout(testing::kPatience);
-      request.answer(grpc::Status::OK, {});
+  absl::Notification rejected;
+  std::vector<std::jthread> responding;
+  b.options.handle_unary = [&](UnaryRequest request) {
+    responding.emplace_back([&rejected, request = std::move(request)]() mutable {
+      rejected.WaitForNotificationWithTimeout(testing::kTimeout);
+      request.respond(grpc::Status::OK, {});
     });
   };
   Connect({&a, &b});
   constexpr std::size_t kCalls = 65;  // One more than may wait.
-  std::vector<std::string> answers(kCalls);
+  std::vector<std::string> responses(kCalls);
   {
     std::vector<std::jthread> callers;
-    for (std::string& answer : answers) {
+    for (std::string& response : responses) {
       callers.emplace_back([&] {
-        answer = Ask(b, "/test/Slow", "hello");
-        if (!answer.empty()) refused.Notify();
+        response = Ask(b, "/test/Slow", "hello");
+        if (!response.empty()) rejected.Notify();
       });
     }
   }
-  std::ranges::sort(answers, std::greater<>());
-  EXPECT_EQ(answers[0], "too many calls at a time");
-  EXPECT_EQ(answers[1], "");
+  std::ranges::sort(responses, std::greater<>());
+  EXPECT_EQ(responses[0], "too many calls at a time");
+  EXPECT_EQ(responses[1], "");
 }
 
 }  // namespace

@@ -78,68 +78,68 @@ std::function<absl::StatusOr<std::unique_ptr<SnapshotSource>>()> Opens(SnapshotC
   };
 }
 
-class SnapshotShelf::Sink final : public SnapshotSink {
+class SnapshotStaging::Sink final : public SnapshotSink {
  public:
-  Sink(SnapshotShelf& shelf, SnapshotMeta meta) : shelf_(shelf), meta_(std::move(meta)) {}
+  Sink(SnapshotStaging& staging, SnapshotMeta meta) : staging_(staging), meta_(std::move(meta)) {}
   ~Sink() override {
-    absl::MutexLock lock(&shelf_.mu_);
-    if (!finished_) --shelf_.sinks_;
+    absl::MutexLock lock(&staging_.mu_);
+    if (!finished_) --staging_.sinks_;
   }
 
   [[nodiscard]] const SnapshotMeta& meta() const override { return meta_; }
 
   [[nodiscard]] Position next() const override {
-    absl::MutexLock lock(&shelf_.mu_);
+    absl::MutexLock lock(&staging_.mu_);
     return Next();
   }
 
   absl::Status Write(Position at, std::string_view bytes) override {
-    absl::MutexLock lock(&shelf_.mu_);
-    shelf_.mu_.Await(absl::Condition(+[](bool* held) { return !*held; }, &shelf_.held_));
+    absl::MutexLock lock(&staging_.mu_);
+    staging_.mu_.Await(absl::Condition(+[](bool* held) { return !*held; }, &staging_.held_));
     CAIRN_ASSERT(at == Next(), "file={} offset={}", at.file, at.offset);
-    if (shelf_.break_at_ == shelf_.writes_) {
-      shelf_.break_at_.reset();
+    if (staging_.break_at_ == staging_.writes_) {
+      staging_.break_at_.reset();
       return absl::UnavailableError("this write fails");
     }
-    if (shelf_.fail_from_ && shelf_.writes_ >= *shelf_.fail_from_) {
+    if (staging_.fail_from_ && staging_.writes_ >= *staging_.fail_from_) {
       return absl::ResourceExhaustedError("no room for this write");
     }
-    ++shelf_.writes_;
-    std::string& file = shelf_.files_.at(at.file);
+    ++staging_.writes_;
+    std::string& file = staging_.files_.at(at.file);
     file.append(bytes);
-    CAIRN_ASSERT(file.size() <= shelf_.sizes_[at.file], "file={} size={}", at.file, file.size());
-    shelf_.done_[at.file] = file.size() == shelf_.sizes_[at.file];
+    CAIRN_ASSERT(file.size() <= staging_.sizes_[at.file], "file={} size={}", at.file, file.size());
+    staging_.done_[at.file] = file.size() == staging_.sizes_[at.file];
     return absl::OkStatus();
   }
 
   absl::Status Finish() override {
-    absl::MutexLock lock(&shelf_.mu_);
-    if (shelf_.finish_takes_ > absl::ZeroDuration()) {
-      constexpr auto kLetGo = +[](SnapshotShelf* shelf) ABSL_NO_THREAD_SAFETY_ANALYSIS {
-        return shelf->finish_takes_ == absl::ZeroDuration();
+    absl::MutexLock lock(&staging_.mu_);
+    if (staging_.finish_takes_ > absl::ZeroDuration()) {
+      constexpr auto kReleased = +[](SnapshotStaging* staging) ABSL_NO_THREAD_SAFETY_ANALYSIS {
+        return staging->finish_takes_ == absl::ZeroDuration();
       };
-      shelf_.mu_.AwaitWithTimeout(absl::Condition(kLetGo, &shelf_), shelf_.finish_takes_);
+      staging_.mu_.AwaitWithTimeout(absl::Condition(kReleased, &staging_), staging_.finish_takes_);
     }
-    if (Next().file != shelf_.files_.size()) return absl::FailedPreconditionError("files are missing");
+    if (Next().file != staging_.files_.size()) return absl::FailedPreconditionError("files are missing");
     finished_ = true;
-    --shelf_.sinks_;
+    --staging_.sinks_;
     return absl::OkStatus();
   }
 
  private:
-  [[nodiscard]] Position Next() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(shelf_.mu_) {
+  [[nodiscard]] Position Next() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(staging_.mu_) {
     std::size_t file = 0;
-    while (file < shelf_.done_.size() && shelf_.done_[file]) ++file;
-    return {.file = file, .offset = file < shelf_.files_.size() ? shelf_.files_[file].size() : 0};
+    while (file < staging_.done_.size() && staging_.done_[file]) ++file;
+    return {.file = file, .offset = file < staging_.files_.size() ? staging_.files_[file].size() : 0};
   }
 
-  SnapshotShelf& shelf_;
+  SnapshotStaging& staging_;
   const SnapshotMeta meta_;
   bool finished_ = false;
 };
 
 std::function<absl::StatusOr<std::unique_ptr<SnapshotSink>>(const SnapshotMeta&, std::string_view)>
-SnapshotShelf::Receives() {
+SnapshotStaging::Receives() {
   return [this](const SnapshotMeta& meta,
                 std::string_view manifest) -> absl::StatusOr<std::unique_ptr<SnapshotSink>> {
     absl::MutexLock lock(&mu_);
@@ -161,46 +161,46 @@ SnapshotShelf::Receives() {
   };
 }
 
-void SnapshotShelf::BreakAt(int write) {
+void SnapshotStaging::BreakAt(int write) {
   absl::MutexLock lock(&mu_);
   break_at_ = write;
 }
 
-void SnapshotShelf::FailFrom(int write) {
+void SnapshotStaging::FailFrom(int write) {
   absl::MutexLock lock(&mu_);
   fail_from_ = write;
 }
 
-void SnapshotShelf::FinishTakes(absl::Duration duration) {
+void SnapshotStaging::FinishTakes(absl::Duration duration) {
   absl::MutexLock lock(&mu_);
   finish_takes_ = duration;
 }
 
-void SnapshotShelf::Hold() {
+void SnapshotStaging::Hold() {
   absl::MutexLock lock(&mu_);
   held_ = true;
 }
 
-void SnapshotShelf::LetGo() {
+void SnapshotStaging::Release() {
   absl::MutexLock lock(&mu_);
   held_ = false;
   finish_takes_ = absl::ZeroDuration();
 }
 
-std::vector<std::string> SnapshotShelf::files() const {
+std::vector<std::string> SnapshotStaging::files() const {
   absl::MutexLock lock(&mu_);
   return files_;
 }
 
-SnapshotShelf::Progress SnapshotShelf::progress() const {
+SnapshotStaging::Progress SnapshotStaging::progress() const {
   absl::MutexLock lock(&mu_);
   return Now();
 }
 
-bool SnapshotShelf::WaitFor(const std::function<bool(const Progress&)>& condition) const {
+bool SnapshotStaging::WaitFor(const std::function<bool(const Progress&)>& condition) const {
   absl::MutexLock lock(&mu_);
   const auto holds = [&]() ABSL_NO_THREAD_SAFETY_ANALYSIS { return condition(Now()); };
-  return mu_.AwaitWithTimeout(absl::Condition(&holds), kPatience);
+  return mu_.AwaitWithTimeout(absl::Condition(&holds), kTimeout);
 }
 
 }  // namespace cairn::raft::testing

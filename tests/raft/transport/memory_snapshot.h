@@ -32,11 +32,11 @@ std::function<absl::StatusOr<std::unique_ptr<SnapshotSource>>()> Opens(SnapshotC
 
 // An in-memory staging area for received snapshots. Like a disk, it outlives sinks and transports.
 // Thread-safe.
-class SnapshotShelf {
+class SnapshotStaging {
  public:
   // Whether sinks skip an empty file or wait for its chunk.
   enum class EmptyFiles : bool { kPassed, kWaitedFor };
-  explicit SnapshotShelf(EmptyFiles empty_files = EmptyFiles::kPassed) : empty_files_(empty_files) {}
+  explicit SnapshotStaging(EmptyFiles empty_files = EmptyFiles::kPassed) : empty_files_(empty_files) {}
 
   // For TransportHooks::receive_snapshot.
   std::function<absl::StatusOr<std::unique_ptr<SnapshotSink>>(const SnapshotMeta&, std::string_view)>
@@ -48,7 +48,7 @@ class SnapshotShelf {
   void FailFrom(int write);
   // Writes do not return while held.
   void Hold();
-  void LetGo();
+  void Release();
   // Delays the final verification by `duration`, or until Release().
   void FinishTakes(absl::Duration duration);
 

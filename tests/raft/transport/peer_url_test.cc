@@ -17,7 +17,7 @@ TEST(PeerUrl, ReadsNamesAndAddresses) {
   EXPECT_EQ(ParsePeerUrl("http://[::1]:2380")->host_and_port(), "[::1]:2380");
 }
 
-TEST(PeerUrl, RefusesEverythingElseNamingIt) {
+TEST(PeerUrl, RejectsEverythingElseNamingIt) {
   for (const char* text : {"", "127.0.0.1:2380", "http://", "http://host", "http://host:", "http://host:x",
                            "http://host:65536", "http://host:-1", "http://:2380", "http://a,b:1",
                            "http://host:1/path", "http://::1:2380", "http://[host]:1", "http://[]:1",

@@ -61,10 +61,10 @@ ForwardedProposals Forwarded(Rng& rng) {
   return forwarded;
 }
 
-ForwardRefused Refused(Rng& rng) {
-  ForwardRefused refused{.term = Term{Number(rng)}, .proposals = {}, .overloaded = rng.Chance(1, 2)};
-  for (std::uint64_t i = rng.Below(4); i > 0; --i) refused.proposals.push_back(Proposal(rng));
-  return refused;
+ForwardRejected Rejected(Rng& rng) {
+  ForwardRejected rejected{.term = Term{Number(rng)}, .proposals = {}, .overloaded = rng.Chance(1, 2)};
+  for (std::uint64_t i = rng.Below(4); i > 0; --i) rejected.proposals.push_back(Proposal(rng));
+  return rejected;
 }
 
 std::string Text(const EntryId& id) { return fmt::format("{}/{}", id.term, id.index); }
@@ -116,7 +116,7 @@ struct MessageText {
     for (const auto& [id, payload] : m.proposals) text += fmt::format(" {} {}", Text(id), Text(payload));
     return text;
   }
-  std::string operator()(const ForwardRefused& m) const {
+  std::string operator()(const ForwardRejected& m) const {
     std::string text = fmt::format("term={} ForwardRefused overloaded={}", m.term, m.overloaded);
     for (const ProposalId& id : m.proposals) text += " " + Text(id);
     return text;
@@ -151,7 +151,7 @@ std::vector<PeerMessage> OneOfEachKind(Rng& rng) {
       ReadIndexReply{.token = ReadToken{Number(rng)}, .confirmed = flag(), .index = Index{Number(rng)}}));
   all.push_back(core(TimeoutNow{}));
   all.emplace_back(Forwarded(rng));
-  all.emplace_back(Refused(rng));
+  all.emplace_back(Rejected(rng));
   return all;
 }
 
@@ -164,7 +164,7 @@ Frame RandomFrame(Rng& rng) {
                         .receiver = NodeId{rng.Next()},
                         .incarnation = Incarnation{rng.Next()}};
   }
-  if (rng.Chance(1, 8)) frame.refused = "a reason";
+  if (rng.Chance(1, 8)) frame.rejected = "a reason";
   if (rng.Chance(1, 4)) frame.ping = 1 + rng.Below(1000);
   if (rng.Chance(1, 4)) frame.pong = Frame::Pong{.ping = 1 + rng.Below(1000), .kept = Number(rng)};
   for (PeerMessage& message : OneOfEachKind(rng)) {
@@ -208,7 +208,7 @@ std::string Describe(const Frame& frame) {
     text += fmt::format("hello {} {} {} {} {}\n", frame.hello->protocol, frame.hello->cluster,
                         frame.hello->member, frame.hello->receiver, frame.hello->incarnation);
   }
-  if (!frame.refused.empty()) text += "refused " + frame.refused + "\n";
+  if (!frame.rejected.empty()) text += "refused " + frame.rejected + "\n";
   if (frame.ping) text += fmt::format("ping {}\n", *frame.ping);
   if (frame.pong) text += fmt::format("pong {} {}\n", frame.pong->ping, frame.pong->kept);
   for (const PeerMessage& message : frame.messages) text += std::visit(MessageText{}, message) + "\n";

@@ -16,7 +16,7 @@ int Recorder::Seen::NoticesWith(std::string_view text) const {
 bool Recorder::WaitFor(const std::function<bool(const Seen&)>& condition) {
   absl::MutexLock lock(&mu_);
   const auto holds = [&] { return condition(seen_); };
-  return mu_.AwaitWithTimeout(absl::Condition(&holds), kPatience);
+  return mu_.AwaitWithTimeout(absl::Condition(&holds), kTimeout);
 }
 
 std::string Recorder::notices() {
@@ -31,7 +31,7 @@ void Recorder::Hold() {
   held_ = true;
 }
 
-void Recorder::LetGo() {
+void Recorder::Release() {
   absl::MutexLock lock(&mu_);
   held_ = false;
 }
@@ -104,7 +104,7 @@ TestMember::TestMember(std::uint64_t id, std::uint64_t cluster, std::uint64_t in
   options.cluster = ClusterId{cluster};
   options.incarnation = Incarnation{incarnation == 0 ? 7000 + id : incarnation};
   options.listen_urls = {"http://127.0.0.1:0"};
-  options.refused_pause = std::chrono::milliseconds(50);
+  options.rejected_pause = std::chrono::milliseconds(50);
   if (id % 2 == 0) served.emplace();
 }
 

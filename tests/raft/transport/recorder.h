@@ -20,7 +20,7 @@
 namespace cairn::raft::testing {
 
 // The timeout for expected events. Shorter under sabotage, where they may never occur.
-inline const absl::Duration kPatience = absl::Seconds(
+inline const absl::Duration kTimeout = absl::Seconds(
     std::getenv("CAIRN_SABOTAGE") == nullptr ? 20 : 3);  // NOLINT(concurrency-mt-unsafe): one thread yet.
 
 // Records a transport's events and log messages, for tests to wait on. Thread-safe.
@@ -59,8 +59,8 @@ class Recorder final : public ReplicaEvents {
   bool WaitFor(const std::function<bool(const Seen&)>& condition);
 
   // Under the lock.
-  template <typename Look>
-  auto With(const Look& look) {
+  template <typename Inspect>
+  auto With(const Inspect& look) {
     absl::MutexLock lock(&mu_);
     return look(seen_);
   }
@@ -70,7 +70,7 @@ class Recorder final : public ReplicaEvents {
 
   // While held, OnPeerMessages() does not return: a replica (and so a stream) that is stuck.
   void Hold();
-  void LetGo();
+  void Release();
 
   // While it is full, no incarnation can be recorded.
   void SetDiskFull(bool full);

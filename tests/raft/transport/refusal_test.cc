@@ -33,16 +33,16 @@ Hello GoodHello() {
           .incarnation = Incarnation{22}};
 }
 
-TEST(Greeting, AKnownMemberIsLetIn) {
+TEST(Handshake, AdmitsAKnownMember) {
   EXPECT_TRUE(CheckHello(kSelf, GoodHello(), {.removed = false, .incarnation = Incarnation{22}}).ok());
 }
 
-TEST(Greeting, AMemberThatHasNotIntroducedItselfIsLetIn) {
+TEST(Handshake, AdmitsAMemberWithoutAKnownIncarnation) {
   EXPECT_TRUE(CheckHello(kSelf, GoodHello(), {.removed = false, .incarnation = {}}).ok());
 }
 
-TEST(Greeting, EachReasonToRefuseHasItsSentence) {
-  const auto refusal = [](const auto& change, KnownMember known) {
+TEST(Handshake, EachRejectionHasItsOwnMessage) {
+  const auto rejection = [](const auto& change, KnownMember known) {
     Hello hello = GoodHello();
     change(hello);
     const absl::Status status = CheckHello(kSelf, hello, known);
@@ -54,16 +54,16 @@ TEST(Greeting, EachReasonToRefuseHasItsSentence) {
   const auto has = [](const std::string& text, std::string_view part) {
     EXPECT_NE(text.find(part), std::string::npos) << text;
   };
-  has(refusal([](Hello& h) { h.protocol = 2; }, peer), "protocol");
-  has(refusal([](Hello& h) { h.cluster = ClusterId{101}; }, peer), "cluster 65");
-  has(refusal([](Hello& h) { h.receiver = NodeId{3}; }, peer), "looks for member 3");
-  has(refusal([](Hello& h) { h.member = NodeId{1}; }, peer), "second node with its identity");
-  has(refusal([](Hello&) {}, {.removed = true, .incarnation = {}}), "was removed");
-  has(refusal([](Hello& h) { h.incarnation = Incarnation{23}; }, peer), "lost its data");
+  has(rejection([](Hello& h) { h.protocol = 2; }, peer), "protocol");
+  has(rejection([](Hello& h) { h.cluster = ClusterId{101}; }, peer), "cluster 65");
+  has(rejection([](Hello& h) { h.receiver = NodeId{3}; }, peer), "looks for member 3");
+  has(rejection([](Hello& h) { h.member = NodeId{1}; }, peer), "second node with its identity");
+  has(rejection([](Hello&) {}, {.removed = true, .incarnation = {}}), "was removed");
+  has(rejection([](Hello& h) { h.incarnation = Incarnation{23}; }, peer), "lost its data");
 }
 
 // Both sides are told.
-void ExpectRefused(TestMember& caller, TestMember& callee, std::string_view text) {
+void ExpectRejected(TestMember& caller, TestMember& callee, std::string_view text) {
   for (TestMember* side : {&caller, &callee}) {
     EXPECT_TRUE(side->recorder.WaitFor([&](const Seen& seen) { return seen.NoticesWith(text) > 0; }))
         << side->recorder.notices();
@@ -72,18 +72,18 @@ void ExpectRefused(TestMember& caller, TestMember& callee, std::string_view text
   EXPECT_FALSE(callee.StatsOf(caller.id()).connected);
 }
 
-TEST(Refusal, AnotherCluster) {
+TEST(Rejection, AnotherCluster) {
   TestMember a(1, 100);
   TestMember b(2, 200);
   ASSERT_TRUE(a.Start().ok());
   ASSERT_TRUE(b.Start().ok());
   b.transport->SetPeers({a.AsPeer()});
   a.transport->SetPeers({b.AsPeer()});
-  ExpectRefused(a, b, "belongs to cluster 64");
+  ExpectRejected(a, b, "belongs to cluster 64");
 }
 
 // Each of many attempts is refused alike, and a person reads of the first.
-TEST(Refusal, IsToldOnceToTheCaller) {
+TEST(Rejection, IsLoggedOnceByTheDialler) {
   testing::RawServer b;
   TestMember a(1);
   ASSERT_TRUE(a.Start().ok());
@@ -97,7 +97,7 @@ TEST(Refusal, IsToldOnceToTheCaller) {
 }
 
 // We say why, and it does not hang up: our reason is the one that is told, not that it took long.
-TEST(Refusal, OfACalledMemberThatStaysIsToldAsItIs) {
+TEST(Rejection, KeepsItsReasonIfThePeerLeavesTheStreamOpen) {
   testing::RawServer b;
   TestMember a(1);
   a.options.hello_timeout = std::chrono::milliseconds(100);
@@ -107,13 +107,13 @@ TEST(Refusal, OfACalledMemberThatStaysIsToldAsItIs) {
   ASSERT_TRUE(b.Read());
   const Hello hello{
       .cluster = ClusterId{666}, .member = NodeId{2}, .receiver = a.id(), .incarnation = Incarnation{2}};
-  ASSERT_TRUE(b.Write(EncodeFrame({.hello = hello, .refused = {}, .messages = {}, .ping = {}, .pong = {}})));
+  ASSERT_TRUE(b.Write(EncodeFrame({.hello = hello, .rejected = {}, .messages = {}, .ping = {}, .pong = {}})));
   EXPECT_TRUE(b.Accept());  // It has given up and dials anew.
   EXPECT_EQ(a.recorder.With([](const Seen& seen) { return seen.NoticesWith("cluster 29a"); }), 1);
   EXPECT_EQ(a.recorder.With([](const Seen& seen) { return seen.NoticesWith("handshake timed out"); }), 0);
 }
 
-TEST(Refusal, IsToldOnceToTheCalled) {
+TEST(Rejection, IsLoggedOnceByTheAcceptor) {
   TestMember b(2);
   ASSERT_TRUE(b.Start().ok());
   for (int i = 0; i < 4; ++i) {
@@ -122,22 +122,22 @@ TEST(Refusal, IsToldOnceToTheCalled) {
     hello.receiver = b.id();
     hello.member = NodeId{1};
     hello.cluster = ClusterId{101};
-    call.Write(EncodeFrame({.hello = hello, .refused = {}, .messages = {}, .ping = {}, .pong = {}}));
+    call.Write(EncodeFrame({.hello = hello, .rejected = {}, .messages = {}, .ping = {}, .pong = {}}));
     EXPECT_FALSE(call.Read());
   }
-  EXPECT_EQ(b.transport->stats().strangers_refused, 4u);
+  EXPECT_EQ(b.transport->stats().handshakes_rejected, 4u);
   EXPECT_EQ(b.recorder.With([](const Seen& seen) { return seen.NoticesWith("cluster 65"); }), 1);
 }
 
 // One that was removed and comes back with its data is told by whoever knows, in a way that it cannot
 // take for anything else.
 class Removed : public ::testing::TestWithParam<std::uint64_t> {};
-TEST_P(Removed, AMemberIsToldSo) {
+TEST_P(Removed, AMemberLearnsOfItsRemoval) {
   TestMember removed(GetParam());
   TestMember b(2);
   b.hooks.was_removed = [&](NodeId id) { return id == removed.id(); };
   std::atomic<int> told{0};
-  removed.hooks.told_of_removal = [&](std::string_view reason) {
+  removed.hooks.on_removed = [&](std::string_view reason) {
     if (reason.find("was removed") != std::string_view::npos) ++told;
   };
   removed.options.late_dial_pause = std::chrono::milliseconds(10);
@@ -153,11 +153,11 @@ TEST_P(Removed, AMemberIsToldSo) {
 INSTANTIATE_TEST_SUITE_P(LowerAndHigherId, Removed, ::testing::Values(1, 3));
 
 // A proxy or a mesh between members has the same code for its own reasons; a member must not end for them.
-TEST(Refusal, ACodeThatOthersUseTooIsNoRemoval) {
+TEST(Rejection, PermissionDeniedAloneIsNoRemoval) {
   testing::RawServer b;
   TestMember a(1);
   std::atomic<int> told{0};
-  a.hooks.told_of_removal = [&](std::string_view) { ++told; };
+  a.hooks.on_removed = [&](std::string_view) { ++told; };
   ASSERT_TRUE(a.Start().ok());
   a.transport->SetPeers({{.id = NodeId{2}, .urls = {b.url()}, .incarnation = {}}});
   for (int i = 0; i < 2; ++i) {
@@ -168,7 +168,7 @@ TEST(Refusal, ACodeThatOthersUseTooIsNoRemoval) {
   EXPECT_EQ(told, 0);
 }
 
-TEST(Refusal, ACallerThatLostItsData) {
+TEST(Rejection, ACallerThatLostItsData) {
   TestMember a(1);
   TestMember b(2);
   ASSERT_TRUE(a.Start().ok());
@@ -177,10 +177,10 @@ TEST(Refusal, ACallerThatLostItsData) {
   as_it_was.incarnation = Incarnation{1};
   b.transport->SetPeers({as_it_was});
   a.transport->SetPeers({b.AsPeer()});
-  ExpectRefused(a, b, "lost its data");
+  ExpectRejected(a, b, "lost its data");
 }
 
-TEST(Refusal, ACalledMemberThatLostItsData) {
+TEST(Rejection, ACalledMemberThatLostItsData) {
   TestMember a(1);
   TestMember b(2);
   ASSERT_TRUE(a.Start().ok());
@@ -189,11 +189,11 @@ TEST(Refusal, ACalledMemberThatLostItsData) {
   as_it_was.incarnation = Incarnation{1};
   b.transport->SetPeers({a.AsPeer()});
   a.transport->SetPeers({as_it_was});
-  ExpectRefused(a, b, "lost its data");
+  ExpectRejected(a, b, "lost its data");
   EXPECT_EQ(b.StatsOf(a.id()).streams_opened, 0u);  // Not even for a moment.
 }
 
-TEST(Refusal, APeerUrlThatLeadsToSomebodyElse) {
+TEST(Rejection, APeerUrlOfAnotherMember) {
   TestMember a(1);
   TestMember b(2);
   TestMember c(3);
@@ -210,7 +210,7 @@ TEST(Refusal, APeerUrlThatLeadsToSomebodyElse) {
       a.recorder.WaitFor([](const Seen& seen) { return seen.NoticesWith("looks for member 2") == 1; }));
 }
 
-TEST(Refusal, EndsWhenTheMembershipSaysSo) {
+TEST(Rejection, EndsWhenTheMembershipSaysSo) {
   TestMember a(1);
   TestMember b(2);
   ASSERT_TRUE(a.Start().ok());
@@ -226,7 +226,7 @@ TEST(Refusal, EndsWhenTheMembershipSaysSo) {
 
 // A node that was away while the membership changed must hear who leads now; nobody else tells it.
 class Guest : public ::testing::TestWithParam<std::uint64_t> {};
-TEST_P(Guest, IsHeardAndAnsweredThoughNoMembershipNamesIt) {
+TEST_P(Guest, ExchangesMessagesWithoutBeingInTheMembership) {
   TestMember guest(GetParam());
   TestMember b(2);
   guest.options.late_dial_pause = std::chrono::milliseconds(10);
@@ -259,7 +259,8 @@ TEST(Guests, AreBounded) {
     Hello hello = GoodHello();
     hello.receiver = b.id();
     hello.member = NodeId{id};
-    calls.back()->Write(EncodeFrame({.hello = hello, .refused = {}, .messages = {}, .ping = {}, .pong = {}}));
+    calls.back()->Write(
+        EncodeFrame({.hello = hello, .rejected = {}, .messages = {}, .ping = {}, .pong = {}}));
     if (!calls.back()->Read()) return false;
     calls.back()->Write(EncodeFrame({}));
     return b.recorder.WaitFor(
@@ -293,7 +294,7 @@ TEST(Membership, AStreamOfAnIncarnationThatIsNoLongerTheRightOneIsCut) {
   EXPECT_FALSE(b.StatsOf(a.id()).connected);
 }
 
-TEST(Membership, SayingTheSameAgainDisturbsNothing) {
+TEST(Membership, AnUnchangedPeerListKeepsTheStreams) {
   TestMember a(1);
   TestMember b(2);
   Connect({&a, &b});
@@ -382,11 +383,11 @@ TEST(Incarnation, AMemberThatIsRemovedWhileItIsBeingRecordedStaysOut) {
 
 // On both sides of a stream: the accepting one refuses, the dialling one breaks off.
 class AFullDisk : public ::testing::TestWithParam<std::uint64_t> {};
-TEST_P(AFullDisk, LetsNobodyInWhoCannotBeRecorded) {
+TEST_P(AFullDisk, RejectsAPeerThatCannotBeRecorded) {
   TestMember full(GetParam());
   TestMember other(2);
   full.recorder.SetDiskFull(true);
-  full.options.refused_pause = other.options.refused_pause = std::chrono::milliseconds(10);
+  full.options.rejected_pause = other.options.rejected_pause = std::chrono::milliseconds(10);
   ASSERT_TRUE(full.Start().ok());
   ASSERT_TRUE(other.Start().ok());
   full.transport->SetPeers({other.AsPeer(false)});
@@ -405,7 +406,7 @@ TEST_P(AFullDisk, LetsNobodyInWhoCannotBeRecorded) {
 }
 INSTANTIATE_TEST_SUITE_P(Both, AFullDisk, ::testing::Values(1, 3));
 
-TEST(Incarnation, OneThatCouldNotBeRecordedIsHeldAgainstTheMemberAllTheSame) {
+TEST(Incarnation, IsBindingEvenIfRecordingFails) {
   TestMember a(1);
   TestMember b(2);
   b.recorder.SetDiskFull(true);
@@ -423,7 +424,7 @@ TEST(Incarnation, OneThatCouldNotBeRecordedIsHeldAgainstTheMemberAllTheSame) {
   EXPECT_TRUE(RecordedBy(b).empty());
 }
 
-TEST(Incarnation, TheFirstThatWasSeenIsHeldAgainstTheMember) {
+TEST(Incarnation, TheFirstSeenIsBinding) {
   TestMember a(1);
   TestMember b(2);
   ASSERT_TRUE(a.Start().ok());

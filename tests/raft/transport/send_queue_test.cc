@@ -73,11 +73,11 @@ TEST(SendQueue, IsBoundedInBytesAndLeavesWhatDoesNotFitAlone) {
   PeerMessage message = Numbered(2, 9000);
   EXPECT_EQ(queue.Push(message), SendQueue::Pushed::kFull);
   EXPECT_EQ(NumberOf(message), 2u);
-  EXPECT_FALSE(queue.relaxed());
+  EXPECT_FALSE(queue.below_low_water());
   EXPECT_EQ(Push(queue, Heartbeat(1)),
             SendQueue::Pushed::kAdded);  // Small messages have a lane of their own.
   EXPECT_EQ(queue.TakeAll().size(), 2u);
-  EXPECT_TRUE(queue.relaxed());
+  EXPECT_TRUE(queue.below_low_water());
 }
 
 TEST(SendQueue, SmallMessagesAreBoundedToo) {

@@ -134,7 +134,7 @@ TEST(Transport, AMessageLargerThanAFrameStillGoes) {
   EXPECT_TRUE(b.recorder.WaitFor([](const Seen& seen) { return seen.messages.size() == 1; }));
 }
 
-TEST(Transport, AMessageBeyondTheLimitIsDroppedAndTold) {
+TEST(Transport, AnOversizedMessageIsDroppedAndLogged) {
   TestMember a(1);
   TestMember b(2);
   a.options.max_message_bytes = 1 << 20;
@@ -200,7 +200,7 @@ TEST(Transport, ABreakIsReportedOnBothSides) {
   EXPECT_EQ(a.recorder.With([&](const Seen& seen) { return seen.broken.count(c.id()); }), 0u);
 }
 
-TEST(Transport, WithoutAStreamAppendsAreDroppedAndToldOnce) {
+TEST(Transport, WithoutAStreamAppendsAreDroppedAndReportedOnce) {
   TestMember a(1);
   TestMember b(2);
   ASSERT_TRUE(a.Start().ok());
@@ -210,7 +210,7 @@ TEST(Transport, WithoutAStreamAppendsAreDroppedAndToldOnce) {
   EXPECT_EQ(a.StatsOf(b.id()).messages_dropped, 10u);
 }
 
-TEST(Transport, ForwardsThatCannotLeaveComeBackAsRefused) {
+TEST(Transport, ForwardsThatCannotLeaveComeBackAsRejected) {
   TestMember a(1);
   ASSERT_TRUE(a.Start().ok());
   a.transport->SetPeers({{.id = NodeId{2}, .urls = {"http://127.0.0.1:1"}, .incarnation = {}}});
@@ -220,10 +220,10 @@ TEST(Transport, ForwardsThatCannotLeaveComeBackAsRefused) {
   a.recorder.With([&](const Seen& seen) {
     ASSERT_EQ(seen.messages.size(), 1u);
     EXPECT_EQ(seen.messages[0].from, NodeId{2});
-    const auto& refused = std::get<ForwardRefused>(seen.messages[0].message);
-    EXPECT_EQ(refused.term, Term{6});
-    EXPECT_EQ(refused.proposals, std::vector<ProposalId>{id});
-    EXPECT_TRUE(refused.overloaded);
+    const auto& rejected = std::get<ForwardRejected>(seen.messages[0].message);
+    EXPECT_EQ(rejected.term, Term{6});
+    EXPECT_EQ(rejected.proposals, std::vector<ProposalId>{id});
+    EXPECT_TRUE(rejected.overloaded);
   });
 }
 
@@ -252,7 +252,7 @@ TEST(Transport, AStuckPeerCostsBoundedMemoryAndFindsTheNewestHeartbeat) {
   EXPECT_GE(a.recorder.With([&](const Seen& seen) { return seen.unreachable.at(b.id()); }), 1);
   EXPECT_LE(a.recorder.With([&](const Seen& seen) { return seen.unreachable.at(b.id()); }), 10);
 
-  b.recorder.LetGo();
+  b.recorder.Release();
   EXPECT_TRUE(b.recorder.WaitFor([](const Seen& seen) {
     for (const auto& received : seen.messages) {
       const auto* beat = std::get_if<HeartbeatRequest>(&std::get<Message>(received.message).body);
@@ -265,7 +265,7 @@ TEST(Transport, AStuckPeerCostsBoundedMemoryAndFindsTheNewestHeartbeat) {
   EXPECT_EQ(stats.messages_sent + stats.messages_dropped + stats.messages_replaced, kMessages + kRounds);
 }
 
-TEST(Transport, APortInUseIsRefusedWithASentence) {
+TEST(Transport, APortInUseIsReported) {
   TestMember a(1);
   ASSERT_TRUE(a.Start().ok());
   TestMember b(2);
@@ -275,7 +275,7 @@ TEST(Transport, APortInUseIsRefusedWithASentence) {
   EXPECT_NE(status.ToString().find(std::to_string(a.port())), std::string::npos) << status;
 }
 
-TEST(Transport, HttpsIsRefusedWithASentence) {
+TEST(Transport, AnHttpsListenUrlIsRejected) {
   TestMember a(1);
   a.options.listen_urls = {"https://127.0.0.1:0"};
   const absl::Status status = a.Start();
@@ -301,7 +301,7 @@ TEST(Transport, StopsWhileMessagesAreOnTheirWay) {
   }
 }
 
-TEST(Transport, StoppedBeforeAnybodyAnswersIsFine) {
+TEST(Transport, StopsBeforeAnyPeerResponds) {
   TestMember a(1);
   ASSERT_TRUE(a.Start().ok());
   a.transport->SetPeers({{.id = NodeId{2}, .urls = {"http://127.0.0.1:1"}, .incarnation = {}},

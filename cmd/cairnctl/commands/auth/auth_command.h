@@ -23,15 +23,15 @@ class AuthCommand : public Command {
 
   const Usage& usage() const final { return usage_; }
   void AddFlags(FlagSet& /*flags*/) override {}
-  int Run(Session& session, const FlagSet::Parsed& parsed) final {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) final {
     const Arguments& arguments = parsed.arguments;
     if (arguments.size() < arity_.min || arguments.size() > arity_.max)
-      return session.Fail(BadArguments(arity_.error));
-    if (absl::Status status = ReadInput(arguments); !status.ok()) return session.Fail(status);
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
-    session_ = &session;
+      return context.Fail(BadArguments(arity_.error));
+    if (absl::Status status = ReadInput(arguments); !status.ok()) return context.Fail(status);
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
+    context_ = &context;
     const absl::StatusOr<std::string> text = Execute(arguments);
-    return text.ok() ? session.Out(*text) : session.Fail(text.status());
+    return text.ok() ? context.Out(*text) : context.Fail(text.status());
   }
 
  protected:
@@ -40,17 +40,17 @@ class AuthCommand : public Command {
   // Returns the output. The three helpers below are valid only during this call.
   virtual absl::StatusOr<std::string> Execute(const Arguments& arguments) = 0;
 
-  kv::client::Auth& auth() const { return session_->client().auth(); }
-  kv::client::CallOptions call() const { return session_->call_options(); }
+  kv::client::Auth& auth() const { return context_->client().auth(); }
+  kv::client::CallOptions call() const { return context_->call_options(); }
   template <typename Response>
   std::string Format(std::string_view simple, const Response& response) const {
-    return session_->printer().Auth(simple, response.header(), response);
+    return context_->printer().Auth(simple, response.header(), response);
   }
 
  private:
   const Usage usage_;
   const Arity arity_;
-  Session* session_ = nullptr;
+  CommandContext* context_ = nullptr;
 };
 
 }  // namespace cairn::ctl

@@ -18,17 +18,17 @@ class CertCommand : public Command {
         .Add("days", &days_, "how many days member and client certificates are valid");
   }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) final {
-    if (!std::in_range<int>(days_)) return session.Fail(BadArguments("--days is out of range"));
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) final {
+    if (!std::in_range<int>(days_)) return context.Fail(BadArguments("--days is out of range"));
     const tls::WrittenPaths written = Write(parsed.arguments, directory_, static_cast<int>(days_));
     if (absl::IsInvalidArgument(written.status()))
-      return session.Fail(BadArguments(std::string(MessageOf(written.status()))));
-    if (!written.ok()) return session.Fail(written.status());
-    if (written->empty()) return session.Out(fmt::format("{} {}\n", directory_, WhyNothingIsWritten()));
+      return context.Fail(BadArguments(std::string(MessageOf(written.status()))));
+    if (!written.ok()) return context.Fail(written.status());
+    if (written->empty()) return context.Out(fmt::format("{} {}\n", directory_, NoChangeMessage()));
     std::string text;
     for (const std::string& path : *written) text += fmt::format("Wrote {}\n", path);
-    const ExitCode code = session.Out(text);
-    session.Err(Note(parsed.arguments, *written));
+    const ExitCode code = context.Out(text);
+    context.Err(Note(parsed.arguments, *written));
     return code;
   }
 
@@ -38,7 +38,7 @@ class CertCommand : public Command {
   virtual tls::WrittenPaths Write(const Words& arguments, const std::string& directory, int days) = 0;
   // A note for standard error; standard output lists only the files.
   [[nodiscard]] virtual std::string Note(const Words& arguments, const Words& written) const = 0;
-  [[nodiscard]] virtual const char* WhyNothingIsWritten() const { return "has all certificates already"; }
+  [[nodiscard]] virtual const char* NoChangeMessage() const { return "has all certificates already"; }
 
   std::string directory_ = "certs";
   std::int64_t days_ = 365;
@@ -162,7 +162,7 @@ class CertRenewCommand final : public CertCommand {
     return "Copy these over the old files; the keys are unchanged. Members load them without a restart.\n";
   }
 
-  const char* WhyNothingIsWritten() const override { return "has no certificate that its CA issued"; }
+  const char* NoChangeMessage() const override { return "has no certificate that its CA issued"; }
 };
 
 }  // namespace

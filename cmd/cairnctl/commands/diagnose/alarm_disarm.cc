@@ -22,22 +22,22 @@ class AlarmDisarmCommand final : public Command {
   const Usage& usage() const override { return kAlarmDisarmUsage; }
   void AddFlags(FlagSet&) override {}
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (!parsed.arguments.empty()) {
-      return session.Fail(BadArguments("alarm disarm command accepts no arguments"));
+      return context.Fail(BadArguments("alarm disarm command accepts no arguments"));
     }
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
-    kv::client::Maintenance& maintenance = session.client().maintenance();
-    const absl::StatusOr<pb::AlarmResponse> on = maintenance.Alarms(session.call_options());
-    if (!on.ok()) return session.Fail(on.status());
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
+    kv::client::Maintenance& maintenance = context.client().maintenance();
+    const absl::StatusOr<pb::AlarmResponse> on = maintenance.Alarms(context.call_options());
+    if (!on.ok()) return context.Fail(on.status());
     // Merges several responses and, as in etcdctl, has no header.
     pb::AlarmResponse disarmed;
     for (const pb::AlarmMember& alarm : on->alarms()) {
-      const absl::StatusOr<pb::AlarmResponse> response = maintenance.Disarm(alarm, session.call_options());
-      if (!response.ok()) return session.Fail(response.status());
+      const absl::StatusOr<pb::AlarmResponse> response = maintenance.Disarm(alarm, context.call_options());
+      if (!response.ok()) return context.Fail(response.status());
       disarmed.mutable_alarms()->MergeFrom(response->alarms());
     }
-    return session.Out(session.printer().Alarms(disarmed));
+    return context.Out(context.printer().Alarms(disarmed));
   }
 };
 

@@ -16,15 +16,15 @@ class AlarmListCommand final : public Command {
   const Usage& usage() const override { return kAlarmListUsage; }
   void AddFlags(FlagSet&) override {}
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (!parsed.arguments.empty()) {
-      return session.Fail(BadArguments("alarm list command accepts no arguments"));
+      return context.Fail(BadArguments("alarm list command accepts no arguments"));
     }
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
     const absl::StatusOr<pb::AlarmResponse> response =
-        session.client().maintenance().Alarms(session.call_options());
-    if (!response.ok()) return session.Fail(response.status());
-    return session.Out(session.printer().Alarms(*response));
+        context.client().maintenance().Alarms(context.call_options());
+    if (!response.ok()) return context.Fail(response.status());
+    return context.Out(context.printer().Alarms(*response));
   }
 };
 

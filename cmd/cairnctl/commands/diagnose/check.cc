@@ -37,7 +37,7 @@ constexpr Usage kCheckUsage = {
 
 // Retries are needed because members lag, and a restarted member has no earlier digests.
 constexpr int kRounds = 10;
-constexpr std::chrono::milliseconds kBetweenRounds{200};
+constexpr std::chrono::milliseconds kRoundInterval{200};
 
 // Polls until all reachable members report a digest for the same log index.
 class MemberComparison {
@@ -47,35 +47,35 @@ class MemberComparison {
 
   std::vector<MemberState> Run() {
     for (int round = 0; round < kRounds; ++round) {
-      if (round > 0) std::this_thread::sleep_for(kBetweenRounds);
-      AskForLatest();
-      if (AskForOne()) break;
+      if (round > 0) std::this_thread::sleep_for(kRoundInterval);
+      FindCommonIndex();
+      if (CollectDigests()) break;
     }
-    AskForHistory();
+    CollectHashes();
     return states_;
   }
 
  private:
-  void AskForLatest() {
+  void FindCommonIndex() {
     states_.assign(client_.endpoints().size(), {});
     index_ = std::numeric_limits<std::uint64_t>::max();
     revision_ = std::numeric_limits<std::int64_t>::max();
-    for (const v1::DigestResponse& answer : Ask(/*index=*/0)) {
-      if (!answer.has_header()) continue;
-      index_ = std::min(index_, answer.index());
-      revision_ = std::min(revision_, answer.header().revision());
+    for (const v1::DigestResponse& response : FetchDigests(/*index=*/0)) {
+      if (!response.has_header()) continue;
+      index_ = std::min(index_, response.index());
+      revision_ = std::min(revision_, response.header().revision());
     }
   }
 
   // Returns whether every member that responded has a digest for `index_`.
-  bool AskForOne() {
-    const std::vector<v1::DigestResponse> answers = Ask(index_);
+  bool CollectDigests() {
+    const std::vector<v1::DigestResponse> responses = FetchDigests(index_);
     bool all = true;
-    for (std::size_t i = 0; i < answers.size(); ++i) {
-      if (!answers[i].has_header()) continue;
-      states_[i].finding = answers[i].finding();
-      if (answers[i].known()) {
-        states_[i].digest = answers[i].digest();
+    for (std::size_t i = 0; i < responses.size(); ++i) {
+      if (!responses[i].has_header()) continue;
+      states_[i].finding = responses[i].finding();
+      if (responses[i].known()) {
+        states_[i].digest = responses[i].digest();
       } else {
         all = false;
       }
@@ -83,36 +83,37 @@ class MemberComparison {
     return all;
   }
 
-  void AskForHistory() {
+  void CollectHashes() {
     if (revision_ == std::numeric_limits<std::int64_t>::max()) return;  // No member responded.
-    std::vector<absl::StatusOr<pb::HashKVResponse>> answers(states_.size());
-    AskAll(client_,
-           [&](std::size_t i) { answers[i] = client_.maintenance().HashKv(i, revision_, options_); });
+    std::vector<absl::StatusOr<pb::HashKVResponse>> responses(states_.size());
+    ForEachEndpoint(
+        client_, [&](std::size_t i) { responses[i] = client_.maintenance().HashKv(i, revision_, options_); });
     std::int64_t compacted = -1;
-    for (const auto& answer : answers) {
-      if (answer.ok()) compacted = std::max(compacted, answer->compact_revision());
+    for (const auto& response : responses) {
+      if (response.ok()) compacted = std::max(compacted, response->compact_revision());
     }
-    for (std::size_t i = 0; i < answers.size(); ++i) {
-      const std::string_view failure = MessageOf(answers[i].status());
+    for (std::size_t i = 0; i < responses.size(); ++i) {
+      const std::string_view failure = MessageOf(responses[i].status());
       states_[i].learner =
           failure.find(MessageOf(kv::errors::NotSupportedForLearner())) != std::string_view::npos;
       if (!states_[i].learner && states_[i].failure.empty()) states_[i].failure = failure;
       // A member that has not applied the last compaction hashes the same history differently.
-      if (answers[i].ok() && answers[i]->compact_revision() == compacted)
-        states_[i].hash = answers[i]->hash();
+      if (responses[i].ok() && responses[i]->compact_revision() == compacted)
+        states_[i].hash = responses[i]->hash();
     }
   }
 
-  std::vector<v1::DigestResponse> Ask(std::uint64_t index) {
-    std::vector<absl::StatusOr<v1::DigestResponse>> answers(states_.size());
-    AskAll(client_, [&](std::size_t i) { answers[i] = client_.maintenance().Digest(i, index, options_); });
-    std::vector<v1::DigestResponse> given(answers.size());
-    for (std::size_t i = 0; i < answers.size(); ++i) {
+  std::vector<v1::DigestResponse> FetchDigests(std::uint64_t index) {
+    std::vector<absl::StatusOr<v1::DigestResponse>> responses(states_.size());
+    ForEachEndpoint(client_,
+                    [&](std::size_t i) { responses[i] = client_.maintenance().Digest(i, index, options_); });
+    std::vector<v1::DigestResponse> given(responses.size());
+    for (std::size_t i = 0; i < responses.size(); ++i) {
       states_[i].endpoint = Printable(client_.endpoints().name(i));
-      if (answers[i].ok()) {
-        given[i] = *std::move(answers[i]);
+      if (responses[i].ok()) {
+        given[i] = *std::move(responses[i]);
       } else {
-        states_[i].failure = std::string(MessageOf(answers[i].status()));
+        states_[i].failure = std::string(MessageOf(responses[i].status()));
       }
     }
     return given;
@@ -134,32 +135,32 @@ class CheckCommand final : public Command {
         .Add("wal-dir", &log_directory_, "as cairnd's: the log's directory; the one in --data-dir if empty");
   }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
-    if (!parsed.arguments.empty()) return session.Fail(BadArguments("check takes no arguments"));
-    return data_directory_.empty() ? CheckMembers(session) : CheckFiles(session);
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
+    if (!parsed.arguments.empty()) return context.Fail(BadArguments("check takes no arguments"));
+    return data_directory_.empty() ? CheckMembers(context) : CheckFiles(context);
   }
 
  private:
-  int CheckMembers(Session& session) const {
-    if (absl::Status status = session.PrepareClient(); !status.ok()) return session.Fail(status);
-    const absl::StatusOr<std::unique_ptr<kv::client::Client>> client = EndpointClient(session, cluster_);
-    if (!client.ok()) return session.Fail(client.status());
-    const StateVerdict verdict = JudgeStates(MemberComparison(**client, session.call_options()).Run());
-    const ExitCode shown = session.Out(PrintableLines(verdict.text));
+  int CheckMembers(CommandContext& context) const {
+    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
+    const absl::StatusOr<std::unique_ptr<kv::client::Client>> client = EndpointClient(context, cluster_);
+    if (!client.ok()) return context.Fail(client.status());
+    const StateVerdict verdict = CompareStates(MemberComparison(**client, context.call_options()).Run());
+    const ExitCode shown = context.Out(PrintableLines(verdict.text));
     if (verdict.damaged) return kDamaged;
     return verdict.equal ? shown : kError;
   }
 
-  int CheckFiles(Session& session) const {
+  int CheckFiles(CommandContext& context) const {
     const absl::StatusOr<node::DirectoryCheck> check = node::CheckDirectory(data_directory_, log_directory_);
-    if (!check.ok()) return session.Fail(check.status());
+    if (!check.ok()) return context.Fail(check.status());
     std::string text;
     for (const std::string& note : check->notes) text += fmt::format("note: {}\n", Printable(note));
     for (const std::string& damage : check->damage) text += fmt::format("damaged: {}\n", Printable(damage));
     text +=
         fmt::format("{} log segments and {} tables read, {}\n", check->segments, check->tables,
                     check->damage.empty() ? "all whole" : fmt::format("{} damaged", check->damage.size()));
-    const ExitCode shown = session.Out(text);
+    const ExitCode shown = context.Out(text);
     return check->damage.empty() ? shown : kDamaged;
   }
 

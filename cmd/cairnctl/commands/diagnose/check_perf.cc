@@ -38,7 +38,7 @@ constexpr std::size_t kValueBytes = 1024;
 // Clients beyond this many share connections.
 constexpr std::size_t kMaxConnections = 64;
 // Cleanup takes longer than a single write.
-constexpr std::chrono::milliseconds kAfterwards{30'000};
+constexpr std::chrono::milliseconds kCleanupTimeout{30'000};
 
 // Concurrent clients that write at a shared rate during Run().
 class Writers {
@@ -109,30 +109,30 @@ class CheckPerfCommand final : public Command {
         .Add("auto-defrag", &defragment_, "defragment the nodes afterwards");
   }
 
-  int Run(Session& session, const FlagSet::Parsed&) override {
+  int Run(CommandContext& context, const FlagSet::Parsed&) override {
     const std::optional<PerfLoad> load = FindPerfLoad(load_);
-    if (!load.has_value()) return session.Fail(BadFeature("unknown load option " + load_));
+    if (!load.has_value()) return context.Fail(BadFeature("unknown load option " + load_));
     if (prefix_.empty())
-      return session.Fail(BadArguments("--prefix must not be empty: its keys are deleted"));
-    if (absl::Status status = session.PrepareClient(); !status.ok()) return session.Fail(status);
+      return context.Fail(BadArguments("--prefix must not be empty: its keys are deleted"));
+    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
     const absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
-        kv::client::ParseEndpoints(session.options().endpoints, session.tls());
-    if (!endpoints.ok()) return session.Fail(endpoints.status());
-    if (absl::Status status = CheckThatNoneAreThere(session); !status.ok()) return session.Fail(status);
+        kv::client::ParseEndpoints(context.options().endpoints, context.tls());
+    if (!endpoints.ok()) return context.Fail(endpoints.status());
+    if (absl::Status status = CheckPrefixIsEmpty(context); !status.ok()) return context.Fail(status);
 
-    session.Err(fmt::format("writing for {}: {} writes/s by {} clients\n", DurationText(duration_),
+    context.Err(fmt::format("writing for {}: {} writes/s by {} clients\n", DurationText(duration_),
                             load->writes_per_second, load->clients));
     const PerfResult result =
-        Writers(*load, prefix_, session.call_options()).Run(*endpoints, session.channel_options(), duration_);
-    if (absl::Status status = ClearUp(session); !status.ok()) return session.Fail(status);
-    const PerfVerdict verdict = JudgePerf(*load, result);
-    const ExitCode shown = session.Out(verdict.text);
+        Writers(*load, prefix_, context.call_options()).Run(*endpoints, context.channel_options(), duration_);
+    if (absl::Status status = CleanUp(context); !status.ok()) return context.Fail(status);
+    const PerfVerdict verdict = EvaluatePerf(*load, result);
+    const ExitCode shown = context.Out(verdict.text);
     return verdict.passed ? shown : kError;
   }
 
  private:
   template <typename Request>
-  Request All() const {
+  Request PrefixRequest() const {
     Request request;
     const KeySpan span = PrefixSpan(prefix_);
     request.set_key(span.key);
@@ -140,39 +140,39 @@ class CheckPerfCommand final : public Command {
     return request;
   }
 
-  absl::Status CheckThatNoneAreThere(Session& session) const {
-    auto request = All<pb::RangeRequest>();
+  absl::Status CheckPrefixIsEmpty(CommandContext& context) const {
+    auto request = PrefixRequest<pb::RangeRequest>();
     request.set_limit(1);
     request.set_keys_only(true);
     CAIRN_ASSIGN_OR_RETURN(const pb::RangeResponse found,
-                           session.client().kv().Get(request, session.call_options()));
+                           context.client().kv().Get(request, context.call_options()));
     if (found.kvs().empty()) return absl::OkStatus();
     return BadInput(fmt::format("prefix {} has keys. Delete with cairnctl del --prefix {} first",
                                 Quoted(prefix_), prefix_));
   }
 
-  absl::Status ClearUp(Session& session) const {
-    kv::client::Client& client = session.client();
-    kv::client::CallOptions options = session.call_options();
-    options.timeout = kAfterwards;
+  absl::Status CleanUp(CommandContext& context) const {
+    kv::client::Client& client = context.client();
+    kv::client::CallOptions options = context.call_options();
+    options.timeout = kCleanupTimeout;
     CAIRN_ASSIGN_OR_RETURN(const pb::DeleteRangeResponse deleted,
-                           client.kv().Delete(All<pb::DeleteRangeRequest>(), options));
+                           client.kv().Delete(PrefixRequest<pb::DeleteRangeRequest>(), options));
     const std::int64_t revision = deleted.header().revision();
     if (compact_) {
       // Failures to print progress are ignored; only printing the verdict affects the exit code.
-      static_cast<void>(session.Out(fmt::format("Compacting with revision {}\n", revision)));
+      static_cast<void>(context.Out(fmt::format("Compacting with revision {}\n", revision)));
       pb::CompactionRequest request;
       request.set_revision(revision);
       request.set_physical(true);
       CAIRN_RETURN_IF_ERROR(client.kv().Compact(request, options).status());
-      static_cast<void>(session.Out(fmt::format("Compacted with revision {}\n", revision)));
+      static_cast<void>(context.Out(fmt::format("Compacted with revision {}\n", revision)));
     }
     if (!defragment_) return absl::OkStatus();
     for (std::size_t i = 0; i < client.endpoints().size(); ++i) {
       const std::string name = Quoted(client.endpoints().name(i));
-      static_cast<void>(session.Out(fmt::format("Defragmenting {}\n", name)));
+      static_cast<void>(context.Out(fmt::format("Defragmenting {}\n", name)));
       CAIRN_RETURN_IF_ERROR(client.maintenance().Defragment(i, options).status());
-      static_cast<void>(session.Out(fmt::format("Defragmented {}\n", name)));
+      static_cast<void>(context.Out(fmt::format("Defragmented {}\n", name)));
     }
     return absl::OkStatus();
   }

@@ -28,7 +28,7 @@ class ReportSource {
   ReportSource(kv::client::Client& client, std::size_t endpoint, std::chrono::milliseconds timeout)
       : client_(client), endpoint_(endpoint), deadline_(std::chrono::steady_clock::now() + timeout) {}
 
-  ClusterView Ask(const v1::DiagnoseRequest& request) {
+  ClusterView Fetch(const v1::DiagnoseRequest& request) {
     const auto stub = v1::Diagnosis::NewStub(client_.endpoints().channel(endpoint_));
     v1::DiagnoseResponse response;
     // Caller has no stub for this service, but still handles connecting, login and retries.
@@ -37,7 +37,7 @@ class ReportSource {
                                                      [&](v1::Members::Stub&, grpc::ClientContext& context) {
                                                        return stub->Diagnose(&context, request, &response);
                                                      });
-    if (absl::IsUnimplemented(status)) return AskOlderServer();
+    if (absl::IsUnimplemented(status)) return FetchFromOlderServer();
     CAIRN_RETURN_IF_ERROR(status);
     return response;
   }
@@ -49,7 +49,7 @@ class ReportSource {
     return {.timeout = std::max(left, std::chrono::milliseconds(1)), .dial_timeout = std::chrono::seconds(1)};
   }
 
-  ClusterView AskOlderServer() {
+  ClusterView FetchFromOlderServer() {
     CAIRN_ASSIGN_OR_RETURN(const auto status, client_.maintenance().Status(endpoint_, Remaining()));
     const auto version = client_.maintenance().Version(endpoint_, Remaining());
     v1::DiagnoseResponse response;
@@ -125,7 +125,7 @@ bool IsPeerPort(const std::shared_ptr<grpc::Channel>& channel) {
          "not served on the peer port";
 }
 
-void AskMissingMembers(Session& session, kv::diagnosis::Reports& reports) {
+void FetchMissingReports(CommandContext& context, kv::diagnosis::Reports& reports) {
   std::vector<kv::client::Endpoint> endpoints;
   std::vector<v1::MemberReport*> missing;
   for (auto& report : reports) {
@@ -133,21 +133,21 @@ void AskMissingMembers(Session& session, kv::diagnosis::Reports& reports) {
     if (report.error().empty() && report.member().clienturls().empty())
       report.set_error("It has no client URL.");
     for (const std::string& url : report.member().clienturls()) {
-      auto endpoint = kv::client::ParseEndpoint(url, session.tls());
+      auto endpoint = kv::client::ParseEndpoint(url, context.tls());
       if (!endpoint.ok()) continue;
       endpoints.push_back(*std::move(endpoint));
       missing.push_back(&report);
     }
   }
   if (endpoints.empty()) return;
-  kv::client::Client client(std::move(endpoints), session.channel_options());
+  kv::client::Client client(std::move(endpoints), context.channel_options());
   v1::DiagnoseRequest request;
   request.set_local(true);
   std::vector<ClusterView> views(missing.size());
   std::vector<std::optional<v1::VersionResponse>> versions(missing.size());
   std::vector<PresentedCertificate> certificates(missing.size());
-  AskAll(client, [&](std::size_t i) {
-    views[i] = ReportSource(client, i, kMissingMembersTimeout).Ask(request);
+  ForEachEndpoint(client, [&](std::size_t i) {
+    views[i] = ReportSource(client, i, kMissingMembersTimeout).Fetch(request);
     if (views[i].ok()) return;
     versions[i] = AnonymousVersion(client.endpoints().channel(i));
     certificates[i] = ProbeEndpoint(client.endpoints(), i, views[i].status());
@@ -168,13 +168,13 @@ void AskMissingMembers(Session& session, kv::diagnosis::Reports& reports) {
 
 }  // namespace
 
-absl::StatusOr<v1::DiagnoseResponse> CollectReports(Session& session,
+absl::StatusOr<v1::DiagnoseResponse> CollectReports(CommandContext& context,
                                                     const kv::diagnosis::ConnectionFlags& flags) {
-  kv::client::Client& client = session.client();
+  kv::client::Client& client = context.client();
   std::vector<ClusterView> views(client.endpoints().size());
   std::vector<PresentedCertificate> certificates(views.size());
-  AskAll(client, [&](std::size_t i) {
-    views[i] = ReportSource(client, i, kEndpointsTimeout).Ask({});
+  ForEachEndpoint(client, [&](std::size_t i) {
+    views[i] = ReportSource(client, i, kEndpointsTimeout).Fetch({});
     if (!views[i].ok()) certificates[i] = ProbeEndpoint(client.endpoints(), i, views[i].status());
     if (views[i].ok() && IsPeerPort(client.endpoints().channel(i))) {
       views[i] = absl::FailedPreconditionError(
@@ -201,7 +201,7 @@ absl::StatusOr<v1::DiagnoseResponse> CollectReports(Session& session,
     }
     kv::diagnosis::FillGaps(view->members(), *cluster.mutable_members());
   }
-  AskMissingMembers(session, *cluster.mutable_members());
+  FetchMissingReports(context, *cluster.mutable_members());
   kv::diagnosis::Evaluate(cluster, seen);
   return cluster;
 }

@@ -10,7 +10,7 @@ namespace cairn::ctl {
 
 // Fetches diagnosis reports from --endpoints, then from the members still missing, and evaluates them. Takes
 // at most 9 s. Fails if it learns nothing. REQUIRES: `context` has a client.
-absl::StatusOr<v1::DiagnoseResponse> CollectReports(Session& session,
+absl::StatusOr<v1::DiagnoseResponse> CollectReports(CommandContext& context,
                                                     const kv::diagnosis::ConnectionFlags& flags);
 
 }  // namespace cairn::ctl

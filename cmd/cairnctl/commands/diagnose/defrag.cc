@@ -29,23 +29,23 @@ class DefragCommand final : public Command {
         .Add("data-dir", &data_directory_, "a directory that no server uses; not supported");
   }
 
-  int Run(Session& session, const FlagSet::Parsed&) override {
+  int Run(CommandContext& context, const FlagSet::Parsed&) override {
     if (!data_directory_.empty()) {
-      return session.Fail(
+      return context.Fail(
           BadFeature("files of a server that does not run cannot be defragmented: leave out --data-dir"));
     }
-    if (absl::Status status = session.PrepareClient(); !status.ok()) return session.Fail(status);
-    const absl::StatusOr<std::unique_ptr<kv::client::Client>> client = EndpointClient(session, cluster_);
-    if (!client.ok()) return session.Fail(client.status());
+    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
+    const absl::StatusOr<std::unique_ptr<kv::client::Client>> client = EndpointClient(context, cluster_);
+    if (!client.ok()) return context.Fail(client.status());
     ExitCode code = kSuccess;
     for (std::size_t i = 0; i < (*client)->endpoints().size(); ++i) {
       const std::string name = Printable((*client)->endpoints().name(i));
-      const absl::Status status = (*client)->maintenance().Defragment(i, session.call_options()).status();
+      const absl::Status status = (*client)->maintenance().Defragment(i, context.call_options()).status();
       if (status.ok()) {
-        const ExitCode shown = session.Out(fmt::format("Finished defragmenting etcd member[{}]\n", name));
+        const ExitCode shown = context.Out(fmt::format("Finished defragmenting etcd member[{}]\n", name));
         if (shown != kSuccess) code = shown;
       } else {
-        session.Err(fmt::format("Failed to defragment etcd member[{}] ({})\n", name, MessageOf(status)));
+        context.Err(fmt::format("Failed to defragment etcd member[{}] ({})\n", name, MessageOf(status)));
         code = kError;
       }
     }

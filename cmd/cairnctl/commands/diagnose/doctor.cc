@@ -51,17 +51,17 @@ class DoctorCommand final : public Command {
     from_environment_ = ConnectionSettings(flags);
   }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (!parsed.arguments.empty())
-      return session.Fail(BadArguments("doctor takes no arguments; name members with --endpoints"));
-    const std::string& format = session.options().format;
+      return context.Fail(BadArguments("doctor takes no arguments; name members with --endpoints"));
+    const std::string& format = context.options().format;
     if (format != "simple" && format != "json")
-      return session.Fail(BadFeature("doctor supports the output formats simple and json"));
-    if (absl::Status status = session.PrepareClient(); !status.ok()) return session.Fail(status);
+      return context.Fail(BadFeature("doctor supports the output formats simple and json"));
+    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
     const absl::StatusOr<v1::DiagnoseResponse> cluster =
-        CollectReports(session, CommandLineFlags(session.options()));
-    if (!cluster.ok()) return session.Fail(cluster.status());
-    const ExitCode shown = session.Out(format == "json" ? DoctorJson(*cluster) : DoctorText(*cluster));
+        CollectReports(context, CommandLineFlags(context.options()));
+    if (!cluster.ok()) return context.Fail(cluster.status());
+    const ExitCode shown = context.Out(format == "json" ? DoctorJson(*cluster) : DoctorText(*cluster));
     return shown != kSuccess || kv::diagnosis::IsHealthy(*cluster) ? shown : kProblemsFound;
   }
 

@@ -25,29 +25,29 @@ class EndpointHashKvCommand final : public Command {
         .Add("rev", &revision_, "maximum revision to hash; 0: all revisions");
   }
 
-  int Run(Session& session, const FlagSet::Parsed&) override {
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
-    absl::StatusOr<std::unique_ptr<kv::client::Client>> client = EndpointClient(session, cluster_);
-    if (!client.ok()) return session.Fail(client.status());
+  int Run(CommandContext& context, const FlagSet::Parsed&) override {
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
+    absl::StatusOr<std::unique_ptr<kv::client::Client>> client = EndpointClient(context, cluster_);
+    if (!client.ok()) return context.Fail(client.status());
     kv::client::Client& nodes = **client;
-    std::vector<absl::StatusOr<pb::HashKVResponse>> answers(nodes.endpoints().size());
-    AskAll(nodes, [&](std::size_t i) {
-      answers[i] = nodes.maintenance().HashKv(i, revision_, session.call_options());
+    std::vector<absl::StatusOr<pb::HashKVResponse>> responses(nodes.endpoints().size());
+    ForEachEndpoint(nodes, [&](std::size_t i) {
+      responses[i] = nodes.maintenance().HashKv(i, revision_, context.call_options());
     });
 
     std::vector<EndpointHash> shown;
     absl::Status failure;
-    for (std::size_t i = 0; i < answers.size(); ++i) {
+    for (std::size_t i = 0; i < responses.size(); ++i) {
       const std::string& name = nodes.endpoints().name(i);
-      if (answers[i].ok()) {
-        shown.push_back({.endpoint = name, .hash = *std::move(answers[i])});
+      if (responses[i].ok()) {
+        shown.push_back({.endpoint = name, .hash = *std::move(responses[i])});
         continue;
       }
-      failure = answers[i].status();
-      session.Err(fmt::format("Failed to get the hash of endpoint {} ({})\n", name, MessageOf(failure)));
+      failure = responses[i].status();
+      context.Err(fmt::format("Failed to get the hash of endpoint {} ({})\n", name, MessageOf(failure)));
     }
-    const ExitCode written = session.Out(session.printer().Hash(shown));
-    return failure.ok() ? written : session.Fail(failure);
+    const ExitCode written = context.Out(context.printer().Hash(shown));
+    return failure.ok() ? written : context.Fail(failure);
   }
 
  private:

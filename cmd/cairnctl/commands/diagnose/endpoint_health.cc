@@ -26,24 +26,24 @@ class EndpointHealthCommand final : public Command {
     flags.Add("cluster", &cluster_, "use all endpoints from the cluster member list");
   }
 
-  int Run(Session& session, const FlagSet::Parsed&) override {
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
-    absl::StatusOr<std::unique_ptr<kv::client::Client>> client = EndpointClient(session, cluster_);
-    if (!client.ok()) return session.Fail(client.status());
+  int Run(CommandContext& context, const FlagSet::Parsed&) override {
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
+    absl::StatusOr<std::unique_ptr<kv::client::Client>> client = EndpointClient(context, cluster_);
+    if (!client.ok()) return context.Fail(client.status());
     kv::client::Client& nodes = **client;
     std::vector<EndpointHealth> health(nodes.endpoints().size());
-    AskAll(nodes, [&](std::size_t i) {
+    ForEachEndpoint(nodes, [&](std::size_t i) {
       const auto start = std::chrono::steady_clock::now();
-      const absl::Status status = nodes.maintenance().Health(i, session.call_options());
+      const absl::Status status = nodes.maintenance().Health(i, context.call_options());
       const auto took = std::chrono::steady_clock::now() - start;
       health[i] = {.endpoint = nodes.endpoints().name(i),
                    .healthy = status.ok(),
                    .took = GoDuration(std::chrono::duration_cast<std::chrono::nanoseconds>(took).count()),
                    .error = std::string(MessageOf(status))};
     });
-    const ExitCode shown = session.Out(session.printer().Health(health));
+    const ExitCode shown = context.Out(context.printer().Health(health));
     for (const EndpointHealth& endpoint : health) {
-      if (!endpoint.healthy) return session.Fail(absl::UnavailableError("unhealthy cluster"));
+      if (!endpoint.healthy) return context.Fail(absl::UnavailableError("unhealthy cluster"));
     }
     return shown;
   }

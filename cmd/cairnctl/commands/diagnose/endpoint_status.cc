@@ -31,30 +31,30 @@ class EndpointStatusCommand final : public Command {
              "also show cairn's version and commit, and the supported and current cluster version");
   }
 
-  int Run(Session& session, const FlagSet::Parsed&) override {
-    if (versions_ && session.options().format == "protobuf") {
-      return session.Fail(BadFeature("--versions does not support --write-out=protobuf"));
+  int Run(CommandContext& context, const FlagSet::Parsed&) override {
+    if (versions_ && context.options().format == "protobuf") {
+      return context.Fail(BadFeature("--versions does not support --write-out=protobuf"));
     }
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
-    absl::StatusOr<std::unique_ptr<kv::client::Client>> client = EndpointClient(session, cluster_);
-    if (!client.ok()) return session.Fail(client.status());
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
+    absl::StatusOr<std::unique_ptr<kv::client::Client>> client = EndpointClient(context, cluster_);
+    if (!client.ok()) return context.Fail(client.status());
     kv::client::Client& nodes = **client;
-    std::vector<absl::StatusOr<EndpointStatus>> answers(nodes.endpoints().size());
-    AskAll(nodes, [&](std::size_t i) { answers[i] = Query(nodes, i, session.call_options()); });
+    std::vector<absl::StatusOr<EndpointStatus>> responses(nodes.endpoints().size());
+    ForEachEndpoint(nodes, [&](std::size_t i) { responses[i] = Query(nodes, i, context.call_options()); });
 
     std::vector<EndpointStatus> shown;
     ExitCode exit_code = kSuccess;
-    for (std::size_t i = 0; i < answers.size(); ++i) {
+    for (std::size_t i = 0; i < responses.size(); ++i) {
       const std::string& name = nodes.endpoints().name(i);
-      if (answers[i].ok()) {
-        shown.push_back(*std::move(answers[i]));
+      if (responses[i].ok()) {
+        shown.push_back(*std::move(responses[i]));
         continue;
       }
-      session.Err(fmt::format("Failed to get the status of endpoint {} ({})\n", name,
-                              MessageOf(answers[i].status())));
+      context.Err(fmt::format("Failed to get the status of endpoint {} ({})\n", name,
+                              MessageOf(responses[i].status())));
       exit_code = kError;
     }
-    const ExitCode written = session.Out(session.printer().Status(shown));
+    const ExitCode written = context.Out(context.printer().Status(shown));
     return exit_code == kSuccess ? written : exit_code;
   }
 

@@ -105,18 +105,19 @@ class SlowRequestsCommand final : public Command {
     flags.Add("cluster", &cluster_, "use all endpoints from the cluster member list");
   }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (!parsed.arguments.empty())
-      return session.Fail(BadArguments("slow-requests takes no arguments; name members with --endpoints"));
-    const bool json = session.options().format == "json";
-    if (!json && session.options().format != "simple")
-      return session.Fail(BadFeature("slow-requests supports the output formats simple and json"));
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
-    const auto client = EndpointClient(session, cluster_);
-    if (!client.ok()) return session.Fail(client.status());
+      return context.Fail(BadArguments("slow-requests takes no arguments; name members with --endpoints"));
+    const bool json = context.options().format == "json";
+    if (!json && context.options().format != "simple")
+      return context.Fail(BadFeature("slow-requests supports the output formats simple and json"));
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
+    const auto client = EndpointClient(context, cluster_);
+    if (!client.ok()) return context.Fail(client.status());
     std::vector<absl::StatusOr<v1::SlowRequestsResponse>> responses((*client)->endpoints().size());
-    AskAll(**client,
-           [&](std::size_t i) { responses[i] = FetchSlowRequests(**client, i, session.call_options()); });
+    ForEachEndpoint(**client, [&](std::size_t i) {
+      responses[i] = FetchSlowRequests(**client, i, context.call_options());
+    });
 
     std::vector<SlowAtEndpoint> all;
     bool complete = true;
@@ -125,15 +126,15 @@ class SlowRequestsCommand final : public Command {
       if (responses[i].ok()) {
         for (const auto& request : responses[i]->requests()) all.push_back({endpoint, request});
       } else {
-        session.Err(fmt::format("Failed to get the slow requests of endpoint {} ({})\n", endpoint,
+        context.Err(fmt::format("Failed to get the slow requests of endpoint {} ({})\n", endpoint,
                                 MessageOf(responses[i].status())));
         complete = false;
       }
     }
-    if (all.empty() && complete && !json) return session.Out("No slow requests in the last ten minutes.\n");
+    if (all.empty() && complete && !json) return context.Out("No slow requests in the last ten minutes.\n");
     std::ranges::sort(all, std::greater(),
                       [](const SlowAtEndpoint& slow) { return slow.request.total_micros(); });
-    const ExitCode shown = session.Out(json ? SlowRequestsJson(all) : SlowRequestsText(all));
+    const ExitCode shown = context.Out(json ? SlowRequestsJson(all) : SlowRequestsText(all));
     return complete ? shown : kError;
   }
 

@@ -24,6 +24,6 @@ struct StateVerdict {
 };
 
 // Blames members that differ from the majority of all members. Without a majority, reports the divergence.
-StateVerdict JudgeStates(const std::vector<MemberState>& members);
+StateVerdict CompareStates(const std::vector<MemberState>& members);
 
 }  // namespace cairn::ctl

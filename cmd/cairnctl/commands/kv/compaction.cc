@@ -25,19 +25,19 @@ class CompactionCommand final : public Command {
     flags.Add("physical", &physical_, "wait until old versions are physically removed");
   }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (parsed.arguments.size() != 1)
-      return session.Fail(BadArguments("compaction command needs 1 argument"));
+      return context.Fail(BadArguments("compaction command needs 1 argument"));
     const absl::StatusOr<std::int64_t> revision = ParseInt(parsed.arguments[0], 10);
-    if (!revision.ok()) return session.Fail(revision.status());
-    if (absl::Status status = session.PrepareClient(); !status.ok()) return session.Fail(status);
+    if (!revision.ok()) return context.Fail(revision.status());
+    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
     pb::CompactionRequest request;
     request.set_revision(*revision);
     request.set_physical(physical_);
     const absl::StatusOr<pb::CompactionResponse> response =
-        session.client().kv().Compact(request, session.call_options());
-    if (!response.ok()) return session.Fail(response.status());
-    return session.Out(fmt::format("compacted revision {}\n", *revision));
+        context.client().kv().Compact(request, context.call_options());
+    if (!response.ok()) return context.Fail(response.status());
+    return context.Out(fmt::format("compacted revision {}\n", *revision));
   }
 
  private:

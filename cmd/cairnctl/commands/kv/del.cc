@@ -21,14 +21,14 @@ class DelCommand final : public Command {
   const Usage& usage() const override { return kDelUsage; }
   void AddFlags(FlagSet& flags) override { flags_.AddTo(flags); }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     const absl::StatusOr<pb::DeleteRangeRequest> request = flags_.Request(parsed.arguments);
-    if (!request.ok()) return session.Fail(request.status());
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
+    if (!request.ok()) return context.Fail(request.status());
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
     const absl::StatusOr<pb::DeleteRangeResponse> response =
-        session.client().kv().Delete(*request, session.call_options());
-    if (!response.ok()) return session.Fail(response.status());
-    return session.Out(session.printer().Del(*response));
+        context.client().kv().Delete(*request, context.call_options());
+    if (!response.ok()) return context.Fail(response.status());
+    return context.Out(context.printer().Del(*response));
   }
 
  private:

@@ -27,7 +27,7 @@ absl::Status RunHook(const std::vector<std::string>& command, std::int64_t revis
       fmt::format("ETCD_WATCH_EVENT_TYPE={}",
                   event.type() == mvccpb::Event::DELETE ? "\"DELETE\"" : "\"PUT\""),
       "ETCD_WATCH_KEY=" + Quoted(event.kv().key()), "ETCD_WATCH_VALUE=" + Quoted(event.kv().value())};
-  const absl::StatusOr<ChildEnd> end = RunChild(command, variables);
+  const absl::StatusOr<ChildExit> end = RunChild(command, variables);
   const std::string why = end.ok() ? end->text : std::string(MessageOf(end.status()));
   if (why.empty()) return absl::OkStatus();
   return absl::UnknownError(fmt::format("command {} error ({})", QuotedList(command), why));

@@ -29,7 +29,7 @@ constexpr Usage kGetUsage = {
 };
 
 // The member scans the whole range before it sends the first chunk of a sorted result.
-constexpr std::chrono::milliseconds kStreamPatience{30'000};
+constexpr std::chrono::milliseconds kStreamTimeout{30'000};
 
 class GetCommand final : public Command {
  public:
@@ -39,35 +39,35 @@ class GetCommand final : public Command {
     flags.Add("stream", &stream_, "for results of any size: print them while they arrive");
   }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     const absl::StatusOr<pb::RangeRequest> request = flags_.Request(parsed.arguments);
-    if (!request.ok()) return session.Fail(request.status());
-    if (flags_.count_only && session.options().format != "fields" && session.options().format != "json") {
-      return session.Fail(
+    if (!request.ok()) return context.Fail(request.status());
+    if (flags_.count_only && context.options().format != "fields" && context.options().format != "json") {
+      return context.Fail(
           BadArguments("--count-only is only for `--write-out=fields` and `--write-out=json`"));
     }
-    if (absl::Status status = session.Prepare(flags_.value_only); !status.ok()) {
-      return session.Fail(status);
+    if (absl::Status status = context.Prepare(flags_.value_only); !status.ok()) {
+      return context.Fail(status);
     }
-    if (stream_) return Stream(session, *request);
+    if (stream_) return Stream(context, *request);
     const absl::StatusOr<pb::RangeResponse> response =
-        session.client().kv().Get(*request, session.call_options());
-    if (!response.ok()) return session.Fail(response.status());
-    return session.Out(session.printer().Get(*response));
+        context.client().kv().Get(*request, context.call_options());
+    if (!response.ok()) return context.Fail(response.status());
+    return context.Out(context.printer().Get(*response));
   }
 
  private:
-  static int Stream(Session& session, const pb::RangeRequest& request) {
-    kv::client::CallOptions options = session.call_options();
-    options.timeout = std::max(options.timeout, kStreamPatience);
+  static int Stream(CommandContext& context, const pb::RangeRequest& request) {
+    kv::client::CallOptions options = context.call_options();
+    options.timeout = std::max(options.timeout, kStreamTimeout);
     ExitCode printed = kSuccess;
     const absl::Status status =
-        session.client().kv().Stream(request, options, [&](const pb::RangeResponse& piece) {
-          printed = session.Out(session.printer().GetPiece(piece));
+        context.client().kv().Stream(request, options, [&](const pb::RangeResponse& chunk) {
+          printed = context.Out(context.printer().GetChunk(chunk));
           return printed == kSuccess ? absl::OkStatus() : absl::CancelledError();
         });
     if (printed != kSuccess) return printed;  // Out() has reported the error.
-    return status.ok() ? kSuccess : session.Fail(status);
+    return status.ok() ? kSuccess : context.Fail(status);
   }
 
   GetFlags flags_;

@@ -36,18 +36,18 @@ class MakeMirrorCommand final : public Command {
     destination_.AddFlags(flags);
   }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (parsed.arguments.size() != 1) {
-      return session.Fail(BadArguments("make-mirror takes one destination argument"));
+      return context.Fail(BadArguments("make-mirror takes one destination argument"));
     }
     if (no_destination_prefix_ && !destination_prefix_.empty()) {
-      return session.Fail(
+      return context.Fail(
           BadArguments("`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one"));
     }
-    if (absl::Status status = Check(); !status.ok()) return session.Fail(status);
-    if (absl::Status status = session.PrepareClient(); !status.ok()) return session.Fail(status);
-    const auto destination = destination_.Connect(session, parsed.arguments[0]);
-    if (!destination.ok()) return session.Fail(destination.status());
+    if (absl::Status status = Check(); !status.ok()) return context.Fail(status);
+    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
+    const auto destination = destination_.Connect(context, parsed.arguments[0]);
+    if (!destination.ok()) return context.Fail(destination.status());
 
     MirrorOptions options;
     options.prefix = prefix_;
@@ -56,14 +56,14 @@ class MakeMirrorCommand final : public Command {
     }
     options.revision = revision_;
     options.max_operations = max_operations_;
-    options.call = session.call_options();
+    options.call = context.call_options();
     const absl::Status end =
-        Mirror(session.client(), **destination, std::move(options)).Run([&](std::int64_t total) {
-          return session.Out(fmt::format("{}\n", total)) == kSuccess ? absl::OkStatus()
+        Mirror(context.client(), **destination, std::move(options)).Run([&](std::int64_t total) {
+          return context.Out(fmt::format("{}\n", total)) == kSuccess ? absl::OkStatus()
                                                                      : absl::AbortedError("");
         });
     // Out() has already reported an output error.
-    return absl::IsAborted(end) && end.message().empty() ? static_cast<int>(kError) : session.Fail(end);
+    return absl::IsAborted(end) && end.message().empty() ? static_cast<int>(kError) : context.Fail(end);
   }
 
  private:

@@ -20,11 +20,11 @@ constexpr std::size_t kMaxBatchBytes = 512 * 1024;
 absl::Status Mirror::Run(OnReport on_report) {
   next_report_ = std::chrono::steady_clock::now() + options_.report_interval;
   if (options_.revision > 0) return CopyChanges(options_.revision, on_report);
-  CAIRN_ASSIGN_OR_RETURN(const std::int64_t copied, CopyPresent(on_report));
+  CAIRN_ASSIGN_OR_RETURN(const std::int64_t copied, CopyCurrentKeys(on_report));
   return CopyChanges(copied + 1, on_report);
 }
 
-absl::StatusOr<std::int64_t> Mirror::CopyPresent(OnReport on_report) {
+absl::StatusOr<std::int64_t> Mirror::CopyCurrentKeys(OnReport on_report) {
   const KeySpan span = PrefixSpan(options_.prefix);
   pb::RangeRequest request;
   request.set_key(span.key);
@@ -35,7 +35,7 @@ absl::StatusOr<std::int64_t> Mirror::CopyPresent(OnReport on_report) {
     // All pages are read at one revision, so that the watch continues from a consistent copy.
     if (request.revision() == 0) request.set_revision(page.header().revision());
     for (const mvccpb::KeyValue& kv : page.kvs()) {
-      CAIRN_RETURN_IF_ERROR(MakeRoom(kv.key().size() + kv.value().size()));
+      CAIRN_RETURN_IF_ERROR(FlushIfFull(kv.key().size() + kv.value().size()));
       AddPut(kv);
     }
     CAIRN_RETURN_IF_ERROR(Flush());
@@ -71,7 +71,7 @@ absl::Status Mirror::CopyEvents(const pb::WatchResponse& response) {
     if (event.kv().mod_revision() != revision) CAIRN_RETURN_IF_ERROR(Flush());
     revision = event.kv().mod_revision();
     // No size limit applies, because the revision fitted into one request at the source.
-    CAIRN_RETURN_IF_ERROR(MakeRoom(0));
+    CAIRN_RETURN_IF_ERROR(FlushIfFull(0));
     if (event.type() == mvccpb::Event::DELETE) {
       AddDelete(event.kv().key());
     } else {
@@ -106,7 +106,7 @@ void Mirror::AddDelete(const std::string& key) {
   ++total_;
 }
 
-absl::Status Mirror::MakeRoom(std::size_t bytes) {
+absl::Status Mirror::FlushIfFull(std::size_t bytes) {
   const bool full = batch_.success_size() >= options_.max_operations ||
                     (bytes > 0 && batch_bytes_ + bytes > kMaxBatchBytes);
   return full ? Flush() : absl::OkStatus();

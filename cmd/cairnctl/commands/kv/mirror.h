@@ -38,7 +38,7 @@ class Mirror {
 
  private:
   // Copies all keys at one revision, and returns that revision.
-  absl::StatusOr<std::int64_t> CopyPresent(OnReport on_report);
+  absl::StatusOr<std::int64_t> CopyCurrentKeys(OnReport on_report);
   absl::Status CopyChanges(std::int64_t from, OnReport on_report);
   absl::Status CopyEvents(const pb::WatchResponse& response);
   absl::Status Report(OnReport on_report);
@@ -47,7 +47,7 @@ class Mirror {
   void AddPut(const mvccpb::KeyValue& kv);
   void AddDelete(const std::string& key);
   // Flushes the batch unless another operation of `bytes` fits.
-  absl::Status MakeRoom(std::size_t bytes);
+  absl::Status FlushIfFull(std::size_t bytes);
   absl::Status Flush();
 
   kv::client::Client& source_;

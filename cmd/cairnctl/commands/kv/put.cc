@@ -52,26 +52,26 @@ class PutCommand final : public Command {
         .Add("raw", &raw_, "with --from-file: keep every byte but LF, and write each line as it is read");
   }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (!file_.empty()) {
       if (parsed.arguments.empty())
-        return PutFile(session, file_, flags_, raw_ ? LineReader::Mode::kRaw : LineReader::Mode::kText);
-      return session.Fail(BadArguments("with --from-file, keys and values are in the file"));
+        return PutFile(context, file_, flags_, raw_ ? LineReader::Mode::kRaw : LineReader::Mode::kText);
+      return context.Fail(BadArguments("with --from-file, keys and values are in the file"));
     }
     std::vector<std::string> arguments = parsed.arguments;
     if (flags_.WantsInput(arguments)) {
-      session.ReserveStdin();
+      context.ReserveStdin();
       absl::StatusOr<std::string> value = ReadAll(stdin);
-      if (!value.ok()) return session.Fail(value.status());
+      if (!value.ok()) return context.Fail(value.status());
       arguments.push_back(*std::move(value));
     }
     const absl::StatusOr<pb::PutRequest> request = flags_.Request(arguments);
-    if (!request.ok()) return session.Fail(request.status());
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
+    if (!request.ok()) return context.Fail(request.status());
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
     const absl::StatusOr<pb::PutResponse> response =
-        session.client().kv().Put(*request, session.call_options());
-    if (!response.ok()) return session.Fail(response.status());
-    return session.Out(session.printer().Put(*response));
+        context.client().kv().Put(*request, context.call_options());
+    if (!response.ok()) return context.Fail(response.status());
+    return context.Out(context.printer().Put(*response));
   }
 
  private:

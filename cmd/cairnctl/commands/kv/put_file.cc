@@ -28,7 +28,7 @@ using InputFile = std::unique_ptr<std::FILE, CloseInput>;
 struct Progress {
   std::deque<std::uint64_t> in_flight;  // Line numbers; bounded by the pipeline's window.
   std::uint64_t written = 0;
-  absl::Status refused;  // The first rejected line; later lines may have been written.
+  absl::Status rejected;  // The first rejected line; later lines may have been written.
 };
 
 absl::Status InputError(std::string_view what) {
@@ -78,40 +78,40 @@ absl::StatusOr<InputFile> OpenValidated(const std::string& path, LineReader::Mod
 
 }  // namespace
 
-int PutFile(Session& session, const std::string& path, const PutFlags& flags, LineReader::Mode mode) {
+int PutFile(CommandContext& context, const std::string& path, const PutFlags& flags, LineReader::Mode mode) {
   const absl::StatusOr<InputFile> file = OpenValidated(path, mode);
-  if (!file.ok()) return session.Fail(file.status());
-  session.ReserveStdin();  // The path may be /dev/stdin.
-  if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
+  if (!file.ok()) return context.Fail(file.status());
+  context.ReserveStdin();  // The path may be /dev/stdin.
+  if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
   Progress progress;
-  const auto on_answer = [&progress](std::uint64_t /*number*/, const v1::PipelineAnswer& answer) {
-    if (answer.code() == 0) {
+  const auto on_response = [&progress](std::uint64_t /*number*/, const v1::PipelineAnswer& response) {
+    if (response.code() == 0) {
       ++progress.written;
-    } else if (progress.refused.ok()) {
-      progress.refused =
-          absl::Status(static_cast<absl::StatusCode>(answer.code()),
-                       fmt::format("line {}: {}", progress.in_flight.front(), answer.message()));
+    } else if (progress.rejected.ok()) {
+      progress.rejected =
+          absl::Status(static_cast<absl::StatusCode>(response.code()),
+                       fmt::format("line {}: {}", progress.in_flight.front(), response.message()));
     }
     progress.in_flight.pop_front();
   };
   absl::StatusOr<std::unique_ptr<Pipeline>> pipeline =
-      Pipeline::Open(session.client(), on_answer, {.call = session.call_options()});
-  if (!pipeline.ok()) return session.Fail(pipeline.status());
+      Pipeline::Open(context.client(), on_response, {.call = context.call_options()});
+  if (!pipeline.ok()) return context.Fail(pipeline.status());
   const auto send = [&](std::uint64_t number, const PutLine& put) -> absl::Status {
     pb::RequestOp command;
     CAIRN_ASSIGN_OR_RETURN(*command.mutable_request_put(),
                            flags.Request({std::string(put.key), std::string(put.value)}));
     progress.in_flight.push_back(number);
     CAIRN_RETURN_IF_ERROR((*pipeline)->Send(std::move(command)));
-    return progress.refused;
+    return progress.rejected;
   };
   absl::Status status = ForEachPut(file->get(), mode, send);
   // Puts sent before an error still take effect, so wait for them.
   const absl::Status end = (*pipeline)->Flush();
   if (!end.ok()) status = end;
-  if (status.ok()) status = progress.refused;
-  const ExitCode told = session.Out(fmt::format("{} keys written\n", progress.written));
-  return status.ok() ? told : session.Fail(status);
+  if (status.ok()) status = progress.rejected;
+  const ExitCode printed = context.Out(fmt::format("{} keys written\n", progress.written));
+  return status.ok() ? printed : context.Fail(status);
 }
 
 }  // namespace cairn::ctl

@@ -37,23 +37,23 @@ class TxnCommand final : public Command {
     flags.Add("interactive", &interactive_, "ask for the parts of the transaction", {}, 'i');
   }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
-    if (!parsed.arguments.empty()) return session.Fail(BadArguments("txn command does not accept argument"));
-    session.ReserveStdin();
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
+    if (!parsed.arguments.empty()) return context.Fail(BadArguments("txn command does not accept argument"));
+    context.ReserveStdin();
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
     LineReader input(stdin);
     const absl::StatusOr<pb::TxnRequest> request =
         ReadTxn([&] { return input.NextComplete(); },
                 [&](std::string_view title) {
                   // A failure to print the prompt does not affect the exit code.
-                  if (interactive_) static_cast<void>(session.Out(std::string(title) + "\n"));
+                  if (interactive_) static_cast<void>(context.Out(std::string(title) + "\n"));
                 });
-    if (!input.status().ok()) return session.Fail(input.status());
-    if (!request.ok()) return session.Fail(request.status());
+    if (!input.status().ok()) return context.Fail(input.status());
+    if (!request.ok()) return context.Fail(request.status());
     const absl::StatusOr<pb::TxnResponse> response =
-        session.client().kv().Txn(*request, session.call_options());
-    if (!response.ok()) return session.Fail(response.status());
-    return session.Out(session.printer().Txn(*response));
+        context.client().kv().Txn(*request, context.call_options());
+    if (!response.ok()) return context.Fail(response.status());
+    return context.Out(context.printer().Txn(*response));
   }
 
  private:

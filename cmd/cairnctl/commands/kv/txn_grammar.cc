@@ -35,15 +35,15 @@ bool TakeSpaces(std::string_view& text) {
 }
 
 // A comparison after its opening parenthesis: "key") operator "value".
-struct Parts {
+struct ComparisonParts {
   std::string key;
   std::string op;
   std::string value;
   bool complete = false;
 };
 
-Parts Split(std::string_view text) {
-  Parts parts;
+ComparisonParts Split(std::string_view text) {
+  ComparisonParts parts;
   if (!TakeQuoted(text, parts.key)) return parts;
   if (!text.starts_with(')')) return parts;
   text.remove_prefix(1);
@@ -72,12 +72,12 @@ std::optional<std::int64_t> Number(std::string_view text, int base) {
   return value;
 }
 
-enum class Setting { kDone, kUnknownTarget, kBadNumber };
-Setting SetTarget(std::string_view target, const std::string& value, pb::Compare& compare) {
+enum class SetTargetResult { kDone, kUnknownTarget, kBadNumber };
+SetTargetResult SetTarget(std::string_view target, const std::string& value, pb::Compare& compare) {
   if (target == "val" || target == "value") {
     compare.set_target(pb::Compare::VALUE);
     compare.set_value(value);
-    return Setting::kDone;
+    return SetTargetResult::kDone;
   }
   // Leases are written in hexadecimal everywhere.
   const std::optional<std::int64_t> number = Number(value, target == "lease" ? 16 : 10);
@@ -94,9 +94,9 @@ Setting SetTarget(std::string_view target, const std::string& value, pb::Compare
     compare.set_target(pb::Compare::LEASE);
     compare.set_lease(number.value_or(0));
   } else {
-    return Setting::kUnknownTarget;
+    return SetTargetResult::kUnknownTarget;
   }
-  return number.has_value() ? Setting::kDone : Setting::kBadNumber;
+  return number.has_value() ? SetTargetResult::kDone : SetTargetResult::kBadNumber;
 }
 
 // Parses the flags of a request line and returns its positional arguments.
@@ -152,7 +152,7 @@ absl::StatusOr<pb::Compare> ParseComparison(std::string_view line) {
   const std::size_t parenthesis = line.find('(');
   if (parenthesis == std::string_view::npos) return BadInput(fmt::format("malformed comparison: {}", line));
   const std::string_view target = line.substr(0, parenthesis);
-  const Parts parts = Split(line.substr(parenthesis + 1));
+  const ComparisonParts parts = Split(line.substr(parenthesis + 1));
   if (!parts.complete) {
     return BadInput(fmt::format("malformed comparison: {}; got {}({}) {} {}", line, target, Quoted(parts.key),
                                 parts.op, Quoted(parts.value)));
@@ -166,11 +166,11 @@ absl::StatusOr<pb::Compare> ParseComparison(std::string_view line) {
   compare.set_key(parts.key);
   compare.set_result(*result);
   switch (SetTarget(target, parts.value, compare)) {
-    case Setting::kUnknownTarget:
+    case SetTargetResult::kUnknownTarget:
       return BadInput(fmt::format("malformed comparison: {} (unknown target {})", line, target));
-    case Setting::kBadNumber:
+    case SetTargetResult::kBadNumber:
       return BadInput(fmt::format("invalid txn compare request: {}", line));
-    case Setting::kDone:
+    case SetTargetResult::kDone:
       break;
   }
   return compare;

@@ -42,33 +42,33 @@ std::optional<std::string> Getenv(const std::string& name) {
 }
 
 // The value is arbitrary: a watch keeps waiting after a timeout.
-constexpr std::chrono::hours kAWhile{1};
+constexpr std::chrono::hours kWatchPollTimeout{1};
 
 // Prints the events of one watch and runs its command for each.
-class WatchFollower {
+class WatchRunner {
  public:
-  WatchFollower(Session& session, WatchPlan plan)
-      : session_(session),
+  WatchRunner(CommandContext& context, WatchPlan plan)
+      : context_(context),
         command_(std::move(plan.command)),
-        watcher_(session.client().Watch(std::move(plan.options))) {}
+        watcher_(context.client().Watch(std::move(plan.options))) {}
 
   // Returns why the watch ended. Aborted means that the command or the output failed, which is already
   // reported.
-  absl::Status Follow() {
+  absl::Status Run() {
     while (true) {
-      absl::StatusOr<pb::WatchResponse> response = watcher_->Next(kAWhile);
+      absl::StatusOr<pb::WatchResponse> response = watcher_->Next(kWatchPollTimeout);
       if (absl::IsDeadlineExceeded(response.status())) continue;
-      if (!response.ok()) return Ended(response.status());
+      if (!response.ok()) return ReportEnd(response.status());
       std::string text;
       if (response->events().empty()) {
         text = fmt::format("progress notify: {}\n", response->header().revision());
       }
-      if (session_.Out(text + session_.printer().Watch(*response)) != kSuccess) return absl::AbortedError("");
+      if (context_.Out(text + context_.printer().Watch(*response)) != kSuccess) return absl::AbortedError("");
       if (command_.empty()) continue;
       for (const mvccpb::Event& event : response->events()) {
         const absl::Status status = RunHook(command_, response->header().revision(), event);
         if (status.ok()) continue;
-        session_.Err(fmt::format("{}\n", MessageOf(status)));
+        context_.Err(fmt::format("{}\n", MessageOf(status)));
         return absl::AbortedError("");
       }
     }
@@ -79,30 +79,30 @@ class WatchFollower {
   void RequestProgress() { watcher_->RequestProgress(); }
 
  private:
-  absl::Status Ended(const absl::Status& status) {
+  absl::Status ReportEnd(const absl::Status& status) {
     if (cancelled_by_server()) {
-      session_.Err(fmt::format("watch was canceled ({})\n", MessageOf(status)));
+      context_.Err(fmt::format("watch was canceled ({})\n", MessageOf(status)));
       // The exit code is an error even if this write succeeds.
-      static_cast<void>(session_.Out(session_.printer().Watch(*watcher_->cancellation())));
+      static_cast<void>(context_.Out(context_.printer().Watch(*watcher_->cancellation())));
     } else if (!absl::IsCancelled(status)) {
-      session_.Fail(status);
+      context_.Fail(status);
     }
     return status;
   }
 
-  Session& session_;
+  CommandContext& context_;
   const std::vector<std::string> command_;
   std::unique_ptr<kv::client::Watcher> watcher_;
 };
 
 // Reads watch commands from standard input. Each watch has its own thread, joined at the end of input.
-class Interactive {
+class InteractiveWatch {
  public:
-  Interactive(Session& session, WatchEnvironment environment)
-      : session_(session), environment_(std::move(environment)) {}
+  InteractiveWatch(CommandContext& context, WatchEnvironment environment)
+      : context_(context), environment_(std::move(environment)) {}
 
-  ~Interactive() {
-    for (Running& running : running_) running.follower.Stop();
+  ~InteractiveWatch() {
+    for (Running& running : running_) running.runner.Stop();
     for (Running& running : running_) running.thread.join();
   }
 
@@ -111,36 +111,36 @@ class Interactive {
     while (const std::optional<std::string> next = input.NextComplete()) {
       const std::string& line = *next;
       const absl::StatusOr<std::vector<std::string>> words = SplitArguments(line);
-      if (!words.ok()) return session_.Fail(words.status());
+      if (!words.ok()) return context_.Fail(words.status());
       if (words->empty()) {
-        session_.Err(fmt::format("Invalid command: {} (watch and progress supported)\n", line));
+        context_.Err(fmt::format("Invalid command: {} (watch and progress supported)\n", line));
       } else if (words->front() == "watch") {
-        if (absl::Status status = Watch(*words, line); !status.ok()) return session_.Fail(status);
+        if (absl::Status status = Watch(*words, line); !status.ok()) return context_.Fail(status);
       } else if (words->front() == "progress") {
-        for (Running& running : running_) running.follower.RequestProgress();
+        for (Running& running : running_) running.runner.RequestProgress();
       } else {
-        session_.Err(fmt::format("Invalid command {} (only support watch)\n", line));
+        context_.Err(fmt::format("Invalid command {} (only support watch)\n", line));
       }
     }
-    if (!input.status().ok()) return session_.Fail(input.status());
-    return session_.Fail(BadInput("Error reading watch request line: EOF"));
+    if (!input.status().ok()) return context_.Fail(input.status());
+    return context_.Fail(BadInput("Error reading watch request line: EOF"));
   }
 
  private:
   struct Running {
-    Running(Session& session, WatchPlan plan)
-        : follower(session, std::move(plan)), thread([this] {
+    Running(CommandContext& context, WatchPlan plan)
+        : runner(context, std::move(plan)), thread([this] {
             // A failed command or write ends the program, as with a single watch. Destructors are skipped
             // because other threads are still in their calls.
-            if (absl::IsAborted(follower.Follow())) std::_Exit(kError);
+            if (absl::IsAborted(runner.Run())) std::_Exit(kError);
           }) {}
-    WatchFollower follower;
+    WatchRunner runner;
     std::thread thread;
   };
 
   absl::Status Watch(const std::vector<std::string>& words, const std::string& line) {
     if (words.size() < 2 && environment_.key.empty()) {
-      session_.Err(fmt::format("Invalid command {} (command type or key is not provided)\n", line));
+      context_.Err(fmt::format("Invalid command {} (command type or key is not provided)\n", line));
       return absl::OkStatus();
     }
     WatchFlags flags;
@@ -150,14 +150,14 @@ class Interactive {
     if (!parsed.ok()) return BadArguments(std::string(MessageOf(parsed.status())));
     absl::StatusOr<WatchPlan> plan = MakeWatchPlan(flags, *parsed, environment_);
     if (!plan.ok()) {
-      session_.Err(fmt::format("Invalid command {} ({})\n", line, MessageOf(plan.status())));
+      context_.Err(fmt::format("Invalid command {} ({})\n", line, MessageOf(plan.status())));
       return absl::OkStatus();
     }
-    running_.emplace_back(session_, *std::move(plan));
+    running_.emplace_back(context_, *std::move(plan));
     return absl::OkStatus();
   }
 
-  Session& session_;
+  CommandContext& context_;
   const WatchEnvironment environment_;
   std::list<Running> running_;  // A list, because threads point to the elements.
 };
@@ -170,27 +170,27 @@ class WatchCommand final : public Command {
     flags_.AddTo(flags);
   }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     absl::StatusOr<WatchEnvironment> environment = ReadWatchEnvironment(Getenv);
-    if (!environment.ok()) return session.Fail(environment.status());
+    if (!environment.ok()) return context.Fail(environment.status());
     if (interactive_) {
-      session.ReserveStdin();
-      if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
-      return Interactive(session, *std::move(environment)).Run();
+      context.ReserveStdin();
+      if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
+      return InteractiveWatch(context, *std::move(environment)).Run();
     }
     absl::StatusOr<WatchPlan> plan = MakeWatchPlan(flags_, parsed, *environment);
-    if (!plan.ok()) return session.Fail(plan.status());
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
-    plan->options.first_open_timeout = session.options().command_timeout;
-    WatchFollower follower(session, *std::move(plan));
-    const absl::Status end = follower.Follow();
+    if (!plan.ok()) return context.Fail(plan.status());
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
+    plan->options.first_open_timeout = context.options().command_timeout;
+    WatchRunner runner(context, *std::move(plan));
+    const absl::Status end = runner.Run();
     if (absl::IsAborted(end)) return kError;
     if (absl::IsUnavailable(end) || MessageOf(end).find("authentication failed") != std::string_view::npos) {
       return kError;
     }
-    session.Fail(absl::CancelledError("watch is canceled by the server"));
-    const std::string advice = AdviceFor(end, follower.cancelled_by_server());
-    if (!advice.empty()) session.Err(fmt::format("  try: {}\n", advice));
+    context.Fail(absl::CancelledError("watch is canceled by the server"));
+    const std::string advice = AdviceFor(end, runner.cancelled_by_server());
+    if (!advice.empty()) context.Err(fmt::format("  try: {}\n", advice));
     return kInterrupted;
   }
 
@@ -199,7 +199,7 @@ class WatchCommand final : public Command {
     const std::int64_t oldest = kv::client::CompactRevisionOf(end);
     if (oldest > 0) return fmt::format("--rev {}, the oldest revision that can be watched", oldest);
     // ReportEnd() has printed advice for any other error.
-    return cancelled_by_server ? AdviceForRefusal(MessageOf(end)) : "";
+    return cancelled_by_server ? AdviceForRejection(MessageOf(end)) : "";
   }
 
   WatchFlags flags_;

@@ -13,14 +13,14 @@
 namespace cairn::ctl {
 
 // Grants a lease of `ttl` seconds and keeps it alive. As in etcdctl, a non-positive `ttl` means 60.
-absl::StatusOr<std::unique_ptr<kv::client::Session>> OpenSession(Session& session, std::int64_t ttl);
+absl::StatusOr<std::unique_ptr<kv::client::Session>> OpenSession(CommandContext& context, std::int64_t ttl);
 
-absl::StatusOr<pb::RangeResponse> ReadKey(Session& session, const std::string& key);
+absl::StatusOr<pb::RangeResponse> ReadKey(CommandContext& context, const std::string& key);
 
 // Replaces the message, and keeps the code and payloads. REQUIRES: !status.ok().
-absl::Status Reworded(const absl::Status& status, std::string_view message);
+absl::Status WithMessage(const absl::Status& status, std::string_view message);
 
 // Words a cancellation as etcdctl does. REQUIRES: !status.ok().
-absl::Status InGoWords(const absl::Status& status);
+absl::Status WithEtcdctlMessage(const absl::Status& status);
 
 }  // namespace cairn::ctl

@@ -30,18 +30,18 @@ class LeaseGrantCommand final : public Command {
     flags.Add("id", &id_, "the lease's id (in hexadecimal); 0: the cluster chooses");
   }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (parsed.arguments.size() != 1)
-      return session.Fail(BadArguments("lease grant command needs TTL argument"));
+      return context.Fail(BadArguments("lease grant command needs TTL argument"));
     const absl::StatusOr<std::int64_t> ttl = ParseInt(parsed.arguments[0], 10);
-    if (!ttl.ok()) return session.Fail(BadArguments(fmt::format("bad TTL ({})", MessageOf(ttl.status()))));
+    if (!ttl.ok()) return context.Fail(BadArguments(fmt::format("bad TTL ({})", MessageOf(ttl.status()))));
     const absl::StatusOr<std::int64_t> id = LeaseArgument({id_}, "");
-    if (!id.ok()) return session.Fail(id.status());
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
+    if (!id.ok()) return context.Fail(id.status());
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
     const absl::StatusOr<pb::LeaseGrantResponse> response =
-        session.client().lease().Grant(std::chrono::seconds(*ttl), *id, session.call_options());
-    if (!response.ok()) return session.Fail(FailedTo("grant lease", response.status()));
-    return session.Out(session.printer().LeaseGrant(*response));
+        context.client().lease().Grant(std::chrono::seconds(*ttl), *id, context.call_options());
+    if (!response.ok()) return context.Fail(FailedTo("grant lease", response.status()));
+    return context.Out(context.printer().LeaseGrant(*response));
   }
 
  private:

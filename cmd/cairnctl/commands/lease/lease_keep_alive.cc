@@ -26,18 +26,18 @@ constexpr Usage kLeaseKeepAliveUsage = {
 };
 
 // Keeps a lease alive and prints each renewal.
-class LeaseFollower {
+class KeepAliveRunner {
  public:
-  LeaseFollower(Session& session, std::int64_t lease) : session_(session), lease_(lease) {}
+  KeepAliveRunner(CommandContext& context, std::int64_t lease) : context_(context), lease_(lease) {}
 
-  int Follow() {
+  int Run() {
     // The remaining TTL is unknown until the first response, so assume the command timeout.
-    const std::unique_ptr<kv::client::KeepAlive> keep_alive = session_.client().KeepLeaseAlive(
-        {.lease = lease_, .life = session_.options().command_timeout, .first = {}},
+    const std::unique_ptr<kv::client::KeepAlive> keep_alive = context_.client().KeepLeaseAlive(
+        {.lease = lease_, .life = context_.options().command_timeout, .first = {}},
         {.answered =
              [this](const pb::LeaseKeepAliveResponse& response) {
                // Out() reports its own error.
-               if (session_.Out(session_.printer().LeaseKeepAlive(response)) != kSuccess) {
+               if (context_.Out(context_.printer().LeaseKeepAlive(response)) != kSuccess) {
                  End(absl::AbortedError(""));
                }
              },
@@ -45,8 +45,8 @@ class LeaseFollower {
     const absl::Status end = WaitForEnd();
     keep_alive->Stop();
     if (absl::IsAborted(end)) return kError;
-    if (absl::IsNotFound(end)) return session_.Out(session_.printer().LeaseGone(lease_));
-    return session_.Fail(BadConnection(end));
+    if (absl::IsNotFound(end)) return context_.Out(context_.printer().LeaseGone(lease_));
+    return context_.Fail(BadConnection(end));
   }
 
  private:
@@ -63,7 +63,7 @@ class LeaseFollower {
     return end_;
   }
 
-  Session& session_;
+  CommandContext& context_;
   const std::int64_t lease_;
   absl::Mutex mu_;
   bool ended_ ABSL_GUARDED_BY(mu_) = false;
@@ -75,16 +75,16 @@ class LeaseKeepAliveCommand final : public Command {
   const Usage& usage() const override { return kLeaseKeepAliveUsage; }
   void AddFlags(FlagSet& flags) override { flags.Add("once", &once_, "renew the lease once and exit"); }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     const absl::StatusOr<std::int64_t> lease =
         LeaseArgument(parsed.arguments, "lease keep-alive command needs lease ID as argument");
-    if (!lease.ok()) return session.Fail(lease.status());
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
-    if (!once_) return LeaseFollower(session, *lease).Follow();
+    if (!lease.ok()) return context.Fail(lease.status());
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
+    if (!once_) return KeepAliveRunner(context, *lease).Run();
     const absl::StatusOr<pb::LeaseKeepAliveResponse> response =
-        session.client().lease().KeepAliveOnce(*lease, session.call_options());
-    if (!response.ok()) return session.Fail(BadConnection(response.status()));
-    return session.Out(session.printer().LeaseKeepAlive(*response));
+        context.client().lease().KeepAliveOnce(*lease, context.call_options());
+    if (!response.ok()) return context.Fail(BadConnection(response.status()));
+    return context.Out(context.printer().LeaseKeepAlive(*response));
   }
 
  private:

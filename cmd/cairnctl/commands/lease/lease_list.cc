@@ -16,12 +16,12 @@ class LeaseListCommand final : public Command {
   const Usage& usage() const override { return kLeaseListUsage; }
   void AddFlags(FlagSet&) override {}
 
-  int Run(Session& session, const FlagSet::Parsed&) override {
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
+  int Run(CommandContext& context, const FlagSet::Parsed&) override {
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
     const absl::StatusOr<pb::LeaseLeasesResponse> response =
-        session.client().lease().List(session.call_options());
-    if (!response.ok()) return session.Fail(BadConnection(response.status()));
-    return session.Out(session.printer().LeaseList(*response));
+        context.client().lease().List(context.call_options());
+    if (!response.ok()) return context.Fail(BadConnection(response.status()));
+    return context.Out(context.printer().LeaseList(*response));
   }
 };
 

@@ -19,15 +19,15 @@ class LeaseRevokeCommand final : public Command {
   const Usage& usage() const override { return kLeaseRevokeUsage; }
   void AddFlags(FlagSet&) override {}
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     const absl::StatusOr<std::int64_t> lease =
         LeaseArgument(parsed.arguments, "lease revoke command needs 1 argument");
-    if (!lease.ok()) return session.Fail(lease.status());
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
+    if (!lease.ok()) return context.Fail(lease.status());
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
     const absl::StatusOr<pb::LeaseRevokeResponse> response =
-        session.client().lease().Revoke(*lease, session.call_options());
-    if (!response.ok()) return session.Fail(FailedTo("revoke lease", response.status()));
-    return session.Out(session.printer().LeaseRevoke(*lease, *response));
+        context.client().lease().Revoke(*lease, context.call_options());
+    if (!response.ok()) return context.Fail(FailedTo("revoke lease", response.status()));
+    return context.Out(context.printer().LeaseRevoke(*lease, *response));
   }
 };
 

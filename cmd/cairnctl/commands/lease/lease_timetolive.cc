@@ -20,17 +20,17 @@ class LeaseTimeToLiveCommand final : public Command {
   const Usage& usage() const override { return kLeaseTimetoliveUsage; }
   void AddFlags(FlagSet& flags) override { flags.Add("keys", &keys_, "get keys attached to this lease"); }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     const absl::StatusOr<std::int64_t> lease =
         LeaseArgument(parsed.arguments, "lease timetolive command needs lease ID as argument");
-    if (!lease.ok()) return session.Fail(lease.status());
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
+    if (!lease.ok()) return context.Fail(lease.status());
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
     const auto keys = keys_ ? kv::client::AttachedKeys::kInclude : kv::client::AttachedKeys::kLeaveOut;
     absl::StatusOr<pb::LeaseTimeToLiveResponse> response =
-        session.client().lease().TimeToLive(*lease, keys, session.call_options());
-    if (!response.ok()) return session.Fail(BadConnection(response.status()));
-    return session.Out(
-        session.printer().LeaseTimeToLive({.left = *std::move(response), .keys_asked = keys_}));
+        context.client().lease().TimeToLive(*lease, keys, context.call_options());
+    if (!response.ok()) return context.Fail(BadConnection(response.status()));
+    return context.Out(
+        context.printer().LeaseTimeToLive({.left = *std::move(response), .keys_requested = keys_}));
   }
 
  private:

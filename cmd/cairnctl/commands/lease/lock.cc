@@ -35,70 +35,70 @@ class LockCommand final : public Command {
     flags.Add("ttl", &ttl_, "seconds without a keepalive after which the lock is released");
   }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (parsed.arguments.empty()) {
-      return session.Fail(BadArguments("lock takes a lock name argument and an optional command to execute"));
+      return context.Fail(BadArguments("lock takes a lock name argument and an optional command to execute"));
     }
     const std::vector<std::string> command(parsed.arguments.begin() + 1, parsed.arguments.end());
-    const Interrupt interrupt;
+    const InterruptHandler interrupt;
     // With a command, only the child prints.
-    const absl::Status ready = command.empty() ? session.Prepare() : session.PrepareClient();
-    if (!ready.ok()) return session.Fail(ready);
-    const auto lease = OpenSession(session, ttl_);
-    if (!lease.ok()) return session.Fail(lease.status());
+    const absl::Status ready = command.empty() ? context.Prepare() : context.PrepareClient();
+    if (!ready.ok()) return context.Fail(ready);
+    const auto lease = OpenSession(context, ttl_);
+    if (!lease.ok()) return context.Fail(lease.status());
     kv::client::Lock lock(**lease, parsed.arguments[0]);
     int code = kSuccess;
     const absl::Status acquired =
-        lock.Acquire({.cancel = interrupt.token(), .timeout = {}, .call = session.call_options()});
+        lock.Acquire({.cancel = interrupt.token(), .timeout = {}, .call = context.call_options()});
     if (!acquired.ok()) {
-      code = session.Fail(InGoWords(acquired));
+      code = context.Fail(WithEtcdctlMessage(acquired));
     } else if (command.empty()) {
-      code = Hold(session, interrupt, lock, **lease);
+      code = Hold(context, interrupt, lock, **lease);
     } else {
-      code = RunUnder(session, lock, **lease, command);
+      code = RunWhileLocked(context, lock, **lease, command);
     }
     // Best effort: the lock is released, and the lease expires anyway.
-    (*lease)->Close(session.call_options()).IgnoreError();
+    (*lease)->Close(context.call_options()).IgnoreError();
     return code;
   }
 
  private:
-  static int Hold(Session& session, const Interrupt& interrupt, kv::client::Lock& lock,
+  static int Hold(CommandContext& context, const InterruptHandler& interrupt, kv::client::Lock& lock,
                   const kv::client::Session& lease) {
-    const absl::StatusOr<pb::RangeResponse> key = ReadKey(session, lock.key());
-    if (!key.ok()) return session.Fail(key.status());
-    if (key->kvs().empty()) return session.Fail(absl::UnknownError("lock lost on init"));
-    if (session.Out(session.printer().Get(*key)) != kSuccess) {
-      lock.Release(session.call_options()).IgnoreError();
+    const absl::StatusOr<pb::RangeResponse> key = ReadKey(context, lock.key());
+    if (!key.ok()) return context.Fail(key.status());
+    if (key->kvs().empty()) return context.Fail(absl::UnknownError("lock lost on init"));
+    if (context.Out(context.printer().Get(*key)) != kSuccess) {
+      lock.Release(context.call_options()).IgnoreError();
       return kError;
     }
     interrupt.WaitOr(lease.lost());
     if (!interrupt.token().stop_requested()) {
-      return session.Fail(Reworded(lease.status(), "session expired"));
+      return context.Fail(WithMessage(lease.status(), "session expired"));
     }
-    const absl::Status released = lock.Release(session.call_options());
-    return released.ok() ? static_cast<int>(kSuccess) : session.Fail(released);
+    const absl::Status released = lock.Release(context.call_options());
+    return released.ok() ? static_cast<int>(kSuccess) : context.Fail(released);
   }
 
-  static int RunUnder(Session& session, kv::client::Lock& lock, const kv::client::Session& lease,
-                      const std::vector<std::string>& command) {
-    absl::StatusOr<ChildEnd> end;
+  static int RunWhileLocked(CommandContext& context, kv::client::Lock& lock, const kv::client::Session& lease,
+                            const std::vector<std::string>& command) {
+    absl::StatusOr<ChildExit> end;
     {
       // Only warns, because killing the command may be unsafe.
       const std::stop_callback warn(lease.lost(), [&] {
-        session.Err(fmt::format("warning: {} is not held any more: {}\n", Printable(lock.key()),
+        context.Err(fmt::format("warning: {} is not held any more: {}\n", Printable(lock.key()),
                                 MessageOf(lease.status())));
       });
       end = RunChild(command,
                      {"ETCD_LOCK_KEY=" + lock.key(), fmt::format("ETCD_LOCK_REV={}", lock.acquired_at())});
     }
-    const absl::Status released = lock.Release(session.call_options());
-    if (!end.ok()) return session.Fail(end.status());
+    const absl::Status released = lock.Release(context.call_options());
+    if (!end.ok()) return context.Fail(end.status());
     if (end->code != 0) {
-      session.Fail(absl::UnknownError(end->text));
+      context.Fail(absl::UnknownError(end->text));
       return end->code;
     }
-    return released.ok() ? static_cast<int>(kSuccess) : session.Fail(released);
+    return released.ok() ? static_cast<int>(kSuccess) : context.Fail(released);
   }
 
   std::int64_t ttl_ = 10;

@@ -28,27 +28,27 @@ class MemberAddCommand final : public Command {
         .Add("peer-urls", &peer_urls_, "comma separated peer URLs for the new member");
   }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     const absl::StatusOr<std::string> name = NameOf(parsed.arguments);
-    if (!name.ok()) return session.Fail(name.status());
+    if (!name.ok()) return context.Fail(name.status());
     const absl::StatusOr<std::vector<std::string>> urls = PeerUrls(peer_urls_);
-    if (!urls.ok()) return session.Fail(urls.status());
-    if (absl::Status status = CheckPeerUrls(*urls); !status.ok()) return session.Fail(status);
-    if (absl::Status status = session.Prepare(); !status.ok()) {
-      return session.Fail(status);
+    if (!urls.ok()) return context.Fail(urls.status());
+    if (absl::Status status = CheckPeerUrls(*urls); !status.ok()) return context.Fail(status);
+    if (absl::Status status = context.Prepare(); !status.ok()) {
+      return context.Fail(status);
     }
     const kv::client::MemberKind kind =
         learner_ ? kv::client::MemberKind::kLearner : kv::client::MemberKind::kVoter;
     const absl::StatusOr<pb::MemberAddResponse> response =
-        session.client().cluster().MemberAdd(*urls, kind, session.call_options());
-    if (!response.ok()) return session.Fail(response.status());
+        context.client().cluster().MemberAdd(*urls, kind, context.call_options());
+    if (!response.ok()) return context.Fail(response.status());
     const std::uint64_t id = response->member().id();
     std::string out =
-        session.printer().MemberChange(MemberSentence(id, "added to", response->header()), *response);
-    if (session.options().format == "simple") {
+        context.printer().MemberChange(MemberMessage(id, "added to", response->header()), *response);
+    if (context.options().format == "simple") {
       out += SettingsOf({.id = id, .name = *name, .peer_urls = peer_urls_}, response->members());
     }
-    return session.Out(out);
+    return context.Out(out);
   }
 
  private:

@@ -35,13 +35,13 @@ absl::StatusOr<std::uint64_t> FindMember(const pb::MemberListResponse& members, 
       fmt::format("no member has the name or ID {}; the members are {}", Quoted(text), fmt::join(all, ", ")));
 }
 
-absl::StatusOr<std::uint64_t> ResolveMember(Session& session, const std::string& text) {
+absl::StatusOr<std::uint64_t> ResolveMember(CommandContext& context, const std::string& text) {
   // An ID as `member list` prints it needs no look-up. Shorter ones may be names, such as "db1".
   constexpr std::size_t kFullIdDigits = 14;
   absl::StatusOr<std::uint64_t> id = ParseUint(text, 16);
   if (id.ok() && text.size() >= kFullIdDigits) return id;
   CAIRN_ASSIGN_OR_RETURN(const pb::MemberListResponse members,
-                         session.client().cluster().MemberList(session.call_options()));
+                         context.client().cluster().MemberList(context.call_options()));
   return FindMember(members, text);
 }
 
@@ -77,7 +77,7 @@ absl::Status CheckPeerUrls(const std::vector<std::string>& urls) {
   return absl::OkStatus();
 }
 
-std::string MemberSentence(std::uint64_t member, std::string_view what, const pb::ResponseHeader& header) {
+std::string MemberMessage(std::uint64_t member, std::string_view what, const pb::ResponseHeader& header) {
   return fmt::format("Member {:16x} {} cluster {:16x}", member, what, header.cluster_id());
 }
 

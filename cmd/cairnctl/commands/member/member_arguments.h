@@ -20,7 +20,7 @@ absl::StatusOr<std::string> MemberArgument(const std::vector<std::string>& argum
 // reject.
 absl::StatusOr<std::uint64_t> FindMember(const pb::MemberListResponse& members, const std::string& text);
 // Like FindMember(), with the cluster's member list. REQUIRES: CommandContext::Prepare() returned OK.
-absl::StatusOr<std::uint64_t> ResolveMember(Session& session, const std::string& text);
+absl::StatusOr<std::uint64_t> ResolveMember(CommandContext& context, const std::string& text);
 
 // Splits a comma-separated list, and rejects an empty one.
 absl::StatusOr<std::vector<std::string>> PeerUrls(std::string_view list);
@@ -29,6 +29,6 @@ absl::StatusOr<std::vector<std::string>> PeerUrls(std::string_view list);
 absl::Status CheckPeerUrls(const std::vector<std::string>& urls);
 
 // "Member 8e9e05c52164694d promoted in cluster c38836f0d9bbd24f".
-std::string MemberSentence(std::uint64_t member, std::string_view what, const pb::ResponseHeader& header);
+std::string MemberMessage(std::uint64_t member, std::string_view what, const pb::ResponseHeader& header);
 
 }  // namespace cairn::ctl

@@ -13,34 +13,34 @@ namespace cairn::ctl {
 template <typename Response>
 class MemberIdCommand final : public Command {
  public:
-  using Ask = absl::StatusOr<Response> (kv::client::Cluster::*)(std::uint64_t member,
-                                                                const kv::client::CallOptions& options);
+  using Method = absl::StatusOr<Response> (kv::client::Cluster::*)(std::uint64_t member,
+                                                                   const kv::client::CallOptions& options);
 
   // `usage` must outlive the command. `outcome` is part of the success message, such as "promoted in".
-  MemberIdCommand(const Usage& usage, Ask ask, std::string_view outcome)
-      : usage_(usage), ask_(ask), outcome_(outcome) {}
+  MemberIdCommand(const Usage& usage, Method method, std::string_view outcome)
+      : usage_(usage), method_(method), outcome_(outcome) {}
 
   const Usage& usage() const override { return usage_; }
   void AddFlags(FlagSet&) override {}
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     const absl::StatusOr<std::string> argument = MemberArgument(parsed.arguments);
-    if (!argument.ok()) return session.Fail(argument.status());
-    if (absl::Status status = session.Prepare(); !status.ok()) {
-      return session.Fail(status);
+    if (!argument.ok()) return context.Fail(argument.status());
+    if (absl::Status status = context.Prepare(); !status.ok()) {
+      return context.Fail(status);
     }
-    const absl::StatusOr<std::uint64_t> member = ResolveMember(session, *argument);
-    if (!member.ok()) return session.Fail(member.status());
+    const absl::StatusOr<std::uint64_t> member = ResolveMember(context, *argument);
+    if (!member.ok()) return context.Fail(member.status());
     const absl::StatusOr<Response> response =
-        (session.client().cluster().*ask_)(*member, session.call_options());
-    if (!response.ok()) return session.Fail(response.status());
-    return session.Out(
-        session.printer().MemberChange(MemberSentence(*member, outcome_, response->header()), *response));
+        (context.client().cluster().*method_)(*member, context.call_options());
+    if (!response.ok()) return context.Fail(response.status());
+    return context.Out(
+        context.printer().MemberChange(MemberMessage(*member, outcome_, response->header()), *response));
   }
 
  private:
   const Usage& usage_;
-  const Ask ask_;
+  const Method method_;
   const std::string_view outcome_;
 };
 

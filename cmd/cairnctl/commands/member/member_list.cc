@@ -23,16 +23,16 @@ class MemberListCommand final : public Command {
   const Usage& usage() const override { return kMemberListUsage; }
   void AddFlags(FlagSet& flags) override { flags_.AddTo(flags); }
 
-  int Run(Session& session, const FlagSet::Parsed&) override {
+  int Run(CommandContext& context, const FlagSet::Parsed&) override {
     const absl::StatusOr<pb::MemberListRequest> request = flags_.Request();
-    if (!request.ok()) return session.Fail(request.status());
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
+    if (!request.ok()) return context.Fail(request.status());
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
     const absl::StatusOr<pb::MemberListResponse> response =
-        kv::client::Caller(session.client().endpoints())
-            .Call(kv::client::CallKind::kRead, session.call_options(), std::nullopt, *request,
+        kv::client::Caller(context.client().endpoints())
+            .Call(kv::client::CallKind::kRead, context.call_options(), std::nullopt, *request,
                   &pb::Cluster::Stub::MemberList);
-    if (!response.ok()) return session.Fail(response.status());
-    return session.Out(session.printer().MemberList(*response));
+    if (!response.ok()) return context.Fail(response.status());
+    return context.Out(context.printer().MemberList(*response));
   }
 
  private:

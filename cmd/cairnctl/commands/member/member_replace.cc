@@ -35,18 +35,18 @@ constexpr Usage kMemberReplaceUsage = {
 };
 
 // Each awaited step takes seconds at least.
-constexpr milliseconds kPause{500};
-constexpr milliseconds kProgressPause{2000};
+constexpr milliseconds kReplacePollInterval{500};
+constexpr milliseconds kProgressInterval{2000};
 // For auxiliary calls to members that may be down.
-constexpr milliseconds kShortTime{1000};
+constexpr milliseconds kMemberProbeTimeout{1000};
 
 // Executes the steps that ReplacePlanner chooses, and prints progress.
 class Replacer {
  public:
   // `name` is the new member's; if it is empty, the old member's name is reused.
-  Replacer(Session& session, const std::string& old_member, std::string url, std::string name)
-      : session_(session),
-        routine_(old_member, url),
+  Replacer(CommandContext& context, const std::string& old_member, std::string url, std::string name)
+      : context_(context),
+        planner_(old_member, url),
         old_member_(old_member),
         url_(std::move(url)),
         name_(std::move(name)) {}
@@ -58,16 +58,16 @@ class Replacer {
       const absl::StatusOr<Next> next = Advance();
       if (!next.ok()) {
         // If the cluster has never responded, the endpoints are probably wrong.
-        if (!looked_ || !Replacement::PassesWithTime(next.status())) return next.status();
-        Tell(why_not_yet_, fmt::format("not yet: {}", MessageOf(next.status())));
+        if (!reached_ || !ReplacePlanner::IsRetryable(next.status())) return next.status();
+        PrintIfChanged(last_error_, fmt::format("not yet: {}", MessageOf(next.status())));
       } else if (*next == Next::kNever) {
-        return end_;
+        return output_;
       }
       if (steady_clock::now() >= deadline) {
         return absl::DeadlineExceededError(fmt::format(
             "not done within {}: the same command resumes the replacement", DurationText(timeout)));
       }
-      if (!next.ok() || *next == Next::kLater) std::this_thread::sleep_for(kPause);
+      if (!next.ok() || *next == Next::kLater) std::this_thread::sleep_for(kReplacePollInterval);
     }
   }
 
@@ -75,41 +75,41 @@ class Replacer {
   enum class Next { kNow, kLater, kNever };  // When to poll again.
 
   absl::StatusOr<Next> Advance() {
-    kv::client::Cluster& cluster = session_.client().cluster();
-    CAIRN_ASSIGN_OR_RETURN(const pb::MemberListResponse members, cluster.MemberList(session_.call_options()));
-    looked_ = true;
-    CAIRN_ASSIGN_OR_RETURN(const ReplacePlan plan, routine_.Next(members, [this](const pb::Member& member) {
-      return Answers(member);
+    kv::client::Cluster& cluster = context_.client().cluster();
+    CAIRN_ASSIGN_OR_RETURN(const pb::MemberListResponse members, cluster.MemberList(context_.call_options()));
+    reached_ = true;
+    CAIRN_ASSIGN_OR_RETURN(const ReplacePlan plan, planner_.Next(members, [this](const pb::Member& member) {
+      return IsHealthy(member);
     }));
     switch (plan.step) {
       case ReplaceStep::kFreeUrl:
-        Tell(step_, fmt::format("{} gives up its URL {}", NameAndId(plan.old_member), url_));
+        PrintIfChanged(step_, fmt::format("{} gives up its URL {}", NameAndId(plan.old_member), url_));
         CAIRN_RETURN_IF_ERROR(cluster
                                   .MemberUpdate(plan.old_member.id(),
-                                                {Replacement::ParkedUrl(plan.old_member)},
-                                                session_.call_options())
+                                                {ReplacePlanner::PlaceholderUrl(plan.old_member)},
+                                                context_.call_options())
                                   .status());
         return Next::kNow;
       case ReplaceStep::kAddLearner:
         CAIRN_RETURN_IF_ERROR(NameFor(plan).status());  // Validate before adding the learner.
-        Tell(step_, fmt::format("adding a learner at {} for {}", url_, NameAndId(plan.old_member)));
+        PrintIfChanged(step_, fmt::format("adding a learner at {} for {}", url_, NameAndId(plan.old_member)));
         CAIRN_RETURN_IF_ERROR(
-            cluster.MemberAdd({url_}, kv::client::MemberKind::kLearner, session_.call_options()).status());
+            cluster.MemberAdd({url_}, kv::client::MemberKind::kLearner, context_.call_options()).status());
         return Next::kNow;
       case ReplaceStep::kAwaitStart:
-        return TellHowToStart(plan, members);
+        return PrintStartCommand(plan, members);
       case ReplaceStep::kSwap:
         return Swap(plan);
       case ReplaceStep::kDone:
         break;
     }
-    v1::ReplaceResponse answer;
-    *answer.mutable_header() = members.header();
-    *answer.mutable_members() = members.members();
-    end_ = session_.printer().MemberChange(
+    v1::ReplaceResponse response;
+    *response.mutable_header() = members.header();
+    *response.mutable_members() = members.members();
+    output_ = context_.printer().MemberChange(
         fmt::format("Nothing is left to do: {} at {} votes, and there is no other member {}",
                     NameAndId(plan.new_member), url_, old_member_),
-        answer);
+        response);
     return Next::kNever;
   }
 
@@ -120,58 +120,59 @@ class Replacer {
         "{} is no name for the new member: give it one of letters and digits with --name", Quoted(name)));
   }
 
-  absl::StatusOr<Next> TellHowToStart(const ReplacePlan& plan, const pb::MemberListResponse& members) {
+  absl::StatusOr<Next> PrintStartCommand(const ReplacePlan& plan, const pb::MemberListResponse& members) {
     CAIRN_ASSIGN_OR_RETURN(const std::string name, NameFor(plan));
     const pb::Member& old_member = plan.old_member;
     const std::string old_client_url = old_member.clienturls().empty() ? "" : old_member.clienturls(0);
     const bool secure = url_.starts_with("https://") || old_client_url.starts_with("https://");
-    Tell(progress_,
-         fmt::format(
-             "{} waits for its first start. Start it with an empty data directory (--data-dir){}:\n\n  {}\n\n"
-             "This command may be stopped meanwhile, and called again.",
-             NameAndId(plan.new_member), secure ? " and TLS flags like those of the other members" : "",
-             StartCommandOf({.id = plan.new_member.id(), .name = name, .peer_urls = url_}, members.members(),
-                            old_client_url)));
+    PrintIfChanged(
+        progress_,
+        fmt::format(
+            "{} waits for its first start. Start it with an empty data directory (--data-dir){}:\n\n  {}\n\n"
+            "This command may be stopped meanwhile, and called again.",
+            NameAndId(plan.new_member), secure ? " and TLS flags like those of the other members" : "",
+            StartCommandOf({.id = plan.new_member.id(), .name = name, .peer_urls = url_}, members.members(),
+                           old_client_url)));
     return Next::kLater;
   }
 
   absl::StatusOr<Next> Swap(const ReplacePlan& plan) {
-    const absl::StatusOr<v1::ReplaceResponse> answer = session_.client().cluster().MemberReplace(
-        plan.old_member.id(), plan.new_member.id(), session_.call_options());
-    if (answer.ok()) {
-      end_ = session_.printer().MemberChange(
-          MemberSentence(plan.old_member.id(), fmt::format("replaced by {:x} in", plan.new_member.id()),
-                         answer->header()),
-          *answer);
+    const absl::StatusOr<v1::ReplaceResponse> response = context_.client().cluster().MemberReplace(
+        plan.old_member.id(), plan.new_member.id(), context_.call_options());
+    if (response.ok()) {
+      output_ = context_.printer().MemberChange(
+          MemberMessage(plan.old_member.id(), fmt::format("replaced by {:x} in", plan.new_member.id()),
+                        response->header()),
+          *response);
       return Next::kNever;
     }
-    if (absl::IsUnimplemented(answer.status())) {
+    if (absl::IsUnimplemented(response.status())) {
       return absl::UnimplementedError(fmt::format(
           "these servers cannot swap two members in one change. The new one is there and started: call "
           "`cairnctl member remove {:x}`, then `cairnctl member promote {:x}`",
           plan.old_member.id(), plan.new_member.id()));
     }
-    if (!IsBehind(answer.status())) return answer.status();
-    TellProgress(plan.new_member);
+    if (!IsBehind(response.status())) return response.status();
+    PrintProgress(plan.new_member);
     return Next::kLater;
   }
 
-  void TellProgress(const pb::Member& learner) {
-    if (steady_clock::now() - last_progress_ < kProgressPause) return;
+  void PrintProgress(const pb::Member& learner) {
+    if (steady_clock::now() - last_progress_ < kProgressInterval) return;
     last_progress_ = steady_clock::now();
     std::uint64_t has = 0;
     if (const std::unique_ptr<kv::client::Client> client = ClientOf(learner); client != nullptr) {
       has = AppliedBy(*client);
     }
-    Tell(progress_, fmt::format("{} gets the data: {} of {} entries", NameAndId(learner), has,
-                                AppliedBy(session_.client())));
+    PrintIfChanged(progress_, fmt::format("{} gets the data: {} of {} entries", NameAndId(learner), has,
+                                          AppliedBy(context_.client())));
   }
 
   // The highest applied index among the client's endpoints; 0 if none responds.
   std::uint64_t AppliedBy(kv::client::Client& client) const {
     absl::Mutex mu;
     std::uint64_t most = 0;
-    AskAll(client, [&](std::size_t endpoint) {
+    ForEachEndpoint(client, [&](std::size_t endpoint) {
       const absl::StatusOr<pb::StatusResponse> status = client.maintenance().Status(endpoint, ShortCall());
       const absl::MutexLock lock(&mu);
       if (status.ok()) most = std::max(most, status->raftappliedindex());
@@ -179,14 +180,14 @@ class Replacer {
     return most;
   }
 
-  bool Answers(const pb::Member& member) const {
+  bool IsHealthy(const pb::Member& member) const {
     const std::unique_ptr<kv::client::Client> client = ClientOf(member);
     if (client == nullptr) return false;
-    std::atomic<bool> answers = false;
-    AskAll(*client, [&](std::size_t endpoint) {
-      if (client->maintenance().Health(endpoint, ShortCall()).ok()) answers = true;
+    std::atomic<bool> healthy = false;
+    ForEachEndpoint(*client, [&](std::size_t endpoint) {
+      if (client->maintenance().Health(endpoint, ShortCall()).ok()) healthy = true;
     });
-    return answers;
+    return healthy;
   }
 
   // Returns null if the member has published no client URL.
@@ -194,36 +195,36 @@ class Replacer {
     pb::MemberListResponse alone;
     *alone.add_members() = member;
     absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
-        kv::client::ClientEndpoints(alone, session_.tls());
+        kv::client::ClientEndpoints(alone, context_.tls());
     if (!endpoints.ok() || endpoints->empty()) return nullptr;
-    return std::make_unique<kv::client::Client>(*std::move(endpoints), session_.channel_options());
+    return std::make_unique<kv::client::Client>(*std::move(endpoints), context_.channel_options());
   }
 
   kv::client::CallOptions ShortCall() const {
-    kv::client::CallOptions options = session_.call_options();
-    options.timeout = std::min(options.timeout, kShortTime);
-    options.dial_timeout = std::min(options.dial_timeout, kShortTime);
+    kv::client::CallOptions options = context_.call_options();
+    options.timeout = std::min(options.timeout, kMemberProbeTimeout);
+    options.dial_timeout = std::min(options.dial_timeout, kMemberProbeTimeout);
     return options;
   }
 
   // Prints to standard error, because standard output is reserved for the final response.
-  void Tell(std::string& last, std::string text) {
+  void PrintIfChanged(std::string& last, std::string text) {
     if (text == last) return;
     last = std::move(text);
-    session_.Err(last + "\n");
+    context_.Err(last + "\n");
   }
 
-  Session& session_;
-  const Replacement routine_;
+  CommandContext& context_;
+  const ReplacePlanner planner_;
   const std::string old_member_;
   const std::string url_;
   const std::string name_;
-  bool looked_ = false;  // The cluster has responded at least once.
-  std::string step_;     // These three hold the last message of each kind.
-  std::string why_not_yet_;
+  bool reached_ = false;  // The cluster has responded at least once.
+  std::string step_;      // These three hold the last message of each kind.
+  std::string last_error_;
   std::string progress_;
   steady_clock::time_point last_progress_;
-  std::string end_;  // Set by the final step.
+  std::string output_;  // Set by the final step.
 };
 
 class MemberReplaceCommand final : public Command {
@@ -234,18 +235,18 @@ class MemberReplaceCommand final : public Command {
         .Add("timeout", &timeout_, "how long to wait for the new member to start and to get the data");
   }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (parsed.arguments.size() != 2) {
-      return session.Fail(
+      return context.Fail(
           BadArguments("member replace needs the old member and the peer URL of the new one"));
     }
     const std::string& url = parsed.arguments[1];
-    if (absl::Status status = CheckPeerUrls({url}); !status.ok()) return session.Fail(status);
-    if (absl::Status status = session.Prepare(); !status.ok()) {
-      return session.Fail(status);
+    if (absl::Status status = CheckPeerUrls({url}); !status.ok()) return context.Fail(status);
+    if (absl::Status status = context.Prepare(); !status.ok()) {
+      return context.Fail(status);
     }
-    const absl::StatusOr<std::string> end = Replacer(session, parsed.arguments[0], url, name_).Run(timeout_);
-    return end.ok() ? session.Out(*end) : session.Fail(end.status());
+    const absl::StatusOr<std::string> end = Replacer(context, parsed.arguments[0], url, name_).Run(timeout_);
+    return end.ok() ? context.Out(*end) : context.Fail(end.status());
   }
 
  private:

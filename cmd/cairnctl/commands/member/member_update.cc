@@ -21,23 +21,23 @@ class MemberUpdateCommand final : public Command {
     flags.Add("peer-urls", &peer_urls_, "comma separated peer URLs for the updated member");
   }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     const absl::StatusOr<std::string> argument = MemberArgument(parsed.arguments);
-    if (!argument.ok()) return session.Fail(argument.status());
+    if (!argument.ok()) return context.Fail(argument.status());
     const absl::StatusOr<std::vector<std::string>> urls = PeerUrls(peer_urls_);
-    if (!urls.ok()) return session.Fail(urls.status());
+    if (!urls.ok()) return context.Fail(urls.status());
     // etcd 3.4 crashes on an invalid URL.
-    if (absl::Status status = CheckPeerUrls(*urls); !status.ok()) return session.Fail(status);
-    if (absl::Status status = session.Prepare(); !status.ok()) {
-      return session.Fail(status);
+    if (absl::Status status = CheckPeerUrls(*urls); !status.ok()) return context.Fail(status);
+    if (absl::Status status = context.Prepare(); !status.ok()) {
+      return context.Fail(status);
     }
-    const absl::StatusOr<std::uint64_t> member = ResolveMember(session, *argument);
-    if (!member.ok()) return session.Fail(member.status());
+    const absl::StatusOr<std::uint64_t> member = ResolveMember(context, *argument);
+    if (!member.ok()) return context.Fail(member.status());
     const absl::StatusOr<pb::MemberUpdateResponse> response =
-        session.client().cluster().MemberUpdate(*member, *urls, session.call_options());
-    if (!response.ok()) return session.Fail(response.status());
-    return session.Out(
-        session.printer().MemberChange(MemberSentence(*member, "updated in", response->header()), *response));
+        context.client().cluster().MemberUpdate(*member, *urls, context.call_options());
+    if (!response.ok()) return context.Fail(response.status());
+    return context.Out(
+        context.printer().MemberChange(MemberMessage(*member, "updated in", response->header()), *response));
   }
 
  private:

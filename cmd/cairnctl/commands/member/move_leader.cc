@@ -24,25 +24,25 @@ class MoveLeaderCommand final : public Command {
   const Usage& usage() const override { return kMoveLeaderUsage; }
   void AddFlags(FlagSet&) override {}
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (parsed.arguments.size() != 1)
-      return session.Fail(BadArguments("move-leader command needs 1 argument"));
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
-    const absl::StatusOr<std::uint64_t> target = ResolveMember(session, parsed.arguments[0]);
-    if (!target.ok()) return session.Fail(target.status());
-    kv::client::Client& client = session.client();
-    const EndpointSearch leader = FindEndpoint(session, [](const pb::StatusResponse& status) {
+      return context.Fail(BadArguments("move-leader command needs 1 argument"));
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
+    const absl::StatusOr<std::uint64_t> target = ResolveMember(context, parsed.arguments[0]);
+    if (!target.ok()) return context.Fail(target.status());
+    kv::client::Client& client = context.client();
+    const EndpointSearch leader = FindEndpoint(context, [](const pb::StatusResponse& status) {
       return status.header().member_id() == status.leader();
     });
     if (leader.found.has_value()) {
       const absl::StatusOr<pb::MoveLeaderResponse> response =
-          client.maintenance().MoveLeader(leader.found->endpoint, *target, session.call_options());
-      if (!response.ok()) return session.Fail(response.status());
-      return session.Out(session.printer().MoveLeader(leader.found->status.leader(), *target, *response));
+          client.maintenance().MoveLeader(leader.found->endpoint, *target, context.call_options());
+      if (!response.ok()) return context.Fail(response.status());
+      return context.Out(context.printer().MoveLeader(leader.found->status.leader(), *target, *response));
     }
     // An unreachable member may have been the leader, so its error is the better explanation.
-    if (!leader.failure.ok()) return session.Fail(leader.failure);
-    return session.Fail(
+    if (!leader.failure.ok()) return context.Fail(leader.failure);
+    return context.Fail(
         BadArguments(fmt::format("no leader endpoint given at [{}]", client.endpoints().Names())));
   }
 };

@@ -28,29 +28,29 @@ struct ReplacePlan {
 //
 // The step follows from the membership alone, so an interrupted command resumes when it is run again. Does no
 // I/O except through `is_healthy`.
-class Replacement {
+class ReplacePlanner {
  public:
   // `old_member` is a hexadecimal ID or a name. `url` is the new member's peer URL.
-  Replacement(std::string old_member, std::string url)
+  ReplacePlanner(std::string old_member, std::string url)
       : old_member_(std::move(old_member)), url_(std::move(url)) {}
 
   // Whether a member serves a linearizable read.
-  using Answers = absl::FunctionRef<bool(const pb::Member& member)>;
+  using HealthCheck = absl::FunctionRef<bool(const pb::Member& member)>;
 
   // `members` must come from a linearizable read. Errors include advice.
-  absl::StatusOr<ReplacePlan> Next(const pb::MemberListResponse& members, Answers answers) const;
+  absl::StatusOr<ReplacePlan> Next(const pb::MemberListResponse& members, HealthCheck is_healthy) const;
 
   // Whether a failed step may succeed later or has already taken effect.
-  static bool PassesWithTime(const absl::Status& status);
+  static bool IsRetryable(const absl::Status& status);
 
   // An unresolvable peer URL, given to the old member to free its real one.
-  static std::string ParkedUrl(const pb::Member& old_member);
+  static std::string PlaceholderUrl(const pb::Member& old_member);
 
  private:
   // Null if there is none.
   absl::StatusOr<const pb::Member*> FindOld(const pb::MemberListResponse& members,
                                             const pb::Member* new_member) const;
-  absl::StatusOr<ReplacePlan> SameMember(const pb::Member& member, Answers answers) const;
+  absl::StatusOr<ReplacePlan> SameMember(const pb::Member& member, HealthCheck is_healthy) const;
   absl::StatusOr<ReplacePlan> WithoutOld(const pb::Member* new_member) const;
 
   const std::string old_member_;

@@ -29,12 +29,12 @@ struct ComparedCluster {
   [[nodiscard]] absl::StatusOr<api::ResponseHeader> Header() const {
     api::RangeRequest request;
     request.set_key(std::string(1, '\0'));
-    CAIRN_ASSIGN_OR_RETURN(const api::RangeResponse response, Named(client.kv().Get(request, call)));
+    CAIRN_ASSIGN_OR_RETURN(const api::RangeResponse response, Annotated(client.kv().Get(request, call)));
     return response.header();
   }
 
   template <typename T>
-  [[nodiscard]] absl::StatusOr<T> Named(absl::StatusOr<T> result) const {
+  [[nodiscard]] absl::StatusOr<T> Annotated(absl::StatusOr<T> result) const {
     if (!result.ok()) return Annotate(result.status(), name);
     return result;
   }
@@ -70,7 +70,7 @@ class KeyScan {
       request_.set_limit(request_.limit() / 2);
       page = cluster_.client.kv().Get(request_, cluster_.call);
     }
-    CAIRN_ASSIGN_OR_RETURN(page_, cluster_.Named(std::move(page)));
+    CAIRN_ASSIGN_OR_RETURN(page_, cluster_.Annotated(std::move(page)));
     next_ = 0;
     total_ = std::max(total_, page_.count());
     if (page_.kvs().empty()) return absl::OkStatus();
@@ -95,10 +95,10 @@ using Roles = std::map<std::string, std::pair<kv::KeyIntervals, kv::KeyIntervals
 
 absl::StatusOr<Users> UsersOf(const ComparedCluster& cluster) {
   kv::client::Auth auth(cluster.client.caller());
-  CAIRN_ASSIGN_OR_RETURN(const auto list, cluster.Named(auth.UserList(cluster.call)));
+  CAIRN_ASSIGN_OR_RETURN(const auto list, cluster.Annotated(auth.UserList(cluster.call)));
   Users users;
   for (const std::string& name : list.users()) {
-    CAIRN_ASSIGN_OR_RETURN(const auto user, cluster.Named(auth.UserGet(name, cluster.call)));
+    CAIRN_ASSIGN_OR_RETURN(const auto user, cluster.Annotated(auth.UserGet(name, cluster.call)));
     users[name].insert(user.roles().begin(), user.roles().end());
   }
   return users;
@@ -116,12 +116,12 @@ absl::StatusOr<bool> IsCairn(const ComparedCluster& cluster) {
 
 absl::StatusOr<Roles> RolesOf(const ComparedCluster& cluster) {
   kv::client::Auth auth(cluster.client.caller());
-  CAIRN_ASSIGN_OR_RETURN(const auto list, cluster.Named(auth.RoleList(cluster.call)));
+  CAIRN_ASSIGN_OR_RETURN(const auto list, cluster.Annotated(auth.RoleList(cluster.call)));
   Roles roles;
   for (const std::string& name : list.roles()) {
     auto& [readable, writable] = roles[name];
     if (name == "root") continue;  // Always has full access, which etcd versions report differently.
-    CAIRN_ASSIGN_OR_RETURN(const auto role, cluster.Named(auth.RoleGet(name, cluster.call)));
+    CAIRN_ASSIGN_OR_RETURN(const auto role, cluster.Annotated(auth.RoleGet(name, cluster.call)));
     for (authpb::Permission permission : role.perm()) {
       if (permission.key().empty() && !permission.range_end().empty()) {
         CAIRN_ASSIGN_OR_RETURN(const bool is_lowest_key, IsCairn(cluster));
@@ -162,8 +162,8 @@ class ClusterComparer {
     if (source.cluster_id() == destination.cluster_id())
       result_.warnings.emplace_back("source and destination have the same cluster ID");
     if (destination.revision() < result_.revision && result_.revision <= source.revision()) {
-      Differ(fmt::format("the destination is only at revision {}; --rev compares an earlier state",
-                         destination.revision()));
+      AddDifference(fmt::format("the destination is only at revision {}; --rev compares an earlier state",
+                                destination.revision()));
       return result_;
     }
     CAIRN_RETURN_IF_ERROR(CompareKeys());
@@ -173,8 +173,8 @@ class ClusterComparer {
     CAIRN_ASSIGN_OR_RETURN(const bool source_auth, HasAuthEnabled(source_));
     CAIRN_ASSIGN_OR_RETURN(const bool destination_auth, HasAuthEnabled(destination_));
     if (source_auth != destination_auth)
-      Differ(fmt::format("authentication is enabled only in the {}",
-                         (source_auth ? source_ : destination_).name));
+      AddDifference(fmt::format("authentication is enabled only in the {}",
+                                (source_auth ? source_ : destination_).name));
     for (const ComparedCluster* cluster : {&source_, &destination_}) {
       CAIRN_ASSIGN_OR_RETURN(const api::ResponseHeader now, cluster->Header());
       if (now.revision() == result_.revision) continue;
@@ -216,7 +216,7 @@ class ClusterComparer {
     if (left.version() != right.version()) fields.emplace_back("version");
     if (left.lease() != right.lease()) fields.emplace_back("lease");
     if (!fields.empty())
-      return Differ(fmt::format("key {} differs in {}", Quoted(left.key()), fmt::join(fields, ", ")));
+      return AddDifference(fmt::format("key {} differs in {}", Quoted(left.key()), fmt::join(fields, ", ")));
     if (left.lease() != 0) leases_.insert(left.lease());
   }
 
@@ -229,8 +229,8 @@ class ClusterComparer {
       if (!left || !right) continue;
       ++result_.leases;
       if (left != right)
-        Differ(fmt::format("lease {:016x} has a TTL of {} s in the source and {} s in the destination", id,
-                           *left, *right));
+        AddDifference(fmt::format("lease {:016x} has a TTL of {} s in the source and {} s in the destination",
+                                  id, *left, *right));
     }
     return absl::OkStatus();
   }
@@ -238,7 +238,7 @@ class ClusterComparer {
   // Returns 0 for a missing lease, or nullopt if it may have expired after the compared revision.
   absl::StatusOr<std::optional<std::int64_t>> GrantedTtl(const ComparedCluster& cluster,
                                                          std::int64_t id) const {
-    CAIRN_ASSIGN_OR_RETURN(const auto lease, cluster.Named(cluster.client.lease().TimeToLive(
+    CAIRN_ASSIGN_OR_RETURN(const auto lease, cluster.Annotated(cluster.client.lease().TimeToLive(
                                                  id, kv::client::AttachedKeys::kLeaveOut, cluster.call)));
     if (lease.grantedttl() > 0) return std::optional(lease.grantedttl());
     CAIRN_ASSIGN_OR_RETURN(const api::ResponseHeader now, cluster.Header());
@@ -261,7 +261,7 @@ class ClusterComparer {
       if (other.empty()) {
         OnlyIn(source_, kind, name);
       } else if (other.mapped() != grants) {
-        Differ(fmt::format("{} {} differs in {}", kind, Quoted(name), granted));
+        AddDifference(fmt::format("{} {} differs in {}", kind, Quoted(name), granted));
       }
     }
     for (const auto& [name, grants] : right) OnlyIn(destination_, kind, name);
@@ -269,10 +269,10 @@ class ClusterComparer {
   }
 
   void OnlyIn(const ComparedCluster& cluster, std::string_view kind, std::string_view name) {
-    Differ(fmt::format("{} {} is only in the {}", kind, Quoted(name), cluster.name));
+    AddDifference(fmt::format("{} {} is only in the {}", kind, Quoted(name), cluster.name));
   }
 
-  void Differ(std::string text) {
+  void AddDifference(std::string text) {
     ++result_.differences;
     if (result_.examples.size() < kExamplesMax) result_.examples.push_back(std::move(text));
   }

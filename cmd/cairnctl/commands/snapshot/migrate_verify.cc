@@ -34,30 +34,30 @@ class MigrateVerifyCommand final : public Command {
     destination_.AddFlags(flags);
   }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (parsed.arguments.size() != 1)
-      return session.Fail(BadArguments("migrate verify takes one destination argument"));
-    if (revision_ < 0) return session.Fail(BadArguments("--rev must not be negative"));
-    const absl::StatusOr<ClusterComparison> result = Compare(session, parsed.arguments[0]);
-    if (!result.ok()) return session.Fail(result.status());
-    for (const std::string& warning : result->warnings) session.Err(fmt::format("Warning: {}\n", warning));
+      return context.Fail(BadArguments("migrate verify takes one destination argument"));
+    if (revision_ < 0) return context.Fail(BadArguments("--rev must not be negative"));
+    const absl::StatusOr<ClusterComparison> result = Compare(context, parsed.arguments[0]);
+    if (!result.ok()) return context.Fail(result.status());
+    for (const std::string& warning : result->warnings) context.Err(fmt::format("Warning: {}\n", warning));
     if (result->differences == 0) {
-      return session.Out(fmt::format("Equal at revision {} (keys: {}, leases: {}, users: {}, roles: {})\n",
+      return context.Out(fmt::format("Equal at revision {} (keys: {}, leases: {}, users: {}, roles: {})\n",
                                      result->revision, result->keys, result->leases, result->users,
                                      result->roles));
     }
     const ExitCode written =
-        session.Out(fmt::format("{}\nDifferences at revision {}: {}\n", fmt::join(result->examples, "\n"),
+        context.Out(fmt::format("{}\nDifferences at revision {}: {}\n", fmt::join(result->examples, "\n"),
                                 result->revision, result->differences));
     return written == kSuccess ? kDamaged : written;
   }
 
  private:
-  absl::StatusOr<ClusterComparison> Compare(Session& session, const std::string& addresses) const {
-    CAIRN_RETURN_IF_ERROR(session.PrepareClient());
-    CAIRN_ASSIGN_OR_RETURN(const auto destination, destination_.Connect(session, addresses));
-    return CompareClusters(session.client(), *destination, revision_, session.call_options(),
-                           ProgressLines(session));
+  absl::StatusOr<ClusterComparison> Compare(CommandContext& context, const std::string& addresses) const {
+    CAIRN_RETURN_IF_ERROR(context.PrepareClient());
+    CAIRN_ASSIGN_OR_RETURN(const auto destination, destination_.Connect(context, addresses));
+    return CompareClusters(context.client(), *destination, revision_, context.call_options(),
+                           ProgressLines(context));
   }
 
   std::int64_t revision_ = 0;

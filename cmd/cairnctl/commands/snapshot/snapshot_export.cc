@@ -29,15 +29,15 @@ class SnapshotExportCommand final : public Command {
     flags.Add("output", &output_, "the file to create; it must not exist");
   }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (parsed.arguments.size() != 1 || output_.empty()) {
-      return session.Fail(BadArguments("snapshot export requires exactly one argument, and --output"));
+      return context.Fail(BadArguments("snapshot export requires exactly one argument, and --output"));
     }
-    const Interrupt interrupt;
+    const InterruptHandler interrupt;
     const absl::StatusOr<kv::Revision> revision =
-        kv::ExportBackup(parsed.arguments[0], output_, ProgressLines(session, interrupt.token()));
-    if (!revision.ok()) return session.Fail(revision.status());
-    return session.Out(
+        kv::ExportBackup(parsed.arguments[0], output_, ProgressLines(context, interrupt.token()));
+    if (!revision.ok()) return context.Fail(revision.status());
+    return context.Out(
         fmt::format("Exported revision {} to {}\n", revision->value(), PrintableName(output_)));
   }
 

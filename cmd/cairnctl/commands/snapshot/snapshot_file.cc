@@ -42,33 +42,33 @@ SnapshotFile::~SnapshotFile() {
 }
 
 absl::Status SnapshotFile::Append(std::string_view bytes) {
-  waiting_.append(bytes);
-  return waiting_.size() < kWriteBytes + kv::Sha256::kBytes ? absl::OkStatus() : Write(kv::Sha256::kBytes);
+  buffer_.append(bytes);
+  return buffer_.size() < kWriteBytes + kv::Sha256::kBytes ? absl::OkStatus() : Write(kv::Sha256::kBytes);
 }
 
 absl::Status SnapshotFile::Write(std::size_t keep) {
-  const std::string_view bytes = std::string_view(waiting_).substr(0, waiting_.size() - keep);
+  const std::string_view bytes = std::string_view(buffer_).substr(0, buffer_.size() - keep);
   CAIRN_RETURN_IF_ERROR(files::Append(part_, bytes));
   digest_.Add(bytes);
   written_ += bytes.size();
-  waiting_.erase(0, bytes.size());
+  buffer_.erase(0, bytes.size());
   if (written_ - synced_ < kSyncBytes) return absl::OkStatus();
   synced_ = written_;
   return files::Sync(part_);
 }
 
 absl::Status SnapshotFile::Finish() {
-  if (waiting_.size() >= kv::Sha256::kBytes) CAIRN_RETURN_IF_ERROR(Write(kv::Sha256::kBytes));
-  if (waiting_.size() != kv::Sha256::kBytes || written_ % kPageBytes != 0) {
+  if (buffer_.size() >= kv::Sha256::kBytes) CAIRN_RETURN_IF_ERROR(Write(kv::Sha256::kBytes));
+  if (buffer_.size() != kv::Sha256::kBytes || written_ % kPageBytes != 0) {
     return absl::DataLossError(fmt::format(
         "the snapshot ended after {} bytes, which are not whole blocks and a checksum: take it once more",
-        written_ + waiting_.size()));
+        written_ + buffer_.size()));
   }
-  if (digest_.Finish() != waiting_) {
+  if (digest_.Finish() != buffer_) {
     return absl::DataLossError(
         fmt::format("the {} bytes received do not match their SHA-256: take it once more", written_));
   }
-  CAIRN_RETURN_IF_ERROR(files::Append(part_, waiting_));
+  CAIRN_RETURN_IF_ERROR(files::Append(part_, buffer_));
   CAIRN_RETURN_IF_ERROR(files::Sync(part_));
   CAIRN_RETURN_IF_ERROR(files::Rename(part_, path_));
   finished_ = true;

@@ -34,7 +34,7 @@ class SnapshotFile {
 
   const std::string path_;
   const std::string part_;
-  std::string waiting_;  // Unwritten bytes, which may end in the digest.
+  std::string buffer_;  // Unwritten bytes, which may end in the digest.
   std::uint64_t written_ = 0;
   std::uint64_t synced_ = 0;  // The value of written_ at the last sync.
   kv::Sha256 digest_;         // Covers the written bytes.

@@ -52,17 +52,17 @@ class SnapshotRestoreCommand final : public Command {
     flags_ = &flags;
   }
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (parsed.arguments.size() != 1) {
-      return session.Fail(BadArguments("snapshot restore requires exactly one argument"));
+      return context.Fail(BadArguments("snapshot restore requires exactly one argument"));
     }
-    const absl::StatusOr<node::RestoredMember> member = Restore(session, parsed.arguments[0]);
-    if (!member.ok()) return session.Fail(member.status());
-    session.Err(fmt::format("restored revision {} as member {:x} of the new cluster {:x}\n",
+    const absl::StatusOr<node::RestoredMember> member = Restore(context, parsed.arguments[0]);
+    if (!member.ok()) return context.Fail(member.status());
+    context.Err(fmt::format("restored revision {} as member {:x} of the new cluster {:x}\n",
                             member->store.revision.value(), member->identity.member.value(),
                             member->identity.cluster.value()));
     if (initial_cluster_.find(',') != std::string::npos && !flags_->IsSet("initial-cluster-token")) {
-      session.Err(
+      context.Err(
           "restoring this backup again with the same flags creates the same cluster: if a member of "
           "an earlier restore may still run, give an --initial-cluster-token that was never used\n");
     }
@@ -70,7 +70,7 @@ class SnapshotRestoreCommand final : public Command {
   }
 
  private:
-  absl::StatusOr<node::RestoredMember> Restore(Session& session, const std::string& path) {
+  absl::StatusOr<node::RestoredMember> Restore(CommandContext& context, const std::string& path) {
     const bool from_etcd = kv::etcd::IsSource(path);
     if (from_etcd && !flags_->IsSet("bump-revision")) bump_ = 0;
     CAIRN_RETURN_IF_ERROR(CheckBump());
@@ -78,7 +78,7 @@ class SnapshotRestoreCommand final : public Command {
     const auto digest = skip_hash_check_ ? kv::BackupDigest::kOptional : kv::BackupDigest::kRequired;
     if (from_etcd) {
       CAIRN_ASSIGN_OR_RETURN(kv::etcd::Snapshot source,
-                             kv::etcd::OpenSource(path, digest, ProgressLines(session)));
+                             kv::etcd::OpenSource(path, digest, ProgressLines(context)));
       const auto convert = [&source](const std::string& directory, const kv::RestoreOptions& options) {
         return kv::ImportStore(source, directory, options);
       };

@@ -26,29 +26,29 @@ constexpr Usage kSnapshotSaveUsage = {
 };
 
 // The member first syncs its own files, which can be slow.
-constexpr std::chrono::milliseconds kPatience{30'000};
+constexpr std::chrono::milliseconds kSnapshotChunkTimeout{30'000};
 
 class SnapshotSaveCommand final : public Command {
  public:
   const Usage& usage() const override { return kSnapshotSaveUsage; }
   void AddFlags(FlagSet& /*flags*/) override {}
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (parsed.arguments.size() != 1) {
-      return session.Fail(BadArguments("snapshot save expects one argument"));
+      return context.Fail(BadArguments("snapshot save expects one argument"));
     }
-    if (absl::Status status = session.PrepareClient(); !status.ok()) return session.Fail(status);
-    const absl::StatusOr<std::size_t> endpoint = ChooseEndpoint(session);
-    if (!endpoint.ok()) return session.Fail(endpoint.status());
+    if (absl::Status status = context.PrepareClient(); !status.ok()) return context.Fail(status);
+    const absl::StatusOr<std::size_t> endpoint = ChooseEndpoint(context);
+    if (!endpoint.ok()) return context.Fail(endpoint.status());
     const std::string& path = parsed.arguments[0];
-    if (absl::Status status = Save(session, *endpoint, path); !status.ok()) return session.Fail(status);
-    return session.Out(fmt::format("Snapshot saved at {}\n", PrintableName(path)));
+    if (absl::Status status = Save(context, *endpoint, path); !status.ok()) return context.Fail(status);
+    return context.Out(fmt::format("Snapshot saved at {}\n", PrintableName(path)));
   }
 
  private:
   // A member without a leader may be far behind, but after the loss of a quorum there is no other.
-  static absl::StatusOr<std::size_t> ChooseEndpoint(Session& session) {
-    const EndpointSearch search = FindEndpoint(session, [](const pb::StatusResponse& status) {
+  static absl::StatusOr<std::size_t> ChooseEndpoint(CommandContext& context) {
+    const EndpointSearch search = FindEndpoint(context, [](const pb::StatusResponse& status) {
       return status.leader() != 0 && !status.islearner();
     });
     if (search.found.has_value()) return search.found->endpoint;
@@ -56,11 +56,11 @@ class SnapshotSaveCommand final : public Command {
     return search.failure;
   }
 
-  static absl::Status Save(Session& session, std::size_t endpoint, const std::string& path) {
+  static absl::Status Save(CommandContext& context, std::size_t endpoint, const std::string& path) {
     CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<SnapshotFile> file, SnapshotFile::Create(path));
-    kv::client::CallOptions options = session.call_options();
-    options.timeout = std::max(options.timeout, kPatience);
-    CAIRN_RETURN_IF_ERROR(session.client().maintenance().Snapshot(
+    kv::client::CallOptions options = context.call_options();
+    options.timeout = std::max(options.timeout, kSnapshotChunkTimeout);
+    CAIRN_RETURN_IF_ERROR(context.client().maintenance().Snapshot(
         endpoint, options, [&file](const pb::SnapshotResponse& part) { return file->Append(part.blob()); }));
     return file->Finish();
   }

@@ -19,10 +19,10 @@ constexpr Usage kSnapshotStatusUsage = {
     .examples = "cairnctl snapshot status backup.db -w table",
 };
 
-absl::StatusOr<SnapshotStatus> Examine(Session& session, const std::string& path) {
+absl::StatusOr<SnapshotStatus> Examine(CommandContext& context, const std::string& path) {
   if (kv::etcd::IsSource(path)) {
     CAIRN_ASSIGN_OR_RETURN(kv::etcd::Snapshot source,
-                           kv::etcd::OpenSource(path, kv::BackupDigest::kOptional, ProgressLines(session)));
+                           kv::etcd::OpenSource(path, kv::BackupDigest::kOptional, ProgressLines(context)));
     CAIRN_ASSIGN_OR_RETURN(const kv::etcd::Snapshot::Summary summary, source.Summarize());
     return SnapshotStatus{.hash = summary.hash,
                           .revision = summary.revision.value(),
@@ -32,7 +32,7 @@ absl::StatusOr<SnapshotStatus> Examine(Session& session, const std::string& path
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::BackupBytesInput> input, kv::OpenBackupFile(path));
   CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<kv::BackupReader> backup,
                          kv::BackupReader::Open(std::move(input), kv::BackupDigest::kOptional));
-  CAIRN_RETURN_IF_ERROR(backup->ReadToTheEnd());
+  CAIRN_RETURN_IF_ERROR(backup->VerifyRemaining());
   return SnapshotStatus{.hash = static_cast<std::uint32_t>(backup->checksum()),
                         .revision = backup->info().revision.value(),
                         .keys = backup->info().keys,
@@ -44,14 +44,14 @@ class SnapshotStatusCommand final : public Command {
   const Usage& usage() const override { return kSnapshotStatusUsage; }
   void AddFlags(FlagSet& /*flags*/) override {}
 
-  int Run(Session& session, const FlagSet::Parsed& parsed) override {
+  int Run(CommandContext& context, const FlagSet::Parsed& parsed) override {
     if (parsed.arguments.size() != 1) {
-      return session.Fail(BadArguments("snapshot status requires exactly one argument"));
+      return context.Fail(BadArguments("snapshot status requires exactly one argument"));
     }
-    if (absl::Status status = session.Prepare(); !status.ok()) return session.Fail(status);
-    const absl::StatusOr<SnapshotStatus> status = Examine(session, parsed.arguments[0]);
-    if (!status.ok()) return session.Fail(status.status());
-    return session.Out(session.printer().Snapshot(*status));
+    if (absl::Status status = context.Prepare(); !status.ok()) return context.Fail(status);
+    const absl::StatusOr<SnapshotStatus> status = Examine(context, parsed.arguments[0]);
+    if (!status.ok()) return context.Fail(status.status());
+    return context.Out(context.printer().Snapshot(*status));
   }
 };
 

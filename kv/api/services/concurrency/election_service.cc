@@ -23,7 +23,7 @@ using v3electionpb::ProclaimRequest;
 using v3electionpb::ResignRequest;
 
 absl::Status NotLeading() { return absl::UnknownError("election: not leader"); }
-absl::Status NobodyLeads() { return absl::UnknownError("election: no leader"); }
+absl::Status NoElectionLeader() { return absl::UnknownError("election: no leader"); }
 absl::Status LeaderFieldMissing() { return absl::UnknownError("\"leader\" field must be provided"); }
 
 // --- Campaign ---
@@ -38,7 +38,7 @@ absl::StatusOr<QueueRequest> DecodeCampaign(std::string_view bytes) {
                       .value = std::move(*request.mutable_value())};
 }
 
-grpc::ByteBuffer AnswerCampaign(const Backend& backend, const QueueFront& front) {
+grpc::ByteBuffer EncodeCampaignResponse(const Backend& backend, const QueueFront& front) {
   v3electionpb::CampaignResponse response;
   FillHeader(backend, front.revision, response);
   LeaderKey& leader = *response.mutable_leader();
@@ -51,7 +51,7 @@ grpc::ByteBuffer AnswerCampaign(const Backend& backend, const QueueFront& front)
 
 constexpr QueueRecipe kCampaign = {
     .decode = &DecodeCampaign,
-    .answer = &AnswerCampaign,
+    .encode_response = &EncodeCampaignResponse,
     .old_value = QueueRecipe::OldValue::kIsReplaced,
     // etcd would report a candidate whose key was deleted as the leader.
     .key_is_gone = &NotLeading,
@@ -79,12 +79,12 @@ Task GrantLeaseForLeader(UnaryCall& call, LeaseId& lease) {
 
 // --- Leader ---
 
-absl::Status RespondWithLeader(UnaryCall& call, const absl::StatusOr<KvResult>& answer) {
-  const auto front = DecodeAnswer<etcdserverpb::RangeResponse>(answer);
+absl::Status RespondWithLeader(UnaryCall& call, const absl::StatusOr<KvResult>& result) {
+  const auto front = DecodeResponse<etcdserverpb::RangeResponse>(result);
   if (!front.ok()) return InnerError(front.status());
-  if (front->kvs().empty()) return NobodyLeads();
+  if (front->kvs().empty()) return NoElectionLeader();
   v3electionpb::LeaderResponse response;
-  FillHeader(call.backend(), answer->revision, response);
+  FillHeader(call.backend(), result->revision, response);
   *response.mutable_kv() = front->kvs(0);
   return call.Respond(response);
 }
@@ -119,12 +119,12 @@ Task ServeLeader(UnaryCall& call) {
 
   ReadLimits limits = kSmallRead;
   const auto read = [&front, &limits](Backend& backend) -> absl::StatusOr<KvResult> {
-    CAIRN_ASSIGN_OR_RETURN(ReadAnswer range, backend.deps.reader.Range(front, limits));
+    CAIRN_ASSIGN_OR_RETURN(EncodedResponse range, backend.deps.reader.Range(front, limits));
     return ResultOf(std::move(range));
   };
   const absl::StatusOr<KvResult> result = read(call.backend());
-  if (!IsTooMuch(result.status())) co_return RespondWithLeader(call, result);
-  limits = {.max_bytes = call.backend().options.max_response_bytes, .abandoned = &call.cancelled()};
+  if (!ExceedsReadLimits(result.status())) co_return RespondWithLeader(call, result);
+  limits = {.max_bytes = call.backend().options.max_response_bytes, .cancelled = &call.cancelled()};
   const absl::Status status = co_await call.RunOn(call.backend().range_worker, read).IgnoreCancellation();
   if (!status.ok()) co_return InnerError(status);
   co_return RespondWithLeader(call, std::move(call.result()));

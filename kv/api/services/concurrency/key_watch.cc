@@ -13,7 +13,7 @@ using etcdserverpb::WatchResponse;
 KeyWatch::KeyWatch(GenericCall& call, absl::AnyInvocable<void()> on_wake)
     : call_(call),
       on_wake_(std::move(on_wake)),
-      waker_(std::make_shared<Waker>(call.poller().mailbox(), static_cast<Mail&>(*this))) {}
+      waker_(std::make_shared<Waker>(call.poller().completions(), static_cast<Completion&>(*this))) {}
 
 void KeyWatch::Open(std::span<const etcdserverpb::WatchCreateRequest> watches) {
   // A new stream, so that responses to the old watches cannot be mistaken for new ones.
@@ -37,10 +37,10 @@ std::optional<WatchResponse> KeyWatch::Take() {
   return std::nullopt;
 }
 
-void KeyWatch::OnMail() {
+void KeyWatch::OnCompletion() {
   waker_->Delivered();
   on_wake_();
-  call_.EndIfOver();  // May destroy this.
+  call_.DestroyIfDone();  // May destroy this.
 }
 
 bool IsCompacted(const WatchResponse& canceled) { return canceled.compact_revision() != 0; }

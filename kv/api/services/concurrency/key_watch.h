@@ -17,7 +17,7 @@ namespace cairn::kv::api {
 // A stream driver's internal watch. Poller thread only. `on_wake` is called when Take() may have a response,
 // sometimes spuriously, and the call may be destroyed after it. The driver must live until MaybeDetach()
 // returns true.
-class KeyWatch final : private Mail {
+class KeyWatch final : private Completion {
  public:
   KeyWatch(GenericCall& call, absl::AnyInvocable<void()> on_wake);
 
@@ -32,7 +32,7 @@ class KeyWatch final : private Mail {
   [[nodiscard]] bool MaybeDetach() { return waker_->DetachUnlessPending(); }
 
  private:
-  void OnMail() override;
+  void OnCompletion() override;
 
   GenericCall& call_;
   absl::AnyInvocable<void()> on_wake_;

@@ -21,7 +21,7 @@ absl::StatusOr<QueueRequest> DecodeLock(std::string_view bytes) {
       .name = std::move(*request.mutable_name()), .lease = LeaseId{request.lease()}, .value = {}};
 }
 
-grpc::ByteBuffer AnswerLock(const Backend& backend, const QueueFront& front) {
+grpc::ByteBuffer EncodeLockResponse(const Backend& backend, const QueueFront& front) {
   v3lockpb::LockResponse response;
   FillHeader(backend, front.revision, response);
   response.set_key(front.key.key());
@@ -30,7 +30,7 @@ grpc::ByteBuffer AnswerLock(const Backend& backend, const QueueFront& front) {
 
 constexpr QueueRecipe kLock = {
     .decode = &DecodeLock,
-    .answer = &AnswerLock,
+    .encode_response = &EncodeLockResponse,
     .old_value = QueueRecipe::OldValue::kStays,
     .key_is_gone = [] { return absl::UnknownError("mutex: session is expired"); },
 };

@@ -21,7 +21,8 @@ namespace {
 // slow client. Buffers one response of the hub.
 class ObserveStream final : public StreamDriver {
  public:
-  explicit ObserveStream(GenericCall& call) : call_(call), own_(call), watch_(call, [this] { Pump(); }) {}
+  explicit ObserveStream(GenericCall& call)
+      : call_(call), internal_(call), watch_(call, [this] { Pump(); }) {}
 
   void Start() override { call_.Read(); }
 
@@ -32,8 +33,10 @@ class ObserveStream final : public StreamDriver {
       return call_.Finish(MalformedRequest("LeaderRequest"));
     }
     name_ = std::move(*request.mutable_name());
-    own_.ReadBarrier([this](const absl::StatusOr<KvResult>& answer) {
-      if (Over(answer.status()) || Over(call_.Require(ReadAccessTo(FrontOf(name_, Revision{0}))))) return;
+    internal_.ReadBarrier([this](const absl::StatusOr<KvResult>& result) {
+      if (FinishIfFailed(result.status()) ||
+          FinishIfFailed(call_.Require(ReadAccessTo(FrontOf(name_, Revision{0})))))
+        return;
       ReadFront(Revision{0});
     });
   }
@@ -46,16 +49,16 @@ class ObserveStream final : public StreamDriver {
     Pump();
   }
 
-  void OnGone() override {
-    own_.Abandon();
-    Forget();
+  void OnCancelled() override {
+    internal_.Abandon();
+    ResetWatch();
   }
 
-  [[nodiscard]] bool Retire() override { return !own_.pending() && watch_.MaybeDetach(); }
+  [[nodiscard]] bool TryDetach() override { return !internal_.pending() && watch_.MaybeDetach(); }
 
  private:
-  [[nodiscard]] bool Over(const absl::Status& status) {
-    if (call_.finished() || call_.gone()) return true;
+  [[nodiscard]] bool FinishIfFailed(const absl::Status& status) {
+    if (call_.finished() || call_.done()) return true;
     if (status.ok()) return false;
     call_.Finish(InnerError(status));
     return true;
@@ -63,18 +66,18 @@ class ObserveStream final : public StreamDriver {
 
   // Revision{0} is the current revision.
   void ReadFront(Revision at) {
-    Forget();
-    own_.Read([range = FrontOf(name_, at)](Reader& reader,
-                                           const ReadLimits& limits) { return reader.Range(range, limits); },
-              [this, at](const absl::StatusOr<KvResult>& answer) { OnFront(at, answer); });
+    ResetWatch();
+    internal_.Read([range = FrontOf(name_, at)](
+                       Reader& reader, const ReadLimits& limits) { return reader.Range(range, limits); },
+                   [this, at](const absl::StatusOr<KvResult>& result) { OnFront(at, result); });
   }
 
-  void OnFront(Revision at, const absl::StatusOr<KvResult>& answer) {
-    const bool compacted = at != Revision{0} && absl::IsOutOfRange(answer.status());
-    if (compacted && !Over(absl::OkStatus())) return ReadFront(Revision{0});
-    const auto front = DecodeAnswer<etcdserverpb::RangeResponse>(answer);
-    if (Over(front.status())) return;
-    const Revision seen = at != Revision{0} ? at : answer->revision;
+  void OnFront(Revision at, const absl::StatusOr<KvResult>& result) {
+    const bool compacted = at != Revision{0} && absl::IsOutOfRange(result.status());
+    if (compacted && !FinishIfFailed(absl::OkStatus())) return ReadFront(Revision{0});
+    const auto front = DecodeResponse<etcdserverpb::RangeResponse>(result);
+    if (FinishIfFailed(front.status())) return;
+    const Revision seen = at != Revision{0} ? at : result->revision;
     followed_.clear();
     if (front->kvs().empty()) return Follow(PutsInto(name_, Next(seen)));
     followed_ = front->kvs(0).key();
@@ -84,14 +87,14 @@ class ObserveStream final : public StreamDriver {
 
   void Follow(const etcdserverpb::WatchCreateRequest& watch) { watch_.Open({&watch, 1}); }
 
-  void Forget() {
+  void ResetWatch() {
     watch_.Close();
     response_.Clear();
     next_event_ = 0;
   }
 
   void Pump() {
-    while (!writing_ && !own_.pending() && !call_.finished() && !call_.gone()) {
+    while (!writing_ && !internal_.pending() && !call_.finished() && !call_.done()) {
       if (next_event_ == response_.events_size()) {
         std::optional<etcdserverpb::WatchResponse> response = watch_.Take();
         if (!response) return;
@@ -124,7 +127,7 @@ class ObserveStream final : public StreamDriver {
   }
 
   GenericCall& call_;
-  OwnRequest own_;
+  InternalRequest internal_;
   KeyWatch watch_;
 
   std::string name_;

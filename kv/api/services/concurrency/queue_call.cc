@@ -17,7 +17,7 @@ namespace cairn::kv::api {
 namespace {
 
 using etcdserverpb::TxnResponse;
-using Answer = absl::StatusOr<KvResult>;
+using StepResult = absl::StatusOr<KvResult>;
 
 // Grants a lease if needed, joins the queue, replaces a differing value, then repeatedly finds the
 // predecessor and waits for its deletion.
@@ -31,7 +31,7 @@ using Answer = absl::StatusOr<KvResult>;
 class QueueCall final : public StreamDriver {
  public:
   QueueCall(GenericCall& call, const QueueRecipe& recipe)
-      : call_(call), recipe_(recipe), own_(call), watch_(call, [this] { OnWatch(); }) {}
+      : call_(call), recipe_(recipe), internal_(call), watch_(call, [this] { OnWatch(); }) {}
   ~QueueCall() override { ReleaseBytes(); }
 
   void Start() override { call_.Read(); }
@@ -52,19 +52,19 @@ class QueueCall final : public StreamDriver {
 
   void OnHalfClosed() override { call_.Finish(RequestMissing()); }
 
-  void OnGone() override {
+  void OnCancelled() override {
     // Once the response is sent the key stays: the client may have read it before disconnecting.
     if (call_.finished()) return;
-    call_.backend().metrics.CountGone();
+    call_.backend().metrics.CountCancelled();
     End(RequestCanceled());
   }
 
-  [[nodiscard]] bool EndsItself(const absl::Status& reason) override {
+  [[nodiscard]] bool HandleAbort(const absl::Status& reason) override {
     End(reason);
     return true;
   }
 
-  [[nodiscard]] bool Retire() override { return !own_.pending() && watch_.MaybeDetach(); }
+  [[nodiscard]] bool TryDetach() override { return !internal_.pending() && watch_.MaybeDetach(); }
 
  private:
   void Grant() {
@@ -72,14 +72,14 @@ class QueueCall final : public StreamDriver {
     etcdserverpb::LeaseGrantRequest grant;
     grant.set_id(id.value());
     grant.set_ttl(kGrantedLeaseSeconds);
-    own_.Propose(CommandKind::kLeaseGrant, grant,
-                 [this, id](const Answer& answer) { OnGranted(id, answer); });
+    internal_.Propose(CommandKind::kLeaseGrant, grant,
+                      [this, id](const StepResult& result) { OnGranted(id, result); });
   }
 
-  void OnGranted(LeaseId id, const Answer& answer) {
-    if (answer.status() == errors::LeaseExists() && !ending_) return Grant();
-    if (answer.ok()) granted_ = id;
-    if (Failed(answer.status())) return;
+  void OnGranted(LeaseId id, const StepResult& result) {
+    if (result.status() == errors::LeaseExists() && !ending_) return Grant();
+    if (result.ok()) granted_ = id;
+    if (Failed(result.status())) return;
     request_.lease = id;
     Join();
   }
@@ -87,14 +87,14 @@ class QueueCall final : public StreamDriver {
   void Join() {
     key_.emplace(request_.name, request_.lease);
     index_ = call_.backend().queue_indexes.Of(KeysOfQueue(request_.name));
-    own_.Propose(CommandKind::kTxn, JoinQueue(*key_, request_.value),
-                 [this](const Answer& answer) { OnJoined(answer); });
+    internal_.Propose(CommandKind::kTxn, JoinQueue(*key_, request_.value),
+                      [this](const StepResult& result) { OnJoined(result); });
   }
 
-  void OnJoined(const Answer& answer) {
-    const absl::StatusOr<TxnResponse> response = DecodeAnswer<TxnResponse>(answer);
+  void OnJoined(const StepResult& result) {
+    const absl::StatusOr<TxnResponse> response = DecodeResponse<TxnResponse>(result);
     if (!response.ok()) return (void)Failed(response.status());
-    const absl::StatusOr<Joined> joined = ReadJoined(*response, answer->revision);
+    const absl::StatusOr<Joined> joined = ReadJoined(*response, result->revision);
     if (joined.ok()) {
       created_ = joined->created;
       put_ = !joined->found;
@@ -105,47 +105,48 @@ class QueueCall final : public StreamDriver {
         recipe_.old_value == QueueRecipe::OldValue::kIsReplaced) {
       return Replace();
     }
-    Look();
+    CheckPosition();
   }
 
   void Replace() {
-    own_.Propose(CommandKind::kTxn, PutIfCreatedAt(key_->key(), created_, request_.value, request_.lease),
-                 [this](const Answer& answer) {
-                   const absl::StatusOr<TxnResponse> response = DecodeAnswer<TxnResponse>(answer);
-                   if (Failed(response.status())) return;
-                   if (!response->succeeded()) return End(recipe_.key_is_gone());
-                   Look();
-                 });
+    internal_.Propose(CommandKind::kTxn,
+                      PutIfCreatedAt(key_->key(), created_, request_.value, request_.lease),
+                      [this](const StepResult& result) {
+                        const absl::StatusOr<TxnResponse> response = DecodeResponse<TxnResponse>(result);
+                        if (Failed(response.status())) return;
+                        if (!response->succeeded()) return End(recipe_.key_is_gone());
+                        CheckPosition();
+                      });
   }
 
-  void Look() {
-    own_.Read(
+  void CheckPosition() {
+    internal_.Read(
         [this](Reader& reader, const ReadLimits& limits) {
-          return LookBefore(reader, limits, *index_, *key_, created_);
+          return ReadPredecessor(reader, limits, *index_, *key_, created_);
         },
-        [this](const Answer& answer) { OnLooked(answer); });
+        [this](const StepResult& result) { OnPosition(result); });
   }
 
-  void OnLooked(const Answer& answer) {
-    const absl::StatusOr<TxnResponse> response = DecodeAnswer<TxnResponse>(answer);
+  void OnPosition(const StepResult& result) {
+    const absl::StatusOr<TxnResponse> response = DecodeResponse<TxnResponse>(result);
     if (Failed(response.status())) return;
     const absl::StatusOr<QueueView> view = ReadQueueView(*response, created_);
     if (Failed(view.status())) return;
-    if (!view->mine_is_there) {
+    if (!view->own_key_exists) {
       put_ = false;
       return End(recipe_.key_is_gone());
     }
-    if (view->before) return Await(*view->before, Next(answer->revision));
+    if (view->before) return Await(*view->before, Next(result->revision));
     if (!fresh_) return Refresh();
-    call_.WriteAndFinish(
-        recipe_.answer(call_.backend(), {.key = *key_, .created = created_, .revision = answer->revision}));
+    call_.WriteAndFinish(recipe_.encode_response(
+        call_.backend(), {.key = *key_, .created = created_, .revision = result->revision}));
   }
 
   void Refresh() {
-    own_.ReadBarrier([this](const Answer& answer) {
-      if (Failed(answer.status())) return;
+    internal_.ReadBarrier([this](const StepResult& result) {
+      if (Failed(result.status())) return;
       fresh_ = true;
-      Look();
+      CheckPosition();
     });
   }
 
@@ -159,14 +160,14 @@ class QueueCall final : public StreamDriver {
   }
 
   void OnWatch() {
-    if (ending_ || own_.pending()) return;  // A stale wake-up.
+    if (ending_ || internal_.pending()) return;  // A stale wake-up.
     const std::optional<etcdserverpb::WatchResponse> response = watch_.Take();
     if (!response) return;
     watch_.Close();
     if (response->canceled() && !IsCompacted(*response)) {
       return (void)Failed(absl::UnknownError(response->cancel_reason()));
     }
-    Look();
+    CheckPosition();
   }
 
   // --- Failure ---
@@ -184,24 +185,25 @@ class QueueCall final : public StreamDriver {
     if (ending_) return;
     ending_ = reason;
     watch_.Close();
-    own_.Abandon();
-    if (!own_.pending()) Leave();
+    internal_.Abandon();
+    if (!internal_.pending()) Leave();
   }
 
   void Leave() {
-    const auto left = [this](const Answer& /*answer*/) {
-      if (!call_.gone()) call_.Finish(*ending_);
+    const auto left = [this](const StepResult& /*result*/) {
+      if (!call_.done()) call_.Finish(*ending_);
     };
     if (granted_) {  // Revoking deletes the key too, unless the caller has lost the permission.
       etcdserverpb::LeaseRevokeRequest revoke;
       revoke.set_id(granted_->value());
-      return own_.Propose(CommandKind::kLeaseRevoke, revoke, [this](const Answer& answer) {
+      return internal_.Propose(CommandKind::kLeaseRevoke, revoke, [this](const StepResult& result) {
         granted_.reset();
-        put_ = put_ && auth::IsDenial(answer.status());
+        put_ = put_ && auth::IsDenial(result.status());
         Leave();
       });
     }
-    if (put_) return own_.Undo(CommandKind::kTxn, DeleteIfCreatedAt(key_->key(), created_), left);
+    if (put_)
+      return internal_.ProposeAsRoot(CommandKind::kTxn, DeleteIfCreatedAt(key_->key(), created_), left);
     left(KvResult());
   }
 
@@ -211,7 +213,7 @@ class QueueCall final : public StreamDriver {
 
   GenericCall& call_;
   const QueueRecipe& recipe_;
-  OwnRequest own_;
+  InternalRequest internal_;
   KeyWatch watch_;
   std::size_t bytes_ = 0;  // In request_bytes_in_flight.
 

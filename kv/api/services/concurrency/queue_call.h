@@ -35,7 +35,7 @@ struct QueueRecipe {
   enum class OldValue : std::uint8_t { kStays, kIsReplaced };
 
   absl::StatusOr<QueueRequest> (*decode)(std::string_view bytes);
-  grpc::ByteBuffer (*answer)(const Backend& backend, const QueueFront& front);
+  grpc::ByteBuffer (*encode_response)(const Backend& backend, const QueueFront& front);
   OldValue old_value;
   absl::Status (*key_is_gone)();  // The error if the key has expired or was deleted.
 };

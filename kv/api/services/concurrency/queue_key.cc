@@ -44,7 +44,7 @@ void TakeFirst(RangeRequest& range, std::string_view name, RangeRequest::SortOrd
   range.set_limit(1);
 }
 
-TxnRequest ScanBefore(const QueueKey& key, Revision created) {
+TxnRequest PredecessorScan(const QueueKey& key, Revision created) {
   TxnRequest txn;
   RangeRequest& before = *txn.add_success()->mutable_request_range();
   TakeFirst(before, key.name(), RangeRequest::DESCEND);
@@ -113,23 +113,23 @@ TxnRequest DeleteIfCreatedAt(const std::string& key, Revision created) {
   return txn;
 }
 
-absl::StatusOr<ReadAnswer> LookBefore(Reader& reader, const ReadLimits& limits, QueueIndex& index,
-                                      const QueueKey& key, Revision created) {
+absl::StatusOr<EncodedResponse> ReadPredecessor(Reader& reader, const ReadLimits& limits, QueueIndex& index,
+                                                const QueueKey& key, Revision created) {
   if (limits.max_keys != KeyBudget::kUnlimited) {
-    if (index.in_use()) return errors::TooMuchForNow();
+    if (index.in_use()) return errors::WouldBlock();
     ReadLimits short_queue = limits;
     short_queue.max_keys = std::min(limits.max_keys, kMaxScannedWaiters);
-    return reader.ReadOnlyTxn(ScanBefore(key, created), short_queue);
+    return reader.ReadOnlyTxn(PredecessorScan(key, created), short_queue);
   }
   CAIRN_ASSIGN_OR_RETURN(const std::optional<QueueIndex::Position> position,
                          index.Find(reader, key.key(), created));
-  if (!position) return reader.ReadOnlyTxn(ScanBefore(key, created), limits);
+  if (!position) return reader.ReadOnlyTxn(PredecessorScan(key, created), limits);
   TxnResponse response;
   etcdserverpb::RangeResponse& before = *response.add_responses()->mutable_response_range();
   if (position->before) before.add_kvs()->set_key(*position->before);
   etcdserverpb::RangeResponse& mine = *response.add_responses()->mutable_response_range();
   if (position->exists) mine.add_kvs()->set_create_revision(created.value());
-  return ReadAnswer{.revision = position->revision, .body = ResultOf(response, position->revision).body};
+  return EncodedResponse{.revision = position->revision, .body = ResultOf(response, position->revision).body};
 }
 
 KeyRange KeysOfQueue(std::string_view name) { return {.begin = QueueBegin(name), .end = QueueEnd(name)}; }
@@ -139,7 +139,7 @@ absl::StatusOr<QueueView> ReadQueueView(const TxnResponse& response, Revision cr
   CAIRN_ASSIGN_OR_RETURN(const etcdserverpb::RangeResponse* const mine, RangeAt(response, 1));
   QueueView view;
   // A key recreated later belongs to another call, even with the same lease.
-  view.mine_is_there = !mine->kvs().empty() && Revision{mine->kvs(0).create_revision()} == created;
+  view.own_key_exists = !mine->kvs().empty() && Revision{mine->kvs(0).create_revision()} == created;
   if (!before->kvs().empty()) view.before = before->kvs(0).key();
   return view;
 }

@@ -51,12 +51,12 @@ etcdserverpb::TxnRequest DeleteIfCreatedAt(const std::string& key, Revision crea
 
 // Reads a key and its predecessor at one revision, for ReadQueueView(). A short queue is scanned; a long one
 // is looked up in `index`, but only if `limits` has no bound on keys.
-absl::StatusOr<ReadAnswer> LookBefore(Reader& reader, const ReadLimits& limits, QueueIndex& index,
-                                      const QueueKey& key, Revision created);
+absl::StatusOr<EncodedResponse> ReadPredecessor(Reader& reader, const ReadLimits& limits, QueueIndex& index,
+                                                const QueueKey& key, Revision created);
 KeyRange KeysOfQueue(std::string_view name);
 
 struct QueueView {
-  bool mine_is_there = false;
+  bool own_key_exists = false;
   std::optional<std::string> before;  // The predecessor; nullopt at the front.
 };
 absl::StatusOr<QueueView> ReadQueueView(const etcdserverpb::TxnResponse& response, Revision created);

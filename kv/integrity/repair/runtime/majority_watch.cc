@@ -33,8 +33,8 @@ bool WaitForMajority(const kv::KvDatabase& database, const Identity& identity, c
 
 }  // namespace
 
-MajorityWatch::MajorityWatch(const kv::KvDatabase& database, const Identity& identity,
-                             const RepairHistory& history, const raft::TlsCredentialsFor& tls)
+MajorityMonitor::MajorityMonitor(const kv::KvDatabase& database, const Identity& identity,
+                                 const RepairHistory& history, const raft::TlsCredentialsFor& tls)
     : thread_([this, &database, &identity, &history, tls](const std::stop_token& stop) {
         can_repair_ = WaitForMajority(database, identity, history, tls, stop);
       }) {}

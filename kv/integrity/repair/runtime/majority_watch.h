@@ -12,10 +12,10 @@ namespace cairn::node {
 
 // Polls, on its own thread, until the other members form a healthy majority and the back-off has passed. A
 // quarantined member keeps voting until then. The arguments must outlive this object.
-class MajorityWatch {
+class MajorityMonitor {
  public:
-  MajorityWatch(const kv::KvDatabase& database, const Identity& identity, const RepairHistory& history,
-                const raft::TlsCredentialsFor& tls);
+  MajorityMonitor(const kv::KvDatabase& database, const Identity& identity, const RepairHistory& history,
+                  const raft::TlsCredentialsFor& tls);
 
   [[nodiscard]] bool can_repair() const { return can_repair_; }
 

@@ -81,23 +81,25 @@ absl::Status OfflineRepair::Attempt(const kv::repair::Source& source) {
   SaveHistory();
   LogInfo("a majority confirms the source of the repair",
           {{"source", source.url}, {"index", fmt::to_string(source.fence.index)}});
-  kv::DiskHome home(directory.store_path(), environment.database.store);
-  CAIRN_RETURN_IF_ERROR(home.OpenForRepair());
-  kv::repair::Target target{
-      .home = home, .store_options = environment.database.store, .log = log, .open_store = nullptr};
+  kv::DiskStoreDirectory store_directory(directory.store_path(), environment.database.store);
+  CAIRN_RETURN_IF_ERROR(store_directory.OpenForRepair());
+  kv::repair::Target target{.store_directory = store_directory,
+                            .store_options = environment.database.store,
+                            .log = log,
+                            .open_store = nullptr};
   if (!damage.in_store)
     target.open_store = [this] {
       return kv::KvDatabase::Open(directory.store_path(), environment.database, {});
     };
-  kv::repair::Recovery recovery(source, std::move(target));
-  const absl::Status recovered = RunOnPeers(recovery, directory.identity(), environment.peer_credentials);
+  kv::repair::RepairProcedure procedure(source, std::move(target));
+  const absl::Status recovered = RunOnPeers(procedure, directory.identity(), environment.peer_credentials);
   const absl::Time began =
       std::exchange(history.last_attempt, absl::Now());  // The delay counts from the end.
   CAIRN_RETURN_IF_ERROR(recovered);
   CAIRN_RETURN_IF_ERROR(ClearFinding(directory.path()));
   ++history.completed;
   SaveHistory();
-  const absl::Status& reason = recovery.snapshot_reason();
+  const absl::Status& reason = procedure.snapshot_reason();
   LogWarning(
       "repaired this member; check this host's disk and memory",
       {{"fetched", reason.ok() ? "log entries" : fmt::format("a snapshot, because {}", MessageOf(reason))},
@@ -114,14 +116,15 @@ void OfflineRepair::SaveHistory() const {
 
 absl::Status RepairOffline(const Settings& settings, const OpenRepairEnvironment& open_environment,
                            Damage damage, IfRepairFails if_fails, RepairHistory& history) {
-  CAIRN_ASSIGN_OR_RETURN(
-      const auto directory,
-      DataDirectory::Open(
-          {.path = settings.data_directory,
-           .log_path = settings.log_directory,
-           .identity = {},
-           .ask = [&damage] { return absl::DataLossError(damage.cause); },  // There is no member to repair.
-           .store_may_be_lost = true}));
+  CAIRN_ASSIGN_OR_RETURN(const auto directory,
+                         DataDirectory::Open({.path = settings.data_directory,
+                                              .log_path = settings.log_directory,
+                                              .identity = {},
+                                              .fetch_identity =
+                                                  [&damage] {
+                                                    return absl::DataLossError(damage.cause);
+                                                  },  // There is no member to repair.
+                                              .store_may_be_lost = true}));
   CAIRN_ASSIGN_OR_RETURN(const auto log, raft::PosixDisk::Open(directory->log_path()));
   if (const absl::Status vote = raft::CheckVoteIsKnown(*log); !vote.ok()) {
     return {vote.code(), fmt::format("{}; {}; {}", damage.cause, MessageOf(vote), kDamageAdvice)};

@@ -10,12 +10,12 @@ void RepairServer::Serve(raft::UnaryRequest request) {
   kv::v1::RepairRequest parsed;
   if (request.message.Length() > kMaxRequestBytes ||
       !parsed.ParseFromString(std::string(kv::api::Contiguous(request.message).bytes()))) {
-    return request.answer({grpc::StatusCode::INVALID_ARGUMENT, "malformed RepairRequest"}, {});
+    return request.respond({grpc::StatusCode::INVALID_ARGUMENT, "malformed RepairRequest"}, {});
   }
   const auto respond = [call = std::make_shared<raft::UnaryRequest>(std::move(request))](
                            const kv::repair::Response& response) {
-    call->answer(kv::api::ToGrpcStatus(response.status()),
-                 response.ok() ? kv::api::EncodeMessage(*response) : grpc::ByteBuffer());
+    call->respond(kv::api::ToGrpcStatus(response.status()),
+                  response.ok() ? kv::api::EncodeMessage(*response) : grpc::ByteBuffer());
   };
   if (!Post([this, parsed, respond] { service_.Serve(parsed, respond); }))
     respond(absl::UnavailableError("it is busy or stopping"));

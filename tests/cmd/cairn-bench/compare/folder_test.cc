@@ -12,9 +12,9 @@ namespace {
 
 namespace fs = std::filesystem;
 
-TEST(Folder, OfAKilledProcessIsRemovedByTheNextOne) {
+TEST(ScopedDirectory, RemovesDirectoriesOfDeadProcesses) {
   const auto parent =
-      Folder::Make(fmt::format("{}/folder_test-{}", fs::temp_directory_path().string(), getpid()));
+      ScopedDirectory::Make(fmt::format("{}/folder_test-{}", fs::temp_directory_path().string(), getpid()));
   ASSERT_TRUE(parent.ok()) << parent.status();
   const fs::path dead =
       fmt::format("{}/cairn-bench-{}/data", parent->path(), (1 << 22) + 1);  // Linux has none.
@@ -23,7 +23,7 @@ TEST(Folder, OfAKilledProcessIsRemovedByTheNextOne) {
   for (const fs::path& path : {dead, alive, other}) fs::create_directories(path);
   std::string path;
   {
-    const auto own = Folder::MakeOwn(parent->path());
+    const auto own = ScopedDirectory::MakeForProcess(parent->path());
     ASSERT_TRUE(own.ok()) << own.status();
     path = own->path();
     EXPECT_TRUE(fs::is_empty(path));

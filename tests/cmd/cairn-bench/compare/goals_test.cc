@@ -22,9 +22,10 @@ using ::testing::IsEmpty;
 Measurement Second(int requests, int millis) {
   Measurement measurement;
   for (int i = 0; i < requests; ++i) {
-    measurement.tally.Answered(std::chrono::seconds(0), std::chrono::milliseconds(millis), /*found=*/true);
+    measurement.stats.RecordSuccess(std::chrono::seconds(0), std::chrono::milliseconds(millis),
+                                    /*found=*/true);
   }
-  measurement.total = measurement.tally.Total();
+  measurement.total = measurement.stats.Total();
   measurement.seconds = 1;
   measurement.servers = {{.process = 17, .name = "server", .cpu_seconds = requests * 50e-6}};
   return measurement;
@@ -33,20 +34,20 @@ Measurement Second(int requests, int millis) {
 // Two rounds of puts: cairn is 2.5 times as fast as etcd.
 Comparison Puts() {
   Comparison comparison;
-  comparison.measurements[{Contender::kCairn, Load::kPut}] = {Second(500, 2), Second(550, 2)};
-  comparison.measurements[{Contender::kEtcd, Load::kPut}] = {Second(200, 4), Second(220, 4)};
+  comparison.measurements[{BenchTarget::kCairn, Load::kPut}] = {Second(500, 2), Second(550, 2)};
+  comparison.measurements[{BenchTarget::kEtcd, Load::kPut}] = {Second(200, 4), Second(220, 4)};
   return comparison;
 }
 
-const Standing* Find(const std::vector<Standing>& standings, std::string_view name) {
-  const auto found = std::ranges::find(standings, name, [](const Standing& each) { return each.goal->name; });
-  return found == standings.end() ? nullptr : &*found;
+const GoalResult* Find(const std::vector<GoalResult>& results, std::string_view name) {
+  const auto found = std::ranges::find(results, name, [](const GoalResult& each) { return each.goal->name; });
+  return found == results.end() ? nullptr : &*found;
 }
 
-TEST(Goals, AreJudgedWhereBothSidesWereMeasured) {
-  const std::vector<Standing> standings = Judge(Puts());
-  ASSERT_EQ(standings.size(), 2U);
-  const Standing* rate = Find(standings, "puts, three nodes ÷ etcd");
+TEST(Goals, AreEvaluatedOnlyWhenBothSidesWereMeasured) {
+  const std::vector<GoalResult> results = EvaluateGoals(Puts());
+  ASSERT_EQ(results.size(), 2U);
+  const GoalResult* rate = Find(results, "puts, three nodes ÷ etcd");
   ASSERT_NE(rate, nullptr);
   EXPECT_DOUBLE_EQ(rate->ratio.median, 2.5);
   EXPECT_EQ(rate->ours, 525);
@@ -54,62 +55,62 @@ TEST(Goals, AreJudgedWhereBothSidesWereMeasured) {
 }
 
 // As much CPU for each put as etcd, where half was the goal.
-TEST(Goals, LessMayBeBetter) {
-  const std::vector<Standing> standings = Judge(Puts());
-  const Standing* cpu = Find(standings, "server CPU per put ÷ etcd");
+TEST(Goals, SupportLowerIsBetter) {
+  const std::vector<GoalResult> results = EvaluateGoals(Puts());
+  const GoalResult* cpu = Find(results, "server CPU per put ÷ etcd");
   ASSERT_NE(cpu, nullptr);
   EXPECT_DOUBLE_EQ(cpu->ratio.median, 1);
   EXPECT_FALSE(cpu->reached);
 }
 
-TEST(Goals, ATimeIsJudgedByItself) {
+TEST(Goals, AbsoluteGoalNeedsNoBaseline) {
   Comparison comparison;
-  comparison.measurements[{Contender::kCairn, Load::kPutPaced}] = {Second(100, 7)};
-  const std::vector<Standing> standings = Judge(comparison);
-  ASSERT_EQ(standings.size(), 1U);
-  EXPECT_NEAR(standings[0].ratio.median, 7, 0.1);
-  EXPECT_TRUE(standings[0].reached);
+  comparison.measurements[{BenchTarget::kCairn, Load::kPutPaced}] = {Second(100, 7)};
+  const std::vector<GoalResult> results = EvaluateGoals(comparison);
+  ASSERT_EQ(results.size(), 1U);
+  EXPECT_NEAR(results[0].ratio.median, 7, 0.1);
+  EXPECT_TRUE(results[0].reached);
 }
 
 // Etcd was to do 200 a second, and did 100: its requests waited longer and longer.
-TEST(Goals, ALatencyIsNotComparedWithThatOfAGrowingQueue) {
+TEST(Goals, SkipLatencyOfAnOverloadedBaseline) {
   Comparison comparison;
-  comparison.measurements[{Contender::kCairn, Load::kPutPaced}] = {Second(200, 7), Second(200, 7)};
-  comparison.measurements[{Contender::kEtcd, Load::kPutPaced}] = {Second(100, 500), Second(200, 14)};
+  comparison.measurements[{BenchTarget::kCairn, Load::kPutPaced}] = {Second(200, 7), Second(200, 7)};
+  comparison.measurements[{BenchTarget::kEtcd, Load::kPutPaced}] = {Second(100, 500), Second(200, 14)};
   for (auto& [key, rounds] : comparison.measurements) {
     for (Measurement& measurement : rounds) measurement.options = {.clients = 8, .rate = 200};
   }
-  const std::vector<Standing> standings = Judge(comparison);
-  ASSERT_EQ(standings.size(), 1U);
-  EXPECT_EQ(standings[0].goal->theirs, std::nullopt);
-  EXPECT_THAT(DoubtsAbout(comparison), Contains(HasSubstr("its latency is not compared")));
+  const std::vector<GoalResult> results = EvaluateGoals(comparison);
+  ASSERT_EQ(results.size(), 1U);
+  EXPECT_EQ(results[0].goal->theirs, std::nullopt);
+  EXPECT_THAT(ComparisonWarnings(comparison), Contains(HasSubstr("its latency is not compared")));
 }
 
 // What is to be high is aimed at from below. The other way round, a bad figure would be a success.
-TEST(Goals, AimWhereEachFigureIsBetter) {
+TEST(Goals, AimIsStricterThanThreshold) {
   for (const Goal& goal : Goals()) {
-    if (goal.figure == Figure::kRate) {
-      EXPECT_GT(goal.aim, goal.least) << goal.name;
+    if (goal.metric == Metric::kRate) {
+      EXPECT_GT(goal.aim, goal.threshold) << goal.name;
     } else {
-      EXPECT_LT(goal.aim, goal.least) << goal.name;
+      EXPECT_LT(goal.aim, goal.threshold) << goal.name;
     }
   }
 }
 
-TEST(Doubts, AreAboutNoiseAndMemory) {
+TEST(ComparisonWarnings, ReportNoiseAndInMemoryData) {
   Comparison comparison = Puts();
-  EXPECT_THAT(DoubtsAbout(comparison), IsEmpty());
-  comparison.others_cpu = 0.4;
-  EXPECT_THAT(DoubtsAbout(comparison), ElementsAre(HasSubstr("up to 40 % of its CPU")));
-  comparison.others_cpu = 0;
-  comparison.measurements[{Contender::kEtcd, Load::kPut}][1] = Second(400, 4);
-  EXPECT_THAT(DoubtsAbout(comparison), ElementsAre(HasSubstr("rounds differ by up to 67 %")));
+  EXPECT_THAT(ComparisonWarnings(comparison), IsEmpty());
+  comparison.external_cpu = 0.4;
+  EXPECT_THAT(ComparisonWarnings(comparison), ElementsAre(HasSubstr("up to 40 % of its CPU")));
+  comparison.external_cpu = 0;
+  comparison.measurements[{BenchTarget::kEtcd, Load::kPut}][1] = Second(400, 4);
+  EXPECT_THAT(ComparisonWarnings(comparison), ElementsAre(HasSubstr("rounds differ by up to 67 %")));
   comparison = Puts();
   comparison.in_memory = true;
-  EXPECT_THAT(DoubtsAbout(comparison), ElementsAre(HasSubstr("--data")));
+  EXPECT_THAT(ComparisonWarnings(comparison), ElementsAre(HasSubstr("--data")));
 }
 
-TEST(CompareReport, HasWhatWasMeasured) {
+TEST(CompareReport, ContainsTheMeasurements) {
   const std::string text = CompareText(Puts());
   EXPECT_THAT(text, HasSubstr("puts, three nodes ÷ etcd"));
   EXPECT_THAT(text, HasSubstr("2.50 to 2.50"));

@@ -20,10 +20,10 @@ void Compute() {
 }
 
 // To who leaves us out, we are one of the others.
-TEST(OthersCpu, AreAllWhoAreNoPartOfIt) {
+TEST(ExternalCpu, CountsOnlyUnrelatedProcesses) {
   const Clock::time_point began = Clock::now();
-  const OthersCpu with_us({});
-  const OthersCpu without_us({getpid()});
+  const ExternalCpu with_us({});
+  const ExternalCpu without_us({getpid()});
   Compute();
   const std::chrono::duration<double> time = Clock::now() - began;
   const double ours = std::chrono::duration<double>(kWork) / time / std::thread::hardware_concurrency();

@@ -5,8 +5,8 @@
 namespace cairn::bench {
 namespace {
 
-TEST(Rounds, HaveAMedianAndASpread) {
-  const Rounds odd = Summarize({30, 10, 20});
+TEST(RoundStats, HaveAMedianAndASpread) {
+  const RoundStats odd = Summarize({30, 10, 20});
   EXPECT_EQ(odd.median, 20);
   EXPECT_EQ(odd.lowest, 10);
   EXPECT_EQ(odd.highest, 30);
@@ -16,8 +16,8 @@ TEST(Rounds, HaveAMedianAndASpread) {
 }
 
 // The machine was four times as slow in the second round, for both.
-TEST(Rounds, ARatioIsThatOfEachRound) {
-  const Rounds ratio = Ratio({200, 50, 190}, {100, 25, 100});
+TEST(RoundStats, RatioIsComputedPerRound) {
+  const RoundStats ratio = Ratio({200, 50, 190}, {100, 25, 100});
   EXPECT_EQ(ratio.median, 2);
   EXPECT_EQ(ratio.lowest, 1.9);
   EXPECT_EQ(ratio.highest, 2);

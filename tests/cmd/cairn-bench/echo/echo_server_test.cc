@@ -8,7 +8,7 @@
 namespace cairn::bench {
 namespace {
 
-TEST(EchoServer, AnswersMoreClientsThanItIsReadyFor) {
+TEST(EchoServer, ServesMoreClientsThanPostedCalls) {
   const auto server = EchoServer::Start({.threads = 2});
   ASSERT_TRUE(server.ok()) << server.status();
   ProgressLine progress("");
@@ -19,11 +19,11 @@ TEST(EchoServer, AnswersMoreClientsThanItIsReadyFor) {
     ASSERT_TRUE(measurement.ok()) << measurement.status();
     EXPECT_EQ(measurement->total.latencies.count(), 2000);
     EXPECT_EQ(measurement->total.errors, 0);
-    EXPECT_EQ(measurement->tally.not_found(), 0);
+    EXPECT_EQ(measurement->stats.not_found(), 0);
   }
 }
 
-TEST(EchoServer, SaysWhichPortIsTaken) {
+TEST(EchoServer, ReportsPortInUse) {
   const auto first = EchoServer::Start({});
   ASSERT_TRUE(first.ok()) << first.status();
   const auto second = EchoServer::Start({.port = (*first)->port()});

@@ -11,9 +11,9 @@ namespace {
 
 using std::chrono::milliseconds;
 
-class ClosedLoopTest : public testing::OneNode {};
+class ClosedLoopTest : public testing::SingleMemberTest {};
 
-TEST_F(ClosedLoopTest, AsksAgainAtOnceWhenAnswered) {
+TEST_F(ClosedLoopTest, SendsNextRequestAfterEachResponse) {
   RunUntil(1000);
   EXPECT_EQ(total().errors, 0);
   EXPECT_GE(total().latencies.count(), 1000);
@@ -28,7 +28,7 @@ TEST_F(ClosedLoopTest, EndsByItselfAfterItsTotal) {
 }
 
 // It is no part of the rate: one slow request at the end would make the server look slow all the time.
-TEST_F(ClosedLoopTest, AnAnswerAfterTheEndIsLate) {
+TEST_F(ClosedLoopTest, AResponseAfterTheEndIsLate) {
   node_.Freeze(0);
   Begin();
   std::thread thread([this] { loop_->Run(); });
@@ -37,12 +37,12 @@ TEST_F(ClosedLoopTest, AnAnswerAfterTheEndIsLate) {
   node_.Thaw(0);
   thread.join();
   EXPECT_EQ(total().latencies.count(), 1);
-  EXPECT_EQ(loop_->tally().late(), 1);
+  EXPECT_EQ(loop_->stats().late(), 1);
 }
 
 // Six errors have five pauses between them: 10, 20, 40, 80 and 160 ms, each shorter by a quarter at most.
 // However slow the machine is, they cannot have taken less.
-TEST_F(ClosedLoopTest, PausesLongerAndLongerAfterErrors) {
+TEST_F(ClosedLoopTest, BacksOffExponentiallyAfterErrors) {
   node_.FailWith(0, {grpc::StatusCode::UNAVAILABLE, "no leader"});
   const Clock::time_point began = Clock::now();
   RunUntil(6);
@@ -52,7 +52,7 @@ TEST_F(ClosedLoopTest, PausesLongerAndLongerAfterErrors) {
   EXPECT_EQ(total().latencies.count(), 0);
 }
 
-TEST_F(ClosedLoopTest, GoesOnWhenErrorsEnd) {
+TEST_F(ClosedLoopTest, ResumesAfterErrors) {
   node_.FailWith(0, {grpc::StatusCode::UNAVAILABLE, "no leader"});
   std::thread healer([this] {
     EXPECT_TRUE(Eventually([this] { return node_.calls(0) >= 2; }));

@@ -9,7 +9,7 @@
 namespace cairn::bench {
 namespace {
 
-TEST(ListenerSearch, FindsWhoListensOnThisMachine) {
+TEST(ListenerSearch, FindsLocalListeners) {
   const kv::client::testing::FakeCluster cluster(2);
   EXPECT_EQ(FindListeners(cluster.endpoints()), std::vector{getpid()});
 }

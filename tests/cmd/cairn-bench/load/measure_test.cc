@@ -12,7 +12,7 @@
 namespace cairn::bench {
 namespace {
 
-TEST(Measure, CountsWhatWasAnsweredWithinTheDuration) {
+TEST(Measure, CountsResponsesWithinTheDuration) {
   const kv::client::testing::FakeCluster cluster(1);
   ProgressLine progress("");
   const auto measurement =
@@ -20,7 +20,7 @@ TEST(Measure, CountsWhatWasAnsweredWithinTheDuration) {
               progress);
   ASSERT_TRUE(measurement.ok()) << measurement.status();
   EXPECT_GE(measurement->seconds, 0.1);
-  const std::int64_t in_time = measurement->total.latencies.count() - measurement->tally.late();
+  const std::int64_t in_time = measurement->total.latencies.count() - measurement->stats.late();
   EXPECT_DOUBLE_EQ(measurement->PerSecond(), static_cast<double>(in_time) / measurement->seconds);
 }
 

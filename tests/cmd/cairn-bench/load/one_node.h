@@ -14,9 +14,9 @@
 namespace cairn::bench::testing {
 
 // Runs a load, without warm-up, against an in-process fake member that can delay or reject requests.
-class OneNode : public ::testing::Test {
+class SingleMemberTest : public ::testing::Test {
  protected:
-  OneNode() {
+  SingleMemberTest() {
     options_.clients = 1;
     options_.threads = 1;
     options_.endpoints = node_.endpoints();
@@ -46,8 +46,8 @@ class OneNode : public ::testing::Test {
     EXPECT_TRUE(Eventually([&] { return node_.calls(0) >= calls; })) << node_.calls(0) << " of " << calls;
   }
 
-  Stretch total() const { return loop_->tally().Total(); }
-  const std::map<std::string, std::int64_t>& error_texts() const { return loop_->tally().error_texts(); }
+  IntervalStats total() const { return loop_->stats().Total(); }
+  const std::map<std::string, std::int64_t>& error_texts() const { return loop_->stats().error_texts(); }
 
   kv::client::testing::FakeCluster node_{1};
   LoadOptions options_;

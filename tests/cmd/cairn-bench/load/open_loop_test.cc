@@ -10,11 +10,11 @@ namespace {
 
 using std::chrono::milliseconds;
 
-class OpenLoopTest : public testing::OneNode {};
+class OpenLoopTest : public testing::SingleMemberTest {};
 
 // Forty requests are due in the first 200 ms, in which the node answers none. The client can send only one of
 // them, yet half of them have waited for 100 ms or more, however fast the rest goes.
-TEST_F(OpenLoopTest, AStallCountsForAllThatWereDueMeanwhile) {
+TEST_F(OpenLoopTest, AvoidsCoordinatedOmission) {
   options_.rate = 200;
   node_.Freeze(0);
   Begin(/*total=*/40);
@@ -36,13 +36,13 @@ TEST_F(OpenLoopTest, RequestsThatWaitTooLongFail) {
   Begin(/*total=*/100);
   loop_->Run();
   EXPECT_EQ(total().errors, 100);
-  EXPECT_GE(loop_->tally().unsent(), 20);
+  EXPECT_GE(loop_->stats().unsent(), 20);
   EXPECT_EQ(error_texts().at("not sent within its timeout: all clients were waiting"),
-            loop_->tally().unsent());
+            loop_->stats().unsent());
 }
 
 // Else the longest latencies of a run would be missing, and the later the stall the more of them.
-TEST_F(OpenLoopTest, WhatWasDueBeforeTheEndIsStillSent) {
+TEST_F(OpenLoopTest, SendsRequestsDueBeforeTheEnd) {
   options_.rate = 200;
   node_.Freeze(0);
   Begin();
@@ -53,7 +53,7 @@ TEST_F(OpenLoopTest, WhatWasDueBeforeTheEndIsStillSent) {
   node_.Thaw(0);
   thread.join();
   EXPECT_GE(total().latencies.count(), 40);
-  EXPECT_EQ(loop_->tally().late(), total().latencies.count());
+  EXPECT_EQ(loop_->stats().late(), total().latencies.count());
   EXPECT_EQ(total().errors, 0);
 }
 

@@ -14,7 +14,7 @@
 namespace cairn::bench {
 namespace {
 
-class KindsTest : public testing::OneNode, public ::testing::WithParamInterface<Kind> {
+class KindsTest : public testing::SingleMemberTest, public ::testing::WithParamInterface<OperationKind> {
  protected:
   KindsTest() {
     options_.operation = GetParam().name;
@@ -30,17 +30,17 @@ class KindsTest : public testing::OneNode, public ::testing::WithParamInterface<
   }
 };
 
-TEST_P(KindsTest, AsksAgainAndAgain) {
+TEST_P(KindsTest, RunsInAClosedLoop) {
   options_.clients = 3;
   Begin(/*total=*/50);
   loop_->Run();
   EXPECT_EQ(total().latencies.count(), 50);
   EXPECT_EQ(total().errors, 0);
-  EXPECT_EQ(loop_->tally().not_found(), 0);
+  EXPECT_EQ(loop_->stats().not_found(), 0);
 }
 
 // With a rate, another thread starts the requests than takes the answers.
-TEST_P(KindsTest, KeepsAPace) {
+TEST_P(KindsTest, RunsAtAFixedRate) {
   options_.clients = 3;
   options_.rate = 5000;
   Begin(/*total=*/500);
@@ -50,11 +50,11 @@ TEST_P(KindsTest, KeepsAPace) {
 }
 
 // One that is open already has no deadline.
-TEST_P(KindsTest, GivesUpWhenTheAnswerTakesTooLong) {
+TEST_P(KindsTest, TimesOutOnSlowResponse) {
   options_.timeout = std::chrono::milliseconds(200);
   Begin();
   std::thread thread([this] { loop_->Run(); });
-  WaitFor(phase_.answered);
+  WaitFor(phase_.succeeded);
   node_.Freeze(0);
   WaitFor(phase_.failed);
   phase_.Stop();
@@ -69,7 +69,7 @@ TEST_P(KindsTest, WorksAgainAfterErrors) {
   std::thread thread([this] { loop_->Run(); });
   WaitForCalls(2);
   node_.FailWith(0, grpc::Status::OK);
-  WaitFor(phase_.answered);
+  WaitFor(phase_.succeeded);
   phase_.Stop();
   thread.join();
   EXPECT_GE(total().errors, 1);
@@ -94,9 +94,9 @@ TEST(Watch, EachClientOfEachThreadHasAKeyOfItsOwn) {
 }
 
 // The Kubernetes mix needs a real store: tests/integration/bench_kubernetes_test.py.
-std::vector<Kind> SimpleKinds() {
-  std::vector<Kind> kinds(Kinds().begin(), Kinds().end());
-  std::erase_if(kinds, [](const Kind& kind) { return kind.name == "kubernetes"; });
+std::vector<OperationKind> SimpleKinds() {
+  std::vector<OperationKind> kinds(OperationKinds().begin(), OperationKinds().end());
+  std::erase_if(kinds, [](const OperationKind& kind) { return kind.name == "kubernetes"; });
   return kinds;
 }
 

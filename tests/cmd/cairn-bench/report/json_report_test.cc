@@ -21,9 +21,10 @@ using ::testing::IsEmpty;
 Measurement TenThousand() {
   Measurement measurement;
   measurement.options = {.clients = 8, .channels = 2, .threads = 1};
-  for (int i = 1; i <= 10'000; ++i) measurement.tally.Answered(seconds(0), microseconds(i), /*found=*/true);
-  measurement.tally.Failed(seconds(3), seconds(0), "no leader");
-  measurement.total = measurement.tally.Total();
+  for (int i = 1; i <= 10'000; ++i)
+    measurement.stats.RecordSuccess(seconds(0), microseconds(i), /*found=*/true);
+  measurement.stats.RecordFailure(seconds(3), seconds(0), "no leader");
+  measurement.total = measurement.stats.Total();
   measurement.seconds = 4;
   measurement.cpu_seconds = 0.1;
   measurement.servers = {{.process = 17, .name = "cairnd", .cpu_seconds = 0.2, .peak_bytes = 5 << 20}};
@@ -54,13 +55,13 @@ TEST(JsonReport, HasRatesUsageAndTheSeries) {
   EXPECT_EQ(json.at("error_texts").at("no leader"), 1);
 }
 
-TEST(JsonReport, LeavesLateAnswersOutOfTheRate) {
+TEST(JsonReport, LeavesLateResponsesOutOfTheRate) {
   Measurement measurement = TenThousand();
-  for (int i = 0; i < 4; ++i) measurement.tally.Late();
+  for (int i = 0; i < 4; ++i) measurement.stats.RecordLate();
   EXPECT_EQ(JsonReport(measurement).at("per_second"), 2499);
 }
 
-TEST(TextReport, SaysTheSame) {
+TEST(TextReport, MatchesTheJsonReport) {
   const std::string text = TextReport(TenThousand());
   EXPECT_THAT(text, HasSubstr("put: 8 clients on 2 channels, 1 thread;"));
   EXPECT_THAT(text, HasSubstr("p99.99"));
@@ -68,7 +69,7 @@ TEST(TextReport, SaysTheSame) {
   EXPECT_THAT(text, HasSubstr("cairnd (17)"));
 }
 
-TEST(Warnings, AreForFiguresThatMeanSomethingElse) {
+TEST(Warnings, FlagMisleadingResults) {
   Measurement measurement = TenThousand();
   EXPECT_THAT(WarningsOf(measurement), IsEmpty());
   measurement.busiest_thread = 0.95;
@@ -77,7 +78,7 @@ TEST(Warnings, AreForFiguresThatMeanSomethingElse) {
   measurement.options.rate = 5000;
   EXPECT_THAT(WarningsOf(measurement), ElementsAre(HasSubstr("the rate was not reached: 2500 of 5000")));
   measurement.options.rate = 2500;
-  measurement.tally.Answered(seconds(0), microseconds(1), /*found=*/false);
+  measurement.stats.RecordSuccess(seconds(0), microseconds(1), /*found=*/false);
   EXPECT_THAT(WarningsOf(measurement), ElementsAre(HasSubstr("write the keys first")));
 }
 

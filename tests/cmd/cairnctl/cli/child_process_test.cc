@@ -10,7 +10,7 @@ namespace cairn::ctl {
 namespace {
 
 // Texts as Go 1.19 had them in etcdctl.
-TEST(ChildProcess, TellsHowItEnded) {
+TEST(ChildProcess, ReportsTheExitStatus) {
   EXPECT_EQ(RunChild({"true"}, {})->text, "");
   EXPECT_EQ(RunChild({"true"}, {})->code, 0);
   const auto failed = RunChild({"sh", "-c", "exit 3"}, {});
@@ -23,7 +23,7 @@ TEST(ChildProcess, TellsHowItEnded) {
   EXPECT_EQ(killed->text, "signal: terminated");
 }
 
-TEST(ChildProcess, TellsThatItCouldNotBeStarted) {
+TEST(ChildProcess, ReportsAFailureToStart) {
   const auto error = [](const char* program) {
     return std::string(MessageOf(RunChild({program}, {}).status()));
   };
@@ -38,7 +38,7 @@ TEST(ChildProcess, NamesAVariableThatIsTooLarge) {
       << status;
 }
 
-TEST(ChildProcess, SeesItsVariablesInsteadOfThoseOfTheSameName) {
+TEST(ChildProcess, VariablesOverrideInheritedOnes) {
   ASSERT_EQ(setenv("CAIRN_CHILD_A", "outer", 1), 0);  // NOLINT(concurrency-mt-unsafe): there is one thread.
   ASSERT_EQ(setenv("CAIRN_CHILD_AB", "kept", 1), 0);  // NOLINT(concurrency-mt-unsafe): as above.
   const auto end =
@@ -47,7 +47,7 @@ TEST(ChildProcess, SeesItsVariablesInsteadOfThoseOfTheSameName) {
   EXPECT_EQ(end->code, 0);
 }
 
-TEST(ChildProcess, ReadsNothing) { EXPECT_EQ(RunChild({"sh", "-c", "! read line"}, {})->code, 0); }
+TEST(ChildProcess, HasEmptyStandardInput) { EXPECT_EQ(RunChild({"sh", "-c", "! read line"}, {})->code, 0); }
 
 }  // namespace
 }  // namespace cairn::ctl

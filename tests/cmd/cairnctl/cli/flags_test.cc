@@ -45,7 +45,7 @@ TEST(FlagSet, MixesFlagsAndArguments) {
   EXPECT_FALSE(flags.set.IsSet("timeout"));
 }
 
-TEST(FlagSet, ValuesThatLookLikeSomethingElseStayWhole) {
+TEST(FlagSet, ValuesAreNotSplit) {
   Flags flags;
   const auto parsed = flags.set.Parse({"[1,2]", "{}", "%%", "", "a,b", "-"});
   ASSERT_TRUE(parsed.ok());
@@ -77,7 +77,7 @@ TEST(FlagSet, SwitchesCanBeSwitchedOff) {
   EXPECT_FALSE(flags.prefix);
 }
 
-TEST(FlagSet, SaysWhatIsWrong) {
+TEST(FlagSet, ErrorsNameTheCause) {
   Flags flags;
   EXPECT_EQ(flags.ErrorOf({"--bogus=1"}), "unknown flag: --bogus");
   EXPECT_EQ(flags.ErrorOf({"-x"}), "unknown shorthand flag: 'x' in -x");
@@ -88,7 +88,7 @@ TEST(FlagSet, SaysWhatIsWrong) {
             "invalid argument \"maybe\" for \"--prefix\": expected true or false");
 }
 
-TEST(Duration, ReadsWhatGoReads) {
+TEST(Duration, ParsesGoSyntax) {
   const auto parse = [](const char* text) {
     return node::ParseMilliseconds(text, node::FlagDialect::kClient);
   };
@@ -153,19 +153,20 @@ TEST(GlobalOptions, TlsIsOffUntilAFlagAsksForIt) {
   }
 }
 
-TEST(GlobalOptions, EndpointsFromDnsAreRefusedWithWhatToDo) {
+TEST(GlobalOptions, DnsDiscoveryIsRejectedWithAdvice) {
   GlobalOptions options;
   FlagSet set;
   options.AddTo(set);
   ASSERT_TRUE(
       set.Parse({"--insecure-discovery=false", "--discovery-srv-name", "n", "--discovery-srv="}).ok());
-  EXPECT_TRUE(Check(options).ok());
+  EXPECT_TRUE(ValidateOptions(options).ok());
   ASSERT_TRUE(set.Parse({"-d", "example.com"}).ok());
-  EXPECT_EQ(ExitCodeOf(Check(options)), kBadFeature);
-  EXPECT_NE(MessageOf(Check(options)).find("name the nodes with --endpoints"), std::string_view::npos);
+  EXPECT_EQ(ExitCodeOf(ValidateOptions(options)), kBadFeature);
+  EXPECT_NE(MessageOf(ValidateOptions(options)).find("name the nodes with --endpoints"),
+            std::string_view::npos);
 }
 
-TEST(GlobalOptions, AreAllThatEtcdctlHas) {
+TEST(GlobalOptions, IncludeAllFlagsOfEtcdctl) {
   GlobalOptions options;
   FlagSet set;
   options.AddTo(set);

@@ -8,7 +8,7 @@
 namespace cairn::ctl {
 namespace {
 
-pb::AlarmResponse Two() {
+pb::AlarmResponse TwoAlarms() {
   pb::AlarmResponse response;
   pb::AlarmMember& first = *response.add_alarms();
   first.set_memberid(17227010664766480024U);
@@ -18,28 +18,29 @@ pb::AlarmResponse Two() {
 }
 
 TEST(AlarmPrinter, Alarms) {
-  EXPECT_EQ(Of("simple")->Alarms(Two()), "memberID:17227010664766480024 alarm:NOSPACE \nalarm:CORRUPT \n");
-  EXPECT_EQ(Of("json")->Alarms(Two()),
+  EXPECT_EQ(PrinterFor("simple")->Alarms(TwoAlarms()),
+            "memberID:17227010664766480024 alarm:NOSPACE \nalarm:CORRUPT \n");
+  EXPECT_EQ(PrinterFor("json")->Alarms(TwoAlarms()),
             "{\"alarms\":[{\"memberID\":17227010664766480024,\"alarm\":1},{\"alarm\":2}]}\n");
-  EXPECT_EQ(Of("protobuf")->Alarms(Two()), Two().SerializeAsString());
-  EXPECT_EQ(Of("fields")->Alarms(Two()),
+  EXPECT_EQ(PrinterFor("protobuf")->Alarms(TwoAlarms()), TwoAlarms().SerializeAsString());
+  EXPECT_EQ(PrinterFor("fields")->Alarms(TwoAlarms()),
             "\"MemberID\" : 17227010664766480024\n\"AlarmType\" : NOSPACE\n\n"
             "\"MemberID\" : 0\n\"AlarmType\" : CORRUPT\n\n");
 }
 
 TEST(AlarmPrinter, NoAlarm) {
-  EXPECT_EQ(Of("simple")->Alarms({}), "");
-  EXPECT_EQ(Of("fields")->Alarms({}), "");
-  EXPECT_EQ(Of("json")->Alarms({}), "{}\n");
-  EXPECT_EQ(Of("protobuf")->Alarms({}), "");
+  EXPECT_EQ(PrinterFor("simple")->Alarms({}), "");
+  EXPECT_EQ(PrinterFor("fields")->Alarms({}), "");
+  EXPECT_EQ(PrinterFor("json")->Alarms({}), "{}\n");
+  EXPECT_EQ(PrinterFor("protobuf")->Alarms({}), "");
 }
 
 TEST(AlarmPrinter, AHeaderIfThereIsOne) {
   pb::AlarmResponse response;
   response.mutable_header()->set_member_id(7);
-  EXPECT_EQ(Of("fields")->Alarms(response),
+  EXPECT_EQ(PrinterFor("fields")->Alarms(response),
             "\"ClusterID\" : 0\n\"MemberID\" : 7\n\"Revision\" : 0\n\"RaftTerm\" : 0\n");
-  EXPECT_EQ(Of("json")->Alarms(response), "{\"header\":{\"member_id\":7}}\n");
+  EXPECT_EQ(PrinterFor("json")->Alarms(response), "{\"header\":{\"member_id\":7}}\n");
 }
 
 }  // namespace

@@ -30,7 +30,7 @@ TEST(Unquote, UndoesQuoted) {
   }
 }
 
-TEST(Unquote, RefusesWhatIsNotAString) {
+TEST(Unquote, RejectsMalformedStrings) {
   for (const char* text : {"", "a", "\"a", "\"\\q\"", "\"\\x4\"", "\"\\ud800\"", "'a'"}) {
     EXPECT_FALSE(Unquote(text).has_value()) << text;
   }
@@ -39,14 +39,14 @@ TEST(Unquote, RefusesWhatIsNotAString) {
             "A");
 }
 
-TEST(ParseInt, ReadsWhatGoReads) {
+TEST(ParseInt, ParsesGoSyntax) {
   EXPECT_EQ(*ParseInt("-12", 10), -12);
   EXPECT_EQ(*ParseInt("+7b", 16), 0x7b);
   EXPECT_EQ(*ParseInt("7B", 16), 0x7b);
   EXPECT_EQ(*ParseInt("-8000000000000000", 16), std::numeric_limits<std::int64_t>::min());
 }
 
-TEST(ParseInt, SaysWhyNotAsGoDoes) {
+TEST(ParseInt, ErrorsMatchGo) {
   for (const char* text : {"", "+", "-", "+-1", "--1", "x", "0x7b", "7_b", "1.5", " 1", "1 "}) {
     const absl::Status status = ParseInt(text, 16).status();
     EXPECT_EQ(MessageOf(status), "strconv.ParseInt: parsing " + Quoted(text) + ": invalid syntax");
@@ -97,7 +97,7 @@ TEST(GoJson, WrapsOneofsAndDropsZeros) {
             R"({"Response":{"ResponseRange":{"count":1}}}]})");
 }
 
-TEST(Printable, EscapesOnlyWhatATerminalActsOn) {
+TEST(Printable, EscapesOnlyControlCharacters) {
   const std::string ordinary = "a \"b\" \\ é\u00a0山田\u3000太郎";
   EXPECT_EQ(Printable(ordinary), ordinary);
   const std::string odd = "\x1b[2J\r\n\t\x7f\xc2\x9b\x9b\xe9";

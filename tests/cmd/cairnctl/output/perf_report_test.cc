@@ -17,17 +17,17 @@ TEST(PerfReport, KnowsEtcdctlsLoadsByBothNames) {
   EXPECT_FALSE(FindPerfLoad("huge").has_value());
 }
 
-TEST(PerfReport, PassesWhatIsFastAndEven) {
+TEST(PerfReport, PassesAFastSteadyRun) {
   const PerfVerdict verdict =
-      JudgePerf(kLoad, {.seconds = {0.25, 0.25, 0.25, 0.25}, .errors = {}, .total_seconds = 0.4});
+      EvaluatePerf(kLoad, {.seconds = {0.25, 0.25, 0.25, 0.25}, .errors = {}, .total_seconds = 0.4});
   EXPECT_TRUE(verdict.passed);
   EXPECT_EQ(verdict.text,
             "PASS: Throughput is 11 writes/s\nPASS: Slowest request took 0.250000s\n"
             "PASS: Stddev is 0.000000s\nPASS\n");
 }
 
-TEST(PerfReport, FailsWhatIsSlowOrUneven) {
-  const PerfVerdict verdict = JudgePerf(kLoad, {.seconds = {0.5, 1.0}, .errors = {}, .total_seconds = 1});
+TEST(PerfReport, FailsASlowOrUnsteadyRun) {
+  const PerfVerdict verdict = EvaluatePerf(kLoad, {.seconds = {0.5, 1.0}, .errors = {}, .total_seconds = 1});
   EXPECT_FALSE(verdict.passed);
   EXPECT_EQ(verdict.text,
             "FAIL: Throughput too low: 3 writes/s\nSlowest request took too long: 1.000000s\n"
@@ -36,20 +36,20 @@ TEST(PerfReport, FailsWhatIsSlowOrUneven) {
 
 TEST(PerfReport, FailsWithAnyErrorAndEvenWithoutASingleWrite) {
   const PerfVerdict verdict =
-      JudgePerf(kLoad, {.seconds = {}, .errors = {{"b", 1}, {"a", 2}}, .total_seconds = 1});
+      EvaluatePerf(kLoad, {.seconds = {}, .errors = {{"b", 1}, {"a", 2}}, .total_seconds = 1});
   EXPECT_FALSE(verdict.passed);
   EXPECT_EQ(verdict.text.substr(0, verdict.text.find("FAIL: Throughput")),
             "FAIL: too many errors\nFAIL: ERROR(a) -> 2\nFAIL: ERROR(b) -> 1\n");
 }
 
-TEST(PerfReport, FailsThatANinthTenthWasDone) {
+TEST(PerfReport, FailsAtNinetyPercentOfTheTargetRate) {
   PerfResult result{.seconds = std::vector<double>(9, 0.01), .errors = {}, .total_seconds = 1};
-  EXPECT_FALSE(JudgePerf(kLoad, result).passed);
+  EXPECT_FALSE(EvaluatePerf(kLoad, result).passed);
   result.seconds.push_back(0.01);
-  EXPECT_TRUE(JudgePerf(kLoad, result).passed);
+  EXPECT_TRUE(EvaluatePerf(kLoad, result).passed);
 }
 
-TEST(Pacer, DealsOutMomentsAtItsRateAndMakesUpForNothing) {
+TEST(Pacer, KeepsItsRateAndDropsMissedSlots) {
   const Pacer::Time start{std::chrono::seconds(100)};
   const auto at = [&](int milliseconds) { return start + std::chrono::milliseconds(milliseconds); };
   Pacer pacer(10, start, at(1000));

@@ -67,7 +67,7 @@ TEST(Printer, GetInEveryFormat) {
 }
 
 // Ours, so there is no golden text: the pieces of an answer say what the whole does.
-TEST(Printer, PiecesOfAnAnswerPrintWhatTheWholeHas) {
+TEST(Printer, ChunksPrintTheSameDataAsOneResponse) {
   const pb::RangeResponse whole = TwoKeys();
   pb::RangeResponse first;
   *first.add_kvs() = whole.kvs(0);
@@ -75,7 +75,7 @@ TEST(Printer, PiecesOfAnAnswerPrintWhatTheWholeHas) {
   last.mutable_kvs()->DeleteSubrange(0, 1);
   const auto print = [&](const std::string& format) {
     const std::unique_ptr<Printer> printer = MakePrinter({.format = format});
-    return printer->GetPiece(first) + printer->GetPiece(last);
+    return printer->GetChunk(first) + printer->GetChunk(last);
   };
 
   EXPECT_EQ(print("simple"), Print("simple", whole));
@@ -101,7 +101,7 @@ TEST(Printer, HexAndValueOnlyAreForSimple) {
   EXPECT_EQ(MakePrinter({.format = "json", .hex = true})->Get(response), Print("json", response));
 }
 
-TEST(Printer, PutAndDelShowWhatWasBefore) {
+TEST(Printer, PutAndDelShowPreviousValues) {
   pb::PutResponse put;
   SetHeader(*put.mutable_header(), 13);
   EXPECT_EQ(MakeSimplePrinter(false, false)->Put(put), "OK\n");
@@ -198,7 +198,7 @@ TEST(Printer, StatusAsLinesFieldsAndJson) {
   EXPECT_EQ(MakeJsonPrinter()->Status({}), "[]\n");
 }
 
-TEST(Printer, HealthTellsWhy) {
+TEST(Printer, HealthShowsTheError) {
   const std::vector<EndpointHealth> health = {
       {.endpoint = "a:1", .healthy = true, .took = "1ms", .error = ""},
       {.endpoint = "b:2", .healthy = false, .took = "5s", .error = "why"}};

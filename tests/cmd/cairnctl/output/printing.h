@@ -12,7 +12,9 @@ namespace cairn::ctl {
 
 inline constexpr std::int64_t kLease = 0x0568a226ef1e0c10;
 
-inline std::unique_ptr<Printer> Of(const std::string& format) { return MakePrinter({.format = format}); }
+inline std::unique_ptr<Printer> PrinterFor(const std::string& format) {
+  return MakePrinter({.format = format});
+}
 
 // Concatenates without operator+, for which GCC 12 wrongly reports overlapping copies (GCC bug 105651).
 inline std::string Cat(std::initializer_list<std::string_view> parts) {

@@ -34,9 +34,9 @@ pb::RangeResponse TwoRows() {
   return response;
 }
 
-TEST(TablePrinter, KeysWithAllThatIsKnownOfThem) { EXPECT_EQ(MakeTablePrinter()->Get(TwoRows()), kTwoKeys); }
+TEST(TablePrinter, KeysWithTheirMetadata) { EXPECT_EQ(MakeTablePrinter()->Get(TwoRows()), kTwoKeys); }
 
-TEST(TablePrinter, APutAndWhatWasBefore) {
+TEST(TablePrinter, APutWithThePreviousValue) {
   pb::PutResponse response;
   response.mutable_header()->set_revision(12);
   constexpr std::string_view kPut = R"(+----------+
@@ -57,7 +57,7 @@ TEST(TablePrinter, APutAndWhatWasBefore) {
   EXPECT_EQ(MakeTablePrinter()->Put(response), expected);
 }
 
-TEST(TablePrinter, ATransactionAndItsAnswersInTheirOrder) {
+TEST(TablePrinter, ATransactionAndItsResponsesInTheirOrder) {
   pb::TxnResponse response;
   response.mutable_header()->set_revision(12);
   response.set_succeeded(true);
@@ -101,7 +101,7 @@ TEST(TablePrinter, EventsWithTheValueBefore) {
 }
 
 TEST(TablePrinter, ALeaseWithItsKeys) {
-  LeaseTime time{.left = {}, .keys_asked = true};
+  LeaseTime time{.left = {}, .keys_requested = true};
   time.left.set_id(kLease);
   time.left.set_grantedttl(300);
   time.left.set_ttl(299);

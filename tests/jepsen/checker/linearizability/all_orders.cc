@@ -31,7 +31,7 @@ std::int64_t RevisionOf(const std::vector<KeyOperation>& order, const std::vecto
   return revision;
 }
 
-bool AnswersAgree(const std::vector<KeyOperation>& order, TextId value, Texts& texts) {
+bool ResponsesAgree(const std::vector<KeyOperation>& order, TextId value, TextPool& texts) {
   std::vector<bool> changes(order.size());
   std::int32_t version = 0;
   for (std::size_t i = 0; i < order.size(); ++i) {
@@ -40,7 +40,7 @@ bool AnswersAgree(const std::vector<KeyOperation>& order, TextId value, Texts& t
     bool happens = false;
     if (operation.call == KeyCall::kGet) {
       if (operation.value != value) return false;
-      if (operation.version != KeyOperation::kNotTold && operation.version != version) return false;
+      if (operation.version != KeyOperation::kNotReported && operation.version != version) return false;
     } else if (operation.call == KeyCall::kPut || operation.call == KeyCall::kAppend) {
       happens = true;
     } else if (operation.call == KeyCall::kCas) {
@@ -72,7 +72,7 @@ bool AnswersAgree(const std::vector<KeyOperation>& order, TextId value, Texts& t
 
 }  // namespace
 
-bool AnyOrderFits(const std::vector<KeyOperation>& operations, TextId initial, Texts& texts) {
+bool AnyOrderFits(const std::vector<KeyOperation>& operations, TextId initial, TextPool& texts) {
   std::vector<KeyOperation> known;
   std::vector<KeyOperation> unknown;
   for (const KeyOperation& operation : operations) (operation.known ? known : unknown).push_back(operation);
@@ -86,7 +86,7 @@ bool AnyOrderFits(const std::vector<KeyOperation>& operations, TextId initial, T
     do {
       std::vector<KeyOperation> order;
       for (const std::size_t i : permutation) order.push_back(happened[i]);
-      if (ClockAgrees(order) && AnswersAgree(order, initial, texts)) return true;
+      if (ClockAgrees(order) && ResponsesAgree(order, initial, texts)) return true;
     } while (std::next_permutation(permutation.begin(), permutation.end()));
   }
   return false;

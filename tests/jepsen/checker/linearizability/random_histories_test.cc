@@ -18,7 +18,7 @@ namespace cairn::jepsen {
 namespace {
 
 // CAIRN_RANDOM_HISTORIES=100000 for the long form.
-std::uint64_t HowMany() {
+std::uint64_t HistoryCount() {
   const char* const number =
       std::getenv("CAIRN_RANDOM_HISTORIES");  // NOLINT(concurrency-mt-unsafe): one thread.
   return number == nullptr ? 4000 : std::stoull(number);
@@ -53,7 +53,7 @@ void ChangeValue(KeyHistory& history, Rng& rng, KeyOperation& operation) {
 }
 
 // An answer that a wrong store could give. It may happen to be right.
-void ChangeAnswer(KeyHistory& history, Rng& rng) {
+void ChangeResponse(KeyHistory& history, Rng& rng) {
   KeyOperation& operation = history.operations[rng.Below(history.operations.size())];
   if (!operation.known) return;
   const std::uint64_t dice = rng.Below(operation.revision == 0 ? 2 : 5);
@@ -82,14 +82,14 @@ std::string Show(const KeyHistory& history) {
 }
 
 // What a person is shown has to be impossible without all the rest.
-void ExpectWrongByItself(const Verdict& verdict, KeyHistory& history) {
+void ExpectWitnessInvalid(const Verdict& verdict, KeyHistory& history) {
   std::vector<KeyOperation> operations;
   for (const Operation& operation : verdict.operations) {
     operations.push_back(**ParseKeyOperation(ToJson(operation), history.texts));
   }
   EXPECT_FALSE(operations.empty());
   EXPECT_FALSE(testing::AnyOrderFits(operations, history.initial, history.texts))
-      << Show(history) << verdict.story;
+      << Show(history) << verdict.explanation;
 }
 
 // Appends, puts and gets of one key; texts are so short that the same one comes about in several ways.
@@ -134,11 +134,11 @@ void ChangeText(KeyHistory& history, Rng& rng) {
 }
 
 // `make` gives a right history, `change` may make it a wrong one.
-template <typename Make, typename Change, typename Look>
-void CompareWithDefinition(std::uint64_t seed, Make make, Change change, Look look) {
+template <typename Make, typename Change, typename Inspect>
+void CompareWithDefinition(std::uint64_t seed, Make make, Change change, Inspect inspect) {
   Rng rng(seed);
   std::uint64_t illegal = 0;
-  const std::uint64_t count = HowMany();
+  const std::uint64_t count = HistoryCount();
   for (std::uint64_t i = 0; i < count; ++i) {
     KeyHistory history = make(rng);
     const auto fits = [&history] {
@@ -152,30 +152,30 @@ void CompareWithDefinition(std::uint64_t seed, Make make, Change change, Look lo
     }
     illegal += right ? 0 : 1;
     const Verdict verdict = CheckLinearizable(history, {});
-    ASSERT_EQ(verdict.answer, right ? Answer::kLegal : Answer::kIllegal)
+    ASSERT_EQ(verdict.validity, right ? Validity::kValid : Validity::kInvalid)
         << "history " << i << "\n"
         << Show(history) << verdict.reason << "\n"
-        << verdict.story;
-    if (!right) look(verdict, history);
+        << verdict.explanation;
+    if (!right) inspect(verdict, history);
   }
   // Otherwise this would test one answer only.
   EXPECT_GT(illegal, count / 4);
 }
 
-TEST(RandomHistories, OfValuesAreJudgedAsByTheDefinition) {
+TEST(RandomHistories, ValuesMatchBruteForce) {
   const auto make = [](Rng& rng) { return SmallHistory(rng, /*revisions=*/false); };
-  CompareWithDefinition(1, make, ChangeAnswer, ExpectWrongByItself);
+  CompareWithDefinition(1, make, ChangeResponse, ExpectWitnessInvalid);
 }
 
-TEST(RandomHistories, WithRevisionsAreJudgedAsByTheDefinition) {
+TEST(RandomHistories, RevisionsMatchBruteForce) {
   const auto make = [](Rng& rng) { return SmallHistory(rng, /*revisions=*/true); };
-  const auto look = [](const Verdict& verdict, KeyHistory&) { EXPECT_FALSE(verdict.operations.empty()); };
-  CompareWithDefinition(2, make, ChangeAnswer, look);
+  const auto inspect = [](const Verdict& verdict, KeyHistory&) { EXPECT_FALSE(verdict.operations.empty()); };
+  CompareWithDefinition(2, make, ChangeResponse, inspect);
 }
 
-TEST(RandomHistories, OfGrowingTextsAreJudgedAsByTheDefinition) {
-  const auto look = [](const Verdict& verdict, KeyHistory&) { EXPECT_FALSE(verdict.operations.empty()); };
-  CompareWithDefinition(3, SmallTexts, ChangeText, look);
+TEST(RandomHistories, AppendsMatchBruteForce) {
+  const auto inspect = [](const Verdict& verdict, KeyHistory&) { EXPECT_FALSE(verdict.operations.empty()); };
+  CompareWithDefinition(3, SmallTexts, ChangeText, inspect);
 }
 
 }  // namespace

@@ -11,7 +11,7 @@
 namespace cairn::jepsen {
 namespace {
 
-Answer Decide(const std::vector<KeyOperation>& operations) {
+Validity Decide(const std::vector<KeyOperation>& operations) {
   RevisionSearch search(operations, kNoText);
   Budget budget(Budget::Clock::now() + std::chrono::minutes(1), std::size_t{1} << 30);
   return search.Run(budget);
@@ -24,13 +24,13 @@ std::vector<KeyOperation> ManyClientsOnOneKey(std::uint64_t seed) {
       .operations;
 }
 
-TEST(RevisionSearch, WritesOfUnknownOutcomeBesideManyClientsAreNoTrouble) {
+TEST(RevisionSearch, DecidesManyClientsWithUnknownOutcomes) {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
-    EXPECT_EQ(Decide(ManyClientsOnOneKey(seed)), Answer::kLegal) << "seed " << seed;
+    EXPECT_EQ(Decide(ManyClientsOnOneKey(seed)), Validity::kValid) << "seed " << seed;
   }
 }
 
-TEST(RevisionSearch, AWrongVersionIsFoundAmongThem) {
+TEST(RevisionSearch, FindsAWrongVersionAmongManyClients) {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     std::vector<KeyOperation> operations = ManyClientsOnOneKey(seed);
     const auto wrong =
@@ -39,17 +39,17 @@ TEST(RevisionSearch, AWrongVersionIsFoundAmongThem) {
         });
     ASSERT_NE(wrong, operations.end());
     wrong->version += 1000;
-    EXPECT_EQ(Decide(operations), Answer::kIllegal) << "seed " << seed;
+    EXPECT_EQ(Decide(operations), Validity::kInvalid) << "seed " << seed;
   }
 }
 
 // Each of the writes could stand before the get, were there a revision for it.
 TEST(RevisionSearch, AWriteNeedsARevisionOfItsOwn) {
-  constexpr TextId kAnswered = 1000;
+  constexpr TextId kResponded = 1000;
   std::vector<KeyOperation> operations = {{.start = 0,
                                            .end = 50,
                                            .revision = 2,
-                                           .value = kAnswered,
+                                           .value = kResponded,
                                            .version = 1,
                                            .call = KeyCall::kPut,
                                            .known = true}};
@@ -68,14 +68,14 @@ TEST(RevisionSearch, AWriteNeedsARevisionOfItsOwn) {
                    .end = 70,
                    .revision = 100,
                    .mod_revision = 2,
-                   .value = kAnswered,
+                   .value = kResponded,
                    .version = 1,
                    .call = KeyCall::kGet,
                    .known = true};
   operations.push_back(get);
-  EXPECT_EQ(Decide(operations), Answer::kLegal);
+  EXPECT_EQ(Decide(operations), Validity::kValid);
   operations.back().version = 3;
-  EXPECT_EQ(Decide(operations), Answer::kIllegal);
+  EXPECT_EQ(Decide(operations), Validity::kInvalid);
 }
 
 }  // namespace

@@ -17,20 +17,20 @@ class Http : public ApiTest {};
 
 TEST_F(Http, VersionIsThreeIntegers) {
   Start();
-  const std::string answer = HttpGet(port_, "/version");
-  EXPECT_EQ(StatusOf(answer), 200);
-  EXPECT_EQ(BodyOf(answer), R"({"etcdserver":"3.6.0","etcdcluster":"3.6.0","storage":"3.6.0"})");
-  EXPECT_NE(answer.find("Content-Type: application/json\r\n"), std::string::npos);
+  const std::string http_response = HttpGet(port_, "/version");
+  EXPECT_EQ(StatusOf(http_response), 200);
+  EXPECT_EQ(BodyOf(http_response), R"({"etcdserver":"3.6.0","etcdcluster":"3.6.0","storage":"3.6.0"})");
+  EXPECT_NE(http_response.find("Content-Type: application/json\r\n"), std::string::npos);
 }
 
-TEST_F(Http, EveryAnswerAllowsOtherOrigins) {
+TEST_F(Http, EveryResponseAllowsOtherOrigins) {
   Start();
   for (const std::string path : {"/version", "/nowhere"}) {
-    const std::string answer = HttpGet(port_, path);
-    EXPECT_NE(answer.find("Access-Control-Allow-Methods: POST, GET, OPTIONS, PUT, DELETE\r\n"),
+    const std::string http_response = HttpGet(port_, path);
+    EXPECT_NE(http_response.find("Access-Control-Allow-Methods: POST, GET, OPTIONS, PUT, DELETE\r\n"),
               std::string::npos);
-    EXPECT_NE(answer.find("Access-Control-Allow-Origin: *\r\n"), std::string::npos);
-    EXPECT_NE(answer.find("Access-Control-Allow-Headers: accept, content-type, authorization\r\n"),
+    EXPECT_NE(http_response.find("Access-Control-Allow-Origin: *\r\n"), std::string::npos);
+    EXPECT_NE(http_response.find("Access-Control-Allow-Headers: accept, content-type, authorization\r\n"),
               std::string::npos);
   }
   EXPECT_EQ(StatusOf(HttpGet(port_, "/anything", "OPTIONS")), 200);
@@ -42,7 +42,7 @@ std::string GetWith(std::uint16_t port, const std::string& path, const std::stri
   return client.ReadUntil("nothing that comes");
 }
 
-TEST_F(Http, OnlyListedOriginsMayReadAnswers) {
+TEST_F(Http, OnlyListedOriginsMayReadResponses) {
   options_.http_origins = {"http://good.example:8080", "http://other.example"};
   Start();
   const std::string good = GetWith(port_, "/version", "Host: h\r\nOrigin: http://good.example:8080\r\n");
@@ -55,7 +55,7 @@ TEST_F(Http, OnlyListedOriginsMayReadAnswers) {
   }
 }
 
-TEST_F(Http, OnlyListedNamesAreAnsweredTo) {
+TEST_F(Http, OnlyListedHostsAreServed) {
   options_.http_hosts = {"good.example", "::1", "127.0.0.1"};
   Start();
   for (const std::string host :
@@ -71,17 +71,17 @@ TEST_F(Http, OnlyListedNamesAreAnsweredTo) {
   EXPECT_TRUE(Put("k", "v").ok()) << "gRPC is nothing that a page could speak";
 }
 
-TEST_F(Http, ARefusalToAForeignNameAllowsNoOriginOfTheRequestBefore) {
+TEST_F(Http, ARejectedHostDoesNotInheritThePreviousOrigin) {
   options_.http_hosts = {"good.example"};
   Start();
   RawClient client(port_);
   client.Send("GET /version HTTP/1.1\r\nHost: good.example\r\n\r\n");
   EXPECT_NE(client.ReadUntil("\"}").find("Access-Control-Allow-Origin: *"), std::string::npos);
-  client.Forget();
+  client.ClearReceived();
   client.Send("GET /version HTTP/1.1\r\nHost: evil.example\r\nConnection: close\r\n\r\n");
-  const std::string refusal = client.ReadUntil("nothing that comes");
-  EXPECT_EQ(StatusOf(refusal), 421) << refusal;
-  EXPECT_EQ(refusal.find("Access-Control"), std::string::npos) << refusal;
+  const std::string rejection = client.ReadUntil("nothing that comes");
+  EXPECT_EQ(StatusOf(rejection), 421) << rejection;
+  EXPECT_EQ(rejection.find("Access-Control"), std::string::npos) << rejection;
 }
 
 TEST_F(Http, WithoutTheGatewayItsPathsAreUnknown) {
@@ -125,23 +125,23 @@ TEST_F(Http, APortForProbesThatIsTakenIsAnError) {
 
 TEST_F(Http, HealthIsALinearizableRead) {
   Start();
-  const std::string answer = HttpGet(port_, "/health");
-  EXPECT_EQ(StatusOf(answer), 200);
-  EXPECT_EQ(BodyOf(answer), R"({"health":"true","reason":""})");
+  const std::string http_response = HttpGet(port_, "/health");
+  EXPECT_EQ(StatusOf(http_response), 200);
+  EXPECT_EQ(BodyOf(http_response), R"({"health":"true","reason":""})");
   EXPECT_EQ(group_.barriers(), 1U);
 }
 
-TEST_F(Http, HealthSaysWhyNot) {
+TEST_F(Http, HealthReportsTheReason) {
   Start();
   group_.FailWith(raft::MakeRaftError(raft::RaftError::kTimeout, "no quorum"));
-  std::string answer = HttpGet(port_, "/health");
-  EXPECT_EQ(StatusOf(answer), 503);
-  EXPECT_EQ(BodyOf(answer),
+  std::string http_response = HttpGet(port_, "/health");
+  EXPECT_EQ(StatusOf(http_response), 503);
+  EXPECT_EQ(BodyOf(http_response),
             "{\"health\":\"false\",\"reason\":\"RANGE ERROR:etcdserver: request timed out\"}\n");
   group_.SetLeader(std::nullopt);
-  answer = HttpGet(port_, "/health");
-  EXPECT_EQ(StatusOf(answer), 503);
-  EXPECT_EQ(BodyOf(answer), "{\"health\":\"false\",\"reason\":\"RAFT NO LEADER\"}\n");
+  http_response = HttpGet(port_, "/health");
+  EXPECT_EQ(StatusOf(http_response), 503);
+  EXPECT_EQ(BodyOf(http_response), "{\"health\":\"false\",\"reason\":\"RAFT NO LEADER\"}\n");
   EXPECT_EQ(StatusOf(HttpGet(port_, "/health?serializable=true")), 200);
 }
 
@@ -154,9 +154,9 @@ TEST_F(Http, LivenessNeedsNoQuorumAndReadinessDoes) {
       "[+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\nok\n");
   group_.SetLeader(std::nullopt);
   EXPECT_EQ(StatusOf(HttpGet(port_, "/livez")), 200);
-  const std::string answer = HttpGet(port_, "/readyz");
-  EXPECT_EQ(StatusOf(answer), 503);
-  EXPECT_NE(answer.find("[-]linearizable_read failed: etcdserver: no leader\n"), std::string::npos);
+  const std::string http_response = HttpGet(port_, "/readyz");
+  EXPECT_EQ(StatusOf(http_response), 503);
+  EXPECT_NE(http_response.find("[-]linearizable_read failed: etcdserver: no leader\n"), std::string::npos);
   EXPECT_EQ(StatusOf(HttpGet(port_, "/readyz?exclude=linearizable_read")), 200);
   EXPECT_EQ(StatusOf(HttpGet(port_, "/readyz/linearizable_read")), 503);
   EXPECT_EQ(StatusOf(HttpGet(port_, "/readyz/serializable_read")), 200);
@@ -170,13 +170,13 @@ TEST_F(Http, ALearnerIsNotReady) {
   EXPECT_EQ(StatusOf(HttpGet(port_, "/livez")), 200);
 }
 
-TEST_F(Http, OtherPathsAndMethodsAreRefused) {
+TEST_F(Http, OtherPathsAndMethodsAreRejected) {
   Start();
   EXPECT_EQ(StatusOf(HttpGet(port_, "/v2/keys")), 404);
   EXPECT_EQ(StatusOf(HttpGet(port_, "/healthy")), 404);
-  const std::string answer = HttpGet(port_, "/health", "POST");
-  EXPECT_EQ(StatusOf(answer), 405);
-  EXPECT_NE(answer.find("Allow: GET\r\n"), std::string::npos);
+  const std::string http_response = HttpGet(port_, "/health", "POST");
+  EXPECT_EQ(StatusOf(http_response), 405);
+  EXPECT_NE(http_response.find("Allow: GET\r\n"), std::string::npos);
 }
 
 TEST_F(Http, HeadIsAllowedOnMetricsAndNeverGetsABody) {
@@ -201,7 +201,7 @@ TEST_F(Http, HundredsOfIdleConnectionsStayUsableByDefault) {
   for (int round = 0; round < 2; ++round) {
     for (auto& client : clients) {
       if (client == nullptr) client = std::make_unique<RawClient>(port_);
-      client->Forget();
+      client->ClearReceived();
       client->Send("GET /livez HTTP/1.1\r\n\r\n");
       ASSERT_TRUE(client->ReadUntil("ok\n").ends_with("ok\n")) << "round " << round;
     }
@@ -221,7 +221,7 @@ TEST_F(Http, OneConnectionServesManyRequests) {
   EXPECT_TRUE(client.AwaitClose());
 }
 
-TEST_F(Http, RequestsThatAreTooLargeOrNonsenseAreRefusedAndClosed) {
+TEST_F(Http, OversizedOrMalformedRequestsAreRejectedAndClosed) {
   Start();
   RawClient endless(port_);
   endless.Send("GET /" + std::string(kMaxHttpHeadBytes + 10'000, 'a'));
@@ -233,7 +233,7 @@ TEST_F(Http, RequestsThatAreTooLargeOrNonsenseAreRefusedAndClosed) {
   EXPECT_EQ(StatusOf(HttpGet(port_, "/version")), 200);
 }
 
-TEST_F(Http, IdleConnectionsMakeRoomForNewOnes) {
+TEST_F(Http, NewConnectionsEvictIdleOnes) {
   options_.max_http_connections = 2;
   Start();
   std::vector<std::unique_ptr<RawClient>> idle;
@@ -247,7 +247,7 @@ TEST_F(Http, IdleConnectionsMakeRoomForNewOnes) {
   EXPECT_EQ(StatusOf(HttpGet(port_, "/version")), 200);
 }
 
-TEST_F(Http, ProbesAreAnsweredWhileAllRequestsHang) {
+TEST_F(Http, ProbesAreServedWhileAllRequestsHang) {
   options_.pollers = 1;
   Start();
   group_.Hold();
@@ -259,7 +259,7 @@ TEST_F(Http, ProbesAreAnsweredWhileAllRequestsHang) {
   client.join();
 }
 
-TEST_F(Http, GarbageOnThePortHarmsNobody) {
+TEST_F(Http, GarbageDoesNotAffectOtherClients) {
   options_.half_open_deadline = std::chrono::milliseconds(100);
   Start();
   RawClient half_open(port_);
@@ -283,8 +283,8 @@ TEST_F(Http, MetricsAreThereFromTheStart) {
   lease_counts_.revoked = 5;
   lease_counts_.expired = 4;
   Start();
-  const std::string answer = HttpGet(port_, "/metrics");
-  EXPECT_NE(answer.find("Content-Type: text/plain; version=0.0.4"), std::string::npos);
+  const std::string http_response = HttpGet(port_, "/metrics");
+  EXPECT_NE(http_response.find("Content-Type: text/plain; version=0.0.4"), std::string::npos);
   for (const std::string line : {
            "etcd_server_has_leader 1\n",
            "etcd_server_is_leader 1\n",
@@ -317,16 +317,18 @@ TEST_F(Http, MetricsAreThereFromTheStart) {
            "process_resident_memory_bytes ",
            "process_open_fds ",
        }) {
-    EXPECT_NE(answer.find("\n" + line), std::string::npos) << line;
+    EXPECT_NE(http_response.find("\n" + line), std::string::npos) << line;
   }
   for (const MethodInfo& method : Methods()) {
-    const std::string labels = "{grpc_type=\"" + std::string(ShapeName(method.shape)) + "\",grpc_service=\"" +
-                               std::string(method.service) + "\",grpc_method=\"" + std::string(method.name) +
-                               "\"";
-    EXPECT_NE(answer.find("grpc_server_started_total" + labels + "} 0\n"), std::string::npos) << labels;
-    EXPECT_NE(answer.find("grpc_server_handled_total" + labels + ",grpc_code=\"OK\"} 0\n"), std::string::npos)
+    const std::string labels = "{grpc_type=\"" + std::string(RpcTypeName(method.type)) +
+                               "\",grpc_service=\"" + std::string(method.service) + "\",grpc_method=\"" +
+                               std::string(method.name) + "\"";
+    EXPECT_NE(http_response.find("grpc_server_started_total" + labels + "} 0\n"), std::string::npos)
         << labels;
-    EXPECT_NE(answer.find("grpc_server_handled_total" + labels + ",grpc_code=\"Unavailable\"} 0\n"),
+    EXPECT_NE(http_response.find("grpc_server_handled_total" + labels + ",grpc_code=\"OK\"} 0\n"),
+              std::string::npos)
+        << labels;
+    EXPECT_NE(http_response.find("grpc_server_handled_total" + labels + ",grpc_code=\"Unavailable\"} 0\n"),
               std::string::npos)
         << labels;
   }
@@ -340,7 +342,7 @@ TEST_F(Http, MetricsCountCallsByCode) {
   SetDeadline(context);
   const auto watch = watch_->Watch(&context);
   hub_.AwaitStreams(1);
-  const std::string answer = HttpGet(port_, "/metrics");
+  const std::string http_response = HttpGet(port_, "/metrics");
   const std::string put = "{grpc_type=\"unary\",grpc_service=\"etcdserverpb.KV\",grpc_method=\"Put\"";
   const std::string watching =
       "{grpc_type=\"bidi_stream\",grpc_service=\"etcdserverpb.Watch\",grpc_method=\"Watch\"";
@@ -354,7 +356,7 @@ TEST_F(Http, MetricsCountCallsByCode) {
            std::string("etcd_mvcc_put_total 1\n"),
            std::string("etcd_debugging_mvcc_watch_stream_total 1\n"),
        }) {
-    EXPECT_NE(answer.find("\n" + line), std::string::npos) << line;
+    EXPECT_NE(http_response.find("\n" + line), std::string::npos) << line;
   }
 }
 
@@ -367,12 +369,13 @@ TEST_F(Http, MetricsCountClientVersions) {
   etcdserverpb::RangeResponse response;
   ASSERT_TRUE(kv_->Range(&context, request, &response).ok());
   ASSERT_TRUE(Get("k").ok());
-  const std::string answer = HttpGet(port_, "/metrics");
-  EXPECT_NE(answer.find("etcd_server_client_requests_total{type=\"unary\",client_api_version=\"3.4\"} 1\n"),
-            std::string::npos);
+  const std::string http_response = HttpGet(port_, "/metrics");
   EXPECT_NE(
-      answer.find("etcd_server_client_requests_total{type=\"unary\",client_api_version=\"unknown\"} 1\n"),
+      http_response.find("etcd_server_client_requests_total{type=\"unary\",client_api_version=\"3.4\"} 1\n"),
       std::string::npos);
+  EXPECT_NE(http_response.find(
+                "etcd_server_client_requests_total{type=\"unary\",client_api_version=\"unknown\"} 1\n"),
+            std::string::npos);
 }
 
 }  // namespace

@@ -9,7 +9,7 @@
 namespace cairn::kv::api {
 namespace {
 
-TEST(Worker, OfOneThreadRunsJobsInOrderAndAllOfThem) {
+TEST(Worker, OneThreadRunsAllJobsInOrder) {
   std::vector<int> ran;
   {
     Worker worker(100);
@@ -19,7 +19,7 @@ TEST(Worker, OfOneThreadRunsJobsInOrderAndAllOfThem) {
   for (int i = 0; i < 100; ++i) EXPECT_EQ(ran[static_cast<std::size_t>(i)], i);
 }
 
-TEST(Worker, OfSeveralThreadsRunsAsManyJobsAtOnce) {
+TEST(Worker, SeveralThreadsRunJobsConcurrently) {
   Worker worker(3, 3);
   auto* barrier = new absl::Barrier(3);  // Nobody passes before all three are there.
   for (int i = 0; i < 3; ++i) {
@@ -29,7 +29,7 @@ TEST(Worker, OfSeveralThreadsRunsAsManyJobsAtOnce) {
   }
 }
 
-TEST(Worker, RefusesWhatWouldWaitBehindTooMany) {
+TEST(Worker, RejectsJobsWhenTheQueueIsFull) {
   absl::Notification began;
   absl::Notification end;
   Worker worker(1);

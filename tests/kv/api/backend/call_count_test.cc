@@ -10,20 +10,20 @@ namespace {
 using Clock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
-TEST(CallCount, NothingNeedNotBeAwaited) {
+TEST(CallCount, AwaitReturnsAtOnceAtZero) {
   CallCount count;
-  EXPECT_TRUE(count.AwaitNone(Clock::now()));
+  EXPECT_TRUE(count.AwaitZero(Clock::now()));
   EXPECT_EQ(count.Begin(), 1U);
   EXPECT_EQ(count.Begin(), 2U);
   count.End();
   count.End();
-  EXPECT_TRUE(count.AwaitNone(Clock::now()));
+  EXPECT_TRUE(count.AwaitZero(Clock::now()));
 }
 
-TEST(CallCount, WhatDoesNotEndIsAwaitedUntilTheDeadline) {
+TEST(CallCount, AwaitTimesOutWhileACallIsInFlight) {
   CallCount count;
   count.Begin();
-  EXPECT_FALSE(count.AwaitNone(Clock::now() + milliseconds(1)));
+  EXPECT_FALSE(count.AwaitZero(Clock::now() + milliseconds(1)));
   EXPECT_EQ(count.value(), 1U);
 }
 
@@ -33,7 +33,7 @@ TEST(CallCount, TheLastEndWakesTheWaiter) {
   std::thread others([&count] {
     for (int i = 0; i < 4; ++i) count.End();
   });
-  EXPECT_TRUE(count.AwaitNone(Clock::now() + std::chrono::seconds(20)));
+  EXPECT_TRUE(count.AwaitZero(Clock::now() + std::chrono::seconds(20)));
   others.join();
 }
 

@@ -40,11 +40,11 @@ TEST(JsonValues, AreFoundOneAfterTheOther) {
 }
 
 // One request must not keep the gateway's only thread for minutes: with work for each pair of members it did.
-TEST(GatewayJson, ManyUnknownMembersAreLeftOut) {
+TEST(GatewayJson, ManyUnknownFieldsAreIgnored) {
   std::string json = "{";
   for (int i = 0; i < 200'000; ++i) json += fmt::format("\"u{}\":0,", i);
   json += "\"key\":\"YQ==\"}";
-  const auto pruned = WithoutUnknownMembers(json, *etcdserverpb::RangeRequest::descriptor());
+  const auto pruned = WithoutUnknownFields(json, *etcdserverpb::RangeRequest::descriptor());
   ASSERT_TRUE(pruned.ok()) << pruned.status();
   EXPECT_EQ(*pruned, "{\"key\":\"YQ==\"}");
 }

@@ -46,8 +46,8 @@ TEST_F(GatewayLimits, ALargeResponseCountsAndIsConvertedAsItIsRead) {
   AwaitMetric("cairn_response_bytes_in_flight 0");
 }
 
-TEST_F(GatewayLimits, ALargeAnswerThatNobodyTakesIsGivenUp) {
-  options_.large_answer_deadline = std::chrono::milliseconds(500);
+TEST_F(GatewayLimits, AnUnreadLargeResponseTimesOut) {
+  options_.large_response_deadline = std::chrono::milliseconds(500);
   Start();
   store_.SetBigValue(16 << 20);
   RawClient slow(port_);
@@ -56,15 +56,15 @@ TEST_F(GatewayLimits, ALargeAnswerThatNobodyTakesIsGivenUp) {
   AwaitMetric("cairn_response_bytes_in_flight 0");
 }
 
-TEST_F(GatewayLimits, ALargeAnswerIsSentToTheEndThoughItsClientReadsSlowly) {
-  options_.large_answer_deadline = std::chrono::seconds(1);
+TEST_F(GatewayLimits, ALargeResponseIsSentToTheEndThoughItsClientReadsSlowly) {
+  options_.large_response_deadline = std::chrono::seconds(1);
   Start();
   store_.SetBigValue(24 << 20);
   RawClient slow(port_);
   Send(slow, "/v3/kv/range", kGetK);
   // 32 MiB in more than three times the deadline. What the kernel holds for both sides is less than half.
   for (int mebibyte = 0; mebibyte < 32; ++mebibyte) {
-    ASSERT_TRUE(slow.Take(1 << 20)) << "cut after " << mebibyte << " MiB";
+    ASSERT_TRUE(slow.Discard(1 << 20)) << "cut after " << mebibyte << " MiB";
     const auto next = std::chrono::steady_clock::now() + std::chrono::milliseconds(100);
     while (std::chrono::steady_clock::now() < next) HttpGet(port_, "/livez");
   }
@@ -110,13 +110,13 @@ class GatewayBodies : public GatewayLimits {
   }
 };
 
-TEST_F(GatewayBodies, TakeNoRoomBeforeTheyCome) {
+TEST_F(GatewayBodies, UseNoBudgetBeforeTheyArrive) {
   Start();
   const auto silent = Announce(2 * kLargeBodies);
   EXPECT_NE(BodyOfPost("/v3/kv/range", kGetK), kTooMany);
 }
 
-TEST_F(GatewayBodies, BeyondTheBudgetTakeTurns) {
+TEST_F(GatewayBodies, BeyondTheBudgetAreReadOneAtATime) {
   Start();
   const std::string body = std::string(kLargeBody - kGetK.size(), ' ') + std::string(kGetK);
   std::vector<std::thread> senders;

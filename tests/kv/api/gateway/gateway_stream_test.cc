@@ -62,7 +62,7 @@ TEST_F(GatewayStream, WatchSendsEachResponseAsALineAndAChunk) {
   EXPECT_NE(client.ReadUntil(deleted).find(deleted), std::string::npos);
 }
 
-TEST_F(GatewayStream, WatchTakesManyRequestsAndThePast) {
+TEST_F(GatewayStream, WatchAcceptsManyRequestsAndPastRevisions) {
   ASSERT_TRUE(Put("foo", "bar").ok());
   ASSERT_TRUE(Put("a", "b").ok());
   RawClient client(port());
@@ -74,7 +74,7 @@ TEST_F(GatewayStream, WatchTakesManyRequestsAndThePast) {
   EXPECT_NE(seen.find(R"("watch_id":"7","created":true)"), std::string::npos) << seen;
 }
 
-TEST_F(GatewayStream, WatchEndsWhenItsClientGoes) {
+TEST_F(GatewayStream, WatchEndsOnDisconnect) {
   {
     RawClient client(port());
     Send(client, "/v3/watch", kWatchFoo);
@@ -84,7 +84,7 @@ TEST_F(GatewayStream, WatchEndsWhenItsClientGoes) {
   EXPECT_TRUE(Eventually([&] { return hub_->counts().streams == 0; }));
 }
 
-TEST_F(GatewayStream, WatchEndsWhenItsClientGoesBeforeItIsBegun) {
+TEST_F(GatewayStream, WatchEndsOnDisconnectBeforeItStarts) {
   for (int i = 0; i < 50; ++i) {
     RawClient client(port());
     Send(client, "/v3/watch", kWatchFoo);
@@ -96,7 +96,7 @@ TEST_F(GatewayStream, WatchEndsWhenItsClientGoesBeforeItIsBegun) {
   EXPECT_TRUE(Eventually([&] { return hub_->counts().streams == 1; })) << hub_->counts().streams;
 }
 
-TEST_F(GatewayStream, ARefusedWatchSaysWhyInItsStream) {
+TEST_F(GatewayStream, ARejectedWatchReportsTheReasonInItsStream) {
   for (const std::string key : {"foo", "bar"}) ASSERT_TRUE(Put(key, "v").ok());
   Compact(3);
   RawClient client(port());
@@ -105,23 +105,23 @@ TEST_F(GatewayStream, ARefusedWatchSaysWhyInItsStream) {
             std::string::npos);
 }
 
-TEST_F(GatewayStream, AStreamThatBeginsWithNonsenseIsRefused) {
+TEST_F(GatewayStream, AMalformedFirstMessageIsRejected) {
   EXPECT_EQ(BodyOf(HttpPost(port(), "/v3/watch", "xx")),
             R"({"error":"expected a JSON object","code":2,"message":"expected a JSON object"})");
   EXPECT_EQ(StatusOf(HttpPost(port(), "/v3/lease/keepalive", "xx")), 500);
 }
 
-TEST_F(GatewayStream, AClientThatKnowsNoChunksGetsLinesToTheEnd) {
+TEST_F(GatewayStream, AnHttp10ClientGetsLinesUntilClose) {
   GrantLease(5);
   RawClient client(port());
   Send(client, "/v3/lease/keepalive", R"({"ID":5})", "1.0");
   EXPECT_TRUE(client.AwaitClose());
-  const std::string answer = client.ReadUntil("never comes: read to the end");
-  EXPECT_EQ(answer.find("chunked"), std::string::npos);
-  EXPECT_EQ(BodyOf(answer), "{\"result\":{" + Header(1) + ",\"ID\":\"5\",\"TTL\":\"600\"}}\n");
+  const std::string response = client.ReadUntil("never comes: read to the end");
+  EXPECT_EQ(response.find("chunked"), std::string::npos);
+  EXPECT_EQ(BodyOf(response), "{\"result\":{" + Header(1) + ",\"ID\":\"5\",\"TTL\":\"600\"}}\n");
 }
 
-TEST_F(GatewayStream, KeepAliveAnswersEachRequestAndEnds) {
+TEST_F(GatewayStream, KeepAliveRespondsToEachRequestAndEnds) {
   GrantLease(77);
   EXPECT_EQ(BodyOf(HttpPost(port(), "/v3/lease/keepalive", R"({"ID":"77"}{"ID":5} {"ID":77})")),
             Chunk("{\"result\":{" + Header(1) + ",\"ID\":\"77\",\"TTL\":\"600\"}}") +
@@ -142,22 +142,23 @@ TEST_F(GatewayStream, AConnectionServesAnotherRequestAfterAStream) {
               client.ReadUntil(Header(1) + "}").ends_with("{" + Header(1) + "}"));
 }
 
-TEST_F(GatewayStream, AnErrorBeforeTheFirstLineIsAnAnswerOfItsOwn) {
+TEST_F(GatewayStream, AnErrorBeforeTheFirstLineIsAPlainResponse) {
   group_->FailWith(raft::MakeRaftError(raft::RaftError::kTimeout, "no quorum"));
-  const std::string answer = HttpPost(port(), "/v3/lease/keepalive", R"({"ID":"77"})");
-  EXPECT_EQ(StatusOf(answer), 503);
-  EXPECT_EQ(BodyOf(answer),
+  const std::string response = HttpPost(port(), "/v3/lease/keepalive", R"({"ID":"77"})");
+  EXPECT_EQ(StatusOf(response), 503);
+  EXPECT_EQ(BodyOf(response),
             R"({"error":"etcdserver: no leader","code":14,"message":"etcdserver: no leader"})");
 }
 
-TEST_F(GatewayStream, ObserveTellsWhoLeads) {
+TEST_F(GatewayStream, ObserveReportsTheLeader) {
   GrantLease(5);
   RawClient client(port());
   Send(client, "/v3/election/observe", R"({"name":"bA=="})");
-  const std::string answer =
+  const std::string response =
       HttpPost(port(), "/v3/election/campaign", R"({"name":"bA==","lease":5,"value":"bWU="})");
-  EXPECT_NE(answer.find(R"("leader":{"name":"bA==","key":"bC81","rev":"2","lease":"5"})"), std::string::npos)
-      << answer;
+  EXPECT_NE(response.find(R"("leader":{"name":"bA==","key":"bC81","rev":"2","lease":"5"})"),
+            std::string::npos)
+      << response;
   EXPECT_NE(client.ReadUntil("bWU=").find(R"("kv":{"key":"bC81","create_revision":"2")"), std::string::npos);
 }
 
@@ -175,7 +176,7 @@ TEST_F(GatewayStream, EndsWithAnErrorWhenTheServerStops) {
 }
 
 // The hub holds what it has not taken, as for any slow client; what is on the way is one response.
-TEST_F(GatewayStream, AClientThatDoesNotReadStopsNobody) {
+TEST_F(GatewayStream, AStalledClientDoesNotBlockOthers) {
   constexpr int kPuts = 200;
   RawClient slow(port());
   Send(slow, "/v3/watch", kWatchFoo);
@@ -186,14 +187,14 @@ TEST_F(GatewayStream, AClientThatDoesNotReadStopsNobody) {
   const std::string value(100'000, 'v');
   for (int i = 0; i < kPuts; ++i) {
     ASSERT_TRUE(Put("foo", value).ok());
-    quick.Forget();
+    quick.ClearReceived();
     quick.ReadUntil(fmt::format(R"("mod_revision":"{}")", i + 2));
   }
   EXPECT_EQ(StatusOf(HttpGet(port(), "/livez")), 200);
   const std::string last = fmt::format(R"("mod_revision":"{}")", kPuts + 1);
   while (slow.ReadUntil("\n").find(last) == std::string::npos) {
     ASSERT_FALSE(slow.ReadUntil("\n").empty());
-    slow.Forget();
+    slow.ClearReceived();
   }
 }
 

@@ -29,8 +29,8 @@ class GatewayTest : public ApiOnDatabase {
   // The answer's status and body: "200 {...}".
   [[nodiscard]] std::string Post(const std::string& path, const std::string& body,
                                  const std::string& headers = "") const {
-    const std::string answer = HttpPost(port(), path, body, headers);
-    return fmt::format("{} {}", StatusOf(answer), BodyOf(answer));
+    const std::string response = HttpPost(port(), path, body, headers);
+    return fmt::format("{} {}", StatusOf(response), BodyOf(response));
   }
 
   static std::string Error(int status, int code, const std::string& message) {
@@ -73,7 +73,7 @@ TEST_F(GatewayTest, UnderstandsEverySpellingOfARequest) {
   }
 }
 
-TEST_F(GatewayTest, ADeepRequestHarmsNothing) {
+TEST_F(GatewayTest, SurvivesADeeplyNestedRequest) {
   const auto nested = [](int depth) {
     std::string body;
     for (int i = 0; i < depth; ++i) body += R"({"success":[{"request_txn":)";
@@ -102,7 +102,7 @@ TEST_F(GatewayTest, RunsTransactions) {
           R"("count":"1"}},{"response_put":{"header":{"revision":"3"}}}]})");
 }
 
-TEST_F(GatewayTest, CompactsAndRefusesWhatIsCompacted) {
+TEST_F(GatewayTest, CompactsAndRejectsWhatIsCompacted) {
   ASSERT_TRUE(Put("a", "1").ok());
   ASSERT_TRUE(Put("a", "2").ok());
   EXPECT_EQ(Post("/v3/kv/compaction", R"({"revision":3,"physical":true})").substr(0, 4), "200 ");
@@ -115,9 +115,9 @@ TEST_F(GatewayTest, ServesLeasesUnderBothPaths) {
             "200 {" + Header(1) + R"(,"ID":"77","TTL":"60"})");
   ASSERT_TRUE(Put("k", "v", nullptr, 77).ok());
   for (const std::string path : {"/v3/lease/timetolive", "/v3/kv/lease/timetolive"}) {
-    const std::string answer = Post(path, R"({"ID":77,"keys":true})");
-    EXPECT_NE(answer.find(R"("ID":"77","TTL":")"), std::string::npos) << answer;
-    EXPECT_NE(answer.find(R"("grantedTTL":"60","keys":["aw=="]})"), std::string::npos) << answer;
+    const std::string response = Post(path, R"({"ID":77,"keys":true})");
+    EXPECT_NE(response.find(R"("ID":"77","TTL":")"), std::string::npos) << response;
+    EXPECT_NE(response.find(R"("grantedTTL":"60","keys":["aw=="]})"), std::string::npos) << response;
   }
   for (const std::string path : {"/v3/lease/leases", "/v3/kv/lease/leases"}) {
     EXPECT_NE(Post(path, "{}").find(R"("leases":[{"ID":"77"}])"), std::string::npos);
@@ -127,7 +127,7 @@ TEST_F(GatewayTest, ServesLeasesUnderBothPaths) {
             Error(404, 5, "etcdserver: requested lease not found"));
 }
 
-TEST_F(GatewayTest, ListsMembersAndSaysItsStatus) {
+TEST_F(GatewayTest, ServesMemberListAndStatus) {
   const std::string list = Post("/v3/cluster/member/list", "");
   EXPECT_NE(list.find(R"("members":[{"ID":"1")"), std::string::npos) << list;
   const std::string status = Post("/v3/maintenance/status", "{}");
@@ -153,7 +153,7 @@ TEST_F(GatewayTest, HasTheOldPrefixes) {
   }
 }
 
-TEST_F(GatewayTest, RefusesWhatIsNoRequest) {
+TEST_F(GatewayTest, RejectsMalformedRequests) {
   EXPECT_EQ(Post("/v3/kv/put", R"({"key":"Zm9v")"), Error(400, 3, "unexpected EOF"));
   for (const std::string body : {R"({"key":"@@@"})", R"([])", R"("x")", R"({"key":"Zm9v","lease":"abc"})",
                                  R"({"key" "Zm9v"})", R"({"key":{}})"}) {
@@ -170,7 +170,7 @@ TEST_F(GatewayTest, RefusesWhatIsNoRequest) {
   }
 }
 
-TEST_F(GatewayTest, RefusesOtherPathsAndMethods) {
+TEST_F(GatewayTest, RejectsOtherPathsAndMethods) {
   for (const std::string path : {"/v3/kv/nothing", "/v3/kv/put/", "/v3/", "/v3/kv", "/v3/health/check"}) {
     EXPECT_EQ(Post(path, "{}"), "404 Not Found\n") << path;
   }
@@ -180,7 +180,7 @@ TEST_F(GatewayTest, RefusesOtherPathsAndMethods) {
   EXPECT_EQ(StatusOf(HttpGet(port(), "/v3/kv/put", "OPTIONS")), 200);
 }
 
-TEST_F(GatewayTest, RefusesWhatIsTooLarge) {
+TEST_F(GatewayTest, RejectsWhatIsTooLarge) {
   const auto put = [](std::size_t bytes) {
     return R"({"key":"Zm9v","value":")" + std::string(bytes / 3 * 4, 'A') + "\"}";
   };
@@ -192,7 +192,7 @@ TEST_F(GatewayTest, RefusesWhatIsTooLarge) {
   EXPECT_EQ(Post("/v3/kv/put", put(1'000'000)), "200 {" + Header(2) + "}");
 }
 
-TEST_F(GatewayTest, ReadsABodyAfterSayingThatItMayCome) {
+TEST_F(GatewayTest, ReadsABodyAfter100Continue) {
   RawClient client(port());
   client.Send("POST /v3/kv/range HTTP/1.1\r\nContent-Length: 14\r\nExpect: 100-continue\r\n\r\n");
   client.ReadUntil("HTTP/1.1 100 Continue\r\n\r\n");
@@ -206,7 +206,7 @@ TEST_F(GatewayTest, ReadsABodyInChunks) {
   client.Send(head + "5\r\n{\"key\r\n");
   client.Send("9\r\n\":\"Zm9v\"}\r\n0\r\n\r\nGET /version HTTP/1.1\r\n\r\n");
   EXPECT_NE(client.ReadUntil("storage").find("{" + Header(1) + "}"), std::string::npos);
-  client.Forget();
+  client.ClearReceived();
   client.Send(head + "fffffff\r\n");
   EXPECT_TRUE(client.ReadUntil("message larger").starts_with("HTTP/1.1 429 "));
   RawClient bad(port());
@@ -221,21 +221,21 @@ TEST_F(GatewayTest, OneConnectionServesManyRequests) {
   RawClient client(port());
   const std::string put = "POST /v3/kv/put HTTP/1.1\r\nContent-Length: 14\r\n\r\n{\"key\":\"Zm9v\"}";
   client.Send(put + put + "GET /version HTTP/1.1\r\n\r\n" + put);
-  const std::string answers = client.ReadUntil("\"revision\":\"4\"");
-  EXPECT_LT(answers.find("\"revision\":\"3\""), answers.find("etcdserver"));
-  EXPECT_LT(answers.find("etcdserver"), answers.find("\"revision\":\"4\""));
+  const std::string responses = client.ReadUntil("\"revision\":\"4\"");
+  EXPECT_LT(responses.find("\"revision\":\"3\""), responses.find("etcdserver"));
+  EXPECT_LT(responses.find("etcdserver"), responses.find("\"revision\":\"4\""));
 }
 
-TEST_F(GatewayTest, LargeAnswersArriveWhole) {
+TEST_F(GatewayTest, LargeResponsesArriveWhole) {
   const std::string value(300'000, 'v');
   for (const std::string key : {"a", "b", "c"}) ASSERT_TRUE(Put(key, value).ok());
-  const std::string answer = HttpPost(port(), "/v3/kv/range", R"({"key":"YQ==","range_end":"ZA=="})");
-  const auto json = nlohmann::json::parse(BodyOf(answer));
+  const std::string response = HttpPost(port(), "/v3/kv/range", R"({"key":"YQ==","range_end":"ZA=="})");
+  const auto json = nlohmann::json::parse(BodyOf(response));
   ASSERT_EQ(json.at("kvs").size(), 3U);
   EXPECT_EQ(json.at("kvs").at(2).at("value").get<std::string>().size(), value.size() / 3 * 4);
 }
 
-TEST_F(GatewayTest, AsksForALeaderLikeAnyClient) {
+TEST_F(GatewayTest, HonoursRequireLeader) {
   group_->SetLeader(std::nullopt);
   EXPECT_EQ(
       Post("/v3/kv/range", R"({"key":"Zm9v","serializable":true})", "Grpc-Metadata-HasLeader: true\r\n"),
@@ -243,12 +243,12 @@ TEST_F(GatewayTest, AsksForALeaderLikeAnyClient) {
   EXPECT_EQ(Post("/v3/kv/range", R"({"key":"Zm9v","serializable":true})"), "200 {" + Header(1) + "}");
 }
 
-TEST_F(GatewayTest, ErrorsOfRaftAreTheirTexts) {
+TEST_F(GatewayTest, RaftErrorsKeepTheirTexts) {
   group_->FailWith(raft::MakeRaftError(raft::RaftError::kTimeout, "no quorum"));
   EXPECT_EQ(Post("/v3/kv/put", R"({"key":"Zm9v"})"), Error(503, 14, "etcdserver: request timed out"));
 }
 
-TEST_F(GatewayTest, IsCountedAsTheRpcThatItIs) {
+TEST_F(GatewayTest, CountsInTheRpcMetrics) {
   EXPECT_EQ(Post("/v3/kv/put", R"({"key":"Zm9v"})").substr(0, 4), "200 ");
   const std::string metrics = HttpGet(port(), "/metrics");
   EXPECT_NE(metrics.find("grpc_server_handled_total{grpc_type=\"unary\",grpc_service=\"etcdserverpb.KV\","
@@ -256,7 +256,7 @@ TEST_F(GatewayTest, IsCountedAsTheRpcThatItIs) {
             std::string::npos);
 }
 
-TEST_F(GatewayTest, ProbesAreAnsweredWhileManyRequestsWait) {
+TEST_F(GatewayTest, ProbesAreServedWhileManyRequestsWait) {
   group_->Hold();
   std::vector<std::unique_ptr<RawClient>> waiting;
   for (int i = 0; i < 300; ++i) {
@@ -272,7 +272,7 @@ TEST_F(GatewayTest, ProbesAreAnsweredWhileManyRequestsWait) {
   }
 }
 
-TEST_F(GatewayTest, AClientThatGoesLeavesTheQueueForALock) {
+TEST_F(GatewayTest, ADisconnectedClientLeavesTheLockQueue) {
   GrantLease(5);
   GrantLease(6);
   ASSERT_EQ(Post("/v3/lock/lock", R"({"name":"bA==","lease":5})").substr(0, 4), "200 ");
@@ -285,7 +285,7 @@ TEST_F(GatewayTest, AClientThatGoesLeavesTheQueueForALock) {
   EXPECT_TRUE(Eventually([&] { return KeysBelow("l") == std::vector<std::string>{"l/5"}; }));
 }
 
-TEST_F(GatewayTest, WhatWasAskedBeforeTheEndIsAnsweredAndNoMore) {
+TEST_F(GatewayTest, ShutdownCompletesOnlyEarlierRequests) {
   RawClient late(port());
   late.Send("GET /version HTTP/1.1\r\n\r\n");
   late.ReadUntil("storage");
@@ -295,11 +295,11 @@ TEST_F(GatewayTest, WhatWasAskedBeforeTheEndIsAnsweredAndNoMore) {
   group_->AwaitHeld(1);
   std::thread drain([&] { server_->Drain(std::chrono::steady_clock::now() + std::chrono::seconds(20)); });
   ASSERT_TRUE(Eventually([&] {
-    late.Forget();
+    late.ClearReceived();
     late.Send("GET /health?serializable=true HTTP/1.1\r\n\r\n");
     return late.ReadUntil("\"reason\":").starts_with("HTTP/1.1 503");
   }));
-  late.Forget();
+  late.ClearReceived();
   late.Send("POST /v3/kv/put HTTP/1.1\r\nContent-Length: 14\r\n\r\n{\"key\":\"Zm9v\"}");
   EXPECT_NE(late.ReadUntil("\"message\"").find("server stopped"), std::string::npos);
   group_->Release();

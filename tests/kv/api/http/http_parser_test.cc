@@ -19,7 +19,7 @@ HttpRequest Parsed(std::string head) {
   return parser.request();
 }
 
-int Refusal(std::string head) {
+int Rejection(std::string head) {
   HttpParser parser;
   return parser.ParseHead(head) == Result::kBad ? parser.error_status() : 0;
 }
@@ -84,40 +84,40 @@ TEST(HttpHeadParser, KeepsTheHeaders) {
       "100-Continue\r\n\r\n");
   EXPECT_EQ(request.body_bytes, 12U);
   EXPECT_TRUE(request.expects_continue);
-  EXPECT_TRUE(request.knows_chunks);
+  EXPECT_TRUE(request.http_1_1);
   const std::vector<std::pair<std::string, std::string>> headers = {
       {"content-length", "12"}, {"grpc-metadata-hasleader", "True"}, {"expect", "100-Continue"}};
   EXPECT_EQ(request.headers, headers);
-  EXPECT_FALSE(Parsed("POST / HTTP/1.0\r\n\r\n").knows_chunks);
+  EXPECT_FALSE(Parsed("POST / HTTP/1.0\r\n\r\n").http_1_1);
   EXPECT_TRUE(Parsed("POST / HTTP/1.1\r\nTransfer-Encoding: Chunked\r\n\r\n").chunked);
 }
 
-TEST(HttpHeadParser, RefusesWhatItCannotBound) {
-  EXPECT_EQ(Refusal("POST / HTTP/1.1\r\nContent-Length: 1073741825\r\n\r\n"), 413);
-  EXPECT_EQ(Refusal("POST / HTTP/1.1\r\nContent-Length: 99999999999999999999\r\n\r\n"), 400);
-  EXPECT_EQ(Refusal("POST / HTTP/1.1\r\nContent-Length: -1\r\n\r\n"), 400);
-  EXPECT_EQ(Refusal("POST / HTTP/1.1\r\nTransfer-Encoding: gzip, chunked\r\n\r\n"), 501);
-  EXPECT_EQ(Refusal("POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\nContent-Length: 5\r\n\r\n"), 400);
-  EXPECT_EQ(Refusal("POST / HTTP/1.1\r\nContent-Length: 0\r\nTransfer-Encoding: chunked\r\n\r\n"), 400);
-  EXPECT_EQ(Refusal("POST / HTTP/1.1\r\nContent-Length: 5\r\ncontent-length: 0\r\n\r\n"), 400);
-  EXPECT_EQ(Refusal("GET /" + std::string(kMaxHttpHeadBytes, 'a')), 431);
+TEST(HttpHeadParser, RejectsUnboundedRequests) {
+  EXPECT_EQ(Rejection("POST / HTTP/1.1\r\nContent-Length: 1073741825\r\n\r\n"), 413);
+  EXPECT_EQ(Rejection("POST / HTTP/1.1\r\nContent-Length: 99999999999999999999\r\n\r\n"), 400);
+  EXPECT_EQ(Rejection("POST / HTTP/1.1\r\nContent-Length: -1\r\n\r\n"), 400);
+  EXPECT_EQ(Rejection("POST / HTTP/1.1\r\nTransfer-Encoding: gzip, chunked\r\n\r\n"), 501);
+  EXPECT_EQ(Rejection("POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\nContent-Length: 5\r\n\r\n"), 400);
+  EXPECT_EQ(Rejection("POST / HTTP/1.1\r\nContent-Length: 0\r\nTransfer-Encoding: chunked\r\n\r\n"), 400);
+  EXPECT_EQ(Rejection("POST / HTTP/1.1\r\nContent-Length: 5\r\ncontent-length: 0\r\n\r\n"), 400);
+  EXPECT_EQ(Rejection("GET /" + std::string(kMaxHttpHeadBytes, 'a')), 431);
 }
 
-TEST(HttpHeadParser, RefusesNonsense) {
-  EXPECT_EQ(Refusal("GET /\r\n\r\n"), 400);
-  EXPECT_EQ(Refusal("GET  HTTP/1.1\r\n\r\n"), 400);
-  EXPECT_EQ(Refusal("GET / HTTP/3.0\r\n\r\n"), 505);
-  EXPECT_EQ(Refusal("GET / HTTP/1.1\r\nno colon\r\n\r\n"), 400);
+TEST(HttpHeadParser, RejectsMalformedRequests) {
+  EXPECT_EQ(Rejection("GET /\r\n\r\n"), 400);
+  EXPECT_EQ(Rejection("GET  HTTP/1.1\r\n\r\n"), 400);
+  EXPECT_EQ(Rejection("GET / HTTP/3.0\r\n\r\n"), 505);
+  EXPECT_EQ(Rejection("GET / HTTP/1.1\r\nno colon\r\n\r\n"), 400);
 }
 
-TEST(HttpHeadParser, RefusesMalformedAndAmbiguousHeaders) {
+TEST(HttpHeadParser, RejectsMalformedAndAmbiguousHeaders) {
   for (const std::string line :
        {"Content-Length : 5", "Content-Length\t: 5", " Content-Length: 5", "Content-Length: +5",
         "Content-Length: 5, 5", "Content-Length: 5 5", "Content-Length:", "Transfer-Encoding : chunked",
         "A B: c", ": c", "A: b\rC: d", "A: \x01", "Host: a\r\nHost: b"}) {
-    EXPECT_EQ(Refusal("POST / HTTP/1.1\r\n" + line + "\r\n\r\n"), 400) << line;
+    EXPECT_EQ(Rejection("POST / HTTP/1.1\r\n" + line + "\r\n\r\n"), 400) << line;
   }
-  EXPECT_EQ(Refusal("POST / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n"), 400);
+  EXPECT_EQ(Rejection("POST / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n"), 400);
 }
 
 TEST(HttpBodyParser, DecodesChunksInPiecesOfAnySize) {
@@ -130,7 +130,7 @@ TEST(HttpBodyParser, DecodesChunksInPiecesOfAnySize) {
   }
 }
 
-TEST(HttpBodyParser, RefusesChunksThatAreTooLargeOrMalformed) {
+TEST(HttpBodyParser, RejectsChunksThatAreTooLargeOrMalformed) {
   for (const std::string encoded : {"1f\r\na", "6\r\n123456\r\n19\r\n", "ffffffffffffffff\r\n"}) {
     EXPECT_EQ(Dechunk(encoded).first, Result::kBodyTooLarge) << encoded;
   }

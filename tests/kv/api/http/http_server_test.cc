@@ -108,7 +108,7 @@ TEST_F(HttpServerTest, HeadGetsTheHeadersOfGetAndNoBody) {
   }
 }
 
-TEST_F(HttpServerTest, ARefusedHeadGetsNoBody) {
+TEST_F(HttpServerTest, ARejectedHeadGetsNoBody) {
   for (const std::string& line :
        std::vector<std::string>{"A : b", "Content-Length: 99999", std::string(kMaxHttpHeadBytes, 'a')}) {
     PairClient client = Connect("HEAD / HTTP/1.1\r\n" + line + "\r\n\r\n");

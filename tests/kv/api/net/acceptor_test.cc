@@ -86,14 +86,14 @@ TEST_F(AcceptorTest, WaitsForAPrefaceThatComesByteByByte) {
   EXPECT_EQ(Await(http2_, 1), kHttp2Preface);
 }
 
-TEST_F(AcceptorTest, ClosesWhatSpeaksNeither) {
+TEST_F(AcceptorTest, ClosesUnknownProtocols) {
   Start();
   RawClient client(port_);
   client.Send("\x16\x03\x01 a TLS greeting");
   EXPECT_TRUE(client.AwaitClose());
 }
 
-TEST_F(AcceptorTest, ClosesTheSilentAtTheirDeadline) {
+TEST_F(AcceptorTest, ClosesHalfOpenConnectionsAtTheirDeadline) {
   Start(100, std::chrono::milliseconds(50));
   RawClient silent(port_);
   RawClient halting(port_);
@@ -102,7 +102,7 @@ TEST_F(AcceptorTest, ClosesTheSilentAtTheirDeadline) {
   EXPECT_TRUE(halting.AwaitClose());
 }
 
-TEST_F(AcceptorTest, AFloodOfSilentConnectionsKeepsNobodyOut) {
+TEST_F(AcceptorTest, AFloodOfHalfOpenConnectionsLocksNoClientOut) {
   Start(3);
   std::vector<std::unique_ptr<RawClient>> silent;
   for (int i = 0; i < 5; ++i) silent.push_back(std::make_unique<RawClient>(port_));
@@ -123,14 +123,14 @@ TEST_F(AcceptorTest, ClientsThatCloseAtOnceLeaveNothingBehind) {
   EXPECT_EQ(acceptor_->half_open(), 0U);
 }
 
-TEST_F(AcceptorTest, StopClosesTheConnectionsThatSaidNothing) {
+TEST_F(AcceptorTest, StopClosesHalfOpenConnections) {
   Start();
   RawClient silent(port_);
   acceptor_->Stop();
   EXPECT_TRUE(silent.AwaitClose());
 }
 
-TEST_F(AcceptorTest, SaysWhichAddressIsTaken) {
+TEST_F(AcceptorTest, ReportsTheAddressInUse) {
   Start();
   const auto second = Acceptor::Bind({.listen = {{.host = "127.0.0.1", .port = port_}}});
   ASSERT_FALSE(second.ok());

@@ -44,25 +44,25 @@ class Listener {
   UniqueFd socket_;
 };
 
-TEST(CutConnections, EndsThoseOfThePortAndNoOthers) {
+TEST(ShutDownConnections, AffectsOnlyTheGivenPort) {
   Listener cut;
   Listener kept;
   RawClient cut_client(cut.port());
   RawClient kept_client(kept.port());
   const UniqueFd cut_connection = cut.Accept();
   const UniqueFd kept_connection = kept.Accept();
-  CutConnections({cut.port()});
+  ShutDownConnections({cut.port()});
   EXPECT_TRUE(cut_client.AwaitClose());
   ASSERT_EQ(::send(kept_connection.get(), "kept", 4, MSG_NOSIGNAL), 4);
   EXPECT_EQ(kept_client.ReadUntil("kept"), "kept");
 }
 
-TEST(CutConnections, FinishedOnesStillReceive) {
+TEST(ShutDownConnections, HalfClosedConnectionsStillReceive) {
   Listener listener;
   RawClient client(listener.port());
   const UniqueFd connection = listener.Accept();
   ASSERT_EQ(::send(connection.get(), "last", 4, MSG_NOSIGNAL), 4);
-  EXPECT_EQ(FinishConnections({listener.port()}), 1U);
+  EXPECT_EQ(HalfCloseConnections({listener.port()}), 1U);
   client.Send("unread");
   EXPECT_EQ(client.ReadUntil("last"), "last");
   EXPECT_TRUE(client.AwaitClose());
@@ -71,20 +71,20 @@ TEST(CutConnections, FinishedOnesStillReceive) {
   EXPECT_EQ(byte, 'u');
 }
 
-TEST(CutConnections, KnowsWhatTheOtherSideHasNotConfirmed) {
+TEST(ShutDownConnections, DetectsUnackedBytes) {
   Listener listener;
   RawClient client(listener.port());
   const UniqueFd connection = listener.Accept();
-  EXPECT_FALSE(HaveUnconfirmed({listener.port()}));
+  EXPECT_FALSE(HaveUnackedBytes({listener.port()}));
   const std::string much(64 << 20, 'x');  // More than all buffers on the way.
   EXPECT_GT(::send(connection.get(), much.data(), much.size(), MSG_NOSIGNAL | MSG_DONTWAIT), 0);
-  EXPECT_TRUE(HaveUnconfirmed({listener.port()}));
+  EXPECT_TRUE(HaveUnackedBytes({listener.port()}));
 }
 
 // Another server of this process may have the port by then.
-TEST(CutConnections, WhoListensOnThePortGoesOn) {
+TEST(ShutDownConnections, SparesTheListener) {
   const Listener listener;
-  CutConnections({listener.port()});
+  ShutDownConnections({listener.port()});
   EXPECT_TRUE(listener.listens());
 }
 

@@ -54,7 +54,7 @@ TEST(FirstBytes, TlsAndNoiseAreUnknown) {
   EXPECT_EQ(ClassifyFirstBytes(std::string_view("\0", 1)), Protocol::kUnknown);
 }
 
-TEST(FirstBytes, NeverNeedsMoreThanItSays) {
+TEST(FirstBytes, DecidesWithinTheByteLimit) {
   Rng rng(1);
   const std::string letters = "PRI * HTGEOSUDLN/2.0\r\n";
   for (int round = 0; round < 20'000; ++round) {

@@ -45,7 +45,7 @@ TEST_F(RegisteredName, TakenBeforeTheHandOverIsNotServed) {
   EXPECT_TRUE(Identifies());
 }
 
-TEST_F(RegisteredName, TakenDuringTheHandOverIdentifiesNobody) {
+TEST_F(RegisteredName, TakenDuringTheHandOverGrantsNoIdentity) {
   clients_.HandOverAnonymous(std::move(accepted_), [this](UniqueFd socket) {
     TakeName();
     served_ = std::move(socket);

@@ -44,16 +44,16 @@ std::set<std::string> DefinedMethods() {
 TEST(Methods, AreThoseOfTheDefinitionsWithTheirShapes) {
   std::set<std::string> listed;
   for (const MethodInfo& method : Methods()) {
-    listed.insert(method.Path() + " " + std::string(ShapeName(method.shape)));
+    listed.insert(method.Path() + " " + std::string(RpcTypeName(method.type)));
   }
   EXPECT_EQ(listed, DefinedMethods());
 }
 
 TEST(Methods, EachHasARowInTheAccessTable) {
   for (MethodIndex i = 0; i < kMethods; ++i)
-    EXPECT_NE(RuleFor(i).need, Need::kUnlisted) << Methods()[i].Path();
-  EXPECT_EQ(RuleFor(Surface::kPeerRpc, "/etcdserverpb.KV/Range").need, Need::kUnlisted);
-  EXPECT_EQ(RuleFor(Surface::kHttp, "/metrics/more").need, Need::kUnlisted);
+    EXPECT_NE(RuleFor(i).level, AccessLevel::kUnlisted) << Methods()[i].Path();
+  EXPECT_EQ(RuleFor(Surface::kPeerRpc, "/etcdserverpb.KV/Range").level, AccessLevel::kUnlisted);
+  EXPECT_EQ(RuleFor(Surface::kHttp, "/metrics/more").level, AccessLevel::kUnlisted);
 }
 
 TEST(Methods, WithoutARowOrARequirementAreDenied) {
@@ -62,8 +62,9 @@ TEST(Methods, WithoutARowOrARequirementAreDenied) {
   state->users.Put({.name = "user"});
   const AuthDependencies deps{.state = [&state] { return std::shared_ptr<const auth::State>(state); }};
   const AccessControl access(deps);
-  EXPECT_EQ(access.Check({.principal = {.user = "root"}}, Need::kUnlisted), auth::PermissionDenied());
-  EXPECT_EQ(access.Check({.principal = {.user = "user"}}, Need::kPermission), auth::PermissionDenied());
+  EXPECT_EQ(access.Check({.principal = {.user = "root"}}, AccessLevel::kUnlisted), auth::PermissionDenied());
+  EXPECT_EQ(access.Check({.principal = {.user = "user"}}, AccessLevel::kPermission),
+            auth::PermissionDenied());
 }
 
 TEST(Methods, AreFoundByPath) {

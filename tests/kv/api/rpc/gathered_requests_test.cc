@@ -10,7 +10,7 @@ namespace cairn::kv::api {
 namespace {
 
 // How many requests came together, each time.
-class Deliveries final : public test::ScriptedGroup {
+class BatchRecordingGroup final : public test::ScriptedGroup {
  public:
   void Submit(raft::Requests requests) override {
     sizes.push_back(requests.proposals.size() + requests.reads.size());
@@ -18,25 +18,25 @@ class Deliveries final : public test::ScriptedGroup {
   std::vector<std::size_t> sizes;
 };
 
-TEST(GatheredRequests, GoTogether) {
-  Deliveries group;
-  GatheredRequests requests(group);
+TEST(RaftBatcher, SubmitsRequestsTogether) {
+  BatchRecordingGroup group;
+  RaftBatcher requests(group);
   EXPECT_TRUE(requests.empty());
   requests.Propose(Payload::FromString("a"), [](const auto&) {});
   requests.ReadBarrier([](const auto&) {});
   EXPECT_FALSE(requests.empty());
   EXPECT_TRUE(group.sizes.empty());
-  requests.HandOver();
+  requests.Flush();
   EXPECT_TRUE(requests.empty());
   EXPECT_EQ(group.sizes, std::vector<std::size_t>{2});
 }
 
-TEST(GatheredRequests, ThatAreManyWaitForNobody) {
-  Deliveries group;
-  GatheredRequests requests(group);
-  for (std::size_t i = 0; i < GatheredRequests::kMost; ++i) requests.ReadBarrier([](const auto&) {});
+TEST(RaftBatcher, FlushesAFullBatch) {
+  BatchRecordingGroup group;
+  RaftBatcher requests(group);
+  for (std::size_t i = 0; i < RaftBatcher::kMaxBatchSize; ++i) requests.ReadBarrier([](const auto&) {});
   EXPECT_TRUE(requests.empty());
-  EXPECT_EQ(group.sizes, std::vector<std::size_t>{GatheredRequests::kMost});
+  EXPECT_EQ(group.sizes, std::vector<std::size_t>{RaftBatcher::kMaxBatchSize});
 }
 
 }  // namespace

@@ -36,14 +36,14 @@ TEST_F(Limits, AMessageAboveTheReceiveLimitIsExhausted) {
       "grpc: received message larger than max (" + std::to_string(request.ByteSizeLong()) + " vs. 2097152)");
 }
 
-TEST_F(Limits, AMessageFarAboveIsRefusedWhileItArrives) {
+TEST_F(Limits, AMessageFarAboveIsRejectedWhileItArrives) {
   Start();
   EXPECT_EQ(Put("k", std::string(8 << 20, 'v')).error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED);
   etcdserverpb::HashKVResponse response;
   EXPECT_TRUE(Put("k", "the connection still serves").ok());
 }
 
-TEST_F(Limits, TooManyRequestsInFlightLeaveRoomForAProbe) {
+TEST_F(Limits, AProbeIsAdmittedUnderOverload) {
   options_.max_waiting_requests = 0;
   options_.max_requests_in_flight = 4;
   Start();
@@ -63,7 +63,7 @@ TEST_F(Limits, TooManyRequestsInFlightLeaveRoomForAProbe) {
   EXPECT_TRUE(Put("k", "v").ok());
 }
 
-TEST_F(Limits, TooManyRequestsInFlightLeaveRoomForTheReadOfHealth) {
+TEST_F(Limits, TheHealthReadIsAdmittedUnderOverload) {
   options_.max_waiting_requests = 0;
   options_.max_requests_in_flight = 4;
   Start();
@@ -88,7 +88,7 @@ TEST_F(Limits, TooManyRequestsInFlightLeaveRoomForTheReadOfHealth) {
 
 // gRPC compares its limit with the size on the wire: a few kilobytes of gzip would be gigabytes here before
 // anybody looked. Go's etcd knows no compression either.
-TEST_F(Limits, CompressedRequestsAreRefusedUnread) {
+TEST_F(Limits, CompressedRequestsAreRejectedUnread) {
   Start();
   for (const grpc_compression_algorithm algorithm : {GRPC_COMPRESS_GZIP, GRPC_COMPRESS_DEFLATE}) {
     etcdserverpb::PutRequest request;
@@ -227,8 +227,8 @@ TEST_F(Limits, CallsOfOneConnectionAreBounded) {
     EXPECT_TRUE(greedy.AwaitClose());
   } else {
     // Current gRPC keeps the connection: RST_STREAM with REFUSED_STREAM for the ninth call.
-    const std::string refusal("\0\0\x04\x03\0\0\0\0\x11\0\0\0\x07", 13);
-    EXPECT_NE(greedy.ReadUntil(refusal).find(refusal), std::string::npos);
+    const std::string rejection("\0\0\x04\x03\0\0\0\0\x11\0\0\0\x07", 13);
+    EXPECT_NE(greedy.ReadUntil(rejection).find(rejection), std::string::npos);
   }
   EXPECT_TRUE(Put("k", "v").ok());
 }
@@ -254,7 +254,7 @@ TEST_F(Limits, ADeadlineInTheFarFutureIsNotOver) {
   AwaitMetric("etcd_mvcc_put_total 1");
 }
 
-TEST_F(Limits, UnaryCallsThatAskForALeaderAreRefusedAtOnceWithoutOne) {
+TEST_F(Limits, UnaryCallsThatAskForALeaderAreRejectedAtOnceWithoutOne) {
   Start();
   group_.SetLeader(std::nullopt);
   grpc::ClientContext asking;

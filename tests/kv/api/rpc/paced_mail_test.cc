@@ -8,26 +8,26 @@
 namespace cairn::kv::api {
 namespace {
 
-struct Letter final : Mail {
-  void OnMail() override { ++deliveries; }
+struct RecordedCompletion final : Completion {
+  void OnCompletion() override { ++deliveries; }
   int deliveries = 0;
 };
 
-TEST(PacedMail, DeliversAPortionAtOnceAndTheRestInOrderWithTheNextOnes) {
-  std::vector<Letter> letters(2 * PacedMail::kPortion + 1);
+TEST(CompletionPacer, DeliversInOrderOneBatchAtATime) {
+  std::vector<RecordedCompletion> letters(2 * CompletionPacer::kBatchSize + 1);
   const auto delivered = [&] {
-    const auto once = [](const Letter& letter) { return letter.deliveries == 1; };
+    const auto once = [](const RecordedCompletion& letter) { return letter.deliveries == 1; };
     return static_cast<std::size_t>(std::ranges::find_if_not(letters, once) - letters.begin());
   };
-  PacedMail mail;
-  for (Letter& letter : letters) mail.Deliver(letter);
-  EXPECT_EQ(delivered(), PacedMail::kPortion);
-  mail.BeginPortion();
-  EXPECT_EQ(delivered(), 2 * PacedMail::kPortion);
-  EXPECT_FALSE(mail.empty());
-  mail.BeginPortion();
+  CompletionPacer completion;
+  for (RecordedCompletion& letter : letters) completion.Deliver(letter);
+  EXPECT_EQ(delivered(), CompletionPacer::kBatchSize);
+  completion.BeginBatch();
+  EXPECT_EQ(delivered(), 2 * CompletionPacer::kBatchSize);
+  EXPECT_FALSE(completion.empty());
+  completion.BeginBatch();
   EXPECT_EQ(delivered(), letters.size());
-  EXPECT_TRUE(mail.empty());
+  EXPECT_TRUE(completion.empty());
 }
 
 }  // namespace

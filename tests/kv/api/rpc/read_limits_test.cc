@@ -14,14 +14,14 @@
 namespace cairn::kv::api {
 namespace {
 
-TEST_F(Limits, AnAnswerAboveTheBoundIsRefused) {
+TEST_F(Limits, AResponseAboveTheBoundIsRejected) {
   options_.max_response_bytes = 1 << 20;
   Start();
   store_.SetBigValue(2 << 20);
   EXPECT_EQ(Get("k").error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED);
 }
 
-TEST_F(Limits, ALargeAnswerArrivesWhole) {
+TEST_F(Limits, ALargeResponseArrivesWhole) {
   Start();
   store_.SetBigValue(64 << 20);
   etcdserverpb::RangeResponse response;
@@ -30,7 +30,7 @@ TEST_F(Limits, ALargeAnswerArrivesWhole) {
 }
 
 // A client that asks for much and reads nothing holds no memory beyond the budget, and delays nobody.
-TEST_F(Limits, LargeAnswersOnTheirWayAreBounded) {
+TEST_F(Limits, LargeResponsesInFlightAreBounded) {
   options_.max_response_bytes_in_flight = 8 << 20;
   Start();
   store_.SetBigValue(16 << 20);
@@ -76,7 +76,7 @@ TEST_F(Limits, AResponseThatFitsNowhereIsRejectedWithTheCause) {
   AwaitMetric("cairn_response_bytes_in_flight 0");
 }
 
-TEST_F(Limits, AnAnswerCountsWhileItIsMade) {
+TEST_F(Limits, AResponseCountsWhileItIsMade) {
   Start();
   std::vector<Read> reads = ReadsOfManyKeys();
   reads.pop_back();  // A streamed one is made chunk by chunk.
@@ -142,7 +142,7 @@ TEST_F(Limits, AStreamedRangeIsReadNoFasterThanItIsTaken) {
   store_.AwaitCursors(0);
 }
 
-TEST_F(Limits, AStreamedRangeThatHasBegunWaitsForRoomAndIsNotRefused) {
+TEST_F(Limits, AStartedStreamedRangeWaitsForBudget) {
   options_.max_spill_bytes = 0;
   options_.max_response_bytes_in_flight = 8 << 20;
   Start();
@@ -171,7 +171,7 @@ TEST_F(Limits, AStreamedRangeThatHasBegunWaitsForRoomAndIsNotRefused) {
 }
 
 // What a write gives back is known only when it has happened, and then it must be answered.
-TEST_F(Limits, WritesThatMayReturnMuchWaitTheirTurn) {
+TEST_F(Limits, WritesWithLargeResponsesWaitForBudget) {
   options_.max_response_bytes_in_flight = 8 << 20;
   options_.max_spill_bytes = 0;
   Start();
@@ -206,7 +206,7 @@ TEST_F(Limits, WritesThatMayReturnMuchWaitTheirTurn) {
 }
 
 TEST_F(Limits, AnUnreadResponseIsCancelledOnlyWhenAnotherNeedsItsSpace) {
-  options_.large_answer_deadline = std::chrono::milliseconds(200);
+  options_.large_response_deadline = std::chrono::milliseconds(200);
   options_.max_response_bytes_in_flight = 8 << 20;
   options_.max_spill_bytes = 0;
   Start();
@@ -222,7 +222,7 @@ TEST_F(Limits, AnUnreadResponseIsCancelledOnlyWhenAnotherNeedsItsSpace) {
 }
 
 TEST_F(Limits, AnUnreadChunkOfAStreamedRangeIsCancelled) {
-  options_.large_answer_deadline = std::chrono::milliseconds(200);
+  options_.large_response_deadline = std::chrono::milliseconds(200);
   Start();
   store_.SetBigValue(16 << 20);
   RawClient slow(port_);
@@ -234,7 +234,7 @@ TEST_F(Limits, AnUnreadChunkOfAStreamedRangeIsCancelled) {
 
 // Answered is answered: a client that does not take its answers holds memory, which is counted, but nobody
 // else's place.
-TEST_F(Limits, AnswersThatNobodyTakesHoldNoPlace) {
+TEST_F(Limits, UnreadResponsesHoldNoSlot) {
   options_.max_requests_in_flight = 2;
   Start();
   store_.SetBigValue(16 << 20);
@@ -247,7 +247,7 @@ TEST_F(Limits, AnswersThatNobodyTakesHoldNoPlace) {
 }
 
 // A read of many keys takes long; the calls that share its poller take no longer for it.
-TEST_F(Limits, ReadsOfManyKeysHoldUpNobody) {
+TEST_F(Limits, LargeReadsDoNotBlockOtherCalls) {
   options_.pollers = 1;
   Start();
   ASSERT_TRUE(Put("k", "v").ok());
@@ -267,7 +267,7 @@ TEST_F(Limits, ReadsOfManyKeysHoldUpNobody) {
   }
 }
 
-TEST_F(Limits, AReadThatNeedsTheDiskIsDoneElsewhere) {
+TEST_F(Limits, ADiskReadRunsOnAWorker) {
   Start();
   ASSERT_TRUE(Put("k", "v").ok());
   store_.SetCold(true);
@@ -276,7 +276,7 @@ TEST_F(Limits, AReadThatNeedsTheDiskIsDoneElsewhere) {
 }
 
 // Or a client that gives up and asks again would fill the worker with reads for nobody.
-TEST_F(Limits, ReadsThatWaitAreNotDoneForClientsThatHaveGone) {
+TEST_F(Limits, CancelledQueuedReadsAreSkipped) {
   options_.readers = 1;
   Start();
   store_.HoldReads(1'000'000);
@@ -303,7 +303,7 @@ TEST_F(Limits, ReadsThatWaitAreNotDoneForClientsThatHaveGone) {
   EXPECT_EQ(store_.read_only_txns, 1);
 }
 
-TEST_F(Limits, NorAreStreamedRangesThatWait) {
+TEST_F(Limits, CancelledQueuedStreamedRangesAreSkipped) {
   Start();
   store_.HoldReads(1'000'000);
   const Read stream = ReadsOfManyKeys().back();
@@ -324,7 +324,7 @@ TEST_F(Limits, NorAreStreamedRangesThatWait) {
   EXPECT_EQ(store_.ranges, 1);
 }
 
-TEST_F(Limits, AReadUnderWayHearsThatItsClientHasGone) {
+TEST_F(Limits, AReadInFlightSeesItsCancellation) {
   Start();
   int gone = 0;
   for (const Read& read : ReadsOfManyKeys()) {

@@ -70,7 +70,7 @@ TEST_F(AlarmCalls, NoSpaceStopsPutsUntilItIsDisarmed) {
   EXPECT_TRUE(Put("k", "3").ok());
 }
 
-TEST_F(AlarmCalls, StatusHealthAndMetricsTellOfThem) {
+TEST_F(AlarmCalls, ShowInStatusHealthAndMetrics) {
   Alarm(AlarmRequest::ACTIVATE, 0xabc, etcdserverpb::NOSPACE);
   etcdserverpb::StatusResponse status;
   grpc::ClientContext context;

@@ -39,17 +39,17 @@ class ClientWrites : public ApiOnDatabase {
   std::int64_t Version() { return Range("k", "").kvs(0).version(); }
 };
 
-TEST_F(ClientWrites, TakeEffectOnceThoughTheirAnswersAreLost) {
+TEST_F(ClientWrites, TakeEffectOnceThoughTheirResponsesAreLost) {
   ASSERT_TRUE(client_.kv().Put(PutOf("one")).ok());
-  answers_to_lose_ = 3;
+  responses_to_lose_ = 3;
   const auto put = client_.kv().Put(PutOf("two"));
   ASSERT_TRUE(put.ok()) << put.status();
-  EXPECT_EQ(answers_to_lose_, 0);
+  EXPECT_EQ(responses_to_lose_, 0);
   EXPECT_EQ(put->prev_kv().value(), "one") << "the first attempt's answer";
   EXPECT_EQ(Version(), 2);
 }
 
-TEST_F(ClientWrites, GoOnInAnotherSessionWhenTheirsIsOver) {
+TEST_F(ClientWrites, ContinueInANewSessionAfterExpiry) {
   ASSERT_TRUE(client_.kv().Put(PutOf("one")).ok());
   EndSessions();
   ASSERT_TRUE(client_.kv().Put(PutOf("two")).ok());
@@ -57,9 +57,9 @@ TEST_F(ClientWrites, GoOnInAnotherSessionWhenTheirsIsOver) {
 }
 
 // As another session would not know the request, it is not sent in one.
-TEST_F(ClientWrites, SayThatTheyDoNotKnowWhenTheSessionEndsMeanwhile) {
+TEST_F(ClientWrites, ReportAnUnknownOutcomeIfTheSessionEnds) {
   ASSERT_TRUE(client_.kv().Put(PutOf("one")).ok());
-  answers_to_lose_ = 1;
+  responses_to_lose_ = 1;
   after_loss_ = [this] { EndSessions(); };
   const absl::Status status = client_.kv().Put(PutOf("two")).status();
   EXPECT_TRUE(absl::IsNotFound(status)) << status;
@@ -67,24 +67,24 @@ TEST_F(ClientWrites, SayThatTheyDoNotKnowWhenTheSessionEndsMeanwhile) {
   EXPECT_EQ(Version(), 2);
 }
 
-TEST_F(ClientWrites, ARepeatableTransactionStandsInTheSessionToo) {
+TEST_F(ClientWrites, ARepeatableTransactionUsesTheSessionToo) {
   ASSERT_TRUE(client_.kv().Put(PutOf("one")).ok());
   etcdserverpb::TxnRequest txn;
   etcdserverpb::Compare& unchanged = *txn.add_compare();
   unchanged.set_key("k");
   unchanged.set_version(1);
   *txn.add_success()->mutable_request_put() = PutOf("two");
-  answers_to_lose_ = 1;
+  responses_to_lose_ = 1;
   const auto done = client_.kv().RepeatableTxn(txn);
   ASSERT_TRUE(done.ok()) << done.status();
   EXPECT_TRUE(done->succeeded()) << "the first attempt's answer";
 }
 
-TEST_F(ClientWrites, AGrantWhoseAnswerIsLostMakesOneLease) {
+TEST_F(ClientWrites, AGrantWhoseResponseIsLostMakesOneLease) {
   ASSERT_TRUE(client_.lease().Grant(std::chrono::seconds(60)).ok());  // It has a session now.
-  answers_to_lose_ = 1;
+  responses_to_lose_ = 1;
   ASSERT_TRUE(client_.lease().Grant(std::chrono::seconds(60)).ok());
-  EXPECT_EQ(database_->leases().book->size(), 2U);
+  EXPECT_EQ(database_->leases().leases->size(), 2U);
 }
 
 }  // namespace

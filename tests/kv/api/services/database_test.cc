@@ -29,12 +29,12 @@ TEST_F(ApiOnDatabase, PutGetTxnDeleteAndCompact) {
   compare.set_version(2);
   txn.add_success()->mutable_request_put()->set_key("j");
   txn.add_success()->mutable_request_range()->set_key("j");
-  etcdserverpb::TxnResponse answered;
+  etcdserverpb::TxnResponse responded;
   grpc::ClientContext txn_context;
-  ASSERT_TRUE(kv_->Txn(&txn_context, txn, &answered).ok());
-  EXPECT_TRUE(answered.succeeded());
-  EXPECT_EQ(answered.header().member_id(), 1U);
-  EXPECT_EQ(answered.responses(1).response_range().count(), 1);
+  ASSERT_TRUE(kv_->Txn(&txn_context, txn, &responded).ok());
+  EXPECT_TRUE(responded.succeeded());
+  EXPECT_EQ(responded.header().member_id(), 1U);
+  EXPECT_EQ(responded.responses(1).response_range().count(), 1);
 
   EXPECT_EQ(Range("a", "z").count(), 2);
   EXPECT_EQ(Range("k", "", 2).kvs(0).value(), "1");

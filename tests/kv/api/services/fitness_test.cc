@@ -16,13 +16,13 @@
 namespace cairn::kv::api {
 namespace {
 
-constexpr const char* kUnfit = "etcdserver: the data of this member is damaged, ask another one";
+constexpr const char* kQuarantined = "etcdserver: the data of this member is damaged, ask another one";
 constexpr const char* kCorrupt = "etcdserver: corrupt cluster";
 constexpr const char* kFinding = "/data/000012.sst: damaged at offset 4096";
 
-class UnfitMember : public ApiOnDatabase {
+class QuarantinedMember : public ApiOnDatabase {
  protected:
-  UnfitMember() {
+  QuarantinedMember() {
     Members three;
     three.config.voters = {raft::NodeId{1}, raft::NodeId{2}, raft::NodeId{3}};
     others_ = std::make_shared<const Members>(std::move(three));
@@ -41,22 +41,22 @@ class UnfitMember : public ApiOnDatabase {
   }
 };
 
-TEST_F(UnfitMember, RefusesReadsAndWrites) {
+TEST_F(QuarantinedMember, RejectsReadsAndWrites) {
   ASSERT_TRUE(Put("k", "1").ok());
-  fitness_.Lose(Fault::kDamage, kFinding);
-  ExpectStatus(Put("k", "2"), grpc::StatusCode::UNAVAILABLE, kUnfit);
-  ExpectStatus(Serializable(), grpc::StatusCode::UNAVAILABLE, kUnfit);
+  corruption_state_.MarkCorrupt(CorruptionKind::kDamage, kFinding);
+  ExpectStatus(Put("k", "2"), grpc::StatusCode::UNAVAILABLE, kQuarantined);
+  ExpectStatus(Serializable(), grpc::StatusCode::UNAVAILABLE, kQuarantined);
 }
 
 // Nobody else has what it has.
-class UnfitAndAlone : public UnfitMember {
+class QuarantinedSoleVoter : public QuarantinedMember {
  protected:
-  UnfitAndAlone() { others_ = nullptr; }
+  QuarantinedSoleVoter() { others_ = nullptr; }
 };
 
-TEST_F(UnfitAndAlone, AnswersReadsOfDamagedDataAndChangesNothing) {
+TEST_F(QuarantinedSoleVoter, ServesReadsAndRejectsWritesWhenDamaged) {
   ASSERT_TRUE(Put("k", "1").ok());
-  fitness_.Lose(Fault::kDamage, kFinding);
+  corruption_state_.MarkCorrupt(CorruptionKind::kDamage, kFinding);
   ExpectStatus(Put("k", "2"), grpc::StatusCode::DATA_LOSS, kCorrupt);
   EXPECT_TRUE(Serializable().ok());
   const etcdserverpb::RangeResponse response = Range("k", "");
@@ -65,12 +65,12 @@ TEST_F(UnfitAndAlone, AnswersReadsOfDamagedDataAndChangesNothing) {
   EXPECT_EQ(StatusOf(Get("/health")), 503);
 }
 
-TEST_F(UnfitAndAlone, AnswersNothingThatTheOthersHadDifferently) {
-  fitness_.Lose(Fault::kDivergence, kFinding);
-  ExpectStatus(Serializable(), grpc::StatusCode::UNAVAILABLE, kUnfit);
+TEST_F(QuarantinedSoleVoter, RejectsReadsAfterDivergence) {
+  corruption_state_.MarkCorrupt(CorruptionKind::kDivergence, kFinding);
+  ExpectStatus(Serializable(), grpc::StatusCode::UNAVAILABLE, kQuarantined);
 }
 
-TEST_F(UnfitMember, EndsStreamsThatWereOpen) {
+TEST_F(QuarantinedMember, EndsStreamsThatWereOpen) {
   const auto watch = etcdserverpb::Watch::NewStub(channel_);
   grpc::ClientContext context;
   SetDeadline(context);
@@ -80,15 +80,15 @@ TEST_F(UnfitMember, EndsStreamsThatWereOpen) {
   ASSERT_TRUE(stream->Write(request));
   etcdserverpb::WatchResponse response;
   ASSERT_TRUE(stream->Read(&response));
-  fitness_.Lose(Fault::kDamage, kFinding);
+  corruption_state_.MarkCorrupt(CorruptionKind::kDamage, kFinding);
   EXPECT_FALSE(stream->Read(&response));
-  ExpectStatus(stream->Finish(), grpc::StatusCode::UNAVAILABLE, kUnfit);
+  ExpectStatus(stream->Finish(), grpc::StatusCode::UNAVAILABLE, kQuarantined);
 }
 
-TEST_F(UnfitMember, SaysWhatIsWrongAndWhere) {
+TEST_F(QuarantinedMember, ReportsTheCorruption) {
   EXPECT_EQ(StatusOf(Get("/health")), 200);
   EXPECT_NE(Get("/metrics").find("\ncairn_data_damaged 0\n"), std::string::npos);
-  fitness_.Lose(Fault::kDamage, kFinding);
+  corruption_state_.MarkCorrupt(CorruptionKind::kDamage, kFinding);
   EXPECT_EQ(StatusOf(Get("/health")), 503);
   EXPECT_NE(BodyOf(Get("/health?serializable=true")).find(kFinding), std::string::npos);
   EXPECT_EQ(BodyOf(Get("/readyz/data_corruption")),
@@ -109,7 +109,7 @@ TEST_F(UnfitMember, SaysWhatIsWrongAndWhere) {
   EXPECT_EQ(health.status(), grpc::health::v1::HealthCheckResponse::NOT_SERVING);
 }
 
-TEST_F(UnfitMember, TellsItsDigestsAllTheSame) {
+TEST_F(QuarantinedMember, StillReportsItsDigests) {
   const auto integrity = cairn::v1::Integrity::NewStub(channel_);
   const auto digest_after = [&](std::uint64_t index) {
     cairn::v1::DigestRequest request;
@@ -126,7 +126,7 @@ TEST_F(UnfitMember, TellsItsDigestsAllTheSame) {
   EXPECT_EQ(first.index(), 1U);
   EXPECT_EQ(first.digest(), database_->digest().value);
   ASSERT_TRUE(Put("k", "2").ok());
-  fitness_.Lose(Fault::kDamage, kFinding);
+  corruption_state_.MarkCorrupt(CorruptionKind::kDamage, kFinding);
   EXPECT_EQ(digest_after(1).digest(), first.digest());
   EXPECT_NE(digest_after(2).digest(), first.digest());
   EXPECT_FALSE(digest_after(3).known());

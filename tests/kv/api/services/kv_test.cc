@@ -13,7 +13,7 @@ namespace {
 
 class KvService : public ApiTest {};
 
-TEST_F(KvService, PutIsReplicatedAndAnsweredWithTheHeaderOfThisMember) {
+TEST_F(KvService, PutIsReplicatedAndReturnsThisMembersHeader) {
   Start();
   etcdserverpb::PutResponse response;
   ASSERT_TRUE(Put("k", "v", &response).ok());
@@ -35,7 +35,7 @@ TEST_F(KvService, PrevKvComesThroughBehindTheHeader) {
   EXPECT_EQ(response.prev_kv().value(), "old");
 }
 
-TEST_F(KvService, RangeWaitsForALinearizablePoint) {
+TEST_F(KvService, RangeWaitsForAReadBarrier) {
   Start();
   ASSERT_TRUE(Put("k", "v").ok());
   etcdserverpb::RangeResponse response;
@@ -47,7 +47,7 @@ TEST_F(KvService, RangeWaitsForALinearizablePoint) {
   EXPECT_EQ(group_.barriers(), 1U);
 }
 
-TEST_F(KvService, SerializableRangeAsksNobody) {
+TEST_F(KvService, SerializableRangeBypassesRaft) {
   Start();
   group_.Hold();
   group_.SetLeader(std::nullopt);
@@ -57,7 +57,7 @@ TEST_F(KvService, SerializableRangeAsksNobody) {
   EXPECT_EQ(group_.barriers(), 0U);
 }
 
-TEST_F(KvService, EmptyKeysAreRefusedBeforeTheyAreProposed) {
+TEST_F(KvService, EmptyKeysAreRejectedBeforeTheyAreProposed) {
   Start();
   ExpectStatus(Put("", "v"), grpc::StatusCode::INVALID_ARGUMENT, "etcdserver: key is not provided");
   ExpectStatus(Get(""), grpc::StatusCode::INVALID_ARGUMENT, "etcdserver: key is not provided");
@@ -69,7 +69,7 @@ TEST_F(KvService, EmptyKeysAreRefusedBeforeTheyAreProposed) {
   EXPECT_EQ(group_.barriers(), 0U);
 }
 
-TEST_F(KvService, DeleteAnswersHowMany) {
+TEST_F(KvService, DeleteReturnsTheCount) {
   Start();
   ASSERT_TRUE(Put("k", "v").ok());
   etcdserverpb::DeleteRangeRequest request;
@@ -105,7 +105,7 @@ TEST_F(KvService, TxnThatOnlyReadsIsNotReplicated) {
   EXPECT_EQ(store_.read_only_txns, 1);
 }
 
-TEST_F(KvService, TxnOfSerializableReadsAsksNobody) {
+TEST_F(KvService, TxnOfSerializableReadsBypassesRaft) {
   Start();
   etcdserverpb::TxnRequest request;
   request.add_failure()->mutable_request_range()->set_key("k");
@@ -133,7 +133,7 @@ TEST_F(KvService, ResultsThatAreErrorsKeepCodeAndText) {
   ExpectStatus(Put("k", "v"), grpc::StatusCode::NOT_FOUND, "etcdserver: requested lease not found");
 }
 
-TEST_F(KvService, ErrorsOfRaftBecomeEtcdsSentences) {
+TEST_F(KvService, RaftErrorsMapToEtcdErrors) {
   options_.leader_timeout = std::chrono::milliseconds(1);
   Start();
   const std::vector<std::tuple<raft::RaftError, grpc::StatusCode, std::string>> cases = {
@@ -161,7 +161,7 @@ TEST_F(KvService, WithoutALeaderRequestsTimeOut) {
   ExpectStatus(Get("k"), grpc::StatusCode::UNAVAILABLE, "etcdserver: request timed out");
 }
 
-TEST_F(KvService, CompactAnswersWithAHeader) {
+TEST_F(KvService, CompactReturnsAHeader) {
   Start();
   etcdserverpb::CompactionRequest request;
   request.set_revision(1);
@@ -180,7 +180,7 @@ TEST_F(KvService, PhysicalCompactWaitsUntilTheHistoryIsGone) {
     removed = std::move(done);
   };
   Start();
-  bool answered = false;
+  bool responded = false;
   std::thread client([&] {
     etcdserverpb::CompactionRequest request;
     request.set_revision(1);
@@ -190,19 +190,19 @@ TEST_F(KvService, PhysicalCompactWaitsUntilTheHistoryIsGone) {
     const grpc::Status status = kv_->Compact(&context, request, &response);
     EXPECT_TRUE(status.ok()) << status.error_message();
     const absl::MutexLock lock(&mu);
-    answered = true;
+    responded = true;
   });
   {
     const absl::MutexLock lock(&mu);
     const auto asked = [&] { return removed != nullptr; };
     mu.Await(absl::Condition(&asked));
-    EXPECT_FALSE(answered);
+    EXPECT_FALSE(responded);
     removed(absl::OkStatus());
   }
   client.join();
 }
 
-TEST_F(KvService, ManyClientsAtOnceAreAllAnswered) {
+TEST_F(KvService, ServesManyConcurrentClients) {
   Start();
   constexpr int kThreads = 8;
   constexpr int kPuts = 100;

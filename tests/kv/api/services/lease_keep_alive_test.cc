@@ -57,13 +57,13 @@ class KeepAlive : public ApiOnDatabase {
     const grpc::Status status = stream_->Finish();
     return fmt::format("{} {}", static_cast<int>(status.error_code()), status.error_message());
   }
-  ClusterTime DeadlineOf(std::int64_t id) { return database_->leases().book->Find(LeaseId{id})->deadline; }
+  ClusterTime DeadlineOf(std::int64_t id) { return database_->leases().leases->Find(LeaseId{id})->deadline; }
 
   grpc::ClientContext context_;
   std::unique_ptr<Stream> stream_;
 };
 
-TEST_F(KeepAlive, RenewsAndAnswersWithTheGrantedTime) {
+TEST_F(KeepAlive, RenewsAndReturnsTheGrantedTtl) {
   Grant(5, 60);
   time_ms_ = 7000;
   Send(5);
@@ -71,7 +71,7 @@ TEST_F(KeepAlive, RenewsAndAnswersWithTheGrantedTime) {
   EXPECT_EQ(DeadlineOf(5), ClusterTime{67'000});
 }
 
-TEST_F(KeepAlive, OfALeaseThatIsNotThereAnswersZeroAndTheStreamStaysOpen) {
+TEST_F(KeepAlive, AMissingLeaseReturnsZeroAndKeepsTheStreamOpen) {
   Grant(5, 60);
   Send(9);
   EXPECT_EQ(Next(), "9 0@1");
@@ -81,7 +81,7 @@ TEST_F(KeepAlive, OfALeaseThatIsNotThereAnswersZeroAndTheStreamStaysOpen) {
   EXPECT_EQ(Next(), "5 60@1");
 }
 
-TEST_F(KeepAlive, AnswersEachRequestInItsOrder) {
+TEST_F(KeepAlive, RespondsInRequestOrder) {
   for (std::int64_t id = 1; id <= 20; ++id) Grant(id, 60 + id);
   for (std::int64_t id = 20; id >= 1; --id) Send(id);
   Send(20);
@@ -89,7 +89,7 @@ TEST_F(KeepAlive, AnswersEachRequestInItsOrder) {
   EXPECT_EQ(Next(), "20 80@1");
 }
 
-TEST_F(KeepAlive, OfManyLeasesSharesEntries) {
+TEST_F(KeepAlive, BatchesManyLeasesIntoFewEntries) {
   for (std::int64_t id = 1; id <= 100; ++id) Grant(id, 60);
   const std::size_t before = group_->proposals();
   group_->Hold();
@@ -103,7 +103,7 @@ TEST_F(KeepAlive, OfManyLeasesSharesEntries) {
 }
 
 // A member that applies slowly, or not at all for a while, must not keep back what others can commit.
-TEST_F(KeepAlive, LeavesThoughTheAnswerToAnEarlierOneIsLongInComing) {
+TEST_F(KeepAlive, IsProposedWhileAnEarlierRenewalIsSlow) {
   Grant(5, 60);
   Grant(6, 60);
   group_->Hold();
@@ -116,7 +116,7 @@ TEST_F(KeepAlive, LeavesThoughTheAnswerToAnEarlierOneIsLongInComing) {
   EXPECT_EQ(Next(), "6 60@1");
 }
 
-TEST_F(KeepAlive, AHalfCloseEndsTheStreamWellAfterTheAnswers) {
+TEST_F(KeepAlive, AHalfCloseEndsWithOkAfterTheResponses) {
   Grant(5, 60);
   group_->Hold();
   Send(5);
@@ -128,7 +128,7 @@ TEST_F(KeepAlive, AHalfCloseEndsTheStreamWellAfterTheAnswers) {
   EXPECT_EQ(End(), "0 ");
 }
 
-TEST_F(KeepAlive, AHalfCloseWithoutARequestEndsTheStreamWell) {
+TEST_F(KeepAlive, AHalfCloseWithoutARequestEndsWithOk) {
   ASSERT_TRUE(stream_->WritesDone());
   EXPECT_EQ(End(), "0 ");
 }
@@ -161,7 +161,7 @@ TEST_F(KeepAlive, IsProposedAgainWhenALeaderIsLostButNotForEver) {
   EXPECT_EQ(group_->proposals() - before, 3U);
 }
 
-TEST_F(KeepAlive, MayBeCancelledWhileARenewalIsOnItsWay) {
+TEST_F(KeepAlive, MayBeCancelledWithARenewalInFlight) {
   Grant(5, 60);
   group_->Hold();
   Send(5);

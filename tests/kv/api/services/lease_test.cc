@@ -30,7 +30,7 @@ class LeaseApi : public ApiOnDatabase {
     EXPECT_TRUE(status.ok()) << status.error_message();
     return response.id();
   }
-  std::string Refused(std::int64_t id, std::int64_t ttl) {
+  std::string Rejected(std::int64_t id, std::int64_t ttl) {
     etcdserverpb::LeaseGrantResponse response;
     const grpc::Status status = Grant(id, ttl, response);
     return fmt::format("{} {}", static_cast<int>(status.error_code()), status.error_message());
@@ -55,7 +55,7 @@ TEST_F(LeaseApi, GrantsWhatWasAskedFor) {
   EXPECT_EQ(response.ttl(), 60);
   EXPECT_EQ(response.header().revision(), 1);
   EXPECT_EQ(response.header().member_id(), 1U);
-  EXPECT_EQ(Refused(0x1abc, 60), "9 etcdserver: lease already exists");
+  EXPECT_EQ(Rejected(0x1abc, 60), "9 etcdserver: lease already exists");
 }
 
 class LeaseLimit : public ApiOnDatabase {
@@ -63,7 +63,7 @@ class LeaseLimit : public ApiOnDatabase {
   LeaseLimit() : ApiOnDatabase({.listen = {}, .listen_probes = {}, .max_leases = 1}) {}
 };
 
-TEST_F(LeaseLimit, RefusesFurtherGrants) {
+TEST_F(LeaseLimit, RejectsFurtherGrants) {
   const auto stub = etcdserverpb::Lease::NewStub(channel_);
   EXPECT_TRUE(Eventually([&] {
     grpc::ClientContext context;
@@ -74,7 +74,7 @@ TEST_F(LeaseLimit, RefusesFurtherGrants) {
   }));
 }
 
-TEST_F(LeaseApi, ChoosesAPositiveIdIfItIsToldNone) {
+TEST_F(LeaseApi, ChoosesAPositiveIdByDefault) {
   std::set<std::int64_t> ids;
   for (int i = 0; i < 50; ++i) ids.insert(MustGrant(0, 60));
   EXPECT_EQ(ids.size(), 50U);
@@ -84,19 +84,19 @@ TEST_F(LeaseApi, ChoosesAPositiveIdIfItIsToldNone) {
 
 TEST_F(LeaseApi, ANegativeIdIsTheClientsChoice) { EXPECT_EQ(MustGrant(-9, 60), -9); }
 
-TEST_F(LeaseApi, RaisesATimeThatIsTooShortAndRefusesOneThatIsTooLong) {
+TEST_F(LeaseApi, RaisesATimeThatIsTooShortAndRejectsOneThatIsTooLong) {
   for (const std::int64_t ttl :
        {std::numeric_limits<std::int64_t>::min(), std::int64_t{0}, std::int64_t{1}}) {
     etcdserverpb::LeaseGrantResponse response;
     ASSERT_TRUE(Grant(0, ttl, response).ok());
     EXPECT_EQ(response.ttl(), 2);
   }
-  EXPECT_EQ(Refused(1, 9'000'000'001), "11 etcdserver: too large lease TTL");
+  EXPECT_EQ(Rejected(1, 9'000'000'001), "11 etcdserver: too large lease TTL");
   EXPECT_EQ(MustGrant(1, 9'000'000'000), 1);
-  EXPECT_EQ(Refused(1, 9'000'000'001), "11 etcdserver: too large lease TTL") << "before the id is looked at";
+  EXPECT_EQ(Rejected(1, 9'000'000'001), "11 etcdserver: too large lease TTL") << "before the id is looked at";
 }
 
-TEST_F(LeaseApi, TellsWhatIsLeftInWholeSecondsAndTheKeysIfAsked) {
+TEST_F(LeaseApi, ReturnsTheRemainingTtlAndOptionallyTheKeys) {
   MustGrant(5, 60);
   ASSERT_TRUE(Put("b", "1", nullptr, 5).ok());
   ASSERT_TRUE(Put("a", "1", nullptr, 5).ok());
@@ -112,7 +112,7 @@ TEST_F(LeaseApi, TellsWhatIsLeftInWholeSecondsAndTheKeysIfAsked) {
   EXPECT_EQ(TimeToLive(5).keys_size(), 0);
 }
 
-TEST_F(LeaseApi, TheTimeOfALeaseThatIsNotThereIsMinusOne) {
+TEST_F(LeaseApi, TheTtlOfAMissingLeaseIsMinusOne) {
   const etcdserverpb::LeaseTimeToLiveResponse response = TimeToLive(77, /*keys=*/true);
   EXPECT_EQ(response.id(), 77);
   EXPECT_EQ(response.ttl(), -1);
@@ -125,7 +125,7 @@ TEST_F(LeaseApi, TimeToLiveIsLinearizable) {
   EXPECT_EQ(group_->barriers(), before + 1);
 }
 
-TEST_F(LeaseApi, ListsTheLeaseThatEndsFirstFirstAndAsksNobody) {
+TEST_F(LeaseApi, ListsLeasesByExpiryWithoutRaft) {
   MustGrant(1, 60);
   MustGrant(2, 20);
   MustGrant(3, 40);
@@ -142,7 +142,7 @@ TEST_F(LeaseApi, ListsTheLeaseThatEndsFirstFirstAndAsksNobody) {
   EXPECT_EQ(group_->barriers() + group_->proposals(), before);
 }
 
-TEST_F(LeaseApi, RevokesWithTheKeysAndRefusesAnUnknownLease) {
+TEST_F(LeaseApi, RevokesWithTheKeysAndRejectsAnUnknownLease) {
   MustGrant(5, 60);
   ASSERT_TRUE(Put("a", "1", nullptr, 5).ok());
   etcdserverpb::LeaseRevokeRequest request;

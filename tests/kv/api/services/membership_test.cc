@@ -71,7 +71,7 @@ class Membership : public ApiTest {
   etcdserverpb::MemberAddResponse added_;
 };
 
-TEST_F(Membership, AddingProposesOneStepAndAnswersWithTheMembers) {
+TEST_F(Membership, AddProposesOneChangeAndReturnsTheMembers) {
   Start();
   ASSERT_TRUE(Add({"http://127.0.0.1:32380"}).ok());
   ASSERT_EQ(changes_.size(), 1U);
@@ -81,7 +81,7 @@ TEST_F(Membership, AddingProposesOneStepAndAnswersWithTheMembers) {
   EXPECT_EQ(added_.members_size(), 2);
 }
 
-TEST_F(Membership, AddressesThatNobodyCouldDialAreRefused) {
+TEST_F(Membership, RejectsInvalidPeerUrls) {
   Start();
   const std::string invalid = "etcdserver: given member URLs are invalid";
   ExpectStatus(Add({}), StatusCode::INVALID_ARGUMENT, invalid);
@@ -90,7 +90,7 @@ TEST_F(Membership, AddressesThatNobodyCouldDialAreRefused) {
   EXPECT_TRUE(changes_.empty());
 }
 
-TEST_F(Membership, RefusalsAreEtcds) {
+TEST_F(Membership, ErrorsMatchEtcd) {
   Start();
   ExpectStatus(Add({"http://127.0.0.1:22380"}), StatusCode::FAILED_PRECONDITION,
                "etcdserver: Peer URLs already exists");
@@ -106,20 +106,20 @@ TEST_F(Membership, RefusalsAreEtcds) {
 }
 
 // Whatever clients have asked of it would be lost with its lead.
-TEST_F(Membership, ALeaderThatIsToGoHandsOverFirst) {
+TEST_F(Membership, ALeaderTransfersLeadershipBeforeItsRemoval) {
   AddVoter();
   v1::MemberChange change;
   change.mutable_remove()->set_id(kMemberId);
-  EXPECT_EQ(member_changes_.Make(change, absl::Now() + absl::Seconds(20)).status(), errors::NotLeader());
+  EXPECT_EQ(member_changes_.Execute(change, absl::Now() + absl::Seconds(20)).status(), errors::NotLeader());
   EXPECT_EQ(group_.transfers().size(), 1U);
   EXPECT_TRUE(changes_.empty());
   group_.SetTransferResult(absl::FailedPreconditionError("no follower is there to take over"));
-  EXPECT_TRUE(member_changes_.Make(change, absl::Now() + absl::Seconds(20)).ok());
+  EXPECT_TRUE(member_changes_.Execute(change, absl::Now() + absl::Seconds(20)).ok());
   EXPECT_EQ(changes_.size(), 1U);
 }
 
 // By then it has no leader, and is none; that its own wish has come true is no news of an unhealthy cluster.
-TEST_F(Membership, WhoRemovesItselfHearsThatItIsDone) {
+TEST_F(Membership, RemovingTheServingMemberSucceeds) {
   AddVoter();
   group_.SetTransferResult(absl::FailedPreconditionError("no follower is there to take over"));
   group_.SetChange([this](const raft::MembershipChange& /*change*/) {
@@ -146,12 +146,12 @@ class Joining : public Membership {
     v1::MemberChange change;
     change.mutable_add()->add_peerurls("http://127.0.0.1:32380");
     change.mutable_add()->set_islearner(true);
-    EXPECT_TRUE(member_changes_.Make(change, absl::Now() + absl::Seconds(20)).ok());
+    EXPECT_TRUE(member_changes_.Execute(change, absl::Now() + absl::Seconds(20)).ok());
   }
 };
 
 TEST_F(Joining, AMemberThatHasCaughtUpGetsItsVote) {
-  member_changes_.GiveVotes();
+  member_changes_.PromoteJoiningMembers();
   MakeAnother();
   ASSERT_EQ(changes_.size(), 2U);
   EXPECT_EQ(changes_[0].steps,
@@ -161,7 +161,7 @@ TEST_F(Joining, AMemberThatHasCaughtUpGetsItsVote) {
 // Its removal was committed and not applied: with a vote it would be back, and nobody would let it in.
 TEST_F(Joining, AMemberThatIsBeingRemovedGetsNoVote) {
   group_.Hold();
-  member_changes_.GiveVotes();
+  member_changes_.PromoteJoiningMembers();
   Members members = *members_;
   members.config.learners.clear();
   members.members.pop_back();
@@ -181,13 +181,14 @@ TEST_F(Membership, WithoutAMajorityTheClusterIsUnhealthy) {
 
 // Another change, or the end of a joint one, may be under way: nothing that a client has to know.
 TEST_F(Membership, AChangeThatRaftCannotTakeYetIsTriedAgain) {
-  int refusals = 3;
+  int rejections = 3;
   group_.SetChange([&](const raft::MembershipChange&) {
-    return --refusals >= 0 ? absl::FailedPreconditionError("another change is under way") : absl::OkStatus();
+    return --rejections >= 0 ? absl::FailedPreconditionError("another change is under way")
+                             : absl::OkStatus();
   });
   Start();
   EXPECT_TRUE(Add({"http://127.0.0.1:32380"}).ok());
-  EXPECT_EQ(refusals, -1);
+  EXPECT_EQ(rejections, -1);
 }
 
 TEST_F(Membership, AChangeWhoseOutcomeIsNotKnownIsNotTriedAgain) {
@@ -213,12 +214,12 @@ TEST_F(Membership, AReplacementIsOneChange) {
   ExpectHeader(response.header(), 0);
 }
 
-TEST_F(Membership, ALearnerAnswersStatusAndLocalReadsAndNothingElse) {
+TEST_F(Membership, ALearnerServesOnlyStatusAndLocalReads) {
   is_learner_ = true;
   Start();
-  const std::string refusal = "etcdserver: rpc not supported for learner";
-  ExpectStatus(Put("k", "v"), StatusCode::FAILED_PRECONDITION, refusal);
-  ExpectStatus(Get("k"), StatusCode::FAILED_PRECONDITION, refusal);
+  const std::string rejection = "etcdserver: rpc not supported for learner";
+  ExpectStatus(Put("k", "v"), StatusCode::FAILED_PRECONDITION, rejection);
+  ExpectStatus(Get("k"), StatusCode::FAILED_PRECONDITION, rejection);
   EXPECT_TRUE(Get("k", nullptr, true).ok());
   etcdserverpb::StatusResponse status;
   grpc::ClientContext context;
@@ -226,7 +227,7 @@ TEST_F(Membership, ALearnerAnswersStatusAndLocalReadsAndNothingElse) {
   EXPECT_TRUE(status.islearner());
   grpc::ClientContext watching;
   SetDeadline(watching);
-  ExpectStatus(watch_->Watch(&watching)->Finish(), StatusCode::FAILED_PRECONDITION, refusal);
+  ExpectStatus(watch_->Watch(&watching)->Finish(), StatusCode::FAILED_PRECONDITION, rejection);
 }
 
 // What other members and joining nodes ask on the peer port.
@@ -234,7 +235,7 @@ class PeerMembership : public Membership {
  protected:
   void Serve() {
     peer_ = PeerServices::Create(options_, Dependencies());
-    port_.options.answer_unary = [this](raft::UnaryRequest request) { peer_->Answer(std::move(request)); };
+    port_.options.handle_unary = [this](raft::UnaryRequest request) { peer_->Serve(std::move(request)); };
     ASSERT_TRUE(port_.Start().ok());
     stub_ = v1::MemberChanges::NewStub(
         grpc::CreateChannel(fmt::format("127.0.0.1:{}", port_.port()), grpc::InsecureChannelCredentials()));
@@ -274,7 +275,7 @@ TEST_F(PeerMembership, AFollowerHasTheLeaderMakeTheChange) {
             "etcdserver: Peer URLs already exists");
 }
 
-TEST_F(PeerMembership, ANodeThatJoinsIsToldWhoItIs) {
+TEST_F(PeerMembership, AJoiningMemberReceivesItsIdentity) {
   Serve();
   v1::JoinReply reply;
   ASSERT_TRUE(Join("http://127.0.0.1:22380", reply).ok());
@@ -285,7 +286,7 @@ TEST_F(PeerMembership, ANodeThatJoinsIsToldWhoItIs) {
 }
 
 // The place may be taken by now, or gone.
-TEST_F(PeerMembership, WhoMayBeBehindGivesNoPlaceAway) {
+TEST_F(PeerMembership, JoinRequiresAReadBarrier) {
   Serve();
   group_.FailWith(raft::MakeRaftError(raft::RaftError::kNoLeader, "no leader"));
   v1::JoinReply reply;
@@ -304,7 +305,7 @@ TEST_F(PeerMembership, MembersDoNotTalkThroughAWebProxy) {
 }
 
 // Its votes and what it acknowledged are lost: it must not come back as if nothing had been.
-TEST_F(PeerMembership, AMemberThatHadDataIsNotGivenItsPlaceAgain) {
+TEST_F(PeerMembership, AMemberThatHadDataCannotJoinAgain) {
   Members members = *members_;
   members.members[1].incarnation = raft::Incarnation{5};
   members_ = std::make_shared<const Members>(members);

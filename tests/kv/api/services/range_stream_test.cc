@@ -63,7 +63,7 @@ TEST_F(RangeStreams, ComeInChunksWithTheHeaderLast) {
   ExpectHeader(chunks.back().header(), 6);
 }
 
-TEST_F(RangeStreams, AnErrorBeforeTheFirstChunkIsTheWholeAnswer) {
+TEST_F(RangeStreams, AnErrorBeforeTheFirstChunkIsTheWholeResponse) {
   Start();
   PutLargeValues(3);
   store_.FailStreamsAfter(0, errors::Compacted());
@@ -90,7 +90,7 @@ TEST_F(RangeStreams, AnErrorInTheMiddleEndsThemWithIt) {
   store_.AwaitCursors(0);
 }
 
-TEST_F(RangeStreams, ACancelledOneLetsGoOfWhatItReads) {
+TEST_F(RangeStreams, CancellationReleasesTheCursor) {
   Start();
   PutLargeValues(80);
   grpc::ClientContext context;
@@ -107,7 +107,7 @@ TEST_F(RangeStreams, ACancelledOneLetsGoOfWhatItReads) {
 }
 
 // Also if the client takes nothing meanwhile: the store is closed next.
-TEST_F(RangeStreams, ADrainingServerEndsThemAndLetsGoAtOnce) {
+TEST_F(RangeStreams, DrainEndsThemAndReleasesTheCursor) {
   Start();
   PutLargeValues(80);
   grpc::ClientContext context;
@@ -124,7 +124,7 @@ TEST_F(RangeStreams, ADrainingServerEndsThemAndLetsGoAtOnce) {
   server_->Shutdown();
 }
 
-TEST_F(RangeStreams, ABadRequestIsRefusedBeforeAnybodyIsAsked) {
+TEST_F(RangeStreams, ABadRequestIsRejectedBeforeRaft) {
   Start();
   grpc::ClientContext context;
   SetDeadline(context);
@@ -200,7 +200,7 @@ TEST_F(RangeStreamsOnDatabase, ACompactionInTheMiddleDoesNotShow) {
   EXPECT_EQ(merged.header().revision(), 1 + kKeys);
 }
 
-TEST_F(RangeStreamsOnDatabase, ARevisionThatCannotBeReadIsRefusedBeforeTheFirstChunk) {
+TEST_F(RangeStreamsOnDatabase, ARevisionThatCannotBeReadIsRejectedBeforeTheFirstChunk) {
   ASSERT_TRUE(Put("k", "v").ok());
   RangeRequest request = Prefix('k');
   request.set_revision(3);

@@ -36,8 +36,8 @@ class Services : public ApiTest {
     const grpc::Slice nothing;
     stream->Write(grpc::ByteBuffer(&nothing, 1), nullptr);
     await();
-    grpc::ByteBuffer answer;
-    stream->Read(&answer, nullptr);
+    grpc::ByteBuffer response;
+    stream->Read(&response, nullptr);
     await();
     grpc::Status status;
     stream->Finish(&status, nullptr);
@@ -67,7 +67,7 @@ TEST_F(Services, MemberListSortsFillsAndNamesNoRevision) {
   }
 }
 
-TEST_F(Services, StatusSaysWhereRaftStands) {
+TEST_F(Services, StatusReportsRaftState) {
   Start();
   etcdserverpb::StatusResponse response;
   grpc::ClientContext context;
@@ -135,7 +135,7 @@ TEST_F(Services, MoveLeaderAsksRaft) {
   EXPECT_EQ(group_.transfers()[0], raft::NodeId{0xb2});
 }
 
-TEST_F(Services, MoveLeaderKnowsWhoMayLead) {
+TEST_F(Services, MoveLeaderChecksLeaderAndTarget) {
   Start();
   const auto move = [this](std::uint64_t target) {
     etcdserverpb::MoveLeaderRequest request;
@@ -157,7 +157,7 @@ TEST_F(Services, MoveLeaderKnowsWhoMayLead) {
 }
 
 // Between our look at the status and Raft's.
-TEST_F(Services, MoveLeaderOfALeaderThatIsNoneAnyMore) {
+TEST_F(Services, MoveLeaderFailsAfterLeadershipIsLost) {
   Start();
   group_.SetTransferResult(absl::FailedPreconditionError("this member does not lead"));
   etcdserverpb::MoveLeaderRequest request;
@@ -168,7 +168,7 @@ TEST_F(Services, MoveLeaderOfALeaderThatIsNoneAnyMore) {
                "etcdserver: not leader");
 }
 
-TEST_F(Services, AStreamWithoutItsRequestIsAnswered) {
+TEST_F(Services, AStreamWithoutARequestFails) {
   Start();
   for (const std::string path : {"/grpc.health.v1.Health/Watch", "/etcdserverpb.KV/RangeStream"}) {
     RawClient client(port_);
@@ -187,12 +187,12 @@ TEST_F(Services, AClientApiVersionIsText) {
                 Http2Message(1, ""));
     return client.ReadUntil("grpc-status");
   };
-  const std::string refusal = "etcdserver: invalid client api version";
+  const std::string rejection = "etcdserver: invalid client api version";
   for (const std::string version : {"3.6", "3.\xc3\xa9", ""}) {
-    EXPECT_EQ(status_with(version).find(refusal), std::string::npos) << version;
+    EXPECT_EQ(status_with(version).find(rejection), std::string::npos) << version;
   }
   for (const std::string version : {"\xff", "3.\xc3", "\xc0\xaf", "\xed\xa0\x80"}) {
-    EXPECT_NE(status_with(version).find(refusal), std::string::npos) << version;
+    EXPECT_NE(status_with(version).find(rejection), std::string::npos) << version;
   }
 }
 
@@ -202,7 +202,7 @@ TEST_F(Services, DefragmentHasNothingToDo) {
 }
 
 // NOSPACE is disarmed next, and would come back if the room were not there.
-TEST_F(Services, WithAQuotaDefragmentIsAnsweredWhenItHasEnded) {
+TEST_F(Services, DefragmentWithAQuotaWaitsForCompletion) {
   options_.quota_bytes = 1 << 20;
   store_.allocated = std::uint64_t{1} << 30;
   defragment_ = [] { return absl::ResourceExhaustedError("the disk is full"); };
@@ -210,7 +210,7 @@ TEST_F(Services, WithAQuotaDefragmentIsAnsweredWhenItHasEnded) {
   ExpectStatus(Defragment(), grpc::StatusCode::RESOURCE_EXHAUSTED, "the disk is full");
 }
 
-TEST_F(Services, WithoutOneNobodyWaitsForALargeStore) {
+TEST_F(Services, DefragmentOfALargeStoreWithoutAQuotaReturnsAtOnce) {
   store_.allocated = std::uint64_t{1} << 30;
   absl::Notification may_end;
   defragment_ = [&may_end] {
@@ -300,7 +300,7 @@ TEST_F(Services, AMethodThatDoesNotExistIsNamed) {
                "unknown method /etcdserverpb.KV/Get");
 }
 
-TEST_F(Services, MalformedRequestsAreRefused) {
+TEST_F(Services, MalformedRequestsAreRejected) {
   Start();
   grpc::GenericStub stub(channel_);
   for (const std::string path : {"/etcdserverpb.KV/Put", "/etcdserverpb.Maintenance/HashKV"}) {
@@ -310,9 +310,9 @@ TEST_F(Services, MalformedRequestsAreRefused) {
     const grpc::Slice slice(std::string("\xff\xff\xff"));
     const auto call = stub.PrepareUnaryCall(&context, path, grpc::ByteBuffer(&slice, 1), &queue);
     call->StartCall();
-    grpc::ByteBuffer answer;
+    grpc::ByteBuffer response;
     grpc::Status status;
-    call->Finish(&answer, &status, nullptr);
+    call->Finish(&response, &status, nullptr);
     void* tag = nullptr;
     bool ok = false;
     queue.Next(&tag, &ok);
@@ -321,10 +321,10 @@ TEST_F(Services, MalformedRequestsAreRefused) {
   EXPECT_TRUE(Put("k", "v").ok());
 }
 
-TEST_F(Services, ThePeerPortAnswersStatusAndMemberList) {
+TEST_F(Services, ThePeerPortServesStatusAndMemberList) {
   const auto peer = PeerServices::Create(options_, Dependencies());
   raft::testing::TestMember port(1);
-  port.options.answer_unary = [&peer](raft::UnaryRequest request) { peer->Answer(std::move(request)); };
+  port.options.handle_unary = [&peer](raft::UnaryRequest request) { peer->Serve(std::move(request)); };
   ASSERT_TRUE(port.Start().ok());
   const auto channel =
       grpc::CreateChannel(fmt::format("127.0.0.1:{}", port.port()), grpc::InsecureChannelCredentials());

@@ -69,12 +69,12 @@ class SessionPipeline : public ApiOnDatabase {
   }
   // The answers to so many commands.
   static std::vector<PipelineAnswer> Read(Stream& stream, std::size_t count) {
-    std::vector<PipelineAnswer> answers;
+    std::vector<PipelineAnswer> responses;
     PipelineResponse response;
-    while (answers.size() < count && stream.rpc->Read(&response)) {
-      answers.insert(answers.end(), response.answers().begin(), response.answers().end());
+    while (responses.size() < count && stream.rpc->Read(&response)) {
+      responses.insert(responses.end(), response.answers().begin(), response.answers().end());
     }
-    return answers;
+    return responses;
   }
 
   client::Client client_{
@@ -82,27 +82,27 @@ class SessionPipeline : public ApiOnDatabase {
   const std::unique_ptr<cairn::v1::Session::Stub> session_ = cairn::v1::Session::NewStub(channel_);
 };
 
-TEST_F(SessionPipeline, AnswersManyCommandsInTheirOrder) {
+TEST_F(SessionPipeline, RespondsInCommandOrder) {
   PipelineRequest request;
   request.set_session(OpenSession());
   request.set_first(1);
   *request.add_commands() = PutOf("a", "1");
   *request.add_commands() = PutOf("a", "2");
-  etcdserverpb::RequestOp refused = PutOf("b", "x");
-  refused.mutable_request_put()->set_lease(99);
-  *request.add_commands() = refused;
+  etcdserverpb::RequestOp rejected = PutOf("b", "x");
+  rejected.mutable_request_put()->set_lease(99);
+  *request.add_commands() = rejected;
   request.add_commands()->mutable_request_delete_range()->set_key("a");
   request.add_commands()->mutable_request_txn()->add_success()->mutable_request_put()->set_key("c");
   const auto stream = OpenStream();
   ASSERT_TRUE(stream->rpc->Write(request));
-  const std::vector<PipelineAnswer> answers = Read(*stream, 5);
-  ASSERT_EQ(answers.size(), 5U);
-  EXPECT_EQ(answers[1].response().response_put().prev_kv().value(), "1");
-  EXPECT_EQ(answers[1].revision(), 3);
-  EXPECT_EQ(answers[2].code(), static_cast<int>(grpc::StatusCode::NOT_FOUND));
-  EXPECT_EQ(answers[2].message(), "etcdserver: requested lease not found");
-  EXPECT_EQ(answers[3].response().response_delete_range().deleted(), 1);
-  EXPECT_TRUE(answers[4].response().response_txn().succeeded());
+  const std::vector<PipelineAnswer> responses = Read(*stream, 5);
+  ASSERT_EQ(responses.size(), 5U);
+  EXPECT_EQ(responses[1].response().response_put().prev_kv().value(), "1");
+  EXPECT_EQ(responses[1].revision(), 3);
+  EXPECT_EQ(responses[2].code(), static_cast<int>(grpc::StatusCode::NOT_FOUND));
+  EXPECT_EQ(responses[2].message(), "etcdserver: requested lease not found");
+  EXPECT_EQ(responses[3].response().response_delete_range().deleted(), 1);
+  EXPECT_TRUE(responses[4].response().response_txn().succeeded());
   stream->rpc->WritesDone();
   EXPECT_TRUE(stream->rpc->Finish().ok());
 }
@@ -115,14 +115,14 @@ TEST_F(SessionPipeline, SentAgainOnAnotherStreamTakesEffectOnce) {
   for (int attempt = 0; attempt < 2; ++attempt) {
     const auto stream = OpenStream();
     ASSERT_TRUE(stream->rpc->Write(request));
-    const std::vector<PipelineAnswer> answers = Read(*stream, 3);
-    ASSERT_EQ(answers.size(), 3U);
-    EXPECT_EQ(answers[2].response().response_put().prev_kv().value(), "2");
+    const std::vector<PipelineAnswer> responses = Read(*stream, 3);
+    ASSERT_EQ(responses.size(), 3U);
+    EXPECT_EQ(responses[2].response().response_put().prev_kv().value(), "2");
   }
   EXPECT_EQ(Range("k", "").kvs(0).version(), 3);
 }
 
-TEST_F(SessionPipeline, EndsWhereTheNumbersMakeNoSense) {
+TEST_F(SessionPipeline, EndsOnInvalidSequenceNumbers) {
   PipelineRequest request;
   request.set_session(OpenSession());
   request.set_first(1);
@@ -153,7 +153,7 @@ TEST_F(SessionPipeline, TakesNothingOfAMessageWithTooManyCommands) {
   EXPECT_EQ(group_->proposals(), before);
 }
 
-TEST_F(SessionPipeline, ReadsNoMoreWhileSoManyWaitForTheirAnswers) {
+TEST_F(SessionPipeline, StopsReadingAtThePendingLimit) {
   PipelineRequest request = Repeating(DeletionOfNothing(), kMostInMessage);
   const std::size_t before = group_->proposals();
   group_->Hold();
@@ -189,7 +189,7 @@ class SessionPipelineWithLittleMemory : public SessionPipeline {
     return options;
   }
   // It ends before so many are answered.
-  static void ExpectRefused(Stream& stream, std::size_t commands) {
+  static void ExpectRejected(Stream& stream, std::size_t commands) {
     ASSERT_LT(Read(stream, commands).size(), commands);
     ExpectStatus(stream.rpc->Finish(), grpc::StatusCode::UNKNOWN, "etcdserver: too many requests");
   }
@@ -198,10 +198,10 @@ class SessionPipelineWithLittleMemory : public SessionPipeline {
 TEST_F(SessionPipelineWithLittleMemory, CountsCommandsThatHaveHardlyAnyBytes) {
   const auto stream = OpenStream();
   ASSERT_TRUE(stream->rpc->Write(Repeating(DeletionOfNothing(), kMostInMessage)));
-  ExpectRefused(*stream, kMostInMessage);
+  ExpectRejected(*stream, kMostInMessage);
 }
 
-TEST_F(SessionPipelineWithLittleMemory, KeepsNoMoreAnswersForAClientThatDoesNotRead) {
+TEST_F(SessionPipelineWithLittleMemory, KeepsNoMoreResponsesForAClientThatDoesNotRead) {
   constexpr std::size_t kReads = 1500;  // Their answers are more than any connection takes.
   ASSERT_TRUE(Put("k", std::string(50 << 10, 'v')).ok());
   etcdserverpb::RequestOp read;
@@ -211,21 +211,21 @@ TEST_F(SessionPipelineWithLittleMemory, KeepsNoMoreAnswersForAClientThatDoesNotR
   const auto stream = OpenStream();
   ASSERT_TRUE(stream->rpc->Write(request));
   ASSERT_TRUE(Eventually([this] { return CurrentRevision() == 3; }));
-  ExpectRefused(*stream, kReads);
+  ExpectRejected(*stream, kReads);
 }
 
-class SessionPipelineWithLittlePatience : public SessionPipeline {
+class SessionPipelineWithShortTimeout : public SessionPipeline {
  protected:
-  SessionPipelineWithLittlePatience() : SessionPipeline(LittlePatience()) {}
+  SessionPipelineWithShortTimeout() : SessionPipeline(LittleTimeout()) {}
 
-  static ApiOptions LittlePatience() {
+  static ApiOptions LittleTimeout() {
     ApiOptions options;
-    options.large_answer_deadline = std::chrono::seconds(1);
+    options.large_response_deadline = std::chrono::seconds(1);
     return options;
   }
 };
 
-TEST_F(SessionPipelineWithLittlePatience, GivesUpAClientThatDoesNotReadButNotOneThatIsIdle) {
+TEST_F(SessionPipelineWithShortTimeout, CancelsAStalledClientButNotAnIdleOne) {
   constexpr std::size_t kReads = 100;
   ASSERT_TRUE(Put("k", std::string(50 << 10, 'v')).ok());
   PipelineRequest rare = Repeating(DeletionOfNothing(), 1);
@@ -248,34 +248,34 @@ TEST_F(SessionPipelineWithLittlePatience, GivesUpAClientThatDoesNotReadButNotOne
 
 TEST_F(SessionPipeline, AClientWithAWideWindowSendsItInSeveralMessages) {
   constexpr std::size_t kCommands = kMostInMessage * 2;
-  std::size_t answered = 0;
+  std::size_t responded = 0;
   const auto pipeline = client::Pipeline::Open(
-      client_, [&](std::uint64_t, const PipelineAnswer&) { ++answered; }, {.window = kCommands});
+      client_, [&](std::uint64_t, const PipelineAnswer&) { ++responded; }, {.window = kCommands});
   ASSERT_TRUE(pipeline.ok()) << pipeline.status();
   group_->Hold();
-  answers_to_lose_ = 1;  // So all are sent again at once.
+  responses_to_lose_ = 1;  // So all are sent again at once.
   for (std::size_t i = 0; i < kCommands; ++i) ASSERT_TRUE((*pipeline)->Send(DeletionOfNothing()).ok());
   group_->Release();
   const absl::Status end = (*pipeline)->Flush();
   EXPECT_TRUE(end.ok()) << end;
-  EXPECT_EQ(answered, kCommands);
+  EXPECT_EQ(responded, kCommands);
 }
 
 // The client's side of it, over answers that are lost in the middle.
-TEST_F(SessionPipeline, GoesOnWhereItWasAfterEachBreak) {
+TEST_F(SessionPipeline, ResumesAfterEachDisconnect) {
   constexpr int kCommands = 20'000;
   std::uint64_t next = 1;
   std::int64_t last_revision = 0;
   const auto pipeline =
-      client::Pipeline::Open(client_, [&](std::uint64_t number, const PipelineAnswer& answer) {
+      client::Pipeline::Open(client_, [&](std::uint64_t number, const PipelineAnswer& response) {
         EXPECT_EQ(number, next++);
-        EXPECT_EQ(answer.code(), 0);
-        EXPECT_GT(answer.revision(), last_revision) << "in order";
-        last_revision = answer.revision();
+        EXPECT_EQ(response.code(), 0);
+        EXPECT_GT(response.revision(), last_revision) << "in order";
+        last_revision = response.revision();
       });
   ASSERT_TRUE(pipeline.ok()) << pipeline.status();
   for (int i = 1; i <= kCommands; ++i) {
-    if (i % 4'000 == 0) answers_to_lose_ = 1;
+    if (i % 4'000 == 0) responses_to_lose_ = 1;
     const absl::Status sent = (*pipeline)->Send(PutOf("k", std::to_string(i)));
     ASSERT_TRUE(sent.ok()) << sent;
   }

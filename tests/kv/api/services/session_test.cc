@@ -51,7 +51,7 @@ class SessionCalls : public ApiOnDatabase {
   std::int64_t id_ = 0;
 };
 
-TEST_F(SessionCalls, AreAnsweredAgainAndNotMadeAgain) {
+TEST_F(SessionCalls, ARetryGetsTheCachedResponse) {
   ASSERT_TRUE(PutWith(Place(1), "one").ok());
   etcdserverpb::PutResponse first;
   ASSERT_TRUE(PutWith(Place(2), "two", &first).ok());
@@ -66,7 +66,7 @@ TEST_F(SessionCalls, AreAnsweredAgainAndNotMadeAgain) {
       "cairn: the response to this sequence number was acknowledged by the client and is no longer cached");
 }
 
-TEST_F(SessionCalls, MayComeInAnyOrderIfTheClientSaysWhatHasArrived) {
+TEST_F(SessionCalls, MayArriveInAnyOrderWithExplicitAcknowledgements) {
   Metadata second = Place(2);
   second.emplace("cairn-answered", "0");
   EXPECT_TRUE(PutWith(second, "two").ok());
@@ -75,7 +75,7 @@ TEST_F(SessionCalls, MayComeInAnyOrderIfTheClientSaysWhatHasArrived) {
   EXPECT_EQ(PutWith(second, "two").error_code(), grpc::StatusCode::OUT_OF_RANGE);
 }
 
-TEST_F(SessionCalls, AreRefusedWhereTheyMakeNoSense) {
+TEST_F(SessionCalls, RejectInvalidMetadata) {
   const std::string sentence =
       "cairn: a request in a session has cairn-session and cairn-sequence, both decimal numbers above 0";
   const std::string id = std::to_string(id_);
@@ -93,7 +93,7 @@ TEST_F(SessionCalls, AreRefusedWhereTheyMakeNoSense) {
             grpc::StatusCode::NOT_FOUND);
 }
 
-TEST_F(SessionCalls, ThatOnlyReadNeedNoPlaceAndOthersThanWritesHaveNone) {
+TEST_F(SessionCalls, ReadsIgnoreTheSessionAndUnsupportedMethodsRejectIt) {
   grpc::ClientContext context;
   SetDeadline(context);
   for (const auto& [key, text] : Place(1)) context.AddMetadata(key, text);
@@ -122,7 +122,7 @@ TEST_F(SessionCalls, GrantALeaseOnceThoughItsIdIsChosenHere) {
     EXPECT_TRUE(granted == 0 || response.id() == granted);
     granted = response.id();
   }
-  EXPECT_EQ(database_->leases().book->size(), 1U);
+  EXPECT_EQ(database_->leases().leases->size(), 1U);
 }
 
 TEST_F(SessionCalls, EndWithTheSession) {

@@ -25,7 +25,7 @@ using SnapshotReader = std::unique_ptr<grpc::ClientReader<etcdserverpb::Snapshot
 constexpr std::uint64_t kEndless = std::uint64_t{1} << 40;
 
 // What the images of a test have seen.
-struct Seen {
+struct ImageCounters {
   std::atomic<int> alive{0};
   std::atomic<int> reads{0};
   std::atomic<int> reads_max{1 << 30};  // Then the disk fails.
@@ -34,7 +34,7 @@ struct Seen {
 // One file that no client reads to its end.
 class EndlessImage final : public StoreImage {
  public:
-  explicit EndlessImage(Seen& seen) : seen_(seen) { ++seen_.alive; }
+  explicit EndlessImage(ImageCounters& seen) : seen_(seen) { ++seen_.alive; }
   ~EndlessImage() override { --seen_.alive; }
   EndlessImage(const EndlessImage&) = delete;
   EndlessImage& operator=(const EndlessImage&) = delete;
@@ -49,7 +49,7 @@ class EndlessImage final : public StoreImage {
   absl::StatusOr<std::shared_ptr<OrderedKv>> Open() override { return state_.Open(); }
 
  private:
-  Seen& seen_;
+  ImageCounters& seen_;
   const std::vector<FileInfo> files_{{.name = "1.sst", .size = kEndless}};
   test::FakeImage state_{{}};
 };
@@ -72,10 +72,10 @@ class SnapshotStreams : public ApiTest {
     EXPECT_TRUE(Eventually([&] { return seen_.alive == alive; })) << seen_.alive << ", not " << alive;
   }
 
-  Seen seen_;
+  ImageCounters seen_;
 };
 
-TEST_F(SnapshotStreams, OneThatIsCancelledLetsGoOfItsCopyAndWasNotReadAhead) {
+TEST_F(SnapshotStreams, CancellationReleasesTheCheckpointAndReadAheadIsBounded) {
   Start();
   grpc::ClientContext context;
   const SnapshotReader stream = Begin(context);
@@ -136,8 +136,8 @@ TEST_F(SnapshotStreams, AStoppingServerEndsThem) {
   EXPECT_EQ(stream->Finish().error_code(), grpc::StatusCode::UNAVAILABLE);
 }
 
-TEST_F(SnapshotStreams, AClientThatTakesNothingIsGivenUp) {
-  options_.large_answer_deadline = std::chrono::milliseconds(100);
+TEST_F(SnapshotStreams, AStalledClientIsCancelled) {
+  options_.large_response_deadline = std::chrono::milliseconds(100);
   Start();
   grpc::ClientContext context;
   const SnapshotReader stream = Begin(context);
@@ -181,7 +181,7 @@ TEST_F(SnapshotsOfADatabase, HoldTheStateInBlobsWithTheirDigestLast) {
   EXPECT_EQ((*backup)->info().revision, Revision{31});
   EXPECT_EQ((*backup)->info().keys, 30);
   EXPECT_EQ((*backup)->info().cluster_id, 9U);
-  EXPECT_TRUE((*backup)->ReadToTheEnd().ok());
+  EXPECT_TRUE((*backup)->VerifyRemaining().ok());
 }
 
 TEST_F(SnapshotsOfADatabase, ComeThroughTheJsonGateway) {

@@ -17,8 +17,8 @@ namespace {
 class SpaceCheck : public ApiTest {
  protected:
   SpaceCheck() {
-    quota_ = &room_;
-    room_.Step();
+    quota_ = &free_bytes_;
+    free_bytes_.Step();
   }
 
   void ExpectNoSpace(const grpc::Status& status) {
@@ -43,10 +43,10 @@ class SpaceCheck : public ApiTest {
   }
 
   std::atomic<std::uint64_t> size_ = 9'000;
-  Quota room_{group_,
-              {.bytes = 10'000, .self = raft::NodeId{kMemberId}},
-              [this] { return size_.load(); },
-              [this] { return alarms_; }};
+  Quota free_bytes_{group_,
+                    {.bytes = 10'000, .self = raft::NodeId{kMemberId}},
+                    [this] { return size_.load(); },
+                    [this] { return alarms_; }};
 };
 
 TEST_F(SpaceCheck, APutThatFitsIsMadeAndOneThatDoesNotRaisesTheAlarm) {
@@ -61,7 +61,7 @@ TEST_F(SpaceCheck, APutThatFitsIsMadeAndOneThatDoesNotRaisesTheAlarm) {
 TEST_F(SpaceCheck, AWriteIsChargedOnce) {
   Start();
   EXPECT_TRUE(Put("k", std::string(700, 'v')).ok());
-  room_.Step();
+  free_bytes_.Step();
   EXPECT_TRUE(PutInTxn("k", std::string(700, 'v')).ok());
 }
 
@@ -82,7 +82,7 @@ TEST_F(SpaceCheck, WhereTheAlarmIsOnNothingIsProposed) {
   EXPECT_EQ(group_.proposals(), 0U);
 }
 
-TEST_F(SpaceCheck, TheRoomThatADefragmentationMakesIsThereWithItsAnswer) {
+TEST_F(SpaceCheck, DefragmentFreesQuotaBeforeItResponds) {
   defragment_ = [this] {
     size_ = 1'000;
     return absl::OkStatus();
@@ -92,9 +92,9 @@ TEST_F(SpaceCheck, TheRoomThatADefragmentationMakesIsThereWithItsAnswer) {
   EXPECT_TRUE(Put("k", std::string(1000, 'v')).ok());
 }
 
-TEST_F(SpaceCheck, LeasesTakeRoomAndDeletionsNone) {
+TEST_F(SpaceCheck, LeasesUseQuotaAndDeletionsDoNot) {
   Start();
-  while (room_.HasRoomFor(64)) {
+  while (free_bytes_.TryReserve(64)) {
   }
   ExpectNoSpace(Grant());
   etcdserverpb::DeleteRangeRequest request;

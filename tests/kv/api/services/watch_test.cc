@@ -77,7 +77,7 @@ TEST_F(WatchService, TakesRequestsWhileEventsFlow) {
   EXPECT_EQ(created, 100);
 }
 
-TEST_F(WatchService, HalfClosedByTheClientItGoesOn) {
+TEST_F(WatchService, ContinuesAfterAHalfClose) {
   Start();
   grpc::ClientContext context;
   const auto stream = Open(context);
@@ -161,7 +161,7 @@ TEST_F(WatchService, AClientThatDoesNotReadIsNotReadFrom) {
 }
 
 // A hub that has nothing to send at the moment may owe answers all the same.
-TEST_F(WatchService, AClientThatIsOwedAnswersIsNotReadFromWhileTheHubSearches) {
+TEST_F(WatchService, AClientThatIsOwedResponsesIsNotReadFromWhileTheHubSearches) {
   constexpr int kRequests = 3000;
   Start();
   grpc::ClientContext context;
@@ -186,7 +186,7 @@ TEST_F(WatchService, AClientThatIsOwedAnswersIsNotReadFromWhileTheHubSearches) {
 TEST_F(WatchService, AClientThatDoesNotTakeALargeResponseLosesItsStream) {
   options_.max_response_bytes_in_flight = 1 << 20;
   options_.max_spill_bytes = 0;
-  options_.large_answer_deadline = std::chrono::seconds(3);
+  options_.large_response_deadline = std::chrono::seconds(3);
   Start();
   RawClient slow(port_);
   slow.Send(Http2Call("/etcdserverpb.Watch/Watch", Create("k").SerializeAsString()));
@@ -222,7 +222,7 @@ TEST_F(WatchService, MalformedRequestsEndTheStream) {
   EXPECT_EQ(stream->Finish().error_code(), grpc::StatusCode::RESOURCE_EXHAUSTED);
 }
 
-TEST_F(WatchService, ThatAsksForALeaderIsRefusedWithoutOne) {
+TEST_F(WatchService, RequireLeaderIsRejectedWithoutALeader) {
   Start();
   group_.SetLeader(std::nullopt);
   grpc::ClientContext context;
@@ -234,7 +234,7 @@ TEST_F(WatchService, ThatAsksForALeaderIsRefusedWithoutOne) {
   ExpectStatus(stream->Finish(), grpc::StatusCode::UNAVAILABLE, "etcdserver: no leader");
 }
 
-TEST_F(WatchService, ThatAsksForALeaderEndsWhenItIsLostAndOthersStay) {
+TEST_F(WatchService, OnlyRequireLeaderStreamsEndWhenTheLeaderIsLost) {
   Start();
   grpc::ClientContext asking;
   asking.AddMetadata("hasleader", "true");

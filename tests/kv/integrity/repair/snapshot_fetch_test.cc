@@ -49,10 +49,10 @@ class SnapshotFetchTest : public testing::Test {
   }
 
   absl::Status Fetch(const std::string& directory, bool damaged_at_source = false) {
-    DiskHome home(directory, options_.store);
-    CAIRN_RETURN_IF_ERROR(home.OpenForRepair());
+    DiskStoreDirectory store_directory(directory, options_.store);
+    CAIRN_RETURN_IF_ERROR(store_directory.OpenForRepair());
     raft::EntryId reached;
-    SnapshotFetch fetch({.url = "peer", .fence = {.index = kLast}}, home, options_.store, reached);
+    SnapshotFetch fetch({.url = "peer", .fence = {.index = kLast}}, store_directory, options_.store, reached);
     for (std::vector<Response> responses;;) {
       CAIRN_ASSIGN_OR_RETURN(const Call call, fetch.Step(responses));
       if (call.urls.empty()) return absl::OkStatus();

@@ -16,15 +16,15 @@ namespace {
 
 namespace fs = std::filesystem;
 
-class DiskHomes : public testing::Test {
+class DiskStoreDirectoryTest : public testing::Test {
  protected:
-  DiskHomes() {
+  DiskStoreDirectoryTest() {
     options_.block_cache_bytes = 1 << 20;
     options_.memtable_bytes = 1 << 20;
     options_.receive_reserve_bytes = 0;
   }
 
-  absl::StatusOr<OpenedStore> Open() { return DiskHome(root_, options_).OpenCurrent(); }
+  absl::StatusOr<OpenedStore> Open() { return DiskStoreDirectory(root_, options_).OpenCurrent(); }
 
   // A store that holds `value`, made current.
   void MakeStore(const std::string& value) {
@@ -47,7 +47,7 @@ class DiskHomes : public testing::Test {
   StoreOptions options_;
 };
 
-TEST_F(DiskHomes, AFreshOneMakesAnEmptyStoreAlsoWhenItDiedWhileDoingSo) {
+TEST_F(DiskStoreDirectoryTest, CreatesAnEmptyStoreEvenAfterACrashDuringCreation) {
   EXPECT_EQ(ValueOf(Open()), "(empty)");
   fs::remove_all(root_);
   fs::create_directories(root_ + "/store-000001");
@@ -58,7 +58,7 @@ TEST_F(DiskHomes, AFreshOneMakesAnEmptyStoreAlsoWhenItDiedWhileDoingSo) {
   EXPECT_EQ(ValueOf(Open()), "(empty)") << "before RocksDB had made its store";
 }
 
-TEST_F(DiskHomes, RefusesToRemoveAnythingWhenCurrentNamesNothing) {
+TEST_F(DiskStoreDirectoryTest, RemovesNothingIfCurrentNamesNoStore) {
   MakeStore("precious");
   PointTo("store-000007");
   EXPECT_EQ(Open().status().code(), absl::StatusCode::kDataLoss) << Open().status();

@@ -14,7 +14,7 @@ TEST(ImageManifest, SurvivesARoundTrip) {
   EXPECT_EQ(decoded->Encode(), manifest.Encode());
 }
 
-TEST(ImageManifest, RefusesNamesThatLeadOutOfTheDirectoryAndNonsense) {
+TEST(ImageManifest, RejectsPathTraversalAndMalformedInput) {
   const std::string head = "cairn store image 1\no\np\n";
   for (const char* line : {"5 ../x", "5 /x", "5 .", "5 ", "x a", "a", "5 a\n5 a", "-1 a", "5 a\1", " a",
                            "18446744073709551616 a"}) {

@@ -33,7 +33,7 @@ class Incoming : public testing::Test {
     return {.origin = "o", .position = "index 7 term 1", .files = {{.name = "1.sst", .size = size}}};
   }
   absl::StatusOr<std::unique_ptr<IncomingStore>> Begin(const ImageManifest& manifest) {
-    return home_->Receive(manifest);
+    return store_directory_->Receive(manifest);
   }
   std::vector<std::string> Stores() {
     std::vector<std::string> found;
@@ -48,10 +48,11 @@ class Incoming : public testing::Test {
   const std::string root_ = directory_.path() + "/receiver";
   const std::string part_ = root_ + "/incoming/1.sst.part";
   StoreOptions options_;
-  std::unique_ptr<DiskHome> home_ = std::make_unique<DiskHome>(root_, options_);
+  std::unique_ptr<DiskStoreDirectory> store_directory_ =
+      std::make_unique<DiskStoreDirectory>(root_, options_);
 };
 
-TEST_F(Incoming, AFileThatEndsAtAMarkMayNotHaveBeenSyncedThere) {
+TEST_F(Incoming, AFileEndingAtASyncPointResumesAtThePreviousOne) {
   auto incoming = *Begin(OneFile(3 * kSync));
   {
     // The process dies in the second sync: nobody tidies up after it.
@@ -68,7 +69,7 @@ TEST_F(Incoming, AFileThatEndsAtAMarkMayNotHaveBeenSyncedThere) {
   EXPECT_EQ(fs::file_size(part_), kSync);
 }
 
-TEST_F(Incoming, AfterASyncThatFailedWhatIsBelowTheLastMarkCountsAndNothingElse) {
+TEST_F(Incoming, AFailedSyncRewindsToTheLastSyncPoint) {
   auto incoming = *Begin(OneFile(3 * kSync));
   ASSERT_TRUE(incoming->Write(incoming->next(), std::string(kSync, 'x')).ok());
   {
@@ -83,7 +84,7 @@ TEST_F(Incoming, AfterASyncThatFailedWhatIsBelowTheLastMarkCountsAndNothingElse)
   EXPECT_EQ(incoming->next(), (IncomingStore::Position{.file = 1, .offset = 0}));
 }
 
-TEST_F(Incoming, WhatDoesNotFitIsRefusedAtOnceAndKeepsNothing) {
+TEST_F(Incoming, AnOversizedSnapshotIsRejectedAndRemoved) {
   ASSERT_TRUE((*Begin(OneFile(1000)))->Write({}, "some").ok());
   const absl::Status huge = Begin(OneFile(std::uint64_t{1} << 62)).status();
   EXPECT_EQ(huge.code(), absl::StatusCode::kFailedPrecondition) << huge;
@@ -94,7 +95,7 @@ TEST_F(Incoming, WhatDoesNotFitIsRefusedAtOnceAndKeepsNothing) {
   EXPECT_EQ(Begin(overflowing).status().code(), absl::StatusCode::kFailedPrecondition);
 
   options_.receive_reserve_bytes = std::uint64_t{1} << 62;
-  home_ = std::make_unique<DiskHome>(root_, options_);
+  store_directory_ = std::make_unique<DiskStoreDirectory>(root_, options_);
   EXPECT_EQ(Begin(OneFile(1000)).status().code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_FALSE(fs::exists(root_ + "/incoming"));
 }
@@ -107,12 +108,12 @@ TEST_F(Incoming, ASnapshotThatCannotBeOpenedLeavesNoCopy) {
   EXPECT_EQ(Stores(), std::vector<std::string>());
 }
 
-TEST_F(Incoming, AStoreThatIsNoMembersLeavesNoCopy) {
-  DiskHome other(directory_.path() + "/sender", options_);
+TEST_F(Incoming, AnEmptyStoreLeavesNoCopy) {
+  DiskStoreDirectory other(directory_.path() + "/sender", options_);
   const OpenedStore empty = *other.OpenCurrent();
   const auto image = *other.MakeImage(empty);
   const ImageManifest manifest{.origin = image->origin(), .position = "p", .files = image->files()};
-  auto sink = *MakeSnapshotSink(*home_, options_, {}, manifest.Encode(), nullptr);
+  auto sink = *MakeSnapshotSink(*store_directory_, options_, {}, manifest.Encode(), nullptr);
   while (sink->next().file < image->files().size()) {
     std::string bytes;
     ASSERT_TRUE(image->Read(sink->next().file, sink->next().offset, 1 << 20, bytes).ok());
@@ -122,16 +123,16 @@ TEST_F(Incoming, AStoreThatIsNoMembersLeavesNoCopy) {
   EXPECT_EQ(Stores(), std::vector<std::string>());
 }
 
-TEST_F(Incoming, ABrokenTransferIsForgottenWhenItsPositionIsObsolete) {
+TEST_F(Incoming, AnObsoleteTransferIsDiscarded) {
   ASSERT_TRUE((*Begin(OneFile(1000)))->Write({}, "some").ok());
   std::string asked;
-  home_->ForgetIncoming([&asked](std::string_view position) {
+  store_directory_->DiscardIncoming([&asked](std::string_view position) {
     asked = position;
     return false;
   });
   EXPECT_EQ(asked, "index 7 term 1");
   EXPECT_TRUE(fs::exists(part_));
-  home_->ForgetIncoming([](std::string_view) { return true; });
+  store_directory_->DiscardIncoming([](std::string_view) { return true; });
   EXPECT_FALSE(fs::exists(root_ + "/incoming"));
 }
 

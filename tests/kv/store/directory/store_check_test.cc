@@ -18,8 +18,8 @@ namespace fs = std::filesystem;
 class StoreChecks : public testing::Test {
  protected:
   StoreChecks() {
-    DiskHome home(directory_.path(), {});
-    const OpenedStore store = *home.OpenCurrent();
+    DiskStoreDirectory store_directory(directory_.path(), {});
+    const OpenedStore store = *store_directory.OpenCurrent();
     const auto batch = store.kv->NewBatch();
     for (int i = 0; i < 1000; ++i) {
       batch->Put(Family::kRevisions, std::to_string(i), std::string(100, static_cast<char>('a' + i % 26)));
@@ -44,7 +44,7 @@ class StoreChecks : public testing::Test {
   std::string table_;
 };
 
-TEST_F(StoreChecks, AWholeStoreHasNothing) {
+TEST_F(StoreChecks, AnIntactStoreHasNoFindings) {
   const absl::StatusOr<StoreCheck> check = CheckStore(directory_.path());
   ASSERT_TRUE(check.ok()) << check.status();
   EXPECT_EQ(check->tables, 1U);
@@ -59,13 +59,13 @@ TEST_F(StoreChecks, AFlippedBitIsNamedByFileAndOffset) {
   EXPECT_NE(check->damage.front().find(table_ + " offset "), std::string::npos) << check->damage.front();
 }
 
-TEST_F(StoreChecks, AReadThatMeetsDamageIsAnErrorAndTold) {
+TEST_F(StoreChecks, AReadOfDamagedDataFailsAndIsReported) {
   Flip(fs::file_size(table_) / 3);
   std::string told;
   StoreOptions options;
   options.on_damage = [&told](const absl::Status& damage) { told = MessageOf(damage); };
-  DiskHome home(directory_.path(), options);
-  const OpenedStore store = *home.OpenCurrent();
+  DiskStoreDirectory store_directory(directory_.path(), options);
+  const OpenedStore store = *store_directory.OpenCurrent();
   const auto cursor = store.kv->NewCursor(Family::kRevisions, {.lower = "", .upper = std::nullopt});
   int read = 0;
   for (cursor->Seek(""); cursor->Valid(); cursor->Next()) ++read;

@@ -16,10 +16,10 @@ namespace {
 
 constexpr std::int64_t kVersions = 2000;
 
-std::shared_ptr<Generation> Open(MemoryHome& home) {
+std::shared_ptr<Generation> Open(MemoryStoreDirectory& store_directory) {
   Members members;
   members.config.voters = {raft::NodeId{1}};
-  return Generation::Open(home.OpenCurrent().value(), {}, &members).value();
+  return Generation::Open(store_directory.OpenCurrent().value(), {}, &members).value();
 }
 
 void Overwrite(const std::shared_ptr<Generation>& generation, std::int64_t times) {
@@ -33,7 +33,7 @@ void Overwrite(const std::shared_ptr<Generation>& generation, std::int64_t times
 
 void WriteBehind(Generation& generation) {
   generation.index().Freeze(generation.current());
-  ASSERT_TRUE(WriteOldestBehind(generation.index(), generation.kv()).ok());
+  ASSERT_TRUE(WriteOldestFrozenTable(generation.index(), generation.kv()).ok());
   ASSERT_TRUE(generation.index().Empty());
 }
 
@@ -61,19 +61,19 @@ TEST(IndexWriter, ACrashBetweenTheRowsAndTheirWatermarkLosesNoVersion) {
   std::uint64_t writes = 1;
   for (std::uint64_t kept = 1; kept <= writes; ++kept) {
     SCOPED_TRACE(fmt::format("flushed after write {}", kept));
-    MemoryHome home;
+    MemoryStoreDirectory store_directory;
     {
-      const std::shared_ptr<Generation> generation = Open(home);
+      const std::shared_ptr<Generation> generation = Open(store_directory);
       Overwrite(generation, 1);
       WriteBehind(*generation);  // So that the next table knows what it replaces.
       Overwrite(generation, kVersions - 1);
-      const std::uint64_t before = home.current().writes();
-      home.current().FlushAfterWrite(before + kept);
+      const std::uint64_t before = store_directory.current().writes();
+      store_directory.current().FlushAfterWrite(before + kept);
       WriteBehind(*generation);
-      writes = home.current().writes() - before;
+      writes = store_directory.current().writes() - before;
       ExpectEveryVersion(generation, kVersions);
     }
-    const std::shared_ptr<Generation> generation = Open(home);
+    const std::shared_ptr<Generation> generation = Open(store_directory);
     Overwrite(generation, 7);  // The table has more now than the store.
     WriteBehind(*generation);
     ExpectEveryVersion(generation, kVersions + 7);
@@ -93,9 +93,9 @@ std::int64_t VersionNow(const std::shared_ptr<Generation>& generation) {
   return view.Lookup("k", schema::EndOf(view.current())).value().value_or(VersionInfo{}).version;
 }
 
-TEST(IndexWriter, APopularKeyIsStillFoundInMemory) {
-  MemoryHome home;
-  const std::shared_ptr<Generation> generation = Open(home);
+TEST(IndexWriter, AHotKeyStaysInMemory) {
+  MemoryStoreDirectory store_directory;
+  const std::shared_ptr<Generation> generation = Open(store_directory);
   Overwrite(generation, 2);
   WriteBehind(*generation);
 
@@ -104,9 +104,9 @@ TEST(IndexWriter, APopularKeyIsStillFoundInMemory) {
   EXPECT_EQ(VersionNow(generation), 2);
 }
 
-TEST(IndexWriter, AKeyThatIsNoLongerPopularLeavesNothingInMemory) {
-  MemoryHome home;
-  const std::shared_ptr<Generation> generation = Open(home);
+TEST(IndexWriter, AKeyThatIsNoLongerHotIsEvicted) {
+  MemoryStoreDirectory store_directory;
+  const std::shared_ptr<Generation> generation = Open(store_directory);
   Overwrite(generation, 2);
   WriteBehind(*generation);
   Overwrite(generation, 1);
@@ -115,12 +115,12 @@ TEST(IndexWriter, AKeyThatIsNoLongerPopularLeavesNothingInMemory) {
   WriteBehind(*generation);
 
   EXPECT_EQ(VersionNow(generation), 3);
-  EXPECT_EQ(generation->index().tables()->popular, nullptr);
+  EXPECT_EQ(generation->index().tables()->hot_keys, nullptr);
 }
 
-TEST(IndexWriter, WhatTheApplierFoundIsNotLookedUpAgain) {
-  MemoryHome home;
-  const std::shared_ptr<Generation> generation = Open(home);
+TEST(IndexWriter, AKnownPredecessorIsNotReadAgain) {
+  MemoryStoreDirectory store_directory;
+  const std::shared_ptr<Generation> generation = Open(store_directory);
   Overwrite(generation, 2);
   WriteBehind(*generation);
   Overwrite(generation, 2);
@@ -135,8 +135,8 @@ TEST(IndexWriter, WhatTheApplierFoundIsNotLookedUpAgain) {
 
 // To the applier a deleted key is one that was never there.
 TEST(IndexWriter, ADeletionBecomesHistoryWhenItsKeyIsPutAgain) {
-  MemoryHome home;
-  const std::shared_ptr<Generation> generation = Open(home);
+  MemoryStoreDirectory store_directory;
+  const std::shared_ptr<Generation> generation = Open(store_directory);
   Overwrite(generation, 2);
   WriteBehind(*generation);
   Writer writer(generation, {});
@@ -152,16 +152,16 @@ TEST(IndexWriter, ADeletionBecomesHistoryWhenItsKeyIsPutAgain) {
   EXPECT_EQ(VersionsIn(generation->kv(), Family::kVersions), Versions({0, 2, 1}));
 }
 
-TEST(IndexWriter, TakingBackLeavesTheRowsAsTheyWereAtThatRevision) {
-  MemoryHome home;
-  const std::shared_ptr<Generation> generation = Open(home);
+TEST(IndexWriter, RollbackRestoresTheRowsOfTheRevision) {
+  MemoryStoreDirectory store_directory;
+  const std::shared_ptr<Generation> generation = Open(store_directory);
   Overwrite(generation, 4);  // At the revisions 2 to 5.
   WriteBehind(*generation);
   OrderedKv& kv = generation->kv();
   const auto expect_after = [&kv](Revision revision, const Versions& latest, const Versions& older) {
     SCOPED_TRACE(revision.value());
     const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
-    ASSERT_TRUE(TakeBack(kv, *batch, "k", schema::EndOf(revision)).ok());
+    ASSERT_TRUE(RollBackVersions(kv, *batch, "k", schema::EndOf(revision)).ok());
     ASSERT_TRUE(kv.Write(*batch).ok());
     EXPECT_EQ(VersionsIn(kv, Family::kIndex), latest);
     EXPECT_EQ(VersionsIn(kv, Family::kVersions), older);

@@ -45,9 +45,9 @@ TEST(KeyTable, IsAnOrderedMapOfKeyAndDescendingRevision) {
   EXPECT_EQ(seen, model.size());
 }
 
-TEST(KeyTable, SiftingLeavesTheKeysThatItDoesNotHave) {
+TEST(KeyTable, FilterAbsentLeavesTheMissingKeys) {
   KeyTable table(/*expected_bytes=*/0);
-  table.PrefetchPlaces(std::vector<std::string_view>{"into an empty table"});
+  table.PrefetchInsertPositions(std::vector<std::string_view>{"into an empty table"});
   std::vector<std::string> all;
   std::vector<std::string> missing;
   for (std::int64_t i = 1; i <= 20'000; ++i) {  // Several in a bucket.
@@ -57,8 +57,8 @@ TEST(KeyTable, SiftingLeavesTheKeysThatItDoesNotHave) {
   }
   std::vector<std::string_view> keys(all.begin(), all.end());
 
-  table.Sift(keys);
-  table.PrefetchPlaces(keys);
+  table.FilterAbsent(keys);
+  table.PrefetchInsertPositions(keys);
 
   EXPECT_TRUE(std::ranges::equal(std::multiset(keys.begin(), keys.end()),
                                  std::multiset(missing.begin(), missing.end())));
@@ -117,7 +117,7 @@ TEST(KeyTable, IteratesFromVersionToVersionAndFromKeyToKey) {
   EXPECT_FALSE(it.Valid());
 }
 
-TEST(KeyTableDeathTest, RefusesAVersionThatIsOlderThanOneItHas) {
+TEST(KeyTableDeathTest, RejectsAVersionThatIsOlderThanOneItHas) {
   KeyTable table(/*expected_bytes=*/0);
   table.Insert("a", {.id = Id(5, 1)});
   EXPECT_DEATH(table.Insert("a", {.id = Id(5, 1)}), "inserted after 5.1");

@@ -35,10 +35,10 @@ class Image final : public StoreImage {
 
 }  // namespace
 
-class MemoryHome::Incoming final : public IncomingStore {
+class MemoryStoreDirectory::Incoming final : public IncomingStore {
  public:
-  Incoming(MemoryHome& home, std::shared_ptr<Transfer> transfer, std::uint64_t size)
-      : home_(home), transfer_(std::move(transfer)), size_(size) {}
+  Incoming(MemoryStoreDirectory& store_directory, std::shared_ptr<Transfer> transfer, std::uint64_t size)
+      : store_directory_(store_directory), transfer_(std::move(transfer)), size_(size) {}
 
   [[nodiscard]] Position next() const override {
     return transfer_->bytes.size() == size_ ? Position{.file = 1, .offset = 0}
@@ -60,37 +60,37 @@ class MemoryHome::Incoming final : public IncomingStore {
   absl::Status MakeCurrent() override {
     CAIRN_ASSERT(opened_ != nullptr, "made current before it was opened");
     CAIRN_RETURN_IF_ERROR(opened_->FlushAll());
-    home_.current_ = opened_;
+    store_directory_.current_ = opened_;
     *transfer_ = {};
     return absl::OkStatus();
   }
 
  private:
-  MemoryHome& home_;
+  MemoryStoreDirectory& store_directory_;
   std::shared_ptr<Transfer> transfer_;
   std::uint64_t size_;
   std::shared_ptr<MemoryKv> opened_;
 };
 
-absl::StatusOr<OpenedStore> MemoryHome::OpenCurrent() {
+absl::StatusOr<OpenedStore> MemoryStoreDirectory::OpenCurrent() {
   if (current_ == nullptr) current_ = std::make_shared<MemoryKv>();
   current_->Crash();
   return OpenedStore{.kv = current_, .name = "memory", .remove = {}};
 }
 
-absl::StatusOr<std::unique_ptr<StoreImage>> MemoryHome::MakeImage(const OpenedStore& store) {
+absl::StatusOr<std::unique_ptr<StoreImage>> MemoryStoreDirectory::MakeImage(const OpenedStore& store) {
   CAIRN_RETURN_IF_ERROR(store.kv->FlushAll());
   return std::make_unique<Image>(static_cast<MemoryKv&>(*store.kv).Serialize());
 }
 
-absl::StatusOr<std::unique_ptr<IncomingStore>> MemoryHome::Receive(const ImageManifest& manifest) {
+absl::StatusOr<std::unique_ptr<IncomingStore>> MemoryStoreDirectory::Receive(const ImageManifest& manifest) {
   if (manifest.files.size() != 1) return absl::InvalidArgumentError("not the image of a store in memory");
   const std::string encoded = manifest.Encode();
   if (transfer_->manifest != encoded) *transfer_ = {.manifest = encoded, .bytes = {}};
   return std::make_unique<Incoming>(*this, transfer_, manifest.files.front().size);
 }
 
-void MemoryHome::ForgetIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) {
+void MemoryStoreDirectory::DiscardIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) {
   const absl::StatusOr<ImageManifest> manifest = ImageManifest::Decode(transfer_->manifest);
   if (manifest.ok() && obsolete(manifest->position)) *transfer_ = {};
 }

@@ -10,14 +10,14 @@ namespace cairn::kv {
 
 // An in-memory StoreDirectory. Flushed data outlives the database, so a second OpenCurrent() simulates a
 // restart after power loss. Only MakeImage() is thread-safe.
-class MemoryHome final : public StoreHome {
+class MemoryStoreDirectory final : public StoreDirectory {
  public:
-  MemoryHome() = default;
+  MemoryStoreDirectory() = default;
 
   absl::StatusOr<OpenedStore> OpenCurrent() override;
   absl::StatusOr<std::unique_ptr<StoreImage>> MakeImage(const OpenedStore& store) override;
   absl::StatusOr<std::unique_ptr<IncomingStore>> Receive(const ImageManifest& manifest) override;
-  void ForgetIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) override;
+  void DiscardIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) override;
 
   // The current store, for tests that flush it or count writes directly.
   MemoryKv& current() { return *current_; }

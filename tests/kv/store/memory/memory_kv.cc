@@ -180,7 +180,7 @@ const MemoryKv::Shared& MemoryKv::At(const History& history, std::uint64_t numbe
 
 std::uint64_t MemoryKv::OldestSnapshot() const { return snapshots_.empty() ? kNow : *snapshots_.begin(); }
 
-void MemoryKv::Forget(Map& map, Map::iterator it) {
+void MemoryKv::DropStaleVersions(Map& map, Map::iterator it) {
   History& history = it->second;
   const std::uint64_t oldest = OldestSnapshot();
   auto keep = history.end() - 1;
@@ -207,7 +207,7 @@ void MemoryKv::Set(Family family, std::string_view key, Shared value) {
     it->second.emplace_back(number_, std::move(value));
   }
   if (!snapshots_.empty()) stale_.push_back({.replaced_by = number_, .family = family, .key = it->first});
-  Forget(map, it);
+  DropStaleVersions(map, it);
 }
 
 absl::Status MemoryKv::Write(WriteBatch& batch) {
@@ -249,10 +249,8 @@ absl::StatusOr<std::unique_ptr<PinnedValue>> MemoryKv::Get(Family family, std::s
   return std::make_unique<Value>(std::move(value));
 }
 
-absl::StatusOr<std::vector<std::unique_ptr<PinnedValue>>> MemoryKv::GetAll(Family family,
-                                                                           std::span<const std::string> keys,
-                                                                           const KvSnapshot* snapshot,
-                                                                           CacheUse /*cache*/) {
+absl::StatusOr<std::vector<std::unique_ptr<PinnedValue>>> MemoryKv::MultiGet(
+    Family family, std::span<const std::string> keys, const KvSnapshot* snapshot, CacheUse /*cache*/) {
   CAIRN_ASSERT(std::ranges::adjacent_find(keys, std::greater_equal()) == keys.end(), "{} keys out of order",
                keys.size());
   std::vector<std::unique_ptr<PinnedValue>> found;
@@ -282,7 +280,7 @@ void MemoryKv::Release(std::uint64_t number) {
   for (const std::uint64_t oldest = OldestSnapshot(); !stale_.empty() && stale_.front().replaced_by <= oldest;
        stale_.pop_front()) {
     Map& map = maps_[static_cast<std::size_t>(stale_.front().family)];
-    if (const auto found = map.find(stale_.front().key); found != map.end()) Forget(map, found);
+    if (const auto found = map.find(stale_.front().key); found != map.end()) DropStaleVersions(map, found);
   }
 }
 

@@ -31,10 +31,10 @@ class MemoryKv final : public OrderedKv {
   std::unique_ptr<BulkWrite> NewBulkWrite() override;
   absl::StatusOr<std::unique_ptr<PinnedValue>> Get(Family family, std::string_view key,
                                                    const KvSnapshot* snapshot) override;
-  absl::StatusOr<std::vector<std::unique_ptr<PinnedValue>>> GetAll(Family family,
-                                                                   std::span<const std::string> keys,
-                                                                   const KvSnapshot* snapshot,
-                                                                   CacheUse cache) override;
+  absl::StatusOr<std::vector<std::unique_ptr<PinnedValue>>> MultiGet(Family family,
+                                                                     std::span<const std::string> keys,
+                                                                     const KvSnapshot* snapshot,
+                                                                     CacheUse cache) override;
   std::unique_ptr<Cursor> NewCursor(Family family, CursorBounds bounds, const KvSnapshot* snapshot) override;
   std::unique_ptr<KvSnapshot> NewSnapshot() override;
   absl::Status FlushAll() override;
@@ -87,7 +87,7 @@ class MemoryKv final : public OrderedKv {
   [[nodiscard]] static const Shared& At(const History& history, std::uint64_t number);
   void Release(std::uint64_t number);
   // Drops versions that no open snapshot and no later one can see.
-  void Forget(Map& map, Map::iterator it) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void DropStaleVersions(Map& map, Map::iterator it) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   [[nodiscard]] std::uint64_t OldestSnapshot() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   mutable absl::Mutex mu_;

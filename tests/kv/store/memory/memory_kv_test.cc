@@ -19,7 +19,7 @@ std::string Get(MemoryKv& kv, const std::string& key, const KvSnapshot* snapshot
   return value == nullptr ? "(none)" : std::string(value->bytes());
 }
 
-TEST(MemoryKv, WhatOnlyASnapshotKeptGoesWithIt) {
+TEST(MemoryKv, ReleasingASnapshotFreesItsVersions) {
   MemoryKv kv;
   Put(kv, "a", "1");
   Put(kv, "b", "1");
@@ -42,7 +42,7 @@ TEST(MemoryKv, WhatOnlyASnapshotKeptGoesWithIt) {
   EXPECT_EQ(Get(kv, "b", nullptr), "(none)");
 }
 
-TEST(MemoryKv, AYoungerSnapshotThatGoesFirstLeavesWhatTheOlderOneSees) {
+TEST(MemoryKv, ReleasingANewerSnapshotKeepsTheOlderOneIntact) {
   MemoryKv kv;
   Put(kv, "a", "1");
   auto older = kv.NewSnapshot();

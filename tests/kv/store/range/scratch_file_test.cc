@@ -11,7 +11,7 @@
 namespace cairn::kv {
 namespace {
 
-TEST(ScratchFile, KeepsWhatItWasGivenOnDiskAndInMemory) {
+TEST(ScratchFile, ReadsBackWritesOnDiskAndInMemory) {
   const test::TempDirectory directory;
   for (const std::string& path : {directory.path() + "/scratch-", std::string()}) {
     const auto file = ScratchFile::Open(path, 0);
@@ -28,11 +28,11 @@ TEST(ScratchFile, KeepsWhatItWasGivenOnDiskAndInMemory) {
   }
 }
 
-TEST(ScratchFile, ForgetsItsBeginningAndKeepsTheRest) {
+TEST(ScratchFile, DiscardsOnlyThePrefix) {
   const auto file = ScratchFile::Open("", 0);
   ASSERT_TRUE((*file)->Append(std::string(10'000, 'x')).ok());
   ASSERT_TRUE((*file)->Append("end").ok());
-  (*file)->Forget(10'000);
+  (*file)->DiscardPrefix(10'000);
   std::string read;
   ASSERT_TRUE((*file)->ReadAt(10'000, 10, read).ok());
   EXPECT_EQ(read, "end");
@@ -47,7 +47,7 @@ TEST(ScratchFile, LeavesTheReserveAlone) {
   EXPECT_EQ((*file)->size(), 0U);
 }
 
-TEST(ScratchFile, SaysWhereItCannotBeMade) {
+TEST(ScratchFile, ACreationErrorNamesThePath) {
   const auto file = ScratchFile::Open("/no/such/directory/scratch-", 0);
   ASSERT_FALSE(file.ok());
   EXPECT_NE(file.status().message().find("/no/such/directory"), std::string_view::npos);

@@ -19,7 +19,7 @@ std::vector<SortKey> RandomKeys(Rng& rng, std::uint64_t count) {
     const auto number = static_cast<std::int64_t>(rng.Below(4));
     keys.push_back({.number = number,
                     .value = std::string(rng.Below(60), static_cast<char>('a' + rng.Below(3))),
-                    .place = place,
+                    .position = place,
                     .id = {.main = Revision{static_cast<std::int64_t>(place) + 2}, .sub = number}});
   }
   return keys;
@@ -29,19 +29,19 @@ std::vector<std::uint64_t> PlacesInOrder(std::vector<SortKey> keys, SortDirectio
                                          std::size_t limit) {
   std::sort(keys.begin(), keys.end(), [direction](const SortKey& a, const SortKey& b) {
     const auto what = [](const SortKey& key) { return std::tie(key.number, key.value); };
-    if (what(a) == what(b)) return a.place < b.place;
+    if (what(a) == what(b)) return a.position < b.position;
     return (what(a) < what(b)) == (direction == SortDirection::kAscending);
   });
   std::vector<std::uint64_t> places;
   for (const SortKey& key : keys) {
-    if (limit == 0 || places.size() < limit) places.push_back(key.place);
+    if (limit == 0 || places.size() < limit) places.push_back(key.position);
   }
   return places;
 }
 
 class SortedRunsTest : public testing::TestWithParam<std::uint64_t> {};
 
-TEST_P(SortedRunsTest, GiveAllInOrderWhateverFitsIntoMemory) {
+TEST_P(SortedRunsTest, SortsWithAnyMemoryLimit) {
   Rng rng(GetParam());
   for (const std::size_t memory :
        {std::size_t{1}, std::size_t{1000}, std::size_t{100'000}, std::size_t{10} << 20}) {
@@ -60,8 +60,8 @@ TEST_P(SortedRunsTest, GiveAllInOrderWhateverFitsIntoMemory) {
     std::vector<std::uint64_t> places;
     for (const SortKey* key = runs.front(); key != nullptr; key = runs.front()) {
       if (limit > 0 && places.size() == limit) break;  // Each run may have so many.
-      places.push_back(key->place);
-      EXPECT_EQ(key->id.main.value(), static_cast<std::int64_t>(key->place) + 2);
+      places.push_back(key->position);
+      EXPECT_EQ(key->id.main.value(), static_cast<std::int64_t>(key->position) + 2);
       ASSERT_TRUE(runs.PopFront().ok());
     }
     EXPECT_EQ(places, PlacesInOrder(keys, direction, limit)) << "seed " << GetParam() << " memory " << memory;
@@ -84,18 +84,18 @@ TEST(SortedRuns, ALimitBoundsWhatIsWritten) {
   Rng rng(1);
   constexpr std::uint64_t kKeys = 200'000;
   for (std::uint64_t place = 0; place < kKeys; ++place) {
-    ASSERT_TRUE(runs.Add({.number = static_cast<std::int64_t>(rng.Below(kKeys)), .place = place}).ok());
+    ASSERT_TRUE(runs.Add({.number = static_cast<std::int64_t>(rng.Below(kKeys)), .position = place}).ok());
   }
   ASSERT_NE(file, nullptr);
   EXPECT_LT(file->size(), kKeys * sizeof(SortKey) / 8);
 }
 
-TEST(SortedRuns, AnErrorOfTheFileIsTheirs) {
+TEST(SortedRuns, PropagatesFileErrors) {
   SortedRuns runs({.bytes = 1, .open_file = []() -> absl::StatusOr<std::unique_ptr<ScratchFile>> {
                      return absl::ResourceExhaustedError("full");
                    }});
-  ASSERT_TRUE(runs.Add({.place = 1}).ok());
-  EXPECT_EQ(runs.Add({.place = 2}).message(), "full");
+  ASSERT_TRUE(runs.Add({.position = 1}).ok());
+  EXPECT_EQ(runs.Add({.position = 2}).message(), "full");
 }
 
 }  // namespace

@@ -41,7 +41,7 @@ TEST(SpillFiles, WithoutSpaceTheMessageIsUnchanged) {
     EncodedMessage message = {Bytes::Own("text")};
     EXPECT_TRUE(absl::IsResourceExhausted(files->Spill(message)));
     EXPECT_EQ(MemoryBytesOf(message), 4U);
-    EXPECT_FALSE(files->HasRoom());
+    EXPECT_FALSE(files->HasSpace());
     EXPECT_EQ(files->shortages(), 2U);
   }
 }

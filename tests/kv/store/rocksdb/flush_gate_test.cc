@@ -22,7 +22,7 @@ void PassOnAnotherThread(FlushGate& gate) {
 }
 
 // Holds every flush up until it has got through the gate.
-struct Passer final : rocksdb::EventListener {
+struct GateProbe final : rocksdb::EventListener {
   void OnFlushBegin(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& /*info*/) override {
     PassOnAnotherThread(*gate);
     ++passed;
@@ -33,7 +33,7 @@ struct Passer final : rocksdb::EventListener {
 
 TEST(FlushGate, IsOpenAgainBeforeRocksDbWritesAFile) {
   const TempDirectory directory;
-  const auto passer = std::make_shared<Passer>();
+  const auto passer = std::make_shared<GateProbe>();
   rocksdb::Options options;
   options.create_if_missing = true;
   options.atomic_flush = true;

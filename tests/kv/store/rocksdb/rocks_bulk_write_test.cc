@@ -114,7 +114,7 @@ TEST_F(RocksBulk, OneThatIsDroppedLeavesNothing) {
 }
 
 // RocksDB links a file under a name of its own, makes that durable, and then removes the first name.
-TEST_F(RocksBulk, AFirstNameThatIsLeftIsNotUsedAgainAndGoesAtTheNextStart) {
+TEST_F(RocksBulk, ALeftoverFileIsNotReusedAndIsRemovedOnOpening) {
   std::unique_ptr<BulkWrite> bulk = BeginBulk(*kv_, kManyRows, "old");
   const std::filesystem::path first_name = *BulkFiles().begin();
   const std::filesystem::path kept = directory_.path() + "/kept";
@@ -150,7 +150,7 @@ void WriteRecordsAndRows(const std::stop_token& stop, OrderedKv& kv) {
   }
 }
 
-TEST_F(RocksBulk, ACheckpointOrACompactionBesideThemFindsAllRowsOrNoneAndTheirRecord) {
+TEST_F(RocksBulk, IsAtomicUnderConcurrentCheckpointsAndCompactions) {
   const std::string copy = directory_.path() + "/copy";
   const std::jthread writer(WriteRecordsAndRows, std::ref(*kv_));
   for (std::set<std::string> seen; seen.size() < 10;) {

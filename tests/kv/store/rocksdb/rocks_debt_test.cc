@@ -16,28 +16,28 @@ namespace cairn::kv::test {
 namespace {
 
 // RocksDB tells who waits for a job that it has ended before it tells its listeners.
-bool UpkeepComesToLag(const OrderedKv& kv, bool lags) {
-  return Eventually([&] { return kv.upkeep_lags() == lags; });
+bool BacklogBuildsUp(const OrderedKv& kv, bool lags) {
+  return Eventually([&] { return kv.has_compaction_backlog() == lags; });
 }
 
-TEST(CompactionDebt, IsToldHalfWayToAStallAndUntilItIsPaid) {
+TEST(CompactionBacklog, IsHighFromHalfwayToAStallUntilCompacted) {
   constexpr int kFilesOfAStall = 20;
   const TempDirectory directory;
   const std::unique_ptr<OrderedKv> kv = OpenRocksKv(directory.path(), {.background_jobs = 0}).value();
   for (int file = 0; file < kFilesOfAStall / 2; ++file) {
-    EXPECT_FALSE(kv->upkeep_lags()) << file;
+    EXPECT_FALSE(kv->has_compaction_backlog()) << file;
     const std::unique_ptr<WriteBatch> batch = kv->NewBatch();
     batch->Put(Family::kLease, "key", "value");
     ASSERT_TRUE(kv->Write(*batch).ok());
     ASSERT_TRUE(kv->FlushAll().ok());
   }
-  EXPECT_TRUE(UpkeepComesToLag(*kv, true));
+  EXPECT_TRUE(BacklogBuildsUp(*kv, true));
   std::atomic<bool> cancelled = false;
   ASSERT_TRUE(kv->CompactAll(cancelled).ok());
-  EXPECT_TRUE(UpkeepComesToLag(*kv, false));
+  EXPECT_TRUE(BacklogBuildsUp(*kv, false));
 }
 
-TEST(CompactionDebt, SoIsOneOfBytesInFewFiles) {
+TEST(CompactionBacklog, CountsPendingBytesToo) {
   constexpr std::uint64_t kTableBytes = 100'000;
   const TempDirectory directory;
   rocksdb::Options options;
@@ -49,13 +49,13 @@ TEST(CompactionDebt, SoIsOneOfBytesInFewFiles) {
   OpenedDb opened = nullptr;
   ASSERT_TRUE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
   const std::unique_ptr<rocksdb::DB> db = TakeDb(opened);
-  CompactionDebt debt;
-  debt.Watch({db->DefaultColumnFamily()});
+  CompactionBacklog backlog;
+  backlog.Watch({db->DefaultColumnFamily()});
   for (int tables = 1; tables <= 3; ++tables) {
     ASSERT_TRUE(db->Put({}, "key", std::string(kTableBytes, 'v')).ok());
     ASSERT_TRUE(db->Flush({}).ok());
-    debt.OnFlushCompleted(db.get(), {});
-    EXPECT_EQ(debt.high(), tables == 3) << tables;
+    backlog.OnFlushCompleted(db.get(), {});
+    EXPECT_EQ(backlog.high(), tables == 3) << tables;
   }
 }
 

@@ -83,7 +83,7 @@ TEST_F(DeletedHistory, RowsLeaveTheDiskAndWhatIsNewerIsNotRewritten) {
   ExpectOnlyTheOldTableToGo();
 }
 
-TEST_F(DeletedHistory, SoDoesARange) {
+TEST_F(DeletedHistory, ARangeDeletionLeavesTheDiskWithoutRewrites) {
   batch_->DeleteRange(Family::kRevisions, Key('a', 0), Key('a', kRows));
   ExpectOnlyTheOldTableToGo();
 }

@@ -126,7 +126,7 @@ TEST(RocksKv, ACursorInMemoryDoesNotTakeAColdFileForTheEnd) {
   const TempDirectory directory;
   WriteFiles(directory.path(), 2);
   const std::unique_ptr<OrderedKv> kv = OpenRocksKv(directory.path(), {.background_jobs = 0}).value();
-  EXPECT_EQ(StepIntoTheSecondFile(*kv, kv->NewSnapshotInMemory().get()), errors::TooMuchForNow());
+  EXPECT_EQ(StepIntoTheSecondFile(*kv, kv->NewSnapshotInMemory().get()), errors::WouldBlock());
 }
 
 TEST(RocksKv, ACursorDoesNotTakeADamagedFileForTheEnd) {
@@ -143,8 +143,7 @@ TEST(RocksKv, AReadInMemoryFindsNothingEmptyInAFileThatIsNotOpen) {
   const std::unique_ptr<OrderedKv> kv = OpenRocksKv(directory.path(), {.background_jobs = 0}).value();
   const std::unique_ptr<KvSnapshot> in_memory = kv->NewSnapshotInMemory();
   for (char key = 'a'; key < 'a' + kFiles; ++key) {
-    EXPECT_EQ(kv->Get(Family::kRevisions, {&key, 1}, in_memory.get()).status(), errors::TooMuchForNow())
-        << key;
+    EXPECT_EQ(kv->Get(Family::kRevisions, {&key, 1}, in_memory.get()).status(), errors::WouldBlock()) << key;
   }
 }
 

@@ -31,7 +31,7 @@ std::unique_ptr<MemoryKv> StoreWithHistory(std::int64_t format = schema::kFormat
   return kv;
 }
 
-TEST(FormatUpgrade, EndsWithTheRowsOfTodayWhereverACrashInterruptsIt) {
+TEST(FormatUpgrade, CompletesAfterACrashAtAnyPoint) {
   std::uint64_t writes = 1;
   for (std::uint64_t kept = 1; kept <= writes; ++kept) {
     SCOPED_TRACE(fmt::format("flushed after write {}", kept));
@@ -53,7 +53,7 @@ TEST(FormatUpgrade, EndsWithTheRowsOfTodayWhereverACrashInterruptsIt) {
   EXPECT_GE(writes, 3U);
 }
 
-TEST(FormatUpgrade, OfAStoreWithoutAJournalOfAnswersIsOneWrite) {
+TEST(FormatUpgrade, OfAStoreWithoutAJournalOfResponsesIsOneWrite) {
   const std::unique_ptr<MemoryKv> kv = StoreWithHistory(3);
   const std::uint64_t before = kv->writes();
   ASSERT_TRUE(UpgradeFormat(*kv).ok());
@@ -62,13 +62,13 @@ TEST(FormatUpgrade, OfAStoreWithoutAJournalOfAnswersIsOneWrite) {
   EXPECT_TRUE(kv->Serialize() == StoreWithHistory()->Serialize());
 }
 
-TEST(FormatUpgrade, WritesNothingToAStoreOfToday) {
+TEST(FormatUpgrade, WritesNothingToACurrentStore) {
   const std::unique_ptr<MemoryKv> kv = StoreWithHistory();
   EXPECT_TRUE(UpgradeFormat(*kv).ok());
   EXPECT_EQ(kv->unflushed_bytes(), 0U);
 }
 
-TEST(FormatUpgrade, RefusesANewerStoreAndLeavesItAlone) {
+TEST(FormatUpgrade, RejectsANewerStoreAndLeavesItAlone) {
   const std::unique_ptr<MemoryKv> kv = StoreWithHistory(schema::kNewestFormat + 1);
   EXPECT_TRUE(absl::IsFailedPrecondition(UpgradeFormat(*kv)));
   EXPECT_EQ(kv->unflushed_bytes(), 0U);

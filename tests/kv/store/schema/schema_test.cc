@@ -59,7 +59,7 @@ TEST(Schema, IndexRowsSortByKeyThenNewestFirst) {
   }
 }
 
-TEST(Schema, RowsSurviveARoundTripAndRefuseDamage) {
+TEST(Schema, RowsSurviveARoundTripAndRejectDamage) {
   const schema::State state{.applied = {.term = raft::Term{3}, .index = raft::Index{9}},
                             .time = ClusterTime{77},
                             .revision = Revision{5},
@@ -153,14 +153,16 @@ std::string GoldenRows() {
   row("lease/key", schema::AttachedRow(LeaseId{258}, user_key), {});
   row("session/session", schema::SessionRow(SessionId{258}),
       schema::EncodeSession({.ttl_seconds = 60, .deadline = ClusterTime{77'000}}));
-  std::string answers;
-  schema::AppendAnswer(
-      answers, 9,
-      schema::EncodeAnswer({.answered = 7, .revision = Revision{300}, .status = {}, .body = "body"}));
-  schema::AppendAnswer(answers, 10, schema::EncodeAnswer({.answered = 7, .revision = Revision{301}}));
-  row("session/answers", schema::AnswersRow(SessionId{258}, 1), answers);
+  std::string responses;
+  schema::AppendResponse(
+      responses, 9,
+      schema::EncodeResponse({.acknowledged = 7, .revision = Revision{300}, .status = {}, .body = "body"}));
+  schema::AppendResponse(responses, 10,
+                         schema::EncodeResponse({.acknowledged = 7, .revision = Revision{301}}));
+  row("session/answers", schema::ResponsesRow(SessionId{258}, 1), responses);
   std::string journal;
-  schema::AppendAnswerOf(journal, SessionId{258}, 11, schema::EncodeAnswer({.revision = Revision{302}}));
+  schema::AppendJournalEntry(journal, SessionId{258}, 11,
+                             schema::EncodeResponse({.revision = Revision{302}}));
   row("session/journal", schema::JournalRow(2), journal);
   return out;
 }

@@ -11,7 +11,7 @@ namespace {
 
 TEST(SessionRows, ComeBackAsTheyWereWritten) {
   for (const SessionId id : {SessionId{1}, SessionId{256}, SessionId{-1}}) {
-    const Session session{.ttl_seconds = 60, .deadline = ClusterTime{1'000'000}};
+    const SessionState session{.ttl_seconds = 60, .deadline = ClusterTime{1'000'000}};
     const auto read = schema::DecodeSession(schema::SessionRow(id), schema::EncodeSession(session));
     ASSERT_TRUE(read.ok()) << read.status();
     EXPECT_EQ(read->id, id);
@@ -19,46 +19,46 @@ TEST(SessionRows, ComeBackAsTheyWereWritten) {
     EXPECT_EQ(read->session.deadline, session.deadline);
     EXPECT_TRUE(Within(schema::SessionRows(), schema::SessionRow(id)));
 
-    const std::string row = schema::AnswersRow(id, 0x102030405060708);
-    const auto place = schema::DecodeAnswersRow(row);
+    const std::string row = schema::ResponsesRow(id, 0x102030405060708);
+    const auto place = schema::DecodeResponsesRow(row);
     ASSERT_TRUE(place.ok()) << place.status();
     EXPECT_EQ(place->session, id);
     EXPECT_EQ(place->number, 0x102030405060708U);
-    EXPECT_TRUE(Within(schema::AnswersRows(), row));
+    EXPECT_TRUE(Within(schema::ResponsesRows(), row));
     EXPECT_FALSE(Within(schema::SessionRows(), row));
   }
 }
 
-TEST(SessionRows, OneHoldsSeveralAnswers) {
-  const std::string one = schema::EncodeAnswer({.answered = 7, .revision = Revision{300}});
-  const std::string other = schema::EncodeAnswer({.revision = Revision{301}});
+TEST(SessionRows, OneHoldsSeveralResponses) {
+  const std::string one = schema::EncodeResponse({.acknowledged = 7, .revision = Revision{300}});
+  const std::string other = schema::EncodeResponse({.revision = Revision{301}});
   std::string row;
-  schema::AppendAnswer(row, 8, one);
-  schema::AppendAnswer(row, 10, other);
-  const auto answers = schema::DecodeAnswers(row);
-  ASSERT_TRUE(answers.ok()) << answers.status();
-  ASSERT_EQ(answers->size(), 2U);
-  EXPECT_EQ(answers->at(0).sequence, 8U);
-  EXPECT_EQ(answers->at(0).answer, one);
-  EXPECT_EQ(answers->at(1).sequence, 10U);
-  EXPECT_EQ(answers->at(1).answer, other);
-  EXPECT_FALSE(schema::IsOneAnswer(row));
-  EXPECT_TRUE(schema::IsOneAnswer(one));
-  EXPECT_TRUE(schema::IsOneAnswer(other));
+  schema::AppendResponse(row, 8, one);
+  schema::AppendResponse(row, 10, other);
+  const auto responses = schema::DecodeResponses(row);
+  ASSERT_TRUE(responses.ok()) << responses.status();
+  ASSERT_EQ(responses->size(), 2U);
+  EXPECT_EQ(responses->at(0).sequence, 8U);
+  EXPECT_EQ(responses->at(0).response, one);
+  EXPECT_EQ(responses->at(1).sequence, 10U);
+  EXPECT_EQ(responses->at(1).response, other);
+  EXPECT_FALSE(schema::IsLegacyResponseRow(row));
+  EXPECT_TRUE(schema::IsLegacyResponseRow(one));
+  EXPECT_TRUE(schema::IsLegacyResponseRow(other));
 }
 
-TEST(SessionRows, AnAnswerIsTheStatusTheRevisionAndTheBody) {
-  const schema::RememberedAnswer answer{.answered = 9,
+TEST(SessionRows, AResponseIsTheStatusTheRevisionAndTheBody) {
+  const schema::CachedResponse response{.acknowledged = 9,
                                         .revision = Revision{70},
                                         .status = absl::NotFoundError("etcdserver: none"),
                                         .body = std::string("a\0b", 3)};
-  const auto read = schema::DecodeAnswer(schema::EncodeAnswer(answer));
+  const auto read = schema::DecodeResponse(schema::EncodeResponse(response));
   ASSERT_TRUE(read.ok()) << read.status();
-  EXPECT_EQ(read->answered, 9U);
+  EXPECT_EQ(read->acknowledged, 9U);
   EXPECT_EQ(read->revision, Revision{70});
-  EXPECT_EQ(read->status, answer.status);
-  EXPECT_EQ(read->body, answer.body);
-  EXPECT_LT(schema::EncodeAnswer({.answered = 1'000'000, .revision = Revision{1'000'000}}).size(), 16U)
+  EXPECT_EQ(read->status, response.status);
+  EXPECT_EQ(read->body, response.body);
+  EXPECT_LT(schema::EncodeResponse({.acknowledged = 1'000'000, .revision = Revision{1'000'000}}).size(), 16U)
       << "that of an ordinary put needs no memory of its own";
 }
 
@@ -68,11 +68,11 @@ TEST(SessionRows, DamageIsFound) {
   EXPECT_TRUE(absl::IsDataLoss(schema::DecodeSession(row.substr(1), value).status()));
   EXPECT_TRUE(absl::IsDataLoss(schema::DecodeSession(row, value.substr(1)).status()));
   EXPECT_TRUE(absl::IsDataLoss(schema::DecodeSession(row, {}).status()));
-  EXPECT_TRUE(absl::IsDataLoss(schema::DecodeAnswersRow(row).status()));
-  EXPECT_TRUE(absl::IsDataLoss(schema::DecodeAnswers({}).status()));
-  EXPECT_TRUE(absl::IsDataLoss(schema::DecodeAnswers(value).status()));
-  EXPECT_TRUE(absl::IsDataLoss(schema::DecodeAnswer({}).status()));
-  EXPECT_TRUE(absl::IsDataLoss(schema::DecodeAnswer("\x10").status()));
+  EXPECT_TRUE(absl::IsDataLoss(schema::DecodeResponsesRow(row).status()));
+  EXPECT_TRUE(absl::IsDataLoss(schema::DecodeResponses({}).status()));
+  EXPECT_TRUE(absl::IsDataLoss(schema::DecodeResponses(value).status()));
+  EXPECT_TRUE(absl::IsDataLoss(schema::DecodeResponse({}).status()));
+  EXPECT_TRUE(absl::IsDataLoss(schema::DecodeResponse("\x10").status()));
 }
 
 }  // namespace

@@ -16,47 +16,48 @@ constexpr std::array kSessionIds = {SessionId{1}, SessionId{2}, SessionId{-3}, S
 
 // What a start makes of a store that has the sessions of kSessionIds.
 struct Loaded {
-  Loaded(OrderedKv& kv, std::size_t journal_bytes) : answers(book, journal_bytes) {
-    for (const SessionId id : kSessionIds) book.Add(id, {.ttl_seconds = 60, .deadline = {}});
-    status = answers.Load(kv);
+  Loaded(OrderedKv& kv, std::size_t journal_bytes) : responses(table, journal_bytes) {
+    for (const SessionId id : kSessionIds) table.Add(id, {.ttl_seconds = 60, .deadline = {}});
+    status = responses.Load(kv);
   }
 
-  SessionBook book;
-  StoredAnswers answers;
+  SessionTable table;
+  StoredResponses responses;
   absl::Status status;
 };
 
-class StoredAnswersTest : public testing::Test {
+class StoredResponsesTest : public testing::Test {
  protected:
   void Start(std::size_t journal_bytes) {
     now_ = std::make_unique<Loaded>(kv_, journal_bytes);
     ASSERT_TRUE(now_->status.ok()) << now_->status;
   }
-  void Answer(SessionId id, std::uint64_t sequence, std::uint64_t answered) {
+  void Respond(SessionId id, std::uint64_t sequence, std::uint64_t acknowledged) {
     revision_ = Next(revision_);
-    const std::string answer = schema::EncodeAnswer({.answered = answered, .revision = revision_});
-    now_->book.Forget(id, answered);
-    now_->answers.Add(id, sequence, answer);
-    now_->book.Remember(id, sequence, answer);
+    const std::string response =
+        schema::EncodeResponse({.acknowledged = acknowledged, .revision = revision_});
+    now_->table.Acknowledge(id, acknowledged);
+    now_->responses.Add(id, sequence, response);
+    now_->table.CacheResponse(id, sequence, response);
   }
-  void AnswerAll(std::uint64_t sequence) {
-    for (const SessionId id : kSessionIds) Answer(id, sequence, sequence - 1);
+  void ResponseAll(std::uint64_t sequence) {
+    for (const SessionId id : kSessionIds) Respond(id, sequence, sequence - 1);
     Commit();
   }
   // In any order, with several under way, as long as the session would take it.
-  void AnswerByChance(SessionId id, Rng& rng) {
-    const Session& session = *now_->book.Find(id);
-    const std::uint64_t answered = session.answered + (rng.Chance(1, 3) ? rng.Below(8) : 0);
-    const std::uint64_t sequence = answered + 1 + rng.Below(12);
-    if (!session.answers.contains(sequence)) Answer(id, sequence, answered);
+  void ResponseByChance(SessionId id, Rng& rng) {
+    const SessionState& session = *now_->table.Find(id);
+    const std::uint64_t acknowledged = session.acknowledged + (rng.Chance(1, 3) ? rng.Below(8) : 0);
+    const std::uint64_t sequence = acknowledged + 1 + rng.Below(12);
+    if (!session.responses.contains(sequence)) Respond(id, sequence, acknowledged);
   }
-  void BeginAnew(SessionId id) {
-    now_->answers.EndSession(id, *batch_);
-    now_->book.Remove(id);
-    now_->book.Add(id, {.ttl_seconds = 60, .deadline = {}});
+  void Reopen(SessionId id) {
+    now_->responses.RemoveSession(id, *batch_);
+    now_->table.Remove(id);
+    now_->table.Add(id, {.ttl_seconds = 60, .deadline = {}});
   }
   void Commit() {
-    now_->answers.PutInto(*batch_);
+    now_->responses.PutInto(*batch_);
     ASSERT_TRUE(kv_.Write(*batch_).ok());
     batch_->Clear();
   }
@@ -79,8 +80,8 @@ class StoredAnswersTest : public testing::Test {
     const Loaded loaded(kv_, 0);
     ASSERT_TRUE(loaded.status.ok()) << loaded.status;
     for (const SessionId id : kSessionIds) {
-      ASSERT_EQ(loaded.book.Find(id)->answered, now_->book.Find(id)->answered);
-      ASSERT_EQ(loaded.book.Find(id)->answers, now_->book.Find(id)->answers);
+      ASSERT_EQ(loaded.table.Find(id)->acknowledged, now_->table.Find(id)->acknowledged);
+      ASSERT_EQ(loaded.table.Find(id)->responses, now_->table.Find(id)->responses);
     }
   }
 
@@ -90,51 +91,51 @@ class StoredAnswersTest : public testing::Test {
   Revision revision_ = kFirstRevision;
 };
 
-TEST_F(StoredAnswersTest, ABatchIsOneRowHoweverManySessionsItHas) {
+TEST_F(StoredResponsesTest, ABatchIsOneRowHoweverManySessionsItHas) {
   Start(1 << 20);
-  for (std::uint64_t sequence = 1; sequence <= 10; ++sequence) AnswerAll(sequence);
+  for (std::uint64_t sequence = 1; sequence <= 10; ++sequence) ResponseAll(sequence);
   Commit();  // Without answers.
   EXPECT_EQ(ExtentOf(schema::JournalRows()).rows, 10U);
-  EXPECT_EQ(ExtentOf(schema::AnswersRows()).rows, 0U);
+  EXPECT_EQ(ExtentOf(schema::ResponsesRows()).rows, 0U);
 }
 
-TEST_F(StoredAnswersTest, OfAFullJournalStaysWhatIsRemembered) {
+TEST_F(StoredResponsesTest, DrainingKeepsOnlyCachedResponses) {
   Start(1000);
   std::uint64_t sequence = 0;
   do {
-    AnswerAll(++sequence);
+    ResponseAll(++sequence);
   } while (ExtentOf(schema::JournalRows()).rows > 0 && sequence < 1000);
   EXPECT_GT(sequence, 10U);
-  EXPECT_EQ(ExtentOf(schema::AnswersRows()).rows, kSessionIds.size());
-  EXPECT_LT(ExtentOf(schema::AnswersRows()).bytes, kSessionIds.size() * 16) << "one answer of each";
-  AnswerAll(++sequence);
+  EXPECT_EQ(ExtentOf(schema::ResponsesRows()).rows, kSessionIds.size());
+  EXPECT_LT(ExtentOf(schema::ResponsesRows()).bytes, kSessionIds.size() * 16) << "one answer of each";
+  ResponseAll(++sequence);
   EXPECT_EQ(ExtentOf(schema::JournalRows()).rows, 1U) << "it has room again";
 }
 
-TEST_F(StoredAnswersTest, ASessionThatBeginsAnewFindsNothingOfTheOldOne) {
+TEST_F(StoredResponsesTest, AReopenedSessionHasNoOldResponses) {
   Start(1 << 20);
-  AnswerAll(1);
-  BeginAnew(kSessionIds[0]);
+  ResponseAll(1);
+  Reopen(kSessionIds[0]);
   Commit();
   ExpectTheStoreToLoadWhatIsRemembered();
 }
 
-TEST_F(StoredAnswersTest, AJournalThatLacksARowIsDamaged) {
+TEST_F(StoredResponsesTest, AJournalThatLacksARowIsDamaged) {
   Start(1 << 20);
-  for (std::uint64_t sequence = 1; sequence <= 3; ++sequence) AnswerAll(sequence);
+  for (std::uint64_t sequence = 1; sequence <= 3; ++sequence) ResponseAll(sequence);
   batch_->Delete(Family::kSession, schema::JournalRow(1));
   Commit();
   EXPECT_TRUE(absl::IsDataLoss(Loaded(kv_, 0).status));
 }
 
-TEST_F(StoredAnswersTest, SoIsOneWithAnAnswerOfNoSession) {
+TEST_F(StoredResponsesTest, AJournalEntryWithoutASessionIsDamage) {
   Start(1 << 20);
-  now_->answers.Add(SessionId{99}, 1, schema::EncodeAnswer({.revision = kFirstRevision}));
+  now_->responses.Add(SessionId{99}, 1, schema::EncodeResponse({.revision = kFirstRevision}));
   Commit();
   EXPECT_TRUE(absl::IsDataLoss(Loaded(kv_, 0).status));
 }
 
-TEST_F(StoredAnswersTest, AfterEveryBatchTheStoreLoadsWhatIsRemembered) {
+TEST_F(StoredResponsesTest, TheStoreMatchesTheTableAfterEveryBatch) {
   Rng rng(1);
   for (int life = 0; life < 200; ++life) {
     const std::size_t most = std::array<std::size_t, 4>{0, 300, 300, 2000}.at(rng.Below(4));
@@ -142,7 +143,7 @@ TEST_F(StoredAnswersTest, AfterEveryBatchTheStoreLoadsWhatIsRemembered) {
     for (std::uint64_t batches = rng.Below(30); batches > 0; --batches) {
       for (std::uint64_t entries = rng.Below(6); entries > 0; --entries) {
         const SessionId id = kSessionIds.at(rng.Below(kSessionIds.size()));
-        rng.Chance(1, 100) ? BeginAnew(id) : AnswerByChance(id, rng);
+        rng.Chance(1, 100) ? Reopen(id) : ResponseByChance(id, rng);
       }
       Commit();
       ASSERT_LE(ExtentOf(schema::JournalRows()).bytes, most) << "life " << life;

@@ -74,7 +74,8 @@ class StoreDamage : public testing::TestWithParam<std::uint64_t> {
   // By kind: ".sst", ".log", "MANIFEST", "CURRENT" and so on.
   [[nodiscard]] std::map<std::string, std::vector<std::string>> Files() const {
     std::map<std::string, std::vector<std::string>> kinds;
-    for (const auto& entry : std::filesystem::directory_iterator(DiskHome::CurrentIn(copy_).value())) {
+    for (const auto& entry :
+         std::filesystem::directory_iterator(DiskStoreDirectory::CurrentIn(copy_).value())) {
       const std::string name =
           entry.path().has_extension() ? entry.path().extension() : entry.path().filename();
       kinds[name.substr(0, name.find('-'))].push_back(entry.path());

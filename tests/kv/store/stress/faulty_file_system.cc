@@ -18,7 +18,7 @@ using rocksdb::IOStatus;
 using rocksdb::Slice;
 
 // A path on the disk.
-struct Place {
+struct FaultSite {
   FaultyDisk& disk;
   std::string path;
 
@@ -31,7 +31,7 @@ struct Place {
 
 class FaultySequentialFile final : public rocksdb::FSSequentialFileOwnerWrapper {
  public:
-  FaultySequentialFile(std::unique_ptr<FSSequentialFile> file, Place place)
+  FaultySequentialFile(std::unique_ptr<FSSequentialFile> file, FaultSite place)
       : FSSequentialFileOwnerWrapper(std::move(file)), place_(std::move(place)) {}
 
   IOStatus Read(std::size_t size, const IOOptions& options, Slice* result, char* scratch,
@@ -40,12 +40,12 @@ class FaultySequentialFile final : public rocksdb::FSSequentialFileOwnerWrapper 
   }
 
  private:
-  const Place place_;
+  const FaultSite place_;
 };
 
 class FaultyRandomAccessFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
  public:
-  FaultyRandomAccessFile(std::unique_ptr<FSRandomAccessFile> file, Place place)
+  FaultyRandomAccessFile(std::unique_ptr<FSRandomAccessFile> file, FaultSite place)
       : FSRandomAccessFileOwnerWrapper(std::move(file)), place_(std::move(place)) {}
 
   IOStatus Read(std::uint64_t offset, std::size_t size, const IOOptions& options, Slice* result,
@@ -63,12 +63,12 @@ class FaultyRandomAccessFile final : public rocksdb::FSRandomAccessFileOwnerWrap
   }
 
  private:
-  const Place place_;
+  const FaultSite place_;
 };
 
 class FaultyWritableFile final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
-  FaultyWritableFile(std::unique_ptr<FSWritableFile> file, Place place,
+  FaultyWritableFile(std::unique_ptr<FSWritableFile> file, FaultSite place,
                      std::shared_ptr<UnsyncedChanges::File> state)
       : FSWritableFileOwnerWrapper(std::move(file)), place_(std::move(place)), state_(std::move(state)) {}
 
@@ -93,13 +93,13 @@ class FaultyWritableFile final : public rocksdb::FSWritableFileOwnerWrapper {
   IOStatus Fsync(const IOOptions& options, IODebugContext* debug) override { return Sync(options, debug); }
 
  private:
-  const Place place_;
+  const FaultSite place_;
   const std::shared_ptr<UnsyncedChanges::File> state_;
 };
 
 class FaultyDirectory final : public rocksdb::FSDirectory {
  public:
-  explicit FaultyDirectory(Place place) : place_(std::move(place)) {}
+  explicit FaultyDirectory(FaultSite place) : place_(std::move(place)) {}
 
   IOStatus Fsync(const IOOptions& /*options*/, IODebugContext* /*debug*/) override {
     IOStatus status = place_.disk.Admit(Io::kSync, place_.path);
@@ -109,7 +109,7 @@ class FaultyDirectory final : public rocksdb::FSDirectory {
   IOStatus Close(const IOOptions& /*options*/, IODebugContext* /*debug*/) override { return IOStatus::OK(); }
 
  private:
-  const Place place_;
+  const FaultSite place_;
 };
 
 class FaultyFileSystem final : public rocksdb::FileSystemWrapper {
@@ -191,7 +191,7 @@ class FaultyFileSystem final : public rocksdb::FileSystemWrapper {
   }
 
  private:
-  Place At(const std::string& path) { return {.disk = disk_, .path = path}; }
+  FaultSite At(const std::string& path) { return {.disk = disk_, .path = path}; }
 
   FaultyDisk& disk_;
 };

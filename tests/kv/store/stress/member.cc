@@ -12,29 +12,33 @@
 namespace cairn::kv::stress {
 namespace {
 
-absl::StatusOr<Member> OpenMember(std::unique_ptr<StoreHome> home, std::unique_ptr<Worker> worker,
-                                  const StoreOptions& options, raft::NodeId first) {
+absl::StatusOr<Member> OpenMember(std::unique_ptr<StoreDirectory> store_directory,
+                                  std::unique_ptr<Worker> worker, const StoreOptions& options,
+                                  raft::NodeId first) {
   Members members;
   members.config.voters = {first};
   members.members = {MemberInfo{.id = first}};
   CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<Store> store,
-                         Store::Open(*home, std::move(worker), options, members));
+                         Store::Open(*store_directory, std::move(worker), options, members));
   // With tiny sizes, a request spans several batches.
   const KvStateMachine::Options limits{
-      .batch_bytes = options.memtable_bytes, .answer_bytes = 1 << 30, .pin_bytes = options.pin_bytes};
+      .batch_bytes = options.memtable_bytes, .max_response_bytes = 1 << 30, .pin_bytes = options.pin_bytes};
   auto machine = std::make_unique<KvStateMachine>(*store, limits);
-  return Member{.home = std::move(home), .store = std::move(store), .machine = std::move(machine)};
+  return Member{.store_directory = std::move(store_directory),
+                .store = std::move(store),
+                .machine = std::move(machine)};
 }
 
 }  // namespace
 
 Member Member::InMemory() {
-  return OpenMember(std::make_unique<MemoryHome>(), MakeInlineWorker(), {}, raft::NodeId{1}).value();
+  return OpenMember(std::make_unique<MemoryStoreDirectory>(), MakeInlineWorker(), {}, raft::NodeId{1})
+      .value();
 }
 
 absl::StatusOr<Member> Member::OnDisk(const std::string& directory, const StoreOptions& options,
                                       raft::NodeId first) {
-  return OpenMember(std::make_unique<DiskHome>(directory, options),
+  return OpenMember(std::make_unique<DiskStoreDirectory>(directory, options),
                     MakeThreadWorker(options.compaction_pause), options, first);
 }
 

@@ -24,7 +24,7 @@ struct Member {
   [[nodiscard]] std::size_t applied() const { return store->generation()->state().applied.index.value(); }
   [[nodiscard]] OrderedKv& kv() const { return store->generation()->kv(); }
 
-  std::unique_ptr<StoreHome> home;
+  std::unique_ptr<StoreDirectory> store_directory;
   std::unique_ptr<Store> store;
   std::unique_ptr<KvStateMachine> machine;
 };

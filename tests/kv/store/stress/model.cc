@@ -103,14 +103,14 @@ absl::Status Model::CheckRandomRead(Reader& reader, Rng& rng) const {
     if (rng.Chance(1, 10)) return CheckStream(reader, request);
     // As the API does it.
     const absl::Status from_memory = CheckRange(reader, request, {.in_memory = true});
-    return from_memory == errors::TooMuchForNow() ? CheckRange(reader, request, {}) : from_memory;
+    return from_memory == errors::WouldBlock() ? CheckRange(reader, request, {}) : from_memory;
   }();
   return status == errors::Compacted() && past < reader.compacted_revision() ? absl::OkStatus() : status;
 }
 
 absl::Status Model::CheckRange(Reader& reader, const etcdserverpb::RangeRequest& request,
                                const ReadLimits& limits) const {
-  CAIRN_ASSIGN_OR_RETURN(const ReadAnswer response, reader.Range(request, limits));
+  CAIRN_ASSIGN_OR_RETURN(const EncodedResponse response, reader.Range(request, limits));
   return CompareRange(request, response.revision, Flatten(response.body));
 }
 

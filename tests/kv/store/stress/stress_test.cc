@@ -143,7 +143,7 @@ class StoreStress : public testing::TestWithParam<std::uint64_t> {
       Pause(rng, 4000);
     }
     running_ = false;
-    member.store->GiveUpWaiting(absl::CancelledError("stopping"));
+    member.store->CancelWaiters(absl::CancelledError("stopping"));
   }
 
   void RunUntilCrash() {

@@ -29,10 +29,10 @@ etcdserverpb::PutRequest RandomPut(Rng& rng, std::uint64_t key) {
 Payload RandomWrite(Rng& rng, std::uint64_t index) {
   const auto encode = [&](CommandKind kind, const auto& request) {
     if (rng.Chance(3, 4)) return EncodeCommand(kind, request.SerializeAsString());
-    const SessionPlace place{.session = SessionId{RandomId(rng)},
-                             .sequence = index,
-                             .answered = index - std::min<std::uint64_t>(index, 50),
-                             .in_order = false};
+    const SessionSequence place{.session = SessionId{RandomId(rng)},
+                                .sequence = index,
+                                .acknowledged = index - std::min<std::uint64_t>(index, 50),
+                                .in_order = false};
     return EncodeInSession(place, kind, request.SerializeAsString());
   };
   const std::uint64_t key = RandomKey(rng);

@@ -18,7 +18,7 @@ TEST(Log, AValueCannotBeginALineOfItsOwn) {
 
 TEST(Log, JsonIsJsonWhateverTheMessage) {
   const std::string nasty = "quote \" backslash \\ newline \n tab \t control \x01";
-  const auto parsed = nlohmann::json::parse("{" + MembersAsJson(nasty, {{"key", nasty}}) + "}");
+  const auto parsed = nlohmann::json::parse("{" + FieldsAsJson(nasty, {{"key", nasty}}) + "}");
 
   EXPECT_EQ(parsed["msg"], nasty);
   EXPECT_EQ(parsed["key"], nasty);
@@ -34,11 +34,11 @@ TEST(Log, TextHasNoControlCharacters) {
 TEST(Log, JsonIsValidForAnyTwoBytes) {
   for (int pair = 0; pair < 0x10000; pair += 7) {
     const std::string bytes = {static_cast<char>(pair >> 8), static_cast<char>(pair)};
-    ASSERT_TRUE(nlohmann::json::accept("{" + MembersAsJson(bytes, {{"key", bytes}}) + "}")) << pair;
+    ASSERT_TRUE(nlohmann::json::accept("{" + FieldsAsJson(bytes, {{"key", bytes}}) + "}")) << pair;
   }
 }
 
-TEST(Log, RefusesAFileThatCannotBeOpened) {
+TEST(Log, RejectsAFileThatCannotBeOpened) {
   LogSettings settings;
   settings.outputs = {"/dev/null/log"};
 

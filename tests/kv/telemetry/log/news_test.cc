@@ -10,25 +10,25 @@
 namespace cairn::node {
 namespace {
 
-std::string Told(News& news, const raft::GroupStatus& status) {
+std::string Logged(EventLogger& logger, const raft::GroupStatus& status) {
   ::testing::internal::CaptureStderr();
-  news.Tell(status, /*snapshots=*/0);
+  logger.LogChanges(status, /*snapshots=*/0);
   return ::testing::internal::GetCapturedStderr();
 }
 
 // Or an operator sees a change of leader and no reason for it.
-TEST(News, SaysOnceThatTheDiskHangsAndOnceThatItAnswers) {
+TEST(EventLogger, LogsADiskStallAndItsEndOnce) {
   LogSettings settings;
   settings.outputs = {"stderr"};
   ASSERT_TRUE(SetUpLog(settings).ok());
-  News news("", "");
+  EventLogger logger("", "");
   raft::GroupStatus status;
-  EXPECT_EQ(Told(news, status), "");
+  EXPECT_EQ(Logged(logger, status), "");
   status.disk_stalled = true;
-  EXPECT_THAT(Told(news, status), ::testing::HasSubstr("log are stalled"));
-  EXPECT_EQ(Told(news, status), "");
+  EXPECT_THAT(Logged(logger, status), ::testing::HasSubstr("log are stalled"));
+  EXPECT_EQ(Logged(logger, status), "");
   status.disk_stalled = false;
-  EXPECT_THAT(Told(news, status), ::testing::HasSubstr("log complete again"));
+  EXPECT_THAT(Logged(logger, status), ::testing::HasSubstr("log complete again"));
 }
 
 }  // namespace

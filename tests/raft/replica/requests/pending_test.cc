@@ -15,7 +15,7 @@ using testing::SizeIs;
 
 constexpr std::uint64_t kOrigin = 5;
 constexpr NodeId kLeader{2};
-using RefusedFor = PendingProposals::RefusedFor;
+using RejectedFor = PendingProposals::RejectedFor;
 
 class PendingProposalsTest : public testing::Test {
  protected:
@@ -24,7 +24,7 @@ class PendingProposalsTest : public testing::Test {
   }
   std::vector<RaftError> Errors() {
     std::vector<RaftError> errors;
-    for (const auto& answer : pending_.TakeAnswers()) errors.push_back(*RaftErrorOf(answer.status));
+    for (const auto& response : pending_.TakeResponses()) errors.push_back(*RaftErrorOf(response.status));
     return errors;
   }
   std::vector<std::uint64_t> QueuedSequences() const {
@@ -46,28 +46,28 @@ TEST_F(PendingProposalsTest, QueuedComeInOrderOfArrivalAndWithinTheBytes) {
   EXPECT_THAT(QueuedSequences(), ElementsAre(1, 2, 3));
 }
 
-TEST_F(PendingProposalsTest, RefusedOnesGoBackToTheirPlace) {
+TEST_F(PendingProposalsTest, RejectedOnesGoBackToTheirPlace) {
   Add("a");
   Add("b");
   Add("c");
   pending_.Sent(2, Term{1}, kLeader);
   EXPECT_EQ(pending_.sent_bytes(), 2U);
-  pending_.Refused(Id(2), Term{1}, RefusedFor::kNotLeading);
+  pending_.Rejected(Id(2), Term{1}, RejectedFor::kNotLeading);
   EXPECT_THAT(QueuedSequences(), ElementsAre(2, 3));
-  pending_.Refused(Id(1), Term{1}, RefusedFor::kNotLeading);
+  pending_.Rejected(Id(1), Term{1}, RejectedFor::kNotLeading);
   EXPECT_THAT(QueuedSequences(), ElementsAre(1, 2, 3));
   EXPECT_EQ(pending_.sent_bytes(), 0U);
 }
 
-TEST_F(PendingProposalsTest, ARefusalOfWhatWasNotForwardedMeansNothing) {
+TEST_F(PendingProposalsTest, ARejectionOfWhatWasNotForwardedMeansNothing) {
   Add("a");
-  pending_.Refused(Id(1), Term{1}, RefusedFor::kNotLeading);  // Never sent.
-  pending_.Sent(1, Term{1}, std::nullopt);                    // Our own log has it.
-  pending_.Refused(Id(1), Term{1}, RefusedFor::kNotLeading);
-  pending_.Refused(Id(9), Term{1}, RefusedFor::kLoad);
+  pending_.Rejected(Id(1), Term{1}, RejectedFor::kNotLeading);  // Never sent.
+  pending_.Sent(1, Term{1}, std::nullopt);                      // Our own log has it.
+  pending_.Rejected(Id(1), Term{1}, RejectedFor::kNotLeading);
+  pending_.Rejected(Id(9), Term{1}, RejectedFor::kLoad);
   Add("b");
   pending_.Sent(1, Term{1}, kLeader);
-  pending_.Refused({.origin = kOrigin + 1, .sequence = 2}, Term{1}, RefusedFor::kLoad);  // Of another life.
+  pending_.Rejected({.origin = kOrigin + 1, .sequence = 2}, Term{1}, RejectedFor::kLoad);  // Of another life.
   EXPECT_THAT(QueuedSequences(), IsEmpty());
   EXPECT_THAT(Errors(), IsEmpty());
 }
@@ -115,7 +115,7 @@ TEST_F(PendingProposalsTest, ALostConnectionSaysNothingOfWhatIsSentAgainInALater
   EXPECT_THAT(Errors(), IsEmpty());
 }
 
-TEST_F(PendingProposalsTest, ALostForwardThatIsLostAgainInOurOwnLogIsAnswered) {
+TEST_F(PendingProposalsTest, ARequeuedForwardThatIsLostLocallyFails) {
   Add("a");
   pending_.Sent(1, Term{1}, kLeader);
   EXPECT_FALSE(pending_.Committed({.term = Term{2}, .index = Index{1}}, {}));
@@ -125,7 +125,7 @@ TEST_F(PendingProposalsTest, ALostForwardThatIsLostAgainInOurOwnLogIsAnswered) {
   EXPECT_THAT(QueuedSequences(), IsEmpty());
 }
 
-TEST_F(PendingProposalsTest, AnEntryOfAnotherLifeAnswersNobody) {
+TEST_F(PendingProposalsTest, AnEntryFromBeforeARestartMatchesNoProposal) {
   Add("a");
   pending_.Sent(1, Term{1}, std::nullopt);
   EXPECT_FALSE(
@@ -155,15 +155,15 @@ TEST_F(PendingProposalsTest, AQueuedOneThatExpiresDidNotHappenASentOneMay) {
   EXPECT_THAT(QueuedSequences(), ElementsAre(3));
 }
 
-TEST_F(PendingProposalsTest, AnUrgentOneIsNotRefusedForHavingLittleTimeLeft) {
+TEST_F(PendingProposalsTest, AnUrgentOneIsNotRejectedForHavingLittleTimeLeft) {
   Add("ordinary", 10);
-  pending_.Add(Payload::FromString("urgent"), [](const auto&) {}, 10, Lane::kUrgent);
-  pending_.RefuseDueBy(10);
+  pending_.Add(Payload::FromString("urgent"), [](const auto&) {}, 10, Priority::kUrgent);
+  pending_.RejectExpiringBy(10);
   EXPECT_THAT(Errors(), ElementsAre(RaftError::kOverloaded));
   EXPECT_THAT(QueuedSequences(), ElementsAre(2));
 }
 
-TEST_F(PendingProposalsTest, AnOldOneThatIsStuckIsGivenUpAndNobodyElseIsRefused) {
+TEST_F(PendingProposalsTest, AStuckProposalIsEvictedWithoutRejectingOthers) {
   Add("stuck", 1000);
   pending_.Sent(1, Term{1}, kLeader);
   std::vector<RaftError> errors;
@@ -179,7 +179,7 @@ TEST_F(PendingProposalsTest, AnOldOneThatIsStuckIsGivenUpAndNobodyElseIsRefused)
 }
 
 // An entry is what a leader wrote. None of these comes from a correct one.
-TEST_F(PendingProposalsTest, AnEntryThatNamesWhatWasNotSentSoIsAnsweredUnknownAndNotSentAgain) {
+TEST_F(PendingProposalsTest, AContradictedProposalIsUnknownAndNotResent) {
   Add("queued");
   Add("sent in term 3");
   EXPECT_FALSE(pending_.Committed({.term = Term{2}, .index = Index{1}}, Id(1)));

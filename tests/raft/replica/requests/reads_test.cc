@@ -22,40 +22,40 @@ TEST_F(PendingReadsTest, AReadThatComesDuringARoundWaitsForTheNext) {
   const ReadToken first = *reads_.StartRound(1);
   Add();
   reads_.Ready({.token = first, .confirmed = true, .index = Index{3}}, Index{3});
-  EXPECT_THAT(reads_.TakeAnswers(), SizeIs(1));
+  EXPECT_THAT(reads_.TakeResponses(), SizeIs(1));
   EXPECT_TRUE(reads_.has_waiting());
   const ReadToken second = *reads_.StartRound(2);
   EXPECT_NE(first, second);
 }
 
-TEST_F(PendingReadsTest, ConfirmedOnesAreAnsweredWhenTheirIndexIsApplied) {
+TEST_F(PendingReadsTest, ConfirmedReadsCompleteWhenTheirIndexIsApplied) {
   Add();
   reads_.Ready({.token = *reads_.StartRound(1), .confirmed = true, .index = Index{5}}, Index{4});
   Add();
   reads_.Ready({.token = *reads_.StartRound(1), .confirmed = true, .index = Index{7}}, Index{4});
   reads_.Applied(Index{4});
-  EXPECT_THAT(reads_.TakeAnswers(), IsEmpty());
+  EXPECT_THAT(reads_.TakeResponses(), IsEmpty());
   reads_.Applied(Index{5});
-  EXPECT_THAT(reads_.TakeAnswers(), SizeIs(1));
+  EXPECT_THAT(reads_.TakeResponses(), SizeIs(1));
   reads_.Applied(Index{9});
-  EXPECT_THAT(reads_.TakeAnswers(), SizeIs(1));
+  EXPECT_THAT(reads_.TakeResponses(), SizeIs(1));
   EXPECT_EQ(reads_.count(), 0U);
 }
 
-TEST_F(PendingReadsTest, OnlyWhatWasNotConfirmedIsAskedForAgain) {
+TEST_F(PendingReadsTest, OnlyUnconfirmedReadsAreRetried) {
   Add();
   const ReadToken slow = *reads_.StartRound(1);
   reads_.Retry();
   EXPECT_FALSE(reads_.has_waiting());
-  EXPECT_EQ(reads_.UnansweredOf(1), 1U);
+  EXPECT_EQ(reads_.PendingRoundsStartedAt(1), 1U);
   reads_.Ready({.token = slow, .confirmed = false, .index = {}}, Index{9});
-  EXPECT_THAT(reads_.TakeAnswers(), IsEmpty());
+  EXPECT_THAT(reads_.TakeResponses(), IsEmpty());
   reads_.Retry();
   reads_.Ready({.token = *reads_.StartRound(5), .confirmed = true, .index = Index{1}}, Index{9});
-  EXPECT_THAT(reads_.TakeAnswers(), SizeIs(1));
+  EXPECT_THAT(reads_.TakeResponses(), SizeIs(1));
 }
 
-TEST_F(PendingReadsTest, EveryPlaceExpires) {
+TEST_F(PendingReadsTest, ReadsExpireInEveryState) {
   Add(10);
   reads_.Ready({.token = *reads_.StartRound(1), .confirmed = true, .index = Index{5}}, Index{0});
   Add(10);
@@ -65,7 +65,7 @@ TEST_F(PendingReadsTest, EveryPlaceExpires) {
   Add(10);
   Add(11);
   reads_.Expire(10);
-  EXPECT_THAT(reads_.TakeAnswers(), SizeIs(4));
+  EXPECT_THAT(reads_.TakeResponses(), SizeIs(4));
   EXPECT_EQ(reads_.count(), 1U);
 }
 
@@ -86,12 +86,12 @@ TEST_F(PendingReadsTest, WithoutALeaderConfirmedOnesStillFinish) {
   Add();
   reads_.Ready({.token = *reads_.StartRound(1), .confirmed = true, .index = Index{5}}, Index{0});
   Add();
-  reads_.GiveUpWithoutLeader();
-  const auto answers = reads_.TakeAnswers();
-  ASSERT_THAT(answers, SizeIs(1));
-  EXPECT_EQ(RaftErrorOf(answers[0].status), RaftError::kNoLeader);
+  reads_.FailWithoutLeader();
+  const auto responses = reads_.TakeResponses();
+  ASSERT_THAT(responses, SizeIs(1));
+  EXPECT_EQ(RaftErrorOf(responses[0].status), RaftError::kNoLeader);
   reads_.Applied(Index{5});
-  EXPECT_TRUE(reads_.TakeAnswers().at(0).status.ok());
+  EXPECT_TRUE(reads_.TakeResponses().at(0).status.ok());
 }
 
 }  // namespace

@@ -13,10 +13,10 @@ namespace cairn::raft {
 namespace {
 
 // Remembers who destroyed it.
-class MortalSink final : public SnapshotSink {
+class TrackedSink final : public SnapshotSink {
  public:
-  explicit MortalSink(std::thread::id& buried_by) : buried_by_(buried_by) {}
-  ~MortalSink() override { buried_by_ = std::this_thread::get_id(); }
+  explicit TrackedSink(std::thread::id& buried_by) : buried_by_(buried_by) {}
+  ~TrackedSink() override { buried_by_ = std::this_thread::get_id(); }
   const SnapshotMeta& meta() const override { return meta_; }
   Position next() const override { return {}; }
   absl::Status Write(Position, std::string_view) override { return absl::OkStatus(); }
@@ -28,14 +28,14 @@ class MortalSink final : public SnapshotSink {
 };
 
 // The destructor of a real one closes a store and removes its files.
-TEST(ApplyWorker, AnUnwantedSnapshotIsLetGoByTheAppliersThread) {
+TEST(ApplyWorker, DiscardsSnapshotsOnItsOwnThread) {
   TestMachine machine;
   ReplicaMetrics metrics;
   std::thread::id buried_by;
   OneReplica events;  // Hears nothing.
   ApplyWorker worker(machine, metrics);
   worker.Start(events.replica);
-  worker.Discard(std::make_unique<MortalSink>(buried_by));
+  worker.Discard(std::make_unique<TrackedSink>(buried_by));
   EXPECT_TRUE(worker.Stop().ok());
   EXPECT_NE(buried_by, std::thread::id());
   EXPECT_NE(buried_by, std::this_thread::get_id());

@@ -46,20 +46,20 @@ bool AddAppend(Inbox& inbox, std::size_t bytes) {
   return inbox.AddPeerMessages(NodeId{2}, messages);
 }
 
-TEST(Inbox, BeyondTheBoundKeepsOnlyWhoIsOwedAnAnswer) {
+TEST(Inbox, KeepsOnlyCallbacksOverTheLimit) {
   Inbox inbox({.proposal_bytes = 3, .requests = 2, .peer_bytes = 1000});
   EXPECT_TRUE(Propose(inbox, "ab"));
   EXPECT_TRUE(Propose(inbox, "cd"));
   const Inbox::Batch batch = inbox.Take(Now());
   EXPECT_THAT(batch.proposals, SizeIs(1));
-  EXPECT_THAT(batch.proposals_refused, SizeIs(1));
+  EXPECT_THAT(batch.proposals_rejected, SizeIs(1));
 }
 
-TEST(Inbox, KeepsRoomForWhatIsUrgent) {
-  const LaneOf lane_of = [](std::string_view command) {
-    return command == "!" ? Lane::kUrgent : Lane::kOrdinary;
+TEST(Inbox, ReservesCapacityForUrgentProposals) {
+  const PriorityOf priority_of = [](std::string_view command) {
+    return command == "!" ? Priority::kUrgent : Priority::kOrdinary;
   };
-  Inbox inbox({.proposal_bytes = 4, .requests = 4, .lane_of = lane_of});
+  Inbox inbox({.proposal_bytes = 4, .requests = 4, .priority_of = priority_of});
   for (const char* command : {"a", "b", "c", "d", "e", "!", "!"}) EXPECT_TRUE(Propose(inbox, command));
   const Inbox::Batch batch = inbox.Take(Now());
   ASSERT_THAT(batch.proposals, SizeIs(5));
@@ -75,7 +75,7 @@ TEST(Inbox, PeersMessagesBeyondTheBoundAreLostCompletionsNever) {
   EXPECT_TRUE(AddAppend(inbox, 1));
 }
 
-TEST(Inbox, OnceClosedTakesNothingOver) {
+TEST(Inbox, RejectsAdditionsOnceClosed) {
   Inbox inbox({.proposal_bytes = 100, .requests = 10, .peer_bytes = 1000});
   inbox.Close();
   Requests requests;

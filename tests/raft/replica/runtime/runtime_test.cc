@@ -30,16 +30,16 @@ using sim::PutCommand;
 using sim::ToyDisk;
 using sim::ToyMachine;
 
-constexpr std::chrono::seconds kPatience{20};  // Far beyond what any test needs, also under a sanitizer.
+constexpr std::chrono::seconds kTimeout{20};  // Far beyond what any test needs, also under a sanitizer.
 
 // Wakes who waits for something to become true: rung by whoever may have made it so.
-class Bell {
+class Notifier {
  public:
   void Ring() { const absl::MutexLock lock(&mutex_); }
   // `condition` must take no lock that Ring() may be called under.
   [[nodiscard]] bool Await(const std::function<bool()>& condition) {
     const absl::MutexLock lock(&mutex_);
-    return mutex_.AwaitWithTimeout(absl::Condition(&condition), absl::FromChrono(kPatience));
+    return mutex_.AwaitWithTimeout(absl::Condition(&condition), absl::FromChrono(kTimeout));
   }
 
  private:
@@ -47,20 +47,20 @@ class Bell {
 };
 
 // Counts answers from any thread.
-class Answers {
+class Responses {
  public:
   void Add() {
     ++count_;
-    bell_.Ring();
+    notifier_.Ring();
   }
   [[nodiscard]] int count() const { return count_; }
   [[nodiscard]] bool Await(int count) {
-    return bell_.Await([&] { return count_ == count; });
+    return notifier_.Await([&] { return count_ == count; });
   }
 
  private:
   std::atomic<int> count_{0};
-  Bell bell_;
+  Notifier notifier_;
 };
 
 // What an answer said. Not the absl::Status itself: its text is counted in a library that was built without
@@ -77,7 +77,7 @@ struct Reply {
 };
 
 // The members of one process: a message is handed to the other's inbox.
-class Switchboard {
+class InProcessNetwork {
  public:
   void Connect(NodeId id, ReplicaEvents* events, StateMachine* machine) {
     const std::lock_guard lock(mutex_);
@@ -107,7 +107,7 @@ class Switchboard {
 
 class InProcessPeers final : public PeerPort {
  public:
-  InProcessPeers(NodeId self, Switchboard& board) : self_(self), board_(board) {}
+  InProcessPeers(NodeId self, InProcessNetwork& board) : self_(self), board_(board) {}
 
   void Send(NodeId to, PeerMessage message) override {
     const std::lock_guard lock(mutex_);
@@ -148,17 +148,17 @@ class InProcessPeers final : public PeerPort {
   }
 
   const NodeId self_;
-  Switchboard& board_;
+  InProcessNetwork& board_;
   std::mutex mutex_;
   Queues queues_;
 };
 
-enum class Leaving : std::uint8_t { kHandOver, kAtOnce };
+enum class Leaving : std::uint8_t { kTransfer, kAtOnce };
 
 // A member: disks that outlive it, and the running part.
 class Member {
  public:
-  Member(NodeId id, std::vector<NodeId> voters, Switchboard& board, std::unique_ptr<Disk> disk)
+  Member(NodeId id, std::vector<NodeId> voters, InProcessNetwork& board, std::unique_ptr<Disk> disk)
       : id_(id), alone_(voters.size() == 1), board_(board), disk_(std::move(disk)) {
     toy_disk_.state.meta.config.voters = std::move(voters);
   }
@@ -188,7 +188,7 @@ class Member {
 
   void Stop(Leaving leaving) {
     if (!runtime_) return;
-    runtime_->Stop({.hand_over = leaving == Leaving::kHandOver, .patience = kPatience});
+    runtime_->Stop({.transfer_leadership = leaving == Leaving::kTransfer, .timeout = kTimeout});
     board_.Disconnect(id_);
     runtime_.reset();
     machine_.reset();
@@ -196,24 +196,24 @@ class Member {
 
   // Waits for the answer.
   Reply Put(const std::string& key, const std::string& value) {
-    absl::Notification answered;
+    absl::Notification responded;
     Reply reply;
     runtime_->Propose(PutCommand(key, value),
                       [&](const absl::StatusOr<std::unique_ptr<ApplyResult>>& result) {
                         reply = Reply(result.status());
-                        answered.Notify();
+                        responded.Notify();
                       });
-    answered.WaitForNotification();
+    responded.WaitForNotification();
     return reply;
   }
   Reply Get(const std::string& key) {
-    absl::Notification answered;
+    absl::Notification responded;
     Reply reply;
     runtime_->ReadBarrier([&](const absl::Status& status) {
       reply = Reply(status);
-      answered.Notify();
+      responded.Notify();
     });
-    answered.WaitForNotification();
+    responded.WaitForNotification();
     if (reply.ok) reply.value = machine_->Read(key).value;
     return reply;
   }
@@ -234,7 +234,7 @@ class Member {
     options.core.seed = id_.value() * 100 + starts_;
     options.core.heartbeat_ticks = 3;
     // Who is alone campaigns at once, so the timeout only says how long its disk may take.
-    options.core.election_ticks = alone_ ? static_cast<int>(kPatience / options.tick) : 15;
+    options.core.election_ticks = alone_ ? static_cast<int>(kTimeout / options.tick) : 15;
     options.origin = id_.value() * 1000 + starts_;
     options.snapshot_count = 100;
     options.snapshot_bytes = 1;
@@ -244,7 +244,7 @@ class Member {
 
   const NodeId id_;
   const bool alone_;
-  Switchboard& board_;
+  InProcessNetwork& board_;
   const std::unique_ptr<Disk> disk_;
   ToyDisk toy_disk_;
   std::uint64_t starts_ = 0;
@@ -253,7 +253,7 @@ class Member {
   std::unique_ptr<ReplicaRuntime> runtime_;
   absl::Notification failed_;
   Reply failure_;
-  Bell flushed_;
+  Notifier flushed_;
 };
 
 class ReplicaRuntimeTest : public testing::Test {
@@ -289,7 +289,7 @@ class ReplicaRuntimeTest : public testing::Test {
   const std::filesystem::path directory_ = std::filesystem::temp_directory_path() /
                                            ("cairn-runtime-test-" + std::to_string(getpid()) + "-" +
                                             testing::UnitTest::GetInstance()->current_test_info()->name());
-  Switchboard board_;
+  InProcessNetwork board_;
   std::vector<std::unique_ptr<Member>> members_;
 };
 
@@ -302,7 +302,7 @@ TEST_F(ReplicaRuntimeTest, ASingleNodeServesAndComesBackWithWhatItAcknowledged) 
   EXPECT_TRUE(status.is_leader());
   EXPECT_GE(status.applied, Index{2});
 
-  member(1).Stop(Leaving::kHandOver);
+  member(1).Stop(Leaving::kTransfer);
   member(1).Start();
   EXPECT_EQ(member(1).Get("k").value, "2");
   EXPECT_TRUE(member(1).Put("k", "3").ok);
@@ -333,21 +333,21 @@ TEST_F(ReplicaRuntimeTest, EventsBeforeStartWaitForIt) {
       first.options, *std::move(restored), std::move(first.log.log), machine,
       [](const Membership&) { return std::vector<PeerPort::Peer>(); }, nullptr);
   runtime.OnPeerUnreachable(NodeId{2});
-  absl::Notification answered;
+  absl::Notification responded;
   runtime.Propose(PutCommand("k", "v"), [&](const auto& result) {
     EXPECT_TRUE(result.ok()) << result.status();
-    answered.Notify();
+    responded.Notify();
   });
-  Switchboard board;
+  InProcessNetwork board;
   InProcessPeers peers(NodeId{1}, board);
   runtime.Start(peers);
-  answered.WaitForNotification();
-  runtime.Stop({.hand_over = false, .patience = {}});
+  responded.WaitForNotification();
+  runtime.Stop({.transfer_leadership = false, .timeout = {}});
 }
 
 // Its sender has not heard yet that we do not lead any more. Without a word it would not know what became of
 // it.
-TEST(ReplicaRuntime, AForwardThatComesAfterTheStopIsRefused) {
+TEST(ReplicaRuntime, AForwardThatComesAfterTheStopIsRejected) {
   TestMachine machine;
   FirstMember first;
   RestoredState restored;
@@ -357,17 +357,17 @@ TEST(ReplicaRuntime, AForwardThatComesAfterTheStopIsRefused) {
       [](const Membership&) { return std::vector<PeerPort::Peer>(); }, nullptr);
   RecordingPeers peers;
   runtime.Start(peers);
-  runtime.Stop({.hand_over = false, .patience = {}});
+  runtime.Stop({.transfer_leadership = false, .timeout = {}});
   peers.sent.clear();
   const ProposalId id{.origin = 9, .sequence = 1};
   runtime.OnPeerMessages(
       NodeId{2}, {ForwardedProposals{.term = Term{3}, .proposals = {{id, Payload::FromString("c")}}}});
   ASSERT_EQ(peers.sent.size(), 1U);
   EXPECT_EQ(peers.sent[0].first, NodeId{2});
-  const auto& refused = std::get<ForwardRefused>(peers.sent[0].second);
-  EXPECT_EQ(refused.term, Term{3});
-  EXPECT_EQ(refused.proposals, std::vector{id});
-  EXPECT_FALSE(refused.overloaded);
+  const auto& rejected = std::get<ForwardRejected>(peers.sent[0].second);
+  EXPECT_EQ(rejected.term, Term{3});
+  EXPECT_EQ(rejected.proposals, std::vector{id});
+  EXPECT_FALSE(rejected.overloaded);
 }
 
 TEST_F(ReplicaRuntimeTest, ThreeNodesServeThroughEachAndOutliveTheirLeader) {
@@ -381,7 +381,7 @@ TEST_F(ReplicaRuntimeTest, ThreeNodesServeThroughEachAndOutliveTheirLeader) {
   Member* leader = Leader();
   ASSERT_NE(leader, nullptr);
   const std::uint64_t old_leader = leader->id().value();
-  leader->Stop(Leaving::kHandOver);  // Hands over.
+  leader->Stop(Leaving::kTransfer);  // Hands over.
   const std::uint64_t other = old_leader == 1 ? 2 : 1;
   EXPECT_TRUE(member(other).Put("k", "after").ok);
   leader->Start();
@@ -389,21 +389,21 @@ TEST_F(ReplicaRuntimeTest, ThreeNodesServeThroughEachAndOutliveTheirLeader) {
 }
 
 // Every request of every thread is answered exactly once, whatever happens to the leader meanwhile.
-TEST_F(ReplicaRuntimeTest, ManyThreadsAreAnsweredOnceEachWhileTheLeaderIsHandedAround) {
+TEST_F(ReplicaRuntimeTest, ConcurrentRequestsCompleteOnceDuringLeadershipTransfers) {
   StartThree();
   ASSERT_TRUE(member(1).Put("warm", "up").ok);
   const Term first_term = member(1).runtime().status().term;
   constexpr int kThreads = 4;
   constexpr int kRequests = 400;
-  Answers answers;
+  Responses responses;
   absl::Mutex mutex;
   std::map<std::string, int> failures;
-  const auto answered = [&](const absl::Status& status) {
+  const auto responded = [&](const absl::Status& status) {
     if (!status.ok()) {
       const absl::MutexLock lock(&mutex);
       ++failures[std::string(MessageOf(status))];
     }
-    answers.Add();
+    responses.Add();
   };
   std::vector<std::thread> threads;
   for (int thread = 0; thread < kThreads; ++thread) {
@@ -411,10 +411,10 @@ TEST_F(ReplicaRuntimeTest, ManyThreadsAreAnsweredOnceEachWhileTheLeaderIsHandedA
       for (int i = 0; i < kRequests; ++i) {
         ReplicaRuntime& runtime = member(1 + static_cast<std::uint64_t>(i % 3)).runtime();
         if (i % 4 == 3) {
-          runtime.ReadBarrier(answered);
+          runtime.ReadBarrier(responded);
         } else {
           runtime.Propose(PutCommand("k" + std::to_string(thread), std::to_string(i)),
-                          [&](const auto& result) { answered(result.status()); });
+                          [&](const auto& result) { responded(result.status()); });
         }
       }
     });
@@ -431,7 +431,7 @@ TEST_F(ReplicaRuntimeTest, ManyThreadsAreAnsweredOnceEachWhileTheLeaderIsHandedA
     }
   }
   for (std::thread& thread : threads) thread.join();
-  EXPECT_TRUE(answers.Await(kThreads * kRequests)) << answers.count();
+  EXPECT_TRUE(responses.Await(kThreads * kRequests)) << responses.count();
   // Who is handed the lead takes one term, and nothing fails. On a machine that is busy enough a leader
   // may be lost as well; then what was on its way has no known outcome.
   const std::uint64_t terms = member(1).runtime().status().term.value() - first_term.value();
@@ -439,18 +439,18 @@ TEST_F(ReplicaRuntimeTest, ManyThreadsAreAnsweredOnceEachWhileTheLeaderIsHandedA
     EXPECT_EQ(failures, (std::map<std::string, int>()));
   }
   for (const auto& member : members_) member->Stop(Leaving::kAtOnce);
-  EXPECT_EQ(answers.count(), kThreads * kRequests);
+  EXPECT_EQ(responses.count(), kThreads * kRequests);
 }
 
 TEST_F(ReplicaRuntimeTest, WritesThatArriveTogetherShareTheDisk) {
   StartOne();
   ASSERT_TRUE(member(1).Put("warm", "up").ok);
   constexpr int kRequests = 5000;
-  Answers answers;
+  Responses responses;
   for (int i = 0; i < kRequests; ++i) {
-    member(1).runtime().Propose(PutCommand("k", std::to_string(i)), [&](const auto&) { answers.Add(); });
+    member(1).runtime().Propose(PutCommand("k", std::to_string(i)), [&](const auto&) { responses.Add(); });
   }
-  ASSERT_TRUE(answers.Await(kRequests));
+  ASSERT_TRUE(responses.Await(kRequests));
   std::uint64_t writes = 0;
   for (std::size_t bucket = 0; bucket < DurationHistogram::kBuckets; ++bucket) {
     writes += member(1).runtime().metrics().log_write.count(bucket);
@@ -461,26 +461,26 @@ TEST_F(ReplicaRuntimeTest, WritesThatArriveTogetherShareTheDisk) {
   EXPECT_GE(member(1).runtime().metrics().proposals_applied, kRequests);
 }
 
-TEST_F(ReplicaRuntimeTest, StoppingAnswersEverybodyAtOnce) {
+TEST_F(ReplicaRuntimeTest, StopFailsAllPendingRequestsAtOnce) {
   StartThree();
   ASSERT_TRUE(member(1).Put("warm", "up").ok);
   member(2).Stop(Leaving::kAtOnce);
   member(3).Stop(Leaving::kAtOnce);
-  std::atomic<int> answers{0};
+  std::atomic<int> responses{0};
   for (int i = 0; i < 100; ++i) {
-    member(1).runtime().Propose(PutCommand("k", "v"), [&](const auto&) { ++answers; });
-    member(1).runtime().ReadBarrier([&](const auto&) { ++answers; });
+    member(1).runtime().Propose(PutCommand("k", "v"), [&](const auto&) { ++responses; });
+    member(1).runtime().ReadBarrier([&](const auto&) { ++responses; });
   }
   ReplicaRuntime& runtime = member(1).runtime();
-  runtime.Stop({.hand_over = false, .patience = {}});
-  EXPECT_EQ(answers, 200);
+  runtime.Stop({.transfer_leadership = false, .timeout = {}});
+  EXPECT_EQ(responses, 200);
 
   runtime.Propose(PutCommand("k", "v"), [&](const auto& result) {
-    ++answers;
+    ++responses;
     EXPECT_EQ(RaftErrorOf(result.status()), RaftError::kStopped);
   });
   runtime.OnPeerMessages(NodeId{2}, {});
-  EXPECT_EQ(answers, 201);
+  EXPECT_EQ(responses, 201);
 }
 
 TEST_F(ReplicaRuntimeTest, AnApplyErrorStopsTheNodeAndTellsItsOwner) {
@@ -516,17 +516,17 @@ TEST_F(ReplicaRuntimeTest, ALogErrorStopsTheNode) {
       options, *std::move(restored), std::move(opened->log), machine,
       [](const Membership&) { return std::vector<PeerPort::Peer>(); },
       [&](const absl::Status&) { failed.Notify(); });
-  Switchboard board;
+  InProcessNetwork board;
   InProcessPeers peers(NodeId{1}, board);
   runtime.Start(peers);
   failed.WaitForNotification();
-  absl::Notification answered;
+  absl::Notification responded;
   runtime.Propose(PutCommand("k", "v"), [&](const auto& result) {
     EXPECT_EQ(RaftErrorOf(result.status()), RaftError::kStopped);
-    answered.Notify();
+    responded.Notify();
   });
-  answered.WaitForNotification();
-  runtime.Stop({.hand_over = true, .patience = kPatience});
+  responded.WaitForNotification();
+  runtime.Stop({.transfer_leadership = true, .timeout = kTimeout});
 }
 
 TEST_F(ReplicaRuntimeTest, AFollowerThatWasAwayTooLongGetsASnapshot) {
@@ -535,11 +535,11 @@ TEST_F(ReplicaRuntimeTest, AFollowerThatWasAwayTooLongGetsASnapshot) {
   Member& away = member(Leader()->id() == NodeId{1} ? 2 : 1);
   away.Stop(Leaving::kAtOnce);
   Member& other = *members_.back();
-  Answers answers;
+  Responses responses;
   for (int i = 1; i <= 1000; ++i) {
-    other.runtime().Propose(PutCommand("k", std::to_string(i)), [&](const auto&) { answers.Add(); });
+    other.runtime().Propose(PutCommand("k", std::to_string(i)), [&](const auto&) { responses.Add(); });
   }
-  ASSERT_TRUE(answers.Await(1000));
+  ASSERT_TRUE(responses.Await(1000));
   // Its log was let go before the follower comes back.
   Member* leader = nullptr;
   for (const auto& member : members_) {

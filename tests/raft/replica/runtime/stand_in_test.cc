@@ -18,7 +18,7 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-struct TestTurns final : Turns {
+struct TestRunner final : TurnRunner {
   void MaybeTakeTurn() override {
     ++taken;
     if (turn) turn();
@@ -27,37 +27,37 @@ struct TestTurns final : Turns {
   std::function<void()> turn;
 };
 
-TEST(StandIn, TakesOneTurnForAllThatItOwesAndAtItsEndAtTheLatest) {
-  TestTurns turns;
-  EXPECT_FALSE(StandIn::Owe(turns));
+TEST(InlineExecutor, RunsOneTurnForAllScheduledWorkAtTheLatestOnDestruction) {
+  TestRunner turns;
+  EXPECT_FALSE(InlineExecutor::TrySchedule(turns));
   {
-    StandIn stand_in;
-    EXPECT_TRUE(StandIn::Owe(turns));
-    EXPECT_TRUE(StandIn::Owe(turns));
-    stand_in.TakeTurn();
-    stand_in.TakeTurn();
+    InlineExecutor executor;
+    EXPECT_TRUE(InlineExecutor::TrySchedule(turns));
+    EXPECT_TRUE(InlineExecutor::TrySchedule(turns));
+    executor.TakeTurn();
+    executor.TakeTurn();
     EXPECT_EQ(turns.taken, 1);
-    EXPECT_TRUE(StandIn::Owe(turns));
+    EXPECT_TRUE(InlineExecutor::TrySchedule(turns));
   }
   EXPECT_EQ(turns.taken, 2);
 }
 
-TEST(StandIn, PromisesNothingToASecondOneNorInATurn) {
-  TestTurns first;
-  TestTurns second;
-  first.turn = [&second] { EXPECT_FALSE(StandIn::Owe(second)); };
-  StandIn stand_in;
-  EXPECT_TRUE(StandIn::Owe(first));
-  EXPECT_FALSE(StandIn::Owe(second));
+TEST(InlineExecutor, SchedulesNoSecondRunnerAndNothingDuringATurn) {
+  TestRunner first;
+  TestRunner second;
+  first.turn = [&second] { EXPECT_FALSE(InlineExecutor::TrySchedule(second)); };
+  InlineExecutor executor;
+  EXPECT_TRUE(InlineExecutor::TrySchedule(first));
+  EXPECT_FALSE(InlineExecutor::TrySchedule(second));
 }
 
 // An inbox with its consumer, whose ticks are the parameter apart. With an hour, a lost wake-up shows.
-class StandInAtInbox : public testing::TestWithParam<Clock::duration> {
+class InlineExecutorAtInbox : public testing::TestWithParam<Clock::duration> {
  protected:
   static constexpr std::size_t kProducers = 3;
   static constexpr std::uint64_t kEach = 2000;
 
-  StandInAtInbox() {
+  InlineExecutorAtInbox() {
     turns_.turn = [this] {
       const std::optional<Inbox::Batch> batch = inbox_.MaybeBeginTurn();
       if (!batch) return;
@@ -83,8 +83,8 @@ class StandInAtInbox : public testing::TestWithParam<Clock::duration> {
   void Produce(std::size_t producer) {
     for (std::uint64_t sent = 0; sent < kEach; ++sent) {
       {
-        std::optional<StandIn> stand_in;
-        if (sent % 4 != 0) stand_in.emplace();
+        std::optional<InlineExecutor> executor;
+        if (sent % 4 != 0) executor.emplace();
         inbox_.Add(event::Applied{.index = Index{producer}});
       }
       const auto delivered = [&] { return delivered_[producer] > sent; };
@@ -92,7 +92,7 @@ class StandInAtInbox : public testing::TestWithParam<Clock::duration> {
     }
   }
 
-  TestTurns turns_;
+  TestRunner turns_;
   Inbox inbox_{{}, &turns_};
   std::atomic<int> in_turn_ = 0;
   absl::Mutex mu_;
@@ -100,7 +100,7 @@ class StandInAtInbox : public testing::TestWithParam<Clock::duration> {
   std::uint64_t all_ = 0;  // Of whoever has the turn: the thread sanitizer checks that.
 };
 
-TEST_P(StandInAtInbox, OneHasTheTurnAndNothingIsLeftLying) {
+TEST_P(InlineExecutorAtInbox, TurnsAreExclusiveAndLoseNoInput) {
   std::atomic<bool> over = false;
   std::thread consumer([&] {
     while (!over) Turn(inbox_.Take(Clock::now() + GetParam()));
@@ -115,7 +115,7 @@ TEST_P(StandInAtInbox, OneHasTheTurnAndNothingIsLeftLying) {
   EXPECT_EQ(all_, kProducers * kEach);
 }
 
-INSTANTIATE_TEST_SUITE_P(Ticks, StandInAtInbox,
+INSTANTIATE_TEST_SUITE_P(Ticks, InlineExecutorAtInbox,
                          testing::Values(std::chrono::microseconds(20), std::chrono::hours(1)),
                          [](const auto& info) { return info.index == 0 ? "Often" : "Never"; });
 

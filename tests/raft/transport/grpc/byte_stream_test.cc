@@ -68,7 +68,7 @@ class Deaf final : public StreamEvents {
 };
 
 // The same connection: a peer that was frozen finds messages, and behind them the end.
-TEST(ByteStream, EndsThoughMessagesWaitThatNobodyReads) {
+TEST(ByteStream, EndsDespiteUnreadMessages) {
   Talker talker;
   CompletionLoop loop("test");
   grpc::ServerBuilder builder;

@@ -20,10 +20,10 @@ using testing::RandomContent;
 using testing::RawCall;
 using testing::Recorder;
 using testing::SnapshotContent;
-using testing::SnapshotShelf;
+using testing::SnapshotStaging;
 using testing::TestMember;
 using Seen = Recorder::Seen;
-using Progress = SnapshotShelf::Progress;
+using Progress = SnapshotStaging::Progress;
 
 constexpr std::size_t kChunk = 1000;
 
@@ -36,12 +36,12 @@ std::vector<std::string> FilesOf(const SnapshotContent& content) {
 // Two members, connected; 1 has a snapshot, 2 has a shelf.
 struct Pair {
   explicit Pair(SnapshotContent content_to_send,
-                SnapshotShelf::EmptyFiles empty_files = SnapshotShelf::EmptyFiles::kPassed)
-      : content(std::move(content_to_send)), shelf(empty_files) {
+                SnapshotStaging::EmptyFiles empty_files = SnapshotStaging::EmptyFiles::kPassed)
+      : content(std::move(content_to_send)), staging(empty_files) {
     sender.options.snapshot_chunk_bytes = kChunk;
     sender.options.snapshot_retry_pause = std::chrono::milliseconds(1);
     sender.hooks.open_snapshot = Opens(content);
-    receiver.hooks.receive_snapshot = shelf.Receives();
+    receiver.hooks.receive_snapshot = staging.Receives();
   }
 
   // What SendSnapshot() was answered.
@@ -56,7 +56,7 @@ struct Pair {
   }
 
   SnapshotContent content;
-  SnapshotShelf shelf;
+  SnapshotStaging staging;
   TestMember sender{1};
   TestMember receiver{2};
 };
@@ -90,7 +90,7 @@ TEST(SnapshotCodec, EveryFlippedBitAndTruncationIsFound) {
   }
 }
 
-TEST(SnapshotCodec, PartsComeBackAsTheyWere) {
+TEST(SnapshotCodec, PartsRoundTrip) {
   Rng rng(2);
   const SnapshotBegin begin{.hello = {.cluster = ClusterId{1},
                                       .member = NodeId{2},
@@ -113,11 +113,12 @@ TEST(SnapshotCodec, PartsComeBackAsTheyWere) {
 }
 
 TEST(Snapshot, ArrivesWhole) {
-  for (const auto empty_files : {SnapshotShelf::EmptyFiles::kPassed, SnapshotShelf::EmptyFiles::kWaitedFor}) {
+  for (const auto empty_files :
+       {SnapshotStaging::EmptyFiles::kPassed, SnapshotStaging::EmptyFiles::kWaitedFor}) {
     Pair pair(RandomContent({0, 10 * kChunk, 0, 0, 1, kChunk, kChunk + 1, 0}), empty_files);
     Connect({&pair.sender, &pair.receiver});
     EXPECT_EQ(pair.Send(Term{5}), Index{1234}) << pair.sender.recorder.notices();
-    EXPECT_EQ(pair.shelf.files(), FilesOf(pair.content));
+    EXPECT_EQ(pair.staging.files(), FilesOf(pair.content));
     pair.receiver.recorder.With([&](const Seen& seen) {
       ASSERT_EQ(seen.arrived.size(), 1u);
       EXPECT_EQ(seen.arrived[0].from, pair.sender.id());
@@ -136,26 +137,26 @@ TEST(Snapshot, AnEmptyOneArrives) {
 }
 
 TEST(Snapshot, TheHigherIdCanSendToTheLower) {
-  SnapshotShelf shelf;
+  SnapshotStaging staging;
   Pair pair(RandomContent({5 * kChunk}));
   pair.receiver.hooks.open_snapshot = Opens(pair.content);
-  pair.sender.hooks.receive_snapshot = shelf.Receives();
+  pair.sender.hooks.receive_snapshot = staging.Receives();
   Connect({&pair.sender, &pair.receiver});
   pair.receiver.transport->SendSnapshot(pair.sender.id(), Term{5});
   EXPECT_TRUE(pair.receiver.recorder.WaitFor([](const Seen& seen) { return seen.sent.size() == 1; }));
-  EXPECT_EQ(shelf.files(), FilesOf(pair.content));
+  EXPECT_EQ(staging.files(), FilesOf(pair.content));
 }
 
-TEST(Snapshot, GoesOnWhereItStoodAfterABreakAtEveryChunk) {
+TEST(Snapshot, ResumesAfterABreakAtEveryChunk) {
   constexpr int kChunks = 3 + 1 + 3;
   for (int broken = 0; broken < kChunks; ++broken) {
     Pair pair(RandomContent({3 * kChunk, 10, 2 * kChunk + 1}));
     Connect({&pair.sender, &pair.receiver});
-    pair.shelf.BreakAt(broken);
+    pair.staging.BreakAt(broken);
     EXPECT_EQ(pair.Send(), Index{1234}) << pair.sender.recorder.notices();
-    EXPECT_EQ(pair.shelf.files(), FilesOf(pair.content));
-    EXPECT_EQ(pair.shelf.begun(), 2) << "broken at " << broken;
-    EXPECT_EQ(pair.shelf.writes(), kChunks);  // No chunk was written twice.
+    EXPECT_EQ(pair.staging.files(), FilesOf(pair.content));
+    EXPECT_EQ(pair.staging.begun(), 2) << "broken at " << broken;
+    EXPECT_EQ(pair.staging.writes(), kChunks);  // No chunk was written twice.
     for (const std::string_view once : {"sending member 2 the", "sent member 2 the snapshot at index 1234"}) {
       EXPECT_EQ(pair.sender.recorder.With([&](const Seen& seen) { return seen.NoticesWith(once); }), 1);
     }
@@ -166,21 +167,21 @@ TEST(Snapshot, GoesOnWhereItStoodAfterABreakAtEveryChunk) {
   }
 }
 
-TEST(Snapshot, GoesOnAfterTheReceiverWasRestarted) {
+TEST(Snapshot, ResumesAfterTheReceiverRestarts) {
   Pair pair(RandomContent({40 * kChunk}));
   pair.sender.options.snapshot_bytes_per_second = 200 * kChunk;
   pair.sender.options.snapshot_attempts = 1000;
   Connect({&pair.sender, &pair.receiver});
   pair.sender.transport->SendSnapshot(pair.receiver.id(), Term{5});
-  ASSERT_TRUE(pair.shelf.WaitFor([](const Progress& now) { return now.writes >= 5; }));
+  ASSERT_TRUE(pair.staging.WaitFor([](const Progress& now) { return now.writes >= 5; }));
   pair.receiver.Stop();
-  EXPECT_FALSE(pair.shelf.open());
+  EXPECT_FALSE(pair.staging.open());
   ASSERT_TRUE(pair.receiver.Start().ok());
   pair.receiver.transport->SetPeers({pair.sender.AsPeer()});
   EXPECT_TRUE(pair.sender.recorder.WaitFor([](const Seen& seen) { return seen.sent.size() == 1; }));
   EXPECT_EQ(pair.sender.recorder.With([](const Seen& seen) { return seen.sent[0].second; }), Index{1234});
-  EXPECT_EQ(pair.shelf.files(), FilesOf(pair.content));
-  EXPECT_EQ(pair.shelf.writes(), 40);
+  EXPECT_EQ(pair.staging.files(), FilesOf(pair.content));
+  EXPECT_EQ(pair.staging.writes(), 40);
   EXPECT_GE(pair.sender.transport->stats().snapshots.send_resumes, 1u);
 }
 
@@ -201,25 +202,25 @@ TEST(Snapshot, IsGivenUpAfterAttemptsWithoutProgress) {
 // Chunks leave each time, and none of them is kept.
 TEST(Snapshot, IsGivenUpWhenTheReceiverStandsStill) {
   Pair pair(RandomContent({10 * kChunk}));
-  pair.shelf.FailFrom(4);
+  pair.staging.FailFrom(4);
   Connect({&pair.sender, &pair.receiver});
   EXPECT_EQ(pair.Send(), std::nullopt);
-  EXPECT_EQ(pair.shelf.writes(), 4);
+  EXPECT_EQ(pair.staging.writes(), 4);
   // The one that came so far, and the attempts at that place.
-  EXPECT_EQ(pair.shelf.begun(), 1 + pair.sender.options.snapshot_attempts);
+  EXPECT_EQ(pair.staging.begun(), 1 + pair.sender.options.snapshot_attempts);
   EXPECT_EQ(pair.sender.recorder.With([](const Seen& seen) { return seen.NoticesWith("no room"); }), 1);
 }
 
-TEST(Snapshot, ACancelledOneIsAnsweredOnce) {
+TEST(Snapshot, ACancelledTransferCompletesOnce) {
   Pair pair(RandomContent({1000 * kChunk}));
   pair.sender.options.snapshot_bytes_per_second = 200 * kChunk;
   Connect({&pair.sender, &pair.receiver});
   pair.sender.transport->SendSnapshot(pair.receiver.id(), Term{5});
-  ASSERT_TRUE(pair.shelf.WaitFor([](const Progress& now) { return now.writes >= 3; }));
+  ASSERT_TRUE(pair.staging.WaitFor([](const Progress& now) { return now.writes >= 3; }));
   pair.sender.transport->CancelSnapshot(pair.receiver.id());
   pair.sender.transport->CancelSnapshot(pair.receiver.id());
   EXPECT_TRUE(pair.sender.recorder.WaitFor([](const Seen& seen) { return seen.sent.size() == 1; }));
-  EXPECT_TRUE(pair.shelf.WaitFor([](const Progress& now) { return !now.open; }));
+  EXPECT_TRUE(pair.staging.WaitFor([](const Progress& now) { return !now.open; }));
   // With nothing under way there is nothing to answer.
   pair.sender.transport->CancelSnapshot(pair.receiver.id());
   pair.sender.transport->SendSnapshot(NodeId{9}, Term{5});
@@ -229,7 +230,7 @@ TEST(Snapshot, ACancelledOneIsAnsweredOnce) {
   EXPECT_EQ(pair.sender.recorder.With([](const Seen& seen) { return seen.sent; }), both);
 }
 
-TEST(Snapshot, OneThatIsCancelledAtOnceIsAnsweredOnce) {
+TEST(Snapshot, AnImmediatelyCancelledTransferCompletesOnce) {
   Pair pair(RandomContent({kChunk}));
   Connect({&pair.sender, &pair.receiver});
   constexpr std::size_t kTimes = 100;
@@ -244,8 +245,8 @@ TEST(Snapshot, OneThatIsCancelledAtOnceIsAnsweredOnce) {
 }
 
 TEST(Snapshot, OneThatWaitsForItsTurnCanBeCancelled) {
-  SnapshotShelf shelf_b;
-  SnapshotShelf shelf_c;
+  SnapshotStaging shelf_b;
+  SnapshotStaging shelf_c;
   TestMember sender(1);
   TestMember b(2);
   TestMember c(3);
@@ -260,7 +261,7 @@ TEST(Snapshot, OneThatWaitsForItsTurnCanBeCancelled) {
   sender.transport->CancelSnapshot(c.id());
   EXPECT_TRUE(sender.recorder.WaitFor([](const Seen& seen) { return seen.sent.size() == 1; }));
   EXPECT_EQ(sender.recorder.With([](const Seen& seen) { return seen.sent[0].first; }), c.id());
-  shelf_b.LetGo();
+  shelf_b.Release();
   EXPECT_TRUE(sender.recorder.WaitFor([](const Seen& seen) { return seen.sent.size() == 2; }));
   EXPECT_EQ(sender.recorder.With([](const Seen& seen) { return seen.sent[1].second; }), Index{1234});
   EXPECT_EQ(shelf_c.begun(), 0);
@@ -269,7 +270,7 @@ TEST(Snapshot, OneThatWaitsForItsTurnCanBeCancelled) {
 TEST(Snapshot, ASilentReceiverIsGivenUp) {
   const testing::RawServer silent;  // Takes the connection, and then nothing.
   TestMember sender(1);
-  sender.options.snapshot_silence = std::chrono::milliseconds(50);
+  sender.options.snapshot_idle_timeout = std::chrono::milliseconds(50);
   sender.options.snapshot_attempts = 2;
   sender.options.snapshot_retry_pause = std::chrono::milliseconds(1);
   sender.hooks.open_snapshot = Opens(RandomContent({kChunk}));
@@ -284,38 +285,38 @@ TEST(Snapshot, AReceiverThatNeverFinishesIsGivenUp) {
   Pair pair(RandomContent({kChunk}));
   pair.sender.options.snapshot_finish_timeout = std::chrono::milliseconds(50);
   pair.sender.options.snapshot_attempts = 1;
-  pair.shelf.FinishTakes(absl::InfiniteDuration());
+  pair.staging.FinishTakes(absl::InfiniteDuration());
   Connect({&pair.sender, &pair.receiver});
   EXPECT_EQ(pair.Send(), std::nullopt);
   EXPECT_EQ(pair.sender.recorder.With([](const Seen& seen) { return seen.NoticesWith("went idle"); }), 1);
-  pair.shelf.LetGo();
+  pair.staging.Release();
 }
 
 // The time is the subject here and in the next one, so they take it; a second is far more than anything else
 // on the way needs.
-TEST(Snapshot, AFinalCheckMayTakeLongerThanASilence) {
+TEST(Snapshot, VerificationMayExceedTheIdleTimeout) {
   Pair pair(RandomContent({kChunk}));
-  pair.sender.options.snapshot_silence = std::chrono::seconds(1);
-  pair.receiver.options.snapshot_silence = std::chrono::seconds(1);
-  pair.shelf.FinishTakes(absl::Seconds(3));
+  pair.sender.options.snapshot_idle_timeout = std::chrono::seconds(1);
+  pair.receiver.options.snapshot_idle_timeout = std::chrono::seconds(1);
+  pair.staging.FinishTakes(absl::Seconds(3));
   Connect({&pair.sender, &pair.receiver});
   EXPECT_EQ(pair.Send(), Index{1234}) << pair.sender.recorder.notices();
-  EXPECT_EQ(pair.shelf.begun(), 1);
+  EXPECT_EQ(pair.staging.begun(), 1);
 }
 
 // One chunk would take the allowance of twice the silence.
-TEST(Snapshot, AThrottledSenderIsNotSilent) {
+TEST(Snapshot, AThrottledSenderDoesNotTimeOut) {
   Pair pair(RandomContent({kChunk}));
-  pair.sender.options.snapshot_silence = std::chrono::seconds(1);
-  pair.receiver.options.snapshot_silence = std::chrono::seconds(1);
+  pair.sender.options.snapshot_idle_timeout = std::chrono::seconds(1);
+  pair.receiver.options.snapshot_idle_timeout = std::chrono::seconds(1);
   pair.sender.options.snapshot_bytes_per_second = kChunk / 2;
   Connect({&pair.sender, &pair.receiver});
   EXPECT_EQ(pair.Send(), Index{1234}) << pair.sender.recorder.notices();
-  EXPECT_EQ(pair.shelf.begun(), 1);
-  EXPECT_EQ(pair.shelf.files(), FilesOf(pair.content));
+  EXPECT_EQ(pair.staging.begun(), 1);
+  EXPECT_EQ(pair.staging.files(), FilesOf(pair.content));
 }
 
-TEST(Snapshot, ThatCannotBeOpenedOrReadIsAnswered) {
+TEST(Snapshot, FailsIfItCannotBeOpenedOrRead) {
   Pair pair(RandomContent({5 * kChunk}));
   pair.sender.hooks.open_snapshot = Opens(pair.content, 2);
   Connect({&pair.sender, &pair.receiver});
@@ -330,7 +331,7 @@ TEST(Snapshot, ThatCannotBeOpenedOrReadIsAnswered) {
   EXPECT_EQ(pair.Send(), std::nullopt);
 }
 
-TEST(Snapshot, ToSomebodyWhoIsNoPeerIsAnswered) {
+TEST(Snapshot, FailsForAnUnknownPeer) {
   Pair pair(RandomContent({1}));
   Connect({&pair.sender, &pair.receiver});
   pair.sender.transport->SendSnapshot(NodeId{9}, Term{5});
@@ -338,7 +339,7 @@ TEST(Snapshot, ToSomebodyWhoIsNoPeerIsAnswered) {
   EXPECT_EQ(pair.sender.recorder.With([](const Seen& seen) { return seen.sent[0].second; }), std::nullopt);
 }
 
-TEST(Snapshot, OfAnotherClusterIsRefused) {
+TEST(Snapshot, OfAnotherClusterIsRejected) {
   Pair pair(RandomContent({1}));
   pair.sender.options.cluster = ClusterId{5};
   ASSERT_TRUE(pair.sender.Start().ok());
@@ -346,7 +347,7 @@ TEST(Snapshot, OfAnotherClusterIsRefused) {
   pair.sender.transport->SetPeers({pair.receiver.AsPeer()});
   pair.receiver.transport->SetPeers({pair.sender.AsPeer()});
   EXPECT_EQ(pair.Send(), std::nullopt);
-  EXPECT_EQ(pair.shelf.begun(), 0);
+  EXPECT_EQ(pair.staging.begun(), 0);
   EXPECT_GE(pair.receiver.recorder.With([](const Seen& seen) { return seen.NoticesWith("cluster 5"); }), 1);
 }
 
@@ -354,9 +355,9 @@ TEST(Snapshot, HoldsUpNeitherMessagesNorMemory) {
   Pair pair(RandomContent({64 << 20}));
   pair.sender.options.snapshot_chunk_bytes = 256 << 10;
   Connect({&pair.sender, &pair.receiver});
-  pair.shelf.Hold();
+  pair.staging.Hold();
   pair.sender.transport->SendSnapshot(pair.receiver.id(), Term{5});
-  ASSERT_TRUE(pair.shelf.WaitFor([](const Progress& now) { return now.begun == 1; }));
+  ASSERT_TRUE(pair.staging.WaitFor([](const Progress& now) { return now.begun == 1; }));
   for (std::uint64_t i = 1; i <= 100; ++i) {
     pair.sender.transport->Send(pair.receiver.id(), testing::Numbered(i, 10000));
     pair.sender.transport->Flush();
@@ -364,33 +365,33 @@ TEST(Snapshot, HoldsUpNeitherMessagesNorMemory) {
   EXPECT_TRUE(pair.receiver.recorder.WaitFor([](const Seen& seen) { return seen.messages.size() == 100; }));
   // A window of gRPC's and the kernel's buffers, but not the file.
   EXPECT_LT(pair.sender.transport->stats().snapshots.bytes_sent, 32u << 20);
-  pair.shelf.LetGo();
+  pair.staging.Release();
   EXPECT_TRUE(pair.sender.recorder.WaitFor([](const Seen& seen) { return seen.sent.size() == 1; }));
 }
 
 // The call of the second one arrives while the disk is busy with the first: whoever hears of it must not
 // wait.
-TEST(Snapshot, ASecondOneHoldsUpNobodyEither) {
-  SnapshotShelf shelf;
+TEST(Snapshot, ASecondTransferDoesNotDelayMessages) {
+  SnapshotStaging staging;
   TestMember receiver(1);  // With streams of its own, which the thread that hears of new calls serves.
   TestMember first(2);
   TestMember second(3);
-  receiver.hooks.receive_snapshot = shelf.Receives();
+  receiver.hooks.receive_snapshot = staging.Receives();
   for (TestMember* sender : {&first, &second}) {
     sender->options.snapshot_chunk_bytes = kChunk;
     sender->hooks.open_snapshot = Opens(RandomContent({100 * kChunk}));
   }
   Connect({&receiver, &first, &second});
-  shelf.Hold();
+  staging.Hold();
   first.transport->SendSnapshot(receiver.id(), Term{5});
-  ASSERT_TRUE(shelf.WaitFor([](const Progress& now) { return now.begun == 1; }));
+  ASSERT_TRUE(staging.WaitFor([](const Progress& now) { return now.begun == 1; }));
   second.transport->SendSnapshot(receiver.id(), Term{6});
   for (std::uint64_t i = 1; i <= 300; ++i) {  // One after the other: the call comes meanwhile.
     first.transport->Send(receiver.id(), testing::Numbered(i));
     first.transport->Flush();
     ASSERT_TRUE(receiver.recorder.WaitFor([i](const Seen& seen) { return seen.messages.size() == i; }));
   }
-  shelf.LetGo();
+  staging.Release();
   EXPECT_TRUE(second.recorder.WaitFor([](const Seen& seen) { return seen.sent.size() == 1; }));
 }
 
@@ -404,8 +405,8 @@ TEST(Snapshot, TheRateIsLimited) {
 }
 
 TEST(Snapshot, MoreThanAllowedWaitForTheirTurn) {
-  SnapshotShelf shelf_b;
-  SnapshotShelf shelf_c;
+  SnapshotStaging shelf_b;
+  SnapshotStaging shelf_c;
   TestMember sender(1);
   TestMember b(2);
   TestMember c(3);
@@ -418,7 +419,7 @@ TEST(Snapshot, MoreThanAllowedWaitForTheirTurn) {
   sender.transport->SendSnapshot(b.id(), Term{5});
   ASSERT_TRUE(shelf_b.WaitFor([](const Progress& now) { return now.begun == 1; }));
   sender.transport->SendSnapshot(c.id(), Term{5});
-  shelf_b.LetGo();
+  shelf_b.Release();
   EXPECT_TRUE(sender.recorder.WaitFor([](const Seen& seen) { return seen.sent.size() == 2; }));
   EXPECT_EQ(sender.recorder.With([](const Seen& seen) { return seen.sent[0].first; }), b.id());
   EXPECT_EQ(shelf_c.writes(), 1);
@@ -429,7 +430,7 @@ TEST(Snapshot, TheSecondCallForAPeerReplacesTheFirst) {
   pair.sender.options.snapshot_bytes_per_second = 200 * kChunk;
   Connect({&pair.sender, &pair.receiver});
   pair.sender.transport->SendSnapshot(pair.receiver.id(), Term{5});
-  ASSERT_TRUE(pair.shelf.WaitFor([](const Progress& now) { return now.writes >= 3; }));
+  ASSERT_TRUE(pair.staging.WaitFor([](const Progress& now) { return now.writes >= 3; }));
   pair.sender.transport->SendSnapshot(pair.receiver.id(), Term{6});
   EXPECT_TRUE(pair.receiver.recorder.WaitFor([](const Seen& seen) { return !seen.arrived.empty(); }));
   EXPECT_TRUE(pair.sender.recorder.WaitFor([](const Seen& seen) { return !seen.sent.empty(); }));
@@ -443,9 +444,9 @@ TEST(Snapshot, StopsInTheMiddle) {
   pair.sender.options.snapshot_bytes_per_second = 100 * kChunk;
   Connect({&pair.sender, &pair.receiver});
   pair.sender.transport->SendSnapshot(pair.receiver.id(), Term{5});
-  ASSERT_TRUE(pair.shelf.WaitFor([](const Progress& now) { return now.writes >= 2; }));
+  ASSERT_TRUE(pair.staging.WaitFor([](const Progress& now) { return now.writes >= 2; }));
   pair.sender.Stop();
-  EXPECT_TRUE(pair.shelf.WaitFor(
+  EXPECT_TRUE(pair.staging.WaitFor(
       [](const Progress& now) { return !now.open; }));  // The receiver lets go of its sink.
   pair.receiver.Stop();
   EXPECT_TRUE(pair.sender.recorder.With([](const Seen& seen) { return seen.sent.empty(); }));
@@ -454,7 +455,7 @@ TEST(Snapshot, StopsInTheMiddle) {
 // A sender written by hand.
 class RawSnapshot : public ::testing::Test {
  protected:
-  RawSnapshot() { receiver.hooks.receive_snapshot = shelf.Receives(); }
+  RawSnapshot() { receiver.hooks.receive_snapshot = staging.Receives(); }
 
   void SetUp() override {
     ASSERT_TRUE(receiver.Start().ok());
@@ -484,11 +485,11 @@ class RawSnapshot : public ::testing::Test {
   }
 
   const SnapshotContent content = RandomContent({2 * kChunk});
-  SnapshotShelf shelf;
+  SnapshotStaging staging;
   TestMember receiver{2};
 };
 
-TEST_F(RawSnapshot, ADamagedChunkIsRefusedAndNotWritten) {
+TEST_F(RawSnapshot, ADamagedChunkIsRejectedAndNotWritten) {
   RawCall call(receiver.port(), testing::kSnapshotMethod);
   ASSERT_TRUE(call.Write(EncodeSnapshotPart(Begin())));
   ASSERT_TRUE(call.Read());
@@ -497,20 +498,20 @@ TEST_F(RawSnapshot, ADamagedChunkIsRefusedAndNotWritten) {
   damaged[damaged.size() - 10] = static_cast<char>(damaged[damaged.size() - 10] ^ 1);
   call.Write(damaged);
   EXPECT_EQ(EndOf(call), grpc::StatusCode::DATA_LOSS);
-  EXPECT_EQ(shelf.writes(), 1);
-  EXPECT_TRUE(shelf.WaitFor([](const Progress& now) { return !now.open; }));
+  EXPECT_EQ(staging.writes(), 1);
+  EXPECT_TRUE(staging.WaitFor([](const Progress& now) { return !now.open; }));
 }
 
-TEST_F(RawSnapshot, AChunkOutOfPlaceIsRefused) {
+TEST_F(RawSnapshot, AChunkOutOfPlaceIsRejected) {
   RawCall call(receiver.port(), testing::kSnapshotMethod);
   ASSERT_TRUE(call.Write(EncodeSnapshotPart(Begin())));
   ASSERT_TRUE(call.Read());
   call.Write(EncodeSnapshotPart(Chunk(1, kChunk)));
   EXPECT_EQ(EndOf(call), grpc::StatusCode::ABORTED);
-  EXPECT_EQ(shelf.writes(), 0);
+  EXPECT_EQ(staging.writes(), 0);
 }
 
-TEST_F(RawSnapshot, AnEndThatComesTooEarlyIsRefused) {
+TEST_F(RawSnapshot, AnEndThatComesTooEarlyIsRejected) {
   RawCall call(receiver.port(), testing::kSnapshotMethod);
   ASSERT_TRUE(call.Write(EncodeSnapshotPart(Begin())));
   ASSERT_TRUE(call.Read());
@@ -520,9 +521,9 @@ TEST_F(RawSnapshot, AnEndThatComesTooEarlyIsRefused) {
   EXPECT_TRUE(receiver.recorder.With([](const Seen& seen) { return seen.arrived.empty(); }));
 }
 
-TEST_F(RawSnapshot, ASilentSenderIsCutOff) {
+TEST_F(RawSnapshot, AnIdleSenderTimesOut) {
   receiver.Stop();
-  receiver.options.snapshot_silence = std::chrono::milliseconds(50);
+  receiver.options.snapshot_idle_timeout = std::chrono::milliseconds(50);
   SetUp();
   RawCall call(receiver.port(), testing::kSnapshotMethod);
   ASSERT_TRUE(call.Write(EncodeSnapshotPart(Begin())));
@@ -530,8 +531,8 @@ TEST_F(RawSnapshot, ASilentSenderIsCutOff) {
   ASSERT_TRUE(call.Write(EncodeSnapshotPart(Chunk(0, kChunk))));
   EXPECT_TRUE(receiver.recorder.WaitFor([](const Seen& seen) { return seen.NoticesWith("went idle") == 1; }));
   EXPECT_FALSE(call.Read());
-  EXPECT_TRUE(shelf.WaitFor([](const Progress& now) { return !now.open; }));  // The next one may have it.
-  EXPECT_EQ(shelf.writes(), 1);
+  EXPECT_TRUE(staging.WaitFor([](const Progress& now) { return !now.open; }));  // The next one may have it.
+  EXPECT_EQ(staging.writes(), 1);
 }
 
 TEST_F(RawSnapshot, NothingBeforeTheBeginning) {
@@ -540,7 +541,7 @@ TEST_F(RawSnapshot, NothingBeforeTheBeginning) {
     call.Write(EncodeSnapshotPart(part));
     EXPECT_EQ(EndOf(call), grpc::StatusCode::FAILED_PRECONDITION);
   }
-  EXPECT_EQ(shelf.begun(), 0);
+  EXPECT_EQ(staging.begun(), 0);
 }
 
 TEST_F(RawSnapshot, ALaterTermTakesThePlaceOfAnEarlierOne) {
@@ -555,7 +556,7 @@ TEST_F(RawSnapshot, ALaterTermTakesThePlaceOfAnEarlierOne) {
   old_again.Write(EncodeSnapshotPart(Begin(1, 5)));
   EXPECT_EQ(EndOf(old_again), grpc::StatusCode::ABORTED);
   EXPECT_TRUE(new_leader.Write(EncodeSnapshotPart(Chunk(0, kChunk))));
-  EXPECT_TRUE(shelf.WaitFor([](const Progress& now) { return now.writes == 1; }));
+  EXPECT_TRUE(staging.WaitFor([](const Progress& now) { return now.writes == 1; }));
 }
 
 }  // namespace

@@ -7,7 +7,7 @@ namespace {
 
 TEST(StateVerdict, EqualMembers) {
   const StateVerdict verdict =
-      JudgeStates({{.endpoint = "a", .digest = 1, .hash = 2}, {.endpoint = "b", .digest = 1, .hash = 2}});
+      CompareStates({{.endpoint = "a", .digest = 1, .hash = 2}, {.endpoint = "b", .digest = 1, .hash = 2}});
   EXPECT_TRUE(verdict.equal);
   EXPECT_FALSE(verdict.damaged);
   EXPECT_EQ(verdict.text,
@@ -15,10 +15,10 @@ TEST(StateVerdict, EqualMembers) {
             "b: digest 0000000000000001, history 00000002; as the others\n");
 }
 
-TEST(StateVerdict, TheMajorityIsRight) {
-  const StateVerdict verdict = JudgeStates({{.endpoint = "a", .digest = 1, .hash = 2},
-                                            {.endpoint = "b", .digest = 3, .hash = 2},
-                                            {.endpoint = "c", .digest = 1, .hash = 2}});
+TEST(StateVerdict, BlamesTheMinority) {
+  const StateVerdict verdict = CompareStates({{.endpoint = "a", .digest = 1, .hash = 2},
+                                              {.endpoint = "b", .digest = 3, .hash = 2},
+                                              {.endpoint = "c", .digest = 1, .hash = 2}});
   EXPECT_TRUE(verdict.damaged);
   EXPECT_NE(verdict.text.find("b: digest 0000000000000003, history 00000002; its digest differs from that of "
                               "the majority\n"),
@@ -30,25 +30,25 @@ TEST(StateVerdict, TheMajorityIsRight) {
 
 TEST(StateVerdict, OneAgainstOneNamesBoth) {
   const StateVerdict verdict =
-      JudgeStates({{.endpoint = "a", .digest = 1, .hash = 2}, {.endpoint = "b", .digest = 1, .hash = 3}});
+      CompareStates({{.endpoint = "a", .digest = 1, .hash = 2}, {.endpoint = "b", .digest = 1, .hash = 3}});
   EXPECT_TRUE(verdict.damaged);
   EXPECT_EQ(verdict.text.find("as the others"), std::string::npos) << verdict.text;
 }
 
-TEST(StateVerdict, WhoDidNotAnswerIsNoDamageAndNoSuccess) {
-  const StateVerdict verdict = JudgeStates({{.endpoint = "a", .digest = 1, .hash = 2},
-                                            {.endpoint = "b", .failure = "cannot connect"},
-                                            {.endpoint = "c", .digest = 1, .hash = 2}});
+TEST(StateVerdict, AnUnreachableMemberIsNeitherDamagedNorEqual) {
+  const StateVerdict verdict = CompareStates({{.endpoint = "a", .digest = 1, .hash = 2},
+                                              {.endpoint = "b", .failure = "cannot connect"},
+                                              {.endpoint = "c", .digest = 1, .hash = 2}});
   EXPECT_FALSE(verdict.equal);
   EXPECT_FALSE(verdict.damaged);
 }
 
-TEST(StateVerdict, WhatIsUnknownIsNotEqual) {
+TEST(StateVerdict, AMissingValueIsNotEqual) {
   const MemberState whole{.endpoint = "a", .digest = 1, .hash = 2};
-  EXPECT_FALSE(JudgeStates({whole, {.endpoint = "b", .hash = 2}}).equal);
-  EXPECT_FALSE(JudgeStates({whole, {.endpoint = "b", .digest = 1}}).equal);
-  EXPECT_FALSE(JudgeStates({whole, {.endpoint = "b"}}).damaged);
-  EXPECT_TRUE(JudgeStates({whole, {.endpoint = "b", .digest = 1, .learner = true}}).equal);
+  EXPECT_FALSE(CompareStates({whole, {.endpoint = "b", .hash = 2}}).equal);
+  EXPECT_FALSE(CompareStates({whole, {.endpoint = "b", .digest = 1}}).equal);
+  EXPECT_FALSE(CompareStates({whole, {.endpoint = "b"}}).damaged);
+  EXPECT_TRUE(CompareStates({whole, {.endpoint = "b", .digest = 1, .learner = true}}).equal);
 }
 
 }  // namespace

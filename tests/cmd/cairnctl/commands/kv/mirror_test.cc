@@ -38,7 +38,7 @@ struct MirrorTest : ::testing::Test {
   kv::client::Client destination{destination_cluster.endpoints()};
 };
 
-TEST_F(MirrorTest, CopiesWhatIsThereUnderAnotherPrefixAndLeavesTheRestAlone) {
+TEST_F(MirrorTest, CopiesOnlyThePrefixAndRewritesIt) {
   source_cluster.Put("a/1", "x");
   source_cluster.Put("a/2", "y");
   source_cluster.Put("b/1", "z");
@@ -78,7 +78,7 @@ TEST_F(MirrorTest, FromARevisionOnCopiesOnlyChanges) {
   EXPECT_EQ(destination_cluster.KeysFrom(""), (Keys{"b", "c"}));
 }
 
-TEST_F(MirrorTest, EndsWhenTheHistoryItNeedsIsGone) {
+TEST_F(MirrorTest, FailsIfTheRevisionIsCompacted) {
   source_cluster.Put("a", "1");
   source_cluster.Put("a", "2");
   source_cluster.Compact(3);
@@ -87,7 +87,7 @@ TEST_F(MirrorTest, EndsWhenTheHistoryItNeedsIsGone) {
   EXPECT_EQ(MessageOf(end), "etcdserver: mvcc: required revision has been compacted");
 }
 
-TEST_F(MirrorTest, EndsWithTheRefusalOfTheDestination) {
+TEST_F(MirrorTest, EndsWithTheRejectionOfTheDestination) {
   source_cluster.Put("a", "1");
   destination_cluster.FailWith(0, {grpc::StatusCode::INVALID_ARGUMENT, "refused"});
   const absl::Status end = Mirror(source, destination, {}).Run([](std::int64_t) { return absl::OkStatus(); });

@@ -61,7 +61,7 @@ TEST(Requests, GetBoundsTheRevisionsOfKeys) {
   EXPECT_EQ(open->min_create_revision(), 0);
 }
 
-TEST(Requests, GetRefusesBoundsThatNoKeyCanMeet) {
+TEST(Requests, GetRejectsBoundsThatNoKeyCanMeet) {
   GetFlags flags;
   flags.min_mod_revision = 6;
   flags.max_mod_revision = 5;
@@ -73,7 +73,7 @@ TEST(Requests, GetRefusesBoundsThatNoKeyCanMeet) {
   EXPECT_EQ(ExitCodeOf(flags.Request({"a"}).status()), kBadFeature);
 }
 
-TEST(Requests, MemberListAsksForAMajorityUnlessToldOtherwise) {
+TEST(Requests, MemberListIsLinearizableByDefault) {
   MemberListFlags flags;
   EXPECT_TRUE(flags.Request()->linearizable());
   flags.consistency = "s";
@@ -82,7 +82,7 @@ TEST(Requests, MemberListAsksForAMajorityUnlessToldOtherwise) {
   EXPECT_EQ(ExitCodeOf(flags.Request().status()), kBadFeature);
 }
 
-TEST(Requests, ExitCodesTellArgumentsFromFeatures) {
+TEST(Requests, ExitCodesDistinguishBadArgumentsFromBadFeatures) {
   GetFlags flags;
   EXPECT_EQ(ExitCodeOf(flags.Request({}).status()), kBadArguments);
   flags.order = "sideways";
@@ -128,7 +128,7 @@ TEST(WatchPlan, TheEnvironmentCanNameTheKey) {
   EXPECT_FALSE(MakeWatchPlan({}, Arguments({"x"}), {.key = "a", .range_end = ""}).ok());
 }
 
-TEST(WatchPlan, RefusesTooFewTooManyAndContradictions) {
+TEST(WatchPlan, RejectsTooFewTooManyAndContradictions) {
   EXPECT_FALSE(MakeWatchPlan({}, Arguments({}), {}).ok());
   EXPECT_FALSE(MakeWatchPlan({}, Arguments({"a", "b", "c"}), {}).ok());
   WatchFlags prefix;

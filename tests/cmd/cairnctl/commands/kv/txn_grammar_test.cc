@@ -56,7 +56,7 @@ TEST(Comparison, OfALeaseSetsNothingButTheLease) {
   EXPECT_FALSE(ParseComparison(R"(lease("k") = "not hexadecimal")").ok());
 }
 
-TEST(Comparison, RefusalsQuoteTheLineAndExitAsBadInput) {
+TEST(Comparison, RejectionsQuoteTheLineAndExitAsBadInput) {
   const auto error = [](const char* line) {
     const absl::Status status = ParseComparison(line).status();
     EXPECT_EQ(ExitCodeOf(status), kInvalidInput) << line;
@@ -81,7 +81,7 @@ TEST(Request, TakesTheFlagsOfTheCommands) {
   EXPECT_EQ(ParseRequest("del a c")->request_delete_range().range_end(), "c");
 }
 
-TEST(Request, RefusesWhatCannotBeRun) {
+TEST(Request, RejectsInvalidLines) {
   const auto error = [](const char* line) { return std::string(MessageOf(ParseRequest(line).status())); };
   EXPECT_EQ(error("put"), "invalid txn compare request: put");
   EXPECT_EQ(error("bogus x"), "invalid txn request: bogus x");
@@ -101,7 +101,7 @@ TEST(Txn, HasThreePartsThatEndWithAnEmptyLine) {
             (Words{"compares:", "success requests (get, put, del):", "failure requests (get, put, del):"}));
 }
 
-TEST(Txn, HalfATransactionIsNotRun) {
+TEST(Txn, RejectsTruncatedInput) {
   EXPECT_EQ(MessageOf(Read({R"(mod("a") > "0")", "", "put a 1"}).status()), "EOF");
   EXPECT_FALSE(Read({}).ok());
 }

@@ -14,7 +14,7 @@ TEST(LeaseArgument, IsInHexadecimal) {
   EXPECT_EQ(*LeaseArgument({"-7b"}, ""), -0x7b);
 }
 
-TEST(LeaseArgument, RefusalsAreEtcdctls) {
+TEST(LeaseArgument, ErrorsMatchEtcdctl) {
   for (const std::vector<std::string>& arguments :
        {std::vector<std::string>{}, std::vector<std::string>{"1", "2"}}) {
     const absl::Status status = LeaseArgument(arguments, "one, please").status();
@@ -27,7 +27,7 @@ TEST(LeaseArgument, RefusalsAreEtcdctls) {
   EXPECT_EQ(ExitCodeOf(status), kBadArguments);
 }
 
-TEST(FailedTo, KeepsWhatTheFailureKnows) {
+TEST(FailedTo, KeepsCodeAndPayloads) {
   const absl::Status why = kv::client::ToStatus({.code = absl::StatusCode::kNotFound,
                                                  .message = "etcdserver: requested lease not found",
                                                  .endpoint = "a:1",

@@ -25,7 +25,7 @@ pb::MemberAddResponse Added() {
 
 TEST(MemberPrinter, Changes) {
   const pb::MemberAddResponse added = Added();
-  const std::string sentence = MemberSentence(added.member().id(), "added to", added.header());
+  const std::string sentence = MemberMessage(added.member().id(), "added to", added.header());
   EXPECT_EQ(sentence, "Member 40b1a58b25ee520b added to cluster c38836f0d9bbd24f");
   EXPECT_EQ(MakePrinter({.format = "simple"})->MemberChange(sentence, added), sentence + "\n");
   EXPECT_EQ(MakePrinter({.format = "protobuf"})->MemberChange(sentence, added), added.SerializeAsString());
@@ -37,7 +37,7 @@ TEST(MemberPrinter, Changes) {
 }
 
 // Where etcdctl refuses, after the change, to show what became of it.
-TEST(MemberPrinter, ChangesAsFieldsAndAsATableAreTheMembersOfNow) {
+TEST(MemberPrinter, FieldsAndTableShowTheCurrentMembers) {
   const pb::MemberAddResponse added = Added();
   pb::MemberListResponse members;
   *members.mutable_header() = added.header();
@@ -81,7 +81,7 @@ TEST(NewMember, KeepsTheSchemeAndPortOfTheOldClientUrl) {
   EXPECT_NE(command.find("--listen-client-urls 'https://[::1]:4001' "), std::string::npos) << command;
 }
 
-TEST(NewMember, PlainNamesMeanThemselvesInAShell) {
+TEST(NewMember, PlainNamesNeedNoQuoting) {
   for (const char* name : {"n1", "rack-3.host_7", "N"}) EXPECT_TRUE(IsPlainName(name)) << name;
   for (const char* name : {"", "a b", "a=b", "a,b", "$(x)", "-n", "é"})
     EXPECT_FALSE(IsPlainName(name)) << name;
@@ -111,7 +111,7 @@ TEST(MemberArguments, ExactlyOneMemberIsNamed) {
   EXPECT_EQ(ExitCodeOf(MemberArgument({"1", "2"}).status()), kBadArguments);
 }
 
-TEST(MemberArguments, PeerUrlsAreCheckedBeforeAnythingIsAsked) {
+TEST(MemberArguments, PeerUrlsAreValidatedLocally) {
   EXPECT_EQ(*PeerUrls("http://a:1,http://b:2"), (std::vector<std::string>{"http://a:1", "http://b:2"}));
   EXPECT_EQ(ExitCodeOf(PeerUrls("").status()), kBadArguments);
   for (const char* good : {"http://a:1", "https://10.0.0.1:2380", "http://[::1]:2380", "unix://sock"}) {

@@ -45,11 +45,11 @@ class FakeMembers {
   }
 
   absl::StatusOr<ReplacePlan> Next(const std::string& old_member, const std::string& url,
-                                   bool answers = false) const {
-    return Replacement(old_member, url).Next(list, [answers](const pb::Member&) { return answers; });
+                                   bool healthy = false) const {
+    return ReplacePlanner(old_member, url).Next(list, [healthy](const pb::Member&) { return healthy; });
   }
-  std::string Refusal(const std::string& old_member, const std::string& url, bool answers = false) const {
-    return std::string(MessageOf(Next(old_member, url, answers).status()));
+  std::string Rejection(const std::string& old_member, const std::string& url, bool healthy = false) const {
+    return std::string(MessageOf(Next(old_member, url, healthy).status()));
   }
 
   pb::MemberListResponse list;
@@ -57,7 +57,7 @@ class FakeMembers {
 
 #define EXPECT_HAS(text, part) EXPECT_NE((text).find(part), std::string::npos) << (text)
 
-TEST(Replacement, GoesThroughItsStepsWhoeverAsks) {
+TEST(ReplacePlanner, DerivesEachStepFromTheMembership) {
   // By id and by name; each answer comes from a new object, as after kill -9.
   for (const std::string old_member : {"c3", "c"}) {
     FakeMembers members;
@@ -87,12 +87,12 @@ TEST(Replacement, GoesThroughItsStepsWhoeverAsks) {
   }
 }
 
-TEST(Replacement, TheNewMemberMayHaveTheUrlOfOneThatIsGone) {
+TEST(ReplacePlanner, TheNewMemberMayHaveTheUrlOfOneThatIsGone) {
   FakeMembers members;
   auto plan = members.Next("c3", kOldUrl);
   ASSERT_TRUE(plan.ok()) << plan.status();
   EXPECT_EQ(plan->step, ReplaceStep::kFreeUrl);
-  members[0xc3].set_peerurls(0, Replacement::ParkedUrl(plan->old_member));
+  members[0xc3].set_peerurls(0, ReplacePlanner::PlaceholderUrl(plan->old_member));
 
   plan = members.Next("c3", kOldUrl);
   ASSERT_TRUE(plan.ok()) << plan.status();
@@ -111,40 +111,40 @@ TEST(Replacement, TheNewMemberMayHaveTheUrlOfOneThatIsGone) {
   EXPECT_EQ(plan->step, ReplaceStep::kDone);
 }
 
-TEST(Replacement, AMemberThatAnswersKeepsItsUrl) {
+TEST(ReplacePlanner, AHealthyMemberKeepsItsUrl) {
   const FakeMembers members;
-  EXPECT_HAS(members.Refusal("c3", kOldUrl, /*healthy=*/true), "stop it first");
+  EXPECT_HAS(members.Rejection("c3", kOldUrl, /*healthy=*/true), "stop it first");
 }
 
-TEST(Replacement, ANameDoesNotTellTheMemberThatIsGoneFromTheOneThatCame) {
+TEST(ReplacePlanner, ANameIsAmbiguousIfTheUrlIsReused) {
   const FakeMembers members;
-  const std::string refusal = members.Refusal("c", kOldUrl);
-  EXPECT_HAS(refusal, "cairnctl member replace c3 http://old:2380");
+  const std::string rejection = members.Rejection("c", kOldUrl);
+  EXPECT_HAS(rejection, "cairnctl member replace c3 http://old:2380");
   const auto plan = members.Next("c", kOldUrl, /*healthy=*/true);
   ASSERT_TRUE(plan.ok()) << plan.status();
   EXPECT_EQ(plan->step, ReplaceStep::kDone);
 }
 
-TEST(Replacement, RefusesWhatCannotWork) {
+TEST(ReplacePlanner, RejectsImpossibleReplacements) {
   FakeMembers members;
-  EXPECT_HAS(members.Refusal("x", kNewUrl), "there is no member x, and none at http://new:2380");
-  EXPECT_HAS(members.Refusal("c3", "http://b:2380"), "belongs to b (b2), which votes already");
+  EXPECT_HAS(members.Rejection("x", kNewUrl), "there is no member x, and none at http://new:2380");
+  EXPECT_HAS(members.Rejection("c3", "http://b:2380"), "belongs to b (b2), which votes already");
 
   members.AddLearner(0xd4, "d", kNewUrl);
-  EXPECT_HAS(members.Refusal("d", "http://other:2380"), "d (d4) is a learner");
-  EXPECT_HAS(members.Refusal("d4", kNewUrl), "d (d4) is a learner");
+  EXPECT_HAS(members.Rejection("d", "http://other:2380"), "d (d4) is a learner");
+  EXPECT_HAS(members.Rejection("d4", kNewUrl), "d (d4) is a learner");
   // It may be a slip of the pen, so the learner does not get a vote unasked.
-  EXPECT_HAS(members.Refusal("x", kNewUrl), "`cairnctl member promote d4`");
+  EXPECT_HAS(members.Rejection("x", kNewUrl), "`cairnctl member promote d4`");
 
   members.Add(0xe5, "c", "http://e:2380");
-  EXPECT_HAS(members.Refusal("c", kNewUrl), "name the member to replace by its id");
+  EXPECT_HAS(members.Rejection("c", kNewUrl), "name the member to replace by its id");
   EXPECT_TRUE(members.Next("c3", kNewUrl).ok());
 }
 
-TEST(Replacement, WhatPassesWithTimeIsNoReasonToEnd) {
+TEST(ReplacePlanner, TransientErrorsAreRetryable) {
   using absl::StatusCode;
   const auto passes = [](StatusCode code, const char* message) {
-    return Replacement::PassesWithTime(absl::Status(code, message));
+    return ReplacePlanner::IsRetryable(absl::Status(code, message));
   };
   EXPECT_TRUE(passes(StatusCode::kUnavailable, "etcdserver: unhealthy cluster"));
   EXPECT_TRUE(passes(StatusCode::kDeadlineExceeded, "no answer within 5 s"));

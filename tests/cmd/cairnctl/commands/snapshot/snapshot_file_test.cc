@@ -43,7 +43,7 @@ class SnapshotFileTest : public testing::Test {
   const std::string path_ = directory_.path() + "/backup.db";
 };
 
-TEST_F(SnapshotFileTest, IsThereWhenItIsWhole) {
+TEST_F(SnapshotFileTest, AppearsOnlyWhenComplete) {
   for (const std::size_t bytes : {std::size_t{512}, std::size_t{3 << 20}}) {
     const absl::Status saved = Save(Whole(bytes));
     ASSERT_TRUE(saved.ok()) << saved;
@@ -52,7 +52,7 @@ TEST_F(SnapshotFileTest, IsThereWhenItIsWhole) {
   }
 }
 
-TEST_F(SnapshotFileTest, WhatWasThereStaysWhenItIsNot) {
+TEST_F(SnapshotFileTest, AFailedDownloadKeepsTheOldFile) {
   ASSERT_TRUE(Save(Whole(1024)).ok());
   std::string wrong = Whole(2 << 20);
   wrong[1 << 20] = 'y';

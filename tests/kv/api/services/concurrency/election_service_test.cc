@@ -91,7 +91,7 @@ class ElectionService : public ApiOnDatabase {
   std::unique_ptr<v3electionpb::Election::Stub> election_ = v3electionpb::Election::NewStub(channel_);
 };
 
-TEST_F(ElectionService, ACampaignAnswersWithTheLeaderKey) {
+TEST_F(ElectionService, CampaignReturnsTheLeaderKey) {
   GrantLease(0x1abc);
   const CampaignResponse response = Win("e", 0x1abc, "one");
   EXPECT_EQ(response.leader().name(), "e");
@@ -174,7 +174,7 @@ TEST_F(ElectionService, TheLeaderProclaims) {
   EXPECT_EQ(Stored("e/a").lease(), 0xa);
 }
 
-TEST_F(ElectionService, WhoHasLostItsPlaceDoesNotProclaim) {
+TEST_F(ElectionService, ProclaimFailsAfterTheKeyIsLost) {
   LeaderKey leader = Win("e", 0xa, "one").leader();
   leader.set_rev(1);
   ExpectStatus(Proclaim(leader, "two"), StatusCode::UNKNOWN, "election: not leader");
@@ -289,7 +289,7 @@ TEST_F(Observe, WaitsForALeader) {
   EXPECT_EQ(Next(), "e/b=one 7/7@7");
 }
 
-TEST_F(Observe, TellsOfTheSuccessor) {
+TEST_F(Observe, ReportsTheNextLeader) {
   const LeaderKey leader = Win("e", 0xa, "a1").leader();
   Start("e");
   EXPECT_EQ(Next(), "e/a=a1 2/2@2");
@@ -322,7 +322,7 @@ TEST_F(Observe, LeavesNoChangeOut) {
 }
 
 // Its client reads too slowly to be told everything; it is not told anything twice, or out of order.
-TEST_F(Observe, GoesOnWithThePresentWhenCompactionHasPassedItsPlace) {
+TEST_F(Observe, SkipsToTheCurrentLeaderAfterCompaction) {
   constexpr int kChanges = 64;  // More than fits all windows on the way.
   MustPut("e/a", "0");
   Start("e");
@@ -357,7 +357,7 @@ TEST_F(Observe, EndsWhenTheServerStops) {
   ExpectStatus(stream_->Finish(), StatusCode::UNAVAILABLE, "etcdserver: server stopped");
 }
 
-TEST_F(Observe, ThatAsksForALeaderOfTheClusterEndsWithoutOne) {
+TEST_F(Observe, RequireLeaderEndsWithoutARaftLeader) {
   context_.AddMetadata("hasleader", "true");
   Start("e");
   ASSERT_TRUE(AwaitWatches(1));

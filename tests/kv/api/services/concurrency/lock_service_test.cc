@@ -140,7 +140,7 @@ TEST_F(LockService, ACancelledWaiterLeavesNoKey) {
   EXPECT_TRUE(AwaitWaiters(0));
 }
 
-TEST_F(LockService, ACallThatIsCancelledWhileItsKeyIsOnItsWayLeavesNone) {
+TEST_F(LockService, CancellationDuringThePutLeavesNoKey) {
   LockFree("foo", 0xa);
   group_->Hold();
   const auto waiter = Lock("foo", 0xb);
@@ -173,7 +173,7 @@ TEST_F(LockService, TheLeaseThatWasGrantedForAWaiterEndsWithIt) {
       Eventually([&] { return KeysBelow("foo") == Keys{"foo/a"}; }));  // With the batch, a moment later.
 }
 
-TEST_F(LockService, WhoWaitedBehindACancelledWaiterStillWaits) {
+TEST_F(LockService, TheSuccessorOfACancelledWaiterKeepsWaiting) {
   LockFree("foo", 0xa);
   const auto second = Lock("foo", 0xb);
   ASSERT_TRUE(AwaitWaiters(1));
@@ -201,7 +201,7 @@ TEST_F(LockService, ACallThatFoundItsKeyLeavesItThere) {
   EXPECT_EQ(KeysBelow("foo"), Keys{"foo/b"});
 }
 
-TEST_F(LockService, AWaiterWhoseLeaseEndsIsToldSo) {
+TEST_F(LockService, AWaiterFailsWhenItsLeaseExpires) {
   LockFree("foo", 0xa);
   const auto waiter = Lock("foo", 0xb);
   ASSERT_TRUE(AwaitWaiters(1));
@@ -211,7 +211,7 @@ TEST_F(LockService, AWaiterWhoseLeaseEndsIsToldSo) {
 }
 
 // A new key of the same name has its place at the end of the queue: the call that waits does not own it.
-TEST_F(LockService, AKeyThatWasMadeAnewIsNotTheWaiters) {
+TEST_F(LockService, ARecreatedKeyDoesNotBelongToTheWaiter) {
   LockFree("foo", 0xa);
   const auto waiter = Lock("foo", 0xb);
   ASSERT_TRUE(AwaitWaiters(1));
@@ -313,7 +313,7 @@ TEST_F(LockService, ADrainIsNotHeldUpByAKeyThatCannotBeTakenBack) {
   server_->Shutdown();
 }
 
-TEST_F(LockService, ThatAsksForALeaderNeedsOne) {
+TEST_F(LockService, RequireLeaderFailsWithoutALeader) {
   LockFree("foo", 0xa);
   const auto ask = [](grpc::ClientContext& context) { context.AddMetadata("hasleader", "true"); };
   const auto waiter = Lock("foo", 0xb, ask);
