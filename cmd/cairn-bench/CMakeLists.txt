@@ -4,15 +4,15 @@ cairn_page_files(cmd/cairn-bench/report/page_files.h cairn::bench
   cmd/cairn-bench/report/latency_chart.js cmd/cairn-bench/report/page.js)
 
 cairn_library(cairn_bench_parts
-  SOURCES compare/compare_report.cc compare/runner.cc compare/contenders.cc compare/doubts.cc compare/folder.cc
-          compare/loads.cc compare/others_cpu.cc compare/rounds.cc compare/run_compare.cc compare/goals.cc
-          compare/meter.cc compare/trial_chores.cc compare/trial_failover.cc compare/trial_growth.cc compare/trial_restart.cc
+  SOURCES compare/compare_report.cc compare/runner.cc compare/bench_target.cc compare/comparison_warnings.cc compare/scoped_directory.cc
+          compare/loads.cc compare/external_cpu.cc compare/round_stats.cc compare/run_compare.cc compare/goals.cc
+          compare/load_driver.cc compare/trial_maintenance.cc compare/trial_failover.cc compare/trial_growth.cc compare/trial_restart.cc
           compare/trial_sessions.cc compare/load_user.cc compare/trial_kubernetes.cc
           kubernetes/control_plane.cc kubernetes/object_table.cc
           echo/echo_server.cc echo/run_echo.cc
-          load/audience.cc load/busy_share.cc load/closed_loop.cc load/connections.cc load/key_choice.cc load/listener_search.cc
+          load/watcher_group.cc load/thread_utilization.cc load/closed_loop.cc load/connections.cc load/key_chooser.cc load/listener_search.cc
           load/load_loop.cc load/load_options.cc load/measure.cc load/open_loop.cc load/phase.cc load/process_usage.cc
-          load/progress_line.cc load/tally.cc load/target.cc load/workload.cc load/load_login.cc
+          load/progress_line.cc load/load_stats.cc load/select_endpoints.cc load/workload.cc load/load_login.cc
           operation/get.cc operation/grant.cc operation/keep_alive.cc operation/kinds.cc operation/mixed.cc operation/put.cc operation/put_pipeline.cc
           operation/range.cc operation/txn.cc operation/watch.cc operation/kubernetes.cc
           report/json_report.cc report/page_data.cc report/text_report.cc report/warnings.cc report/write_page.cc

@@ -6,7 +6,7 @@
 #include <map>
 #include <utility>
 
-#include "cmd/cairn-bench/verbs.h"
+#include "cmd/cairn-bench/subcommands.h"
 #include "raft/base/status.h"
 
 namespace cairn::bench {

@@ -8,7 +8,7 @@
 #include <cstdio>
 #include <string_view>
 
-#include "cmd/cairn-bench/verbs.h"
+#include "cmd/cairn-bench/subcommands.h"
 
 namespace cairn::bench {
 namespace {

@@ -10,7 +10,7 @@
 #include "cmd/cairn-bench/report/page_data.h"
 #include "cmd/cairn-bench/report/text_report.h"
 #include "cmd/cairn-bench/report/write_page.h"
-#include "cmd/cairn-bench/verbs.h"
+#include "cmd/cairn-bench/subcommands.h"
 #include "raft/base/status.h"
 
 namespace cairn::bench {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "cmd/cairn-torture/verbs.h"
-#include "jepsen/checker/judge_file.h"
+#include "jepsen/checker/check_file.h"
 #include "jepsen/checker/linearizability/linearizable.h"
 #include "jepsen/history/foreign/jepsen_shape.h"
 #include "jepsen/history/printable.h"

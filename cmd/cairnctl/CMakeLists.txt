@@ -1,7 +1,7 @@
 # A library, so that its parts can be tested, and the program.
 cairn_library(cairnctl_parts
-  SOURCES cli/completion.cc cli/exit_code.cc cli/flags.cc cli/global_options.cc cli/grpc_log.cc cli/help.cc cli/interrupt.cc
-          cli/session.cc cli/tls_flags.cc commands/diagnose/alarm_disarm.cc commands/diagnose/alarm_list.cc commands/auth/cert.cc
+  SOURCES cli/completion.cc cli/exit_code.cc cli/flags.cc cli/global_options.cc cli/grpc_log.cc cli/help.cc cli/interrupt_handler.cc
+          cli/command_context.cc cli/tls_flags.cc commands/diagnose/alarm_disarm.cc commands/diagnose/alarm_list.cc commands/auth/cert.cc
           commands/diagnose/check.cc commands/diagnose/check_perf.cc commands/kv/compaction.cc
           commands/diagnose/defrag.cc commands/kv/del.cc commands/lease/elect.cc commands/diagnose/endpoint_hashkv.cc commands/diagnose/endpoint_health.cc
           commands/diagnose/endpoint_status.cc commands/kv/get.cc commands/lease/lease_grant.cc commands/lease/lease_keep_alive.cc
@@ -14,8 +14,8 @@ cairn_library(cairnctl_parts
           output/printer_protobuf.cc output/printer_simple.cc output/printer_table.cc output/rows.cc output/table.cc
           cli/child_process.cc cli/endpoint_set.cc commands/kv/exec_hook.cc commands/lease/held_key.cc
           commands/lease/lease_arguments.cc commands/member/member_arguments.cc commands/kv/mirror.cc commands/member/new_member.cc commands/kv/put_file.cc
-          commands/member/replacement.cc commands/kv/requests.cc commands/snapshot/snapshot_file.cc commands/diagnose/state_verdict.cc
-          commands/kv/txn_grammar.cc commands/kv/watch_arguments.cc cli/password.cc cli/text_input.cc commands/auth/auth.cc
+          commands/member/replace_planner.cc commands/kv/requests.cc commands/snapshot/snapshot_file.cc commands/diagnose/state_verdict.cc
+          commands/kv/txn_grammar.cc commands/kv/watch_arguments.cc cli/password.cc cli/line_reader.cc commands/auth/auth.cc
           commands/auth/role.cc commands/auth/user.cc output/auth_text.cc commands/kv/put_line.cc commands/snapshot/migrate_verify.cc
           commands/snapshot/snapshot_export.cc commands/snapshot/cluster_comparison.cc cli/destination.cc
           commands/diagnose/doctor.cc commands/diagnose/slow_requests.cc output/doctor_report.cc commands/diagnose/collect_reports.cc

@@ -10,7 +10,7 @@
 
 #include "cmd/cairnd/heap.h"
 #include "cmd/cairnd/test_clock.h"
-#include "kv/membership/membership_watch.h"
+#include "kv/membership/membership_monitor.h"
 #include "kv/node/node.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/errno_text.h"

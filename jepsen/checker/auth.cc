@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "jepsen/checker/known_mistakes.h"
+#include "jepsen/checker/known_bugs.h"
 
 namespace cairn::jepsen {
 namespace {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "jepsen/checker/judgement.h"
+#include "jepsen/checker/analysis.h"
 #include "jepsen/checker/watch_history.h"
 
 namespace cairn::jepsen {

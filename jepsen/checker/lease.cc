@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "jepsen/checker/known_mistakes.h"
+#include "jepsen/checker/known_bugs.h"
 
 namespace cairn::jepsen {
 namespace {

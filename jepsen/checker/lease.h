@@ -5,8 +5,8 @@
 #include <span>
 #include <string>
 
+#include "jepsen/checker/analysis.h"
 #include "jepsen/checker/call.h"
-#include "jepsen/checker/judgement.h"
 
 namespace cairn::jepsen {
 

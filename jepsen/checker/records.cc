@@ -6,7 +6,7 @@
 #include <tuple>
 #include <utility>
 
-#include "jepsen/checker/known_mistakes.h"
+#include "jepsen/checker/known_bugs.h"
 
 namespace cairn::jepsen {
 namespace {

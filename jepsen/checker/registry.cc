@@ -1,6 +1,6 @@
 #include "jepsen/checker/registry.h"
 
-#include "jepsen/checker/judges.h"
+#include "jepsen/checker/history_checkers.h"
 #include "jepsen/checker/linearizability/linearizable.h"
 #include "jepsen/checker/transactions/register_transactions.h"
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "jepsen/checker/event_log.h"
-#include "jepsen/checker/known_mistakes.h"
+#include "jepsen/checker/known_bugs.h"
 
 namespace cairn::jepsen {
 namespace {

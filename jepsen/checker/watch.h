@@ -1,6 +1,6 @@
 #pragma once
 
-#include "jepsen/checker/judgement.h"
+#include "jepsen/checker/analysis.h"
 #include "jepsen/checker/watch_history.h"
 
 namespace cairn::jepsen {

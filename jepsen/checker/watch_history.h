@@ -72,7 +72,7 @@ struct WatchHistory {
   std::vector<WatchedWrite> writes;
   std::vector<Watch> watches;
   std::vector<Compaction> compactions;
-  // Known bugs to tolerate (known_mistakes.h).
+  // Known bugs to tolerate (known_bugs.h).
   bool compaction_hides_deletions = false;
   bool progress_ahead_of_events = false;
 };

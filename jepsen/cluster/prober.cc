@@ -4,7 +4,7 @@
 
 #include <csignal>
 
-#include "jepsen/cluster/cut_off.h"
+#include "jepsen/cluster/isolate.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

@@ -8,8 +8,8 @@
 #include <set>
 #include <vector>
 
-#include "jepsen/cluster/blow.h"
 #include "jepsen/cluster/cluster.h"
+#include "jepsen/cluster/leader_fault.h"
 
 namespace cairn::jepsen {
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "jepsen/history/operation.h"
-#include "jepsen/history/texts.h"
+#include "jepsen/history/text_pool.h"
 
 namespace cairn::jepsen {
 

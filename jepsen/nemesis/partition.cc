@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <numeric>
 
-#include "jepsen/cluster/cut_off.h"
+#include "jepsen/cluster/isolate.h"
 #include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/victims.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "jepsen/report/figures.h"
+#include "jepsen/report/format.h"
 
 namespace cairn::jepsen::report {
 namespace {

@@ -9,8 +9,8 @@
 #include <string_view>
 
 #include "jepsen/history/printable.h"
-#include "jepsen/report/figures.h"
-#include "jepsen/report/words.h"
+#include "jepsen/report/format.h"
+#include "jepsen/report/operation_text.h"
 
 namespace cairn::jepsen::report {
 namespace {

@@ -7,7 +7,7 @@
 #include <system_error>
 
 #include "jepsen/history/line_reader.h"
-#include "jepsen/report/figures.h"
+#include "jepsen/report/format.h"
 #include "jepsen/report/loose_fields.h"
 #include "raft/base/status.h"
 

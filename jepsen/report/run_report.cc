@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "jepsen/report/figures.h"
+#include "jepsen/report/format.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen::report {

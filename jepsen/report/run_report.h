@@ -9,10 +9,10 @@
 
 #include "jepsen/report/error_texts.h"
 #include "jepsen/report/history_scan.h"
-#include "jepsen/report/recovery.h"
+#include "jepsen/report/outage_tracker.h"
+#include "jepsen/report/outcome_stats.h"
 #include "jepsen/report/run_folder.h"
-#include "jepsen/report/slices.h"
-#include "jepsen/report/tally.h"
+#include "jepsen/report/time_slices.h"
 
 namespace cairn::jepsen::report {
 

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "jepsen/report/figures.h"
+#include "jepsen/report/format.h"
+#include "jepsen/report/operation_text.h"
 #include "jepsen/report/text_page.h"
-#include "jepsen/report/words.h"
 
 namespace cairn::jepsen::report {
 namespace {

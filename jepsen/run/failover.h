@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "jepsen/run/fault_schedule.h"
 #include "jepsen/run/options.h"
-#include "jepsen/run/storm.h"
 
 namespace cairn::jepsen {
 

@@ -2,8 +2,8 @@
 
 #include <absl/status/status.h>
 
+#include "jepsen/run/fault_schedule.h"
 #include "jepsen/run/options.h"
-#include "jepsen/run/storm.h"
 
 namespace cairn::jepsen {
 

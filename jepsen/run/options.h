@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "jepsen/cluster/blow.h"
+#include "jepsen/cluster/leader_fault.h"
 #include "kv/client/tls.h"
 
 namespace cairn::jepsen {

@@ -14,18 +14,18 @@
 #include <system_error>
 #include <utility>
 
-#include "jepsen/checker/judge_file.h"
-#include "jepsen/checker/known_mistakes.h"
+#include "jepsen/checker/check_file.h"
+#include "jepsen/checker/known_bugs.h"
 #include "jepsen/report/write_report.h"
-#include "jepsen/run/after_checks.h"
 #include "jepsen/run/failover.h"
 #include "jepsen/run/fault_log.h"
+#include "jepsen/run/fault_schedule.h"
+#include "jepsen/run/final_checks.h"
 #include "jepsen/run/kills.h"
-#include "jepsen/run/least_work.h"
 #include "jepsen/run/progress.h"
 #include "jepsen/run/selection.h"
 #include "jepsen/run/server_sizes.h"
-#include "jepsen/run/storm.h"
+#include "jepsen/run/throughput.h"
 #include "jepsen/workload/workload.h"
 #include "raft/base/status.h"
 

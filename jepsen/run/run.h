@@ -4,8 +4,8 @@
 
 #include <string>
 
-#include "jepsen/run/findings.h"
 #include "jepsen/run/options.h"
+#include "jepsen/run/run_checks.h"
 
 namespace cairn::jepsen {
 

@@ -4,7 +4,7 @@
 
 #include "kv/apply/state_machine.h"
 #include "kv/store/attached_keys.h"
-#include "kv/store/directory/disk_home.h"
+#include "kv/store/directory/disk_store_directory.h"
 #include "kv/store/store.h"
 #include "kv/store/worker.h"
 #include "raft/base/status.h"

@@ -13,7 +13,7 @@
 
 #include "kv/apply/auth_effects.h"
 #include "kv/auth/state.h"
-#include "kv/integrity/digest_court.h"
+#include "kv/integrity/divergence_detector.h"
 #include "kv/lease/lease_counts.h"
 #include "kv/lease/lease_state.h"
 #include "kv/model/alarm.h"

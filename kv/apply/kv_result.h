@@ -4,7 +4,7 @@
 
 #include "kv/model/bytes.h"
 #include "kv/model/revision.h"
-#include "kv/store/response/answer_memory.h"
+#include "kv/store/response/response_memory.h"
 #include "raft/replica/group.h"
 
 namespace cairn::kv {

@@ -11,7 +11,7 @@
 #include "etcd/rpc.pb.h"
 #include "kv/apply/lease_keys.h"
 #include "kv/apply/request.h"
-#include "kv/apply/sessions.h"
+#include "kv/apply/session.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 #include "kv/model/wire.h"

@@ -11,7 +11,7 @@
 
 #include "kv/apply/auth_effects.h"
 #include "kv/apply/kv_result.h"
-#include "kv/integrity/digest_court.h"
+#include "kv/integrity/divergence_detector.h"
 #include "kv/lease/lease_counts.h"
 #include "kv/model/alarm.h"
 #include "kv/model/command.h"

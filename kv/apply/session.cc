@@ -1,3 +1,5 @@
+#include "kv/apply/session.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -7,7 +9,6 @@
 #include <utility>
 
 #include "cairn/command.pb.h"
-#include "kv/apply/sessions.h"
 #include "kv/apply/validate.h"
 #include "kv/model/errors.h"
 #include "kv/model/session_command.h"

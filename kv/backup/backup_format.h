@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "kv/model/revision.h"
-#include "kv/store/directory/store_home.h"
+#include "kv/store/directory/store_directory.h"
 
 // The backup file format. See docs/formats/backup.md.
 namespace cairn::kv {

@@ -8,7 +8,7 @@
 
 #include "kv/backup/backup_format.h"
 #include "kv/backup/sha256.h"
-#include "kv/store/directory/store_home.h"
+#include "kv/store/directory/store_directory.h"
 
 namespace cairn::kv {
 

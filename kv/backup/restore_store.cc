@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "kv/backup/revision_bump.h"
-#include "kv/store/directory/disk_home.h"
+#include "kv/store/directory/disk_store_directory.h"
 #include "kv/store/directory/snapshot_transfer.h"
 #include "kv/store/generation.h"
 #include "kv/store/schema/auth_rows.h"

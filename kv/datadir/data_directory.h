@@ -8,8 +8,8 @@
 #include <optional>
 #include <string>
 
-#include "kv/datadir/claimed_directory.h"
 #include "kv/datadir/identity.h"
+#include "kv/datadir/locked_directory.h"
 
 namespace cairn::node {
 

@@ -8,8 +8,8 @@
 #include <optional>
 #include <system_error>
 
-#include "kv/datadir/claimed_directory.h"
 #include "kv/datadir/finding_file.h"
+#include "kv/datadir/locked_directory.h"
 #include "kv/store/directory/store_check.h"
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"

@@ -6,7 +6,7 @@
 #include <memory>
 #include <string_view>
 
-#include "kv/datadir/sealed_file.h"
+#include "kv/datadir/checksummed_file.h"
 #include "raft/base/status.h"
 #include "raft/log/posix_disk.h"
 

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "kv/integrity/fitness.h"
+#include "kv/integrity/corruption_state.h"
 
 namespace cairn::node {
 

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "kv/datadir/sealed_file.h"
+#include "kv/datadir/checksummed_file.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/files.h"
 #include "raft/base/sabotage.h"

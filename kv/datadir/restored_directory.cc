@@ -10,7 +10,7 @@
 #include <system_error>
 #include <utility>
 
-#include "kv/datadir/claimed_directory.h"
+#include "kv/datadir/locked_directory.h"
 #include "raft/base/checksum.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "kv/datadir/sealed_file.h"
+#include "kv/datadir/checksummed_file.h"
 #include "raft/base/status.h"
 
 namespace cairn::node {

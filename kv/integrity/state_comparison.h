@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
-#include "kv/integrity/digest_court.h"
-#include "kv/integrity/fitness.h"
+#include "kv/integrity/corruption_state.h"
+#include "kv/integrity/divergence_detector.h"
 #include "kv/model/alarm.h"
 #include "kv/model/command.h"
 #include "kv/store/digest.h"

@@ -2,8 +2,8 @@
 
 #include <memory>
 
-#include "kv/lease/lease_book.h"
-#include "kv/lease/session_book.h"
+#include "kv/lease/lease_table.h"
+#include "kv/lease/session_table.h"
 
 namespace cairn::kv {
 

@@ -5,6 +5,6 @@ cairn_library(cairn_membership
   PCH grpc)
 # The parts that use the data directory. The API and the simulator do not link them.
 cairn_library(cairn_member_lifecycle
-  SOURCES force_new_cluster.cc join.cc membership_watch.cc peers_of.cc stored_member.cc
+  SOURCES force_new_cluster.cc join.cc membership_monitor.cc peers_of.cc stored_member.cc
   DEPS cairn_membership cairn_datadir cairn_logging
   PCH grpc)

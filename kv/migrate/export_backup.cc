@@ -17,7 +17,7 @@
 #include "kv/backup/restore_store.h"
 #include "kv/migrate/etcd_snapshot.h"
 #include "kv/migrate/export_store.h"
-#include "kv/store/directory/disk_home.h"
+#include "kv/store/directory/disk_store_directory.h"
 #include "raft/base/files.h"
 #include "raft/base/status.h"
 #include "raft/base/unique_fd.h"

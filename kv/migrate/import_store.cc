@@ -9,7 +9,7 @@
 #include "kv/backup/revision_bump.h"
 #include "kv/migrate/etcd_auth.h"
 #include "kv/store/digest.h"
-#include "kv/store/directory/disk_home.h"
+#include "kv/store/directory/disk_store_directory.h"
 #include "kv/store/directory/snapshot_transfer.h"
 #include "kv/store/generation.h"
 #include "kv/store/index/index_writer.h"

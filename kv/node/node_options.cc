@@ -4,7 +4,7 @@
 #include <chrono>
 
 #include "cairn_version.h"
-#include "kv/apply/command_lane.h"
+#include "kv/apply/command_priority.h"
 #include "kv/telemetry/profile/profiler.h"
 #include "raft/base/assert.h"
 #include "raft/log/entropy.h"

@@ -11,7 +11,7 @@
 #include "kv/integrity/scrubbed_log.h"
 #include "kv/membership/join.h"
 #include "kv/membership/stored_member.h"
-#include "kv/store/directory/disk_home.h"
+#include "kv/store/directory/disk_store_directory.h"
 #include "kv/telemetry/log/log.h"
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"

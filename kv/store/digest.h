@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/lease/lease_book.h"
-#include "kv/lease/session_book.h"
+#include "kv/lease/lease_table.h"
+#include "kv/lease/session_table.h"
 #include "kv/model/alarm.h"
 #include "kv/model/cluster_version.h"
 #include "kv/model/member.h"

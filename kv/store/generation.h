@@ -14,19 +14,19 @@
 #include <utility>
 
 #include "kv/auth/state.h"
-#include "kv/lease/lease_book.h"
-#include "kv/lease/session_book.h"
+#include "kv/lease/lease_table.h"
+#include "kv/lease/session_table.h"
 #include "kv/model/alarm.h"
 #include "kv/model/cluster_version.h"
 #include "kv/model/member.h"
 #include "kv/store/compactor.h"
 #include "kv/store/digest.h"
-#include "kv/store/directory/store_home.h"
+#include "kv/store/directory/store_directory.h"
 #include "kv/store/index/key_index.h"
 #include "kv/store/options.h"
 #include "kv/store/record_cache.h"
 #include "kv/store/schema/schema.h"
-#include "kv/store/schema/stored_answers.h"
+#include "kv/store/schema/stored_responses.h"
 
 namespace cairn::kv {
 

@@ -18,7 +18,7 @@
 #include "kv/model/range.h"
 #include "kv/model/revision.h"
 #include "kv/store/key_budget.h"
-#include "kv/store/response/answer_memory.h"
+#include "kv/store/response/response_memory.h"
 #include "proto/etcd/rpc_fwd.h"
 
 namespace cairn::kv {

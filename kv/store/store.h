@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "kv/model/member.h"
-#include "kv/store/directory/store_home.h"
+#include "kv/store/directory/store_directory.h"
 #include "kv/store/generation.h"
 #include "kv/store/options.h"
 #include "kv/store/reader.h"

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "kv/auth/state.h"
-#include "kv/lease/lease_book.h"
+#include "kv/lease/lease_table.h"
 #include "kv/model/alarm.h"
 #include "kv/model/event.h"
 #include "kv/model/key_value.h"

@@ -14,11 +14,11 @@
 
 #include "etcd/rpc.pb.h"
 #include "kv/watch/catch_up.h"
-#include "kv/watch/draft.h"
 #include "kv/watch/hub_state.h"
 #include "kv/watch/progress_request.h"
 #include "kv/watch/response.h"
 #include "kv/watch/wake_gate.h"
+#include "kv/watch/watch_response_builder.h"
 #include "kv/watch/watch_stream.h"
 #include "kv/watch/watcher.h"
 #include "kv/watch/watcher_table.h"

@@ -5,7 +5,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"
-#include "raft/core/append_handler.h"
+#include "raft/core/follower.h"
 #include "raft/core/leader.h"
 #include "raft/core/quorum.h"
 #include "raft/core/reads.h"

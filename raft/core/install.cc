@@ -6,7 +6,7 @@
 #include "raft/base/assert.h"
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"
-#include "raft/core/append_handler.h"
+#include "raft/core/follower.h"
 
 namespace cairn::raft {
 namespace {

@@ -5,7 +5,7 @@
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
-#include "raft/core/append_handler.h"
+#include "raft/core/follower.h"
 #include "raft/core/reads.h"
 #include "raft/core/replication.h"
 

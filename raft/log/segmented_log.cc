@@ -12,12 +12,12 @@
 #include "raft/base/status.h"
 #include "raft/log/entropy.h"
 #include "raft/log/format.h"
-#include "raft/log/log_tail.h"
 #include "raft/log/metadata.h"
 #include "raft/log/record_writer.h"
 #include "raft/log/recovery.h"
 #include "raft/log/segment.h"
 #include "raft/log/spare_pool.h"
+#include "raft/log/term_map.h"
 
 namespace cairn::raft {
 

@@ -4,20 +4,20 @@ cairn_library(cairn_replica
     runtime/apply_worker.cc
     requests/client_requests.cc
     cluster_clock.cc
-    requests/forwards.cc
+    requests/forward_queue.cc
     group.cc
     runtime/inbox.cc
-    log_keeper.cc
+    log_retention.cc
     log_queue.cc
     runtime/log_worker.cc
     outgoing_snapshots.cc
-    peer_book.cc
-    requests/pending.cc
-    requests/reads.cc
+    peer_table.cc
+    requests/pending_proposals.cc
+    requests/pending_reads.cc
     reconcile.cc
     replica.cc
     runtime/runtime.cc
-    runtime/stand_in.cc
-    succession.cc
+    runtime/inline_executor.cc
+    leadership_transfer.cc
     timeline.cc
   DEPS cairn_core cairn_log cairn_base absl::synchronization absl::strings)

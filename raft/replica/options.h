@@ -6,7 +6,7 @@
 
 #include "raft/base/types.h"
 #include "raft/core/options.h"
-#include "raft/replica/lane.h"
+#include "raft/replica/priority.h"
 
 namespace cairn::raft {
 

@@ -6,7 +6,7 @@
 
 #include "raft/base/types.h"
 #include "raft/core/core.h"
-#include "raft/replica/log_keeper.h"
+#include "raft/replica/log_retention.h"
 #include "raft/replica/metrics.h"
 #include "raft/replica/ports.h"
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "raft/replica/log_room.h"
+#include "raft/replica/log_budget.h"
 
 namespace cairn::raft {
 

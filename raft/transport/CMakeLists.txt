@@ -16,14 +16,14 @@ cairn_library(cairn_transport
     environment.cc
     exchange.cc
     framing.cc
-    greeting.cc
+    handshake.cc
     peer_link.cc
     peer_url.cc
     peers.cc
-    reachability.cc
+    reachability_probe.cc
     round_trip.cc
     send_queue.cc
-    snapshot/silence_watch.cc
+    snapshot/idle_timer.cc
     snapshot/snapshot_codec.cc
     snapshot/snapshot_receiver.cc
     snapshot/snapshot_sender.cc

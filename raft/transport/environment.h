@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "raft/replica/ports.h"
-#include "raft/transport/greeting.h"
+#include "raft/transport/handshake.h"
 #include "raft/transport/options.h"
 
 namespace cairn::raft {

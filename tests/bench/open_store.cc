@@ -18,7 +18,7 @@
 #include "etcd/rpc.pb.h"
 #include "kv/apply/database.h"
 #include "kv/model/command.h"
-#include "kv/store/directory/disk_home.h"
+#include "kv/store/directory/disk_store_directory.h"
 #include "kv/store/rocksdb/rocks_kv.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/rng.h"

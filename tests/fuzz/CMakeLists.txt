@@ -12,7 +12,7 @@ foreach(source codec framing snapshot/snapshot_codec wire_convert)
 endforeach()
 # The decoders without RocksDB.
 set(fuzz_stored_sources stored_bytes.cc)
-foreach(source schema/lease_rows.cc schema/members_codec.cc schema/schema.cc directory/store_home.cc)
+foreach(source schema/lease_rows.cc schema/members_codec.cc schema/schema.cc directory/store_directory.cc)
   list(APPEND fuzz_stored_sources ${CMAKE_SOURCE_DIR}/kv/store/${source})
 endforeach()
 set(fuzz_stored_deps cairn_kv_model cairn_core cairn_proto_etcd cairn_proto_command)
@@ -22,7 +22,7 @@ foreach(source backup_format backup_reader sha256)
   list(APPEND fuzz_backup_sources ${CMAKE_SOURCE_DIR}/kv/backup/${source}.cc)
 endforeach()
 set(fuzz_backup_deps cairn_kv_model cairn_core cairn_proto_backup OpenSSL::Crypto)
-set(fuzz_etcd_sources etcd_files.cc ${CMAKE_SOURCE_DIR}/kv/store/directory/store_home.cc)
+set(fuzz_etcd_sources etcd_files.cc ${CMAKE_SOURCE_DIR}/kv/store/directory/store_directory.cc)
 foreach(source backup/backup_format backup/sha256 migrate/bolt_reader migrate/bolt_writer migrate/etcd_auth
                migrate/etcd_schema migrate/etcd_snapshot migrate/etcd_wal)
   list(APPEND fuzz_etcd_sources ${CMAKE_SOURCE_DIR}/kv/${source}.cc)
@@ -41,7 +41,7 @@ cairn_fuzz_target(peer_messages kPeerMessages SOURCES peer_messages.cc ${fuzz_wi
 cairn_fuzz_target(snapshot_chunks kSnapshotChunks SOURCES snapshot_chunks.cc ${fuzz_wire_sources} DEPS ${fuzz_wire_deps})
 cairn_fuzz_target(first_bytes kFirstBytes SOURCES ${fuzz_first_bytes_sources} DEPS cairn_base Boost::headers)
 cairn_fuzz_target(stored_bytes kStoredBytes SOURCES ${fuzz_stored_sources} DEPS ${fuzz_stored_deps})
-cairn_fuzz_target(backup_file kBackupFile SOURCES ${fuzz_backup_sources} ${CMAKE_SOURCE_DIR}/kv/store/directory/store_home.cc
+cairn_fuzz_target(backup_file kBackupFile SOURCES ${fuzz_backup_sources} ${CMAKE_SOURCE_DIR}/kv/store/directory/store_directory.cc
   DEPS ${fuzz_backup_deps})
 cairn_fuzz_target(etcd_database kEtcdDatabase SOURCES ${fuzz_etcd_sources} DEPS ${fuzz_backup_deps} cairn_auth absl::strings ${CAIRN_ROCKSDB})
 cairn_fuzz_target(etcd_wal kEtcdWal SOURCES ${fuzz_etcd_sources} DEPS ${fuzz_backup_deps} cairn_auth absl::strings ${CAIRN_ROCKSDB})

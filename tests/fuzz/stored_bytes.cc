@@ -11,7 +11,7 @@
 #include "kv/model/command.h"
 #include "kv/model/key_value.h"
 #include "kv/model/user_command.h"
-#include "kv/store/directory/store_home.h"
+#include "kv/store/directory/store_directory.h"
 #include "kv/store/rocksdb/manifest_records.h"
 #include "kv/store/schema/lease_rows.h"
 #include "kv/store/schema/schema.h"

@@ -13,13 +13,13 @@
 #include "kv/model/member.h"
 #include "raft/base/rng.h"
 #include "raft/core/member_config.h"
-#include "tests/sim/lookout.h"
-#include "tests/sim/referee.h"
+#include "tests/sim/fault_triggers.h"
+#include "tests/sim/oracle.h"
 #include "tests/sim/repairer.h"
 #include "tests/sim/sim_clock.h"
 #include "tests/sim/sim_member.h"
 #include "tests/sim/sim_net.h"
-#include "tests/sim/snapshot_carrier.h"
+#include "tests/sim/sim_snapshot_transport.h"
 #include "tests/sim/trace.h"
 
 namespace cairn::sim {

@@ -4,7 +4,7 @@
 #include <memory>
 #include <vector>
 
-#include "kv/integrity/repair/recovery.h"
+#include "kv/integrity/repair/repair_procedure.h"
 
 namespace cairn::sim {
 

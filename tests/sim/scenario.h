@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "tests/sim/fault_schedule.h"
 #include "tests/sim/sim_clock.h"
-#include "tests/sim/storm.h"
 
 namespace cairn::sim {
 

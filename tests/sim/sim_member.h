@@ -5,10 +5,10 @@
 #include <cstdint>
 #include <memory>
 
-#include "kv/integrity/repair/recovery.h"
+#include "kv/integrity/repair/repair_procedure.h"
 #include "kv/model/member.h"
 #include "raft/base/types.h"
-#include "tests/kv/store/memory/memory_home.h"
+#include "tests/kv/store/memory/memory_store_directory.h"
 #include "tests/sim/sim_disk.h"
 #include "tests/sim/sim_process.h"
 

@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "kv/apply/command_lane.h"
+#include "kv/apply/command_priority.h"
 #include "raft/base/assert.h"
 #include "raft/base/status.h"
 

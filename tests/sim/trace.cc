@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "tests/sim/storm.h"
+#include "tests/sim/fault_schedule.h"
 
 namespace cairn::sim {
 namespace {

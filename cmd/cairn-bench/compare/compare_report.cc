@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <vector>
 
-#include "cmd/cairn-bench/compare/doubts.h"
+#include "cmd/cairn-bench/compare/comparison_warnings.h"
 #include "cmd/cairn-bench/compare/goals.h"
-#include "cmd/cairn-bench/compare/rounds.h"
+#include "cmd/cairn-bench/compare/round_stats.h"
 #include "cmd/cairn-bench/report/page_data.h"
 
 namespace cairn::bench {

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "cmd/cairn-bench/compare/contenders.h"
+#include "cmd/cairn-bench/compare/bench_target.h"
 #include "cmd/cairn-bench/compare/loads.h"
 #include "cmd/cairn-bench/load/measure.h"
 

@@ -4,8 +4,8 @@
 #include <string_view>
 #include <vector>
 
+#include "cmd/cairn-bench/compare/bench_target.h"
 #include "cmd/cairn-bench/compare/compare_options.h"
-#include "cmd/cairn-bench/compare/contenders.h"
 #include "cmd/cairn-bench/load/load_options.h"
 
 namespace cairn::bench {

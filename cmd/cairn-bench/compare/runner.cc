@@ -12,8 +12,8 @@
 #include <string_view>
 #include <utility>
 
-#include "cmd/cairn-bench/compare/folder.h"
-#include "cmd/cairn-bench/compare/meter.h"
+#include "cmd/cairn-bench/compare/load_driver.h"
+#include "cmd/cairn-bench/compare/scoped_directory.h"
 #include "cmd/cairn-bench/compare/trials.h"
 #include "jepsen/cluster/interrupt.h"
 #include "raft/base/status.h"

@@ -1,7 +1,7 @@
 #include <chrono>
 #include <vector>
 
-#include "cmd/cairn-bench/compare/meter.h"
+#include "cmd/cairn-bench/compare/load_driver.h"
 #include "cmd/cairn-bench/compare/trials.h"
 #include "jepsen/cluster/prober.h"
 #include "raft/base/status.h"

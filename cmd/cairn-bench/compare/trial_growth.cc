@@ -3,7 +3,7 @@
 #include <filesystem>
 #include <system_error>
 
-#include "cmd/cairn-bench/compare/meter.h"
+#include "cmd/cairn-bench/compare/load_driver.h"
 #include "cmd/cairn-bench/compare/trials.h"
 #include "raft/base/status.h"
 

@@ -3,8 +3,8 @@
 #include <array>
 #include <utility>
 
-#include "cmd/cairn-bench/compare/folder.h"
-#include "cmd/cairn-bench/compare/meter.h"
+#include "cmd/cairn-bench/compare/load_driver.h"
+#include "cmd/cairn-bench/compare/scoped_directory.h"
 #include "cmd/cairn-bench/compare/trials.h"
 #include "raft/base/status.h"
 

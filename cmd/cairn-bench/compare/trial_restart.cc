@@ -1,7 +1,7 @@
 #include <utility>
 
-#include "cmd/cairn-bench/compare/folder.h"
-#include "cmd/cairn-bench/compare/meter.h"
+#include "cmd/cairn-bench/compare/load_driver.h"
+#include "cmd/cairn-bench/compare/scoped_directory.h"
 #include "cmd/cairn-bench/compare/trials.h"
 #include "cmd/cairn-bench/load/listener_search.h"
 #include "cmd/cairn-bench/load/process_usage.h"

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <utility>
 
-#include "cmd/cairn-bench/compare/meter.h"
+#include "cmd/cairn-bench/compare/load_driver.h"
 #include "cmd/cairn-bench/compare/trials.h"
 #include "raft/base/status.h"
 

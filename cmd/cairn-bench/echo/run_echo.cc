@@ -7,7 +7,7 @@
 #include <cstdio>
 
 #include "cmd/cairn-bench/echo/echo_server.h"
-#include "cmd/cairn-bench/verbs.h"
+#include "cmd/cairn-bench/subcommands.h"
 #include "raft/base/status.h"
 
 namespace cairn::bench {

@@ -8,11 +8,11 @@
 #include <memory>
 #include <vector>
 
-#include "cmd/cairn-bench/load/busy_share.h"
 #include "cmd/cairn-bench/load/load_login.h"
 #include "cmd/cairn-bench/load/load_options.h"
+#include "cmd/cairn-bench/load/load_stats.h"
 #include "cmd/cairn-bench/load/phase.h"
-#include "cmd/cairn-bench/load/tally.h"
+#include "cmd/cairn-bench/load/thread_utilization.h"
 #include "cmd/cairn-bench/load/workload.h"
 #include "cmd/cairn-bench/operation/operation.h"
 

@@ -10,13 +10,13 @@
 #include <utility>
 
 #include "cmd/cairn-bench/kubernetes/control_plane.h"
-#include "cmd/cairn-bench/load/audience.h"
 #include "cmd/cairn-bench/load/closed_loop.h"
 #include "cmd/cairn-bench/load/connections.h"
 #include "cmd/cairn-bench/load/listener_search.h"
 #include "cmd/cairn-bench/load/open_loop.h"
 #include "cmd/cairn-bench/load/process_usage.h"
-#include "cmd/cairn-bench/load/target.h"
+#include "cmd/cairn-bench/load/select_endpoints.h"
+#include "cmd/cairn-bench/load/watcher_group.h"
 #include "jepsen/cluster/interrupt.h"
 #include "kv/client/proto.h"
 #include "raft/base/status.h"

@@ -10,8 +10,8 @@
 
 #include "cmd/cairn-bench/load/load_loop.h"
 #include "cmd/cairn-bench/load/load_options.h"
+#include "cmd/cairn-bench/load/load_stats.h"
 #include "cmd/cairn-bench/load/progress_line.h"
-#include "cmd/cairn-bench/load/tally.h"
 
 namespace cairn::bench {
 

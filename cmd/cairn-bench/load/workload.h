@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "cmd/cairn-bench/load/key_choice.h"
+#include "cmd/cairn-bench/load/key_chooser.h"
 #include "cmd/cairn-bench/load/load_options.h"
 #include "raft/base/rng.h"
 

@@ -1,6 +1,6 @@
 #include <string>
 
-#include "cmd/cairn-bench/load/audience.h"
+#include "cmd/cairn-bench/load/watcher_group.h"
 #include "cmd/cairn-bench/operation/unary.h"
 #include "kv/client/proto.h"
 

@@ -5,8 +5,8 @@
 #include <string_view>
 #include <vector>
 
+#include "cmd/cairnctl/cli/command_context.h"
 #include "cmd/cairnctl/cli/flags.h"
-#include "cmd/cairnctl/cli/session.h"
 
 namespace cairn::ctl {
 

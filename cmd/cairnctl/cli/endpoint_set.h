@@ -6,7 +6,7 @@
 #include <memory>
 #include <optional>
 
-#include "cmd/cairnctl/cli/session.h"
+#include "cmd/cairnctl/cli/command_context.h"
 
 namespace cairn::ctl {
 

@@ -9,7 +9,7 @@
 #include <csignal>
 
 #include "cmd/cairnctl/cli/exit_code.h"
-#include "cmd/cairnctl/cli/text_input.h"
+#include "cmd/cairnctl/cli/line_reader.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/status.h"
 

@@ -1,7 +1,7 @@
 #include <chrono>
 
-#include "jepsen/checker/linearizability/register_calls.h"
-#include "jepsen/checker/linearizability/smallest.h"
+#include "jepsen/checker/linearizability/register_search.h"
+#include "jepsen/checker/linearizability/shrink.h"
 
 namespace cairn::jepsen {
 

@@ -7,12 +7,12 @@
 #include <cstdint>
 #include <utility>
 
+#include "jepsen/checker/linearizability/describe.h"
 #include "jepsen/checker/linearizability/model_search.h"
-#include "jepsen/checker/linearizability/register_calls.h"
+#include "jepsen/checker/linearizability/register_search.h"
 #include "jepsen/checker/linearizability/revision_search.h"
 #include "jepsen/checker/linearizability/revision_walk.h"
-#include "jepsen/checker/linearizability/smallest.h"
-#include "jepsen/checker/linearizability/words.h"
+#include "jepsen/checker/linearizability/shrink.h"
 #include "jepsen/model/append_text.h"
 #include "jepsen/model/step.h"
 #include "jepsen/model/versioned_register.h"

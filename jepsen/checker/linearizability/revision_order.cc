@@ -7,7 +7,7 @@
 #include <string_view>
 #include <tuple>
 
-#include "jepsen/checker/linearizability/words.h"
+#include "jepsen/checker/linearizability/describe.h"
 
 namespace cairn::jepsen {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "jepsen/history/foreign/jepsen_event.h"
-#include "jepsen/history/form.h"
+#include "jepsen/history/history_format.h"
 
 namespace cairn::jepsen {
 

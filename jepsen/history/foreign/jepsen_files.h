@@ -7,7 +7,7 @@
 #include <variant>
 
 #include "jepsen/history/foreign/jepsen_shape.h"
-#include "jepsen/history/form.h"
+#include "jepsen/history/history_format.h"
 #include "jepsen/history/key_history.h"
 #include "jepsen/history/operation.h"
 

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/api/async/mailbox.h"
+#include "kv/api/async/completion_queue.h"
 
 namespace cairn::kv::api {
 

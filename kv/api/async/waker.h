@@ -3,7 +3,7 @@
 #include <absl/base/thread_annotations.h>
 #include <absl/synchronization/mutex.h>
 
-#include "kv/api/async/mailbox.h"
+#include "kv/api/async/completion_queue.h"
 
 namespace cairn::kv::api {
 

@@ -1,5 +1,5 @@
 cairn_library(cairn_api_backend
-  SOURCES answer_gate.cc backend.cc call_count.cc leader_wait.cc lease_renewals.cc queue_index.cc
+  SOURCES response_gate.cc backend.cc call_count.cc leader_wait.cc lease_renewals.cc queue_index.cc
           request_queue.cc response_handoff.cc rpc_metrics.cc
   DEPS cairn_api_access cairn_apply cairn_space
   PCH grpc)

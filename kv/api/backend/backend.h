@@ -8,7 +8,6 @@
 #include <limits>
 
 #include "kv/api/async/worker.h"
-#include "kv/api/backend/answer_gate.h"
 #include "kv/api/backend/call_count.h"
 #include "kv/api/backend/dependencies.h"
 #include "kv/api/backend/leader_wait.h"
@@ -16,6 +15,7 @@
 #include "kv/api/backend/options.h"
 #include "kv/api/backend/queue_index.h"
 #include "kv/api/backend/request_queue.h"
+#include "kv/api/backend/response_gate.h"
 #include "kv/api/backend/response_handoff.h"
 #include "kv/api/backend/rpc_metrics.h"
 #include "kv/api/protocol/methods.h"

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "kv/api/access/access_control.h"
-#include "kv/integrity/fitness.h"
+#include "kv/integrity/corruption_state.h"
 #include "kv/lease/lease_counts.h"
 #include "kv/model/alarm.h"
 #include "kv/model/cluster_version.h"
@@ -20,9 +20,9 @@
 #include "kv/model/revision.h"
 #include "kv/space/quota.h"
 #include "kv/store/digest.h"
-#include "kv/store/directory/store_home.h"
+#include "kv/store/directory/store_directory.h"
 #include "kv/store/reader.h"
-#include "kv/store/response/answer_memory.h"
+#include "kv/store/response/response_memory.h"
 #include "kv/watch/hub.h"
 #include "raft/replica/group.h"
 #include "raft/replica/metrics.h"

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "kv/api/net/listen_address.h"
-#include "kv/store/response/answer_memory.h"
+#include "kv/store/response/response_memory.h"
 #include "raft/transport/peer_url.h"
 
 namespace cairn::v1 {

@@ -13,7 +13,7 @@
 #include "kv/api/backend/options.h"
 #include "kv/api/protocol/wire.h"
 #include "kv/store/response/spill_files.h"
-#include "raft/replica/lane.h"
+#include "raft/replica/priority.h"
 
 namespace cairn::kv::api {
 

@@ -12,7 +12,7 @@
 #include <string>
 #include <unordered_map>
 
-#include "kv/store/response/answer_memory.h"
+#include "kv/store/response/response_memory.h"
 
 namespace cairn::kv::api {
 

@@ -15,7 +15,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "kv/api/async/mailbox.h"
+#include "kv/api/async/completion_queue.h"
 #include "kv/api/backend/backend.h"
 #include "kv/api/gateway/gateway_call.h"
 #include "kv/api/gateway/gateway_channel.h"

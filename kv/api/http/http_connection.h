@@ -16,8 +16,8 @@
 
 #include "kv/api/http/http_connection_table.h"
 #include "kv/api/http/http_exchange.h"
-#include "kv/api/http/http_options.h"
 #include "kv/api/http/http_parser.h"
+#include "kv/api/http/http_server_options.h"
 #include "raft/base/unique_fd.h"
 
 namespace cairn::kv::api {

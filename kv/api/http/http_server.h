@@ -9,7 +9,7 @@
 #include <thread>
 
 #include "kv/api/http/http_exchange.h"
-#include "kv/api/http/http_options.h"
+#include "kv/api/http/http_server_options.h"
 #include "raft/base/unique_fd.h"
 
 namespace cairn::kv::api {

@@ -1,3 +1,3 @@
 cairn_library(cairn_api_net
-  SOURCES acceptor.cc batch_scheduling.cc cut_connections.cc first_bytes.cc tls_clients.cc tls_connection.cc tls_relay.cc unix_listener.cc
+  SOURCES acceptor.cc batch_scheduling.cc shut_down_connections.cc first_bytes.cc tls_clients.cc tls_connection.cc tls_relay.cc unix_listener.cc
   DEPS cairn_tls)

@@ -12,8 +12,8 @@
 #include <cerrno>
 #include <cstring>
 
-#include "kv/api/net/cut_connections.h"
 #include "kv/api/net/first_bytes.h"
+#include "kv/api/net/shut_down_connections.h"
 #include "kv/api/net/tls_clients.h"
 #include "kv/api/net/unix_listener.h"
 #include "raft/base/assert.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "kv/api/rpc/call_state.h"
-#include "kv/api/rpc/paced_mail.h"
+#include "kv/api/rpc/completion_pacer.h"
 #include "raft/base/assert.h"
 
 namespace cairn::kv::api {

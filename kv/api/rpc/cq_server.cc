@@ -11,7 +11,7 @@
 #include <thread>
 #include <utility>
 
-#include "kv/api/net/cut_connections.h"
+#include "kv/api/net/shut_down_connections.h"
 #include "kv/api/rpc/generic_call.h"
 #include "kv/api/rpc/grpc_internals.h"
 #include "raft/base/assert.h"

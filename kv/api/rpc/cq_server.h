@@ -15,8 +15,8 @@
 #include "kv/api/backend/backend.h"
 #include "kv/api/net/acceptor.h"
 #include "kv/api/rpc/generic_call.h"
-#include "kv/api/rpc/hot_call.h"
 #include "kv/api/rpc/poller.h"
+#include "kv/api/rpc/registered_call.h"
 #include "raft/base/unique_fd.h"
 
 namespace cairn::kv::api {

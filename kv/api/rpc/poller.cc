@@ -8,7 +8,7 @@
 
 #include "kv/api/net/batch_scheduling.h"
 #include "raft/base/assert.h"
-#include "raft/replica/runtime/stand_in.h"
+#include "raft/replica/runtime/inline_executor.h"
 
 namespace cairn::kv::api {
 namespace {

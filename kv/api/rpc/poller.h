@@ -9,10 +9,10 @@
 #include <unordered_map>
 #include <unordered_set>
 
-#include "kv/api/async/mailbox.h"
+#include "kv/api/async/completion_queue.h"
 #include "kv/api/backend/backend.h"
-#include "kv/api/rpc/gathered_requests.h"
-#include "kv/api/rpc/paced_mail.h"
+#include "kv/api/rpc/completion_pacer.h"
+#include "kv/api/rpc/raft_batcher.h"
 #include "kv/api/rpc/response_batch.h"
 
 namespace cairn::kv::api {

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "kv/api/rpc/call_waiter.h"
-#include "kv/api/rpc/gathered_requests.h"
+#include "kv/api/rpc/raft_batcher.h"
 
 namespace cairn::kv::api {
 

@@ -1,7 +1,7 @@
 #include "etcd/rpc.pb.h"
 #include "kv/api/backend/header.h"
 #include "kv/api/services/auth_service.h"
-#include "kv/api/services/own_request.h"
+#include "kv/api/services/internal_request.h"
 #include "kv/api/services/password_job.h"
 #include "kv/api/services/results.h"
 #include "kv/auth/change.h"

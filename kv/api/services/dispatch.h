@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "kv/api/rpc/generic_call.h"
-#include "kv/api/rpc/hot_call.h"
+#include "kv/api/rpc/registered_call.h"
 
 namespace cairn::kv::api {
 

@@ -25,7 +25,7 @@
 #include "kv/model/message_writer.h"
 #include "kv/model/session_command.h"
 #include "kv/model/wire.h"
-#include "kv/store/response/answer_memory.h"
+#include "kv/store/response/response_memory.h"
 #include "raft/base/status.h"
 #include "raft/transport/grpc/arena_message.h"
 

@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "kv/apply/database.h"
-#include "kv/integrity/fitness.h"
+#include "kv/integrity/corruption_state.h"
 #include "kv/integrity/repair/procedure.h"
 #include "raft/replica/group.h"
 

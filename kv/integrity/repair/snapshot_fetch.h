@@ -3,7 +3,7 @@
 #include <memory>
 
 #include "kv/integrity/repair/source_search.h"
-#include "kv/store/directory/store_home.h"
+#include "kv/store/directory/store_directory.h"
 #include "kv/store/options.h"
 
 namespace cairn::kv::repair {

@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "kv/store/directory/store_home.h"
+#include "kv/store/directory/store_directory.h"
 
 namespace cairn::kv {
 

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string_view>
 
-#include "kv/store/directory/store_home.h"
+#include "kv/store/directory/store_directory.h"
 #include "kv/store/generation.h"
 #include "kv/store/options.h"
 #include "raft/replica/ports.h"

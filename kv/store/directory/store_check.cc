@@ -5,7 +5,7 @@
 #include <memory>
 #include <system_error>
 
-#include "kv/store/directory/disk_home.h"
+#include "kv/store/directory/disk_store_directory.h"
 #include "kv/store/rocksdb/rocks_kv.h"
 #include "raft/base/status.h"
 

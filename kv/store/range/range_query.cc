@@ -14,8 +14,8 @@
 #include "kv/model/range.h"
 #include "kv/model/wire.h"
 #include "kv/store/count/count_keys.h"
-#include "kv/store/range/range_answer.h"
 #include "kv/store/range/range_iterator.h"
+#include "kv/store/range/range_response.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
 

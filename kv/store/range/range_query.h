@@ -9,7 +9,7 @@
 #include "kv/model/message_writer.h"
 #include "kv/model/revision.h"
 #include "kv/store/key_budget.h"
-#include "kv/store/response/answer_memory.h"
+#include "kv/store/response/response_memory.h"
 #include "kv/store/view.h"
 #include "proto/etcd/rpc_fwd.h"
 

@@ -6,7 +6,7 @@
 #include <functional>
 #include <memory>
 
-#include "kv/store/rocksdb/rocks_debt.h"
+#include "kv/store/rocksdb/compaction_backlog.h"
 
 namespace cairn::kv {
 

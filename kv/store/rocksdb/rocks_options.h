@@ -7,8 +7,8 @@
 
 #include "kv/store/options.h"
 #include "kv/store/ordered_kv.h"
+#include "kv/store/rocksdb/compaction_backlog.h"
 #include "kv/store/rocksdb/flush_gate.h"
-#include "kv/store/rocksdb/rocks_debt.h"
 #include "kv/store/rocksdb/rocks_deletions.h"
 
 // RocksDB options for a store.

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "kv/lease/lease_book.h"
+#include "kv/lease/lease_table.h"
 #include "kv/model/revision.h"
 #include "kv/store/ordered_kv.h"
 

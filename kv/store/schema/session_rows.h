@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "kv/lease/session_book.h"
+#include "kv/lease/session_table.h"
 #include "kv/model/revision.h"
 #include "kv/store/ordered_kv.h"
 

@@ -6,13 +6,13 @@
 
 #include "raft/core/core.h"
 #include "raft/replica/cluster_clock.h"
-#include "raft/replica/lane.h"
-#include "raft/replica/log_room.h"
+#include "raft/replica/log_budget.h"
 #include "raft/replica/metrics.h"
 #include "raft/replica/options.h"
 #include "raft/replica/ports.h"
-#include "raft/replica/requests/forwards.h"
-#include "raft/replica/requests/pending.h"
+#include "raft/replica/priority.h"
+#include "raft/replica/requests/forward_queue.h"
+#include "raft/replica/requests/pending_proposals.h"
 
 namespace cairn::raft {
 

@@ -10,9 +10,9 @@
 #include "raft/replica/group.h"
 #include "raft/replica/metrics.h"
 #include "raft/replica/options.h"
-#include "raft/replica/requests/pending.h"
-#include "raft/replica/requests/reads.h"
-#include "raft/replica/requests/transfers.h"
+#include "raft/replica/requests/pending_proposals.h"
+#include "raft/replica/requests/pending_reads.h"
+#include "raft/replica/requests/pending_transfers.h"
 
 namespace cairn::raft {
 

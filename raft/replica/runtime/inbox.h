@@ -10,10 +10,10 @@
 #include <variant>
 #include <vector>
 
-#include "raft/replica/lane.h"
 #include "raft/replica/ports.h"
+#include "raft/replica/priority.h"
 #include "raft/replica/replica.h"
-#include "raft/replica/runtime/stand_in.h"
+#include "raft/replica/runtime/inline_executor.h"
 
 namespace cairn::raft {
 

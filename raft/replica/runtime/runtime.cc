@@ -12,7 +12,7 @@
 #include "raft/replica/runtime/apply_worker.h"
 #include "raft/replica/runtime/inbox.h"
 #include "raft/replica/runtime/log_worker.h"
-#include "raft/replica/runtime/tick_plan.h"
+#include "raft/replica/runtime/tick_schedule.h"
 
 namespace cairn::raft {
 namespace {

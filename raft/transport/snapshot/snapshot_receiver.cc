@@ -6,7 +6,7 @@
 #include "raft/base/probe.h"
 #include "raft/base/sabotage.h"
 #include "raft/base/status.h"
-#include "raft/transport/snapshot/silence_watch.h"
+#include "raft/transport/snapshot/idle_timer.h"
 
 namespace cairn::raft {
 namespace {

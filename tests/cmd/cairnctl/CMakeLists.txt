@@ -2,7 +2,7 @@ cairn_test(cairnctl_test
   SOURCES cli/flags_test.cc commands/member/member_commands_test.cc output/alarm_printer_test.cc output/go_text_test.cc
           output/lease_printer_test.cc output/perf_report_test.cc output/printer_test.cc output/snapshot_printer_test.cc
           output/table_printer_test.cc cli/child_process_test.cc commands/lease/lease_arguments_test.cc commands/kv/mirror_test.cc
-          commands/member/replacement_test.cc commands/kv/requests_test.cc commands/snapshot/snapshot_file_test.cc commands/diagnose/state_verdict_test.cc
+          commands/member/replace_planner_test.cc commands/kv/requests_test.cc commands/snapshot/snapshot_file_test.cc commands/diagnose/state_verdict_test.cc
           commands/kv/txn_grammar_test.cc
           ${CMAKE_SOURCE_DIR}/tests/kv/client/fake_cluster.cc
   DEPS cairnctl_parts
@@ -10,7 +10,7 @@ cairn_test(cairnctl_test
   LABELS cmd)
 
 # The parser alone, without the client behind it.
-set(put_line_sources cli/exit_code.cc cli/text_input.cc output/go_text.cc commands/kv/put_line.cc)
+set(put_line_sources cli/exit_code.cc cli/line_reader.cc output/go_text.cc commands/kv/put_line.cc)
 list(TRANSFORM put_line_sources PREPEND ${CMAKE_SOURCE_DIR}/cmd/cairnctl/)
 cairn_fuzzer(put_line_fuzzer SOURCES commands/kv/put_line_fuzzer.cc ${put_line_sources} DEPS cairn_base absl::strings PCH grpc)
 

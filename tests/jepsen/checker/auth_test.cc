@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include "jepsen/checker/judges.h"
-#include "tests/jepsen/checker/judgement_matchers.h"
+#include "jepsen/checker/history_checkers.h"
+#include "tests/jepsen/checker/analysis_matchers.h"
 
 namespace cairn::jepsen::auth_test {
 namespace {

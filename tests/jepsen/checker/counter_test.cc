@@ -6,7 +6,7 @@
 #include <numeric>
 #include <random>
 
-#include "tests/jepsen/checker/judgement_matchers.h"
+#include "tests/jepsen/checker/analysis_matchers.h"
 
 namespace cairn::jepsen::counter_test {
 namespace {

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "jepsen/checker/judge_file.h"
+#include "jepsen/checker/check_file.h"
 #include "raft/base/status.h"
 
 namespace cairn::jepsen {

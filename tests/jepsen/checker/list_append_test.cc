@@ -7,7 +7,7 @@
 #include <numeric>
 #include <random>
 
-#include "tests/jepsen/checker/judgement_matchers.h"
+#include "tests/jepsen/checker/analysis_matchers.h"
 
 namespace cairn::jepsen::list_append_test {
 namespace {

@@ -7,7 +7,7 @@
 #include <random>
 #include <set>
 
-#include "tests/jepsen/checker/judgement_matchers.h"
+#include "tests/jepsen/checker/analysis_matchers.h"
 
 namespace cairn::jepsen::member_list_test {
 namespace {

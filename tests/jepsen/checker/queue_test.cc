@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "tests/jepsen/checker/judgement_matchers.h"
+#include "tests/jepsen/checker/analysis_matchers.h"
 
 namespace cairn::jepsen::queue_test {
 namespace {

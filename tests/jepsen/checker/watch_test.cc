@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "tests/jepsen/checker/judgement_matchers.h"
+#include "tests/jepsen/checker/analysis_matchers.h"
 
 namespace cairn::jepsen {
 namespace {

@@ -1,5 +1,5 @@
 cairn_test(jepsen_report_test
-  SOURCES error_texts_test.cc history_scan_test.cc html_page_test.cc recovery_test.cc slices_test.cc text_page_test.cc
+  SOURCES error_texts_test.cc history_scan_test.cc html_page_test.cc outage_tracker_test.cc time_slices_test.cc text_page_test.cc
           write_report_test.cc
   DEPS cairn_jepsen_report)
 

@@ -18,12 +18,12 @@
 #include "etcd/rpc.grpc.pb.h"
 #include "kv/api/server.h"
 #include "kv/apply/database.h"
-#include "kv/lease/lease_book.h"
+#include "kv/lease/lease_table.h"
 #include "kv/model/message_writer.h"
 #include "kv/watch/hub.h"
 #include "tests/eventually.h"
 #include "tests/kv/api/fake_group.h"
-#include "tests/kv/store/memory/memory_home.h"
+#include "tests/kv/store/memory/memory_store_directory.h"
 
 namespace cairn::kv::api {
 

@@ -9,7 +9,7 @@
 
 #include "kv/apply/state_machine.h"
 #include "kv/model/errors.h"
-#include "kv/store/directory/disk_home.h"
+#include "kv/store/directory/disk_store_directory.h"
 #include "kv/store/store.h"
 #include "kv/store/view.h"
 #include "kv/store/worker.h"

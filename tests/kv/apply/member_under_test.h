@@ -20,7 +20,7 @@
 #include "kv/model/message_writer.h"
 #include "kv/model/session_command.h"
 #include "raft/base/status.h"
-#include "tests/kv/store/memory/memory_home.h"
+#include "tests/kv/store/memory/memory_store_directory.h"
 
 // Drives one member's database without Raft: encodes requests as log entries and decodes the responses.
 namespace cairn::kv::test {

@@ -10,7 +10,7 @@
 
 #include "cairn/command.pb.h"
 #include "kv/apply/database.h"
-#include "kv/store/directory/disk_home.h"
+#include "kv/store/directory/disk_store_directory.h"
 #include "kv/store/directory/incoming_files.h"
 #include "raft/base/rng.h"
 #include "raft/core/member_config.h"

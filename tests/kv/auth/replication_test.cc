@@ -1,7 +1,7 @@
 #include "kv/auth/errors.h"
 #include "tests/kv/apply/member_under_test.h"
 #include "tests/kv/auth/changes.h"
-#include "tests/kv/store/memory/memory_home.h"
+#include "tests/kv/store/memory/memory_store_directory.h"
 
 namespace cairn::kv::auth {
 namespace {

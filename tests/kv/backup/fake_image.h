@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/store/directory/store_home.h"
+#include "kv/store/directory/store_directory.h"
 #include "kv/store/schema/schema.h"
 #include "raft/base/status.h"
 #include "tests/kv/store/memory/memory_kv.h"

@@ -10,7 +10,7 @@
 
 #include "kv/model/errors.h"
 #include "kv/model/key_value.h"
-#include "kv/store/directory/disk_home.h"
+#include "kv/store/directory/disk_store_directory.h"
 #include "kv/store/schema/schema.h"
 #include "tests/kv/apply/member_under_test.h"
 #include "tests/kv/backup/backup_in_memory.h"

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "tests/kv/client/made_up_time.h"
+#include "tests/kv/client/fake_time.h"
 
 namespace cairn::kv::client {
 namespace {

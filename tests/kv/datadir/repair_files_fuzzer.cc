@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <filesystem>
 
+#include "kv/datadir/checksummed_file.h"
 #include "kv/datadir/repair_files.h"
-#include "kv/datadir/sealed_file.h"
 #include "raft/base/assert.h"
 #include "raft/log/metadata.h"
 #include "raft/log/posix_disk.h"

@@ -16,7 +16,7 @@
 #include "kv/apply/kv_result.h"
 #include "kv/model/command.h"
 #include "tests/kv/scripted_group.h"
-#include "tests/kv/store/memory/memory_home.h"
+#include "tests/kv/store/memory/memory_store_directory.h"
 
 namespace cairn::kv::test {
 namespace {

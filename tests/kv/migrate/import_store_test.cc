@@ -12,7 +12,7 @@
 
 #include "kv/migrate/export_backup.h"
 #include "kv/migrate/export_store.h"
-#include "kv/store/directory/disk_home.h"
+#include "kv/store/directory/disk_store_directory.h"
 #include "raft/base/files.h"
 #include "raft/base/rng.h"
 #include "tests/kv/apply/member_under_test.h"

@@ -10,7 +10,7 @@
 
 #include "kv/store/schema/schema.h"
 #include "kv/store/writer.h"
-#include "tests/kv/store/memory/memory_home.h"
+#include "tests/kv/store/memory/memory_store_directory.h"
 
 namespace cairn::kv::test {
 namespace {

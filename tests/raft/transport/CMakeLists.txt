@@ -13,7 +13,7 @@ cairn_test(raft_transport_test
     random_frame.cc
     raw_call.cc
     recorder.cc
-    refusal_test.cc
+    handshake_test.cc
     snapshot/snapshot_test.cc
     transport_test.cc
   DEPS cairn_transport

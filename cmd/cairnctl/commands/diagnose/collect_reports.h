@@ -3,7 +3,7 @@
 #include <absl/status/statusor.h>
 
 #include "cairn/diagnosis.pb.h"
-#include "cmd/cairnctl/cli/session.h"
+#include "cmd/cairnctl/cli/command_context.h"
 #include "kv/telemetry/diagnosis/commands.h"
 
 namespace cairn::ctl {

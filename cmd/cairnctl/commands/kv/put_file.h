@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "cmd/cairnctl/cli/session.h"
-#include "cmd/cairnctl/cli/text_input.h"
+#include "cmd/cairnctl/cli/command_context.h"
+#include "cmd/cairnctl/cli/line_reader.h"
 #include "cmd/cairnctl/commands/kv/requests.h"
 
 namespace cairn::ctl {

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string_view>
 
-#include "cmd/cairnctl/cli/text_input.h"
+#include "cmd/cairnctl/cli/line_reader.h"
 
 namespace cairn::ctl {
 

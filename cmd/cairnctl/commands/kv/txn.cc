@@ -2,7 +2,7 @@
 #include <string>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/cli/text_input.h"
+#include "cmd/cairnctl/cli/line_reader.h"
 #include "cmd/cairnctl/commands/kv/txn_grammar.h"
 
 namespace cairn::ctl {

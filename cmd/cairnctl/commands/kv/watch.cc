@@ -6,7 +6,7 @@
 #include <thread>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/cli/text_input.h"
+#include "cmd/cairnctl/cli/line_reader.h"
 #include "cmd/cairnctl/commands/kv/exec_hook.h"
 #include "cmd/cairnctl/commands/kv/txn_grammar.h"
 #include "cmd/cairnctl/commands/kv/watch_arguments.h"

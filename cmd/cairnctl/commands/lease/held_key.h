@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "cmd/cairnctl/cli/session.h"
+#include "cmd/cairnctl/cli/command_context.h"
 #include "kv/client/session.h"
 
 // Helpers for `lock` and `elect`, which hold a key for the lifetime of a lease.

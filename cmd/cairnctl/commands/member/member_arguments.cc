@@ -4,7 +4,7 @@
 #include <fmt/ranges.h>
 
 #include "cmd/cairnctl/cli/exit_code.h"
-#include "cmd/cairnctl/commands/member/replacement.h"
+#include "cmd/cairnctl/commands/member/replace_planner.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/status.h"
 

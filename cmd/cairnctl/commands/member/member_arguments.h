@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cmd/cairnctl/cli/session.h"
+#include "cmd/cairnctl/cli/command_context.h"
 #include "cmd/cairnctl/output/printer.h"
 
 // Argument parsing and etcdctl's messages for the `member` commands.

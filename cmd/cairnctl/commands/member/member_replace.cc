@@ -10,7 +10,7 @@
 #include "cmd/cairnctl/cli/endpoint_set.h"
 #include "cmd/cairnctl/commands/member/member_arguments.h"
 #include "cmd/cairnctl/commands/member/new_member.h"
-#include "cmd/cairnctl/commands/member/replacement.h"
+#include "cmd/cairnctl/commands/member/replace_planner.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "raft/base/status.h"
 

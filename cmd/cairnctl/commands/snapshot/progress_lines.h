@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "cmd/cairnctl/cli/session.h"
+#include "cmd/cairnctl/cli/command_context.h"
 #include "kv/migrate/progress.h"
 
 namespace cairn::ctl {

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "cmd/cairnctl/cli/command.h"
-#include "cmd/cairnctl/cli/interrupt.h"
+#include "cmd/cairnctl/cli/interrupt_handler.h"
 #include "cmd/cairnctl/commands/snapshot/progress_lines.h"
 #include "cmd/cairnctl/output/go_text.h"
 #include "kv/migrate/export_backup.h"

@@ -7,7 +7,7 @@
 #include <span>
 
 #include "etcd/rpc.pb.h"
-#include "kv/api/async/mailbox.h"
+#include "kv/api/async/completion_queue.h"
 #include "kv/api/async/waker.h"
 #include "kv/api/rpc/generic_call.h"
 #include "kv/watch/watch_stream.h"

@@ -6,7 +6,7 @@
 #include "kv/api/backend/header.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/services/concurrency/queue_call.h"
-#include "kv/api/services/own_request.h"
+#include "kv/api/services/internal_request.h"
 #include "kv/apply/validate.h"
 
 namespace cairn::kv::api {

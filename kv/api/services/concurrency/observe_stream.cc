@@ -11,7 +11,7 @@
 #include "kv/api/protocol/wire.h"
 #include "kv/api/services/concurrency/key_watch.h"
 #include "kv/api/services/concurrency/queue_key.h"
-#include "kv/api/services/own_request.h"
+#include "kv/api/services/internal_request.h"
 
 namespace cairn::kv::api {
 namespace {

@@ -9,8 +9,8 @@
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
 #include "kv/api/services/concurrency/key_watch.h"
+#include "kv/api/services/internal_request.h"
 #include "kv/api/services/lease_service.h"
-#include "kv/api/services/own_request.h"
 #include "kv/model/errors.h"
 
 namespace cairn::kv::api {

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <thread>
 
-#include "tests/cmd/cairn-bench/load/one_node.h"
+#include "tests/cmd/cairn-bench/load/single_member.h"
 #include "tests/eventually.h"
 
 namespace cairn::bench {

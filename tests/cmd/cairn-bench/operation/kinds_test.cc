@@ -8,7 +8,7 @@
 #include <thread>
 
 #include "cmd/cairn-bench/load/measure.h"
-#include "tests/cmd/cairn-bench/load/one_node.h"
+#include "tests/cmd/cairn-bench/load/single_member.h"
 #include "tests/eventually.h"
 
 namespace cairn::bench {

@@ -9,7 +9,7 @@
 #include "etcd/rpc.pb.h"
 #include "kv/apply/database.h"
 #include "kv/model/command.h"
-#include "kv/store/directory/disk_home.h"
+#include "kv/store/directory/disk_store_directory.h"
 #include "raft/base/checksum.h"
 #include "raft/base/files.h"
 #include "raft/base/rng.h"

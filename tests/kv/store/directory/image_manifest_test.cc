@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "kv/store/directory/store_home.h"
+#include "kv/store/directory/store_directory.h"
 
 namespace cairn::kv {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/store/directory/disk_home.h"
+#include "kv/store/directory/disk_store_directory.h"
 #include "kv/store/directory/snapshot_transfer.h"
 #include "tests/kv/store/file_observer.h"
 #include "tests/kv/store/temp_directory.h"

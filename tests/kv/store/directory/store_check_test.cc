@@ -6,7 +6,7 @@
 #include <fstream>
 #include <string>
 
-#include "kv/store/directory/disk_home.h"
+#include "kv/store/directory/disk_store_directory.h"
 #include "raft/base/status.h"
 #include "tests/kv/store/temp_directory.h"
 

@@ -9,7 +9,7 @@
 #include "kv/store/generation.h"
 #include "kv/store/view.h"
 #include "kv/store/writer.h"
-#include "tests/kv/store/memory/memory_home.h"
+#include "tests/kv/store/memory/memory_store_directory.h"
 
 namespace cairn::kv::test {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/store/directory/disk_home.h"
+#include "kv/store/directory/disk_store_directory.h"
 #include "kv/store/rocksdb/manifest_records.h"
 #include "kv/store/tiny_sizes.h"
 #include "raft/base/files.h"

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "kv/apply/kv_result.h"
-#include "kv/store/directory/disk_home.h"
+#include "kv/store/directory/disk_store_directory.h"
 #include "raft/base/status.h"
-#include "tests/kv/store/memory/memory_home.h"
+#include "tests/kv/store/memory/memory_store_directory.h"
 
 namespace cairn::kv::stress {
 namespace {

@@ -1,0 +1,80 @@
+#include "cmd/cairn-bench/compare/load_driver.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "cmd/cairn-bench/compare/external_cpu.h"
+#include "cmd/cairn-bench/compare/load_user.h"
+#include "cmd/cairn-bench/load/listener_search.h"
+#include "jepsen/cluster/interrupt.h"
+#include "raft/base/status.h"
+
+namespace cairn::bench {
+
+LoadDriver::LoadDriver(std::string stage, BenchTarget target, std::vector<kv::client::Endpoint> endpoints,
+                       Comparison& comparison)
+    : stage_(std::move(stage)), target_(target), endpoints_(std::move(endpoints)), comparison_(comparison) {}
+
+absl::StatusOr<Measurement> LoadDriver::Run(std::string_view what, LoadOptions options) {
+  if (jepsen::interrupted) return absl::CancelledError("interrupted");
+  const std::string title = fmt::format("{}, {}: {}", stage_, NameOf(target_), what);
+  ProgressLine progress(title);
+  options.endpoints = endpoints_;
+  if (comparison_.secure && target_ != BenchTarget::kEcho) {
+    options.user = kLoadUser;
+    options.password = kLoadPassword;
+  }
+  options.servers = FindListeners(endpoints_);
+  std::vector<pid_t> processes = options.servers;
+  processes.push_back(getpid());
+  const ExternalCpu others(std::move(processes));
+  absl::StatusOr<Measurement> measurement = bench::Measure(options, progress);
+  comparison_.external_cpu = std::max(comparison_.external_cpu, others.Share());
+  if (!measurement.ok()) return Annotate(measurement.status(), title);
+  if (measurement->total.latencies.count() > 0) return measurement;
+  const auto& texts = measurement->stats.error_texts();
+  return absl::UnavailableError(
+      fmt::format("{}: no request succeeded{}", title, texts.empty() ? "" : ": " + texts.begin()->first));
+}
+
+absl::Status LoadDriver::Measure(Load load, LoadOptions options) {
+  CAIRN_ASSIGN_OR_RETURN(Measurement measurement, Run(NameOf(load), std::move(options)));
+  Record(load, std::move(measurement));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Measurement> LoadDriver::Fill(LoadOptions options) {
+  const std::int64_t keys = options.key_space;
+  const std::int64_t batch_size = std::max<std::int64_t>(options.pipeline, 1);
+  options.keys = KeyOrder::kSequential;
+  options.total = (keys + batch_size - 1) / batch_size;
+  options.warm_up = {};  // It would take the first keys, and they would not be counted.
+  CAIRN_ASSIGN_OR_RETURN(Measurement filled, Run(fmt::format("writing {} keys", keys), std::move(options)));
+  const std::int64_t written = filled.total.latencies.count();
+  if (written >= keys) return filled;
+  return absl::UnavailableError(fmt::format("{} stored only {} of {} keys", NameOf(target_), written, keys));
+}
+
+void LoadDriver::Record(Load load, Measurement measurement) {
+  comparison_.measurements[{target_, load}].push_back(std::move(measurement));
+}
+
+double ShareOfRate(const Measurement& measurement, double share) {
+  constexpr double kMinRate = 10;
+  return std::max(measurement.PerSecond() * share, kMinRate);
+}
+
+Measurement MeasurementOf(std::span<const Clock::duration> times) {
+  Measurement measurement;
+  for (const Clock::duration time : times) {
+    measurement.stats.RecordSuccess({}, time, /*found=*/true);
+    measurement.seconds += std::chrono::duration<double>(time).count();
+  }
+  measurement.total = measurement.stats.Total();
+  return measurement;
+}
+
+}  // namespace cairn::bench

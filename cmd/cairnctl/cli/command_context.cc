@@ -1,0 +1,142 @@
+#include "cmd/cairnctl/cli/command_context.h"
+
+#include <absl/strings/str_replace.h>
+#include <fmt/format.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <system_error>
+
+#include "cmd/cairnctl/output/go_text.h"
+#include "raft/base/status.h"
+
+namespace cairn::ctl {
+
+absl::Status CommandContext::Prepare(bool value_only) {
+  if (value_only && options_.format != "simple") {
+    return BadArguments("print-value-only is only for `--write-out=simple`");
+  }
+  printer_ = MakePrinter({.format = options_.format, .hex = options_.hex, .value_only = value_only});
+  if (printer_ == nullptr) return BadFeature("unsupported output format");
+  return PrepareClient();
+}
+
+absl::Status CommandContext::PrepareClient() {
+  if (absl::Status status = ValidateOptions(options_); !status.ok()) return status;
+  if (MakePrinter({.format = options_.format}) == nullptr) return BadFeature("unsupported output format");
+  CAIRN_ASSIGN_OR_RETURN(tls_, options_.tls.Load());
+  absl::StatusOr<std::vector<kv::client::Endpoint>> endpoints =
+      kv::client::ParseEndpoints(options_.endpoints, tls_);
+  if (!endpoints.ok()) return BadArguments(std::string(MessageOf(endpoints.status())));
+  CAIRN_ASSIGN_OR_RETURN(credentials_,
+                         ResolveCredentials({options_.user, options_.password}, password_source_));
+  client_ = std::make_unique<kv::client::Client>(*std::move(endpoints), channel_options());
+  return absl::OkStatus();
+}
+
+kv::client::CallOptions CommandContext::call_options() const {
+  kv::client::CallOptions options;
+  options.timeout = options_.command_timeout;
+  options.dial_timeout = options_.dial_timeout;
+  return options;
+}
+
+kv::client::ChannelOptions CommandContext::channel_options() const {
+  return {.dial_timeout = options_.dial_timeout,
+          .keepalive_time = options_.keepalive_time,
+          .keepalive_timeout = options_.keepalive_timeout,
+          .user = credentials_.user,
+          .password = credentials_.password};
+}
+
+absl::StatusOr<kv::client::ChannelOptions> CommandContext::DestinationOptions(
+    const Credentials& flags) const {
+  CAIRN_ASSIGN_OR_RETURN(const Credentials credentials,
+                         ResolveCredentials(flags, password_source_, "Password for the destination: "));
+  kv::client::ChannelOptions options = channel_options();
+  options.user = credentials.user;
+  options.password = credentials.password;
+  return options;
+}
+
+ExitCode CommandContext::Out(std::string_view text) {
+  int error = 0;
+  {
+    const absl::MutexLock lock(&mu_);
+    if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size() || std::fflush(stdout) != 0) {
+      error = errno;
+    }
+  }
+  if (error == 0) return kSuccess;
+  return Fail(absl::UnavailableError(
+      fmt::format("cannot write to standard output: {}", std::generic_category().message(error))));
+}
+
+void CommandContext::Err(std::string_view text) {
+  const std::string printable = PrintableLines(text);
+  const absl::MutexLock lock(&mu_);
+  std::fwrite(printable.data(), 1, printable.size(), stderr);
+}
+
+ExitCode CommandContext::Fail(const absl::Status& failure) {
+  const absl::Status status =
+      client_ != nullptr ? kv::client::WithTlsCause(client_->endpoints(), failure) : failure;
+  // Continuation lines are indented, so that a line break in a name cannot fake another message.
+  std::string text = fmt::format("Error: {}\n", absl::StrReplaceAll(status.message(), {{"\n", "\n    "}}));
+  const std::string endpoint = kv::client::EndpointOf(status);
+  std::string advice = kv::client::AdviceOf(status);
+  if (advice.empty()) advice = AdviceForRejection(MessageOf(status));
+  const bool at_destination = endpoint.ends_with(kDestinationSuffix);
+  if (at_destination) {
+    advice = absl::StrReplaceAll(advice, {{"--user", "--dest-user"},
+                                          {"--password", "--dest-password"},
+                                          {"--cacert", "--dest-cacert"},
+                                          {"--cert", "--dest-cert"},
+                                          {"--key", "--dest-key"},
+                                          {"--insecure-transport", "--dest-insecure-transport"}});
+  }
+  if (!endpoint.empty()) {
+    text += fmt::format("  endpoint: {}", Printable(endpoint));
+    if (!at_destination && client_ != nullptr && client_->endpoints().size() > 1) {
+      text += fmt::format(" (of {})", Printable(client_->endpoints().Names()));
+    }
+    text += '\n';
+  }
+  if (!advice.empty()) text += fmt::format("  try: {}\n", advice);
+  Err(text);
+  return ExitCodeOf(status);
+}
+
+std::string AdviceForRejection(std::string_view message) {
+  struct Entry {
+    std::string_view part;
+    const char* advice;
+  };
+  constexpr Entry kEntries[] = {
+      {"required revision has been compacted", "leave out --rev for the present, or give a later one"},
+      {"required revision is a future revision", "leave out --rev for the present, or give an earlier one"},
+      {"key is not provided", "give a key that is not empty; `get \"\" --prefix` reads all keys"},
+      {"user name is empty", "name a user; with authentication enabled, log in with --user"},
+      {"authentication failed", "check the name and password given with --user or --password"},
+      {"etcdserver: permission denied", "see the user's permissions with `cairnctl user get NAME --detail`"},
+      {"root user does not exist", "create it with `cairnctl user add root`"},
+      {"key not found", "--ignore-value and --ignore-lease need a key that exists: put it first"},
+      {"requested lease not found", "grant a lease first and give its id in hexadecimal"},
+      {"lease already exists", "leave out --id, or choose another one"},
+      {"too large lease TTL", "a TTL may have 9000000000 seconds at most"},
+      {"duplicate key given in txn request", "a transaction may put or delete a key once per branch"},
+      {"too many operations in txn request", "split the transaction; 128 operations are the usual limit"},
+      {"request is too large", "a value may have about 1.5 MiB: store it in parts"},
+      {"database space exceeded", "delete or compact, then disarm the alarm"},
+      {"election: not leader", "campaign again: another candidate leads, or the lease has expired"},
+      {"bad leader transferee", "name a voting member: see `cairnctl member list`"},
+      {"not leader", "name the leader's endpoint: see `cairnctl endpoint status --cluster`"},
+  };
+  if (message == "EOF") return "end each of the transaction's three parts with an empty line";
+  for (const Entry& entry : kEntries) {
+    if (message.find(entry.part) != std::string_view::npos) return entry.advice;
+  }
+  return "";
+}
+
+}  // namespace cairn::ctl

@@ -1,0 +1,139 @@
+#include "jepsen/checker/history_checkers.h"
+
+#include <absl/functional/function_ref.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <exception>
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "jepsen/checker/known_bugs.h"
+#include "jepsen/checker/records.h"
+#include "jepsen/checker/watch.h"
+
+namespace cairn::jepsen {
+namespace {
+
+// "lost element (12 times), stale read".
+std::string Summary(const std::map<std::string, std::int64_t, std::less<>>& counts) {
+  std::string summary;
+  for (const auto& [what, count] : counts) {
+    if (!summary.empty()) summary += ", ";
+    summary += count == 1 ? what : fmt::format("{} ({} times)", what, count);
+  }
+  return summary;
+}
+
+Verdict RunChecker(std::string check, const History& history, absl::FunctionRef<Analysis()> analyze) {
+  Verdict verdict{.check = std::move(check)};
+  try {
+    const Analysis analysis = analyze();
+    if (analysis.valid()) {
+      if (!analysis.tolerated().empty()) {
+        verdict.reason =
+            fmt::format("except for known bugs of this server: {}", Summary(analysis.tolerated()));
+      }
+      return verdict;
+    }
+    verdict.validity = Validity::kInvalid;
+    verdict.reason = Summary(analysis.counts());
+    const Anomaly& first = analysis.anomalies().front();
+    verdict.explanation = fmt::format("{}: {}", first.rule, first.reason);
+    for (const std::size_t operation : first.operations) {
+      verdict.blame.push_back(verdict.operations.size());
+      verdict.operations.push_back(history.operations[operation]);
+    }
+  } catch (const std::exception& error) {  // A JSON field is missing or has the wrong type.
+    verdict.validity = Validity::kUndecided;
+    verdict.reason = fmt::format("the history does not match its workload: {}", error.what());
+  }
+  return verdict;
+}
+
+}  // namespace
+
+Verdict CheckListAppendHistory(const History& history) {
+  return RunChecker("strictly serializable lists", history,
+                    [&] { return CheckListAppend(ListTransactionsOf(history)); });
+}
+Verdict CheckBankHistory(const History& history) {
+  return RunChecker("strictly serializable transfers", history,
+                    [&] { return CheckBank(BankOperationsOf(history)); });
+}
+Verdict CheckBalancesHistory(const History& history) {
+  return RunChecker("whole transfers", history, [&] { return CheckBalances(BalancesOf(history)); });
+}
+Verdict CheckSetHistory(const History& history) {
+  return RunChecker("linearizable sets", history, [&] { return CheckSets(SetOperationsOf(history)); });
+}
+Verdict CheckContractHistory(const History& history) {
+  return RunChecker("API contracts", history, [&] {
+    Analysis analysis;
+    for (std::size_t i = 0; i < history.operations.size(); ++i) {
+      const Operation& operation = history.operations[i];
+      if (operation.f != "observe" || operation.outcome != Outcome::kOk) continue;
+      const nlohmann::json& allowed = operation.fields.at("allowed");
+      const nlohmann::json& value = operation.fields.at("value");
+      if (std::find(allowed.begin(), allowed.end(), value) != allowed.end()) continue;
+      analysis.Add({.rule = operation.fields.at("contract").get<std::string>(),
+                    .reason = fmt::format("got {}, expected one of {}", value.dump(), allowed.dump()),
+                    .operations = {i}});
+    }
+    return analysis;
+  });
+}
+
+Verdict CheckCounterHistory(const History& history) {
+  return RunChecker("unique numbers", history, [&] { return CheckCounters(CounterOperationsOf(history)); });
+}
+Verdict CheckQueueHistory(const History& history) {
+  return RunChecker("queues in any order", history, [&] { return CheckQueues(QueueOperationsOf(history)); });
+}
+Verdict CheckWatchHistory(const History& history) {
+  return RunChecker("watches", history, [&] { return CheckWatches(WatchHistoryOf(history)); });
+}
+Verdict CheckLeaseHistory(const History& history) {
+  return RunChecker("leases", history, [&] {
+    return CheckLeases(LeaseOperationsOf(history),
+                       {.faults_lose_renewals = IsKnown(kFaultsLoseRenewals, history.header)});
+  });
+}
+Verdict CheckLockHistory(const History& history) {
+  return RunChecker("fenced locks", history,
+                    [&] { return CheckLocks(LockOperationsOf(history), /*fenced=*/true); });
+}
+Verdict CheckUnfencedLockHistory(const History& history) {
+  Verdict verdict =
+      RunChecker("locks", history, [&] { return CheckLocks(LockOperationsOf(history), /*fenced=*/false); });
+  // Expected of any lease-based lock: a paused process cannot learn that it lost the lock.
+  if (verdict.reason.find("two holders") != std::string::npos) {
+    verdict.reason += "; this is why fencing is needed (docs/locks.md)";
+  }
+  return verdict;
+}
+
+Verdict CheckAuthHistory(const History& history) {
+  std::vector<AuthOperation> operations;
+  Verdict verdict = RunChecker("access control", history, [&] {
+    operations = AuthOperationsOf(history);
+    return CheckAuth(operations, IsKnown(kWatchOutlivesPermission, history.header));
+  });
+  if (verdict.reason.empty()) {
+    verdict.reason = fmt::format("{} operations, {} of them denied", operations.size(),
+                                 std::ranges::count(operations, true, &AuthOperation::denied));
+  }
+  return verdict;
+}
+
+Verdict CheckMemberHistory(const History& history) {
+  return RunChecker("linearizable list of members", history, [&] {
+    return CheckMembers(MemberOperationsOf(history), IsKnown(kStaleMemberLists, history.header));
+  });
+}
+
+}  // namespace cairn::jepsen

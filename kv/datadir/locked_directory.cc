@@ -1,0 +1,129 @@
+#include "kv/datadir/locked_directory.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <system_error>
+#include <utility>
+
+#include "kv/datadir/checksummed_file.h"
+#include "raft/base/status.h"
+#include "raft/log/posix_disk.h"
+
+namespace cairn::node {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::uint64_t kIdentityFormat = 1;
+constexpr const char* kIdentityFile = "identity";
+constexpr const char* kLockFile = "LOCK";
+constexpr std::string_view kOfFlags = "cluster-of-flags";
+constexpr std::string_view kLog = "log";
+
+absl::Status SystemError(int error, const std::string& path, std::string_view doing) {
+  const std::string message = fmt::format("{} {}: {}", doing, path, std::generic_category().message(error));
+  switch (error) {
+    case EACCES:
+    case EPERM:
+      return absl::PermissionDeniedError(
+          fmt::format("{}; the directory must belong to the user that runs cairnd", message));
+    case ENOSPC:
+    case EDQUOT:
+      return absl::ResourceExhaustedError(fmt::format("{}; free some space and start again", message));
+    case EROFS:
+      return absl::PermissionDeniedError(fmt::format("{}; cairnd has to write there", message));
+    default:
+      return absl::UnavailableError(message);
+  }
+}
+
+// Adds advice for the operator to an error from creating a directory.
+absl::Status WithAdvice(const absl::Status& error, const std::string& path) {
+  std::string_view advice;
+  if (absl::IsPermissionDenied(error)) advice = "; the user that runs cairnd needs permission to create it";
+  if (absl::IsResourceExhausted(error)) advice = "; free some space and start again";
+  return {error.code(), fmt::format("cannot make {}: {}{}", path, MessageOf(error), advice)};
+}
+
+absl::StatusOr<UniqueFd> Lock(const std::string& path, std::string_view flag) {
+  const std::string name = path + "/" + kLockFile;
+  UniqueFd lock(open(name.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+  if (!lock.valid()) return SystemError(errno, name, "cannot open");
+  if (flock(lock.get(), LOCK_EX | LOCK_NB) == 0) return lock;
+  if (errno != EWOULDBLOCK) return SystemError(errno, name, "cannot lock");
+  return absl::FailedPreconditionError(fmt::format(
+      "{} is in use by another cairnd; stop that one, or give this one a {} of its own", path, flag));
+}
+
+std::string Encode(const OwnerRecord& owner) {
+  const Identity& identity = owner.identity;
+  std::string text =
+      fmt::format("format {}\ncluster {:016x}\nmember {:016x}\nincarnation {:016x}\nstate {}\n",
+                  kIdentityFormat, identity.cluster.value(), identity.member.value(),
+                  identity.incarnation.value(), owner.complete ? "complete" : "begun");
+  if (owner.cluster_of_flags) text += fmt::format("{} {:016x}\n", kOfFlags, owner.cluster_of_flags->value());
+  if (owner.log) text += fmt::format("{} {:016x}\n", kLog, owner.log->value());
+  return text;
+}
+
+absl::StatusOr<OwnerRecord> Decode(std::string_view text, const std::string& path) {
+  CAIRN_ASSIGN_OR_RETURN(std::string_view rest, FieldsOf(text, kIdentityFormat, path));
+  std::uint64_t cluster = 0;
+  std::uint64_t member = 0;
+  std::uint64_t incarnation = 0;
+  if (!TakeField(rest, "cluster", 16, cluster) || !TakeField(rest, "member", 16, member) ||
+      !TakeField(rest, "incarnation", 16, incarnation)) {
+    return Corruption(path, text.size() - rest.size(), "an id is missing");
+  }
+  OwnerRecord owner{.identity = {.cluster = raft::ClusterId{cluster},
+                                 .member = raft::NodeId{member},
+                                 .incarnation = raft::Incarnation{incarnation}},
+                    .complete = rest.starts_with("state complete\n")};
+  rest = rest.substr(std::min(rest.find('\n'), rest.size() - 1) + 1);
+  std::uint64_t of_flags = 0;
+  if (TakeField(rest, kOfFlags, 16, of_flags)) owner.cluster_of_flags = raft::ClusterId{of_flags};
+  std::uint64_t log = 0;
+  if (TakeField(rest, kLog, 16, log)) owner.log = raft::Incarnation{log};
+  return owner;
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<LockedDirectory>> LockedDirectory::Open(const std::string& path,
+                                                                       std::string_view flag) {
+  if (const absl::Status made = raft::MakeDirectories(path); !made.ok()) return WithAdvice(made, path);
+  if (access(path.c_str(), R_OK | W_OK | X_OK) != 0) return SystemError(errno, path, "cannot use");
+  CAIRN_ASSIGN_OR_RETURN(UniqueFd lock, Lock(path, flag));
+  return std::unique_ptr<LockedDirectory>(new LockedDirectory(path, std::move(lock)));
+}
+
+absl::StatusOr<std::optional<OwnerRecord>> LockedDirectory::OwnerOf(const std::string& path) {
+  const std::string name = path + "/" + kIdentityFile;
+  std::error_code error;
+  if (!fs::exists(name, error)) return std::nullopt;
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(path));
+  CAIRN_ASSIGN_OR_RETURN(const std::string text, ReadChecksummed(*disk, kIdentityFile));
+  return Decode(text, name);
+}
+
+absl::Status LockedDirectory::WriteOwner(const OwnerRecord& owner) const {
+  CAIRN_ASSIGN_OR_RETURN(const std::unique_ptr<raft::PosixDisk> disk, raft::PosixDisk::Open(path_));
+  return ReplaceChecksummed(*disk, kIdentityFile, Encode(owner));
+}
+
+bool LockedDirectory::HasContent(const std::string& path) {
+  std::error_code error;
+  for (const fs::directory_entry& entry : fs::directory_iterator(path, error)) {
+    const std::string name = entry.path().filename();
+    if (name != kLockFile && name != "lost+found" && name != std::string(kIdentityFile) + ".new") return true;
+  }
+  return false;
+}
+
+}  // namespace cairn::node

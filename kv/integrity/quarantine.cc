@@ -1,0 +1,50 @@
+#include "kv/integrity/quarantine.h"
+
+#include <absl/status/status.h>
+
+#include <optional>
+#include <string_view>
+
+#include "kv/datadir/finding_file.h"
+#include "kv/telemetry/log/log.h"
+#include "raft/base/sabotage.h"
+#include "raft/base/status.h"
+
+namespace cairn::node {
+
+bool Quarantine::CheckIntact(std::chrono::steady_clock::time_point now) {
+  if (!corruption_state_.is_corrupt()) return true;
+  PersistFinding();
+  if (Sabotaged("unfit-member-leads-on")) return false;
+  if (now >= next_transfer_ && group_.status().is_leader() && !options_.is_only_voter()) {
+    next_transfer_ = now + options_.transfer_interval;
+    LogInfo("transferring leadership because the data is corrupt");
+    group_.TransferLeadership(std::nullopt, [](const absl::Status& /*result*/) {});
+  }
+  return false;
+}
+
+void Quarantine::PersistFinding() {
+  if (!corruption_state_.is_corrupt() || std::exchange(persisted_, true)) return;
+  const Finding finding{.kind = corruption_state_.kind(), .text = corruption_state_.finding()};
+  const std::string_view consequence =
+      options_.is_only_voter() && finding.kind == kv::CorruptionKind::kDamage
+          ? "the data of this member is damaged, and no other member has a copy: "
+            "from now on it serves reads of intact data "
+            "and rejects writes; save what can be read, then restore "
+            "a backup ('cairnctl snapshot restore')"
+      : options_.can_self_repair()
+          ? "the data of this member is corrupt: it rejects requests until it has repaired itself"
+          : "the data of this member is corrupt: it rejects requests from now "
+            "on, while the other members keep serving; put a new "
+            "member in its place ('cairnctl member replace')";
+  LogError(consequence, {{"finding", finding.text}});
+  if (Sabotaged("forget-damage-after-a-restart")) return;
+  if (const absl::Status recorded = RecordFinding(options_.directory, finding); !recorded.ok()) {
+    LogWarning(
+        "could not record the corruption; after a restart this member serves until it detects it again",
+        {{"reason", std::string(MessageOf(recorded))}});
+  }
+}
+
+}  // namespace cairn::node

@@ -1,0 +1,42 @@
+#include "kv/integrity/repair/runtime/majority_monitor.h"
+
+#include <absl/time/clock.h>
+
+#include <condition_variable>
+#include <mutex>
+
+#include "kv/integrity/repair/runtime/peer_client.h"
+#include "kv/integrity/repair/runtime/report.h"
+#include "kv/integrity/repair/source_search.h"
+
+namespace cairn::node {
+namespace {
+
+bool WaitForMajority(const kv::KvDatabase& database, const Identity& identity, const RepairHistory& history,
+                     const raft::TlsCredentialsFor& tls, const std::stop_token& stop) {
+  const raft::NodeId self = identity.member;
+  RepairWaitLog log;
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  for (std::condition_variable_any timer; !stop.stop_requested();
+       timer.wait_for(lock, stop, std::chrono::seconds(1), [] { return false; })) {
+    const std::shared_ptr<const kv::Members> members = database.members();
+    if (!kv::repair::HasQuorumWithout(members->config, self)) continue;
+    kv::repair::SourceSearch search(self, kv::repair::PeerUrlsWithout(*members, self));
+    absl::Status status = CheckBackoff(history);
+    if (status.ok()) status = RunOnPeers(search, identity, tls, stop);
+    if (status.ok()) return true;
+    if (!stop.stop_requested()) log.Log(status);
+  }
+  return false;
+}
+
+}  // namespace
+
+MajorityMonitor::MajorityMonitor(const kv::KvDatabase& database, const Identity& identity,
+                                 const RepairHistory& history, const raft::TlsCredentialsFor& tls)
+    : thread_([this, &database, &identity, &history, tls](const std::stop_token& stop) {
+        can_repair_ = WaitForMajority(database, identity, history, tls, stop);
+      }) {}
+
+}  // namespace cairn::node

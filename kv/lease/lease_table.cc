@@ -1,0 +1,71 @@
+#include "kv/lease/lease_table.h"
+
+#include <absl/container/flat_hash_set.h>
+
+#include "raft/base/assert.h"
+
+namespace cairn::kv {
+
+void LeaseTable::Add(LeaseId id, const Lease& lease) {
+  absl::MutexLock lock(&mu_);
+  const bool added = leases_.try_emplace(id, lease).second;
+  CAIRN_ASSERT(added, "lease {} granted twice", id);
+  by_deadline_.emplace(lease.deadline, id);
+}
+
+void LeaseTable::SetDeadline(LeaseId id, ClusterTime deadline) {
+  absl::MutexLock lock(&mu_);
+  const auto found = leases_.find(id);
+  CAIRN_ASSERT(found != leases_.end(), "no lease {} to renew", id);
+  by_deadline_.erase({found->second.deadline, id});
+  found->second.deadline = deadline;
+  by_deadline_.emplace(deadline, id);
+}
+
+void LeaseTable::Remove(LeaseId id) {
+  absl::MutexLock lock(&mu_);
+  const auto found = leases_.find(id);
+  CAIRN_ASSERT(found != leases_.end(), "no lease {} to end", id);
+  by_deadline_.erase({found->second.deadline, id});
+  leases_.erase(found);
+}
+
+std::optional<Lease> LeaseTable::Find(LeaseId id) const {
+  absl::MutexLock lock(&mu_);
+  const auto found = leases_.find(id);
+  if (found == leases_.end()) return std::nullopt;
+  return found->second;
+}
+
+std::size_t LeaseTable::size() const {
+  absl::MutexLock lock(&mu_);
+  return leases_.size();
+}
+
+std::vector<LeaseId> LeaseTable::DueBy(ClusterTime time, std::size_t max) const {
+  std::vector<LeaseId> due;
+  absl::MutexLock lock(&mu_);
+  for (const auto& [deadline, id] : by_deadline_) {
+    if (deadline > time || due.size() == max) break;
+    due.push_back(id);
+  }
+  return due;
+}
+
+std::vector<LeaseId> LeaseTable::ListByDeadline() const {
+  constexpr std::size_t kSlice = 4096;  // Bounds how long the lock blocks the applier.
+  std::vector<LeaseId> ids;
+  absl::flat_hash_set<LeaseId> seen;  // A lease renewed between slices appears again.
+  std::optional<std::pair<ClusterTime, LeaseId>> last;
+  while (true) {
+    absl::MutexLock lock(&mu_);
+    auto it = last ? by_deadline_.upper_bound(*last) : by_deadline_.begin();
+    for (std::size_t n = 0; n < kSlice && it != by_deadline_.end(); ++n, ++it) {
+      last = *it;
+      if (seen.insert(it->second).second) ids.push_back(it->second);
+    }
+    if (it == by_deadline_.end()) return ids;
+  }
+}
+
+}  // namespace cairn::kv

@@ -1,0 +1,85 @@
+#include "kv/membership/membership_monitor.h"
+
+#include <fmt/format.h>
+
+#include "kv/datadir/repair_files.h"
+#include "kv/telemetry/log/log.h"
+#include "raft/base/status.h"
+
+namespace cairn::node {
+namespace {
+
+constexpr char kRemoval[] = "cairn/removal";  // Status payload key of a RemovalError().
+
+}  // namespace
+
+bool IsRemovalError(const absl::Status& status) { return status.GetPayload(kRemoval).has_value(); }
+
+absl::Status RemovalError(const std::string& reason) {
+  absl::Status status = absl::FailedPreconditionError(reason);
+  status.SetPayload(kRemoval, absl::Cord());
+  return status;
+}
+
+absl::Status MembershipMonitor::Step(raft::ReplicaRuntime& replica) {
+  CAIRN_RETURN_IF_ERROR(CheckNotRemoved());
+  std::shared_ptr<const kv::Members> members = database_.members();
+  if (members == seen_members_) return absl::OkStatus();
+  seen_members_ = std::move(members);
+  is_learner_ = IsLearnerIn(*seen_members_);
+  // Incarnations are published by commands, not by membership entries, so the transport learns them here and
+  // can reject a member that returns without its data. New URLs and removals reach it the same way.
+  CAIRN_RETURN_IF_ERROR(RecordIncarnations());
+  replica.PeersChanged();
+  if (const absl::Status recorded = RecordMembers(directory_.path(), *seen_members_); !recorded.ok()) {
+    LogWarning("cannot record the peer URLs for self-repair", {{"reason", std::string(MessageOf(recorded))}});
+  }
+  return absl::OkStatus();
+}
+
+// A joining member starts from the initial membership, which does not list it. Until it applies its own
+// addition it counts as a learner, and rejects requests that need current state, above all MemberList.
+bool MembershipMonitor::IsLearnerIn(const kv::Members& members) const {
+  const kv::MemberInfo* const self = members.Find(directory_.identity().member);
+  return self == nullptr || self->learner;
+}
+
+// Checks the local state and the peers' reports, because a removed member may never receive that entry.
+absl::Status MembershipMonitor::CheckNotRemoved() {
+  const raft::NodeId self = directory_.identity().member;
+  std::string reason;
+  if (database_.members()->WasRemoved(self)) {
+    reason = fmt::format(
+        "member {:x} was removed from cluster {:x}: to use its machine again, add a member and start it with "
+        "an empty data directory",
+        self, directory_.identity().cluster);
+  } else {
+    const absl::MutexLock lock(&removal_mu_);
+    if (removal_.empty()) return absl::OkStatus();
+    reason = removal_;
+  }
+  return RemovalError(reason);
+}
+
+// A crash loses applied state that is not flushed, and a peer without its data could connect before replay.
+absl::Status MembershipMonitor::RecordIncarnations() {
+  for (const kv::MemberInfo& member : seen_members_->members) {
+    if (!member.incarnation || member.id == directory_.identity().member) continue;
+    CAIRN_RETURN_IF_ERROR(Annotate(seen_peers_.Replace(member.id, *member.incarnation),
+                                   "cannot record the incarnation of a member"));
+  }
+  return absl::OkStatus();
+}
+
+void MembershipMonitor::OnRemovalReported(std::string_view reason) {
+  const absl::MutexLock lock(&removal_mu_);
+  removal_ = reason;
+}
+
+// A voter never becomes a learner again. A promotion is applied before Step() sees it, and a client that
+// knows of the promotion must not be rejected.
+bool MembershipMonitor::IsLearner() const {
+  return is_learner_.load(std::memory_order_relaxed) && IsLearnerIn(*database_.members());
+}
+
+}  // namespace cairn::node

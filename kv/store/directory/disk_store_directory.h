@@ -1,0 +1,53 @@
+#pragma once
+
+#include <absl/base/thread_annotations.h>
+#include <absl/synchronization/mutex.h>
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+
+#include "kv/store/directory/incoming_files.h"
+#include "kv/store/directory/store_directory.h"
+#include "kv/store/options.h"
+
+namespace cairn::kv {
+
+// A StoreDirectory of RocksDB stores. Its layout is in docs/formats/store.md.
+//
+// Opening removes temporary files and the stores that CURRENT does not name. incoming/ stays until
+// DiscardIncoming(), so that a transfer can resume. If a store exists but CURRENT names none, opening fails
+// with DataLoss and removes nothing. Thread-safe.
+class DiskStoreDirectory final : public StoreDirectory, public IncomingTarget {
+ public:
+  DiskStoreDirectory(std::string directory, const StoreOptions& options)
+      : directory_(std::move(directory)), options_(options) {}
+
+  // Returns the path of the current store, or DataLoss if there is none. Read-only.
+  static absl::StatusOr<std::string> CurrentIn(const std::string& directory);
+
+  absl::StatusOr<OpenedStore> OpenCurrent() override;
+  absl::StatusOr<std::unique_ptr<StoreImage>> MakeImage(const OpenedStore& store) override;
+  absl::StatusOr<std::unique_ptr<IncomingStore>> Receive(const ImageManifest& manifest) override;
+
+  void DiscardIncoming(absl::FunctionRef<bool(std::string_view position)> obsolete) override;
+
+  // Replaces OpenCurrent() when the store may be unreadable. The next received store becomes current, and the
+  // old one is kept as damaged/. Not thread-safe.
+  absl::Status OpenForRepair();
+
+  [[nodiscard]] const std::string& directory() const override { return directory_; }
+  [[nodiscard]] absl::StatusOr<OpenedStore> OpenStore(const std::string& name) const override;
+  [[nodiscard]] std::string NewName(const char* prefix) override;
+  absl::Status SetCurrent(const std::string& name) override;
+
+ private:
+  void ReserveNumberOf(std::string_view name);
+
+  const std::string directory_;
+  const StoreOptions options_;
+  std::atomic<std::uint64_t> last_number_{0};
+  std::string damaged_;  // The store that is being replaced by a repair, if there is one.
+};
+
+}  // namespace cairn::kv

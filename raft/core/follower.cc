@@ -1,0 +1,127 @@
+#include "raft/core/follower.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "raft/base/assert.h"
+#include "raft/base/probe.h"
+#include "raft/base/sabotage.h"
+#include "raft/core/reads.h"
+
+namespace cairn::raft {
+namespace {
+
+// The consistency check of Raft §5.3. Committed entries match every later leader's (Leader Completeness),
+// even if compaction has dropped their term.
+bool HasPrevious(const LogView& log, const EntryId& previous) {
+  return previous.index <= log.commit() || log.Matches(previous) ||
+         (previous.index <= log.last().index && Sabotaged("append-after-another-terms-entry"));
+}
+
+void Reject(CoreState& state, NodeId from, const EntryId& previous) {
+  state.outbox.SendNow(from, state.term,
+                       AppendReply{.accepted = false,
+                                   .match = {},
+                                   .rejected = previous.index,
+                                   .hint = state.log.LastAtOrBelow(previous.index, previous.term)});
+}
+
+// Truncates only at a conflict: a delayed, shorter append must not remove entries that a later one added.
+void AppendMissingEntries(CoreState& state, std::vector<Entry>& entries) {
+  for (Entry& entry : entries) {
+    if (entry.id.index <= state.log.commit()) continue;
+    if (state.log.Matches(entry.id) && !Sabotaged("append-cuts-what-agrees")) continue;
+    if (entry.id.index <= state.log.last().index) {
+      CAIRN_PROBE("append_cut_tail");
+      state.TruncateLog(entry.id.index);
+    }
+    state.AppendEntry(std::move(entry));
+  }
+}
+
+// Whether an entry conflicts with a committed one, or has a lower term or time than its predecessor. A
+// correct leader never sends such an entry.
+bool Contradicts(const LogView& log, const std::vector<Entry>& entries) {
+  for (const Entry& entry : entries) {
+    if (entry.id.index <= log.base().index) continue;
+    if (log.Matches(entry.id)) continue;
+    if (entry.id.index <= log.commit()) return true;
+    // This is the first new entry.
+    const Index before = Previous(entry.id.index);
+    const ClusterTime time = before == log.base().index ? log.base_time() : log.At(before).time;
+    return entry.id.term < log.TermAt(before) || entry.time < time;
+  }
+  return false;
+}
+
+}  // namespace
+
+void BecomeFollower(CoreState& state, Term term, std::optional<NodeId> leader) {
+  CAIRN_ASSERT(term >= state.term, "term={} own={}", term, state.term);
+  CAIRN_ASSERT(leader != state.self(), "term={}", term);
+  FailReads(state);
+  if (term > state.term) {
+    state.term = term;
+    state.vote.reset();
+  }
+  // A leader's timer was not running. Other roles keep their elapsed time unless the new leader is known.
+  if (state.leader() != nullptr || leader) state.timer.RestartRandomized(state.rng);
+  state.role = Follower{.leader = leader};
+}
+
+bool AcceptLeader(CoreState& state, NodeId from) {
+  if (state.leader() != nullptr) return false;
+  Follower* follower = state.follower();
+  if (follower == nullptr || !follower->leader) {
+    BecomeFollower(state, state.term, from);
+    return true;
+  }
+  if (follower->leader != from) return false;
+  state.timer.Restart();
+  follower->leader_stream_broken = false;
+  follower->early_pre_vote_ticks.reset();
+  return true;
+}
+
+void ForgetLeader(CoreState& state) {
+  if (state.follower() == nullptr || !state.follower()->leader) return;
+  BecomeFollower(state, state.term, std::nullopt);
+}
+
+void HandleAppendRequest(CoreState& state, NodeId from, AppendRequest request) {
+  // While a snapshot is being installed the log is about to be replaced; the leader probes again later.
+  if (state.installing) return;
+  state.time = std::max(state.time, request.time);
+  if (!HasPrevious(state.log, request.previous)) return Reject(state, from, request.previous);
+  if (Contradicts(state.log, request.entries)) {
+    CAIRN_PROBE("append_contradicts_committed");
+    return;
+  }
+  const Index last_verified = Advance(request.previous.index, request.entries.size());
+  AppendMissingEntries(state, request.entries);
+  // Entries beyond this request are unverified and may be stale, so they must not be committed.
+  const Index commit =
+      std::min(request.commit, Sabotaged("commit-a-stale-tail") ? state.log.last().index : last_verified);
+  if (commit > state.log.commit()) state.log.Commit(commit);
+  AcknowledgeUpTo(state, from, std::max(last_verified, state.log.commit()));
+}
+
+void HandleHeartbeatRequest(CoreState& state, NodeId from, const HeartbeatRequest& request) {
+  state.time = std::max(state.time, request.time);
+  if (!state.installing && request.commit > state.log.commit() && request.commit <= state.log.last().index) {
+    state.log.Commit(request.commit);
+  }
+  state.outbox.SendNow(from, state.term, HeartbeatReply{.round = request.round});
+}
+
+void AcknowledgeUpTo(CoreState& state, NodeId leader, Index match) {
+  const AppendReply reply{.accepted = true, .match = match};
+  if (Sabotaged("acknowledge-before-fsync")) return state.outbox.SendNow(leader, state.term, reply);
+  state.outbox.SendAfterSync(leader, state.term, reply);
+}
+
+void RejectStaleLeader(CoreState& state, NodeId to) {
+  state.outbox.SendNow(to, state.term, AppendReply{.accepted = false});
+}
+
+}  // namespace cairn::raft

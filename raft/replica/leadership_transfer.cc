@@ -1,0 +1,68 @@
+#include "raft/replica/leadership_transfer.h"
+
+#include <algorithm>
+
+#include "raft/base/probe.h"
+#include "raft/base/status.h"
+
+namespace cairn::raft {
+namespace {
+
+// Election timeouts without a completed write until the disk counts as stalled. That is 2.4 s by default,
+// well beyond a merely slow write.
+constexpr std::uint64_t kDiskStallTimeouts = 8;
+
+// Election timeouts allowed for a transfer and the election that follows.
+constexpr std::uint64_t kTransferTimeouts = 2;
+
+}  // namespace
+
+std::optional<NodeId> LeadershipTransfer::BestFollower() const {
+  const CoreStatus status = core_.status();
+  const PeerStatus* best = nullptr;
+  for (const PeerStatus& peer : status.peers) {
+    const bool eligible = peer.recently_active && !peer.lost_acknowledged &&
+                          std::ranges::binary_search(status.config.voters, peer.id);
+    if (eligible && (best == nullptr || peer.match > best->match)) best = &peer;
+  }
+  return best == nullptr ? std::nullopt : std::optional(best->id);
+}
+
+absl::StatusOr<NodeId> LeadershipTransfer::TransferTo(std::optional<NodeId> to) {
+  if (!core_.is_leader()) return absl::FailedPreconditionError("this member does not lead");
+  if (!to) to = BestFollower();
+  if (!to) return absl::FailedPreconditionError("no follower is there to take over");
+  CAIRN_RETURN_IF_ERROR(core_.TransferLeadership(*to));
+  return *to;
+}
+
+void LeadershipTransfer::BeginStop(std::uint64_t tick) {
+  if (TransferTo(std::nullopt).ok()) stop_waits_until_ = tick + kTransferTimeouts * election_ticks_;
+}
+
+bool LeadershipTransfer::transferring(std::uint64_t tick) const {
+  return core_.is_leader() && tick < stop_waits_until_;
+}
+
+void LeadershipTransfer::CheckDisk(std::optional<std::uint64_t> waits_since, std::uint64_t tick) {
+  const bool stalled = waits_since && tick - *waits_since >= kDiskStallTimeouts * election_ticks_;
+  if (!stalled) {
+    if (disk_ == Disk::kStalled) core_.StorageResumed();
+    disk_ = Disk::kHealthy;
+    return;
+  }
+  if (disk_ == Disk::kStalled) return;
+  if (disk_ == Disk::kHealthy && TransferTo(std::nullopt).ok()) {
+    CAIRN_PROBE("replica_disk_stalled_hands_over");
+    disk_ = Disk::kTransferring;
+    resign_at_ = tick + kTransferTimeouts * election_ticks_;
+  } else if (disk_ == Disk::kTransferring && core_.is_leader() && tick < resign_at_) {
+    return;
+  } else {
+    if (core_.is_leader()) CAIRN_PROBE("replica_disk_stalled_resigns");
+    core_.StorageStalled();
+    disk_ = Disk::kStalled;
+  }
+}
+
+}  // namespace cairn::raft

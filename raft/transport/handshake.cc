@@ -1,0 +1,57 @@
+#include "raft/transport/handshake.h"
+
+#include <fmt/format.h>
+
+#include "raft/base/sabotage.h"
+namespace cairn::raft {
+
+Hello MakeHello(const Identity& self, NodeId receiver) {
+  return {.protocol = Hello::kProtocol,
+          .cluster = self.cluster,
+          .member = self.self,
+          .receiver = receiver,
+          .incarnation = self.incarnation};
+}
+
+absl::Status CheckHello(const Identity& self, const Hello& hello, const KnownMember& known) {
+  if (hello.protocol != Hello::kProtocol) {
+    return absl::FailedPreconditionError(fmt::format(
+        "member {:x} speaks version {} of the peer protocol and member {:x} version {}: run versions of "
+        "cairn that go together",
+        hello.member, hello.protocol, self.self, Hello::kProtocol));
+  }
+  if (!Sabotaged("transport-admits-other-cluster") && hello.cluster != self.cluster) {
+    return absl::FailedPreconditionError(fmt::format(
+        "member {:x} belongs to cluster {:x} and member {:x} to cluster {:x}: the peer URLs of one of "
+        "them lead to the wrong cluster, or its data directory is another cluster's",
+        hello.member, hello.cluster, self.self, self.cluster));
+  }
+  if (hello.receiver != self.self) {
+    return absl::FailedPreconditionError(
+        fmt::format("member {:x} looks for member {:x} where member {:x} listens: check the peer URLs",
+                    hello.member, hello.receiver, self.self));
+  }
+  if (hello.member == self.self) {
+    return absl::FailedPreconditionError(fmt::format(
+        "member {:x} is dialled by a second node with its identity: one of two data directories is a copy; "
+        "stop the node that uses it",
+        self.self));
+  }
+  if (!Sabotaged("transport-admits-removed-member") && known.removed) {
+    return absl::PermissionDeniedError(fmt::format(
+        "member {:x} was removed from cluster {:x}: to use its machine again, add a member and start it with "
+        "an empty data directory",
+        hello.member, self.cluster));
+  }
+  if (!Sabotaged("transport-admits-member-without-its-data") && known.incarnation &&
+      *known.incarnation != hello.incarnation) {
+    return absl::FailedPreconditionError(fmt::format(
+        "member {:x} lost its data (its incarnation is {:x}, member {:x} knows it with {:x}): put a new "
+        "member in its place ('cairnctl member replace'); if this cluster has never had a leader, empty the "
+        "data directories of all members",
+        hello.member, hello.incarnation, self.self, *known.incarnation));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace cairn::raft
