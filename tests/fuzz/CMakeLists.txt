@@ -17,7 +17,7 @@ foreach(source schema/lease_rows.cc schema/members_codec.cc schema/schema.cc dir
 endforeach()
 set(fuzz_stored_deps cairn_kv_model cairn_core cairn_proto_etcd cairn_proto_command)
 # The reader without what makes and restores stores.
-set(fuzz_backup_sources backup_file.cc ${CMAKE_SOURCE_DIR}/raft/base/files.cc)
+set(fuzz_backup_sources backup_file.cc)
 foreach(source backup_format backup_reader sha256)
   list(APPEND fuzz_backup_sources ${CMAKE_SOURCE_DIR}/kv/backup/${source}.cc)
 endforeach()
