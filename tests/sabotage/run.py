@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Switches on the bugs of README.md one after the other and looks whether a check beside each notices.
+"""Switches on the bugs of BUGS.md one after the other and looks whether a check beside each notices.
 
 `./dev sabotage` builds what this needs and calls it. A check is a command in the build's bin/ that ends with 0; with a
 bug switched on it has to end otherwise. What the tables say is all there is: a bug without a row is not run, and
@@ -20,7 +20,7 @@ import sys
 import time
 
 HERE = pathlib.Path(__file__).resolve().parent
-TABLES = [HERE / "README.md", HERE.parent / "RECORD.md"]
+TABLES = [HERE / "BUGS.md", HERE.parent / "RECORD.md"]
 TABLE_OF_REAL_PROCESSES = HERE / "REAL_PROCESSES.md"
 
 

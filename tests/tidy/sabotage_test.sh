@@ -9,7 +9,7 @@ in_sources() { find raft kv cmd -name '*.h' -o -name '*.cc' | xargs cat | tr -d 
 in_tables() { /usr/bin/python3 tests/sabotage/run.py --list | sort -u; }
 
 if ! diff <(in_sources) <(in_tables); then
-  echo "< only in the sources, > only in the tables of tests/sabotage/README.md and tests/RECORD.md"
+  echo "< only in the sources, > only in the tables of tests/sabotage/BUGS.md and tests/RECORD.md"
   exit 1
 fi
 # A header's would be on in some sources and off in others (cmake/CairnUnity.cmake).
