@@ -70,12 +70,13 @@ for folder in admin gateway peer services rpc backend access protocol async http
   above=$folder/a.h
 done
 plant kv/apply/a.h '#include "kv/node/node.h"'
+plant kv/integrity/a.h '#include "kv/node/node.h"'
 plant kv/config/a.h '#include "kv/api/server.h"'
 plant kv/client/a.h '#include "kv/api/protocol/wire.h"'
 plant cmd/cairnctl/a.h '#include "cmd/cairnd/heap.h"'
 noticed=$(rules | grep -c -- '<-')
-if [ "$noticed" -ne 24 ]; then
-  echo "of 24 broken includes planted in an empty tree, $noticed were noticed:"
+if [ "$noticed" -ne 25 ]; then
+  echo "of 25 broken includes planted in an empty tree, $noticed were noticed:"
   rules
   exit 1
 fi
