@@ -1,8 +1,9 @@
-# Real processes; each file is one test. They bring their own clusters on free ports, but yield the processor to no other test.
+# Real processes; each file is one test. They start their own clusters on free ports and mostly wait, so they run concurrently.
 # A test that is skipped is the result of its whole file (suite.py), so those that may be have files of their own.
-# LONG: left to `./dev test --full`.
+# SERIAL: runs alone, because it uses the default ports or runs the build.
+# LONG: left to `./dev test --full`, and runs alone.
 function(cairn_integration_test name)
-  cmake_parse_arguments(ARG "LONG" "TIMEOUT" "" ${ARGN})
+  cmake_parse_arguments(ARG "LONG;SERIAL" "TIMEOUT" "" ${ARGN})
   if(NOT TARGET cairnd)
     return()
   endif()
@@ -12,12 +13,13 @@ function(cairn_integration_test name)
   # Debian's python3, not another one that comes first in PATH: python3-etcd3 is installed for it.
   add_test(NAME integration.${name} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties(integration.${name} PROPERTIES
-    TIMEOUT ${ARG_TIMEOUT} RUN_SERIAL ON LABELS integration SKIP_RETURN_CODE 77
+    TIMEOUT ${ARG_TIMEOUT} RUN_SERIAL ${ARG_SERIAL} LABELS integration SKIP_RETURN_CODE 77
     # These scripts fork only to execute something. The library would first wait for its threads to be idle, which at times
     # they never are (grpc/grpc issue 31885).
     ENVIRONMENT "GRPC_ENABLE_FORK_SUPPORT=0;CAIRND=$<TARGET_FILE:cairnd>;CAIRNCTL=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}/cairnctl;APPLY_ALONE=$<TARGET_FILE:apply_alone>;INCREMENTS=$<TARGET_FILE:increments>;PYTHONDONTWRITEBYTECODE=1")
   if(ARG_LONG)
     set_property(TEST integration.${name} APPEND PROPERTY LABELS long)
+    set_property(TEST integration.${name} PROPERTY RUN_SERIAL ON)
   endif()
 endfunction()
 
@@ -30,7 +32,7 @@ cairn_integration_test(python_etcd3)
 cairn_integration_test(bad_input)
 cairn_integration_test(cairnctl)
 cairn_integration_test(cairnd)
-cairn_integration_test(no_flags)
+cairn_integration_test(no_flags SERIAL)
 cairn_integration_test(full_disk)
 cairn_integration_test(durability)
 cairn_integration_test(damage)
@@ -94,8 +96,8 @@ cairn_integration_test(torture LONG TIMEOUT 900)
 cairn_integration_test(bounded_memory LONG TIMEOUT 600)
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
   # These start what `./dev up` builds, which is the release preset.
-  cairn_integration_test(dev TIMEOUT 900)
-  cairn_integration_test(readme)
+  cairn_integration_test(dev SERIAL TIMEOUT 900)
+  cairn_integration_test(readme SERIAL)
   cairn_integration_test(dev_regions LONG TIMEOUT 900)
   # And this what is installed of it; another build's sanitizers would be needed by the program that uses it.
   cairn_integration_test(package)

@@ -4,7 +4,7 @@ set(python /usr/bin/python3)  # Debian's, for which its clients are installed.
 function(cairn_acceptance_test name)
   add_test(NAME integration.acceptance_${name} COMMAND ${python} ${ARGN})
   set_tests_properties(integration.acceptance_${name} PROPERTIES
-    TIMEOUT 300 RUN_SERIAL ON LABELS integration SKIP_RETURN_CODE 77 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+    TIMEOUT 300 LABELS integration SKIP_RETURN_CODE 77 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 endfunction()
 
 cairn_acceptance_test(checks ${CMAKE_CURRENT_SOURCE_DIR}/checks_test.py)
