@@ -27,7 +27,7 @@ void GlobalOptions::AddTo(FlagSet& flags) {
       .Add("key", &tls.options.key_file, "PEM file of the client certificate's private key")
       .Add("user", &user, "name[:password] to log in with; prompts if there is no password")
       .Add("password", &password, "password to log in with; --user is then only the name")
-      .Add("max-request-bytes", &max_request_bytes, "accepted as by etcdctl; the nodes set the limit")
+      .Add("max-request-bytes", &max_request_bytes, "accepted as by etcdctl; the members set the limit")
       .Add("max-recv-bytes", &max_receive_bytes, "accepted as by etcdctl; responses of any size are read")
       .Add("discovery-srv", &discovery_srv,
            "a DNS domain to find endpoints in; not supported, use --endpoints", {}, 'd')

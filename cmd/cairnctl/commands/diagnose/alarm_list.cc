@@ -7,7 +7,7 @@ constexpr Usage kAlarmListUsage = {
     .path = "alarm list",
     .arguments = "",
     .summary = "Lists all alarms",
-    .details = "While NOSPACE is on, keys can be read and deleted but not written, on all nodes.",
+    .details = "While NOSPACE is on, keys can be read and deleted but not written, on all members.",
     .examples = "cairnctl alarm list",
 };
 

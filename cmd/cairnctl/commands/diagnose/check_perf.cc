@@ -106,7 +106,7 @@ class CheckPerfCommand final : public Command {
         .Add("prefix", &prefix_, "prefix of the test keys; it must be unused")
         .Add("duration", &duration_, "how long to write")
         .Add("auto-compact", &compact_, "compact the history afterwards")
-        .Add("auto-defrag", &defragment_, "defragment the nodes afterwards");
+        .Add("auto-defrag", &defragment_, "defragment the members afterwards");
   }
 
   int Run(CommandContext& context, const FlagSet::Parsed&) override {

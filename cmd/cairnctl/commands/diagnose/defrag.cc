@@ -15,7 +15,7 @@ constexpr Usage kDefragUsage = {
     .details =
         "One after the other. With etcd, a member does not serve meanwhile; cairn's storage compacts in the "
         "background, and\n"
-        "its nodes keep serving.",
+        "its members keep serving.",
     .examples =
         "cairnctl defrag\n"
         "cairnctl defrag --cluster --command-timeout 60s   all members",

@@ -12,7 +12,8 @@ constexpr Usage kEndpointHashkvUsage = {
     .arguments = "",
     .summary = "Prints the KV history hash for each endpoint",
     .details =
-        "Nodes with the same history up to a revision, and the same compacted revision, have the same hash.",
+        "Members with the same history up to a revision, and the same compacted revision, have the same "
+        "hash.",
     .examples =
         "cairnctl endpoint hashkv --cluster --rev 1234   of the history up to revision 1234, on all members",
 };

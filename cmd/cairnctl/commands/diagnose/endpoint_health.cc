@@ -13,7 +13,7 @@ constexpr Usage kEndpointHealthUsage = {
     .arguments = "",
     .summary = "Checks whether endpoints can serve",
     .details =
-        "A healthy node serves a linearizable read, so it knows a leader and the leader has a majority.",
+        "A healthy member serves a linearizable read, so it knows a leader and the leader has a majority.",
     .examples =
         "cairnctl endpoint health --cluster   all members\n"
         "cairnctl endpoint health -w json",

@@ -14,7 +14,7 @@ constexpr Usage kCompactionUsage = {
         "Afterwards reads and watches from before the revision are rejected; the present state is untouched.",
     .examples =
         "cairnctl compaction 1234\n"
-        "cairnctl compaction --physical 1234   waits until the responding node has removed the old "
+        "cairnctl compaction --physical 1234   waits until the responding member has removed the old "
         "versions",
 };
 

@@ -12,9 +12,9 @@ constexpr Usage kGetUsage = {
     .arguments = "<key> [range_end]",
     .summary = "Gets the key or a range of keys",
     .details =
-        "Reads are linearizable on every node: they see every acknowledged write. With "
+        "Reads are linearizable on every member: they see every acknowledged write. With "
         "--consistency=s the\n"
-        "node reads its local state, which may be stale but needs no majority.\n"
+        "member reads its local state, which may be stale but needs no majority.\n"
         "With --stream the result may have any size, in any order: it is printed while it arrives, a JSON\n"
         "document per piece. An interrupted stream ends with an error.",
     .examples =

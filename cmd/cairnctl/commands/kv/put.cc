@@ -21,7 +21,7 @@ constexpr Usage kPutUsage = {
         "Without a value it is read from standard input, to its end and byte for byte.\n"
         "A value that begins with a dash needs -- before it.\n"
         "A file has a key, a tab and its value on each line. Its lines take effect in their order,\n"
-        "each once, also when nodes fail meanwhile; etcd and its gRPC proxy do not support this.\n"
+        "each once, also when members fail meanwhile; etcd and its gRPC proxy do not support this.\n"
         "The file is UTF-8 text, validated before the first write. Byte order marks, the CR of CRLF\n"
         "and blank lines are dropped. Use --raw for any other bytes.",
     .examples =

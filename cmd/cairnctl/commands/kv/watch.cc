@@ -20,7 +20,7 @@ constexpr Usage kWatchUsage = {
     .arguments = "[key or prefix] [range_end] [--] [command arg1 arg2 ...]",
     .summary = "Watches events stream on keys or prefixes",
     .details =
-        "Runs until it is interrupted. When its node fails, it resumes at another endpoint, if more than "
+        "Runs until it is interrupted. When its member fails, it resumes at another endpoint, if more than "
         "one was\n"
         "given, without losing or repeating an event; else at the same one when that is back.\n"
         "A command after -- is run for each event, with ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE, "

@@ -14,9 +14,9 @@ constexpr Usage kLeaseKeepAliveUsage = {
     .arguments = "<leaseID>",
     .summary = "Keeps leases alive (renew)",
     .details =
-        "Renews the lease every third of its TTL until it is interrupted or the lease is gone. When its node "
-        "dies, it\n"
-        "fails over to another endpoint, if more than one was given; when no node responds for the whole "
+        "Renews the lease every third of its TTL until it is interrupted or the lease is gone. When its "
+        "member dies,\n"
+        "it fails over to another endpoint, if more than one was given; when no member responds for a "
         "TTL, "
         "it "
         "fails.",

@@ -7,7 +7,7 @@ constexpr Usage kLeaseListUsage = {
     .path = "lease list",
     .arguments = "",
     .summary = "Lists all active leases",
-    .details = "Lists the leases known to the node that responds.",
+    .details = "Lists the leases known to the member that responds.",
     .examples = "cairnctl lease list",
 };
 

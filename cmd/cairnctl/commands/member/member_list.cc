@@ -12,7 +12,7 @@ constexpr Usage kMemberListUsage = {
     .summary = "Lists all members in the cluster",
     .details =
         "Simple output has per member: ID, status, name, peer addresses, client addresses, is learner. With\n"
-        "--consistency=s the node reads its local state, which needs no majority.",
+        "--consistency=s the member reads its local state, which needs no majority.",
     .examples =
         "cairnctl member list\n"
         "cairnctl member list -w table",

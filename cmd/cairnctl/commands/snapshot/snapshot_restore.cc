@@ -26,7 +26,7 @@ constexpr Usage kSnapshotRestoreUsage = {
         "Also takes etcd's snapshot file, or the data directory of a stopped single-member etcd. Then\n"
         "--bump-revision defaults to 0, so that revisions and history stay and watches resume.",
     .examples =
-        "cairnctl snapshot restore backup.db --data-dir /var/lib/cairn   one node, which listens on 2380\n"
+        "cairnctl snapshot restore backup.db --data-dir /var/lib/cairn   one member, which listens on 2380\n"
         "cairnctl snapshot restore backup.db --name n1 --data-dir /var/lib/cairn \\\n"
         "    --initial-cluster-token 2026-12 \\\n"
         "    --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,n3=http://10.0.0.3:2380 \\\n"

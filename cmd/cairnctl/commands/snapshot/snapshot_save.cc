@@ -15,14 +15,14 @@ namespace {
 constexpr Usage kSnapshotSaveUsage = {
     .path = "snapshot save",
     .arguments = "<filename>",
-    .summary = "Stores a backup of a node's state in a file",
+    .summary = "Stores a backup of a member's state in a file",
     .details =
         "The member keeps serving meanwhile. The file holds everything as of one revision; it appears under\n"
         "its name when all of it is on the disk and was compared with its checksum. With several endpoints\n"
         "the first voter that knows a leader is used, or else the first member that responds.",
     .examples =
         "cairnctl snapshot save /backup/cairn-$(date +%F).db\n"
-        "cairnctl --endpoints 10.0.0.2:2379 snapshot save backup.db   of this node",
+        "cairnctl --endpoints 10.0.0.2:2379 snapshot save backup.db   of this member",
 };
 
 // The member first syncs its own files, which can be slow.
