@@ -12,7 +12,7 @@ namespace cairn::fuzz {
 namespace {
 
 // The body of the first request when the bytes arrive `step` at a time; nothing if it is incomplete or
-// refused.
+// rejected.
 std::optional<std::string> ParseHttpInSteps(std::string_view bytes, std::size_t step) {
   using Result = kv::api::HttpParser::Result;
   constexpr std::size_t kBodyLimit = 100;

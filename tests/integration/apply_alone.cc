@@ -1,5 +1,5 @@
 // apply_alone DIRECTORY KEY VALUE: makes the stopped member whose store is below DIRECTORY differ from the
-// others, with every checksum as it has to be. It applies a put, as its next entry, that nobody else has.
+// others, with every checksum as it has to be. It applies a put, as its next entry, that no other member has.
 
 #include <fmt/format.h>
 

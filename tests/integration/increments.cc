@@ -1,10 +1,9 @@
 // increments ENDPOINTS TOTAL: makes at least TOTAL increments, and goes on until its input ends; then prints
-// how many it made, and how often a stream had to send its unanswered ones again. Whatever goes wrong at the
+// how many it made, and how often a stream had to send its pending ones again. Whatever goes wrong at the
 // cluster meanwhile, each is to count once.
 //
 // An increment is a put: the version of its key grows by one, also when the put is made twice. Half of the
-// writers call for each, the others have them under way one behind the other. Each has a key of its own below
-// "count/".
+// writers use unary calls, the others a pipeline. Each has a key of its own below "count/".
 
 #include <fmt/format.h>
 
@@ -42,7 +41,7 @@ class Increments {
       input_ended_ = true;
     });
     for (std::thread& thread : threads) thread.join();
-    // After an error nobody waits for the input.
+    // After an error, do not wait for the input to end.
     if (failed_) {
       input.detach();
       return absl::InternalError("a writer failed");

@@ -47,7 +47,7 @@ void Client::Begin() {
   in_flight_ = true;
   cluster_.clock().After(kClientTimeout, [this, turn = request_id_] {
     if (turn == request_id_)
-      ScheduleNext();  // The member is paused; its answer may still come, and is judged then.
+      ScheduleNext();  // The member is paused; its response may still come, and is checked then.
   });
   SendRandomRequest();
 }
@@ -70,7 +70,7 @@ void Client::SendRandomRequest() {
 
 std::string Client::Key() { return fmt::format("k{:02}", cluster_.rng().Below(kKeys)); }
 
-// One that nobody else writes. Now and then one that fills segments.
+// A unique value, occasionally large enough to fill segments.
 std::string Client::Value() {
   std::string value = fmt::format("{}.{}", number_, ++values_);
   if (cluster_.rng().Chance(1, 100)) value.resize(cluster_.rng().Between(100, 6000), '.');
@@ -111,7 +111,7 @@ void Client::Delete() {
   Write(kv::CommandKind::kDeleteRange, request);
 }
 
-// Writes if nobody else has written since; reads what is there otherwise.
+// Writes if the key is unchanged since; reads it otherwise.
 void Client::CompareAndSwap() {
   const std::string key = Key();
   etcdserverpb::RangeRequest now;

@@ -59,7 +59,7 @@ MemberOptions Cluster::SmallOptions() {
   options.database.store.key_index_bytes = 8 << 10;
   options.database.store.record_cache_bytes = 128 << 10;
   options.database.store.response_journal_bytes = 512;
-  // Whoever waits for room in the index would wait for ever, in one thread.
+  // With a single thread, waiting for space in the index would deadlock.
   options.database.store.key_index_frozen_max = 1'000'000;
   return options;
 }
@@ -116,7 +116,7 @@ void Cluster::StartAll() {
 
 void Cluster::Start(std::uint64_t id) {
   const absl::Status status = TryStart(id);
-  // Nobody loses what it had, whatever fails but the bits on the disk.
+  // No member loses data unless its disk is corrupted.
   CAIRN_ASSERT(status.ok() || IsDiskError(status), "member {}: {}", id, MessageOf(status));
 }
 
@@ -144,7 +144,7 @@ void Cluster::OnExit(NodeId id, const absl::Status& why) {
   if (why.message() == "removed") return Retire(id.value());
   CAIRN_ASSERT(absl::IsCancelled(why) || IsDiskError(why) || restart_disabled_.contains(id.value()),
                "member {} ends for a reason that no fault explains: {}", id, MessageOf(why));
-  // Somebody starts it again, as systemd does.
+  // Restarts it, as systemd would.
   Crash(id.value(), CrashKind::kProcess);
   StartSoon(id.value());
 }
@@ -341,7 +341,7 @@ void Cluster::HealAndCheck() {
   Heal();
   CAIRN_ASSERT(RunUntil([&] { return Leader().has_value(); }, 5 * kSecond),
                "no leader 5 s after all faults ended");
-  Run(5 * kSecond);  // Whatever still waits is answered.
+  Run(5 * kSecond);  // Lets pending requests complete.
   CAIRN_ASSERT(Leader().has_value(), "the leader was lost without a fault");
   if (oracle_.store().no_space()) Propose(*Leader(), AlarmCommand(etcdserverpb::AlarmRequest::DEACTIVATE));
   CAIRN_ASSERT(RunUntil([&] { return !oracle_.store().no_space(); }, 3 * kSecond), "NOSPACE stays on");
@@ -350,7 +350,7 @@ void Cluster::HealAndCheck() {
   for (const std::uint64_t id : ServingMembers()) {
     oracle_.CheckState(NodeId{id}, process(id).database().reader());
   }
-  // Nobody renews any more.
+  // Renewals have stopped.
   CAIRN_ASSERT(RunUntil([&] { return oracle_.store().leases().empty(); }, 10 * kSecond),
                "{} leases do not end", oracle_.store().leases().size());
   for (const auto& watcher : watchers_) {

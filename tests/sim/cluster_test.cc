@@ -48,10 +48,9 @@ TEST(Replica, SingleMemberServes) {
   cluster.HealAndCheck();
 }
 
-// What happens when a majority elects a new leader while the old one is still up on the minority side? The
-// old one commits nothing and confirms no read, so nobody who talks to it is told anything wrong; within an
-// election timeout it notices that no majority answers and steps down; and its clients get an answer and go
-// on elsewhere.
+// A majority elects a new leader while the old one is still up on the minority side. The old one commits
+// nothing and confirms no read, so its clients see no wrong result. Within an election timeout it detects the
+// lost quorum and steps down; its clients get a response and fail over.
 TEST(Replica, MajorityElectsANewLeaderAndTheOldOneServesNothing) {
   const ClusterOptions options = OptionsOf(3, 7);
   Cluster cluster(options);
@@ -111,7 +110,7 @@ TEST(Replica, LeaderPausedThroughAnElectionServesNoStaleRead) {
   const std::uint64_t other = sleeper == 1 ? 2 : 1;
   const std::uint64_t rounds = cluster.process(sleeper).metrics().read_indexes;
   const auto in_flight = cluster.Read(sleeper, "k");
-  cluster.Run(100);  // The round has left; no answer can be back so soon.
+  cluster.Run(100);  // The round was sent; no response can arrive this soon.
   ASSERT_EQ(cluster.process(sleeper).metrics().read_indexes, rounds + 1);
   ASSERT_EQ(in_flight->calls, 0);
   cluster.member(sleeper).Pause(2 * kSecond);
@@ -120,7 +119,7 @@ TEST(Replica, LeaderPausedThroughAnElectionServesNoStaleRead) {
   ASSERT_TRUE(cluster.RunUntil([&] { return write->calls == 1; }, kSecond));
   ASSERT_TRUE(write->status.ok()) << write->status;
 
-  const auto new_read = cluster.Read(sleeper, "k");  // the Referee refuses a stale answer to either.
+  const auto new_read = cluster.Read(sleeper, "k");  // The oracle rejects a stale response to either read.
   ASSERT_TRUE(cluster.RunUntil([&] { return in_flight->calls + new_read->calls == 2; }, 4 * kSecond));
   cluster.HealAndCheck();
 }
@@ -151,7 +150,7 @@ TEST(Replica, AReadThatStallsBetweenItsIndexAndItsResponseIsNotStale) {
   cluster.HealAndCheck();
 }
 
-// R102: a paused machine's ticks do not come all at once, so its return disturbs nobody.
+// R102: a paused machine's ticks do not come all at once, so its return disturbs no other member.
 TEST(Replica, AFollowerThatWasPausedDoesNotDisturbTheLeader) {
   Cluster cluster(OptionsOf(3, 12));
   cluster.StartAll();
@@ -239,7 +238,7 @@ TEST(Replica, LaggingFollowerCatchesUpBySnapshotUnderLoad) {
   cluster.HealAndCheck();
 }
 
-// A planned hand-over fails nobody's request.
+// No request fails during a leadership transfer.
 TEST(Replica, LeadershipTransferUnderLoadLosesNoRequest) {
   Cluster cluster(OptionsOf(3, 6));
   cluster.StartAll();
@@ -270,7 +269,7 @@ raft::MembershipStep Remove(std::uint64_t id) {
   return {.kind = raft::MembershipStep::Kind::kRemove, .id = raft::NodeId{id}};
 }
 
-// Asks until it is so: a leader may be lost on the way, with the change or only with the answer.
+// Retries until the change takes effect: a leader failure may lose the change or only its response.
 [[nodiscard]] bool ChangeTo(Cluster& cluster, const raft::MembershipStep& step) {
   const bool wanted = step.kind != raft::MembershipStep::Kind::kRemove;
   for (int attempt = 0; attempt < 20; ++attempt) {
@@ -298,9 +297,8 @@ raft::MembershipStep Remove(std::uint64_t id) {
   return false;
 }
 
-// Two of three members are replaced, one at a time, under load; whoever is a member may crash meanwhile.
-// Member 1 leads at each change: a newcomer admits only the founders (the next test says why that is so
-// today).
+// Two of three members are replaced, one at a time, under load; any member may crash meanwhile. Member 1
+// leads at each change: a newcomer admits only the founders (the next test says why that is so today).
 TEST(Replica, MembersAreReplacedUnderLoadWithCrashes) {
   for (std::uint64_t seed = 21; seed < 41; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
@@ -321,7 +319,7 @@ TEST(Replica, MembersAreReplacedUnderLoadWithCrashes) {
       cluster.Run(cluster.rng().Between(1, 800 * kMillisecond));
       cluster.StartAll();
       ASSERT_TRUE(LeadBy(cluster, 1));
-      cluster.Run(500 * kMillisecond);  // Whoever was away has heard it.
+      cluster.Run(500 * kMillisecond);  // Members that were down catch up.
       ASSERT_TRUE(ChangeTo(cluster, Remove(1 + round)));
       cluster.Run(500 * kMillisecond);
     }
@@ -352,8 +350,8 @@ TEST(Replica, MemberAcceptsALeaderThatJoinedWhileItWasDown) {
 
 // ---- A disk that lies ----
 
-// A member's disk forgets what it had acknowledged, or writes it to another place. The member says so when it
-// starts on it, or the leader finds out; nobody else is harmed.
+// A member's disk loses or misdirects acknowledged writes. The member detects this at startup, or the leader
+// does; other members are unaffected.
 TEST(Simulation, SilentDiskFaultIsDetectedAndContained) {
   int rejected_to_start = 0;
   int named_by_leader = 0;

@@ -17,8 +17,7 @@ namespace {
 
 using raft::NodeId;
 
-// A leader looks every election timeout whether it has heard a majority since: two of them, and some
-// patience.
+// A leader checks its quorum once per election timeout: allow two, plus a margin.
 constexpr SimClock::Micros kStepDownTimeout = 1'200 * kMillisecond;
 
 struct KindOfFault {
@@ -213,8 +212,8 @@ void FaultSchedule::RollingRestart(SimClock::Micros duration) {
   }
 }
 
-// What it acknowledged meanwhile may be gone: it must not vote on such a disk. So whatever ends the process,
-// the machine stays down until somebody has looked at it: it starts, or says what is wrong, and is replaced.
+// Acknowledged writes may be lost, so the member must not vote with this disk. However the process ends, the
+// machine stays down until it is inspected: it starts or reports the damage, and is replaced.
 FaultSchedule::Undo FaultSchedule::InjectSilentDiskFault(std::uint64_t id, bool forgets) {
   SimMember& member = cluster_.member(id);
   if (changing_members() || !member.up()) return {};
@@ -249,7 +248,7 @@ FaultSchedule::Undo FaultSchedule::Demote(const Fault& fault) {
   return [this] { demotion_.End(); };
 }
 
-// As when the queue to a peer is full for a moment. The leader probes, and answers to earlier appends still
+// As when the queue to a peer is full for a moment. The leader probes, and responses to earlier appends still
 // come.
 FaultSchedule::Undo FaultSchedule::ReportFalseLosses(std::uint64_t peer) {
   const auto leader = cluster_.Leader();
@@ -341,7 +340,7 @@ FaultSchedule::Undo FaultSchedule::Isolate(std::uint64_t id) {
     links.emplace_back(other, id);
   }
   const bool leads = cluster_.member(id).up() && cluster_.process(id).replica().core().is_leader();
-  // What it takes now, nobody else will have.
+  // Entries that it accepts now reach no other member.
   if (leads) SendBurst(id, 20, 100 * kMillisecond);
   const raft::Term term = leads ? cluster_.process(id).replica().core().term() : raft::Term{};
   return [this, id, term, since = cluster_.clock().now(), mend = Cut(std::move(links))]() mutable {

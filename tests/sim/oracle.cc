@@ -11,8 +11,8 @@
 namespace cairn::sim {
 namespace {
 
-// A lease may end so much too early, by the watch of somebody outside: clocks of members drift, and one that
-// jumps takes the cluster's time along by an election timeout at most (raft/replica/cluster_clock.h).
+// How early a lease may expire for an outside observer: members' clocks drift, and a clock jump advances
+// cluster time by at most an election timeout (raft/replica/cluster_clock.h).
 constexpr SimClock::Micros kClockJumpAllowance = 1'000'000;
 constexpr SimClock::Micros kMicrosPerSecond = 1'000'000;
 SimClock::Micros MinLeaseLifetime(std::int64_t ttl) {
@@ -32,7 +32,7 @@ std::string Joined(const kv::EncodedMessage& message) {
   return bytes;
 }
 
-// A transaction's answer has its fields in an order that protobuf would not have chosen.
+// A transaction's response has its fields in an order that protobuf would not have chosen.
 bool IsSame(const std::string& found, const std::string& expected) {
   if (found == expected) return true;
   etcdserverpb::TxnResponse response;

@@ -333,7 +333,7 @@ Outcome ReferenceStore::Expire(std::string_view body, std::uint64_t time) {
   return Success({});
 }
 
-// With the few small answers of the simulation no session is ever full.
+// With the few small responses of the simulation no session is ever full.
 Outcome ReferenceStore::InSession(std::string_view body, std::uint64_t time) {
   const std::optional<kv::SessionCommand> in = kv::DecodeInSession(body);
   CAIRN_ASSERT(in.has_value(), "of {} bytes", body.size());

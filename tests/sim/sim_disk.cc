@@ -306,7 +306,7 @@ void SimDisk::KillProcess() {
   ++epoch_;
 }
 
-// Files lost with their names need not be restored: nobody can open them. All that can come back are in
+// Files lost with their names need not be restored: they cannot be opened. All that can come back are in
 // live_, in durable_ or in a creation.
 void SimDisk::RestoreContents(const Survival& survival) {
   std::set<std::shared_ptr<Inode>> inodes;

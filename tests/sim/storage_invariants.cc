@@ -114,7 +114,7 @@ void StorageInvariants::Sent(NodeId from, NodeId to, const raft::Message& messag
     Disk& disk = disks_[from];
     CAIRN_ASSERT(disk.hard_state.term >= message.term, "member {} acknowledges in term {}, and has stored {}",
                  from, message.term, disk.hard_state.term);
-    // In a later term the entry may have been replaced while the answer waited.
+    // In a later term the entry may have been replaced while the response waited.
     if (disk.hard_state.term > message.term) return;
     CAIRN_ASSERT(disk.last() >= reply->match, "member {} acknowledges entry {}, and has stored {}", from,
                  reply->match, disk.last());
@@ -189,7 +189,7 @@ void StorageInvariants::OnOutput(NodeId id, const raft::Core& core, const raft::
   const auto stored = [&](NodeId voter) {
     return faulty_disks_.contains(voter) || disks_[voter].Has(commit);
   };
-  // A change of members that was appended since the last look was not in force when the others answered.
+  // A membership change appended since the last check was not in force when the others responded.
   const Index changed = state.configs.last_changed();
   const bool is_new = !output.entries.empty() && changed >= output.entries.front().id.index;
   CAIRN_ASSERT(

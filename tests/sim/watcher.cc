@@ -45,8 +45,8 @@ void Watcher::Connect() {
     next_ = std::min(next_, compacted - static_cast<std::int64_t>(cluster_.rng().Below(2)));
   }
   stream_ = cluster_.process(id).OpenWatch([this, turn = connection_] {
-    // Whoever wakes must not be called back. The hub keeps its streams by address and wakes them in that
-    // order, which chance may not depend on: each watcher has a time of its own.
+    // The wake callback must not re-enter the hub. The hub wakes streams in address order, which must not
+    // affect the random sequence, so each watcher has its own delay.
     cluster_.clock().After(100 + 10 * number_, [this, turn] {
       if (turn != connection_) return;
       if (cluster_.rng().Chance(1, 16)) RequestProgress();  // Must not overtake the waiting events.
@@ -62,7 +62,7 @@ void Watcher::Connect() {
   create.set_progress_notify(cluster_.rng().Chance(1, 2));
   stream_.lock()->Handle(request);
   Pump();
-  // The member may be cut off: nobody stays for ever.
+  // The member may be partitioned, so a watcher eventually moves to another.
   cluster_.clock().After(cluster_.rng().Between(5 * kSecond, 20 * kSecond), [this, turn = connection_] {
     if (turn == connection_) Reconnect();
   });

@@ -8,7 +8,7 @@ namespace cairn::bench {
 
 [[gnu::noinline]] void Measured(absl::FunctionRef<void()> operation) {
   operation();
-  benchmark::ClobberMemory();  // Else this would be a jump, and callgrind would see nobody return.
+  benchmark::ClobberMemory();  // Prevents a tail call, whose return callgrind would not see.
 }
 
 void Runs(benchmark::internal::Benchmark* bench) {

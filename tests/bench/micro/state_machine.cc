@@ -38,7 +38,7 @@ class Machine {
     return Next(count, [](const std::string& put) { return EncodeCommand(CommandKind::kPut, put); });
   }
 
-  // The same in a session, which has had all earlier answers.
+  // The same in a session that has acknowledged all earlier responses.
   std::vector<raft::ApplyItem> NextPutsInSession(std::size_t count) {
     const std::uint64_t responded = last_;
     return Next(count, [&](const std::string& put) {

@@ -90,7 +90,7 @@ TEST(Leases, ExpireInAHealthyCluster) {
   history.back().healthy_since = 20 * kSecond;
   EXPECT_THAT(CheckLeases(history), Breaks("never expired", "it should have expired by 35.000 s"));
   history.push_back({.call = Unknown(2, 30 * kSecond), .kind = Kind::kRenew, .lease = 7});
-  EXPECT_THAT(CheckLeases(history), IsLegal());  // Somebody may have renewed it.
+  EXPECT_THAT(CheckLeases(history), IsLegal());  // It may have been renewed.
 }
 
 }  // namespace

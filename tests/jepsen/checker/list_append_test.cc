@@ -232,7 +232,7 @@ TEST(ListAppend, AgreesWithEveryOrderOfRandomHistories) {
   for (int round = 0; round < 10'000; ++round) {
     std::vector<ListTransaction> history = RandomHistory(random);
     ASSERT_THAT(CheckListAppend(history), IsLegal()) << "round " << round;
-    // One read is made to see less, or somebody's end or start is moved.
+    // Shortens one read, or moves an operation's start or end.
     ListTransaction& changed = history[random() % history.size()];
     ListOp& op = changed.ops[random() % changed.ops.size()];
     if (!op.list.empty()) {

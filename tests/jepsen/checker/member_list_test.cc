@@ -46,7 +46,7 @@ TEST(MemberList, AnAddedMemberIsListed) {
 TEST(MemberList, ARemovedMemberDoesNotReturn) {
   EXPECT_THAT(CheckMembers(History{Add(Ok(1, 0, 1), 1), Remove(Ok(1, 2, 3), 1), List(Ok(2, 4, 5), {1})}),
               Breaks("G-single-realtime", "had ended when"));
-  // Nobody was told that it was removed, but somebody has seen it.
+  // The removal was not acknowledged, but a client has observed it.
   const History unknown = {Add(Ok(1, 0, 1), 1), Remove(Unknown(1, 2), 1), List(Ok(2, 4, 5), {1}),
                            List(Ok(2, 6, 7), {})};
   EXPECT_THAT(CheckMembers(unknown), IsLegal());

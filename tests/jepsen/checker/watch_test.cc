@@ -221,7 +221,7 @@ TEST_F(WatchTest, AWriteOfUnknownOutcomeMayHaveAnEvent) {
 }
 
 TEST_F(WatchTest, AVersionGapRevealsAMissingEvent) {
-  // Nobody knows that b4 was written, but b7 is the third version.
+  // The write of b4 is unconfirmed, but b7 is the third version.
   history_.writes[2].call.outcome = Outcome::kUnknown;
   responses()[2].events.pop_back();
   EXPECT_THAT(Check(), Breaks("complete", "b has version 3 and create revision 3 at revision 7"));

@@ -23,7 +23,7 @@ void Acknowledge(OutageTracker& tracker, std::initializer_list<Nanoseconds> time
 TEST(OutageTracker, TheNextWriteBeganAfterTheFault) {
   const std::vector<Fault> faults = {From(100, 200)};
   OutageTracker tracker(faults);
-  tracker.AddAcknowledged(99 * kMs, 101 * kMs);  // Its answer was on the way already.
+  tracker.AddAcknowledged(99 * kMs, 101 * kMs);  // Its response was already in flight.
   tracker.AddAcknowledged(110 * kMs, 350 * kMs);
   tracker.AddAcknowledged(120 * kMs, 340 * kMs);
   EXPECT_EQ(tracker.Outages()[0].next_write, 240 * kMs);

@@ -118,7 +118,7 @@ TEST_F(Shutdown, LetsRequestsInFlightFinish) {
   stopping.join();
 }
 
-// A node drains, stops its replica, which answers what is left, and only then closes the connections.
+// A node drains, stops its replica, which completes pending requests, and only then closes the connections.
 TEST_F(Shutdown, SendsTheResultsOfAStoppingGroup) {
   Start();
   group_.Hold();
@@ -179,9 +179,9 @@ TEST_F(Shutdown, RejectsRequestsAfterDrain) {
   server_->Shutdown();
 }
 
-// Whoever waits for an answer when the server says goodbye gets the answer, and goes elsewhere with the next
-// request: clients that are never idle see no error. Not one of them is between an answer and the next
-// request when gRPC stops taking calls, or that request would be cancelled.
+// A request in flight at GOAWAY gets its response, and the next one goes to another member, so busy clients
+// see no error. No client may be between a response and its next request when gRPC stops accepting calls, or
+// that request would be cancelled.
 TEST_F(Shutdown, BusyClientsSeeNoError) {
   constexpr int kRounds = 2;
   options_.goaway_delay = std::chrono::seconds(2);  // In which every client gets its next request to us.
@@ -198,7 +198,7 @@ TEST_F(Shutdown, BusyClientsSeeNoError) {
         while ((status = Put("k", "v")).ok()) {
           if (std::exchange(first, false)) ++responded;
         }
-        // Nobody is elsewhere.
+        // There is no other member to connect to.
         EXPECT_TRUE(status.error_message().starts_with("failed to connect")) << status.error_message();
       });
     }
@@ -208,14 +208,14 @@ TEST_F(Shutdown, BusyClientsSeeNoError) {
   }
 }
 
-// Its answer is being held back: the call must stay until it is let go.
+// The call must stay alive until its delayed response is released.
 TEST_F(Shutdown, SurvivesADisconnectWhileResponsesAreHeld) {
   options_.goaway_delay = std::chrono::seconds(2);
   Start();
   ASSERT_TRUE(Put("k", "v").ok());  // The connection is there.
   std::thread stopping([this] { Stop(); });
   grpc::Status status;
-  while (status.ok()) {  // Answered at once, until answers are held back.
+  while (status.ok()) {  // Completes at once, until responses are held back.
     etcdserverpb::StatusRequest request;
     etcdserverpb::StatusResponse response;
     grpc::ClientContext context;
@@ -251,7 +251,7 @@ TEST_F(Shutdown, AClientThatIsSilentDelaysLittle) {
   EXPECT_LT(Clock::now() - begin, std::chrono::seconds(3));  // One second each for the GOAWAY and the close.
 }
 
-// The same with an answer that fills all buffers on the way.
+// The same with a response that fills all buffers on the way.
 TEST_F(Shutdown, AClientWhoseSocketIsFullDelaysLittle) {
   Start();
   store_.SetBigValue(64 << 20);
@@ -276,7 +276,7 @@ TEST_F(Shutdown, ClosesRemainingCallsAtTheDeadline) {
   client.join();
   EXPECT_LT(Clock::now() - begin, std::chrono::seconds(5));
   group_.Release();
-  server_.reset();  // Waits for the answer that has nobody to go to.
+  server_.reset();  // Waits for the response, although its client is gone.
 }
 
 TEST_F(Shutdown, ClosesTheSocketsAndTheSilentConnections) {

@@ -18,7 +18,7 @@ using etcdserverpb::NOSPACE;
 
 class AlarmsApplied : public testing::Test {
  protected:
-  // What the answer names: "7 NOSPACE".
+  // The alarms in the response: "7 NOSPACE".
   std::string Ask(AlarmRequest::AlarmAction action, std::uint64_t member, etcdserverpb::AlarmType type) {
     AlarmRequest request;
     request.set_action(action);
@@ -45,7 +45,7 @@ class AlarmsApplied : public testing::Test {
     return on;
   }
 
-  // The answers to one request of each kind that could be forbidden.
+  // The responses to one request of each kind that could be forbidden.
   struct Responses {
     absl::Status put, txn_with_put, grant, revoke, erase, txn_without_put, compact, renew;
   };
@@ -171,7 +171,8 @@ TEST_F(AlarmsApplied, LowDisksForbidGrowthUntilSpaceIsFreed) {
     v1::ReportDisk request;
     request.set_member_id(member);
     request.set_low(low);
-    EXPECT_TRUE(member_->Do<v1::ReportDisk>(CommandKind::kReportDisk, request).ok());  // The answer is empty.
+    // The response is empty.
+    EXPECT_TRUE(member_->Do<v1::ReportDisk>(CommandKind::kReportDisk, request).ok());
     return member_->database().alarms()->low_on_disk.size();
   };
   EXPECT_EQ(report(2, true), 0U) << "nobody that is a member";

@@ -1,4 +1,4 @@
-// Equal entries give equal states and answers, whatever the borders of batches, the size of the key index,
+// Equal entries give equal states and responses, whatever the borders of batches, the size of the key index,
 // the timing of the removal of history, and whatever a crash took away before the log was applied again.
 
 #include <gtest/gtest.h>

@@ -1,5 +1,4 @@
-// A Range in pieces: the same answer, however small the pieces and the memory are, and whatever happens while
-// it is read.
+// A Range in chunks gives the same response, regardless of chunk size, memory limit and concurrent changes.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -41,7 +40,7 @@ struct StreamSettings {
   std::function<void()> between = [] {};  // Called before each piece.
 };
 
-// The whole answer, put together.
+// The whole response, put together.
 Streamed Stream(Reader& reader, const RangeRequest& request, const StreamSettings& how = {}) {
   Streamed streamed;
   auto cursor = reader.OpenRange(request, how.limits);

@@ -258,7 +258,7 @@ TEST_F(Ranges, AnOversizedResponseIsRejectedWithAMessage) {
       << "a limit bounds what a sorted range remembers";
 }
 
-// A hundred keys of a thousand bytes, for answers that are counted while they are made.
+// A hundred keys of a thousand bytes, for responses that are counted while they are made.
 class CountedReads : public Ranges {
  protected:
   CountedReads() {

@@ -1,4 +1,5 @@
-// The rules of revisions and of each request, on the whole path from an encoded command to an encoded answer.
+// The rules of revisions and of each request, on the whole path from an encoded command to an encoded
+// response.
 
 #include <gtest/gtest.h>
 

@@ -44,7 +44,7 @@ class Sessions : public testing::Test {
     return member_.database().leases().sessions->Find(SessionId{id});
   }
 
-  // Of sessions and their answers in the store.
+  // Counts the store's rows for sessions and their responses.
   int Rows() {
     const auto rows =
         store_directory_.current().NewCursor(Family::kSession, {.lower = "", .upper = std::nullopt}, nullptr);
@@ -223,7 +223,7 @@ TEST_F(Sessions, CacheTheSameWithoutAWaitingClient) {
   }
 }
 
-// One member sends the response from files, one has no space for it, and on one nobody waits.
+// One member sends the response from files, one has no space for it, and one has no waiting client.
 TEST_F(Sessions, CacheTheSameWhateverSpaceAMemberHas) {
   ResponseMemory with_files(0);
   ResponseMemory without_files(0, /*file_bytes=*/0);
@@ -312,7 +312,7 @@ TEST_F(DrainedSessions, SequentialRequestsReuseOneRow) {
   EXPECT_EQ(Rows(), 11);
 }
 
-// Each batch has a large answer, which the client lets go at once, and a small one that it never does.
+// Each batch has a large response, which the client acknowledges at once, and a small one that it never does.
 TEST_F(DrainedSessions, BoundEvictedResponsesOnDisk) {
   member_.OpenSession(7, 60);
   const std::string value(std::size_t{8} << 10, 'v');

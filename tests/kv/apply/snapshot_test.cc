@@ -247,7 +247,7 @@ TEST(SnapshotsOnDisk, AfterAFailureToMakeItCurrentBothStoresAreKept) {
     auto sink = *follower.machine().ReceiveSnapshot(source->meta(), source->manifest());
     ASSERT_TRUE(Send(*source, *sink, 1 << 20));
     ASSERT_TRUE(sink->Finish().ok());
-    // The rename has happened and the sync after it fails: nobody knows which store a crash would bring back.
+    // The rename has happened and the sync after it fails: either store may survive a crash.
     const FileObserver failing([&root](std::string_view operation, const std::string& path) {
       return operation == "sync" && path == root + "/1" ? absl::InternalError("the disk failed")
                                                         : absl::OkStatus();

@@ -35,7 +35,7 @@ TEST(StateMachine, BoundsTheSizeOfPendingResponses) {
       ASSERT_TRUE(got.ok());
       const auto& result = static_cast<const KvResult&>(**got);
       EXPECT_TRUE(result.status.ok()) << result.status;
-      // Every transaction makes a revision, so what is visible and not answered is what waits.
+      // Every transaction makes a revision, so visible revisions minus responses gives the number waiting.
       const std::int64_t applied = member.reader().current_revision().value() - before.value();
       waiting_max = std::max(waiting_max, applied - responded);
       ++responded;

@@ -1,4 +1,4 @@
-// Transactions: what is compared, what is refused, what is seen, what is answered.
+// Transactions: comparisons, validation, visibility and responses.
 
 #include <gtest/gtest.h>
 
@@ -318,7 +318,7 @@ TEST_F(Txns, AResponseLargerThanTheMemoryIsWhole) {
     EXPECT_TRUE(read[i].value() == value_of(i) && deleted[i].value() == value_of(i)) << i;
 }
 
-// Several that were admitted while there was room may each bring a large answer.
+// Several requests admitted within the budget may each produce a large response.
 TEST_F(Txns, ALargeResponseWithoutSpaceReportsThatTheRequestTookEffect) {
   MemoryStoreDirectory store_directory;
   ResponseMemory memory(250'000, /*file_bytes=*/0);

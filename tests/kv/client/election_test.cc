@@ -130,7 +130,7 @@ TEST_F(ElectionTest, IsObservedFromBeforeTheFirstLeaderOn) {
   EXPECT_EQ(observer.ReceivedUntil("a"), Keys{"a"});
   ASSERT_TRUE(election.Proclaim("b").ok());
   EXPECT_EQ(observer.ReceivedUntil("b"), (Keys{"a", "b"}));
-  // The next one stands while the first still leads: that is nobody's business yet.
+  // A second candidate campaigns while the first still leads: observers see no change yet.
   cluster.Put("e/1", "c");
   ASSERT_TRUE(election.Resign().ok());
   EXPECT_EQ(observer.ReceivedUntil("c"), (Keys{"a", "b", "c"}));

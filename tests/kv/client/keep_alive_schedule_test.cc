@@ -45,7 +45,7 @@ TEST(KeepAliveSchedule, TheTtlCountsFromTheSendTime) {
   KeepAliveSchedule schedule = NineSeconds();
   EXPECT_EQ(schedule.deadline(), After(9000));
   schedule.OnSent(After(1000));
-  // However long the answer was under way.
+  // Regardless of the response's delay.
   schedule.OnAnswer(seconds(9));
   EXPECT_EQ(schedule.deadline(), After(10'000));
   EXPECT_FALSE(schedule.IsOver(After(9999)));

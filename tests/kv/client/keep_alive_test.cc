@@ -20,7 +20,7 @@ using testing::Renewal;
 constexpr absl::Duration kLong = absl::Seconds(20);
 constexpr std::int64_t kLease = 7;
 
-// Whoever wants the lease: remembers what it was told.
+// A lease holder that records its callbacks.
 class Owner {
  public:
   KeepAliveCallbacks callbacks() {
@@ -39,7 +39,7 @@ class Owner {
                 }};
   }
 
-  // Waits until so many answers came altogether, or, with a member, one of that member.
+  // Waits for that many responses in total or, given a member, for one from that member.
   void WaitForResponses(std::size_t count) {
     WaitFor([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return members_.size() >= count; });
   }
@@ -72,7 +72,7 @@ class Owner {
   }
 
   mutable absl::Mutex mu_;
-  std::vector<std::uint64_t> members_ ABSL_GUARDED_BY(mu_);  // Who answered, in order.
+  std::vector<std::uint64_t> members_ ABSL_GUARDED_BY(mu_);  // The responding members, in order.
   std::optional<absl::Status> end_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -161,7 +161,7 @@ TEST_F(LockTest, ReleasesNothingThatIsNotItsOwn) {
   Lock lock(*session, "l");
   EXPECT_TRUE(lock.Release().ok());
   ASSERT_TRUE(lock.Acquire().ok());
-  // Somebody put the same key anew.
+  // Another client recreated the key.
   cluster.Delete(lock.key());
   cluster.Put(lock.key(), "");
   EXPECT_TRUE(lock.Release().ok());

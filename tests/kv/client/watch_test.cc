@@ -82,7 +82,7 @@ TEST(Watcher, FailsOverWithEveryEventExactlyOnce) {
     for (int i = 0; i < 20; ++i) cluster.Put("k", std::to_string(i));
     const std::int64_t half = cluster.revision() - 10;
     for (const std::int64_t revision : TakeUntil(*watcher, half)) seen.push_back(revision);
-    // Events are under way to a node that dies now.
+    // Events are in flight to a member that dies now.
     const auto node = static_cast<std::size_t>(round) % 3;
     cluster.Kill(node);
     cluster.Put("k", "while it is away");

@@ -41,7 +41,7 @@ TEST(ChecksummedFile, ReplacementIsAtomicUnderPowerLoss) {
   }
 }
 
-// Whoever wrote it was killed before it was durable; who has read it acts on it.
+// The writer was killed before the file was durable, but a reader acts on its content.
 TEST(ChecksummedFile, ReadingMakesTheFileDurable) {
   SimDisk disk;
   ASSERT_TRUE(ReplaceChecksummed(disk, "file", kOld).ok());

@@ -203,7 +203,7 @@ TEST_F(StateComparisonTest, AReturningMemberBreaksTheTie) {
 // What one member proposes, and when.
 class SingleMemberComparison : public testing::Test {
  protected:
-  // Steps for some time, ten times a second; what it proposes is answered at once.
+  // Steps for some time, ten times a second; proposals complete at once.
   std::vector<CommandKind> During(milliseconds time) {
     std::vector<CommandKind> proposed;
     for (const auto end = now_ + time; now_ < end; now_ += milliseconds(100)) {

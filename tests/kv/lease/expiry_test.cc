@@ -20,7 +20,7 @@ class Expiry : public testing::Test {
  protected:
   void Step(std::int64_t at_ms) { expiry_->Step(start_ + milliseconds(at_ms)); }
 
-  // The ids of the one proposal there is, which stays unanswered; "none".
+  // The ids in the only proposal, which stays pending; or "none".
   [[nodiscard]] std::string Proposed() const {
     if (group_.proposals.empty()) return "none";
     EXPECT_EQ(group_.proposals.size(), 1U);
@@ -33,7 +33,7 @@ class Expiry : public testing::Test {
     return fmt::format("{} and sessions [{}]", leases, fmt::join(body.sessions(), " "));
   }
 
-  // Answers it; if applied, the leases named are gone.
+  // Completes the proposal; if it is applied, its leases are removed.
   void Respond(absl::Status status) {
     auto [command, done] = std::move(group_.proposals.front());
     group_.proposals.pop_front();

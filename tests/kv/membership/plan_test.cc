@@ -17,8 +17,7 @@ using Kind = raft::MembershipStep::Kind;
 
 constexpr std::size_t kAnyNumber = std::numeric_limits<std::size_t>::max();
 
-// A cluster as its leader, member 1, sees it: all members have started, answer, and have the whole log, but
-// for what a test changes.
+// A cluster as seen by its leader, member 1. By default all members are started, reachable and caught up.
 class Plan : public testing::Test {
  protected:
   Members members_;
@@ -125,7 +124,7 @@ TEST_F(Plan, TheOnlyMemberStays) {
   EXPECT_EQ(Removing(1), errors::NotEnoughStartedMembers());
 }
 
-// Clients see two voters. The first may go as soon as the second votes, so the refusal is one that passes.
+// Clients see two voters. The first may go as soon as the second votes, so the rejection is temporary.
 TEST_F(Plan, TheOnlyVoterCannotBeRemoved) {
   Voters(1);
   Joining(2);
@@ -214,8 +213,8 @@ TEST_F(Plan, AnExplicitLearnerIsNotAutoPromoted) {
   EXPECT_TRUE(PlanAutoPromote(view()).steps.empty());
 }
 
-// Two of three answer; with a fourth voter that answers three of four do, so it may vote. If another one
-// falls silent, its vote would not help, and the change could not be committed.
+// Two of three voters are reachable; with a fourth, three of four are, so it may be promoted. If another
+// voter becomes unreachable, the change could not be committed.
 TEST_F(Plan, AutoPromotionNeedsAnActiveQuorum) {
   Voters(3);
   Joining(4);

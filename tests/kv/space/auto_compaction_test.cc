@@ -18,7 +18,7 @@ using std::chrono::seconds;
 
 class AutoCompactionTest : public testing::Test {
  protected:
-  // Where the one proposal there is wants to compact; it stays unanswered.
+  // The compact revision of the only proposal, which stays pending.
   [[nodiscard]] std::optional<std::int64_t> Proposed() const {
     if (group_.proposals.empty()) return std::nullopt;
     EXPECT_EQ(group_.proposals.size(), 1U);

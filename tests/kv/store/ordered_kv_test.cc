@@ -1,4 +1,4 @@
-// RocksDB and memory behind the ordered-KV port: the same operations give the same answers.
+// RocksDB and memory behind the ordered-KV port: the same operations give the same results.
 
 #include <gtest/gtest.h>
 
@@ -164,7 +164,7 @@ TEST_P(OrderedKvModel, RocksDbAndMemoryAgree) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, OrderedKvModel, testing::Range<std::uint64_t>(1, 5));
 
-// A quota goes by it, and whoever compacts and defragments to get below one cannot end other people's reads.
+// The quota uses this size, and an operator who compacts and defragments cannot end other clients' reads.
 TEST(RocksKv, FilesThatOnlyAReaderHoldsDoNotCount) {
   const test::TempDirectory directory;
   const auto kv = *OpenRocksKv(directory.path() + "/db", StoreOptions());

@@ -40,7 +40,7 @@ TEST(RecordCache, LeavesLargeRowsOut) {
 
 TEST(RecordCache, EvictsTheOldestAndNeverReturnsAWrongRow) {
   RecordCache cache(kSmall);
-  constexpr std::int64_t kRows = 100'000;  // Many times what there is room for.
+  constexpr std::int64_t kRows = 100'000;  // Many times the cache's capacity.
   for (std::int64_t i = 1; i <= kRows; ++i) cache.Insert(Id(i, i % 3), RowOf(Id(i, i % 3)));
   const auto contents = cache.Pin();
   std::size_t found = 0;

@@ -1,4 +1,4 @@
-// What a create request is answered, and where its events begin.
+// The response to a create request, and the revision at which its events begin.
 #include "tests/kv/watch/watch_test_base.h"
 
 namespace cairn::kv {
@@ -248,7 +248,7 @@ TEST(WatchCreateFirst, ChangesBeforeTheFirstStreamAreReadFromTheHistory) {
   store.Put("a", "1");
   store.Put("a", "2");
   for (int i = 0; i < 100; ++i) store.Put("b", std::string(1000, 'v'));
-  EXPECT_LE(hub->counts().ring_bytes, 10'000U);  // Nobody listens, so little is kept.
+  EXPECT_LE(hub->counts().ring_bytes, 10'000U);  // Without watchers, little is kept.
 
   TestClient client(*hub);
   client.Created({.key = "a", .start_revision = 2});

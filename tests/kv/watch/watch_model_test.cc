@@ -149,7 +149,7 @@ class RandomRun {
         if (response->watch_id() == watch.id && response->canceled()) {
           Forget(client, watch.id);
           if (response->compact_revision() == 0) break;
-          continue;  // It was cancelled by compaction before; this is answered nevertheless.
+          continue;  // Already cancelled by compaction; the request still gets a response.
         }
         if (response->watch_id() == watch.id) {
           FAIL() << "nothing of a cancelled watch comes before the answer";

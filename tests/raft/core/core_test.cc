@@ -146,7 +146,7 @@ TEST(Core, CompactedEntriesAreGoneAndTheRestStays) {
   EXPECT_EQ(core.status().last.index, Index{101});
 }
 
-// R09: a candidate that nobody answers draws anew for each election; over many of them every value comes up.
+// R09: a candidate without responses draws a new timeout for each election; eventually every value occurs.
 TEST(Core, EachElectionDrawsItsTimeoutAnew) {
   CoreOptions options = PlainOptions();
   options.heartbeat_ticks = 1;
@@ -170,7 +170,7 @@ TEST(Core, EachElectionDrawsItsTimeoutAnew) {
   EXPECT_LT(repeated, 100);
 }
 
-// R27: whoever cannot write cannot vote, not even for itself.
+// R27: a member that cannot write cannot vote, not even for itself.
 TEST(Core, StalledStorageEndsLeadershipAndPreventsCampaigns) {
   Core core = MakeCore(PlainOptions(), Voters({1, 2, 3}));
   MakeLeader(core);

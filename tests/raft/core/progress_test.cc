@@ -65,7 +65,7 @@ TEST(Progress, PipelinesUntilTheWindowIsFull) {
   EXPECT_EQ(peer.next(), Index{7});
   EXPECT_TRUE(peer.OnAccepted(Index{5}, Index{0}));
   EXPECT_TRUE(peer.CanSend());
-  // A stuck peer that still answers heartbeats gets one more.
+  // A stuck peer that still responds to heartbeats gets one more.
   peer.OnSent(1, 10, Index{0});
   peer.OnHeartbeatSent();
   peer.OnHeartbeatReply(Index{9});
@@ -80,7 +80,7 @@ TEST(Progress, StaleRepliesAreIgnored) {
   EXPECT_EQ(peer.state(), Progress::State::kReplicate);
 }
 
-// What a peer has acknowledged counts towards commits: it cannot have less because an old answer came late.
+// A peer's match index counts towards commits, so a late response must not lower it.
 TEST(Progress, ALateProbeReplyDoesNotLowerMatch) {
   Progress peer = Replicating(Index{4});
   peer.OnUnreachable();
@@ -151,7 +151,7 @@ TEST(Progress, APeerThatLostEntriesIsProbedOncePerHeartbeat) {
   peer.OnHeartbeatReply(Index{9});
   EXPECT_TRUE(peer.CanSend());
   peer.OnSent(1, 10, Index{0});
-  EXPECT_TRUE(peer.OnAccepted(Index{5}, Index{0}));  // Somebody gave it back to it.
+  EXPECT_TRUE(peer.OnAccepted(Index{5}, Index{0}));  // The peer has the entries again.
   EXPECT_FALSE(peer.lost_acknowledged());
 }
 

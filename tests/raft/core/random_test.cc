@@ -177,7 +177,7 @@ class RandomRun {
       default:
         network.erase(network.begin() + static_cast<std::ptrdiff_t>(place));
     }
-    // A run must not drown in what nobody delivers.
+    // Bounds the backlog of undelivered messages.
     if (network.size() > 300) network.erase(network.begin(), network.begin() + 150);
   }
 
@@ -276,8 +276,8 @@ class RandomRun {
     cluster_.FinishSnapshot(transit, rng_.Chance(3, 4));
   }
 
-  // Sees every output: a confirmed index must cover everything committed when the read began, and
-  // a token must not be answered twice.
+  // Sees every output: a confirmed index must cover everything committed when the read began, and a token
+  // must not complete twice.
   void OnOutput(NodeId id, const Output& output) {
     for (const ReadReady& ready : output.reads) {
       auto& waiting = reads_[id];
@@ -308,7 +308,7 @@ class RandomRun {
     }
     CAIRN_ASSERT(cluster_.Disagreement().empty(), "no agreement after healing: {}\n{}",
                  cluster_.Disagreement(), cluster_.Describe());
-    // And it works: a proposal goes through, reads are answered everywhere, nothing hangs.
+    // Liveness: a proposal commits, reads complete on every member, and nothing hangs.
     const NodeId leader = *cluster_.Leader();
     const Index before = committed();
     Proposal proposal{.id = {.origin = 1, .sequence = ++proposals_}, .payload = Payload::FromString("end")};
@@ -350,7 +350,7 @@ class RandomRun {
   Rng rng_;
   TestCluster cluster_{[this](NodeId id, const Output& output) { OnOutput(id, output); }};
   std::vector<NodeId> ids_;
-  std::map<NodeId, std::map<ReadToken, Index>> reads_;  // Not answered yet, with what was committed before.
+  std::map<NodeId, std::map<ReadToken, Index>> reads_;  // Pending, with the commit index at their start.
   std::set<NodeId> removed_;
   std::uint64_t proposals_ = 0;
   std::uint64_t tokens_ = 0;

@@ -91,7 +91,7 @@ void TestMember::InstallStore() {
 
 void TestMember::FinishInstall() {
   InstallStore();
-  // The log's reset is a write behind those under way; all of them are done when it is.
+  // The log's reset is ordered after the writes in flight, so they complete first.
   while (!writes_.empty()) {
     WriteToDisk(writes_.front());
     synced_ = *writes_.front().write;

@@ -22,7 +22,7 @@ bool RunDiskCommand(TraceCluster& trace, const std::string& command, const Trace
   } else if (command == "flush") {
     cluster.member(id).Flush();
   } else if (command == "crash") {
-    // crash N [kept=K]: the first K writes under way still reached the disk. kept=all: all of them did.
+    // crash N [kept=K]: the first K writes in flight still reached the disk. kept=all: all of them did.
     const auto kept = arguments.named.find("kept");
     const bool all = kept != arguments.named.end() && kept->second == "all";
     cluster.Crash(id, all ? cluster.member(id).unsynced() : arguments.Number("kept", 0));

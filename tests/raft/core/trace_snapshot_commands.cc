@@ -7,8 +7,7 @@
 namespace cairn::raft {
 namespace {
 
-// snapshot 1->2 [fails] [unreported]: the transfer under way ends; unreported: without anybody telling the
-// sender.
+// snapshot 1->2 [fails] [unreported]: the transfer in flight ends; unreported: the sender is not notified.
 void EndTransfer(TraceCluster& trace, const TraceArguments& arguments) {
   TestCluster& cluster = trace.cluster();
   const auto link = TraceCluster::LinkOf(arguments.Word(0));

@@ -1,6 +1,6 @@
-// Runs every tests/traces/*.trace: commands to a small cluster, and what it answered. Invariants are checked
-// after every input. `--rewrite` (or CAIRN_REWRITE_TRACES=1) writes what was seen into the files, to be
-// reviewed like code.
+// Runs every tests/traces/*.trace: commands to a small cluster, and their expected output. Invariants are
+// checked after every input. `--rewrite` (or CAIRN_REWRITE_TRACES=1) writes what was seen into the files, to
+// be reviewed like code.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>

@@ -62,7 +62,7 @@ void InjectCrash(SimDisk& disk, const Outcome& outcome) {
 // What the owner of a log may rely on: `acknowledged`, and what it was about to be told.
 struct ScriptRun {
   LogModel acknowledged;
-  LogModel in_flight;  // With the step that was not answered; equal to `acknowledged` if all were.
+  LogModel in_flight;  // Includes the unacknowledged step; equals `acknowledged` if there is none.
   absl::Status status;
   bool opened = false;
 };

@@ -123,7 +123,7 @@ Verdict ExpectedVerdict(const SmallLog& log, const std::string& file, std::uint6
   return {.kept_batches = damaged->number - 1, .says_so = true};
 }
 
-// Empty if recovery answers what it has to.
+// Empty if recovery returns the expected result.
 std::string Disagreement(SmallLog& log, const std::string& file, const Verdict& verdict) {
   const absl::StatusOr<RecoveredLog> recovery = Recover(log.disk);
   if (verdict.rot) {

@@ -118,7 +118,7 @@ TEST_F(OutgoingSnapshotsTest, AReceiverLagsAtHalfThePinLimit) {
 
 TEST_F(OutgoingSnapshotsTest, AFailedOneIsRepeatedAfterAPause) {
   sender_.Ended(kTo, OutgoingSnapshots::Outcome::kFailed, 2);
-  EXPECT_THAT(log_.pins(), IsEmpty());  // Nobody waits for the log behind it.
+  EXPECT_THAT(log_.pins(), IsEmpty());  // No peer needs the log after it.
   sender_.Request(kTo, Term{5}, Index{30}, 3);
   EXPECT_THAT(peers_.snapshots, ElementsAre(kTo));
   sender_.Tick({Peer(PeerStatus::State::kProbe, Index{0})}, Term{5}, Index{30}, 11);

@@ -114,7 +114,7 @@ TEST_F(ReconcileTest, OneMissingEntryBetweenStateAndLogIsTooMany) {
   EXPECT_TRUE(Reconcile(contents_, State(2, 21), *log_).ok());
 }
 
-// Figure 8: this member led in term 3 and replicated to nobody; then a leader of term 4 committed the entry
+// Figure 8: this member led in term 3 and replicated to no peer; then a leader of term 4 committed the entry
 // of term 2 in that place. It was applied (or came as a snapshot) before the log was overwritten.
 TEST_F(ReconcileTest, AVersionOfALaterTermThatWasNeverCommittedIsReplacedToo) {
   Write({1, 3, 3}, {.term = Term{4}, .vote = NodeId{2}});

@@ -6,7 +6,7 @@
 #include "raft/replica/replica.h"
 #include "tests/raft/replica/one_replica.h"
 
-// What a replica does when its own disk does not keep up, or does not answer at all.
+// A replica whose own disk is slow or stalled.
 namespace cairn::raft {
 namespace {
 

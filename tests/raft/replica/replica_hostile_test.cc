@@ -100,7 +100,7 @@ class HostileRun {
     }
   }
 
-  // Whoever asked was answered, once.
+  // Every request completed exactly once.
   void Finish() {
     node_.Apply();
     node_.replica.Abandon();

@@ -57,7 +57,7 @@ TEST(Replica, ACommittedChangeKeepsThePeersOfTheNext) {
   EXPECT_THAT(ids, ElementsAre(2, 3, 4, 5));
 }
 
-// What another leader has cut from the log connects nobody any more.
+// A membership entry that another leader truncated no longer keeps a peer connected.
 TEST(Replica, AMemberOfAnOverwrittenChangeIsDropped) {
   OneReplica node;
   const auto change = [](Term term, Index index, NodeId learner) {

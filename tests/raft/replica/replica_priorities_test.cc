@@ -168,7 +168,7 @@ TEST(ReplicaPriorities, AScarceLogBudgetGoesToUrgentProposals) {
   node.Propose("!own");
   ForwardTo(node, "!forwarded");
 
-  node.Apply();  // Quickly this time: room for two.
+  node.Apply();  // Fast this time: the budget allows two.
   EXPECT_THAT(Logged(node), UnorderedElementsAre("!own", "!forwarded"));
 }
 
@@ -177,7 +177,7 @@ TEST(ReplicaPriorities, UrgentProposalsLeaveAQuarterOfTheBudget) {
   SlowDown(node);
   node.Propose("own");
   for (int i = 0; i < 10; ++i) node.Propose("!");
-  node.Apply();  // Room for two,
+  node.Apply();  // The budget allows two,
   node.AcknowledgeAll();
   node.Persist();
   node.log.writes.clear();

@@ -128,7 +128,7 @@ TEST(Replica, AForwardOfAnEarlierTermIsSentAgainOnceALaterTermCommits) {
   node.Turn();
   EXPECT_THAT(node.Sent<ForwardedProposals>(kOther), SizeIs(1));
 
-  // The refusal that was overtaken.
+  // The rejection that was overtaken.
   node.Deliver(kPeer, ForwardRejected{.term = Term{1}, .proposals = {id}, .overloaded = false});
   node.Tick(5);
   const auto again = node.Sent<ForwardedProposals>(kOther);
@@ -322,7 +322,7 @@ TEST(Replica, ALeaderWhoseApplierIsFarBehindRejectsMore) {
   EXPECT_EQ(taken->calls, 0);
 }
 
-// A write is answered as a whole: one of tens of MiB would make a slow disk look like one that hangs.
+// A write completes as a whole: one of tens of MiB would make a slow disk look like one that hangs.
 TEST(Replica, ALongQueueBecomesSeveralWritesOfTheLeadersLog) {
   constexpr std::size_t kMebibyte = 1 << 20;
   OneReplica node;

@@ -58,7 +58,7 @@ TEST(Replica, TheLeaderSendsInParallelWithItsDiskWrite) {
   const auto outcome = node.Propose("put");
   node.Turn();
 
-  EXPECT_THAT(node.Sent<AppendRequest>(kPeer), SizeIs(1));  // The disk has not answered.
+  EXPECT_THAT(node.Sent<AppendRequest>(kPeer), SizeIs(1));  // The write has not completed.
   EXPECT_THAT(node.apply.batches.back(), SizeIs(1));        // Only the entry that opened the term.
   // Both others have it: committed without our own disk (thesis 10.2.1).
   node.AcknowledgeAll(kPeer);
@@ -109,7 +109,7 @@ TEST(Replica, ALateResultDoesNotCompleteARequestTwice) {
   node.Lead();
   const auto outcome = node.Propose("a");
   node.Turn();
-  for (int i = 0; i < 130; ++i) {  // Heartbeats are answered, the entry is not acknowledged.
+  for (int i = 0; i < 130; ++i) {  // Heartbeats are acknowledged, the entry is not.
     node.DeliverInTerm(kPeer, node.term(), HeartbeatReply{});
     node.Tick();
   }
@@ -263,7 +263,7 @@ TEST(Replica, ATransferThatFailsIsReportedAndTheQueueGoesOn) {
   EXPECT_TRUE(put->status.ok()) << put->status;
 }
 
-// The quorum check begins a new count; whoever was heard a moment before it is still there.
+// The quorum check resets its count; a peer that responded just before still counts as active.
 TEST(Replica, ASuccessorIsFoundAtAnyMoment) {
   OneReplica node;
   node.Lead();
@@ -278,7 +278,7 @@ TEST(Replica, ASuccessorIsFoundAtAnyMoment) {
   }
 }
 
-// Nothing is carried over from a follower; whoever asked is told to go to the leader, as etcd does.
+// A follower does not forward the request; it directs the caller to the leader, as etcd does.
 TEST(Replica, InvalidTransfersAreRejected) {
   OneReplica node;
   node.Follow(Term{1});
@@ -304,7 +304,7 @@ TEST(Replica, EntriesCarryTimeThatNeverFallsAndNeverRunsAheadOfWhatIsApplied) {
   node.Propose("a");
   node.Turn();
   const ClusterTime first = node.log.writes.back().entries.back().time;
-  // The process was paused for a minute; nobody could renew anything.
+  // The process was paused for a minute; no lease could be renewed.
   node.now = MonotonicTime{node.now.value() + 60'000};
   node.Propose("b");
   node.Turn();

@@ -34,7 +34,7 @@ void Flushed(OneReplica& node, Index index) {
   node.Turn();
 }
 
-// The peer's heartbeat answers keep the lead.
+// The peer's heartbeat responses keep this member the leader.
 void TickAsLeader(OneReplica& node, int count) {
   for (int i = 0; i < count; ++i) {
     node.DeliverInTerm(kPeer, node.term(), HeartbeatReply{});
@@ -126,7 +126,7 @@ void SendSnapshotToOther(OneReplica& node) {
   node.Lead();
   Commit(node, 30);
   Flushed(node, Index{20});
-  TickAsLeader(node, 2);  // A heartbeat leaves; its answer lets the lost probe be repeated.
+  TickAsLeader(node, 2);  // A heartbeat leaves; its response lets the lost probe be repeated.
   node.DeliverInTerm(kOther, node.term(), HeartbeatReply{});
   ASSERT_THAT(node.peers.snapshots, ElementsAre(kOther));
 }

@@ -39,7 +39,7 @@ std::vector<std::chrono::microseconds> KillAndWait(NodeId victim, int rounds) {
   return times;
 }
 
-// Some milliseconds when the machine is idle. The bound leaves room for a busy one, and is still far below an
+// Some milliseconds when the machine is idle. The bound allows for a busy one, and is still far below an
 // election timeout.
 constexpr std::chrono::milliseconds kBound{150};
 

@@ -83,7 +83,7 @@ TEST(Rejection, AnotherCluster) {
   ExpectRejected(a, b, "belongs to cluster 64");
 }
 
-// Each of many attempts is refused alike, and a person reads of the first.
+// Every attempt is rejected, but only the first is logged.
 TEST(Rejection, IsLoggedOnceByTheDialler) {
   testing::RawServer b;
   TestMember a(1);
@@ -130,8 +130,8 @@ TEST(Rejection, IsLoggedOnceByTheAcceptor) {
   EXPECT_EQ(b.recorder.With([](const Seen& seen) { return seen.NoticesWith("cluster 65"); }), 1);
 }
 
-// One that was removed and comes back with its data is told by whoever knows, in a way that it cannot
-// take for anything else.
+// A removed member that returns with its data gets a distinct rejection from any peer that knows of the
+// removal.
 class Removed : public ::testing::TestWithParam<std::uint64_t> {};
 TEST_P(Removed, AMemberLearnsOfItsRemoval) {
   TestMember removed(GetParam());
@@ -165,7 +165,7 @@ TEST(Rejection, PermissionDeniedAloneIsNoRemoval) {
     ASSERT_TRUE(b.Accept());
     ASSERT_TRUE(b.Finish({grpc::StatusCode::PERMISSION_DENIED, "RBAC: access denied"}));
   }
-  ASSERT_TRUE(b.Accept());  // The second refusal has been heard, and it asks again.
+  ASSERT_TRUE(b.Accept());  // It retries after the second rejection.
   EXPECT_EQ(told, 0);
 }
 
@@ -225,7 +225,7 @@ TEST(Rejection, EndsWhenTheMembershipSaysSo) {
   EXPECT_TRUE(WaitUntilConnected(a, b));
 }
 
-// A node that was away while the membership changed must hear who leads now; nobody else tells it.
+// A member that was down during a membership change can learn of the new leader only from that leader.
 class Guest : public ::testing::TestWithParam<std::uint64_t> {};
 TEST_P(Guest, ExchangesMessagesWithoutBeingInTheMembership) {
   TestMember guest(GetParam());
@@ -270,7 +270,7 @@ TEST(Guests, AreBounded) {
   for (std::uint64_t id = 0x100; id < 0x110; ++id) ASSERT_TRUE(introduce(id));
   EXPECT_FALSE(introduce(0x110));
   EXPECT_EQ(b.recorder.With([](const Seen& seen) { return seen.NoticesWith("too many others"); }), 1);
-  calls.front().reset();  // One goes, and there is room.
+  calls.front().reset();  // Frees one slot.
   ASSERT_TRUE(b.recorder.WaitFor([](const Seen& seen) { return seen.unreachable.contains(NodeId{0x100}); }));
   EXPECT_TRUE(introduce(0x110));
 }
@@ -382,7 +382,7 @@ TEST(Incarnation, AMemberThatIsRemovedWhileItIsBeingRecordedStaysOut) {
   EXPECT_EQ(b.StatsOf(a.id()).streams_opened, 0u);
 }
 
-// On both sides of a stream: the accepting one refuses, the dialling one breaks off.
+// On both sides of a stream: the acceptor rejects, the dialler disconnects.
 class AFullDisk : public ::testing::TestWithParam<std::uint64_t> {};
 TEST_P(AFullDisk, RejectsAPeerThatCannotBeRecorded) {
   TestMember full(GetParam());

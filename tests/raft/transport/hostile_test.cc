@@ -21,7 +21,7 @@
 #include "tests/raft/transport/raw_call.h"
 #include "tests/raft/transport/recorder.h"
 
-// Whoever else connects to the peer port does no harm.
+// Connections from non-members to the peer port do no harm.
 namespace cairn::raft {
 namespace {
 
@@ -195,8 +195,7 @@ TEST_F(Hostile, UnknownMethodsAreUnimplemented) {
   ExpectUnharmed();
 }
 
-// The higher id dials only where there is no stream, so nobody can take the place of one by pretending to be
-// it.
+// The higher id dials only if there is no stream, so an impostor with that id cannot displace one.
 TEST_F(Hostile, AHigherIdThatDials) {
   RawCall call(a_.port(), testing::kExchangeMethod);
   Hello hello = GoodHello();
@@ -298,7 +297,7 @@ TEST_F(BetweenHelloAndConfirmation, AnIncarnationThatIsNotTheRightOneStaysOut) {
   ExpectTurnedAway(call, "lost its data");
 }
 
-// It may refuse us at any time, and need not end the call then: we do.
+// The peer may send a rejection at any time and leave the call open; this side then ends it.
 TEST(MisbehavingPeer, RejectsAnEstablishedStreamAndKeepsItOpen) {
   testing::RawServer b;
   TestMember a(1);
@@ -316,7 +315,7 @@ TEST(MisbehavingPeer, RejectsAnEstablishedStreamAndKeepsItOpen) {
   EXPECT_EQ(a.recorder.With([](const Seen& seen) { return seen.NoticesWith("no more"); }), 1);
 }
 
-// Of a test service on b's peer port; the bytes of its answer, or what was said instead.
+// Calls a test service on b's peer port. Returns the response bytes or the error.
 std::string Ask(const TestMember& b, const std::string& method, const std::string& question) {
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);  // A connection of its own.
@@ -325,7 +324,7 @@ std::string Ask(const TestMember& b, const std::string& method, const std::strin
                                                    grpc::InsecureChannelCredentials(), arguments));
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + std::chrono::seconds(20));
-  // gRPC may take a connect that is under way for one that failed (github.com/grpc/grpc/pull/35064).
+  // gRPC may take a connect that is in flight for one that failed (github.com/grpc/grpc/pull/35064).
   context.set_wait_for_ready(true);
   grpc::CompletionQueue queue;
   const grpc::Slice slice(question);
@@ -350,7 +349,7 @@ TEST(PeerPort, ServesUnaryCallsAlongsideStreams) {
     if (request.method != "/test/Echo") {
       return request.respond({grpc::StatusCode::NOT_FOUND, "no " + request.method}, {});
     }
-    responding = std::thread([request = std::move(request)]() mutable {  // Any thread may answer.
+    responding = std::thread([request = std::move(request)]() mutable {  // Any thread may respond.
       request.respond(grpc::Status::OK, request.message);
     });
   };

@@ -32,7 +32,7 @@ std::size_t Size(Rng& rng) {
 EntryId Id(Rng& rng) { return {.term = Term{Number(rng)}, .index = Index{Number(rng)}}; }
 
 ProposalId Proposal(Rng& rng) {
-  // Few origins, as in life, and nobody's.
+  // Few origins, as in practice; 0 is no origin.
   return {.origin = rng.Below(4) * 0x9e3779b97f4a7c15, .sequence = Number(rng)};
 }
 

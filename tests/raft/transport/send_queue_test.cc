@@ -53,7 +53,7 @@ TEST(SendQueue, AnAcknowledgementIncludesTheSmallerOneOfItsTerm) {
   EXPECT_EQ(Push(queue, Reply(2, 9)), SendQueue::Pushed::kAdded);  // Of another term.
   EXPECT_EQ(Push(queue, Reply(2, 8)),
             SendQueue::Pushed::kAdded);  // Smaller: it was overtaken on its way here.
-  EXPECT_EQ(Push(queue, Reply(2, 0, false)), SendQueue::Pushed::kAdded);  // A refusal is never replaced
+  EXPECT_EQ(Push(queue, Reply(2, 0, false)), SendQueue::Pushed::kAdded);  // A rejection is never replaced
   EXPECT_EQ(Push(queue, Reply(2, 0, false)), SendQueue::Pushed::kAdded);  // nor does it replace.
   EXPECT_EQ(queue.TakeAll().size(), 5u);
 }

@@ -248,7 +248,7 @@ TEST(Transport, AStuckPeerCostsBoundedMemoryAndFindsTheNewestHeartbeat) {
   EXPECT_LE(stats.queue_bytes, 4u << 20);
   EXPECT_GE(stats.messages_dropped, kMessages / 2);
   EXPECT_GE(stats.messages_replaced, kRounds * 9 / 10);
-  // Once for each time the queue overflowed, which it cannot do often while nobody reads.
+  // Once for each time the queue overflowed, which it cannot do often while the peer does not read.
   EXPECT_GE(a.recorder.With([&](const Seen& seen) { return seen.unreachable.at(b.id()); }), 1);
   EXPECT_LE(a.recorder.With([&](const Seen& seen) { return seen.unreachable.at(b.id()); }), 10);
 

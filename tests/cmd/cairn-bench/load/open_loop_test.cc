@@ -12,8 +12,8 @@ using std::chrono::milliseconds;
 
 class OpenLoopTest : public testing::SingleMemberTest {};
 
-// Forty requests are due in the first 200 ms, in which the node answers none. The client can send only one of
-// them, yet half of them have waited for 100 ms or more, however fast the rest goes.
+// Forty requests are due in the first 200 ms, in which the member does not respond. The client can send only
+// one of them, yet half of them have waited for 100 ms or more, however fast the rest goes.
 TEST_F(OpenLoopTest, AvoidsCoordinatedOmission) {
   options_.rate = 200;
   node_.Freeze(0);

@@ -39,7 +39,7 @@ TEST_P(KindsTest, RunsInAClosedLoop) {
   EXPECT_EQ(loop_->stats().not_found(), 0);
 }
 
-// With a rate, another thread starts the requests than takes the answers.
+// With a rate, requests start and complete on different threads.
 TEST_P(KindsTest, RunsAtAFixedRate) {
   options_.clients = 3;
   options_.rate = 5000;

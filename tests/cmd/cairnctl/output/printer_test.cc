@@ -66,7 +66,7 @@ TEST(Printer, GetInEveryFormat) {
   EXPECT_EQ(Print("protobuf", response), response.SerializeAsString());
 }
 
-// Ours, so there is no golden text: the pieces of an answer say what the whole does.
+// etcdctl has no golden text for this: the chunks must print the same content as the whole response.
 TEST(Printer, ChunksPrintTheSameDataAsOneResponse) {
   const pb::RangeResponse whole = TwoKeys();
   pb::RangeResponse first;
@@ -79,7 +79,7 @@ TEST(Printer, ChunksPrintTheSameDataAsOneResponse) {
   };
 
   EXPECT_EQ(print("simple"), Print("simple", whole));
-  // All that fields say of the answer itself is known at its end.
+  // The response's own fields are known only at its end.
   const std::string fields = Print("fields", whole);
   const std::string keys = fields.substr(std::string(kHeaderFields).size());
   const std::size_t totals = keys.find("\"More\"");

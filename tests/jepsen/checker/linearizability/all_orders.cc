@@ -17,8 +17,8 @@ bool ClockAgrees(const std::vector<KeyOperation>& order) {
   return true;
 }
 
-// What was told about the revision of the write at `place`: by its own answer, or by a get before the next
-// write. 0: nothing; -1: different things.
+// The revision reported for the write at `place`, by its own response or by a get before the next write. 0:
+// none; -1: conflicting reports.
 std::int64_t RevisionOf(const std::vector<KeyOperation>& order, const std::vector<bool>& changes,
                         std::size_t place) {
   std::int64_t revision = order[place].revision;

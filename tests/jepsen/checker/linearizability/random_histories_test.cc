@@ -1,4 +1,4 @@
-// Small random histories, half of them with an answer changed: the checker against the definition.
+// Small random histories, half of them with a response changed: the checker against the definition.
 
 #include <gtest/gtest.h>
 
@@ -52,7 +52,7 @@ void ChangeValue(KeyHistory& history, Rng& rng, KeyOperation& operation) {
   }
 }
 
-// An answer that a wrong store could give. It may happen to be right.
+// A response that a faulty store could give. It may happen to be correct.
 void ChangeResponse(KeyHistory& history, Rng& rng) {
   KeyOperation& operation = history.operations[rng.Below(history.operations.size())];
   if (!operation.known) return;
@@ -158,7 +158,7 @@ void CompareWithDefinition(std::uint64_t seed, Make make, Change change, Inspect
         << verdict.explanation;
     if (!right) inspect(verdict, history);
   }
-  // Otherwise this would test one answer only.
+  // Otherwise this would test one verdict only.
   EXPECT_GT(illegal, count / 4);
 }
 

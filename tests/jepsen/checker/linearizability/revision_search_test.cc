@@ -55,7 +55,7 @@ TEST(RevisionSearch, AWriteNeedsARevisionOfItsOwn) {
                                            .known = true}};
   for (TextId value = 1; value <= 20; ++value) {
     operations.push_back({.start = 0, .value = value, .call = KeyCall::kPut});
-    // So that somebody asked for the value.
+    // So that an operation asks for the value.
     operations.push_back({.start = 0,
                           .end = 50,
                           .revision = 2,

@@ -21,7 +21,7 @@ TEST(Worker, OneThreadRunsAllJobsInOrder) {
 
 TEST(Worker, SeveralThreadsRunJobsConcurrently) {
   Worker worker(3, 3);
-  auto* barrier = new absl::Barrier(3);  // Nobody passes before all three are there.
+  auto* barrier = new absl::Barrier(3);  // Opens only when all three have arrived.
   for (int i = 0; i < 3; ++i) {
     ASSERT_TRUE(worker.Run([barrier] {
       if (barrier->Block()) delete barrier;

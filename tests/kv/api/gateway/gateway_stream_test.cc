@@ -1,4 +1,4 @@
-// The RPCs of the JSON gateway whose answers come in pieces, through a socket, on the real state.
+// Streaming RPCs of the JSON gateway, through a socket, on the real state.
 
 #include <gtest/gtest.h>
 

@@ -16,7 +16,7 @@
 namespace cairn::kv::api {
 namespace {
 
-// What the header of every answer holds here, but for the revision.
+// The header of every response here, except for the revision.
 std::string Header(int revision) {
   return fmt::format(R"("header":{{"cluster_id":"9","member_id":"1","revision":"{}","raft_term":"1"}})",
                      revision);
@@ -26,7 +26,7 @@ class GatewayTest : public ApiOnDatabase {
  protected:
   [[nodiscard]] std::uint16_t port() const { return server_->ports().at(0); }
 
-  // The answer's status and body: "200 {...}".
+  // The response's status and body: "200 {...}".
   [[nodiscard]] std::string Post(const std::string& path, const std::string& body,
                                  const std::string& headers = "") const {
     const std::string response = HttpPost(port(), path, body, headers);

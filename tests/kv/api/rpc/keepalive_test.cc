@@ -17,7 +17,7 @@ constexpr char kTooManyPings[] = "too_many_pings";
 // two that come too early.
 class Keepalive : public ApiTest {
  protected:
-  // How many of ten pings, sent one after the other, were answered before the server said goodbye.
+  // How many of ten consecutive pings the server acknowledged before GOAWAY.
   static int Responded(RawClient& client) {
     for (int i = 0; i < 10; ++i) {
       const std::string bytes = "pinged_" + std::to_string(i);

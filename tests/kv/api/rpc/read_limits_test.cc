@@ -29,7 +29,8 @@ TEST_F(Limits, ALargeResponseArrivesWhole) {
   EXPECT_EQ(response.kvs(0).value().size(), std::size_t{64} << 20);
 }
 
-// A client that asks for much and reads nothing holds no memory beyond the budget, and delays nobody.
+// A client that asks for much and reads nothing holds no memory beyond the budget, and delays no other
+// client.
 TEST_F(Limits, LargeResponsesInFlightAreBounded) {
   options_.max_response_bytes_in_flight = 8 << 20;
   Start();
@@ -119,11 +120,11 @@ TEST_F(Limits, WhatAStreamedRangeHasCollectedCountsAsAChunk) {
   store_.AwaitHeldReads(1);
   AwaitMetric("cairn_response_bytes_in_flight 1048576");
   store_.ReleaseReads();
-  reader.join();  // There is no room, and it goes on: the room is its own.
+  reader.join();  // It proceeds although the budget is exhausted, because it holds that budget itself.
   AwaitMetric("cairn_response_bytes_in_flight 0");
 }
 
-// Of an answer of any size the server holds one chunk for a client that takes nothing, and no thread.
+// For a client that does not read, the server holds one chunk of the response and no thread.
 TEST_F(Limits, AStreamedRangeIsReadNoFasterThanItIsTaken) {
   Start();
   for (int i = 0; i < 40; ++i) ASSERT_TRUE(Put("k" + std::to_string(10 + i), std::string(500'000, 'v')).ok());
@@ -170,7 +171,7 @@ TEST_F(Limits, AStartedStreamedRangeWaitsForBudget) {
   EXPECT_EQ(keys, 80);
 }
 
-// What a write gives back is known only when it has happened, and then it must be answered.
+// A write's response size is known only after it is applied, when it can no longer be rejected.
 TEST_F(Limits, WritesWithLargeResponsesWaitForBudget) {
   options_.max_response_bytes_in_flight = 8 << 20;
   options_.max_spill_bytes = 0;
@@ -232,8 +233,7 @@ TEST_F(Limits, AnUnreadChunkOfAStreamedRangeIsCancelled) {
   AwaitMetric("cairn_response_bytes_in_flight 0");
 }
 
-// Answered is answered: a client that does not take its answers holds memory, which is counted, but nobody
-// else's place.
+// Unread responses count against the memory budget, but not against the limit of requests in flight.
 TEST_F(Limits, UnreadResponsesHoldNoSlot) {
   options_.max_requests_in_flight = 2;
   Start();
@@ -275,7 +275,7 @@ TEST_F(Limits, ADiskReadRunsOnAWorker) {
   EXPECT_EQ(store_.ranges, 2);  // On the poller, which was told to let it be, and on a worker.
 }
 
-// Or a client that gives up and asks again would fill the worker with reads for nobody.
+// Otherwise a client that cancels and retries would fill the worker with abandoned reads.
 TEST_F(Limits, CancelledQueuedReadsAreSkipped) {
   options_.readers = 1;
   Start();

@@ -1,4 +1,4 @@
-// The C++ client against the real store: what it sends again because an answer was lost takes effect once.
+// The C++ client against the real store: a retry after a lost response takes effect once.
 
 #include <gtest/gtest.h>
 
@@ -25,7 +25,7 @@ class ClientWrites : public ApiOnDatabase {
     request.set_prev_kv(true);
     return request;
   }
-  // As if nobody had used them for long. On the group's thread, or while it rests.
+  // As if they had long been idle. Call on the group's thread, or while that thread is idle.
   void EndSessions() {
     time_ms_ += 100'000;
     v1::ExpireLeases expire;

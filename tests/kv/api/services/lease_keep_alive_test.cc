@@ -47,7 +47,7 @@ class KeepAlive : public ApiOnDatabase {
       ASSERT_LT(std::chrono::system_clock::now(), context_.deadline());
     }
   }
-  // "id ttl@revision" of the next answer, or "end".
+  // "id ttl@revision" of the next response, or "end".
   std::string Next() {
     etcdserverpb::LeaseKeepAliveResponse response;
     if (!stream_->Read(&response)) return "end";

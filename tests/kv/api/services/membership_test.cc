@@ -20,8 +20,8 @@ namespace {
 using grpc::StatusCode;
 using Kind = raft::MembershipStep::Kind;
 
-// The changes that clients ask for, on a leader whose Raft agrees at once: members a1, which is asked, and
-// b2, a learner (see ApiTest), which answers and has the log.
+// Membership changes on a leader that commits at once. Member a1 receives the requests; b2 is a learner (see
+// ApiTest) that is reachable and caught up.
 class Membership : public ApiTest {
  protected:
   Membership() {
@@ -38,7 +38,7 @@ class Membership : public ApiTest {
     });
   }
 
-  // Member c3, which answers and has the log.
+  // Member c3, reachable and caught up.
   void AddVoter() {
     Members members = *members_;
     members.config.voters.emplace_back(0xc3);
@@ -158,7 +158,7 @@ TEST_F(Joining, AMemberThatHasCaughtUpGetsItsVote) {
             (std::vector<raft::MembershipStep>{{.kind = Kind::kAddVoter, .id = raft::NodeId{0xb2}}}));
 }
 
-// Its removal was committed and not applied: with a vote it would be back, and nobody would let it in.
+// Its removal is committed but not applied: promotion would add back a member that all peers reject.
 TEST_F(Joining, AMemberThatIsBeingRemovedGetsNoVote) {
   group_.Hold();
   member_changes_.PromoteJoiningMembers();
@@ -179,7 +179,7 @@ TEST_F(Membership, WithoutAMajorityTheClusterIsUnhealthy) {
   ExpectStatus(Add({"http://127.0.0.1:32380"}), StatusCode::UNAVAILABLE, "etcdserver: unhealthy cluster");
 }
 
-// Another change, or the end of a joint one, may be under way: nothing that a client has to know.
+// Another change, or the end of a joint one, may be in flight. Clients must not notice.
 TEST_F(Membership, AChangeThatRaftCannotTakeYetIsTriedAgain) {
   int rejections = 3;
   group_.SetChange([&](const raft::MembershipChange&) {
@@ -295,7 +295,7 @@ TEST_F(PeerMembership, JoinRequiresAReadBarrier) {
 
 TEST_F(PeerMembership, MembersDoNotTalkThroughAWebProxy) {
   Serve();
-  // Where nobody listens. NOLINTNEXTLINE(concurrency-mt-unsafe): nobody else reads it at the moment.
+  // A closed port. NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread reads the environment now.
   ASSERT_EQ(setenv("http_proxy", "http://127.0.0.1:1", 1), 0);
   const auto channel = DialMember(port_.url(), nullptr);
   const bool connected =

@@ -1,4 +1,4 @@
-// A member whose data is wrong answers nothing from it, and says what is the matter.
+// A member with corrupt data serves none of it and reports the cause.
 
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
@@ -48,7 +48,7 @@ TEST_F(QuarantinedMember, RejectsReadsAndWrites) {
   ExpectStatus(Serializable(), grpc::StatusCode::UNAVAILABLE, kQuarantined);
 }
 
-// Nobody else has what it has.
+// No other member has a copy of its data.
 class QuarantinedSoleVoter : public QuarantinedMember {
  protected:
   QuarantinedSoleVoter() { others_ = nullptr; }

@@ -190,7 +190,7 @@ TEST_F(RangeStreamsOnDatabase, ACompactionInTheMiddleDoesNotShow) {
   ASSERT_TRUE(stream->Read(&chunk));
   Delete("k", "l");
   ASSERT_TRUE(Put("z", "after").ok());
-  Compact(CurrentRevision());  // Answered when what the stream reads is gone for everybody else.
+  Compact(CurrentRevision());  // Returns once only the stream can still read the old versions.
   etcdserverpb::RangeResponse merged = chunk.range_response();
   merged.MergeFrom(ReadAll(*stream));
   const grpc::Status status = stream->Finish();

@@ -201,7 +201,7 @@ TEST_F(Services, DefragmentHasNothingToDo) {
   EXPECT_TRUE(Defragment().ok());
 }
 
-// NOSPACE is disarmed next, and would come back if the room were not there.
+// NOSPACE is disarmed next, and would come back if the space had not been freed.
 TEST_F(Services, DefragmentWithAQuotaWaitsForCompletion) {
   options_.quota_bytes = 1 << 20;
   store_.allocated = std::uint64_t{1} << 30;

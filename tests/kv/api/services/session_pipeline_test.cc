@@ -29,7 +29,7 @@ etcdserverpb::RequestOp PutOf(const std::string& key, const std::string& value) 
   return op;
 }
 
-constexpr std::size_t kMostInMessage = 4096;  // Also of those that wait for their answers: docs/sessions.md.
+constexpr std::size_t kMostInMessage = 4096;  // Also limits pending commands: docs/sessions.md.
 
 etcdserverpb::RequestOp DeletionOfNothing() {
   etcdserverpb::RequestOp op;
@@ -67,7 +67,7 @@ class SessionPipeline : public ApiOnDatabase {
     for (std::size_t i = 0; i < times; ++i) *request.add_commands() = command;
     return request;
   }
-  // The answers to so many commands.
+  // Reads the responses to that many commands.
   static std::vector<PipelineAnswer> Read(Stream& stream, std::size_t count) {
     std::vector<PipelineAnswer> responses;
     PipelineResponse response;
@@ -163,7 +163,7 @@ TEST_F(SessionPipeline, StopsReadingAtThePendingLimit) {
   request.mutable_commands()->DeleteSubrange(1, kMostInMessage - 1);
   ASSERT_TRUE(stream->rpc->Write(request));
   group_->AwaitHeld(kMostInMessage);
-  // Calls that come behind the second message on its connection are answered, by every poller.
+  // Every poller serves calls that follow the second message on its connection.
   etcdserverpb::RangeRequest range;
   range.set_key("k");
   range.set_serializable(true);
@@ -188,7 +188,7 @@ class SessionPipelineWithLittleMemory : public SessionPipeline {
     options.max_response_bytes_in_flight = 1 << 20;
     return options;
   }
-  // It ends before so many are answered.
+  // The stream ends before that many responses.
   static void ExpectRejected(Stream& stream, std::size_t commands) {
     ASSERT_LT(Read(stream, commands).size(), commands);
     ExpectStatus(stream.rpc->Finish(), grpc::StatusCode::UNKNOWN, "etcdserver: too many requests");
@@ -202,7 +202,7 @@ TEST_F(SessionPipelineWithLittleMemory, CountsCommandsThatHaveHardlyAnyBytes) {
 }
 
 TEST_F(SessionPipelineWithLittleMemory, KeepsNoMoreResponsesForAClientThatDoesNotRead) {
-  constexpr std::size_t kReads = 1500;  // Their answers are more than any connection takes.
+  constexpr std::size_t kReads = 1500;  // Their responses exceed any connection's buffers.
   ASSERT_TRUE(Put("k", std::string(50 << 10, 'v')).ok());
   etcdserverpb::RequestOp read;
   read.mutable_request_txn()->add_success()->mutable_request_range()->set_key("k");
@@ -261,7 +261,7 @@ TEST_F(SessionPipeline, AClientWithAWideWindowSendsItInSeveralMessages) {
   EXPECT_EQ(responded, kCommands);
 }
 
-// The client's side of it, over answers that are lost in the middle.
+// The client's pipeline, with responses lost midway.
 TEST_F(SessionPipeline, ResumesAfterEachDisconnect) {
   constexpr int kCommands = 20'000;
   std::uint64_t next = 1;

@@ -1,4 +1,4 @@
-// Requests that the quota has no room for.
+// Requests that would exceed the quota.
 
 #include <gtest/gtest.h>
 

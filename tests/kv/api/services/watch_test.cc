@@ -143,7 +143,7 @@ TEST_F(WatchService, AClientThatDoesNotReadIsNotReadFrom) {
   Start();
   grpc::ClientContext context;
   const auto stream = Open(context);
-  hub_.Emit(Event(2, 32 << 20));  // Beyond all windows: the answers to the requests queue up behind it.
+  hub_.Emit(Event(2, 32 << 20));  // Exceeds all flow-control windows, so responses queue behind it.
   std::thread writer([&] {
     for (int i = 0; i < kRequests; ++i) ASSERT_TRUE(stream->Write(Create("k")));
   });
@@ -160,7 +160,7 @@ TEST_F(WatchService, AClientThatDoesNotReadIsNotReadFrom) {
   writer.join();
 }
 
-// A hub that has nothing to send at the moment may owe answers all the same.
+// A hub with nothing to send at the moment may still have pending responses.
 TEST_F(WatchService, AClientThatIsOwedResponsesIsNotReadFromWhileTheHubSearches) {
   constexpr int kRequests = 3000;
   Start();

@@ -55,7 +55,7 @@ class Incoming : public testing::Test {
 TEST_F(Incoming, AFileEndingAtASyncPointResumesAtThePreviousOne) {
   auto incoming = *Begin(OneFile(3 * kSync));
   {
-    // The process dies in the second sync: nobody tidies up after it.
+    // The process dies in the second sync: no cleanup runs.
     int syncs = 0;
     const FileObserver dying([&](std::string_view operation, const std::string& path) {
       const bool second = path == part_ && operation == "sync" && ++syncs == 2;

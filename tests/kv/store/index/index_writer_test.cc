@@ -81,7 +81,7 @@ TEST(IndexWriter, ACrashBetweenTheRowsAndTheirWatermarkLosesNoVersion) {
   EXPECT_EQ(writes, 2U) << "one bulk write and the watermark";
 }
 
-// So that whoever asks the family for the key is found out.
+// Exposes any lookup of the key in the column family.
 void RemoveLatestRow(OrderedKv& kv) {
   const std::unique_ptr<WriteBatch> batch = kv.NewBatch();
   batch->Delete(Family::kIndex, schema::LatestKey("k"));

@@ -179,7 +179,7 @@ TEST(Schema, RowsAreThoseOfTheGoldenFile) {
                                            "golden file with CAIRN_REWRITE_GOLDEN=1";
 }
 
-// Nobody writes such a row. Were it read, every member has to make the same of it, and the same again.
+// Such a row is never written. If it is read, the result must still be deterministic on every member.
 TEST(Schema, MembersOfOneIdKeepTheOrderOfTheirRow) {
   Members members;
   members.config.voters = {raft::NodeId{1}};

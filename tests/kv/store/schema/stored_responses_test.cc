@@ -44,7 +44,7 @@ class StoredResponsesTest : public testing::Test {
     for (const SessionId id : kSessionIds) Respond(id, sequence, sequence - 1);
     Commit();
   }
-  // In any order, with several under way, as long as the session would take it.
+  // In any order, with several in flight, as long as the session would take it.
   void ResponseByChance(SessionId id, Rng& rng) {
     const SessionState& session = *now_->table.Find(id);
     const std::uint64_t acknowledged = session.acknowledged + (rng.Chance(1, 3) ? rng.Below(8) : 0);
@@ -94,7 +94,7 @@ class StoredResponsesTest : public testing::Test {
 TEST_F(StoredResponsesTest, ABatchIsOneRowHoweverManySessionsItHas) {
   Start(1 << 20);
   for (std::uint64_t sequence = 1; sequence <= 10; ++sequence) ResponseAll(sequence);
-  Commit();  // Without answers.
+  Commit();  // Without responses.
   EXPECT_EQ(ExtentOf(schema::JournalRows()).rows, 10U);
   EXPECT_EQ(ExtentOf(schema::ResponsesRows()).rows, 0U);
 }

@@ -97,7 +97,7 @@ class InlineExecutorAtInbox : public testing::TestWithParam<Clock::duration> {
   std::atomic<int> in_turn_ = 0;
   absl::Mutex mu_;
   std::array<std::uint64_t, kProducers> delivered_ = {};  // Under mu_.
-  std::uint64_t all_ = 0;  // Of whoever has the turn: the thread sanitizer checks that.
+  std::uint64_t all_ = 0;  // Only the executing thread accesses it; the thread sanitizer checks that.
 };
 
 TEST_P(InlineExecutorAtInbox, TurnsAreExclusiveAndLoseNoInput) {

@@ -32,7 +32,7 @@ using sim::ToyMachine;
 
 constexpr std::chrono::seconds kTimeout{20};  // Far beyond what any test needs, also under a sanitizer.
 
-// Wakes who waits for something to become true: rung by whoever may have made it so.
+// Wakes threads that wait for a condition. Signalled by any thread that may have changed it.
 class Notifier {
  public:
   void Ring() { const absl::MutexLock lock(&mutex_); }
@@ -46,7 +46,7 @@ class Notifier {
   absl::Mutex mutex_;
 };
 
-// Counts answers from any thread.
+// Counts responses from any thread.
 class Responses {
  public:
   void Add() {
@@ -63,8 +63,8 @@ class Responses {
   Notifier notifier_;
 };
 
-// What an answer said. Not the absl::Status itself: its text is counted in a library that was built without
-// the thread sanitizer, so letting go of one's copy in two threads looks like a race.
+// A copy of a response's status. absl::Status counts references in a library built without the thread
+// sanitizer, so destroying copies on two threads looks like a race.
 struct Reply {
   Reply() = default;
   explicit Reply(const absl::Status& status)
@@ -101,7 +101,7 @@ class InProcessNetwork {
     ReplicaEvents* events;
     StateMachine* machine;
   };
-  std::recursive_mutex mutex_;  // A member that has stopped answers on the thread that brings it a message.
+  std::recursive_mutex mutex_;  // A stopped member responds on the calling thread.
   std::map<NodeId, Member> members_;
 };
 
@@ -194,7 +194,7 @@ class Member {
     machine_.reset();
   }
 
-  // Waits for the answer.
+  // Waits for the response.
   Reply Put(const std::string& key, const std::string& value) {
     absl::Notification responded;
     Reply reply;
@@ -388,7 +388,7 @@ TEST_F(ReplicaRuntimeTest, ThreeNodesServeThroughEachAndOutliveTheirLeader) {
   EXPECT_EQ(leader->Get("k").value, "after");
 }
 
-// Every request of every thread is answered exactly once, whatever happens to the leader meanwhile.
+// Every request of every thread completes exactly once, whatever happens to the leader meanwhile.
 TEST_F(ReplicaRuntimeTest, ConcurrentRequestsCompleteOnceDuringLeadershipTransfers) {
   StartThree();
   ASSERT_TRUE(member(1).Put("warm", "up").ok);
@@ -456,7 +456,7 @@ TEST_F(ReplicaRuntimeTest, WritesThatArriveTogetherShareTheDisk) {
     writes += member(1).runtime().metrics().log_write.count(bucket);
   }
   EXPECT_LT(writes, kRequests / 5);
-  // The counter follows the answers by a turn, and a read comes after that turn.
+  // The counter lags the responses by one loop iteration; a read completes after that iteration.
   ASSERT_TRUE(member(1).Get("k").ok);
   EXPECT_GE(member(1).runtime().metrics().proposals_applied, kRequests);
 }

@@ -16,7 +16,7 @@ TEST(TickSchedule, ATickThatIsLateDoesNotPutOffTheNext) {
   EXPECT_EQ(plan.next(), kStart + milliseconds(20));
 }
 
-// A process that was stopped for five seconds must not think that it heard nobody for 500 ticks.
+// A process that was stopped for five seconds must not count 500 ticks without messages.
 TEST(TickSchedule, AfterAStallOneTickStandsForAllThatWereMissed) {
   TickSchedule plan(kStart, milliseconds(10));
   const TickSchedule::Time awake = kStart + milliseconds(5003);

@@ -22,7 +22,7 @@ grpc::ByteBuffer SomeBytes() {
   return {&slice, 1};
 }
 
-// Answers a call with some messages and a status, whatever it is asked.
+// Responds to any call with fixed messages and a status.
 class Talker final : public grpc::CallbackGenericService {
  public:
   absl::Notification done;

@@ -44,7 +44,7 @@ struct Pair {
     receiver.hooks.receive_snapshot = staging.Receives();
   }
 
-  // What SendSnapshot() was answered.
+  // The result of SendSnapshot().
   std::optional<Index> Send(Term term = Term{5}) {
     const std::size_t before = sender.recorder.With([](const Seen& seen) { return seen.sent.size(); });
     sender.transport->SendSnapshot(receiver.id(), term);
@@ -221,7 +221,7 @@ TEST(Snapshot, ACancelledTransferCompletesOnce) {
   pair.sender.transport->CancelSnapshot(pair.receiver.id());
   EXPECT_TRUE(pair.sender.recorder.WaitFor([](const Seen& seen) { return seen.sent.size() == 1; }));
   EXPECT_TRUE(pair.staging.WaitFor([](const Progress& now) { return !now.open; }));
-  // With nothing under way there is nothing to answer.
+  // With no transfer in flight there is nothing to complete.
   pair.sender.transport->CancelSnapshot(pair.receiver.id());
   pair.sender.transport->SendSnapshot(NodeId{9}, Term{5});
   EXPECT_TRUE(pair.sender.recorder.WaitFor([](const Seen& seen) { return seen.sent.size() == 2; }));
@@ -369,8 +369,7 @@ TEST(Snapshot, HoldsUpNeitherMessagesNorMemory) {
   EXPECT_TRUE(pair.sender.recorder.WaitFor([](const Seen& seen) { return seen.sent.size() == 1; }));
 }
 
-// The call of the second one arrives while the disk is busy with the first: whoever hears of it must not
-// wait.
+// The second call arrives while the disk is busy with the first: the thread that receives it must not block.
 TEST(Snapshot, ASecondTransferDoesNotDelayMessages) {
   SnapshotStaging staging;
   TestMember receiver(1);  // With streams of its own, which the thread that hears of new calls serves.

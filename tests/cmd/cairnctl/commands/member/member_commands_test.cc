@@ -36,7 +36,7 @@ TEST(MemberPrinter, Changes) {
             "{\"ID\":14763897295316517456,\"name\":\"n1\",\"peerURLs\":[\"http://10.0.0.1:2380\"]}]}\n");
 }
 
-// Where etcdctl refuses, after the change, to show what became of it.
+// In these cases etcdctl makes the change but does not print the result.
 TEST(MemberPrinter, FieldsAndTableShowTheCurrentMembers) {
   const pb::MemberAddResponse added = Added();
   pb::MemberListResponse members;

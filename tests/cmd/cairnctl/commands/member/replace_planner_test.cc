@@ -58,7 +58,7 @@ class FakeMembers {
 #define EXPECT_HAS(text, part) EXPECT_NE((text).find(part), std::string::npos) << (text)
 
 TEST(ReplacePlanner, DerivesEachStepFromTheMembership) {
-  // By id and by name; each answer comes from a new object, as after kill -9.
+  // By id and by name; each step comes from a new object, as after kill -9.
   for (const std::string old_member : {"c3", "c"}) {
     FakeMembers members;
     auto plan = members.Next(old_member, kNewUrl);

@@ -43,7 +43,7 @@ class LockService : public ApiOnDatabase {
         prepare);
   }
 
-  // A lock that nobody holds.
+  // A lock that is not held.
   LockResponse LockFree(const std::string& name, std::int64_t lease) {
     const auto call = Lock(name, lease);
     EXPECT_TRUE(call->Await().ok()) << call->Await().error_message();
@@ -297,7 +297,7 @@ TEST_F(LockService, ADrainEndsTheWaitingAndIsNotHeldUpByIt) {
   server_->Shutdown();
 }
 
-// Raft answers only when the node stops it, after the drain.
+// Raft responds only when the node stops it, after the drain.
 TEST_F(LockService, ADrainIsNotHeldUpByAKeyThatCannotBeTakenBack) {
   LockFree("foo", 0xa);
   const auto waiter = Lock("foo", 0xb);
@@ -326,10 +326,10 @@ TEST_F(LockService, RequireLeaderFailsWithoutALeader) {
   EXPECT_FALSE(not_asking->done());
 }
 
-// Cancelled, unlocked, woken and answered in every order, for the sanitizers.
+// Cancelled, unlocked, woken and completed in every order, for the sanitizers.
 TEST_F(LockService, CallsThatEndWhileTheyAreWokenHarmNothing) {
   for (int round = 0; round < 30; ++round) {
-    const std::string name = "foo" + std::to_string(round);  // A call that is answered late keeps its key.
+    const std::string name = "foo" + std::to_string(round);  // A call that completes late keeps its key.
     LockFree(name, 0xa);
     std::vector<std::unique_ptr<Pending>> waiters;
     for (const std::int64_t lease : {0xb, 0xc, 0x0, 0x0}) waiters.push_back(Lock(name, lease));
