@@ -95,7 +95,7 @@ class LeaseChecker {
       if (extended.call.start > gone.call.end) continue;
       // A lease's TTL is constant, so no earlier renewal lasts longer.
       const std::int64_t until = extended.call.start + extended.ttl;
-      const std::int64_t early = gone.clocks_at_end - extended.clocks_at_start;
+      const std::int64_t early = gone.clock_gain_at_end - extended.clock_gain_at_start;
       if (gone.call.end >= until - early) return;
       if (rules_.faults_lose_renewals && MayBeLost(extended, gone))
         return analysis_.Tolerate(kFaultsLoseRenewals.description);

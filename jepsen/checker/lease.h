@@ -32,8 +32,8 @@ struct LeaseOperation {
   std::optional<std::int64_t> healthy_since = {};
   // The gain of the members' clocks over real time: a lower bound at invocation, an upper bound at
   // completion. A lease may expire early by the gain between its renewal and a read.
-  std::int64_t clocks_at_start = 0;
-  std::int64_t clocks_at_end = 0;
+  std::int64_t clock_gain_at_start = 0;
+  std::int64_t clock_gain_at_end = 0;
 };
 
 struct LeaseRules {

@@ -221,8 +221,8 @@ std::vector<LeaseOperation> LeaseOperationsOf(const History& history) {
       operation.ttl = fields.value("ttl", std::int64_t{0}) * 1'000'000'000;
     }
     if (fields.contains("clocks")) {
-      operation.clocks_at_start = fields["clocks"].at(0).get<std::int64_t>();
-      operation.clocks_at_end = fields["clocks"].at(1).get<std::int64_t>();
+      operation.clock_gain_at_start = fields["clocks"].at(0).get<std::int64_t>();
+      operation.clock_gain_at_end = fields["clocks"].at(1).get<std::int64_t>();
     }
     if (fields.contains("healthy_since")) operation.healthy_since = Integer(fields, "healthy_since");
     operations.push_back(std::move(operation));

@@ -23,7 +23,7 @@ void ClockGain::Begin(int per_mille, Time now) {
 
 void ClockGain::End(Time now) {
   const absl::MutexLock lock(&mu_);
-  settled_ += SinceBegin(now);
+  settled_ += ActiveFaultGain(now);
   on_ = false;
 }
 
@@ -34,10 +34,10 @@ std::chrono::nanoseconds ClockGain::LowerBound() const {
 
 std::chrono::nanoseconds ClockGain::UpperBound(Time now) const {
   const absl::MutexLock lock(&mu_);
-  return settled_ + SinceBegin(now);
+  return settled_ + ActiveFaultGain(now);
 }
 
-std::chrono::nanoseconds ClockGain::SinceBegin(Time now) const {
+std::chrono::nanoseconds ClockGain::ActiveFaultGain(Time now) const {
   if (!on_) return std::chrono::nanoseconds(0);
   // A slow clock does not undo earlier gains.
   return kMaxJumpGain + (now - since_) / 1000 * std::max(per_mille_ - 1000, 0);

@@ -23,7 +23,7 @@ class ClockGain {
   std::chrono::nanoseconds UpperBound(Time now) const ABSL_LOCKS_EXCLUDED(mu_);
 
  private:
-  std::chrono::nanoseconds SinceBegin(Time now) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  std::chrono::nanoseconds ActiveFaultGain(Time now) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   mutable absl::Mutex mu_;
   std::chrono::nanoseconds settled_ ABSL_GUARDED_BY(mu_){0};

@@ -69,7 +69,7 @@ absl::StatusOr<Rejection> Authorize(ApplyContext& context, const Command& comman
   if (!AllowsCommand(*rights, command, leases)) return Rejection{auth::PermissionDenied()};
   std::ranges::sort(leases);
   leases.erase(std::unique(leases.begin(), leases.end()), leases.end());
-  CAIRN_RETURN_IF_ERROR(writer.WriteAttachmentsOf(leases));
+  CAIRN_RETURN_IF_ERROR(writer.CommitPendingAttachments(leases));
   for (const LeaseId lease : leases) {
     const auto seek = [&](std::string_view from) {
       return FirstAttachedKey(writer.view().kv(), lease, from);

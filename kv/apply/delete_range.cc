@@ -22,7 +22,8 @@ absl::Status ExecuteDeleteRange(ApplyContext& context, std::string_view key, std
   std::int64_t deleted = 0;
   // The iterator is already past the key being deleted, so it never sees its own deletions.
   KeyBudget unlimited = KeyBudget::Unlimited();
-  RangeIterator it(writer.view(), KeyRange::FromRequest(key, range_end), writer.now(), unlimited);
+  RangeIterator it(writer.view(), KeyRange::FromRequest(key, range_end), writer.including_request(),
+                   unlimited);
   for (; it.Valid(); it.Next()) {
     if (prev_kv) CAIRN_RETURN_IF_ERROR(AppendRecord(context, kPrevKvs, it.info(), out));
     CAIRN_RETURN_IF_ERROR(writer.Delete(it.key(), it.info()));

@@ -72,7 +72,7 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseRevoke(ApplyContext& context
   const LeaseId id{request->id()};
   Writer& writer = context.writer;
   if (!writer.leases().Find(id)) return RejectedResult(context, errors::LeaseNotFound());
-  CAIRN_RETURN_IF_ERROR(writer.WriteAttachmentsOf({&id, 1}));
+  CAIRN_RETURN_IF_ERROR(writer.CommitPendingAttachments({&id, 1}));
   CAIRN_RETURN_IF_ERROR(DeleteAttached(writer, id).status());
   writer.RemoveLease(id);
   ++context.leases.revoked;
@@ -111,11 +111,10 @@ absl::StatusOr<std::unique_ptr<KvResult>> ApplyLeaseExpire(ApplyContext& context
   for (const std::int64_t number : request->ids()) {
     const LeaseId id{number};
     const std::optional<Lease> lease = writer.leases().Find(id);
-    const bool finished =
-        lease && (lease->deadline <= context.time || Sabotaged("end-a-lease-that-was-renewed"));
-    if (finished && named.insert(id).second) ended.push_back(id);
+    const bool due = lease && (lease->deadline <= context.time || Sabotaged("end-a-lease-that-was-renewed"));
+    if (due && named.insert(id).second) ended.push_back(id);
   }
-  CAIRN_RETURN_IF_ERROR(writer.WriteAttachmentsOf(ended));
+  CAIRN_RETURN_IF_ERROR(writer.CommitPendingAttachments(ended));
   std::size_t budget = kExpiredLeaseBytes;
   for (std::size_t i = 0; i < ended.size(); ++i) {
     if (i == 0) {

@@ -8,7 +8,8 @@
 namespace cairn::kv {
 
 absl::Status DeleteAttachedKey(Writer& writer, LeaseId id, std::string_view key) {
-  CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> live, writer.view().Lookup(key, writer.now()));
+  CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> live,
+                         writer.view().Lookup(key, writer.including_request()));
   if (!live || live->lease != id) {
     return absl::DataLossError(fmt::format(
         "store: a key of {} bytes is attached to lease {:x}, which its live version does not name",

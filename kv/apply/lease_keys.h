@@ -10,7 +10,7 @@
 
 #include "kv/store/writer.h"
 
-// Deletes the keys of a revoked or expired lease. REQUIRES: Writer::WriteAttachmentsOf() was called.
+// Deletes the keys of a revoked or expired lease. REQUIRES: Writer::CommitPendingAttachments() was called.
 namespace cairn::kv {
 
 // Deletes the lease's keys in order, in the current revision, which may be split into batches. Returns their

@@ -73,7 +73,7 @@ std::optional<PutFields> DecodePut(std::string_view body) {
 absl::StatusOr<Rejection> CheckPutAgainstState(const Writer& writer, const PutFields& put) {
   if (put.ignore_value || put.ignore_lease) {
     CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> live,
-                           writer.view().Lookup(put.key, writer.before()));
+                           writer.view().Lookup(put.key, writer.before_request()));
     if (!live) return Rejection{errors::KeyNotFound()};
   }
   return Rejection{CheckLease(writer, put)};
@@ -82,7 +82,7 @@ absl::StatusOr<Rejection> CheckPutAgainstState(const Writer& writer, const PutFi
 absl::Status ExecutePut(ApplyContext& context, const PutFields& put, MessageWriter& out) {
   Writer& writer = context.writer;
   CAIRN_ASSIGN_OR_RETURN(const std::optional<VersionInfo> previous,
-                         writer.view().Lookup(put.key, writer.now()));
+                         writer.view().Lookup(put.key, writer.including_request()));
   if (put.prev_kv && previous) CAIRN_RETURN_IF_ERROR(AppendRecord(context, kPrevKv, *previous, out));
   const LeaseId lease = put.ignore_lease && previous ? previous->lease : put.lease;
   if (put.ignore_value && previous) {

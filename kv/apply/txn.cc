@@ -51,7 +51,8 @@ PutFields FieldsOf(const etcdserverpb::PutRequest& put) {
 absl::StatusOr<Path> ChoosePath(const Writer& writer, const TxnRequest& request) {
   Path path;
   KeyBudget unlimited = KeyBudget::Unlimited();
-  CAIRN_ASSIGN_OR_RETURN(path.succeeded, ComparesHold(writer.view(), request, writer.before(), unlimited));
+  CAIRN_ASSIGN_OR_RETURN(path.succeeded,
+                         ComparesHold(writer.view(), request, writer.before_request(), unlimited));
   for (const RequestOp& op : Branch(request, path)) {
     if (!op.has_request_txn()) continue;
     CAIRN_ASSIGN_OR_RETURN(Path nested, ChoosePath(writer, op.request_txn()));
@@ -90,7 +91,7 @@ absl::Status ExecuteRange(ApplyContext& context, const etcdserverpb::RangeReques
   if (!context.builds_response()) return absl::OkStatus();
   out.Message(kHeader, InnerHeader(context.writer.visible_revision()));
   KeyBudget unlimited = KeyBudget::Unlimited();
-  absl::Status status = AppendRange(context.writer.view(), request, context.writer.now(),
+  absl::Status status = AppendRange(context.writer.view(), request, context.writer.including_request(),
                                     {.max_bytes = context.max_response_bytes,
                                      .budget = unlimited,
                                      .reservation = context.reservation,

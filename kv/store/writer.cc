@@ -172,7 +172,7 @@ void Writer::CacheResponse(SessionId id, std::uint64_t sequence, const schema::C
   generation_->sessions().CacheResponse(id, sequence, std::move(encoded));
 }
 
-absl::Status Writer::WriteAttachmentsOf(std::span<const LeaseId> ids) {
+absl::Status Writer::CommitPendingAttachments(std::span<const LeaseId> ids) {
   CAIRN_ASSERT(between_entries(), "the entry after {} has begun", state_.applied.index);
   for (const LeaseId id : ids) {
     if (attached_in_batch_.contains(id)) return Commit();

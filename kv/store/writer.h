@@ -50,12 +50,12 @@ class Writer {
  public:
   Writer(std::shared_ptr<Generation> generation, WriterOptions options);
 
-  // The state including everything changed so far; read at now().
+  // The state including everything changed so far; read at including_request().
   [[nodiscard]] const View& view() const { return view_; }
   void PrefetchKeys(std::vector<std::string_view> keys) { view_.PrefetchKeys(std::move(keys)); }
-  [[nodiscard]] RevisionId now() const { return schema::EndOf(Next(state_.revision)); }
+  [[nodiscard]] RevisionId including_request() const { return schema::EndOf(Next(state_.revision)); }
   // The state before the current request.
-  [[nodiscard]] RevisionId before() const { return schema::EndOf(state_.revision); }
+  [[nodiscard]] RevisionId before_request() const { return schema::EndOf(state_.revision); }
 
   [[nodiscard]] Revision revision() const { return state_.revision; }  // Before the current request.
   // The current request's revision if it has changed a key, else the previous revision.
@@ -89,7 +89,7 @@ class Writer {
   void RemoveLease(LeaseId id);
   // Commits the batch if it changes the attachments of these leases, so that cursors see them. REQUIRES: the
   // current request has changed nothing.
-  absl::Status WriteAttachmentsOf(std::span<const LeaseId> ids);
+  absl::Status CommitPendingAttachments(std::span<const LeaseId> ids);
 
   // --- Sessions. No SplitIfLarge() may follow these calls: an entry that is replayed after a crash must not
   // find its own session changes. ---

@@ -125,7 +125,7 @@ void Core::Step(NodeId from, Message message) {
 }
 
 void Core::Tick() {
-  if (state_->leader() != nullptr) {
+  if (state_->as_leader() != nullptr) {
     TickLeader(*state_);
   } else {
     TickElection(*state_);
@@ -150,7 +150,7 @@ absl::Status Core::TransferLeadership(NodeId to) { return StartTransfer(*state_,
 void Core::LogPersisted(WriteNumber write) {
   state_->writes.Persisted(write);
   CountDurableSelfVote(*state_, write);
-  if (state_->leader() != nullptr) AdvanceCommit(*state_);
+  if (state_->as_leader() != nullptr) AdvanceCommit(*state_);
 }
 
 void Core::Applied(Index index) {
@@ -163,7 +163,7 @@ void Core::SnapshotInstalled(Index index) { FinishInstall(*state_, index); }
 void Core::SnapshotSent(NodeId to, std::optional<Index> index) { HandleSnapshotSent(*state_, to, index); }
 
 void Core::PeerUnreachable(NodeId peer) {
-  Leader* leader = state_->leader();
+  Leader* leader = state_->as_leader();
   if (leader == nullptr) return;
   const auto progress = leader->peers.find(peer);
   if (progress != leader->peers.end()) progress->second.OnUnreachable();
@@ -183,14 +183,14 @@ void Core::ForgetLeader() { raft::ForgetLeader(*state_); }
 void Core::StorageStalled() {
   state_->storage_stalled = true;
   // A pre-candidate steps down too, since the election that follows needs the disk.
-  if (state_->follower() == nullptr) BecomeFollower(*state_, state_->term, std::nullopt);
+  if (state_->as_follower() == nullptr) BecomeFollower(*state_, state_->term, std::nullopt);
 }
 
 void Core::StorageResumed() { state_->storage_stalled = false; }
 
 Output Core::TakeOutput() {
   CoreState& state = *state_;
-  if (Leader* leader = state.leader(); leader != nullptr && leader->flush_due) {
+  if (Leader* leader = state.as_leader(); leader != nullptr && leader->flush_due) {
     leader->flush_due = false;
     SendAppends(state);
   }
@@ -210,7 +210,7 @@ Output Core::TakeOutput() {
 }
 
 bool Core::HasOutput() const {
-  const Leader* leader = state_->leader();
+  const Leader* leader = state_->as_leader();
   if (leader != nullptr && leader->flush_due) return true;
   return !state_->outbox.empty() || HasUnwritten(*state_) || HasEntriesToApply(*state_) ||
          state_->forwarded_reads.can_start();
@@ -238,7 +238,7 @@ CoreStatus Core::status() const {
                     .config = state.config(),
                     .peers = {},
                     .transferring_to = {}};
-  if (const Leader* leader = state.leader()) {
+  if (const Leader* leader = state.as_leader()) {
     for (const auto& [id, peer] : leader->peers) {
       status.peers.push_back({.id = id,
                               .state = static_cast<PeerStatus::State>(peer.state()),
@@ -252,7 +252,7 @@ CoreStatus Core::status() const {
   return status;
 }
 
-bool Core::is_leader() const { return state_->leader() != nullptr; }
+bool Core::is_leader() const { return state_->as_leader() != nullptr; }
 
 std::optional<NodeId> Core::leader() const { return state_->known_leader(); }
 

@@ -50,8 +50,8 @@ CoreState::CoreState(const CoreOptions& core_options, RestoredState restored)
 }
 
 std::optional<NodeId> CoreState::known_leader() const {
-  if (leader() != nullptr) return self();
-  return follower() != nullptr ? follower()->leader : std::nullopt;
+  if (as_leader() != nullptr) return self();
+  return as_follower() != nullptr ? as_follower()->leader : std::nullopt;
 }
 
 void CoreState::AppendEntry(Entry entry) {

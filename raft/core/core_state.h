@@ -50,10 +50,10 @@ struct CoreState {
 
   [[nodiscard]] NodeId self() const { return options.self; }
   [[nodiscard]] const MemberConfig& config() const { return configs.current(); }
-  [[nodiscard]] Leader* leader() { return std::get_if<Leader>(&role); }
-  [[nodiscard]] const Leader* leader() const { return std::get_if<Leader>(&role); }
-  [[nodiscard]] Follower* follower() { return std::get_if<Follower>(&role); }
-  [[nodiscard]] const Follower* follower() const { return std::get_if<Follower>(&role); }
+  [[nodiscard]] Leader* as_leader() { return std::get_if<Leader>(&role); }
+  [[nodiscard]] const Leader* as_leader() const { return std::get_if<Leader>(&role); }
+  [[nodiscard]] Follower* as_follower() { return std::get_if<Follower>(&role); }
+  [[nodiscard]] const Follower* as_follower() const { return std::get_if<Follower>(&role); }
   [[nodiscard]] std::optional<NodeId> known_leader() const;
 
   // Both also update `configs`. REQUIRES: as in LogView; a kMembership payload decodes.

@@ -35,7 +35,7 @@ bool MayCampaign(const CoreState& state) {
 // A sole voter campaigns without waiting for a timeout. It does wait while it still follows a leader that is
 // being removed, so that this leader can commit the removal.
 bool IsSoleVoter(const CoreState& state) {
-  const Follower* follower = state.follower();
+  const Follower* follower = state.as_follower();
   const MemberConfig& config = state.config();
   return follower != nullptr && !follower->leader && !config.joint() && config.voters.size() == 1 &&
          config.voters.front() == state.self() && state.configs.last_changed() <= state.log.commit();
@@ -52,8 +52,8 @@ void ForEachOtherVoter(const CoreState& state, Send send) {
 // timeout (Raft §6, last paragraph). This keeps removed and rejoining members from disrupting the cluster.
 bool HasLiveLeader(const CoreState& state, const VoteRequest& request) {
   if (!state.options.check_quorum || request.leadership_transfer) return false;
-  if (state.leader() != nullptr) return true;
-  const Follower* follower = state.follower();
+  if (state.as_leader() != nullptr) return true;
+  const Follower* follower = state.as_follower();
   if (follower == nullptr || !follower->leader || !state.timer.within_min_timeout()) return false;
   // This member also lost its stream to the leader, so a recent heartbeat proves nothing. It supports an
   // early pre-vote, and the election that follows it.
@@ -153,7 +153,7 @@ void HandlePreVoteReply(CoreState& state, NodeId from, Term term, bool granted) 
 }  // namespace
 
 void Campaign(CoreState& state, CampaignReason reason) {
-  CAIRN_ASSERT(state.leader() == nullptr, "term={}", state.term);
+  CAIRN_ASSERT(state.as_leader() == nullptr, "term={}", state.term);
   if (!MayCampaign(state)) return;
   if (!state.options.pre_vote || reason == CampaignReason::kTransfer) return StartElection(state, reason);
   StartPreVote(state, reason);
@@ -210,7 +210,7 @@ void CountDurableSelfVote(CoreState& state, WriteNumber write) {
 }
 
 void TickElection(CoreState& state) {
-  Follower* follower = state.follower();
+  Follower* follower = state.as_follower();
   if (follower != nullptr && follower->early_pre_vote_ticks && --*follower->early_pre_vote_ticks <= 0) {
     CAIRN_PROBE("broken_stream_pre_vote");
     state.early_pre_vote_term = state.term;
@@ -225,7 +225,7 @@ void TickElection(CoreState& state) {
 }
 
 void HandleBrokenStream(CoreState& state, NodeId peer) {
-  Follower* follower = state.follower();
+  Follower* follower = state.as_follower();
   if (follower == nullptr || follower->leader != peer) return;
   follower->leader_stream_broken = true;
   // Without pre-vote, campaigning early could depose a healthy leader. Only HasLiveLeader() is affected then.
@@ -237,7 +237,7 @@ void HandleBrokenStream(CoreState& state, NodeId peer) {
 }
 
 void HandleTimeoutNow(CoreState& state) {
-  if (state.leader() != nullptr || std::holds_alternative<Candidate>(state.role)) return;
+  if (state.as_leader() != nullptr || std::holds_alternative<Candidate>(state.role)) return;
   Campaign(state, CampaignReason::kTransfer);
 }
 

@@ -65,13 +65,13 @@ void BecomeFollower(CoreState& state, Term term, std::optional<NodeId> leader) {
     state.vote.reset();
   }
   // A leader's timer was not running. Other roles keep their elapsed time unless the new leader is known.
-  if (state.leader() != nullptr || leader) state.timer.RestartRandomized(state.rng);
+  if (state.as_leader() != nullptr || leader) state.timer.RestartRandomized(state.rng);
   state.role = Follower{.leader = leader};
 }
 
 bool AcceptLeader(CoreState& state, NodeId from) {
-  if (state.leader() != nullptr) return false;
-  Follower* follower = state.follower();
+  if (state.as_leader() != nullptr) return false;
+  Follower* follower = state.as_follower();
   if (follower == nullptr || !follower->leader) {
     BecomeFollower(state, state.term, from);
     return true;
@@ -84,7 +84,7 @@ bool AcceptLeader(CoreState& state, NodeId from) {
 }
 
 void ForgetLeader(CoreState& state) {
-  if (state.follower() == nullptr || !state.follower()->leader) return;
+  if (state.as_follower() == nullptr || !state.as_follower()->leader) return;
   BecomeFollower(state, state.term, std::nullopt);
 }
 

@@ -55,7 +55,7 @@ void FinishInstall(CoreState& state, Index index) {
 }
 
 void HandleSnapshotSent(CoreState& state, NodeId to, std::optional<Index> index) {
-  Leader* leader = state.leader();
+  Leader* leader = state.as_leader();
   if (leader == nullptr) return;
   const auto peer = leader->peers.find(to);
   if (peer == leader->peers.end()) return;

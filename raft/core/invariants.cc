@@ -110,20 +110,20 @@ void CheckLeader(const CoreState& state, const Leader& leader) {
 }
 
 void CheckRole(const CoreState& state) {
-  if (const Leader* leader = state.leader()) CheckLeader(state, *leader);
+  if (const Leader* leader = state.as_leader()) CheckLeader(state, *leader);
   if (const auto* candidate = std::get_if<Candidate>(&state.role)) {
     CAIRN_ASSERT(state.vote == state.self(), "term={}", state.term);
     // The candidate's own vote is in the next write at the latest.
     CAIRN_ASSERT(candidate->self_vote_write <= state.writes.next(), "self_vote={} next={}",
                  candidate->self_vote_write, state.writes.next());
   }
-  if (const Follower* follower = state.follower()) {
+  if (const Follower* follower = state.as_follower()) {
     CAIRN_ASSERT(follower->leader != state.self(), "term={}", state.term);
     if (follower->early_pre_vote_ticks) CAIRN_ASSERT(follower->leader_stream_broken, "term={}", state.term);
     if (follower->leader_stream_broken) CAIRN_ASSERT(follower->leader.has_value(), "term={}", state.term);
   }
   // A forwarded read without a leader would wait for ever.
-  if (!state.known_leader() || state.leader() != nullptr) {
+  if (!state.known_leader() || state.as_leader() != nullptr) {
     CAIRN_ASSERT(state.forwarded_reads.in_flight().empty() && !state.forwarded_reads.can_start(), "term={}",
                  state.term);
   }
@@ -136,7 +136,7 @@ void CheckRole(const CoreState& state) {
     // A log that contains the snapshot's last entry may have acknowledged later ones.
     CAIRN_ASSERT(!state.log.Matches(state.installing->last), "the log has snapshot={}",
                  state.installing->last.index);
-    CAIRN_ASSERT(state.follower() != nullptr, "campaigns with a log that is being replaced: term={}",
+    CAIRN_ASSERT(state.as_follower() != nullptr, "campaigns with a log that is being replaced: term={}",
                  state.term);
   }
 }
@@ -168,7 +168,7 @@ void CheckMembershipChange(const CoreState& state, Index index) {
   } else {
     CAIRN_ASSERT(changed.size() <= 1, "{} voters change at once: index={}", changed.size(), index);
   }
-  if (state.leader() == nullptr) return;
+  if (state.as_leader() == nullptr) return;
   for (Index other = Next(state.log.commit()); other < index; other = Next(other)) {
     CAIRN_ASSERT(state.log.At(other).kind != EntryKind::kMembership,
                  "members change at {} before the change at {} is committed", index, other);
@@ -190,7 +190,7 @@ void MemberInvariants::Check(const Core& core) {
                     .applied = state.applied,
                     .time = state.time,
                     .last_as_leader = std::nullopt};
-  if (state.leader() != nullptr) now.last_as_leader = state.log.last();
+  if (state.as_leader() != nullptr) now.last_as_leader = state.log.last();
   if (before_) {
     CAIRN_ASSERT(before_->hard_state.term <= state.term, "term falls: {} {}", before_->hard_state.term,
                  state.term);

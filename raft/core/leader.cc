@@ -16,7 +16,7 @@ namespace cairn::raft {
 namespace {
 
 Index QuorumMatch(const CoreState& state) {
-  const Leader& leader = *state.leader();
+  const Leader& leader = *state.as_leader();
   const bool counts_itself =
       Sabotaged("removed-leader-counts-itself") && !state.config().IsVoter(state.self());
   const MemberConfig& config = counts_itself ? state.configs.At(state.log.commit()) : state.config();
@@ -36,7 +36,7 @@ Index HighestPossibleMatch(const LogView& log, const EntryId& hint) {
 }
 
 void CheckQuorum(CoreState& state) {
-  Leader& leader = *state.leader();
+  Leader& leader = *state.as_leader();
   const bool quorum_active = QuorumAgrees(
       state.config(), [&](NodeId id) { return id == state.self() || leader.peers.at(id).recently_active; });
   if (state.options.check_quorum && !quorum_active && !Sabotaged("lead-without-a-quorum")) {
@@ -53,7 +53,7 @@ void CheckQuorum(CoreState& state) {
 }  // namespace
 
 void AdvanceCommit(CoreState& state) {
-  while (Leader* leader = state.leader()) {
+  while (Leader* leader = state.as_leader()) {
     const Index quorum_match = QuorumMatch(state);
     if (quorum_match <= state.log.commit()) return;
     // Raft §5.4.2, Figure 8: entries of earlier terms are never committed by counting replicas. A leader of a
@@ -69,7 +69,7 @@ void AdvanceCommit(CoreState& state) {
 }
 
 void HandleAppendReply(CoreState& state, NodeId from, const AppendReply& reply) {
-  Leader* leader = state.leader();
+  Leader* leader = state.as_leader();
   if (leader == nullptr) return;
   const auto peer = leader->peers.find(from);
   // A correct peer cannot acknowledge entries that were never sent.
@@ -86,7 +86,7 @@ void HandleAppendReply(CoreState& state, NodeId from, const AppendReply& reply) 
 }
 
 void HandleHeartbeatReply(CoreState& state, NodeId from, const HeartbeatReply& reply) {
-  Leader* leader = state.leader();
+  Leader* leader = state.as_leader();
   if (leader == nullptr) return;
   const auto peer = leader->peers.find(from);
   if (peer == leader->peers.end() || reply.round > leader->reads.round()) return;
@@ -100,7 +100,7 @@ void HandleHeartbeatReply(CoreState& state, NodeId from, const HeartbeatReply& r
 }
 
 void TickLeader(CoreState& state) {
-  Leader& leader = *state.leader();
+  Leader& leader = *state.as_leader();
   if (leader.transfer && ++leader.transfer->ticks >= state.options.election_ticks) {
     CAIRN_PROBE("transfer_timed_out");
     leader.transfer.reset();
@@ -108,10 +108,10 @@ void TickLeader(CoreState& state) {
   if (++leader.quorum_ticks >= state.options.election_ticks) {
     leader.quorum_ticks = 0;
     CheckQuorum(state);
-    if (state.leader() == nullptr) return;
+    if (state.as_leader() == nullptr) return;
   }
-  if (++leader.heartbeat_ticks < state.options.heartbeat_ticks) return;
-  leader.heartbeat_ticks = 0;
+  if (++leader.ticks_since_heartbeat < state.options.heartbeat_ticks) return;
+  leader.ticks_since_heartbeat = 0;
   SendHeartbeats(state, HeartbeatScope::kAllPeers);
 }
 

@@ -13,7 +13,7 @@ namespace cairn::raft {
 namespace {
 
 absl::Status MayChange(const CoreState& state) {
-  if (state.leader() == nullptr) return absl::FailedPreconditionError("this member does not lead");
+  if (state.as_leader() == nullptr) return absl::FailedPreconditionError("this member does not lead");
   // Without this, leaders of two terms could each append a change to the same old configuration and count
   // majorities that do not overlap (the bug in single-server changes, found after thesis 4.1).
   if (!HasCommittedInOwnTerm(state) && !Sabotaged("change-members-before-own-terms-commit")) {
@@ -36,7 +36,7 @@ void AppendConfig(CoreState& state, ProposalId id, const Membership& membership,
 std::optional<NodeId> MostUpToDateVoter(const CoreState& state) {
   std::optional<NodeId> best;
   Index best_match;
-  for (const auto& [id, peer] : state.leader()->peers) {
+  for (const auto& [id, peer] : state.as_leader()->peers) {
     if (!state.config().IsIncomingVoter(id) || peer.lost_acknowledged()) continue;
     if (best && peer.match() <= best_match) continue;
     best = id;

@@ -40,13 +40,13 @@ bool ConfirmedByRequest(const CoreState& state, NodeId from) {
 
 void RequestReadIndex(CoreState& state, ReadToken token) {
   const PendingRead read{.from = std::nullopt, .token = token};
-  if (Leader* leader = state.leader()) return EnqueueRead(state, *leader, read);
+  if (Leader* leader = state.as_leader()) return EnqueueRead(state, *leader, read);
   if (!state.known_leader() || !state.forwarded_reads.Add(token)) Reject(state, read);
 }
 
 void HandleReadIndexRequest(CoreState& state, NodeId from, const ReadIndexRequest& request) {
   const PendingRead read{.from = from, .token = request.token};
-  Leader* const leader = state.leader();
+  Leader* const leader = state.as_leader();
   if (leader == nullptr) return Reject(state, read);
   if (ConfirmedByRequest(state, from)) return Respond(state, read, state.log.commit());
   EnqueueRead(state, *leader, read);
@@ -61,7 +61,7 @@ void HandleReadIndexReply(CoreState& state, const ReadIndexReply& reply) {
 
 void FailReads(CoreState& state) {
   if (Sabotaged("forget-reads-with-the-lead")) return;
-  if (Leader* leader = state.leader()) {
+  if (Leader* leader = state.as_leader()) {
     for (const PendingRead& read : leader->reads.TakeAll()) Reject(state, read);
   }
   for (const ReadToken token : state.forwarded_reads.TakeAll()) {
@@ -70,7 +70,7 @@ void FailReads(CoreState& state) {
 }
 
 void StartReadRound(CoreState& state) {
-  if (Leader* leader = state.leader()) {
+  if (Leader* leader = state.as_leader()) {
     // The commit index may be stale until an entry of the current term commits (Raft §8).
     const bool knows_commit = HasCommittedInOwnTerm(state) || Sabotaged("read-before-own-terms-commit");
     const Index index = Sabotaged("read-at-the-applied-index") ? state.applied : state.log.commit();
@@ -85,7 +85,7 @@ void StartReadRound(CoreState& state) {
 }
 
 void ConfirmReads(CoreState& state) {
-  Leader& leader = *state.leader();
+  Leader& leader = *state.as_leader();
   if (!leader.reads.round_in_flight()) return;
   std::uint64_t round = QuorumReached(state.config(), [&](NodeId id) {
     return (id == state.self() ? leader.reads.round() : leader.peers.at(id).confirmed_round).value();

@@ -41,7 +41,7 @@ void SendAppendsTo(CoreState& state, NodeId to, Progress& peer) {
 
 ProposeResult ProposeEntries(CoreState& state, std::span<Proposal> proposals, ClusterTime now) {
   ProposeResult result;
-  Leader* leader = state.leader();
+  Leader* leader = state.as_leader();
   if (leader == nullptr) {
     result.rejection = ProposeRejection::kNotLeader;
     return result;
@@ -66,7 +66,7 @@ ProposeResult ProposeEntries(CoreState& state, std::span<Proposal> proposals, Cl
 }
 
 void AppendAsLeader(CoreState& state, EntryKind kind, ProposalId id, Payload payload, ClusterTime now) {
-  Leader& leader = *state.leader();
+  Leader& leader = *state.as_leader();
   leader.uncommitted_bytes += payload.size();
   leader.flush_due = true;
   state.AppendEntry({.id = {.term = state.term, .index = Next(state.log.last().index)},
@@ -78,7 +78,7 @@ void AppendAsLeader(CoreState& state, EntryKind kind, ProposalId id, Payload pay
 }
 
 void SyncPeersWithConfig(CoreState& state) {
-  Leader& leader = *state.leader();
+  Leader& leader = *state.as_leader();
   std::erase_if(leader.peers, [&](const auto& peer) { return !state.config().Contains(peer.first); });
   for (const NodeId id : state.config().All()) {
     if (id == state.self()) continue;
@@ -93,11 +93,11 @@ bool HasCommittedInOwnTerm(const CoreState& state) {
 }
 
 void SendAppends(CoreState& state) {
-  for (auto& [id, peer] : state.leader()->peers) SendAppendsTo(state, id, peer);
+  for (auto& [id, peer] : state.as_leader()->peers) SendAppendsTo(state, id, peer);
 }
 
 void SendHeartbeats(CoreState& state, HeartbeatScope scope) {
-  Leader& leader = *state.leader();
+  Leader& leader = *state.as_leader();
   for (auto& [id, peer] : leader.peers) {
     if (scope == HeartbeatScope::kVoters && !state.config().IsVoter(id)) continue;
     if (scope == HeartbeatScope::kAllPeers) peer.OnHeartbeatSent();

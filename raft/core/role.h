@@ -44,7 +44,7 @@ struct Leader {
   ReadQueue reads;
   std::optional<Transfer> transfer = std::nullopt;
   std::size_t uncommitted_bytes = 0;  // Payload bytes beyond the commit index.
-  int heartbeat_ticks = 0;            // Since the last heartbeat.
+  int ticks_since_heartbeat = 0;      // Since the last heartbeat.
   int quorum_ticks = 0;               // Since the last quorum check.
   bool flush_due = true;              // Something may have to be sent to peers at the next TakeOutput().
 };

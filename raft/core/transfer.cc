@@ -8,7 +8,7 @@
 namespace cairn::raft {
 
 absl::Status StartTransfer(CoreState& state, NodeId to) {
-  Leader* leader = state.leader();
+  Leader* leader = state.as_leader();
   if (leader == nullptr) return absl::FailedPreconditionError("this member does not lead");
   if (to == state.self()) return absl::OkStatus();
   // An outgoing voter would have to step down when the joint configuration ends.
@@ -22,7 +22,7 @@ absl::Status StartTransfer(CoreState& state, NodeId to) {
 }
 
 void ContinueTransfer(CoreState& state, NodeId peer) {
-  Leader* leader = state.leader();
+  Leader* leader = state.as_leader();
   if (leader == nullptr || !leader->transfer || leader->transfer->to != peer) return;
   const bool has_all = leader->peers.at(peer).match() == state.log.last().index;
   if (!has_all && !Sabotaged("hand-over-to-one-that-lags")) return;

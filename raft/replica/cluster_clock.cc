@@ -15,7 +15,7 @@ void ClusterClock::StartLeading(ClusterTime time, MonotonicTime now) {
 
 void ClusterClock::Applied(ClusterTime time) { applied_ = std::max(applied_, time); }
 
-ClusterTime ClusterClock::Propose(MonotonicTime now) {
+ClusterTime ClusterClock::TimeForProposal(MonotonicTime now) {
   const std::uint64_t elapsed = now > anchor_now_ ? now.value() - anchor_now_.value() : 0;
   const ClusterTime limit{applied_.value() + election_timeout_ms_};
   const ClusterTime wanted{anchor_time_.value() + elapsed};

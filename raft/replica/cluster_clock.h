@@ -24,7 +24,7 @@ class ClusterClock {
   void Applied(ClusterTime time);
 
   // The time for an entry proposed now.
-  [[nodiscard]] ClusterTime Propose(MonotonicTime now);
+  [[nodiscard]] ClusterTime TimeForProposal(MonotonicTime now);
 
  private:
   const std::uint64_t election_timeout_ms_;

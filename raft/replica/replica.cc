@@ -315,7 +315,7 @@ void Replica::ProposeWaiting(MonotonicTime now) {
 void Replica::ChangeMembershipNow(MonotonicTime now) {
   for (auto& [change, done] : std::exchange(clients_.changes, {})) {
     const ProposalId id = clients_.proposals.next_id();
-    absl::Status status = core_.ChangeMembership(id, change, clock_.Propose(now));
+    absl::Status status = core_.ChangeMembership(id, change, clock_.TimeForProposal(now));
     if (status.ok()) {
       clients_.proposals.AddSent(core_.term(), std::move(done), tick_ + timeout_ticks_);
     } else {

@@ -17,8 +17,8 @@ class Throttle {
   explicit Throttle(std::size_t bytes_per_tick)
       : bytes_per_tick_(static_cast<std::int64_t>(bytes_per_tick)) {}
 
-  void Tick(bool wanted) {
-    if (!wanted) return credit_.reset();
+  void Tick(bool throttling) {
+    if (!throttling) return credit_.reset();
     credit_ = std::min(credit_.value_or(0) + bytes_per_tick_, kBurstTicks * bytes_per_tick_);
   }
 

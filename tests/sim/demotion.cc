@@ -46,7 +46,7 @@ void Demotion::Step(std::uint64_t round) {
 void Demotion::Promote(std::uint64_t leader) {
   SimProcess& process = cluster_.process(leader);
   const raft::CoreState& state = raft::Inspect(process.replica().core());
-  if (state.leader() == nullptr || state.configs.last_changed() > process.applied()) return;
+  if (state.as_leader() == nullptr || state.configs.last_changed() > process.applied()) return;
   for (const std::uint64_t member : members_) {
     if (!state.config().IsVoter(raft::NodeId{member}))
       return ProposeRoleChange(process, Kind::kAddVoter, member);

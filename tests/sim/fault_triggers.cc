@@ -20,7 +20,7 @@ bool IsAtPoint(TriggerPoint point, const raft::CoreState& state, const Output& o
     case TriggerPoint::kVotes:
       return output.hard_state && output.hard_state->vote;
     case TriggerPoint::kLeads:  // Its first entry is being written.
-      return state.leader() != nullptr && !output.entries.empty() &&
+      return state.as_leader() != nullptr && !output.entries.empty() &&
              state.log.TermAt(Previous(output.entries.front().id.index)) != state.term;
     case TriggerPoint::kAppendsEntries:
       return !output.entries.empty();

@@ -33,25 +33,25 @@ void KnowledgeInvariants::OnReceive(raft::NodeId from, const raft::Message& mess
 void KnowledgeInvariants::OnOutput(const raft::Core& core, const raft::Output& output) {
   const raft::CoreState& state = raft::Inspect(core);
   // Raft §5.4.2: counting replicas shows only of an entry of the own term that it is committed.
-  if (state.leader() != nullptr && state.log.commit() > reported_commit_) {
+  if (state.as_leader() != nullptr && state.log.commit() > reported_commit_) {
     CAIRN_ASSERT(state.log.TermAt(state.log.commit()) == state.term,
                  "leader {} of term {} commits {}, of an earlier term", state.self(), state.term,
                  state.log.commit());
   }
   // Who has led since the last output may have committed by itself.
-  const bool follows = state.follower() != nullptr;
+  const bool follows = state.as_follower() != nullptr;
   if (!std::exchange(was_follower_, follows) || !follows)
     reported_commit_ = std::max(reported_commit_, state.log.commit());
   CAIRN_ASSERT(state.log.commit() <= reported_commit_,
                "member {} commits {}, and a leader has vouched for {}", state.self(), state.log.commit(),
                reported_commit_);
-  if (state.leader() == nullptr) return;
+  if (state.as_leader() == nullptr) return;
   CheckPeers(state);
   CheckLeadershipTransfer(state, output);
 }
 
 void KnowledgeInvariants::CheckPeers(const raft::CoreState& state) {
-  for (const auto& [id, peer] : state.leader()->peers) {
+  for (const auto& [id, peer] : state.as_leader()->peers) {
     PeerAcks& acks = acks_[id];
     if (acks.term > state.term) continue;
     if (acks.term < state.term) acks = {.term = state.term};

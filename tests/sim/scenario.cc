@@ -30,7 +30,7 @@ void PrintMembers(Cluster& cluster) {
     const raft::CoreState& state = raft::Inspect(cluster.process(id).replica().core());
     fmt::print(stderr,
                "member {}{}: term {}, commit {}, last {} of term {}; voters [{}], outgoing [{}] since {}\n",
-               id, state.leader() != nullptr ? " (leads)" : "", state.term, state.log.commit(),
+               id, state.as_leader() != nullptr ? " (leads)" : "", state.term, state.log.commit(),
                state.log.last().index, state.log.last().term, fmt::join(state.config().voters, " "),
                fmt::join(state.config().outgoing, " "), state.configs.last_changed());
   }

@@ -170,7 +170,7 @@ void StorageInvariants::OnOutput(NodeId id, const raft::Core& core, const raft::
   CheckLogs(state, output.send_after_sync);
   const auto* candidate = std::get_if<raft::Candidate>(&state.role);
   if (candidate != nullptr && candidate->votes.contains(id)) CheckVote(id, id, state.term);
-  if (state.leader() == nullptr) return;
+  if (state.as_leader() == nullptr) return;
   if (state.term > elected_) {
     elected_ = state.term;
     CAIRN_ASSERT(HasQuorum(state.config(),

@@ -49,11 +49,12 @@ std::vector<TextId> HiddenWrites::ChainTo(TextId value, TextId held) const {
 HiddenWrites::Result HiddenWrites::Serve(std::vector<Need> needs) {
   // Needs for any value go last, so that they do not consume writes that specific needs require.
   std::stable_sort(needs.begin(), needs.end(), [](const Need& a, const Need& b) {
-    return std::tuple(a.any != 0, a.position) < std::tuple(b.any != 0, b.position);
+    return std::tuple(a.any_value_count != 0, a.position) < std::tuple(b.any_value_count != 0, b.position);
   });
   for (const Need& need : needs) {
-    const Outcome outcome =
-        need.any == 0 ? ServeValue(need) : (ServeAny(need) ? Outcome::kServed : Outcome::kUnclear);
+    const Outcome outcome = need.any_value_count == 0
+                                ? ServeValue(need)
+                                : (ServeAny(need) ? Outcome::kServed : Outcome::kUnclear);
     if (outcome != Outcome::kServed) return {.outcome = outcome, .need = need};
   }
   return {};
@@ -86,7 +87,7 @@ HiddenWrites::Outcome HiddenWrites::ServeValue(const Need& need) {
 
 bool HiddenWrites::ServeAny(const Need& need) {
   TextId before = need.before;
-  for (std::uint32_t served = 0; served < need.any; ++served) {
+  for (std::uint32_t served = 0; served < need.any_value_count; ++served) {
     std::size_t best = writes_.size();
     for (std::size_t which = 0; which < writes_.size(); ++which) {
       const KeyOperation& write = operations_[writes_[which]];

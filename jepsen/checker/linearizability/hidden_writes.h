@@ -22,7 +22,8 @@ class HiddenWrites {
     std::size_t position = 0;
     TextId value = kNoText;   // The written value; kNoText for a delete.
     TextId before = kNoText;  // The prior value; kOtherText if unknown.
-    std::uint32_t any = 0;    // If nonzero: this many writes of any value but `except`, instead of `value`.
+    std::uint32_t any_value_count =
+        0;  // If nonzero: this many writes of any value but `except`, instead of `value`.
     TextId except = kNoText;
     bool seen = false;  // Directly observed. Otherwise another explanation may exist.
   };

@@ -62,8 +62,10 @@ class RevisionWalk {
   }
   void NeedAny(std::size_t position, std::int64_t count, TextId before, TextId except = kNoText) {
     if (count == 0) return;
-    needs_.push_back(
-        {.position = position, .before = before, .any = static_cast<std::uint32_t>(count), .except = except});
+    needs_.push_back({.position = position,
+                      .before = before,
+                      .any_value_count = static_cast<std::uint32_t>(count),
+                      .except = except});
   }
   std::string Name(TextId value) const { return NameOf(value, texts_); }
 

@@ -5,7 +5,7 @@
 
 #include <atomic>
 
-#include "kv/api/async/member_tag.h"
+#include "kv/api/async/callback_tag.h"
 
 namespace cairn::kv::api {
 

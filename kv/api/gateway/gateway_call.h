@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "kv/api/async/member_tag.h"
+#include "kv/api/async/callback_tag.h"
 #include "kv/api/backend/backend.h"
 #include "kv/api/gateway/gateway_channel.h"
 #include "kv/api/gateway/gateway_json.h"
@@ -121,11 +121,11 @@ class GatewayCall {
   bool finish_called_ = false;
   bool cancelled_ = false;
 
-  MemberTag<GatewayCall, &GatewayCall::OnStarted> started_tag_{this};
-  MemberTag<GatewayCall, &GatewayCall::OnSent> sent_tag_{this};
-  MemberTag<GatewayCall, &GatewayCall::OnInitialMetadata> head_tag_{this};
-  MemberTag<GatewayCall, &GatewayCall::OnRead> read_tag_{this};
-  MemberTag<GatewayCall, &GatewayCall::OnFinished> finished_tag_{this};
+  CallbackTag<GatewayCall, &GatewayCall::OnStarted> started_tag_{this};
+  CallbackTag<GatewayCall, &GatewayCall::OnSent> sent_tag_{this};
+  CallbackTag<GatewayCall, &GatewayCall::OnInitialMetadata> head_tag_{this};
+  CallbackTag<GatewayCall, &GatewayCall::OnRead> read_tag_{this};
+  CallbackTag<GatewayCall, &GatewayCall::OnFinished> finished_tag_{this};
 };
 
 }  // namespace cairn::kv::api

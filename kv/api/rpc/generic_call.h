@@ -11,7 +11,7 @@
 #include <memory>
 #include <optional>
 
-#include "kv/api/async/member_tag.h"
+#include "kv/api/async/callback_tag.h"
 #include "kv/api/protocol/methods.h"
 #include "kv/api/rpc/poller.h"
 
@@ -133,11 +133,11 @@ class GenericCall final : private Completion, private StreamObserver {
   bool counted_ = false;      // In grpc_server_handled_total.
   int reentrancy_depth_ = 0;  // While positive, the object must not be deleted.
 
-  MemberTag<GenericCall, &GenericCall::OnArrived> arrived_tag_{this};
-  MemberTag<GenericCall, &GenericCall::OnReadDone> read_tag_{this};
-  MemberTag<GenericCall, &GenericCall::OnWriteDone> write_tag_{this};
-  MemberTag<GenericCall, &GenericCall::OnFinished> finish_tag_{this};
-  MemberTag<GenericCall, &GenericCall::OnDone> done_tag_{this};
+  CallbackTag<GenericCall, &GenericCall::OnArrived> arrived_tag_{this};
+  CallbackTag<GenericCall, &GenericCall::OnReadDone> read_tag_{this};
+  CallbackTag<GenericCall, &GenericCall::OnWriteDone> write_tag_{this};
+  CallbackTag<GenericCall, &GenericCall::OnFinished> finish_tag_{this};
+  CallbackTag<GenericCall, &GenericCall::OnDone> done_tag_{this};
 };
 
 }  // namespace cairn::kv::api

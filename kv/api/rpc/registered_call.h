@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "kv/api/async/member_tag.h"
+#include "kv/api/async/callback_tag.h"
 #include "kv/api/rpc/poller.h"
 #include "kv/api/rpc/unary_call.h"
 
@@ -85,9 +85,9 @@ class RegisteredCall final : public UnaryTransport {
   bool done_ = false;
 
   std::optional<UnaryCall> call_;
-  MemberTag<RegisteredCall, &RegisteredCall::OnArrived> arrived_tag_{this};
-  MemberTag<RegisteredCall, &RegisteredCall::OnSent> sent_tag_{this};
-  MemberTag<RegisteredCall, &RegisteredCall::OnDone> done_tag_{this};
+  CallbackTag<RegisteredCall, &RegisteredCall::OnArrived> arrived_tag_{this};
+  CallbackTag<RegisteredCall, &RegisteredCall::OnSent> sent_tag_{this};
+  CallbackTag<RegisteredCall, &RegisteredCall::OnDone> done_tag_{this};
   BatchedResponse response_{sent_tag_};
 };
 

@@ -15,7 +15,7 @@
 #include <utility>
 
 #include "etcd/rpc.pb.h"
-#include "kv/api/async/member_tag.h"
+#include "kv/api/async/callback_tag.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
 #include "kv/apply/validate.h"
@@ -202,7 +202,7 @@ class RangeStream final : public StreamDriver, private Completion {
   bool over_budget_ = false;                                    // Why `piece_` is empty.
   ResponseReservation share_{call_.backend().response_memory};  // Accounts for the chunk until it is sent.
   grpc::Alarm alarm_;
-  MemberTag<RangeStream, &RangeStream::OnAlarm> alarm_tag_{this};
+  CallbackTag<RangeStream, &RangeStream::OnAlarm> alarm_tag_{this};
 };
 
 }  // namespace

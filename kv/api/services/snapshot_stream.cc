@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "etcd/rpc.pb.h"
-#include "kv/api/async/member_tag.h"
+#include "kv/api/async/callback_tag.h"
 #include "kv/api/protocol/errors.h"
 #include "kv/api/protocol/wire.h"
 #include "kv/backup/backup_source.h"
@@ -161,7 +161,7 @@ class SnapshotStream final : public StreamDriver, private Completion {
   GenericCall& call_;
   bool queued_ = false;  // The alarm is set.
   grpc::Alarm alarm_;
-  MemberTag<SnapshotStream, &SnapshotStream::OnAlarm> alarm_tag_{this};
+  CallbackTag<SnapshotStream, &SnapshotStream::OnAlarm> alarm_tag_{this};
   bool counted_ = false;                // In Backend::backups.
   std::atomic<bool> abandoned_{false};  // The call was cancelled or aborted.
   Piece current_;                       // Being sent.

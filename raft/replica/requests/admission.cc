@@ -78,7 +78,7 @@ void Admission::AdmitForwarded(Priority priority, const Turn& turn, LogBudget& b
   const std::uint64_t rejected_before = full ? turn.tick + 1 : turn.tick - std::min(turn.tick, timeout);
   // Return before reading the clock: ClusterClock::Propose() permanently discards time above its cap.
   if (parts_.core.is_leader() && budget.empty() && waiting.waits_since() >= rejected_before) return;
-  const ClusterTime time = parts_.core.is_leader() ? parts_.clock.Propose(turn.now) : ClusterTime{};
+  const ClusterTime time = parts_.core.is_leader() ? parts_.clock.TimeForProposal(turn.now) : ClusterTime{};
   for (auto& [to, rejected] : waiting.ProposeTo(parts_.core, time, rejected_before, budget)) {
     sent_ = true;
     parts_.peers.Send(to, std::move(rejected));
@@ -108,7 +108,7 @@ void Admission::ProposeToOwnLog(std::size_t skip, std::size_t most, const Turn& 
   if (turn.too_far_behind) return parts_.own.RejectForLoad(skip + proposals.size(), kTooFarBehind);
   const std::size_t count = proposals.size();
   for (const Proposal& proposal : proposals) budget.Take(proposal.payload.size());
-  const ProposeResult result = parts_.core.Propose(proposals, parts_.clock.Propose(turn.now));
+  const ProposeResult result = parts_.core.Propose(proposals, parts_.clock.TimeForProposal(turn.now));
   parts_.own.Sent(result.accepted, parts_.core.term(), std::nullopt, skip);
   switch (result.rejection) {
     case ProposeRejection::kNone:

@@ -50,9 +50,9 @@ TEST(Leases, DoNotExpireEarly) {
   history.push_back(Do(Kind::kRead, 6, 7, false));
   EXPECT_THAT(CheckLeases(history), Breaks("expired early", "its TTL lasted until 8.000 s"));
   // Unless a clock ran fast meanwhile. What it had gained before does not count.
-  history.back().clocks_at_end = 5 * kSecond;
+  history.back().clock_gain_at_end = 5 * kSecond;
   EXPECT_THAT(CheckLeases(history), IsLegal());
-  for (LeaseOperation& operation : history) operation.clocks_at_start = 5 * kSecond;
+  for (LeaseOperation& operation : history) operation.clock_gain_at_start = 5 * kSecond;
   EXPECT_THAT(CheckLeases(history), Breaks("expired early", "its TTL lasted until 8.000 s"));
 }
 

@@ -95,7 +95,9 @@ TEST(Writer, RollbackRemovesStaleLeaseAttachments) {
   ASSERT_TRUE(writer.Commit().ok());
   ASSERT_EQ(rows(), "1:a ");
 
-  const auto live = [&](std::string_view key) { return *writer.view().Lookup(key, writer.now()); };
+  const auto live = [&](std::string_view key) {
+    return *writer.view().Lookup(key, writer.including_request());
+  };
   ASSERT_TRUE(writer.Put("a", "2", LeaseId{2}, live("a")).ok());
   ASSERT_TRUE(writer.Put("b", "1", LeaseId{2}, std::nullopt).ok());
   ASSERT_TRUE(writer.Put("a", "3", LeaseId{1}, live("a")).ok());
@@ -118,7 +120,9 @@ class WriterPrefetch : public testing::Test {
   }
 
   void Put(std::string_view key) {
-    ASSERT_TRUE(writer_.Put(key, "", LeaseId{0}, writer_.view().Lookup(key, writer_.now()).value()).ok());
+    ASSERT_TRUE(
+        writer_.Put(key, "", LeaseId{0}, writer_.view().Lookup(key, writer_.including_request()).value())
+            .ok());
     writer_.EndEntry(Entry(writer_.state().applied.index.value() + 1), {});
   }
   void WriteBehind() {
@@ -133,7 +137,7 @@ class WriterPrefetch : public testing::Test {
     ASSERT_TRUE(generation_->kv().Write(*batch).ok());
   }
   std::int64_t VersionOf(std::string_view key, std::optional<Revision> at = std::nullopt) {
-    const RevisionId id = at ? schema::EndOf(*at) : writer_.now();
+    const RevisionId id = at ? schema::EndOf(*at) : writer_.including_request();
     return writer_.view().Lookup(key, id).value().value_or(VersionInfo{}).version;
   }
 
@@ -170,7 +174,8 @@ TEST_F(WriterPrefetch, LeavesErrorsToTheLookup) {
 
   writer_.PrefetchKeys({"a", "b"});
 
-  EXPECT_EQ(writer_.view().Lookup("a", writer_.now()).status().code(), absl::StatusCode::kDataLoss);
+  EXPECT_EQ(writer_.view().Lookup("a", writer_.including_request()).status().code(),
+            absl::StatusCode::kDataLoss);
   EXPECT_EQ(VersionOf("b"), 1);
 }
 

@@ -48,7 +48,7 @@ void TestCluster::Collect(NodeId id) {
 // the configuration in force when it was counted, which is that of the entry or a later one.
 void TestCluster::CheckCommitIsDurable(NodeId id, Index before) {
   const CoreState& state = Inspect(members_.at(id)->core());
-  if (state.leader() == nullptr) return;
+  if (state.as_leader() == nullptr) return;
   for (Index index = Next(before); index <= invariants_.committed(); index = Next(index)) {
     const EntryId& entry = invariants_.CommittedId(index);
     bool durable = false;

@@ -23,8 +23,9 @@ void Tick(TraceCluster& trace, NodeId id, std::uint64_t count) {
 // timeout N: as many ticks as its election timer still waits for, or (a leader) until its quorum check.
 void TimeOut(TraceCluster& trace, NodeId id) {
   const CoreState& state = Inspect(trace.cluster().core(id));
-  const int ticks = state.leader() != nullptr ? state.options.election_ticks - state.leader()->quorum_ticks
-                                              : state.timer.timeout() - state.timer.elapsed();
+  const int ticks = state.as_leader() != nullptr
+                        ? state.options.election_ticks - state.as_leader()->quorum_ticks
+                        : state.timer.timeout() - state.timer.elapsed();
   Tick(trace, id, static_cast<std::uint64_t>(std::max(ticks, 1)));
 }
 
@@ -85,11 +86,12 @@ bool RunClientCommand(TraceCluster& trace, const std::string& command, const Tra
   } else if (command == "beat") {
     // Until a leader's next heartbeat has left.
     const CoreState& state = Inspect(cluster.core(id));
-    if (state.leader() == nullptr) {
+    if (state.as_leader() == nullptr) {
       trace.Print("{}: does not lead", id);
     } else {
       Tick(trace, id,
-           static_cast<std::uint64_t>(state.options.heartbeat_ticks - state.leader()->heartbeat_ticks));
+           static_cast<std::uint64_t>(state.options.heartbeat_ticks -
+                                      state.as_leader()->ticks_since_heartbeat));
     }
   } else if (command == "propose") {
     Propose(trace, arguments);

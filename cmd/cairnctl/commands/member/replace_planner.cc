@@ -44,12 +44,12 @@ absl::StatusOr<ReplacePlan> ReplacePlanner::Next(const pb::MemberListResponse& m
                                   [this](const pb::Member& member) { return HasUrl(member, url_); });
   const pb::Member* const new_member = found == members.members().end() ? nullptr : &*found;
   CAIRN_ASSIGN_OR_RETURN(const pb::Member* const old_member, FindOld(members, new_member));
-  if (old_member == nullptr) return WithoutOld(new_member);
+  if (old_member == nullptr) return PlanWhenOldIsGone(new_member);
   if (old_member->islearner()) {
     return CannotReplace("{} is a learner and has no vote to hand over: remove it, and add another",
                          NameAndId(*old_member));
   }
-  if (old_member == new_member) return SameMember(*old_member, is_healthy);
+  if (old_member == new_member) return PlanWhenOldHoldsUrl(*old_member, is_healthy);
   if (new_member == nullptr) {
     return ReplacePlan{.step = ReplaceStep::kAddLearner, .old_member = *old_member};
   }
@@ -84,8 +84,8 @@ absl::StatusOr<const pb::Member*> ReplacePlanner::FindOld(const pb::MemberListRe
 
 // The member to replace has the new peer URL. Either it lost its disk and the address is being reused, or the
 // replacement is complete and this is the new member under the old name.
-absl::StatusOr<ReplacePlan> ReplacePlanner::SameMember(const pb::Member& member,
-                                                       HealthCheck is_healthy) const {
+absl::StatusOr<ReplacePlan> ReplacePlanner::PlanWhenOldHoldsUrl(const pb::Member& member,
+                                                                HealthCheck is_healthy) const {
   const bool by_name = member.name() == old_member_;
   if (is_healthy(member)) {
     if (by_name) return ReplacePlan{.step = ReplaceStep::kDone, .new_member = member};
@@ -101,7 +101,7 @@ absl::StatusOr<ReplacePlan> ReplacePlanner::SameMember(const pb::Member& member,
       NameAndId(member), url_, member.id(), kv::ShellWord(url_));
 }
 
-absl::StatusOr<ReplacePlan> ReplacePlanner::WithoutOld(const pb::Member* new_member) const {
+absl::StatusOr<ReplacePlan> ReplacePlanner::PlanWhenOldIsGone(const pb::Member* new_member) const {
   if (new_member == nullptr) {
     return CannotReplace("there is no member {}, and none at {}: see `cairnctl member list`", old_member_,
                          url_);

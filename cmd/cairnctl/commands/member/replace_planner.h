@@ -50,8 +50,8 @@ class ReplacePlanner {
   // Null if there is none.
   absl::StatusOr<const pb::Member*> FindOld(const pb::MemberListResponse& members,
                                             const pb::Member* new_member) const;
-  absl::StatusOr<ReplacePlan> SameMember(const pb::Member& member, HealthCheck is_healthy) const;
-  absl::StatusOr<ReplacePlan> WithoutOld(const pb::Member* new_member) const;
+  absl::StatusOr<ReplacePlan> PlanWhenOldHoldsUrl(const pb::Member& member, HealthCheck is_healthy) const;
+  absl::StatusOr<ReplacePlan> PlanWhenOldIsGone(const pb::Member* new_member) const;
 
   const std::string old_member_;
   const std::string url_;

@@ -25,7 +25,8 @@ std::shared_ptr<Generation> Open(MemoryStoreDirectory& store_directory) {
 void Overwrite(const std::shared_ptr<Generation>& generation, std::int64_t times) {
   Writer writer(generation, {});
   for (std::int64_t i = 0; i < times; ++i) {
-    ASSERT_TRUE(writer.Put("k", "v", LeaseId{0}, writer.view().Lookup("k", writer.now()).value()).ok());
+    ASSERT_TRUE(
+        writer.Put("k", "v", LeaseId{0}, writer.view().Lookup("k", writer.including_request()).value()).ok());
     writer.EndEntry({.term = raft::Term{1}, .index = Next(writer.state().applied.index)}, {});
   }
   ASSERT_TRUE(writer.Commit().ok());
@@ -140,7 +141,7 @@ TEST(IndexWriter, ADeletionBecomesHistoryWhenItsKeyIsPutAgain) {
   Overwrite(generation, 2);
   WriteBehind(*generation);
   Writer writer(generation, {});
-  ASSERT_TRUE(writer.Delete("k", *writer.view().Lookup("k", writer.now()).value()).ok());
+  ASSERT_TRUE(writer.Delete("k", *writer.view().Lookup("k", writer.including_request()).value()).ok());
   writer.EndEntry({.term = raft::Term{1}, .index = Next(writer.state().applied.index)}, {});
   ASSERT_TRUE(writer.Commit().ok());
   WriteBehind(*generation);
