@@ -14,14 +14,14 @@
 #include "kv/api/services/downgrade.h"
 #include "kv/api/services/health_service.h"
 #include "kv/api/services/kv_service.h"
-#include "kv/api/services/lease_keep_alive.h"
 #include "kv/api/services/lease_service.h"
 #include "kv/api/services/maintenance_service.h"
-#include "kv/api/services/range_stream.h"
-#include "kv/api/services/session_pipeline.h"
 #include "kv/api/services/session_service.h"
-#include "kv/api/services/snapshot_stream.h"
-#include "kv/api/services/watch_service.h"
+#include "kv/api/services/streams/lease_keep_alive.h"
+#include "kv/api/services/streams/range_stream.h"
+#include "kv/api/services/streams/session_pipeline.h"
+#include "kv/api/services/streams/snapshot_stream.h"
+#include "kv/api/services/streams/watch_service.h"
 
 namespace cairn::kv::api {
 namespace {

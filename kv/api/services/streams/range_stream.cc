@@ -1,4 +1,4 @@
-#include "kv/api/services/range_stream.h"
+#include "kv/api/services/streams/range_stream.h"
 
 #include <google/protobuf/arena.h>
 #include <grpc/support/time.h>

@@ -1,4 +1,4 @@
-#include "kv/api/services/snapshot_stream.h"
+#include "kv/api/services/streams/snapshot_stream.h"
 
 #include <absl/functional/any_invocable.h>
 #include <grpc/support/time.h>

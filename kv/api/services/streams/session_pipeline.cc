@@ -1,4 +1,4 @@
-#include "kv/api/services/session_pipeline.h"
+#include "kv/api/services/streams/session_pipeline.h"
 
 #include <fmt/format.h>
 #include <google/protobuf/arena.h>

@@ -1,4 +1,4 @@
-#include "kv/api/services/watch_service.h"
+#include "kv/api/services/streams/watch_service.h"
 
 #include <fmt/format.h>
 #include <google/protobuf/arena.h>

@@ -1,4 +1,4 @@
-#include "kv/api/services/lease_keep_alive.h"
+#include "kv/api/services/streams/lease_keep_alive.h"
 
 #include <cstddef>
 #include <cstdint>
