@@ -5,7 +5,7 @@ namespace cairn::torture {
 // Exit codes of all verbs.
 enum ExitCode : int {
   kPassed = 0,
-  kFailed = 1,     // A check failed, or the run was void.
+  kFailed = 1,     // A check failed, or the run was cancelled or had too few successful operations.
   kUndecided = 2,  // An error, or the checker reached a limit.
 };
 

@@ -8,7 +8,7 @@ namespace cairn::jepsen {
 enum class LeaderFault : std::uint8_t {
   kKill,     // SIGKILL: its connections are reset.
   kPause,    // SIGSTOP: its connections stay open but silent.
-  kIsolate,  // A partition from all peers. Not available in a bare cluster.
+  kIsolate,  // A partition from all peers. Needs a cluster with proxies.
 };
 
 }  // namespace cairn::jepsen

@@ -69,7 +69,7 @@ class Timeline extends Chart {
   legend() {
     const sample = (outcome) => make("svg", {viewBox: "0 0 18 12", "aria-hidden": "true"},
       make("g", {class: `op ${outcome}`}, make("rect", {class: "body", x: 0.5, y: 0.5, width: 17, height: 11, rx: 2})));
-    const words = {ok: "completed", fail: "✕ refused: had no effect", unknown: "? unknown: may take effect at any time after its start"};
+    const words = {ok: "completed", fail: "✕ rejected: had no effect", unknown: "? unknown: may take effect at any time after its start"};
     return make("div", {class: "legend"}, ...Object.entries(words)
       .filter(([outcome]) => this.operations.some((operation) => operation.outcome === outcome))
       .map(([outcome, word]) => make("span", {}, sample(outcome), word)));

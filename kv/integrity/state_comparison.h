@@ -38,7 +38,7 @@ class StateComparison {
     std::function<std::shared_ptr<const Alarms>()> alarms;  // As applied on this member.
   };
 
-  // The arguments must outlive all proposals (Group::Stop).
+  // The arguments must outlive all proposals (ReplicaRuntime::Stop).
   StateComparison(raft::Group& group, const DivergenceDetector& detector, CorruptionState& corruption_state,
                   State state, const StateComparisonOptions& options)
       : group_(group),

@@ -37,7 +37,7 @@ class MemberChanges {
     std::function<absl::Status(const Principal&)> authorize = nullptr;
   };
   // `group` and the captures of `members` must outlive this object, which must outlive its pending calls to
-  // the group (Group::Stop).
+  // the group (ReplicaRuntime::Stop).
   MemberChanges(raft::Group& group, std::function<std::shared_ptr<const Members>()> members,
                 const Options& options)
       : group_(group), members_(std::move(members)), options_(options) {}

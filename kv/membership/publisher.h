@@ -18,7 +18,8 @@ namespace cairn::node {
 // locally. Step() is called from one thread; proposal callbacks run on others.
 class Publisher {
  public:
-  // `members` returns the applied membership. It and `group` must outlive all proposals (Group::Stop).
+  // `members` returns the applied membership. It and `group` must outlive all proposals
+  // (ReplicaRuntime::Stop).
   Publisher(raft::Group& group, std::function<std::shared_ptr<const kv::Members>()> members,
             kv::MemberInfo self)
       : group_(group),

@@ -18,7 +18,7 @@ namespace cairn::kv {
 // proposal callbacks run on others.
 class AutoCompaction {
  public:
-  // `current` returns the applied revision. It and `group` must outlive all proposals (Group::Stop).
+  // `current` returns the applied revision. It and `group` must outlive all proposals (ReplicaRuntime::Stop).
   AutoCompaction(raft::Group& group, std::function<Revision()> current, const Retention& retention,
                  std::chrono::steady_clock::time_point start)
       : group_(group),

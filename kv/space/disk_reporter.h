@@ -14,7 +14,7 @@ namespace cairn::kv {
 // one thread; proposal callbacks run on others.
 class DiskReporter {
  public:
-  // `alarms` returns the applied alarms. It and `group` must outlive all proposals (Group::Stop).
+  // `alarms` returns the applied alarms. It and `group` must outlive all proposals (ReplicaRuntime::Stop).
   DiskReporter(raft::Group& group, raft::NodeId self, std::function<std::shared_ptr<const Alarms>()> alarms);
 
   // Call a few times a second. At most one proposal is in flight.

@@ -20,10 +20,11 @@ struct QuotaOptions {
 };
 
 // Enforces etcd's --quota-backend-bytes. A member whose store exceeds the quota, or would with one more
-// request, raises the cluster-wide NOSPACE alarm. It stays until disarmed, and returns if the store is full.
+// request, raises the cluster-wide NOSPACE alarm. It stays until disarmed, and recurs while over the quota.
 class Quota {
  public:
-  // `size` and `alarms` read the local store. All arguments must outlive the proposals (Group::Stop).
+  // `size` and `alarms` read the local store. All arguments must outlive the proposals
+  // (ReplicaRuntime::Stop).
   Quota(raft::Group& group, QuotaOptions options, std::function<std::uint64_t()> size,
         std::function<std::shared_ptr<const Alarms>()> alarms);
 

@@ -17,7 +17,7 @@ class WakeGate {
   void Call() {
     absl::MutexLock lock(&mu_);
     ++pending_calls_;
-    if (calling_) return;  // The calling thread repeats the callback.
+    if (calling_) return;  // The thread already in the callback repeats it.
     calling_ = true;
     while (pending_calls_ > 0 && !closed_) {
       --pending_calls_;

@@ -36,7 +36,7 @@ void HandleVoteReply(CoreState& state, NodeId from, Term term, const VoteReply& 
 // Counts a candidate's own vote if it is among the writes up to `write`, which are now durable.
 void CountDurableSelfVote(CoreState& state, WriteNumber write);
 
-// Advances the timers by one tick. REQUIRES: not leader.
+// Advances the timers, retries forwarded reads and campaigns when due. REQUIRES: not leader.
 void TickElection(CoreState& state);
 
 // Schedules an early pre-vote if `peer` is the leader. See Core::StreamBroken().

@@ -6,7 +6,7 @@
 
 namespace cairn::raft {
 
-// How much a leader may still append to its log in the current turn.
+// How much a leader may still append to its log in the current turn (iteration of the replica's loop).
 struct LogBudget {
   std::size_t entries = 0;
   // Payload bytes. The last entry may exceed this, or a large one would never be admitted.

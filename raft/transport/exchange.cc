@@ -97,7 +97,7 @@ void Exchange::HandleHello(const Frame& frame) {
   const Hello& hello = *frame.hello;
   if (dialled() && hello.member != *peer_) {
     return Reject(absl::FailedPreconditionError(fmt::format(
-        "member {:x} answers where member {:x} should: check the peer URLs", hello.member, *peer_)));
+        "member {:x} responds at the URL of member {:x}: check the peer URLs", hello.member, *peer_)));
   }
   // Each pair has one stream. The higher ID dials only if there is none, so a caller that claims that ID
   // cannot displace an established stream.

@@ -38,7 +38,7 @@ class HiddenWrites {
   explicit HiddenWrites(std::span<const KeyOperation> operations);
 
   // The chain of values from `held` (exclusive) to `value`, each written by a CAS on the previous one. It
-  // extends beyond `value` only where a CAS is the sole possible writer.
+  // is traced back from `value` only while a CAS is the sole possible writer.
   std::vector<TextId> ChainTo(TextId value, TextId held) const;
 
   // Needs at the same position are served in the given order.

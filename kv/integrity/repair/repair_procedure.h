@@ -18,7 +18,7 @@ struct Target {
   std::function<absl::StatusOr<std::unique_ptr<KvDatabase>>()> open_store;
 };
 
-// Brings the store up to the fence, with log entries if possible and else with a snapshot, and then rebuilds
+// Brings the store up to Source::fence, with log entries if possible or else a snapshot, and then rebuilds
 // a damaged log. It may be interrupted at any point. docs/adr/0026-self-repair.md says why this is safe.
 // REQUIRES: the member has taken no part in Raft since before the search for `source` began.
 class RepairProcedure final : public Procedure {
@@ -27,7 +27,7 @@ class RepairProcedure final : public Procedure {
 
   absl::StatusOr<Call> Step(std::span<const Response> responses) override;
 
-  // OK unless a snapshot was needed.
+  // Why log entries did not suffice; OK if they did.
   [[nodiscard]] const absl::Status& snapshot_reason() const { return snapshot_reason_; }
 
  private:

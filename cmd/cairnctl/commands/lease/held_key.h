@@ -20,7 +20,7 @@ absl::StatusOr<pb::RangeResponse> ReadKey(CommandContext& context, const std::st
 // Replaces the message, and keeps the code and payloads. REQUIRES: !status.ok().
 absl::Status WithMessage(const absl::Status& status, std::string_view message);
 
-// Words a cancellation as etcdctl does. REQUIRES: !status.ok().
+// Gives a cancellation etcdctl's message. REQUIRES: !status.ok().
 absl::Status WithEtcdctlMessage(const absl::Status& status);
 
 }  // namespace cairn::ctl
