@@ -1,4 +1,4 @@
-"""A rolling upgrade from the last release and back, under checked load, with snapshots sent both ways.
+"""A rolling upgrade from a release and back, under checked load, with snapshots sent both ways.
 
 RELEASED_CAIRND names the released build; `./dev test --full` makes it.
 """
@@ -45,9 +45,20 @@ class UpgradeTest(unittest.TestCase):
             for node in cluster.nodes:
                 self.assertEqual(writers.lost(node), [])
 
+    def check_users_survive_the_upgrade(self, cluster):
+        """For a release that has users already."""
+        enable(cluster.nodes[0]).Put(key=b"k")
+        for binary in (cairnd_from_environment(), RELEASED):
+            for node in cluster.nodes:
+                self.replace_binary(cluster, node, binary, needs_snapshot=False)
+                self.assertEqual(outcome(Rpc(node.client).Range, key=b"k"), NO_USER)
+                self.assertEqual(login(node, "root").Range(key=b"k").count, 1)
+
     def test_users_wait_for_the_last_member(self):
         with Cluster(RELEASED) as cluster:
             first = cluster.nodes[0]
+            if first.metric("cairn_cluster_version") is not None:
+                return self.check_users_survive_the_upgrade(cluster)
             for node in cluster.nodes:
                 if node is not first:
                     self.assertIn("supports only version 1: upgrade it", outcome(Rpc(first.client).UserAdd, name="early"))
