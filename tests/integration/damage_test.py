@@ -40,8 +40,8 @@ def check(node):
 class DamageTest(unittest.TestCase):
     def fill(self, cluster):
         with Client(cluster.nodes[0]) as client:
-            for i in range(KEYS):
-                client.put(b"k/%05d" % i, os.urandom(500) + b"%05d" % i)
+            for first in range(0, KEYS, 20):
+                client.put_many((b"k/%05d" % i, os.urandom(500) + b"%05d" % i) for i in range(first, first + 20))
 
     def stop(self, node):
         node.signal(signal.SIGTERM)
