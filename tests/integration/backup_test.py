@@ -179,7 +179,7 @@ class BackupTest(unittest.TestCase):
             node.start()
         new.wait_ready(new.nodes[1:])
         odd = new.nodes[0]
-        wait_for(lambda: "refused" in odd.log_text() or new.healthy(odd), lambda: odd.log_text()[-2000:])
+        wait_for(lambda: "rejected a stream" in odd.log_text() or new.healthy(odd), lambda: odd.log_text()[-2000:])
         self.assertFalse(new.healthy(odd), odd.log_text()[-2000:])
 
     def test_who_leaves_the_token_out_is_asked_for_it(self):

@@ -103,7 +103,7 @@ TEST(Replica, ReadsOfOneTurnShareOneRound) {
 
 // ---- Exactly once ----
 
-// A time-out says that the proposal may still take effect; and then it does.
+// R106: a timeout says that the proposal may still take effect; and then it does.
 TEST(Replica, ALateResultDoesNotCompleteARequestTwice) {
   OneReplica node;
   node.Lead();

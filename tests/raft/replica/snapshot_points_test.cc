@@ -97,7 +97,7 @@ TEST(SnapshotPoints, ASlowFlushHoldsProposalsBackUntilItEnds) {
   EXPECT_EQ(taken->calls, 0);
 }
 
-// The state is on stable storage before any of the log goes.
+// R52: the state is on stable storage before any of the log goes.
 TEST(SnapshotPoints, OnlyWhatIsFlushedLeavesTheLogAndAMarginStays) {
   OneReplica node(SnapshotOptions());
   node.Lead();

@@ -130,7 +130,7 @@ TEST(Rejection, IsLoggedOnceByTheAcceptor) {
   EXPECT_EQ(b.recorder.With([](const Seen& seen) { return seen.NoticesWith("cluster 65"); }), 1);
 }
 
-// A removed member that returns with its data gets a distinct rejection from any peer that knows of the
+// R84: a removed member that returns with its data gets a distinct rejection from any peer that knows of the
 // removal.
 class Removed : public ::testing::TestWithParam<std::uint64_t> {};
 TEST_P(Removed, AMemberLearnsOfItsRemoval) {
