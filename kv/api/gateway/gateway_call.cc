@@ -48,7 +48,7 @@ void GatewayCall::Begin() {
   if (!message.ok())
     return Reject(is_bidi_stream() ? absl::UnknownError(message.status().message()) : message.status());
   if (!is_bidi_stream() || *json) first_ = *std::move(message);
-  if (!is_bidi_stream()) request_.body = {};
+  if (!is_bidi_stream()) request_.body.Free();
   channel_ = gateway_.channel().Get();
   if (channel_ == nullptr) return Reject(errors::TooManyRequests());
   stream_ = grpc::GenericStub(channel_).PrepareCall(&context_, Methods()[request_.method].Path(),
@@ -92,7 +92,7 @@ void GatewayCall::SendNext() {
   const std::optional<grpc::ByteBuffer> message = NextMessage();
   ++tags_;
   if (!message) {
-    request_.body = {};
+    request_.body.Free();
     values_ = JsonValues("");
     stream_->WritesDone(static_cast<raft::CompletionTag*>(&sent_tag_));
   } else if (is_bidi_stream()) {

@@ -50,7 +50,7 @@ void HttpConnection::Close() {
   if (std::exchange(state_, State::kClosed) == State::kClosed) return;
   const auto self = shared_from_this();  // The table may hold the last reference.
   shared_.table.Remove(position_);
-  body_ = {};
+  body_.Free();
   keep_.reset();
   ErrorCode ignored;
   socket_.close(ignored);
@@ -183,14 +183,15 @@ bool HttpConnection::MayReadMoreBody() {
 void HttpConnection::Reject(int status) {
   response_.keep_alive = false;
   parser_.reset();
-  std::ignore = std::exchange(body_, {});  // Assignment would keep the string's capacity.
+  body_.Free();
   state_ = State::kHandling;
   Respond({.status = status, .body = std::string(HttpReason(status)) + "\n", .headers = {}});
 }
 
 void HttpConnection::RejectBody() {
   response_.keep_alive = false;
-  body_ = {.too_large = true, .bytes = ""};
+  body_.Free();
+  body_.too_large = true;
   CallHandler();
 }
 

@@ -21,6 +21,12 @@ struct HttpBody {
   bool too_large = false;  // The body was not read; the connection closes after the response.
   std::string bytes;
   std::shared_ptr<void> reservation = nullptr;
+
+  // Assigning an empty body would return the budget but keep the string's buffer.
+  void Free() {
+    std::string().swap(bytes);
+    reservation.reset();
+  }
 };
 
 // A handle for responding to one request: call Respond() once, or Begin(), any number of Write()s and End().

@@ -3,6 +3,7 @@
 #include <array>
 #include <cstddef>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "etcd/rpc.pb.h"
@@ -153,7 +154,7 @@ class QueueCall final : public StreamDriver {
   // Also watches its own key, so that a waiter whose key is deleted fails at once.
   void Await(const std::string& before, Revision from) {
     fresh_ = false;
-    request_ = {};
+    std::ignore = std::exchange(request_, {});  // Assignment would keep the strings' buffers.
     watch_.Open(std::array{DeletionOf(before, from), DeletionOf(key_->key(), from)});
     // From here on the call holds little more than its watches, which the hub bounds.
     ReleaseBytes();
