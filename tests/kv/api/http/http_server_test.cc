@@ -245,6 +245,14 @@ TEST_F(HttpServerTest, ExchangesAndPostersMayOutliveTheServer) {
   EXPECT_EQ(client.ReadToClose(), "");
 }
 
+TEST(HttpBody, FreeReleasesTheBufferWithTheReservation) {
+  HttpBody body{.bytes = std::string(1 << 20, 'x'), .reservation = std::make_shared<int>()};
+  const std::weak_ptr<void> reservation = body.reservation;
+  body.Free();
+  EXPECT_TRUE(reservation.expired());
+  EXPECT_EQ(body.bytes.capacity(), std::string().capacity());
+}
+
 }  // namespace
 
 }  // namespace cairn::kv::api
