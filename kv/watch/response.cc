@@ -39,7 +39,7 @@ std::size_t EventSize(const SelectedEvent& selected) {
 // Puts a message together from bytes that are copied and bytes that are referenced.
 class Assembler {
  public:
-  explicit Assembler(std::string begun) : open_(std::move(begun)) {}
+  explicit Assembler(std::string&& begun) : open_(std::move(begun)) {}
 
   void Reserve(std::size_t bytes) { open_.reserve(open_.size() + bytes); }
   void Byte(std::uint8_t byte) { open_.push_back(static_cast<char>(byte)); }
@@ -83,7 +83,7 @@ void Fill(const WatchHeader& header, etcdserverpb::ResponseHeader& message) {
   message.set_raft_term(header.raft_term);
 }
 
-EncodedMessage AppendEvents(std::string begun, std::span<const SelectedEvent> events) {
+EncodedMessage AppendEvents(std::string&& begun, std::span<const SelectedEvent> events) {
   Assembler assembler(std::move(begun));
   std::size_t copied = 0;
   for (const SelectedEvent& selected : events) {

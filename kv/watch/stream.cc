@@ -345,7 +345,8 @@ EncodedMessage Stream::Encode(const WatchHeader& header, const Watcher& watcher,
 }
 
 std::optional<EncodedMessage> Stream::FinishResponse() {
-  WatchResponseBuilder builder = *std::exchange(builder_, std::nullopt);
+  WatchResponseBuilder builder = *std::move(builder_);
+  builder_.reset();
   Watcher& watcher = builder.watcher();
   const RevisionId next = builder.next();
   Revision revision = builder.newest().value_or(Revision{0});
