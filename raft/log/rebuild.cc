@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,8 +16,14 @@
 namespace cairn::raft {
 namespace {
 
-absl::Status CheckSegments(Disk& disk) {
+absl::Status CheckSegments(Disk& disk, std::optional<Index> applied = std::nullopt) {
   CAIRN_ASSIGN_OR_RETURN(const RecoveredLog found, Recover(disk));
+  // Lost first segments look like released ones, except for the gap. Without metadata the segments hold the
+  // only copy of the vote, and stay until a later repair has closed the gap.
+  if (applied && found.contents.base.index > *applied) {
+    CAIRN_ASSIGN_OR_RETURN(const std::optional<LogMetadata> metadata, ReadLogMetadata(disk));
+    if (metadata) return absl::DataLossError("the first segment is missing");
+  }
   return found.segments.empty() ? absl::DataLossError("there is no segment") : absl::OkStatus();
 }
 
@@ -56,7 +63,7 @@ absl::Status CheckVoteIsKnown(Disk& disk) {
 }
 
 absl::Status RebuildLog(Disk& disk, const EntryId& base) {
-  absl::Status damage = CheckSegments(disk);
+  absl::Status damage = CheckSegments(disk, base.index);
   if (!absl::IsDataLoss(damage)) return damage;
   CAIRN_ASSIGN_OR_RETURN(LogMetadata metadata, RequireMetadata(disk));
   if (Sabotaged("repair-forgets-the-vote")) metadata.hard_state.vote.reset();

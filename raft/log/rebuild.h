@@ -15,7 +15,7 @@ inline constexpr char kDamagedSegmentFile[] = "damaged-segment";
 absl::Status CheckVoteIsKnown(Disk& disk);
 
 // Replaces a damaged log by an empty one that continues after `base`, with the same term and vote. An intact
-// log is left alone. After a crash the log is still reported as damaged, or is usable.
+// log is left alone, unless it begins after `base`. After a crash the log is still damaged, or is usable.
 // REQUIRES: the state at `base` is durable, and has every entry of this log that can ever be committed.
 absl::Status RebuildLog(Disk& disk, const EntryId& base);
 

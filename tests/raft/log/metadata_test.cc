@@ -71,6 +71,27 @@ TEST_F(LogMetadataTest, CatchesUpWithAVersionThatDoesNotWriteIt) {
   EXPECT_EQ(ReadLogMetadata(disk_).value().value().hard_state, vote.hard_state);
 }
 
+// The entries of a deposed leader can reach beyond the state that a repair fetches.
+TEST_F(LogMetadataTest, RebuildReplacesALogThatBeginsAfterTheState) {
+  constexpr EntryId kBase{Term{2}, Index{1}};
+  ASSERT_TRUE(disk_.Remove(SegmentName(Generation{1})).ok());
+  ASSERT_TRUE(RebuildLog(disk_, {Term{1}, Index{1}}).ok());
+  EXPECT_EQ(Recover(disk_).value().contents.entries.size(), 2U) << "without a gap, the log is kept";
+
+  ASSERT_TRUE(disk_.Remove(SegmentName(Generation{2})).ok());
+  ASSERT_TRUE(disk_.SyncDirectory().ok());
+  for (std::uint64_t run = 0; run < 160; ++run) {
+    const std::unique_ptr<SimDisk> disk = disk_.Clone();
+    disk->CrashAt(disk->operations_begun() + run / 10);
+    const bool finished = RebuildLog(*disk, kBase).ok();
+    disk->LosePower({.writes = Survival::Writes::kPages, .names = Survival::Names::kSome, .seed = run});
+    ASSERT_TRUE(finished || RebuildLog(*disk, kBase).ok());
+    const LogContents contents = SegmentedLog::Open(*disk, kWithMetadata).value().contents;
+    ASSERT_EQ(contents.base, kBase);
+    ASSERT_EQ(contents.hard_state, kVote);
+  }
+}
+
 TEST_F(LogMetadataTest, RebuildResumesAfterACrashAtAnyOperation) {
   constexpr EntryId kBase{Term{2}, Index{10}};
   disk_.FlipBit(last_, 5000, 0);
