@@ -111,9 +111,10 @@ std::optional<std::string> Getenv(const std::string& name) {
   return value == nullptr ? std::nullopt : std::optional<std::string>(value);
 }
 
-int Run(const std::vector<std::string>& arguments) {
+int Run(node::ProgramName program, const std::vector<std::string>& arguments) {
   const Commands commands = AllCommands();
   GlobalOptions options;
+  options.program = program;
   FlagSet flags;
   options.AddTo(flags);
   const Invocation invocation = SplitInvocation(commands, flags, arguments);
@@ -149,4 +150,6 @@ int Run(const std::vector<std::string>& arguments) {
 }  // namespace
 }  // namespace cairn::ctl
 
-int main(int argc, char** argv) { return cairn::ctl::Run({argv + 1, argv + argc}); }
+int main(int argc, char** argv) {
+  return cairn::ctl::Run(cairn::node::ProgramNameOf(argv[0]), {argv + 1, argv + argc});
+}

@@ -84,6 +84,15 @@ constexpr auto kTable = std::to_array<FlagSpec>({
      "after quorum is lost for good: keep the data and remove all other members"},
     {"self-repair", kSwitch, "true|false", "true", "Repair a damaged store or log from the other members."},
 
+    // Taking over from a running etcd.
+    {"follow-etcd", kText, "URLS", "none",
+     "client URLs of the etcd cluster that this new cluster follows until the cut-over"},
+    {"follow-etcd-cacert", kText, "FILE", "the system's CAs", "CAs that sign etcd's server certificates"},
+    {"follow-etcd-cert", kText, "FILE", "none", "client certificate presented to etcd"},
+    {"follow-etcd-key", kText, "FILE", "none", "private key of --follow-etcd-cert"},
+    {"follow-etcd-user", kText, "NAME", "none", "etcd user to log in as; needs the root role"},
+    {"follow-etcd-password-file", kText, "FILE", "none", "holds the password of --follow-etcd-user"},
+
     // Raft.
     {"heartbeat-interval", kNumber, "MS", "50", "leader heartbeat interval"},
     {"election-timeout", kNumber, "MS", "300",

@@ -11,6 +11,7 @@
 
 #include "kv/config/auth_settings.h"
 #include "kv/config/byte_size.h"
+#include "kv/config/follow_settings.h"
 #include "kv/config/log_settings.h"
 #include "kv/config/tls_settings.h"
 #include "kv/config/trace_settings.h"
@@ -272,6 +273,11 @@ absl::Status ApplyBackupFlags(const FlagValues& flags, Settings& settings) {
   return absl::OkStatus();
 }
 
+bool CameFromEtcd(const std::filesystem::path& directory) {
+  std::error_code error;
+  return exists(directory / "member", error) || exists(directory / "converted-from-etcd", error);
+}
+
 absl::Status ApplyRetentionFlags(const FlagValues& flags, Settings& settings) {
   const std::string mode = flags.Text("auto-compaction-mode", "periodic");
   const bool periodic = mode == "periodic";
@@ -280,7 +286,8 @@ absl::Status ApplyRetentionFlags(const FlagValues& flags, Settings& settings) {
   }
   if (!flags.Has("auto-compaction-retention")) {
     // The default of one hour does not apply in revision mode, where etcd also keeps all history.
-    if (!periodic) settings.retention = kv::KeepAll();
+    // Nor does it apply to etcd's data, whose clients may read old revisions.
+    if (!periodic || CameFromEtcd(settings.data_directory)) settings.retention = kv::KeepAll();
     return absl::OkStatus();
   }
   constexpr std::int64_t kHourMs = 3'600'000;
@@ -319,6 +326,8 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
   settings.name = flags.Text("name", "default");
   settings.data_directory = flags.Text("data-dir", settings.name + ".cairn");
   settings.etcd_directory = flags.Text("data-dir", settings.name + ".etcd");
+  if (has_data && !has_data(settings.data_directory) && has_data(settings.etcd_directory))
+    settings.data_directory = settings.etcd_directory;
   settings.log_directory = flags.Text("wal-dir", settings.data_directory + "/log");
   settings.self_repair = flags.Switch("self-repair", true);
   CAIRN_RETURN_IF_ERROR(ApplyAddressFlags(flags, settings));
@@ -336,6 +345,7 @@ absl::StatusOr<Settings> MakeSettings(const FlagValues& flags,
   CAIRN_RETURN_IF_ERROR(ApplyMemoryLimit(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyBackupFlags(flags, settings));
   CAIRN_RETURN_IF_ERROR(ApplyRetentionFlags(flags, settings));
+  CAIRN_RETURN_IF_ERROR(ApplyFollowFlags(flags, settings));
   ApplyTracingFlags(flags, settings);
   CAIRN_RETURN_IF_ERROR(ApplyLogFlags(flags, settings));
   return settings;
