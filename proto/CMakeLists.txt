@@ -18,6 +18,7 @@ cairn_proto_library(cairn_proto_auth_state MESSAGES cairn/auth_state.proto DEPS 
 cairn_proto_library(cairn_proto_backup MESSAGES cairn/backup.proto)
 cairn_proto_library(cairn_proto_raft MESSAGES cairn/raft_wire.proto cairn/snapshot.proto
   STUBS cairn/raft_wire.proto cairn/snapshot.proto)
-cairn_proto_library(cairn_proto_repair MESSAGES cairn/repair.proto)
+cairn_proto_library(cairn_proto_repair MESSAGES cairn/conversion.proto cairn/repair.proto)
+cairn_proto_library(cairn_proto_repair_stubs STUBS cairn/repair.proto DEPS cairn_proto_repair)
 cairn_proto_library(cairn_proto_trace MESSAGES cairn/traced_entries.proto otlp/trace.proto)
 cairn_proto_library(cairn_proto_pprof MESSAGES pprof/profile.proto)
