@@ -21,6 +21,7 @@ cairn_library(cairnctl_parts
           commands/diagnose/doctor.cc commands/diagnose/slow_requests.cc output/doctor_report.cc commands/diagnose/collect_reports.cc
           commands/cluster.cc launcher/cluster_layout.cc launcher/daemon.cc launcher/launcher_command.cc
           launcher/local_cluster.cc launcher/small_file.cc commands/snapshot/migrate_live.cc output/migration_report.cc
+          cli/etcd_names.cc commands/snapshot/hashkv.cc
   DEPS cairn_client cairn_grpc_log cairn_proto_ctl cairn_datadir cairn_migrate cairn_tls cairn_version cairn_diagnosis nlohmann_json::nlohmann_json
        cairn_config cairn_proto_follow cairn_jepsen_cluster
   PCH client)

@@ -45,7 +45,4 @@ using Environment = std::function<std::optional<std::string>(const std::string& 
 // parsing the command line, which takes precedence. REQUIRES: `flags` holds only the global flags.
 absl::Status SetFromEnvironment(FlagSet& flags, const Environment& environment);
 
-// Rejects options that are unsupported and unsafe to ignore: DNS discovery.
-absl::Status ValidateOptions(const GlobalOptions& options);
-
 }  // namespace cairn::ctl
