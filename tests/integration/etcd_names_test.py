@@ -42,6 +42,13 @@ class EtcdNamesTest(isolated.IsolatedTest):
             self.stop(process)
         self.assertEqual(*results)
 
+    def test_later_output_appears_only_under_etcds_name(self):
+        self.serve()
+        for arguments, text in (("member list --hex -w json", '"ID":"8e9e05c52164694d"'),
+                                ("endpoint status -w fields", '"DBSizeInUse" : ')):
+            self.assertIn(text, self.call(f"./etcdctl {arguments}"))
+            self.assertNotIn(text, self.call(f"{CAIRNCTL} {arguments}"))
+
     def test_server_exit_codes(self):
         for flags, code in (("--unknown", 2), ("--election-timeout=400", 1)):
             for server in (ETCD, "./etcd"):

@@ -18,7 +18,10 @@ absl::Status CommandContext::Prepare(bool value_only) {
   if (value_only && options_.format != "simple") {
     return BadArguments("print-value-only is only for `--write-out=simple`");
   }
-  printer_ = MakePrinter({.format = options_.format, .hex = options_.hex, .value_only = value_only});
+  printer_ = MakePrinter({.format = options_.format,
+                          .hex = options_.hex,
+                          .value_only = value_only,
+                          .as_etcdctl = options_.has_etcd_name()});
   if (printer_ == nullptr) return BadFeature("unsupported output format");
   return PrepareClient();
 }
