@@ -1,5 +1,6 @@
 #include "kv/convert/layout.h"
 
+#include <absl/strings/str_replace.h>
 #include <fmt/format.h>
 
 #include <filesystem>
@@ -29,6 +30,12 @@ bool PathExists(const std::string& path) {
 std::string CanonicalDirectory(const std::string& path) {
   std::error_code error;
   return std::filesystem::weakly_canonical(std::filesystem::absolute(path, error), error) / "";
+}
+
+std::string ShellQuoted(const std::string& path) {
+  std::error_code error;
+  return fmt::format(
+      "'{}'", absl::StrReplaceAll(std::filesystem::absolute(path, error).string(), {{"'", R"('\'')"}}));
 }
 
 // Covers both meta pages at every page size. Each start of etcd commits a transaction, which rewrites one.
@@ -84,12 +91,13 @@ std::optional<std::string> Layout::AcceptedStore() const {
   return newest;
 }
 
+// Names each file, since the directory may also hold the operator's own, such as certificates.
 std::string Layout::HowToGoBack() const {
   return fmt::format(
-      "stop cairnd on all members, on each delete {}everything in {} except etcd's {}, and start etcd; "
-      "writes made on cairn are lost",
-      has_own_wal_directory() ? log_ + " and " : "", data_,
-      has_own_wal_directory() ? "'member' and --wal-dir" : "'member'");
+      "stop cairnd on all members, run `rm -rf {} "
+      "{}/{{store,identity,members,peers,damaged,repairs,reserve,converting,{},{}}}` in bash on each, and "
+      "start etcd; writes made on cairn are lost",
+      ShellQuoted(log_), ShellQuoted(data_), kv::etcd::kConvertedFile, kEtcdGuardFile);
 }
 
 std::string Layout::HowToDeleteEtcdFiles() const {
