@@ -1,6 +1,7 @@
 """Each client gets a snapshot in the format that its tools read, and cairnctl takes both."""
 
 import base64
+import contextlib
 import json
 import signal
 import unittest
@@ -102,6 +103,19 @@ class SnapshotFormatTest(unittest.TestCase):
             self.assertIn(f"revision {self.revision} ", run(CAIRNCTL, "snapshot", "export", file, "--output", output).stdout)
             exports.append(output.read_bytes())
         self.assertTrue(exports[0] == exports[1])
+
+    def test_cairnctl_under_the_name_etcdctl_saves_and_restores_as_etcdctl_does(self):
+        link = self.cluster.directory / "etcdctl"
+        link.symlink_to(CAIRNCTL)
+        ctl(self.cluster, "user", "add", "root:secret")
+        ctl(self.cluster, "auth", "enable")
+        file = self.cluster.directory / "saved.db"
+        self.assertIn("user name is empty", ctl(self.cluster, "snapshot", "save", file, program=link, code=1).stderr)
+        ctl(self.cluster, "--user=root:secret", "snapshot", "save", file, program=link)
+        self.assertEqual(status(file, ETCDUTL)["revision"], self.revision)
+        with contextlib.chdir(self.cluster.directory):
+            self.assertIn(f"restored revision {self.revision} ", run(link, "snapshot", "restore", file).stderr)
+        self.assertTrue((self.cluster.directory / "default.etcd").is_dir())
 
     def test_a_damaged_snapshot_is_not_exported(self):
         file = self.save()

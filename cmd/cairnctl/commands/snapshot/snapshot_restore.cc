@@ -81,7 +81,9 @@ class SnapshotRestoreCommand final : public Command {
  private:
   absl::StatusOr<node::RestoredMember> Restore(CommandContext& context, const std::string& path) {
     const bool from_etcd = kv::etcd::IsSource(path);
-    if (from_etcd && !HasBackupLabel(path) && !flags_->IsSet("bump-revision")) bump_ = 0;
+    const bool as_etcdutl = context.options().has_etcd_name();
+    if (as_etcdutl) UseEtcdDefaults();
+    if (from_etcd && (as_etcdutl || !HasBackupLabel(path)) && !flags_->IsSet("bump-revision")) bump_ = 0;
     CAIRN_RETURN_IF_ERROR(CheckBump());
     CAIRN_ASSIGN_OR_RETURN(const node::Settings settings, MakeSettings());
     const auto digest = skip_hash_check_ ? kv::BackupDigest::kOptional : kv::BackupDigest::kRequired;
@@ -96,6 +98,11 @@ class SnapshotRestoreCommand final : public Command {
     CAIRN_ASSIGN_OR_RETURN(std::unique_ptr<kv::BackupBytesInput> input, kv::OpenBackupFile(path));
     CAIRN_ASSIGN_OR_RETURN(const auto backup, kv::BackupReader::Open(std::move(input), digest));
     return node::RestoreDirectory(settings, *backup, bump_);
+  }
+
+  void UseEtcdDefaults() {
+    if (data_directory_.empty()) data_directory_ = name_ + ".etcd";
+    if (peer_urls_.empty() && initial_cluster_.empty()) peer_urls_ = "http://localhost:2380";
   }
 
   // As in etcdutl, --bump-revision and --mark-compacted are valid only together.
