@@ -94,7 +94,8 @@ class SnapshotFormatTest(unittest.TestCase):
         exports = []
         for file in (self.save(), self.save("cairn.db", CAIRNCTL)):
             found = status(file)
-            self.assertEqual((found["revision"], found["totalKey"], found["totalSize"]), (self.revision, KEYS, file.stat().st_size))
+            self.assertEqual((found["revision"], found["totalKey"], found["totalSize"]),
+                             (self.revision, KEYS, file.stat().st_size))
             with restore(file, cairn(), "--mark-compacted") as restored:
                 self.assertEqual(revision_of(restored), self.revision + BUMP)
                 ctl(restored, "snapshot", "save", restored.directory / "again.db")
