@@ -60,8 +60,9 @@ class EtcdNamesTest(isolated.IsolatedTest):
         self.call("./etcdctl snapshot save s.db")
         self.stop(process)
         self.call("./etcdutl defrag --data-dir default.etcd --timeout=1s")
-        self.assertEqual(self.call("./etcdutl snapshot status s.db", ETCDCTL_CACERT="missing"),
-                         self.call(f"{ETCDCTL} snapshot status s.db"))
+        # Hash and revision. What counts as a key depends on etcd's version.
+        self.assertEqual(self.call("./etcdutl snapshot status s.db", ETCDCTL_CACERT="missing").split()[:2],
+                         self.call(f"{ETCDCTL} snapshot status s.db").split()[:2])
         self.call("./etcdutl snapshot restore s.db --name=r --initial-memory-map-size=1")
         self.serve("./etcd --name=r")
         self.assertEqual(self.call("./etcdctl get k --rev=2"), "k\nv\n")
