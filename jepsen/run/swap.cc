@@ -86,8 +86,10 @@ absl::Status ProgramSwap::Inject(const FaultSchedule::Parts& parts, StepFault& f
   CAIRN_RETURN_IF_ERROR(cluster_.Await("the step", kStepTimeout, [&] {
     const bool joined =
         std::ranges::any_of(log.NewLines(), [](const std::string& line) { return !LeaderIn(line).empty(); });
+    // Only the member with the most complete log replays it.
+    const bool skipped = fault.step() == "replay" && steps_.Find("commit", only);
     member = steps_.Find(fault.step(), only);
-    return member || joined;
+    return member || skipped || joined;
   }));
   if (!member) {
     fault.RecordMiss(parts);
