@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -46,6 +47,7 @@ bool Has(pid_t process, const std::string& socket) {
 }  // namespace
 
 std::optional<pid_t> FindDialer(std::uint16_t port, std::uint16_t to_port, const std::vector<pid_t>& among) {
+  if (std::ranges::all_of(among, [](pid_t process) { return process == 0; })) return std::nullopt;
   const std::string socket = SocketBetween(port, to_port);
   if (socket.empty()) return std::nullopt;
   for (const pid_t process : among) {

@@ -49,15 +49,17 @@ class ProgramSwap final : public Migration {
   std::vector<StepFault> faults_;
   const Node::Program cairnd_;
   StepLog steps_;
-  std::size_t leader_ = 0;  // etcd's, before the faults: a conversion has none.
+  std::size_t leader_ = 0;  // At first etcd's.
 };
 
 absl::Status ProgramSwap::StartEtcd(const std::string& etcd) {
   for (std::size_t node = 0; node < cluster_.size(); ++node) {
     cluster_.node(node).program() = {.server = etcd, .flags = EtcdFlags()};
     steps_.Follow(cluster_.node(node).config().log);
+    // Hidden from the proxies: etcd dials a dead peer so often that identifying it would stall the other
+    // links.
+    CAIRN_RETURN_IF_ERROR(cluster_.node(node).Start());
   }
-  CAIRN_RETURN_IF_ERROR(cluster_.StartAll());
   return cluster_.WaitAllServing(kStepTimeout);
 }
 
@@ -79,14 +81,17 @@ absl::Status ProgramSwap::KillEtcd(const FaultSchedule::Parts& parts) {
 absl::Status ProgramSwap::Inject(const FaultSchedule::Parts& parts, StepFault& fault) {
   parts.progress.SetStatus(fault.description());
   const std::vector<std::size_t> victims = fault.Victims(cluster_, leader_);
-  const std::optional<std::size_t> only = victims.size() == 1 ? std::optional(victims.front()) : std::nullopt;
+  // One member imports and replays first, and counts as the leader from then on. The others copy its store.
+  const bool finds_leader =
+      fault.step() == "replay" || (fault.step() == "import" && fault.kind().victim == StepVictim::kLeader);
+  const std::optional<std::size_t> only =
+      victims.size() == 1 && !finds_leader ? std::optional(victims.front()) : std::nullopt;
   // A member that has joined the Raft group begins no further step.
   ServerLog log(cluster_.node(only.value_or(0)).config().log);
   std::optional<std::size_t> member;
   CAIRN_RETURN_IF_ERROR(cluster_.Await("the step", kStepTimeout, [&] {
     const bool joined =
         std::ranges::any_of(log.NewLines(), [](const std::string& line) { return !LeaderIn(line).empty(); });
-    // Only the member with the most complete log replays it.
     const bool skipped = fault.step() == "replay" && steps_.Find("commit", only);
     member = steps_.Find(fault.step(), only);
     return member || skipped || joined;
@@ -95,6 +100,7 @@ absl::Status ProgramSwap::Inject(const FaultSchedule::Parts& parts, StepFault& f
     fault.RecordMiss(parts);
     return absl::OkStatus();
   }
+  if (finds_leader) leader_ = *member;
   fault.Begin(parts, cluster_, leader_);
   const std::string hit = steps_.Current(*member);
   Pause(kSwapDowntime);

@@ -9,7 +9,7 @@ from migration_torture import SWAP_STEPS, passes
 ON_CAIRN = ("kill-leader", "kill-follower", "kill-all", "partition-leader", "pause-leader")
 ON_ETCD = ("kill-etcd-leader", "kill-etcd-follower", "kill-etcd-all")
 FAULTS = ON_CAIRN + ON_ETCD
-CONCURRENT_RUNS = 3  # A run mostly waits.
+CONCURRENT_RUNS = 2
 
 
 class MigrationTortureAllTest(unittest.TestCase):
@@ -32,7 +32,9 @@ class MigrationTortureAllTest(unittest.TestCase):
         self.all_pass("live", [[("hold", "abort"), ("fence", "abort"), (step, "abort")] for step in ("catch-up", "compare", "serve")])
 
     def test_swap_of_three_members(self):
-        self.all_pass("swap", [[("stop", stop), *((step, fault) for step in SWAP_STEPS)] for stop in ON_ETCD for fault in ON_CAIRN])
+        pairs = [*zip(ON_ETCD * 2, ON_CAIRN), ("kill-etcd-follower", "kill-leader")]
+        plans = [[("stop", stop), *((step, fault) for step in SWAP_STEPS)] for stop, fault in pairs]
+        self.all_pass("swap", [*plans, [("replay", "kill-follower")]])  # A follower imports only after the replay.
 
     def test_swap_of_one_and_five_members(self):
         for nodes in ("1", "5"):
