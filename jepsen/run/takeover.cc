@@ -167,6 +167,11 @@ absl::Status LiveTakeover::AwaitStep(const std::string& step) {
 
 absl::Status LiveTakeover::CutOverUntil(const std::string& step) {
   Request(Kind::kCutover);
+  if (step != "verify") {  // That step has many round trips, so it is slowed only if it is the target.
+    etcd_.SetLinks({});
+    CAIRN_RETURN_IF_ERROR(AwaitStep("hold"));
+    SetDelay(kStepDelay);
+  }
   if (step == "unfence") {
     CAIRN_RETURN_IF_ERROR(AwaitStep("catch-up"));
     CutLinks();
