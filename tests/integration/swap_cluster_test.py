@@ -1,5 +1,6 @@
 """The members of an etcd cluster agree on one log when cairnd starts on their data directories."""
 
+import json
 import re
 import shutil
 import subprocess
@@ -22,8 +23,10 @@ def change_members(node, *arguments):
 
 
 def leader_first(cluster):
-    leader = cluster.leader()
-    return sorted(cluster.nodes, key=lambda node: node is not leader)
+    def follows(node):
+        status = json.loads(on(node, "endpoint", "status", "-w", "json"))[0]["Status"]
+        return status.get("leader") != status["header"]["member_id"]
+    return sorted(cluster.nodes, key=follows)
 
 
 class SwapClusterTest(unittest.TestCase):
@@ -60,7 +63,10 @@ class SwapClusterTest(unittest.TestCase):
             self.assertEqual(contents(behind), contents(late))
 
     def test_a_running_etcd_is_noticed_over_tls_and_not_harmed(self):
-        with TlsCluster(binary=ETCD, extra=QUICK) as cluster:
+        cluster = TlsCluster(binary=ETCD, extra=QUICK)
+        for node in cluster.nodes:
+            node.extra = [flag for flag in node.extra if "-crl-file" not in flag]  # etcd 3.6 reads only DER.
+        with cluster:
             node = leader_first(cluster)[1]
             kill(node)
             self.assertIn("etcd is still running as member", rejection(node))
