@@ -65,7 +65,7 @@ class SwapClusterTest(unittest.TestCase):
     def test_a_running_etcd_is_noticed_over_tls_and_not_harmed(self):
         cluster = TlsCluster(binary=ETCD, extra=QUICK)
         for node in cluster.nodes:
-            node.extra = [flag for flag in node.extra if "-crl-file" not in flag]  # etcd 3.6 reads only DER.
+            node.extra = [flag for flag in node.extra if "-crl-file" not in flag]  # etcd 3.6 does not serve with this list.
         with cluster:
             node = leader_first(cluster)[1]
             kill(node)
