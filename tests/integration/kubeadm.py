@@ -1,6 +1,6 @@
 """A control-plane host as kubeadm sets it up, with the kubelet's part in running the etcd pod.
 
-Hosts add their addresses to the loopback interface and use etcd's default ports, so they need a private network namespace.
+Hosts route their addresses to the loopback interface and use etcd's default ports, so they need a private network namespace.
 """
 
 import json
@@ -28,7 +28,8 @@ class Host:
         self.data = self.root / "var/lib/etcd"
         self.pki = self.root / PKI[1:]
         self.pki.mkdir(parents=True)
-        run("ip", "address", "replace", f"{self.address}/32", "dev", "lo")
+        # etcd checks a peer's source address against its certificate, and each certificate has 127.0.0.1.
+        run("ip", "route", "replace", "local", self.address, "dev", "lo", "src", "127.0.0.1")
 
     def configure(self, members=(), **etcd):
         """Has kubeadm write the certificates and the manifest. `etcd` is the configuration's `etcd.local`."""
