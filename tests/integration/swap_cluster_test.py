@@ -17,7 +17,8 @@ from swap import QUICK, contents, delete_cairn_files, etcd_cluster, kill, member
 def change_members(node, *arguments):
     """etcd rejects changes until its members have been connected for a while."""
     def attempt():
-        result = subprocess.run([ETCDCTL, "--endpoints", node.client, "member", *arguments], capture_output=True, text=True, timeout=60)
+        result = subprocess.run([ETCDCTL, "--endpoints", node.client, "member", *arguments], capture_output=True, text=True,
+                                timeout=60)
         return result.returncode == 0 and result.stdout
     return wait_for(attempt, "the membership change")
 
@@ -43,7 +44,8 @@ class SwapClusterTest(unittest.TestCase):
             start(behind, ready=False)
             wait_for_log(behind, "waiting for cairnd")
             self.assertRegex(behind.log_text(), f"waiting for cairnd.*{current.name} .*{current.peer}")
-            for path, status in [("/livez", 200), ("/health?exclude=NOSPACE&serializable=true", 200), ("/readyz", 503), ("/health", 503)]:
+            for path, status in [("/livez", 200), ("/health?exclude=NOSPACE&serializable=true", 200), ("/readyz", 503),
+                                 ("/health", 503)]:
                 self.assertEqual(http_get(behind.client, path)[0], status, path)
                 request = urllib.request.Request(f"http://{behind.client}{path}", headers={"User-Agent": "kube-probe/1.34"})
                 with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=30) as response:
@@ -82,7 +84,8 @@ class SwapClusterTest(unittest.TestCase):
             first, removed = leader_first(cluster)
             added, learner, absent = (cluster.new_node(name) for name in ("added", "learner", "absent"))
             for node, flags in [(added, []), (learner, ["--learner"])]:
-                node.join(re.search('CLUSTER="(.*)"', change_members(first, "add", node.name, f"--peer-urls={node.peer_url}", *flags))[1])
+                node.join(re.search('CLUSTER="(.*)"',
+                                    change_members(first, "add", node.name, f"--peer-urls={node.peer_url}", *flags))[1])
                 wait_for(lambda: f", {node.name}," in on(first, "member", "list"), "the member to start")
             kill(removed)
             change_members(first, "remove", next(line for line in members(first) if removed.peer in line).split(",")[0])

@@ -20,25 +20,30 @@ APP = "--user=app:second"
 def send_every_kind_of_request(node):
     kept, revoked = (on(node, "lease", "grant", "900").split()[1] for _ in range(2))
     for command in ["put a 1", "put a 2", "put b 1", "del b", f"put kept 1 --lease={kept}", f"put gone 1 --lease={revoked}",
-                    f"lease revoke {revoked}", "compact 3", "user add root:secret", "user grant-role root root", "user add app:first",
-                    "user add certified --no-password", "user add former:x", "user delete former", "role add r", "role add other",
-                    "role add former", "role delete former", "role grant-permission r readwrite app/ --prefix",
+                    f"lease revoke {revoked}", "compact 3", "user add root:secret", "user grant-role root root",
+                    "user add app:first", "user add certified --no-password", "user add former:x", "user delete former",
+                    "role add r", "role add other", "role add former", "role delete former",
+                    "role grant-permission r readwrite app/ --prefix",
                     "role grant-permission r write a c", "role revoke-permission r a c", "user grant-role app r",
                     "user grant-role app other", "user revoke-role app other", "auth enable", f"auth disable {ROOT}"]:
         on(node, *command.split())
     large = "\n" + "".join(f"put many/{i} v\n" for i in range(200)) + "\n\n"
     for command, text in [("txn", large), ("user passwd app --interactive=false", "second\n"), ("put large", "x" * 1_900_000)]:
-        subprocess.run([ETCDCTL, "--endpoints", node.client, *command.split()], input=text.encode(), check=True, capture_output=True, timeout=60)
+        subprocess.run([ETCDCTL, "--endpoints", node.client, *command.split()], input=text.encode(),
+                       check=True, capture_output=True, timeout=60)
     on(node, "auth", "enable")
     on(node, APP, "put", "app/k", "1")
-    for denied in ["put a 3", "del a", f"lease revoke {kept}", f"put app/k 2 --lease={kept}", "put app/k 3 --lease=1", "role add mine"]:
+    for denied in ["put a 3", "del a", f"lease revoke {kept}", f"put app/k 2 --lease={kept}",
+                   "put app/k 3 --lease=1", "role add mine"]:
         result = subprocess.run([ETCDCTL, "--endpoints", node.client, APP, *denied.split()], capture_output=True, timeout=60)
         assert result.returncode != 0, denied
 
 
 def everything(node):
-    listed = [on(node, ROOT, *command.split()) for command in ["user list", "role list", "user get app", "role get r", "lease list", "member list"]]
-    return listed, contents(node, ROOT), contents(node, ROOT, "--rev=4"), on(node, APP, "get", "app/k"), on(node, ROOT, "get", "a", "--rev=2", code=1)
+    listed = [on(node, ROOT, *command.split())
+              for command in ["user list", "role list", "user get app", "role get r", "lease list", "member list"]]
+    return (listed, contents(node, ROOT), contents(node, ROOT, "--rev=4"), on(node, APP, "get", "app/k"),
+            on(node, ROOT, "get", "a", "--rev=2", code=1))
 
 
 class SwapTest(unittest.TestCase):
@@ -119,7 +124,8 @@ class SwapTest(unittest.TestCase):
             node.data.rename(cluster.directory / "n1.etcd")
             systemd.bind(str(cluster.directory / "notify"))
             systemd.settimeout(30)
-            node.run(["env", "-C", cluster.directory, f"NOTIFY_SOCKET={systemd.getsockname()}", os.path.abspath(cairnd_from_environment()), *flags])
+            node.run(["env", "-C", cluster.directory, f"NOTIFY_SOCKET={systemd.getsockname()}",
+                      os.path.abspath(cairnd_from_environment()), *flags])
             self.assertIn(b"EXTEND_TIMEOUT_USEC=", systemd.recv(1024))
             cluster.wait_ready()
             self.assertEqual(contents(node), before)
