@@ -15,7 +15,8 @@ SWAP_STEPS = ("inspect", "agree", "import", "replay", "commit", "converted")
 
 def torture(folder, way, plan, *flags):
     """`plan` lists pairs of step and fault."""
-    command = [TORTURE, "migrate", "--way", way, "--server", os.environ["CAIRND"], "--etcd", migration.ETCD, "--out", folder, *flags]
+    command = [TORTURE, "migrate", "--way", way, "--server", os.environ["CAIRND"], "--etcd", migration.ETCD,
+               "--out", folder, *flags]
     for step, fault in plan:
         command += ["--at", step, fault]
     return subprocess.run(command, capture_output=True, text=True, timeout=600, check=False)

@@ -29,7 +29,8 @@ class MigrationTortureAllTest(unittest.TestCase):
         self.all_pass("live", plans)
 
     def test_live_abort_races_with_the_end_of_the_cutover(self):
-        self.all_pass("live", [[("hold", "abort"), ("fence", "abort"), (step, "abort")] for step in ("catch-up", "compare", "serve")])
+        self.all_pass("live", [[("hold", "abort"), ("fence", "abort"), (step, "abort")]
+                               for step in ("catch-up", "compare", "serve")])
 
     def test_swap_of_three_members(self):
         pairs = [*zip(ON_ETCD * 2, ON_CAIRN), ("kill-etcd-follower", "kill-leader")]
@@ -38,7 +39,8 @@ class MigrationTortureAllTest(unittest.TestCase):
 
     def test_swap_of_one_and_five_members(self):
         for nodes in ("1", "5"):
-            self.all_pass("swap", [[("stop", "kill-etcd-leader"), *((step, "kill-all") for step in SWAP_STEPS)]], "--nodes", nodes)
+            self.all_pass("swap", [[("stop", "kill-etcd-leader"), *((step, "kill-all") for step in SWAP_STEPS)]],
+                          "--nodes", nodes)
 
 
 if __name__ == "__main__":
