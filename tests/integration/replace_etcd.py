@@ -26,4 +26,4 @@ def status(cairn):
 
 
 def cut_over(cairn):
-    migration.ctl(cairn, "migrate", "cutover", program=migration.CAIRNCTL)
+    migration.ctl(cairn, "migrate", "cutover", "--command-timeout=290s", program=migration.CAIRNCTL)
