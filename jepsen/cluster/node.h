@@ -43,12 +43,6 @@ class Node {
   const NodeConfig& config() const { return config_; }
   std::string data() const { return config_.directory + "/data"; }
 
-  struct Program {
-    std::string server;
-    std::vector<std::string> flags;
-  };
-  Program& program() { return program_; }  // A change takes effect at the next Start().
-
   // The values of --initial-cluster and --initial-cluster-state (`joins` means "existing").
   struct Membership {
     std::string initial_cluster;
@@ -82,8 +76,9 @@ class Node {
   void set_disk(std::unique_ptr<SmallDisk> disk) { disk_ = std::move(disk); }
 
  private:
-  Program program_;
+  const std::string server_;
   const NodeConfig config_;
+  const std::vector<std::string> flags_;
   const std::vector<std::string> environment_;
   ClockFile clock_;
   Membership membership_;

@@ -1,4 +1,6 @@
 // Crashes members with SIGKILL.
+#include <csignal>
+
 #include "jepsen/nemesis/faults.h"
 #include "jepsen/nemesis/victims.h"
 #include "raft/base/status.h"
@@ -10,7 +12,9 @@ class Kill final : public Nemesis {
  public:
   absl::StatusOr<FaultRecord> Begin(Cluster& cluster, Rng& rng) override {
     killed_ = PickVictims(cluster, rng);
-    cluster.Kill(killed_);
+    // Signal all before waiting for any, so that they die at the same time.
+    for (const std::size_t node : killed_) cluster.node(node).Signal(SIGKILL);
+    for (const std::size_t node : killed_) cluster.node(node).Kill();
     return FaultAt(killed_, "killed");
   }
 

@@ -1,5 +1,3 @@
-#include "kv/apply/authorize.h"
-
 #include "etcd/rpc.pb.h"
 #include "kv/apply/request.h"
 #include "kv/auth/errors.h"
@@ -19,11 +17,6 @@ bool NeedsNoUser(CommandKind kind) {
     case CommandKind::kPublishMember:
     case CommandKind::kLeaseRenew:
     case CommandKind::kLeaseExpire:
-    case CommandKind::kFollowState:
-    case CommandKind::kSourceChanges:
-    case CommandKind::kSourcePart:
-    case CommandKind::kSourceLeases:
-    case CommandKind::kSourceAuth:
     case CommandKind::kReportDisk:
     case CommandKind::kReportDigest:
     case CommandKind::kReportCorruptionState:
@@ -33,8 +26,7 @@ bool NeedsNoUser(CommandKind kind) {
   }
 }
 
-}  // namespace
-
+// For a user without the root role. Appends the leases whose keys must be writable as well.
 bool AllowsCommand(const auth::Rights& rights, const Command& command, std::vector<LeaseId>& leases) {
   switch (command.kind) {
     case CommandKind::kPut: {
@@ -65,6 +57,8 @@ bool AllowsCommand(const auth::Rights& rights, const Command& command, std::vect
       return false;
   }
 }
+
+}  // namespace
 
 absl::StatusOr<Rejection> Authorize(ApplyContext& context, const Command& command) {
   if (NeedsNoUser(command.kind) || Sabotaged("auth-not-checked-at-apply")) return Rejection{};

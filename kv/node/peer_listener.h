@@ -1,6 +1,5 @@
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <vector>
 
@@ -15,9 +14,5 @@ namespace cairn::node {
 absl::StatusOr<std::unique_ptr<kv::api::Acceptor>> ListenForPeers(const std::vector<Url>& urls,
                                                                   const std::shared_ptr<tls::Source>& tls,
                                                                   raft::Transport& transport);
-// As above, for another gRPC server.
-absl::StatusOr<std::unique_ptr<kv::api::Acceptor>> ListenForPeers(
-    const std::vector<Url>& urls, const std::shared_ptr<tls::Source>& tls,
-    std::function<void(UniqueFd socket, const std::string& first_bytes)> add_connection);
 
 }  // namespace cairn::node

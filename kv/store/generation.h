@@ -18,7 +18,6 @@
 #include "kv/lease/session_table.h"
 #include "kv/model/alarm.h"
 #include "kv/model/cluster_version.h"
-#include "kv/model/follow.h"
 #include "kv/model/member.h"
 #include "kv/store/compactor.h"
 #include "kv/store/digest.h"
@@ -70,7 +69,6 @@ class Generation {
   [[nodiscard]] const Members& genesis() const { return genesis_; }
   [[nodiscard]] std::shared_ptr<const Alarms> alarms() const;
   [[nodiscard]] std::shared_ptr<const auth::State> auth() const;
-  [[nodiscard]] FollowState follow() const;
   [[nodiscard]] ClusterVersion cluster_version() const { return cluster_version_; }
   [[nodiscard]] DigestParts digest_parts() const;
 
@@ -82,7 +80,6 @@ class Generation {
   void PublishMembers(std::shared_ptr<const Members> members);
   void PublishAlarms(std::shared_ptr<const Alarms> alarms);
   void PublishAuth(std::shared_ptr<const auth::State> auth);
-  void PublishFollow(FollowState follow);
   void PublishClusterVersion(ClusterVersion version) { cluster_version_ = version; }
 
   // The size of the records indexed by the active key table, which a restart would rescan. Applier only.
@@ -136,7 +133,6 @@ class Generation {
   std::shared_ptr<const Members> members_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<const Alarms> alarms_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<const auth::State> auth_ ABSL_GUARDED_BY(mu_);
-  FollowState follow_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace cairn::kv

@@ -24,7 +24,6 @@ extern const Target kBackupFile;
 extern const Target kHistoryText;
 extern const Target kPemText;
 extern const Target kEtcdDatabase;
-extern const Target kEtcdRecovery;
 extern const Target kEtcdWal;
 extern const Target kJwtClaims;
 

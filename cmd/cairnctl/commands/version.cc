@@ -1,5 +1,4 @@
 #include <cairn_version.h>
-#include <fmt/format.h>
 
 #include "cmd/cairnctl/cli/command.h"
 
@@ -21,18 +20,13 @@ class VersionCommand final : public Command {
   const Usage& usage() const override { return kVersionUsage; }
   void AddFlags(FlagSet&) override {}
 
-  int Run(CommandContext& context, const FlagSet::Parsed&) override {
-    if (!context.options().has_etcd_name()) return context.Out(VersionText());
-    return context.Out(fmt::format("{0} version: {1}.0\nAPI version: {1}\n",
-                                   node::ClientName(context.options().program), node::kEtcdApiVersion));
-  }
+  int Run(CommandContext& context, const FlagSet::Parsed&) override { return context.Out(VersionText()); }
 };
 
 }  // namespace
 
 std::string VersionText() {
-  return fmt::format("cairnctl version: {}\nGit commit: {}\nAPI version: {}\n", CAIRN_VERSION, CAIRN_COMMIT,
-                     node::kEtcdApiVersion);
+  return "cairnctl version: " CAIRN_VERSION "\nGit commit: " CAIRN_COMMIT "\nAPI version: 3.6\n";
 }
 
 std::unique_ptr<Command> NewVersionCommand() { return std::make_unique<VersionCommand>(); }

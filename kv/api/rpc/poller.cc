@@ -139,9 +139,8 @@ void Poller::Tick(std::chrono::steady_clock::time_point now) {
   if (on_tick_) on_tick_(now);
   CancelStalledResponses(now);
   ReauthorizeStreams();
-  if ((backend_.deps.corruption_state != nullptr && backend_.deps.corruption_state->is_corrupt()) ||
-      !backend_.HasKeys())
-    NotifyStreams(&StreamObserver::OnServiceLimited);
+  if (backend_.deps.corruption_state != nullptr && backend_.deps.corruption_state->is_corrupt())
+    NotifyStreams(&StreamObserver::OnCorruption);
   if (now >= next_leader_check_) {
     next_leader_check_ = now + backend_.options.election_timeout;
     CheckLeader();

@@ -11,9 +11,7 @@ inline bool HasNoAuthAndNoLeader(const Backend& backend) {
   return backend.deps.cluster_version() < kClusterVersionWithAuth && !backend.deps.group.has_leader();
 }
 
-// auth_login.cc
-Task ServeAuthenticate(UnaryCall& call);
-Task ServeVerifiedLogin(UnaryCall& call);  // The followed etcd has checked the password.
+Task ServeAuthenticate(UnaryCall& call);  // auth_login.cc
 
 // auth_reads.cc
 Task ServeAuthStatus(UnaryCall& call);

@@ -16,7 +16,6 @@
 #include "kv/api/services/kv_service.h"
 #include "kv/api/services/lease_service.h"
 #include "kv/api/services/maintenance_service.h"
-#include "kv/api/services/migration_service.h"
 #include "kv/api/services/session_service.h"
 #include "kv/api/services/streams/lease_keep_alive.h"
 #include "kv/api/services/streams/range_stream.h"
@@ -54,9 +53,6 @@ constexpr auto kHandlers = std::to_array<MethodHandler>({
     {"cairn.v1.Integrity", "Digest", &ServeDigest},
     {"cairn.v1.Diagnosis", "Diagnose", &Diagnostics::Serve},
     {"cairn.v1.Diagnosis", "SlowRequests", &ServeSlowRequests},
-    {"cairn.v1.Migration", "Status", &ServeMigration},
-    {"cairn.v1.Migration", "Cutover", &ServeMigration},
-    {"cairn.v1.Migration", "Abort", &ServeMigration},
     {"cairn.v1.Session", "Open", &ServeSessionOpen},
     {"cairn.v1.Session", "KeepAlive", &ServeSessionKeepAlive},
     {"cairn.v1.Session", "Close", &ServeSessionClose},
@@ -104,15 +100,6 @@ std::array<MethodHandler, kMethods> IndexHandlers() {
   return handlers;
 }
 
-const MethodHandler& HandlerOf(MethodIndex method) {
-  static const std::array<MethodHandler, kMethods> handlers = IndexHandlers();
-  return handlers[method];
-}
-
-Task ServeWhileFollowing(UnaryCall& call) {
-  return ServeThroughUpstream(call, HandlerOf(call.method()).unary);
-}
-
 // Reads the one message of a generic call and serves it as a UnaryCall.
 class UnaryDriver final : public StreamDriver, public UnaryTransport {
  public:
@@ -154,12 +141,11 @@ std::vector<RegisteredService::Entry> RegisteredMethods() {
 }
 
 std::unique_ptr<StreamDriver> MakeDriver(GenericCall& call) {
-  const MethodHandler& handler = HandlerOf(call.method());
+  static const std::array<MethodHandler, kMethods> handlers = IndexHandlers();
+  const MethodHandler& handler = handlers[call.method()];
   if (handler.unary == nullptr && handler.stream == nullptr) return nullptr;
   if (Methods()[call.method()].is_served_as_stream()) return handler.stream(call);
-  const Upstream* const upstream = call.backend().deps.upstream;
-  const bool following = upstream != nullptr && upstream->Serves(Methods()[call.method()]);
-  return std::make_unique<UnaryDriver>(call, following ? &ServeWhileFollowing : handler.unary);
+  return std::make_unique<UnaryDriver>(call, handler.unary);
 }
 
 }  // namespace cairn::kv::api
